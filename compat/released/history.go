@@ -3,6 +3,7 @@ package released
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -15,11 +16,15 @@ import (
 // Write gives a new store a history with something of everything: versions, deletes, transactions, leases,
 // bytes that are no text, and a compaction. With `saved` its first half is in a checkpoint, not in the log.
 func Write(s *harness.Server, saved bool) error {
+	before, err := s.Metrics()
+	if err != nil {
+		return err
+	}
 	if err := Append(s, "a"); err != nil {
 		return err
 	}
 	if saved {
-		if err := awaitCheckpoint(s); err != nil {
+		if err := awaitCheckpoint(s, checkpointCount.FindString(before)); err != nil {
 			return err
 		}
 	}
@@ -90,8 +95,10 @@ func (w *writer) grant(id, seconds int64) {
 	w.do(answer, err)
 }
 
-// awaitCheckpoint waits until the state was saved; the native store does that when its log has grown.
-func awaitCheckpoint(s *harness.Server) error {
+var checkpointCount = regexp.MustCompile(`(?m)^etcd_disk_backend_commit_duration_seconds_count .*$`)
+
+// awaitCheckpoint waits until the state was saved again; the native store does that when its log has grown.
+func awaitCheckpoint(s *harness.Server, countBefore string) error {
 	client, err := s.Client()
 	if err != nil {
 		return err
@@ -104,7 +111,7 @@ func awaitCheckpoint(s *harness.Server) error {
 		if err != nil {
 			return err
 		}
-		if !strings.Contains(page, "\netcd_disk_backend_commit_duration_seconds_count 0\n") {
+		if checkpointCount.FindString(page) != countBefore {
 			return nil
 		}
 		if s.Kind != harness.Native {

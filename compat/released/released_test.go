@@ -11,6 +11,16 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
+// firstRelease has no encrypted stores and no cluster.
+const firstRelease = "b51fe5c"
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 func releases(t *testing.T) []string {
 	t.Helper()
 	folders, err := filepath.Glob(filepath.Join(Folder(), "*", "surface.txt"))
@@ -37,6 +47,9 @@ func expected(t *testing.T, release, name string) []string {
 func TestStores(t *testing.T) {
 	for _, release := range releases(t) {
 		for _, store := range Stores {
+			if store.Encrypts != "" && filepath.Base(release) == firstRelease {
+				continue
+			}
 			t.Run(filepath.Base(release)+"/"+store.Name, func(t *testing.T) {
 				t.Parallel()
 				options, err := store.Unpack(release, t.TempDir())
@@ -57,8 +70,43 @@ func TestStores(t *testing.T) {
 				}
 				again(t, s)
 				sees(t, s, written)
+				if store.Encrypts != "" {
+					must(t, s.AwaitOnlyKey("released", limit))
+					_, err := s.Encryption("verify")
+					must(t, err)
+				}
 			})
 		}
+	}
+}
+
+// TestCluster starts the built server on all three members of a release, writes, and restarts them.
+func TestCluster(t *testing.T) {
+	for _, release := range releases(t) {
+		if filepath.Base(release) == firstRelease {
+			continue
+		}
+		t.Run(filepath.Base(release), func(t *testing.T) {
+			cluster, err := NewCluster("", t.TempDir())
+			must(t, err)
+			defer cluster.Close()
+			startsWith := func(wanted []string) {
+				t.Helper()
+				must(t, cluster.Each((*harness.Server).Start))
+				found, err := cluster.View()
+				must(t, err)
+				if difference := Difference(wanted, found); difference != "" {
+					t.Fatal(difference)
+				}
+			}
+			must(t, cluster.Unpack(release))
+			startsWith(expected(t, release, "cluster"))
+			must(t, Append(cluster.Members[0], "c"))
+			written, err := cluster.View()
+			must(t, err)
+			must(t, cluster.Each((*harness.Server).Stop))
+			startsWith(written)
+		})
 	}
 }
 
@@ -95,8 +143,10 @@ func TestNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres} {
-		served, err := Served(harness.Start(t, harness.Options{Kind: kind}))
+	for _, store := range Stores {
+		options, err := store.Options(t.TempDir())
+		must(t, err)
+		served, err := Served(harness.Start(t, options))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -43,6 +43,9 @@ func release(binary, folder string) error {
 		}
 		surface = append(surface, served...)
 	}
+	if err := writeCluster(binary, folder); err != nil {
+		return fmt.Errorf("cluster: %w", err)
+	}
 	slices.Sort(surface)
 	return save(folder, "surface", slices.Compact(surface))
 }
@@ -58,14 +61,17 @@ func write(store released.Store, binary, folder string) ([]string, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(work)
-	options := store.Options(work)
+	options, err := store.Options(work)
+	if err != nil {
+		return nil, err
+	}
 	options.Binary = binary
 	server, err := harness.New(options)
 	if err != nil {
 		return nil, err
 	}
 	defer server.Kill()
-	if err := released.Write(server, store.Name != "native"); err != nil {
+	if err := released.Write(server, store.Saved); err != nil {
 		return nil, err
 	}
 	view, err := released.View(server)
@@ -76,14 +82,44 @@ func write(store released.Store, binary, folder string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := save(folder, store.Name, view); err != nil {
+		return nil, err
+	}
+	if store.Snapshot {
+		return served, store.SaveSnapshot(server, folder)
+	}
 	// In SQL a server takes leave, or it would count as live for a clock that is behind the one here.
 	if store.Kind == harness.Native {
 		server.Kill()
 	} else if err := server.Stop(); err != nil {
 		return nil, err
 	}
-	if err := save(folder, store.Name, view); err != nil {
-		return nil, err
-	}
 	return served, store.Pack(server, folder)
+}
+
+func writeCluster(binary, folder string) error {
+	work, err := os.MkdirTemp("", "keelson-released-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(work)
+	cluster, err := released.NewCluster(binary, work)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	if err := cluster.Each((*harness.Server).Start); err != nil {
+		return err
+	}
+	if err := released.Write(cluster.Members[0], true); err != nil {
+		return err
+	}
+	view, err := cluster.View()
+	if err != nil {
+		return err
+	}
+	if err := save(folder, "cluster", view); err != nil {
+		return err
+	}
+	return cluster.Pack(folder)
 }
