@@ -1,1 +1,1 @@
-keelson_module(api_base LIBS absl::any_invocable absl::flat_hash_map absl::strings)
+keelson_module(api_base LIBS absl::any_invocable absl::flat_hash_map absl::status absl::statusor absl::strings)
