@@ -133,6 +133,7 @@ struct LogStatus {
   MemberId leader;
   int64_t db_size = 0;  // bytes of the saved checkpoint as a file; 0 if there is none
   int64_t db_size_in_use = 0;
+  bool disk_full = false;  // writes are rejected until the operator frees space
 };
 
 // How the members stand to each other, as far as this process knows.

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "api/base/check.h"
 #include "api/base/seconds.h"
 
 namespace keelson::native {
@@ -14,6 +15,8 @@ using base::IoError;
 // Upper bounds of what frames add: per entry, and for a state or a snapshot record.
 constexpr uint64_t kEntryOverhead = 96 + crypt::kEnvelopeBytes;
 constexpr uint64_t kRecordOverhead = 512;
+constexpr base::Duration kSlowSync = std::chrono::seconds(1);  // as in etcd
+constexpr base::Duration kSpaceErrorInterval = std::chrono::seconds(10);
 }  // namespace
 
 Journal::Journal(std::unique_ptr<wal::Wal> files, const core::HardState& state,
@@ -35,8 +38,11 @@ bool Journal::has_room(size_t entries, uint64_t bytes) {
   if (error.ok()) return true;
   // A disk that fails never has room again, and somebody has to hear of it.
   if (error.code == EIO || error.code == EROFS) return require(error);
-  KEELSON_LOG(parts_.system.logger, kError, "no room for the write-ahead log",
-              {"error", error.text()});
+  if (const base::MonotonicTime now = parts_.system.clock.now(); now >= next_space_error_) {
+    next_space_error_ = now + kSpaceErrorInterval;
+    KEELSON_LOG(parts_.system.logger, kError, "no room for the write-ahead log",
+                {"error", error.text()});
+  }
   return false;
 }
 
@@ -44,6 +50,8 @@ bool Journal::save(std::span<core::Entry> entries, const core::HardState& state,
   if (failed_) return false;
   state_ = state;
   behind_ = true;
+  KEELSON_CHECK(entries.empty() || entries.back().term <= state.term,
+                "no entry is of a future term");
   if (entries.empty() && !sync) return true;
   parts_.sealing.seal(entries);
   if (!write(entries)) return false;
@@ -76,7 +84,12 @@ bool Journal::sync() {
   unsynced_ = false;
   const base::MonotonicTime started = parts_.system.clock.now();
   if (!require(files_->sync())) return false;
-  parts_.metrics.sync_seconds.observe(base::seconds(parts_.system.clock.now() - started));
+  const base::Duration took = parts_.system.clock.now() - started;
+  parts_.metrics.sync_seconds.observe(base::seconds(took));
+  if (took > kSlowSync) [[unlikely]] {
+    KEELSON_LOG(parts_.system.logger, kWarn, "slow fdatasync", {"took", took},
+                {"expected-duration", kSlowSync});
+  }
   return true;
 }
 
@@ -95,6 +108,7 @@ bool Journal::note_checkpoint(const wal::SnapshotRecord& record) {
 }
 
 bool Journal::restart_behind(const wal::SnapshotRecord& record, const core::HardState& state) {
+  KEELSON_CHECK(state.commit >= record.index, "an installed snapshot is committed");
   if (failed_) return false;
   state_ = state;
   behind_ = false;

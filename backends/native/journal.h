@@ -63,7 +63,8 @@ class Journal final : public node::Disk {
   bool failed_ = false;
   bool behind_ = false;  // the log has an older state
   base::MonotonicTime kept_;
-  bool unsynced_ = false;  // only with acknowledge_before_sync
+  base::MonotonicTime next_space_error_;  // in the log
+  bool unsynced_ = false;                 // only with acknowledge_before_sync
   uint64_t taken_ = 0;
 };
 

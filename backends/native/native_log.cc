@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/base/bytes.h"
+#include "api/base/check.h"
 #include "backends/native/conf_change_json.h"
 #include "backends/request_ids.h"
 #include "raft/core/codec.h"
@@ -46,7 +47,9 @@ NativeLog::NativeLog(NativeOptions options, NativeParts parts)
       metrics_(parts.metrics),
       directory_(options_, parts_),
       sealing_(parts.keeper, parts.files, directory_.seeds(), directory_.database()),
-      arrivals_({parts_, directory_, sealing_}, inbox_,
+      arrivals_({parts_, directory_, sealing_,
+                 [this] { inbox_.run([this] { node_->no_space_for_snapshot(); }); }},
+                inbox_,
                 {[this]() -> node::Node& { return *node_; },
                  [this](MemberId member, bool whole) { on_snapshot_sent(member, whole); },
                  // Each dial of a stream tells it again: the first word counts.
@@ -61,6 +64,7 @@ NativeLog::~NativeLog() {
 // --- The start ---
 
 std::string NativeLog::start(backends::LogListener& listener) {
+  KEELSON_CHECK(listener_ == nullptr, "a log is started or read once");
   listener_ = &listener;
   const Founding founding = found(options_, parts_.digests);
   std::vector<wal::HeldSegment> held;
@@ -106,6 +110,8 @@ std::string NativeLog::take_in(Recovery& recovery, backends::LogListener& listen
 }
 
 std::string NativeLog::read(backends::LogListener& listener) {
+  KEELSON_CHECK(listener_ == nullptr, "a log is started or read once");
+  listener_ = &listener;
   Recovery recovery(directory_, parts_, sealing_);
   std::string wrong = directory_.find();
   if (wrong.empty()) wrong = directory_.lock(wal::Wal::Use::kRead, held_);
@@ -143,6 +149,7 @@ std::string NativeLog::begin(const Recovery& recovery, const Founding& founding)
   node::NodeOptions options;
   options.raft = raft_config(options_, metadata_.member);
   options.tick = options_.heartbeat;
+  options.resume_bytes = options_.segment_bytes / 16;
   options.kept_entries = options_.kept_entries;
   options.patience = std::chrono::seconds(5) + 2 * options_.election_timeout;
   node_ = std::make_unique<node::Node>(
@@ -182,6 +189,7 @@ std::string NativeLog::leave_others(core::Restored& out) {
 
 // In place of what the log has behind `out.applied`, and without a vote.
 std::string NativeLog::commit_alone(std::vector<core::Entry> entries, core::Restored& out) {
+  KEELSON_CHECK(!entries.empty() && node_ == nullptr, "only the start commits without a quorum");
   std::vector<node::Committed> committed;
   for (const core::Entry& entry : entries) {
     core::ConfChange change;
@@ -219,10 +227,10 @@ void NativeLog::append(std::vector<backends::Proposal> proposals) {
 }
 
 void NativeLog::read_barrier(base::Done<backends::BarrierReply> done) {
-  if (sole_writer()) return std::move(done)({model::Error::kNone, applied()});
-  inbox_.read([done = std::move(done)](std::optional<Index> index) mutable {
-    std::move(done)(index ? backends::BarrierReply{model::Error::kNone, *index}
-                          : backends::BarrierReply{model::Error::kTimeout, {}});
+  if (sole_writer()) return std::move(done)({model::Error::kNone, Index(applied_)});
+  inbox_.read([this, done = std::move(done)](std::optional<Index> index) mutable {
+    if (index) return std::move(done)({model::Error::kNone, *index});
+    std::move(done)({node_->suspended() ? model::Error::kNoLeader : model::Error::kTimeout, {}});
   });
 }
 
@@ -236,7 +244,8 @@ backends::LogStatus NativeLog::status() {
   out.last = std::max(out.committed, Index(last_));
   out.term = Term(term_);
   out.leader = MemberId(leader_);
-  if (checkpointer_) out.db_size = static_cast<int64_t>(checkpointer_->saved_bytes());
+  out.disk_full = disk_full_;
+  if (running_) out.db_size = static_cast<int64_t>(checkpointer_->saved_bytes());
   out.db_size_in_use = out.db_size;
   return out;
 }
@@ -278,7 +287,13 @@ bool NativeLog::wait_and_turn(std::optional<base::Duration> at_most) {
   return true;
 }
 
+const core::Raft& NativeLog::raft() const {
+  KEELSON_CHECK(options_.stepped && node_ != nullptr, "Raft belongs to the log thread");
+  return node_->raft();
+}
+
 std::optional<base::MonotonicTime> NativeLog::step() {
+  KEELSON_CHECK(options_.stepped && node_ != nullptr, "step() needs a started log without threads");
   (void)wait_and_turn(base::Duration::zero());
   checkpointer_->step();
   return inbox_.empty() ? node_->wake_at() : parts_.clock.now();
@@ -292,11 +307,27 @@ void NativeLog::turn(node::Work& work) {
   pass_time();
   if (!node_->alone()) journal_->keep_commit(false);
   if (journal_->failed()) return;
+  report_disk_space();
   if (saved_ && journal_->note_checkpoint(*saved_)) {
     saved_.reset();
     checkpointer_->released();
   }
   checkpointer_->log_grew(journal_->take_written());
+}
+
+void NativeLog::report_disk_space() {
+  const bool full = node_->disk_full();
+  if (full == disk_full_.load(std::memory_order_relaxed)) [[likely]]
+    return;
+  disk_full_ = full;
+  metrics_.disk_full.set(full ? 1 : 0);
+  if (full) {
+    KEELSON_LOG(parts_.logger, kError,
+                "the disk is full; this member rejects writes until space is freed",
+                {"data-dir", options_.data_dir}, {"wal-dir", directory_.log()});
+  } else {
+    KEELSON_LOG(parts_.logger, kInfo, "resuming after a full disk");
+  }
 }
 
 // What others have acknowledged is committed here by now, and reads have to see it.
@@ -344,6 +375,8 @@ bool NativeLog::accepts(const core::Entry& entry, core::ConfChange& change) {
 }
 
 void NativeLog::on_committed(std::span<const node::Committed> entries) {
+  KEELSON_CHECK(!entries.empty() && entries.front().entry->index > Index(commit_),
+                "a committed entry is delivered once");
   committed_.clear();
   size_t change = 0;
   for (const node::Committed& each : entries) {
@@ -351,6 +384,7 @@ void NativeLog::on_committed(std::span<const node::Committed> entries) {
     committed_.push_back(log_entry(*each.entry, changes ? &changes_[change++].change : nullptr));
     committed_.back().proposal = each.proposal;
   }
+  KEELSON_CHECK(change == changes_.size(), "each configuration change was decoded once");
   commit_.store(committed_.back().index.value(), std::memory_order_relaxed);
   listener_->on_committed(committed_);
   changes_.clear();

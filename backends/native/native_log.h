@@ -70,7 +70,7 @@ class NativeLog final : public backends::Log, private node::Owner {
   // REQUIRES: NativeOptions::stepped, and one thread for all calls.
   std::optional<base::MonotonicTime> step();
   // To be looked at between steps. REQUIRES: as step(), and started.
-  const core::Raft& raft() const { return node_->raft(); }
+  const core::Raft& raft() const;
 
  private:
   // --- the starting thread ---
@@ -89,6 +89,7 @@ class NativeLog final : public backends::Log, private node::Owner {
   void propose(backends::ProposalId id, const model::MembershipChange& change);
   void end_segment();
   void note_alone();
+  void report_disk_space();
   backends::MembersView members_view();
 
   bool accepts(const core::Entry& entry, core::ConfChange& change) override;
@@ -143,7 +144,7 @@ class NativeLog final : public backends::Log, private node::Owner {
   // This member is the only one, and everything that others may have acknowledged lies before this
   // index. UINT64_MAX: there are others.
   std::atomic<uint64_t> alone_since_{UINT64_MAX};
-  std::atomic<bool> running_{false};
+  std::atomic<bool> running_{false}, disk_full_{false};
   std::unique_ptr<Checkpointer> checkpointer_;
   std::unique_ptr<base::Thread> thread_;
 };

@@ -82,6 +82,7 @@ bool ReceivedSnapshot::write(std::string_view piece) {
 // The sender hears no more than that it was refused.
 void ReceivedSnapshot::note(IoError error) {
   error_ = std::move(error);
+  if (error_.code == ENOSPC) parts_.on_disk_full();
   if (!error_.ok()) warn(error_.text());
 }
 
@@ -142,6 +143,7 @@ std::string ReceivedSnapshot::seal(CheckpointFile& plain) const {
   PacedFile paced(*sealed, kSyncEvery, room_to_leave());
   error = write_checkpoint(crypt::SealingSource(rows, keys_), paced, size);
   if (error.ok()) error = sealed->sync_all();
+  if (error.code == ENOSPC) parts_.on_disk_full();
   std::string wrong = error.ok() ? plain.damage() : error.text();
   if (!wrong.empty()) (void)parts_.system.files.remove(sealed_path());
   return wrong;

@@ -20,6 +20,7 @@ struct ReceivingParts {
   const NativeParts& system;
   const Directory& directory;
   const Sealing& sealing;
+  std::function<void()> on_disk_full;  // a snapshot did not fit; called on the receiving thread
 };
 
 // One thread at a time.

@@ -91,6 +91,17 @@ MemberId Raft::successor() const {
   return best.second;
 }
 
+void Raft::resign() {
+  if (role() == Role::kFollower && leader_ == MemberId()) return;
+  if (const MemberId next = successor(); next != MemberId()) {
+    Message now;
+    now.type = MessageType::kTimeoutNow;
+    now.to = next;
+    send(std::move(now));
+  }
+  follow(term_, MemberId());
+}
+
 void Raft::on_timeout_now(const Message& message) {
   if (message.from == leader_ && role() == Role::kFollower && may_campaign()) {
     stand(Campaign::kTransfer);

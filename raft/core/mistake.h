@@ -7,6 +7,7 @@ namespace keelson::core {
 
 enum class Mistake : uint8_t {
   kNone,
+  kFullDiskIgnored,      // a member whose disk is full keeps its role
   kVoteForgotten,        // a vote is not saved
   kVoteForShorterLog,    // a candidate's log is not looked at
   kOldTermCounted,       // an entry of an earlier term is committed by counting

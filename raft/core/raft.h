@@ -88,6 +88,9 @@ class Raft {
   bool transfer(MemberId to);
   // Of a leader: the other voter that is there and lacks least; 0 if there is none.
   MemberId successor() const;
+  // Becomes a follower that knows no leader. A leader first asks its successor to campaign, so
+  // that the others need not wait for an election timeout.
+  void resign();
 
   // --- what the driver has done ---
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/base/check.h"
+
 namespace keelson::node {
 
 namespace {
@@ -19,7 +21,15 @@ Node::Node(const NodeOptions& options, core::Restored restored, NodeParts parts)
       raft_(options.raft, std::move(restored), parts.random),
       now_(parts.clock.now()),
       ticked_(now_),
-      barriers_(parts.random.next(), options.raft.mistake) {}
+      barriers_(parts.random.next(), options.raft.mistake) {
+  KEELSON_CHECK(options.raft.self != MemberId(), "a node needs a member ID");
+  KEELSON_CHECK(options.tick > base::Duration::zero(), "the heartbeat interval must be positive");
+}
+
+bool Node::suspended() const {
+  return disk_full() && !raft_.members().sole_voter(raft_.config().self) &&
+         options_.raft.mistake != core::Mistake::kFullDiskIgnored;
+}
 
 bool Node::alone() const {
   const core::Members& members = raft_.members();
@@ -28,7 +38,7 @@ bool Node::alone() const {
 }
 
 std::optional<base::MonotonicTime> Node::wake_at() const {
-  if (failed_ || alone()) return std::nullopt;
+  if (failed_ || (alone() && !disk_full())) return std::nullopt;
   return ticked_ + options_.tick;
 }
 
@@ -44,6 +54,11 @@ void Node::turn(Work& work) {
   offer_held();
   take_proposals(work.proposals);
   settle();
+  if (suspended()) [[unlikely]] {
+    raft_.resign();
+    settle();
+    barriers_.expire(kForever);
+  }
   expire();
 }
 
@@ -65,7 +80,8 @@ void Node::take_messages(std::vector<core::Message>& messages) {
     uint64_t bytes = 0;
     for (const core::Entry& entry : message.entries) bytes += entry.data.size();
     // Without room a message counts as lost: the leader will say it again.
-    const bool appends = message.type == core::MessageType::kAppend;
+    const bool appends =
+        message.type == core::MessageType::kAppend || message.type == core::MessageType::kPropose;
     if (failed_ || !has_room(appends ? message.entries.size() : 0, appends ? bytes : 0)) continue;
     raft_.step(std::move(message));
     if (unsaved_bytes_ >= kSliceBytes) settle();
@@ -76,17 +92,33 @@ void Node::take_messages(std::vector<core::Message>& messages) {
 // After a pause one tick has to do: others may have spoken meanwhile, and are heard first.
 void Node::tick() {
   const base::Duration since = now_ - ticked_;
-  if (failed_ || alone() || since < options_.tick) return;
+  if (failed_ || since < options_.tick) return;
   ticked_ = since < 2 * options_.tick ? ticked_ + options_.tick : now_;
-  // Who cannot write stands for no election, and leads nobody.
-  if (has_room(1, 0)) raft_.tick();
+  if (needed_bytes_ && now_ >= full_until_ && parts_.disk.has_room(1, *needed_bytes_)) {
+    needed_bytes_.reset();
+  }
+  // A tick may start an election, whose winner appends an entry.
+  if (!alone() && has_room(1, 0)) raft_.tick();
 }
 
 bool Node::has_room(size_t entries, uint64_t bytes) {
-  if (!parts_.disk.has_room(unsaved_entries_ + entries, unsaved_bytes_ + bytes)) return false;
+  if (suspended()) return false;
+  if (!parts_.disk.has_room(unsaved_entries_ + entries, unsaved_bytes_ + bytes)) {
+    mark_disk_full(bytes);
+    return false;
+  }
   unsaved_entries_ += entries;
   unsaved_bytes_ += bytes;
   return true;
+}
+
+void Node::mark_disk_full(uint64_t needed_bytes) {
+  needed_bytes_ = std::max(needed_bytes, options_.resume_bytes);
+}
+
+void Node::no_space_for_snapshot() {
+  mark_disk_full(0);
+  full_until_ = now_ + 10 * options_.raft.election_ticks * options_.tick;
 }
 
 void Node::take_proposals(std::vector<Proposal>& proposals) {
@@ -123,8 +155,9 @@ void Node::offer_held() {
 
 // False: there is no leader to take it.
 bool Node::offer_now(const Batch& batch) {
-  // Comes alone, see propose().
+  KEELSON_CHECK(!batch->empty(), "a batch has at least one proposal");
   const Term only_in = batch->front().only_in;
+  KEELSON_CHECK(only_in == Term() || batch->size() == 1, "a proposal for one term is not batched");
   const bool too_late = raft_.role() != core::Role::kLeader || raft_.term() != only_in;
   if (only_in != Term() && too_late) [[unlikely]] {
     lost_.refused.push_back(batch->front().id);
@@ -141,7 +174,7 @@ bool Node::offer_now(const Batch& batch) {
     bytes += proposal.data.size();
   }
   const bool leads = raft_.role() == core::Role::kLeader;
-  if (failed_ || (leads && !has_room(batch->size(), bytes))) {
+  if (failed_ || suspended() || (leads && !has_room(batch->size(), bytes))) {
     for (const Proposal& proposal : *batch) lost_.refused.push_back(proposal.id);
     return true;
   }
@@ -207,6 +240,7 @@ bool Node::advance() {
 }
 
 bool Node::save(core::Output& output) {
+  KEELSON_CHECK(!output.state || output.state->term >= state_.term, "the saved term never falls");
   if (output.state) state_ = *output.state;
   if (output.install && !parts_.owner.install(*output.install, state_)) return false;
   if (!parts_.disk.save(output.entries, state_, output.sync)) return false;
@@ -228,6 +262,7 @@ void Node::send(std::vector<core::Message> messages) {
 }
 
 void Node::hand_out(Index from, Index to) {
+  KEELSON_CHECK(to <= raft_.commit(), "only committed entries are applied");
   handing_.clear();
   for (Index index = from; index <= to; index = index.next()) {
     const core::Entry& entry = raft_.log().at(index);

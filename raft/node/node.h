@@ -4,6 +4,9 @@
 // All that gathers while the disk is at work is taken in by the next turn() and saved together, so
 // that batches grow with the load and no timer is needed. One member alone is the same with nobody
 // to send to: its own disk is the quorum.
+//
+// A member whose disk is full is suspended until there is space: it resigns, ignores the other
+// members and fails its requests. A sole voter has no successor, so it only rejects writes.
 #pragma once
 
 #include <chrono>
@@ -62,6 +65,8 @@ struct NodeOptions {
   // Entries that are kept for members that lag behind, as far as they have no more data than that.
   uint64_t kept_entries = 5000;
   uint64_t kept_bytes = uint64_t{64} << 20;
+  // A disk counts as full until this much fits again, so that a few free bytes cause no flapping.
+  uint64_t resume_bytes = uint64_t{4} << 20;
 };
 
 // All outlive the node.
@@ -95,10 +100,15 @@ class Node {
   void unreachable(MemberId member) { raft_.unreachable(member); }
   void snapshot_sent(MemberId member, Index index) { raft_.snapshot_sent(member, index); }
   void propose(Proposal proposal);
+  // The leader's snapshot did not fit. Its size is unknown, so the disk counts as full for ten
+  // election timeouts, and then the leader may send it again.
+  void no_space_for_snapshot();
 
   const core::Raft& raft() const { return raft_; }
   // Nobody else can have committed anything: this member leads, and is the only one.
   bool alone() const;
+  bool disk_full() const { return needed_bytes_.has_value(); }
+  bool suspended() const;
 
  private:
   using Batch = std::shared_ptr<const std::vector<Proposal>>;
@@ -119,6 +129,7 @@ class Node {
   bool offer_now(const Batch& batch);
   void offer_held();
   bool has_room(size_t entries, uint64_t bytes);
+  void mark_disk_full(uint64_t needed_bytes);
 
   void settle();
   bool advance();
@@ -138,6 +149,8 @@ class Node {
   core::HardState state_;  // the last one that Raft gave out
   core::Raft raft_;
   bool failed_ = false;
+  std::optional<uint64_t> needed_bytes_;  // set while the disk is full
+  base::MonotonicTime full_until_;        // at least
 
   base::MonotonicTime now_, ticked_;
   std::vector<Held> held_;  // no leader has taken these

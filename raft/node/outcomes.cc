@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/base/check.h"
+
 namespace keelson::node {
 
 void Outcomes::appended(Index index, Term term, ProposalId id) {
   if (!led_.empty() && led_.back().term != term) {
     for (const Place& place : std::exchange(led_, {})) earlier_.emplace(place.index, place);
   }
+  KEELSON_CHECK(led_.empty() || led_.back().index < index, "a leader appends in index order");
   led_.push_back({index, term, id});
 }
 

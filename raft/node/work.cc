@@ -3,6 +3,8 @@
 #include <iterator>
 #include <utility>
 
+#include "api/base/check.h"
+
 namespace keelson::node {
 
 // Only the first thing that comes wakes the thread.
@@ -57,6 +59,7 @@ bool Inbox::empty() {
 }
 
 bool Inbox::wait(Work& work, std::optional<base::Duration> at_most) {
+  KEELSON_CHECK(work.empty(), "the previous work is done");
   base::Lock lock(mutex_);
   const auto ready = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     waits_ = work_.empty() && !closed_;
