@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "api/base/check.h"
 #include "api/base/seconds.h"
 #include "backends/crypt/sealed_rows.h"
 #include "backends/native/checkpoint_file.h"
@@ -26,7 +27,10 @@ constexpr uint64_t kTryAgain = uint64_t{8} << 20;
 // The state cannot be had while compaction removes rows; one that is asked for waits for that.
 constexpr base::Duration kAskAgain = std::chrono::milliseconds(20);
 constexpr base::Duration kReclaimPatience = std::chrono::minutes(1);
-constexpr base::Duration kKeysAgain = std::chrono::milliseconds(200);
+// Neither a change of the keys nor the age of the file is signalled.
+constexpr base::Duration kPollInterval = std::chrono::milliseconds(200);
+// How long a stop waits for the store to apply what is committed.
+constexpr base::Duration kApplyTimeout = std::chrono::seconds(5);
 
 core::ConfState members_of(const backends::CheckpointSource& source) {
   backends::Roster roster;
@@ -35,12 +39,17 @@ core::ConfState members_of(const backends::CheckpointSource& source) {
 }
 }  // namespace
 
-Checkpointer::Checkpointer(CheckpointParts parts, uint64_t saved_bytes, uint64_t behind)
-    : parts_(std::move(parts)), saved_bytes_(saved_bytes), behind_(behind) {}
+Checkpointer::Checkpointer(CheckpointParts parts, Index saved_index, uint64_t saved_bytes,
+                           uint64_t behind)
+    : parts_(std::move(parts)),
+      saved_index_(saved_index.value()),
+      saved_bytes_(saved_bytes),
+      behind_(behind) {}
 
 void Checkpointer::start() {
   {
     base::Lock lock(mutex_);
+    KEELSON_CHECK(!running_, "the checkpointer is started once");
     running_ = true;
   }
   if (!parts_.options.stepped) {
@@ -105,24 +114,22 @@ uint64_t Checkpointer::limit() const {
 void Checkpointer::run() {
   base::Lock lock(mutex_);
   while (running_) {
-    if (has_work()) {
-      Wishes wishes = take_wishes();
-      lock.unlock();
-      grant(std::move(wishes));
-      lock.lock();
-    } else if (parts_.sealing.possible()) {
-      // Nobody tells that the keys have changed.
-      lock.wait_for(wake_, kKeysAgain, [] { return false; });
-      lock.unlock();
-      conform();
-      lock.lock();
-    } else {
-      lock.wait(wake_);
-    }
+    lock.wait_for(wake_, kPollInterval, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+      return !running_ || has_work();
+    });
+    if (!running_) return;
+    lock.unlock();
+    run_once();
+    lock.lock();
   }
 }
 
 void Checkpointer::step() {
+  KEELSON_CHECK(parts_.options.stepped, "step() takes the place of the thread");
+  run_once();
+}
+
+void Checkpointer::run_once() {
   bool work = false;
   Wishes wishes;
   {
@@ -132,6 +139,7 @@ void Checkpointer::step() {
   }
   if (work) grant(std::move(wishes));
   if (parts_.sealing.possible()) conform();
+  save_if_old();
 }
 
 Checkpointer::Wishes Checkpointer::take_wishes() {
@@ -152,13 +160,13 @@ void Checkpointer::grant(Wishes wishes) {
   if (!wishes.reclaims.empty()) {
     reclaim_now(std::move(wishes.reclaims));
   } else if (!more && due()) {
-    (void)save_and_count();
+    (void)save();
   }
   if (more) released();
 }
 
 void Checkpointer::reclaim_now(std::vector<Reclaim> asked) {
-  const IoError error = save_and_count();
+  const IoError error = save();
   base::Lock lock(mutex_);
   if (error.code == EAGAIN && running_ &&
       parts_.system.clock.now() - asked.front().asked < kReclaimPatience) {
@@ -183,7 +191,7 @@ void Checkpointer::conform() {
     case Sealing::Step::kWait:
       return;
     case Sealing::Step::kCheckpoint:
-      if (save_and_count().ok()) parts_.sealing.saved();
+      if (save().ok()) parts_.sealing.saved();
       return;
     case Sealing::Step::kEndSegment:
       if (begins) {
@@ -211,14 +219,17 @@ bool Checkpointer::remove_segment() {
   return more;
 }
 
-IoError Checkpointer::save_and_count() {
+IoError Checkpointer::save() {
   const uint64_t before = behind_, most = limit();
-  IoError error = save();
+  const base::MonotonicTime started = parts_.system.clock.now();
+  IoError error = replace_database();
   if (error.ok()) {
+    schedule_.on_saved(started);
     behind_ -= before;
     return error;
   }
   if (error.code != EAGAIN) {
+    schedule_.on_failed(parts_.system.clock.now());
     KEELSON_LOG(parts_.system.logger, kError, "failed to save a checkpoint",
                 {"error", error.text()});
   }
@@ -226,6 +237,36 @@ IoError Checkpointer::save_and_count() {
   (void)parts_.system.files.remove(parts_.directory.building());
   if (before > most) behind_ -= before - (most - std::min(most, kTryAgain));
   return error;
+}
+
+void Checkpointer::save_if_old() {
+  if (!parts_.options.keep_database_current) return;
+  const base::MonotonicTime now = parts_.system.clock.now();
+  const bool stale = parts_.applied() > Index(saved_index_);
+  const bool too_old = schedule_.due(now, {stale, parts_.has_leader(), saved_bytes_});
+  parts_.metrics.checkpoint_age.set(schedule_.age(now) / std::chrono::seconds(1));
+  if (too_old) (void)save();
+}
+
+void Checkpointer::save_at_stop(Index committed) {
+  KEELSON_CHECK(thread_ == nullptr, "one checkpoint is written at a time");
+  // False: `timeout` has passed, or no other thread runs that could make progress.
+  auto wait = [this, waited = base::Duration::zero()](base::Duration timeout) mutable {
+    if (parts_.options.stepped || waited >= timeout) return false;
+    base::Lock lock(mutex_);
+    lock.wait_for(wake_, kAskAgain, [] { return false; });
+    waited += kAskAgain;
+    return true;
+  };
+  while (parts_.applied() < committed && wait(kApplyTimeout)) {
+  }
+  committed = std::max(committed, parts_.applied());
+  while (Index(saved_index_) < committed && save().code == EAGAIN && wait(kReclaimPatience)) {
+  }
+  if (Index(saved_index_) >= committed) return;
+  KEELSON_LOG(parts_.system.logger, kWarn,
+              "member/snap/db lacks the latest writes; they are in the write-ahead log",
+              {"snapshot-index", saved_index_.load()}, {"commit-index", committed.value()});
 }
 
 // The log needs room on its own disk, which need not be this one.
@@ -239,7 +280,7 @@ std::optional<RoomToLeave> Checkpointer::room_to_leave() const {
   return RoomToLeave{files, folder, kRoomToLeave};
 }
 
-IoError Checkpointer::save() {
+IoError Checkpointer::replace_database() {
   const base::MonotonicTime started = parts_.system.clock.now();
   auto source = parts_.listener.checkpoint();
   if (source == nullptr) return {EAGAIN, "the state cannot be had at the moment"};
@@ -261,14 +302,18 @@ IoError Checkpointer::save() {
   parts_.metrics.checkpoint_seconds.observe(base::seconds(took));
   KEELSON_LOG(parts_.system.logger, kInfo, "saved snapshot",
               {"snapshot-index", record.index.value()}, {"snapshot-bytes", size}, {"took", took});
-  parts_.saved(std::move(record));
+  // A member that joins has applied nothing yet, and every log begins with that record.
+  if (record.index != Index()) parts_.saved(std::move(record));
   return {};
 }
 
 IoError Checkpointer::name(const std::string& path, std::unique_ptr<base::File> file, Index index) {
   base::Lock lock(naming_);
   if (index < adopted_) return {EAGAIN, "a newer state has come meanwhile"};
-  return parts_.directory.name_database(path, std::move(file));
+  KEELSON_CHECK(index >= Index(saved_index_), "the database file never goes back");
+  IoError error = parts_.directory.name_database(path, std::move(file));
+  if (error.ok()) saved_index_ = index.value();
+  return error;
 }
 
 std::string Checkpointer::adopt(Index index, std::unique_ptr<CheckpointFile>& out) {

@@ -20,6 +20,7 @@
 #include "api/base/threads.h"
 #include "backends/log.h"
 #include "backends/native/checkpoint_file.h"
+#include "backends/native/checkpoint_schedule.h"
 #include "backends/native/directory.h"
 #include "backends/native/log_metrics.h"
 #include "backends/native/paced_file.h"
@@ -40,17 +41,23 @@ struct CheckpointParts {
   std::function<void(wal::SnapshotRecord)> saved;
   std::function<void()> end_segment;
   std::function<Index()> applied;
+  std::function<bool()> has_leader;
 };
 
-// Thread-safe but for start(), stop() and save().
+// Thread-safe but for start(), stop(), save() and save_at_stop().
 class Checkpointer {
  public:
-  // `saved_bytes`: of the database file that is there; `behind`: of the log since then.
-  Checkpointer(CheckpointParts parts, uint64_t saved_bytes, uint64_t behind);
+  // `saved_index`, `saved_bytes`: of the database file that is there; `behind`: of the log since
+  // then.
+  Checkpointer(CheckpointParts parts, Index saved_index, uint64_t saved_bytes, uint64_t behind);
   ~Checkpointer() { stop(); }
 
-  // Writes a checkpoint now. EAGAIN: the state cannot be had at the moment.
+  // Writes a checkpoint now, and logs a failure. EAGAIN: the state cannot be had at the moment.
+  // REQUIRES: the thread does not run, or is the caller.
   base::IoError save();
+  // Brings the file up to `committed`, waiting a bounded time for the store. REQUIRES: after
+  // stop().
+  void save_at_stop(Index committed);
   // A state that came from another member, as Directory::received(), is the checkpoint from now on;
   // `out` reads it. "" or what is wrong. From the log's thread.
   std::string adopt(Index index, std::unique_ptr<CheckpointFile>& out);
@@ -81,6 +88,7 @@ class Checkpointer {
   };
 
   void run();
+  void run_once();
   Wishes take_wishes() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void grant(Wishes wishes);
   uint64_t limit() const;
@@ -90,7 +98,8 @@ class Checkpointer {
   }
   void prepare_spare(uint64_t at_most);
   bool remove_segment();  // true: there are more to remove
-  base::IoError save_and_count();
+  void save_if_old();
+  base::IoError replace_database();
   base::IoError write(const backends::CheckpointSource& source, std::unique_ptr<base::File>& file,
                       uint64_t& size);
   base::IoError name(const std::string& path, std::unique_ptr<base::File> file, Index index);
@@ -100,7 +109,8 @@ class Checkpointer {
 
   const CheckpointParts parts_;
   uint64_t refused_ = 0;  // so many bytes of the log go by without a spare, after a failure
-  std::atomic<uint64_t> saved_bytes_;
+  CheckpointSchedule schedule_;
+  std::atomic<uint64_t> saved_index_, saved_bytes_;
   std::atomic<uint64_t> behind_;  // bytes of the log since the last checkpoint was begun
 
   base::Mutex naming_;  // of the database file

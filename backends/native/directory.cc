@@ -109,9 +109,10 @@ std::string Directory::lock(wal::Wal::Use use, std::vector<wal::HeldSegment>& he
 IoError Directory::name_database(const std::string& path, std::unique_ptr<base::File> file) {
   IoError error = file->lock_flock();
   if (error.ok()) error = parts_.files.rename(path, database());
-  if (error.ok()) error = parts_.files.sync_dir(snapshots());
-  if (error.ok()) base::close_in_steps(std::exchange(db_lock_, std::move(file)));
-  return error;
+  if (!error.ok()) return error;
+  // The old file is closed but never truncated: a backup job may still be reading it.
+  db_lock_ = std::move(file);
+  return parts_.files.sync_dir(snapshots());
 }
 
 std::string Directory::take_received(Index index) {

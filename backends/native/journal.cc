@@ -81,6 +81,7 @@ bool Journal::write(std::span<const core::Entry> entries) {
 }
 
 bool Journal::sync() {
+  if (failed_) return false;
   unsynced_ = false;
   const base::MonotonicTime started = parts_.system.clock.now();
   if (!require(files_->sync())) return false;

@@ -44,6 +44,8 @@ class Journal final : public node::Disk {
   bool restart_behind(const wal::SnapshotRecord& record, const core::HardState& state);
   // What follows lies in a new segment. False: there was no room for one.
   bool begin_segment();
+  // Makes all that was written durable. False: the log has failed, now or before.
+  bool sync();
   // Acknowledged before the sync: now it comes.
   void sync_late();
 
@@ -54,7 +56,6 @@ class Journal final : public node::Disk {
 
  private:
   bool write(std::span<const core::Entry> entries);
-  bool sync();
   bool require(const base::IoError& error);
 
   const JournalParts parts_;

@@ -17,6 +17,7 @@ using Json = nlohmann::ordered_json;
 using base::IoError;
 
 constexpr std::string_view kSuffix = ".snap";
+constexpr size_t kKeptSnapFiles = 5;  // as in etcd
 
 // etcd's v2 store, in which members before 3.8 look for the members: a tree of named values. What
 // else etcd writes there, of events and counts, its reader leaves as it is where it is missing.
@@ -115,10 +116,11 @@ IoError write_snap_file(base::FileSystem& files, const std::string& folder,
 void remove_snap_files(base::FileSystem& files, const std::string& folder, Index oldest) {
   std::vector<std::string> names;
   if (!files.list(folder, names).ok()) return;
-  for (const std::string& name : names) {
-    const Index index = index_in(name);
+  std::erase_if(names, [](const std::string& name) { return index_in(name) == Index(); });
+  for (size_t i = 0; i < names.size(); ++i) {
+    const bool surplus = i + kKeptSnapFiles < names.size();
     // One that stays is in nobody's way.
-    if (index != Index() && index < oldest) (void)files.remove(folder + "/" + name);
+    if (surplus || index_in(names[i]) < oldest) (void)files.remove(folder + "/" + names[i]);
   }
 }
 

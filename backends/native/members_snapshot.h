@@ -47,7 +47,8 @@ base::IoError keep_for_older(base::FileSystem& files, const std::string& folder,
   return write_snap_file(files, folder, members_snapshot(rows));
 }
 
-// Removes those of which the log, which begins at `oldest`, has no entries any more.
+// Removes those of which the log, which begins at `oldest`, has no entries any more, and all but
+// the newest five.
 void remove_snap_files(base::FileSystem& files, const std::string& folder, Index oldest);
 
 }  // namespace keelson::native

@@ -89,8 +89,12 @@ std::string NativeLog::start(backends::LogListener& listener) {
   make_checkpointer(recovery);
   if (wrong = begin(recovery, founding); !wrong.empty()) return wrong;
   // A log elsewhere may not be there one day: the database file tells that there was one.
-  if (directory_.log_is_elsewhere() && !recovery.has_checkpoint()) error = checkpointer_->save();
-  if (!error.ok()) return "cannot write a first database file: " + error.text();
+  // Otherwise a full disk must not prevent the start, and the schedule tries again.
+  const bool required = directory_.log_is_elsewhere();
+  if (!recovery.has_checkpoint() && (required || options_.keep_database_current)) {
+    error = checkpointer_->save();
+  }
+  if (!error.ok() && required) return "cannot write a first database file: " + error.text();
   running_ = true;
   checkpointer_->start();
   if (!options_.stepped) thread_ = parts_.threads.start("log", [this] { run(); });
@@ -122,14 +126,16 @@ std::string NativeLog::read(backends::LogListener& listener) {
 }
 
 void NativeLog::make_checkpointer(const Recovery& recovery) {
-  CheckpointParts parts{options_,          parts_,     metrics_, directory_, sealing_,
-                        journal_->files(), *listener_, {},       {},         {}};
+  CheckpointParts parts{options_,   parts_, metrics_, directory_, sealing_, journal_->files(),
+                        *listener_, {},     {},       {},         {}};
   parts.saved = [this](wal::SnapshotRecord record) {
     inbox_.run([this, record = std::move(record)]() mutable { saved_ = std::move(record); });
   };
   parts.end_segment = [this] { inbox_.run([this] { end_segment(); }); };
-  parts.applied = [this] { return applied(); };
-  checkpointer_ = std::make_unique<Checkpointer>(std::move(parts), recovery.checkpoint_bytes(),
+  parts.applied = [this] { return Index(applied_); };
+  parts.has_leader = [this] { return leader_ != 0; };
+  checkpointer_ = std::make_unique<Checkpointer>(std::move(parts), recovery.checkpoint_index(),
+                                                 recovery.checkpoint_bytes(),
                                                  recovery.bytes_behind_checkpoint());
 }
 
@@ -268,6 +274,14 @@ void NativeLog::stop() {
   network_.reset();
   journal_->keep_commit(true);
   node_->end();
+  if (options_.keep_database_current) save_last_checkpoint();
+}
+
+// The commit index becomes durable first, so that the file is never ahead of the log.
+void NativeLog::save_last_checkpoint() {
+  if (!journal_->sync()) return;
+  checkpointer_->save_at_stop(Index(commit_));
+  (void)wait_and_turn(base::Duration::zero());  // writes the snapshot record
 }
 
 // --- The log thread ---

@@ -81,6 +81,7 @@ class NativeLog final : public backends::Log, private node::Owner {
   std::string leave_others(core::Restored& out);
   std::string commit_alone(std::vector<core::Entry> entries, core::Restored& out);
   void make_checkpointer(const Recovery& recovery);
+  void save_last_checkpoint();
 
   // --- the log thread ---
   void run();

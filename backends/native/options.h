@@ -42,6 +42,8 @@ struct NativeOptions {
   // A checkpoint is written when the WAL since the last one exceeds the larger of this and the last
   // file's size.
   uint64_t checkpoint_bytes = uint64_t{64} << 20;
+  // Also at the first start, at a stop, and by CheckpointSchedule. Off in tests of WAL replay.
+  bool keep_database_current = true;
   uint64_t segment_bytes = 64'000'000;
   // Entries that are kept in memory for members that lag behind; who needs older ones gets a
   // snapshot.

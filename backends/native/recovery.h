@@ -41,6 +41,7 @@ class Recovery {
   const Metadata& metadata() const { return metadata_; }
   const wal::Recovered& log() const { return log_; }
   bool has_checkpoint() const { return checkpoint_ != nullptr; }
+  Index checkpoint_index() const { return at_; }
   uint64_t checkpoint_bytes() const { return checkpoint_bytes_; }
   // About what the log has behind the checkpoint.
   uint64_t bytes_behind_checkpoint() const;

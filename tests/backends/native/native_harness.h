@@ -202,6 +202,7 @@ class Life {
     options.peer_urls = {"http://localhost:2380"};
     options.segment_bytes = 8192;
     options.checkpoint_bytes = 16384;
+    options.keep_database_current = false;
     return options;
   }
 

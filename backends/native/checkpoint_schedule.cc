@@ -1,0 +1,47 @@
+#include "backends/native/checkpoint_schedule.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace keelson::native {
+
+namespace {
+using std::chrono::seconds;
+
+// Longer than an ordinary election, which a checkpoint would only slow down.
+constexpr base::Duration kLeaderlessDelay = seconds(2);
+// The file that a start finds is of unknown age. The delay lets the member catch up first.
+constexpr base::Duration kStartDelay = seconds(5);
+constexpr base::Duration kRetryDelay = seconds(30);
+}  // namespace
+
+base::Duration CheckpointSchedule::max_age(uint64_t file_bytes) {
+  return seconds(std::min<uint64_t>(30 + 2 * (file_bytes >> 20), 300));
+}
+
+bool CheckpointSchedule::due(base::MonotonicTime now, const Observation& state) {
+  const auto track = [now](std::optional<base::MonotonicTime>& since, bool holds) {
+    since = holds ? std::optional(since.value_or(now)) : std::nullopt;
+  };
+  track(stale_since_, state.stale);
+  track(leaderless_since_, !state.has_leader);
+  if (!state.stale || now < retry_at_) return false;
+  if (leaderless_since_ && now - *leaderless_since_ >= kLeaderlessDelay) return true;
+  return age(now) >= (saved_ ? max_age(state.file_bytes) : kStartDelay);
+}
+
+void CheckpointSchedule::on_saved(base::MonotonicTime started) {
+  stale_since_ = started;
+  retry_at_ = {};
+  saved_ = true;
+}
+
+void CheckpointSchedule::on_failed(base::MonotonicTime now) {
+  retry_at_ = now + kRetryDelay;
+}
+
+base::Duration CheckpointSchedule::age(base::MonotonicTime now) const {
+  return now - stale_since_.value_or(now);
+}
+
+}  // namespace keelson::native
