@@ -8,6 +8,7 @@
 #include "api/base/etcd_version.h"
 #include "backends/bbolt/writer.h"
 #include "backends/crypt/sealed_rows.h"
+#include "backends/member_json.h"
 
 namespace keelson::native {
 
@@ -125,6 +126,7 @@ std::string CheckpointFile::read_meta() {
   });
   if (!wrong.empty()) return wrong;
   if (!found && !empty()) return "the database file has no consistent index";
+  has_storage_version_ = !version.empty() && version != "3.5.0";
   sealed_ = version == crypt::kSealedStorage;
   if (!version.empty() && !sealed_ && version != base::kStorageVersion && version != "3.6.0" &&
       version != "3.5.0") {
@@ -145,8 +147,17 @@ bool CheckpointFile::empty() {
   return !any && damage_.empty();
 }
 
+void CheckpointFile::correct_member(const model::Member& member) {
+  corrected_members_[base::hex_id(member.id.value())] = backends::member_to_json(member);
+}
+
 void CheckpointFile::rows(Bucket bucket, const backends::RowVisitor& visit) {
-  std::string wrong = reader_->rows(backends::bucket_name(bucket), visit);
+  const backends::RowVisitor corrected = [&](std::string_view key, std::string_view value) {
+    const auto row = corrected_members_.find(key);
+    return visit(key, row == corrected_members_.end() ? value : std::string_view(row->second));
+  };
+  std::string wrong =
+      reader_->rows(backends::bucket_name(bucket), bucket == Bucket::kMembers ? corrected : visit);
   if (damage_.empty()) damage_ = std::move(wrong);
 }
 

@@ -2,10 +2,13 @@
 // byte; read back checked.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <memory>
 #include <string>
 
 #include "api/base/file.h"
+#include "api/model/cluster.h"
 #include "backends/bbolt/format.h"
 #include "backends/bbolt/reader.h"
 #include "backends/checkpoint.h"
@@ -46,6 +49,10 @@ class CheckpointFile : public backends::CheckpointReader {
   const std::string& damage() const { return damage_; }
   // Whether rows may be sealed, to be read through a crypt::OpeningReader.
   bool sealed() const { return sealed_; }
+  // Whether etcd 3.6 or later, or Keelson, has marked the file with its layout.
+  bool has_storage_version() const { return has_storage_version_; }
+  // From now on rows() shows this in place of the stored member of the same ID.
+  void correct_member(const model::Member& member);
 
  private:
   std::string read_meta();
@@ -57,6 +64,8 @@ class CheckpointFile : public backends::CheckpointReader {
   Term term_;
   std::string damage_;
   bool sealed_ = false;
+  bool has_storage_version_ = false;
+  std::map<std::string, std::string, std::less<>> corrected_members_;  // rows by key
 };
 
 }  // namespace keelson::native

@@ -7,6 +7,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/check.h"
+#include "api/base/status.h"
 #include "backends/native/conf_change_json.h"
 #include "backends/request_ids.h"
 #include "raft/core/codec.h"
@@ -104,6 +105,7 @@ std::string NativeLog::start(backends::LogListener& listener) {
 // What cannot be served leaves the directory as it is, to the byte.
 std::string NativeLog::take_in(Recovery& recovery, backends::LogListener& listener) {
   std::string wrong = recovery.read();
+  if (wrong.empty()) wrong = base::error_text(recovery.check_membership());
   const bool plain = wrong.empty() && recovery.surely_plain();
   if (wrong.empty() && !plain) wrong = sealing_.start(false);
   if (wrong.empty()) wrong = recovery.hand_out(listener, members_);

@@ -4,8 +4,11 @@
 #include <utility>
 
 #include "api/base/bytes.h"
+#include "api/base/check.h"
+#include "api/base/status.h"
 #include "backends/native/native_log.h"
 #include "backends/native/sent_snapshot.h"
+#include "backends/native/voter_check.h"
 
 namespace keelson::native {
 
@@ -48,6 +51,7 @@ Index NativeLog::applied() {
 }
 
 void NativeLog::on_snapshot_wanted(core::Message message) {
+  KEELSON_CHECK(network_ != nullptr, "a member with peers has a network");
   const MemberId to = message.to;
   std::shared_ptr<const backends::CheckpointSource> source = listener_->checkpoint();
   if (source == nullptr || source->index() < node_->raft().log().before().index) {
@@ -97,10 +101,13 @@ void NativeLog::pass_time() {
 }
 
 bool NativeLog::install(const core::Snapshot& snapshot, const core::HardState& state) {
+  KEELSON_CHECK(snapshot.index > Index(commit_), "a snapshot never takes the state back");
   const wal::SnapshotRecord record{snapshot.index, snapshot.term, true, snapshot.members};
   if (!journal_->restart_behind(record, state)) return false;
   std::unique_ptr<CheckpointFile> checkpoint;
   std::string wrong = checkpointer_->adopt(snapshot.index, checkpoint);
+  if (wrong.empty())
+    wrong = base::error_text(reconcile_voters(snapshot.members, *checkpoint, parts_.logger));
   if (wrong.empty() && commit_ == 0) wrong = refuse_users(*checkpoint);  // it joins
   if (wrong.empty()) wrong = native::install(*checkpoint, sealing_, *listener_, members_);
   if (!wrong.empty()) {

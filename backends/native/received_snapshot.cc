@@ -6,9 +6,11 @@
 
 #include "api/base/bytes.h"
 #include "api/base/digest.h"
+#include "api/base/status.h"
 #include "backends/crypt/passing_file.h"
 #include "backends/crypt/sealed_rows.h"
 #include "backends/native/members_snapshot.h"
+#include "backends/native/voter_check.h"
 
 namespace keelson::native {
 
@@ -130,8 +132,12 @@ std::string ReceivedSnapshot::keep() {
 std::string ReceivedSnapshot::check(std::unique_ptr<base::File> came,
                                     std::unique_ptr<CheckpointFile>& out) const {
   std::string wrong = CheckpointFile::open(std::move(came), out);
-  if (!wrong.empty() || out->index() == message_.snapshot->index) return wrong;
-  return "its file has the state of entry " + std::to_string(out->index().value());
+  if (!wrong.empty()) return wrong;
+  if (out->index() != message_.snapshot->index) {
+    return "its file has the state of entry " + std::to_string(out->index().value());
+  }
+  // Refused here, the snapshot leaves this member's directory as it is.
+  return base::error_text(reconcile_voters(message_.snapshot->members, *out, parts_.system.logger));
 }
 
 std::string ReceivedSnapshot::seal(CheckpointFile& plain) const {

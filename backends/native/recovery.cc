@@ -4,9 +4,12 @@
 #include <utility>
 
 #include "api/base/bytes.h"
+#include "api/base/check.h"
 #include "backends/crypt/sealed_rows.h"
 #include "backends/native/members_snapshot.h"
+#include "backends/native/old_etcd.h"
 #include "backends/native/read_roster.h"
+#include "backends/native/voter_check.h"
 
 namespace keelson::native {
 
@@ -36,6 +39,20 @@ std::string Recovery::read() {
   return wrong.empty() ? check_history(roster) : wrong;
 }
 
+absl::Status Recovery::check_membership() {
+  KEELSON_CHECK(metadata_.member != MemberId() && !delivered_, "after read(), before hand_out()");
+  if (checkpoint_ == nullptr) return absl::OkStatus();
+  if (surely_plain()) {
+    absl::Status status =
+        refuse_old_directory(parts_.files, directory_.log(), log_, *checkpoint_, metadata_.member);
+    if (!status.ok()) return status;
+  }
+  const absl::StatusOr<core::ConfState> state =
+      recover_conf_state(parts_.files, directory_.log(), log_, *checkpoint_);
+  if (!state.ok()) return state.status();
+  return reconcile_voters(*state, *checkpoint_, parts_.logger);
+}
+
 std::string Recovery::read_parts(const std::string& database) {
   if (std::string wrong = open_checkpoint(database); !wrong.empty()) return wrong;
   handed_out_ = at_ = checkpoint_ ? checkpoint_->index() : Index();
@@ -55,6 +72,7 @@ std::string Recovery::find_received() {
 }
 
 std::string Recovery::settle(Directory& directory) {
+  KEELSON_CHECK(delivered_, "nothing is changed before the whole state is loaded");
   if (log_.torn) KEELSON_LOG(parts_.logger, kWarn, "repaired WAL", {"path", directory_.log()});
   if (received_ != Index()) {
     if (std::string wrong = directory.take_received(received_); !wrong.empty()) return wrong;
@@ -149,7 +167,14 @@ void Recovery::go_on_behind_checkpoint(const backends::Roster& roster) {
   }
 }
 
+std::string Recovery::hand_out_rest(backends::LogListener& listener, LogMembers& members) {
+  KEELSON_CHECK(delivered_, "the committed entries come first");
+  return replay(log_.last, listener, members);
+}
+
 std::string Recovery::hand_out(backends::LogListener& listener, LogMembers& members) {
+  KEELSON_CHECK(metadata_.member != MemberId() && !delivered_, "once, after read()");
+  delivered_ = true;
   std::string wrong = checkpoint_ ? refuse_users(*checkpoint_) : "";
   // `migrate` has carried users over, and who was served with them stays so.
   if (!wrong.empty() && metadata_.ours) {
@@ -249,6 +274,7 @@ uint64_t Recovery::bytes_behind_checkpoint() const {
 }
 
 std::string Recovery::restore(const LogMembers& members, core::Restored& out) const {
+  KEELSON_CHECK(delivered_, "Raft continues after the delivered entries");
   const std::vector<wal::EntryPlace>& places = log_.entries;
   size_t begin = position(handed_out_);
   if (members.roster().members.size() > 1) {

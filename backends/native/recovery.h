@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "absl/status/status.h"
 #include "backends/log.h"
 #include "backends/native/checkpoint_file.h"
 #include "backends/native/directory.h"
@@ -36,6 +37,9 @@ class Recovery {
 
   // REQUIRES: the directory is locked.
   std::string read();
+  // Whether the member may take part in its cluster with this directory; see old_etcd.h and
+  // voter_check.h. Reading the data needs no such check. REQUIRES: read().
+  absl::Status check_membership();
   // Nothing in it is sealed, so that no key is needed to hand it out: etcd wrote it.
   bool surely_plain() const;
   const Metadata& metadata() const { return metadata_; }
@@ -56,11 +60,9 @@ class Recovery {
   std::string hand_out(backends::LogListener& listener, LogMembers& members);
   // For who cannot ask the other members: what they have acknowledged may lie behind the last
   // commit that the log knows of. REQUIRES: hand_out().
-  std::string hand_out_rest(backends::LogListener& listener, LogMembers& members) {
-    return replay(log_.last, listener, members);
-  }
+  std::string hand_out_rest(backends::LogListener& listener, LogMembers& members);
   // What Raft goes on from; of the entries those that are not handed out yet, and where there are
-  // other members, some before. REQUIRES: hand_out(), and not empty().
+  // other members, some before. REQUIRES: hand_out().
   std::string restore(const LogMembers& members, core::Restored& out) const;
 
   // Ends what a crash has cut short beside the log's own tail. REQUIRES: hand_out().
@@ -89,6 +91,7 @@ class Recovery {
   wal::Recovered log_;
   std::optional<wal::SnapshotRecord> ahead_;
   Index handed_out_;
+  bool delivered_ = false;  // hand_out() was called
 };
 
 }  // namespace keelson::native
