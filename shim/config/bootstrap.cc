@@ -53,7 +53,9 @@ bool has_duplicates(const std::map<std::string, std::vector<std::string>>& membe
 
 }  // namespace
 
-std::string check_bootstrap(const Config& config, std::vector<InitialMember>& out) {
+std::string check_bootstrap(
+    const Config& config, std::vector<InitialMember>& out,
+    const std::function<bool(const std::vector<std::string>& urls)>& is_own) {
   const bool joins = config.values.text("initial-cluster-state") == "existing";
   if (joins && config.backend != "native") {
     return "--initial-cluster-state=existing is refused: members join only with --backend=native";
@@ -78,7 +80,7 @@ std::string check_bootstrap(const Config& config, std::vector<InitialMember>& ou
   bool same = std::equal(
       given.begin(), given.end(), advertised.begin(), advertised.end(),
       [](const std::string& a, const std::string& b) { return canonical(a) == canonical(b); });
-  same = same || (config.found_by_address && given.size() == advertised.size());
+  same = same || (is_own && is_own(given));
   if (!same) {
     std::string extra;
     for (const std::string& url : given) {

@@ -66,8 +66,6 @@ struct Config {
   std::vector<Url> advertise_client, advertise_peer;
   std::string initial_cluster, cluster_token;
   Discovery discovery;
-  // The initial cluster has this member by another name of its address.
-  bool found_by_address = false;
   base::Duration heartbeat{0}, election_timeout{0};
   base::Limits limits;
   base::Duration keepalive_min_time{0}, keepalive_interval{0}, keepalive_timeout{0};
@@ -121,8 +119,11 @@ Outcome load(const Sources& sources);
 
 // What a member without data must find right before it makes a cluster or joins one:
 // --initial-cluster names this member, with its own addresses, and no address twice. Gives all
-// members. Returns "" or an error in etcd's words.
-std::string check_bootstrap(const Config& config, std::vector<InitialMember>& members);
+// members. Returns "" or an error in etcd's words. Where this member's URLs there are spelled
+// differently from the advertised ones, `is_own` decides whether they mean the same addresses.
+std::string check_bootstrap(
+    const Config& config, std::vector<InitialMember>& members,
+    const std::function<bool(const std::vector<std::string>& urls)>& is_own = nullptr);
 
 // "https" client addresses need a key and a certificate. "" or an error in etcd's words.
 std::string check_listeners(const Config& config);

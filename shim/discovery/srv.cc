@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "api/base/status.h"
 #include "raft/peer/headers.h"
 #include "shim/discovery/dns.h"
 
@@ -18,16 +19,16 @@ struct OwnUrl {
 
 class Search {
  public:
-  explicit Search(const SrvQuestion& question) : question_(question) {}
+  Search(const SrvQuestion& question, base::Logger& logger)
+      : question_(question), resolver_(logger, question.resolver) {}
 
   std::string find_self() {
     for (const std::string& url : question_.peer_urls) {
       const std::optional<base::HttpTarget> target = peer::parse_url(url);
       if (!target) return "\"" + url + "\" is no peer URL";
-      std::string address;
-      std::string wrong = find_address(target->host, target->port, address);
-      if (!wrong.empty()) return wrong;
-      own_[address] = {url, target->tls};
+      const absl::StatusOr<std::string> address = resolver_.address(target->host, target->port);
+      if (!address.ok()) return base::error_text(address.status());
+      own_[*address] = {url, target->tls};
     }
     return "";
   }
@@ -41,15 +42,14 @@ class Search {
         find_services("_" + service + "._tcp." + question_.domain, question_.local_server, records);
     const size_t before = members.size();
     for (const Service& record : records) {
-      std::string address;
-      const std::string lost = find_address(record.host, record.port, address);
-      if (!lost.empty()) {
-        wrong = lost;
+      const absl::StatusOr<std::string> address = resolver_.address(record.host, record.port);
+      if (!address.ok()) {
+        wrong = base::error_text(address.status());
         continue;
       }
       const std::string url =
           (tls ? "https://" : "http://") + record.host + ":" + std::to_string(record.port);
-      const auto own = own_.find(address);
+      const auto own = own_.find(*address);
       const std::string name = own != own_.end() ? question_.name : std::to_string(unnamed_++);
       if (own != own_.end() && own->second.tls != tls) {
         wrong = "bootstrap at " + url + " from DNS for " + service +
@@ -64,6 +64,7 @@ class Search {
 
  private:
   const SrvQuestion& question_;
+  Resolver resolver_;
   std::map<std::string, OwnUrl> own_;  // by address
   int unnamed_ = 0;
 };
@@ -71,7 +72,7 @@ class Search {
 }  // namespace
 
 std::string cluster_by_srv(const SrvQuestion& question, base::Logger& logger, std::string& out) {
-  Search search(question);
+  Search search(question, logger);
   if (std::string wrong = search.find_self(); !wrong.empty()) return wrong;
   std::vector<std::string> members;
   std::string wrong;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/base/log.h"
+#include "shim/discovery/resolver.h"
 
 namespace keelson::discovery {
 
@@ -16,6 +17,7 @@ struct SrvQuestion {
   std::string name;                    // of this member
   std::vector<std::string> peer_urls;  // by whose addresses it finds itself among the records
   uint16_t local_server = 0;           // as find_services() has it
+  ResolverOptions resolver = {};       // of the hosts
 };
 
 // "" or a sentence. `out` is what --initial-cluster takes; members that are not this one are called

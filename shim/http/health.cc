@@ -40,7 +40,20 @@ std::string alarm_reason(model::Store& store, const std::vector<std::string>& ex
   }
   return "";
 }
+
+transport::HttpResponse health_response(const std::string& reason) {
+  if (!reason.empty()) return text(503, R"({"health":"false","reason":")" + reason + "\"}\n");
+  return {200, {{"content-type", "text/plain; charset=utf-8"}}, R"({"health":"true","reason":""})"};
+}
 }  // namespace
+
+transport::HttpResponse while_starting(std::string_view path, const Query& query) {
+  if (path == "/livez" || path == "/livez/serializable_read") return text(200, "ok\n");
+  // The serializable form is the liveness probe of older kubeadm manifests.
+  if (path == "/health")
+    return health_response(query.first("serializable") == "true" ? "" : "STARTING");
+  return text(503, "the server is starting; its log says what it waits for\n");
+}
 
 Health::Health(model::Store& store, base::Logger& logger, base::Registry& metrics,
                std::function<std::string()> encryption_fault)
@@ -90,13 +103,11 @@ void Health::read_through_log(base::Done<model::Error> done) {
 void Health::answer_health(std::string reason, const Respond& respond) {
   if (reason.empty()) {
     successes_.add();
-    respond(
-        {200, {{"content-type", "text/plain; charset=utf-8"}}, R"({"health":"true","reason":""})"});
-    return;
+  } else {
+    failures_.add();
+    KEELSON_LOG(logger_, kWarn, "serving /health false", {"reason", reason});
   }
-  failures_.add();
-  KEELSON_LOG(logger_, kWarn, "serving /health false", {"reason", reason});
-  respond(text(503, R"({"health":"false","reason":")" + reason + "\"}\n"));
+  respond(health_response(reason));
 }
 
 void Health::health(const Query& query, Respond respond) {

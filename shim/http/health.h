@@ -19,6 +19,10 @@ namespace keelson::http {
 
 using Respond = std::function<void(transport::HttpResponse)>;
 
+// The response to a GET while the server recovers or waits for a quorum or a KMS plugin: it is
+// alive, since a restart would not help, but not ready.
+transport::HttpResponse while_starting(std::string_view path, const Query& query);
+
 // Thread-safe; nothing blocks: checks that wait answer later.
 class Health {
  public:

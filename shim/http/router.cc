@@ -1,9 +1,12 @@
 #include "shim/http/router.h"
 
 #include <algorithm>
+#include <atomic>
 #include <functional>
+#include <optional>
 #include <utility>
 
+#include "api/base/check.h"
 #include "api/base/etcd_version.h"
 #include "shim/http/encoding.h"
 #include "shim/http/health.h"
@@ -55,17 +58,22 @@ std::string host_only(const std::string& host) {
 
 class Router {
  public:
-  Router(model::Store& store, model::Cluster& cluster, base::Logger& logger,
-         base::Registry& metrics, HttpOptions options)
-      : cluster_(cluster),
-        store_(store),
+  Router(base::Logger& logger, base::Registry& metrics, HttpOptions options)
+      : logger_(logger),
         metrics_(metrics),
         pages_(metrics.counter("promhttp_metric_handler_requests_total",
                                "Metrics pages answered, by status.", {{"code", "200"}})),
         pages_now_(metrics.gauge("promhttp_metric_handler_requests_in_flight",
                                  "Metrics pages under way, this one among them.")),
-        health_(store, logger, metrics, options.encryption_fault),
         options_(std::move(options)) {}
+
+  void on_ready(model::Store& store, model::Cluster& cluster) {
+    KEELSON_CHECK(!ready_, "the start ends once");
+    store_ = &store;
+    cluster_ = &cluster;
+    health_.emplace(store, logger_, metrics_, options_.encryption_fault);
+    ready_ = true;
+  }
 
   void serve_client(HttpRequest request, Respond respond) {
     if (!host_allowed(request)) {
@@ -152,20 +160,21 @@ class Router {
   }
 
   void get(std::string_view path, const Query& query, Respond respond) {
-    if (path == "/health") return health_.health(query, std::move(respond));
+    if (!ready_) return respond(while_starting(path, query));
+    if (path == "/health") return health_->health(query, std::move(respond));
     if (path == "/version") return version(respond);
     if (path == "/debug/vars") return vars(respond);
     bool live = path.starts_with("/livez");
     std::string_view rest = path.substr(live ? 6 : 7);
     std::string_view check = rest.empty() ? rest : rest.substr(1);
     if (!rest.empty() && check.empty()) return respond(not_found());
-    live ? health_.livez(check, query, std::move(respond))
-         : health_.readyz(check, query, std::move(respond));
+    live ? health_->livez(check, query, std::move(respond))
+         : health_->readyz(check, query, std::move(respond));
   }
 
   void version(const Respond& respond) {
-    std::string cluster = cluster_.cluster_version();
-    std::string storage = store_.status().storage_version;
+    std::string cluster = cluster_->cluster_version();
+    std::string storage = store_->status().storage_version;
     respond({200,
              {{"content-type", "application/json"}},
              R"({"etcdserver":")" + std::string(base::kEtcdVersion) + R"(","etcdcluster":")" +
@@ -176,29 +185,32 @@ class Router {
   void vars(const Respond& respond) {
     respond({200,
              {{"content-type", "application/json; charset=utf-8"}},
-             debug_vars(options_.vars ? options_.vars() : Vars(), store_.status(),
-                        cluster_.local_id())});
+             debug_vars(options_.vars ? options_.vars() : Vars(), store_->status(),
+                        cluster_->local_id())});
   }
 
-  model::Cluster& cluster_;
-  model::Store& store_;
+  base::Logger& logger_;
   base::Registry& metrics_;
   base::Counter& pages_;
   base::Gauge& pages_now_;
-  Health health_;
   HttpOptions options_;
+  std::atomic<bool> ready_{false};  // what follows is set
+  model::Store* store_ = nullptr;
+  model::Cluster* cluster_ = nullptr;
+  std::optional<Health> health_;
 };
 }  // namespace
 
-Handlers make_handlers(model::Store& store, model::Cluster& cluster, base::Logger& logger,
-                       base::Registry& metrics, HttpOptions options) {
-  auto router = std::make_shared<Router>(store, cluster, logger, metrics, std::move(options));
-  return {[router](HttpRequest request, Respond respond) {
-            router->serve_client(std::move(request), std::move(respond));
-          },
-          [router](const HttpRequest& request, Respond respond) {
-            router->serve_metrics(request, std::move(respond));
-          }};
+Handlers make_handlers(base::Logger& logger, base::Registry& metrics, HttpOptions options) {
+  auto router = std::make_shared<Router>(logger, metrics, std::move(options));
+  return {
+      [router](HttpRequest request, Respond respond) {
+        router->serve_client(std::move(request), std::move(respond));
+      },
+      [router](const HttpRequest& request, Respond respond) {
+        router->serve_metrics(request, std::move(respond));
+      },
+      [router](model::Store& store, model::Cluster& cluster) { router->on_ready(store, cluster); }};
 }
 
 }  // namespace keelson::http

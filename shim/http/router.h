@@ -31,10 +31,12 @@ struct Handlers {
   // Of the --listen-metrics-urls listeners: /metrics, /health, /livez and /readyz with their single
   // checks, for any host, without CORS.
   transport::HttpHandler metrics;
+  // Ends the start, during which /metrics and the liveness probes succeed and all else answers 503.
+  // Called once; both outlive the last request.
+  std::function<void(model::Store&, model::Cluster&)> on_ready;
 };
 
 // All references outlive the handlers.
-Handlers make_handlers(model::Store& store, model::Cluster& cluster, base::Logger& logger,
-                       base::Registry& metrics, HttpOptions options);
+Handlers make_handlers(base::Logger& logger, base::Registry& metrics, HttpOptions options);
 
 }  // namespace keelson::http

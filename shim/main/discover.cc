@@ -6,9 +6,11 @@
 #include <vector>
 
 #include "api/base/bytes.h"
+#include "api/base/status.h"
 #include "api/base/wire.h"
 #include "backends/native/member_id.h"
 #include "shim/discovery/registry.h"
+#include "shim/discovery/resolver.h"
 #include "shim/discovery/srv.h"
 #include "shim/main/channel.h"
 #include "shim/main/client_target.h"
@@ -102,15 +104,46 @@ std::string by_srv(config::Config& config, base::Logger& logger) {
     config.peer_tls.server_name = config.discovery.srv_domain;
   }
   config.initial_cluster = std::move(cluster);
-  config.found_by_address = true;
   return "";
+}
+
+// A member whose first start was cut short may have a log without an entry yet: it bootstraps too,
+// if the flags still give the IDs in its log. Otherwise the log says who the members are.
+absl::Status set_founders(const config::Config& config, base::Logger& logger, ServeOptions& out) {
+  absl::StatusOr<bool> same = true;
+  const auto is_own = [&](const std::vector<std::string>& urls) {
+    if (!out.initialized) same = discovery::Resolver(logger).same_urls(urls, out.peer_urls);
+    return same.value_or(false);
+  };
+  std::vector<config::InitialMember> members;
+  std::string error = config::check_bootstrap(config, members, is_own);
+  if (!same.ok()) error += " (" + base::error_text(same.status()) + ")";
+  const bool joins = config.values.text("initial-cluster-state") == "existing";
+  if (out.initialized && (joins || !error.empty())) return absl::OkStatus();
+  for (config::InitialMember& member : members) {
+    if (member.name == config.name && !out.initialized) out.peer_urls = member.peer_urls;
+    out.founders.push_back({{}, std::move(member.name), std::move(member.peer_urls), {}, false});
+  }
+  out.joins = joins;
+  return base::to_status(error, absl::StatusCode::kInvalidArgument);
 }
 
 }  // namespace
 
-std::string discover(config::Config& config, base::Digests& digests, base::Logger& logger) {
-  if (!config.discovery.endpoints.empty()) return by_registry(config, digests, logger);
-  return config.discovery.srv_domain.empty() ? "" : by_srv(config, logger);
+absl::Status discover(config::Config config, base::Digests& digests, base::Logger& logger,
+                      ServeOptions& out) {
+  std::string error;
+  if (out.initialized && config.discovery.asked_for()) {
+    KEELSON_LOG(logger, kWarn, "discovery is ignored since cluster already initialized");
+  } else if (!config.discovery.endpoints.empty()) {
+    error = by_registry(config, digests, logger);
+  } else if (!config.discovery.srv_domain.empty()) {
+    error = by_srv(config, logger);
+  }
+  if (!error.empty()) return absl::UnavailableError(error);
+  out.cluster_token = config.cluster_token;
+  out.peer_client_tls.server_name = config.peer_tls.server_name;
+  return set_founders(config, logger, out);
 }
 
 }  // namespace keelson::main

@@ -1,16 +1,18 @@
-// Finds the members of a new cluster where --discovery-* say that they are.
+// Finds the initial members of the cluster: by --initial-cluster, or where --discovery-* say.
 #pragma once
 
-#include <string>
-
+#include "absl/status/status.h"
 #include "api/base/digest.h"
 #include "api/base/log.h"
 #include "shim/config/config.h"
+#include "shim/main/serve.h"
 
 namespace keelson::main {
 
-// Does nothing without such flags. Blocks until the cluster is complete: `config` then has it as if
-// --initial-cluster had named it. "" or a sentence for the operator.
-std::string discover(config::Config& config, base::Digests& digests, base::Logger& logger);
+// Sets `founders`, `joins` and what discovery implies in `out`, which serve_options() has filled.
+// At a first start it blocks until discovery is complete and this member's names resolve. Fails
+// if discovery does, or if the initial cluster does not have this member with its own addresses.
+absl::Status discover(config::Config config, base::Digests& digests, base::Logger& logger,
+                      ServeOptions& out);
 
 }  // namespace keelson::main

@@ -99,35 +99,35 @@ void notify_ready(base::Logger& logger) {
 }
 
 // One record of what the server runs with, under etcd's names.
-void log_settings(const config::Config& config, const ServeOptions& options, bool initialized,
-                  base::Logger& logger) {
+void log_settings(const config::Config& config, const ServeOptions& options, base::Logger& logger) {
   const config::Values& values = config.values;
-  KEELSON_LOG(
-      logger, kInfo, "starting an etcd server", {"etcd-version", base::kEtcdVersion},
-      {"keelson-version", KEELSON_VERSION}, {"backend", options.backend},
-      {"member-initialized", initialized}, {"name", config.name}, {"data-dir", config.data_dir},
-      {"heartbeat-interval", config.heartbeat}, {"election-timeout", config.election_timeout},
-      {"snapshot-count", values.number("snapshot-count")},
-      {"snapshot-catchup-entries", values.number("snapshot-catchup-entries")},
-      {"initial-advertise-peer-urls", config::texts_of(config.advertise_peer)},
-      {"listen-peer-urls", config::texts_of(config.listen_peer)},
-      {"advertise-client-urls", options.client_urls},
-      {"listen-client-urls", options.listen_client_urls},
-      {"listen-metrics-urls", options.listen_metrics_urls}, {"cors", config.cors},
-      {"host-whitelist", config.host_whitelist}, {"initial-cluster", config.initial_cluster},
-      {"initial-cluster-state", values.text("initial-cluster-state")},
-      {"initial-cluster-token", config.cluster_token},
-      {"quota-backend-bytes", values.integer("quota-backend-bytes")},
-      {"auto-compaction-mode", values.text("auto-compaction-mode")},
-      {"auto-compaction-retention", values.text("auto-compaction-retention")},
-      {"memory-limit-bytes", options.memory_limit_bytes},
-      {"max-request-bytes", static_cast<uint64_t>(config.limits.max_request_bytes)},
-      {"max-concurrent-streams", uint64_t{config.limits.max_concurrent_streams}},
-      {"feature-gates", values.text("feature-gates")}, {"v2-deprecation", "write-only"});
+  KEELSON_LOG(logger, kInfo, "starting an etcd server", {"etcd-version", base::kEtcdVersion},
+              {"keelson-version", KEELSON_VERSION}, {"backend", options.backend},
+              {"member-initialized", options.initialized}, {"name", config.name},
+              {"data-dir", config.data_dir}, {"heartbeat-interval", config.heartbeat},
+              {"election-timeout", config.election_timeout},
+              {"snapshot-count", values.number("snapshot-count")},
+              {"snapshot-catchup-entries", values.number("snapshot-catchup-entries")},
+              {"initial-advertise-peer-urls", config::texts_of(config.advertise_peer)},
+              {"listen-peer-urls", config::texts_of(config.listen_peer)},
+              {"advertise-client-urls", options.client_urls},
+              {"listen-client-urls", options.listen_client_urls},
+              {"listen-metrics-urls", options.listen_metrics_urls}, {"cors", config.cors},
+              {"host-whitelist", config.host_whitelist},
+              {"initial-cluster", config.initial_cluster},
+              {"initial-cluster-state", values.text("initial-cluster-state")},
+              {"initial-cluster-token", config.cluster_token},
+              {"quota-backend-bytes", values.integer("quota-backend-bytes")},
+              {"auto-compaction-mode", values.text("auto-compaction-mode")},
+              {"auto-compaction-retention", values.text("auto-compaction-retention")},
+              {"memory-limit-bytes", options.memory_limit_bytes},
+              {"max-request-bytes", static_cast<uint64_t>(config.limits.max_request_bytes)},
+              {"max-concurrent-streams", uint64_t{config.limits.max_concurrent_streams}},
+              {"feature-gates", values.text("feature-gates")}, {"v2-deprecation", "write-only"});
 }
 
 // Serves until a signal. Returns the exit code, or minus the signal to die by.
-int run(config::Config config, base::Clock& clock, base::Logger& logger) {
+int run(const config::Config& config, base::Clock& clock, base::Logger& logger) {
   auto files = os::make_posix_file_system();
   bool initialized = false;
   if (config.backend == "native") {
@@ -137,17 +137,11 @@ int run(config::Config config, base::Clock& clock, base::Logger& logger) {
   }
   ServeOptions options;
   os::OpenSslDigests digests;
-  std::string error;
-  if (initialized && config.discovery.asked_for()) {
-    KEELSON_LOG(logger, kWarn, "discovery is ignored since cluster already initialized");
-  } else {
-    error = discover(config, digests, logger);
-  }
-  if (error.empty()) error = serve_options(config, initialized, os::memory_bound(), options);
+  std::string error = serve_options(config, initialized, os::memory_bound(), options);
   if (!error.empty()) return fail_start(error, logger);
   bound_connections(os::descriptor_limit(), options);
 
-  log_settings(config, options, initialized, logger);
+  log_settings(config, options, logger);
 
   os::SystemThreads threads("log");
   auto random = os::make_system_random();
@@ -159,6 +153,7 @@ int run(config::Config config, base::Clock& clock, base::Logger& logger) {
   std::optional<os::Signals> signals;
   int signal = 0;
   Lifecycle lifecycle;
+  lifecycle.discover = [&](ServeOptions& out) { return discover(config, digests, logger, out); };
   lifecycle.before_ready = [&] { signals.emplace(); };
   lifecycle.ready = [&] { notify_ready(logger); };
   lifecycle.wait_for_stop = [&] {
@@ -166,7 +161,7 @@ int run(config::Config config, base::Clock& clock, base::Logger& logger) {
     KEELSON_LOG(logger, kInfo, "received signal; shutting down",
                 {"signal", os::Signals::name_of(signal)});
   };
-  error = serve(options, runtime, lifecycle);
+  error = serve(std::move(options), runtime, lifecycle);
   if (!error.empty()) return fail_start(error, logger);
   return -signal;
 }
@@ -197,7 +192,7 @@ int start(int argc, char** argv) {
   }
   log_arguments(argc, argv, *chosen);
   write_notes(outcome.notes, *chosen);
-  int result = run(std::move(outcome.config), clock, *chosen);
+  int result = run(outcome.config, clock, *chosen);
   return result;
 }
 

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "api/base/status.h"
 #include "backends/memory/memory_log.h"
 #include "backends/native/native_log.h"
 #include "backends/postgres/postgres_database.h"
@@ -29,9 +30,9 @@ std::string make_native(const ServeOptions& options, const Runtime& runtime, cry
   native::NativeOptions log_options = native_options(options);
   log_options.seed = runtime.random.next();
   if (options.joins) {
-    backends::Identity place;
-    if (std::string wrong = find_place(options, runtime, place); !wrong.empty()) return wrong;
-    log_options.joins = place;
+    const absl::StatusOr<backends::Identity> place = find_place(options, runtime);
+    if (!place.ok()) return base::error_text(place.status());
+    log_options.joins = *place;
   }
   out = std::make_unique<native::NativeLog>(
       std::move(log_options),

@@ -132,21 +132,6 @@ void set_transport(const config::Config& config, ServeOptions& out) {
   set_peer_tls(config, out);
 }
 
-// The cluster that a member without data makes or joins. One whose start was cut short may have a
-// log without an entry yet: it makes the cluster too. Otherwise the log says who the members are.
-std::string set_founders(const config::Config& config, bool initialized, ServeOptions& out) {
-  std::vector<config::InitialMember> members;
-  std::string error = config::check_bootstrap(config, members);
-  const bool joins = config.values.text("initial-cluster-state") == "existing";
-  if (initialized && (joins || !error.empty())) return "";
-  for (config::InitialMember& member : members) {
-    if (member.name == config.name) out.peer_urls = member.peer_urls;
-    out.founders.push_back({{}, std::move(member.name), std::move(member.peer_urls), {}, false});
-  }
-  out.joins = joins;
-  return error;
-}
-
 }  // namespace
 
 os::LogOptions log_options(const config::LogConfig& config) {
@@ -176,6 +161,7 @@ std::string serve_options(const config::Config& config, bool initialized,
                           const os::MemoryBound& memory, ServeOptions& out) {
   out.backend = config.backend;
   out.sql = {config.sql.url, config.sql.schema, config.sql.listen};
+  out.initialized = initialized;
   out.name = config.name;
   out.data_dir = config.data_dir;
   out.wal_dir = config.wal_dir;
@@ -209,7 +195,6 @@ std::string serve_options(const config::Config& config, bool initialized,
   out.listen_peer_urls = config::texts_of(config.listen_peer);
   set_transport(config, out);
   std::string error = config::check_listeners(config);
-  if (error.empty()) error = set_founders(config, initialized, out);
   if (error.empty()) error = set_memory(config, memory, out);
   bool http_apart = !config.listen_client_http.empty();
   if (error.empty()) {

@@ -15,7 +15,7 @@ namespace keelson::main {
 os::LogOptions log_options(const config::LogConfig& config);
 
 // "" or why the server cannot start as configured: addresses without certificates, ports that are
-// none, an initial cluster that is not this member alone, a memory limit beyond what there is.
+// none, a memory limit beyond what there is.
 // `initialized`: the data folder holds a member already, whose ids no flag changes any more.
 std::string serve_options(const config::Config& config, bool initialized,
                           const os::MemoryBound& memory, ServeOptions& out);

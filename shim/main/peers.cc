@@ -3,9 +3,11 @@
 #include <utility>
 
 #include "backends/member_json.h"
+#include "raft/peer/headers.h"
 #include "raft/peer/pages.h"
 #include "shim/main/early_client.h"
 #include "shim/main/lease_calls.h"
+#include "shim/main/peer_reports.h"
 #include "shim/main/promotion.h"
 #include "shim/members/hash_checks.h"
 #include "shim/transport/self_signed.h"
@@ -41,7 +43,7 @@ class Peers::Link final : public node::Network {
     if (client_ == nullptr) return error;
     peers_.routes_ = network_.routes();
     network_.start(*client_, inbound);
-    peers_.server_->start();
+    peers_.connected_ = true;
     peers_.set_client(client_.get());
     return "";
   }
@@ -69,12 +71,18 @@ Peers::Peers(const ServeOptions& options, const Runtime& runtime)
   transport::ServerOptions server = options.transport;
   server.io_threads = 1;
   const auto pages = [this](base::HttpRequest request, auto respond) {
-    pages_(std::move(request), std::move(respond));
+    if (connected_) return pages_(std::move(request), std::move(respond));
+    if (const auto id = peer::parse_id(peer::header(request.headers, "x-raft-to")))
+      dialled_as_ = id->value();
+    respond(starting_response(options_.initialized));
   };
-  const auto routes = [this](const base::HttpRequest& head) { return routes_(head); };
+  const auto routes = [this](const base::HttpRequest& head) {
+    return connected_ ? routes_(head) : base::HttpStreamHandler();
+  };
   server_ = transport::Server::make(server, {methods_, pages, runtime.threads, runtime.clock,
                                              runtime.logger, runtime.metrics, routes});
   fault_ = listen();
+  if (fault_.empty()) server_->start();
 }
 
 Peers::~Peers() = default;

@@ -1,10 +1,12 @@
 // The side of a member that faces the other members: a server on the peer URLs, and raft/peer on
 // it.
 //
-// The addresses are taken before the log is opened; what is served there waits until the log knows
-// who this member is. One that is alone goes on without them: nobody can join it then.
+// The addresses are taken before the log is opened; until it knows who this member is, requests are
+// told that the member is starting. One that is alone goes on without them: nobody can join it
+// then.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 
@@ -37,11 +39,15 @@ class Peers final : private peer::ClusterView {
   // As native::Connect. Null: this member cannot be reached, and the log says why.
   std::unique_ptr<node::Network> connect(const backends::Identity& identity,
                                          node::Inbound& inbound);
+  // "" or why the peer URLs cannot be served.
+  const std::string& listen_error() const { return fault_; }
   // "" or why this member must not take part, which it finds out when it is to be connected.
   const std::string& refusal() const { return refusal_; }
 
   // --- thread-safe; without a network the answer comes at once ---
 
+  // The ID under which a peer last dialled this member before connect(); 0 if none did.
+  MemberId dialled_as() const { return MemberId(dialled_as_); }
   // As store::MemberOptions has them.
   void promote_there(const model::Member& leader, MemberId learner, base::Done<model::Error> done);
   void ask_lease(const model::Member& leader, const store::LeaseQuestion& question,
@@ -71,6 +77,8 @@ class Peers final : private peer::ClusterView {
   const transport::MethodTable methods_;  // none
   base::HttpHandler pages_;
   base::HttpStreamRoutes routes_;
+  std::atomic<bool> connected_{false};  // pages_ and routes_ are set
+  std::atomic<uint64_t> dialled_as_{0};
   std::unique_ptr<transport::Server> server_;
   std::string fault_;    // why there is no server
   std::string refusal_;  // why there must be none

@@ -5,12 +5,15 @@
 #include <future>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "api/base/bytes.h"
+#include "api/base/status.h"
 #include "backends/crypt/control.h"
 #include "backends/crypt/sealed_snapshot.h"
 #include "backends/native/checkpoint_file.h"
 #include "backends/store/make_store.h"
 #include "shim/main/care.h"
+#include "shim/main/join.h"
 #include "shim/main/kms_calls.h"
 #include "shim/main/make_log.h"
 #include "shim/main/make_server.h"
@@ -100,6 +103,13 @@ void add_methods(transport::MethodTable& table, rpc::ServiceContext& context, wa
 
 // The servers of the process, which share one set of services.
 struct FrontEnd {
+  void drain(base::Duration grace) const {
+    clients->drain(grace);
+    if (metrics) metrics->drain(base::Duration(0));
+  }
+
+  transport::MethodTable methods;
+  http::Handlers http;
   std::unique_ptr<transport::Server> clients;
   std::unique_ptr<transport::Server> metrics;  // null without --listen-metrics-urls
 };
@@ -113,9 +123,7 @@ std::string listen_all(transport::Server& server, const std::vector<transport::L
 }
 
 // Addresses are taken before the log is: a taken port must not cost a recovery.
-std::string make_front_end(const ServeOptions& options, const Runtime& runtime,
-                           const transport::MethodTable& methods, const http::Handlers& http,
-                           FrontEnd& out) {
+std::string make_front_end(const ServeOptions& options, const Runtime& runtime, FrontEnd& out) {
   static const transport::MethodTable kNoMethods;
   KEELSON_LOG(runtime.logger, kInfo, "configuring client listeners",
               {"listen-client-urls", options.listen_client_urls});
@@ -123,15 +131,15 @@ std::string make_front_end(const ServeOptions& options, const Runtime& runtime,
   std::string wrong =
       transport::provide_self_signed(tls, runtime.files, runtime.clock, runtime.logger);
   if (!wrong.empty()) return wrong;
-  out.clients = make_client_server(options, runtime, methods, http.clients);
+  out.clients = make_client_server(options, runtime, out.methods, out.http.clients);
   wrong = listen_all(*out.clients, options.client_listeners, tls);
   if (!wrong.empty() || options.metrics_listeners.empty()) return wrong;
   transport::ServerOptions one_thread = options.transport;
   one_thread.io_threads = 1;
   one_thread.max_connections = options.metrics_connections;
-  out.metrics = transport::Server::make(
-      one_thread,
-      {kNoMethods, http.metrics, runtime.threads, runtime.clock, runtime.logger, runtime.metrics});
+  out.metrics =
+      transport::Server::make(one_thread, {kNoMethods, out.http.metrics, runtime.threads,
+                                           runtime.clock, runtime.logger, runtime.metrics});
   return listen_all(*out.metrics, options.metrics_listeners, tls);
 }
 
@@ -208,29 +216,20 @@ std::string run_front_end(const ServeOptions& options, const Runtime& runtime,
   log_member(options, store, runtime.logger);
   add_member_metrics(store.cluster(), runtime.metrics);
   lifecycle.before_ready();
+  front_end.http.on_ready(store.store(), store.cluster());
   front_end.clients->start();
-  if (front_end.metrics) front_end.metrics->start();
   log_serving(options, *front_end.clients, runtime.logger);
   lifecycle.ready();
   lifecycle.wait_for_stop();
   log_closing("closing etcd server", options, runtime.logger);
   hand_over(backend.log, patience);
-  front_end.clients->drain(patience);
-  if (front_end.metrics) front_end.metrics->drain(base::Duration(0));
+  front_end.drain(patience);
   return "";
 }
-}  // namespace
 
-std::string serve(const ServeOptions& options, const Runtime& runtime, const Lifecycle& lifecycle) {
-  if (options.memory_limit_bytes != 0 && options.quota_bytes > options.memory_limit_bytes) {
-    KEELSON_LOG(runtime.logger, kWarn, "the memory limit is reached before the backend quota",
-                {"quota-size-bytes", options.quota_bytes},
-                {"memory-limit-bytes", options.memory_limit_bytes});
-  }
-  KmsCalls kms(runtime.clock);
-  crypt::Keeper keeper(
-      {.file = options.encryption_file, .storage_prefix = options.encryption_prefix},
-      {runtime.files, runtime.digests, runtime.clock, runtime.logger, runtime.metrics, &kms});
+// Starts the store behind a front end that serves probes already, and stops both.
+std::string run_store(const ServeOptions& options, const Runtime& runtime,
+                      const Lifecycle& lifecycle, crypt::Keeper& keeper, FrontEnd& front_end) {
   std::unique_ptr<Peers> peers;
   if (options.backend == "native") peers = std::make_unique<Peers>(options, runtime);
   const auto connect = [&peers](const backends::Identity& identity, node::Inbound& inbound) {
@@ -251,15 +250,16 @@ std::string serve(const ServeOptions& options, const Runtime& runtime, const Lif
   rpc::ServiceContext context{
       store->store(), store->cluster(), options.limits,  runtime.clock,
       runtime.logger, runtime.metrics,  runtime.digests, options.shown_quota_bytes()};
-  transport::MethodTable methods;
   crypt::Control encryption(keeper, runtime.threads);
-  add_methods(methods, context, hub, encryption);
-  http::HttpOptions http_options = options.http;
-  http_options.encryption_fault = [&keeper] { return keeper.complaint(); };
-  const http::Handlers http = http::make_handlers(store->store(), store->cluster(), runtime.logger,
-                                                  runtime.metrics, std::move(http_options));
-  FrontEnd front_end;
-  wrong = make_front_end(options, runtime, methods, http, front_end);
+  add_methods(front_end.methods, context, hub, encryption);
+  // Handlers and metrics refer to everything above, so the servers end first.
+  const absl::Cleanup close_front_end = [&front_end] {
+    front_end.clients.reset();
+    front_end.metrics.reset();
+  };
+  if (peers && !options.initialized && !options.joins) {
+    wrong = base::error_text(await_bootstrap(options, runtime, *peers));
+  }
   if (wrong.empty()) wrong = store->start();
   if (peers && !peers->refusal().empty()) wrong = peers->refusal();
   if (wrong.empty()) wrong = members::too_old_for(store->cluster().cluster_version());
@@ -277,6 +277,30 @@ std::string serve(const ServeOptions& options, const Runtime& runtime, const Lif
   keeper.stop();
   if (wrong.empty()) log_closing("closed etcd server", options, runtime.logger);
   return wrong;
+}
+}  // namespace
+
+std::string serve(ServeOptions options, const Runtime& runtime, const Lifecycle& lifecycle) {
+  if (options.memory_limit_bytes != 0 && options.quota_bytes > options.memory_limit_bytes) {
+    KEELSON_LOG(runtime.logger, kWarn, "the memory limit is reached before the backend quota",
+                {"quota-size-bytes", options.quota_bytes},
+                {"memory-limit-bytes", options.memory_limit_bytes});
+  }
+  KmsCalls kms(runtime.clock);
+  crypt::Keeper keeper(
+      {.file = options.encryption_file, .storage_prefix = options.encryption_prefix},
+      {runtime.files, runtime.digests, runtime.clock, runtime.logger, runtime.metrics, &kms});
+  http::HttpOptions http_options = options.http;
+  http_options.encryption_fault = [&keeper] { return keeper.complaint(); };
+  FrontEnd front_end;
+  front_end.http = http::make_handlers(runtime.logger, runtime.metrics, std::move(http_options));
+  if (std::string error = make_front_end(options, runtime, front_end); !error.empty()) return error;
+  // Everything after this may take minutes, and a liveness probe must not kill it.
+  front_end.clients->start_http();
+  if (front_end.metrics) front_end.metrics->start();
+  if (absl::Status status = lifecycle.discover(options); !status.ok())
+    return base::error_text(status);
+  return run_store(options, runtime, lifecycle, keeper, front_end);
 }
 
 }  // namespace keelson::main

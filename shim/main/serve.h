@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/clock.h"
 #include "api/base/digest.h"
 #include "api/base/file.h"
@@ -52,6 +53,7 @@ struct ServeOptions {
   // Of --initial-cluster, for a member without data. It makes that cluster, or joins it.
   std::vector<model::Member> founders;
   bool joins = false;
+  bool initialized = false;  // the data directory has a write-ahead log
   base::Limits limits;
   base::Duration heartbeat = std::chrono::milliseconds(100);
   base::Duration election_timeout = std::chrono::seconds(1);
@@ -100,6 +102,8 @@ struct Runtime {
 
 // What the process does around serving, called on the main thread in this order.
 struct Lifecycle {
+  // Completes the options with the initial members. May block: probes are served meanwhile.
+  std::function<absl::Status(ServeOptions&)> discover;
   std::function<void()> before_ready;   // the member is published, clients are not yet served
   std::function<void()> ready;          // clients are served
   std::function<void()> wait_for_stop;  // returns when it is time to close
@@ -107,6 +111,6 @@ struct Lifecycle {
 
 // Starts, serves until `wait_for_stop` returns, and closes in etcd's order. Called on the main
 // thread. Returns "" after a clean end, or the sentence that ended the start.
-std::string serve(const ServeOptions& options, const Runtime& runtime, const Lifecycle& lifecycle);
+std::string serve(ServeOptions options, const Runtime& runtime, const Lifecycle& lifecycle);
 
 }  // namespace keelson::main

@@ -131,6 +131,7 @@ void Connection::read_again() {
 void Connection::read_some() {
   unread_ = false;
   for (int i = 0; i < kReadsPerTurn && phase_ != Phase::kClosed; ++i) {
+    if (awaits_grpc_ && peer_ended_) return close();
     if (held_) return;
     if (protocol_ != nullptr && !protocol_->wants_read() && phase_ == Phase::kServing) {
       unread_ = true;
@@ -173,6 +174,7 @@ void Connection::take(std::string_view bytes) {
 void Connection::take_tls(std::string_view bytes) {
   if (tls_ == nullptr) {
     tls_ = listener_->tls()->accept();
+    if (!loop_.shared().serves_grpc) tls_->prefer_http1();
     peer_.tls = true;
     begin_setup();
   }
@@ -234,6 +236,16 @@ void Connection::on_origin(const std::string& wrong) {
     listener_->tls()->log_failure(peer_.address, wrong);
     return close();
   }
+  resume();
+}
+
+void Connection::resume_grpc() {
+  if (!std::exchange(awaits_grpc_, false) || phase_ == Phase::kClosed) return;
+  held_ = false;
+  resume();
+}
+
+void Connection::resume() {
   if (!first_bytes_.empty()) take_plain({});
   if (phase_ == Phase::kClosed || readable_) return;
   readable_ = true;
@@ -264,7 +276,14 @@ bool Connection::choose_protocol(std::string_view bytes) {
   // "PRI" alone could still become anything; a TLS client that chose h2 is held to it.
   if (h2 && n < kPreface.size()) return false;
   const Listener::Serves& serves = listener_->serves(tls_ != nullptr);
-  if (h2 || (tls_ != nullptr && tls_->chose_h2()))
+  const bool speaks_h2 = h2 || (tls_ != nullptr && tls_->chose_h2());
+  if (speaks_h2 && serves.grpc && !loop_.shared().serves_grpc) {
+    if (first_bytes_.empty()) first_bytes_ = bytes;
+    held_ = awaits_grpc_ = true;
+    loop_.timers().cancel(setup_timer_);
+    return false;
+  }
+  if (speaks_h2)
     protocol_ = make_h2_session(*this, serves);
   else
     protocol_ = make_http1_session(*this, serves);

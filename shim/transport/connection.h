@@ -29,6 +29,8 @@ class Connection final : public EventTarget {
   void flush();
   // Asks the loop to flush at the end of the turn.
   void mark_dirty();
+  // The server serves gRPC from now on.
+  void resume_grpc();
   void drain();
   void end_calls(const Status& status);
   // Is there nobody who waits for anything? Then dismiss() closes it with a word to the peer.
@@ -68,6 +70,7 @@ class Connection final : public EventTarget {
   // says.
   void check_origin();
   void on_origin(const std::string& wrong);
+  void resume();  // after it was held
   void peer_closed();
   // Sends `pieces`, or keeps what the socket does not take. False when the connection is lost.
   bool send_pieces(const iovec* pieces, size_t count, size_t total);
@@ -87,7 +90,8 @@ class Connection final : public EventTarget {
   bool unread_ = false;   // reading stopped although there may be more
   bool draining_ = false;
   bool established_ = false;
-  bool held_ = false;        // by check_origin(): nothing is read
+  bool held_ = false;  // by check_origin(), or until gRPC is served: nothing is read
+  bool awaits_grpc_ = false;
   bool peer_ended_ = false;  // epoll has reported it; the end itself may still be unread
   std::unique_ptr<TlsSession> tls_;
   std::unique_ptr<Protocol> protocol_;

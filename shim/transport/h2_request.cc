@@ -65,8 +65,8 @@ void H2Session::on_grpc_request(int32_t id) {
   std::string error;
   std::shared_ptr<const CallInfo> info = call_info(error);
   if (info == nullptr) return refuse(id, 400, {kInternal, error});
-  const MethodEntry* entry = shared().methods.find(head_.path);
-  if (entry == nullptr) return refuse(id, 200, shared().methods.unknown(head_.path));
+  const MethodEntry* entry = shared().methods->find(head_.path);
+  if (entry == nullptr) return refuse(id, 200, shared().methods->unknown(head_.path));
   const Encoding encoding = encoding_of(head_.encoding);
   const auto not_decoded = [this] {
     return Status{kUnimplemented, "grpc: Decompressor is not installed for grpc-encoding " +

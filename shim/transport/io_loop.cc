@@ -114,8 +114,9 @@ void IoLoop::flush_dirty() {
     batch.swap(dirty_);
     for (Connection* connection : batch) connection->flush();
   }
-  if (received_bytes_ != 0) shared_.methods.received_bytes().add(std::exchange(received_bytes_, 0));
-  if (sent_bytes_ != 0) shared_.methods.sent_bytes().add(std::exchange(sent_bytes_, 0));
+  if (received_bytes_ != 0)
+    shared_.methods->received_bytes().add(std::exchange(received_bytes_, 0));
+  if (sent_bytes_ != 0) shared_.methods->sent_bytes().add(std::exchange(sent_bytes_, 0));
 }
 
 void IoLoop::bury() {
@@ -165,6 +166,10 @@ bool IoLoop::make_room() {
   }
   if (quietest != nullptr) quietest->dismiss();
   return quietest != nullptr;
+}
+
+void IoLoop::resume_grpc_connections() {
+  for (Connection* connection : connections_) connection->resume_grpc();
 }
 
 void IoLoop::drain_connections() {

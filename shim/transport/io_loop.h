@@ -59,6 +59,7 @@ class IoLoop {
   // False: all are in use.
   bool make_room();
 
+  void resume_grpc_connections();
   void drain_connections();
   void end_calls(const Status& status);
   void close_connections();

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <mutex>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -20,18 +21,22 @@ class Connection;
 struct Shared {
   Shared(ServerOptions o, ServerParts parts)
       : options(o),
-        methods(parts.methods, parts.metrics, options.timed_calls),
         http(std::move(parts.http)),
         http_streams(std::move(parts.http_streams)),
         clock(parts.clock),
         logger(parts.logger) {}
 
   ServerOptions options;
-  MethodIndex methods;
+  std::optional<MethodIndex> methods;  // once `serves_grpc`
+  std::atomic<bool> serves_grpc{false};
   HttpHandler http;
   base::HttpStreamRoutes http_streams;
   base::Clock& clock;
   base::Logger& logger;
+  void serve_grpc(const MethodTable& table, base::Registry& metrics) {
+    methods.emplace(table, metrics, options.timed_calls);
+    serves_grpc = true;
+  }
   void forget_connection() {
     if (connections.fetch_sub(1) != 1) return;
     std::lock_guard lock(idle_mutex);

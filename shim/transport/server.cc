@@ -27,8 +27,11 @@ int usable_cores() {
 
 class RealServer final : public Server {
  public:
-  RealServer(std::unique_ptr<Shared> shared, base::Threads& threads)
-      : shared_(std::move(shared)), threads_(threads) {
+  RealServer(const ServerOptions& options, ServerParts parts)
+      : methods_(parts.methods),
+        metrics_(parts.metrics),
+        threads_(parts.threads),
+        shared_(std::make_unique<Shared>(options, std::move(parts))) {
     int loops = shared_->options.io_threads;
     if (loops <= 0) loops = usable_cores();
     for (int i = 0; i < loops; ++i) loops_.push_back(std::make_unique<IoLoop>(*shared_));
@@ -79,6 +82,13 @@ class RealServer final : public Server {
   }
 
   void start() override {
+    shared_->serve_grpc(methods_, metrics_);
+    if (running_.empty()) return start_http();
+    each([](IoLoop& loop) { loop.resume_grpc_connections(); });
+  }
+
+  void start_http() override {
+    KEELSON_CHECK(running_.empty(), "the I/O threads are started once");
     for (auto& listener : listeners_) {
       acceptors_.push_back(std::make_unique<Acceptor>(*listener, loops_, next_loop_));
       Acceptor* acceptor = acceptors_.back().get();
@@ -128,8 +138,10 @@ class RealServer final : public Server {
     return shared_->idle.wait_for(lock, most, idle);
   }
 
-  std::unique_ptr<Shared> shared_;
+  const MethodTable& methods_;
+  base::Registry& metrics_;
   base::Threads& threads_;
+  std::unique_ptr<Shared> shared_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::vector<uint16_t> ports_;
   std::vector<std::unique_ptr<IoLoop>> loops_;
@@ -149,8 +161,7 @@ std::unique_ptr<base::HttpClient> Server::http_client(const HttpClientOptions&,
 }
 
 std::unique_ptr<Server> Server::make(ServerOptions options, ServerParts parts) {
-  base::Threads& threads = parts.threads;
-  return std::make_unique<RealServer>(std::make_unique<Shared>(options, std::move(parts)), threads);
+  return std::make_unique<RealServer>(options, std::move(parts));
 }
 
 }  // namespace keelson::transport

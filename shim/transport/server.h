@@ -102,6 +102,9 @@ class Server {
   // port is an error; nothing is served before start(). `tls` is needed for tls listeners.
   virtual std::string listen(const Listen& listen, const TlsOptions& tls) = 0;
   virtual std::vector<uint16_t> ports() const = 0;  // of the listeners, in order
+  // Optional, before start(): serves plain HTTP, while gRPC clients wait for the HTTP/2 handshake,
+  // so that their load balancers keep to other members. The method table may still be filled.
+  virtual void start_http() {}
   virtual void start() = 0;
 
   // Asks other servers, over HTTP/1.1, from the io threads of this one. It is gone before the

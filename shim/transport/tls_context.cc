@@ -51,11 +51,13 @@ int no_pass_phrase(char*, int, int, void*) {
   return -1;
 }
 
-int choose_alpn(SSL*, const unsigned char** out, unsigned char* size, const unsigned char* in,
+int choose_alpn(SSL* ssl, const unsigned char** out, unsigned char* size, const unsigned char* in,
                 unsigned in_size, void*) {
   static constexpr unsigned char kOurs[] = "\x02h2\x08http/1.1";
-  if (SSL_select_next_proto(const_cast<unsigned char**>(out), size, kOurs, sizeof kOurs - 1, in,
-                            in_size) == OPENSSL_NPN_NEGOTIATED)
+  static constexpr unsigned char kHttp1First[] = "\x08http/1.1\x02h2";
+  const bool http1 = static_cast<TlsSession*>(SSL_get_app_data(ssl))->prefers_http1();
+  if (SSL_select_next_proto(const_cast<unsigned char**>(out), size, http1 ? kHttp1First : kOurs,
+                            sizeof kOurs - 1, in, in_size) == OPENSSL_NPN_NEGOTIATED)
     return SSL_TLSEXT_ERR_OK;
   return SSL_TLSEXT_ERR_ALERT_FATAL;
 }

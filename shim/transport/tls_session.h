@@ -37,6 +37,10 @@ class TlsSession {
   void say_goodbye(std::string& out);
 
   bool closed() const { return closed_; }
+  // Before the handshake: a client that offers both protocols, as probes do and gRPC clients do
+  // not, gets HTTP/1.1.
+  void prefer_http1() { prefers_http1_ = true; }
+  bool prefers_http1() const { return prefers_http1_; }
   bool chose_h2() const { return h2_; }
   // The peer's, if it was asked for one; null without.
   const X509* certificate() const { return SSL_get0_peer_certificate(ssl_); }
@@ -56,7 +60,7 @@ class TlsSession {
   SSL* ssl_;
   std::string_view in_;
   std::string* out_ = nullptr;
-  bool done_ = false, closed_ = false, h2_ = false;
+  bool done_ = false, closed_ = false, h2_ = false, prefers_http1_ = false;
   std::string common_name_, error_;
 };
 

@@ -93,6 +93,7 @@ struct World {
   Listener listener;
   World() {
     shared.options.max_message_bytes = 4096;
+    shared.serve_grpc(methods, metrics);
     Listen listen;
     listener.add(listen, nullptr);
   }

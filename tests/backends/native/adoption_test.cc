@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "api/base/status.h"
+#include "api/base/wire.h"
 #include "backends/bbolt/writer.h"
 #include "backends/native/conf_change_json.h"
 #include "backends/native/members_snapshot.h"
@@ -23,8 +25,10 @@ constexpr char kWal[] = "/data/member/wal";
 constexpr char kDatabase[] = "/data/member/snap/db";
 constexpr MemberId kSelf(1), kOther(2);
 
-std::string joining(MemberId id) {
+std::string joining(MemberId id,
+                    model::MembershipChange::Kind kind = model::MembershipChange::Kind::kAdd) {
   model::MembershipChange change;
+  change.kind = kind;
   change.member = id;
   change.name = "m" + std::to_string(id.value());
   change.peer_urls = {"http://" + change.name + ":2380"};
@@ -73,6 +77,27 @@ class Adoption : public testing::Test {
     std::unique_ptr<wal::Wal> log = open_log();
     ASSERT_TRUE(log->append(entries, state).ok());
     ASSERT_TRUE(log->sync().ok());
+  }
+
+  // A committed entry.
+  void append(uint64_t index, const std::string& data, EntryType type = EntryType::kNormal) {
+    const core::Entry entry{Term(1), Index(index), type, data};
+    ASSERT_TRUE(open_log()->append({&entry, 1}, {Term(1), kSelf, entry.index}).ok());
+  }
+  // A cluster that grew by a learner, which entry 3 promotes. Returns the members bucket of
+  // etcd 3.5.16.
+  backends::Roster write_promotion() {
+    write_log({kSelf}, 0, {Term(1), kSelf, Index(1)});
+    append(2, joining(kOther, model::MembershipChange::Kind::kAddLearner), EntryType::kConfChange);
+    append(3, joining(kOther, model::MembershipChange::Kind::kPromote), EntryType::kConfChange);
+    backends::Roster out = roster({kSelf, kOther});
+    out.members[kOther].is_learner = true;
+    return out;
+  }
+  std::vector<MemberId> recovered_voters() {
+    core::Restored restored;
+    EXPECT_EQ(recover(restored), "");
+    return restored.members.voters();
   }
 
   void write_database(const backends::CheckpointSource& source) {
@@ -149,6 +174,7 @@ class Adoption : public testing::Test {
     native::Recovery recovery(directory, parts, sealing);
     native::LogMembers members(1);
     std::string wrong = recovery.read();
+    if (wrong.empty()) wrong = base::error_text(recovery.check_membership());
     if (wrong.empty()) wrong = recovery.hand_out(listener_, members);
     return wrong.empty() ? recovery.restore(members, out) : wrong;
   }
@@ -239,6 +265,49 @@ TEST_F(Adoption, ARemovedMemberIsRefused) {
   write_log({kSelf, kOther}, 1, {Term(1), kSelf, Index(3)});
   write_database(WithRow(history(3), roster({kOther}), Bucket::kMembersRemoved, "1", "removed"));
   expect_refusal("was removed from its cluster");
+}
+
+// The member believed that it was the only voter, and acknowledged writes alone.
+TEST_F(Adoption, ADirectoryOfEtcd35IsRefusedUnlessKeelsonHasServedIt) {
+  const backends::Roster bucket = write_promotion();
+  write_database(WithRow(history(3), bucket, Bucket::kCluster, "clusterVersion", "3.5.0"));
+  for (int start = 0; start < 2; ++start) expect_refusal("upgrade every member to etcd 3.6");
+
+  std::string attributes, by_keelson, by_etcd;
+  base::wire::append_uint(attributes, 1, kSelf.value());
+  base::wire::append_message(by_keelson, 1301, attributes);
+  append(4, by_keelson);
+  EXPECT_EQ(recovered_voters(), (std::vector<MemberId>{kSelf, kOther}));
+
+  base::wire::append_bytes(by_etcd, 3, "/0/members/1/attributes");
+  append(5, by_etcd);
+  expect_refusal("keelson migrate");
+}
+
+TEST_F(Adoption, APromotionInTheLogOutweighsALaterRecordWithAFalseLearner) {
+  const backends::Roster bucket = write_promotion();
+  write_database(HistorySource(history(3), bucket));
+  ASSERT_TRUE(
+      open_log()->append_snapshot({Index(3), Term(1), true, native::conf_state(bucket)}).ok());
+  EXPECT_EQ(recovered_voters(), (std::vector<MemberId>{kSelf, kOther}));
+}
+
+TEST_F(Adoption, TheStoredConfStateProvesAPromotionAndNothingElse) {
+  write_log({kSelf}, 1, {Term(1), kSelf, Index(2)});
+  backends::Roster bucket = roster({kSelf, kOther});
+  bucket.members[kOther].is_learner = true;
+  write_database(WithRow(history(2), bucket, Bucket::kMeta, "confState", R"({"voters":[7,8]})"));
+  EXPECT_EQ(recovered_voters(), std::vector<MemberId>{kSelf}) << "left by a restore";
+  write_database(WithRow(history(2), bucket, Bucket::kMeta, "confState", R"({"voters":[1,2]})"));
+  EXPECT_EQ(recovered_voters(), (std::vector<MemberId>{kSelf, kOther}));
+}
+
+TEST_F(Adoption, ABucketThatLacksAVoterIsRefused) {
+  write_log({kSelf, kOther}, 1, {Term(1), kSelf, Index(3)});
+  const core::ConfState both = native::conf_state(roster({kSelf, kOther}));
+  ASSERT_TRUE(open_log()->append_snapshot({Index(2), Term(1), true, both}).ok());
+  write_database(HistorySource(history(3), roster({kSelf})));
+  expect_refusal("member 2 is a voter, but not stored");
 }
 
 // A torn tail, and what else a crash has left, goes when all is certain, and not before.

@@ -266,12 +266,59 @@ TEST_F(NativeCluster, ASnapshotThatFailsIsSentAgain) {
   network_.cut_off(id(away), false);
   ASSERT_TRUE(run_until([&] { return network_.failed_snapshots() >= 3; }));
   EXPECT_EQ(network_.snapshots(), 0);
+  EXPECT_TRUE(members_[away]->log->status().disk_full);
   members_[away]->disk.set_capacity(UINT64_MAX);
   const int failed = network_.failed_snapshots();
   network_.lose_snapshots(2);
   ASSERT_TRUE(run_until([&] { return equal(); }));
   EXPECT_EQ(network_.failed_snapshots(), failed + 2);
   EXPECT_EQ(network_.snapshots(), 1);
+}
+
+// A leader with a full disk kept its leadership and blocked all writes; a follower went silent.
+TEST_F(NativeCluster, AMemberWithAFullDiskResignsAndResumes) {
+  start_all(3);
+  ASSERT_TRUE(run_until([&] { return leader() != 0; }));
+  backends::ProposalId next = 0;
+  for (const bool leads : {true, false}) {
+    const int full = leads ? leader() : leader() % 3 + 1, healthy = full % 3 + 1;
+    Member& member = *members_[full];
+    member.disk.set_capacity(0);
+    for (int i = 0; i < 100 && !member.log->status().disk_full; ++i) {
+      (void)propose(healthy, ++next, std::to_string(i) + std::string(3000, 'x'));
+    }
+    ASSERT_TRUE(member.log->status().disk_full);
+    EXPECT_EQ(member.listener->leadership().leader, MemberId());
+    EXPECT_TRUE(propose(healthy, ++next, "the others continue"));
+    EXPECT_FALSE(propose(full, ++next, "rejected"));
+    EXPECT_EQ(member.listener->failed().at(next), AppendFailure::kRefused);
+    Error read = Error::kNone;
+    member.log->read_barrier([&](backends::BarrierReply reply) { read = reply.error; });
+    (void)member.log->step();
+    EXPECT_EQ(read, Error::kNoLeader);
+    member.disk.set_capacity(UINT64_MAX);
+    ASSERT_TRUE(run_until([&] { return !member.log->status().disk_full && equal(); }));
+    EXPECT_TRUE(propose(full, ++next, "resumed"));
+  }
+  EXPECT_THAT(ends_, testing::IsEmpty());
+}
+
+TEST_F(NativeCluster, ASoleVoterWithAFullDiskKeepsServingReads) {
+  Member& member = start(1, options(1, 0));
+  member.disk.set_capacity(0);
+  EXPECT_FALSE(propose(1, 1, std::string(20'000, 'x')));
+  EXPECT_TRUE(member.log->status().disk_full);
+  EXPECT_TRUE(member.log->sole_writer());
+  member.disk.set_capacity(UINT64_MAX);
+  EXPECT_TRUE(run_until([&] { return !member.log->status().disk_full; }));
+}
+
+TEST_F(NativeCluster, ASlowSyncIsLogged) {
+  Member& member = start(1, options(1, 0));
+  EXPECT_THAT(logger_.messages(), testing::Not(testing::Contains("slow fdatasync")));
+  member.disk.on_sync = [this] { clock_.advance(std::chrono::seconds(2)); };
+  ASSERT_TRUE(propose(1, 1, "x"));
+  EXPECT_THAT(logger_.messages(), testing::Contains("slow fdatasync"));
 }
 
 // Changes of the members are judged by it.

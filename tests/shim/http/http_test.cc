@@ -68,9 +68,14 @@ std::string gunzip(const std::string& bytes) {
 
 class Http : public testing::Test {
  protected:
+  Handlers ready_handlers(HttpOptions options) {
+    Handlers out = make_handlers(logger_, metrics_, std::move(options));
+    out.on_ready(store_, cluster_);
+    return out;
+  }
   transport::HttpResponse ask(const std::string& method, const std::string& url,
                               transport::Metadata headers = {}, HttpOptions options = {}) {
-    auto handler = make_handlers(store_, cluster_, logger_, metrics_, std::move(options)).clients;
+    auto handler = ready_handlers(std::move(options)).clients;
     return ask_of(handler, method, url, std::move(headers));
   }
   static transport::HttpResponse ask_of(const transport::HttpHandler& handler,
@@ -281,8 +286,23 @@ TEST_F(Http, CorsEchoesAnAllowedOrigin) {
   EXPECT_EQ(header(bad, "access-control-allow-origin"), "");
 }
 
+// Probes hung while a start waited for a quorum, so the kubelet killed the member.
+TEST_F(Http, AStartingServerIsAliveButNotReady) {
+  const Handlers handlers = make_handlers(logger_, metrics_, {});
+  for (const transport::HttpHandler& handler : {handlers.clients, handlers.metrics}) {
+    for (const char* path : {"/livez", "/metrics", "/health?exclude=NOSPACE&serializable=true"}) {
+      EXPECT_EQ(ask_of(handler, "GET", path).status, 200) << path;
+    }
+    for (const char* path : {"/readyz", "/readyz/non_learner", "/health"}) {
+      EXPECT_EQ(ask_of(handler, "GET", path).status, 503) << path;
+    }
+  }
+  handlers.on_ready(store_, cluster_);
+  EXPECT_EQ(ask_of(handlers.clients, "GET", "/readyz").status, 200);
+}
+
 TEST_F(Http, TheMetricsListenerServesFourPaths) {
-  auto handler = make_handlers(store_, cluster_, logger_, metrics_, {}).metrics;
+  auto handler = ready_handlers({}).metrics;
   EXPECT_EQ(ask_of(handler, "GET", "/readyz").status, 200);
   EXPECT_EQ(ask_of(handler, "GET", "/metrics").status, 200);
   EXPECT_EQ(ask_of(handler, "GET", "/version").status, 404);
@@ -292,7 +312,7 @@ TEST_F(Http, TheMetricsListenerServesFourPaths) {
 // The metrics listener knew the probes and not their single checks: a load balancer that asked for
 // /readyz/data_corruption there was told 404. etcd serves them on both listeners.
 TEST_F(Http, SingleChecksOnTheMetricsListener) {
-  auto handler = make_handlers(store_, cluster_, logger_, metrics_, {}).metrics;
+  auto handler = ready_handlers({}).metrics;
   EXPECT_EQ(ask_of(handler, "GET", "/readyz/data_corruption").status, 200);
   EXPECT_EQ(ask_of(handler, "GET", "/livez/serializable_read").status, 200);
   EXPECT_EQ(ask_of(handler, "GET", "/livez/nonsense").status, 404);
@@ -305,7 +325,7 @@ TEST_F(Http, SingleChecksOnTheMetricsListener) {
 TEST_F(Http, TheMetricsListenerTakesAnyHost) {
   HttpOptions options;
   options.host_whitelist = {"example.com"};
-  const Handlers handlers = make_handlers(store_, cluster_, logger_, metrics_, options);
+  const Handlers handlers = ready_handlers(options);
   const transport::Metadata host{{"host", "10.0.0.5:2381"}};
   EXPECT_EQ(ask_of(handlers.clients, "GET", "/metrics", host).status, 421);
   auto answer = ask_of(handlers.metrics, "GET", "/metrics", host);

@@ -3,7 +3,10 @@
 
 #include <gtest/gtest.h>
 
+#include "shim/main/discover.h"
+#include "shim/os/system.h"
 #include "tests/shim/config/run.h"
+#include "tests/support/quiet_logger.h"
 
 namespace keelson::main {
 namespace {
@@ -20,6 +23,9 @@ std::vector<std::string> founders(const std::string& cluster, const std::string&
   ServeOptions options;
   EXPECT_EQ(serve_options(outcome.config, initialized, {uint64_t{8} << 30, "machine"}, options),
             "");
+  os::OpenSslDigests digests;
+  tests::QuietLogger logger;
+  EXPECT_EQ(discover(outcome.config, digests, logger, options), absl::OkStatus());
   std::vector<std::string> out;
   for (const model::Member& member : options.founders) out.push_back(member.name);
   return out;
@@ -34,6 +40,11 @@ TEST(Options, TheFirstMembersAreKnownAtLaterStarts) {
   // Then the log counts alone: members may have come and gone since.
   EXPECT_TRUE(founders("c=http://127.0.0.1:3", "new", true).empty());
   EXPECT_TRUE(founders(two, "existing", true).empty());
+}
+
+// The resolver reads 127.1 as 127.0.0.1 without asking a name server.
+TEST(Options, TheInitialClusterMayHaveAnotherNameOfTheAdvertisedAddress) {
+  EXPECT_EQ(founders("a=http://127.1:1", "new", false), std::vector<std::string>{"a"});
 }
 
 }  // namespace

@@ -1,0 +1,58 @@
+#include "backends/native/bootstrap_check.h"
+
+#include <algorithm>
+#include <string>
+
+#include "api/base/bytes.h"
+
+namespace keelson::native {
+
+namespace {
+using State = PeerReport::State;
+
+// The first words are etcd's, which charts and operators look for.
+absl::Status already_bootstrapped(MemberId member, const std::string& advice) {
+  return absl::FailedPreconditionError(
+      "member " + base::hex_id(member.value()) + " has already been bootstrapped" + advice +
+      " `etcdctl member add`, and start it with --initial-cluster-state=existing");
+}
+}  // namespace
+
+absl::Status lost_data_error(MemberId self) {
+  return already_bootstrapped(self,
+                              ", but its data directory is empty: check --data-dir and its mount; "
+                              "if the data is lost, run `etcdctl member remove` and");
+}
+
+absl::Status check_never_started(const backends::Identity& self,
+                                 std::span<const PeerReport> peers) {
+  for (const PeerReport& peer : peers) {
+    if (peer.cluster != self.cluster) continue;
+    const auto member = std::ranges::find(peer.members, self.member, &model::Member::id);
+    if (member != peer.members.end() && !member->client_urls.empty())
+      return lost_data_error(self.member);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status check_bootstrap(const backends::Identity& self, std::span<const PeerReport> peers) {
+  if (absl::Status status = check_never_started(self, peers); !status.ok()) return status;
+  size_t responded = 1;  // this member
+  for (const PeerReport& peer : peers) {
+    const bool same_cluster =
+        peer.state == State::kRunning && peer.cluster == self.cluster && !peer.members.empty();
+    if (same_cluster && std::ranges::count(peer.members, self.member, &model::Member::id) == 0) {
+      return already_bootstrapped(self.member, " and was removed from the cluster: run");
+    }
+    if (same_cluster || peer.state == State::kEmpty) ++responded;
+  }
+  if (std::ranges::count(peers, State::kRecovering, &PeerReport::state) > 0) {
+    return absl::UnavailableError("a peer is still loading its data");
+  }
+  const size_t size = peers.size() + 1;
+  if (responded > size / 2) return absl::OkStatus();
+  return absl::UnavailableError(std::to_string(responded) + " of " + std::to_string(size) +
+                                " initial members are up, which is no quorum");
+}
+
+}  // namespace keelson::native

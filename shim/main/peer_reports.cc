@@ -1,0 +1,79 @@
+#include "shim/main/peer_reports.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "api/base/status.h"
+#include "backends/member_json.h"
+#include "raft/peer/headers.h"
+#include "raft/peer/questions.h"
+#include "shim/members/await.h"
+
+namespace keelson::main {
+
+namespace {
+using State = native::PeerReport::State;
+
+constexpr base::Duration kTimeout = std::chrono::seconds(10);  // as in etcd
+constexpr char kStateHeader[] = "x-keelson-starting";
+constexpr char kEmpty[] = "empty", kRecovering[] = "recovering";
+
+absl::StatusOr<native::PeerReport> parse_report(const base::HttpResult& result) {
+  if (!result.error.empty()) return absl::UnavailableError(result.error);
+  const base::HttpResponse& response = result.response;
+  if (const std::string_view state = peer::header(response.headers, kStateHeader); !state.empty()) {
+    return native::PeerReport{state == kEmpty ? State::kEmpty : State::kRecovering, {}, {}};
+  }
+  if (response.status != 200)
+    return absl::UnavailableError("status " + std::to_string(response.status));
+  const std::optional<MemberId> cluster =
+      peer::parse_id(peer::header(response.headers, "x-etcd-cluster-id"));
+  const nlohmann::ordered_json list = nlohmann::ordered_json::parse(response.body, nullptr, false);
+  if (!cluster || !list.is_array()) return absl::UnavailableError("the response is no member list");
+  native::PeerReport out{State::kRunning, ClusterId(cluster->value()), {}};
+  for (const auto& item : list) {
+    model::Member& member = out.members.emplace_back();
+    if (!backends::member_from_json(item.dump(), member))
+      return absl::UnavailableError("a member does not parse");
+    std::ranges::sort(member.peer_urls);
+  }
+  return out;
+}
+}  // namespace
+
+PeerReports fetch_peer_reports(base::HttpClient& client, const std::vector<model::Member>& peers) {
+  std::vector<std::pair<size_t, std::string>> urls;  // with the position of their peer
+  for (size_t i = 0; i < peers.size(); ++i) {
+    for (const std::string& url : peers[i].peer_urls) urls.emplace_back(i, url);
+  }
+  peer::Question request;
+  request.path = "/members";
+  request.patience = kTimeout;
+  const auto results =
+      members::Waiter().get<std::vector<base::HttpResult>>(4 * kTimeout, [&](auto done) {
+        auto each = members::gather<base::HttpResult>(urls.size(), std::move(done));
+        for (size_t i = 0; i < urls.size(); ++i)
+          peer::ask_one_of(client, {urls[i].second}, request, std::move(each[i]));
+      });
+  PeerReports out{std::vector<native::PeerReport>(peers.size()), {}};
+  for (size_t i = 0; i < urls.size(); ++i) {
+    absl::StatusOr<native::PeerReport> report =
+        parse_report(results ? (*results)[i] : base::HttpResult{"timed out", {}});
+    if (!report.ok() || report->members.empty()) {
+      out.errors.push_back(urls[i].second + ": " +
+                           (report.ok() ? "still starting" : base::error_text(report.status())));
+    }
+    if (report.ok()) out.reports[urls[i].first] = *std::move(report);
+  }
+  return out;
+}
+
+// An empty list in its place would stop an etcd from asking the next peer.
+base::HttpResponse starting_response(bool has_data) {
+  return {503, {{kStateHeader, has_data ? kRecovering : kEmpty}}, "this member is starting\n"};
+}
+
+}  // namespace keelson::main
