@@ -1,4 +1,4 @@
-add_library(sim STATIC call.cc faults.cc kv_client.cc lease_client.cc life.cc machine.cc membership.cc network.cc raft_rules.cc truth.cc
+add_library(sim STATIC availability.cc call.cc directory_faults.cc disasters.cc faults.cc kv_client.cc lease_client.cc life.cc machine.cc membership.cc network.cc raft_rules.cc truth.cc
             watch_client.cc world.cc)
 target_compile_options(sim PRIVATE ${KEELSON_WARNINGS})
 target_include_directories(sim PUBLIC ${CMAKE_SOURCE_DIR})

@@ -39,6 +39,7 @@ void Faults::end() {
   world_.network.heal();
   for (auto& machine : world_.machines) {
     machine->sync_time = microseconds(500);
+    machine->set_disk_full(false);
     machine->disk.die_after(0);
     machine->disk.fail_sync_after(0);
   }
@@ -67,7 +68,7 @@ void Faults::die(Machine& machine, End how) {
 }
 
 void Faults::strike_machine(Machine& machine) {
-  switch (random_.below(9)) {
+  switch (random_.below(11)) {
     case 0:
       return die(machine, End::kPower);
     case 1:
@@ -87,10 +88,25 @@ void Faults::strike_machine(Machine& machine) {
       machine.sync_time = milliseconds(random_.between(1, 200));
       world_.time.after(while_(4000), [&machine] { machine.sync_time = microseconds(500); });
       return;
+    case 8:
+      machine.set_disk_full(true);
+      return world_.time.after(while_(20'000), [&machine] { machine.set_disk_full(false); });
+    case 9:
+      return transfer_leadership();
     default:
       machine.clock.jump_wall(std::chrono::seconds(random_.between(0, 7200)) -
                               std::chrono::hours(1));
   }
+}
+
+// To any member: one that is down, lags or has no vote, too.
+void Faults::transfer_leadership() {
+  Machine* leader = world_.leader();
+  if (leader == nullptr) return;
+  const Machine& to = *world_.machines[random_.below(world_.machines.size())];
+  world_.trace.note("transfer", {leader->number(), to.number()});
+  leader->arrive(
+      [leader, id = to.id()] { leader->cluster().move_leadership(id, [](model::Error) {}); });
 }
 
 void Faults::strike_lines(Machine& machine) {

@@ -1,5 +1,5 @@
 // What goes wrong: machines that die, hang and come back, lines that are cut and clogged, weather
-// that changes, disks that are slow or fail, clocks that jump.
+// that changes, disks that are slow, full or fail, clocks that jump, leadership transfers.
 #pragma once
 
 #include <cstdint>
@@ -27,6 +27,7 @@ class Faults {
   void strike();
   void strike_machine(Machine& machine);
   void strike_lines(Machine& machine);
+  void transfer_leadership();
   void change_weather();
   void die(Machine& machine, End how);
   void tend();  // those that are down come back some time

@@ -68,7 +68,9 @@ KvClient::CallRef KvClient::make() {
     return out;
   }
   call.write = world_.truth.begin_write();
-  call.value = std::to_string(call.write) + std::string(random_.below(100), '.');
+  // A few values exceed an append message, the watch queues and a whole segment of the log.
+  const uint64_t longest = random_.below(500) == 0 ? 80'000 : 100;
+  call.value = std::to_string(call.write) + std::string(random_.below(longest), '.');
   return out;
 }
 

@@ -2,6 +2,7 @@
 
 #include <deque>
 
+#include "tests/sim/availability.h"
 #include "tests/sim/kv_client.h"
 #include "tests/sim/lease_client.h"
 #include "tests/sim/membership.h"
@@ -28,8 +29,11 @@ class Run {
                story.aloud),
         rules_(world_),
         faults_(world_, world_.random.next(), story.trouble),
-        membership_(world_, world_.random.next()),
-        changes_members_(story.changes_members || (!story.trouble && world_.random.chance(33))) {
+        membership_(world_, world_.random.next(), story.replaces_lost),
+        availability_(world_),
+        changes_members_(story.changes_members || story.replaces_lost ||
+                         (!story.trouble && world_.random.chance(33))) {
+    if (story.stays_available) availability_.check_until(storm_);
     for (size_t i = 0; i < kClients; ++i) clients_.emplace_back(world_, world_.random.next());
     for (size_t i = 0; i < kWatches; ++i) watches_.emplace_back(world_, world_.random.next());
     for (size_t i = 0; i < kLeases; ++i) leases_.emplace_back(world_, rules_, world_.random.next());
@@ -55,6 +59,7 @@ class Run {
     }
     for (const WatchClient& watch : watches_) out.events += watch.events();
     for (const auto& machine : world_.machines) out.lost += machine->lost() ? 1 : 0;
+    out.crashed = world_.trace.crashed();
     return out;
   }
 
@@ -101,6 +106,7 @@ class Run {
   LeaseRules rules_;
   Faults faults_;
   Membership membership_;
+  AvailabilityChecker availability_;
   const bool changes_members_;
   std::deque<KvClient> clients_;
   std::deque<WatchClient> watches_;

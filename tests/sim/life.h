@@ -13,6 +13,7 @@ struct Outcome {
   std::string fault;  // the first broken promise, or ""
   uint64_t digest = 0;
   uint64_t operations = 0, answers = 0, events = 0, faults = 0, snapshots = 0, lost = 0;
+  bool crashed = false;  // `fault` is the exit of a server, and no finding of a checker
 };
 
 struct Story {
@@ -21,6 +22,8 @@ struct Story {
   size_t members = 0;         // 0: as the seed says
   Trouble trouble = nullptr;  // none: as the seed says
   bool changes_members = false;
+  bool replaces_lost = false;    // and changes no other members
+  bool stays_available = false;  // see availability.h
   base::Duration length = std::chrono::seconds(60);
 };
 

@@ -125,8 +125,8 @@ std::unique_ptr<Machine::Process> Machine::make_process() {
   options.append_bytes = 500;
   options.seed = random_.next();
   options.stepped = true;
-  options.mistake = common_.mistake;
-  options.acknowledge_before_sync = common_.forgetful;
+  options.mistake = common_.planted.mistake;
+  options.acknowledge_before_sync = common_.planted.forgetful;
   options.fatal = [this](const std::string& why) { dead_ = why; };
   native::NativeParts parts{disk, digests_, clock, out->threads, out->logger, out->metrics};
   parts.connect = [this](const backends::Identity& identity, node::Inbound& inbound) {
@@ -135,18 +135,23 @@ std::unique_ptr<Machine::Process> Machine::make_process() {
   out->log = std::make_unique<WatchedLog>(std::move(options), parts, common_.truth);
   store::StoreOptions with = store_options(number_);
   with.fatal = [this](const std::string& why) { dead_ = why; };
+  with.members.strict = !common_.planted.no_reconfiguration_check;
+  with.members.make_id = [this](const std::vector<std::string>& urls, int64_t) {
+    return native::bootstrap_member_id(urls, "", digests_);
+  };
   out->store = store::make_store(std::move(with),
                                  {*out->log, clock, out->threads, out->logger, out->metrics});
   out->hub =
       std::make_unique<watch::Hub>(watch::Hub::Parts{out->store->store(), out->store->cluster(),
                                                      clock, out->random, out->metrics},
-                                   hub_options(common_.progress_ahead));
+                                   hub_options(common_.planted.progress_ahead));
   out->shown = std::make_unique<Shown>(common_.truth, *out->hub);
   out->store->set_event_sink(out->shown.get());
   return out;
 }
 
 bool Machine::start() {
+  if (!passes_bootstrap_check()) return false;
   dead_.clear();
   ++life_;
   paused_until_ = common_.time.now();
@@ -154,13 +159,15 @@ bool Machine::start() {
   const std::string wrong = process_->store->start();
   common_.trace.note("start", {number_, static_cast<int64_t>(wrong.size())}, wrong);
   if (!wrong.empty() || !dead_.empty()) {
-    if (!may_die(wrong + dead_)) {
-      common_.trace.fault("member cannot start: " + wrong + dead_);
+    const bool needs_space = disk_full_ && (wrong + dead_).ends_with("No space left on device");
+    if (!needs_space && !may_die(wrong + dead_)) {
+      common_.trace.crash("member cannot start: " + wrong + dead_);
     }
     end(End::kPower);
     return false;
   }
   id_ = process_->log->identity().member;
+  cluster_id_ = process_->log->identity().cluster;
   common_.truth.recovered(process_->store->store());
   // Before a leader makes it give up some: it may still be at work for a while.
   common_.raft_rules.look(process_->log->raft(), life_);
@@ -188,23 +195,6 @@ void Machine::end(End how) {
 bool Machine::may_die(const std::string& why) {
   if (rotten_ && !disk_may_fail && !why.empty()) lost_ = true;
   return disk_may_fail || lost_ || removed();
-}
-
-void Machine::rot(tests::SeededRandom& choice) {
-  const std::string folder = "/data/member/wal/";
-  std::vector<std::string> names;
-  (void)disk.list(folder, names);
-  std::erase_if(names, [](const std::string& name) { return !name.ends_with(".wal"); });
-  const std::string database = "/data/member/snap/db";
-  const bool log = !disk.exists(database) || choice.chance(50);
-  const std::string path = log ? folder + names.at(choice.below(names.size())) : database;
-  std::string bytes = disk.contents(path);
-  const uint64_t at = choice.below(bytes.find_last_not_of('\0') + 1);
-  bytes[at] = static_cast<char>(bytes[at] ^ (1 << choice.below(8)));
-  disk.set_contents(path, std::move(bytes));
-  common_.trace.note("rot", {number_, static_cast<int64_t>(at)}, path);
-  common_.raft_rules.forget(id_);
-  rotten_ = true;
 }
 
 void Machine::pause(base::Duration time) {
@@ -259,9 +249,10 @@ void Machine::run() {
   const base::Duration free = std::max(clock.moment(), paused_until_);
   if (free > now) return wake(free);
   const base::Duration next = do_all();
+  if (dead_.empty()) common_.raft_rules.compare_members(log().raft(), store(), cluster());
   if (dead_.empty()) return wake(std::max(next, clock.moment()));
   common_.trace.note("dies", {number_}, dead_);
-  if (!may_die(dead_)) common_.trace.fault("member " + std::to_string(number_) + ": " + dead_);
+  if (!may_die(dead_)) common_.trace.crash("member " + std::to_string(number_) + ": " + dead_);
   end(End::kPower);
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,6 +22,15 @@
 
 namespace keelson::sim {
 
+// Injected bugs, each of which a checker has to catch.
+struct Planted {
+  core::Mistake mistake = core::Mistake::kNone;
+  bool forgetful = false;       // acknowledges before the sync
+  bool progress_ahead = false;  // in the watch hub
+  bool no_bootstrap_check = false;
+  bool no_reconfiguration_check = false;
+};
+
 // What all machines share.
 struct Common {
   Timeline& time;
@@ -28,9 +38,7 @@ struct Common {
   Truth& truth;
   Network& network;
   RaftRules& raft_rules;
-  core::Mistake mistake = core::Mistake::kNone;
-  bool forgetful = false;       // planted: acknowledges before the sync
-  bool progress_ahead = false;  // planted, in the watch hub
+  Planted planted;
 };
 
 enum class End : uint8_t {
@@ -60,6 +68,14 @@ class Machine {
   // A bit of its write-ahead log changes on the disk. Then the process may refuse to start, or end,
   // and say why; but it may not serve what it finds. REQUIRES: !up().
   void rot(tests::SeededRandom& choice);
+  // While the disk is full no file grows.
+  void set_disk_full(bool full);
+  using Files = std::map<std::string, std::string>;  // contents by path
+  Files copy_files();
+  // As after rot(), the process may then end. REQUIRES: !up().
+  void replace_files(const Files& files);
+  // Empties the directory. The next start asks these peers first. REQUIRES: !up().
+  void wipe(std::vector<Machine*> peers);
   // Its directory is of no use any more.
   bool lost() const { return lost_; }
 
@@ -89,6 +105,7 @@ class Machine {
   base::Duration do_all();
   void wake(base::Duration time);
   bool may_die(const std::string& why);
+  bool passes_bootstrap_check();
 
   Common& common_;
   const int number_;
@@ -97,12 +114,14 @@ class Machine {
   tests::SeededRandom random_;
   os::OpenSslDigests digests_;
   MemberId id_;
+  ClusterId cluster_id_;
+  std::vector<Machine*> peers_to_ask_;
   uint64_t life_ = 0;
   base::Duration paused_until_{0};
   std::optional<base::Duration> wakes_;
   std::string dead_;  // why the process has to end
   bool ending_ = false;
-  bool rotten_ = false, lost_ = false;
+  bool rotten_ = false, lost_ = false, disk_full_ = false;
   std::unique_ptr<Process> process_;
 };
 

@@ -20,7 +20,7 @@ void Membership::next() {
         change(members);
       }
       // Only one of two may be under way.
-      if (!over_ && random_.chance(20)) add();
+      if (!over_ && !only_lost_ && random_.chance(20)) add();
     }
     next();
   });
@@ -58,6 +58,7 @@ void Membership::stop_strangers() {
 void Membership::change(const std::vector<model::Member>& members) {
   const auto learner = std::ranges::find_if(members, &model::Member::is_learner);
   if (learner != members.end()) return propose({Kind::kPromote, learner->id, {}, {}, {}});
+  if (only_lost_ && members.size() >= founders_) return;
   if (members.size() <= founders_) return add();
   propose({Kind::kRemove, members[random_.below(members.size())].id, {}, {}, {}});
 }
@@ -70,7 +71,13 @@ void Membership::add() {
 void Membership::propose(model::MembershipChange change) {
   Machine* machine = world_.any_up(random_);
   world_.trace.note("change", {static_cast<int64_t>(change.kind)});
-  machine->arrive([machine, change = std::move(change)]() mutable {
+  // Without the guards, as with --strict-reconfig-check=false, more of the changes reach Raft.
+  const bool guarded = !over_ && random_.chance(30);
+  machine->arrive([machine, guarded, change = std::move(change)]() mutable {
+    if (guarded) {
+      return machine->cluster().change_members(std::move(change),
+                                               [](const model::MembersReply&) {});
+    }
     model::Command command;
     command.body = std::move(change);
     machine->store().propose(std::move(command), [](const model::Reply&) {});

@@ -11,7 +11,9 @@ namespace keelson::sim {
 
 class Membership {
  public:
-  Membership(World& world, uint64_t seed) : world_(world), random_(seed) {}
+  // `only_lost`: no member is replaced that still has its data.
+  Membership(World& world, uint64_t seed, bool only_lost)
+      : world_(world), random_(seed), only_lost_(only_lost) {}
   void begin() { next(); }
   // Whoever has joined stays, whoever was removed leaves.
   void end() { over_ = true; }
@@ -27,6 +29,7 @@ class Membership {
 
   World& world_;
   tests::SeededRandom random_;
+  const bool only_lost_;
   const size_t founders_ = world_.machines.size();
   bool over_ = false;
 };

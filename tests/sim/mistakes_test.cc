@@ -1,11 +1,12 @@
-// Planted mistakes: a simulation that does not notice them within a minute proves nothing.
+// Injected bugs: a simulation whose checkers do not catch them proves nothing.
 #include <gtest/gtest.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <chrono>
+#include <iostream>
 #include <string>
 
+#include "tests/sim/disasters.h"
 #include "tests/sim/first_seed.h"
 #include "tests/sim/life.h"
 
@@ -17,48 +18,57 @@ using core::Mistake;
 struct Case {
   const char* name;
   Planted planted;
+  Story (*story)() = nullptr;  // null: arbitrary faults
 };
 
 class PlantedMistake : public testing::TestWithParam<Case> {};
 
-// In a process of its own: a check of the product may end it, which counts as noticed.
-bool notices(uint64_t seed, const Planted& planted) {
+// In a process of its own, since an assertion of the server may end it. That does not count, nor
+// does an exit with an error: a real bug need not be so kind.
+bool a_checker_catches(uint64_t seed, const Case& bug) {
+  constexpr int kCaught = 42;
+  std::cout << std::flush;
   const pid_t child = fork();
   if (child == 0) {
     (void)!freopen("/dev/null", "w", stderr);
-    _exit(live(seed, {.planted = planted}).fault.empty() ? 0 : 1);
+    Story story = bug.story != nullptr ? bug.story() : Story();
+    story.planted = bug.planted;
+    const Outcome outcome = live(seed, story);
+    if (outcome.fault.empty() || outcome.crashed) _exit(0);
+    std::cout << "seed " << seed << ": " << outcome.fault << '\n' << std::flush;
+    _exit(kCaught);
   }
   int status = 0;
   EXPECT_EQ(waitpid(child, &status, 0), child);
-  return status != 0;
+  return WIFEXITED(status) && WEXITSTATUS(status) == kCaught;
 }
 
-TEST_P(PlantedMistake, IsNoticedWithinAMinute) {
+TEST_P(PlantedMistake, IsCaughtByAChecker) {
   const uint64_t first = first_seed();
-  const auto begun = std::chrono::steady_clock::now();
-  for (uint64_t seed = first; std::chrono::steady_clock::now() - begun < std::chrono::minutes(1);
-       ++seed) {
-    if (!notices(seed, GetParam().planted)) continue;
-    std::cout << seed - first + 1 << " seeds\n";
-    return;
+  for (uint64_t seed = first; seed < first + 1000; ++seed) {
+    if (a_checker_catches(seed, GetParam())) return;
   }
-  FAIL() << "nothing broke";
+  FAIL() << "no checker found a fault";
 }
 
 INSTANTIATE_TEST_SUITE_P(
     All, PlantedMistake,
-    testing::Values(Case{"VoteForgotten", {Mistake::kVoteForgotten}},
-                    Case{"OldTermCounted", {Mistake::kOldTermCounted}},
-                    Case{"ReadKeptAcrossTerms", {Mistake::kReadKeptAcrossTerms}},
-                    Case{"ChangesOverlap", {Mistake::kChangesOverlap}},
-                    Case{"VoteForShorterLog", {Mistake::kVoteForShorterLog}},
-                    Case{"UnsavedAcknowledged", {Mistake::kUnsavedAcknowledged}},
-                    Case{"NewerEntriesCut", {Mistake::kNewerEntriesCut}},
-                    Case{"ReadUnconfirmed", {Mistake::kReadUnconfirmed}},
-                    Case{"ReadBeforeOwnEntry", {Mistake::kReadBeforeOwnEntry}},
-                    Case{"MembersNotRestored", {Mistake::kMembersNotRestored}},
-                    Case{"AcknowledgedBeforeTheSync", {.forgetful = true}},
-                    Case{"ProgressAheadOfEvents", {.progress_ahead = true}}),
+    testing::Values(
+        Case{"VoteForgotten", {Mistake::kVoteForgotten}},
+        Case{"OldTermCounted", {Mistake::kOldTermCounted}},
+        Case{"ReadKeptAcrossTerms", {Mistake::kReadKeptAcrossTerms}},
+        Case{"ChangesOverlap", {Mistake::kChangesOverlap}},
+        Case{"VoteForShorterLog", {Mistake::kVoteForShorterLog}},
+        Case{"UnsavedAcknowledged", {Mistake::kUnsavedAcknowledged}},
+        Case{"NewerEntriesCut", {Mistake::kNewerEntriesCut}},
+        Case{"ReadUnconfirmed", {Mistake::kReadUnconfirmed}},
+        Case{"ReadBeforeOwnEntry", {Mistake::kReadBeforeOwnEntry}},
+        Case{"MembersNotRestored", {Mistake::kMembersNotRestored}},
+        Case{"AcknowledgedBeforeTheSync", {.forgetful = true}},
+        Case{"ProgressAheadOfEvents", {.progress_ahead = true}},
+        Case{"FullDiskIgnored", {Mistake::kFullDiskIgnored}, full_disk_story},
+        Case{"WipedMemberVotes", {.no_bootstrap_check = true}, wiped_member_story},
+        Case{"QuorumGivenAway", {.no_reconfiguration_check = true}, risky_reconfiguration_story}),
     [](const auto& each) { return each.param.name; });
 
 }  // namespace

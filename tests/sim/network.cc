@@ -29,12 +29,16 @@ class Network::Side final : public node::Network {
     bodies.insert(body);
     all_.carry(*this, {self, std::move(snapshot.message), body});
   }
-  std::optional<base::MonotonicTime> heard_since(MemberId) override { return std::nullopt; }
+  std::optional<base::MonotonicTime> heard_since(MemberId member) override {
+    const auto found = connected_since.find(member);
+    return found == connected_since.end() ? std::nullopt : std::optional(found->second);
+  }
 
   Machine& machine;
   const MemberId self;
   node::Inbound& inbound;
   std::set<MemberId> members, removed;
+  std::map<MemberId, base::MonotonicTime> connected_since;
   // Of the snapshots that are on their way: the state that they are read from is pinned, until it
   // is known what became of them, or the process ends.
   std::set<std::shared_ptr<Body>> bodies;
@@ -64,7 +68,11 @@ void Network::dial() {
   time_.after(std::chrono::seconds(1), [this] {
     std::vector<std::pair<MemberId, MemberId>> calls;
     for (const auto& [from, side] : sides_) {
-      for (const MemberId to : side->members) calls.emplace_back(from, to);
+      for (const MemberId to : side->members) {
+        calls.emplace_back(from, to);
+        side->connected_since.emplace(to, side->machine.clock.now());
+        if (!reaches(from, to) || !reaches(to, from)) side->connected_since.erase(to);
+      }
     }
     for (const auto& [from, to] : calls) {
       if (const Side* called = reached(from, to); called != nullptr) answer_stranger(from, *called);

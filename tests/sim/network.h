@@ -38,6 +38,7 @@ class Network {
   void mend() { cuts_.clear(); }
   void heal();
   uint64_t snapshots() const { return snapshots_; }  // that came whole
+  bool reaches(MemberId from, MemberId to) { return reached(from, to) != nullptr; }
   // Whether a running member has heard of another one.
   bool knows_others(MemberId member) const;
 

@@ -1,6 +1,7 @@
 #include "tests/sim/raft_rules.h"
 
 #include <string>
+#include <vector>
 
 #include "raft/core/invariants.h"
 
@@ -20,6 +21,17 @@ void RaftRules::look(const core::Raft& raft, uint64_t life) {
            raft.saved_index(),
            raft.log().term(raft.saved_index()).value_or(Term()),
            raft.role() == core::Role::kLeader};
+}
+
+void RaftRules::compare_members(const core::Raft& raft, model::Store& store,
+                                model::Cluster& cluster) {
+  // A difference lasts, so samples find it.
+  if (++comparisons_ % 16 != 0 || store.status().applied != raft.applied_index()) return;
+  std::vector<MemberId> voters;
+  for (const model::Member& member : cluster.members()) {
+    if (!member.is_learner) voters.push_back(member.id);
+  }
+  if (voters != raft.members().voters()) trace_.fault("Raft and the store have different voters");
 }
 
 const char* RaftRules::broken_since(const Known& known, const core::Raft& raft, uint64_t life) {

@@ -5,6 +5,8 @@
 
 #include <map>
 
+#include "api/model/cluster.h"
+#include "api/model/store.h"
 #include "raft/core/raft.h"
 #include "tests/sim/trace.h"
 
@@ -15,6 +17,8 @@ class RaftRules {
   explicit RaftRules(Trace& trace) : trace_(trace) {}
   // REQUIRES: all that Raft gave out is saved. `life`: another one after each start.
   void look(const core::Raft& raft, uint64_t life);
+  // Raft and the state machine of one member agree on the voters when they are at the same entry.
+  void compare_members(const core::Raft& raft, model::Store& store, model::Cluster& cluster);
   // Its disk has changed by itself.
   void forget(MemberId member) { known_.erase(member); }
 
@@ -31,6 +35,7 @@ class RaftRules {
 
   Trace& trace_;
   std::map<MemberId, Known> known_;
+  uint64_t comparisons_ = 0;
 };
 
 }  // namespace keelson::sim

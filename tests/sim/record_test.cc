@@ -37,15 +37,6 @@ Outcome tell(Story story, int seeds = 4) {
   return sum;
 }
 
-void cut_off(World& world, const Machine& away, base::Duration time) {
-  for (auto& other : world.machines) {
-    if (other->id() == away.id()) continue;
-    world.network.cut(away.id(), other->id());
-    world.network.cut(other->id(), away.id());
-  }
-  world.time.after(time, [&world] { world.network.mend(); });
-}
-
 // Dies within the next disk operations.
 void die_soon(Machine& machine, uint64_t operations) {
   machine.disk_may_fail = true;
@@ -85,7 +76,7 @@ TEST(Record, KilledWhileItDefragments) {
   tell({.trouble = [](World& world, tests::SeededRandom& random) {
     Machine* machine = world.any_up(random);
     if (machine == nullptr) return;
-    if (random.chance(30)) return cut_off(world, *machine, seconds(4));
+    if (random.chance(30)) return world.isolate(*machine, seconds(4));
     defragment(*machine);
     if (machine->up() && random.chance(50)) die_soon(*machine, random.between(1, 20));
   }});
@@ -94,7 +85,7 @@ TEST(Record, KilledWhileItDefragments) {
 // 15271: a watch went back in time when its member got a snapshot. 18055: two came in short time.
 TEST(Record, CutOffUntilItNeedsASnapshot) {
   const Outcome sum = tell({.trouble = [](World& world, tests::SeededRandom& random) {
-    if (Machine* machine = world.any_up(random)) cut_off(world, *machine, seconds(3));
+    if (Machine* machine = world.any_up(random)) world.isolate(*machine, seconds(3));
   }});
   EXPECT_GT(sum.snapshots, 0u);
 }

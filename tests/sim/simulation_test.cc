@@ -10,6 +10,7 @@
 #include <iostream>
 #include <string>
 
+#include "tests/sim/disasters.h"
 #include "tests/sim/first_seed.h"
 #include "tests/sim/life.h"
 
@@ -52,7 +53,9 @@ struct Sum {
 // Every run has its 60 s, and these at least.
 Sum suffer(uint64_t seed, bool aloud) {
   last_words = replay(seed);
-  const Outcome outcome = live(seed, {.aloud = aloud});
+  Story story = story_of(seed);
+  story.aloud = aloud;
+  const Outcome outcome = live(seed, story);
   const bool well = outcome.fault.empty() && outcome.operations >= 1000 && outcome.faults >= 5;
   if (!well) {
     std::cout << (outcome.fault.empty() ? "too little has happened" : outcome.fault) << '\n'
@@ -118,11 +121,19 @@ TEST(Simulation, NoPromiseIsBroken) {
             << sum.snapshots << " snapshots\n";
 }
 
+TEST(Simulation, WipedAndStaleMembersAreRefused) {
+  for (const auto story : {wiped_member_story, stale_directory_story}) {
+    const Outcome outcome = live(first_seed(), story());
+    EXPECT_EQ(outcome.fault, "");
+    EXPECT_GT(outcome.lost, 0u);
+  }
+}
+
 TEST(Simulation, ASeedTellsTheSameTwice) {
   const uint64_t first = first_seed();
   const uint64_t count = std::clamp<uint64_t>(wanted_seeds(200) / 20, 1, 100);
   for (uint64_t seed = first; seed < first + count; ++seed) {
-    EXPECT_EQ(live(seed).digest, live(seed).digest) << seed;
+    EXPECT_EQ(live(seed, story_of(seed)).digest, live(seed, story_of(seed)).digest) << seed;
   }
 }
 

@@ -32,7 +32,13 @@ class Trace {
     fault_ = milliseconds() + " " + what;
     note("FAULT", {}, what);
   }
+  // A fault that no checker found: the server ended by itself.
+  void crash(const std::string& what) {
+    crashed_ = crashed_ || fault_.empty();
+    fault(what);
+  }
 
+  bool crashed() const { return crashed_; }
   bool aloud() const { return aloud_; }
   const std::string& first_fault() const { return fault_; }
   uint64_t digest() const { return digest_; }
@@ -51,6 +57,7 @@ class Trace {
   const bool aloud_;
   uint64_t digest_ = 0xcbf29ce484222325;
   std::string fault_;
+  bool crashed_ = false;
 };
 
 }  // namespace keelson::sim

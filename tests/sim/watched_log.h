@@ -35,6 +35,10 @@ class WatchedLog final : public backends::Log, private backends::LogListener {
     asked_ = true;
     log_.move_leadership(to, std::move(done));
   }
+  void view_members(base::Done<backends::MembersView> done) override {
+    asked_ = true;
+    log_.view_members(std::move(done));
+  }
   void on_applied(Index index) override { log_.on_applied(index); }
   backends::LogStatus status() override { return log_.status(); }
   void reclaim(base::Done<model::Error> done) override { log_.reclaim(std::move(done)); }

@@ -12,14 +12,7 @@ World::World(uint64_t seed, size_t members, const Planted& planted, bool aloud)
       truth(trace),
       network(time, trace, random.next()),
       raft_rules(trace),
-      common{time,
-             trace,
-             truth,
-             network,
-             raft_rules,
-             planted.mistake,
-             planted.forgetful,
-             planted.progress_ahead} {
+      common{time, trace, truth, network, raft_rules, planted} {
   std::vector<model::Member> founders;
   for (size_t i = 1; i <= members; ++i) {
     const std::string name = "m" + std::to_string(i);
@@ -52,6 +45,15 @@ Machine* World::leader() {
     if (machine->up() && machine->log().leads()) return machine.get();
   }
   return nullptr;
+}
+
+void World::isolate(const Machine& member, base::Duration duration) {
+  for (auto& other : machines) {
+    if (other->id() == member.id()) continue;
+    network.cut(member.id(), other->id());
+    network.cut(other->id(), member.id());
+  }
+  time.after(duration, [this] { network.mend(); });
 }
 
 bool World::converged() {

@@ -12,12 +12,6 @@
 
 namespace keelson::sim {
 
-struct Planted {
-  core::Mistake mistake = core::Mistake::kNone;
-  bool forgetful = false;
-  bool progress_ahead = false;
-};
-
 struct World {
   World(uint64_t seed, size_t members, const Planted& planted, bool aloud);
 
@@ -26,6 +20,8 @@ struct World {
   // One that is up, or null.
   Machine* any_up(tests::SeededRandom& choice);
   Machine* leader();
+  // Partitions one member from all others. The whole network is mended after `duration`.
+  void isolate(const Machine& member, base::Duration duration);
   // All are up and show the same, which is all that was ever shown.
   bool converged();
   // Asks all for the hash of all they have. "" or who differs.

@@ -1,0 +1,83 @@
+// What can happen to a machine's data directory: it fills up, rots, is wiped or is rolled back.
+#include <utility>
+
+#include "api/base/check.h"
+#include "backends/native/bootstrap_check.h"
+#include "tests/sim/machine.h"
+
+namespace keelson::sim {
+
+void Machine::set_disk_full(bool full) {
+  common_.trace.note("disk full", {number_, full});
+  disk.set_capacity(full ? 0 : UINT64_MAX);
+  disk_full_ = full;
+}
+
+void Machine::rot(tests::SeededRandom& choice) {
+  const std::string folder = "/data/member/wal/";
+  std::vector<std::string> names;
+  (void)disk.list(folder, names);
+  std::erase_if(names, [](const std::string& name) { return !name.ends_with(".wal"); });
+  const std::string database = "/data/member/snap/db";
+  const bool log = !disk.exists(database) || choice.chance(50);
+  const std::string path = log ? folder + names.at(choice.below(names.size())) : database;
+  std::string bytes = disk.contents(path);
+  const uint64_t at = choice.below(bytes.find_last_not_of('\0') + 1);
+  bytes[at] = static_cast<char>(bytes[at] ^ (1 << choice.below(8)));
+  disk.set_contents(path, std::move(bytes));
+  common_.trace.note("rot", {number_, static_cast<int64_t>(at)}, path);
+  common_.raft_rules.forget(id_);
+  rotten_ = true;
+}
+
+Machine::Files Machine::copy_files() {
+  Files out;
+  for (const std::string folder : {"/data/member/wal/", "/data/member/snap/"}) {
+    std::vector<std::string> names;
+    (void)disk.list(folder, names);
+    for (const std::string& name : names) out[folder + name] = disk.contents(folder + name);
+  }
+  return out;
+}
+
+void Machine::replace_files(const Files& files) {
+  KEELSON_CHECK(!up(), "the process has ended");
+  bool ok = true;
+  for (const auto& [path, bytes] : copy_files()) {
+    ok = ok && disk.remove(path).ok() && disk.sync_dir(base::folder_of(path)).ok();
+  }
+  for (const auto& [path, bytes] : files) {
+    std::unique_ptr<base::File> file;
+    ok = ok && disk.open(path, base::OpenMode::kCreate, 0600, file).ok() &&
+         file->write_at(0, bytes).ok() && file->sync_all().ok() &&
+         disk.sync_dir(base::folder_of(path)).ok();
+  }
+  KEELSON_CHECK(ok, "the disk works");
+  common_.trace.note("files replaced", {number_, static_cast<int64_t>(files.size())});
+  common_.raft_rules.forget(id_);
+  rotten_ = true;
+}
+
+void Machine::wipe(std::vector<Machine*> peers) {
+  replace_files({});
+  peers_to_ask_ = std::move(peers);
+}
+
+// What the server does before a start without data, with the HTTP requests left out.
+bool Machine::passes_bootstrap_check() {
+  if (peers_to_ask_.empty() || common_.planted.no_bootstrap_check) return true;
+  std::vector<native::PeerReport> reports;
+  for (Machine* peer : peers_to_ask_) {
+    reports.emplace_back();
+    if (!common_.network.reaches(id_, peer->id())) continue;
+    reports.back() = {native::PeerReport::State::kRunning, peer->cluster().cluster_id(),
+                      peer->cluster().members()};
+  }
+  const absl::Status status = native::check_bootstrap({cluster_id_, id_}, reports);
+  common_.trace.note("bootstrap check", {number_, status.raw_code()});
+  lost_ = absl::IsFailedPrecondition(status);
+  if (status.ok()) peers_to_ask_.clear();
+  return status.ok();
+}
+
+}  // namespace keelson::sim

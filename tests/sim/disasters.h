@@ -1,0 +1,22 @@
+// An operator's bad days, each as the only trouble of a three-member cluster, so that more can be
+// demanded than under arbitrary faults. Each call makes a story for one run.
+#pragma once
+
+#include "tests/sim/life.h"
+
+namespace keelson::sim {
+
+// One disk at a time is full. The other members stay available.
+Story full_disk_story();
+// A member loses its directory while it and the leader hold the only copies of some writes, and
+// restarts with its old flags. It is refused and replaced.
+Story wiped_member_story();
+// A follower restarts on an old copy of its directory. It exits and is replaced.
+Story stale_directory_story();
+// While a member is unreachable, an operator asks for changes that would cost the quorum.
+Story risky_reconfiguration_story();
+
+// One of the above for every fifth seed, otherwise arbitrary faults.
+Story story_of(uint64_t seed);
+
+}  // namespace keelson::sim
