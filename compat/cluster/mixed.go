@@ -19,6 +19,9 @@ import (
 // old is a member that runs etcd 3.6.
 const old harness.Kind = "etcd-3.6"
 
+// unsupported is a member that runs etcd 3.5.
+const unsupported harness.Kind = "etcd-3.5"
+
 // newMixedFleet starts a cluster whose members are of several kinds.
 func newMixedFleet(t *testing.T, kinds []harness.Kind, flags ...string) *fleet {
 	t.Helper()
@@ -29,21 +32,23 @@ func newMixedFleet(t *testing.T, kinds []harness.Kind, flags ...string) *fleet {
 
 func (f *fleet) prepareAny(kind harness.Kind) *member {
 	f.t.Helper()
-	if kind != old {
+	if kind != old && kind != unsupported {
 		return f.prepare(kind)
 	}
 	m := f.prepare(harness.Etcd)
 	var err error
-	m.Binary, err = harness.Tool(string(old))
+	m.Binary, err = harness.Tool(string(kind))
 	must(f.t, err)
 	return m
 }
+
+func (m *member) database() string { return filepath.Join(m.DataDir, "member", "snap", "db") }
 
 // spoil changes a value in the database file of a member that has ended, as a bad disk does: of the same length, and
 // with nothing else to show it but the checksum of a file that Keelson has written.
 func (m *member) spoil(t *testing.T, from, to string) {
 	t.Helper()
-	path := filepath.Join(m.DataDir, "member", "snap", "db")
+	path := m.database()
 	data, err := os.ReadFile(path)
 	must(t, err)
 	if !bytes.Contains(data, []byte(from)) {
@@ -57,7 +62,7 @@ func (m *member) spoil(t *testing.T, from, to string) {
 func (m *member) dropSum(t *testing.T) {
 	t.Helper()
 	const page, size = 4096, 8
-	file, err := os.OpenFile(filepath.Join(m.DataDir, "member", "snap", "db"), os.O_WRONLY, 0)
+	file, err := os.OpenFile(m.database(), os.O_WRONLY, 0)
 	must(t, err)
 	for _, end := range []int64{page, 2 * page} {
 		_, err = file.WriteAt(make([]byte, size), end-size)
