@@ -86,7 +86,7 @@ void NativeLog::transfer(MemberId to, base::Done<model::Error> done) {
 
 void NativeLog::step_down(base::Done<model::Error> done) {
   inbox_.run([this, done = std::move(done)]() mutable {
-    const MemberId next = node_->raft().successor();
+    const MemberId next = core::successor(node_->raft());
     transfer(next == MemberId() ? metadata_.member : next, std::move(done));
   });
 }

@@ -154,7 +154,7 @@ void Raft::leader_tick(Leader& leader) {
   }
   for (auto& [id, peer] : leader.peers) peer.tick();
   send_heartbeats(leader);
-  if (!members_.votes(config_.self) && leader.transferee == MemberId()) transfer(successor());
+  if (!members_.votes(config_.self) && leader.transferee == MemberId()) transfer(successor(*this));
 }
 
 }  // namespace keelson::core

@@ -18,6 +18,13 @@ uint32_t hurried(uint32_t elapsed, uint32_t timeout, base::Random& random) {
   const auto left = kReconnectTicks + static_cast<uint32_t>(random.below(kReconnectTicks));
   return std::max(elapsed, timeout - std::min(timeout, left));
 }
+
+Message timeout_now(MemberId to) {
+  Message out;
+  out.type = MessageType::kTimeoutNow;
+  out.to = to;
+  return out;
+}
 }  // namespace
 
 const Progress* Raft::progress(MemberId member) const {
@@ -74,18 +81,15 @@ bool Raft::transfer(MemberId to) {
 void Raft::continue_transfer(Leader& leader) {
   if (leader.transferee == MemberId()) return;
   if (leader.peers.at(leader.transferee).match() != log_.last().index) return;
-  Message now;
-  now.type = MessageType::kTimeoutNow;
-  now.to = leader.transferee;
-  send(std::move(now));
+  send(timeout_now(leader.transferee));
 }
 
 // Also when it was removed (thesis 4.2.2): it leads until the others can do without it. If it just
 // went, some might wait for the vote of a member that is no more.
-MemberId Raft::successor() const {
+MemberId successor(const Raft& raft) {
   std::pair<Index, MemberId> best;
-  for (MemberId id : members_.voters()) {
-    const Progress* peer = progress(id);
+  for (MemberId id : raft.members().voters()) {
+    const Progress* peer = raft.progress(id);
     if (peer != nullptr && peer->active()) best = std::max(best, {peer->match(), id});
   }
   return best.second;
@@ -93,12 +97,7 @@ MemberId Raft::successor() const {
 
 void Raft::resign() {
   if (role() == Role::kFollower && leader_ == MemberId()) return;
-  if (const MemberId next = successor(); next != MemberId()) {
-    Message now;
-    now.type = MessageType::kTimeoutNow;
-    now.to = next;
-    send(std::move(now));
-  }
+  if (const MemberId next = successor(*this); next != MemberId()) send(timeout_now(next));
   follow(term_, MemberId());
 }
 

@@ -86,10 +86,7 @@ class Raft {
   // The leader hands over as soon as `to` has its whole log, and takes no proposals meanwhile. It
   // gives up after an election timeout. False: not the leader, or `to` is no other voter.
   bool transfer(MemberId to);
-  // Of a leader: the other voter that is there and lacks least; 0 if there is none.
-  MemberId successor() const;
-  // Becomes a follower that knows no leader. A leader first asks its successor to campaign, so
-  // that the others need not wait for an election timeout.
+  // Becomes a follower that knows no leader. A leader first asks its successor to campaign.
   void resign();
 
   // --- what the driver has done ---
@@ -225,5 +222,8 @@ class Raft {
   Index given_;       // entries up to here were given out to be saved
   Index handed_out_;  // likewise to be applied
 };
+
+// Of a leader: the other voter that is there and lacks least; 0 if there is none.
+MemberId successor(const Raft& raft);
 
 }  // namespace keelson::core
