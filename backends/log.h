@@ -16,6 +16,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -133,6 +134,8 @@ struct LogStatus {
   MemberId leader;
   int64_t db_size = 0;  // bytes of the saved checkpoint as a file; 0 if there is none
   int64_t db_size_in_use = 0;
+  // Since when the saved checkpoint lacks an applied entry; none if it is current, or not tracked.
+  std::optional<base::MonotonicTime> unsaved_since = std::nullopt;
   bool disk_full = false;  // writes are rejected until the operator frees space
 };
 

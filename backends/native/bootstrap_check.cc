@@ -12,37 +12,44 @@ using State = PeerReport::State;
 
 // The first words are etcd's, which charts and operators look for.
 absl::Status already_bootstrapped(MemberId member, const std::string& advice) {
-  return absl::FailedPreconditionError(
-      "member " + base::hex_id(member.value()) + " has already been bootstrapped" + advice +
-      " `etcdctl member add`, and start it with --initial-cluster-state=existing");
+  return absl::FailedPreconditionError("member " + base::hex_id(member.value()) +
+                                       " has already been bootstrapped" + advice);
 }
 }  // namespace
 
 absl::Status lost_data_error(MemberId self) {
   return already_bootstrapped(self,
-                              ", but its data directory is empty: check --data-dir and its mount; "
-                              "if the data is lost, run `etcdctl member remove` and");
+                              ", but its data directory is empty: check --data-dir and its mount. "
+                              "If the data is lost, set --initial-cluster-state=existing, then run "
+                              "`etcdctl member remove` and `etcdctl member add`");
 }
 
-absl::Status check_never_started(const backends::Identity& self,
+absl::Status check_never_started(MemberId self, std::span<const std::string> peer_urls,
                                  std::span<const PeerReport> peers) {
   for (const PeerReport& peer : peers) {
-    if (peer.cluster != self.cluster) continue;
-    const auto member = std::ranges::find(peer.members, self.member, &model::Member::id);
-    if (member != peer.members.end() && !member->client_urls.empty())
-      return lost_data_error(self.member);
+    for (const model::Member& member : peer.members) {
+      const bool same_url =
+          std::ranges::find_first_of(peer_urls, member.peer_urls) != peer_urls.end();
+      if ((member.id == self || same_url) && !member.client_urls.empty())
+        return lost_data_error(member.id);
+    }
   }
   return absl::OkStatus();
 }
 
-absl::Status check_bootstrap(const backends::Identity& self, std::span<const PeerReport> peers) {
-  if (absl::Status status = check_never_started(self, peers); !status.ok()) return status;
+// The flags of a cluster that has grown give other IDs than it has, so the URLs count too.
+absl::Status check_bootstrap(const backends::Identity& self, std::span<const std::string> peer_urls,
+                             std::span<const PeerReport> peers) {
+  if (absl::Status status = check_never_started(self.member, peer_urls, peers); !status.ok())
+    return status;
   size_t responded = 1;  // this member
   for (const PeerReport& peer : peers) {
     const bool same_cluster =
         peer.state == State::kRunning && peer.cluster == self.cluster && !peer.members.empty();
     if (same_cluster && std::ranges::count(peer.members, self.member, &model::Member::id) == 0) {
-      return already_bootstrapped(self.member, " and was removed from the cluster: run");
+      return already_bootstrapped(self.member,
+                                  " and was removed from the cluster: run `etcdctl member add`, "
+                                  "and start it with --initial-cluster-state=existing");
     }
     if (same_cluster || peer.state == State::kEmpty) ++responded;
   }

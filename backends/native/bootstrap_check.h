@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -33,13 +34,15 @@ struct PeerReport {
 // FailedPrecondition with etcd's "has already been bootstrapped", and what to do.
 absl::Status lost_data_error(MemberId self);
 
-// That error if a peer knows that `self` has run before.
-absl::Status check_never_started(const backends::Identity& self, std::span<const PeerReport> peers);
+// That error if a peer knows that `self`, or a member at one of `peer_urls`, has run before.
+absl::Status check_never_started(MemberId self, std::span<const std::string> peer_urls,
+                                 std::span<const PeerReport> peers);
 
 // For a member of a new cluster; `peers` has one report for each other initial member.
 // FailedPrecondition: as above, or `self` was removed. Unavailable: ask again, because a peer is
 // recovering or too few have responded to make a quorum, without which nothing could be served
 // anyway.
-absl::Status check_bootstrap(const backends::Identity& self, std::span<const PeerReport> peers);
+absl::Status check_bootstrap(const backends::Identity& self, std::span<const std::string> peer_urls,
+                             std::span<const PeerReport> peers);
 
 }  // namespace keelson::native

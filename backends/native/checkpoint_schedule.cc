@@ -27,7 +27,7 @@ bool CheckpointSchedule::due(base::MonotonicTime now, const Observation& state) 
   track(leaderless_since_, !state.has_leader);
   if (!state.stale || now < retry_at_) return false;
   if (leaderless_since_ && now - *leaderless_since_ >= kLeaderlessDelay) return true;
-  return age(now) >= (saved_ ? max_age(state.file_bytes) : kStartDelay);
+  return now - *stale_since_ >= (saved_ ? max_age(state.file_bytes) : kStartDelay);
 }
 
 void CheckpointSchedule::on_saved(base::MonotonicTime started) {
@@ -38,10 +38,6 @@ void CheckpointSchedule::on_saved(base::MonotonicTime started) {
 
 void CheckpointSchedule::on_failed(base::MonotonicTime now) {
   retry_at_ = now + kRetryDelay;
-}
-
-base::Duration CheckpointSchedule::age(base::MonotonicTime now) const {
-  return now - stale_since_.value_or(now);
 }
 
 }  // namespace keelson::native

@@ -28,8 +28,8 @@ class CheckpointSchedule {
   // A checkpoint was saved with the state as of `started`.
   void on_saved(base::MonotonicTime started);
   void on_failed(base::MonotonicTime now);
-  // For how long the file has lacked a write, as of the last due(); zero if it is current.
-  base::Duration age(base::MonotonicTime now) const;
+  // Since when the file lacks a write, as of the last due(); none if it was current.
+  std::optional<base::MonotonicTime> stale_since() const { return stale_since_; }
 
  private:
   std::optional<base::MonotonicTime> stale_since_, leaderless_since_;

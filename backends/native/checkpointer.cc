@@ -242,10 +242,15 @@ IoError Checkpointer::save() {
 void Checkpointer::save_if_old() {
   if (!parts_.options.keep_database_current) return;
   const base::MonotonicTime now = parts_.system.clock.now();
-  const bool stale = parts_.applied() > Index(saved_index_);
+  const bool stale = unsaved_since().has_value();
   const bool too_old = schedule_.due(now, {stale, parts_.has_leader(), saved_bytes_});
-  parts_.metrics.checkpoint_age.set(schedule_.age(now) / std::chrono::seconds(1));
+  current_at_ = schedule_.stale_since().value_or(now);
   if (too_old) (void)save();
+}
+
+std::optional<base::MonotonicTime> Checkpointer::unsaved_since() const {
+  if (parts_.applied() <= Index(saved_index_)) return std::nullopt;
+  return current_at_.load();
 }
 
 void Checkpointer::save_at_stop(Index committed) {

@@ -73,6 +73,8 @@ class Checkpointer {
   // Writes a checkpoint, which is as large as the data is now and lets the log go before it.
   void reclaim(base::Done<model::Error> done);
   uint64_t saved_bytes() const { return saved_bytes_; }
+  // As backends::LogStatus has it.
+  std::optional<base::MonotonicTime> unsaved_since() const;
 
  private:
   // A wish for a checkpoint that is begun after it.
@@ -110,6 +112,7 @@ class Checkpointer {
   const CheckpointParts parts_;
   uint64_t refused_ = 0;  // so many bytes of the log go by without a spare, after a failure
   CheckpointSchedule schedule_;
+  std::atomic<base::MonotonicTime> current_at_{parts_.system.clock.now()};  // of the file
   std::atomic<uint64_t> saved_index_, saved_bytes_;
   std::atomic<uint64_t> behind_;  // bytes of the log since the last checkpoint was begun
 

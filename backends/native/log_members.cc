@@ -1,5 +1,6 @@
 #include "backends/native/log_members.h"
 
+#include "api/base/bytes.h"
 #include "backends/native/conf_change_json.h"
 #include "backends/native/read_roster.h"
 #include "raft/core/codec.h"
@@ -10,13 +11,25 @@ std::string LogMembers::load(backends::CheckpointReader& checkpoint) {
   return read_roster(checkpoint, roster_);
 }
 
-bool LogMembers::take(const core::Entry& entry, MemberChange& out) {
+absl::Status LogMembers::take(const core::Entry& entry, MemberChange& out) {
   if (entry.type != core::EntryType::kConfChange || !core::decode(entry.data, out.raw) ||
       !decode_change(out.raw, out.change)) {
-    return false;
+    return absl::DataLossError("entry " + std::to_string(entry.index.value()) +
+                               " is no configuration change");
   }
-  out.accepted = roster_.change_membership(out.change, max_learners_) == model::Error::kNone;
-  return true;
+  const MemberId id = out.change.member;
+  const model::Error error = roster_.change_membership(out.change, max_learners_);
+  out.accepted = error == model::Error::kNone;
+  if (error == model::Error::kTooManyLearners) over_limit_.insert(id);
+  const bool promotes = out.change.kind == model::MembershipChange::Kind::kPromote;
+  if (promotes && over_limit_.contains(id) && !roster_.members.contains(id) &&
+      !roster_.removed.contains(id)) {
+    return absl::FailedPreconditionError(
+        "the cluster promoted member " + base::hex_id(id.value()) +
+        ", which --max-learners=" + std::to_string(max_learners_) +
+        " rejects here: use the value that the cluster had when the member was added");
+  }
+  return absl::OkStatus();
 }
 
 bool LogMembers::sole_voter(MemberId id) const {

@@ -3,8 +3,10 @@
 #pragma once
 
 #include <cstddef>
+#include <set>
 #include <string>
 
+#include "absl/status/status.h"
 #include "backends/checkpoint.h"
 #include "backends/log.h"
 #include "backends/roster.h"
@@ -25,8 +27,8 @@ class LogMembers {
 
   // In place of all that is here. "" or what is wrong.
   std::string load(backends::CheckpointReader& checkpoint);
-  // False: the entry is no change that any member could take in.
-  bool take(const core::Entry& entry, MemberChange& out);
+  // Fails if the entry is malformed, or shows that this member has lost track of the voters.
+  absl::Status take(const core::Entry& entry, MemberChange& out);
 
   const backends::Roster& roster() const { return roster_; }
   bool sole_voter(MemberId id) const;
@@ -34,6 +36,7 @@ class LogMembers {
  private:
   const size_t max_learners_;
   backends::Roster roster_;
+  std::set<MemberId> over_limit_;  // learners that were rejected because of `max_learners_`
 };
 
 core::ConfState conf_state(const backends::Roster& roster);

@@ -17,8 +17,6 @@ struct LogMetrics {
                                      "Bytes written to the write-ahead log.")),
         checkpoint_seconds(histogram(registry, "etcd_disk_backend_commit_duration_seconds",
                                      "Time of saving a checkpoint.")),
-        checkpoint_age(registry.gauge("keelson_checkpoint_age_seconds",
-                                      "Age of the oldest write that member/snap/db lacks.")),
         disk_full(
             registry.gauge("keelson_disk_full", "1 while this member is out of disk space.")) {}
 
@@ -26,7 +24,6 @@ struct LogMetrics {
   base::Histogram& write_seconds;
   base::Gauge& written_bytes;  // etcd's type for it
   base::Histogram& checkpoint_seconds;
-  base::Gauge& checkpoint_age;
   base::Gauge& disk_full;
 
  private:

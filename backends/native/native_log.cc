@@ -253,7 +253,10 @@ backends::LogStatus NativeLog::status() {
   out.term = Term(term_);
   out.leader = MemberId(leader_);
   out.disk_full = disk_full_;
-  if (running_) out.db_size = static_cast<int64_t>(checkpointer_->saved_bytes());
+  if (running_) {
+    out.db_size = static_cast<int64_t>(checkpointer_->saved_bytes());
+    out.unsaved_since = checkpointer_->unsaved_since();
+  }
   out.db_size_in_use = out.db_size;
   return out;
 }
@@ -377,8 +380,8 @@ void NativeLog::end_segment() {
 
 bool NativeLog::accepts(const core::Entry& entry, core::ConfChange& change) {
   MemberChange& taken = changes_.emplace_back();
-  if (!members_.take(entry, taken)) {
-    on_end("entry " + std::to_string(entry.index.value()) + " is no configuration change");
+  if (const absl::Status status = members_.take(entry, taken); !status.ok()) {
+    on_end(base::error_text(status));
     return false;
   }
   change = taken.raw;

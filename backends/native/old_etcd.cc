@@ -49,8 +49,8 @@ bool is_old_etcd(const std::optional<base::Version>& version) {
 absl::Status old_etcd_error(const std::string& what) {
   return absl::FailedPreconditionError(
       what +
-      " etcd 3.5 or older, which Keelson does not support: upgrade every member to etcd 3.6 first, "
-      "or move the data with `keelson migrate`");
+      " etcd 3.5 or older, which Keelson does not support: upgrade every member to etcd 3.6 first "
+      "(by way of 3.5.20 or later), or move the data with `keelson migrate`");
 }
 
 absl::Status refuse_old_directory(base::FileSystem& files, const std::string& wal_dir,

@@ -5,6 +5,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/check.h"
+#include "api/base/status.h"
 #include "backends/crypt/sealed_rows.h"
 #include "backends/native/members_snapshot.h"
 #include "backends/native/old_etcd.h"
@@ -228,9 +229,9 @@ std::string Recovery::replay(Index to, backends::LogListener& listener, LogMembe
     changes.reserve(entries.size());  // so that none moves
     for (const core::Entry& entry : entries) {
       const bool change = entry.type != core::EntryType::kNormal;
-      if (change && !members.take(entry, changes.emplace_back())) {
-        return "entry " + std::to_string(entry.index.value()) + " is no configuration change";
-      }
+      const absl::Status status =
+          change ? members.take(entry, changes.emplace_back()) : absl::OkStatus();
+      if (!status.ok()) return base::error_text(status);
       batch.push_back(log_entry(entry, change ? &changes.back().change : nullptr));
     }
     listener.on_committed(batch);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "api/base/bytes.h"
+#include "api/base/seconds.h"
 
 namespace keelson::store {
 namespace {
@@ -76,6 +77,13 @@ void register_figures(Common& common, const Proposals& proposals, model::Store& 
          [&common] { return static_cast<double>(common.slot.read()->resident_bytes()); });
   figure("keelson_file_bytes", "Size of the saved state where it is stored.", false,
          [&common] { return static_cast<double>(common.parts.log.status().db_size); });
+  if (common.parts.log.kind() == backends::LogKind::kCluster) {
+    figure("keelson_checkpoint_age_seconds", "For how long member/snap/db has lacked a write.",
+           false, [&common] {
+             const auto since = common.parts.log.status().unsaved_since;
+             return since ? base::seconds(common.parts.clock.now() - *since) : 0.0;
+           });
+  }
   figure("etcd_server_is_learner", "1 when this member is a learner.", false,
          [&common] { return common.learner ? 1.0 : 0.0; });
   r.computed_family("etcd_network_known_peers", "Members known, this one among them; always 1.",

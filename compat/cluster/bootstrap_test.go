@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,7 +14,7 @@ import (
 
 const (
 	bootstrapped = "has already been bootstrapped"
-	upgradeFirst = "upgrade every member to etcd 3.6 first, or move the data with `keelson migrate`"
+	upgradeFirst = "upgrade every member to etcd 3.6 first (by way of 3.5.20 or later), or move the data with `keelson migrate`"
 )
 
 func expectRefusal(t *testing.T, err error, reason string) {
@@ -84,6 +85,13 @@ func TestAWipedFirstMemberIsRefused(t *testing.T) {
 	f.add(harness.Native)
 	first.wipe(t)
 	expectRefusal(t, first.Start(), bootstrapped)
+
+	f.expel(first)
+	must(t, eventually(patience, func(ctx context.Context) error {
+		_, err := f.members[0].client.MemberAddAsLearner(ctx, []string{first.PeerURL})
+		return err
+	}))
+	expectRefusal(t, first.Start(), "join it with --initial-cluster-state=existing")
 }
 
 func TestAMemberJoinsByOtherNamesOfTheSameAddresses(t *testing.T) {

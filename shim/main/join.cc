@@ -150,7 +150,7 @@ absl::StatusOr<backends::Identity> identity_in(const PeerReport& report,
   const absl::StatusOr<MemberId> id = find_self(options, report.members, resolver);
   if (!id.ok()) return id.status();
   const backends::Identity self{report.cluster, *id};
-  if (absl::Status status = native::check_never_started(self, all); !status.ok()) return status;
+  if (absl::Status status = native::check_never_started(*id, {}, all); !status.ok()) return status;
   // This member would reject additions in the log that the others have accepted.
   const auto learners =
       static_cast<size_t>(std::ranges::count(report.members, true, &model::Member::is_learner));
@@ -167,8 +167,16 @@ absl::Status check_not_dialled(const ServeOptions& options, const Peers& server,
     const std::optional<base::HttpTarget> target = peer::parse_url(url);
     return !target || target->host == "localhost" || target->host == "127.0.0.1";
   };
-  if (!std::ranges::all_of(options.peer_urls, is_local)) members::Waiter().rest(kDialWait);
-  return server.dialled_as() == self ? native::lost_data_error(self) : absl::OkStatus();
+  if (std::ranges::all_of(options.peer_urls, is_local)) return absl::OkStatus();
+  if (!server.listen_error().empty()) return base::to_status(server.listen_error());
+  members::Waiter().rest(kDialWait);
+  const MemberId dialled = server.dialled_as();
+  if (dialled == MemberId()) return absl::OkStatus();
+  if (dialled == self) return native::lost_data_error(self);
+  return absl::FailedPreconditionError(
+      "a running cluster has member " + base::hex_id(dialled.value()) +
+      " at this peer URL: join it with --initial-cluster-state=existing and all its members in "
+      "--initial-cluster");
 }
 
 }  // namespace
@@ -182,7 +190,8 @@ absl::Status await_bootstrap(const ServeOptions& options, const Runtime& runtime
   if (!peers.status().ok()) return peers.status();
   for (;;) {
     PeerReports& fetched = peers.fetch();
-    absl::Status status = native::check_bootstrap({own.cluster, own.member}, fetched.reports);
+    absl::Status status =
+        native::check_bootstrap({own.cluster, own.member}, options.peer_urls, fetched.reports);
     if (status.ok()) return peers.versions(own.cluster).status();
     if (!absl::IsUnavailable(status)) return status;
     for (const PeerReport& report : fetched.reports) {

@@ -73,7 +73,7 @@ bool Machine::passes_bootstrap_check() {
     reports.back() = {native::PeerReport::State::kRunning, peer->cluster().cluster_id(),
                       peer->cluster().members()};
   }
-  const absl::Status status = native::check_bootstrap({cluster_id_, id_}, reports);
+  const absl::Status status = native::check_bootstrap({cluster_id_, id_}, {}, reports);
   common_.trace.note("bootstrap check", {number_, status.raw_code()});
   lost_ = absl::IsFailedPrecondition(status);
   if (status.ok()) peers_to_ask_.clear();

@@ -302,6 +302,16 @@ TEST_F(Adoption, TheStoredConfStateProvesAPromotionAndNothingElse) {
   EXPECT_EQ(recovered_voters(), (std::vector<MemberId>{kSelf, kOther}));
 }
 
+// Replay rejected the second learner and its promotion, and the member became the only voter.
+TEST_F(Adoption, ALowerLimitOfLearnersDoesNotDropAVoter) {
+  using Change = model::MembershipChange::Kind;
+  write_log({kSelf}, 0, {Term(1), kSelf, Index(1)});
+  append(2, joining(MemberId(3), Change::kAddLearner), EntryType::kConfChange);
+  append(3, joining(kOther, Change::kAddLearner), EntryType::kConfChange);
+  append(4, joining(kOther, Change::kPromote), EntryType::kConfChange);
+  expect_refusal("promoted member 2, which --max-learners=1 rejects");
+}
+
 TEST_F(Adoption, ABucketThatLacksAVoterIsRefused) {
   write_log({kSelf, kOther}, 1, {Term(1), kSelf, Index(3)});
   const core::ConfState both = native::conf_state(roster({kSelf, kOther}));

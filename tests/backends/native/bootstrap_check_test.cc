@@ -20,7 +20,7 @@ PeerReport listing(MemberId id, bool started, ClusterId cluster = kNewMember.clu
   return out;
 }
 absl::Status verdict(const std::vector<PeerReport>& peers) {
-  return check_bootstrap(kNewMember, peers);
+  return check_bootstrap(kNewMember, {}, peers);
 }
 
 TEST(BootstrapCheck, PassesWithAQuorumThatHasNotSeenTheMember) {
@@ -36,6 +36,15 @@ TEST(BootstrapCheck, OnePeerThatHasSeenTheMemberIsEnoughToRefuse) {
   }
 }
 
+TEST(BootstrapCheck, RefusesThePlaceOfAStartedMemberInAClusterThatHasGrown) {
+  const std::vector<std::string> urls{"http://m:2380"};
+  const std::vector<PeerReport> peers{peer_in(State::kEmpty),
+                                      listing(MemberId(2), true, ClusterId(8))};
+  EXPECT_EQ(check_bootstrap(kNewMember, urls, peers), lost_data_error(MemberId(2)));
+  EXPECT_EQ(verdict({{}, listing(kNewMember.member, true, ClusterId(8))}),
+            lost_data_error(kNewMember.member));
+}
+
 TEST(BootstrapCheck, RefusesARemovedMember) {
   EXPECT_THAT(verdict({peer_in(State::kEmpty), listing(MemberId(2), true)}).ToString(),
               testing::HasSubstr("was removed"));
@@ -45,7 +54,7 @@ TEST(BootstrapCheck, WaitsWhileThePeersCannotTell) {
   EXPECT_TRUE(absl::IsUnavailable(verdict({{}, {}})));
   EXPECT_TRUE(absl::IsUnavailable(verdict({peer_in(State::kEmpty), {}, {}})));
   EXPECT_TRUE(absl::IsUnavailable(verdict({peer_in(State::kEmpty), peer_in(State::kRecovering)})));
-  EXPECT_TRUE(absl::IsUnavailable(verdict({{}, listing(kNewMember.member, true, ClusterId(8))})));
+  EXPECT_TRUE(absl::IsUnavailable(verdict({{}, listing(kNewMember.member, false, ClusterId(8))})));
 }
 
 }  // namespace
