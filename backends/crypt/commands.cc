@@ -1,70 +1,57 @@
 #include "backends/crypt/commands.h"
 
+#include <cstdint>
+
+#include "absl/container/inlined_vector.h"
 #include "api/base/wire.h"
 
 namespace keelson::crypt {
 namespace {
 
-using base::wire::Reader;
-using KeyFn = absl::FunctionRef<bool(std::string_view key)>;
+// What a length-delimited field holds. kRequest is a range, a put or a delete.
+enum class Content : uint8_t { kCommand, kTxn, kCompare, kOperation, kRequest, kKey, kOther };
 
-// etcd nests transactions as deep as a message goes; no client does.
-constexpr int kDeepest = 64;
-
-// Range, put and delete_range begin alike.
-bool key_of(std::string_view request, uint32_t field, KeyFn visit) {
-  Reader reader(request);
-  while (reader.next()) {
-    if (reader.field() == field) return visit(reader.bytes());
+// Field numbers of raft_internal.proto and rpc.proto.
+Content content_of(Content message, uint32_t field) {
+  switch (message) {
+    case Content::kCommand:
+      if (field >= 3 && field <= 5) return Content::kRequest;
+      return field == 6 ? Content::kTxn : Content::kOther;
+    case Content::kTxn:
+      return field == 1 ? Content::kCompare : Content::kOperation;
+    case Content::kCompare:
+      return field == 3 ? Content::kKey : Content::kOther;
+    case Content::kOperation:
+      return field == 4 ? Content::kTxn : Content::kRequest;
+    default:
+      return field == 1 ? Content::kKey : Content::kOther;
   }
-  return true;
 }
 
-bool keys_of_txn(std::string_view txn, int depth, KeyFn visit);
-
-bool keys_of_operation(std::string_view operation, int depth, KeyFn visit) {
-  constexpr uint32_t kTxn = 4;
-  Reader reader(operation);
-  while (reader.next()) {
-    const bool on = reader.field() == kTxn ? keys_of_txn(reader.bytes(), depth + 1, visit)
-                                           : key_of(reader.bytes(), 1, visit);
-    if (!on) return false;
-  }
-  return true;
-}
-
-bool keys_of_txn(std::string_view txn, int depth, KeyFn visit) {
-  constexpr uint32_t kCompare = 1, kKeyOfCompare = 3;
-  if (depth > kDeepest) return true;
-  Reader reader(txn);
-  while (reader.next()) {
-    const bool on = reader.field() == kCompare ? key_of(reader.bytes(), kKeyOfCompare, visit)
-                                               : keys_of_operation(reader.bytes(), depth, visit);
-    if (!on) return false;
-  }
-  return true;
-}
+struct OpenMessage {
+  Content content;
+  base::wire::Reader reader;
+};
 
 }  // namespace
 
-void each_key(std::string_view command, KeyFn visit) {
-  constexpr uint32_t kRange = 3, kPut = 4, kDeleteRange = 5, kTxn = 6;
-  Reader reader(command);
-  while (reader.next()) {
-    bool on = true;
-    switch (reader.field()) {
-      case kRange:
-      case kPut:
-      case kDeleteRange:
-        on = key_of(reader.bytes(), 1, visit);
-        break;
-      case kTxn:
-        on = keys_of_txn(reader.bytes(), 0, visit);
-        break;
-      default:
-        break;
+// An explicit stack needs no depth limit, beyond which a value would be stored as plaintext.
+void each_key(std::string_view command, absl::FunctionRef<bool(std::string_view key)> visit) {
+  absl::InlinedVector<OpenMessage, 4> stack;
+  stack.push_back({Content::kCommand, base::wire::Reader(command)});
+  while (!stack.empty()) {
+    base::wire::Reader& reader = stack.back().reader;
+    if (!reader.next()) {
+      stack.pop_back();
+      continue;
     }
-    if (!on) return;
+    if (reader.type() != base::wire::kBytes) continue;
+    const Content content = content_of(stack.back().content, reader.field());
+    if (content == Content::kKey) {
+      if (!visit(reader.bytes())) return;
+    } else if (content != Content::kOther) {
+      stack.push_back({content, base::wire::Reader(reader.bytes())});
+    }
   }
 }
 

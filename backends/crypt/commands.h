@@ -8,8 +8,8 @@
 namespace keelson::crypt {
 
 // Calls `visit` with every key that `command`, an InternalRaftRequest as the log has it, names: of
-// puts, deletions, reads and comparisons, within transactions too. Until it says false. What does
-// not parse names none from there on. Pure.
+// puts, deletions, reads and comparisons, in transactions of any depth. Until it says false. What
+// does not parse names none from there on. Pure.
 void each_key(std::string_view command, absl::FunctionRef<bool(std::string_view key)> visit);
 
 }  // namespace keelson::crypt
