@@ -8,11 +8,13 @@
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "api/base/duration_text.h"
-#include "backends/crypt/absl_view.h"
 #include "backends/crypt/configuration.h"
+#include "backends/crypt/configuration_warnings.h"
 #include "backends/crypt/resources.h"
 #include "backends/crypt/secret_text.h"
 
@@ -21,11 +23,12 @@ namespace {
 
 // A file has a few dozen; one whose aliases multiply is not followed to its end.
 constexpr int kMostNodes = 100'000;
+constexpr int kMaxMergeDepth = 32;
 
 // Of fields that a refusal may show. The shortest key has 24 characters in base64.
 constexpr size_t kLongestName = 15;
 
-// Thrown at the first fault and caught in read_configuration(), as the library's own are.
+// Thrown at the first fault and caught in parse(), as the library's own are.
 struct Refusal {
   std::string text;
 };
@@ -34,6 +37,7 @@ struct Refusal {
 struct Field {
   YAML::Node node;
   std::string path;
+  const SecretText* source = nullptr;
 
   [[noreturn]] void refuse(std::string_view why) const {
     const YAML::Mark mark = node.Mark();
@@ -45,49 +49,99 @@ struct Field {
            (node.IsScalar() && node.Tag() != "!" &&
             (node.Scalar().empty() || node.Scalar() == "~" || node.Scalar() == "null"));
   }
-  const std::string& text() const {
+  // Secrets are read this way, into a string that is wiped.
+  void read(std::string& out) const {
     if (!node.IsScalar()) refuse("is not a text");
-    return node.Scalar();
+    std::string tag;
+    source->unmask(node.Tag(), tag);
+    if (tag != "tag:yaml.org,2002:binary") return source->unmask(node.Scalar(), out);
+    Wiped encoded;
+    source->unmask(node.Scalar(), encoded.text);
+    if (!absl::Base64Unescape(encoded.text, &out)) refuse("is not base64");
+  }
+  std::string text() const {
+    std::string out;
+    read(out);
+    return out;
+  }
+  Field child(const YAML::Node& value, std::string at) const {
+    return {value, std::move(at), source};
   }
 };
+
+// A resource name for a message. Misplaced quotes can turn `secret: ...` into part of a name.
+std::string quoted_name(const std::string& name) {
+  const size_t colon = name.find(':');
+  return '"' + name.substr(0, colon) + (colon == std::string::npos ? "\"" : ":...\"");
+}
 
 class Reader {
  public:
   Reader(std::string_view storage_prefix, const SecretText& secrets, Configuration& out)
       : storage_prefix_(storage_prefix), secrets_(secrets), out_(out) {}
 
-  void read(const YAML::Node& root) {
-    const Field file{root, ""};
+  // Returns the resource names that the file lists.
+  std::vector<ResourceName> read(const YAML::Node& root) {
+    const Field file{root, "", &secrets_};
     if (file.is_null()) file.refuse("is empty");
     const Fields fields = members(file, {"kind", "apiVersion", "resources"});
-    expect(file, fields, "kind", "EncryptionConfiguration");
-    expect(file, fields, "apiVersion", "apiserver.config.k8s.io/v1");
+    const bool legacy = fields.contains("kind") && fields.at("kind").text() == "EncryptionConfig";
+    if (!legacy) expect(file, fields, "kind", "EncryptionConfiguration");
+    expect(file, fields, "apiVersion", legacy ? "v1" : "apiserver.config.k8s.io/v1");
     for (const Field& each : items(file, fields, "resources")) read_entry(each);
+    protect_inferred();
+    return listed_;
   }
 
  private:
   using Fields = std::map<std::string, Field>;
+  using Names = std::initializer_list<std::string_view>;
 
   void count(const Field& field) {
     if (++nodes_ > kMostNodes) field.refuse("has more values than any real configuration");
   }
 
-  // The members of a map, of which none is unknown or there twice.
-  Fields members(const Field& map, std::initializer_list<std::string_view> known) {
+  // The members of a map, of which none is unknown or there twice. As in Go, a null member is
+  // absent. The exception is a bare `identity:`, which released versions accept.
+  Fields members(const Field& map, Names known) {
+    Fields out = merged_members(map, known, 0);
+    if (out.size() == 1 && out.contains("identity")) return out;
+    std::erase_if(out, [](const auto& each) { return each.second.is_null(); });
+    return out;
+  }
+
+  // Resolves merge keys (`<<: *anchor`): the map's own members win, then earlier sources.
+  Fields merged_members(const Field& map, Names known, int depth) {
+    count(map);
     if (!map.node.IsMap()) map.refuse("is not a map of fields");
+    if (depth > kMaxMergeDepth) map.refuse("has merge keys that are circular or nested too deeply");
     Fields out;
+    std::vector<Field> sources;
     for (const auto& pair : map.node) {
       count(map);
       if (!pair.first.IsScalar()) map.refuse("has a field whose name is no text");
-      const std::string& name = pair.first.Scalar();
-      const Field field{pair.second, map.path.empty() ? name : map.path + "." + name};
-      const Field named{pair.first, field.path};
+      const std::string name = map.child(pair.first, map.path).text();
+      if (name == "<<") {
+        sources.push_back(map.child(pair.second, map.path));
+        continue;
+      }
+      const Field field = map.child(pair.second, map.path.empty() ? name : map.path + "." + name);
+      const Field named = map.child(pair.first, field.path);
       if (std::find(known.begin(), known.end(), name) == known.end()) {
         // A forgotten colon or quote puts a secret in the place of a name.
         if (name.size() > kLongestName) map.refuse("has a field that there is not");
         named.refuse("is no field that there is");
       }
       if (!out.emplace(name, field).second) named.refuse("is there twice");
+    }
+    for (const Field& source : sources) {
+      if (!source.node.IsSequence()) {
+        out.merge(merged_members(source, known, depth + 1));
+        continue;
+      }
+      for (const YAML::Node& each : source.node) {
+        out.merge(merged_members(map.child(each, map.path), known, depth + 1));
+      }
     }
     return out;
   }
@@ -102,12 +156,12 @@ class Reader {
   // The items of a list that has at least one.
   std::vector<Field> items(const Field& map, const Fields& fields, const std::string& name) {
     const auto at = fields.find(name);
-    if (at == fields.end() || at->second.is_null()) map.refuse("has no " + name);
+    if (at == fields.end()) map.refuse("has no " + name);
     if (!at->second.node.IsSequence()) at->second.refuse("is not a list");
     std::vector<Field> out;
     for (const YAML::Node& each : at->second.node) {
       count(at->second);
-      out.push_back({each, at->second.path + "[" + std::to_string(out.size()) + "]"});
+      out.push_back(map.child(each, at->second.path + "[" + std::to_string(out.size()) + "]"));
     }
     if (out.empty()) at->second.refuse("is empty");
     return out;
@@ -116,10 +170,15 @@ class Reader {
   void read_entry(const Field& entry) {
     const Fields fields = members(entry, {"resources", "prefixes", "all", "providers"});
     const bool all = fields.contains("all") && read_all(fields.at("all"));
-    std::vector<std::string> prefixes;
+    std::vector<std::string> prefixes, inferred;
     if (all) prefixes.emplace_back();
     if (fields.contains("resources")) {
-      read_resources(items(entry, fields, "resources"), prefixes);
+      for (const ResourceName& name : read_resources(items(entry, fields, "resources"))) {
+        const ResourcePrefixes found = prefixes_of(name, storage_prefix_);
+        prefixes.insert(prefixes.end(), found.exact.begin(), found.exact.end());
+        inferred.insert(inferred.end(), found.inferred.begin(), found.inferred.end());
+        listed_.push_back(name);
+      }
     }
     if (fields.contains("prefixes")) {
       for (const Field& each : items(entry, fields, "prefixes")) {
@@ -127,15 +186,33 @@ class Reader {
         prefixes.push_back(each.text());
       }
     }
-    if (prefixes.empty()) entry.refuse("has no resources");
+    if (prefixes.empty() && inferred.empty()) entry.refuse("has no resources");
     std::vector<size_t> providers;
     for (const Field& each : items(entry, fields, "providers")) {
       providers.push_back(out_.providers.size());
       out_.providers.push_back(read_provider(each));
     }
     for (const std::string& prefix : prefixes) out_.protect(prefix, providers);
-    out_.all =
-        out_.all || (all && out_.providers[providers.front()].kind != ProviderKind::kIdentity);
+    for (const std::string& prefix : inferred) inferred_.emplace_back(prefix, providers);
+    out_.all = out_.all || (all && encrypts(providers));
+  }
+
+  bool encrypts(const std::vector<size_t>& providers) const {
+    return out_.providers[providers.front()].kind != ProviderKind::kIdentity;
+  }
+
+  // An inferred path may hold another resource, so it can add encryption but never remove it.
+  void protect_inferred() {
+    for (const auto& [prefix, providers] : inferred_) {
+      if (encrypts(providers)) out_.protect(prefix, providers);
+    }
+    for (const auto& [prefix, providers] : inferred_) {
+      if (const Protection* covering = out_.of(prefix)) {
+        const std::vector<size_t> first = covering->providers;  // protect() invalidates `covering`
+        if (encrypts(first)) out_.protect(prefix, first);
+      }
+      out_.protect(prefix, providers);
+    }
   }
 
   static bool read_all(const Field& field) {
@@ -144,31 +221,32 @@ class Reader {
     field.refuse("is neither true nor false");
   }
 
-  void read_resources(const std::vector<Field>& fields, std::vector<std::string>& prefixes) {
+  std::vector<ResourceName> read_resources(const std::vector<Field>& fields) {
     std::vector<ResourceName> here;
     for (const Field& field : fields) {
       ResourceName name;
-      const std::string& text = field.text();
+      const std::string text = field.text(), shown = quoted_name(text);
       if (std::string wrong = parse_resource(text, name); !wrong.empty())
-        field.refuse("\"" + text + "\" " + wrong);
+        field.refuse(shown + " " + wrong);
       for (const ResourceName& other : here) {
-        if (other == name) field.refuse("\"" + text + "\" is there twice");
+        if (other == name) field.refuse(shown + " is there twice");
         const bool covers =
             other.everything() || name.everything() ||
             (other.group == name.group && (other.any_resource() || name.any_resource()));
-        if (covers) field.refuse("\"" + text + "\" and " + other.text() + " mean the same objects");
+        if (covers)
+          field.refuse(shown + " and " + quoted_name(other.text()) + " mean the same objects");
       }
       for (const ResourceName& wide : wide_) {
         if (wide.everything() || (wide.group == name.group && !name.everything()))
-          field.refuse("\"" + text + "\" is never reached: " + wide.text() + " stands before it");
+          field.refuse(shown + " is never reached: " + quoted_name(wide.text()) +
+                       " stands before it");
       }
       here.push_back(name);
-      for (std::string& prefix : prefixes_of(name, storage_prefix_))
-        prefixes.push_back(std::move(prefix));
     }
     for (const ResourceName& name : here) {
       if (name.any_resource()) wide_.push_back(name);
     }
+    return here;
   }
 
   Provider read_provider(const Field& field) {
@@ -193,15 +271,12 @@ class Reader {
 
   Provider::Key read_key(const Field& field, ProviderKind kind) {
     const Fields fields = members(field, {"name", "secret"});
-    for (const char* wanted : {"name", "secret"}) {
-      const auto at = fields.find(wanted);
-      if (at == fields.end() || at->second.text().empty())
-        field.refuse("has no " + std::string(wanted));
-    }
-    const std::optional<Secret> written = secrets_.find(fields.at("secret").text());
-    Wiped secret;
-    if (!written || !absl::Base64Unescape(absl_view(written->view()), &secret.text))
-      fields.at("secret").refuse("is not base64 behind secret:, in one piece");
+    if (!fields.contains("name") || fields.at("name").text().empty()) field.refuse("has no name");
+    Wiped encoded, secret;
+    if (fields.contains("secret")) fields.at("secret").read(encoded.text);
+    if (encoded.text.empty()) field.refuse("has no secret");
+    if (!absl::Base64Unescape(encoded.text, &secret.text))
+      fields.at("secret").refuse("is not base64");
     const size_t size = secret.text.size();
     const bool fits =
         size == 32 || (kind != ProviderKind::kSecretbox && (size == 16 || size == 24));
@@ -237,12 +312,12 @@ class Reader {
   }
 
   static void read_endpoint(const Field& field, Provider& out) {
-    constexpr std::string_view kScheme = "unix://";
-    std::string_view rest = field.text();
-    if (!rest.starts_with(kScheme)) field.refuse("does not begin with unix://");
-    rest.remove_prefix(kScheme.size());
-    // Go takes what stands before the next slash for a host, and leaves it out.
-    const size_t path = rest.find('/');
+    constexpr std::string_view kScheme = "unix:";
+    const std::string url = field.text();
+    if (!absl::StartsWithIgnoreCase(url, "unix:/")) field.refuse("does not begin with unix://");
+    std::string_view rest = std::string_view(url).substr(kScheme.size());
+    // Go takes what stands between // and the next slash for a host, and leaves it out.
+    const size_t path = rest.starts_with("//") ? rest.find('/', 2) : 0;
     if (path == std::string_view::npos || path + 1 == rest.size())
       field.refuse("has no path: unix:///run/plugin.sock, or unix:///@name");
     rest.remove_prefix(path);
@@ -253,24 +328,46 @@ class Reader {
   const SecretText& secrets_;
   Configuration& out_;
   int nodes_ = 0;
+  std::vector<ResourceName> listed_;
+  std::vector<std::pair<std::string, std::vector<size_t>>> inferred_;  // prefix, providers
   std::vector<ResourceName> wide_;  // wildcards of the entries before
   std::set<std::string> names_;     // of kms providers
 };
 
-}  // namespace
-
-std::string read_configuration(std::string_view text, std::string_view storage_prefix,
-                               Configuration& out) {
+std::string parse(std::string_view text, std::string_view storage_prefix, Configuration& out,
+                  std::vector<ResourceName>& names) {
   out = {};
   // Faults come as exceptions, the library's and ours; they end here.
   try {
     const SecretText secrets(text);
-    Reader(storage_prefix, secrets, out).read(YAML::Load(secrets.marked()));
+    names = Reader(storage_prefix, secrets, out).read(YAML::Load(secrets.masked()));
     return "";
   } catch (const Refusal& refusal) {
     return refusal.text;
   } catch (const YAML::Exception& error) {
     return "line " + std::to_string(error.mark.line + 1) + ": no YAML: " + error.msg;
+  }
+}
+
+}  // namespace
+
+std::string read_configuration(std::string_view text, std::string_view storage_prefix,
+                               Configuration& out) {
+  std::vector<ResourceName> names;
+  return parse(text, storage_prefix, out, names);
+}
+
+void log_configuration_warnings(std::string_view text, base::Logger& logger) {
+  Configuration unused;
+  std::vector<ResourceName> names;
+  if (!parse(text, "", unused, names).empty()) return;
+  for (const ResourceName& name : names) {
+    const std::string reason = resource_warning(name);
+    if (reason.empty()) continue;
+    KEELSON_LOG(
+        logger, kWarn,
+        "a resource name in the encryption configuration may not match the intended objects",
+        {"resource", name.text()}, {"reason", reason});
   }
 }
 

@@ -6,8 +6,7 @@
 namespace keelson::crypt {
 namespace {
 
-// The resources that kube-apiserver 1.36 to 1.38 stores by itself, under the name of the resource
-// alone but for `folder`.
+// Resources that kube-apiserver and OpenShift's API servers store without their group in the path.
 struct BuiltIn {
   std::string_view group, resource, folder = resource;
 };
@@ -50,6 +49,8 @@ constexpr BuiltIn kBuiltIn[] = {
     {"flowcontrol.apiserver.k8s.io", "flowschemas"},
     {"flowcontrol.apiserver.k8s.io", "prioritylevelconfigurations"},
     {"internal.apiserver.k8s.io", "storageversions"},
+    {"lifecycle.k8s.io", "evictionrequests"},
+    {"lifecycle.k8s.io", "evictions"},
     {"networking.k8s.io", "ingressclasses"},
     {"networking.k8s.io", "ingresses", "ingress"},
     {"networking.k8s.io", "ipaddresses"},
@@ -65,8 +66,12 @@ constexpr BuiltIn kBuiltIn[] = {
     {"resource.k8s.io", "devicetaintrules"},
     {"resource.k8s.io", "resourceclaims"},
     {"resource.k8s.io", "resourceclaimtemplates"},
+    {"resource.k8s.io", "resourcepoolstatusrequests"},
     {"resource.k8s.io", "resourceslices"},
+    {"scheduling.k8s.io", "compositepodgroups"},
+    {"scheduling.k8s.io", "podgroups"},
     {"scheduling.k8s.io", "priorityclasses"},
+    {"scheduling.k8s.io", "workloads"},
     {"storage.k8s.io", "csidrivers"},
     {"storage.k8s.io", "csinodes"},
     {"storage.k8s.io", "csistoragecapacities"},
@@ -74,10 +79,64 @@ constexpr BuiltIn kBuiltIn[] = {
     {"storage.k8s.io", "volumeattachments"},
     {"storage.k8s.io", "volumeattributesclasses"},
     {"storagemigration.k8s.io", "storageversionmigrations"},
+    {"oauth.openshift.io", "oauthaccesstokens", "oauth/accesstokens"},
+    {"oauth.openshift.io", "oauthauthorizetokens", "oauth/authorizetokens"},
+    {"oauth.openshift.io", "oauthclientauthorizations", "oauth/clientauthorizations"},
+    {"oauth.openshift.io", "oauthclients", "oauth/clients"},
+    {"route.openshift.io", "routes"},
+    {"user.openshift.io", "identities", "useridentities"},
 };
 
 constexpr std::array<std::string_view, 3> kNeverStoredSo = {
     "apiserveripinfo", "serviceipallocations", "servicenodeportallocations"};
+
+// OpenShift's own API servers share the store with kube-apiserver, under this prefix.
+constexpr std::string_view kOpenShiftRoot = "/openshift.io/";
+
+bool is_openshift(std::string_view group) {
+  return group.ends_with(".openshift.io");
+}
+
+bool matches(const ResourceName& name, const BuiltIn& known) {
+  return known.group == name.group && (name.any_resource() || known.resource == name.resource);
+}
+
+// Whether a known resource is stored in or below this top-level folder.
+bool is_known_folder(std::string_view folder) {
+  return std::ranges::any_of(kBuiltIn, [&](const BuiltIn& each) {
+    return each.folder.substr(0, each.folder.find('/')) == folder;
+  });
+}
+
+// Go's path.Join("/", prefix), ending in a slash.
+std::string root_of(std::string_view prefix) {
+  std::string root = "/";
+  while (!prefix.empty()) {
+    const std::string_view part = prefix.substr(0, prefix.find('/'));
+    prefix.remove_prefix(std::min(prefix.size(), part.size() + 1));
+    if (part == "..") {
+      if (root.size() > 1) root.resize(root.rfind('/', root.size() - 2) + 1);
+    } else if (!part.empty() && part != ".") {
+      root.append(part).push_back('/');
+    }
+  }
+  return root;
+}
+
+void add_prefixes(const ResourceName& name, const std::string& root, ResourcePrefixes& out) {
+  bool known = name.any_resource();
+  for (const BuiltIn& each : kBuiltIn) {
+    if (!matches(name, each)) continue;
+    out.exact.push_back(root + std::string(each.folder) + "/");
+    known = true;
+  }
+  if (!known && (name.group.empty() || !is_known_folder(name.resource))) {
+    out.inferred.push_back(root + name.resource + "/");
+  }
+  if (name.group.empty()) return;
+  // Custom resources, definitions of them and API services have their group in the path.
+  out.exact.push_back(root + name.group + "/" + (name.any_resource() ? "" : name.resource + "/"));
+}
 
 }  // namespace
 
@@ -90,44 +149,57 @@ std::string parse_resource(std::string_view text, ResourceName& out) {
   out.resource = text.substr(0, dot);
   out.group = dot == std::string_view::npos ? "" : text.substr(dot + 1);
   const auto upper = [](char each) { return each >= 'A' && each <= 'Z'; };
-  if (text.empty()) return "is empty";
   if (std::any_of(text.begin(), text.end(), upper)) return "has capital letters";
   if (text == "*") return "means nothing: *. is the core group, *.* everything";
-  if (out.resource.empty()) return "has no resource before its dot";
   if (out.group == "*" && !out.any_resource()) return "has a wildcard as its group";
-  if (out.resource.find('*') != std::string::npos && !out.any_resource())
-    return "has a wildcard within a name";
-  if (out.group.find('*') != std::string::npos && out.group != "*")
-    return "has a wildcard within a name";
   if (out.group == "extensions") return "is of the group extensions, which is gone";
   if (out.group == "events.k8s.io") return "is stored in the core group: write events";
-  if (std::find(kNeverStoredSo.begin(), kNeverStoredSo.end(), out.resource) != kNeverStoredSo.end())
+  if (std::find(kNeverStoredSo.begin(), kNeverStoredSo.end(), text) != kNeverStoredSo.end())
     return "is never encrypted";
   return "";
 }
 
-std::vector<std::string> prefixes_of(const ResourceName& name, std::string_view storage_prefix) {
-  const std::string root = std::string(storage_prefix) + "/";
-  if (name.everything()) return {root};
-  std::vector<std::string> out;
-  for (const BuiltIn& each : kBuiltIn) {
-    const bool match =
-        each.group == name.group && (name.any_resource() || each.resource == name.resource);
-    if (match) out.push_back(root + std::string(each.folder) + "/");
-  }
-  if (name.group.empty()) {
-    // Of a version that has more than these.
-    if (out.empty()) out.push_back(root + name.resource + "/");
-    return out;
-  }
-  // Custom resources, definitions of them and API services have their group in the path.
-  out.push_back(root + name.group + "/" + (name.any_resource() ? "" : name.resource + "/"));
+ResourcePrefixes prefixes_of(const ResourceName& name, std::string_view storage_prefix) {
+  const std::string root = root_of(storage_prefix);
+  if (name.everything()) return {{root}, {}};
+  ResourcePrefixes out;
+  add_prefixes(name, root, out);
+  if (is_openshift(name.group)) add_prefixes(name, std::string(kOpenShiftRoot), out);
   return out;
 }
 
+std::string resource_warning(const ResourceName& name) {
+  if (name.everything()) return "";
+  if (name.group.find('*') != std::string::npos ||
+      (name.resource.find('*') != std::string::npos && !name.any_resource())) {
+    return "a wildcard inside a name matches nothing";
+  }
+  // The group of a custom resource always has a dot.
+  bool built_in_group = name.group.find('.') == std::string::npos || is_openshift(name.group);
+  std::string known, hint;
+  for (const BuiltIn& each : kBuiltIn) {
+    built_in_group = built_in_group || each.group == name.group;
+    if (matches(name, each)) known.append(known.empty() ? "" : ", ").append(each.resource);
+    if (each.resource.starts_with(name.resource) &&
+        each.resource.size() <= name.resource.size() + 2) {
+      const ResourceName similar{std::string(each.resource), std::string(each.group)};
+      hint = "; did you mean " + similar.text() + "?";
+    }
+  }
+  if (name.any_resource()) {
+    if (!built_in_group) return "";
+    return "the wildcard covers only the built-in resources that this version knows (" +
+           (known.empty() ? "none" : known) + "); list others by name, or use *.*";
+  }
+  if (!known.empty()) return "";
+  if (built_in_group) return "no such built-in resource is known" + hint;
+  return name.resource.ends_with('s') ? "" : "resource names are plural";
+}
+
 std::string resource_of(std::string_view key, std::string_view storage_prefix) {
-  const size_t root = storage_prefix.size() + 1;
-  const bool below = key.starts_with(storage_prefix) && key.substr(root - 1).starts_with('/');
+  const std::string root_prefix = root_of(storage_prefix);
+  const size_t root = root_prefix.size();
+  const bool below = key.starts_with(root_prefix);
   const std::string_view rest = below ? key.substr(root) : std::string_view();
   for (const BuiltIn& each : kBuiltIn) {
     if (rest.starts_with(each.folder) && rest.substr(each.folder.size()).starts_with('/'))

@@ -20,10 +20,20 @@ struct ResourceName {
 // "" or why kube-apiserver refuses it.
 std::string parse_resource(std::string_view text, ResourceName& out);
 
-// The prefixes of its keys, each with a slash at its end, below `storage_prefix`. There may be one
-// that no key has: whether a group is built in or comes of a CustomResourceDefinition cannot always
-// be told by its name.
-std::vector<std::string> prefixes_of(const ResourceName& name, std::string_view storage_prefix);
+// Key prefixes of a resource, each ending in a slash. Some may match no key: the name does not tell
+// whether a resource is built into an API server or defined by a CustomResourceDefinition.
+struct ResourcePrefixes {
+  std::vector<std::string> exact;  // no other resource is stored there
+  // The default path of a built-in resource that this version does not know. It omits the group,
+  // so it could belong to a resource of the same name in another group.
+  std::vector<std::string> inferred;
+};
+// Here and below, `storage_prefix` is normalised as kube-apiserver normalises --etcd-prefix:
+// `registry`, `/registry/` and `//registry` are all `/registry`.
+ResourcePrefixes prefixes_of(const ResourceName& name, std::string_view storage_prefix);
+
+// Why the name may not match the objects that the operator means; "" if there is no such doubt.
+std::string resource_warning(const ResourceName& name);
 
 // What a key holds, for people: the name of the resource, or the key's first parts where it is of
 // none, "/registry/ranges/". "" for a key without folders.
