@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "backends/crypt/configuration.h"
+#include "backends/crypt/configuration_warnings.h"
 
 namespace keelson::crypt {
 namespace {
@@ -57,6 +58,7 @@ std::string Keeper::open(SeedStore& store) {
       Wiped text;
       wrong = read_text(parts_.files, options_.file, text);
       if (wrong.empty()) {
+        if (seen_.empty()) log_configuration_warnings(text.text, parts_.logger);
         seen_ = hash(text.text);
         wrong = load(text.text);
       }
@@ -196,6 +198,7 @@ void Keeper::look() {
   if (wrong.empty()) {
     std::string now = hash(text.text);
     const bool changed = now != seen_;
+    if (changed) log_configuration_warnings(text.text, parts_.logger);
     if (changed || again) {
       fault_ = load(text.text);
       seen_ = std::move(now);
