@@ -1,1 +1,8 @@
 keelson_module(shim_os DEPS api_base LIBS Threads::Threads OpenSSL::Crypto)
+
+# Sanitizers and libFuzzer need their own allocator.
+if(NOT KEELSON_SANITIZE AND NOT KEELSON_FUZZ)
+  pkg_check_modules(jemalloc REQUIRED IMPORTED_TARGET GLOBAL jemalloc>=5.3)
+  target_link_libraries(shim_os PRIVATE PkgConfig::jemalloc)
+  set_source_files_properties(allocator.cc PROPERTIES COMPILE_DEFINITIONS KEELSON_JEMALLOC)
+endif()

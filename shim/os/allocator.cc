@@ -1,21 +1,83 @@
 #include "shim/os/allocator.h"
 
-#include <malloc.h>
+#include <algorithm>
+#include <cstddef>
+
+#ifdef KEELSON_JEMALLOC
+#include <jemalloc/jemalloc.h>
+
+// Read by jemalloc before main(). The environment variable MALLOC_CONF overrides it.
+const char* malloc_conf =
+    // Several threads allocate records, and arenas do not share free memory. Thread caches keep
+    // most allocations away from the arena's locks.
+    "narenas:1,oversize_threshold:0,"
+    // Return unused pages even when the server is idle, but not between two large responses.
+    "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,"
+    // Split a large free range rather than touch new pages.
+    "lg_extent_max_active_fit:64,"
+    // The kernel would fill returned pages again to form huge pages.
+    "thp:never";
+#endif
 
 namespace keelson::os {
+namespace {
+
+// mallctl(). A failure leaves `out` unchanged, which every caller takes as "nothing to report".
+#ifdef KEELSON_JEMALLOC
+void control(const char* name, void* out, size_t out_size, void* in, size_t in_size) {
+  (void)mallctl(name, out, out == nullptr ? nullptr : &out_size, in, in_size);
+}
+#else
+void control(const char*, void*, size_t, void*, size_t) {}
+#endif
+
+void refresh_statistics() {
+  uint64_t epoch = 1;
+  control("epoch", nullptr, 0, &epoch, sizeof epoch);
+}
+
+size_t statistic(const char* name) {
+  size_t value = 0;
+  control(name, &value, sizeof value, nullptr, 0);
+  return value;
+}
+
+class ProcessHeap final : public base::Heap {
+ public:
+  int64_t fragmented_bytes() override {
+    refresh_statistics();
+    const size_t active = statistic("stats.active");
+    return static_cast<int64_t>(active - std::min(active, statistic("stats.allocated")));
+  }
+  bool in_sparse_slab(const void* object) override {
+    struct {
+      size_t free_slots = 0, slots = 0, bytes = 0;
+    } slab;
+    control("experimental.utilization.batch_query", &slab, sizeof slab, &object, sizeof object);
+    return slab.free_slots * 10 > slab.slots;
+  }
+  void flush_thread_cache() override { control("thread.tcache.flush", nullptr, 0, nullptr, 0); }
+};
+
+}  // namespace
 
 void tune_allocator() {
-  constexpr int kKeep = 16 << 20;
-  mallopt(M_TRIM_THRESHOLD, kKeep);
-  mallopt(M_MMAP_THRESHOLD, kKeep);
-  // Blocks of up to 128 bytes would gather unjoined until some large block comes or goes, which
-  // then joins them all: milliseconds in one call after a compaction of many deletes.
-  mallopt(M_MXFAST, 0);
+  // Arena 0 exists before oversize_threshold is applied, and would return every free range of
+  // 8 MiB at once. Faulting it in again is a third of the cost of a large list.
+  size_t never = SIZE_MAX;
+  control("arena.0.oversize_threshold", nullptr, 0, &never, sizeof never);
 }
 
 HeapFigures heap_figures() {
-  struct mallinfo2 info = mallinfo2();  // of all arenas; hblkhd is what was mapped singly
-  return {info.arena + info.hblkhd, info.uordblks + info.hblkhd, info.fordblks};
+  refresh_statistics();
+  const size_t used = statistic("stats.allocated");
+  const size_t resident = std::max(used, statistic("stats.resident"));
+  return {resident, used, resident - used};
+}
+
+base::Heap& process_heap() {
+  static ProcessHeap heap;
+  return heap;
 }
 
 }  // namespace keelson::os

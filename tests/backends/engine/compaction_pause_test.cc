@@ -85,8 +85,7 @@ size_t compact_it_all(const Shape& shape) {
   return slices.long_ones + commands.long_ones;
 }
 
-// As the server has it: on a thread, whose memory comes from an arena of its own. With glibc's own
-// settings 200,000 deletes left so many small free blocks that joining them took 2 ms in one slice.
+// With the server's allocator settings: no slice may pay for what earlier slices have freed.
 TEST_P(CompactionPause, StaysBelowAMillisecond) {
   os::tune_allocator();
   // A host that takes the processor away looks the same, for seconds on end, but not each time.

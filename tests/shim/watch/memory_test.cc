@@ -1,8 +1,8 @@
 // A thousand watches of which a hundred never read cost a bounded amount of memory.
-#include <malloc.h>
 
 #include <fstream>
 
+#include "shim/os/allocator.h"
 #include "tests/shim/watch/fixture.h"
 
 namespace keelson::watch {
@@ -29,8 +29,7 @@ class HoardingSink : public StreamSink {
 };
 
 size_t heap_bytes() {
-  struct mallinfo2 info = mallinfo2();
-  return info.uordblks + info.hblkhd;
+  return os::heap_figures().used_bytes;
 }
 
 size_t resident_bytes() {
