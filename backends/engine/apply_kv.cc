@@ -3,6 +3,7 @@
 
 #include "api/base/check.h"
 #include "api/base/wire.h"
+#include "backends/engine/allocation.h"
 #include "backends/engine/state_machine.h"
 
 namespace keelson::engine {
@@ -26,7 +27,7 @@ void StateMachine::log_version(Record* record, Record* old) {
   record->set_sub(sub_++);
   record->set_previous(old);
   log_.append(record);
-  record_bytes_ += static_cast<int64_t>(record->footprint());
+  record_bytes_ += static_cast<int64_t>(allocated_bytes(*record));
   row_bytes_ += static_cast<int64_t>(17 + (record->tombstone() ? 1 : 0) + record->row().size());
   // What watchers see as the previous version is that of the revision before, not of an earlier
   // operation of the same transaction; what was created has none, even where a transaction deleted

@@ -10,6 +10,7 @@
 #include <cstdint>
 
 #include "api/model/key_range.h"
+#include "backends/engine/allocation.h"
 #include "backends/engine/cell.h"
 #include "backends/engine/segment_list.h"
 
@@ -50,7 +51,7 @@ class BirthLog {
   void drop_until(Revision revision);
   BirthView view() const;
   // Without the sorted copies, which only blocks have that an older count needed.
-  size_t bytes() const { return blocks_.size() * sizeof(BirthBlock); }
+  size_t bytes() const { return blocks_.size() * allocated_bytes(sizeof(BirthBlock)); }
 
  private:
   Epochs& epochs_;

@@ -13,6 +13,7 @@
 //  C3 No row is removed while row_pins() is above zero or the compaction's hash is outstanding; a
 //     pin waits for the slice that was under way, whose cut chains still have rows.
 #include "api/base/check.h"
+#include "backends/engine/allocation.h"
 #include "backends/engine/state_machine.h"
 
 namespace keelson::engine {
@@ -129,7 +130,7 @@ size_t StateMachine::remove_older(Record* record) {
 }
 
 void StateMachine::free_record(Record* record) {
-  record_bytes_ -= static_cast<int64_t>(record->footprint());
+  record_bytes_ -= static_cast<int64_t>(allocated_bytes(*record));
   epochs_.retire(nullptr, record, &unref_record);
 }
 

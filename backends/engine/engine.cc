@@ -33,6 +33,13 @@ class ReadHost final : public TxnHost {
   const View& view_;
   const EngineOptions& options_;
 };
+
+template <class Result>
+Result keys_released() {
+  Result result;
+  result.error = kKeysReleased;
+  return result;
+}
 }  // namespace
 
 Engine::Engine(EngineOptions options)
@@ -41,6 +48,7 @@ Engine::~Engine() = default;
 
 Applied Engine::apply(const model::Command& command, Index index, Term term,
                       base::MonotonicTime now) {
+  KEELSON_CHECK(!is_placeholder(), "no entry is applied before the snapshot is installed");
   return state_->machine->apply(command, index, term, now);
 }
 const std::string& Engine::halted() const {
@@ -54,6 +62,9 @@ Revision Engine::publish() {
 }
 bool Engine::work_slice(size_t max_entries) {
   return state_->machine->work_slice(max_entries);
+}
+bool Engine::relocate_slice(Relocation& pass, base::Heap& heap) {
+  return state_->machine->relocate_slice(pass, heap);
 }
 
 uint64_t Engine::rows_removed() const {
@@ -96,6 +107,14 @@ Index Engine::applied_index() const {
 Term Engine::applied_term() const {
   return state_->machine->published_term();
 }
+std::unique_ptr<Engine> Engine::make_placeholder() const {
+  EngineOptions options = state_->options;
+  options.placeholder = true;
+  return std::make_unique<Engine>(options);
+}
+bool Engine::is_placeholder() const {
+  return state_->options.placeholder;
+}
 int64_t Engine::live_keys() const {
   return state_->machine->published_live();
 }
@@ -107,6 +126,7 @@ int64_t Engine::live_row_bytes() const {
 }
 
 Applied Engine::range(const model::RangeRequest& request) const {
+  if (is_placeholder()) return keys_released<Applied>();
   Applied answer;
   Epochs::Pin pin = state_->machine->pin();
   const Snapshot& state = state_->machine->view().state;
@@ -121,6 +141,7 @@ Applied Engine::range(const model::RangeRequest& request) const {
 
 Applied Engine::read_txn(const model::TxnRequest& txn) const {
   KEELSON_CHECK(read_only(txn), "transaction with writes outside of the log");
+  if (is_placeholder()) return keys_released<Applied>();
   Applied answer;
   Epochs::Pin pin = state_->machine->pin();
   const View& view = state_->machine->view();
@@ -136,6 +157,7 @@ bool Engine::read_only(const model::TxnRequest& txn) {
 
 Error Engine::open_cursor(const model::RangeRequest& request,
                           std::unique_ptr<model::RangeCursor>& out) const {
+  if (is_placeholder()) return kKeysReleased;
   auto cursor = std::make_unique<Cursor>(state_->machine, request);
   Error error = cursor->open(request.revision);
   if (error == Error::kNone) out = std::move(cursor);
@@ -143,13 +165,16 @@ Error Engine::open_cursor(const model::RangeRequest& request,
 }
 
 model::HistoryChunk Engine::history(const model::HistoryRequest& request) const {
+  if (is_placeholder()) return keys_released<model::HistoryChunk>();
   return state_->machine->history(request);
 }
 
 model::HashReply Engine::hash_kv(Revision revision) const {
+  if (is_placeholder()) return keys_released<model::HashReply>();
   return state_->machine->hash_kv(revision);
 }
 model::HashReply Engine::hash() const {
+  if (is_placeholder()) return keys_released<model::HashReply>();
   return state_->machine->hash();
 }
 bool Engine::removal_due() const {
@@ -208,6 +233,7 @@ std::optional<model::SettingsRequest> Engine::settings() const {
 }
 
 std::unique_ptr<backends::CheckpointSource> Engine::checkpoint() const {
+  KEELSON_CHECK(!is_placeholder(), "a state without its keys is never saved");
   return state_->machine->checkpoint();
 }
 

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "api/base/clock.h"
+#include "api/base/heap.h"
 #include "api/model/cluster.h"
 #include "api/model/event.h"
 #include "api/model/requests.h"
@@ -53,6 +54,20 @@ struct EngineOptions {
   // For tests: called in the middle of a slice of removal, where a version has been cut from its
   // key's chain and still has its row. [writer]
   std::function<void()> in_removal = {};
+  // Stands in for a state whose keys were freed to make room for a snapshot. Ranges, transactions,
+  // cursors, history and hashes fail with kKeysReleased. apply() and checkpoint() are forbidden.
+  bool placeholder = false;
+};
+
+// Its gRPC code is Unavailable, so clients retry.
+inline constexpr model::Error kKeysReleased = model::Error::kTimeoutWaitAppliedIndex;
+
+// The progress of one pass of Engine::relocate_slice() over the revisions up to `last`.
+struct Relocation {
+  Revision last = 0;
+  Revision main = 0;  // with `sub`, the next row
+  uint32_t sub = 0;
+  bool done = false;
 };
 
 // The outcome of one applied command, in the shape of model::Reply.
@@ -104,6 +119,9 @@ class Engine {
   // compaction hash pins rows, removal waits and this returns false for it.
   // Call it between publishes: with changes applied but not published it only reclaims.
   bool work_slice(size_t max_entries);
+  // Copies a bounded number of records out of sparse slabs of `heap`; no reader can tell. False if
+  // it must be called again later: rows are pinned, or changes are not published yet.
+  bool relocate_slice(Relocation& pass, base::Heap& heap);
   // Rows that compactions have removed since the start.
   uint64_t rows_removed() const;
   // Physical removal of the compaction to `revision` is finished (for physical=true callers).
@@ -138,6 +156,10 @@ class Engine {
   int64_t live_keys() const;
   int64_t resident_bytes() const;  // what the engine's data occupies, for the memory guard
   int64_t live_row_bytes() const;  // key and value bytes of all rows, for db size figures
+
+  // An empty engine with the same options, plus EngineOptions::placeholder.
+  std::unique_ptr<Engine> make_placeholder() const;
+  bool is_placeholder() const;
 
   // Evaluates a Range: error, or revision and body (kvs, more, count).
   Applied range(const model::RangeRequest& request) const;

@@ -4,6 +4,7 @@
 #include "api/base/bytes.h"
 #include "api/base/wire.h"
 #include "api/model/key_value.h"
+#include "backends/engine/allocation.h"
 #include "backends/engine/extensions.h"
 #include "backends/engine/state_machine.h"
 
@@ -216,7 +217,7 @@ class RestoreRun {
 
   void take(Record* record) {
     machine_.log_.append(record);
-    machine_.record_bytes_ += static_cast<int64_t>(record->footprint());
+    machine_.record_bytes_ += static_cast<int64_t>(allocated_bytes(*record));
     machine_.row_bytes_ +=
         static_cast<int64_t>(17 + (record->tombstone() ? 1 : 0) + record->row().size());
   }

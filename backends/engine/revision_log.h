@@ -13,6 +13,7 @@
 #include <string>
 
 #include "api/model/record.h"
+#include "backends/engine/allocation.h"
 #include "backends/engine/segment_list.h"
 
 namespace keelson::engine {
@@ -71,7 +72,9 @@ class RevisionLog {
   LogSegment& segment(size_t i) const { return segments_[i]; }
   // The last main revision with an entry, blanked or not; 0 when there is none.
   Revision last_main() const;
-  size_t bytes() const { return segments_.size() * sizeof(LogSegment) + segments_.bytes(); }
+  size_t bytes() const {
+    return segments_.size() * allocated_bytes(sizeof(LogSegment)) + segments_.bytes();
+  }
   size_t size() const { return live_; }  // entries that are not blanked
 
  private:

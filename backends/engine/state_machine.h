@@ -49,6 +49,7 @@ class StateMachine final : public TxnHost {
   std::span<const model::RevisionEvents> unpublished_events() const;
   Revision publish();
   bool work_slice(size_t max_entries);
+  bool relocate_slice(Relocation& pass, base::Heap& heap);
   uint64_t rows_removed() const { return rows_removed_; }
   bool compaction_finished(Revision revision) const { return revision <= finished_compact_; }
   bool compaction_hash_pending() const { return compactions_.to_hash().has_value(); }

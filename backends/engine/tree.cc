@@ -4,6 +4,7 @@
 #include <new>
 
 #include "api/base/check.h"
+#include "backends/engine/allocation.h"
 #include "backends/engine/node_edit.h"
 
 namespace keelson::engine {
@@ -29,7 +30,7 @@ Leaf* Tree::new_leaf() {
   void* memory = nullptr;
   if (free_leaves_.empty()) {
     memory = ::operator new(sizeof(Leaf));
-    bytes_ += sizeof(Leaf);
+    bytes_ += allocated_bytes(sizeof(Leaf));
   } else {
     memory = free_leaves_.back();
     free_leaves_.pop_back();
@@ -44,7 +45,7 @@ Inner* Tree::new_inner() {
   void* memory = nullptr;
   if (free_inners_.empty()) {
     memory = ::operator new(sizeof(Inner));
-    bytes_ += sizeof(Inner);
+    bytes_ += allocated_bytes(sizeof(Inner));
   } else {
     memory = free_inners_.back();
     free_inners_.pop_back();
@@ -61,7 +62,7 @@ void Tree::release(Node* node) {
     spare.push_back(node);
   } else {
     ::operator delete(node);
-    bytes_ -= size;
+    bytes_ -= allocated_bytes(size);
   }
 }
 

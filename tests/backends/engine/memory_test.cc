@@ -2,7 +2,6 @@
 // what the allocator has given out.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
-#include <malloc.h>
 
 #include <algorithm>
 #include <memory>
@@ -10,6 +9,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/wire.h"
+#include "shim/os/allocator.h"
 #include "tests/backends/engine/engine_support.h"
 
 namespace keelson::engine {
@@ -78,8 +78,8 @@ class GeneratedRows final : public backends::CheckpointReader {
 
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
 int64_t allocated() {
-  struct mallinfo2 info = mallinfo2();
-  return static_cast<int64_t>(info.uordblks + info.hblkhd);
+  os::process_heap().flush_thread_cache();
+  return static_cast<int64_t>(os::heap_figures().used_bytes);
 }
 
 // Within 3 %; measured is half a percent, leases included.
