@@ -43,9 +43,11 @@ void Fanout::history_step(Watcher& watcher) {
   model::HistoryChunk chunk =
       store_.history({watcher.next, revision_, watcher.range(), watcher.spec.view.prev_kv, events,
                       options_.history_revisions});
-  if (chunk.error != model::Error::kNone) {
+  if (chunk.error == model::Error::kCompacted) {
     return end_by_compaction(watcher, store_.compacted_revision());
   }
+  // The store is loading a snapshot. Blocked streams are polled, so the watcher tries again.
+  if (chunk.error != model::Error::kNone) return block(*watcher.stream);
   // The store may have gone back in time under us; then word of it is in the inbox.
   if (chunk.next <= watcher.next) return;
   if (send_history(watcher, chunk, limit)) watcher.next = std::min(chunk.next, revision_ + 1);

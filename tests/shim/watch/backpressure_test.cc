@@ -43,6 +43,19 @@ std::string padded(int i) {
   return std::to_string(i) + std::string(100, ' ');
 }
 
+// History is unavailable while the store loads a snapshot. That is not a compaction.
+TEST_F(HubTest, AWatcherWaitsWhileHistoryIsUnavailable) {
+  for (int i = 0; i < 3; ++i) put("a", padded(i));
+  store.history_error = model::Error::kTimeoutWaitAppliedIndex;
+  Client client = open();
+  create(client, {.key = "a", .start = 2});
+  EXPECT_EQ(client.take().size(), 1u) << "only the response to the creation";
+  store.history_error = model::Error::kNone;
+  clock.time = clock.time + std::chrono::seconds(1);
+  put("a", padded(3));
+  EXPECT_EQ(values(client.sink->received), up_to(4));
+}
+
 TEST_F(HubTest, AStuckStreamQueuesLittleAndCatchesUp) {
   make(small());
   Client stuck = open(), reader = open();

@@ -91,6 +91,8 @@ class FakeStore : public model::Store {
     ++history_calls;
     const auto& [from, to, range, with_previous, max_events, max_revisions] = request;
     model::HistoryChunk chunk;
+    chunk.error = history_error;
+    if (chunk.error != model::Error::kNone) return chunk;
     if (from < compacted_) {
       chunk.error = model::Error::kCompacted;
       return chunk;
@@ -139,6 +141,7 @@ class FakeStore : public model::Store {
   void snapshot(std::shared_ptr<model::SnapshotReceiver>) override { unexpected(); }
 
   size_t history_calls = 0;
+  model::Error history_error = model::Error::kNone;
 
  private:
   static void unexpected() { KEELSON_CHECK(false, "the hub has no business there"); }
