@@ -6,6 +6,7 @@
 
 #include "api/base/check.h"
 #include "api/base/seconds.h"
+#include "backends/store/key_release.h"
 
 namespace keelson::store {
 namespace {
@@ -100,6 +101,7 @@ void Applier::watch_leader(base::MonotonicTime now) {
 }
 
 bool Applier::slice() {
+  moved_.space.enforce_limits();
   moved_.hashes.begin_compaction();
   return moved_.removal.slice();
 }
@@ -128,6 +130,9 @@ void Applier::apply_one(Work& work, base::MonotonicTime& now) {
       common_.slot.writer().apply(model::Command{}, work.index, work.term, now);
       applied_ = work.index;
       return moved_.leases.begin_term(work.term, now);
+    case Work::Kind::kReleaseKeys:
+      publish();
+      return release_keys(common_);
     case Work::Kind::kInstall:
       return install(work);
     case Work::Kind::kLeadership:

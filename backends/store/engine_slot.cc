@@ -4,6 +4,17 @@
 
 namespace keelson::store {
 
+std::shared_ptr<engine::Engine> EngineLoan::get() const {
+  base::Lock lock(mutex_);
+  return engine_;
+}
+
+void EngineLoan::revoke() {
+  std::shared_ptr<engine::Engine> last;  // destroyed after the lock is released
+  base::Lock lock(mutex_);
+  last.swap(engine_);
+}
+
 std::atomic<int64_t>& EngineSlot::enter() {
   static std::atomic<size_t> threads{0};
   thread_local const size_t mine = threads.fetch_add(1, std::memory_order_relaxed) % kShards;
@@ -36,11 +47,13 @@ bool EngineSlot::idle() const {
 }
 
 void EngineSlot::replace(std::shared_ptr<engine::Engine> next) {
+  auto loan = std::make_shared<EngineLoan>(next);
   {
     base::Lock lock(mutex_);
     closed_.store(true, std::memory_order_seq_cst);
     while (!idle()) lock.wait(changed_);
     engine_.swap(next);
+    loan_.swap(loan);
     closed_.store(false, std::memory_order_seq_cst);
   }
   changed_.notify_all();

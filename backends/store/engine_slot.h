@@ -6,6 +6,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <memory>
+#include <utility>
 
 #include "api/base/mutex.h"
 #include "backends/engine/engine.h"
@@ -13,11 +14,26 @@
 
 namespace keelson::store {
 
+// Keeps an engine alive for readers that a client paces, unless the store needs the memory back.
+// Thread-safe.
+class EngineLoan {
+ public:
+  explicit EngineLoan(std::shared_ptr<engine::Engine> engine) : engine_(std::move(engine)) {}
+  // Null once revoked.
+  std::shared_ptr<engine::Engine> get() const;
+  void revoke();
+
+ private:
+  mutable base::Mutex mutex_;
+  std::shared_ptr<engine::Engine> engine_ ABSL_GUARDED_BY(mutex_);
+};
+
 // Thread-safe. A short reader enters for two uncontended atomic operations on a counter of its own;
 // whoever keeps the engine for longer shares it. replace() waits for short readers only.
 class EngineSlot {
  public:
-  explicit EngineSlot(std::shared_ptr<engine::Engine> first) : engine_(std::move(first)) {}
+  explicit EngineSlot(std::shared_ptr<engine::Engine> first)
+      : engine_(std::move(first)), loan_(std::make_shared<EngineLoan>(engine_)) {}
 
   class Reading {
    public:
@@ -38,6 +54,10 @@ class EngineSlot {
     Reading reading(*this);
     return engine_;
   }
+  std::shared_ptr<EngineLoan> lend() {
+    Reading reading(*this);
+    return loan_;
+  }
   // Who alone may call replace() needs no guard.
   engine::Engine& writer() KEELSON_WITH_TURN { return *engine_; }
   void replace(std::shared_ptr<engine::Engine> next) KEELSON_WITH_TURN;
@@ -53,6 +73,7 @@ class EngineSlot {
   bool idle() const;
 
   std::shared_ptr<engine::Engine> engine_;
+  std::shared_ptr<EngineLoan> loan_;  // of engine_
   std::array<Shard, kShards> shards_;
   std::atomic<bool> closed_{false};
   base::Mutex mutex_;

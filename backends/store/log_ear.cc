@@ -7,6 +7,7 @@
 #include "api/base/check.h"
 #include "backends/engine/command_codec.h"
 #include "backends/engine/extensions.h"
+#include "backends/store/key_release.h"
 #include "backends/store/pinned_state.h"
 
 namespace keelson::store {
@@ -73,8 +74,23 @@ void LogEar::on_leadership(const backends::Leadership& leadership) {
   enqueue(std::move(work));
 }
 
+void LogEar::release_old_state() {
+  std::shared_ptr<engine::Engine> old = newest_.lock();
+  if (released_ || old == nullptr || !should_release_keys(common_, *old)) return;
+  KEELSON_LOG(common_.parts.logger, kInfo,
+              "freeing the current state to load a snapshot; reads wait until it is loaded",
+              {"resident-bytes", old->resident_bytes()});
+  released_ = true;
+  ++common_.installs_told;  // from here on, read barriers wait for the new state
+  Work work;
+  work.kind = Work::Kind::kReleaseKeys;
+  enqueue(std::move(work));
+  free_when_unused(common_, std::move(old));
+}
+
 void LogEar::on_install(backends::CheckpointReader& source, bool went_back) {
-  // Beside the old one, so that readers go on; the apply thread exchanges them in the log's order.
+  release_old_state();
+  // Loaded on this thread; the apply thread exchanges the states in the log's order.
   Work work;
   work.kind = Work::Kind::kInstall;
   work.went_back = went_back;
@@ -92,7 +108,8 @@ void LogEar::on_install(backends::CheckpointReader& source, bool went_back) {
     work.sentence = std::make_unique<std::string>(std::move(error));
   }
   proposals_.heard();
-  ++common_.installs_told;
+  newest_ = work.engine;
+  if (!std::exchange(released_, false)) ++common_.installs_told;
   enqueue(std::move(work));
 }
 
@@ -101,7 +118,7 @@ std::unique_ptr<backends::CheckpointSource> LogEar::checkpoint() {
     if (common_.installs_told != common_.installs_done) return nullptr;
     if (removal_.gate().closed() && common_.slot.read()->removal_due()) return nullptr;
   }
-  return pin_state(common_.slot, removal_.gate());
+  return pin_state(common_.slot.share(), removal_.gate());
 }
 
 void LogEar::enqueue(Work work) {

@@ -19,7 +19,11 @@ namespace keelson::store {
 class LogEar final : public backends::LogListener {
  public:
   LogEar(Common& common, Proposals& proposals, Removal& removal, ApplyLoop& loop)
-      : common_(common), proposals_(proposals), removal_(removal), loop_(loop) {}
+      : common_(common),
+        proposals_(proposals),
+        removal_(removal),
+        loop_(loop),
+        newest_(common.slot.share()) {}
 
   void on_committed(std::span<const backends::LogEntry> entries) override;
   void on_failed(std::span<const backends::ProposalId> proposals,
@@ -31,13 +35,16 @@ class LogEar final : public backends::LogListener {
 
  private:
   Work make_work(const backends::LogEntry& entry, PendingTable::Taker& taker);
+  void release_old_state();
   void enqueue(Work work);
 
   Common& common_;
   Proposals& proposals_;
   Removal& removal_;
   ApplyLoop& loop_;
-  std::vector<Work> staged_;  // of on_committed()
+  std::vector<Work> staged_;              // of on_committed()
+  std::weak_ptr<engine::Engine> newest_;  // the last state installed, which may still be queued
+  bool released_ = false;                 // its keys were released, and no load has succeeded since
 };
 
 }  // namespace keelson::store

@@ -11,6 +11,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "api/base/clock.h"
+#include "api/base/heap.h"
 #include "api/base/ids.h"
 #include "api/base/limits.h"
 #include "api/base/log.h"
@@ -50,6 +51,8 @@ struct StoreOptions {
   // A saved state that needs more than this is refused at start-up; above memory_limit_bytes, so
   // that a full store can be started and compacted. 0: no limit. Main sets 90 %.
   int64_t memory_refuse_bytes = 0;
+  // Defragmented after compactions; must outlive the store. Null: records never move.
+  base::Heap* heap = nullptr;
   base::Duration slow_apply = std::chrono::milliseconds(100);  // --warning-apply-duration
   std::array<uint8_t, 16> hash_key = {};                       // see EngineOptions
   SnapshotWriter write_snapshot;                               // without it there are none

@@ -29,8 +29,10 @@ class PinnedState final : public backends::CheckpointSource {
 
 }  // namespace
 
-std::unique_ptr<backends::CheckpointSource> pin_state(EngineSlot& slot, RemovalGate& gate) {
-  return std::make_unique<PinnedState>(slot.share(), gate);
+std::unique_ptr<backends::CheckpointSource> pin_state(std::shared_ptr<engine::Engine> engine,
+                                                      RemovalGate& gate) {
+  if (engine == nullptr || engine->is_placeholder()) return nullptr;
+  return std::make_unique<PinnedState>(std::move(engine), gate);
 }
 
 }  // namespace keelson::store

@@ -4,12 +4,14 @@
 #include <memory>
 
 #include "backends/checkpoint.h"
-#include "backends/store/engine_slot.h"
+#include "backends/engine/engine.h"
 #include "backends/store/removal_gate.h"
 
 namespace keelson::store {
 
-// Thread-safe. Compaction removes none of its rows before the source is gone.
-std::unique_ptr<backends::CheckpointSource> pin_state(EngineSlot& slot, RemovalGate& gate);
+// Thread-safe. Compaction removes none of its rows before the source is gone. Null if `engine` is
+// null or a placeholder.
+std::unique_ptr<backends::CheckpointSource> pin_state(std::shared_ptr<engine::Engine> engine,
+                                                      RemovalGate& gate);
 
 }  // namespace keelson::store

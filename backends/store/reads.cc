@@ -41,13 +41,15 @@ class OpenRead {
 // Keeps the engine that the cursor reads from, and sums up the time that the reading takes.
 class HeldCursor final : public model::RangeCursor {
  public:
-  HeldCursor(std::shared_ptr<engine::Engine> engine, std::unique_ptr<model::RangeCursor> cursor,
+  HeldCursor(std::shared_ptr<EngineLoan> loan, std::unique_ptr<model::RangeCursor> cursor,
              base::Gauge& open, ReadTimer& timer)
-      : open_(open), engine_(std::move(engine)), cursor_(std::move(cursor)), timer_(timer) {}
+      : open_(open), loan_(std::move(loan)), cursor_(std::move(cursor)), timer_(timer) {}
   ~HeldCursor() override { timer_.stream_done(spent_, last_); }
   Chunk next(size_t max_keys, size_t max_bytes) override {
     base::MonotonicTime begun = timer_.now();
-    Chunk chunk = cursor_->next(max_keys, max_bytes);
+    Chunk chunk;
+    chunk.error = engine::kKeysReleased;
+    if (const auto pinned = loan_->get()) chunk = cursor_->next(max_keys, max_bytes);
     spent_ += timer_.now() - begun;
     last_ = chunk.last;
     return chunk;
@@ -55,7 +57,7 @@ class HeldCursor final : public model::RangeCursor {
 
  private:
   OpenRead open_;
-  std::shared_ptr<engine::Engine> engine_;
+  std::shared_ptr<EngineLoan> loan_;
   std::unique_ptr<model::RangeCursor> cursor_;
   ReadTimer& timer_;
   base::Duration spent_{0};
@@ -160,7 +162,7 @@ void Reads::after_held_barrier(base::MonotonicTime asked, base::Done<model::Erro
 bool Reads::range_now(const model::RangeRequest& request, model::Reply& reply) {
   if (!request.serializable && (!common_.parts.log.sole_writer() || common_.stopped)) return false;
   reply = evaluate(request, timer_.ask(request.range().single()));
-  return true;
+  return reply.error != engine::kKeysReleased;  // if so, a barrier waits for the new state
 }
 
 void Reads::range(const model::RangeRequest& request, base::Done<model::Reply> done) {
@@ -182,7 +184,8 @@ void Reads::txn(model::Command command, base::Done<model::Reply> done) {
   ReadTimer::Read read = timer_.ask(false);
   const auto& txn = std::get<model::TxnRequest>(command.body);
   if (serializable(txn.success) && serializable(txn.failure)) {
-    return std::move(done)(evaluate(txn, read));
+    model::Reply reply = evaluate(txn, read);
+    if (reply.error != engine::kKeysReleased) return std::move(done)(std::move(reply));
   }
   after_barrier(
       [this, command = std::move(command), read,
@@ -202,18 +205,20 @@ void Reads::range_stream(const model::RangeRequest& request,
     if (error != model::Error::kNone)
       return std::move(done)(model::Store::CursorReply{error, nullptr});
     common_.metrics.ranges.add();
-    std::shared_ptr<engine::Engine> engine = common_.slot.share();
+    std::shared_ptr<EngineLoan> loan = common_.slot.lend();
+    const std::shared_ptr<engine::Engine> engine = loan->get();
     std::unique_ptr<model::RangeCursor> cursor;
-    error = engine->open_cursor(request, cursor);
+    error = engine == nullptr ? engine::kKeysReleased : engine->open_cursor(request, cursor);
     if (error != model::Error::kNone) {
       timer_.stream_done(base::Duration(0), false);
       return std::move(done)(model::Store::CursorReply{error, nullptr});
     }
     std::move(done)(model::Store::CursorReply{
-        error, std::make_unique<HeldCursor>(std::move(engine), std::move(cursor),
+        error, std::make_unique<HeldCursor>(std::move(loan), std::move(cursor),
                                             common_.metrics.open_reads, timer_)});
   };
-  if (request.serializable) return std::move(open)(model::Error::kNone);
+  if (request.serializable && !common_.slot.read()->is_placeholder())
+    return std::move(open)(model::Error::kNone);
   after_held_barrier(common_.parts.clock.now(), std::move(open));
 }
 

@@ -8,7 +8,11 @@
 namespace keelson::store {
 
 Removal::Removal(Common& common, SpaceWatch& space, std::function<void()> wake)
-    : common_(common), space_(space), wake_(std::move(wake)), gate_(common.parts.clock) {}
+    : common_(common),
+      space_(space),
+      wake_(std::move(wake)),
+      gate_(common.parts.clock),
+      heap_compactor_(common) {}
 
 void Removal::give_turn() {
   if (removed() || common_.options.stepped) return;
@@ -25,6 +29,11 @@ void Removal::await_physical(Revision revision, Answer answer) {
            answer.reply.revision = common_.slot.read()->revision();  // as it is by now, as in etcd
          std::move(answer.done)(std::move(answer.reply));
        }});
+}
+
+void Removal::begin_at(Revision compacted) {
+  compacted_ = compacted;
+  heap_compactor_.schedule(common_.parts.clock.now());  // recovery may have removed rows
 }
 
 bool Removal::note(Revision compacted) {
@@ -54,7 +63,8 @@ bool Removal::slice() {
       },
       model::Error::kNone);
   gate_.tell();
-  return more;
+  if (engine.rows_removed() != removed_before) heap_compactor_.schedule(begun);
+  return more || heap_compactor_.slice(begun);
 }
 
 void Removal::measure(base::MonotonicTime begun, uint64_t removed_before) {

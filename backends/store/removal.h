@@ -8,6 +8,7 @@
 #include "api/base/clock.h"
 #include "api/base/ids.h"
 #include "backends/store/common.h"
+#include "backends/store/heap_compactor.h"
 #include "backends/store/held_memory.h"
 #include "backends/store/removal_gate.h"
 #include "backends/store/removal_waiters.h"
@@ -42,7 +43,7 @@ class Removal {
   // Answers a physical compaction when its rows are removed.
   void await_physical(Revision revision, Answer answer) KEELSON_WITH_TURN;
   // The state is another one, or has just been loaded.
-  void begin_at(Revision compacted) KEELSON_WITH_TURN { compacted_ = compacted; }
+  void begin_at(Revision compacted) KEELSON_WITH_TURN;
   // Of a published batch. True when it holds a compaction.
   bool note(Revision compacted) KEELSON_WITH_TURN;
   // One slice. True when there is more to do at once.
@@ -60,6 +61,7 @@ class Removal {
   RemovalGate gate_;
   HeldMemory held_memory_;
   RemovalWaiters waiters_;
+  HeapCompactor heap_compactor_;
 
   Revision compacted_ KEELSON_OF_TURN = -1;
   std::optional<base::MonotonicTime> started_

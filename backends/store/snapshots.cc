@@ -90,13 +90,15 @@ void Snapshots::run(model::SnapshotReceiver& receiver) {
   // Snapshots back to back leave compaction its turn.
   if (removal_.has_turn()) removal_.give_turn();
   const base::MonotonicTime begun = common_.parts.clock.now();
+  const std::shared_ptr<EngineLoan> loan = common_.slot.lend();
+  const std::shared_ptr<engine::Engine> engine = loan->get();
+  std::unique_ptr<backends::CheckpointSource> source = pin_state(engine, removal_.gate());
+  if (source == nullptr) return receiver.end(engine::kKeysReleased);
   common_.metrics.open_reads.add(1);
-  const std::shared_ptr<engine::Engine> engine = common_.slot.share();
-  std::unique_ptr<backends::CheckpointSource> source = pin_state(common_.slot, removal_.gate());
   removal_.held_memory().open(common_.slot.read()->resident_bytes());
   auto ended = [&] {
     if (common_.stopped) return Error::kStopped;
-    return in_the_way(*engine) ? Error::kSnapshotInTheWay : Error::kNone;
+    return loan->get() == nullptr || in_the_way(*engine) ? Error::kSnapshotInTheWay : Error::kNone;
   };
   PacedTaker taker(receiver, common_.parts.clock, ended);
   const std::string wrong = common_.options.write_snapshot(*source, taker);

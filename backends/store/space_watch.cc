@@ -56,6 +56,12 @@ SpaceWatch::Occupied SpaceWatch::occupied() const {
   return {engine->live_row_bytes(), engine->resident_bytes()};
 }
 
+bool SpaceWatch::own_alarm_raised() const {
+  const std::vector<model::AlarmMember> alarms = common_.slot.read()->alarms();
+  const model::AlarmMember own{common_.self(), model::AlarmType::kNoSpace};
+  return std::find(alarms.begin(), alarms.end(), own) != alarms.end();
+}
+
 bool SpaceWatch::answers_for(MemberId member) const {
   if (member == common_.self() || !common_.leaderless) return member == common_.self();
   const std::vector<model::Member> live = common_.parts.log.live_members();
@@ -86,10 +92,7 @@ void SpaceWatch::refuse(base::Done<model::Reply> done) {
   if (busy_.exchange(true)) return answer(done);
   const MemberId self = common_.self();
   const Occupied now = occupied();
-  const std::vector<model::AlarmMember> alarms = common_.slot.read()->alarms();
-  const bool raised =
-      std::find(alarms.begin(), alarms.end(),
-                model::AlarmMember{self, model::AlarmType::kNoSpace}) != alarms.end();
+  const bool raised = own_alarm_raised();
   const bool by_memory = memory_ != 0 && now.memory >= memory_;
   if (!raised || room_below_ == 0) {
     room_below_ = by_memory ? kAnyRows : now.rows == 0 ? kNoRows : now.rows;
@@ -113,7 +116,28 @@ void SpaceWatch::refuse(base::Done<model::Reply> done) {
           });
 }
 
+void SpaceWatch::enforce_limits() {
+  const engine::Engine& engine = common_.slot.writer();
+  const Occupied now{engine.live_row_bytes(), engine.resident_bytes()};
+  if ((quota_ == 0 || now.rows < quota_) && (memory_ == 0 || now.memory < memory_)) return;
+  // A sole writer sees every command in admits().
+  if (common_.parts.log.sole_writer() || common_.leader == 0 || engine.is_placeholder()) return;
+  if (backing_off_ || own_alarm_raised() || busy_.exchange(true)) return;
+  room_below_ = kAnyRows;
+  KEELSON_LOG(
+      common_.parts.logger, kWarn,
+      "replicated data exceeds this member's memory limit or quota; raising the NOSPACE alarm",
+      {"resident-bytes", now.memory}, {"limit-bytes", memory_}, {"size-bytes", now.rows},
+      {"quota-size-bytes", quota_});
+  propose(common_.self(), model::AlarmAction::kActivate, [this](const model::Reply& reply) {
+    backing_off_ = reply.error != model::Error::kNone;
+    busy_ = false;
+  });
+}
+
 void SpaceWatch::look() {
+  backing_off_ = false;
+  if (common_.slot.writer().is_placeholder()) return;  // its size says nothing about free space
   int64_t room_below = room_below_;
   const Occupied now = occupied();
   const std::vector<model::AlarmMember> alarms = common_.slot.read()->alarms();

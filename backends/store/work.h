@@ -18,7 +18,8 @@ namespace keelson::store {
 struct Work {
   enum class Kind : uint8_t {
     kEntry,
-    kEmpty,  // a leader's first entry
+    kEmpty,        // a leader's first entry
+    kReleaseKeys,  // no entry follows before a kInstall; see key_release.h
     kInstall,
     kLeadership,
     kHalt,

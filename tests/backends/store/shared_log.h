@@ -91,6 +91,12 @@ class SharedLog {
       listener_->on_install(rows, went_back);
       if (rows.failure().empty()) next_ = rows.index().value();
     }
+    // Like install(), but the store may call the log meanwhile. REQUIRES: this process lags.
+    void install_unlocked(backends::CheckpointReader& rows) {
+      listener_->on_install(rows, false);
+      std::scoped_lock lock(shared_.mutex_);
+      if (rows.failure().empty()) next_ = rows.index().value();
+    }
     std::unique_ptr<backends::CheckpointSource> checkpoint() { return listener_->checkpoint(); }
 
    private:
