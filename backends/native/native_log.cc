@@ -159,6 +159,8 @@ std::string NativeLog::begin(const Recovery& recovery, const Founding& founding)
   options.tick = options_.heartbeat;
   options.resume_bytes = options_.segment_bytes / 16;
   options.kept_entries = options_.kept_entries;
+  options.kept_bytes = options_.kept_bytes;
+  options.raft.flow.bytes = options_.inflight_bytes;
   options.patience = std::chrono::seconds(5) + 2 * options_.election_timeout;
   node_ = std::make_unique<node::Node>(
       options, std::move(restored),

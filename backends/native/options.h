@@ -48,7 +48,11 @@ struct NativeOptions {
   // Entries that are kept in memory for members that lag behind; who needs older ones gets a
   // snapshot.
   uint64_t kept_entries = 5000;
-  uint64_t append_bytes = uint64_t{1} << 20;  // of entries in one message; one may have more
+  uint64_t kept_bytes = uint64_t{48} << 20;
+  // The same while a member receives and loads a snapshot, after which it needs them all.
+  uint64_t kept_for_snapshot_bytes = uint64_t{1} << 30;
+  uint64_t inflight_bytes = uint64_t{64} << 20;  // sent to one member and not yet acknowledged
+  uint64_t append_bytes = uint64_t{1} << 20;     // of entries in one message; one may have more
   // Election timeouts follow from it, so no two members should have the same.
   uint64_t seed = 1;
   // Without threads: whoever has the log moves it by step().

@@ -18,8 +18,6 @@ namespace {
 constexpr base::Duration kLoading = std::chrono::seconds(30);
 constexpr base::Duration kFarewell = std::chrono::seconds(1);
 constexpr base::MonotonicTime kNever{base::Duration::max()};
-// Entries are not held for a snapshot beyond that.
-constexpr uint64_t kMostHeld = uint64_t{1} << 30;
 }  // namespace
 
 std::string NativeLog::connect() {
@@ -45,7 +43,8 @@ void NativeLog::tell_network_all() {
 
 Index NativeLog::applied() {
   Index out(applied_.load(std::memory_order_relaxed));
-  if (sending_.empty() || node_->raft().log().bytes() > kMostHeld) return out;
+  if (sending_.empty() || node_->raft().log().bytes() > options_.kept_for_snapshot_bytes)
+    return out;
   for (const auto& [member, sending] : sending_) out = std::min(out, sending.index);
   return out;
 }

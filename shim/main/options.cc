@@ -6,6 +6,8 @@
 #include <set>
 #include <utility>
 
+#include "shim/main/buffer_limits.h"
+
 namespace keelson::main {
 
 namespace {
@@ -224,6 +226,7 @@ native::NativeOptions native_options(const ServeOptions& options) {
   out.max_learners = options.max_learners;
   out.force_new_cluster = options.force_new_cluster;
   out.founders = options.founders;
+  limit_buffers(options, out);
   out.heartbeat = options.heartbeat;
   out.election_timeout = options.election_timeout;
   // What the disk holds after a failed write or sync is unknown, so nothing may be acknowledged any

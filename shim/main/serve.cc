@@ -12,6 +12,7 @@
 #include "backends/crypt/sealed_snapshot.h"
 #include "backends/native/checkpoint_file.h"
 #include "backends/store/make_store.h"
+#include "shim/main/buffer_limits.h"
 #include "shim/main/care.h"
 #include "shim/main/join.h"
 #include "shim/main/kms_calls.h"
@@ -20,6 +21,7 @@
 #include "shim/main/member_options.h"
 #include "shim/main/peers.h"
 #include "shim/main/process_metrics.h"
+#include "shim/os/allocator.h"
 #include "shim/rpc/cluster_service.h"
 #include "shim/rpc/encryption_service.h"
 #include "shim/rpc/health_service.h"
@@ -59,6 +61,8 @@ store::StoreOptions store_options(const ServeOptions& options, const Runtime& ru
   out.retention = {options.auto_compaction.period, options.auto_compaction.revisions};
   out.memory_limit_bytes = options.memory_limit_bytes;
   out.memory_refuse_bytes = options.memory_refuse_bytes;
+  out.heap = &os::process_heap();
+  limit_buffers(options, out);
   out.slow_apply = options.slow_apply;
   for (uint8_t& byte : out.hash_key) byte = static_cast<uint8_t>(runtime.random.next());
   out.write_snapshot = native::give_checkpoint;
@@ -86,6 +90,7 @@ watch::HubOptions hub_options(const ServeOptions& options) {
   watch::HubOptions out;
   out.progress_interval = options.progress_interval;
   out.fragment_bytes = options.limits.max_message_bytes();
+  limit_buffers(options, out);
   return out;
 }
 

@@ -1,0 +1,22 @@
+// Scales the buffers of every subsystem to the memory limit.
+//
+// By default the data may fill 70 % of a container, and the buffers must fit into the rest. Each
+// function lowers the defaults in `out` and never raises them; without a memory limit it changes
+// nothing. docs/operating/memory.md has the table. Thread-safe.
+#pragma once
+
+#include "backends/native/options.h"
+#include "backends/store/make_store.h"
+#include "shim/main/serve.h"
+#include "shim/transport/server.h"
+#include "shim/watch/fanout.h"
+
+namespace keelson::main {
+
+void limit_buffers(const ServeOptions& options, native::NativeOptions& out);
+void limit_buffers(const ServeOptions& options, store::StoreOptions& out);
+void limit_buffers(const ServeOptions& options, watch::HubOptions& out);
+// For the client server only: a peer may send larger messages than this member's clients.
+void limit_buffers(const ServeOptions& options, transport::ServerOptions& out);
+
+}  // namespace keelson::main
