@@ -1,0 +1,194 @@
+// Package memory checks the anonymous memory of real servers against the size of their data.
+package memory
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"keelson/compat/harness"
+)
+
+const (
+	mib       = 1 << 20
+	valueSize = 3300 // several records share a slab of the allocator
+	batch     = 100
+)
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func connect(t *testing.T, s *harness.Server) *clientv3.Client {
+	t.Helper()
+	c, err := s.Client()
+	check(t, err)
+	t.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+// field returns the number after `name` at the start of a line.
+func field(t *testing.T, text, name string) (value float64) {
+	t.Helper()
+	_, rest, _ := strings.Cut(text, "\n"+name)
+	_, err := fmt.Sscan(rest, &value)
+	check(t, err)
+	return value
+}
+
+func statusMiB(t *testing.T, s *harness.Server, name string) float64 {
+	t.Helper()
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.Pid()))
+	check(t, err)
+	return field(t, string(text), name+":") / 1024
+}
+
+func dataMiB(t *testing.T, s *harness.Server) float64 {
+	t.Helper()
+	text, err := s.Metrics()
+	check(t, err)
+	return field(t, text, "keelson_memory_data_bytes ") / mib
+}
+
+func key(i int) string { return fmt.Sprintf("/pods/%07d", i) }
+
+var value = strings.Repeat("v", valueSize)
+
+func put(i int) clientv3.Op { return clientv3.OpPut(key(i), value) }
+
+// apply runs op(0) to op(count-1) in transactions.
+func apply(t *testing.T, c *clientv3.Client, count int, op func(int) clientv3.Op) error {
+	for first := 0; first < count; first += batch {
+		var ops []clientv3.Op
+		for i := first; i < min(first+batch, count); i++ {
+			ops = append(ops, op(i))
+		}
+		if _, err := c.Txn(t.Context()).Then(ops...).Commit(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func compact(t *testing.T, c *clientv3.Client) {
+	t.Helper()
+	now, err := c.Get(t.Context(), "none")
+	check(t, err)
+	_, err = c.Compact(t.Context(), now.Header.Revision, clientv3.WithCompactPhysical())
+	check(t, err)
+}
+
+func eventually(t *testing.T, attempt func() error) {
+	t.Helper()
+	deadline := time.Now().Add(time.Minute)
+	for err := attempt(); err != nil; err = attempt() {
+		if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+// Freed memory was never returned, and a few surviving records kept every page resident.
+func TestMemoryFollowsTheData(t *testing.T) {
+	// The short form has too little data for the documented 100 MiB to mean anything.
+	keys, rounds, slack := 24_000, 1, 40.0
+	if harness.Proving() {
+		keys, rounds, slack = 160_000, 3, 100.0
+	}
+	s := harness.Start(t, harness.Options{Kind: harness.Native})
+	check(t, apply(t, connect(t, s), keys, put))
+	s.Kill()
+	check(t, s.Start())
+	c := connect(t, s)
+	shrinks := func(after string) {
+		compact(t, c)
+		begun := time.Now()
+		eventually(t, func() error {
+			used, data := statusMiB(t, s, "RssAnon"), dataMiB(t, s)
+			report := fmt.Sprintf("%v after %s: %.0f MiB for %.0f MiB of data", time.Since(begun), after, used, data)
+			if used > 1.3*data+slack {
+				return errors.New(report)
+			}
+			t.Log(report)
+			return nil
+		})
+	}
+	for range rounds {
+		check(t, apply(t, c, keys, put))
+		shrinks("updating all keys")
+	}
+	check(t, apply(t, c, keys/8, func(i int) clientv3.Op {
+		return clientv3.OpDelete(key(8*i+1), clientv3.WithRange(key(8*i+8)))
+	}))
+	shrinks("deleting seven of every eight keys")
+	left, err := c.Get(t.Context(), "/pods/", clientv3.WithPrefix())
+	check(t, err)
+	if len(left.Kvs) != keys/8 {
+		t.Fatalf("%d keys are left, want %d", len(left.Kvs), keys/8)
+	}
+	for i, kv := range left.Kvs {
+		if string(kv.Key) != key(8*i) || string(kv.Value) != value {
+			t.Fatalf("%s has changed", key(8*i))
+		}
+	}
+}
+
+// A follower held two states while it installed a snapshot, and ignored its own limit.
+func TestFollower(t *testing.T) {
+	const keys = 18_000
+	flags := []string{fmt.Sprint("--memory-limit-bytes=", 128*mib), "--election-timeout=3000"}
+	members, err := harness.NewCluster(harness.Options{Kind: harness.Native, Dir: t.TempDir(), Flags: flags}, 3)
+	check(t, err)
+	for _, m := range members {
+		t.Cleanup(m.Kill)
+	}
+	c, follower := connect(t, members[0]), members[1]
+	check(t, apply(t, c, keys, put))
+	_, err = harness.AwaitLeader(members, time.Minute)
+	check(t, err)
+	check(t, follower.Stop())
+	// More than the leader keeps of its log at this memory limit, even just after a snapshot.
+	check(t, apply(t, c, keys/2, put))
+	compact(t, c)
+	follower.Flags = append(follower.Flags, fmt.Sprint("--memory-limit-bytes=", 74*mib))
+	check(t, follower.Start())
+	check(t, follower.AwaitLog("received a snapshot", time.Minute))
+	peak, data := statusMiB(t, follower, "VmHWM")-statusMiB(t, follower, "RssFile"), dataMiB(t, follower)
+	t.Logf("peak of %.0f MiB for %.0f MiB of data", peak, data)
+	if peak > 2*data {
+		t.Error("the follower held two states")
+	}
+
+	check(t, ignoreNoSpace(apply(t, c, keys/4, put)))
+	write := func(want error) func() error {
+		return func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			defer cancel()
+			if _, err := c.Put(ctx, "probe", ""); !errors.Is(err, want) {
+				return fmt.Errorf("put: got %v, want %v", err, want)
+			}
+			return nil
+		}
+	}
+	eventually(t, write(rpctypes.ErrNoSpace))
+	compact(t, c)
+	eventually(t, write(nil))
+}
+
+func ignoreNoSpace(err error) error {
+	if errors.Is(err, rpctypes.ErrNoSpace) {
+		return nil
+	}
+	return err
+}
