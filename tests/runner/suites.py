@@ -39,6 +39,7 @@ SUITES = [
     Suite("peers", "go", "peers", ("etcd", "etcd-3.6"), targets=("raft_member",)),
     Suite("cluster", "go", "cluster", ("etcd", "etcd-3.5", "etcd-3.6", "etcdctl", "etcdutl"), {"KEELSON_PROVE": "1"},
           parallel=6),
+    Suite("memory", "go", "memory", (), {"KEELSON_PROVE": "1"}),
     Suite("watchmem", "go", "watchmem", (), {"KEELSON_PROVE": "1"}),
     Suite("released", "go", "released"),
     Suite("package", "go", "packaging", ("etcd",)),
