@@ -9,6 +9,9 @@
 
 namespace keelson::model {
 
+// While auth is enabled this user exists and has this role, which permits everything.
+inline constexpr std::string_view kRootUser = "root", kRootRole = "root";
+
 struct Caller {
   // The connection; valid until the request is answered. Null: the server itself, or whoever asked
   // another process. What is decided at apply must not depend on it, for the log has none.

@@ -109,6 +109,27 @@ struct DowngradeInfoSetRequest {
   std::string_view version;
 };
 
+// A login, or a change of users, roles or whether auth is enabled.
+struct AuthRequest {
+  // The values are the field numbers in etcd's InternalRaftRequest.
+  enum class Kind : uint32_t {
+    kEnable = 1000,
+    kDisable = 1011,
+    kAuthenticate = 1012,
+    kUserAdd = 1100,
+    kUserDelete = 1101,
+    kUserChangePassword = 1103,
+    kUserGrantRole = 1104,
+    kUserRevokeRole = 1105,
+    kRoleAdd = 1200,
+    kRoleDelete = 1201,
+    kRoleGrantPermission = 1203,
+    kRoleRevokePermission = 1204,
+  };
+  Kind kind = Kind::kAuthenticate;
+  std::string_view message;  // etcd's request message of that kind, encoded and well-formed
+};
+
 // --- extension commands, of leaderless logs only (docs/formats/extension_commands.md) ---
 
 // Renews the lease: its deadline is a full TTL away, at every process by its own clock.
@@ -144,7 +165,8 @@ struct Command {
       std::variant<std::monostate, PutRequest, DeleteRangeRequest, TxnRequest, CompactionRequest,
                    LeaseGrantRequest, LeaseRevokeRequest, LeaseCheckpointRequest, AlarmRequest,
                    ClusterVersionSetRequest, MemberAttrSetRequest, DowngradeInfoSetRequest,
-                   MembershipChange, LeaseKeepAliveRequest, LeaseExpireRequest, SettingsRequest>;
+                   MembershipChange, LeaseKeepAliveRequest, LeaseExpireRequest, SettingsRequest,
+                   AuthRequest>;
   // Stable address: moving the Command does not move the bytes.
   std::unique_ptr<std::string> storage;
   Body body;

@@ -83,7 +83,8 @@ struct StoreStatus {
   int64_t keys = 0;            // live keys
   int64_t pending_proposals = 0;
   std::vector<AlarmMember> alarms;
-  std::string storage_version;  // "3.7.0"
+  std::string storage_version;      // "3.7.0"
+  std::vector<std::string> errors;  // faults of this member, such as a full disk
 };
 
 // A range read in bounded pieces from one revision (RangeStream). Not thread-safe: one call at a
@@ -142,6 +143,10 @@ class SnapshotReceiver {
 class Store {
  public:
   virtual ~Store() = default;
+
+  // Whether clients must authenticate. Cheap: the RPC layer asks for every request. The store
+  // itself checks only reads and writes of keys, which may have waited while auth was enabled.
+  virtual bool auth_required() const { return false; }
 
   // --- reads ---
   // `request` views must stay valid until `done` was called. Field checks (empty key, sort options)

@@ -64,6 +64,8 @@ Error StateMachine::refused_by_alarms(const model::Command& command) const {
 Error StateMachine::dispatch(const model::Command& command, base::MonotonicTime now,
                              Applied& applied) {
   Error refused = refused_by_alarms(command);
+  if (refused == Error::kNone && tables_->auth->enabled()) [[unlikely]]
+    refused = check_permission(command);
   if (refused != Error::kNone) return refused;
   std::string& out = applied.body;
   return std::visit(Overloaded{
@@ -90,6 +92,7 @@ Error StateMachine::dispatch(const model::Command& command, base::MonotonicTime 
                           return Error::kNone;
                         },
                         [&](const model::LeaseExpireRequest& r) { return apply_expire(r); },
+                        [&](const model::AuthRequest& r) { return apply_auth(r, command.caller); },
                         [&](const auto&) { return apply_tables(command); },
                     },
                     command.body);
@@ -178,7 +181,9 @@ Error StateMachine::apply_tables(const model::Command& command) {
     } else if (auto* attributes = std::get_if<model::MemberAttrSetRequest>(&command.body)) {
       tables.set_attributes(*attributes);
     } else if (auto* downgrade = std::get_if<model::DowngradeInfoSetRequest>(&command.body)) {
-      tables.downgrade = model::Downgrade{downgrade->enabled, std::string(downgrade->version)};
+      tables.downgrade = downgrade->enabled
+                             ? model::Downgrade{true, std::string(downgrade->version)}
+                             : model::Downgrade{};
     } else if (auto* change = std::get_if<model::MembershipChange>(&command.body)) {
       size_t learners = tables.settings ? tables.settings->max_learners : options_.max_learners;
       error = tables.change_membership(*change, learners);

@@ -3,6 +3,7 @@
 
 #include "api/base/version.h"
 #include "api/base/wire.h"
+#include "backends/auth_rows.h"
 #include "backends/engine/extensions.h"
 #include "backends/engine/rows.h"
 
@@ -95,6 +96,10 @@ class Source final : public backends::CheckpointSource {
     if (tables_->settings) encode(*tables_->settings, rows[std::string(kSettingsKey)]);
     rows["storageVersion"] = base::storage_version(tables_->cluster_version);
     rows["term"] = be64(term_.value());
+    if (tables_->auth->enabled() && tables_->unchecked_writes != machine_.leaderless()) {
+      rows.emplace(backends::kUncheckedWritesKey,
+                   tables_->unchecked_writes ? backends::unchecked_writes_value(index_) : "no");
+    }
     return rows;
   }
 

@@ -5,6 +5,7 @@
 #include "api/base/check.h"
 #include "api/base/wire.h"
 #include "api/model/kv_codec.h"
+#include "backends/engine/auth_messages.h"
 #include "backends/engine/extensions.h"
 
 namespace keelson::engine {
@@ -20,8 +21,7 @@ namespace {
 using engine::decode;
 using engine::encode;
 
-// Members of InternalRaftRequest in the order in which etcd looks for the one that is set; the ones
-// it would answer but that this version does not know make the entry unknown.
+// Members of InternalRaftRequest in the order in which etcd looks for the one that is set.
 enum Field : uint32_t {
   kId = 1,
   kRange = 3,
@@ -34,19 +34,21 @@ enum Field : uint32_t {
   kAlarm = 10,
   kLeaseCheckpoint = 11,
   kHeader = 100,
-  kAuthBegin = 1000,  // requests about users and roles
   kAuthStatus = 1013,
   kAuthUserGet = 1102,
   kAuthUserList = 1106,
   kAuthRoleList = 1107,
   kAuthRoleGet = 1202,
-  kAuthEnd = 1300,
   kClusterVersionSet = 1300,
   kMemberAttrSet = 1301,
   kDowngradeInfoSet = 1302,
   kDowngradeVersionTest = 9900,
 };
-constexpr std::array<uint32_t, 21> kOrder = {kClusterVersionSet,
+using AuthKind = model::AuthRequest::Kind;
+constexpr uint32_t auth_field(AuthKind kind) {
+  return static_cast<uint32_t>(kind);
+}
+constexpr std::array<uint32_t, 33> kOrder = {kClusterVersionSet,
                                              kMemberAttrSet,
                                              kDowngradeInfoSet,
                                              kDowngradeVersionTest,
@@ -59,10 +61,22 @@ constexpr std::array<uint32_t, 21> kOrder = {kClusterVersionSet,
                                              kLeaseRevoke,
                                              kLeaseCheckpoint,
                                              kAlarm,
+                                             auth_field(AuthKind::kAuthenticate),
+                                             auth_field(AuthKind::kEnable),
+                                             auth_field(AuthKind::kDisable),
                                              kAuthStatus,
+                                             auth_field(AuthKind::kUserAdd),
+                                             auth_field(AuthKind::kUserDelete),
+                                             auth_field(AuthKind::kUserChangePassword),
+                                             auth_field(AuthKind::kUserGrantRole),
                                              kAuthUserGet,
-                                             kAuthUserList,
+                                             auth_field(AuthKind::kUserRevokeRole),
+                                             auth_field(AuthKind::kRoleAdd),
+                                             auth_field(AuthKind::kRoleGrantPermission),
                                              kAuthRoleGet,
+                                             auth_field(AuthKind::kRoleRevokePermission),
+                                             auth_field(AuthKind::kRoleDelete),
+                                             kAuthUserList,
                                              kAuthRoleList,
                                              kLeaseKeepAliveField,
                                              kLeaseExpireField,
@@ -183,6 +197,12 @@ bool take(std::string_view bytes, model::Command& out) {
   return decode(bytes, out.body.emplace<Request>());
 }
 
+bool take_auth(const model::AuthRequest& request, model::Command& out) {
+  out.body = request;
+  AuthArguments arguments;
+  return decode(request, arguments);
+}
+
 bool take_field(uint32_t field, std::string_view bytes, model::Command& out) {
   switch (field) {
     case kPut:
@@ -215,14 +235,15 @@ bool take_field(uint32_t field, std::string_view bytes, model::Command& out) {
       return take<model::SettingsRequest>(bytes, out);
     // Questions, which etcd asks through its log. They change nothing.
     case kRange:
+    case kDowngradeVersionTest:
     case kAuthStatus:
     case kAuthUserGet:
     case kAuthUserList:
     case kAuthRoleGet:
     case kAuthRoleList:
       return well_formed(bytes);
-    default:
-      return false;
+    default:  // the rest of kOrder
+      return take_auth({static_cast<AuthKind>(field), bytes}, out);
   }
 }
 
@@ -294,7 +315,10 @@ void encode_command(const model::Command& command, uint64_t request_id, std::str
   std::visit(
       [&](const auto& request) {
         using Request = std::decay_t<decltype(request)>;
-        if constexpr (field_of<Request>() == 0) {
+        if constexpr (std::is_same_v<Request, model::AuthRequest>) {
+          append_header(request_id, command.caller, out);
+          wire::append_message(out, auth_field(request.kind), request.message);
+        } else if constexpr (field_of<Request>() == 0) {
           KEELSON_CHECK(false, "no command of the log");
         } else if constexpr (field_of<Request>() < kHeader) {
           append_request(request, out);
@@ -312,16 +336,6 @@ bool decode_command(std::string_view bytes, model::Command& out) {
   if (decode_request(bytes, out)) return true;
   out = {};
   return of_old_members(bytes);
-}
-
-std::string why_unknown(std::string_view bytes) {
-  Reader reader(bytes);
-  while (reader.next()) {
-    if (reader.field() >= kAuthBegin && reader.field() < kAuthEnd) {
-      return "a change of users, roles or authentication, which keelson does not have";
-    }
-  }
-  return "a command that this version of keelson does not know";
 }
 
 }  // namespace keelson::engine

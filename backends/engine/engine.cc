@@ -54,6 +54,9 @@ Applied Engine::apply(const model::Command& command, Index index, Term term,
 const std::string& Engine::halted() const {
   return state_->machine->halted();
 }
+AuthStatus Engine::auth_status() const {
+  return state_->machine->auth_status();
+}
 std::span<const model::RevisionEvents> Engine::unpublished_events() const {
   return state_->machine->unpublished_events();
 }

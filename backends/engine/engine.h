@@ -77,6 +77,13 @@ struct Applied {
   std::string body;       // the response without its header field
 };
 
+struct AuthStatus {
+  bool enabled = false;
+  bool unchecked_writes = false;  // see backends/auth_rows.h
+  uint64_t revision = 0;
+  friend bool operator==(const AuthStatus&, const AuthStatus&) = default;
+};
+
 struct ExpiredLease {
   LeaseId id = 0;
   Index renewal;  // its last one; see model::LeaseExpireRequest
@@ -106,6 +113,8 @@ class Engine {
   // "" or why nothing is applied any more: settings of a level that this version does not know. The
   // state stays that of the entry before. A sentence for the operator.
   const std::string& halted() const;
+  // As of the last applied entry, published or not.
+  AuthStatus auth_status() const;
 
   // Events since the last publish(), one element per revision. The span stays valid over that
   // publish() and until the next apply() or restore(): the store hands them on once they are

@@ -2,6 +2,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "api/base/digest.h"
+#include "backends/auth_rows.h"
 #include "backends/engine/rows.h"
 
 namespace keelson::engine {
@@ -127,7 +128,8 @@ model::HashReply StateMachine::hash() const {
     crc = base::crc32c(crc, backends::bucket_name(bucket));
     source->rows(bucket, [&](std::string_view key, std::string_view value) {
       bool local = bucket == backends::Bucket::kMeta &&
-                   (key == "term" || key == "consistent_index" || key == "storageVersion");
+                   (key == "term" || key == "consistent_index" || key == "storageVersion" ||
+                    key == backends::kUncheckedWritesKey);
       if (!local) crc = base::crc32c(base::crc32c(crc, key), value);
       return true;
     });

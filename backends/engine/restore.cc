@@ -4,6 +4,7 @@
 #include "api/base/bytes.h"
 #include "api/base/wire.h"
 #include "api/model/key_value.h"
+#include "backends/auth_rows.h"
 #include "backends/engine/allocation.h"
 #include "backends/engine/extensions.h"
 #include "backends/engine/state_machine.h"
@@ -83,9 +84,9 @@ class RestoreRun {
       walk(reader, bucket,
            [&](auto key, auto value) { return tables->take_row(bucket, key, value); });
     }
-    tables->auth = opaque(reader, Bucket::kAuth);
-    tables->auth_roles = opaque(reader, Bucket::kAuthRoles);
-    tables->auth_users = opaque(reader, Bucket::kAuthUsers);
+    tables->auth = read_auth(reader);
+    tables->unchecked_writes =
+        tables->auth->enabled() && unchecked_writes_.value_or(machine_.options_.leaderless);
     if (machine_.options_.leaderless) tables->settings = settings_;
     machine_.tables_ = std::move(tables);
     walk(reader, Bucket::kLease, [&](auto key, auto value) { return lease_row(key, value); });
@@ -118,16 +119,21 @@ class RestoreRun {
     });
   }
 
-  std::shared_ptr<const Rows> opaque(backends::CheckpointReader& reader, Bucket bucket) {
-    auto rows = std::make_shared<Rows>();
-    walk(reader, bucket, [&](std::string_view key, std::string_view value) {
-      rows->emplace(key, value);
-      return std::string();
-    });
-    return rows;
+  std::shared_ptr<const AuthState> read_auth(backends::CheckpointReader& reader) {
+    auto auth = std::make_shared<AuthState>();
+    for (Bucket bucket : {Bucket::kAuth, Bucket::kAuthRoles, Bucket::kAuthUsers}) {
+      walk(reader, bucket, [&](std::string_view key, std::string_view value) {
+        if (auth->restore_row(bucket, key, value)) return std::string();
+        return std::string(backends::bucket_name(bucket)) + " row does not parse";
+      });
+    }
+    return auth;
   }
 
   std::string meta_row(std::string_view key, std::string_view value) {
+    if (key == backends::kUncheckedWritesKey) {
+      unchecked_writes_ = value == backends::unchecked_writes_value(machine_.index_);
+    }
     if (key == kSettingsKey) {
       if (!decode(value, settings_.emplace())) return "settings row does not parse";
       return unsupported(*settings_);
@@ -240,6 +246,7 @@ class RestoreRun {
   std::string wrong_;
   Revision scheduled_ = -1, finished_ = -1;
   std::optional<model::SettingsRequest> settings_;
+  std::optional<bool> unchecked_writes_;
   Revision main_ = -1;
   uint64_t next_sub_ = 0;
 };

@@ -47,6 +47,9 @@ class StateMachine final : public TxnHost {
   Applied apply(const model::Command& command, Index index, Term term, base::MonotonicTime now);
   const std::string& halted() const { return halted_; }
   std::span<const model::RevisionEvents> unpublished_events() const;
+  AuthStatus auth_status() const {
+    return {tables_->auth->enabled(), tables_->unchecked_writes, tables_->auth->revision()};
+  }
   Revision publish();
   bool work_slice(size_t max_entries);
   bool relocate_slice(Relocation& pass, base::Heap& heap);
@@ -58,6 +61,7 @@ class StateMachine final : public TxnHost {
   std::string check() const;
 
   // --- [reader] ---
+  bool leaderless() const { return options_.leaderless; }
   Epochs::Pin pin() const { return epochs_.pin(); }
   // REQUIRES: pinned, and used only while pinned.
   const View& view() const { return *view_.load(std::memory_order_seq_cst); }
@@ -102,6 +106,9 @@ class StateMachine final : public TxnHost {
   // apply_*.cc: one function per kind of command. `out` is the response body.
   model::Error dispatch(const model::Command& command, base::MonotonicTime now, Applied& applied);
   model::Error refused_by_alarms(const model::Command& command) const;
+  // May end Tables::unchecked_writes. REQUIRES: auth is enabled.
+  model::Error check_permission(const model::Command& command);
+  model::Error apply_auth(const model::AuthRequest& request, const model::Caller& caller);
   model::Error apply_put(const model::PutRequest& request, std::string& out);
   model::Error apply_compaction(const model::CompactionRequest& request);
   model::Error apply_grant(const model::LeaseGrantRequest& request, base::MonotonicTime now,

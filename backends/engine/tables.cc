@@ -30,13 +30,7 @@ std::string encode_alarm(const model::AlarmMember& alarm) {
   return out;
 }
 
-Tables::Tables() {
-  // A new store begins at auth revision 1.
-  Rows first;
-  first.emplace("authRevision", std::string("\0\0\0\0\0\0\0\1", 8));
-  auth = std::make_shared<const Rows>(std::move(first));
-  auth_roles = auth_users = std::make_shared<const Rows>();
-}
+Tables::Tables() : auth(std::make_shared<const AuthState>(AuthState::initial())) {}
 
 bool Tables::alarm_active(model::AlarmType type) const {
   return std::any_of(alarms.begin(), alarms.end(),
@@ -73,11 +67,9 @@ Rows Tables::rows(Bucket bucket) const {
       for (const model::AlarmMember& alarm : alarms) rows[encode_alarm(alarm)] = "";
       break;
     case Bucket::kAuth:
-      return *auth;
     case Bucket::kAuthRoles:
-      return *auth_roles;
     case Bucket::kAuthUsers:
-      return *auth_users;
+      return auth->rows(bucket);
     case Bucket::kCluster:
       if (!cluster_version.empty()) rows["clusterVersion"] = cluster_version;
       if (downgrade)

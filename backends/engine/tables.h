@@ -1,5 +1,5 @@
-// The small replicated tables: members, cluster version, alarms, and auth rows that are carried
-// along unread; and the logged settings. Published as one immutable value; a change copies it.
+// The small replicated tables: members, cluster version, alarms, the auth state and the logged
+// settings. Published as one immutable value; a change copies it.
 #pragma once
 
 #include <cstdint>
@@ -14,11 +14,10 @@
 #include "api/model/requests.h"
 #include "api/model/store.h"
 #include "backends/checkpoint.h"
+#include "backends/engine/auth_state.h"
 #include "backends/roster.h"
 
 namespace keelson::engine {
-
-using Rows = std::map<std::string, std::string, std::less<>>;
 
 struct Tables : backends::Roster {
   struct OrderAlarms {
@@ -31,8 +30,8 @@ struct Tables : backends::Roster {
   std::optional<model::Downgrade> downgrade;
   std::set<model::AlarmMember, OrderAlarms> alarms;
   std::optional<model::SettingsRequest> settings;
-  // Rows of auth, authRoles and authUsers as restored; shared because they may be many.
-  std::shared_ptr<const Rows> auth, auth_roles, auth_users;
+  std::shared_ptr<const AuthState> auth;  // never null; shared because it may be large
+  bool unchecked_writes = false;          // see backends/auth_rows.h; only while auth is enabled
 
   Tables();
   bool alarm_active(model::AlarmType type) const;

@@ -115,6 +115,16 @@ Outcome EtcdClient::revision(Revision& out) {
   return look(0, out);
 }
 
+Outcome EtcdClient::auth_status(AuthStatus& out) {
+  out = {};
+  Outcome outcome = ask("Auth/AuthStatus", "", [&](wire::Reader& field) {
+    if (field.field() == 2) out.enabled = field.boolean();
+    if (field.field() == 3) out.revision = field.uint();
+  });
+  if (outcome.kind == Outcome::Kind::kRefused && outcome.code == kUnimplemented) return {};
+  return outcome;
+}
+
 Outcome EtcdClient::barrier() {
   constexpr LeaseId kBarrier = 0x6b65656c736f6e;  // "keelson"
   constexpr int64_t kTtl = 60;

@@ -21,6 +21,11 @@ struct Hash {
   Revision compacted = 0;  // 0: never
 };
 
+struct AuthStatus {
+  bool enabled = false;
+  uint64_t revision = 0;
+};
+
 struct LeaseState {
   bool there = false;
   int64_t granted_ttl = 0;  // seconds
@@ -45,6 +50,8 @@ class EtcdClient {
   Outcome barrier();
   // HashKV over all that is left of the revisions up to `at`.
   Outcome hash(Revision at, Hash& out);
+  // A server without the Auth service counts as one with auth disabled.
+  Outcome auth_status(AuthStatus& out);
   // Whether `at` can still be read.
   Outcome readable(Revision at, bool& out);
   // Keys in [first, end).

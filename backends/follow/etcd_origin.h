@@ -15,6 +15,7 @@ class EtcdOrigin final : public Origin {
       : dial_(std::move(dial)), threads_(threads), client_(dial_) {}
 
   Outcome revision(Revision& out) override { return client_.revision(out); }
+  Outcome auth_status(AuthStatus& out) override { return client_.auth_status(out); }
   void follow(Revision first) override;
   Next next(base::Duration at_most, Transaction& out) override { return tail_->next(at_most, out); }
   std::string reason() const override { return tail_->reason(); }

@@ -102,7 +102,30 @@ class Follower {
     tell();
   }
 
+  // Auth changes are not replayed, and HashKV does not cover them. False ends the migration.
+  bool compare_auth() {
+    if (options_.disable_auth) return true;
+    AuthStatus source, destination;
+    while (!ended_ && !good(from_.auth_status(source), options_.from_name)) {
+    }
+    if (!source.enabled) return !ended_;
+    while (!ended_ && !good(to_.auth_status(destination), options_.to_name)) {
+    }
+    if (ended_) return false;
+    if (!destination.enabled) {
+      end("authentication is enabled at " + options_.from_name + " but not at " + options_.to_name +
+          ": pass --disable-auth to move to a server without access control");
+    } else if (destination.revision != source.revision) {
+      end("users or roles have changed, which --live does not replay: the auth revision is " +
+          std::to_string(source.revision) + " at " + options_.from_name + " and " +
+          std::to_string(destination.revision) + " at " + options_.to_name +
+          "; seed the destination again");
+    }
+    return !ended_;
+  }
+
   bool compare(Revision at) {
+    if (!compare_auth()) return false;
     for (;;) {
       Comparison found;
       if (good(from_.compare(to_, at, found), "comparing")) {

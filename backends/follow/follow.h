@@ -47,6 +47,7 @@ class Operator {
 struct Options {
   Dial to;
   std::string from_name, to_name;  // in sentences
+  bool disable_auth = false;       // the destination need not have the source's access control
 };
 
 struct Seams {

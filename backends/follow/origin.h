@@ -30,6 +30,11 @@ class Origin {
   virtual ~Origin() = default;
 
   virtual Outcome revision(Revision& out) = 0;
+  // The default is for a store that has no access control, such as kine.
+  virtual Outcome auth_status(AuthStatus& out) {
+    out = {};
+    return {};
+  }
 
   // Whatever was committed from `first` on is what next() gives, each revision once, in order. Ends
   // what was followed before.

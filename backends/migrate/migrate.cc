@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "api/base/status.h"
 #include "backends/migrate/bump.h"
 #include "backends/migrate/destination.h"
 
@@ -91,6 +92,7 @@ class Migration {
   std::string load(std::unique_ptr<State>& out) {
     std::string wrong = migrate::load(options_, progress_, *source_, out);
     source_.reset();
+    if (wrong.empty()) wrong = base::error_text(carry_auth(*out));
     if (!wrong.empty()) return wrong;
     if (options_.bump_revision > 0) {
       std::unique_ptr<State> bumped = make_state(options_, progress_, true, Phase::kRead);
@@ -108,6 +110,28 @@ class Migration {
                               " comes along; `etcdctl alarm disarm` ends it");
     }
     return "";
+  }
+
+  // The destination is open to everybody only if the source was, or if the operator says so.
+  absl::Status carry_auth(State& state) {
+    const engine::AuthStatus auth = state.engine().auth_status();
+    if (!auth.enabled) return absl::OkStatus();
+    if (options_.disable_auth) {
+      report_.notes.emplace_back(
+          "authentication is enabled in the source and disabled in the destination");
+      return state.disable_auth();
+    }
+    if (options_.to.kind == Kind::kKineSqlite || options_.to.kind == Kind::kKinePostgres) {
+      return absl::FailedPreconditionError(
+          "authentication is enabled in the source, and kine has no users or roles: pass "
+          "--disable-auth to create a store without access control");
+    }
+    report_.notes.push_back(
+        "authentication stays enabled in the destination. This version of Keelson cannot log "
+        "clients in and will reject their requests; to serve without access control, migrate with "
+        "--disable-auth or start the server with --force-disable-auth=" +
+        std::to_string(auth.revision));
+    return absl::OkStatus();
   }
 
   std::string verify() {

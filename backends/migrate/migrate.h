@@ -25,6 +25,7 @@ struct Options {
   crypt::KeeperOptions encryption;          // of a sealed source; what is not sealed needs none
   int64_t bump_revision = 0;
   bool mark_compacted = false;
+  bool disable_auth = false;  // in the destination; users and roles are kept
   int64_t max_bytes = 0;  // of memory, 0: any; source and destination are held one after the other
 };
 

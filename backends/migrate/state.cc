@@ -77,7 +77,7 @@ std::string State::apply(const backends::LogEntry& entry) {
   if (entry.kind == backends::EntryKind::kCommand) {
     const bool known = engine::decode_command(entry.data, command) &&
                        (options_.leaderless || !engine::is_extension(command));
-    if (!known) return at + " holds " + engine::why_unknown(entry.data);
+    if (!known) return at + " holds " + engine::kUnknownCommand;
   }
   // How a command ends is part of the state; its answer was given when it was new.
   (void)engine_.apply(command, entry.index, entry.term, base::MonotonicTime{});
@@ -88,6 +88,19 @@ std::string State::apply(const backends::LogEntry& entry) {
   if (++unpublished_ < kPublishEvery) return "";
   settle();
   return over_memory();
+}
+
+absl::Status State::disable_auth() {
+  settle();
+  model::Command command;
+  command.body = model::AuthRequest{model::AuthRequest::Kind::kDisable, {}};
+  command.caller.user = model::kRootUser;
+  const model::Error error =
+      engine_.apply(command, engine_.applied_index().next(), engine_.applied_term(), {}).error;
+  settle();
+  if (error == model::Error::kNone) return absl::OkStatus();
+  return absl::DataLossError("cannot disable authentication as root: " +
+                             std::string(model::text_of(error)));
 }
 
 std::string State::over_memory() const {

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
 #include "backends/checkpoint.h"
 #include "backends/engine/engine.h"
 #include "backends/log.h"
@@ -43,6 +44,8 @@ class State {
   // Entries in the log's order; those that the rows hold already are passed over. "" or why an
   // entry cannot be followed.
   std::string apply(const backends::LogEntry& entry);
+  // Applies AuthDisable as root, after the last entry. Fails if there is no such user.
+  absl::Status disable_auth();
   // Ends pending compactions and shows everything: call it behind the last entry.
   void settle();
 

@@ -66,6 +66,8 @@ base::Duration Applier::move(std::vector<Work>& work) {
     tell_halted(work);
     return kTick;
   }
+  // First, so that a sole member has disabled auth by the time it is ready.
+  moved_.auth.tick();
   if (!moved_.introduction.done()) moved_.introduction.go_on();
   const bool more = slice();
   const base::MonotonicTime now = common_.parts.clock.now();
@@ -170,6 +172,7 @@ void Applier::apply_entry(Work& work, base::MonotonicTime& now) {
   }
   if (std::holds_alternative<model::LeaseRevokeRequest>(command.body)) revoked_ = true;
   if (std::holds_alternative<model::MembershipChange>(command.body)) members_changed_ = true;
+  if (!command.caller.user.empty()) moved_.auth.on_applied(command, now);
   if (!work.pending.done) return;
   metrics.requested(command, true, base::seconds(end - work.pending.started));
   Answer answer{std::move(work.pending.done), model::Reply{.error = applied.error,
@@ -187,6 +190,7 @@ void Applier::apply_entry(Work& work, base::MonotonicTime& now) {
 }
 
 void Applier::install(Work& work) {
+  moved_.auth.update(work.engine->auth_status());
   common_.slot.replace(std::move(work.engine));
   engine::Engine& engine = common_.slot.writer();
   engine.publish();
@@ -224,6 +228,7 @@ void Applier::publish() {
   engine::Engine& engine = common_.slot.writer();
   model::EventSink* sink = begun_ ? common_.sink : nullptr;
   std::span<const model::RevisionEvents> events = engine.unpublished_events();
+  moved_.auth.update(engine.auth_status());
   const Revision revision = engine.publish();
   if (std::exchange(members_changed_, false)) [[unlikely]]
     note_members();

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "api/base/clock.h"
+#include "backends/store/auth_guard.h"
 #include "backends/store/common.h"
 #include "backends/store/compaction_timer.h"
 #include "backends/store/hashes.h"
@@ -38,6 +39,7 @@ class Applier {
     Hashes& hashes;
     SpaceWatch& space;
     CompactionTimer& compaction_timer;
+    AuthGuard& auth;
   };
   Applier(Common& common, const Moved& moved);
 

@@ -50,6 +50,7 @@ struct Common {
 
   std::atomic<uint64_t> cluster{0}, member{0};  // 0: not known yet
   std::atomic<bool> stopped{false};
+  std::atomic<bool> auth_required{false};  // set by AuthGuard
 
   // Leadership as the log told it last: who leads, 0 while nobody does, and whether it is this
   // process.

@@ -37,9 +37,8 @@ Work LogEar::make_work(const backends::LogEntry& entry, PendingTable::Taker& tak
         break;
       }
       work.kind = Work::Kind::kHalt;
-      work.sentence =
-          std::make_unique<std::string>("entry " + std::to_string(entry.index.value()) +
-                                        " of the log holds " + engine::why_unknown(entry.data));
+      work.sentence = std::make_unique<std::string>("entry " + std::to_string(entry.index.value()) +
+                                                    " of the log holds " + engine::kUnknownCommand);
       break;
     }
   }

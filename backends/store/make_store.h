@@ -63,6 +63,8 @@ struct StoreOptions {
   // aborts. What recovery meets is answered by start() instead.
   std::function<void(const std::string& sentence)> fatal;
   MemberOptions members;
+  // --force-disable-auth: the auth revision at which auth is to be disabled; 0: none.
+  uint64_t force_disable_auth = 0;
   WriteGate gate;  // of clients' writes; empty: all are taken
   // Runs no thread: whoever holds the store calls RunningStore::step(), and what would have a
   // thread of its own (hashes, long reads, snapshots) is done where it is asked for. For

@@ -7,10 +7,13 @@ namespace keelson::store {
 namespace {
 
 template <class Evaluate>
-model::Reply reply_of(EngineSlot& slot, Evaluate&& evaluate) {
-  EngineSlot::Reading engine = slot.read();
+model::Reply reply_of(Common& common, Evaluate&& evaluate) {
+  EngineSlot::Reading engine = common.slot.read();
   Term term = engine->applied_term();
   engine::Applied result = evaluate(*engine);
+  // Auth may have been enabled since the request was admitted, during its read barrier above all.
+  if (common.auth_required) [[unlikely]]
+    return model::Reply::failed(model::Error::kUserEmpty);
   return model::Reply{.error = result.error,
                       .revision = result.revision,
                       .term = term,
@@ -98,7 +101,7 @@ void Reads::expire(base::MonotonicTime now) {
 model::Reply Reads::evaluate(const model::RangeRequest& request, ReadTimer::Read read) {
   common_.metrics.ranges.add();
   model::Reply reply =
-      reply_of(common_.slot, [&](engine::Engine& engine) { return engine.range(request); });
+      reply_of(common_, [&](engine::Engine& engine) { return engine.range(request); });
   timer_.range_done(read, reply.error == model::Error::kNone);
   return reply;
 }
@@ -106,7 +109,7 @@ model::Reply Reads::evaluate(const model::RangeRequest& request, ReadTimer::Read
 model::Reply Reads::evaluate(const model::TxnRequest& txn, ReadTimer::Read read) {
   common_.metrics.ranges.add(txn.success.size());
   model::Reply reply =
-      reply_of(common_.slot, [&](engine::Engine& engine) { return engine.read_txn(txn); });
+      reply_of(common_, [&](engine::Engine& engine) { return engine.read_txn(txn); });
   timer_.txn_done(read, reply.error == model::Error::kNone);
   return reply;
 }
@@ -209,6 +212,7 @@ void Reads::range_stream(const model::RangeRequest& request,
     const std::shared_ptr<engine::Engine> engine = loan->get();
     std::unique_ptr<model::RangeCursor> cursor;
     error = engine == nullptr ? engine::kKeysReleased : engine->open_cursor(request, cursor);
+    if (common_.auth_required) error = model::Error::kUserEmpty;  // as in reply_of()
     if (error != model::Error::kNone) {
       timer_.stream_done(base::Duration(0), false);
       return std::move(done)(model::Store::CursorReply{error, nullptr});

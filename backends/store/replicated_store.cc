@@ -10,18 +10,20 @@ namespace keelson::store {
 ReplicatedStore::ReplicatedStore(StoreOptions options, const StoreParts& parts)
     : common_(std::move(options), parts),
       proposals_(common_),
+      auth_(common_, proposals_.proposer()),
       space_(common_, proposals_.proposer()),
       compaction_timer_(common_.options.retention, common_.leaderless, parts.clock, parts.logger,
                         proposals_.proposer()),
       reads_(common_),
       membership_(common_, reads_, proposals_.proposer()),
-      leases_(common_, reads_, proposals_.proposer(), proposals_.proposer_as_leader()),
+      leases_(common_, reads_, proposals_.proposer(),
+              auth_.as_root(proposals_.proposer_as_leader())),
       introduction_(common_, proposals_.proposer()),
       removal_(common_, space_, [this] { loop_.wake(); }),
       hashes_(common_, removal_, [this] { loop_.wake(); }),
       snapshots_(common_, removal_),
       applier_(common_, {proposals_, reads_, leases_, introduction_, removal_, hashes_, space_,
-                         compaction_timer_}),
+                         compaction_timer_, auth_}),
       loop_(common_, applier_),
       ear_(common_, proposals_, removal_, loop_) {
   register_figures(common_, proposals_, *this, *this);

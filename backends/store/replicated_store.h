@@ -19,6 +19,7 @@
 
 #include "backends/store/applier.h"
 #include "backends/store/apply_loop.h"
+#include "backends/store/auth_guard.h"
 #include "backends/store/common.h"
 #include "backends/store/compaction_timer.h"
 #include "backends/store/hashes.h"
@@ -52,6 +53,7 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
   using ReplyDone = base::Done<model::Reply>;
 
   // model::Store
+  bool auth_required() const override { return common_.auth_required; }
   void range(const model::RangeRequest& request, ReplyDone done) override;
   bool range_now(const model::RangeRequest& request, model::Reply& reply) override;
   void range_stream(const model::RangeRequest& request, base::Done<CursorReply> done) override;
@@ -87,6 +89,7 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
   // In the order in which they need each other.
   Common common_;
   Proposals proposals_;
+  AuthGuard auth_;
   SpaceWatch space_;
   CompactionTimer compaction_timer_;
   Reads reads_;

@@ -16,6 +16,7 @@ constexpr ToolFlag kFlags[] = {
     {"backend-schema", "NAME", "the schema of Keelson's tables in PostgreSQL; keelson"},
     {"bump-revision", "N", "move the revision ahead by N"},
     {"mark-compacted", "", "with --bump-revision: let everything before count as compacted"},
+    {"disable-auth", "", "let the destination serve without the authentication of the source"},
     {"name", "NAME", "of the member of a new data directory; default"},
     {"initial-advertise-peer-urls", "URLS", "of that member; http://localhost:2380"},
     {"initial-cluster-token", "TOKEN", "of its cluster; etcd-cluster"},

@@ -59,6 +59,7 @@ std::string parse_migrate_flags(const std::vector<std::string>& arguments,
   if (wrong.empty()) wrong = check_encoding(values);
   if (!wrong.empty()) return wrong;
   options.mark_compacted = values.on("mark-compacted");
+  options.disable_auth = values.on("disable-auth");
   options.member.name = values.text("name", "default");
   options.member.peer_urls =
       sql::parted(values.text("initial-advertise-peer-urls", "http://localhost:2380"), ',');

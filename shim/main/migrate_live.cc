@@ -112,7 +112,8 @@ int migrate_live(const MigrateFlags& flags) {
   const migrate::Parts parts = tool.parts();
   Person person(parts.clock, parts.threads);
   follow::Report report;
-  const follow::Options options{dial_to(to), shown(source), shown(flags.options.to)};
+  const follow::Options options{dial_to(to), shown(source), shown(flags.options.to),
+                                flags.options.disable_auth};
   follow::EtcdOrigin etcd(dial_to(from), parts.threads);
   migrate::KineOrigin kine(source, parts, [&](base::Duration time) { person.rest(time); });
   follow::Origin* origin = &etcd;

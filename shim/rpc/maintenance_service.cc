@@ -90,6 +90,7 @@ void status(ServiceContext& context, CallPtr call, std::string message) {
   wire::append_uint(out, 7, now.applied.value());
   if (now.leader == MemberId()) wire::append_bytes(out, 8, text_of(Error::kNoLeader));
   for (const model::AlarmMember& member : now.alarms) wire::append_bytes(out, 8, describe(member));
+  for (const std::string& error : now.errors) wire::append_bytes(out, 8, error);
   wire::append_int(out, 9, now.db_size_in_use);
   wire::append_bool(out, 10, now.is_learner);
   wire::append_bytes(out, 11, now.storage_version);

@@ -9,6 +9,7 @@
 
 #include "api/base/metrics.h"
 #include "api/model/errors.h"
+#include "shim/rpc/access.h"
 #include "shim/rpc/context.h"
 #include "shim/transport/service.h"
 
@@ -20,14 +21,14 @@ bool answered_by_learners(std::string_view path, std::string_view message);
 
 // Counts the request by its client's version (metadata client-api-version), refuses a version that
 // is no text, and, when metadata says hasleader=true, refuses while no leader is known, unless the
-// method waits for one.
+// method waits for one. While auth is enabled it rejects unauthenticated calls (access.h).
 // Thread-safe.
 class RequestGate {
  public:
   enum class Kind { kUnary, kStream, kWaitingStream };
 
   // REQUIRES: start-up, as the counters are registered here.
-  RequestGate(ServiceContext& context, Kind kind);
+  RequestGate(ServiceContext& context, Kind kind, AccessRule access = AccessRule::kAuthenticated);
 
   // kNone: the call may go on.
   model::Error admit(const transport::Call& call) const;
@@ -40,6 +41,7 @@ class RequestGate {
 
   ServiceContext& context_;
   const bool waits_for_leader_;
+  const AccessRule access_;
   std::array<base::Counter*, kVersions.size()> counters_;
 };
 

@@ -18,8 +18,8 @@ void add_unary(transport::MethodTable& table, ServiceContext& context, std::stri
   method.may_list = lists;
   method.path = std::move(path);
   method.unary = [&context, run, path = method.path,
-                  gate = RequestGate(context, RequestGate::Kind::kUnary)](transport::CallPtr call,
-                                                                          std::string message) {
+                  gate = RequestGate(context, RequestGate::Kind::kUnary, access_rule(method.path))](
+                     transport::CallPtr call, std::string message) {
     model::Error error = gate.admit(*call);
     if (context.cluster.is_learner() && !answered_by_learners(path, message)) [[unlikely]]
       error = model::Error::kNotSupportedForLearner;

@@ -7,6 +7,7 @@
 
 #include "api/base/wire.h"
 #include "api/model/errors.h"
+#include "shim/rpc/access.h"
 #include "shim/rpc/request_gate.h"
 
 namespace keelson::rpc {
@@ -120,8 +121,8 @@ class CallSink : public watch::StreamSink {
 // The client's way to the hub. Lives on the io thread.
 class WatchHandler : public transport::StreamHandler {
  public:
-  WatchHandler(transport::CallPtr call, watch::Hub& hub)
-      : call_(std::move(call)), hub_(hub), sink_(std::make_shared<CallSink>(call_)) {
+  WatchHandler(transport::CallPtr call, const model::Store& store, watch::Hub& hub)
+      : call_(std::move(call)), store_(store), hub_(hub), sink_(std::make_shared<CallSink>(call_)) {
     watch::StreamOptions options;
     options.needs_leader = call_->header("hasleader") == "true";
     stream_ = hub_.open_stream(sink_, options);
@@ -136,6 +137,7 @@ class WatchHandler : public transport::StreamHandler {
       case WatchRequest::Kind::kNone:
         break;  // etcd only logs it
       case WatchRequest::Kind::kCreate:
+        request.create.denied = authenticate(store_, *call_);
         sink_->posts_create();
         hub_.create(stream_, std::move(request.create));
         break;
@@ -157,6 +159,7 @@ class WatchHandler : public transport::StreamHandler {
 
  private:
   transport::CallPtr call_;
+  const model::Store& store_;
   watch::Hub& hub_;
   const std::shared_ptr<CallSink> sink_;
   watch::StreamId stream_;
@@ -196,8 +199,8 @@ void add_watch_methods(transport::MethodTable& methods, ServiceContext& context,
   transport::Method method;
   method.path = "/etcdserverpb.Watch/Watch";
   method.client_streaming = method.server_streaming = method.endless = true;
-  add_stream(methods, context, std::move(method), [&hub](transport::CallPtr call) {
-    return std::make_unique<WatchHandler>(std::move(call), hub);
+  add_stream(methods, context, std::move(method), [&context, &hub](transport::CallPtr call) {
+    return std::make_unique<WatchHandler>(std::move(call), context.store, hub);
   });
 }
 

@@ -139,6 +139,12 @@ void Fanout::create(StreamId id, WatchSpec spec, Revision now) {
   if (spec.key.empty()) spec.key.assign(1, '\0');
   model::KeyRange range{spec.key, spec.end};
   if (spec.start < 0) return refuse(*stream, now, text_of(model::Error::kCompacted));
+  if (spec.denied != model::Error::kNone) {
+    // etcd's client compares this whole text to decide whether to log in again.
+    const std::string code(base::grpc::kCodeNames[static_cast<size_t>(code_of(spec.denied))]);
+    return refuse(*stream, now,
+                  "rpc error: code = " + code + " desc = " + std::string(text_of(spec.denied)));
+  }
   if (range.empty()) return refuse(*stream, now, kEmptyRange);
   if (spec.id == 0) {
     while (stream->watchers.contains(stream->next_id)) ++stream->next_id;

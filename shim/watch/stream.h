@@ -11,6 +11,7 @@
 #include "absl/container/btree_set.h"
 #include "api/base/clock.h"
 #include "api/base/ids.h"
+#include "api/model/errors.h"
 #include "shim/watch/group.h"
 #include "shim/watch/sink.h"
 
@@ -26,6 +27,7 @@ struct WatchSpec {
   View view = {};
   bool fragment = false;
   bool progress_notify = false;
+  model::Error denied = model::Error::kNone;  // by access control: the watch is not created
 };
 
 struct Stream;

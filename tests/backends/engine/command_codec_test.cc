@@ -166,9 +166,9 @@ TEST(CommandCodec, WhatChangesNothingIsPassedOver) {
   EXPECT_TRUE(decode_command(old("/0/version"), out));
   EXPECT_FALSE(decode_command(old("/1/a"), out));
   question.clear_auth_status();
-  question.mutable_auth_user_add();
-  EXPECT_FALSE(decode_command(question.SerializeAsString(), out));
-  EXPECT_THAT(why_unknown(question.SerializeAsString()), testing::HasSubstr("authentication"));
+  question.mutable_downgrade_version_test()->set_ver("3.7.0");
+  EXPECT_TRUE(decode_command(question.SerializeAsString(), out));
+  EXPECT_TRUE(std::holds_alternative<std::monostate>(out.body));
 }
 
 TEST(CommandCodec, RefusesWhatNoMemberCouldApply) {
@@ -182,8 +182,6 @@ TEST(CommandCodec, RefusesWhatNoMemberCouldApply) {
   EXPECT_TRUE(decode_command(request.SerializeAsString(), out));
   request.Clear();
   request.mutable_header()->set_id(1);
-  EXPECT_FALSE(decode_command(request.SerializeAsString(), out));
-  request.mutable_auth_enable();
   EXPECT_FALSE(decode_command(request.SerializeAsString(), out));
   request.mutable_cluster_member_attr_set()->set_member_id(1);  // without attributes
   EXPECT_FALSE(decode_command(request.SerializeAsString(), out));

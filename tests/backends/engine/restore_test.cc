@@ -89,8 +89,8 @@ TEST(Restore, ForeignAuthRowsAreCarriedAlong) {
   EXPECT_EQ(rows.of(Bucket::kAuth),
             (SavedRows::List{{"authRevision", std::string("\0\0\0\0\0\0\0\1", 8)}}));
   rows.of(Bucket::kAuth) = {{"authEnabled", "\1"}, {"authRevision", "12345678"}};
-  rows.of(Bucket::kAuthRoles) = {{"root", "role bytes"}};
-  rows.of(Bucket::kAuthUsers) = {{"alice", "user bytes"}, {"bob", ""}};
+  rows.of(Bucket::kAuthRoles) = {{"root", "\n\4root"}};
+  rows.of(Bucket::kAuthUsers) = {{"alice", "\n\5alice\22\4hash"}, {"bob", "\n\3bob"}};
   Engine engine{EngineOptions{}};
   ASSERT_EQ(engine.restore(rows, {}), "");
   EXPECT_EQ(SavedRows(*engine.checkpoint()).buckets, rows.buckets);

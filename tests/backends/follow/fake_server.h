@@ -39,6 +39,7 @@ class FakeServer {
       return std::string();
     };
   }
+  AuthStatus auth;
 
  private:
   class Connection final : public Channel {
@@ -105,6 +106,10 @@ class FakeServer {
     std::string header;
     wire::append_int(header, 3, revision);
     wire::append_message(out, 1, header);
+    if (method == "AuthStatus") {
+      wire::append_bool(out, 2, auth.enabled);
+      wire::append_uint(out, 3, auth.revision);
+    }
     if (method == "Range") wire::append_int(out, 4, count);
     if (method == "LeaseTimeToLive") {
       wire::append_int(out, 3, leases.contains(id) ? 20 : -1);
@@ -129,6 +134,11 @@ class FakeOrigin final : public Origin {
   std::set<LeaseId> leases_there;
   Revision at = 10;
 
+  AuthStatus auth;
+  Outcome auth_status(AuthStatus& out) override {
+    out = auth;
+    return {};
+  }
   Outcome revision(Revision& out) override {
     out = at;
     return {};

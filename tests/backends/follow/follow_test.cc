@@ -1,6 +1,7 @@
 // How following ends, by an operator's orders.
 #include "backends/follow/follow.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <functional>
@@ -35,8 +36,9 @@ class Impatient final : public Operator {
 
 class FollowTest : public testing::Test {
  protected:
-  std::string run() {
-    return follow({server_.dial(), "old", "new"}, source_, person_, {clock_, threads_}, report_);
+  std::string run(bool disable_auth = false) {
+    return follow({server_.dial(), "old", "new", disable_auth}, source_, person_,
+                  {clock_, threads_}, report_);
   }
 
   FakeOrigin source_;
@@ -60,6 +62,24 @@ TEST_F(FollowTest, ADestinationThatWentOnByItselfIsNotEqual) {
   EXPECT_EQ(run(),
             "new: it is at revision 11 in place of 10: somebody else has written to it (or one of "
             "its leases expired)");
+}
+
+TEST_F(FollowTest, RefusesAnOpenDestinationUnlessTold) {
+  source_.auth = {true, 7};
+  EXPECT_THAT(run(), testing::HasSubstr("authentication is enabled at old but not at new"));
+  EXPECT_FALSE(person_.following);
+  EXPECT_EQ(run(true), "");
+}
+
+TEST_F(FollowTest, NoticesAuthEnabledDuringTheMigration) {
+  person_.then = [&] { source_.auth = {true, 7}; };
+  EXPECT_THAT(run(), testing::HasSubstr("authentication is enabled at old but not at new"));
+}
+
+TEST_F(FollowTest, NoticesPermissionsChangedDuringTheMigration) {
+  source_.auth = server_.auth = {true, 7};
+  person_.then = [&] { ++source_.auth.revision; };
+  EXPECT_THAT(run(), testing::HasSubstr("the auth revision is 8 at old and 7 at new"));
 }
 
 }  // namespace

@@ -1,0 +1,56 @@
+// etcd's auth messages: the rows of the buckets authUsers and authRoles, and the auth requests in
+// the log. Hand-written because the engine must not depend on the Protobuf runtime, which logs.
+// Pure functions. decode() returns false for malformed input.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "api/model/key_range.h"
+#include "api/model/requests.h"
+
+namespace keelson::engine {
+
+// Other numbers are stored as they are and permit nothing.
+enum class Access : int32_t { kRead = 0, kWrite = 1, kReadWrite = 2 };
+
+struct Permission {
+  Access access = Access::kRead;
+  std::string key, range_end;
+  model::KeyRange range() const { return {key, range_end}; }
+};
+
+struct Role {
+  std::vector<Permission> permissions;  // ascending by key
+};
+
+struct User {
+  std::string password_hash;           // bcrypt
+  std::vector<std::string> roles;      // ascending
+  std::optional<std::string> options;  // encoded UserAddOptions; absent in rows of etcd 3.3
+  bool has_no_password() const;
+};
+
+// The fields of any auth request. Views point into the request.
+struct AuthArguments {
+  std::string_view name;             // of the user or role that is changed
+  std::string_view role;             // that is granted to or revoked from the user
+  std::string_view hashed_password;  // base64
+  std::string_view options;          // encoded UserAddOptions
+  std::optional<Permission> permission;
+};
+
+std::string encode_row(std::string_view name, const User& user);
+std::string encode_row(std::string_view name, const Role& role);
+bool decode(std::string_view row, User& out);
+bool decode(std::string_view row, Role& out);
+bool decode(const model::AuthRequest& request, AuthArguments& out);
+
+// Decodes AuthArguments::hashed_password. A client can send any text there, so this accepts exactly
+// what Go's base64.StdEncoding accepts: Abseil's decoder accepts more, libsodium's less.
+std::optional<std::string> decode_password_hash(std::string_view base64);
+
+}  // namespace keelson::engine
