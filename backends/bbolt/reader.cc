@@ -80,6 +80,7 @@ std::string Reader::read_meta() {
   page_size_ = meta.page_size;
   pages_ = meta.pages;
   txid_ = meta.txid;
+  root_ = meta.root;
   sum_ = meta.sum;
   return read_root(meta.root);
 }
@@ -141,6 +142,18 @@ std::string Reader::rows(std::string_view name, const Visitor& visit) {
     return wrong.empty() ? visit_leaf(elements, state) : "bucket " + bucket.name + ": " + wrong;
   }
   return "";
+}
+
+bool Reader::bulk_written() {
+  const Visitor skip = [](std::string_view, std::string_view) { return true; };
+  uint64_t unseen = pages_;
+  for (const Bucket& bucket : buckets_) {
+    Walk state{skip, {}, false, false, unseen};
+    if (bucket.root != 0 && !walk(bucket.root, 0, state).empty()) return false;
+    unseen = state.pages_left;
+  }
+  std::string root;
+  return load(root_, root).empty() && unseen == 2 + root.size() / page_size_;
 }
 
 // Reads a page with its overflow into `out`.

@@ -35,6 +35,11 @@ class Reader {
   // others wrote, or have changed, do not say what to expect.
   std::string check();
 
+  // Whether BulkWriter wrote the file and bbolt has not changed it: then every page is in use,
+  // while each transaction of bbolt frees at least the old root. May read all pages; false on
+  // damage.
+  bool bulk_written();
+
   // Rows of a bucket in ascending order; none for a bucket that is not there. Returns "" when the
   // walk ended by itself or by the visitor, or what is damaged; rows before the damage were
   // visited.
@@ -69,7 +74,7 @@ class Reader {
 
   base::File& file_;
   size_t page_size_ = 0;
-  uint64_t pages_ = 0, txid_ = 0;
+  uint64_t pages_ = 0, txid_ = 0, root_ = 0;
   std::optional<uint32_t> sum_;  // Layout::sum
   std::vector<Bucket> buckets_;
   // Leaves lie one behind the other in files of our writer: they are read a window at a time.

@@ -6,6 +6,7 @@
 #include "absl/functional/function_ref.h"
 #include "api/base/bytes.h"
 #include "api/base/etcd_version.h"
+#include "backends/auth_rows.h"
 #include "backends/bbolt/writer.h"
 #include "backends/crypt/sealed_rows.h"
 #include "backends/member_json.h"
@@ -39,9 +40,10 @@ IoError add_rows(const backends::CheckpointSource& source, bbolt::BulkWriter& wr
   return {};
 }
 
-// Any transaction number serves; the applied index makes it grow with the state.
+// Any transaction number serves; the applied index makes it grow with the state. Releases that
+// did not enforce auth wrote index + 1 and index into the meta pages, and are recognized by that.
 uint64_t txid_of(const backends::CheckpointSource& source) {
-  return source.index().value() + 1;
+  return source.index().value() + 3;
 }
 
 }  // namespace
@@ -113,7 +115,7 @@ std::string CheckpointFile::check_buckets() const {
 }
 
 std::string CheckpointFile::read_meta() {
-  bool found = false;
+  bool found = false, has_unchecked_writes = false;
   std::string version;
   std::string wrong = reader_->rows("meta", [&](std::string_view key, std::string_view value) {
     if (key == "consistent_index" && value.size() == 8) {
@@ -121,18 +123,26 @@ std::string CheckpointFile::read_meta() {
       found = true;
     }
     if (key == "term" && value.size() == 8) term_ = Term(base::load_be64(value.data()));
+    if (key == backends::kUncheckedWritesKey) has_unchecked_writes = true;
     if (key == "storageVersion") version = std::string(value);
     return true;
   });
   if (!wrong.empty()) return wrong;
   if (!found && !empty()) return "the database file has no consistent index";
   has_storage_version_ = !version.empty() && version != "3.5.0";
+  add_unchecked_writes_ = !has_unchecked_writes && written_without_enforcing_auth();
   sealed_ = version == crypt::kSealedStorage;
   if (!version.empty() && !sealed_ && version != base::kStorageVersion && version != "3.6.0" &&
       version != "3.5.0") {
     return "the database file has storage version " + version + ", this server knows 3.7";
   }
   return "";
+}
+
+bool CheckpointFile::written_without_enforcing_auth() {
+  if (reader_->txid() != index_.value() + 1 && reader_->txid() != index_.value()) return false;
+  // etcd can happen to have the same transaction number.
+  return backends::auth_enabled(*this) && reader_->bulk_written();
 }
 
 // Of all that an entry of the log can have brought.
@@ -152,12 +162,17 @@ void CheckpointFile::correct_member(const model::Member& member) {
 }
 
 void CheckpointFile::rows(Bucket bucket, const backends::RowVisitor& visit) {
-  const backends::RowVisitor corrected = [&](std::string_view key, std::string_view value) {
+  bool wanted = true;
+  const backends::RowVisitor amended = [&](std::string_view key, std::string_view value) {
     const auto row = corrected_members_.find(key);
-    return visit(key, row == corrected_members_.end() ? value : std::string_view(row->second));
+    wanted = visit(key, row == corrected_members_.end() ? value : std::string_view(row->second));
+    return wanted;
   };
-  std::string wrong =
-      reader_->rows(backends::bucket_name(bucket), bucket == Bucket::kMembers ? corrected : visit);
+  const bool add_row = bucket == Bucket::kMeta && add_unchecked_writes_;
+  std::string wrong = reader_->rows(backends::bucket_name(bucket),
+                                    add_row || bucket == Bucket::kMembers ? amended : visit);
+  if (add_row && wanted)
+    visit(backends::kUncheckedWritesKey, backends::unchecked_writes_value(index_));
   if (damage_.empty()) damage_ = std::move(wrong);
 }
 

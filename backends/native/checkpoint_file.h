@@ -57,6 +57,7 @@ class CheckpointFile : public backends::CheckpointReader {
  private:
   std::string read_meta();
   bool empty();
+  bool written_without_enforcing_auth();
 
   std::unique_ptr<base::File> file_;
   std::unique_ptr<bbolt::Reader> reader_;
@@ -66,6 +67,7 @@ class CheckpointFile : public backends::CheckpointReader {
   bool sealed_ = false;
   bool has_storage_version_ = false;
   std::map<std::string, std::string, std::less<>> corrected_members_;  // rows by key
+  bool add_unchecked_writes_ = false;  // rows() adds that row: see backends/auth_rows.h
 };
 
 }  // namespace keelson::native

@@ -107,7 +107,6 @@ bool NativeLog::install(const core::Snapshot& snapshot, const core::HardState& s
   std::string wrong = checkpointer_->adopt(snapshot.index, checkpoint);
   if (wrong.empty())
     wrong = base::error_text(reconcile_voters(snapshot.members, *checkpoint, parts_.logger));
-  if (wrong.empty() && commit_ == 0) wrong = refuse_users(*checkpoint);  // it joins
   if (wrong.empty()) wrong = native::install(*checkpoint, sealing_, *listener_, members_);
   if (!wrong.empty()) {
     on_end("cannot take over a snapshot of another member: " + wrong);

@@ -176,13 +176,7 @@ std::string Recovery::hand_out_rest(backends::LogListener& listener, LogMembers&
 std::string Recovery::hand_out(backends::LogListener& listener, LogMembers& members) {
   KEELSON_CHECK(metadata_.member != MemberId() && !delivered_, "once, after read()");
   delivered_ = true;
-  std::string wrong = checkpoint_ ? refuse_users(*checkpoint_) : "";
-  // `migrate` has carried users over, and who was served with them stays so.
-  if (!wrong.empty() && metadata_.ours) {
-    KEELSON_LOG(parts_.logger, kWarn, "users and passwords count for nothing here",
-                {"reason", std::exchange(wrong, "")});
-  }
-  if (wrong.empty() && checkpoint_) wrong = install(*checkpoint_, sealing_, listener, members);
+  std::string wrong = checkpoint_ ? install(*checkpoint_, sealing_, listener, members) : "";
   if (!wrong.empty()) return directory_.database() + ": " + wrong;
   if (wrong.empty()) wrong = replay(log_.state.commit, listener, members);
   const Index last = log_.last;
@@ -191,17 +185,6 @@ std::string Recovery::hand_out(backends::LogListener& listener, LogMembers& memb
     wrong = replay(last, listener, members);
   }
   return wrong;
-}
-
-std::string refuse_users(CheckpointFile& checkpoint) {
-  bool on = false;
-  checkpoint.rows(backends::Bucket::kAuth, [&](std::string_view key, std::string_view value) {
-    if (key == "authEnabled") on = value == std::string_view("\1", 1);
-    return true;
-  });
-  if (!on) return "";
-  return "authentication is switched on, and Keelson has none: `etcdctl auth disable` at an etcd "
-         "first";
 }
 
 std::string install(CheckpointFile& checkpoint, const Sealing& sealing,

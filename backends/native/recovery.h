@@ -20,10 +20,6 @@
 
 namespace keelson::native {
 
-// Why a state cannot be taken over in which only users are served: whoever has no password would be
-// served too. "" of any other.
-std::string refuse_users(CheckpointFile& checkpoint);
-
 // A checkpoint takes the place of the listener's state and of the members. "" or what is wrong.
 std::string install(CheckpointFile& checkpoint, const Sealing& sealing,
                     backends::LogListener& listener, LogMembers& members);

@@ -68,22 +68,6 @@ func left(t *testing.T, does func(context.Context, *clientv3.Client) error) *har
 	return server
 }
 
-func TestAuthenticationIsRefused(t *testing.T) {
-	t.Parallel()
-	server := left(t, func(ctx context.Context, client *clientv3.Client) error {
-		if _, err := client.UserAdd(ctx, "root", "secret"); err != nil {
-			return err
-		}
-		if _, err := client.UserGrantRole(ctx, "root", "root"); err != nil {
-			return err
-		}
-		_, err := client.AuthEnable(ctx)
-		return err
-	})
-	server.Kill()
-	refused(t, server, "authentication is switched on")
-}
-
 func TestALaterStorageVersionIsRefused(t *testing.T) {
 	t.Parallel()
 	server := left(t, func(context.Context, *clientv3.Client) error { return nil })

@@ -6,6 +6,7 @@
 
 #include "api/base/status.h"
 #include "api/base/wire.h"
+#include "backends/auth_rows.h"
 #include "backends/bbolt/writer.h"
 #include "backends/native/conf_change_json.h"
 #include "backends/native/members_snapshot.h"
@@ -245,20 +246,47 @@ TEST_F(Adoption, AnEtcdThatWasKilledAtItsFirstStartIsGoneOnWith) {
   EXPECT_EQ(life.listener.history().at(1).data, "member m1");
 }
 
-TEST_F(Adoption, AuthenticationIsRefused) {
-  write_log({kSelf}, 3, {Term(1), kSelf, Index(4)});
-  write_database(WithRow(history(3), roster({kSelf}), Bucket::kAuth, "authEnabled", "\1"));
-  expect_refusal("authentication is switched on");
-}
-
-// `migrate` carries users over, and Keelson serves everyone.
-TEST_F(Adoption, AnOwnDirectoryWithUsersIsServed) {
-  ours_ = true;
+// The store enforces auth; the log has no reason to refuse it.
+TEST_F(Adoption, ADirectoryWithAuthEnabledIsOpened) {
   write_log({kSelf}, 3, {Term(1), kSelf, Index(4)});
   write_database(WithRow(history(3), roster({kSelf}), Bucket::kAuth, "authEnabled", "\1"));
   Life life(disk_);
   ASSERT_EQ(life.start(), "");
   EXPECT_EQ(life.listener.history().at(4).data, "command 2");
+}
+
+TEST_F(Adoption, OnlyFilesOfAReleaseWithoutAuthHaveUncheckedWrites) {
+  write_log({kSelf}, 3, {Term(1), kSelf, Index(4)});
+  write_database(WithRow(history(3), roster({kSelf}), Bucket::kAuth, "authEnabled", "\1"));
+  const auto marker = [&] {
+    std::unique_ptr<base::File> reading;
+    std::unique_ptr<native::CheckpointFile> checkpoint;
+    EXPECT_TRUE(disk_.open(kDatabase, base::OpenMode::kRead, 0, reading).ok());
+    std::string found = native::CheckpointFile::open(std::move(reading), checkpoint);
+    if (!found.empty()) return found;
+    checkpoint->rows(Bucket::kMeta, [&](std::string_view key, std::string_view value) {
+      if (key == backends::kUncheckedWritesKey) found = value;
+      return true;
+    });
+    return found;
+  };
+  EXPECT_EQ(marker(), "");
+
+  // That release numbered the transaction index + 1.
+  const std::string bytes = disk_.contents(kDatabase);
+  bbolt::Layout layout;
+  layout.pages = bytes.size() / bbolt::kPageSize;
+  layout.root = layout.pages - 1;
+  std::unique_ptr<base::File> file;
+  ASSERT_TRUE(disk_.open(kDatabase, base::OpenMode::kCreate, 0600, file).ok());
+  ASSERT_TRUE(file->write_at(0, bytes + std::string(bbolt::kPageSize, '\0')).ok());
+  ASSERT_TRUE(file->write_at(0, bbolt::head_pages(4, layout)).ok());
+  EXPECT_EQ(marker(), "3");
+
+  // etcd may have that number too, but its file has a free page.
+  ++layout.pages;
+  ASSERT_TRUE(file->write_at(0, bbolt::head_pages(4, layout)).ok());
+  EXPECT_EQ(marker(), "");
 }
 
 TEST_F(Adoption, ARemovedMemberIsRefused) {
