@@ -83,6 +83,7 @@ struct Config {
   std::string encryption_file;    // "": nothing is encrypted
   std::string encryption_prefix;  // without a slash at its end
   bool seal_snapshots = false;
+  uint64_t force_disable_auth = 0;                  // an auth revision; 0: none
   std::vector<std::pair<std::string, bool>> gates;  // all of them, resolved, as in gate_table()
   Values values;                                    // as given, for the log
 

@@ -270,6 +270,8 @@ constexpr FlagSpec kFlags[] = {
      "Saved data that needs more memory is refused at start. 0: 90 % of what there is."},
     {"io-threads", kUint, "0", "io-threads", kBuilt, kKeelson,
      "Threads that serve connections; 0: one per core."},
+    {"force-disable-auth", kUint64, "0", "force-disable-auth", kBuilt, kKeelson,
+     "Disable authentication if it is enabled at this auth revision. Set it on all members."},
     {"encryption-config", kString, "", "encryption-config", kBuilt, kKeelson,
      "Kubernetes' EncryptionConfiguration: which values are encrypted on the disk, by which keys."},
     {"encryption-prefix", kString, "/registry", "encryption-prefix", kBuilt, kKeelson,

@@ -340,6 +340,7 @@ void fill(Config& config) {
   config.quota_backend_bytes = values.integer("quota-backend-bytes");
   config.memory_limit_bytes = values.number("memory-limit-bytes");
   config.memory_start_limit_bytes = values.number("memory-start-limit-bytes");
+  config.force_disable_auth = values.number("force-disable-auth");
   config.io_threads = static_cast<int>(values.number("io-threads"));
   config.encryption_file = values.text("encryption-config");
   config.seal_snapshots = values.boolean("encryption-seal-snapshots");

@@ -169,6 +169,7 @@ std::string serve_options(const config::Config& config, bool initialized,
   out.wal_dir = config.wal_dir;
   out.encryption_file = config.encryption_file;
   out.encryption_prefix = config.encryption_prefix;
+  out.force_disable_auth = config.force_disable_auth;
   out.seal_snapshots = config.seal_snapshots;
   out.quota_bytes = std::max<int64_t>(config.quota_backend_bytes, 0);
   out.auto_compaction = config.auto_compaction;

@@ -63,6 +63,7 @@ store::StoreOptions store_options(const ServeOptions& options, const Runtime& ru
   out.memory_refuse_bytes = options.memory_refuse_bytes;
   out.heap = &os::process_heap();
   limit_buffers(options, out);
+  out.force_disable_auth = options.force_disable_auth;
   out.slow_apply = options.slow_apply;
   for (uint8_t& byte : out.hash_key) byte = static_cast<uint8_t>(runtime.random.next());
   out.write_snapshot = native::give_checkpoint;

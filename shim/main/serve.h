@@ -82,6 +82,7 @@ struct ServeOptions {
   std::string encryption_file;  // "": nothing is encrypted
   std::string encryption_prefix = "/registry";
   bool seal_snapshots = false;
+  uint64_t force_disable_auth = 0;  // an auth revision; 0: none
 
   // etcd's for one request, also to another member.
   base::Duration request_timeout() const { return std::chrono::seconds(5) + 2 * election_timeout; }
