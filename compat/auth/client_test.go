@@ -1,0 +1,150 @@
+// Package auth checks that access control never disappears silently: in a cluster with etcd, after a
+// migration, and in stores of a release that did not enforce it.
+package auth
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+
+	"keelson/compat/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }
+
+const (
+	password  = "secret"
+	userEmpty = "rpc error: code = InvalidArgument desc = etcdserver: user name is empty"
+)
+
+var etcdOptions = harness.Options{Kind: harness.Etcd, Flags: []string{"--bcrypt-cost=4", "--unsafe-no-fsync"}}
+
+// client uses the generated stubs, so nothing is retried and nobody logs in behind the test's back.
+type client struct {
+	pb.KVClient
+	pb.AuthClient
+	pb.LeaseClient
+	pb.WatchClient
+	pb.MaintenanceClient
+	t         *testing.T
+	conn      *grpc.ClientConn
+	anonymous context.Context
+}
+
+func dial(t *testing.T, server *harness.Server) *client {
+	conn := harness.MustDial(t, server)
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
+	t.Cleanup(cancel)
+	return &client{pb.NewKVClient(conn), pb.NewAuthClient(conn), pb.NewLeaseClient(conn), pb.NewWatchClient(conn),
+		pb.NewMaintenanceClient(conn), t, conn, ctx}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func errorOf(_ any, err error) error { return err }
+
+func eventually(t *testing.T, try func() error) {
+	t.Helper()
+	err := try()
+	for deadline := time.Now().Add(time.Minute); err != nil && time.Now().Before(deadline); err = try() {
+		time.Sleep(50 * time.Millisecond)
+	}
+	must(t, err)
+}
+
+func expectText(t *testing.T, got any, want string) {
+	t.Helper()
+	if !strings.Contains(fmt.Sprint(got), want) {
+		t.Fatalf("got %q, want %q", fmt.Sprint(got), want)
+	}
+}
+
+// login returns a context with the user's token, or an anonymous one if the user cannot log in.
+func (c *client) login(user string) context.Context {
+	response, err := c.Authenticate(c.anonymous, &pb.AuthenticateRequest{Name: user, Password: password})
+	if err != nil {
+		return c.anonymous
+	}
+	return metadata.AppendToOutgoingContext(c.anonymous, "token", response.Token)
+}
+
+// addRoot brings a new store to auth revision 3.
+func (c *client) addRoot() {
+	must(c.t, errorOf(c.UserAdd(c.anonymous, &pb.AuthUserAddRequest{Name: "root", Password: password})))
+	must(c.t, errorOf(c.UserGrantRole(c.anonymous, &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"})))
+}
+
+// enable returns root's context.
+func (c *client) enable() context.Context {
+	eventually(c.t, func() error { return errorOf(c.AuthEnable(c.login("root"), &pb.AuthEnableRequest{})) })
+	return c.login("root")
+}
+
+func (c *client) put(ctx context.Context, key string) error {
+	return errorOf(c.Put(ctx, &pb.PutRequest{Key: []byte(key)}))
+}
+
+// hasKeys returns an error unless the store holds exactly these keys, separated by spaces.
+func (c *client) hasKeys(ctx context.Context, want string) error {
+	response, err := c.Range(ctx, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}})
+	if err != nil {
+		return err
+	}
+	var keys []string
+	for _, kv := range response.Kvs {
+		keys = append(keys, string(kv.Key))
+	}
+	if strings.Join(keys, " ") != want {
+		return fmt.Errorf("got the keys %q, want %q", keys, want)
+	}
+	return nil
+}
+
+func (c *client) expectRejected() {
+	c.t.Helper()
+	expectText(c.t, c.hasKeys(c.anonymous, ""), userEmpty)
+	expectText(c.t, c.put(c.anonymous, "rejected"), userEmpty)
+}
+
+// prepare returns a server that is not started yet.
+func prepare(t *testing.T, options harness.Options) *harness.Server {
+	options.Dir = t.TempDir()
+	options.ReadyTimeout = time.Minute
+	server, err := harness.Prepare(options)
+	must(t, err)
+	t.Cleanup(func() {
+		server.Kill()
+		if t.Failed() {
+			t.Logf("end of the log of %s:\n%s", server.Kind, server.LogTail(1500))
+		}
+	})
+	return server
+}
+
+// restart kills the server, so that it replays its log.
+func restart(t *testing.T, server *harness.Server, flags ...string) *client {
+	t.Helper()
+	server.Kill()
+	server.Flags = flags
+	must(t, server.Start())
+	return dial(t, server)
+}
+
+// replaceByKeelson makes the next start on an etcd's data directory one of Keelson.
+func replaceByKeelson(t *testing.T, server *harness.Server) {
+	must(t, server.Stop())
+	binary, err := harness.KeelsonBinary()
+	must(t, err)
+	server.Kind, server.Binary = harness.Native, binary
+}

@@ -1,0 +1,218 @@
+package auth
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"keelson/compat/harness"
+)
+
+// startMixed starts a cluster of one etcd and one Keelson, with a root user and auth disabled.
+func startMixed(t *testing.T) (etcd, keelson *harness.Server) {
+	etcd, keelson = prepare(t, etcdOptions), prepare(t, harness.Options{Kind: harness.Native, Name: "keelson"})
+	started := make(chan error)
+	for _, member := range []*harness.Server{etcd, keelson} {
+		member.Flags = append(slices.Clone(member.Flags), "--initial-cluster=default="+etcd.PeerURL+",keelson="+keelson.PeerURL)
+		go func() { started <- member.Start() }()
+	}
+	must(t, errors.Join(<-started, <-started))
+	dial(t, etcd).addRoot()
+	return etcd, keelson
+}
+
+// hashes returns HashKV and Hash. The latter covers every byte of the auth and lease buckets.
+func (c *client) hashes() (string, error) {
+	keys, err := c.HashKV(c.anonymous, &pb.HashKVRequest{})
+	if err != nil {
+		return "", err
+	}
+	all, err := c.Hash(c.anonymous, &pb.HashRequest{})
+	return fmt.Sprintf("revision %d, HashKV %d, Hash %d", keys.Header.Revision, keys.Hash, all.GetHash()), err
+}
+
+func disableAndCompare(t *testing.T, etcd, keelson *client) {
+	t.Helper()
+	eventually(t, func() error { return errorOf(etcd.AuthDisable(etcd.login("root"), &pb.AuthDisableRequest{})) })
+	eventually(t, func() error {
+		want, etcdErr := etcd.hashes()
+		got, err := keelson.hashes()
+		if got != want {
+			return errors.Join(fmt.Errorf("got %s, etcd has %s", got, want), etcdErr, err)
+		}
+		return errors.Join(etcdErr, err)
+	})
+}
+
+func TestRandomCommandsLeaveMembersEqual(t *testing.T) {
+	t.Parallel()
+	etcd, keelson := startMixed(t)
+	w, ours := workload{dial(t, etcd), rand.New(rand.NewPCG(harness.Seed(t), 0))}, dial(t, keelson)
+	rounds, outcomes := 6, map[codes.Code]int{}
+	if harness.Proving() {
+		rounds = 60
+	}
+	for round := range rounds {
+		root := w.enable()
+		for range 60 {
+			outcomes[status.Code(w.changeAuth(root))]++
+		}
+		// etcd's order of permissions with equal keys depends on the size of the role.
+		large := fmt.Sprint("large", round)
+		outcomes[status.Code(errorOf(w.RoleAdd(root, &pb.AuthRoleAddRequest{Name: large})))]++
+		for range 20 + w.IntN(80) {
+			outcomes[status.Code(w.grantPermission(root, large))]++
+		}
+		for _, user := range append([]string{"nobody"}, users...) {
+			ctx := w.login(user)
+			for range 50 {
+				outcomes[status.Code(w.write(ctx))]++
+			}
+			outcomes[status.Code(w.changeAuth(ctx))]++
+		}
+		if round == 2 {
+			ours = restart(t, keelson)
+			ours.expectRejected()
+		}
+		disableAndCompare(t, w.client, ours)
+	}
+	t.Log(outcomes)
+	if outcomes[codes.OK] == 0 || outcomes[codes.PermissionDenied] == 0 {
+		t.Fatal("the workload must have permitted and denied requests")
+	}
+}
+
+// call sends one request to a method of any kind, and returns the error of the first response.
+func (c *client) call(ctx context.Context, method string, request proto.Message) error {
+	stream, err := c.conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, method)
+	must(c.t, err)
+	_ = stream.SendMsg(request) // RecvMsg reports why it failed
+	return stream.RecvMsg(&emptypb.Empty{})
+}
+
+func TestEveryMethodIsRejectedAsByEtcd(t *testing.T) {
+	t.Parallel()
+	etcd, keelson := startMixed(t)
+	theirs, ours := dial(t, etcd), dial(t, keelson)
+	theirs.enable()
+	ours.expectRejected()
+	key, urls := &pb.RangeRequest{Key: []byte("k")}, []string{keelson.PeerURL}
+	requests := map[string]proto.Message{"Range": key, "RangeStream": key, "Put": key, "DeleteRange": key,
+		"Txn":       &pb.TxnRequest{Compare: []*pb.Compare{{Key: key.Key}}},
+		"MemberAdd": &pb.MemberAddRequest{PeerURLs: urls}, "MemberUpdate": &pb.MemberUpdateRequest{PeerURLs: urls}}
+	badToken := metadata.AppendToOutgoingContext(ours.anonymous, "token", "unknown.1")
+	services := key.ProtoReflect().Descriptor().ParentFile().Services()
+	for i := range services.Len() {
+		service := services.Get(i)
+		if service.Name() == "Auth" || service.Name() == "Watch" {
+			continue
+		}
+		for j := range service.Methods().Len() {
+			name := string(service.Methods().Get(j).Name())
+			request, method := requests[name], fmt.Sprintf("/%s/%s", service.FullName(), name)
+			if request == nil {
+				request = &emptypb.Empty{}
+			}
+			for _, ctx := range []context.Context{ours.anonymous, badToken} {
+				got, want := ours.call(ctx, method, request), theirs.call(ctx, method, request)
+				if got == nil || fmt.Sprint(got) != fmt.Sprint(want) {
+					t.Errorf("%s: got %v, etcd says %v", method, got, want)
+				}
+			}
+		}
+	}
+	for _, method := range []string{"/keelson.Encryption/Status", "/keelson.Encryption/Rotate"} {
+		expectText(t, ours.call(ours.anonymous, method, &emptypb.Empty{}), userEmpty)
+	}
+	must(t, errorOf(grpc_health_v1.NewHealthClient(ours.conn).Check(ours.anonymous, &grpc_health_v1.HealthCheckRequest{})))
+	for path, want := range map[string]string{"/health": `"true"`, "/livez": "ok", "/readyz": "ok"} {
+		body, err := keelson.Get(path)
+		must(t, err)
+		expectText(t, body, want)
+	}
+}
+
+func TestStreamsThatAreOpenWhenAuthIsEnabled(t *testing.T) {
+	t.Parallel()
+	etcd, keelson := startMixed(t)
+	theirs, ours := dial(t, etcd), dial(t, keelson)
+	create := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("k")}}}
+	for _, c := range []*client{theirs, ours} {
+		watch, err := c.Watch(c.anonymous)
+		must(t, err)
+		renewals, err := c.LeaseKeepAlive(c.anonymous)
+		must(t, err)
+		must(t, errors.Join(watch.Send(create), errorOf(watch.Recv())))
+		must(t, errors.Join(renewals.Send(&pb.LeaseKeepAliveRequest{ID: 1}), errorOf(renewals.Recv())))
+
+		must(t, theirs.put(theirs.enable(), "k"))
+		if response, err := watch.Recv(); len(response.GetEvents()) != 1 {
+			t.Fatalf("the open watch got %v, %v", response, err)
+		}
+		must(t, watch.Send(create))
+		if r, err := watch.Recv(); err != nil || !r.Created || !r.Canceled || r.WatchId != -1 || r.CancelReason != userEmpty {
+			t.Fatalf("a new watch got %v, %v", r, err)
+		}
+		must(t, renewals.Send(&pb.LeaseKeepAliveRequest{ID: 1}))
+		expectText(t, errorOf(renewals.Recv()), userEmpty)
+		disableAndCompare(t, theirs, ours)
+	}
+}
+
+func TestKeelsonLeaderExpiresLeasesAndCompacts(t *testing.T) {
+	t.Parallel()
+	etcd, keelson := startMixed(t)
+	theirs, ours := dial(t, etcd), restart(t, keelson, "--auto-compaction-retention=1s")
+	eventually(t, func() error {
+		now, err := ours.Status(ours.anonymous, &pb.StatusRequest{})
+		if err != nil || now.Leader == now.Header.MemberId {
+			return err
+		}
+		return errorOf(theirs.MoveLeader(theirs.anonymous, &pb.MoveLeaderRequest{TargetID: now.Header.MemberId}))
+	})
+	root := theirs.enable()
+	eventually(t, func() error {
+		lease, err := theirs.LeaseGrant(root, &pb.LeaseGrantRequest{TTL: 2})
+		if err != nil {
+			return err
+		}
+		return errorOf(theirs.Put(root, &pb.PutRequest{Key: []byte("k"), Lease: lease.ID}))
+	})
+	eventually(t, func() error { return theirs.hasKeys(root, "") })
+	eventually(t, func() error {
+		if _, err := theirs.Range(root, &pb.RangeRequest{Key: []byte("k"), Revision: 2}); status.Code(err) != codes.OutOfRange {
+			return fmt.Errorf("not compacted: %v", err)
+		}
+		return nil
+	})
+	disableAndCompare(t, theirs, ours)
+}
+
+func TestForceDisableWaitsForEveryMember(t *testing.T) {
+	t.Parallel()
+	etcd, keelson := startMixed(t)
+	theirs := dial(t, etcd)
+	must(t, theirs.put(theirs.enable(), "k"))
+	ours := restart(t, keelson, "--force-disable-auth=3")
+	must(t, keelson.AwaitLog("waiting for all members", time.Minute))
+	ours.expectRejected()
+	theirs.expectRejected()
+
+	replaceByKeelson(t, etcd)
+	for _, c := range []*client{restart(t, etcd, "--force-disable-auth=3"), ours} {
+		eventually(t, func() error { return c.hasKeys(c.anonymous, "k") })
+	}
+}

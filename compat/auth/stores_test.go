@@ -1,0 +1,106 @@
+package auth
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"keelson/compat/harness"
+)
+
+// protectedEtcd returns a stopped etcd with the key "k", auth enabled at revision 3, and a rejected put in its WAL.
+func protectedEtcd(t *testing.T) *harness.Server {
+	server := harness.Start(t, etcdOptions)
+	must(t, server.AwaitSettled())
+	c := dial(t, server)
+	c.addRoot()
+	must(t, c.put(c.enable(), "k"))
+	c.expectRejected()
+	must(t, server.Stop())
+	return server
+}
+
+func migrate(t *testing.T, from, to string, flags ...string) (string, error) {
+	binary, err := harness.KeelsonBinary()
+	must(t, err)
+	out, err := exec.Command(binary, append([]string{"migrate", "--from=" + from, "--to=" + to}, flags...)...).CombinedOutput()
+	return string(out), err
+}
+
+// migrateTo returns a server, not started yet, on a copy of the store.
+func migrateTo(t *testing.T, from string, kind harness.Kind, note string, flags ...string) *harness.Server {
+	server := prepare(t, harness.Options{Kind: kind})
+	to := map[harness.Kind]string{harness.Native: "native:" + server.DataDir, harness.Postgres: server.Database,
+		harness.SQLite: "sqlite:" + filepath.Join(server.DataDir, "keelson.sqlite")}[kind]
+	out, err := migrate(t, from, to, flags...)
+	expectText(t, out, note)
+	must(t, err)
+	return server
+}
+
+// forceDisable follows the manual, on a store with auth enabled at revision 3.
+func forceDisable(t *testing.T, server *harness.Server, keys string) {
+	restart(t, server).expectRejected()
+	expectText(t, server.Log(), "--force-disable-auth=3")
+	must(t, server.Stop())
+	restart(t, server, "--force-disable-auth=2").expectRejected()
+	must(t, server.Stop())
+	c := restart(t, server, "--force-disable-auth=3")
+	must(t, server.AwaitLog("disabled authentication", time.Minute))
+	must(t, c.put(c.anonymous, "z"))
+	c = restart(t, server)
+	must(t, c.hasKeys(c.anonymous, keys+" z"))
+}
+
+// `keelson migrate` turned a store with auth enabled into one that served everybody.
+func TestMigrateKeepsAuthUnlessTold(t *testing.T) {
+	t.Parallel()
+	from := "snapshot:" + filepath.Join(t.TempDir(), "snapshot")
+	must(t, errorOf(migrate(t, "native:"+protectedEtcd(t).DataDir, from)))
+	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres} {
+		t.Run(string(kind), func(t *testing.T) {
+			forceDisable(t, migrateTo(t, from, kind, "authentication stays enabled"), "k")
+			c := restart(t, migrateTo(t, from, kind, "disabled in the destination", "--disable-auth"))
+			must(t, c.hasKeys(c.anonymous, "k"))
+		})
+	}
+	t.Run("kine", func(t *testing.T) {
+		to := "kine-sqlite:" + filepath.Join(t.TempDir(), "kine.db")
+		out, err := migrate(t, from, to)
+		expectText(t, out, "kine has no users")
+		expectText(t, err, "exit status 1")
+		must(t, errorOf(migrate(t, from, to, "--disable-auth")))
+	})
+}
+
+func TestForceDisableLeftOnDoesNotDisableAgain(t *testing.T) {
+	t.Parallel()
+	server := protectedEtcd(t)
+	asEtcd := server.Options
+	replaceByKeelson(t, server)
+	forceDisable(t, server, "k")
+
+	must(t, server.Stop())
+	server.Options = asEtcd
+	c := restart(t, server)
+	must(t, c.hasKeys(c.enable(), "k z"))
+	replaceByKeelson(t, server)
+	restart(t, server, "--force-disable-auth=3").expectRejected()
+}
+
+// Release 90ca7ac made the stores in testdata: it migrated a store like protectedEtcd's, acknowledged
+// an anonymous put of "old", and was killed, so the put is only in the log.
+func TestAnonymousWritesOfAnEarlierReleaseSurvive(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []harness.Kind{harness.Native, harness.SQLite} {
+		t.Run(string(kind), func(t *testing.T) {
+			server := prepare(t, harness.Options{Kind: kind})
+			must(t, os.Mkdir(server.DataDir, 0o700))
+			must(t, exec.Command("tar", "--extract", "--xz", "--no-same-owner", "--directory="+server.DataDir,
+				"--file=testdata/"+string(kind)+".tar.xz").Run())
+			forceDisable(t, server, "k old")
+		})
+	}
+}
