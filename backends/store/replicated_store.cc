@@ -171,6 +171,7 @@ model::StoreStatus ReplicatedStore::status() {
   status.db_size = status.db_size_in_use = std::max(kEmptyFile, engine->live_row_bytes());
   status.keys = engine->live_keys();
   status.pending_proposals = static_cast<int64_t>(proposals_.waiting());
+  if (log.disk_full) status.errors.emplace_back("keelson: the disk is full");
   status.alarms = engine->alarms();
   status.storage_version = engine->storage_version();
   return status;

@@ -113,8 +113,10 @@ void Health::answer_health(std::string reason, const Respond& respond) {
 void Health::health(const Query& query, Respond respond) {
   std::string reason = alarm_reason(store_, query.all("exclude"));
   bool serializable = query.first("serializable") == "true";
-  if (reason.empty() && !serializable && store_.status().leader == MemberId()) {
-    reason = "RAFT NO LEADER";
+  if (reason.empty() && !serializable) {
+    const model::StoreStatus status = store_.status();
+    if (status.leader == MemberId()) reason = "RAFT NO LEADER";
+    if (!status.errors.empty()) reason = status.errors.front();
   }
   if (!reason.empty() || serializable) {
     answer_health(std::move(reason), respond);
