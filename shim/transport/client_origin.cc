@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "shim/transport/host_names.h"
+#include "shim/transport/reverse_lookup.h"
 
 namespace keelson::transport {
 
@@ -62,15 +63,19 @@ std::string text_of(const addrinfo& address, int flags) {
   return code == 0 ? text : "";
 }
 
-// The name of the address, then the addresses of the names.
+// The names of the address, then the addresses of the names.
 bool is_there(const std::string& address, const std::vector<std::string>& names) {
   const Found own = find(address, AI_NUMERICHOST);
-  const std::string host = own != nullptr ? text_of(*own, NI_NAMEREQD) : "";
-  const bool named = std::ranges::any_of(names, [&](std::string_view name) {
-    if (host.empty()) return false;
-    return name.starts_with("*.") ? host.ends_with(name.substr(1)) : host == name;
-  });
-  if (named) return true;
+  const std::string first = own != nullptr ? text_of(*own, NI_NAMEREQD) : "";
+  const auto matches = [&](const std::string& host) {
+    return std::ranges::any_of(names, [&](std::string_view name) {
+      return name.starts_with("*.") ? host.ends_with(name.substr(1)) : host == name;
+    });
+  };
+  // An address without a first name has no others, so a DNS timeout is not paid twice.
+  if (!first.empty() && (matches(first) || std::ranges::any_of(reverse_lookup(address), matches))) {
+    return true;
+  }
   return std::ranges::any_of(names, [&](const std::string& name) {
     if (name.starts_with("*.")) return false;
     const Found found = find(name, 0);
