@@ -22,9 +22,11 @@ enum class StreamKind : uint8_t {
   kAppends,   // "msgappv2": appends, most of them without what the one before has said
 };
 
-// The longest record that is read, or message that is posted. etcd's appends have 1 MiB of entries,
-// or one entry of any size that its --max-request-bytes allows.
-inline constexpr size_t kLongestRecord = size_t{64} << 20;
+// The longest record that is read, or message that is posted: a request of 512 MiB, which is the
+// most that a store proposes and that etcd reads as one message, plus the rest of its batch. It
+// does not follow --max-request-bytes, because a member must accept entries written under a higher
+// value.
+inline constexpr size_t kLongestRecord = size_t{512 + 16} << 20;
 
 // One stream's writer. Not thread-safe.
 class FrameWriter {

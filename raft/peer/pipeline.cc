@@ -11,6 +11,8 @@ namespace {
 constexpr int kMostUnderWay = 4;
 constexpr size_t kMostWaiting = 64;
 
+// The message that crosses this limit is still queued, so any size can be sent.
+constexpr size_t kMaxWaitingBytes = size_t{64} << 20;
 constexpr size_t kLongestAnswer = 64 << 10;
 
 }  // namespace
@@ -33,7 +35,9 @@ bool Pipeline::send(const core::Message& message) {
     const base::Lock lock(mutex_);
     if (stopped_) return true;
     if (under_way_ == kMostUnderWay) {
-      if (waiting_.size() == kMostWaiting) return false;
+      size_t bytes = 0;
+      for (const std::string& each : waiting_) bytes += each.size();
+      if (waiting_.size() == kMostWaiting || bytes >= kMaxWaitingBytes) return false;
       waiting_.push_back(std::move(body));
       return true;
     }

@@ -9,8 +9,6 @@
 namespace keelson::peer {
 namespace {
 
-constexpr size_t kLongestAnswer = size_t{1} << 20;
-
 // Kept by the request under way.
 class Round : public std::enable_shared_from_this<Round> {
  public:
@@ -34,7 +32,7 @@ class Round : public std::enable_shared_from_this<Round> {
     ask.request.body = question_.body;
     ask.connect_within = question_.patience;
     ask.patience = {question_.patience, question_.patience};
-    base::ask(client_, std::move(ask), kLongestAnswer,
+    base::ask(client_, std::move(ask), question_.max_response_bytes,
               [self = shared_from_this()](base::HttpResult result) {
                 if (!result.error.empty() || result.response.status >= 500)
                   return self->go_on(std::move(result));

@@ -11,6 +11,8 @@ namespace keelson::peer {
 namespace {
 
 constexpr std::string_view kStreams = "/raft/stream/";
+// Messages up to this size are accepted even while large ones use up the shared limit.
+constexpr size_t kSmallMessageBytes = size_t{64} << 10;
 
 // Of a request that is answered already.
 class Nothing final : public base::HttpReceiver {
@@ -23,39 +25,44 @@ class Nothing final : public base::HttpReceiver {
 // One message as a request.
 class Posted final : public base::HttpReceiver {
  public:
-  Posted(const Shared& shared, std::shared_ptr<base::HttpAnswer> answer)
-      : shared_(shared), answer_(std::move(answer)) {
+  Posted(const Shared& shared, std::shared_ptr<base::HttpAnswer> answer,
+         std::shared_ptr<std::atomic<size_t>> total_bytes)
+      : shared_(shared), answer_(std::move(answer)), total_bytes_(std::move(total_bytes)) {
     answer_->set_patience({kSilence, kSilence});
   }
   bool on_data(std::string_view piece) override {
     if (refused_) return true;
-    if (piece.size() <= kLongestRecord - body_.size()) {
-      body_.append(piece);
-      return true;
-    }
+    body_.append(piece);
+    const size_t total = *total_bytes_ += piece.size();
+    if (total <= kLongestRecord || body_.size() <= kSmallMessageBytes) return true;
     refused_ = true;
-    body_ = {};
+    take_body();
     reply(400, "error reading raft message");
     return true;
   }
   void on_whole() override {
     if (refused_) return;
     core::Message message;
-    if (!decode_message(std::exchange(body_, {}), message))
+    if (!decode_message(take_body(), message))
       return reply(400, "error unmarshalling raft message");
     // etcd 3.7 means to say 403 here, which lets a sender stop for good, and does not.
     if (!shared_.gate.take(std::move(message))) return reply(500, "error processing raft message");
     reply(204);
   }
-  void on_end(std::string_view) override {}
+  void on_end(std::string_view) override { take_body(); }
 
  private:
+  std::string take_body() {
+    *total_bytes_ -= body_.size();
+    return std::exchange(body_, {});
+  }
   void reply(int status, std::string_view text = "") {
     answer(*answer_, shared_.identity.cluster, status, text);
   }
 
   const Shared& shared_;
   const std::shared_ptr<base::HttpAnswer> answer_;
+  const std::shared_ptr<std::atomic<size_t>> total_bytes_;
   std::string body_;
   bool refused_ = false;
 };
@@ -105,7 +112,7 @@ void Requests::meet(const base::HttpRequest& head) {
 Requests::Receiver Requests::take_message(const base::HttpRequest& head, const Answer& to) {
   if (refuses(head, "POST", *to)) return nullptr;
   meet(head);
-  return std::make_unique<Posted>(shared_, to);
+  return std::make_unique<Posted>(shared_, to, posted_bytes_);
 }
 
 Requests::Receiver Requests::take_snapshot(const base::HttpRequest& head, const Answer& to) {

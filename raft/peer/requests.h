@@ -2,6 +2,7 @@
 // order of the checks are etcd's.
 #pragma once
 
+#include <atomic>
 #include <memory>
 
 #include "api/base/http_stream.h"
@@ -34,6 +35,9 @@ class Requests {
   const Shared& shared_;
   Roster& roster_;
   SnapshotReceiver snapshots_;
+  // Bytes of all posted messages that are still being read; they share one limit.
+  const std::shared_ptr<std::atomic<size_t>> posted_bytes_ =
+      std::make_shared<std::atomic<size_t>>(0);
 };
 
 }  // namespace keelson::peer

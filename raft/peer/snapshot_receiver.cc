@@ -13,6 +13,8 @@ namespace {
 constexpr size_t kMostAtOnce = 4;
 // What has come and is not written yet.
 constexpr size_t kMostHeld = size_t{1} << 20;
+// The message before the file carries no client data.
+constexpr size_t kMaxMessageBytes = size_t{64} << 20;
 
 }  // namespace
 
@@ -135,7 +137,7 @@ class SnapshotReceiver::Receiver final : public base::HttpReceiver {
   bool begin() {
     if (start_.size() < 8) return true;
     const uint64_t size = base::load_be64(start_.data());
-    if (size > kLongestRecord)
+    if (size > kMaxMessageBytes)
       return refuse(400, "failed to decode raft message (error limit exceeded)");
     if (start_.size() - 8 < size) return true;
     core::Message message;

@@ -1,5 +1,6 @@
 #include "raft/peer/stream_writer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "api/base/bytes.h"
@@ -67,7 +68,10 @@ void StreamWriter::detach(const base::HttpAnswer& answer, std::string_view error
 StreamWriter::Taken StreamWriter::send(const core::Message& message) {
   const base::Lock lock(mutex_);
   if (answer_ == nullptr) return Taken::kNoStream;
-  const bool was_full = std::exchange(full_, answer_->queued_bytes() >= kMostQueued);
+  // The largest message does not count, or one large request would drop everything after it.
+  const size_t queued = answer_->queued_bytes();
+  largest_ = std::min(largest_, queued);
+  const bool was_full = std::exchange(full_, queued - largest_ >= kMostQueued);
   if (full_ && !was_full)
     KEELSON_LOG(member_->shared.logger, kWarn,
                 "dropped internal Raft message since sending buffer is full",
@@ -81,10 +85,13 @@ StreamWriter::Taken StreamWriter::send(const core::Message& message) {
 }
 
 void StreamWriter::write(Pieces pieces) {
+  size_t bytes = 0;
   for (base::Payload& piece : pieces.take()) {
+    bytes += piece.size();
     member_->figures.sent_bytes.add(piece.size());
     answer_->send(std::move(piece));
   }
+  largest_ = std::max(largest_, bytes);
 }
 
 base::MonotonicTime StreamWriter::tick(base::MonotonicTime now) {

@@ -40,6 +40,7 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
   std::shared_ptr<base::HttpAnswer> answer_ ABSL_GUARDED_BY(mutex_);  // null: there is no stream
   std::unique_ptr<FrameWriter> frames_ ABSL_GUARDED_BY(mutex_);
+  size_t largest_ ABSL_GUARDED_BY(mutex_) = 0;  // bytes of the largest message that may be queued
   bool full_ ABSL_GUARDED_BY(mutex_) = false;
   base::MonotonicTime next_ ABSL_GUARDED_BY(mutex_);  // heartbeat
 };

@@ -15,6 +15,8 @@ namespace wire = base::wire;
 
 constexpr char kRenewals[] = "/leases", kTimes[] = "/leases/internal";
 constexpr size_t kMostBytes = size_t{64} << 10;
+// The keys of a lease may fill the largest gRPC message that a client can receive.
+constexpr size_t kMaxKeysBytes = size_t{2} << 30;
 
 // LeaseKeepAliveRequest{ID 1}, and LeaseInternalRequest{LeaseTimeToLiveRequest 1 {ID 1, keys 2}}.
 std::string encode(const store::LeaseQuestion& question) {
@@ -136,6 +138,7 @@ void ask_for_lease(base::HttpClient& client, const model::Member& leader,
   out.path = question.renew ? kRenewals : kTimes;
   out.headers = {{"content-type", "application/protobuf"}};
   out.body = encode(question);
+  if (question.keys) out.max_response_bytes = kMaxKeysBytes;
   peer::ask_one_of(client, leader.peer_urls, std::move(out),
                    [question, done = std::move(done)](const base::HttpResult& result) mutable {
                      std::move(done)(read_answer(result, question));

@@ -147,12 +147,19 @@ TEST(Frames, TellsWhatIsWrong) {
 TEST(Frames, BoundsTheWholeRecord) {
   const auto reader = make_reader(StreamKind::kAppends, kSelf, kOther);
   std::vector<Message> read;
-  std::string error = reader->read("\1" + number(1000), read);
   const std::string entry = number(1 << 20) + std::string(1 << 20, '\0');
-  int taken = 0;
-  for (; error.empty() && taken < 1000; ++taken) error = reader->read(entry, read);
-  EXPECT_EQ(error, "a record is too long");
-  EXPECT_LE(taken, 65);
+  EXPECT_EQ(reader->read("\1" + number(1000) + entry, read), "");
+  EXPECT_EQ(reader->read(number(kLongestRecord - 100), read), "a record is too long");
+}
+
+// Followers rejected an entry above 64 MiB, which blocked every later write.
+TEST(Frames, AcceptTheLengthOfTheLargestRequest) {
+  const std::string length = number(512 << 20);
+  std::vector<Message> read;
+  EXPECT_EQ(make_reader(StreamKind::kMessages, kSelf, kOther)->read(length, read), "");
+  for (const std::string& start : {std::string("\2"), "\1" + number(1)}) {
+    EXPECT_EQ(make_reader(StreamKind::kAppends, kSelf, kOther)->read(start + length, read), "");
+  }
 }
 
 }  // namespace
