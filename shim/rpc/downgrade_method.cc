@@ -52,7 +52,9 @@ Error check(ServiceContext& context, const Version& target) {
 
 void propose_downgrade(ServiceContext& context, CallPtr call, const std::optional<Version>& to) {
   model::Command command;
-  command.storage = std::make_unique<std::string>(to ? to->text() : "");
+  // A cancel keeps the target, which etcd ignores: it tells the leader to restore the version.
+  command.storage =
+      std::make_unique<std::string>(to ? to->text() : context.cluster.downgrade().target);
   command.body = model::DowngradeInfoSetRequest{to.has_value(), *command.storage};
   context.store.propose(std::move(command),
                         [&context, call = std::move(call)](const model::Reply& reply) {

@@ -72,7 +72,7 @@ std::string describe(const model::AlarmMember& alarm) {
 std::string encode(const model::Downgrade& downgrade) {
   std::string out;
   wire::append_bool(out, 1, downgrade.enabled);
-  wire::append_bytes(out, 2, downgrade.target);
+  if (downgrade.enabled) wire::append_bytes(out, 2, downgrade.target);
   return out;
 }
 
