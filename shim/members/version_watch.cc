@@ -1,5 +1,6 @@
 #include "shim/members/version_watch.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -21,10 +22,18 @@ std::vector<MemberVersion> VersionWatch::versions() {
 
 void VersionWatch::agree() {
   const std::string now = parts_.cluster.cluster_version();
+  // etcd members erase the target when they cancel. A downgrade only completes once no member of
+  // this version is left, so one that ended during the life of this process was cancelled.
+  // A joining member may replay downgrades from before it was added, which do not count.
+  const bool added = std::ranges::count(parts_.cluster.members(), parts_.cluster.local_id(),
+                                        &model::Member::id) != 0;
+  model::Downgrade downgrade = parts_.cluster.downgrade();
+  if (downgrade.enabled && added) seen_target_ = downgrade.target;
+  if (downgrade.target.empty()) downgrade.target = seen_target_;
   // The first version belongs to the start (store::MemberOptions::first_version).
   if (!leads(parts_.store, parts_.cluster) || now.empty()) return;
   const std::optional<base::Version> next =
-      next_version(base::parse_version(now), parts_.cluster.downgrade(), versions());
+      next_version(base::parse_version(now), downgrade, versions());
   if (!next) return;
   const std::string text = next->text();
   KEELSON_LOG(parts_.logger, kInfo, "updating cluster version using v3 API", {"from", now},

@@ -40,6 +40,7 @@ class VersionWatch {
   std::vector<MemberVersion> versions();
 
   const VersionWatchParts parts_;
+  std::string seen_target_;  // of the last downgrade that agree() saw enabled
 };
 
 model::Command set_version(std::string version);

@@ -78,7 +78,9 @@ std::optional<Version> next_version(std::optional<Version> cluster,
     const bool possible = target && *target == below(*cluster) && *least >= *target;
     return possible ? target : std::nullopt;
   }
-  const bool higher = cluster->major == least->major && *cluster < *least && *cluster != kKept;
+  const bool cancelled = !downgrade.target.empty();
+  if (*cluster == kKept && !cancelled) return std::nullopt;
+  const bool higher = cluster->major == least->major && *cluster < *least;
   return higher ? least : std::nullopt;
 }
 

@@ -36,6 +36,15 @@ TEST(Versions, Etcd36CanTakeOverAgain) {
   EXPECT_EQ(next_version(k36, {}, servers({k37, k37, k37})), std::nullopt);
 }
 
+// The cluster stayed at 3.6 after `downgrade cancel`.
+TEST(Versions, ACancelledDowngradeRestoresTheVersion) {
+  const model::Downgrade cancelled{false, "3.6.0"};
+  EXPECT_EQ(next_version(k36, cancelled, servers({k37, k37})), k37);
+  EXPECT_EQ(next_version(k36, cancelled, servers({k37, k36})), std::nullopt);
+  EXPECT_EQ(next_version(k36, cancelled, servers({k37, std::nullopt})), std::nullopt);
+  EXPECT_EQ(next_version(k37, cancelled, servers({k37, k37})), std::nullopt);
+}
+
 TEST(Versions, ADowngradeGoesToItsTargetOnly) {
   EXPECT_EQ(next_version(k37, {true, "3.6.0"}, servers({k37, k37})), k36);
   EXPECT_EQ(next_version(k36, {true, "3.6.0"}, servers({k37, k37})), std::nullopt);
