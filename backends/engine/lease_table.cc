@@ -69,11 +69,16 @@ void LeaseTable::revoke(LeaseId id, Index index) {
   retire(id, it->second, index);
   key_set_bytes_ -= footprint(it->second.keys);
   leases_.erase(it);
+  proposed_.erase(key_of(id));
   tidy_queue();
 }
 
 void LeaseTable::checkpoint(LeaseId id, int64_t remaining, Index index) {
   std::lock_guard lock(mutex_);
+  const auto proposed = proposed_.find(key_of(id));
+  if (remaining > 0 && proposed != proposed_.end() && --proposed->second == 0) {
+    proposed_.erase(proposed);
+  }
   auto it = leases_.find(key_of(id));
   if (it == leases_.end() || it->second.row.remaining == remaining) return;
   retire(id, it->second, index);
@@ -173,6 +178,7 @@ void LeaseTable::clear() {
   KEELSON_CHECK(held_.empty(), "leases replaced under a checkpoint source");
   leases_.clear();
   ungranted_.clear();
+  proposed_.clear();
   key_set_bytes_ = 0;
   old_.clear();
   replaced_.clear();
@@ -207,6 +213,7 @@ void LeaseTable::rearm(base::MonotonicTime now, base::Duration extension) {
     lease.deadline = now + extension + seconds(left);
     deadlines.emplace_back(lease.deadline, key);
   }
+  proposed_.clear();  // proposals of an earlier leadership are applied or lost by now
   due_ = {};
   std::sort(deadlines.begin(), deadlines.end());
   bool spread = deadlines.size() >= kSpreadFrom;
@@ -221,12 +228,34 @@ void LeaseTable::rearm(base::MonotonicTime now, base::Duration extension) {
   }
 }
 
+model::LeaseCheckpointRequest LeaseTable::begin_checkpoint(base::MonotonicTime now,
+                                                           base::Duration interval, size_t max,
+                                                           std::optional<LeaseId>& cursor) {
+  KEELSON_CHECK(max > 0, "a pass over the leases must advance");
+  model::LeaseCheckpointRequest out;
+  std::lock_guard lock(mutex_);
+  auto it = cursor ? leases_.upper_bound(key_of(*cursor)) : leases_.begin();
+  for (size_t visited = 0; visited < max && it != leases_.end(); ++visited, ++it) {
+    const auto id = static_cast<LeaseId>(it->first);
+    cursor = id;
+    const Row& row = it->second.row;
+    if (seconds(row.remaining > 0 ? row.remaining : row.ttl) <= interval) continue;
+    const int64_t left = std::chrono::ceil<std::chrono::seconds>(it->second.deadline - now).count();
+    if (left <= 0 || left >= row.ttl) continue;
+    ++proposed_[it->first];
+    out.checkpoints.push_back({id, left});
+  }
+  if (it == leases_.end()) cursor.reset();
+  return out;
+}
+
 LeaseRenewal LeaseTable::renew(LeaseId id, base::MonotonicTime now) {
   std::lock_guard lock(mutex_);
   auto it = leases_.find(key_of(id));
   if (it == leases_.end()) return {};
   Lease& lease = it->second;
-  LeaseRenewal renewal{.ttl = lease.row.ttl, .checkpointed = lease.row.remaining > 0};
+  LeaseRenewal renewal{.ttl = lease.row.ttl,
+                       .checkpointed = lease.row.remaining > 0 || proposed_.contains(key_of(id))};
   renewal.expired = lease.deadline <= now;
   if (!renewal.expired) lease.deadline = now + seconds(lease.row.ttl);
   return renewal;

@@ -72,6 +72,12 @@ class LeaseTable {
 
   std::vector<ExpiredLease> expired(base::MonotonicTime now, size_t max, base::Duration retry);
   void rearm(base::MonotonicTime now, base::Duration extension);
+  // Visits up to `max` leases after `cursor` and advances it; it is empty at both ends of the
+  // table. Returns the remaining TTLs, rounded up, of those that a leader change would reset to
+  // more than `interval`. From now on renew() reports them as checkpointed, so that a renewal also
+  // clears a checkpoint that is not applied yet.
+  model::LeaseCheckpointRequest begin_checkpoint(base::MonotonicTime now, base::Duration interval,
+                                                 size_t max, std::optional<LeaseId>& cursor);
 
   // --- any thread ---
   LeaseRenewal renew(LeaseId id, base::MonotonicTime now);
@@ -135,6 +141,8 @@ class LeaseTable {
   mutable std::mutex mutex_;
   absl::btree_map<uint64_t, Lease> leases_;
   absl::flat_hash_map<uint64_t, KeySet> ungranted_;  // keys that name a lease which is not there
+  // Checkpoints of each lease that were begun and not applied. A lost one counts until rearm().
+  absl::btree_map<uint64_t, int64_t> proposed_;
   absl::btree_multimap<uint64_t, Old> old_;
   std::vector<uint64_t>
       replaced_;     // leases with an old version since the last publish; the writer's
