@@ -86,6 +86,11 @@ std::vector<ExpiredLease> Engine::expired_leases(base::MonotonicTime now, size_t
 void Engine::rearm_leases(base::MonotonicTime now, base::Duration extension) {
   state_->machine->leases().rearm(now, extension);
 }
+model::LeaseCheckpointRequest Engine::begin_lease_checkpoint(base::MonotonicTime now,
+                                                             base::Duration interval, size_t max,
+                                                             std::optional<LeaseId>& cursor) {
+  return state_->machine->leases().begin_checkpoint(now, interval, max, cursor);
+}
 std::string Engine::check() const {
   return state_->machine->check();
 }

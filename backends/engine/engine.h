@@ -146,6 +146,10 @@ class Engine {
   // Re-arms every deadline to the full TTL plus `extension` (new leader, gap in the log's
   // progress).
   void rearm_leases(base::MonotonicTime now, base::Duration extension);
+  // See LeaseTable::begin_checkpoint().
+  model::LeaseCheckpointRequest begin_lease_checkpoint(base::MonotonicTime now,
+                                                       base::Duration interval, size_t max,
+                                                       std::optional<LeaseId>& cursor);
 
   // "" or the first broken invariant (numbered at the types). For tests; walks everything.
   std::string check() const;

@@ -180,6 +180,7 @@ std::string serve_options(const config::Config& config, bool initialized,
   out.heartbeat = config.heartbeat;
   out.election_timeout = config.election_timeout;
   out.min_lease_ttl_seconds = config.min_lease_ttl_seconds();
+  out.lease_checkpoints = config.gate("LeaseCheckpoint");
   out.strict_reconfig_check = config.values.boolean("strict-reconfig-check");
   out.max_learners = config.values.number("max-learners");
   out.force_new_cluster = config.values.boolean("force-new-cluster");

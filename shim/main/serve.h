@@ -58,6 +58,7 @@ struct ServeOptions {
   base::Duration heartbeat = std::chrono::milliseconds(100);
   base::Duration election_timeout = std::chrono::seconds(1);
   int64_t min_lease_ttl_seconds = 2;
+  bool lease_checkpoints = false;  // --feature-gates=LeaseCheckpoint=true
   bool strict_reconfig_check = true;
   size_t max_learners = 1;
   bool force_new_cluster = false;
