@@ -13,81 +13,142 @@ constexpr size_t kMaxExpired = 500;  // per scan, as etcd
 constexpr base::Duration kStep = std::chrono::milliseconds(500);
 constexpr int kMaxRank = 4;
 
+void fail(LeaseCall call, model::Error error) {
+  model::LeaseReply reply;
+  reply.error = error;
+  std::move(call.done)(std::move(reply));
+}
+
+// The same or the next leader may succeed where an attempt ended with this error.
+bool retryable(model::Error error) {
+  return error == model::Error::kNoLeader || error == model::Error::kLeaderChanged ||
+         error == model::Error::kNotPrimaryLessor || error == model::Error::kTimeout;
+}
+
 }  // namespace
 
 Leases::Leases(Common& common, Reads& reads, Propose propose, ProposeAsLeader as_leader)
     : common_(common),
       reads_(reads),
       propose_(std::move(propose)),
-      propose_as_leader_(std::move(as_leader)) {}
-
-// Why this process cannot renew, or kNone.
-model::Error Leases::cannot_renew() const {
-  if (common_.stopped) return model::Error::kStopped;
-  if (common_.leader == 0) return model::Error::kNoLeader;
-  return common_.leads ? model::Error::kNone : model::Error::kNotPrimaryLessor;
-}
+      propose_as_leader_(std::move(as_leader)),
+      checkpoints_(common, propose_as_leader_) {}
 
 void Leases::keep_alive(LeaseId id, base::Done<model::LeaseReply> done) {
-  keep_alive({id, common_.parts.clock.now(), common_.leaderships_told, std::move(done)});
+  route({{id, true, false}, common_.parts.clock.now(), std::move(done)});
 }
 
-void Leases::keep_alive(WaitingRenewal waiting) {
-  model::LeaseReply reply;
-  reply.error = cannot_renew();
-  if (reply.error == model::Error::kNotPrimaryLessor) {
-    if (auto leader = other_leader()) return renew_there(*leader, std::move(waiting));
+void Leases::time_to_live(LeaseId id, bool keys, base::Done<model::LeaseReply> done) {
+  route({{id, false, keys}, common_.parts.clock.now(), std::move(done)});
+}
+
+// Every attempt at a call starts here.
+void Leases::route(LeaseCall call) {
+  if (common_.stopped) return fail(std::move(call), model::Error::kStopped);
+  if (common_.leaderless) return serve_leaderless(std::move(call));
+  const uint64_t leadership = common_.leaderships_told;
+  if (std::exchange(call.leadership, leadership) != leadership) call.confirmed = false;
+  if (leaderships_applied_ != leadership) {
+    // A new leader's deadlines are stale until lead() has reset them.
+    const LeaseId id = call.request.id;
+    retry_later(std::move(call));
+    if (leaderships_applied_ >= leadership) retry_now(id);
+    return;
   }
-  if (reply.error != model::Error::kNone) return std::move(waiting.done)(std::move(reply));
-  if (common_.leaderless) return keep_alive_in_log(waiting.id, std::move(waiting.done));
-  if (common_.parts.log.sole_writer()) {
-    return keep_alive_here(waiting.id, std::move(waiting.done));
+  if (common_.leader == 0) return retry_later(std::move(call));
+  if (common_.leads) {
+    call.term = Term(common_.leader_term);
+    if (call.confirmed || common_.parts.log.sole_writer()) return serve(std::move(call));
+    return confirm_leadership(std::move(call));
   }
-  // Who was paused or cut off may lead no more, and the new leader ends the lease by its own clock.
-  // With this answer a quorum has said, after the client asked, that it has no other leader.
-  waiting.leadership = common_.leaderships_told;
-  reads_.barrier([this, waiting = std::move(waiting)](model::Error error) mutable {
-    if (error == model::Error::kNone && waiting.leadership != common_.leaderships_told) {
-      // Whoever leads by now is asked, as etcd does it.
-      if (!late(waiting)) return keep_alive(std::move(waiting));
-      error = model::Error::kTimeout;
-    }
-    if (error == model::Error::kNone) return keep_alive_here(waiting.id, std::move(waiting.done));
-    model::LeaseReply refused;
-    refused.error = error;
-    std::move(waiting.done)(std::move(refused));
+  if (!common_.options.members.ask_lease) {
+    if (call.request.renew) return fail(std::move(call), model::Error::kNotPrimaryLessor);
+    return read_after_barrier(std::move(call));
+  }
+  if (const auto leader = other_leader()) return forward(*leader, std::move(call));
+  retry_later(std::move(call));
+}
+
+void Leases::forward(const model::Member& leader, LeaseCall call) {
+  const LeaseQuestion request = call.request;
+  common_.options.members.ask_lease(
+      leader, request, [this, call = std::move(call)](model::LeaseReply reply) mutable {
+        if (retryable(reply.error)) return retry_later(std::move(call));
+        {
+          EngineSlot::Reading engine = common_.slot.read();
+          reply.revision = engine->revision();
+          reply.term = engine->applied_term();
+        }
+        std::move(call.done)(std::move(reply));
+      });
+}
+
+// A paused or partitioned leader may have been replaced, and a follower may have acknowledged a
+// grant or revoke that the leader has not applied yet. The barrier rules out both.
+void Leases::confirm_leadership(LeaseCall call) {
+  reads_.barrier([this, call = std::move(call)](model::Error error) mutable {
+    if (retryable(error)) return retry_later(std::move(call));
+    if (error != model::Error::kNone) return fail(std::move(call), error);
+    call.confirmed = true;
+    route(std::move(call));
   });
 }
 
-bool Leases::late(const WaitingRenewal& waiting) const {
-  return common_.parts.clock.now() - waiting.started >= common_.request_timeout();
+// Queues the call for the next try_again(), or fails it if the request timeout has passed.
+void Leases::retry_later(LeaseCall call) {
+  if (common_.parts.clock.now() - call.started >= common_.request_timeout()) {
+    return fail(std::move(call),
+                common_.leader == 0 ? model::Error::kNoLeader : model::Error::kTimeout);
+  }
+  const LeaseId id = call.request.id;
+  const uint64_t leadership = call.leadership;
+  renewals_.add(std::move(call));
+  // The try_again() for a stop or a newer leader may have run already.
+  if (common_.stopped || leaderships_applied_ > leadership) retry_now(id);
 }
 
-// The leader that this member knows of may be gone, or lead no more: whoever leads next is asked
-// until the time of a request is over.
-void Leases::renew_there(const model::Member& leader, WaitingRenewal waiting) {
-  const LeaseQuestion question{waiting.id, true};
-  ask(leader, question, [this, waiting = std::move(waiting)](model::LeaseReply reply) mutable {
-    const bool nobody =
-        reply.error == model::Error::kNotPrimaryLessor || reply.error == model::Error::kTimeout;
-    if (!nobody || late(waiting)) return std::move(waiting.done)(std::move(reply));
-    const LeaseId id = waiting.id;
-    renewals_.add(std::move(waiting));
-    if (!common_.stopped) return;
-    for (WaitingRenewal& last : renewals_.take(id)) try_again(std::move(last));
-  });
+void Leases::retry_now(LeaseId id) {
+  for (LeaseCall& call : renewals_.take(id)) route(std::move(call));
 }
 
-void Leases::keep_alive_here(LeaseId id, base::Done<model::LeaseReply> done) {
+void Leases::try_again() {
+  for (LeaseCall& call : renewals_.take_all()) route(std::move(call));
+}
+
+// Runs at the confirmed leader.
+void Leases::serve(LeaseCall call) {
+  if (!call.request.renew) return std::move(call.done)(read(call.request));
   model::LeaseReply reply;
-  reply.error = cannot_renew();
-  if (reply.error != model::Error::kNone) return std::move(done)(std::move(reply));
-  engine::LeaseRenewal renewal = renew(id, reply);
+  const engine::LeaseRenewal renewal = renew(call.request.id, reply);
   if (renewal.expired) [[unlikely]]
-    return await_revoke(id, std::move(done));
+    return await_revoke(std::move(call));
   if (renewal.checkpointed) [[unlikely]]
-    return clear_remainder(std::move(reply), std::move(done));
-  std::move(done)(std::move(reply));
+    return clear_remainder(std::move(reply), std::move(call));
+  std::move(call.done)(std::move(reply));
+}
+
+// "No leader" here means that the database is unavailable, which no election will change.
+void Leases::serve_leaderless(LeaseCall call) {
+  if (common_.leader == 0) return fail(std::move(call), model::Error::kNoLeader);
+  if (!call.request.renew) return read_after_barrier(std::move(call));
+  if (!common_.leads) return fail(std::move(call), model::Error::kNotPrimaryLessor);
+  keep_alive_in_log(call.request.id, std::move(call.done));
+}
+
+void Leases::read_after_barrier(LeaseCall call) {
+  reads_.barrier([this, call = std::move(call)](model::Error error) mutable {
+    if (error != model::Error::kNone) return fail(std::move(call), error);
+    std::move(call.done)(read(call.request));
+  });
+}
+
+model::LeaseReply Leases::read(const LeaseQuestion& request) {
+  EngineSlot::Reading engine = common_.slot.read();
+  model::LeaseReply reply;
+  reply.revision = engine->revision();
+  reply.term = engine->applied_term();
+  reply.lease = engine->lease_info(request.id, request.keys, common_.parts.clock.now());
+  return reply;
 }
 
 // Renews a lease of a log with a leader and fills in the answer.
@@ -105,68 +166,40 @@ engine::LeaseRenewal Leases::renew(LeaseId id, model::LeaseReply& reply) {
 
 // "Gone" may only be said of a lease whose keys are gone: whoever hears it acts on that (etcd:
 // lessor.Renew waits for the revoke).
-void Leases::await_revoke(LeaseId id, base::Done<model::LeaseReply> done) {
-  renewals_.add({id, common_.parts.clock.now(), common_.leaderships_told, std::move(done)});
+void Leases::await_revoke(LeaseCall call) {
+  const LeaseId id = call.request.id;
+  retry_later(std::move(call));
   // The revoke may have come between the look before and the addition.
-  if (common_.slot.read()->lease_exists(id) && !common_.stopped) return;
-  for (WaitingRenewal& waiting : renewals_.take(id)) try_again(std::move(waiting));
-}
-
-void Leases::try_again(WaitingRenewal waiting) {
-  // An expired lease lives on under another leadership only, which has to be proved anew.
-  if (waiting.leadership != common_.leaderships_told && !common_.parts.log.sole_writer()) {
-    return keep_alive(std::move(waiting));
-  }
-  model::LeaseReply reply;
-  reply.error = cannot_renew();
-  if (reply.error == model::Error::kNotPrimaryLessor) return keep_alive(std::move(waiting));
-  engine::LeaseRenewal renewal;
-  if (reply.error == model::Error::kNone) renewal = renew(waiting.id, reply);
-  if (renewal.expired) {
-    if (!late(waiting)) return renewals_.add(std::move(waiting));
-    reply.error = model::Error::kTimeout;
-  } else if (renewal.checkpointed) {
-    return clear_remainder(std::move(reply), std::move(waiting.done));
-  }
-  std::move(waiting.done)(std::move(reply));
-}
-
-void Leases::try_again() {
-  for (WaitingRenewal& waiting : renewals_.take_all()) try_again(std::move(waiting));
+  const bool revoked = !common_.slot.read()->lease_exists(id);
+  if (revoked) retry_now(id);
 }
 
 // A remainder is replicated and would count again after a change of leader or a start; clearing it
 // at the first renewal only keeps the log free of the others (etcd: lessor.Renew).
-void Leases::clear_remainder(model::LeaseReply reply, base::Done<model::LeaseReply> done) {
+void Leases::clear_remainder(model::LeaseReply reply, LeaseCall call) {
+  // This entry must follow the checkpoint that it clears.
+  if (checkpoints_.proposing()) return retry_later(std::move(call));
   model::LeaseCheckpointRequest request;
   request.checkpoints.push_back({reply.lease.id, 0});
   model::Command command;
   command.body = std::move(request);
-  propose_(std::move(command),
-           [reply = std::move(reply), done = std::move(done)](model::Reply cleared) mutable {
-             reply.error = cleared.error;
-             std::move(done)(std::move(reply));
-           });
+  // Only in this term: the next leader sets its deadline from the remainder that it finds.
+  const Term term = call.term;
+  propose_as_leader_(std::move(command), term,
+                     [this, reply = std::move(reply),
+                      call = std::move(call)](const model::Reply& cleared) mutable {
+                       if (retryable(cleared.error)) return retry_later(std::move(call));
+                       reply.error = cleared.error;
+                       std::move(call.done)(std::move(reply));
+                     });
 }
 
 std::optional<model::Member> Leases::other_leader() const {
-  if (!common_.options.members.ask_lease) return std::nullopt;
   const MemberId leader(common_.leader.load());
   for (const model::Member& member : common_.slot.read()->members()) {
     if (member.id == leader && leader != common_.self()) return member;
   }
   return std::nullopt;
-}
-
-void Leases::ask(const model::Member& leader, const LeaseQuestion& question,
-                 base::Done<model::LeaseReply> done) {
-  common_.options.members.ask_lease(
-      leader, question, [this, done = std::move(done)](model::LeaseReply reply) mutable {
-        EngineSlot::Reading engine = common_.slot.read();
-        reply.revision = engine->revision();
-        reply.term = engine->applied_term();
-        std::move(done)(std::move(reply));
-      });
 }
 
 // Where nobody leads, a renewal counts from its place in the log on.
@@ -191,41 +224,24 @@ void Leases::keep_alive_in_log(LeaseId id, base::Done<model::LeaseReply> done) {
   });
 }
 
-void Leases::time_to_live(LeaseId id, bool keys, base::Done<model::LeaseReply> done) {
-  model::LeaseReply reply;
-  if (common_.stopped || common_.leader == 0) {
-    reply.error = common_.stopped ? model::Error::kStopped : model::Error::kNoLeader;
-    return std::move(done)(std::move(reply));
-  }
-  if (cannot_renew() == model::Error::kNotPrimaryLessor) {
-    if (auto leader = other_leader()) return ask(*leader, {id, false, keys}, std::move(done));
-  }
-  auto answer = [this, id, keys, done = std::move(done)](model::Error error) mutable {
-    model::LeaseReply found;
-    found.error = error;
-    if (error == model::Error::kNone) {
-      EngineSlot::Reading engine = common_.slot.read();
-      found.revision = engine->revision();
-      found.term = engine->applied_term();
-      found.lease = engine->lease_info(id, keys, common_.parts.clock.now());
-    }
-    std::move(done)(std::move(found));
-  };
-  // The leader knows every lease. An equal of others may not have seen yet what they have granted.
-  if (!common_.leaderless) return std::move(answer)(model::Error::kNone);
-  reads_.barrier(std::move(answer));
+// A partitioned etcd leader renews leases until CheckQuorum deposes it, which takes up to two
+// election timeouts. etcd's election uses up one of them, so it extends leases by the other. Our
+// election may end after a few heartbeats, so the extension has to cover both.
+void Leases::rearm(base::MonotonicTime now) {
+  engine::Engine& engine = common_.slot.writer();
+  const bool has_peers = !common_.leaderless && engine.members().size() > 1;
+  engine.rearm_leases(now, (has_peers ? 2 : 1) * common_.options.election_timeout);
+  checkpoints_.restart(now);
 }
 
 void Leases::lead(const backends::Leadership& leadership, base::MonotonicTime now) {
-  if (leadership.is_leader) {
-    common_.slot.writer().rearm_leases(now, common_.options.election_timeout);
-  }
+  if (leadership.is_leader) rearm(now);
   ++leaderships_applied_;
 }
 
 void Leases::begin_term(Term term, base::MonotonicTime now) {
   if (std::exchange(begun_, term) == term) return;
-  if (common_.leads) common_.slot.writer().rearm_leases(now, common_.options.election_timeout);
+  if (common_.leads) rearm(now);
 }
 
 base::Duration Leases::delay() {
@@ -238,8 +254,9 @@ base::Duration Leases::delay() {
 }
 
 void Leases::expire(base::MonotonicTime now) {
-  if (!common_.leads || leaderships_applied_ != common_.leaderships_told) return;
   const Term term(common_.leader_term);
+  if (!common_.leads || leaderships_applied_ != common_.leaderships_told) return;
+  checkpoints_.tick(now, term);
   const base::Duration later = delay();
   if (now.since_start < later) return;
   for (const engine::ExpiredLease& lease : common_.slot.writer().expired_leases(

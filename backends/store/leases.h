@@ -1,7 +1,11 @@
 // Leases as one process sees them: renewals, times to live, and the end of those whose time is
 // over.
+//
+// Only the leader knows the deadlines, so other members forward to it. The leader responds after a
+// ReadIndex barrier. A call that finds no leader is retried until the request timeout.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <optional>
 
@@ -10,6 +14,7 @@
 #include "api/model/store.h"
 #include "backends/engine/engine.h"
 #include "backends/store/common.h"
+#include "backends/store/lease_checkpoints.h"
 #include "backends/store/propose.h"
 #include "backends/store/reads.h"
 #include "backends/store/renewal_waiters.h"
@@ -37,7 +42,7 @@ class Leases {
   // the store runs. One atomic load while nobody waits.
   void try_again() KEELSON_WITH_TURN;
   // Proposes the end of leases whose time is over, if that is for this process to do. A proposal
-  // that is lost is repeated once a request would have timed out.
+  // that is lost is repeated once a request would have timed out. Also proposes lease checkpoints.
   void expire(base::MonotonicTime now) KEELSON_WITH_TURN;
   // How much later than the others this process does what one of several equal ones has to, so that
   // not all of them do: the first of the live ones acts, the next one when it does not. No rule
@@ -45,27 +50,30 @@ class Leases {
   base::Duration delay();
 
  private:
-  model::Error cannot_renew() const;
-  void keep_alive(WaitingRenewal waiting);
-  void renew_there(const model::Member& leader, WaitingRenewal waiting);
-  bool late(const WaitingRenewal& waiting) const;  // longer under way than a request may be
-  void keep_alive_here(LeaseId id, base::Done<model::LeaseReply> done);
+  void route(LeaseCall call);
+  void forward(const model::Member& leader, LeaseCall call);
+  void confirm_leadership(LeaseCall call);
+  void retry_later(LeaseCall call);
+  void retry_now(LeaseId id);
+  void serve(LeaseCall call);
+  void serve_leaderless(LeaseCall call);
+  void read_after_barrier(LeaseCall call);
+  model::LeaseReply read(const LeaseQuestion& request);
   engine::LeaseRenewal renew(LeaseId id, model::LeaseReply& reply);
-  void await_revoke(LeaseId id, base::Done<model::LeaseReply> done);
-  void try_again(WaitingRenewal waiting);
-  void clear_remainder(model::LeaseReply reply, base::Done<model::LeaseReply> done);
+  void await_revoke(LeaseCall call);
+  void clear_remainder(model::LeaseReply reply, LeaseCall call);
   void keep_alive_in_log(LeaseId id, base::Done<model::LeaseReply> done);
-  // Whom to ask about leases; none: this process answers as well as it can.
+  // The leader, if it is another member and its URLs are known.
   std::optional<model::Member> other_leader() const;
-  void ask(const model::Member& leader, const LeaseQuestion& question,
-           base::Done<model::LeaseReply> done);
+  void rearm(base::MonotonicTime now) KEELSON_WITH_TURN;
 
   Common& common_;
   Reads& reads_;
   const Propose propose_;
   const ProposeAsLeader propose_as_leader_;
   RenewalWaiters renewals_;
-  uint64_t leaderships_applied_ KEELSON_OF_TURN = 0;
+  LeaseCheckpoints checkpoints_;
+  std::atomic<uint64_t> leaderships_applied_{0};
   Term begun_ KEELSON_OF_TURN;
 };
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "api/base/clock.h"
 #include "api/base/done.h"
 #include "api/base/ids.h"
 #include "api/model/cluster.h"
@@ -45,6 +46,9 @@ struct MemberOptions {
   std::function<void(const model::Member& leader, const LeaseQuestion&,
                      base::Done<model::LeaseReply>)>
       ask_lease;
+  // How often the leader replicates the remaining TTLs of long leases. 0: never. Ignored on a
+  // leaderless log.
+  base::Duration lease_checkpoint_interval{0};
 };
 
 }  // namespace keelson::store

@@ -5,24 +5,24 @@
 
 namespace keelson::store {
 
-void RenewalWaiters::add(WaitingRenewal renewal) {
+void RenewalWaiters::add(LeaseCall call) {
   base::Lock lock(mutex_);
-  waiting_.push_back(std::move(renewal));
+  waiting_.push_back(std::move(call));
   any_ = true;
 }
 
-std::vector<WaitingRenewal> RenewalWaiters::take(LeaseId id) {
+std::vector<LeaseCall> RenewalWaiters::take(LeaseId id) {
   base::Lock lock(mutex_);
   auto others = std::partition(waiting_.begin(), waiting_.end(),
-                               [&](const WaitingRenewal& renewal) { return renewal.id != id; });
-  std::vector<WaitingRenewal> out(std::make_move_iterator(others),
-                                  std::make_move_iterator(waiting_.end()));
+                               [&](const LeaseCall& call) { return call.request.id != id; });
+  std::vector<LeaseCall> out(std::make_move_iterator(others),
+                             std::make_move_iterator(waiting_.end()));
   waiting_.erase(others, waiting_.end());
   any_ = !waiting_.empty();
   return out;
 }
 
-std::vector<WaitingRenewal> RenewalWaiters::take_all() {
+std::vector<LeaseCall> RenewalWaiters::take_all() {
   if (!any_) return {};
   base::Lock lock(mutex_);
   any_ = false;

@@ -1,4 +1,4 @@
-// Renewals that came too late: they wait until the revoke of their lease is done.
+// Lease calls that wait for a leader, for a retry, or for the revoke of their expired lease.
 #pragma once
 
 #include <atomic>
@@ -9,27 +9,31 @@
 #include "api/base/ids.h"
 #include "api/base/mutex.h"
 #include "api/model/store.h"
+#include "backends/store/member_options.h"
 
 namespace keelson::store {
 
-struct WaitingRenewal {
-  LeaseId id = 0;
+// A keep-alive or TimeToLive request in progress.
+struct LeaseCall {
+  LeaseQuestion request;
   base::MonotonicTime started;
-  uint64_t leadership = 0;  // Common::leaderships_told then
   base::Done<model::LeaseReply> done;
+  uint64_t leadership = 0;  // Common::leaderships_told when the call was last routed
+  Term term = Term();       // the term of that leadership
+  bool confirmed = false;   // a quorum confirmed that leadership after the call arrived
 };
 
 // Thread-safe.
 class RenewalWaiters {
  public:
-  // The caller must look once more whether the lease is gone by now, and then call take(id).
-  void add(WaitingRenewal renewal);
-  std::vector<WaitingRenewal> take(LeaseId id);
-  std::vector<WaitingRenewal> take_all();  // one atomic load when there is nothing
+  // The caller must check its condition again afterwards, and call take(id) if it has changed.
+  void add(LeaseCall call);
+  std::vector<LeaseCall> take(LeaseId id);
+  std::vector<LeaseCall> take_all();  // one atomic load when there is nothing
 
  private:
   base::Mutex mutex_;
-  std::vector<WaitingRenewal> waiting_ ABSL_GUARDED_BY(mutex_);
+  std::vector<LeaseCall> waiting_ ABSL_GUARDED_BY(mutex_);
   std::atomic<bool> any_{false};
 };
 

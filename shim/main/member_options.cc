@@ -1,5 +1,6 @@
 #include "shim/main/member_options.h"
 
+#include <chrono>
 #include <optional>
 #include <string>
 #include <utility>
@@ -25,6 +26,14 @@ store::MemberOptions member_options(const ServeOptions& options, const Runtime& 
   out.make_id = [&digests = runtime.digests](const auto& peer_urls, int64_t seconds) {
     return native::bootstrap_member_id(peer_urls, std::to_string(seconds), digests);
   };
+  if (options.lease_checkpoints) {
+    out.lease_checkpoint_interval = std::chrono::minutes(5);  // as in etcd
+    if (options.backend == "postgres" || options.backend == "sqlite") {
+      KEELSON_LOG(runtime.logger, kWarn,
+                  "the LeaseCheckpoint feature gate has no effect on this backend",
+                  {"backend", options.backend});
+    }
+  }
   if (peers == nullptr) return out;
   out.promote_there = [peers](const model::Member& leader, MemberId learner, auto done) {
     peers->promote_there(leader, learner, std::move(done));

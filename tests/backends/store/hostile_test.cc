@@ -179,13 +179,14 @@ TEST_F(HostileTest, LeasesOnlyExpireOnTheLeaderAndAreRearmed) {
   log.lose_leadership();
   Awaited<model::LeaseReply> orphan;
   harness.store().lease_keep_alive(5, orphan.done());
-  EXPECT_EQ(orphan.get().error, Error::kNoLeader);
   harness.clock.advance(std::chrono::seconds(60));
+  EXPECT_EQ(orphan.get().error, Error::kNoLeader);
   log.regain_leadership();
   wait_applied(harness, log);
   // Full TTL and one election timeout from here on.
   Awaited<model::LeaseReply> info;
   harness.store().lease_time_to_live(5, false, info.done());
+  log.pass_barriers();
   EXPECT_GE(info.get().lease.remaining_ttl, 10);
   harness.clock.advance(std::chrono::seconds(12));
   Harness::eventually([&] {

@@ -102,8 +102,9 @@ TEST_F(LateRenewalTest, IsTooLateAfterARefusedChangeOfTheMembers) {
   EXPECT_EQ(late_.get().lease.remaining_ttl, -1);
 }
 
-TEST_F(LateRenewalTest, EndsWithTheLeadership) {
+TEST_F(LateRenewalTest, EndsWhenNoLeaderFollows) {
   log_.lose_leadership();
+  harness_.clock.advance(std::chrono::seconds(8));
   EXPECT_EQ(late_.get().error, Error::kNoLeader);
 }
 
@@ -131,6 +132,7 @@ TEST_F(LeaseTest, ARenewalWaitsForTheProofOfLeadership) {
   confirm_anew();
   EXPECT_EQ(third.get().lease.remaining_ttl, 5);
   Awaited<model::LeaseReply> fourth = ask();
+  harness_.clock.advance(std::chrono::seconds(8));
   log_.fail_barriers();
   EXPECT_NE(fourth.get().error, Error::kNone);
 }
@@ -186,6 +188,7 @@ TEST_F(LeaseTest, ARenewalClearsTheCheckpointedRemainder) {
   wait_applied();
   Awaited<model::LeaseReply> info;
   harness_.store().lease_time_to_live(kLease, false, info.done());
+  confirm_anew();
   EXPECT_GE(info.get().lease.remaining_ttl, 100);
 }
 
