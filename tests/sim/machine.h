@@ -27,6 +27,7 @@ struct Planted {
   core::Mistake mistake = core::Mistake::kNone;
   bool forgetful = false;       // acknowledges before the sync
   bool progress_ahead = false;  // in the watch hub
+  bool stale_lease_reads = false;  // TimeToLive skips its barrier
   bool no_bootstrap_check = false;
   bool no_reconfiguration_check = false;
 };
@@ -95,6 +96,8 @@ class Machine {
   MachineClock clock;
   tests::SimDisk disk;
   base::Duration sync_time = std::chrono::microseconds(500);  // the longest
+  // The apply thread does not run before this time, while Raft does.
+  base::Duration apply_stalled_until{0};
   // It may die by its disk.
   bool disk_may_fail = false;
 

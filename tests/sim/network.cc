@@ -140,6 +140,13 @@ void Network::carry(Side& from, Parcel parcel) {
   });
 }
 
+void Network::deliver(Machine& from, MemberId to, std::function<void(Machine&)> act) {
+  if (random_.chance(weather.lost)) return;
+  from.send(latency(from.id(), to), [this, id = from.id(), to, act = std::move(act)] {
+    if (Side* side = reached(id, to)) side->machine.arrive([side, act] { act(side->machine); });
+  });
+}
+
 Network::Side* Network::reached(MemberId from, MemberId to) {
   const auto side = sides_.find(to);
   return side == sides_.end() || cuts_.contains({from, to}) ? nullptr : side->second;

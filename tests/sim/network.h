@@ -30,6 +30,9 @@ class Network {
   // One process' side, until it is destroyed.
   std::unique_ptr<node::Network> connect(Machine& machine, MemberId self, node::Inbound& inbound);
 
+  // Runs `act` in the process of member `to`, unless it is lost like a message. For peer HTTP.
+  void deliver(Machine& from, MemberId to, std::function<void(Machine&)> act);
+
   Weather weather;
   // What the one says to the other is lost, or no more.
   void cut(MemberId from, MemberId to) { cuts_.emplace(from, to); }

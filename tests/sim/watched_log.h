@@ -28,6 +28,7 @@ class WatchedLog final : public backends::Log, private backends::LogListener {
     log_.append(std::move(proposals));
   }
   void read_barrier(base::Done<backends::BarrierReply> done) override {
+    if (skip_barriers) return std::move(done)({});
     asked_ = true;
     log_.read_barrier(std::move(done));
   }
@@ -52,6 +53,8 @@ class WatchedLog final : public backends::Log, private backends::LogListener {
   bool asked() const { return asked_; }
   bool leads() const { return leads_; }
   const core::Raft& raft() const { return log_.raft(); }
+
+  bool skip_barriers = false;  // injected bug: barriers pass at once
 
  private:
   void on_committed(std::span<const backends::LogEntry> entries) override {
