@@ -1,51 +1,18 @@
 #include "tests/sim/lease_client.h"
 
-#include <algorithm>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "api/proto/rpc.pb.h"
-#include "backends/engine/command_codec.h"
 
 namespace keelson::sim {
 
 namespace {
 using std::chrono::milliseconds;
-using std::chrono::seconds;
 
 constexpr base::Duration kLatency = milliseconds(1);
-// Clocks differ by a thousandth.
-base::Duration by_any_clock(int64_t ttl) {
-  return seconds(ttl) - milliseconds(3 * ttl);
-}
 }  // namespace
-
-LeaseRules::LeaseRules(World& world) : world_(world) {
-  world.truth.on_command = [this](std::string_view data) { on_command(data); };
-}
-
-void LeaseRules::promised(LeaseId id, base::Duration until) {
-  const auto found = promises_.find(id);
-  if (found != promises_.end()) found->second = std::max(found->second, until);
-}
-
-void LeaseRules::on_command(std::string_view data) {
-  model::Command command;
-  if (!engine::decode_command(data, command)) return world_.trace.fault("an unknown command");
-  if (const auto* grant = std::get_if<model::LeaseGrantRequest>(&command.body)) {
-    promises_.emplace(grant->id, world_.time.now());
-  }
-  const auto* revoke = std::get_if<model::LeaseRevokeRequest>(&command.body);
-  if (revoke == nullptr) return;
-  const auto found = promises_.find(revoke->id);
-  if (found == promises_.end()) return;
-  if (world_.time.now() < found->second) {
-    world_.trace.fault("lease " + std::to_string(revoke->id) + " has ended, and was promised for " +
-                       std::to_string((found->second - world_.time.now()) / milliseconds(1)) +
-                       " ms more");
-  }
-  promises_.erase(found);
-}
 
 void LeaseClient::next() {
   world_.time.after(milliseconds(random_.between(200, 1200)), [this] {
@@ -54,7 +21,8 @@ void LeaseClient::next() {
       grant();
     } else if (keeps_ > 0) {
       --keeps_;
-      keep();
+      call(id_, true);
+      if (random_.chance(30)) call(id_, false);
     } else if (random_.chance(50)) {
       revoke();
     } else {
@@ -67,6 +35,10 @@ void LeaseClient::next() {
 void LeaseClient::propose(model::Command command, base::Done<model::Reply> done) {
   Machine* machine = world_.any_up(random_);
   if (machine == nullptr) return;
+  // A busy leader applies an entry after a follower has acknowledged it.
+  if (Machine* leader = random_.chance(30) ? world_.leader() : nullptr) {
+    leader->apply_stalled_until = world_.time.now() + milliseconds(random_.between(1, 20));
+  }
   machine->arrive([machine, command = std::move(command), done = std::move(done)]() mutable {
     machine->store().propose(
         std::move(command), [machine, done = std::move(done)](model::Reply reply) mutable {
@@ -91,39 +63,42 @@ void LeaseClient::granted(LeaseId id, int64_t ttl, base::Duration asked) {
   if (id_ != 0) return;  // another one came earlier
   id_ = id;
   keeps_ = random_.below(12);
-  rules_.promised(id, asked + by_any_clock(ttl));
+  rules_.promised(id, asked, ttl);
+  call(id, false);
   model::Command command;
   command.storage = std::make_unique<std::string>("lease" + std::to_string(random_.below(4)));
   command.body = model::PutRequest{*command.storage, {}, id};
   propose(std::move(command), [](const model::Reply&) {});
 }
 
-void LeaseClient::keep() {
-  Machine* machine = random_.chance(70) ? world_.leader() : nullptr;
+void LeaseClient::call(LeaseId id, bool renew) {
+  Machine* machine = random_.chance(30) ? world_.leader() : nullptr;
   if (machine == nullptr) machine = world_.any_up(random_);
   if (machine == nullptr) return;
-  machine->arrive([this, machine, id = id_, asked = world_.time.now()] {
-    machine->store().lease_keep_alive(id, [this, machine, asked](model::LeaseReply reply) {
-      machine->send(kLatency, [this, asked, reply = std::move(reply)] { kept(reply, asked); });
-    });
+  machine->arrive([this, machine, request = rules_.begin(id, renew)] {
+    const auto done = [this, machine, request](model::LeaseReply reply) {
+      machine->send(kLatency,
+                    [this, request, reply = std::move(reply)] { on_reply(request, reply); });
+    };
+    if (request.renew) return machine->store().lease_keep_alive(request.id, done);
+    machine->store().lease_time_to_live(request.id, false, done);
   });
 }
 
-void LeaseClient::kept(const model::LeaseReply& reply, base::Duration asked) {
-  world_.trace.note("lease", {static_cast<int64_t>(reply.error), reply.lease.remaining_ttl});
-  if (reply.error != model::Error::kNone) return;
-  if (reply.lease.remaining_ttl > 0) {
-    rules_.promised(reply.lease.id, asked + by_any_clock(reply.lease.remaining_ttl));
-  } else if (reply.lease.id == id_) {
-    id_ = 0;
-  }
+void LeaseClient::on_reply(const LeaseRules::Request& request, const model::LeaseReply& reply) {
+  world_.trace.note("lease", {request.id, request.renew, static_cast<int64_t>(reply.error),
+                              reply.lease.remaining_ttl});
+  rules_.check(request, reply);
+  const bool missing = reply.error == model::Error::kNone && reply.lease.remaining_ttl < 0;
+  if (missing && request.id == id_) id_ = 0;
 }
 
 void LeaseClient::revoke() {
-  rules_.may_end(id_);
+  const LeaseId id = std::exchange(id_, 0);
+  rules_.may_end(id);
   model::Command command;
-  command.body = model::LeaseRevokeRequest{std::exchange(id_, 0)};
-  propose(std::move(command), [](const model::Reply&) {});
+  command.body = model::LeaseRevokeRequest{id};
+  propose(std::move(command), [this, id](const model::Reply&) { call(id, false); });
 }
 
 }  // namespace keelson::sim

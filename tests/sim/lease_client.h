@@ -1,30 +1,13 @@
 // A client with a lease: it attaches a key, keeps the lease for a while, and lets it end or revokes
-// it. A lease that was granted or kept ends no earlier than it was said, and in the end it does.
+// it. It renews the lease and reads its TTL at any member; LeaseRules checks the responses.
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <string>
-#include <string_view>
 
+#include "tests/sim/lease_rules.h"
 #include "tests/sim/world.h"
 
 namespace keelson::sim {
-
-// What clients were promised of their leases.
-class LeaseRules {
- public:
-  explicit LeaseRules(World& world);
-  void promised(LeaseId id, base::Duration until);
-  // Its client revokes it: answers that are still under way promise nothing.
-  void may_end(LeaseId id) { promises_.erase(id); }
-
- private:
-  void on_command(std::string_view data);
-
-  World& world_;
-  std::map<LeaseId, base::Duration> promises_;
-};
 
 class LeaseClient {
  public:
@@ -37,8 +20,8 @@ class LeaseClient {
   void next();
   void grant();
   void granted(LeaseId id, int64_t ttl, base::Duration asked);
-  void keep();
-  void kept(const model::LeaseReply& reply, base::Duration asked);
+  void call(LeaseId id, bool renew);
+  void on_reply(const LeaseRules::Request& request, const model::LeaseReply& reply);
   void revoke();
   void propose(model::Command command, base::Done<model::Reply> done);
 

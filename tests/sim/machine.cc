@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "tests/sim/lease_forwarding.h"
+
 namespace keelson::sim {
 
 namespace {
@@ -134,6 +136,7 @@ std::unique_ptr<Machine::Process> Machine::make_process() {
   };
   out->log = std::make_unique<WatchedLog>(std::move(options), parts, common_.truth);
   store::StoreOptions with = store_options(number_);
+  configure_leases(common_, *this, with.members);
   with.fatal = [this](const std::string& why) { dead_ = why; };
   with.members.strict = !common_.planted.no_reconfiguration_check;
   with.members.make_id = [this](const std::vector<std::string>& urls, int64_t) {
@@ -260,7 +263,8 @@ void Machine::run() {
 base::Duration Machine::do_all() {
   for (int round = 0; round < 10'000; ++round) {
     const std::optional<base::MonotonicTime> log = process_->log->step();
-    const base::Duration rest = process_->store->step();
+    const base::Duration stall = apply_stalled_until - clock.moment();
+    const base::Duration rest = stall.count() > 0 ? stall : process_->store->step();
     const std::optional<base::MonotonicTime> hub = process_->hub->step();
     if (!dead_.empty()) return {};
     common_.raft_rules.look(process_->log->raft(), life_);
