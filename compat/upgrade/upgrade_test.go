@@ -1,0 +1,85 @@
+package upgrade
+
+import (
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"keelson/compat/cluster"
+	"keelson/compat/harness"
+)
+
+const (
+	loadKeys = "prefixes: [put/, count/, leased/]"
+	timeout  = 2 * time.Minute
+)
+
+var previousBinary = sync.OnceValues(PreviousBinary)
+
+func TestMain(m *testing.M) { harness.Main(m) }
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestNative(t *testing.T)            { rollingUpgrade(t, harness.Native, 3, false) }
+func TestNativeEncrypted(t *testing.T)   { rollingUpgrade(t, harness.Native, 3, true) }
+func TestPostgresEncrypted(t *testing.T) { rollingUpgrade(t, harness.Postgres, 2, true) }
+
+// rollingUpgrade replaces one binary at a time under load. While versions are mixed, each of them leads, the key is
+// rotated, and an old server restarts, so it has to read everything that the new ones wrote.
+func rollingUpgrade(t *testing.T, kind harness.Kind, size int, encrypted bool) {
+	previous, err := previousBinary()
+	must(t, err)
+	current, err := harness.KeelsonBinary()
+	must(t, err)
+	config := filepath.Join(t.TempDir(), "encryption.yaml")
+	must(t, harness.WriteEncryptionConfig(config, loadKeys, "key1"))
+	f := cluster.NewCustom(t, kind, size, func(_ int, s *harness.Server) {
+		s.Binary = previous
+		if encrypted {
+			s.Flags = append(s.Flags, "--encryption-config="+config)
+		}
+	})
+	servers := f.Servers()
+	useKeys := func(keys ...string) {
+		t.Helper()
+		if !encrypted {
+			return
+		}
+		must(t, harness.WriteEncryptionConfig(config, loadKeys, keys...))
+		for _, s := range servers {
+			must(t, s.AwaitOnlyKey(keys[0], timeout))
+			_, err := s.Encryption("verify")
+			must(t, err)
+		}
+	}
+	useKeys("key1")
+	f.UnderLoad(func(check func()) {
+		restart := func(s *harness.Server, binary string) {
+			t.Helper()
+			s.Binary = binary
+			must(t, s.Restart())
+			if kind == harness.Native {
+				f.MoveLeader(s)
+			}
+			check()
+		}
+		last := servers[size-1]
+		for _, s := range servers[:size-1] {
+			restart(s, current)
+			useKeys("key2", "key1")
+			restart(last, previous)
+		}
+		restart(last, current)
+		useKeys("key3", "key2", "key1")
+		useKeys("key3")
+		for _, s := range servers {
+			restart(s, current)
+		}
+	})
+}
