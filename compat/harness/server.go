@@ -71,6 +71,7 @@ type Server struct {
 	LogFile   string
 	process   *process
 	pid       atomic.Int64
+	smallDisk bool
 }
 
 const readyLine = "ready to serve client requests"
