@@ -48,6 +48,7 @@ SUITES = [
     Suite("encryption", "go", "encryption", ("etcd", "etcdctl", "etcdutl", "kube-apiserver"), {"KEELSON_PROVE": "1"},
           parallel=6),
     Suite("kube", "go", "kube", SLOW_TOOLS, {"KEELSON_PROVE": "1"}, parallel=4),
+    Suite("upgrade", "go", "upgrade", timeout=3600, prove_only=True),  # builds the previous release first
     Suite("asan", "ctest", targets=(), preset="asan", prove_only=True),
     # Debian's gRPC is not instrumented: what it does is left out, and so are the tests that compare with it.
     Suite("tsan", "ctest", targets=(), preset="tsan", prove_only=True,
