@@ -97,6 +97,7 @@ func (s *suite) status(client *clientv3.Client) *clientv3.StatusResponse {
 func (s *suite) exhaustDisk(member *harness.Server, client *clientv3.Client) {
 	s.t.Helper()
 	padding := strings.Repeat("x", 1<<20)
+	var status *clientv3.StatusResponse
 	s.await("the member reports its full disk and no leader", func() bool {
 		s.must(member.FillDisk())
 		ctx, cancel := context.WithTimeout(s.ctx, 5*time.Second)
@@ -104,9 +105,14 @@ func (s *suite) exhaustDisk(member *harness.Server, client *clientv3.Client) {
 		// This fails once the WAL is full.
 		_, _ = client.Txn(ctx).If(clientv3.Compare(clientv3.Version("padding"), ">", 0)).
 			Then(clientv3.OpPut("padding", padding)).Commit()
-		status := s.status(client)
-		return status.Leader == 0 && strings.Contains(strings.Join(status.Errors, "\n"), "disk")
+		metrics, err := member.Metrics()
+		s.must(err)
+		status = s.status(client)
+		return status.Leader == 0 && strings.Contains(metrics, "\nkeelson_disk_full 1\n")
 	})
+	if !strings.Contains(strings.Join(status.Errors, "\n"), "the disk is full") {
+		s.t.Errorf("Status does not report the full disk: %q", status.Errors)
+	}
 }
 
 // rotateKey follows the documented procedure: add the new key, re-encrypt all values, remove the old key.
