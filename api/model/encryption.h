@@ -22,11 +22,12 @@ struct EncryptionReport {
   };
   std::vector<Seed> seeds;
   int64_t plain_values = 0, plain_bytes = 0;
+  int64_t exposed_values = 0;  // those of plain_values that should be encrypted
   // What was saved last, and counted: all revisions up to this one that are not compacted.
   Revision revision = 0;
   // All that is stored, logs included, is as the configuration says.
   bool conforms = false;
-  std::string complaint;  // why the configuration's file is not in force; "" if it is
+  std::string complaint;  // why the file is not fully in force, and any KMS outage
 };
 
 struct EncryptionReply {
@@ -40,6 +41,9 @@ class Encryption {
   virtual ~Encryption() = default;
   // Reads and opens all values of the last checkpoint: one that does not open is the refusal.
   virtual void report(base::Done<EncryptionReply> done) = 0;
+  // Refuses unless a restart with the configuration file as it is now would read everything. The
+  // report counts the writes in the log too.
+  virtual void verify(base::Done<EncryptionReply> done) = 0;
   // Every value gets another seed: new ones from now on, those that are stored in the background.
   // "" or why not.
   virtual void rotate(base::Done<std::string> done) = 0;

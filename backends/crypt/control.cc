@@ -1,7 +1,8 @@
 #include "backends/crypt/control.h"
 
-#include <algorithm>
 #include <utility>
+
+#include "api/base/status.h"
 
 namespace keelson::crypt {
 
@@ -12,6 +13,28 @@ constexpr const char* kBusy = "another such request is under way";
 int64_t of(const SealedBySeed& tally, SeedId seed, int64_t Sealed::*what) {
   const auto at = tally.find(seed);
   return at == tally.end() ? 0 : at->second.*what;
+}
+
+model::EncryptionReply reply_of(const absl::StatusOr<Survey>& survey) {
+  if (!survey.ok()) return {base::error_text(survey.status()), {}};
+  model::EncryptionReply out;
+  const Tally& tally = survey->tally;
+  model::EncryptionReport& report = out.report;
+  for (const WrappedSeed& seed : survey->keys->keyring().seeds) {
+    report.seeds.push_back({.id = seed.id.value(),
+                            .key = seed.key(),
+                            .made_ms = seed.made_ms,
+                            .writes = survey->keys->writes_with(seed.id),
+                            .values = of(tally.by_seed, seed.id, &Sealed::values),
+                            .bytes = of(tally.by_seed, seed.id, &Sealed::bytes)});
+  }
+  report.plain_values = of(tally.by_seed, SeedId(), &Sealed::values);
+  report.plain_bytes = of(tally.by_seed, SeedId(), &Sealed::bytes);
+  report.revision = tally.revision;
+  report.exposed_values = tally.exposed;
+  report.conforms = survey->conforms;
+  report.complaint = survey->complaint;
+  return out;
 }
 
 }  // namespace
@@ -37,36 +60,17 @@ void Control::ask(base::Done<Reply> done, Reply busy, std::function<Reply()> wor
 }
 
 void Control::report(base::Done<model::EncryptionReply> done) {
-  ask<model::EncryptionReply>(std::move(done), {kBusy, {}}, [this] { return report_now(); });
+  ask<model::EncryptionReply>(std::move(done), {kBusy, {}},
+                              [this] { return reply_of(keeper_.survey()); });
+}
+
+void Control::verify(base::Done<model::EncryptionReply> done) {
+  ask<model::EncryptionReply>(std::move(done), {kBusy, {}},
+                              [this] { return reply_of(keeper_.verify()); });
 }
 
 void Control::rotate(base::Done<std::string> done) {
   ask<std::string>(std::move(done), kBusy, [this] { return keeper_.rotate(); });
-}
-
-model::EncryptionReply Control::report_now() {
-  model::EncryptionReply out;
-  SeedBook book;
-  Tally tally;
-  out.refusal = keeper_.survey(book, tally);
-  const std::shared_ptr<const Keys> keys = keeper_.keys();
-  model::EncryptionReport& report = out.report;
-  for (const WrappedSeed& seed : book.seeds) {
-    report.seeds.push_back({.id = seed.id.value(),
-                            .key = seed.key,
-                            .made_ms = seed.made_ms,
-                            .writes = keys->writes_with(seed.id),
-                            .values = of(tally.by_seed, seed.id, &Sealed::values),
-                            .bytes = of(tally.by_seed, seed.id, &Sealed::bytes)});
-  }
-  report.plain_values = of(tally.by_seed, SeedId(), &Sealed::values);
-  report.plain_bytes = of(tally.by_seed, SeedId(), &Sealed::bytes);
-  report.revision = tally.revision;
-  // A seed that does not write is another process's, or one of old values.
-  report.conforms = book.settled == keys->mark() &&
-                    std::ranges::all_of(report.seeds, &model::EncryptionReport::Seed::writes);
-  report.complaint = keeper_.complaint();
-  return out;
 }
 
 void Control::stop() {

@@ -18,6 +18,7 @@ class Control final : public model::Encryption {
 
   // One at a time; another one is refused.
   void report(base::Done<model::EncryptionReply> done) override;
+  void verify(base::Done<model::EncryptionReply> done) override;
   void rotate(base::Done<std::string> done) override;
   // Waits for the last one.
   void stop();
@@ -25,7 +26,6 @@ class Control final : public model::Encryption {
  private:
   template <class Reply>
   void ask(base::Done<Reply> done, Reply busy, std::function<Reply()> work);
-  model::EncryptionReply report_now();
 
   Keeper& keeper_;
   base::Threads& threads_;

@@ -1,8 +1,11 @@
 #include "backends/crypt/keeper.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
+#include "absl/strings/str_join.h"
+#include "api/base/status.h"
 #include "backends/crypt/configuration.h"
 #include "backends/crypt/configuration_warnings.h"
 
@@ -19,11 +22,25 @@ KeysOfProviders keys_of(const Configuration& configuration) {
   return out;
 }
 
-std::string read(SeedStore& store, SeedBook& out) {
-  return store.update([&](const SeedBook& stored) -> std::string {
-    out = stored;
-    return "";
-  });
+std::string retained_warning(const Keys& keys) {
+  if (keys.retained().empty()) return "";
+  return "the encryption configuration no longer names \"" +
+         absl::StrJoin(keys.retained(), "\", \"") +
+         "\"; these prefixes stay encrypted until `identity` is listed first for them";
+}
+
+// A legacy keyring does not say what is encrypted, so the data are scanned unless the file is the
+// one that they were written with. Data that cannot be read are reported by the log's recovery.
+std::set<std::string> find_unlisted(const KeyRing& ring, const Keys& previous,
+                                    const SeedBook& keyring, SeedStore& store) {
+  if (keyring.epoch > 0 || keyring.seeds.empty() ||
+      std::ranges::any_of(store.peers(), &InstanceKeys::legacy))
+    return {};
+  absl::StatusOr<Keys> keys = open_keyring(ring, previous, keyring);
+  if (!keys.ok() || keys->settled()) return {};
+  Tally tally;
+  (void)store.count(std::make_shared<const Keys>(*std::move(keys)), ScanDepth::kWithLog, tally);
+  return tally.unlisted;
 }
 
 }  // namespace
@@ -45,9 +62,22 @@ std::shared_ptr<const Keys> Keeper::keys() const {
   return keys_;
 }
 
-std::string Keeper::complaint() const {
+std::shared_ptr<const KeyRing> Keeper::ring() const {
   base::Lock lock(mutex_);
-  return complaint_;
+  return ring_;
+}
+
+std::string Keeper::complaint() const {
+  return complaint_with(kms_.outage());
+}
+
+std::string Keeper::complaint_with(const std::string& outage) const {
+  base::Lock lock(mutex_);
+  std::string out = complaint_.empty() ? keys_->postponed() : complaint_;
+  for (const std::string& more : {outage, retained_warning(*keys_)}) {
+    if (out.find(more) == std::string::npos) out.append(out.empty() ? "" : "; ").append(more);
+  }
+  return out;
 }
 
 std::string Keeper::open(SeedStore& store) {
@@ -58,9 +88,10 @@ std::string Keeper::open(SeedStore& store) {
       Wiped text;
       wrong = read_text(parts_.files, options_.file, text);
       if (wrong.empty()) {
+        wrong = load(text.text, read_only() ? LoadMode::kRestore : LoadMode::kStart);
+        base::Lock lock(mutex_);
         if (seen_.empty()) log_configuration_warnings(text.text, parts_.logger);
         seen_ = hash(text.text);
-        wrong = load(text.text);
       }
     } while (!wrong.empty() && kms_.wait(wrong));
     warn_of_readers();
@@ -69,27 +100,27 @@ std::string Keeper::open(SeedStore& store) {
   return store.update([](const SeedBook& book) -> std::string {
     if (book.seeds.empty()) return "";
     return "the stored data are sealed: name the configuration that has the key " +
-           book.seeds.back().key + " with --encryption-config";
+           book.seeds.back().key() + " with --encryption-config";
   });
 }
 
 std::string Keeper::open_to_read(SeedStore& store) {
-  const std::string wrong = store.update([this](const SeedBook& book) {
-    return copy_.update([&](SeedBook& copy) -> std::string {
-      copy = book;
-      return "";
-    });
+  const absl::StatusOr<SeedBook> stored = store.read();
+  if (!stored.ok()) return base::error_text(stored.status());
+  (void)copy_.update([&](SeedBook& copy) -> std::string {
+    copy = *stored;
+    return "";
   });
-  return wrong.empty() ? open(copy_) : wrong;
+  return open(copy_);
 }
 
+// The keyring is read again, because another instance may have added or erased copies.
 std::string Keeper::share(std::shared_ptr<const Keys>& keys, SeedBook& book) {
   base::Lock change_lock(change_mutex_);
+  const absl::Status status = follow(ring());
   keys = this->keys();
-  std::string wrong = read(*store_, book);
-  forget_unused(*keys, book.seeds);
-  book.settled = keys->mark();
-  return wrong;
+  book = keys->portable_keyring();
+  return base::error_text(status);
 }
 
 std::string Keeper::hash(std::string_view text) const {
@@ -99,19 +130,26 @@ std::string Keeper::hash(std::string_view text) const {
   return {out.data(), out.size()};
 }
 
-// Seeds are stored before a value is sealed with one.
-std::string Keeper::load(std::string_view text) {
-  Configuration configuration;
-  std::string wrong = read_configuration(text, options_.storage_prefix, configuration);
-  if (!wrong.empty()) return wrong;
-  auto ring = std::make_shared<KeyRing>();
-  ring->keys = keys_of(configuration);
-  if (wrong = kms_.begin(configuration, ring->keys); !wrong.empty()) return wrong;
-  ring->configuration = std::move(configuration);
+std::string Keeper::parse(std::string_view text, KeyRing& out) const {
+  std::string error = read_configuration(text, options_.storage_prefix, out.configuration);
+  if (error.empty()) out.keys = keys_of(out.configuration);
+  return error;
+}
+
+std::string Keeper::load(std::string_view text, LoadMode mode) {
+  auto next = std::make_shared<KeyRing>();
+  std::string error = parse(text, *next);
+  if (error.empty()) error = kms_.begin(next->configuration, next->keys, mode);
+  if (!error.empty()) return error;
   base::Lock change_lock(change_mutex_);
-  wrong = bring_in(ring, false);
-  if (wrong.empty()) kms_.end(ring->configuration);
-  return wrong;
+  absl::Status status = mode == LoadMode::kRestore ? follow(next) : apply(next, {.new_file = true});
+  // A full disk or a read-only database must not stop a server that can read its data.
+  if (absl::IsUnavailable(status) && mode == LoadMode::kStart && follow(next).ok()) {
+    const std::shared_ptr<const Keys> stored = keys();
+    if (stored->follow_file() && stored->settled()) status = absl::OkStatus();
+  }
+  if (status.ok()) kms_.end(next->configuration);
+  return base::error_text(status);
 }
 
 int64_t Keeper::now_ms() const {
@@ -119,67 +157,138 @@ int64_t Keeper::now_ms() const {
   return std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
 }
 
-std::string Keeper::bring_in(std::shared_ptr<const KeyRing> ring, bool renewed) {
-  auto keys = std::make_shared<Keys>();
-  std::string settled;
-  store_->offer(ring->reads());
-  const auto lacks = [&](const Key& key) { return store_->lacks(key); };
-  std::string wrong = store_->update([&](SeedBook& book) {
-    settled = book.settled;
-    std::string refusal = renewed ? renew(*ring, now_ms(), lacks, book.seeds) : "";
-    return refusal.empty() ? assemble(*ring, now_ms(), lacks, book.seeds, *keys) : refusal;
+// Seeds are stored before a value is encrypted with one. Unavailable: the store failed.
+absl::Status Keeper::apply(const std::shared_ptr<const KeyRing>& next, ReconcileOptions options) {
+  const std::shared_ptr<const Keys> previous = keys();
+  options.now_ms = now_ms();
+  options.reencrypt = reencrypt_ || previous->found_plaintext();
+  absl::StatusOr<Keys> result = Keys();
+  const std::string error = store_->update([&](SeedBook& keyring) {
+    options.peers = store_->peers();
+    options.unlisted = find_unlisted(*next, *previous, keyring, *store_);
+    result = reconcile(*next, *previous, options, keyring);
+    store_->publish(next->summary());
+    return base::error_text(result.status());
   });
-  if (!wrong.empty()) {
-    if (ring_ != nullptr) store_->offer(ring_->reads());
-    return wrong;
+  if (!result.ok()) return result.status();
+  if (!error.empty()) {
+    stale_ = true;  // the write may have happened
+    return absl::UnavailableError(error);
   }
-  ring_ = std::move(ring);
+  install(next, *std::move(result));
+  if (options.reencrypt) {
+    KEELSON_LOG(parts_.logger, kWarn, "found plaintext in an encrypted resource; encrypting it");
+    reencrypt_ = false;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Keeper::follow(const std::shared_ptr<const KeyRing>& next) {
+  const std::shared_ptr<const Keys> previous = keys();
+  const absl::StatusOr<SeedBook> keyring = store_->read();
+  if (!keyring.ok()) return keyring.status();
+  absl::StatusOr<Keys> opened = open_keyring(*next, *previous, *keyring);
+  if (!opened.ok()) return opened.status();
+  // As in a database that was restored from a backup taken before encryption.
+  if (!opened->follow_file() && !opened->same_rules(*previous) && !read_only())
+    return absl::FailedPreconditionError("the stored keyring differs from the configuration");
+  install(next, *std::move(opened));
+  return absl::OkStatus();
+}
+
+void Keeper::install(std::shared_ptr<const KeyRing> next, Keys keys) {
   base::Lock lock(mutex_);
-  if (!keys->postponed().empty() && keys->postponed() != keys_->postponed())
-    KEELSON_LOG(parts_.logger, kWarn, keys->postponed());
-  keys_ = std::move(keys);
-  settled_ = std::move(settled);
-  pending_.set(keys_->mark() == settled_ ? 0 : 1);
-  return "";
+  if (!keys.postponed().empty() && keys.postponed() != keys_->postponed())
+    KEELSON_LOG(parts_.logger, kWarn, keys.postponed());
+  if (!keys.retained().empty() && keys.retained() != keys_->retained() && !read_only())
+    KEELSON_LOG(parts_.logger, kWarn, retained_warning(keys));
+  if (keys_->found_plaintext()) stale_ = reencrypt_ = true;
+  pending_.set(keys.settled() && keys.scrubbed() && keys.follow_file() ? 0 : 1);
+  ring_ = std::move(next);
+  keys_ = std::make_shared<const Keys>(std::move(keys));
 }
 
 std::string Keeper::refresh() {
+  if (!configured() || store_ == nullptr || read_only()) return "";
   base::Lock change_lock(change_mutex_);
-  return ring_ == nullptr ? "" : bring_in(ring_, false);
+  const absl::Status status = apply(ring(), {});
+  // What other instances write has to be read even if this one cannot update the keyring.
+  if (!status.ok()) follow(ring()).IgnoreError();
+  return base::error_text(status);
 }
 
 std::string Keeper::rotate() {
+  if (!configured()) return "the server has no --encryption-config";
   base::Lock change_lock(change_mutex_);
-  return ring_ == nullptr ? "the server has no --encryption-config" : bring_in(ring_, true);
-}
-
-std::string Keeper::survey(SeedBook& book, Tally& tally) {
-  (void)refresh();  // another process may have sealed with a seed that this one has not met yet
-  std::string wrong = read(*store_, book);
-  return wrong.empty() ? store_->count(keys(), tally) : wrong;
+  return base::error_text(apply(ring(), {.rotate = true}));
 }
 
 bool Keeper::due() const {
-  base::Lock lock(mutex_);
-  return keys_->mark() != settled_;
+  return !keys()->settled();
+}
+
+bool Keeper::amend(const Keys& keys, absl::FunctionRef<void(SeedBook&)> change) {
+  base::Lock change_lock(change_mutex_);
+  absl::StatusOr<Keys> result;
+  bool current = false;
+  const std::string error = store_->update([&](SeedBook& keyring) {
+    result = open_keyring(*ring(), *this->keys(), keyring);
+    current = result.ok() && result->same_rules(keys) && this->keys()->same_rules(keys);
+    if (current) {
+      change(keyring);
+      result = open_keyring(*ring(), *result, keyring);
+    }
+    return base::error_text(result.status());
+  });
+  if (!error.empty())
+    KEELSON_LOG(parts_.logger, kError, "failed to store which keys are in use", {"error", error});
+  if (!error.empty() || !current) {
+    stale_ = true;
+    return false;
+  }
+  install(ring(), *std::move(result));
+  return true;
 }
 
 void Keeper::settle(const Keys& keys) {
-  base::Lock change_lock(change_mutex_);
-  const std::string wrong = store_->update([&](SeedBook& book) -> std::string {
-    book.settled = keys.mark();
-    // Of newer keys the stored data know nothing yet.
-    if (this->keys()->mark() == keys.mark()) forget_unused(keys, book.seeds);
-    return "";
+  const bool stored = amend(keys, [&](SeedBook& keyring) {
+    keyring.settled = keys.mark();
+    for (WriteRule& rule : keyring.rules) rule.complete = rule.seed != SeedId();
+    // Re-encryption rewrites the store's files, which also removes what was erased before it began.
+    keyring.scrubbed = std::max(keyring.scrubbed, keys.keyring().erased);
+    const size_t retired = std::erase_if(keyring.seeds, [&](const WrappedSeed& seed) {
+      return !keys.secret(seed.id).empty() && !keys.writes_with(seed.id);
+    });
+    if (retired > 0 && keyring.epoch > 0) ++keyring.erased;
   });
-  if (!wrong.empty()) {
-    KEELSON_LOG(parts_.logger, kError, "failed to store which keys are in use", {"error", wrong});
-    return;
+  if (stored)
+    KEELSON_LOG(parts_.logger, kInfo, "all stored data are as the encryption configuration says");
+}
+
+void Keeper::note_scrubbed(const Keys& keys) {
+  (void)amend(keys, [&](SeedBook& keyring) {
+    keyring.scrubbed = std::max(keyring.scrubbed, keys.keyring().erased);
+  });
+}
+
+// Otherwise a name that was misspelt once would keep the store encrypted for ever.
+void Keeper::release_vacant_prefixes() {
+  const std::shared_ptr<const Keys> now = keys();
+  if (now->retained().empty()) occupied_.clear();
+  if (now->retained() == occupied_ || !now->postponed().empty()) return;
+  Tally tally;
+  if (!store_->count(now, ScanDepth::kWithLog, tally).empty()) return;
+  ReconcileOptions options;
+  occupied_.clear();
+  for (const std::string& prefix : now->retained()) {
+    if (tally.occupied.contains(prefix)) {
+      occupied_.push_back(prefix);
+    } else {
+      options.vacant.insert(prefix);
+    }
   }
-  KEELSON_LOG(parts_.logger, kInfo, "all stored data are as the encryption configuration says");
-  base::Lock lock(mutex_);
-  settled_ = keys.mark();
-  pending_.set(keys_->mark() == settled_ ? 0 : 1);
+  base::Lock change_lock(change_mutex_);
+  if (!options.vacant.empty()) apply(ring(), std::move(options)).IgnoreError();  // look() retries
 }
 
 void Keeper::warn_of_readers() {
@@ -197,11 +306,16 @@ void Keeper::look() {
   std::string wrong = read_text(parts_.files, options_.file, text);
   if (wrong.empty()) {
     std::string now = hash(text.text);
+    base::Lock seen_lock(mutex_);
     const bool changed = now != seen_;
+    seen_lock.unlock();
     if (changed) log_configuration_warnings(text.text, parts_.logger);
-    if (changed || again) {
-      fault_ = load(text.text);
+    // A file may have been refused for the state of the store, which has changed now.
+    if (changed || again || (!fault_.empty() && stale_)) {
+      fault_ = load(text.text, LoadMode::kReload);
+      seen_lock.lock();
       seen_ = std::move(now);
+      seen_lock.unlock();
       if (fault_.empty() && changed) {
         KEELSON_LOG(parts_.logger, kInfo, "the encryption configuration has changed",
                     {"path", options_.file});
@@ -209,12 +323,13 @@ void Keeper::look() {
       }
     }
     wrong = fault_;
-    if (stale_.exchange(false) || !keys()->postponed().empty()) {
-      const std::string stays = refresh();
-      if (!stays.empty()) stale_ = true;  // a KMS plugin may be away
-      if (wrong.empty()) wrong = stays;
-    }
   }
+  if (stale_.exchange(false) || !keys()->postponed().empty() || keys()->found_plaintext()) {
+    const std::string stays = refresh();
+    if (!stays.empty()) stale_ = true;  // a KMS plugin may be away
+    if (wrong.empty()) wrong = stays;
+  }
+  if (wrong.empty()) release_vacant_prefixes();
   refused_.set(wrong.empty() ? 0 : 1);
   base::Lock lock(mutex_);
   if (!wrong.empty() && wrong != complaint_) {
@@ -222,7 +337,7 @@ void Keeper::look() {
                 "the encryption configuration is at fault; the one before stays in force",
                 {"path", options_.file}, {"error", wrong});
   }
-  complaint_ = wrong.empty() ? keys_->postponed() : wrong;
+  complaint_ = wrong;
 }
 
 void Keeper::start(base::Threads& threads) {

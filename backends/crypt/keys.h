@@ -1,27 +1,62 @@
 // The keys in force: which seed protects which values, and every seed that opens one.
 //
-// Each writing key-encryption key of the configuration has a seed of its own, the newest that it
-// has wrapped. When another key comes to write in its place it wraps the seeds anew: the old one is
-// not needed for reading any more then, and no value is written again. Values get another seed when
-// somebody asks for it, see renew().
+// A snapshot of the keyring (keyring.h) with its seeds decrypted. reconcile.h creates it.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
 #include "backends/crypt/configuration.h"
 #include "backends/crypt/envelope.h"
 #include "backends/crypt/key.h"
 
 namespace keelson::crypt {
 
-// Immutable, thread-safe. Whoever writes several values that belong together holds on to one.
+using OpenSeeds = absl::flat_hash_map<SeedId, Secret>;
+
+// Thread-safe, and immutable except for found_plaintext(). Whoever writes several values that
+// belong together holds on to one.
 class Keys {
  public:
+  // Encrypts nothing and opens nothing.
+  Keys() = default;
+  // `rules` are those of `keyring`, or derived from `ring` if that is a legacy keyring.
+  Keys(const KeyRing& ring, SeedBook keyring, std::vector<WriteRule> rules, OpenSeeds seeds,
+       std::string postponed);
+
+  const SeedBook& keyring() const { return keyring_; }
+  // The keyring without the seeds that no rule uses: what a file written with these keys needs.
+  SeedBook portable_keyring() const;
+  // Whether both write alike, and the rules were never different in between.
+  bool same_rules(const Keys& other) const {
+    return mark_ == other.mark_ && keyring_.epoch == other.keyring_.epoch;
+  }
+  // Whether re-encryption has finished, and whether erased copies have left the store's files.
+  bool settled() const;
+  bool scrubbed() const { return keyring_.scrubbed >= keyring_.erased; }
+  // Whether each prefix of the file is written as the file says, encrypted or in plaintext.
+  bool follow_file() const { return follow_file_; }
+  // Prefixes that stay encrypted although the file no longer names them.
+  const std::vector<std::string>& retained() const { return retained_; }
+  // Empty if the keyring has no such seed.
+  Secret secret(SeedId id) const;
+  // nullptr if no prefix matches.
+  const WriteRule* rule(std::string_view key) const;
+
+  // An error if a stored plaintext value of `key` must not be served: its prefix has been encrypted
+  // completely, and the file does not list `identity` for it.
+  absl::Status check_plaintext(std::string_view key) const;
+  // The same for data that are being loaded. What `identity` lets through sets found_plaintext(),
+  // and the Keeper then has it encrypted.
+  absl::Status admit_plaintext(std::string_view key) const;
+  absl::Status admit_plain_command(std::string_view command) const;
+  bool found_plaintext() const { return *found_plaintext_; }
+
   // Whether anything new is sealed.
   bool protect() const { return !mark_.empty(); }
   // Names what is sealed with which seed; "" where nothing is.
@@ -49,40 +84,15 @@ class Keys {
   static std::string why_not(Opened result, std::string_view sealed);
 
  private:
-  friend class Assembly;
-  friend void forget_unused(const Keys& keys, std::vector<WrappedSeed>& seeds);
-  Configuration configuration_;
-  std::vector<SeedId> writers_;  // of each protection
+  SeedBook keyring_;
+  std::vector<WriteRule> rules_;
+  Configuration configuration_;  // an index of rules_: one protection for each, no providers
+  Configuration file_;
+  std::vector<std::string> retained_;
+  bool follow_file_ = true;
   std::string mark_, postponed_;
-  absl::flat_hash_map<SeedId, Secret> seeds_;
+  OpenSeeds seeds_;
+  std::shared_ptr<std::atomic<bool>> found_plaintext_ = std::make_shared<std::atomic<bool>>(false);
 };
-
-// The keys of each provider, in the places of Configuration::providers; none for identity. The
-// first one writes.
-using KeysOfProviders = std::vector<std::vector<std::shared_ptr<Key>>>;
-
-// What an operator has configured, with the keys at hand.
-struct KeyRing {
-  Configuration configuration;
-  KeysOfProviders keys;
-
-  // Key::reads() of all of them.
-  std::vector<std::string> reads() const;
-};
-
-// The name of a process that shares the store and cannot use this key yet; "" if all can.
-using LacksFn = absl::FunctionRef<std::string(const Key& key)>;
-
-// Opens the `seeds` that the store has, makes those that it lacks, and wraps anew what is wrapped
-// by a key that writes no more. Where `seeds` differ afterwards they are to be stored, durably,
-// before `out` is used. A key that somebody lacks waits, see Keys::postponed(). "" or a sentence: a
-// key that is not in the configuration, or does not open its seed.
-std::string assemble(const KeyRing& ring, int64_t now_ms, LacksFn lacks,
-                     std::vector<WrappedSeed>& seeds, Keys& out);
-// Adds a new seed for every key that writes, which assemble() then takes. "" or a sentence.
-std::string renew(const KeyRing& ring, int64_t now_ms, LacksFn lacks,
-                  std::vector<WrappedSeed>& seeds);
-// Takes those of `seeds` away that `keys` open and do not write with: nothing stored is sealed so.
-void forget_unused(const Keys& keys, std::vector<WrappedSeed>& seeds);
 
 }  // namespace keelson::crypt

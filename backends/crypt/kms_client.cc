@@ -2,6 +2,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/grpc_code.h"
+#include "api/base/wire.h"
 
 namespace keelson::crypt {
 namespace {
@@ -17,6 +18,16 @@ bool passes(const KmsEnd& end) {
   using base::grpc::Code;
   return end.kind == KmsEnd::Kind::kLost || end.code == Code::kUnavailable ||
          end.code == Code::kDeadlineExceeded;
+}
+
+bool reports_unhealthy(std::string_view status) {
+  constexpr uint32_t kHealthz = 2;
+  std::string_view healthz;
+  base::wire::Reader reader(status);
+  while (reader.next()) {
+    if (reader.field() == kHealthz) healthz = reader.bytes();
+  }
+  return reader.ok() && healthz != "ok";
 }
 
 }  // namespace
@@ -35,9 +46,14 @@ KmsFault KmsClient::call(const char* method, const std::string& request,
 KmsFault KmsClient::status(std::string& key_id) const {
   std::string answer;
   KmsFault fault = call("Status", "", answer);
+  fault.unhealthy = !fault.ok();
   if (!fault.ok()) return fault;
   const std::string why = read_status(answer, key_id);
-  return why.empty() ? KmsFault() : wrong("Status", why);
+  if (why.empty()) return fault;
+  key_id.clear();
+  fault = wrong("Status", why);
+  fault.unhealthy = reports_unhealthy(answer);
+  return fault;
 }
 
 KmsFault KmsClient::encrypt(std::string_view plain, KmsSealed& out) const {

@@ -16,6 +16,7 @@ struct KmsFault {
   // Nobody listens, nothing came in time, or the plugin says that this will pass: it may be on its
   // way up. Else it has answered, and asking again would change nothing.
   bool away = false;
+  bool unhealthy = false;  // Status failed, or says that the plugin is not healthy
   bool ok() const { return text.empty(); }
 };
 

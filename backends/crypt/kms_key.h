@@ -5,46 +5,39 @@
 #include <string>
 #include <string_view>
 
-#include "absl/container/flat_hash_map.h"
 #include "api/base/mutex.h"
 #include "backends/crypt/key.h"
 #include "backends/crypt/kms_client.h"
 
 namespace keelson::crypt {
 
-// What the plugins' keys share while a configuration is loaded, and as long as it is in force.
-// Thread-safe.
-//
-// Seeds that are open stay so, with the next load too: no plugin is asked for what is known, and a
-// key that it has lost meanwhile can still be exchanged for another.
+// Records how plugins failed while a configuration was loaded. Thread-safe.
 class KmsLoad {
  public:
   enum class Trouble : uint8_t {
     kNone,
-    kAway,  // a plugin is not there: worth another try
+    kAway,  // a plugin is absent or unhealthy: worth another try
     kAnswered,
   };
 
-  // With the seeds of the load before, if there was one.
-  explicit KmsLoad(const KmsLoad* before);
-
-  // Empty: it is not open.
-  Secret find(SeedId id);
-  void keep(SeedId id, const Secret& seed);
   // Notes a fault and gives its text.
   std::string note(const KmsFault& fault);
   Trouble trouble() const;
 
  private:
-  using Seeds = absl::flat_hash_map<SeedId, Secret>;
-  Seeds before_;
   mutable base::Mutex mutex_;
-  Seeds open_ ABSL_GUARDED_BY(mutex_);
   Trouble trouble_ ABSL_GUARDED_BY(mutex_) = Trouble::kNone;
 };
 
-// `key_id` is what its Status says; "" for a plugin that only opens what it has wrapped before.
+enum class KmsRole : uint8_t {
+  kFirst,      // the first provider of something: not used before its Status has been good
+  kSecondary,  // Status is requested only to explain a failure, or to confirm a key ID
+  kRestore,    // nothing but Decrypt is called
+};
+
+// `key_id` is what its Status said; "" if that is not known.
 std::shared_ptr<Key> make_kms_key(KmsClient client, std::string key_id,
-                                  std::shared_ptr<KmsLoad> load);
+                                  std::shared_ptr<KmsLoad> load,
+                                  KmsRole role = KmsRole::kSecondary);
 
 }  // namespace keelson::crypt

@@ -15,6 +15,10 @@ bool writes(const Configuration& configuration, size_t place) {
                      [&](const Protection& each) { return each.providers.front() == place; });
 }
 
+KmsRole role_of(const Configuration& configuration, size_t place) {
+  return writes(configuration, place) ? KmsRole::kFirst : KmsRole::kSecondary;
+}
+
 }  // namespace
 
 KmsWatch::KmsWatch(KmsLine* line, base::Duration pause, base::Clock& clock, base::Logger& logger,
@@ -26,8 +30,9 @@ KmsWatch::KmsWatch(KmsLine* line, base::Duration pause, base::Clock& clock, base
       failing_(metrics.gauge("keelson_encryption_kms_failing",
                              "KMS plugins that encrypt and whose last Status was not good.")) {}
 
-std::string KmsWatch::begin(const Configuration& configuration, KeysOfProviders& out) {
-  load_ = std::make_shared<KmsLoad>(opened_.get());
+std::string KmsWatch::begin(const Configuration& configuration, KeysOfProviders& out,
+                            LoadMode mode) {
+  load_ = std::make_shared<KmsLoad>();
   loading_.clear();
   tried_ = clock_.now();
   for (size_t place = 0; place < configuration.providers.size(); ++place) {
@@ -36,24 +41,59 @@ std::string KmsWatch::begin(const Configuration& configuration, KeysOfProviders&
     if (line_ == nullptr) return "this process cannot call the KMS plugin " + provider.name;
     const KmsClient client(provider, *line_);
     std::string key_id;
-    if (writes(configuration, place)) {
+    const KmsRole role =
+        mode == LoadMode::kRestore ? KmsRole::kRestore : role_of(configuration, place);
+    if (role == KmsRole::kFirst) {
       const KmsFault fault = client.status(key_id);
-      if (!fault.ok()) return load_->note(fault);
+      if (!fault.ok() && (mode == LoadMode::kReload || !fault.unhealthy)) return load_->note(fault);
       const base::MonotonicTime now = clock_.now();
-      loading_.push_back({client, place, key_id, now, now + kWhenGood});
+      const base::MonotonicTime next = now + (fault.ok() ? kWhenGood : pause_);
+      loading_.push_back({client, place, key_id, now, next, false, false, fault.text});
     }
-    out[place] = {make_kms_key(client, std::move(key_id), load_)};
+    out[place] = {make_kms_key(client, std::move(key_id), load_, role)};
+  }
+  return "";
+}
+
+std::string KmsWatch::make_unwatched_keys(KeyRing& ring) const {
+  for (size_t place = 0; place < ring.keys.size(); ++place) {
+    const Provider& provider = ring.configuration.providers[place];
+    if (provider.kind != ProviderKind::kKms) continue;
+    if (line_ == nullptr) return "this process cannot call the KMS plugin " + provider.name;
+    ring.keys[place] = {make_kms_key(KmsClient(provider, *line_), "", std::make_shared<KmsLoad>(),
+                                     role_of(ring.configuration, place))};
+  }
+  return "";
+}
+
+std::string KmsWatch::outage() const {
+  base::Lock lock(mutex_);
+  for (const Writer& writer : writers_) {
+    if (!writer.error.empty()) return writer.error;
+  }
+  return "";
+}
+
+std::string KmsWatch::probe() const {
+  base::Lock lock(mutex_);
+  const std::vector<Writer> writers = writers_;
+  lock.unlock();
+  for (const Writer& writer : writers) {
+    std::string key_id;
+    if (const KmsFault fault = writer.client.status(key_id); !fault.ok()) return fault.text;
   }
   return "";
 }
 
 void KmsWatch::end(const Configuration& configuration) {
-  opened_ = std::exchange(load_, nullptr);
+  load_.reset();
   base::Lock lock(mutex_);
   for (const Writer& now : loading_) {
     for (const Writer& before : writers_) {
       const std::string& name = now.client.plugin().name;
-      if (before.client.plugin().name != name || before.key_id == now.key_id) continue;
+      if (before.client.plugin().name != name || before.key_id == now.key_id ||
+          before.key_id.empty())
+        continue;
       KEELSON_LOG(logger_, kInfo, "a KMS plugin has another key, which wraps the seeds now",
                   {"plugin", name}, {"key", now.key_id});
     }
@@ -67,7 +107,7 @@ void KmsWatch::put_in_force(std::vector<Writer> writers) {
   int64_t until = kEver, failing = 0;
   for (const Writer& writer : writers_) {
     until = std::min(until, (writer.good + kKmsGrace).since_start.count());
-    failing += writer.failing ? 1 : 0;
+    failing += writer.error.empty() ? 0 : 1;
   }
   good_until_ = until;
   failing_.set(failing);
@@ -110,6 +150,7 @@ bool KmsWatch::look() {
 void KmsWatch::note(Writer& writer, const KmsFault& fault) {
   const base::MonotonicTime now = clock_.now();
   const std::string& name = writer.client.plugin().name;
+  writer.error = fault.text;
   if (fault.ok()) {
     if (writer.failing) {
       KEELSON_LOG(logger_, kInfo, "a KMS plugin is well again", {"plugin", name});

@@ -25,7 +25,14 @@ namespace keelson::crypt {
 
 inline constexpr base::Duration kKmsGrace = std::chrono::minutes(3);
 
-// refusal() and shut() are for any thread, the rest is for whoever loads keys, one at a time.
+enum class LoadMode : uint8_t {
+  kStart,    // an unhealthy plugin fails the load only if a seed needs it
+  kReload,   // an unhealthy first provider fails the load
+  kRestore,  // a stopped store or a snapshot is read: Decrypt only
+};
+
+// The const methods but rest(), and shut(), are for any thread, the rest is for whoever loads keys,
+// one at a time.
 class KmsWatch {
  public:
   // `line` may be null: no plugin can be called. `pause` lies between two looks for a plugin that
@@ -35,12 +42,14 @@ class KmsWatch {
 
   // Begins a load: puts the plugins' keys into their places of `out`, which has one for each
   // provider. Those that would wrap seeds are asked for their Status. "" or why there is none.
-  std::string begin(const Configuration& configuration, KeysOfProviders& out);
+  std::string begin(const Configuration& configuration, KeysOfProviders& out, LoadMode mode);
+  // Adds the plugins' keys to `ring` as a start would, without affecting the watch. "" or an error.
+  std::string make_unwatched_keys(KeyRing& ring) const;
   // The load has succeeded: `configuration` is in force.
   void end(const Configuration& configuration);
 
   // At a start, when a load has failed with `wrong`: waits, and says that it is worth another try.
-  // False at once when a plugin has answered, and after shut().
+  // False at once unless a plugin is absent or unhealthy, and after shut().
   bool wait(const std::string& wrong);
 
   // Asks the plugins whose time has come. True: the keys are to be loaded again, since a plugin has
@@ -53,6 +62,11 @@ class KmsWatch {
   // where no plugin stands for anything, and a look at the clock while all are well.
   std::string refusal(std::string_view key) const;
 
+  // The error of a first provider whose last Status was bad; "" if there is none.
+  std::string outage() const;
+  // The same, by calling Status now.
+  std::string probe() const;
+
   // Ends calls and waits under way, and lets later ones fail.
   void shut();
 
@@ -64,6 +78,7 @@ class KmsWatch {
     std::string key_id;                    // what its seeds are wrapped with
     base::MonotonicTime good, next;        // its last good Status; when it is asked again
     bool failing = false, lapsed = false;  // as the log has it
+    std::string error = {};                // of its last Status
   };
   void note(Writer& writer, const KmsFault& fault);
   void put_in_force(std::vector<Writer> writers) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -77,7 +92,6 @@ class KmsWatch {
   base::Logger& logger_;
   base::Gauge& failing_;
 
-  std::shared_ptr<KmsLoad> opened_;  // of the load in force
   // Of the load under way, or the last one if that has failed.
   std::shared_ptr<KmsLoad> load_;
   std::vector<Writer> loading_;

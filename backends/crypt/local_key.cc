@@ -27,10 +27,10 @@ class LocalKey final : public Key {
   std::string id() const override { return id_; }
   bool knows(std::string_view id) const override { return id == id_; }
 
-  std::string wrap(const Secret& seed, WrappedSeed& out) override {
+  std::string wrap(SeedId number, const Secret& seed, WrappedCopy& out) override {
     Wiped plain;
     plain.text.resize(kNumber);
-    base::store_be64(plain.text.data(), out.id.value());
+    base::store_be64(plain.text.data(), number.value());
     plain.text += seed.view();
     out.key = id_;
     out.bytes.clear();
@@ -42,11 +42,11 @@ class LocalKey final : public Key {
     return "";
   }
 
-  std::string unwrap(const WrappedSeed& wrapped, Secret& seed) override {
+  std::string unwrap(SeedId number, const WrappedCopy& wrapped, Secret& seed) override {
     Wiped plain;
     if (!open(wrapped.bytes, plain.text) || plain.text.size() <= kNumber ||
-        base::load_be64(plain.text.data()) != wrapped.id.value())
-      return "the key " + id_ + " does not open the seed " + std::to_string(wrapped.id.value());
+        base::load_be64(plain.text.data()) != number.value())
+      return "the key " + id_ + " does not open the seed " + std::to_string(number.value());
     seed = Secret(std::string_view(plain.text).substr(kNumber));
     return "";
   }

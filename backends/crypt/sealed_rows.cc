@@ -2,6 +2,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/etcd_version.h"
+#include "api/base/status.h"
 #include "api/base/wire.h"
 
 namespace keelson::crypt {
@@ -70,9 +71,17 @@ backends::RowVisitor SealingSource::sealing(const backends::RowVisitor& visit) c
 void SealingSource::rows(Bucket bucket, const backends::RowVisitor& visit) const {
   if (bucket == Bucket::kKey) return source_.rows(bucket, sealing(visit));
   if (bucket != Bucket::kMeta || !keys_->protect()) return source_.rows(bucket, visit);
+  bool given = false, wanted = true;  // rows ascend by key
   source_.rows(bucket, [&](std::string_view key, std::string_view value) {
-    return visit(key, key == kVersionRow ? kSealedStorage : value);
+    if (!given && key >= kSeedsRow) {
+      given = true;
+      wanted = visit(kSeedsRow, keyring_);
+    }
+    if (wanted && key != kSeedsRow)
+      wanted = visit(key, key == kVersionRow ? kSealedStorage : value);
+    return wanted;
   });
+  if (!given && wanted) visit(kSeedsRow, keyring_);
 }
 
 void SealingSource::key_rows_after(Revision after, const backends::RowVisitor& visit) const {
@@ -80,21 +89,29 @@ void SealingSource::key_rows_after(Revision after, const backends::RowVisitor& v
 }
 
 void OpeningReader::rows(Bucket bucket, const backends::RowVisitor& visit) {
-  if (bucket == Bucket::kKey) counted_.clear();
   reader_.rows(bucket, [&](std::string_view key, std::string_view value) {
     if (bucket == Bucket::kMeta && key == kVersionRow && value == kSealedStorage)
       return visit(key, base::kStorageVersion);
+    if (bucket == Bucket::kMeta && key == kSeedsRow) return true;
     if (bucket != Bucket::kKey) return visit(key, value);
     Parts parts;
     if (key.size() < kRowKey || !part(value, kSealedField, parts) || !parts.found) {
-      if (Parts plain; part(value, kValueField, plain) && plain.found) {
-        ++counted_[SeedId()].values;
-        counted_[SeedId()].bytes += static_cast<int64_t>(plain.field.size());
-      }
-      return visit(key, value);
+      return admit_row(value) && visit(key, value);
     }
     return open_row(key, parts, opened_) && visit(key, opened_);
   });
+}
+
+bool OpeningReader::admit_row(std::string_view message) {
+  Parts plain;
+  if (!part(message, kValueField, plain) || !plain.found) return true;
+  if (tally_ != nullptr) {
+    tally_->add_row(*keys_, plain.key, SeedId(), plain.field.size());
+    return true;
+  }
+  const absl::Status status = keys_->admit_plaintext(plain.key);
+  if (!status.ok()) wrong_ = base::error_text(status);
+  return status.ok();
 }
 
 bool OpeningReader::open_row(std::string_view row, const Parts& parts, std::string& out) {
@@ -105,9 +122,7 @@ bool OpeningReader::open_row(std::string_view row, const Parts& parts, std::stri
              std::to_string(base::load_be64(row.data()));
     return false;
   }
-  Sealed& count = counted_[seed_of(parts.field)];
-  ++count.values;
-  count.bytes += static_cast<int64_t>(value.size());
+  if (tally_ != nullptr) tally_->add_row(*keys_, parts.key, seed_of(parts.field), value.size());
   out.assign(parts.before);
   wire::append_message(out, kValueField, value);
   out.append(parts.behind);

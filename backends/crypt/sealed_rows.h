@@ -3,7 +3,8 @@
 //
 // A row of the bucket `key` is etcd's mvccpb.KeyValue. Of one that is protected the value, field 5,
 // has given its place to field 20001, which holds the envelope. While anything may be sealed the
-// bucket `meta` says that the storage version is 99.0.0, which no etcd reads.
+// bucket `meta` says that the storage version is 99.0.0, which no etcd reads, and has the wrapped
+// seeds of the file's values, so that a copy of the file can be restored with the configuration.
 #pragma once
 
 #include <memory>
@@ -17,12 +18,18 @@ namespace keelson::crypt {
 
 // In place of etcd's storage version.
 inline constexpr std::string_view kSealedStorage = "99.0.0";
+// A row of the bucket `meta`: an encoded keyring.
+inline constexpr std::string_view kSeedsRow = "keelsonSeeds";
 
 // `source` outlives it.
 class SealingSource final : public backends::CheckpointSource {
  public:
   SealingSource(const backends::CheckpointSource& source, std::shared_ptr<const Keys> keys)
-      : source_(source), keys_(std::move(keys)) {}
+      : source_(source), keys_(std::move(keys)), keyring_(encode(keys_->portable_keyring())) {}
+  // REQUIRES: `keyring` has the seeds that `keys` write with.
+  SealingSource(const backends::CheckpointSource& source, std::shared_ptr<const Keys> keys,
+                const SeedBook& keyring)
+      : source_(source), keys_(std::move(keys)), keyring_(encode(keyring)) {}
 
   Index index() const override { return source_.index(); }
   Term term() const override { return source_.term(); }
@@ -36,6 +43,7 @@ class SealingSource final : public backends::CheckpointSource {
 
   const backends::CheckpointSource& source_;
   const std::shared_ptr<const Keys> keys_;
+  const std::string keyring_;
 };
 
 struct Parts;  // of a row, in sealed_rows.cc
@@ -48,18 +56,20 @@ class OpeningReader final : public backends::CheckpointReader {
 
   Index index() const override { return reader_.index(); }
   Term term() const override { return reader_.term(); }
-  // A value that does not open ends the walk, and failure() says why.
+  // A value that does not open, or plaintext that Keys does not admit, ends the walk, and failure()
+  // says why.
   void rows(backends::Bucket bucket, const backends::RowVisitor& visit) override;
   std::string failure() const override { return wrong_.empty() ? reader_.failure() : wrong_; }
-  // What the bucket `key` had, once it was walked.
-  const SealedBySeed& counted() const { return counted_; }
+  // Counts the bucket `key` instead of rejecting plaintext in it. `tally` outlives the reader.
+  void count_into(Tally* tally) { tally_ = tally; }
 
  private:
+  bool admit_row(std::string_view message);
   bool open_row(std::string_view row, const Parts& parts, std::string& out);
 
   backends::CheckpointReader& reader_;
   const std::shared_ptr<const Keys> keys_;
-  SealedBySeed counted_;
+  Tally* tally_ = nullptr;
   std::string opened_;
   std::string wrong_;
 };

@@ -3,22 +3,6 @@
 namespace keelson::crypt {
 
 using backends::Bucket;
-using backends::RowVisitor;
-
-// Rows come ascending by key.
-void SealedSnapshot::rows(Bucket bucket, const RowVisitor& visit) const {
-  if (bucket != Bucket::kMeta) return sealing_.rows(bucket, visit);
-  bool given = false, wanted = true;
-  sealing_.rows(bucket, [&](std::string_view key, std::string_view value) {
-    if (!given && key > kSeedsRow) {
-      given = true;
-      wanted = visit(kSeedsRow, seeds_);
-    }
-    wanted = wanted && visit(key, value);
-    return wanted;
-  });
-  if (!given && wanted) visit(kSeedsRow, seeds_);
-}
 
 std::string read_seeds(backends::CheckpointReader& rows, SeedBook& out) {
   bool found = false, good = false;

@@ -7,19 +7,13 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
 #include "api/base/file.h"
 #include "api/base/mutex.h"
 #include "backends/crypt/keys.h"
 #include "backends/crypt/tally.h"
 
 namespace keelson::crypt {
-
-struct SeedBook {
-  std::vector<WrappedSeed> seeds;
-  // Keys::mark() of those that all stored data conform to; "": nothing is sealed.
-  std::string settled;
-  friend bool operator==(const SeedBook&, const SeedBook&) = default;
-};
 
 // Thread-safe. Answers are "" or a sentence for the operator.
 class SeedStore {
@@ -31,18 +25,20 @@ class SeedStore {
   // called again with a newer book; the last call counts.
   virtual std::string update(absl::FunctionRef<std::string(SeedBook& book)> change) = 0;
 
-  // Reads and opens every value of the last checkpoint. One that does not open is an error.
-  virtual std::string count(std::shared_ptr<const Keys> keys, Tally& out) {
+  // The keyring as it is stored. Writes nothing.
+  virtual absl::StatusOr<SeedBook> read() = 0;
+
+  // Reads and decrypts the stored data. A value that cannot be decrypted is an error.
+  virtual std::string count(std::shared_ptr<const Keys> keys, ScanDepth, Tally& out) {
     (void)keys;
     out = {};
     return "";
   }
 
-  // Of a store that processes share. What this one reads, KeyRing::reads(), as the others are told
-  // by update() from now on.
-  virtual void offer(std::vector<std::string>) {}
-  // The name of another live process that cannot use the key; "" if all can. Within update() only.
-  virtual std::string lacks(const Key&) { return ""; }
+  // For a shared store, and only within update(): the other live instances, and what they learn
+  // about this one if the update succeeds.
+  virtual std::vector<InstanceKeys> peers() const { return {}; }
+  virtual void publish(const InstanceKeys&) {}
 };
 
 // In memory alone: for who reads what a store has sealed, and leaves the store as it is.
@@ -50,6 +46,7 @@ class SeedCopy final : public SeedStore {
  public:
   explicit SeedCopy(SeedBook book = {}) : book_(std::move(book)) {}
   std::string update(absl::FunctionRef<std::string(SeedBook& book)> change) override;
+  absl::StatusOr<SeedBook> read() override;
 
  private:
   base::Mutex mutex_;
@@ -61,18 +58,18 @@ class SeedFile : public SeedStore {
  public:
   SeedFile(base::FileSystem& files, std::string path) : files_(files), path_(std::move(path)) {}
   std::string update(absl::FunctionRef<std::string(SeedBook& book)> change) override;
+  absl::StatusOr<SeedBook> read() override;
 
  private:
-  std::string read(SeedBook& out);
+  // The keyring while the file does not exist. The first update() stores it.
+  virtual std::string read_initial(SeedBook&) { return ""; }
+  std::string load(SeedBook& out);
   std::string write(const SeedBook& book);
 
   base::FileSystem& files_;
   const std::string path_;
   base::Mutex mutex_;
+  bool unsynced_ = false;  // the file was replaced, but perhaps not durably
 };
-
-// Its text: JSON. False on anything else. Any bytes are safe. Pure.
-std::string encode(const SeedBook& book);
-bool decode(std::string_view text, SeedBook& out);
 
 }  // namespace keelson::crypt

@@ -47,7 +47,7 @@ NativeLog::NativeLog(NativeOptions options, NativeParts parts)
       parts_(parts),
       metrics_(parts.metrics),
       directory_(options_, parts_),
-      sealing_(parts.keeper, parts.files, directory_.seeds(), directory_.database()),
+      sealing_(parts.keeper, parts.files, directory_),
       arrivals_({parts_, directory_, sealing_,
                  [this] { inbox_.run([this] { node_->no_space_for_snapshot(); }); }},
                 inbox_,

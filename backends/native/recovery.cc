@@ -191,7 +191,7 @@ std::string install(CheckpointFile& checkpoint, const Sealing& sealing,
                     backends::LogListener& listener, LogMembers& members) {
   if (std::string wrong = members.load(checkpoint); !wrong.empty()) return wrong;
   crypt::OpeningReader opening(checkpoint, sealing.keys());
-  const bool sealed = checkpoint.sealed();
+  const bool sealed = checkpoint.sealed() || sealing.keys()->protect();
   listener.on_install(sealed ? static_cast<backends::CheckpointReader&>(opening) : checkpoint,
                       false);
   return checkpoint.damage().empty() ? opening.failure() : checkpoint.damage();
@@ -233,6 +233,7 @@ std::string Recovery::read_some(size_t begin, size_t end, std::vector<core::Entr
   std::string wrong, opened;
   const auto take = [&](const wal::EntryPlace& place, std::string_view stored) {
     if (place.sealed && wrong.empty()) wrong = sealing_.open(place, stored, opened);
+    if (!place.sealed && wrong.empty()) wrong = sealing_.admit(place, stored);
     const std::string_view plain = place.sealed ? std::string_view(opened) : stored;
     const size_t at = data->size();
     data->append(plain);

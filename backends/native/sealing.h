@@ -14,29 +14,37 @@
 
 #include "backends/crypt/keeper.h"
 #include "backends/crypt/seed_store.h"
+#include "backends/native/directory.h"
 #include "raft/core/types.h"
 #include "raft/wal/recovery.h"
 
 namespace keelson::native {
 
-// The seeds, and the database file that they protect.
+// The keyring, and the files that it protects. `directory` outlives it; only its paths are used.
 class Seeds final : public crypt::SeedFile {
  public:
-  Seeds(base::FileSystem& files, std::string seed_file, std::string database)
-      : SeedFile(files, std::move(seed_file)), files_(files), database_(std::move(database)) {}
-  std::string count(std::shared_ptr<const crypt::Keys> keys, crypt::Tally& out) override;
+  Seeds(base::FileSystem& files, const Directory& directory)
+      : SeedFile(files, directory.seeds()), files_(files), directory_(directory) {}
+  std::string count(std::shared_ptr<const crypt::Keys> keys, crypt::ScanDepth depth,
+                    crypt::Tally& out) override;
+  // Removes the copies of torn segments, which re-encryption does not reach.
+  base::IoError remove_broken_segments();
 
  private:
+  std::string read_initial(crypt::SeedBook& out) override;
+  std::string count_rows(const std::shared_ptr<const crypt::Keys>& keys, Index& index,
+                         crypt::Tally& out);
+  std::string count_entries(const crypt::Keys& keys, Index after, crypt::Tally& out);
+
   base::FileSystem& files_;
-  const std::string database_;
+  const Directory& directory_;
 };
 
 class Sealing {
  public:
   // `keeper` may be null: nothing is sealed then, and nothing opened.
-  Sealing(crypt::Keeper* keeper, base::FileSystem& files, std::string seed_file,
-          std::string database)
-      : keeper_(keeper), seeds_(files, std::move(seed_file), std::move(database)) {}
+  Sealing(crypt::Keeper* keeper, base::FileSystem& files, const Directory& directory)
+      : keeper_(keeper), seeds_(files, directory) {}
 
   // On the starting thread, before anything is read. "" or a sentence. `only_read`: the file of
   // the seeds stays as it is.
@@ -48,6 +56,8 @@ class Sealing {
   void seal(std::span<core::Entry> entries);
   // The data of a sealed entry as they were. "" or a sentence.
   std::string open(const wal::EntryPlace& place, std::string_view sealed, std::string& out) const;
+  // For an entry that is stored in plaintext: "" or why it must not be replayed.
+  std::string admit(const wal::EntryPlace& place, std::string_view data) const;
 
   // What the checkpoint thread has to do next, so that all that is stored conforms to the keys.
   enum class Step : uint8_t { kNone, kEndSegment, kCheckpoint, kWait };
@@ -62,11 +72,14 @@ class Sealing {
   bool possible() const { return keeper_ != nullptr && keeper_->configured(); }
 
  private:
+  Step scrub();
+
   crypt::Keeper* const keeper_;
   Seeds seeds_;
   std::string sealed_;  // the log thread's
   // The checkpoint thread's: what is being conformed to.
   std::shared_ptr<const crypt::Keys> target_;
+  std::shared_ptr<const crypt::Keys> scrubbing_;  // the keys when scrub() asked for a checkpoint
   bool saved_ = false;
   std::atomic<bool> under_way_{false};
   std::atomic<uint64_t> begun_{0};

@@ -9,6 +9,8 @@
 #include "api/base/digest.h"
 #include "backends/postgres/binary.h"
 #include "backends/postgres/settings.h"
+#include "backends/sql/keyring_fence.h"
+#include "backends/sql/statements.h"
 #include "backends/sql/text.h"
 
 namespace keelson::postgres {
@@ -24,13 +26,15 @@ constexpr char kJoined = '+';
 
 // One statement, so one round trip, and no lock is held while this process could pause. $5 is where
 // the index on the head's seq is entered: older versions of the row, which a long transaction of
-// somebody else keeps, are not looked at.
+// somebody else keeps, are not looked at. $6 is the keyring fence, checked unless $7 is 0.
 std::string append_statement(std::string_view schema, std::string_view channel) {
   constexpr std::string_view kAppend =
       "WITH head AS (UPDATE {s}log_head SET seq = seq + 1, next_index = next_index + $3, "
       "hash = sha256(hash || int8send($1) || int8send($2) || int8send(next_index) || $4) "
       "WHERE seq >= $5 AND NOT EXISTS "
       "(SELECT 1 FROM {s}applied_batches WHERE instance = $1 AND counter >= $2) "
+      "AND (CAST($7 AS BIGINT) = 0 OR CAST($6 AS BYTEA) = "
+      "coalesce((SELECT value FROM {s}etcd_rows WHERE bucket = 'keyring'), '')) "
       "RETURNING seq, next_index, hash) "
       "INSERT INTO {s}log (seq, instance, counter, first_index, entries, hash, commands) "
       "SELECT seq, CAST($1 AS BIGINT), CAST($2 AS BIGINT), next_index - CAST($3 AS BIGINT), "
@@ -179,14 +183,32 @@ SqlError PostgresSession::append(const Append& batch, sql::Position& out) {
     // A head that went back is none of those behind.
     return behind.ok() && !appended ? append_behind(0, batch, appended, out) : behind;
   });
-  if (error.ok() && !appended) return {Failure::kConflict, "the batch was applied before"};
-  return judged(error);
+  if (!error.ok() || appended) return judged(error);
+  if (batch.fence) {
+    const std::string statement =
+        sql::replaced(sql::statements::kFence, {{"{s}", where_.quoted_schema + "."}});
+    if (SqlError stale = sql::check_fence(*this, statement, *batch.fence); !stale.ok())
+      return stale;
+  }
+  return {Failure::kConflict, "the batch was applied before"};
+}
+
+// The head's row lock would not do: an append that waits for it has already taken its snapshot, and
+// would pass the old fence. A table lock is acquired before the snapshot. Readers are not blocked.
+SqlError PostgresSession::block_appends() {
+  KEELSON_CHECK(open_, "the lock belongs to a transaction");
+  return execute("LOCK TABLE " + where_.quoted_schema + ".log_head IN SHARE MODE");
 }
 
 SqlError PostgresSession::append_behind(int64_t reached, const Append& batch, bool& appended,
                                         sql::Position& out) {
-  const std::array<Param, 5> params = {batch.id.instance, batch.id.counter, batch.entries,
-                                       sql::Bytes{batch.commands}, reached};
+  const std::array<Param, 7> params = {batch.id.instance,
+                                       batch.id.counter,
+                                       batch.entries,
+                                       sql::Bytes{batch.commands},
+                                       reached,
+                                       sql::Bytes{batch.fence.value_or("")},
+                                       int64_t{batch.fence.has_value()}};
   return run(batch.notify ? append_and_notify_ : append_, params, [&](const sql::Row& row) {
     appended = true;
     out = {row.integer(0), static_cast<uint64_t>(row.integer(1)), std::string(row.bytes(2))};

@@ -37,6 +37,7 @@ class PostgresSession final : public sql::Session {
   sql::SqlError commit() override;
   void rollback() override;
   sql::SqlError append(const Append& batch, sql::Position& out) override;
+  sql::SqlError block_appends() override;
   sql::SqlError insert_rows(std::string_view table, std::span<const std::string_view> columns,
                             absl::FunctionRef<bool(std::span<sql::Param> row)> next) override;
   sql::SqlError lock(bool wait, bool& taken) override;

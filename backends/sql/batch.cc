@@ -39,6 +39,11 @@ std::string_view envelope_of(std::string_view commands) {
   return reader.next() && reader.field() == kSealed ? reader.bytes() : std::string_view();
 }
 
+crypt::Place place_of(const BatchId& id) {
+  return {crypt::Place::Kind::kBatch, static_cast<uint64_t>(id.instance),
+          static_cast<uint64_t>(id.counter)};
+}
+
 std::string chain_hash(base::Digests& digests, std::string_view before, const BatchId& id,
                        uint64_t first_index, std::string_view commands) {
   std::array<char, 24> numbers;

@@ -8,6 +8,7 @@
 
 #include "api/base/digest.h"
 #include "api/base/ids.h"
+#include "backends/crypt/envelope.h"
 #include "backends/sql/session.h"
 
 namespace keelson::sql {
@@ -32,6 +33,8 @@ bool split_commands(std::string_view commands, int64_t entries, std::vector<std:
 // Field 2 holds a value that was sealed whole, in place of all commands. "": there is none.
 std::string sealed_commands(std::string_view envelope);
 std::string_view envelope_of(std::string_view commands);
+// What the envelope of a batch is bound to.
+crypt::Place place_of(const BatchId& id);
 
 // SHA-256 over the hash before, instance, counter and first index (8 bytes each, big-endian) and
 // the commands. Two databases with the same hash at the same seq have the same history.

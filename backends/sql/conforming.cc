@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "api/base/status.h"
+#include "backends/sql/keyring_fence.h"
 #include "backends/sql/statements.h"
 
 namespace keelson::sql {
@@ -26,7 +28,7 @@ void Conforming::heard(bool agree, bool first) {
 SqlError Conforming::go_on(Session& session, base::MonotonicTime now, bool& more) {
   more = false;
   SqlError error;
-  if (!begin(session, error)) return error;
+  if (!begin(session, error)) return error.ok() ? scrub_erased_keys(session) : error;
   switch (stage_) {
     case Stage::kNone:
       break;
@@ -35,6 +37,13 @@ SqlError Conforming::go_on(Session& session, base::MonotonicTime now, bool& more
       return rows(session);
     case Stage::kLog:
       return look_at_log(session, now);
+    case Stage::kWal:
+      // While a reader holds the WAL, rewriting the file would only add a copy of it to the WAL.
+      error = truncate_wal(session, more);
+      if (more) stage_ = Stage::kScrub;
+      break;
+    case Stage::kFinish:
+      return finish(session);
     case Stage::kScrub:
       more = true;
       return scrub(session);
@@ -50,12 +59,12 @@ bool Conforming::begin(Session& session, SqlError& error) {
     return false;
   }
   const std::shared_ptr<const crypt::Keys> now = sealing_.writing();
-  if (!agree_ || now->mark() != keeper->keys()->mark()) return false;
+  if (!agree_ || !now->same_rules(*keeper->keys())) return false;
   if (!first_) {
     keeper->refresh_soon();  // it may be done
     return false;
   }
-  if (stage_ != Stage::kNone && target_->mark() == now->mark()) return true;
+  if (stage_ != Stage::kNone && target_->same_rules(*now)) return true;
   // Appends under way are waited for: everything behind them is sealed as it should be.
   error = session.begin();
   if (error.ok()) error = session.execute(sql(statements::kLockHead));
@@ -89,11 +98,18 @@ SqlError Conforming::rows(Session& session) {
     held += row.integer(5);
   });
   if (error.ok() && !wrong.empty()) {
+    bool taken = false;
     error = session.begin();
+    if (error.ok()) error = session.lock(true, taken);
+    if (error.ok()) error = check_keyring(database_, session, *target_);
     for (const auto& [row, key] : wrong) {
       if (error.ok()) error = rewrite(session, row, key);
     }
     if (error.ok()) error = session.commit();
+  }
+  if (error.failure == Failure::kStaleKeyring) {
+    restart();
+    sealing_.keeper()->refresh_soon();
   }
   if (!error.ok()) return error;
   after_ = last;
@@ -117,6 +133,9 @@ SqlError Conforming::rewrite(Session& session, const RowRevision& row, const std
     std::string wrong = open_value(*sealing_.keys(), place, value, opened);
     if (!wrong.empty()) return {Failure::kRefused, std::move(wrong)};
     value = std::move(opened);
+  } else if (const absl::Status status = sealing_.keys()->check_plaintext(key); !status.ok()) {
+    // Encrypting a planted value would make it look genuine.
+    return {Failure::kRefused, base::error_text(status)};
   }
   const crypt::SeedId seed = target_->writer(key);
   if (seed != crypt::SeedId()) {
@@ -135,7 +154,7 @@ SqlError Conforming::look_at_log(Session& session, base::MonotonicTime now) {
   int64_t first = 0;
   SqlError error = session.execute(sql(statements::kFirstOfLog), {},
                                    [&](const Row& row) { first = row.integer(0); });
-  if (error.ok() && (first == 0 || first > until_)) stage_ = Stage::kScrub;
+  if (error.ok() && (first == 0 || first > until_)) stage_ = Stage::kWal;
   return error;
 }
 
@@ -145,9 +164,50 @@ SqlError Conforming::scrub(Session& session) {
   SqlError error = session.scrub(more, left);
   if (!error.ok() || more) return error;
   if (!left.empty()) KEELSON_LOG(logger_, kWarn, left);
-  sealing_.keeper()->settle(*target_);
-  stage_ = Stage::kNone;
+  stage_ = Stage::kFinish;
   return {};
+}
+
+SqlError Conforming::truncate_wal(Session& session, bool& done) {
+  constexpr int64_t kWarnEvery = 150;  // about 30 s
+  bool blocked = false;
+  SqlError error = session.truncate_wal(blocked);
+  done = error.ok() && !blocked;
+  blocked_ = blocked ? blocked_ + 1 : 0;
+  if (blocked && blocked_ % kWarnEvery == 0) {
+    KEELSON_LOG(logger_, kWarn,
+                "a long read transaction keeps old data in the database's WAL; the encryption "
+                "change completes when that transaction ends");
+  }
+  return error;
+}
+
+// Removing a seed cannot be undone, so the table has the last word on whether it is unused.
+SqlError Conforming::finish(Session& session) {
+  bool done = false;
+  SqlError error = truncate_wal(session, done);
+  if (!done) return error;
+  error = session.execute(sql(statements::kSeedsInUse), {}, [&](const Row& row) {
+    done = done && target_->writes_with(crypt::SeedId(static_cast<uint64_t>(row.integer(0))));
+  });
+  if (!error.ok()) return error;
+  if (done) {
+    sealing_.keeper()->settle(*target_);
+  } else {
+    sealing_.keeper()->refresh_soon();
+  }
+  restart();
+  return scrub_erased_keys(session);
+}
+
+// The keyring is written with Session::erase_securely(), so only the WAL has its old versions.
+SqlError Conforming::scrub_erased_keys(Session& session) {
+  const std::shared_ptr<const crypt::Keys> keys = sealing_.keys();
+  if (keys->scrubbed() || !keys->settled()) return {};
+  bool done = false;
+  SqlError error = truncate_wal(session, done);
+  if (done) sealing_.keeper()->note_scrubbed(*keys);
+  return error;
 }
 
 }  // namespace keelson::sql

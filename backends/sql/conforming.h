@@ -32,9 +32,11 @@ class Conforming {
   bool wants_step(base::MonotonicTime now) const { return stage_ == Stage::kLog && now >= next_; }
   // Does a portion. True: another is left.
   SqlError go_on(Session& session, base::MonotonicTime now, bool& more);
+  // Forgets the progress so far.
+  void restart() { stage_ = Stage::kNone; }
 
  private:
-  enum class Stage : uint8_t { kNone, kRows, kLog, kScrub };
+  enum class Stage : uint8_t { kNone, kRows, kLog, kWal, kScrub, kFinish };
 
   std::string sql(std::string_view statement) const { return database_.expand(statement); }
   bool begin(Session& session, SqlError& error);
@@ -42,6 +44,9 @@ class Conforming {
   SqlError rewrite(Session& session, const RowRevision& row, const std::string& key);
   SqlError look_at_log(Session& session, base::MonotonicTime now);
   SqlError scrub(Session& session);
+  SqlError truncate_wal(Session& session, bool& done);
+  SqlError finish(Session& session);
+  SqlError scrub_erased_keys(Session& session);
 
   const Database& database_;
   Sealing& sealing_;
@@ -52,6 +57,7 @@ class Conforming {
   RowRevision after_;
   int64_t until_ = 0;  // the last batch that may be sealed otherwise
   base::MonotonicTime next_;
+  int64_t blocked_ = 0;  // attempts in a row at truncate_wal() that a reader has prevented
 };
 
 }  // namespace keelson::sql

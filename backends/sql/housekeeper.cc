@@ -65,7 +65,7 @@ SqlError Housekeeper::enter(Session& session) {
 }
 
 void Housekeeper::start(base::Threads& threads) {
-  last_step_ = parts_.clock.now();
+  last_step_ = last_heartbeat_ = parts_.clock.now();
   thread_ = threads.start("sql-keeper", [this] { run(); });
 }
 
@@ -134,7 +134,9 @@ void Housekeeper::round() {
   const base::MonotonicTime now = parts_.clock.now();
   if (now >= next_heartbeat_ || joined_.load() != counted_.load()) {
     next_heartbeat_ = now + kHeartbeatEvery;
+    allow_for_outage(now);
     if (SqlError error = heartbeat(); !error.ok()) return failed("heartbeat", error);
+    last_heartbeat_ = now;
   }
   if (listener == nullptr) return;
   if (must_save(now) || step_due(now) || conforming_.wants_step(now)) {
@@ -177,6 +179,8 @@ void Housekeeper::failed(std::string_view what, const SqlError& error) {
                 {"error", error.text});
   }
   session_->rollback();
+  // The next connection may lead to a server that lacks the rows rewritten so far.
+  if (error.failure == Failure::kLost) conforming_.restart();
   const bool no_writes = error.failure == Failure::kNoWrites;
   answer_reclaim(no_writes ? model::Error::kNoSpace : model::Error::kTimeout);
   if (no_writes) next_heartbeat_ = next_step_ = now + kAfterFailedStep;
@@ -185,6 +189,17 @@ void Housekeeper::failed(std::string_view what, const SqlError& error) {
   }
   // What is set for a role or a database holds for a session as long as it lasts.
   if (error.failure == Failure::kLost || no_writes) session_.reset();
+}
+
+void Housekeeper::allow_for_outage(base::MonotonicTime now) {
+  constexpr std::chrono::milliseconds kLive(kLiveMilliseconds);
+  const auto gap = std::chrono::duration_cast<std::chrono::milliseconds>(now - last_heartbeat_);
+  if (gap > kLive / 2) {
+    grace_until_ = now + kLive;
+    parts_.sealing.seeds().extend_liveness((gap + kLive).count());
+  } else if (now >= grace_until_) {
+    parts_.sealing.seeds().extend_liveness(0);
+  }
 }
 
 SqlError Housekeeper::heartbeat() {
@@ -206,6 +221,7 @@ SqlError Housekeeper::read_live(Session& session) {
   std::vector<model::Member> members;
   int64_t lowest = INT64_MAX;
   bool agree = true, first = true;
+  std::string live_keys;
   const std::string mark = parts_.sealing.writing()->mark();
   const uint64_t joined = joined_.load();
   const Param age = kLiveMilliseconds;
@@ -219,6 +235,7 @@ SqlError Housekeeper::read_live(Session& session) {
         lowest = std::min(lowest, row.integer(4));
         if (members.empty()) first = row.integer(7) == options_.instance;
         const Standing standing = decode_standing(row.null(6) ? "" : row.text(6));
+        if (!row.null(6)) live_keys += row.text(6);
         agree = agree && standing.writes == mark;
         members.push_back(std::move(member));
       });
@@ -238,6 +255,10 @@ SqlError Housekeeper::read_live(Session& session) {
   lowest_ = members.empty() ? 0 : lowest;
   std::scoped_lock lock(mutex_);
   members_ = std::move(members);
+  // A key may be erased, or become usable, when an instance comes, goes or reloads its file.
+  if (live_keys != live_keys_ && parts_.sealing.possible() && !parts_.database.exclusive())
+    parts_.sealing.keeper()->refresh_soon();
+  live_keys_ = std::move(live_keys);
   return {};
 }
 
@@ -261,6 +282,11 @@ SqlError Housekeeper::step(backends::LogListener* listener) {
   StepOutcome outcome = StepOutcome::kNothing;
   SqlError error = move_checkpoint(parts_.database, *session_,
                                    {*source, seen, *parts_.sealing.writing()}, outcome);
+  if (error.failure == Failure::kStaleKeyring && parts_.sealing.possible()) {
+    parts_.sealing.keeper()->refresh_soon();
+    next_step_ = started + kWhileBusy;
+    return {};
+  }
   if (!error.ok()) return error;
   if (outcome == StepOutcome::kWrongHistory) parts_.mailbox.look();
   bytes_.fetch_sub(bytes);

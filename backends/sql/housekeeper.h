@@ -90,6 +90,7 @@ class Housekeeper {
   void wake();
   SqlError put_row(Session& session, int64_t member);
   SqlError heartbeat();
+  void allow_for_outage(base::MonotonicTime now);
   SqlError read_live(Session& session);
   SqlError conform(base::MonotonicTime now);
   SqlError step(backends::LogListener* listener);
@@ -111,6 +112,8 @@ class Housekeeper {
   bool tried_ = false;                // to connect; likewise
   Repeated failures_;                 // likewise
   base::MonotonicTime next_heartbeat_, last_step_, next_step_, next_size_;
+  // The last heartbeat that was stored, and the end of the grace period after a gap in them.
+  base::MonotonicTime last_heartbeat_, grace_until_;
   // Likewise: who waits for space to be given back, whether what is removed is removed from the
   // tables since they asked, when to give back what is spare, and how long to rest until then.
   std::vector<base::Done<model::Error>> reclaiming_;
@@ -128,6 +131,7 @@ class Housekeeper {
   std::condition_variable wake_;
   std::vector<model::Member> members_;           // guarded by mutex_
   std::atomic<int64_t> lowest_{0};               // the least position of a live process
+  std::string live_keys_;                        // guarded by mutex_: their `key_ids`
   bool stopping_ = false;                        // guarded by mutex_
   bool hurry_ = false;                           // guarded by mutex_
   std::vector<base::Done<model::Error>> asked_;  // guarded by mutex_

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "api/base/status.h"
 #include "backends/sql/key_row.h"
 #include "backends/sql/statements.h"
 
@@ -100,10 +101,12 @@ std::string_view Loader::open(const Row& row) {
   constexpr int kTombstone = 2, kKey = 3, kValue = 6, kSeed = 8;
   const std::string_view value = row.bytes(kValue);
   const int64_t seed = sealed_ && !row.null(kSeed) ? row.integer(kSeed) : 0;
-  if (tally_ != nullptr && !row.null(kKey) && row.integer(kTombstone) == 0) {
-    crypt::Sealed& count = (*tally_)[crypt::SeedId(static_cast<uint64_t>(seed))];
-    ++count.values;
-    count.bytes += static_cast<int64_t>(value.size() - (seed == 0 ? 0 : crypt::kEnvelopeBytes));
+  const bool has_value = !row.null(kKey) && row.integer(kTombstone) == 0;
+  if (has_value && tally_ != nullptr) {
+    tally_->add_row(*keys_, row.bytes(kKey), crypt::SeedId(static_cast<uint64_t>(seed)),
+                    value.size() - (seed == 0 ? 0 : crypt::kEnvelopeBytes));
+  } else if (has_value && seed == 0 && damaged_.empty()) {
+    damaged_ = base::error_text(keys_->admit_plaintext(row.bytes(kKey)));
   }
   if (seed == 0) return value;
   const crypt::Place place = place_of({row.integer(0), row.integer(1)}, row.bytes(kKey));

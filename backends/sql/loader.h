@@ -49,8 +49,8 @@ class Loader final : public backends::CheckpointReader {
   std::string failure() const override {
     return error_.ok() ? "" : "the database failed while it was read: " + error_.text;
   }
-  // Counts what rows() gives of the bucket `key`.
-  void count_into(crypt::SealedBySeed* tally) { tally_ = tally; }
+  // Counts what rows() gives of the bucket `key`, instead of rejecting plaintext there.
+  void count_into(crypt::Tally* tally) { tally_ = tally; }
   // The first failure of a read; rows given before it are not the whole state.
   const SqlError& error() const { return error_; }
 
@@ -63,7 +63,7 @@ class Loader final : public backends::CheckpointReader {
   Session& session_;
   const CheckpointHeader header_;
   const std::shared_ptr<const crypt::Keys> keys_;
-  crypt::SealedBySeed* tally_ = nullptr;
+  crypt::Tally* tally_ = nullptr;
   bool sealed_ = false;  // the tables may hold sealed values
   std::string opened_;
   std::string damaged_;  // why a value was not opened

@@ -66,7 +66,6 @@ SqlLog::Batch SqlLog::next_batch() {
     append_command(each.proposal.data, batch.commands);
     batch.proposals.push_back(each.proposal.id);
   }
-  batch.plain = sealing_.seal(batch.id, batch.commands);
   return batch;
 }
 
@@ -76,15 +75,18 @@ bool SqlLog::commit(Batch batch) {
   row.id = batch.id;
   row.entries = static_cast<int64_t>(batch.proposals.size());
   const base::MonotonicTime started = parts_.clock.now();
-  SqlError error = session_->append({.id = batch.id,
-                                     .entries = row.entries,
-                                     .commands = batch.commands,
-                                     .notify = keeper_.shared(),
-                                     .reached = position_.seq},
-                                    row.after);
+  std::string sealed;
+  SqlError error = sealing_.append(*session_,
+                                   {.id = batch.id,
+                                    .entries = row.entries,
+                                    .commands = batch.commands,
+                                    .notify = keeper_.shared(),
+                                    .reached = position_.seq},
+                                   sealed, row.after);
   doubtful_ = std::move(batch);
   if (error.failure == Failure::kConflict) return tail() && !doubtful_;
-  const bool refused = error.failure == Failure::kRefused || error.failure == Failure::kNoWrites;
+  const bool refused = error.failure == Failure::kRefused || error.failure == Failure::kNoWrites ||
+                       error.failure == Failure::kStaleKeyring;
   if (refused && !doubtful_->sent_before) return refuse(error);
   if (!error.ok()) {
     lost(error);
@@ -99,9 +101,7 @@ bool SqlLog::commit(Batch batch) {
     return (row.after.seq > position_.seq ? tail() : load_again(Load::kWentBack)) && !doubtful_;
   }
   row.first_index = row.after.next_index - static_cast<uint64_t>(row.entries);
-  row.commands = std::move(doubtful_->commands);
-  if (!deliver(row, &*doubtful_)) {
-    doubtful_->commands = std::move(row.commands);
+  if (deliver(row, sealed.empty() ? doubtful_->commands : sealed, &*doubtful_) != Reading::kThere) {
     return load_again(Load::kWentBack) && !doubtful_;
   }
   doubtful_.reset();

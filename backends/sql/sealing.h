@@ -2,8 +2,8 @@
 // `log` and opened when they are read.
 //
 // Processes that share a database get new keys at different times. None writes with a key before
-// all live ones have it (SeedTable), and the first sealed value comes behind an entry of
-// kSealedLevel, which stops processes of versions that cannot open it.
+// all live ones have it (SeedTable), or with a keyring that is outdated (keyring_fence.h). An entry
+// of kSealedLevel stops processes of versions that cannot decrypt.
 #pragma once
 
 #include <atomic>
@@ -24,7 +24,7 @@ class Sealing {
  public:
   // `keeper` may be null: nothing is sealed then, and nothing opened. All outlive it.
   Sealing(crypt::Keeper* keeper, const Database& database, int64_t instance)
-      : keeper_(keeper), seeds_(database, instance) {}
+      : keeper_(keeper), database_(database), seeds_(database, instance) {}
 
   // On the starting thread, with a row in `instances` and before anything is read. "" or a
   // sentence.
@@ -46,11 +46,11 @@ class Sealing {
   // --- the log's thread, or the starting one ---
 
   // Writes with the keys in force from now on. True: level() has risen, the listener is to be told.
-  // REQUIRES: no batch is in doubt.
   bool adopt();
-  // Seals the commands of a batch if one of them is about a protected key, and gives them as they
-  // were; "": they stay as they are.
-  std::string seal(const BatchId& id, std::string& commands) const;
+  // Session::append() under the keyring check. The commands are encrypted if one names a protected
+  // key; `sealed` is then what was stored, otherwise "". Outdated keys are refreshed and the append
+  // is repeated; kStaleKeyring: this instance cannot open the current keyring.
+  SqlError append(Session& session, Session::Append batch, std::string& sealed, Position& out);
   // The commands of a row, which lie in it or here until the next call. "" or a sentence.
   std::string open(const LogRow& row, std::string_view& commands);
   // The state that was loaded, and what was read behind it: is an entry of the level among them?
@@ -60,7 +60,13 @@ class Sealing {
   void refresh();
 
  private:
+  void take_keys();
+  SqlError append_once(Session& session, const Session::Append& batch, const crypt::Keys& keys,
+                       Position& out);
+  std::string open_once(const LogRow& row, std::string_view& commands);
+
   crypt::Keeper* const keeper_;
+  const Database& database_;
   SeedTable seeds_;
   std::atomic<uint64_t> level_wanted_{0};
   uint64_t level_ = 0;

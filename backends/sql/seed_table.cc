@@ -1,9 +1,11 @@
 #include "backends/sql/seed_table.h"
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <utility>
 
+#include "backends/sql/keyring_fence.h"
 #include "backends/sql/loader.h"
 #include "backends/sql/statements.h"
 
@@ -13,6 +15,7 @@ using crypt::SeedBook;
 
 std::string SeedTable::update(absl::FunctionRef<std::string(SeedBook& book)> change) {
   base::Lock lock(update_mutex_);
+  published_.reset();
   std::unique_ptr<Session> session;
   std::string wrong;
   SqlError error = database_.connect(false, session);
@@ -20,10 +23,10 @@ std::string SeedTable::update(absl::FunctionRef<std::string(SeedBook& book)> cha
     error = run(*session, change, wrong);
     session->rollback();
   }
-  if (!error.ok() || !wrong.empty()) {
-    base::Lock told_lock(mutex_);
-    told_.clear();  // it may have been taken back with the rest
-  }
+  // Only now, or a heartbeat could announce a file that is then refused.
+  base::Lock own_lock(mutex_);
+  if (error.ok() && wrong.empty() && published_) own_.keys = *published_;
+  told_.clear();
   return error.ok() ? wrong : "the seeds of sealed data in the database: " + error.text;
 }
 
@@ -36,8 +39,8 @@ SqlError SeedTable::run(Session& session, absl::FunctionRef<std::string(SeedBook
   SeedBook book;
   std::string refusal;
   for (;;) {
-    SqlError error = read(session, now, wrong);
-    if (!error.ok() || !wrong.empty()) return error;
+    SqlError error = lock_and_read(session, now);
+    if (!error.ok()) return error;
     if (now == before) break;
     session.rollback();
     book = now.book;
@@ -49,23 +52,43 @@ SqlError SeedTable::run(Session& session, absl::FunctionRef<std::string(SeedBook
   return wrong.empty() ? write(session, now, book) : SqlError();
 }
 
-SqlError SeedTable::read(Session& session, Stored& out, std::string& wrong) {
+absl::StatusOr<SeedBook> SeedTable::read() {
+  std::unique_ptr<Session> session;
+  Stored stored;
+  SqlError error = database_.connect(false, session);
+  if (error.ok()) error = read_keyring(*session, stored);
+  if (!error.ok()) return absl::UnavailableError("cannot read the keyring: " + error.text);
+  return std::move(stored.book);
+}
+
+SqlError SeedTable::read_keyring(Session& session, Stored& out) {
+  SqlError error = session.has_table("seeds", out.there);
+  if (!error.ok() || !out.there) return error;
+  bool valid = true;
+  error = session.execute(sql(statements::kSeeds), {},
+                          [&](const Row& row) { valid = crypt::decode(row.text(0), out.book); });
+  if (valid) return error;
+  return {Failure::kRefused, "the table seeds is corrupt, or was written by a newer release"};
+}
+
+SqlError SeedTable::lock_and_read(Session& session, Stored& out) {
   out = {};
   bool taken = false;
   SqlError error = session.begin();
   if (error.ok()) error = session.lock(true, taken);
-  if (error.ok()) error = session.has_table("seeds", out.there);
-  if (error.ok() && out.there) {
-    error = session.execute(sql(statements::kSeeds), {}, [&](const Row& row) {
-      if (!crypt::decode(row.text(0), out.book)) wrong = "the table seeds does not hold those";
-    });
-  }
+  if (error.ok()) error = read_keyring(session, out);
   if (!error.ok() || database_.exclusive()) return error;
-  const Param age = kLiveMilliseconds;
+  // Whatever has delayed this instance's heartbeat may have delayed the others' too.
+  int64_t delay = 0;
+  const Param id = instance_;
+  error = session.execute(sql(statements::kHeartbeatAge), {&id, 1},
+                          [&](const Row& row) { delay = row.integer(0); });
+  if (!error.ok()) return error;
+  const Param age = kLiveMilliseconds + std::max(delay, extra_liveness_ms_.load());
   return session.execute(sql(statements::kLive), {&age, 1}, [&](const Row& row) {
     if (row.integer(7) == instance_) return;
-    out.others.push_back(
-        {std::string(row.text(1)), decode_standing(row.null(6) ? "" : row.text(6))});
+    out.others.push_back(decode_standing(row.null(6) ? "" : row.text(6)).keys);
+    out.others.back().name = row.text(1);
   });
 }
 
@@ -73,7 +96,15 @@ SqlError SeedTable::write(Session& session, const Stored& before, const SeedBook
   const bool same = book == before.book;
   SqlError error;
   if (!same) error = put(session, book, before.there);
-  if (error.ok()) error = tell(session);
+  if (error.ok() && before.book.epoch == 0 && book.epoch > 0 && !database_.exclusive())
+    error = fence_legacy_instances(database_, session);
+  if (error.ok()) error = update_fence(database_, session, book);
+  if (error.ok() && published_) {
+    base::Lock lock(mutex_);
+    const std::string text = encode(Standing{own_.writes, *published_});
+    lock.unlock();
+    error = store_standing(session, text);
+  }
   // Others are told again later on, and nothing else was to be written.
   if (error.failure == Failure::kNoWrites && same) return {};
   return error.ok() ? session.commit() : error;
@@ -86,13 +117,16 @@ SqlError SeedTable::put(Session& session, const SeedBook& book, bool there) {
     }
   }
   const Param version = int64_t{kSealedVersion};
-  const std::string text = crypt::encode(book);
+  const std::string text = crypt::encode(book, !database_.exclusive());
   const Param value = Text{text};
-  SqlError error = session.execute(sql(statements::kSetVersion), {&version, 1});
+  SqlError error = session.erase_securely();
+  if (error.ok()) error = session.execute(sql(statements::kSetVersion), {&version, 1});
   return error.ok() ? session.execute(sql(statements::kPutSeeds), {&value, 1}) : error;
 }
 
-std::string SeedTable::count(std::shared_ptr<const crypt::Keys> keys, crypt::Tally& out) {
+std::string SeedTable::count(std::shared_ptr<const crypt::Keys> keys, crypt::ScanDepth depth,
+                             crypt::Tally& out) {
+  out = {};
   std::unique_ptr<Session> session;
   CheckpointHeader header;
   SqlError error = database_.connect(false, session);
@@ -100,24 +134,42 @@ std::string SeedTable::count(std::shared_ptr<const crypt::Keys> keys, crypt::Tal
   if (error.ok()) error = read_header(database_, *session, header);
   if (!error.ok()) return error.text;
   out.revision = header.revision;
-  Loader rows(database_, *session, header, std::move(keys));
-  rows.count_into(&out.by_seed);
+  Loader rows(database_, *session, header, keys);
+  rows.count_into(&out);
   rows.rows(backends::Bucket::kKey, [](std::string_view, std::string_view) { return true; });
+  error = rows.error();
+  if (error.ok() && depth == crypt::ScanDepth::kWithLog)
+    error = count_log(*session, *keys, header.at.seq, out);
   session->rollback();
-  return rows.error().text;
+  return error.text;
 }
 
-void SeedTable::offer(std::vector<std::string> reads) {
-  base::Lock lock(mutex_);
-  own_.reads = std::move(reads);
-}
-
-std::string SeedTable::lacks(const crypt::Key& key) {
-  const std::string id = key.reads();
-  for (const Other& other : others_) {
-    if (!other.standing.can_read(id)) return "the process " + other.name;
+SqlError SeedTable::count_log(Session& session, const crypt::Keys& keys, int64_t after,
+                              crypt::Tally& out) {
+  std::string failure, opened;
+  std::vector<std::string_view> commands;
+  const auto visit = [&](const Row& row) {
+    if (!failure.empty()) return;
+    after = row.integer(0);
+    std::string_view plain = row.bytes(6);
+    const std::string_view envelope = envelope_of(plain);
+    if (!envelope.empty()) {
+      const auto result = keys.open(place_of({row.integer(1), row.integer(2)}), envelope, opened);
+      if (result != crypt::Keys::Opened::kOpened) failure = crypt::Keys::why_not(result, envelope);
+      plain = opened;
+    }
+    if (failure.empty() && !split_commands(plain, row.integer(4), commands))
+      failure = "the commands are malformed";
+    if (failure.empty()) out.add_record(keys, commands, crypt::seed_of(envelope));
+  };
+  for (int64_t before = -1; before != after && failure.empty();) {
+    before = after;
+    const Param seq = after;
+    SqlError error = session.execute(sql(statements::kTail), {&seq, 1}, visit);
+    if (!error.ok()) return error;
   }
-  return "";
+  if (failure.empty()) return {};
+  return {Failure::kRefused, failure + ", batch " + std::to_string(after) + " of the log"};
 }
 
 void SeedTable::writes_with(const std::string& mark) {
@@ -130,14 +182,18 @@ std::string SeedTable::standing() const {
   return encode(own_);
 }
 
+SqlError SeedTable::store_standing(Session& session, const std::string& text) {
+  const std::array<Param, 2> row = {instance_, Text{text}};
+  return session.execute(sql(statements::kTellKeys), row);
+}
+
 SqlError SeedTable::tell(Session& session) {
   std::string now = standing();
   {
     base::Lock lock(mutex_);
     if (now == told_) return {};
   }
-  const std::array<Param, 2> row = {instance_, Text{now}};
-  SqlError error = session.execute(sql(statements::kTellKeys), row);
+  SqlError error = store_standing(session, now);
   base::Lock lock(mutex_);
   if (error.ok()) told_ = std::move(now);
   return error;

@@ -2,6 +2,8 @@
 // other's keys.
 #pragma once
 
+#include <atomic>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,9 +25,15 @@ class SeedTable final : public crypt::SeedStore {
 
   // The first seed brings the tables to kSealedVersion, which older processes do not start on.
   std::string update(absl::FunctionRef<std::string(crypt::SeedBook& book)> change) override;
-  std::string count(std::shared_ptr<const crypt::Keys> keys, crypt::Tally& out) override;
-  void offer(std::vector<std::string> reads) override;
-  std::string lacks(const crypt::Key& key) override;
+  absl::StatusOr<crypt::SeedBook> read() override;
+  std::string count(std::shared_ptr<const crypt::Keys> keys, crypt::ScanDepth depth,
+                    crypt::Tally& out) override;
+  std::vector<crypt::InstanceKeys> peers() const override { return others_; }
+  void publish(const crypt::InstanceKeys& keys) override { published_ = keys; }
+
+  // After an outage of the database all heartbeats are old. Other instances then count as live for
+  // so many milliseconds longer, so that their keys are not erased before they can reconnect.
+  void extend_liveness(int64_t milliseconds) { extra_liveness_ms_ = milliseconds; }
 
   // Says what all that this process writes is sealed with from now on.
   void writes_with(const std::string& mark);
@@ -35,15 +43,10 @@ class SeedTable final : public crypt::SeedStore {
   SqlError tell(Session& session);
 
  private:
-  struct Other {
-    std::string name;
-    Standing standing;
-    friend bool operator==(const Other&, const Other&) = default;
-  };
   struct Stored {
     bool there = false;  // the table is
     crypt::SeedBook book;
-    std::vector<Other> others;
+    std::vector<crypt::InstanceKeys> others;
     friend bool operator==(const Stored&, const Stored&) = default;
   };
 
@@ -51,14 +54,19 @@ class SeedTable final : public crypt::SeedStore {
   SqlError run(Session& session, absl::FunctionRef<std::string(crypt::SeedBook& book)> change,
                std::string& wrong);
   // Leaves the transaction open, and the lock taken.
-  SqlError read(Session& session, Stored& out, std::string& wrong);
+  SqlError lock_and_read(Session& session, Stored& out);
+  SqlError read_keyring(Session& session, Stored& out);
+  SqlError count_log(Session& session, const crypt::Keys& keys, int64_t after, crypt::Tally& out);
   SqlError write(Session& session, const Stored& before, const crypt::SeedBook& book);
+  SqlError store_standing(Session& session, const std::string& text);
   SqlError put(Session& session, const crypt::SeedBook& book, bool there);
 
   const Database& database_;
   const int64_t instance_;
   base::Mutex update_mutex_;
-  std::vector<Other> others_;  // of the update under way
+  std::vector<crypt::InstanceKeys> others_;       // of the update under way
+  std::optional<crypt::InstanceKeys> published_;  // likewise
+  std::atomic<int64_t> extra_liveness_ms_{0};
   mutable base::Mutex mutex_;
   Standing own_ ABSL_GUARDED_BY(mutex_);
   std::string told_ ABSL_GUARDED_BY(mutex_);

@@ -9,6 +9,7 @@
 #include <array>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -36,6 +37,7 @@ enum class Failure : uint8_t {
   kNoWrites,  // the database takes none for now (a full disk, or one that is read-only, as services
               // make it before the disk is full) and reads go on; nothing happened
   kRefused,   // anything else the database says (rights, a missing table); nothing happened
+  kStaleKeyring,  // the writer's keyring is outdated (keyring_fence.h); nothing happened
 };
 
 struct SqlError {
@@ -109,8 +111,15 @@ class Session {
     std::string_view commands;
     bool notify = false;  // wake the other processes
     int64_t reached = 0;  // a seq that the head has reached, as far as is known
+    // If set, the same transaction checks it (keyring_fence.h), or fails with kStaleKeyring.
+    std::optional<std::string_view> fence = std::nullopt;
   };
   virtual SqlError append(const Append& batch, Position& out) = 0;
+  // Waits for running appends. Later ones wait for the end of the open transaction and see what it
+  // wrote. Nothing to do where transactions write one at a time.
+  virtual SqlError block_appends() { return {}; }
+  // From now on this session overwrites the pages that it frees, if the database can.
+  virtual SqlError erase_securely() { return {}; }
 
   // Inserts rows into `table` (which is not qualified); `next` fills the parameters of one row and
   // says false behind the last. REQUIRES: an open transaction.
@@ -161,6 +170,12 @@ class Session {
   virtual SqlError scrub(bool& more, std::string& left) {
     left.clear();
     more = false;
+    return {};
+  }
+  // Empties the database's own write-ahead log, which holds old versions of pages. Never waits:
+  // `blocked` says that a reader still needs it. A database server manages its log itself.
+  virtual SqlError truncate_wal(bool& blocked) {
+    blocked = false;
     return {};
   }
 };

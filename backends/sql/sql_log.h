@@ -94,8 +94,7 @@ class SqlLog final : public backends::Log {
   // A batch on its way, or in doubt.
   struct Batch {
     BatchId id;
-    std::string commands;  // as the log has them
-    std::string plain;     // before they were sealed; "": they are not
+    std::string commands;  // in plaintext
     std::vector<backends::ProposalId> proposals;
     base::MonotonicTime since;  // of its oldest proposal
     bool sent_before = false;   // and cut off: what was sent then may still arrive
@@ -137,8 +136,9 @@ class SqlLog final : public backends::Log {
   bool mend(Reading reading);
   Reading catch_up();
   Reading read_rows();
-  bool deliver(const LogRow& row, const Batch* mine);
-  void hand_out(const LogRow& row, const Batch* mine);
+  Reading deliver(const LogRow& row, std::string_view stored, const Batch* mine);
+  Reading on_unreadable(const LogRow& row, const std::string& reason);
+  void hand_out(const LogRow& row, std::string_view commands, const Batch* mine);
   bool load_again(Load reason);
 
   std::string sql(std::string_view statement) const { return database_->expand(statement); }

@@ -1,32 +1,42 @@
 #include "backends/sql/standing.h"
 
-#include <algorithm>
 #include <nlohmann/json.hpp>
 
 namespace keelson::sql {
+namespace {
 
 using Json = nlohmann::ordered_json;
 
-bool Standing::can_read(std::string_view key) const {
-  return std::find(reads.begin(), reads.end(), key) != reads.end();
+std::string text_of(const Json& object, const char* name) {
+  const auto at = object.find(name);
+  return at != object.end() && at->is_string() ? at->get<std::string>() : "";
 }
 
+}  // namespace
+
+// Earlier releases read `writes` and `reads`.
 std::string encode(const Standing& standing) {
-  const Json out = {{"writes", standing.writes}, {"reads", standing.reads}};
+  Json out = {{"writes", standing.writes},
+              {"reads", Json::array()},
+              {"intent", standing.keys.intent},
+              {"keys", Json::array()}};
+  for (const crypt::ListedKey& key : standing.keys.keys) {
+    out["reads"].push_back(key.family);
+    out["keys"].push_back({{"id", key.id}, {"family", key.family}, {"endpoint", key.endpoint}});
+  }
   return out.dump(-1, ' ', true, Json::error_handler_t::replace);
 }
 
 Standing decode_standing(std::string_view text) {
   Standing out;
   const Json json = Json::parse(text, nullptr, false);
-  if (!json.is_object()) return out;
-  if (const auto at = json.find("writes"); at != json.end() && at->is_string())
-    out.writes = at->get<std::string>();
-  const auto reads = json.find("reads");
-  if (reads == json.end() || !reads->is_array()) return out;
-  for (const Json& each : *reads) {
-    if (each.is_string()) out.reads.push_back(each.get<std::string>());
-  }
+  out.writes = text_of(json, "writes");
+  out.keys.intent = text_of(json, "intent");
+  const auto keys = json.find("keys");
+  out.keys.legacy = keys == json.end() || !keys->is_array();
+  if (out.keys.legacy) return out;
+  for (const Json& key : *keys)
+    out.keys.keys.push_back({text_of(key, "id"), text_of(key, "family"), text_of(key, "endpoint")});
   return out;
 }
 

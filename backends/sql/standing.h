@@ -4,20 +4,17 @@
 
 #include <string>
 #include <string_view>
-#include <vector>
+
+#include "backends/crypt/key.h"
 
 namespace keelson::sql {
 
 struct Standing {
-  std::string writes;              // crypt::Keys::mark() of all that it writes; "": plain text
-  std::vector<std::string> reads;  // crypt::Key::reads() of each key that it has
-  friend bool operator==(const Standing&, const Standing&) = default;
-
-  // Whether it can use the key that is called so by reads().
-  bool can_read(std::string_view key) const;
+  std::string writes;        // crypt::Keys::mark() of all that it writes; "": plain text
+  crypt::InstanceKeys keys;  // without the name, which has its own column
 };
 
-// JSON. Anything else is the standing of a process that has no keys. Pure; any bytes are safe.
+// JSON. Anything else is the standing of an earlier release without keys. Pure; any bytes are safe.
 std::string encode(const Standing& standing);
 Standing decode_standing(std::string_view text);
 

@@ -56,7 +56,8 @@ inline constexpr std::string_view kMoveCheckpoint =
 inline constexpr std::string_view kNameBatches =
     "INSERT INTO {s}applied_batches (instance, counter) "
     "SELECT instance, max(counter) FROM {s}log WHERE seq > $1 AND seq <= $2 GROUP BY instance "
-    "ON CONFLICT (instance) DO UPDATE SET counter = excluded.counter";
+    "ON CONFLICT (instance) DO UPDATE SET counter = excluded.counter "
+    "WHERE applied_batches.counter < excluded.counter";
 
 inline constexpr std::string_view kKeyRows =
     "SELECT main, sub, tombstone, key, create_revision, version, value, lease FROM {s}kv "
@@ -118,7 +119,8 @@ inline constexpr std::string_view kLive =
 inline constexpr std::string_view kForgetInstances =
     "DELETE FROM {s}instances WHERE heartbeat <= {now} - $1";
 inline constexpr std::string_view kForgetBatches =
-    "DELETE FROM {s}applied_batches WHERE instance NOT IN (SELECT id FROM {s}instances)";
+    "DELETE FROM {s}applied_batches WHERE instance NOT IN (SELECT id FROM {s}instances) "
+    "AND counter < 9223372036854775807";
 
 // Encryption keys: the wrapped seeds, what a process says of its keys, and the rows of kv that are
 // to be sealed otherwise.
@@ -126,6 +128,18 @@ inline constexpr std::string_view kSeeds = "SELECT book FROM {s}seeds";
 inline constexpr std::string_view kPutSeeds =
     "INSERT INTO {s}seeds (one, book) VALUES (1, $1) "
     "ON CONFLICT (one) DO UPDATE SET book = excluded.book";
+inline constexpr std::string_view kFence =
+    "SELECT value FROM {s}etcd_rows WHERE bucket = 'keyring'";
+inline constexpr std::string_view kPutFence =
+    "INSERT INTO {s}etcd_rows (bucket, key, value) VALUES ('keyring', CAST('mark' AS {bytes}), $1) "
+    "ON CONFLICT (bucket, key) DO UPDATE SET value = excluded.value";
+inline constexpr std::string_view kFenceInstance =
+    "INSERT INTO {s}applied_batches (instance, counter) VALUES ($1, 9223372036854775807) "
+    "ON CONFLICT (instance) DO UPDATE SET counter = excluded.counter";
+inline constexpr std::string_view kInstanceKeys = "SELECT id, key_ids FROM {s}instances";
+inline constexpr std::string_view kHeartbeatAge =
+    "SELECT {now} - heartbeat FROM {s}instances WHERE id = $1";
+inline constexpr std::string_view kSeedsInUse = "SELECT DISTINCT seed FROM {s}kv WHERE seed <> 0";
 inline constexpr std::string_view kTellKeys = "UPDATE {s}instances SET key_ids = $2 WHERE id = $1";
 inline constexpr std::string_view kSeedsOfRows =
     "SELECT main, sub, tombstone, key, coalesce(seed, 0), length(value) FROM {s}kv "

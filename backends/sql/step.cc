@@ -7,6 +7,7 @@
 
 #include "api/base/bytes.h"
 #include "backends/sql/key_row.h"
+#include "backends/sql/keyring_fence.h"
 #include "backends/sql/statements.h"
 
 namespace keelson::sql {
@@ -40,6 +41,7 @@ class Step {
     }
     if (error = find_end(); !error.ok()) return error;
     if (!ahead()) return {};
+    if (error = check_keyring(database_, session_, input_.keys); !error.ok()) return error;
     if (error = write_all(); !error.ok()) return error;
     bool moved = false;
     if (error = move(moved); !error.ok() || !moved) return error;

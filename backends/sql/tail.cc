@@ -188,7 +188,8 @@ SqlLog::Reading SqlLog::read_rows() {
       const bool mine = doubtful_ && doubtful_->id == row.id;
       // An empty one has its name: bury() did that, and the answer was lost.
       const bool buried = mine && row.entries == 0;
-      if (!deliver(row, mine && !buried ? &*doubtful_ : nullptr)) return Reading::kOtherHistory;
+      const Reading result = deliver(row, row.commands, mine && !buried ? &*doubtful_ : nullptr);
+      if (result != Reading::kThere) return result;
       if (buried) give_up(backends::AppendFailure::kRefused);
       if (mine) doubtful_.reset();
     }
@@ -197,26 +198,43 @@ SqlLog::Reading SqlLog::read_rows() {
   return Reading::kThere;
 }
 
-// False when the row does not continue the history that this process has.
-bool SqlLog::deliver(const LogRow& row, const Batch* mine) {
-  if (row.first_index != position_.next_index) return false;
+// `stored` is the row's column `commands`; `row.commands` is needed only if the row is not `mine`.
+SqlLog::Reading SqlLog::deliver(const LogRow& row, std::string_view stored, const Batch* mine) {
+  if (row.first_index != position_.next_index) return Reading::kOtherHistory;
   const std::string hash =
-      chain_hash(parts_.digests, position_.hash, row.id, row.first_index, row.commands);
-  if (hash != row.after.hash) return false;
+      chain_hash(parts_.digests, position_.hash, row.id, row.first_index, stored);
+  if (hash != row.after.hash) return Reading::kOtherHistory;
+  std::string_view commands;
+  if (mine != nullptr) {
+    commands = mine->commands;
+  } else if (const std::string error = sealing_.open(row, commands); !error.empty()) {
+    return on_unreadable(row, error);
+  }
   position_ = row.after;
   mailbox_.set_position(position_);  // first, so that status() is not behind what is answered
-  hand_out(row, mine);
-  keeper_.appended(row.commands.size());
-  return true;
+  hand_out(row, commands, mine);
+  keeper_.appended(stored.size());
+  return Reading::kThere;
 }
 
-void SqlLog::hand_out(const LogRow& row, const Batch* mine) {
-  std::string_view commands;
-  if (mine != nullptr && !mine->plain.empty()) {
-    commands = mine->plain;
-  } else if (std::string wrong = sealing_.open(row, commands); !wrong.empty()) {
-    return end(wrong);
+// An instance that was paused after reading the row finds that a rotation has since removed both
+// the row and its seed. That is an ordinary gap.
+SqlLog::Reading SqlLog::on_unreadable(const LogRow& row, const std::string& reason) {
+  bool present = false;
+  const Param seq = row.after.seq;
+  const SqlError error =
+      session_->execute(sql(statements::kHashAt), {&seq, 1}, [&](const Row&) { present = true; });
+  if (!error.ok()) {
+    lost(error);
+  } else if (present) {
+    end(reason);
+  } else {
+    return Reading::kGap;
   }
+  return Reading::kLost;
+}
+
+void SqlLog::hand_out(const LogRow& row, std::string_view commands, const Batch* mine) {
   if (!split_commands(commands, row.entries, commands_)) {
     return end("a row of the log does not hold what it says, seq " + std::to_string(row.after.seq));
   }

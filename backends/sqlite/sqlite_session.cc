@@ -5,6 +5,7 @@
 
 #include "api/base/check.h"
 #include "backends/sql/batch.h"
+#include "backends/sql/keyring_fence.h"
 
 namespace keelson::sqlite {
 
@@ -76,6 +77,7 @@ SqlError SqliteSession::open(const std::string& path, Shared shared, const Setup
   if (code != SQLITE_OK) {
     return {Failure::kLost, "cannot open the database " + path + ": " + sqlite3_errstr(code)};
   }
+  session->busy_milliseconds_ = setup.busy_milliseconds;
   sqlite3_busy_timeout(handle, setup.busy_milliseconds);
   for (std::string_view pragma : setup.statements) {
     if (SqlError error = session->execute(pragma); !error.ok()) {
@@ -218,6 +220,7 @@ SqlError SqliteSession::append_open(const Append& batch, sql::Position& out) {
         head.next_index = static_cast<uint64_t>(row.integer(1));
         head.hash = row.bytes(2);
       });
+  if (error.ok() && batch.fence) error = sql::check_fence(*this, fence_statement_, *batch.fence);
   if (!error.ok()) return error;
   out.seq = head.seq + 1;
   out.next_index = head.next_index + static_cast<uint64_t>(batch.entries);
@@ -312,7 +315,7 @@ SqlError SqliteSession::rewrite(int64_t pages) {
   return error.ok() ? tidy() : error;
 }
 
-// Free pages have what was in them, and so have the log's frames. Where rows were removed without
+// Free pages have what was in them. Where rows were removed without
 // secure_delete, as they are by other programs and earlier versions, pages in use do as well: only
 // a file that is written anew is rid of that.
 SqlError SqliteSession::scrub(bool& more, std::string& left) {
@@ -327,12 +330,16 @@ SqlError SqliteSession::scrub(bool& more, std::string& left) {
         "written anew while it is in use: stop the server and run sqlite3 FILE VACUUM";
     error = {};
   }
-  bool busy = false;
-  if (error.ok()) {
-    error = execute("PRAGMA wal_checkpoint(TRUNCATE)", {},
-                    [&](const sql::Row& row) { busy = row.integer(0) != 0; });
-  }
-  more = busy;
+  return error;
+}
+
+// The checkpoint holds the write lock while it waits for readers, so it must not wait.
+SqlError SqliteSession::truncate_wal(bool& blocked) {
+  blocked = false;
+  sqlite3_busy_timeout(handle_, 0);
+  SqlError error = execute("PRAGMA wal_checkpoint(TRUNCATE)", {},
+                           [&](const sql::Row& row) { blocked = row.integer(0) != 0; });
+  sqlite3_busy_timeout(handle_, busy_milliseconds_);
   return error;
 }
 

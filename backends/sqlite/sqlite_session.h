@@ -11,6 +11,7 @@
 
 #include "api/base/digest.h"
 #include "backends/sql/session.h"
+#include "backends/sql/statements.h"
 
 namespace keelson::sqlite {
 
@@ -51,6 +52,8 @@ class SqliteSession final : public sql::Session {
   sql::SqlError tidy() override;
   sql::SqlError give_back(bool all, bool& more) override;
   sql::SqlError scrub(bool& more, std::string& left) override;
+  sql::SqlError erase_securely() override { return execute("PRAGMA secure_delete = ON"); }
+  sql::SqlError truncate_wal(bool& blocked) override;
 
  private:
   struct Finalize {
@@ -73,6 +76,8 @@ class SqliteSession final : public sql::Session {
 
   sqlite3* const handle_;
   const Shared shared_;
+  const std::string fence_statement_ = shared_.database.expand(sql::statements::kFence);
+  int busy_milliseconds_ = 0;
   // Prepared once each. Emptied when they are too many, so none is kept over another's preparation.
   std::map<std::string, Statement, std::less<>> statements_;
   std::unique_lock<std::mutex> writing_;  // of the open transaction, when it may write

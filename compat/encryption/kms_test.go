@@ -225,6 +225,17 @@ func TestKMSPluginIsWaitedFor(t *testing.T) {
 	if err := <-ready; err != nil {
 		t.Fatal(err)
 	}
+	for _, unhealthy := range []kmsplugin.Behaviour{{Healthz: "sealed"}, {Error: codes.PermissionDenied}} {
+		if err := r.server.Stop(); err != nil {
+			t.Fatal(err)
+		}
+		r.plugin.Behave(unhealthy)
+		ready = start()
+		r.plugin.Behave(kmsplugin.Behaviour{})
+		if err := <-ready; err != nil {
+			t.Fatal(err)
+		}
+	}
 	r.put("after", 5)
 	r.expectFound(canary, false)
 	r.expectValues(r.client)
@@ -236,11 +247,9 @@ func TestKMSGarbageIsRefused(t *testing.T) {
 	r := newKMSRun(t, harness.Native)
 	r.up()
 	for why, behaviour := range map[string]kmsplugin.Behaviour{
-		`healthz is \"sealed\"`:       {Healthz: "sealed"},
-		"key_id is empty":             {NoKeyID: true},
-		"of which 1024 are allowed":   {Bloated: true},
-		"the key key-1-of-another":    {Liar: true},
-		"the plugin was told to fail": {Error: codes.PermissionDenied},
+		"key_id is empty":           {NoKeyID: true},
+		"of which 1024 are allowed": {Bloated: true},
+		"the key key-1-of-another":  {Liar: true},
 	} {
 		r.plugin.Behave(behaviour)
 		r.refused(why)

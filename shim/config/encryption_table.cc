@@ -34,7 +34,7 @@ constexpr ToolFlag kAsk[] = {
 constexpr EncryptionCommand kCommands[] = {
     {"status", "Which keys protect how much of what a running server has stored", kAsk},
     {"rotate", "Have every value sealed anew, in the background, while the server runs", kAsk},
-    {"verify", "Open every stored value; the exit code is 1 if one does not open", kAsk},
+    {"verify", "Check that a restart with the current file would read everything", kAsk},
     {"inspect", "Count which values of a store kube-apiserver has sealed, and with which keys",
      kInspect},
 };

@@ -76,9 +76,10 @@ int command(std::string_view name, const std::vector<std::string>& arguments, Ru
   return run(flags);
 }
 
-std::string report_of(const ToolFlags& flags, model::EncryptionReport& out) {
+std::string report_of(const ToolFlags& flags, const std::string& method,
+                      model::EncryptionReport& out) {
   std::string answer;
-  std::string wrong = ask(flags, "Status", answer);
+  std::string wrong = ask(flags, method, answer);
   if (wrong.empty() && !rpc::decode(answer, out)) wrong = "the server's answer does not parse";
   return wrong;
 }
@@ -104,8 +105,11 @@ std::string status_table(const model::EncryptionReport& report) {
                     ", the last checkpoint's; not what the log alone has since then.\n";
   out += report.conforms ? "All stored data are as the encryption configuration says.\n"
                          : "Stored data are being brought to conform to the configuration.\n";
-  if (!report.complaint.empty())
-    out += "The configuration's file is not in force: " + safe(report.complaint) + "\n";
+  if (report.exposed_values > 0) {
+    out += "Plaintext values that should be encrypted: " + std::to_string(report.exposed_values) +
+           "\n";
+  }
+  if (!report.complaint.empty()) out += "Warning: " + safe(report.complaint) + "\n";
   return out;
 }
 
@@ -124,13 +128,15 @@ std::string status_json(const model::EncryptionReport& report) {
   out["revision"] = report.revision;
   out["conforms"] = report.conforms;
   out["complaint"] = report.complaint;
+  out["exposed"] = report.exposed_values;
   return out.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
 int status_command(const std::vector<std::string>& arguments) {
   return command("status", arguments, [](const ToolFlags& flags) {
     model::EncryptionReport report;
-    if (const std::string wrong = report_of(flags, report); !wrong.empty()) return fail(wrong);
+    if (const std::string wrong = report_of(flags, "Status", report); !wrong.empty())
+      return fail(wrong);
     const bool json = flags.text("write-out") == "json";
     std::fputs((json ? status_json(report) : status_table(report)).c_str(), stdout);
     return 0;
@@ -140,7 +146,8 @@ int status_command(const std::vector<std::string>& arguments) {
 int verify_command(const std::vector<std::string>& arguments) {
   return command("verify", arguments, [](const ToolFlags& flags) {
     model::EncryptionReport report;
-    if (const std::string wrong = report_of(flags, report); !wrong.empty()) return fail(wrong);
+    if (const std::string wrong = report_of(flags, "Verify", report); !wrong.empty())
+      return fail(wrong);
     int64_t sealed = 0;
     for (const model::EncryptionReport::Seed& seed : report.seeds) sealed += seed.values;
     const std::string text = flags.text("write-out") == "json"

@@ -17,7 +17,8 @@ int rotate_command(const std::vector<std::string>& arguments);
 // For people: a line for each key, and what is not as the configuration says. Pure.
 std::string status_table(const model::EncryptionReport& report);
 // {"seeds":[{"id","key","made_ms","writes","values","bytes"}],"plain":{"values","bytes"},
-// "revision","conforms","complaint"}. `id` is a text: many readers of JSON round such numbers.
+// "revision","conforms","complaint","exposed"}. `id` is a text: many readers of JSON round such
+// numbers.
 std::string status_json(const model::EncryptionReport& report);
 
 }  // namespace keelson::main

@@ -37,6 +37,7 @@ std::string encode(const EncryptionReport& report) {
   wire::append_int(out, 4, report.revision);
   wire::append_bool(out, 5, report.conforms);
   wire::append_bytes(out, 6, report.complaint);
+  wire::append_int(out, 7, report.exposed_values);
   return out;
 }
 
@@ -51,6 +52,13 @@ bool decode_seed(std::string_view message, EncryptionReport::Seed& out) {
     if (reader.field() == 6) out.bytes = reader.integer();
   }
   return reader.ok();
+}
+
+base::Done<model::EncryptionReply> respond_to(CallPtr call) {
+  return [call = std::move(call)](const model::EncryptionReply& reply) {
+    if (reply.refusal.empty()) return answer_bytes(*call, encode(reply.report));
+    call->finish({kFailedPrecondition, "keelson: " + reply.refusal});
+  };
 }
 
 void add(transport::MethodTable& table, ServiceContext& context, std::string path,
@@ -90,18 +98,17 @@ bool decode(std::string_view message, EncryptionReport& out) {
     if (reader.field() == 4) out.revision = reader.integer();
     if (reader.field() == 5) out.conforms = reader.boolean();
     if (reader.field() == 6) out.complaint = reader.bytes();
+    if (reader.field() == 7) out.exposed_values = reader.integer();
   }
   return reader.ok() && seeds;
 }
 
 void add_encryption_methods(transport::MethodTable& table, ServiceContext& context,
                             model::Encryption& encryption) {
-  add(table, context, "/keelson.Encryption/Status", [&encryption](CallPtr call) {
-    encryption.report([call = std::move(call)](const model::EncryptionReply& reply) {
-      if (reply.refusal.empty()) return answer_bytes(*call, encode(reply.report));
-      call->finish({kFailedPrecondition, "keelson: " + reply.refusal});
-    });
-  });
+  add(table, context, "/keelson.Encryption/Status",
+      [&encryption](CallPtr call) { encryption.report(respond_to(std::move(call))); });
+  add(table, context, "/keelson.Encryption/Verify",
+      [&encryption](CallPtr call) { encryption.verify(respond_to(std::move(call))); });
   add(table, context, "/keelson.Encryption/Rotate", [&encryption](CallPtr call) {
     encryption.rotate([call = std::move(call)](const std::string& refusal) {
       if (refusal.empty()) return answer_bytes(*call, "");

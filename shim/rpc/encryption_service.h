@@ -10,9 +10,9 @@
 namespace keelson::rpc {
 
 // /keelson.Encryption/Status: EncryptionStatusRequest{} -> EncryptionStatus{seeds 1, plain_values
-// 2, plain_bytes 3, revision 4, conforms 5, complaint 6}, Seed{id 1, key 2, made_ms 3, writes 4,
-// values 5, bytes 6}.
-// /keelson.Encryption/Rotate: an empty message each way.
+// 2, plain_bytes 3, revision 4, conforms 5, complaint 6, exposed_values 7}, Seed{id 1, key 2,
+// made_ms 3, writes 4, values 5, bytes 6}. /keelson.Encryption/Verify: the same messages; fails
+// unless a restart would read everything. /keelson.Encryption/Rotate: an empty message each way.
 void add_encryption_methods(transport::MethodTable& table, ServiceContext& context,
                             model::Encryption& encryption);
 

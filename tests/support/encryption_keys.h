@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "backends/crypt/keys.h"
+#include "backends/crypt/reconcile.h"
 
 namespace keelson::tests {
 
@@ -23,11 +23,9 @@ inline crypt::KeyRing ring_of(const std::string& prefix, char letter) {
 
 // The same with a seed of its own.
 inline std::shared_ptr<const crypt::Keys> keys_of(const std::string& prefix, char letter = 'a') {
-  auto keys = std::make_shared<crypt::Keys>();
-  std::vector<crypt::WrappedSeed> seeds;
-  const auto nobody = [](const crypt::Key&) { return std::string(); };
-  (void)crypt::assemble(ring_of(prefix, letter), 1, nobody, seeds, *keys);
-  return keys;
+  crypt::SeedBook keyring;
+  return std::make_shared<crypt::Keys>(
+      crypt::reconcile(ring_of(prefix, letter), {}, {}, keyring).value());
 }
 
 }  // namespace keelson::tests

@@ -29,7 +29,9 @@ class FakeKms final : public KmsLine {
   void shut() override {}  // the next server calls it again
 
   bool away = false;
-  std::string failing;  // the method that is answered with an error
+  bool garbles = false;  // Encrypt returns something that Decrypt cannot undo
+  char salt = 0;         // tells apart plugins that use the same key IDs
+  std::string failing;   // the method that is answered with an error
   std::string version = "v2", healthz = "ok", key_id = "key-1";
   std::string encrypts_with;  // "": key_id
   std::map<std::string, std::string> annotations = {{"a.example.com", "note"}};
@@ -46,15 +48,16 @@ class FakeKms final : public KmsLine {
     return out;
   }
 
-  static std::string crypted(std::string_view text, std::string_view key) {
+  std::string crypted(std::string_view text, std::string_view key) const {
     std::string out(text);
-    for (char& c : out) c = static_cast<char>(c ^ key.back());
+    for (char& c : out) c = static_cast<char>(c ^ key.back() ^ salt);
     return out;
   }
 
   std::string encrypt(const std::string& request) const {
     std::string plain;
     read_plain(request, plain);  // also field 1
+    if (garbles) plain.back() = static_cast<char>(plain.back() ^ 1);
     const std::string& with = encrypts_with.empty() ? key_id : encrypts_with;
     return write_sealed({crypted(plain, with), with, annotations});
   }
@@ -73,6 +76,24 @@ class FakeKms final : public KmsLine {
     base::wire::append_bytes(answer, 1, crypted(ciphertext, with));
     return {};
   }
+};
+
+// A plugin with keys of its own at every endpoint. One thread.
+class FakeKmsEndpoints final : public KmsLine {
+ public:
+  FakeKms& at(const std::string& socket) {
+    const auto [plugin, added] = plugins_.try_emplace(socket);
+    if (added) plugin->second.salt = socket.back();
+    return plugin->second;
+  }
+  KmsEnd call(const Provider& plugin, const std::string& method, const std::string& request,
+              std::string& answer) override {
+    return at(plugin.socket).call(plugin, method, request, answer);
+  }
+  void shut() override {}
+
+ private:
+  std::map<std::string, FakeKms> plugins_;
 };
 
 }  // namespace keelson::crypt

@@ -4,7 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "backends/crypt/seed_store.h"
+#include "api/base/status.h"
+#include "backends/crypt/reconcile.h"
 
 namespace keelson::crypt {
 namespace {
@@ -32,16 +33,22 @@ struct Setting {
     }
     ring.configuration.protect("/registry/secrets/", all);
   }
-  // `lacking`: a key that another process does not have.
-  std::string run(std::vector<WrappedSeed>& seeds, Keys& out, const std::string& lacking = "-") {
-    const auto lacks = [&](const Key& key) {
-      return key.id().starts_with(lacking) ? std::string("the process b") : "";
-    };
-    return assemble(ring, ++now, lacks, seeds, out);
+  std::string run(SeedBook& keyring, Keys& out, const ReconcileOptions& options = {}) const {
+    SeedBook changed = keyring;
+    const absl::StatusOr<Keys> keys = reconcile(ring, {}, options, changed);
+    if (!keys.ok()) return base::error_text(keys.status());
+    keyring = changed;
+    out = *keys;
+    return "";
+  }
+  // Another instance has this configuration.
+  ReconcileOptions as_peer() const {
+    ReconcileOptions out{.peers = {ring.summary()}};
+    out.peers[0].name = "b";
+    return out;
   }
 
   KeyRing ring;
-  static inline int64_t now = 1;
 };
 
 constexpr std::string_view kKey = "/registry/secrets/default/a";
@@ -64,13 +71,13 @@ TEST(Keys, WithoutAnyNothingIsProtected) {
 TEST(Keys, ASeedIsMadeOnceAndFoundAgain) {
   for (const char* provider : {"aesgcm:a", "aescbc:a", "secretbox:a"}) {
     Setting setting{provider};
-    std::vector<WrappedSeed> seeds;
+    SeedBook keyring;
     Keys first, second;
-    ASSERT_EQ(setting.run(seeds, first), "");
-    ASSERT_EQ(seeds.size(), 1u);
-    const std::vector<WrappedSeed> stored = seeds;
-    ASSERT_EQ(setting.run(seeds, second), "");
-    EXPECT_EQ(seeds, stored) << "nothing to store";
+    ASSERT_EQ(setting.run(keyring, first), "");
+    ASSERT_EQ(keyring.seeds.size(), 1u);
+    const SeedBook stored = keyring;
+    ASSERT_EQ(setting.run(keyring, second), "");
+    EXPECT_EQ(keyring, stored) << "nothing to store";
     EXPECT_EQ(first.mark(), second.mark());
     std::string out;
     EXPECT_EQ(second.open(kHere, sealed_with(first), out), Keys::Opened::kOpened);
@@ -80,104 +87,111 @@ TEST(Keys, ASeedIsMadeOnceAndFoundAgain) {
 }
 
 TEST(Keys, ANewKeyTakesOverTheOldOnesSeeds) {
-  std::vector<WrappedSeed> seeds;
+  SeedBook keyring;
   Keys old, both, fresh;
-  ASSERT_EQ(Setting({"aesgcm:a"}).run(seeds, old), "");
+  ASSERT_EQ(Setting({"aesgcm:a"}).run(keyring, old), "");
   const std::string sealed = sealed_with(old);
-  ASSERT_EQ(Setting({"aesgcm:b", "aesgcm:a"}).run(seeds, both), "");
+  ASSERT_EQ(Setting({"aesgcm:b", "aesgcm:a"}).run(keyring, both), "");
   EXPECT_EQ(both.writer(kKey), old.writer(kKey)) << "no value is written again";
   EXPECT_EQ(both.mark(), old.mark());
-  ASSERT_EQ(seeds.size(), 1u);
+  ASSERT_EQ(keyring.seeds.size(), 1u);
   // The old one is not needed any more.
-  ASSERT_EQ(Setting({"aesgcm:b"}).run(seeds, fresh), "");
+  ASSERT_EQ(Setting({"aesgcm:b"}).run(keyring, fresh), "");
   std::string out;
   EXPECT_EQ(fresh.open(kHere, sealed, out), Keys::Opened::kOpened);
 }
 
 TEST(Keys, RenewedSeedsProtectWhatIsWrittenFromThenOn) {
   Setting setting{"aesgcm:a"};
-  std::vector<WrappedSeed> seeds;
+  SeedBook keyring;
   Keys before, after, last;
-  ASSERT_EQ(setting.run(seeds, before), "");
+  ASSERT_EQ(setting.run(keyring, before), "");
   const std::string sealed = sealed_with(before);
-  const auto nobody = [](const Key&) { return std::string(); };
-  ASSERT_EQ(renew(setting.ring, ++Setting::now, nobody, seeds), "");
-  ASSERT_EQ(setting.run(seeds, after), "");
+  ASSERT_EQ(setting.run(keyring, after, {.rotate = true}), "");
   EXPECT_NE(after.writer(kKey), before.writer(kKey));
   EXPECT_NE(after.mark(), before.mark());
   std::string out;
   EXPECT_EQ(after.open(kHere, sealed, out), Keys::Opened::kOpened);
-  // Once every value is written anew the old seed is forgotten; one that came meanwhile is not.
-  ASSERT_EQ(renew(setting.ring, ++Setting::now, nobody, seeds), "");
-  forget_unused(after, seeds);
-  ASSERT_EQ(seeds.size(), 2u);
-  ASSERT_EQ(setting.run(seeds, last), "");
+  keyring = after.portable_keyring();
+  ASSERT_EQ(keyring.seeds.size(), 1u);
+  ASSERT_EQ(setting.run(keyring, last), "");
   EXPECT_EQ(last.open(kHere, sealed, out), Keys::Opened::kUnknown);
-  EXPECT_THAT(renew(Setting({"identity"}).ring, 1, nobody, seeds), HasSubstr("protects nothing"));
+  EXPECT_THAT(Setting({"identity", "aesgcm:a"}).run(keyring, last, {.rotate = true}),
+              HasSubstr("protects nothing"));
 }
 
 // Of processes that share a store each reads its configuration when it is told to.
 TEST(Keys, AKeyThatAnotherProcessLacksWaits) {
-  std::vector<WrappedSeed> seeds;
+  SeedBook keyring;
   Keys keys, old;
-  ASSERT_EQ(Setting({"aesgcm:a"}).run(seeds, keys, "aesgcm/a/"), "");
+  ASSERT_EQ(Setting({"aesgcm:a"}).run(keyring, keys, Setting({"identity"}).as_peer()), "");
   EXPECT_FALSE(keys.protect());
   EXPECT_THAT(keys.postponed(), HasSubstr("the process b"));
-  EXPECT_TRUE(seeds.empty());
-  ASSERT_EQ(Setting({"aesgcm:a"}).run(seeds, old), "");
+  EXPECT_TRUE(keyring.seeds.empty());
+  ASSERT_EQ(Setting({"aesgcm:a"}).run(keyring, old), "");
   EXPECT_EQ(old.postponed(), "");
-  const std::vector<WrappedSeed> stored = seeds;
-  ASSERT_EQ(Setting({"secretbox:b", "aesgcm:a"}).run(seeds, keys, "secretbox/b/"), "");
+  const SeedBook stored = keyring;
+  ASSERT_EQ(
+      Setting({"secretbox:b", "aesgcm:a"}).run(keyring, keys, Setting({"aesgcm:a"}).as_peer()), "");
   EXPECT_EQ(keys.mark(), old.mark());
   EXPECT_NE(keys.postponed(), "");
-  EXPECT_EQ(seeds, stored) << "who has the old key alone can start";
-  ASSERT_EQ(Setting({"secretbox:b", "aesgcm:a"}).run(seeds, keys), "");
+  EXPECT_EQ(keyring.seeds[0].copies[0], stored.seeds[0].copies[0])
+      << "who has the old key alone can start";
+  ASSERT_EQ(Setting({"secretbox:b", "aesgcm:a"}).run(keyring, keys), "");
   EXPECT_EQ(keys.postponed(), "");
-  EXPECT_THAT(seeds[0].key, HasSubstr("secretbox/b/"));
+  EXPECT_THAT(keyring.seeds[0].key(), HasSubstr("secretbox/b/"));
 }
 
 TEST(Keys, AKeyThatProtectsDataMustBeThere) {
-  std::vector<WrappedSeed> seeds;
+  SeedBook keyring;
   Keys keys;
-  ASSERT_EQ(Setting({"aesgcm:a"}).run(seeds, keys), "");
-  EXPECT_THAT(Setting({"aesgcm:b"}).run(seeds, keys), HasSubstr(seeds[0].key));
-  EXPECT_THAT(Setting({"identity"}).run(seeds, keys), HasSubstr("aesgcm/a/"));
+  ASSERT_EQ(Setting({"aesgcm:a"}).run(keyring, keys), "");
+  EXPECT_THAT(Setting({"aesgcm:b"}).run(keyring, keys), HasSubstr(keyring.seeds[0].key()));
+  EXPECT_THAT(Setting({"identity"}).run(keyring, keys), HasSubstr("aesgcm/a/"));
 }
 
 TEST(Keys, IdentityFirstWritesPlainAndStillReads) {
-  std::vector<WrappedSeed> seeds;
+  SeedBook keyring;
   Keys sealing, plain;
-  ASSERT_EQ(Setting({"secretbox:a"}).run(seeds, sealing), "");
-  ASSERT_EQ(Setting({"identity", "secretbox:a"}).run(seeds, plain), "");
+  ASSERT_EQ(Setting({"secretbox:a"}).run(keyring, sealing), "");
+  ASSERT_EQ(Setting({"identity", "secretbox:a"}).run(keyring, plain), "");
   EXPECT_FALSE(plain.protect());
   std::string out;
   EXPECT_EQ(plain.open(kHere, sealed_with(sealing), out), Keys::Opened::kOpened);
-  forget_unused(plain, seeds);
-  EXPECT_TRUE(seeds.empty());
+  keyring = plain.portable_keyring();
+  EXPECT_TRUE(keyring.seeds.empty());
 }
 
 TEST(Keys, ASeedOfAnotherNumberOrKeyIsRefused) {
   for (const char* provider : {"aesgcm:a", "aescbc:a", "secretbox:a"}) {
-    std::vector<WrappedSeed> seeds;
+    SeedBook keyring;
     Keys keys;
-    ASSERT_EQ(Setting({provider}).run(seeds, keys), "");
-    std::vector<WrappedSeed> renamed = seeds, changed = seeds;
-    renamed[0].id = SeedId(7);
-    changed[0].bytes[20] = static_cast<char>(changed[0].bytes[20] ^ 1);
+    ASSERT_EQ(Setting({provider}).run(keyring, keys), "");
+    SeedBook renamed = keyring, changed = keyring;
+    renamed.seeds[0].id = SeedId(7);
+    changed.seeds[0].copies[0].bytes[20] =
+        static_cast<char>(changed.seeds[0].copies[0].bytes[20] ^ 1);
     EXPECT_THAT(Setting({provider}).run(renamed, keys), HasSubstr("does not open"));
     EXPECT_THAT(Setting({provider}).run(changed, keys), HasSubstr("does not open"));
   }
 }
 
 TEST(SeedBook, TheWayBackAndDamage) {
-  SeedBook book{{{SeedId(UINT64_MAX >> 1), "aesgcm/\xff/1", std::string("\0\xff", 2), 12}}, "ab"};
-  book.seeds[0].key = "aesgcm/a/1";
+  const SeedId id(UINT64_MAX >> 1);
+  const WrappedSeed seed{
+      id, {{"aesgcm/a/1", std::string("\0\xff", 2)}, {"kms/v/1", "x", "/v"}}, 12};
+  const SeedBook book{{seed}, "ab", 3, {{"/a\xff", id, true}, {"/b", SeedId()}}, 2, 1};
   SeedBook out;
   const std::string text = encode(book);
   ASSERT_TRUE(decode(text, out));
   EXPECT_EQ(out, book);
   for (size_t size = 0; size + 2 < text.size(); ++size)
     EXPECT_FALSE(decode(text.substr(0, size), out)) << size;
+  SeedBook unsorted = book, dangling = book;
+  std::swap(unsorted.rules[0], unsorted.rules[1]);
+  dangling.seeds.clear();
+  EXPECT_FALSE(decode(encode(unsorted), out));
+  EXPECT_FALSE(decode(encode(dangling), out));
 }
 
 }  // namespace

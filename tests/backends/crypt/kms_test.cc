@@ -90,11 +90,11 @@ class KmsTest : public testing::Test {
 TEST_F(KmsTest, ASeedIsWrappedOnceAndOpenedAtTheNextStart) {
   running();
   EXPECT_EQ(kms.calls["Encrypt"], 1);
-  EXPECT_EQ(kms.calls["Decrypt"], 0);
+  EXPECT_EQ(kms.calls["Decrypt"], 1) << "a new copy is proven";
   expect_open(*running());
   EXPECT_EQ(kms.calls["Encrypt"], 1);
-  EXPECT_EQ(kms.calls["Decrypt"], 1);
-  EXPECT_THAT(wrapped(), Contains(testing::Field(&WrappedSeed::key, "kms/vault/key-1")));
+  EXPECT_EQ(kms.calls["Decrypt"], 2);
+  EXPECT_THAT(wrapped(), Contains(testing::Property(&WrappedSeed::key, "kms/vault/key-1")));
 }
 
 TEST_F(KmsTest, AChangedKeyWrapsAnewAndNoValueIsWrittenAgain) {
@@ -135,9 +135,9 @@ TEST_F(KmsTest, APluginThatIsAwayIsWaitedFor) {
     kms.away = ++attempts < 12;
   };
   running();
-  EXPECT_EQ(attempts, 13) << "the last one is Encrypt";
+  EXPECT_EQ(attempts, 14) << "the last two are Encrypt and Decrypt";
   const std::vector<std::string> told = logger.messages();
-  EXPECT_EQ(std::count(told.begin(), told.end(), "the start waits for a KMS plugin"), 3)
+  EXPECT_EQ(std::count(told.begin(), told.end(), "the start waits for a KMS plugin"), 2)
       << "at once, then each 10 s";
 }
 
@@ -148,10 +148,10 @@ TEST_F(KmsTest, AnotherKeyOfTheSameNameIsRefused) {
   ASSERT_EQ(seeds.update([](SeedBook& book) {
     for (WrappedSeed& seed : book.seeds) {
       KmsSealed inside;
-      if (!seed.key.starts_with("kms/")) continue;
-      EXPECT_EQ(read_sealed(seed.bytes, inside), "");
+      if (!seed.key().starts_with("kms/")) continue;
+      EXPECT_EQ(read_sealed(seed.copies[0].bytes, inside), "");
       inside.ciphertext[0] = static_cast<char>(inside.ciphertext[0] ^ 1);
-      seed.bytes = write_sealed(inside);
+      seed.copies[0].bytes = write_sealed(inside);
     }
     return std::string();
   }),
@@ -168,9 +168,9 @@ TEST_F(KmsTest, GarbageEndsTheStart) {
     EXPECT_TRUE(wrapped().empty());
     return wrong;
   };
-  kms.healthz = "sealed";
-  EXPECT_THAT(start(), HasSubstr("healthz is \"sealed\""));
-  kms.healthz = "ok";
+  kms.version = "v7";
+  EXPECT_THAT(start(), HasSubstr("v7"));
+  kms.version = "v2";
   kms.encrypts_with = "key-7";
   EXPECT_THAT(start(), AllOf(HasSubstr("key-7"), HasSubstr("key-1")));
   kms.encrypts_with = "";
@@ -188,7 +188,7 @@ TEST_F(KmsTest, AStartMeetsAChangeOfTheKey) {
     if (kms.calls["Encrypt"] == 1) kms.key_id = "key-2";
   };
   running();
-  EXPECT_THAT(wrapped(), Contains(testing::Field(&WrappedSeed::key, "kms/vault/key-2")));
+  EXPECT_THAT(wrapped(), Contains(testing::Property(&WrappedSeed::key, "kms/vault/key-2")));
 }
 
 // As processes that share a database: one wraps anew, the other is told to look at the seeds.
@@ -197,7 +197,7 @@ TEST_F(KmsTest, TwoServersFollowAChangeOfTheKey) {
   kms.key_id = "key-2";
   pass(minutes(1), *first);
   const std::vector<WrappedSeed> after = wrapped();
-  EXPECT_THAT(after, Contains(testing::Field(&WrappedSeed::key, "kms/vault/key-2")));
+  EXPECT_THAT(after, Contains(testing::Property(&WrappedSeed::key, "kms/vault/key-2")));
   EXPECT_EQ(second->refresh(), "");
   second->look();
   EXPECT_EQ(second->complaint(), "");
@@ -205,7 +205,7 @@ TEST_F(KmsTest, TwoServersFollowAChangeOfTheKey) {
   first->look();
   EXPECT_EQ(second->keys()->writer(kKey), first->keys()->writer(kKey));
   for (const WrappedSeed& seed : wrapped())
-    EXPECT_THAT(seed.key, testing::Not(HasSubstr("key-1"))) << "nobody wraps back";
+    EXPECT_THAT(seed.key(), testing::Not(HasSubstr("key-1"))) << "nobody wraps back";
   expect_open(*second);
 }
 
@@ -213,7 +213,7 @@ TEST_F(KmsTest, ANameWithASlashIsItsOwn) {
   const auto key = [&](const std::string& name) {
     Provider plugin;
     plugin.name = name;
-    return make_kms_key(KmsClient(plugin, kms), "k", std::make_shared<KmsLoad>(nullptr));
+    return make_kms_key(KmsClient(plugin, kms), "k", std::make_shared<KmsLoad>());
   };
   EXPECT_TRUE(key("a")->knows("kms/a/another"));
   EXPECT_FALSE(key("a")->knows(key("a/b")->id()));
@@ -235,7 +235,9 @@ TEST_F(KmsTest, WritesGoOnForThreeMinutes) {
   EXPECT_EQ(keeper->refusal(kOther), "") << "another key protects it";
   EXPECT_EQ(keeper->refusal("/registry/pods/a"), "");
   expect_open(*keeper);
-  EXPECT_EQ(keeper->complaint(), "") << "the configuration is in force";
+  EXPECT_THAT(keeper->complaint(), HasSubstr("nobody listens"));
+  EXPECT_THAT(keeper->survey().value().complaint, HasSubstr("nobody listens"));
+  EXPECT_THAT(registries.back().text(), HasSubstr("keelson_encryption_config_refused 0"));
   kms.away = false;
   pass(seconds(2), *keeper);
   EXPECT_EQ(keeper->refusal(kKey), "");
@@ -250,7 +252,44 @@ TEST_F(KmsTest, OneThatOnlyReadsHoldsNothingUp) {
   clock.advance(minutes(10));
   keeper->look();
   EXPECT_EQ(keeper->refusal(kKey), "");
+  EXPECT_THAT(keeper->complaint(), HasSubstr("KMS plugin vault")) << "it has no copy yet";
+  kms.away = false;
+  keeper->look();
+  EXPECT_EQ(keeper->complaint(), "");
+  EXPECT_EQ(wrapped().at(0).copies.size(), 2u);
+}
+
+// A key service that was still locked at boot ended the start.
+TEST_F(KmsTest, AnUnhealthyPluginIsWaitedFor) {
+  running();
+  kms.before_call = [&] { kms.healthz = kms.calls["Status"] < 10 ? "sealed" : "ok"; };
+  expect_open(*running());
+  EXPECT_THAT(logger.messages(), Contains("the start waits for a KMS plugin"));
+}
+
+TEST_F(KmsTest, ARestoreOnlyDecrypts) {
+  running();
+  kms.key_id = "key-2";
+  kms.calls.clear();
+  const auto reader = keeper();
+  ASSERT_EQ(reader->open_to_read(seeds), "");
+  expect_open(*reader);
+  EXPECT_THAT(kms.calls, testing::ElementsAre(testing::Pair("Decrypt", 1)));
+}
+
+TEST_F(KmsTest, AnAbsentPluginIsNotWaitedForIfAnotherKeyWorks) {
+  write({kKms, kLocal});
+  running();
+  kms.away = true;
+  kms.calls.clear();
+  ASSERT_EQ(keeper()->open_to_read(seeds), "");
   EXPECT_TRUE(kms.calls.empty());
+  const auto server = running();
+  expect_open(*server);
+  EXPECT_THAT(server->complaint(), HasSubstr("nobody listens"));
+  kms.away = false;
+  pass(seconds(2), *server);
+  EXPECT_EQ(server->complaint(), "");
 }
 
 TEST_F(KmsTest, AReloadThatAPluginFailsIsTriedAgain) {

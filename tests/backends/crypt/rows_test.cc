@@ -94,9 +94,11 @@ TEST(SealedRows, TheWayBack) {
   EXPECT_EQ(sealed.buckets[Bucket::kKey][row_key(3, 0)], key_value("/registry/pods/a", "a pod"));
   EXPECT_EQ(sealed.buckets[Bucket::kMeta]["storageVersion"], "99.0.0");
   OpeningReader opening(sealed, keys);
+  Tally tally;
+  opening.count_into(&tally);
   EXPECT_EQ(walked(opening).buckets, state.buckets);
   EXPECT_EQ(opening.failure(), "");
-  SealedBySeed counted = opening.counted();
+  SealedBySeed& counted = tally.by_seed;
   EXPECT_EQ(counted[keys->writer("/registry/secrets/a")], (Sealed{1, 11}));
   EXPECT_EQ(counted[SeedId()], (Sealed{1, 5}));
 }
@@ -116,7 +118,7 @@ TEST(SealedRows, AnExchangedValueIsFound) {
 TEST(SealedSnapshot, TheSeedsLieInOrderAmongTheRowsOfMeta) {
   State state = some_rows();
   const std::shared_ptr<const Keys> keys = some_keys();
-  const SeedBook book{{{SeedId(7), "aesgcm/a/1", "wrapped", 5}}, "mark"};
+  const SeedBook book{{{SeedId(7), {{"aesgcm/a/1", "wrapped"}}, 5}}, "mark"};
   for (const char* last : {"", "a", "zz"}) {
     if (*last != 0) state.buckets[Bucket::kMeta] = {{last, "1"}};
     const SealedSnapshot snapshot(state, keys, book);

@@ -197,14 +197,13 @@ TEST_F(Sealed, ASnapshotOpensByTheConfigurationAlone) {
   EXPECT_EQ(shop_.report.source, wanted);
 }
 
-// Its values would have been taken for empty ones.
-TEST_F(Sealed, ADatabaseFileWithoutItsSeedsIsRefused) {
+// A copy of member/snap/db was useless without the seeds.json beside it.
+TEST_F(Sealed, ADatabaseFileHasItsSeeds) {
   configure("enc", 'a');
   serve_secrets(shop_, *keeper("enc"), "n");
   migrate::Options options = with("enc");
   options.skip_hash_check = true;
-  EXPECT_THAT(shop_.migrate("snapshot:n/member/snap/db", "snapshot:none", options),
-              HasSubstr("read that, as native:DIR"));
+  EXPECT_EQ(shop_.migrate("snapshot:n/member/snap/db", "snapshot:copy", options), "");
 }
 
 }  // namespace

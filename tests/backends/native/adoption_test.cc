@@ -171,7 +171,7 @@ class Adoption : public testing::Test {
     const native::NativeOptions options = Life::small();
     const native::NativeParts parts{disk_, digests, clock, threads, logger, metrics};
     const native::Directory directory(options, parts);
-    const native::Sealing sealing(nullptr, disk_, directory.seeds(), directory.database());
+    const native::Sealing sealing(nullptr, disk_, directory);
     native::Recovery recovery(directory, parts, sealing);
     native::LogMembers members(1);
     std::string wrong = recovery.read();

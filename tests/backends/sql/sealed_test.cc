@@ -23,7 +23,11 @@ class SealedTables : public testing::Test {
     ASSERT_TRUE(file_->connect(false, session_).ok());
     ASSERT_EQ(sql::prepare_schema(*file_, *session_, *machine_.random), "");
     // The first seeds bring the tables to their next version.
-    const auto settle = [](crypt::SeedBook& book) { return book.settled = "any", std::string(); };
+    const auto settle = [&](crypt::SeedBook& book) {
+      book = keys_->keyring();
+      book.settled = "any";
+      return std::string();
+    };
     ASSERT_EQ(sql::SeedTable(*file_, 1).update(settle), "");
     driver_.put("/s/a", "very secret");
     driver_.put("/s/b", "more secret");
@@ -65,7 +69,7 @@ class SealedTables : public testing::Test {
   engine::Driver driver_;
   sql::Position seen_;
   const std::shared_ptr<const crypt::Keys> keys_ = keys_of("/s/");
-  crypt::SealedBySeed tally_;
+  crypt::Tally tally_;
 };
 
 TEST_F(SealedTables, AreReadWithTheKeysAlone) {
@@ -74,8 +78,8 @@ TEST_F(SealedTables, AreReadWithTheKeysAlone) {
   SavedRows::List rows, none;
   EXPECT_EQ(load(keys_, rows), "");
   EXPECT_EQ(rows, SavedRows(*driver_.engine.checkpoint()).of(Bucket::kKey));
-  EXPECT_EQ(tally_[keys_->writer("/s/")], (crypt::Sealed{2, 22}));
-  EXPECT_EQ(tally_[crypt::SeedId()], (crypt::Sealed{1, 13}));
+  EXPECT_EQ(tally_.by_seed[keys_->writer("/s/")], (crypt::Sealed{2, 22}));
+  EXPECT_EQ(tally_.by_seed[crypt::SeedId()], (crypt::Sealed{1, 13}));
   EXPECT_NE(load(keys_of("/s/", 'b'), none).find("which this store does not have"),
             std::string::npos);
 }

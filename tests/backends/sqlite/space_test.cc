@@ -71,6 +71,26 @@ TEST_F(Space, ComesBackInPortions) {
   expect_whole(*session);
 }
 
+// A key rotation beside a backup tool waited for its read transaction with the write lock held.
+TEST_F(Space, AReaderPostponesTheTruncationOfTheWal) {
+  auto file = machine_.open(path_);
+  std::unique_ptr<sql::Session> session, reader;
+  ASSERT_TRUE(file->connect(false, session).ok());
+  ASSERT_TRUE(file->connect(false, reader).ok());
+  run(*session, "CREATE TABLE t (value BLOB)");
+  ASSERT_TRUE(reader->begin(sql::Isolation::kSnapshot).ok());
+  run(*reader, "SELECT * FROM t");
+  bool blocked = false;
+  ASSERT_TRUE(session->truncate_wal(blocked).ok());
+  EXPECT_TRUE(blocked);
+  run(*session, "INSERT INTO t VALUES ('kept')");
+  reader->rollback();
+  ASSERT_TRUE(session->truncate_wal(blocked).ok());
+  EXPECT_FALSE(blocked);
+  EXPECT_EQ(size_of(path_ + "-wal"), 0);
+  expect_whole(*session);
+}
+
 // A dump that sqlite3 has read back makes such a file.
 TEST_F(Space, AFileWithoutAutoVacuumIsWrittenAnewOnce) {
   std::unique_ptr<sql::Session> session, other;

@@ -14,7 +14,8 @@ void encryption_seeds(const Sink& sink) {
 
   crypt::SeedBook book;
   sink("fuzz_encryption", "1" + encode(book));
-  book.seeds.push_back({crypt::SeedId(12), "aesgcm/key1/5d0c1a2b", "wrapped", 1'700'000'000'000});
+  book.seeds.push_back(
+      {crypt::SeedId(12), {{"aesgcm/key1/5d0c1a2b", "wrapped"}}, 1'700'000'000'000});
   book.settled = "0123456789abcdef";
   sink("fuzz_encryption", "1" + encode(book));
 

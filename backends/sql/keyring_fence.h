@@ -1,0 +1,33 @@
+// Keeps an instance with an outdated keyring, such as one that was paused during a rotation, from
+// writing. A row of `etcd_rows` holds the mark of the stored rules and changes in the transaction
+// that changes them. Every transaction that writes values compares it with the writer's own mark.
+// That table exists in every schema version, so instances without keys are checked as well.
+//
+// The functions use the caller's session, on its thread.
+#pragma once
+
+#include <string_view>
+
+#include "backends/crypt/keys.h"
+#include "backends/sql/session.h"
+
+namespace keelson::sql {
+
+// What the row holds while `keys` are current. No row counts as "".
+std::string_view fence_of(const crypt::Keys& keys);
+
+// kStaleKeyring unless the row holds `fence`. `statement` is statements::kFence, expanded.
+SqlError check_fence(Session& session, std::string_view statement, std::string_view fence);
+
+// kStaleKeyring unless `keys` may write. Also covers a legacy keyring, which has no such row.
+// REQUIRES: the open transaction holds Session::lock() or the lock of the log's head.
+SqlError check_keyring(const Database& database, Session& session, const crypt::Keys& keys);
+
+// Makes the row match `keyring`; writes nothing if it does. REQUIRES: Session::lock() is held.
+SqlError update_fence(const Database& database, Session& session, const crypt::SeedBook& keyring);
+
+// Earlier releases do not read the row. Marks all future batches of their registered instances as
+// applied, which makes those appends fail. REQUIRES: an open transaction; none of them is live.
+SqlError fence_legacy_instances(const Database& database, Session& session);
+
+}  // namespace keelson::sql
