@@ -1,0 +1,2 @@
+keelson_test(backends_key_model_test TIMEOUT 1800
+             DEPS engine_test_support backends_sqlite backends_sql support_sim_disk shim_os)
