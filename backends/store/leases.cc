@@ -147,6 +147,7 @@ model::LeaseReply Leases::read(const LeaseQuestion& request) {
   model::LeaseReply reply;
   reply.revision = engine->revision();
   reply.term = engine->applied_term();
+  if (request.keys && engine->is_placeholder()) reply.error = engine::kKeysReleased;
   reply.lease = engine->lease_info(request.id, request.keys, common_.parts.clock.now());
   return reply;
 }
