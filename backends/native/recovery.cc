@@ -7,6 +7,7 @@
 #include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/crypt/sealed_rows.h"
+#include "backends/native/anonymous_writes.h"
 #include "backends/native/members_snapshot.h"
 #include "backends/native/old_etcd.h"
 #include "backends/native/read_roster.h"
@@ -178,6 +179,19 @@ std::string Recovery::hand_out(backends::LogListener& listener, LogMembers& memb
   delivered_ = true;
   std::string wrong = checkpoint_ ? install(*checkpoint_, sealing_, listener, members) : "";
   if (!wrong.empty()) return directory_.database() + ": " + wrong;
+  // Release 90ca7ac served with auth enabled only if Keelson had created the WAL.
+  if (metadata_.ours && checkpoint_ && received_ == Index() &&
+      auth_enforcement_unknown(*checkpoint_, parts_.files, directory_.database())) {
+    AuthEvidence found = AuthEvidence::kNone;
+    for (size_t i = position(at_); i < log_.entries.size() && found == AuthEvidence::kNone; ++i) {
+      std::vector<core::Entry> entry;
+      if (std::string error = read_some(i, i + 1, entry); !error.empty()) return error;
+      if (entry[0].type == core::EntryType::kNormal) found = auth_evidence(entry[0].data);
+    }
+    if (found == AuthEvidence::kAnonymousWrite) {
+      return directory_.database() + ": " + kAmbiguousWrites;
+    }
+  }
   if (wrong.empty()) wrong = replay(log_.state.commit, listener, members);
   const Index last = log_.last;
   if (wrong.empty() && members.sole_voter(metadata_.member)) {

@@ -104,3 +104,31 @@ func TestAnonymousWritesOfAnEarlierReleaseSurvive(t *testing.T) {
 		})
 	}
 }
+
+// After etcdutl had changed the database file, the server started without the key "old".
+func TestAnonymousWritesAreNotDroppedAfterEtcdutl(t *testing.T) {
+	t.Parallel()
+	etcdutl, err := harness.Tool("etcdutl")
+	must(t, err)
+	for _, arguments := range [][]string{{"defrag", "--data-dir=."}, {"hashkv", "member/snap/db"}} {
+		t.Run(arguments[0], func(t *testing.T) {
+			server := prepare(t, harness.Options{Kind: harness.Native, Flags: []string{"--force-disable-auth=3"}})
+			must(t, os.Mkdir(server.DataDir, 0o700))
+			must(t, exec.Command("tar", "--extract", "--xz", "--no-same-owner", "--directory="+server.DataDir,
+				"--file=testdata/native.tar.xz").Run())
+			command := exec.Command(etcdutl, arguments...)
+			command.Dir = server.DataDir
+			must(t, command.Run())
+			for range 2 {
+				if server.Start() == nil {
+					t.Fatal("the server started")
+				}
+			}
+			const reason = "the WAL holds writes without a user"
+			expectText(t, server.Log(), reason)
+			out, err := migrate(t, "native:"+server.DataDir, "snapshot:"+filepath.Join(t.TempDir(), "copy"))
+			expectText(t, out, reason)
+			expectText(t, err, "exit status 1")
+		})
+	}
+}

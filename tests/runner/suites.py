@@ -36,7 +36,7 @@ SUITES = [
     Suite("sql", "go", "sql", (), {"KEELSON_PROVE": "1"}, parallel=4),
     Suite("migrate", "go", "migrate", ("etcd", "etcdctl", "etcdutl", "kine"), {"KEELSON_PROVE": "1"}),
     Suite("adopt", "go", "adopt", ("etcd", "etcd-3.6"), {"KEELSON_PROVE": "1"}, parallel=6),
-    Suite("auth", "go", "auth", ("etcd",), {"KEELSON_PROVE": "1"}, parallel=4),
+    Suite("auth", "go", "auth", ("etcd", "etcdutl"), {"KEELSON_PROVE": "1"}, parallel=4),
     Suite("peers", "go", "peers", ("etcd", "etcd-3.6"), targets=("raft_member",)),
     Suite("cluster", "go", "cluster", ("etcd", "etcd-3.5", "etcd-3.6", "etcdctl", "etcdutl"), {"KEELSON_PROVE": "1"},
           parallel=6),
