@@ -15,6 +15,7 @@ namespace {
 constexpr std::string_view kAnnouncer = "keelson --force-disable-auth";
 constexpr base::Duration kAnnouncementInterval = std::chrono::seconds(1);
 constexpr base::Duration kAnnouncementLifetime = std::chrono::seconds(3);
+constexpr base::Duration kReconnectTimeout = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -87,8 +88,13 @@ std::vector<std::string> AuthGuard::missing_members(base::MonotonicTime now) {
 
 void AuthGuard::tick() {
   if (std::exchange(log_due_, false)) log_state();
-  if (!disabling() || common_.leader == 0) return;
+  if (!disabling()) return;
   const base::MonotonicTime now = common_.parts.clock.now();
+  if (common_.leader == 0) {
+    // A database outage expires all heartbeats, also those of instances that still run.
+    if (common_.leaderless && !logged_missing_.empty()) next_proposal_ = now + kReconnectTimeout;
+    return;
+  }
   if (now < next_proposal_) return;
   next_proposal_ = now + kAnnouncementInterval;
   const std::vector<std::string> missing = missing_members(now);

@@ -69,5 +69,34 @@ TEST(AuthGuard, WritesNoAuthEntryWhileAMemberLacksTheFlag) {
   EXPECT_EQ(with_flag.put("k", "v").error, Error::kNone);
 }
 
+TEST(AuthGuard, WaitsForInstancesToReconnectAfterADatabaseOutage) {
+  SharedLog shared;
+  enable_auth(shared);
+  SharedLog::Process old_log(shared, MemberId(1)), new_log(shared, MemberId(2));
+  StoreOptions options = plain_options();
+  options.force_disable_auth = 3;
+  Harness without_flag(old_log), with_flag(new_log, options);
+  without_flag.start();
+  with_flag.start();
+  const auto pass_time = [&] {
+    with_flag.clock.advance(std::chrono::seconds(1));
+    with_flag.turn();
+  };
+  Harness::eventually([&] {
+    pass_time();
+    return shared.count<model::AlarmRequest>() >= 2;
+  });
+  new_log.tell_leadership(false);
+  for (int i = 0; i < 3; ++i) pass_time();
+  without_flag.running->stop();  // as if its heartbeat had expired
+  new_log.tell_leadership(true);
+  for (int i = 0; i < 5; ++i) pass_time();
+  EXPECT_EQ(shared.count<model::AuthRequest>(), 3);
+  Harness::eventually([&] {
+    pass_time();
+    return !with_flag.store().auth_required();
+  });
+}
+
 }  // namespace
 }  // namespace keelson::store
