@@ -38,6 +38,15 @@ void set_action(int signal, void (*handler)(int)) {
   KEELSON_CHECK(sigaction(signal, &action, nullptr) == 0, "sigaction");
 }
 
+// Only the thread in wait() takes SIGUSR1. In another thread the handler would fail a socket call
+// that has a timeout, even with SA_RESTART. New threads inherit the mask.
+void mask_user_signal(int how) {
+  sigset_t set;
+  sigemptyset(&set);
+  sigaddset(&set, SIGUSR1);
+  KEELSON_CHECK(pthread_sigmask(how, &set, nullptr) == 0, "pthread_sigmask");
+}
+
 }  // namespace
 
 void Signals::ignore_pipe() {
@@ -56,6 +65,7 @@ Signals::Signals(bool user) : user_(user) {
   set_action(SIGINT, on_signal);
   set_action(SIGTERM, on_signal);
   if (user_) set_action(SIGUSR1, on_signal);
+  if (user_) mask_user_signal(SIG_BLOCK);
 }
 
 Signals::~Signals() {
@@ -68,6 +78,7 @@ Signals::~Signals() {
 }
 
 int Signals::wait() {
+  if (user_) mask_user_signal(SIG_UNBLOCK);
   char byte = 0;
   ssize_t got;
   do {
