@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -70,11 +71,11 @@ func TestRandomCommandsLeaveMembersEqual(t *testing.T) {
 		for range 60 {
 			outcomes[status.Code(w.changeAuth(root))]++
 		}
-		// etcd's order of permissions with equal keys depends on the size of the role.
 		large := fmt.Sprint("large", round)
 		outcomes[status.Code(errorOf(w.RoleAdd(root, &pb.AuthRoleAddRequest{Name: large})))]++
-		for range 20 + w.IntN(80) {
-			outcomes[status.Code(w.grantPermission(root, large))]++
+		for _, i := range w.Perm(20 + w.IntN(80)) {
+			grant := &pb.AuthRoleGrantPermissionRequest{Name: large, Perm: &authpb.Permission{Key: fmt.Append(nil, i)}}
+			outcomes[status.Code(errorOf(w.RoleGrantPermission(root, grant)))]++
 		}
 		for _, user := range append([]string{"nobody"}, users...) {
 			ctx := w.login(user)

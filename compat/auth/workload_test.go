@@ -29,6 +29,10 @@ func (w workload) lease() int64 { return int64(w.IntN(3)) }
 
 func (w workload) grantPermission(ctx context.Context, role string) error {
 	permission := &authpb.Permission{PermType: authpb.Permission_Type(w.IntN(4)), Key: w.key(), RangeEnd: w.end()}
+	// Above 12 permissions, etcd's order of equal keys is unspecified.
+	if granted, err := w.RoleGet(ctx, &pb.AuthRoleGetRequest{Role: role}); err == nil && len(granted.Perm) >= 12 {
+		return nil
+	}
 	if w.IntN(30) == 0 {
 		permission = nil
 	}
