@@ -374,8 +374,9 @@ void NativeLog::propose(backends::ProposalId id, const model::MembershipChange& 
 
 // The empty entry lets a checkpoint lie behind all that the segments before hold.
 void NativeLog::end_segment() {
-  const Index first = node_->raft().log().last().index.next();
-  if (!journal_->begin_segment()) return;
+  // Raft's log may be ahead of the WAL here, and without disk space no segment is started.
+  const Index first = journal_->files().next_index();
+  if (!journal_->begin_segment() || journal_->files().segment_start() != first) return;
   sealing_.begun(first);
   node_->propose({});
 }

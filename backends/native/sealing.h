@@ -64,7 +64,10 @@ class Sealing {
   // `oldest`: the first entry that any segment on the disk may hold.
   Step next(Index applied, Index oldest);
   // The steps are done: the new segment begins with this entry; a checkpoint is saved.
-  void begun(Index first) { begun_ = first.value(); }
+  void begun(Index first) {
+    uint64_t none = 0;  // a repeated request must not move the goal past a saved checkpoint
+    begun_.compare_exchange_strong(none, first.value());
+  }
   void saved() { saved_ = true; }
   // Whether a checkpoint lets all segments before it go, those too that are kept for tools.
   bool gives_up_all() const { return under_way_; }

@@ -73,6 +73,9 @@ class Wal {
   // The same before this one is full, if the disk has room. REQUIRES: everything appended was
   // synced.
   base::IoError begin_segment() { return cut(); }
+  // The index after the last entry written, and the first index of the current segment.
+  Index next_index() const { return last_index_.next(); }
+  Index segment_start() const { return held_.back().name.first; }
 
   // Gives up the segments that hold only entries below `index`, keeping `min_segments`, or one when
   // `all` of them have to go. They stay in the directory until remove_released(); those that a
