@@ -105,7 +105,7 @@ absl::StatusOr<core::ConfState> recover_conf_state(base::FileSystem& files,
   backends::Roster roster;
   if (std::string error = read_roster(checkpoint, roster); !error.empty())
     return absl::DataLossError(error);
-  // Release 0.2.0 copied a false learner into its own snapshot records, so that only older
+  // Release 90ca7ac copied a false learner into its own snapshot records, so that only older
   // segments may know better. They are not needed otherwise, and damage in them is no error.
   const bool has_learner =
       std::ranges::any_of(roster.members, [](const auto& each) { return each.second.is_learner; });
