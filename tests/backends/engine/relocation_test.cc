@@ -75,6 +75,22 @@ TEST_F(RelocationTest, ReadersSeeTheSameState) {
   EXPECT_EQ(engine_.check(), "");
 }
 
+// Survivors of a compaction whose keys had been updated since kept all their pages resident.
+TEST_F(RelocationTest, OlderVersionsMoveToo) {
+  driver_.put("k", "survivor");
+  const Revision at = engine_.revision();
+  const model::RecordRef original = last_record();
+  for (int i = 0; i < 100; ++i) driver_.put("k", "newer");
+  driver_.compact(at);
+  driver_.settle();
+  relocate_all();
+  const model::HistoryChunk chunk = engine_.history({at, at + 1, {"k", ""}, true, 2, 2});
+  EXPECT_NE(chunk.events.at(0).record.get(), original.get());
+  EXPECT_EQ(chunk.events.at(0).record->frame(), original->frame());
+  EXPECT_EQ(chunk.events.at(1).previous.get(), chunk.events.at(0).record.get());
+  EXPECT_EQ(engine_.check(), "");
+}
+
 TEST_F(RelocationTest, WaitsForCheckpointsAndCompactionHashes) {
   Relocation pass{engine_.revision()};
   auto checkpoint = engine_.checkpoint();
