@@ -45,6 +45,8 @@ Index NativeLog::applied() {
   Index out(applied_.load(std::memory_order_relaxed));
   if (sending_.empty() || node_->raft().log().bytes() > options_.kept_for_snapshot_bytes)
     return out;
+  // A former leader sends no entries, and holding them would make it drop the new leader's.
+  if (node_->raft().role() != core::Role::kLeader) return out;
   for (const auto& [member, sending] : sending_) out = std::min(out, sending.index);
   return out;
 }

@@ -76,7 +76,15 @@ void Node::end() {
 // --- What comes in ---
 
 void Node::take_messages(std::vector<core::Message>& messages) {
+  // After forget(), the log exceeds kept_bytes only if none of its entries is applied. Dropping
+  // appends then bounds the apply queue; the leader sends them again.
+  const auto apply_queue_full = [this] {
+    return raft_.log().bytes() > options_.kept_bytes &&
+           parts_.owner.applied() < raft_.applied_index();
+  };
+  bool drop_appends = apply_queue_full();
   for (core::Message& message : messages) {
+    if (drop_appends && message.type == core::MessageType::kAppend) continue;
     uint64_t bytes = 0;
     for (const core::Entry& entry : message.entries) bytes += entry.data.size();
     // Without room a message counts as lost: the leader will say it again.
@@ -84,7 +92,9 @@ void Node::take_messages(std::vector<core::Message>& messages) {
         message.type == core::MessageType::kAppend || message.type == core::MessageType::kPropose;
     if (failed_ || !has_room(appends ? message.entries.size() : 0, appends ? bytes : 0)) continue;
     raft_.step(std::move(message));
-    if (unsaved_bytes_ >= kSliceBytes) settle();
+    if (unsaved_bytes_ < kSliceBytes) continue;
+    settle();
+    drop_appends = apply_queue_full();
   }
   messages.clear();
 }

@@ -1,0 +1,70 @@
+// A follower that applies more slowly than the leader appends.
+#include <gtest/gtest.h>
+
+#include <span>
+#include <string>
+
+#include "api/base/random.h"
+#include "raft/node/node.h"
+#include "tests/support/manual_clock.h"
+
+namespace keelson::node {
+namespace {
+
+struct SlowOwner final : Owner, Disk {
+  bool accepts(const core::Entry&, core::ConfChange&) override { return false; }
+  void on_committed(std::span<const Committed> entries) override {
+    queued = entries.back().entry->index;
+  }
+  void on_lost(const Lost&) override {}
+  void on_leadership(MemberId, Term) override {}
+  Index applied() override { return done; }
+  void on_snapshot_wanted(core::Message) override {}
+  bool install(const core::Snapshot&, const core::HardState&) override { return false; }
+  void on_end(const std::string& why) override { ADD_FAILURE() << why; }
+  bool has_room(size_t, uint64_t) override { return true; }
+  bool save(std::span<core::Entry>, const core::HardState&, bool) override { return true; }
+
+  Index queued, done;
+};
+
+// The queue of committed entries grew until the process was killed.
+TEST(ApplyBacklog, PausesAppendsUntilItIsApplied) {
+  const std::string data(100, 'v');
+  NodeOptions options;
+  options.raft.self = MemberId(2);
+  options.kept_bytes = 10 * data.size();
+  core::ConfState members;
+  members.voters = {1, 2, 3};
+  core::Restored restored;
+  restored.members = core::Members(members);
+  SlowOwner owner;
+  tests::ManualClock clock;
+  base::SeededRandom random(1);
+  Node node(options, restored, {owner, owner, nullptr, clock, random});
+  const auto append = [&](uint64_t first, uint64_t last, uint64_t commit) {
+    for (uint64_t index = first; index <= last; ++index) {
+      Work work;
+      core::Message& message = work.messages.emplace_back();
+      message.type = core::MessageType::kAppend;
+      message.from = MemberId(1);
+      message.to = MemberId(2);
+      message.term = Term(1);
+      message.log_term = Term(index == 1 ? 0 : 1);
+      message.index = Index(index - 1);
+      message.commit = Index(commit);
+      message.entries.push_back({Term(1), Index(index), core::EntryType::kNormal, data});
+      node.turn(work);
+    }
+  };
+  append(1, 50, 50);
+  EXPECT_EQ(owner.queued.value(), 11u);
+
+  owner.done = owner.queued;
+  append(12, 49, 11);
+  append(50, 50, 50);
+  EXPECT_EQ(owner.queued.value(), 50u) << "uncommitted entries alone never pause appends";
+}
+
+}  // namespace
+}  // namespace keelson::node
