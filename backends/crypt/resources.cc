@@ -189,7 +189,8 @@ std::string resource_warning(const ResourceName& name) {
   if (name.any_resource()) {
     if (!built_in_group) return "";
     return "the wildcard covers only the built-in resources that this version knows (" +
-           (known.empty() ? "none" : known) + "); list others by name, or use *.*";
+           (known.empty() ? "none" : known) + "); list others by name, or use " +
+           (is_openshift(name.group) ? "prefixes: [/openshift.io/]" : "*.*");
   }
   if (!known.empty()) return "";
   if (built_in_group) return "no such built-in resource is known" + hint;

@@ -151,6 +151,8 @@ TEST(ResourcePaths, DoubtfulNamesAreLogged) {
   EXPECT_EQ(warnings("secrets, deployments.apps, widgets.example.com, '*.example.org'"), 0u);
   EXPECT_EQ(warnings("secret, secrets.v1, 'sec*', widget.example.com, '*.apps'"), 5u);
   EXPECT_THAT(resource_warning({"secret", ""}), HasSubstr("did you mean secrets?"));
+  // *.* covers only the storage prefix.
+  EXPECT_THAT(resource_warning({"*", "user.openshift.io"}), HasSubstr("[/openshift.io/]"));
 }
 
 // A put below 64 levels of transactions was written to the log as plaintext.
