@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"keelson/compat/harness"
@@ -33,6 +34,18 @@ func TestDowngradeCancel(t *testing.T) {
 		f := enabled(t, harness.Native, harness.Etcd)
 		send(t, f.members[1], clientv3.DowngradeCancel)
 		f.awaitVersion("3.7.0")
+	})
+	t.Run("without a quorum", func(t *testing.T) {
+		t.Parallel()
+		f := enabled(t, harness.Native, harness.Native)
+		f.members[1].Kill()
+		ctx, cancel := context.WithTimeout(t.Context(), recovery)
+		defer cancel()
+		// clientv3 would retry until the deadline.
+		maintenance := pb.NewMaintenanceClient(harness.MustDial(t, f.members[0].Server))
+		if _, err := maintenance.Downgrade(ctx, &pb.DowngradeRequest{Action: pb.DowngradeRequest_CANCEL}); err == nil {
+			t.Error("a cancel that could not be committed reported success")
+		}
 	})
 	t.Run("before a restart", func(t *testing.T) {
 		t.Parallel()

@@ -66,9 +66,9 @@ void propose_downgrade(ServiceContext& context, CallPtr call, const std::optiona
 // Where nothing is to be cancelled etcd says that it was.
 void cancel(ServiceContext& context, CallPtr call) {
   context.store.read_barrier([&context, call = std::move(call)](Error error) {
-    if (error == Error::kNone && context.cluster.downgrade().enabled) {
-      return propose_downgrade(context, call, std::nullopt);
-    }
+    // etcd reports success here too, although the downgrade stays enabled.
+    if (error != Error::kNone) return fail(*call, error);
+    if (context.cluster.downgrade().enabled) return propose_downgrade(context, call, std::nullopt);
     answer(context, *call);
   });
 }
