@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/base/wire.h"
+#include "shim/rpc/access.h"
 #include "shim/rpc/answer.h"
 #include "shim/rpc/request_gate.h"
 #include "shim/rpc/unary.h"
@@ -40,6 +41,9 @@ void time_to_live(ServiceContext& context, CallPtr call, std::string message) {
   context.store.lease_time_to_live(
       question.id, question.keys,
       [&context, call = std::move(call), id = question.id](model::LeaseReply reply) {
+        // Auth may have been enabled while the call waited. The store cannot check that, because it
+        // also serves the authenticated calls that etcd members forward.
+        if (reply.error == Error::kNone) reply.error = authenticate(context.store, *call);
         if (reply.error != Error::kNone) return fail(*call, reply.error);
         std::string out;
         append_header(out, context, reply.revision, reply.term);
