@@ -253,12 +253,15 @@ class Reconciler {
   }
 
   void store_rules() {
+    // A legacy instance that was paused during the upgrade cannot append, but it still writes
+    // checkpoints by its own rules. Every row is checked again once it has stopped.
+    const bool trusted = std::ranges::none_of(options_.peers, &InstanceKeys::legacy);
     std::vector<WriteRule> rules;
     for (WriteRule& rule : rules_) {
       const WriteRule* outer = find_rule(rules, rule.prefix);
       if (rule.seed == SeedId() && (outer == nullptr || outer->seed == SeedId())) continue;
       const WriteRule* before = find_rule(keyring_.rules, rule.prefix);
-      rule.complete = rule.seed != SeedId() && before != nullptr && before->complete;
+      rule.complete = trusted && rule.seed != SeedId() && before != nullptr && before->complete;
       rules.push_back(std::move(rule));
     }
     // A rule that absorbs a longer prefix inherits the plaintext below it.

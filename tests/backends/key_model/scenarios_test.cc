@@ -245,5 +245,22 @@ TEST_F(KeyScenario, TheNewFormatWaitsForInstancesOfEarlierReleases) {
   EXPECT_EQ(restore("b"), "");
 }
 
+TEST_F(KeyScenario, PlaintextFromAResumedLegacyInstanceIsEncrypted) {
+  const auto a = start("a");
+  store.query(
+      "INSERT INTO instances VALUES (99, 'old', '', '', 0, '{\"reads\":[]}', 0, 1000000, 99)");
+  ASSERT_EQ(a->keeper().refresh(), "");
+  EXPECT_FALSE(status(*a).conforms);
+  plant_plaintext();
+  EXPECT_EQ(verify(*a), "");
+  store.query("DELETE FROM instances WHERE id = 99");
+  ASSERT_EQ(a->keeper().refresh(), "");
+  a->reencrypt();
+  EXPECT_TRUE(status(*a).conforms);
+  EXPECT_THAT(store.raw_data(), Not(HasSubstr("<secrets")));
+  plant_plaintext();
+  EXPECT_THAT(verify(*a), HasSubstr("stored in plaintext"));
+}
+
 }  // namespace
 }  // namespace keelson::tests
