@@ -118,6 +118,15 @@ std::string ReceivedSnapshot::keep() {
     wrong = keep_for_older(files, parts_.directory.snapshots(), *plain).text();
   }
   plain.reset();
+  // Re-encryption does not see this file, which would bring back plaintext, a retired seed or an
+  // erased key. The leader sends another snapshot.
+  const std::shared_ptr<const crypt::Keys> now = parts_.sealing.keys();
+  const bool stale =
+      !now->same_rules(*keys_) || now->portable_keyring().seeds != keys_->portable_keyring().seeds;
+  if (wrong.empty() && stale) {
+    wrong = "the encryption keys changed during the transfer";
+    (void)files.remove(sealed_path());
+  }
   if (wrong.empty()) {
     const Index index = message_.snapshot->index;
     error = files.rename(seals ? sealed_path() : path(), parts_.directory.received(index));

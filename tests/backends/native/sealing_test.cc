@@ -2,8 +2,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <future>
+
 #include "absl/strings/escaping.h"
 #include "api/base/wire.h"
+#include "backends/native/received_snapshot.h"
 #include "tests/backends/native/native_harness.h"
 
 namespace keelson::tests {
@@ -133,6 +136,45 @@ TEST_F(SealingTest, AfterIdentityAndASettlingNoKeyIsNeeded) {
     ASSERT_TRUE(conforms(life, *keeper));
   }
   EXPECT_EQ(Life(disk).start(), "");
+}
+
+TEST_F(SealingTest, ASnapshotIsRefusedIfTheKeysChangeDuringItsTransfer) {
+  {
+    std::promise<model::Error> saved;
+    Life life(disk);
+    ASSERT_EQ(life.start(), "");
+    write(life, 1, "/registry/secrets/a");
+    life.log().reclaim([&](model::Error error) { saved.set_value(error); });
+    ASSERT_EQ(saved.get_future().get(), model::Error::kNone);
+  }
+  configure(key('a') + key('b'));
+  const auto keeper = this->keeper();
+  os::SystemThreads threads;
+  const native::NativeOptions options = Life::small();
+  const native::NativeParts parts{disk, digests, clock, threads, logger, metrics};
+  const native::Directory directory(options, parts);
+  native::Sealing sealing(keeper.get(), disk, directory);
+  ASSERT_EQ(sealing.start(false), "");
+  std::unique_ptr<base::File> file;
+  std::unique_ptr<native::CheckpointFile> checkpoint;
+  ASSERT_TRUE(disk.open(directory.database(), base::OpenMode::kRead, 0, file).ok());
+  ASSERT_EQ(native::CheckpointFile::open(std::move(file), checkpoint), "");
+  core::Message message;
+  message.snapshot.emplace().index = checkpoint->index();
+  const native::ReceivingParts receiving{parts, directory, sealing, [] {}};
+  const auto receive = [&](const auto& meanwhile) {
+    native::ReceivedSnapshot snapshot(receiving, message, [](const core::Message&) {});
+    EXPECT_TRUE(snapshot.write(disk.contents(directory.database())));
+    meanwhile();
+    std::string result;
+    snapshot.finish([&](const std::string& error) { result = error; });
+    EXPECT_EQ(disk.exists(directory.received(checkpoint->index())), result.empty());
+    return result;
+  };
+  EXPECT_THAT(receive([&] { (void)keeper->rotate(); }), HasSubstr("keys changed"));
+  configure(key('a'));
+  EXPECT_THAT(receive([&] { keeper->look(); }), HasSubstr("keys changed"));
+  EXPECT_EQ(receive([&] { keeper->settle(*keeper->keys()); }), "");
 }
 
 }  // namespace
