@@ -103,7 +103,8 @@ absl::Status Keys::check_plaintext(std::string_view key) const {
   return absl::DataLossError(
       "a value of " + absl::CEscape(absl_view(key)) +
       " is stored in plaintext although its resource is fully encrypted, so the store was changed "
-      "from outside; to accept and encrypt the value, list `identity` after the resource's keys");
+      "from outside or by an earlier release; to accept and encrypt the value, list `identity` "
+      "after the resource's keys");
 }
 
 absl::Status Keys::admit_plaintext(std::string_view key) const {
