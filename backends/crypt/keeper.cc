@@ -302,6 +302,8 @@ void Keeper::warn_of_readers() {
 
 void Keeper::look() {
   const bool again = kms_.look();
+  // Cleared before load(), which sets it if the store fails: the next look then retries the file.
+  const bool was_stale = stale_.exchange(false);
   Wiped text;
   std::string wrong = read_text(parts_.files, options_.file, text);
   if (wrong.empty()) {
@@ -311,7 +313,7 @@ void Keeper::look() {
     seen_lock.unlock();
     if (changed) log_configuration_warnings(text.text, parts_.logger);
     // A file may have been refused for the state of the store, which has changed now.
-    if (changed || again || (!fault_.empty() && stale_)) {
+    if (changed || again || (!fault_.empty() && was_stale)) {
       fault_ = load(text.text, LoadMode::kReload);
       seen_lock.lock();
       seen_ = std::move(now);
@@ -324,7 +326,7 @@ void Keeper::look() {
     }
     wrong = fault_;
   }
-  if (stale_.exchange(false) || !keys()->postponed().empty() || keys()->found_plaintext()) {
+  if (was_stale || stale_ || !keys()->postponed().empty() || keys()->found_plaintext()) {
     const std::string stays = refresh();
     if (!stays.empty()) stale_ = true;  // a KMS plugin may be away
     if (wrong.empty()) wrong = stays;

@@ -138,6 +138,24 @@ TEST_F(SealingTest, AfterIdentityAndASettlingNoKeyIsNeeded) {
   EXPECT_EQ(Life(disk).start(), "");
 }
 
+TEST_F(SealingTest, AFileEditedOnAFullDiskIsAppliedOnceThereIsSpace) {
+  configure(key('a'));
+  const auto keeper = this->keeper();
+  Life life(disk, Life::small(), keeper.get());
+  ASSERT_EQ(life.start(), "");
+  life.log().stop();
+  configure(key('b') + key('a'));
+  uint64_t room = 0;
+  ASSERT_TRUE(disk.free_bytes("/", room).ok());
+  disk.set_capacity(UINT64_MAX - room);
+  keeper->look();
+  ASSERT_THAT(keeper->complaint(), HasSubstr("seeds.json"));
+  disk.set_capacity(UINT64_MAX);
+  keeper->look();
+  EXPECT_EQ(keeper->complaint(), "");
+  EXPECT_THAT(keeper->keys()->keyring().seeds.at(0).key(), HasSubstr("aesgcm/b/"));
+}
+
 TEST_F(SealingTest, ASnapshotIsRefusedIfTheKeysChangeDuringItsTransfer) {
   {
     std::promise<model::Error> saved;
