@@ -21,6 +21,7 @@ class Network::Side final : public node::Network {
   void remove_member(MemberId member) override { removed.insert(member); }
   void send(std::vector<core::Message> messages) override {
     for (core::Message& message : messages) {
+      check_acknowledgement(message);
       if (!removed.contains(message.to)) all_.carry(*this, {self, std::move(message), {}});
     }
   }
@@ -44,6 +45,15 @@ class Network::Side final : public node::Network {
   std::set<std::shared_ptr<Body>> bodies;
 
  private:
+  // Clients notice an early acknowledgement only if the power fails in that very moment.
+  void check_acknowledgement(const core::Message& message) {
+    if (message.type != core::MessageType::kAppendReply || message.reject) return;
+    const core::Raft& raft = machine.log().raft();
+    if (message.term == raft.term() && message.index > raft.saved_index()) {
+      all_.trace_.fault("a member acknowledges entries that it has not saved");
+    }
+  }
+
   sim::Network& all_;
 };
 
