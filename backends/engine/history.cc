@@ -19,13 +19,11 @@ const Record* previous_version(const Record& record, Revision compact) {
 model::RecordRef share(const Record* record) {
   return model::RecordRef::share(const_cast<Record*>(record));
 }
-}  // namespace
 
-model::HistoryChunk StateMachine::history(const model::HistoryRequest& request) const {
+// REQUIRES: `now` is pinned.
+model::HistoryChunk read_history(const View& now, const model::HistoryRequest& request) {
   const auto& [from, last, range, with_previous, max_events, max_revisions] = request;
   model::HistoryChunk chunk;
-  Epochs::Pin pinned = pin();
-  const View& now = view();
   chunk.next = from;
   if (from < now.state.compact) {
     chunk.error = model::Error::kCompacted;
@@ -71,6 +69,12 @@ model::HistoryChunk StateMachine::history(const model::HistoryRequest& request) 
          std::span<const model::Event>(chunk.events).subspan(b.first, b.end - b.first)});
   }
   return chunk;
+}
+}  // namespace
+
+model::HistoryChunk StateMachine::history(const model::HistoryRequest& request) const {
+  Epochs::Pin pinned = pin();
+  return read_history(view(), request);
 }
 
 }  // namespace keelson::engine
