@@ -21,6 +21,7 @@ var still = map[string]string{
 	"keelson_encryption_pending":                 "nothing is encrypted; compat/encryption looks at it",
 	"keelson_encryption_config_refused":          "no configuration is at fault; compat/encryption has one that is",
 	"keelson_encryption_kms_failing":             "no plugin is configured; tests/backends/crypt has one that fails",
+	"keelson_disk_full":                          "the disk has space; compat/cluster fills one",
 	"keelson_memory_limit_bytes":                 "set at start",
 	"os_fd_limit":                                "set at start",
 	"process_max_fds":                            "set at start",

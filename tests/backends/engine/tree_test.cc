@@ -6,6 +6,7 @@
 #include <random>
 
 #include "absl/container/btree_map.h"
+#include "backends/engine/allocation.h"
 #include "backends/engine/tree_read.h"
 #include "tests/support/seed.h"
 
@@ -181,7 +182,8 @@ TEST(Tree, KeysInOrderFillTheirLeaves) {
   constexpr size_t kKeys = 64 * 200;
   for (size_t i = 0; i < kKeys; ++i) tree.insert(forest.add(std::to_string(1000000 + i)));
   // 200 full leaves and a few inner nodes.
-  EXPECT_LT(tree.bytes(), 200 * sizeof(Leaf) + 12 * sizeof(Inner));
+  EXPECT_LT(tree.bytes(),
+            200 * allocated_bytes(sizeof(Leaf)) + 12 * allocated_bytes(sizeof(Inner)));
   EXPECT_EQ(check_tree(*tree.root()), "");
 }
 

@@ -19,8 +19,8 @@ using testing::HasSubstr;
 
 constexpr size_t kValueBytes = 100'000, kKeys = 160;  // 16 MB of values
 
-// A member's directory with the data, all in the WAL unless checkpoints are made.
-void fill(const std::string& directory, uint64_t checkpoint_bytes) {
+// A member's directory with the data, all in the database file or all in the WAL.
+void fill(const std::string& directory, bool checkpoint) {
   auto files = os::make_posix_file_system();
   os::OpenSslDigests digests;
   os::SystemClock clock;
@@ -31,7 +31,7 @@ void fill(const std::string& directory, uint64_t checkpoint_bytes) {
   options.data_dir = directory;
   options.name = "default";
   options.peer_urls = {"http://localhost:2380"};
-  options.checkpoint_bytes = checkpoint_bytes;
+  options.keep_database_current = checkpoint;
   native::NativeLog log(options, {*files, digests, clock, threads, logger, metrics});
   store::Harness harness(log);
   ASSERT_EQ(harness.running->start(), "");
@@ -40,8 +40,6 @@ void fill(const std::string& directory, uint64_t checkpoint_bytes) {
     model::Reply reply = harness.put("k" + std::to_string(i), std::string(kValueBytes, 'v'));
     ASSERT_EQ(reply.error, model::Error::kNone);
   }
-  if (checkpoint_bytes > kKeys * kValueBytes) return;
-  store::Harness::eventually([&] { return files->exists(directory + "/member/snap/db"); });
 }
 
 ChildOptions start(const std::string& folder, int64_t limit_bytes) {
@@ -69,21 +67,20 @@ void expect_started(const std::string& folder, int64_t limit_bytes) {
 
 TEST(MemoryStart, ACheckpointThatWouldNotFitIsRefused) {
   std::string folder = make_folder();
-  fill(folder + "/data", 1 << 20);
-  // The file holds what there was when it was made, at least the first MiB.
+  fill(folder + "/data", true);
   expect_refused(folder, 1'000'000,
-                 "the saved state needs about ([1-9]|1[0-6]) MiB of memory, the limit is 1 MiB");
-  expect_started(folder, 17'000'000);
+                 "the saved state needs about 18 MiB of memory, the limit is 1 MiB");
+  expect_started(folder, 19'000'000);
 }
 
 TEST(MemoryStart, ALogThatWouldNotFitIsRefused) {
   std::string folder = make_folder();
-  fill(folder + "/data", uint64_t{1} << 40);
+  fill(folder + "/data", false);
   expect_refused(folder, 4'000'000,
                  "the saved state needs more than [0-9]+ MiB of memory, the limit is 3 MiB");
-  // The need is 16,000,000 bytes of values and less than 200 bytes a key.
-  expect_refused(folder, 15'900'000, "the saved state needs more than 15 MiB of memory, .*");
-  expect_started(folder, 16'200'000);
+  // The need is 18,350,080 bytes, in the allocator's size class of 112 KiB, and little per key.
+  expect_refused(folder, 18'300'000, "the saved state needs more than 17 MiB of memory, .*");
+  expect_started(folder, 18'550'000);
 }
 
 TEST(MemoryStart, TheStartsLimitIsNotBelowTheDatas) {
