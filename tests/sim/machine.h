@@ -25,8 +25,8 @@ namespace keelson::sim {
 // Injected bugs, each of which a checker has to catch.
 struct Planted {
   core::Mistake mistake = core::Mistake::kNone;
-  bool forgetful = false;       // acknowledges before the sync
-  bool progress_ahead = false;  // in the watch hub
+  bool forgetful = false;          // acknowledges before the sync
+  bool progress_ahead = false;     // in the watch hub
   bool stale_lease_reads = false;  // TimeToLive skips its barrier
   bool no_bootstrap_check = false;
   bool no_reconfiguration_check = false;
