@@ -21,7 +21,8 @@ func PreviousBinary() (string, error) {
 		return path, nil
 	}
 	folder := filepath.Join(harness.Root(), "build", "previous", previousCommit[:7])
-	source, build, archive := filepath.Join(folder, "source"), filepath.Join(folder, "build"), filepath.Join(folder, "source.tar")
+	source, archive := filepath.Join(folder, "source"), filepath.Join(folder, "source.tar")
+	build := filepath.Join(source, "build", "release") // as in a clone, whose compiler cache it then shares
 	if err := os.MkdirAll(source, 0o755); err != nil {
 		return "", err
 	}
