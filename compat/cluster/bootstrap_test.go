@@ -83,6 +83,9 @@ func TestAWipedFirstMemberIsRefused(t *testing.T) {
 	f.startAll()
 	f.add(harness.Etcd)
 	f.add(harness.Native)
+	// The followers must know that the promotion is committed, or the old quorum of two still holds.
+	f.putKeys("k", 1)
+	f.sameHash()
 	first.wipe(t)
 	expectRefusal(t, first.Start(), bootstrapped)
 
