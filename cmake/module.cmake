@@ -1,10 +1,11 @@
-# keelson_module(NAME [DEPS module...] [LIBS external-target...])
-#   Declares the folder of the calling CMakeLists.txt as a module: a static library of all its *.cc
-#   files (not those of sub-folders). DEPS are other modules and must match the layer table in
+# keelson_module(NAME [FOLDERS folder...] [DEPS module...] [LIBS external-target...])
+#   Declares the folder of the calling CMakeLists.txt as a module: a static library of its *.cc files
+#   and those of the sub-folders in FOLDERS. DEPS are other modules and must match the layer table in
 #   docs/ARCHITECTURE.md, which tests/tidy checks by the includes.
 function(keelson_module name)
-  cmake_parse_arguments(arg "" "" "DEPS;LIBS" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
+  cmake_parse_arguments(arg "" "" "FOLDERS;DEPS;LIBS" ${ARGN})
+  list(TRANSFORM arg_FOLDERS APPEND /*.cc)
+  file(GLOB sources CONFIGURE_DEPENDS *.cc ${arg_FOLDERS})
   if(sources)
     add_library(${name} STATIC ${sources})
     target_compile_options(${name} PRIVATE ${KEELSON_WARNINGS})

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "shim/transport/client_connection.h"
+#include "shim/transport/client/client_connection.h"
 
 namespace keelson::main {
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "backends/follow/server.h"
-#include "shim/transport/client_socket.h"
+#include "shim/transport/client/client_socket.h"
 
 namespace keelson::main {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "shim/transport/client_socket.h"
+#include "shim/transport/client/client_socket.h"
 
 namespace keelson::main {
 

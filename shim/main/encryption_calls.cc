@@ -14,7 +14,7 @@
 #include "shim/main/progress_line.h"
 #include "shim/main/tool_flags.h"
 #include "shim/rpc/encryption_service.h"
-#include "shim/transport/client_connection.h"
+#include "shim/transport/client/client_connection.h"
 
 namespace keelson::main {
 

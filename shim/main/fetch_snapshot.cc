@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "api/base/wire.h"
-#include "shim/transport/client_connection.h"
+#include "shim/transport/client/client_connection.h"
 
 namespace keelson::main {
 

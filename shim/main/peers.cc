@@ -10,7 +10,7 @@
 #include "shim/main/peer_reports.h"
 #include "shim/main/promotion.h"
 #include "shim/members/hash_checks.h"
-#include "shim/transport/self_signed.h"
+#include "shim/transport/tls/self_signed.h"
 
 namespace keelson::main {
 

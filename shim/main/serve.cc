@@ -30,7 +30,7 @@
 #include "shim/rpc/maintenance_service.h"
 #include "shim/rpc/unbuilt_methods.h"
 #include "shim/rpc/watch_service.h"
-#include "shim/transport/self_signed.h"
+#include "shim/transport/tls/self_signed.h"
 #include "shim/watch/hub.h"
 
 namespace keelson::main {

@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "api/base/check.h"
-#include "shim/transport/acceptor.h"
-#include "shim/transport/http_client.h"
-#include "shim/transport/io_loop.h"
-#include "shim/transport/listener.h"
+#include "shim/transport/client/http_client.h"
+#include "shim/transport/io/acceptor.h"
+#include "shim/transport/io/io_loop.h"
+#include "shim/transport/io/listener.h"
 
 namespace keelson::transport {
 namespace {

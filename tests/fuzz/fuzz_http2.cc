@@ -12,9 +12,9 @@
 
 #include "api/base/metrics.h"
 #include "shim/os/system.h"
-#include "shim/transport/connection.h"
-#include "shim/transport/grpc_wire.h"
-#include "shim/transport/io_loop.h"
+#include "shim/transport/grpc/grpc_wire.h"
+#include "shim/transport/io/connection.h"
+#include "shim/transport/io/io_loop.h"
 #include "tests/support/manual_clock.h"
 #include "tests/support/quiet_logger.h"
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "shim/transport/http1_answer.h"
+#include "shim/transport/client/http1_answer.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using keelson::transport::Http1Answer;

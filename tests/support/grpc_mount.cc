@@ -13,8 +13,8 @@
 
 #include "api/base/check.h"
 #include "api/base/metrics.h"
-#include "shim/transport/grpc_wire.h"
-#include "shim/transport/method_index.h"
+#include "shim/transport/grpc/grpc_wire.h"
+#include "shim/transport/grpc/method_index.h"
 
 namespace keelson::tests {
 namespace {

@@ -11,7 +11,7 @@
 #include <thread>
 #include <vector>
 
-#include "shim/transport/client_socket.h"
+#include "shim/transport/client/client_socket.h"
 #include "tests/shim/main/child.h"
 
 namespace keelson::main {

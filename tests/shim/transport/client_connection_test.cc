@@ -1,6 +1,6 @@
 // The client of the command line's tools against our own server; compat/migrate has it against
 // etcd.
-#include "shim/transport/client_connection.h"
+#include "shim/transport/client/client_connection.h"
 
 #include <gtest/gtest.h>
 #include <netinet/in.h>

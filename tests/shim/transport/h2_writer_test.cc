@@ -1,11 +1,11 @@
 // The frames and header blocks that H2Writer makes.
-#include "shim/transport/h2_writer.h"
+#include "shim/transport/http2/h2_writer.h"
 
 #include <gtest/gtest.h>
 
 #include <random>
 
-#include "shim/transport/hpack_decoder.h"
+#include "shim/transport/http2/hpack_decoder.h"
 #include "tests/support/seed.h"
 
 namespace keelson::transport {

@@ -1,5 +1,5 @@
 // Host names in certificates as Go's VerifyHostname matches them.
-#include "shim/transport/host_names.h"
+#include "shim/transport/tls/host_names.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // The HPACK decoder against nghttp2's: what its encoder writes, and what becomes of it by chance.
-#include "shim/transport/hpack_decoder.h"
+#include "shim/transport/http2/hpack_decoder.h"
 
 #include <gtest/gtest.h>
 #include <nghttp2/nghttp2.h>

@@ -1,5 +1,5 @@
 // The parser of answers by itself.
-#include "shim/transport/http1_answer.h"
+#include "shim/transport/client/http1_answer.h"
 
 #include <gtest/gtest.h>
 

@@ -5,15 +5,15 @@
 #include <random>
 #include <thread>
 
-#include "shim/transport/deframe.h"
-#include "shim/transport/gather.h"
-#include "shim/transport/grpc_wire.h"
-#include "shim/transport/h2_limits.h"
-#include "shim/transport/http1_parser.h"
-#include "shim/transport/http_exchange.h"
-#include "shim/transport/inbox.h"
-#include "shim/transport/timer_wheel.h"
-#include "shim/transport/unread_answers.h"
+#include "shim/transport/grpc/deframe.h"
+#include "shim/transport/grpc/grpc_wire.h"
+#include "shim/transport/http/http_exchange.h"
+#include "shim/transport/http1/http1_parser.h"
+#include "shim/transport/http2/h2_limits.h"
+#include "shim/transport/http2/unread_answers.h"
+#include "shim/transport/io/gather.h"
+#include "shim/transport/io/inbox.h"
+#include "shim/transport/io/timer_wheel.h"
 #include "tests/shim/transport/test_server.h"
 #include "tests/support/seed.h"
 

@@ -3,7 +3,7 @@
 
 #include <chrono>
 
-#include "shim/transport/h2_limits.h"
+#include "shim/transport/http2/h2_limits.h"
 #include "tests/shim/transport/test_server.h"
 
 namespace keelson::transport {

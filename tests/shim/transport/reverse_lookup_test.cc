@@ -1,6 +1,6 @@
 // Only the first name of a peer's address was compared with its certificate, so a pod behind two
 // Services was rejected whenever the other Service's name came first.
-#include "shim/transport/reverse_lookup.h"
+#include "shim/transport/io/reverse_lookup.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // The certificate of --auto-tls: what it is for, where it lies, and that it stays.
-#include "shim/transport/self_signed.h"
+#include "shim/transport/tls/self_signed.h"
 
 #include <gtest/gtest.h>
 #include <openssl/pem.h>
@@ -13,7 +13,7 @@
 #include <sstream>
 
 #include "shim/os/posix_file.h"
-#include "shim/transport/host_names.h"
+#include "shim/transport/tls/host_names.h"
 #include "tests/shim/transport/test_server.h"
 #include "tests/shim/transport/tls_client.h"
 #include "tests/support/manual_clock.h"

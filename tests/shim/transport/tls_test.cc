@@ -6,7 +6,7 @@
 #include <chrono>
 #include <thread>
 
-#include "shim/transport/tls_context.h"
+#include "shim/transport/tls/tls_context.h"
 #include "tests/shim/transport/certificates.h"
 #include "tests/shim/transport/test_server.h"
 #include "tests/shim/transport/tls_client.h"

@@ -1,0 +1,137 @@
+#include "shim/transport/tls/client_origin.h"
+
+#include <netdb.h>
+#include <openssl/x509v3.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "shim/transport/io/reverse_lookup.h"
+#include "shim/transport/tls/host_names.h"
+
+namespace keelson::transport {
+
+namespace {
+
+// More at once are not members of a cluster.
+constexpr size_t kMostWaiting = 256;
+
+struct Places {
+  bool addresses = false;
+  std::vector<std::string> names;
+};
+
+Places places_of(const X509* certificate) {
+  const std::unique_ptr<GENERAL_NAMES, decltype(&GENERAL_NAMES_free)> all(
+      static_cast<GENERAL_NAMES*>(
+          X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)),
+      &GENERAL_NAMES_free);
+  Places out;
+  for (int i = 0; i < sk_GENERAL_NAME_num(all.get()); ++i) {
+    const GENERAL_NAME* name = sk_GENERAL_NAME_value(all.get(), i);
+    out.addresses = out.addresses || name->type == GEN_IPADD;
+    if (name->type != GEN_DNS) continue;
+    const auto* text = reinterpret_cast<const char*>(ASN1_STRING_get0_data(name->d.dNSName));
+    out.names.emplace_back(text, static_cast<size_t>(ASN1_STRING_length(name->d.dNSName)));
+  }
+  return out;
+}
+
+std::string host_of(const std::string& peer) {
+  std::string host = peer.substr(0, peer.rfind(':'));
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  return host;
+}
+
+using Found = std::unique_ptr<addrinfo, decltype(&freeaddrinfo)>;
+
+Found find(const std::string& host, int flags) {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  hints.ai_flags = flags;
+  addrinfo* found = nullptr;
+  if (getaddrinfo(host.c_str(), nullptr, &hints, &found) != 0) found = nullptr;
+  return {found, &freeaddrinfo};
+}
+
+std::string text_of(const addrinfo& address, int flags) {
+  char text[NI_MAXHOST] = "";
+  const int code =
+      getnameinfo(address.ai_addr, address.ai_addrlen, text, sizeof text, nullptr, 0, flags);
+  return code == 0 ? text : "";
+}
+
+// The names of the address, then the addresses of the names.
+bool is_there(const std::string& address, const std::vector<std::string>& names) {
+  const Found own = find(address, AI_NUMERICHOST);
+  const std::string first = own != nullptr ? text_of(*own, NI_NAMEREQD) : "";
+  const auto matches = [&](const std::string& host) {
+    return std::ranges::any_of(names, [&](std::string_view name) {
+      return name.starts_with("*.") ? host.ends_with(name.substr(1)) : host == name;
+    });
+  };
+  // An address without a first name has no others, so a DNS timeout is not paid twice.
+  if (!first.empty() && (matches(first) || std::ranges::any_of(reverse_lookup(address), matches))) {
+    return true;
+  }
+  return std::ranges::any_of(names, [&](const std::string& name) {
+    if (name.starts_with("*.")) return false;
+    const Found found = find(name, 0);
+    for (const addrinfo* at = found.get(); at != nullptr; at = at->ai_next) {
+      if (text_of(*at, NI_NUMERICHOST) == address) return true;
+    }
+    return false;
+  });
+}
+
+std::string refusal(const std::string& address, const std::vector<std::string>& names) {
+  std::string list;
+  for (const std::string& name : names) list += (list.empty() ? "\"" : " \"") + name + "\"";
+  return "tls: \"" + address + "\" does not match any of DNSNames [" + list + "]";
+}
+
+}  // namespace
+
+ClientOrigins::~ClientOrigins() {
+  std::unique_ptr<base::Thread> thread;
+  {
+    const base::Lock lock(mutex_);
+    stopped_ = true;
+    thread = std::move(thread_);
+    changed_.notify_all();
+  }
+}
+
+std::optional<std::string> ClientOrigins::check(const X509* certificate, const std::string& peer,
+                                                Verdict later) {
+  Places places = places_of(certificate);
+  const std::string address = host_of(peer);
+  if (!places.addresses && places.names.empty()) return "";
+  if (places.addresses && is_for_host(certificate, address)) return "";
+  if (places.names.empty()) return "x509: certificate is not valid for " + address;
+  const base::Lock lock(mutex_);
+  if (questions_.size() >= kMostWaiting) return "too many names are being looked up";
+  questions_.push_back({address, std::move(places.names), std::move(later)});
+  if (thread_ == nullptr) thread_ = threads_.start("origins", [this] { run(); });
+  changed_.notify_all();
+  return std::nullopt;
+}
+
+void ClientOrigins::run() {
+  for (;;) {
+    Question question;
+    {
+      base::Lock lock(mutex_);
+      while (questions_.empty() && !stopped_) lock.wait(changed_);
+      if (stopped_) return;
+      question = std::move(questions_.front());
+      questions_.pop_front();
+    }
+    const bool there = is_there(question.address, question.names);
+    question.verdict(there ? "" : refusal(question.address, question.names));
+  }
+}
+
+}  // namespace keelson::transport
