@@ -1,1 +1,2 @@
-keelson_module(backends_store DEPS api_base api_model backends backends_engine)
+keelson_module(backends_store FOLDERS apply compaction lease membership metrics read snapshot write
+               DEPS api_base api_model backends backends_engine)

@@ -15,9 +15,9 @@
 
 #include "api/base/clock.h"
 #include "backends/engine/engine.h"
+#include "backends/store/apply/turn.h"
 #include "backends/store/common.h"
-#include "backends/store/propose.h"
-#include "backends/store/turn.h"
+#include "backends/store/write/propose.h"
 
 namespace keelson::store {
 

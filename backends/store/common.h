@@ -14,9 +14,9 @@
 #include "api/base/ids.h"
 #include "api/model/event_sink.h"
 #include "backends/log.h"
-#include "backends/store/engine_slot.h"
+#include "backends/store/apply/engine_slot.h"
 #include "backends/store/make_store.h"
-#include "backends/store/store_metrics.h"
+#include "backends/store/metrics/store_metrics.h"
 
 namespace keelson::store {
 

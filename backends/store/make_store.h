@@ -22,9 +22,9 @@
 #include "api/model/store.h"
 #include "backends/checkpoint_taker.h"
 #include "backends/log.h"
-#include "backends/store/auto_compactor.h"
-#include "backends/store/member_options.h"
-#include "backends/store/write_gate.h"
+#include "backends/store/compaction/auto_compactor.h"
+#include "backends/store/membership/member_options.h"
+#include "backends/store/write/write_gate.h"
 
 namespace keelson::store {
 

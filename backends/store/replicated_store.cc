@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "backends/store/figures.h"
+#include "backends/store/metrics/figures.h"
 
 namespace keelson::store {
 

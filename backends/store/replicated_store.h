@@ -17,22 +17,22 @@
 #include <utility>
 #include <vector>
 
-#include "backends/store/applier.h"
-#include "backends/store/apply_loop.h"
+#include "backends/store/apply/applier.h"
+#include "backends/store/apply/apply_loop.h"
+#include "backends/store/apply/log_ear.h"
 #include "backends/store/auth_guard.h"
 #include "backends/store/common.h"
-#include "backends/store/compaction_timer.h"
-#include "backends/store/hashes.h"
-#include "backends/store/introduction.h"
-#include "backends/store/leases.h"
-#include "backends/store/log_ear.h"
+#include "backends/store/compaction/compaction_timer.h"
+#include "backends/store/compaction/removal.h"
+#include "backends/store/lease/leases.h"
 #include "backends/store/make_store.h"
-#include "backends/store/membership.h"
-#include "backends/store/proposals.h"
-#include "backends/store/reads.h"
-#include "backends/store/removal.h"
-#include "backends/store/snapshots.h"
-#include "backends/store/space_watch.h"
+#include "backends/store/membership/introduction.h"
+#include "backends/store/membership/membership.h"
+#include "backends/store/read/reads.h"
+#include "backends/store/snapshot/hashes.h"
+#include "backends/store/snapshot/snapshots.h"
+#include "backends/store/write/proposals.h"
+#include "backends/store/write/space_watch.h"
 
 namespace keelson::store {
 

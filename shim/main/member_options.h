@@ -1,7 +1,7 @@
 // What the store needs of the outside to change the members.
 #pragma once
 
-#include "backends/store/member_options.h"
+#include "backends/store/membership/member_options.h"
 #include "shim/main/peers.h"
 #include "shim/main/serve.h"
 

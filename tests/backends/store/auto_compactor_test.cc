@@ -1,6 +1,6 @@
 // Revisions were never removed without somebody who asks for it: stores of clients that do not
 // compact grew for ever, whatever --auto-compaction-retention said.
-#include "backends/store/auto_compactor.h"
+#include "backends/store/compaction/auto_compactor.h"
 
 #include <gtest/gtest.h>
 

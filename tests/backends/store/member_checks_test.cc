@@ -1,5 +1,5 @@
 // Which changes of the members may be proposed. The right answers are those of etcd 3.7.4.
-#include "backends/store/member_checks.h"
+#include "backends/store/membership/member_checks.h"
 
 #include <gtest/gtest.h>
 

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "backends/memory/memory_log.h"
-#include "backends/store/read_timer.h"
-#include "backends/store/store_metrics.h"
+#include "backends/store/metrics/store_metrics.h"
+#include "backends/store/read/read_timer.h"
 #include "tests/backends/store/harness.h"
 
 namespace keelson::store {

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "backends/memory/memory_log.h"
-#include "backends/store/space_watch.h"
+#include "backends/store/write/space_watch.h"
 #include "tests/backends/store/harness.h"
 
 namespace keelson::store {

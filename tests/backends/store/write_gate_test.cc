@@ -1,5 +1,5 @@
 // Which commands are held up when new values of a key are not taken.
-#include "backends/store/write_gate.h"
+#include "backends/store/write/write_gate.h"
 
 #include <gtest/gtest.h>
 

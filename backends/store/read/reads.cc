@@ -1,0 +1,234 @@
+#include "backends/store/read/reads.h"
+
+#include <utility>
+#include <variant>
+
+namespace keelson::store {
+namespace {
+
+template <class Evaluate>
+model::Reply reply_of(Common& common, Evaluate&& evaluate) {
+  EngineSlot::Reading engine = common.slot.read();
+  Term term = engine->applied_term();
+  engine::Applied result = evaluate(*engine);
+  // Auth may have been enabled since the request was admitted, during its read barrier above all.
+  if (common.auth_required) [[unlikely]]
+    return model::Reply::failed(model::Error::kUserEmpty);
+  return model::Reply{.error = result.error,
+                      .revision = result.revision,
+                      .term = term,
+                      .body = std::move(result.body)};
+}
+
+// etcd's rule: only a flat list of serializable ranges in both branches needs no barrier.
+bool serializable(const std::vector<model::RequestOp>& ops) {
+  for (const model::RequestOp& op : ops) {
+    const auto* range = std::get_if<model::RangeRequest>(&op);
+    if (range == nullptr || !range->serializable) return false;
+  }
+  return true;
+}
+
+// Counts one read that keeps a state of its own.
+class OpenRead {
+ public:
+  explicit OpenRead(base::Gauge& open) : open_(open) { open_.add(1); }
+  ~OpenRead() { open_.add(-1); }
+  OpenRead(const OpenRead&) = delete;
+  OpenRead& operator=(const OpenRead&) = delete;
+
+ private:
+  base::Gauge& open_;
+};
+
+// Keeps the engine that the cursor reads from, and sums up the time that the reading takes.
+class HeldCursor final : public model::RangeCursor {
+ public:
+  HeldCursor(std::shared_ptr<EngineLoan> loan, std::unique_ptr<model::RangeCursor> cursor,
+             base::Gauge& open, ReadTimer& timer)
+      : open_(open), loan_(std::move(loan)), cursor_(std::move(cursor)), timer_(timer) {}
+  ~HeldCursor() override { timer_.stream_done(spent_, last_); }
+  Chunk next(size_t max_keys, size_t max_bytes) override {
+    base::MonotonicTime begun = timer_.now();
+    Chunk chunk;
+    chunk.error = engine::kKeysReleased;
+    if (const auto pinned = loan_->get()) chunk = cursor_->next(max_keys, max_bytes);
+    spent_ += timer_.now() - begun;
+    last_ = chunk.last;
+    return chunk;
+  }
+
+ private:
+  OpenRead open_;
+  std::shared_ptr<EngineLoan> loan_;
+  std::unique_ptr<model::RangeCursor> cursor_;
+  ReadTimer& timer_;
+  base::Duration spent_{0};
+  bool last_ = false;
+};
+
+void answer(std::vector<WaitingRead> reads, model::Error error) {
+  for (WaitingRead& read : reads) std::move(read.done)(error);
+}
+
+}  // namespace
+
+Reads::Reads(Common& common) : common_(common), timer_(common.parts.clock, common.parts.metrics) {}
+
+void Reads::start() {
+  worker_.start(common_.parts.threads, "store-read");
+}
+void Reads::stop() {
+  worker_.stop();
+}
+void Reads::end_all() {
+  answer(waiters_.take_all(), model::Error::kStopped);
+}
+
+void Reads::published(Index applied) {
+  answer(waiters_.take(applied, common_.installs_done), model::Error::kNone);
+}
+void Reads::leader_is_there() {
+  answer(waiters_.take_held(), model::Error::kNone);
+}
+void Reads::expire(base::MonotonicTime now) {
+  if (now.since_start < common_.request_timeout()) return;
+  std::vector<WaitingRead> reads = waiters_.expire({now.since_start - common_.request_timeout()});
+  common_.metrics.slow_read_indexes.add(reads.size());
+  answer(std::move(reads), model::Error::kTimeout);
+}
+
+model::Reply Reads::evaluate(const model::RangeRequest& request, ReadTimer::Read read) {
+  common_.metrics.ranges.add();
+  model::Reply reply =
+      reply_of(common_, [&](engine::Engine& engine) { return engine.range(request); });
+  timer_.range_done(read, reply.error == model::Error::kNone);
+  return reply;
+}
+
+model::Reply Reads::evaluate(const model::TxnRequest& txn, ReadTimer::Read read) {
+  common_.metrics.ranges.add(txn.success.size());
+  model::Reply reply =
+      reply_of(common_, [&](engine::Engine& engine) { return engine.read_txn(txn); });
+  timer_.txn_done(read, reply.error == model::Error::kNone);
+  return reply;
+}
+
+// Calls `done` with kNone once everything acknowledged before is visible. Where that has to wait,
+// `heavy` work goes to a thread of its own instead of holding up the apply thread.
+void Reads::after_barrier(auto done, bool heavy) {
+  if (common_.stopped) return std::move(done)(model::Error::kStopped);
+  auto answered = [this, heavy, done = std::move(done)](backends::BarrierReply reply) mutable {
+    if (reply.error != model::Error::kNone) {
+      common_.metrics.read_indexes_failed.add();
+      return std::move(done)(reply.error);
+    }
+    // In this order: with all of them done, the engine is the one that the reply is about.
+    const uint64_t installs = common_.installs_told;
+    if (common_.installs_done >= installs && common_.slot.read()->applied_index() >= reply.index)
+        [[likely]] {
+      return std::move(done)(model::Error::kNone);
+    }
+    absl::AnyInvocable<void(model::Error)&&> later = std::move(done);
+    if (heavy) {
+      later = [this, inner = std::move(later)](model::Error error) mutable {
+        worker_.post([inner = std::move(inner), error]() mutable { std::move(inner)(error); });
+      };
+    }
+    waiters_.add({reply.index, installs, common_.parts.clock.now(), std::move(later)});
+    // The apply thread may have passed the index between the look above and the addition.
+    const uint64_t installed = common_.installs_done;
+    answer(waiters_.take(common_.slot.read()->applied_index(), installed), model::Error::kNone);
+    if (common_.stopped) [[unlikely]]
+      answer(waiters_.take_all(), model::Error::kStopped);
+  };
+  common_.parts.log.read_barrier(std::move(answered));
+}
+
+// As after_barrier() with heavy work, for reads that clients do not repeat: while the log has no
+// leader or its database is away, they wait for as long as a request may take.
+void Reads::after_held_barrier(base::MonotonicTime asked, base::Done<model::Error> done) {
+  auto answered = [this, asked, done = std::move(done)](model::Error error) mutable {
+    const bool late = common_.parts.clock.now() - asked >= common_.request_timeout();
+    if (error == model::Error::kNone || late || common_.stopped) return std::move(done)(error);
+    auto again = [this, asked, done = std::move(done)](model::Error ended) mutable {
+      if (ended != model::Error::kNone) return std::move(done)(ended);
+      after_held_barrier(asked, std::move(done));
+    };
+    waiters_.hold({.index = {}, .started = asked, .done = std::move(again)});
+    if (common_.stopped) [[unlikely]]
+      answer(waiters_.take_all(), model::Error::kStopped);
+  };
+  after_barrier(std::move(answered), true);
+}
+
+bool Reads::range_now(const model::RangeRequest& request, model::Reply& reply) {
+  if (!request.serializable && (!common_.parts.log.sole_writer() || common_.stopped)) return false;
+  reply = evaluate(request, timer_.ask(request.range().single()));
+  return reply.error != engine::kKeysReleased;  // if so, a barrier waits for the new state
+}
+
+void Reads::range(const model::RangeRequest& request, base::Done<model::Reply> done) {
+  if (model::Reply reply; range_now(request, reply)) return std::move(done)(std::move(reply));
+  ReadTimer::Read read = timer_.ask(request.range().single());
+  after_barrier(
+      [this, request, read, done = std::move(done)](model::Error error) mutable {
+        if (error != model::Error::kNone) {
+          timer_.range_refused(read);
+          return std::move(done)(model::Reply::failed(error));
+        }
+        timer_.begin(read);
+        std::move(done)(evaluate(request, read));
+      },
+      !request.range().single());
+}
+
+void Reads::txn(model::Command command, base::Done<model::Reply> done) {
+  ReadTimer::Read read = timer_.ask(false);
+  const auto& txn = std::get<model::TxnRequest>(command.body);
+  if (serializable(txn.success) && serializable(txn.failure)) {
+    model::Reply reply = evaluate(txn, read);
+    if (reply.error != engine::kKeysReleased) return std::move(done)(std::move(reply));
+  }
+  after_barrier(
+      [this, command = std::move(command), read,
+       done = std::move(done)](model::Error error) mutable {
+        if (error != model::Error::kNone) {
+          timer_.txn_refused(read);
+          return std::move(done)(model::Reply::failed(error));
+        }
+        std::move(done)(evaluate(std::get<model::TxnRequest>(command.body), read));
+      },
+      true);
+}
+
+void Reads::range_stream(const model::RangeRequest& request,
+                         base::Done<model::Store::CursorReply> done) {
+  auto open = [this, request, done = std::move(done)](model::Error error) mutable {
+    if (error != model::Error::kNone)
+      return std::move(done)(model::Store::CursorReply{error, nullptr});
+    common_.metrics.ranges.add();
+    std::shared_ptr<EngineLoan> loan = common_.slot.lend();
+    const std::shared_ptr<engine::Engine> engine = loan->get();
+    std::unique_ptr<model::RangeCursor> cursor;
+    error = engine == nullptr ? engine::kKeysReleased : engine->open_cursor(request, cursor);
+    if (common_.auth_required) error = model::Error::kUserEmpty;  // as in reply_of()
+    if (error != model::Error::kNone) {
+      timer_.stream_done(base::Duration(0), false);
+      return std::move(done)(model::Store::CursorReply{error, nullptr});
+    }
+    std::move(done)(model::Store::CursorReply{
+        error, std::make_unique<HeldCursor>(std::move(loan), std::move(cursor),
+                                            common_.metrics.open_reads, timer_)});
+  };
+  if (request.serializable && !common_.slot.read()->is_placeholder())
+    return std::move(open)(model::Error::kNone);
+  after_held_barrier(common_.parts.clock.now(), std::move(open));
+}
+
+void Reads::barrier(base::Done<model::Error> done) {
+  after_barrier([done = std::move(done)](model::Error error) mutable { std::move(done)(error); },
+                false);
+}
+
+}  // namespace keelson::store

@@ -1,0 +1,38 @@
+#include "backends/store/snapshot/pinned_state.h"
+
+#include <utility>
+
+namespace keelson::store {
+namespace {
+
+// Keeps the engine that the rows belong to, in case another one takes its place.
+class PinnedState final : public backends::CheckpointSource {
+ public:
+  PinnedState(std::shared_ptr<engine::Engine> engine, RemovalGate& gate)
+      : pinned_(gate), engine_(std::move(engine)), source_(engine_->checkpoint()) {}
+  Index index() const override { return source_->index(); }
+  Term term() const override { return source_->term(); }
+  Revision revision() const override { return source_->revision(); }
+  void rows(backends::Bucket bucket, const backends::RowVisitor& visit) const override {
+    source_->rows(bucket, visit);
+  }
+  void key_rows_after(Revision after, const backends::RowVisitor& visit) const override {
+    source_->key_rows_after(after, visit);
+  }
+  Revision compacted() const override { return source_->compacted(); }
+
+ private:
+  RemovalGate::Pinned pinned_;
+  std::shared_ptr<engine::Engine> engine_;
+  std::unique_ptr<backends::CheckpointSource> source_;
+};
+
+}  // namespace
+
+std::unique_ptr<backends::CheckpointSource> pin_state(std::shared_ptr<engine::Engine> engine,
+                                                      RemovalGate& gate) {
+  if (engine == nullptr || engine->is_placeholder()) return nullptr;
+  return std::make_unique<PinnedState>(std::move(engine), gate);
+}
+
+}  // namespace keelson::store

@@ -1,0 +1,17 @@
+// The published state as rows that stay while somebody reads them.
+#pragma once
+
+#include <memory>
+
+#include "backends/checkpoint.h"
+#include "backends/engine/engine.h"
+#include "backends/store/compaction/removal_gate.h"
+
+namespace keelson::store {
+
+// Thread-safe. Compaction removes none of its rows before the source is gone. Null if `engine` is
+// null or a placeholder.
+std::unique_ptr<backends::CheckpointSource> pin_state(std::shared_ptr<engine::Engine> engine,
+                                                      RemovalGate& gate);
+
+}  // namespace keelson::store
