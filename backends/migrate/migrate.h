@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "backends/crypt/keeper.h"
+#include "backends/crypt/keys/key_manager.h"
 #include "backends/migrate/endpoint.h"
 #include "backends/migrate/parts.h"
 #include "backends/migrate/source.h"

@@ -12,7 +12,7 @@
 #include "api/base/metrics.h"
 #include "api/base/random.h"
 #include "api/base/threads.h"
-#include "backends/crypt/keeper.h"
+#include "backends/crypt/keys/key_manager.h"
 
 namespace keelson::migrate {
 

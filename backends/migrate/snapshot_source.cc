@@ -2,7 +2,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "backends/crypt/sealed_snapshot.h"
+#include "backends/crypt/envelope/encrypted_snapshot.h"
 #include "backends/migrate/snapshot_file.h"
 #include "backends/migrate/source.h"
 #include "backends/native/checkpoint_file.h"

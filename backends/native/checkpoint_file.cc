@@ -8,7 +8,7 @@
 #include "api/base/etcd_version.h"
 #include "backends/auth_rows.h"
 #include "backends/bbolt/writer.h"
-#include "backends/crypt/sealed_rows.h"
+#include "backends/crypt/envelope/encrypted_rows.h"
 #include "backends/member_json.h"
 
 namespace keelson::native {

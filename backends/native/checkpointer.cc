@@ -7,7 +7,7 @@
 
 #include "api/base/check.h"
 #include "api/base/seconds.h"
-#include "backends/crypt/sealed_rows.h"
+#include "backends/crypt/envelope/encrypted_rows.h"
 #include "backends/native/checkpoint_file.h"
 #include "backends/native/log_members.h"
 #include "backends/native/members_snapshot.h"

@@ -16,7 +16,7 @@
 #include "api/base/metrics.h"
 #include "api/base/threads.h"
 #include "api/model/cluster.h"
-#include "backends/crypt/keeper.h"
+#include "backends/crypt/keys/key_manager.h"
 #include "backends/log.h"
 #include "raft/core/mistake.h"
 #include "raft/node/network.h"

@@ -7,8 +7,8 @@
 #include "api/base/bytes.h"
 #include "api/base/digest.h"
 #include "api/base/status.h"
-#include "backends/crypt/passing_file.h"
-#include "backends/crypt/sealed_rows.h"
+#include "backends/crypt/envelope/encrypted_rows.h"
+#include "backends/crypt/envelope/encrypted_temp_file.h"
 #include "backends/native/members_snapshot.h"
 #include "backends/native/voter_check.h"
 

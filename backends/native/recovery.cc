@@ -6,7 +6,7 @@
 #include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "api/base/status.h"
-#include "backends/crypt/sealed_rows.h"
+#include "backends/crypt/envelope/encrypted_rows.h"
 #include "backends/native/anonymous_writes.h"
 #include "backends/native/members_snapshot.h"
 #include "backends/native/old_etcd.h"

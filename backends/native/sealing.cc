@@ -5,8 +5,8 @@
 
 #include "api/base/bytes.h"
 #include "api/base/status.h"
-#include "backends/crypt/sealed_rows.h"
-#include "backends/crypt/sealed_snapshot.h"
+#include "backends/crypt/envelope/encrypted_rows.h"
+#include "backends/crypt/envelope/encrypted_snapshot.h"
 #include "backends/native/checkpoint_file.h"
 
 namespace keelson::native {

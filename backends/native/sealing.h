@@ -12,8 +12,8 @@
 #include <span>
 #include <string>
 
-#include "backends/crypt/keeper.h"
-#include "backends/crypt/seed_store.h"
+#include "backends/crypt/keys/key_manager.h"
+#include "backends/crypt/keys/keyring_store.h"
 #include "backends/native/directory.h"
 #include "raft/core/types.h"
 #include "raft/wal/recovery.h"

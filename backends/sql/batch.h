@@ -8,7 +8,7 @@
 
 #include "api/base/digest.h"
 #include "api/base/ids.h"
-#include "backends/crypt/envelope.h"
+#include "backends/crypt/envelope/envelope.h"
 #include "backends/sql/session.h"
 
 namespace keelson::sql {

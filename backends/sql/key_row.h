@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "backends/crypt/keys.h"
+#include "backends/crypt/keys/keys.h"
 #include "backends/sql/session.h"
 
 namespace keelson::sql {

@@ -8,7 +8,7 @@
 
 #include <string_view>
 
-#include "backends/crypt/keys.h"
+#include "backends/crypt/keys/keys.h"
 #include "backends/sql/session.h"
 
 namespace keelson::sql {

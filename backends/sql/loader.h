@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "backends/checkpoint.h"
-#include "backends/crypt/keys.h"
-#include "backends/crypt/tally.h"
+#include "backends/crypt/keys/keys.h"
+#include "backends/crypt/keys/scan_result.h"
 #include "backends/sql/batch.h"
 #include "backends/sql/key_row.h"
 #include "backends/sql/session.h"

@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "api/base/mutex.h"
-#include "backends/crypt/keeper.h"
+#include "backends/crypt/keys/key_manager.h"
 #include "backends/sql/batch.h"
 #include "backends/sql/seed_table.h"
 #include "backends/sql/session.h"

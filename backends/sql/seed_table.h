@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "api/base/mutex.h"
-#include "backends/crypt/seed_store.h"
+#include "backends/crypt/keys/keyring_store.h"
 #include "backends/sql/session.h"
 #include "backends/sql/standing.h"
 

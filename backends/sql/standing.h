@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "backends/crypt/key.h"
+#include "backends/crypt/keys/key.h"
 
 namespace keelson::sql {
 

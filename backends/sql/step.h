@@ -6,7 +6,7 @@
 #include <string>
 
 #include "backends/checkpoint.h"
-#include "backends/crypt/keys.h"
+#include "backends/crypt/keys/keys.h"
 #include "backends/sql/loader.h"
 #include "backends/sql/session.h"
 

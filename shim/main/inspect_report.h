@@ -4,7 +4,7 @@
 #include <string>
 
 #include "api/base/ids.h"
-#include "backends/crypt/kube_survey.h"
+#include "backends/crypt/kube/kube_scan.h"
 
 namespace keelson::main {
 

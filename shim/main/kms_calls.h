@@ -5,7 +5,7 @@
 
 #include "api/base/clock.h"
 #include "api/base/mutex.h"
-#include "backends/crypt/kms_line.h"
+#include "backends/crypt/kms/kms_connection.h"
 #include "shim/transport/client/client_connection.h"
 
 namespace keelson::main {

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "backends/crypt/keeper.h"
+#include "backends/crypt/keys/key_manager.h"
 #include "backends/log.h"
 #include "backends/native/options.h"
 #include "shim/main/serve.h"

@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "backends/crypt/configuration.h"
-#include "backends/crypt/kube_values.h"
-#include "backends/crypt/seed_store.h"
+#include "backends/crypt/config/configuration.h"
+#include "backends/crypt/keys/keyring_store.h"
+#include "backends/crypt/kube/kube_values.h"
 
 using namespace keelson::crypt;
 

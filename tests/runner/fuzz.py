@@ -55,10 +55,10 @@ PARSERS = (
     "backends/member_json.cc",
     "backends/engine/restore.cc",
     # What is encrypted, and what kube-apiserver has encrypted.
-    "backends/crypt/configuration_file.cc",
-    "backends/crypt/kube_values.cc",
-    "backends/crypt/resources.cc",
-    "backends/crypt/secret_text.cc",
+    "backends/crypt/config/configuration_file.cc",
+    "backends/crypt/kube/kube_values.cc",
+    "backends/crypt/config/resources.cc",
+    "backends/crypt/config/secret_text.cc",
     # Flags, environment, YAML.
     "shim/config/arguments.cc",
     "shim/config/backend.cc",

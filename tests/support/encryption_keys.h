@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "backends/crypt/reconcile.h"
+#include "backends/crypt/keys/reconcile.h"
 
 namespace keelson::tests {
 

@@ -1,6 +1,6 @@
 // Known answers: of the GCM specification's test cases, RFC 5869, NaCl, and values that
 // kube-apiserver 1.36 wrote.
-#include "backends/crypt/ciphers.h"
+#include "backends/crypt/envelope/ciphers.h"
 
 #include <gtest/gtest.h>
 

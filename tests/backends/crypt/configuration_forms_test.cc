@@ -9,11 +9,11 @@
 
 #include "absl/strings/str_replace.h"
 #include "api/base/wire.h"
-#include "backends/crypt/commands.h"
-#include "backends/crypt/configuration.h"
-#include "backends/crypt/configuration_warnings.h"
-#include "backends/crypt/resources.h"
-#include "backends/crypt/secret_text.h"
+#include "backends/crypt/config/configuration.h"
+#include "backends/crypt/config/configuration_warnings.h"
+#include "backends/crypt/config/resources.h"
+#include "backends/crypt/config/secret_text.h"
+#include "backends/crypt/envelope/commands.h"
 #include "tests/support/quiet_logger.h"
 
 namespace keelson::crypt {

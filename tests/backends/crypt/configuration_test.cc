@@ -1,5 +1,5 @@
 // What an EncryptionConfiguration means, and what is wrong with it.
-#include "backends/crypt/configuration.h"
+#include "backends/crypt/config/configuration.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // Sealed bytes open where they were sealed, as they were, and nowhere else.
-#include "backends/crypt/envelope.h"
+#include "backends/crypt/envelope/envelope.h"
 
 #include <gtest/gtest.h>
 

@@ -8,8 +8,8 @@
 #include "api/base/bytes.h"
 #include "api/base/grpc_code.h"
 #include "api/base/wire.h"
-#include "backends/crypt/kms_line.h"
-#include "backends/crypt/kms_messages.h"
+#include "backends/crypt/kms/kms_connection.h"
+#include "backends/crypt/kms/kms_messages.h"
 
 namespace keelson::crypt {
 

@@ -1,10 +1,9 @@
 // The keys follow the configuration's file.
-#include "backends/crypt/keeper.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "absl/strings/escaping.h"
+#include "backends/crypt/keys/key_manager.h"
 #include "shim/os/system.h"
 #include "tests/support/manual_clock.h"
 #include "tests/support/quiet_logger.h"

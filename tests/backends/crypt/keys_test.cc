@@ -1,11 +1,11 @@
 // From a configuration and what a store has of seeds to the keys in force.
-#include "backends/crypt/keys.h"
+#include "backends/crypt/keys/keys.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "api/base/status.h"
-#include "backends/crypt/reconcile.h"
+#include "backends/crypt/keys/reconcile.h"
 
 namespace keelson::crypt {
 namespace {

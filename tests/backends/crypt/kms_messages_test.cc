@@ -1,5 +1,5 @@
 // What a KMS plugin may answer, and what not.
-#include "backends/crypt/kms_messages.h"
+#include "backends/crypt/kms/kms_messages.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

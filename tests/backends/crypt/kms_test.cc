@@ -5,7 +5,7 @@
 
 #include <deque>
 
-#include "backends/crypt/keeper.h"
+#include "backends/crypt/keys/key_manager.h"
 #include "shim/os/system.h"
 #include "tests/backends/crypt/fake_kms.h"
 #include "tests/support/manual_clock.h"

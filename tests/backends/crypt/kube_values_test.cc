@@ -1,13 +1,13 @@
 // Values that kube-apiserver's own transformers wrote: by whom, and what opens them.
-#include "backends/crypt/kube_values.h"
+#include "backends/crypt/kube/kube_values.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "absl/strings/escaping.h"
 #include "backends/crypt/absl_view.h"
-#include "backends/crypt/kube_survey.h"
-#include "backends/crypt/resources.h"
+#include "backends/crypt/config/resources.h"
+#include "backends/crypt/kube/kube_scan.h"
 
 namespace keelson::crypt {
 namespace {

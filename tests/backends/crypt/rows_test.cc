@@ -5,9 +5,9 @@
 
 #include "api/base/bytes.h"
 #include "api/base/wire.h"
-#include "backends/crypt/commands.h"
-#include "backends/crypt/sealed_rows.h"
-#include "backends/crypt/sealed_snapshot.h"
+#include "backends/crypt/envelope/commands.h"
+#include "backends/crypt/envelope/encrypted_rows.h"
+#include "backends/crypt/envelope/encrypted_snapshot.h"
 #include "tests/support/encryption_keys.h"
 
 namespace keelson::crypt {

@@ -6,7 +6,7 @@
 #include <random>
 #include <vector>
 
-#include "backends/crypt/keys.h"
+#include "backends/crypt/keys/keys.h"
 #include "tests/support/encryption_keys.h"
 #include "tests/support/seed.h"
 

@@ -5,7 +5,7 @@
 #include <mutex>
 
 #include "absl/strings/escaping.h"
-#include "backends/crypt/sealed_snapshot.h"
+#include "backends/crypt/envelope/encrypted_snapshot.h"
 #include "backends/native/native_log.h"
 #include "tests/backends/migrate/migrate_harness.h"
 #include "tests/support/seed.h"

@@ -1,6 +1,6 @@
 // Configurations, a file of seeds, and values as kube-apiserver seals them.
-#include "backends/crypt/ciphers.h"
-#include "backends/crypt/seed_store.h"
+#include "backends/crypt/envelope/ciphers.h"
+#include "backends/crypt/keys/keyring_store.h"
 #include "tests/fuzz/seeds/seeds.h"
 
 namespace keelson::fuzz {

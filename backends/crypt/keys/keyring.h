@@ -1,0 +1,69 @@
+// The stored keyring: the wrapped DEK seeds, and the rules that say which seed encrypts which keys.
+// Every instance writes by the stored rules; its configuration file only proposes changes to them
+// (reconcile.h). docs/formats/data_directory.md describes the JSON. Plain values, pure functions.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "backends/crypt/envelope/envelope.h"
+
+namespace keelson::crypt {
+
+// A seed, encrypted by one key-encryption key.
+struct WrappedCopy {
+  std::string key;  // Key::id()
+  std::string bytes;
+  std::string endpoint = {};  // of the KMS plugin; "" for a local key, and in a legacy keyring
+  friend bool operator==(const WrappedCopy&, const WrappedCopy&) = default;
+};
+
+struct WrappedSeed {
+  SeedId id;
+  std::vector<WrappedCopy> copies;  // never empty; the first is that of the primary key
+  int64_t made_ms = 0;              // since the Unix epoch
+
+  const std::string& key() const { return copies.front().key; }
+  friend bool operator==(const WrappedSeed&, const WrappedSeed&) = default;
+};
+
+// Applies to the keys whose longest matching prefix is `prefix`.
+struct WriteRule {
+  std::string prefix;
+  SeedId seed;  // 0: plaintext
+  // Every stored value has been encrypted, so plaintext found later was not written by Keelson.
+  bool complete = false;
+  friend bool operator==(const WriteRule&, const WriteRule&) = default;
+};
+
+// SeedBook::settled from a change of the rules until re-encryption has finished.
+inline constexpr std::string_view kUnsettled = "pending";
+
+struct SeedBook {
+  std::vector<WrappedSeed> seeds;
+  // mark_of() the rules that all stored data follow; "": nothing is encrypted.
+  std::string settled;
+  // Counts changes of the rules. 0: a legacy keyring, which has no rules and one copy per seed.
+  uint64_t epoch = 0;
+  std::vector<WriteRule> rules = {};  // ascending by prefix
+  // Counts removals of copies, and those whose traces are gone from the store's files as well.
+  uint64_t erased = 0, scrubbed = 0;
+  friend bool operator==(const SeedBook&, const SeedBook&) = default;
+};
+
+// nullptr if no prefix matches. Linear; Keys has the index for the write path.
+const WriteRule* find_rule(const std::vector<WriteRule>& rules, std::string_view key);
+// A digest of the rules and their epoch; "" if they encrypt nothing.
+std::string mark_of(const std::vector<WriteRule>& rules, uint64_t epoch);
+// Removes the seeds that none of `rules` uses. False if there were none.
+bool drop_unused_seeds(const std::vector<WriteRule>& rules, SeedBook& keyring);
+
+// JSON. Releases that know only legacy keyrings can read it, unless it is `shared` and has rules:
+// beside other instances they would write without regard to those.
+std::string encode(const SeedBook& keyring, bool shared = false);
+// False on anything else. Any bytes are safe.
+bool decode(std::string_view text, SeedBook& out);
+
+}  // namespace keelson::crypt
