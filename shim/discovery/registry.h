@@ -12,7 +12,7 @@
 
 #include "api/base/clock.h"
 #include "api/base/log.h"
-#include "backends/follow/server.h"
+#include "backends/migrate/live/server.h"
 #include "shim/members/await.h"
 
 namespace keelson::discovery {

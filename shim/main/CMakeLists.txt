@@ -7,7 +7,7 @@ target_compile_options(shim_main PRIVATE ${KEELSON_WARNINGS})
 target_include_directories(shim_main PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(shim_main PUBLIC shim_discovery shim_members shim_http shim_rpc shim_watch shim_transport shim_config shim_os
                                        raft_peer backends_native backends_memory backends_sqlite backends_postgres
-                                       backends_sql backends_migrate backends_follow
+                                       backends_sql backends_migrate backends_migrate_live
                                        backends_store backends_crypt nlohmann_json::nlohmann_json)
 
 # keelson_server(NAME [file...]) is the server, with these files in the place of shim/main's.

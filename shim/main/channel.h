@@ -1,7 +1,7 @@
-// gRPC calls for those who know etcd's API but no transport (backends/follow/server.h).
+// gRPC calls for those who know etcd's API but no transport (backends/migrate/live/server.h).
 #pragma once
 
-#include "backends/follow/server.h"
+#include "backends/migrate/live/server.h"
 #include "shim/transport/client/client_socket.h"
 
 namespace keelson::main {

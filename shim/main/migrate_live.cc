@@ -6,9 +6,9 @@
 #include <memory>
 #include <mutex>
 
-#include "backends/follow/etcd_origin.h"
-#include "backends/follow/follow.h"
-#include "backends/migrate/kine_origin.h"
+#include "backends/migrate/kine/kine_origin.h"
+#include "backends/migrate/live/etcd_origin.h"
+#include "backends/migrate/live/follow.h"
 #include "shim/main/channel.h"
 #include "shim/main/progress_line.h"
 #include "shim/main/tool_parts.h"

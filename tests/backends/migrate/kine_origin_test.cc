@@ -1,5 +1,5 @@
 // What a live migration reads of kine's table while rows come, are missing, and are compacted away.
-#include "backends/migrate/kine_origin.h"
+#include "backends/migrate/kine/kine_origin.h"
 
 #include "backends/sqlite/sqlite_session.h"
 #include "tests/backends/migrate/migrate_harness.h"

@@ -5,7 +5,7 @@
 #include <filesystem>
 
 #include "api/base/wire.h"
-#include "backends/migrate/kine_rows.h"
+#include "backends/migrate/kine/kine_rows.h"
 #include "backends/sqlite/sqlite_session.h"
 #include "tests/backends/migrate/migrate_harness.h"
 #include "tests/support/seed.h"

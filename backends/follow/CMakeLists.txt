@@ -1,1 +1,0 @@
-keelson_module(backends_follow DEPS api_base api_model)

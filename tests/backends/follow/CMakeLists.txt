@@ -1,1 +1,0 @@
-keelson_test(backends_follow_test DEPS backends_follow shim_os)

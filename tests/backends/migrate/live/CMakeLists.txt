@@ -1,0 +1,1 @@
+keelson_test(backends_migrate_live_test DEPS backends_migrate_live shim_os)
