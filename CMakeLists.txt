@@ -47,7 +47,7 @@ add_subdirectory(shim/http)
 add_subdirectory(shim/members)
 add_subdirectory(shim/discovery)
 add_subdirectory(shim/main)
-add_subdirectory(cmake/package)
+add_subdirectory(deploy)
 
 if(KEELSON_TESTS OR KEELSON_FUZZ)
   enable_testing()

@@ -16,7 +16,7 @@ func unpack(t *testing.T, file string) (root string, run []string) {
 	t.Helper()
 	work := t.TempDir()
 	archive, layout, bundle := filepath.Join(work, "image.tar"), filepath.Join(work, "layout"), filepath.Join(work, "bundle")
-	execute(t, filepath.Join(harness.Root(), "cmake", "package", "image"), file, archive)
+	execute(t, filepath.Join(harness.Root(), "deploy", "image", "build"), file, archive)
 	must(t, os.Mkdir(layout, 0o755))
 	execute(t, "tar", "--extract", "--file="+archive, "--directory="+layout)
 	text, err := os.ReadFile(filepath.Join(layout, "index.json"))

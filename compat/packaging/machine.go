@@ -43,7 +43,7 @@ func execute(t *testing.T, words ...string) string {
 func newMachine(t *testing.T) *machine {
 	t.Helper()
 	m := &machine{t: t, root: filepath.Join(t.TempDir(), "root")}
-	execute(t, filepath.Join(harness.Root(), "cmake", "package", "fresh_debian"), m.root,
+	execute(t, filepath.Join(harness.Root(), "deploy", "image", "fresh_debian"), m.root,
 		"--include=systemd-standalone-sysusers", "--skip=cleanup/apt")
 	m.enter = []string{"chroot", m.root}
 	if exec.Command("unshare", "--mount", "true").Run() == nil { // some containers allow no mounts, and it does without

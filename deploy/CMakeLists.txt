@@ -34,7 +34,7 @@ install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs/operating/ DESTINATION share/doc/keel
 # Some places, and what the files of the service say about each other's, depend on the prefix, which only
 # the installation knows.
 install(CODE "set(keelson_texts \"${texts}\")
-set(keelson_service \"${CMAKE_CURRENT_SOURCE_DIR}/service\")
+set(keelson_service \"${CMAKE_CURRENT_SOURCE_DIR}/systemd\")
 set(keelson_made \"${CMAKE_CURRENT_BINARY_DIR}/service\")")
 install(SCRIPT install_by_prefix.cmake)
 
