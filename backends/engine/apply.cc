@@ -181,7 +181,7 @@ Error StateMachine::apply_tables(const model::Command& command) {
     } else if (auto* attributes = std::get_if<model::MemberAttrSetRequest>(&command.body)) {
       tables.set_attributes(*attributes);
     } else if (auto* downgrade = std::get_if<model::DowngradeInfoSetRequest>(&command.body)) {
-      // Unlike etcd, a cancel keeps its target: members::next_version() restores the version by it.
+      // Unlike etcd, a cancel keeps its target: cluster::next_version() restores the version by it.
       tables.downgrade = model::Downgrade{downgrade->enabled, std::string(downgrade->version)};
     } else if (auto* change = std::get_if<model::MembershipChange>(&command.body)) {
       size_t learners = tables.settings ? tables.settings->max_learners : options_.max_learners;

@@ -13,7 +13,7 @@
 #include "api/base/clock.h"
 #include "api/base/log.h"
 #include "backends/migrate/live/server.h"
-#include "shim/members/await.h"
+#include "shim/cluster/await.h"
 
 namespace keelson::discovery {
 
@@ -33,7 +33,7 @@ struct RegisteredMember {
 class Registry {
  public:
   // Both outlive it; `waiter` is where it rests before it tries again.
-  Registry(RegistryOptions options, members::Waiter& waiter, base::Logger& logger)
+  Registry(RegistryOptions options, cluster::Waiter& waiter, base::Logger& logger)
       : options_(std::move(options)), waiter_(waiter), logger_(logger) {}
 
   // Registers the member `id` (hexadecimal) with its URLs as --initial-cluster has them, and blocks
@@ -58,7 +58,7 @@ class Registry {
                       const follow::Take& take, base::Duration patience);
 
   const RegistryOptions options_;
-  members::Waiter& waiter_;
+  cluster::Waiter& waiter_;
   base::Logger& logger_;
 };
 

@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "raft/peer/headers.h"
-#include "shim/members/await.h"
+#include "shim/cluster/await.h"
 
 namespace keelson::discovery {
 
@@ -16,7 +16,7 @@ absl::StatusOr<std::string> Resolver::address(const std::string& host, uint16_t 
     if (retried_ >= options_.retries) return absl::UnavailableError(error);
     KEELSON_LOG(logger_, kWarn, "failed to resolve URL Host", {"host", host},
                 {"retry-interval", options_.retry_interval}, {"error", error});
-    members::Waiter().rest(options_.retry_interval);
+    cluster::Waiter().rest(options_.retry_interval);
   }
 }
 

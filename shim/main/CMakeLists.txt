@@ -5,7 +5,7 @@ list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
 add_library(shim_main STATIC ${sources})
 target_compile_options(shim_main PRIVATE ${KEELSON_WARNINGS})
 target_include_directories(shim_main PUBLIC ${CMAKE_SOURCE_DIR})
-target_link_libraries(shim_main PUBLIC shim_discovery shim_members shim_http shim_rpc shim_watch shim_transport shim_config shim_os
+target_link_libraries(shim_main PUBLIC shim_cli shim_discovery shim_cluster shim_http shim_rpc shim_watch shim_transport shim_config shim_os
                                        raft_peer backends_native backends_memory backends_sqlite backends_postgres
                                        backends_sql backends_migrate backends_migrate_live
                                        backends_store backends_crypt nlohmann_json::nlohmann_json)

@@ -10,16 +10,16 @@ namespace keelson::main {
 
 namespace {
 
-members::AskHashes ask_hashes(Peers* peers) {
-  return [peers](Revision revision, base::Done<std::vector<members::MemberHash>> done) {
+cluster::AskHashes ask_hashes(Peers* peers) {
+  return [peers](Revision revision, base::Done<std::vector<cluster::MemberHash>> done) {
     if (peers == nullptr) return std::move(done)({});
     peers->ask_hashes(revision, std::move(done));
   };
 }
 
-members::AskVersions ask_versions(Peers* peers, model::Cluster& cluster) {
-  return [peers, &cluster](base::Done<std::vector<members::MemberVersion>> done) {
-    if (peers == nullptr) return std::move(done)({members::own_version(cluster)});
+cluster::AskVersions ask_versions(Peers* peers, model::Cluster& cluster) {
+  return [peers, &cluster](base::Done<std::vector<cluster::MemberVersion>> done) {
+    if (peers == nullptr) return std::move(done)({cluster::own_version(cluster)});
     peers->ask_versions(std::move(done));
   };
 }
@@ -47,7 +47,7 @@ Care::Care(const ServeOptions& options, const Runtime& runtime, store::RunningSt
                options.request_timeout()}),
       versions_({store.store(), store.cluster(), ask_versions(peers, store.cluster()), waiter_,
                  runtime.logger, options.request_timeout()}),
-      rounds_({{members::VersionWatch::kEvery, [this] { look_at_version(); }},
+      rounds_({{cluster::VersionWatch::kEvery, [this] { look_at_version(); }},
                {checks_.downgrade_every, [this] { versions_.end_downgrade(); }},
                {checks_.data_every, [this] { hashes_.newest(); }},
                {checks_.compactions_every, [this] { hashes_.compactions(); }}},
@@ -55,7 +55,7 @@ Care::Care(const ServeOptions& options, const Runtime& runtime, store::RunningSt
 
 // A snapshot or the log may bring a version that the start did not see.
 void Care::look_at_version() {
-  const std::string wrong = members::too_old_for(cluster_.cluster_version());
+  const std::string wrong = cluster::too_old_for(cluster_.cluster_version());
   if (!wrong.empty()) {
     KEELSON_LOG(runtime_.logger, kFatal, "this server must not be in the cluster",
                 {"error", wrong});

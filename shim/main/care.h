@@ -2,11 +2,11 @@
 // compares the data of all.
 #pragma once
 
+#include "shim/cluster/hash_checks.h"
+#include "shim/cluster/rounds.h"
+#include "shim/cluster/version_watch.h"
 #include "shim/main/peers.h"
 #include "shim/main/serve.h"
-#include "shim/members/hash_checks.h"
-#include "shim/members/rounds.h"
-#include "shim/members/version_watch.h"
 
 namespace keelson::main {
 
@@ -23,10 +23,10 @@ class Care {
   const Runtime& runtime_;
   const CheckOptions checks_;
   model::Cluster& cluster_;
-  members::Waiter waiter_;
-  members::HashChecks hashes_;
-  members::VersionWatch versions_;
-  members::Rounds rounds_;  // last: uses all above
+  cluster::Waiter waiter_;
+  cluster::HashChecks hashes_;
+  cluster::VersionWatch versions_;
+  cluster::Rounds rounds_;  // last: uses all above
 };
 
 }  // namespace keelson::main

@@ -9,11 +9,11 @@
 #include "api/base/status.h"
 #include "api/base/wire.h"
 #include "backends/native/member_id.h"
+#include "shim/client/channel.h"
+#include "shim/client/client_target.h"
 #include "shim/discovery/registry.h"
 #include "shim/discovery/resolver.h"
 #include "shim/discovery/srv.h"
-#include "shim/main/channel.h"
-#include "shim/main/client_target.h"
 
 namespace keelson::main {
 
@@ -81,7 +81,7 @@ std::string by_registry(config::Config& config, base::Digests& digests, base::Lo
     self += (self.empty() ? "" : ",") + config.name + "=" + url;
   }
   const MemberId id = native::bootstrap_member_id(urls, options.token, digests);
-  members::Waiter waiter;
+  cluster::Waiter waiter;
   const std::string wrong = discovery::Registry(std::move(registry), waiter, logger)
                                 .join(base::hex_id(id.value()), self, cluster);
   if (!wrong.empty()) return "failed to join discovery cluster (" + wrong + ")";

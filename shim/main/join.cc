@@ -13,12 +13,12 @@
 #include "backends/native/old_etcd.h"
 #include "raft/peer/headers.h"
 #include "raft/peer/questions.h"
+#include "shim/cluster/await.h"
+#include "shim/cluster/versions.h"
 #include "shim/discovery/resolver.h"
 #include "shim/main/early_client.h"
 #include "shim/main/options.h"
 #include "shim/main/peer_reports.h"
-#include "shim/members/await.h"
-#include "shim/members/versions.h"
 
 namespace keelson::main {
 
@@ -55,17 +55,17 @@ class InitialPeers {
   }
 
   // Of those that run in `cluster`. Fails if one of them is too old.
-  absl::StatusOr<std::vector<members::MemberVersion>> versions(ClusterId cluster) {
-    using Versions = std::vector<members::MemberVersion>;
+  absl::StatusOr<std::vector<cluster::MemberVersion>> versions(ClusterId cluster) {
+    using Versions = std::vector<cluster::MemberVersion>;
     Versions out =
         waiter_
             .get<Versions>(4 * timeout_,
                            [&](auto done) {
-                             members::ask_for_versions(early_.client(), running_in(cluster),
+                             cluster::ask_for_versions(early_.client(), running_in(cluster),
                                                        timeout_, std::move(done));
                            })
             .value_or(Versions());
-    for (const members::MemberVersion& each : out) {
+    for (const cluster::MemberVersion& each : out) {
       if (native::is_old_etcd(each.server) || native::is_old_etcd(each.cluster)) {
         return native::old_etcd_error("the cluster runs");
       }
@@ -101,7 +101,7 @@ class InitialPeers {
   EarlyClient early_;
   Members peers_;
   PeerReports last_;
-  members::Waiter waiter_;
+  cluster::Waiter waiter_;
   base::MonotonicTime next_log_ = runtime_.clock.now() + std::chrono::seconds(1);
 };
 
@@ -169,7 +169,7 @@ absl::Status check_not_dialled(const ServeOptions& options, const Peers& server,
   };
   if (std::ranges::all_of(options.peer_urls, is_local)) return absl::OkStatus();
   if (!server.listen_error().empty()) return base::to_status(server.listen_error());
-  members::Waiter().rest(kDialWait);
+  cluster::Waiter().rest(kDialWait);
   const MemberId dialled = server.dialled_as();
   if (dialled == MemberId()) return absl::OkStatus();
   if (dialled == self) return native::lost_data_error(self);
@@ -230,7 +230,7 @@ absl::StatusOr<backends::Identity> find_place(const ServeOptions& options, const
   const ClusterId cluster = self.ok() ? self->cluster : reports.front().cluster;
   const auto versions = peers.versions(cluster);
   if (!versions.ok()) return versions.status();
-  if (!self.ok() || members::may_join(peers.is_downgrading(cluster), *versions)) return self;
+  if (!self.ok() || cluster::may_join(peers.is_downgrading(cluster), *versions)) return self;
   return absl::FailedPreconditionError("incompatible with current running cluster");
 }
 

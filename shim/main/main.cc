@@ -11,11 +11,11 @@
 
 #include "api/base/etcd_version.h"
 #include "raft/wal/wal.h"
+#include "shim/cli/encryption.h"
+#include "shim/cli/migrate.h"
 #include "shim/config/config.h"
 #include "shim/config/mask.h"
 #include "shim/main/discover.h"
-#include "shim/main/encryption.h"
-#include "shim/main/migrate.h"
 #include "shim/main/options.h"
 #include "shim/main/process_metrics.h"
 #include "shim/main/serve.h"

@@ -43,7 +43,7 @@ store::MemberOptions member_options(const ServeOptions& options, const Runtime& 
   };
   out.first_version = [peers](base::Done<std::string> done) {
     peers->ask_versions([done = std::move(done)](const auto& versions) mutable {
-      std::move(done)(members::next_version(std::nullopt, {}, versions)->text());
+      std::move(done)(cluster::next_version(std::nullopt, {}, versions)->text());
     });
   };
   return out;

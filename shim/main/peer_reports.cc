@@ -10,7 +10,7 @@
 #include "backends/member_json.h"
 #include "raft/peer/headers.h"
 #include "raft/peer/questions.h"
-#include "shim/members/await.h"
+#include "shim/cluster/await.h"
 
 namespace keelson::main {
 
@@ -53,8 +53,8 @@ PeerReports fetch_peer_reports(base::HttpClient& client, const std::vector<model
   request.path = "/members";
   request.patience = kTimeout;
   const auto results =
-      members::Waiter().get<std::vector<base::HttpResult>>(4 * kTimeout, [&](auto done) {
-        auto each = members::gather<base::HttpResult>(urls.size(), std::move(done));
+      cluster::Waiter().get<std::vector<base::HttpResult>>(4 * kTimeout, [&](auto done) {
+        auto each = cluster::gather<base::HttpResult>(urls.size(), std::move(done));
         for (size_t i = 0; i < urls.size(); ++i)
           peer::ask_one_of(client, {urls[i].second}, request, std::move(each[i]));
       });

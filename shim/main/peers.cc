@@ -5,11 +5,11 @@
 #include "backends/member_json.h"
 #include "raft/peer/headers.h"
 #include "raft/peer/pages.h"
+#include "shim/cluster/hash_checks.h"
 #include "shim/main/early_client.h"
 #include "shim/main/lease_calls.h"
 #include "shim/main/peer_reports.h"
 #include "shim/main/promotion.h"
-#include "shim/members/hash_checks.h"
 #include "shim/transport/tls/self_signed.h"
 
 namespace keelson::main {
@@ -104,7 +104,7 @@ std::unique_ptr<node::Network> Peers::connect(const backends::Identity& identity
   if (!refusal_.empty()) return nullptr;
   if (fault_.empty()) {
     base::HttpHandler others = promotion_page(*store_, *cluster_);
-    others = members::hash_page(*store_, *cluster_, lease_pages(*store_, *cluster_, others));
+    others = cluster::hash_page(*store_, *cluster_, lease_pages(*store_, *cluster_, others));
     pages_ = peer::pages({identity.cluster, *this, runtime_.clock}, std::move(others));
     auto link = std::make_unique<Link>(*this, identity);
     fault_ = link->start(inbound);
@@ -136,21 +136,21 @@ void Peers::ask_lease(const model::Member& leader, const store::LeaseQuestion& q
   std::move(done)(std::move(refused));
 }
 
-void Peers::ask_hashes(Revision revision, base::Done<std::vector<members::MemberHash>> done) {
+void Peers::ask_hashes(Revision revision, base::Done<std::vector<cluster::MemberHash>> done) {
   const bool asked = with_client([&](base::HttpClient& client) {
-    members::ask_for_hashes(client, others(),
+    cluster::ask_for_hashes(client, others(),
                             {cluster_->cluster_id(), revision, options_.request_timeout()},
                             std::move(done));
   });
   if (!asked) std::move(done)({});
 }
 
-void Peers::ask_versions(base::Done<std::vector<members::MemberVersion>> done) {
-  const members::MemberVersion own = members::own_version(*cluster_);
+void Peers::ask_versions(base::Done<std::vector<cluster::MemberVersion>> done) {
+  const cluster::MemberVersion own = cluster::own_version(*cluster_);
   const bool asked = with_client([&](base::HttpClient& client) {
-    members::ask_for_versions(
+    cluster::ask_for_versions(
         client, others(), options_.request_timeout(),
-        [own, done = std::move(done)](std::vector<members::MemberVersion> all) mutable {
+        [own, done = std::move(done)](std::vector<cluster::MemberVersion> all) mutable {
           all.push_back(own);
           std::move(done)(std::move(all));
         });
@@ -168,13 +168,13 @@ std::vector<model::Member> Peers::others() const {
 std::string Peers::compare_data(const backends::Identity& identity) {
   EarlyClient early(options_, runtime_);
   if (!early.fault().empty()) return early.fault();
-  members::Waiter waiter;
-  const auto ask = [&](Revision revision, base::Done<std::vector<members::MemberHash>> done) {
-    members::ask_for_hashes(early.client(), others(),
+  cluster::Waiter waiter;
+  const auto ask = [&](Revision revision, base::Done<std::vector<cluster::MemberHash>> done) {
+    cluster::ask_for_hashes(early.client(), others(),
                             {identity.cluster, revision, options_.request_timeout()},
                             std::move(done));
   };
-  members::HashChecks checks(
+  cluster::HashChecks checks(
       {*store_, *cluster_, ask, waiter, runtime_.logger, options_.request_timeout()});
   return checks.at_start(identity.member);
 }

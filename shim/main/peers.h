@@ -18,9 +18,9 @@
 #include "raft/node/network.h"
 #include "raft/peer/cluster_view.h"
 #include "raft/peer/peer_network.h"
+#include "shim/cluster/hash_calls.h"
+#include "shim/cluster/versions.h"
 #include "shim/main/serve.h"
-#include "shim/members/hash_calls.h"
-#include "shim/members/versions.h"
 #include "shim/transport/server.h"
 
 namespace keelson::main {
@@ -53,9 +53,9 @@ class Peers final : private peer::ClusterView {
   void ask_lease(const model::Member& leader, const store::LeaseQuestion& question,
                  base::Done<model::LeaseReply> done);
   // Of all other members.
-  void ask_hashes(Revision revision, base::Done<std::vector<members::MemberHash>> done);
+  void ask_hashes(Revision revision, base::Done<std::vector<cluster::MemberHash>> done);
   // Of all members, this one included.
-  void ask_versions(base::Done<std::vector<members::MemberVersion>> done);
+  void ask_versions(base::Done<std::vector<cluster::MemberVersion>> done);
 
  private:
   class Link;

@@ -12,10 +12,10 @@
 #include "backends/crypt/keys/control.h"
 #include "backends/native/checkpoint_file.h"
 #include "backends/store/make_store.h"
+#include "shim/client/kms_calls.h"
 #include "shim/main/buffer_limits.h"
 #include "shim/main/care.h"
 #include "shim/main/join.h"
-#include "shim/main/kms_calls.h"
 #include "shim/main/make_log.h"
 #include "shim/main/make_server.h"
 #include "shim/main/member_options.h"
@@ -268,7 +268,7 @@ std::string run_store(const ServeOptions& options, const Runtime& runtime,
   }
   if (wrong.empty()) wrong = store->start();
   if (peers && !peers->refusal().empty()) wrong = peers->refusal();
-  if (wrong.empty()) wrong = members::too_old_for(store->cluster().cluster_version());
+  if (wrong.empty()) wrong = cluster::too_old_for(store->cluster().cluster_version());
   if (!wrong.empty()) return wrong;
   KEELSON_LOG(runtime.logger, kInfo, "kvstore restored",
               {"current-rev", store->store().published_revision()});

@@ -109,7 +109,7 @@ class RegistryTest : public testing::Test {
                            out = std::make_unique<StoreChannel>(store_);
                            return std::string();
                          }};
-    members::Waiter waiter;
+    cluster::Waiter waiter;
     return Registry(options, waiter, logger_).join(id, "m" + id + "=http://" + id, cluster);
   }
   void set_size(const std::string& size) { store_.put("/_etcd/registry/t/_config/size", size); }

@@ -4,8 +4,8 @@
 
 #include <map>
 
-#include "shim/main/inspect_flags.h"
-#include "shim/main/inspect_report.h"
+#include "shim/cli/inspect_flags.h"
+#include "shim/cli/inspect_report.h"
 
 namespace keelson::main {
 namespace {

@@ -1,5 +1,5 @@
 // Calls to a plugin that says nothing; compat/encryption has those that answer.
-#include "shim/main/kms_calls.h"
+#include "shim/client/kms_calls.h"
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>

@@ -1,6 +1,6 @@
 // What the command line of `keelson migrate` gives, and what it says to mistakes.
 
-#include "shim/main/migrate_flags.h"
+#include "shim/cli/migrate_flags.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -2,7 +2,7 @@
 // added, never changed or removed.
 #include <gtest/gtest.h>
 
-#include "shim/main/migrate_flags.h"
+#include "shim/cli/migrate_flags.h"
 
 namespace keelson::main {
 namespace {

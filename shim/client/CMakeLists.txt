@@ -1,0 +1,1 @@
+keelson_module(shim_client DEPS api_base backends_crypt backends_migrate shim_config shim_transport)

@@ -1,0 +1,67 @@
+// Whether all members hold the same data, by the rules of etcd 3.7: the hash of one revision has to
+// be the same everywhere. A member with another one is named in a CORRUPT alarm, which stops all
+// writes until somebody has looked.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "api/base/clock.h"
+#include "api/base/done.h"
+#include "api/base/log.h"
+#include "api/model/cluster.h"
+#include "api/model/store.h"
+#include "shim/cluster/await.h"
+#include "shim/cluster/hash_calls.h"
+
+namespace keelson::cluster {
+
+// The hashes of all other members at a revision.
+using AskHashes = std::function<void(Revision, base::Done<std::vector<MemberHash>>)>;
+
+// All outlive the checks.
+struct HashCheckParts {
+  model::Store& store;
+  model::Cluster& cluster;
+  AskHashes others;
+  Waiter& waiter;
+  base::Logger& logger;
+  base::Duration patience;  // of one question, to this member or to others
+};
+
+// Blocks; one thread.
+class HashChecks {
+ public:
+  explicit HashChecks(HashCheckParts parts) : parts_(std::move(parts)) {}
+
+  // Before this member takes part again: "", or a sentence if another one that is compacted as far
+  // has other data at this one's revision. Who does not answer is not compared.
+  std::string at_start(MemberId self);
+
+  // Both are for the leader, and do nothing elsewhere.
+
+  // The newest revision, before and behind a barrier (--corrupt-check-time).
+  void newest();
+  // What the last compactions left, from the newest on, until one could be compared everywhere
+  // (--compact-hash-check-time). Hashes of compactions are kept, so this costs next to nothing.
+  void compactions();
+
+ private:
+  struct Group {
+    uint32_t hash = 0;
+    std::vector<MemberId> members;
+  };
+
+  bool own_hash(Revision revision, model::HashReply& out);
+  std::vector<MemberHash> hashes_of_others(Revision revision);
+  bool same_everywhere(const model::HashReply& own, const std::vector<MemberHash>& others);
+  void blame_minority(const model::HashReply& own, std::vector<Group> groups, size_t members);
+  void raise(MemberId member);
+
+  const HashCheckParts parts_;
+  Revision checked_ = 0;    // the newest compaction that was the same everywhere
+  Revision forgotten_ = 0;  // a compaction of which no hash is kept, as after a restart
+};
+
+}  // namespace keelson::cluster

@@ -1,1 +1,0 @@
-keelson_module(shim_members DEPS api_base api_model raft_peer LIBS nlohmann_json::nlohmann_json)

@@ -1,1 +1,0 @@
-keelson_test(shim_members_test DEPS shim_members shim_os backends_store api_proto)
