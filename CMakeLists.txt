@@ -8,6 +8,7 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
 
 option(KEELSON_TESTS "Build the C++ tests" ON)
+option(KEELSON_UNITY "Compile each folder as one translation unit" ON)
 option(KEELSON_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(KEELSON_COVERAGE "Count the lines that run (needs clang)" OFF)
 set(KEELSON_SANITIZE "" CACHE STRING "address | thread | empty")
@@ -28,6 +29,8 @@ find_package(nlohmann_json REQUIRED)
 find_package(ZLIB REQUIRED)
 pkg_check_modules(sqlite3 REQUIRED IMPORTED_TARGET sqlite3)
 pkg_check_modules(libpq REQUIRED IMPORTED_TARGET libpq)
+pkg_check_modules(libpqxx REQUIRED IMPORTED_TARGET libpqxx)
+pkg_check_modules(grpcpp REQUIRED IMPORTED_TARGET grpc++)
 
 # One line per module, in the order of the layer table in docs/ARCHITECTURE.md.
 add_subdirectory(api/base)

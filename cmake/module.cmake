@@ -1,3 +1,21 @@
+# Functions that declare the project's libraries and test binaries.
+
+# keelson_own_code(TARGET) turns on the warnings and, with KEELSON_UNITY, compiles the target's
+# sources as one translation unit per folder. Most of a small file's compile time goes into the
+# standard headers. File-local names must therefore be unique within a folder.
+function(keelson_own_code target)
+  target_compile_options(${target} PRIVATE ${KEELSON_WARNINGS})
+  target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR})
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ${KEELSON_UNITY} UNITY_BUILD_MODE GROUP)
+  get_target_property(sources ${target} SOURCES)
+  foreach(source ${sources})
+    cmake_path(ABSOLUTE_PATH source)
+    cmake_path(GET source PARENT_PATH folder)
+    cmake_path(GET folder FILENAME group)
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+  endforeach()
+endfunction()
+
 # keelson_module(NAME [FOLDERS folder...] [DEPS module...] [LIBS external-target...])
 #   Declares the folder of the calling CMakeLists.txt as a module: a static library of its *.cc files
 #   and those of the sub-folders in FOLDERS. DEPS are other modules and must match the layer table in
@@ -6,30 +24,20 @@ function(keelson_module name)
   cmake_parse_arguments(arg "" "" "FOLDERS;DEPS;LIBS" ${ARGN})
   list(TRANSFORM arg_FOLDERS APPEND /*.cc)
   file(GLOB sources CONFIGURE_DEPENDS *.cc ${arg_FOLDERS})
-  if(sources)
-    add_library(${name} STATIC ${sources})
-    target_compile_options(${name} PRIVATE ${KEELSON_WARNINGS})
-    target_include_directories(${name} PUBLIC ${CMAKE_SOURCE_DIR})
-    target_link_libraries(${name} PUBLIC ${arg_DEPS} ${arg_LIBS})
-  else()
-    add_library(${name} INTERFACE)
-    target_include_directories(${name} INTERFACE ${CMAKE_SOURCE_DIR})
-    target_link_libraries(${name} INTERFACE ${arg_DEPS} ${arg_LIBS})
-  endif()
+  add_library(${name} STATIC ${sources})
+  keelson_own_code(${name})
+  target_link_libraries(${name} PUBLIC ${arg_DEPS} ${arg_LIBS})
 endfunction()
 
-# keelson_test(NAME [DEPS target...]) declares the *_test.cc files of the calling folder as one
-# GoogleTest binary, registered with ctest under NAME.
+# keelson_test(NAME [TIMEOUT seconds] [DEPS target...]) declares the *_test.cc files of the calling
+# folder as one GoogleTest binary, registered with ctest under NAME.
 function(keelson_test name)
   cmake_parse_arguments(arg "" "TIMEOUT" "DEPS" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cc)
-  if(NOT sources)
-    message(WARNING "${name}: no *_test.cc yet")
-    return()
-  endif()
+  file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
   add_executable(${name} ${sources})
-  target_compile_options(${name} PRIVATE ${KEELSON_WARNINGS})
-  target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
+  keelson_own_code(${name})
+  # Optimising GoogleTest's macros takes longer than running them. The code under test is optimised.
+  target_compile_options(${name} PRIVATE -O0)
   target_link_libraries(${name} PRIVATE ${arg_DEPS} GTest::gmock GTest::gtest_main)
   add_test(NAME ${name} COMMAND ${name})
   if(NOT arg_TIMEOUT)

@@ -39,3 +39,6 @@ endif()
 # Own code only; generated code is compiled without these.
 set(KEELSON_WARNINGS -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual
                      -Wimplicit-fallthrough -Werror)
+if(KEELSON_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  list(APPEND KEELSON_WARNINGS -Wno-subobject-linkage)  # GCC takes an included source for a header
+endif()

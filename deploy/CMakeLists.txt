@@ -10,7 +10,7 @@ string(TIMESTAMP date "%Y-%m-%d" UTC)  # or SOURCE_DATE_EPOCH
 string(TIMESTAMP moment "%a, %d %b %Y 00:00:00 +0000" UTC)
 file(MAKE_DIRECTORY ${texts})
 add_executable(write_manual ${CMAKE_SOURCE_DIR}/shim/cli/manual/write_manual.cc)
-target_compile_options(write_manual PRIVATE ${KEELSON_WARNINGS})
+keelson_own_code(write_manual)
 target_link_libraries(write_manual PRIVATE shim_config)
 set(manual ${texts}/keelson.1 ${texts}/keelson ${texts}/_keelson ${texts}/keelson.fish)
 set(packed ${texts}/keelson.1.gz ${texts}/changelog.gz ${texts}/changelog.Debian.gz)

@@ -1,19 +1,37 @@
-# The wire contract, compiled to C++ messages. Services are compiled for the tests only (api_grpc).
-file(GLOB protos CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.proto)
-set(generated)
+# The wire contract as generated C++: messages in api_proto, gRPC stubs in api_grpc.
+file(GLOB protos CONFIGURE_DEPENDS *.proto)
+set(called rpc encryption kms)  # the files with services that Keelson calls
+find_program(KEELSON_GRPC_PLUGIN grpc_cpp_plugin REQUIRED)
+
+set(messages)
+set(stubs)
 set(headers)
 foreach(proto ${protos})
-  get_filename_component(name ${proto} NAME_WE)
-  set(base ${CMAKE_BINARY_DIR}/api/proto/${name})
+  cmake_path(GET proto STEM name)
+  set(base ${CMAKE_CURRENT_BINARY_DIR}/${name})
+  set(outputs ${base}.pb.cc ${base}.pb.h)
+  set(generators --cpp_out=${CMAKE_BINARY_DIR})
+  if(name IN_LIST called)
+    list(APPEND outputs ${base}.grpc.pb.cc ${base}.grpc.pb.h)
+    list(APPEND generators --grpc_out=${CMAKE_BINARY_DIR} --plugin=protoc-gen-grpc=${KEELSON_GRPC_PLUGIN})
+    list(APPEND stubs ${base}.grpc.pb.cc)
+  endif()
   add_custom_command(
-    OUTPUT ${base}.pb.cc ${base}.pb.h
-    COMMAND protobuf::protoc -I${CMAKE_SOURCE_DIR} --cpp_out=${CMAKE_BINARY_DIR} api/proto/${name}.proto
+    OUTPUT ${outputs}
+    COMMAND protobuf::protoc -I${CMAKE_SOURCE_DIR} ${generators} api/proto/${name}.proto
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
     DEPENDS ${protos} VERBATIM)
-  list(APPEND generated ${base}.pb.cc)
+  list(APPEND messages ${base}.pb.cc)
   list(APPEND headers ${base}.pb.h)
 endforeach()
 add_custom_target(api_proto_headers DEPENDS ${headers})  # all that a linter needs built
-add_library(api_proto STATIC ${generated})
+
+add_library(api_proto STATIC ${messages})
 target_include_directories(api_proto SYSTEM PUBLIC ${CMAKE_BINARY_DIR})
 target_link_libraries(api_proto PUBLIC protobuf::libprotobuf)
+
+add_library(api_grpc STATIC ${stubs})
+target_link_libraries(api_grpc PUBLIC api_proto PkgConfig::grpcpp)
+set_target_properties(api_grpc PROPERTIES UNITY_BUILD ${KEELSON_UNITY})
+# The stubs only forward to the library, and optimising their templates takes minutes.
+target_compile_options(api_grpc PRIVATE -O0 -g0)

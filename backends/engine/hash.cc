@@ -10,7 +10,7 @@ namespace keelson::engine {
 using model::Record;
 
 namespace {
-constexpr size_t kRowsPerPin = 512;
+constexpr size_t kHashedRowsPerPin = 512;
 }  // namespace
 
 void append_row_key(const Record& record, std::string& out) {
@@ -46,7 +46,7 @@ StoredHash StateMachine::hash_rows(Revision revision, Revision compact, bool com
   auto keeps = [&](const Record& record) {
     return !record.tombstone() || (compaction && record.mod() == revision) ? 1 : 0;
   };
-  while (first.next(kRowsPerPin, [&](const Record& record) {
+  while (first.next(kHashedRowsPerPin, [&](const Record& record) {
     const Record* previous = record.previous();
     if (!revived(record, revision)) {
       kept += keeps(record);
@@ -59,7 +59,7 @@ StoredHash StateMachine::hash_rows(Revision revision, Revision compact, bool com
   uint32_t crc = base::crc32c(0, "key");
   std::string key;
   RowWalk second(*this, 0, revision);
-  while (second.next(kRowsPerPin, [&](const Record& record) {
+  while (second.next(kHashedRowsPerPin, [&](const Record& record) {
     if (record.tombstone() && record.mod() == compact) return;
     bool keep = !superseded.contains(&record) &&
                 (!record.tombstone() || (compaction && record.mod() == revision));

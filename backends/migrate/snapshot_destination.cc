@@ -12,7 +12,7 @@ namespace keelson::migrate {
 
 namespace {
 
-constexpr uint64_t kSyncEvery = uint64_t{64} << 20;
+constexpr uint64_t kSnapshotSyncBytes = uint64_t{64} << 20;
 
 class SnapshotDestination final : public Destination {
  public:
@@ -38,7 +38,7 @@ class SnapshotDestination final : public Destination {
     base::IoError error = parts_.files.open(part_, base::OpenMode::kCreate, 0600, file);
     written_ = error.ok();
     if (error.ok()) {
-      native::PacedFile paced(*file, kSyncEvery);
+      native::PacedFile paced(*file, kSnapshotSyncBytes);
       error = native::write_checkpoint(outgoing, paced, size);
     }
     std::string digest;

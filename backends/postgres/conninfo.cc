@@ -14,18 +14,18 @@ namespace keelson::postgres {
 
 namespace {
 
-using Setting = std::pair<std::string_view, std::string_view>;
+using ConninfoParameter = std::pair<std::string_view, std::string_view>;
 using Options = std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)>;
 
 // Seconds and, for tcp_user_timeout, milliseconds: a server that vanished is noticed within ten
 // seconds, whether data is under way or not.
-constexpr std::array<Setting, 7> kSettings = {{{"application_name", "keelson"},
-                                               {"client_encoding", "UTF8"},
-                                               {"connect_timeout", "5"},
-                                               {"keepalives_idle", "4"},
-                                               {"keepalives_interval", "2"},
-                                               {"keepalives_count", "3"},
-                                               {"tcp_user_timeout", "10000"}}};
+constexpr std::array<ConninfoParameter, 7> kSettings = {{{"application_name", "keelson"},
+                                                         {"client_encoding", "UTF8"},
+                                                         {"connect_timeout", "5"},
+                                                         {"keepalives_idle", "4"},
+                                                         {"keepalives_interval", "2"},
+                                                         {"keepalives_count", "3"},
+                                                         {"tcp_user_timeout", "10000"}}};
 
 std::string_view default_of(std::string_view name) {
   for (const auto& [known, value] : kSettings) {

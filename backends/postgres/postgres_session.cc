@@ -46,7 +46,7 @@ std::string append_statement(std::string_view schema, std::string_view channel) 
          "', CAST(CAST($1 AS BIGINT) AS TEXT)) IS NULL";
 }
 
-void nothing(const sql::Row&) {}
+void discard_rows(const sql::Row&) {}
 
 }  // namespace
 
@@ -237,7 +237,7 @@ SqlError PostgresSession::insert_rows(std::string_view table,
   const std::string text = "INSERT INTO " + where_.quoted_schema + "." + std::string(table) + " (" +
                            names + ") SELECT * FROM unnest(" + places + ")";
   for (const std::string& value : values) params.emplace_back(sql::Bytes{value});
-  return run(text, params, nothing);
+  return run(text, params, discard_rows);
 }
 
 SqlError PostgresSession::lock(bool wait, bool& taken) {

@@ -6,7 +6,7 @@
 namespace keelson::sql {
 
 namespace {
-constexpr base::Duration kBetweenAttempts = std::chrono::milliseconds(50),
+constexpr base::Duration kBarrierRetryInterval = std::chrono::milliseconds(50),
                          kBetweenConnections = std::chrono::milliseconds(100);
 }
 
@@ -72,7 +72,7 @@ void Barrier::run() {
     if (!known) {
       // What waits too long is failed by expire().
       const bool connected = session_ != nullptr;
-      wake_.wait_for(lock, connected ? kBetweenAttempts : kBetweenConnections,
+      wake_.wait_for(lock, connected ? kBarrierRetryInterval : kBetweenConnections,
                      [&] { return stopping_; });
       continue;
     }

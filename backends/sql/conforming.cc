@@ -13,7 +13,7 @@ namespace keelson::sql {
 namespace {
 
 // Values that one transaction writes anew; SQLite's one writer waits for it.
-constexpr int64_t kPortionBytes = int64_t{1} << 20;
+constexpr int64_t kReencryptBatchBytes = int64_t{1} << 20;
 constexpr base::Duration kBetweenSteps = std::chrono::seconds(1);
 
 }  // namespace
@@ -88,7 +88,7 @@ SqlError Conforming::rows(Session& session) {
   const std::array<Param, 2> behind = {after_.main, after_.sub};
   RowRevision last = after_;
   SqlError error = session.execute(sql(statements::kSeedsOfRows), behind, [&](const Row& row) {
-    if (held >= kPortionBytes) return;
+    if (held >= kReencryptBatchBytes) return;
     any = true;
     last = {row.integer(0), row.integer(1)};
     if (row.null(3)) return;

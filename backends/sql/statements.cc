@@ -39,11 +39,11 @@ constexpr std::string_view kVersion2[] = {
     "CREATE UNIQUE INDEX instances_member ON {s}instances (member)",
 };
 
-constexpr std::string_view kSealed[] = {
+constexpr std::string_view kEncryptionStatements[] = {
     "ALTER TABLE {s}kv ADD COLUMN seed {bigint}",
     "CREATE TABLE {s}seeds (one {bigint} PRIMARY KEY CHECK (one = 1), book {text} NOT NULL)",
 };
-constexpr Migration kSealing{kSealedVersion, kSealed};
+constexpr Migration kSealing{kSealedVersion, kEncryptionStatements};
 
 constexpr std::array kMigrations = {Migration{1, kVersion1}, Migration{2, kVersion2}};
 

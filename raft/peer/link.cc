@@ -7,7 +7,7 @@ namespace keelson::peer {
 namespace {
 
 // Raft sends one at a time; the one before may just have been reported.
-constexpr size_t kMostSnapshots = 2;
+constexpr size_t kMaxSnapshotsPerPeer = 2;
 
 }  // namespace
 
@@ -38,7 +38,7 @@ void Link::send_snapshot(node::OutgoingSnapshot snapshot) {
   {
     const base::Lock lock(mutex_);
     std::erase_if(snapshots_, [](const auto& one) { return one.expired(); });
-    if (!stopped_ && snapshots_.size() < kMostSnapshots &&
+    if (!stopped_ && snapshots_.size() < kMaxSnapshotsPerPeer &&
         errands_.start("snapshot-out", [sender] { sender->run(); })) {
       snapshots_.push_back(sender);
       return;

@@ -10,9 +10,9 @@ namespace keelson::peer {
 namespace {
 
 constexpr base::Duration kProbeEvery = kSilence - std::chrono::seconds(1);  // etcd's
-constexpr size_t kLongestAnswer = 4096;
+constexpr size_t kMaxProbeResponseBytes = 4096;
 constexpr base::Duration kMostDrift = std::chrono::seconds(1);
-constexpr base::Duration kWordEvery = std::chrono::seconds(30);
+constexpr base::Duration kProbeLogInterval = std::chrono::seconds(30);
 
 }  // namespace
 
@@ -24,7 +24,8 @@ base::MonotonicTime Prober::tick(base::MonotonicTime now) {
   }
   if (const std::optional<Contact::Address> address = member_->address()) {
     base::ask(*member_->shared.client, member_->ask(*address, "GET", "/raft/probing"),
-              kLongestAnswer, [self = shared_from_this(), now](const base::HttpResult& result) {
+              kMaxProbeResponseBytes,
+              [self = shared_from_this(), now](const base::HttpResult& result) {
                 if (!result.error.empty() || result.response.status != 200) return;
                 self->take(result.response.body, self->member_->shared.clock.now() - now);
               });
@@ -47,7 +48,7 @@ void Prober::take(const std::string& answer, base::Duration took) {
   {
     const base::Lock lock(mutex_);
     if (shared.clock.now() < next_word_) return;
-    next_word_ = shared.clock.now() + kWordEvery;
+    next_word_ = shared.clock.now() + kProbeLogInterval;
   }
   KEELSON_LOG(shared.logger, kWarn, "prober found high clock drift",
               {"remote-peer-id", base::hex_id(member_->id.value())}, {"clock-drift", drift},

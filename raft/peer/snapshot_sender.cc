@@ -10,8 +10,8 @@
 namespace keelson::peer {
 namespace {
 
-constexpr size_t kMostQueued = size_t{1} << 20;
-constexpr size_t kMostText = 256;
+constexpr size_t kMaxQueuedSnapshotBytes = size_t{1} << 20;
+constexpr size_t kMaxSnapshotResponseBytes = 256;
 // The member answers when the file is on its disk.
 constexpr base::Duration kSyncPatience = std::chrono::minutes(5);
 
@@ -23,7 +23,7 @@ class SnapshotSender::Body final : public node::BodySink {
   explicit Body(base::Counter& sent_bytes) : sent_bytes_(sent_bytes) {}
   bool write(std::string_view piece) override {
     base::Lock lock(mutex_);
-    while (!over_ && exchange_->queued_bytes() >= kMostQueued) lock.wait(changed_);
+    while (!over_ && exchange_->queued_bytes() >= kMaxQueuedSnapshotBytes) lock.wait(changed_);
     if (over_) return false;
     exchange_->send(base::Payload(std::string(piece)));
     sent_bytes_.add(piece.size());
@@ -76,7 +76,8 @@ class SnapshotSender::Receiver final : public base::HttpReceiver {
   void on_head(base::HttpResponse head) override { result_.response = std::move(head); }
   bool on_data(std::string_view piece) override {
     std::string& text = result_.response.body;
-    text.append(piece.substr(0, kMostText - std::min(kMostText, text.size())));
+    text.append(piece.substr(
+        0, kMaxSnapshotResponseBytes - std::min(kMaxSnapshotResponseBytes, text.size())));
     return true;
   }
   void on_whole() override {}

@@ -9,7 +9,7 @@ namespace {
 
 // Of an answer that refuses the stream.
 constexpr size_t kMostText = 256;
-constexpr base::MonotonicTime kNever{base::Duration::max()};
+constexpr base::MonotonicTime kNoReadDeadline{base::Duration::max()};
 
 }  // namespace
 
@@ -92,13 +92,13 @@ class StreamReader::Receiver final : public base::HttpReceiver {
 base::MonotonicTime StreamReader::tick(base::MonotonicTime now) {
   {
     const base::Lock lock(mutex_);
-    if (stopped_ || asked_) return kNever;
+    if (stopped_ || asked_) return kNoReadDeadline;
     if (now < next_) return next_;
     next_ = now + kRedial;
     asked_ = true;
   }
   ask();
-  return kNever;
+  return kNoReadDeadline;
 }
 
 void StreamReader::ask() {

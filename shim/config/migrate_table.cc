@@ -4,7 +4,7 @@ namespace keelson::config {
 
 namespace {
 
-constexpr ToolFlag kFlags[] = {
+constexpr ToolFlag kMigrateFlags[] = {
     {"from", "STORE", "the store to read"},
     {"to", "STORE", "the store to make; it must be empty or absent"},
     {"live", "", "follow a running source into a running server, etcd:URL, until SIGUSR1"},
@@ -42,7 +42,7 @@ constexpr MigrateStore kStores[] = {
 }  // namespace
 
 std::span<const ToolFlag> migrate_flag_table() {
-  return kFlags;
+  return kMigrateFlags;
 }
 
 std::span<const MigrateStore> migrate_store_table() {

@@ -15,9 +15,9 @@ namespace keelson::discovery {
 namespace {
 
 // The state of a resolver of our own: that of the process belongs to everybody.
-class Resolver {
+class ResolverState {
  public:
-  explicit Resolver(uint16_t local_server) : ready_(res_ninit(&state_) == 0) {
+  explicit ResolverState(uint16_t local_server) : ready_(res_ninit(&state_) == 0) {
     if (local_server == 0) return;
     sockaddr_in& server = state_.nsaddr_list[0];
     server = {};
@@ -26,11 +26,11 @@ class Resolver {
     server.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     state_.nscount = 1;
   }
-  ~Resolver() {
+  ~ResolverState() {
     if (ready_) res_nclose(&state_);
   }
-  Resolver(const Resolver&) = delete;
-  Resolver& operator=(const Resolver&) = delete;
+  ResolverState(const ResolverState&) = delete;
+  ResolverState& operator=(const ResolverState&) = delete;
 
   // Asks as for any host, with the suffixes of the system's configuration. "" or why not.
   std::string ask(const std::string& name, std::vector<unsigned char>& answer) {
@@ -72,7 +72,7 @@ bool read_record(const ns_msg& message, const ns_rr& record, Ranked& out) {
 std::string find_services(const std::string& name, uint16_t local_server,
                           std::vector<Service>& out) {
   std::vector<unsigned char> answer;
-  const std::string wrong = Resolver(local_server).ask(name, answer);
+  const std::string wrong = ResolverState(local_server).ask(name, answer);
   if (!wrong.empty()) return "lookup " + name + ": " + wrong;
   ns_msg message;
   if (ns_initparse(answer.data(), static_cast<int>(answer.size()), &message) != 0)

@@ -3,8 +3,8 @@
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
 add_library(shim_main STATIC ${sources})
-target_compile_options(shim_main PRIVATE ${KEELSON_WARNINGS})
-target_include_directories(shim_main PUBLIC ${CMAKE_SOURCE_DIR})
+keelson_own_code(shim_main)
+set_source_files_properties(make_log.cc make_server.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_link_libraries(shim_main PUBLIC shim_cli shim_discovery shim_cluster shim_http shim_rpc shim_watch shim_transport shim_config shim_os
                                        raft_peer backends_native backends_memory backends_sqlite backends_postgres
                                        backends_sql backends_migrate backends_migrate_live
@@ -13,7 +13,7 @@ target_link_libraries(shim_main PUBLIC shim_cli shim_discovery shim_cluster shim
 # keelson_server(NAME [file...]) is the server, with these files in the place of shim/main's.
 function(keelson_server name)
   add_executable(${name} ${CMAKE_SOURCE_DIR}/shim/main/main.cc ${ARGN})
-  target_compile_options(${name} PRIVATE ${KEELSON_WARNINGS})
+  keelson_own_code(${name})
   target_compile_definitions(${name} PRIVATE KEELSON_VERSION="${PROJECT_VERSION}")
   target_link_libraries(${name} PRIVATE shim_main)
   # Whole servers are not tested under sanitizers, for which the archive's own file is not left out.

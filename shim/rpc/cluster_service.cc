@@ -13,7 +13,7 @@ namespace keelson::rpc {
 
 namespace {
 using model::Error;
-using Kind = model::MembershipChange::Kind;
+using ChangeKind = model::MembershipChange::Kind;
 using transport::CallPtr;
 namespace wire = base::wire;
 
@@ -31,10 +31,10 @@ std::string encode(const model::Member& member) {
 // Every answer begins with a header, from which etcd leaves the revision out, and ends with the
 // whole list, as field 2 or, behind the member that was added, 3.
 void answer_members(ServiceContext& context, transport::Call& call,
-                    const model::MembersReply& reply, Kind kind = Kind::kUpdate) {
+                    const model::MembersReply& reply, ChangeKind kind = ChangeKind::kUpdate) {
   std::string out;
   append_header(out, context, 0, reply.term);
-  const bool adds = kind == Kind::kAdd || kind == Kind::kAddLearner;
+  const bool adds = kind == ChangeKind::kAdd || kind == ChangeKind::kAddLearner;
   if (adds) wire::append_message(out, 2, encode(reply.added));
   for (const model::Member& member : reply.members) {
     wire::append_message(out, adds ? 3 : 2, encode(member));
@@ -68,7 +68,7 @@ void change(ServiceContext& context, CallPtr call, model::MembershipChange chang
   for (const std::string& url : change.peer_urls) {
     if (!base::is_utf8(url)) return fail(*call, Error::kRequestNotUtf8);
   }
-  const Kind kind = change.kind;
+  const ChangeKind kind = change.kind;
   context.cluster.change_members(
       std::move(change), [&context, kind, call = std::move(call)](model::MembersReply reply) {
         if (reply.error != Error::kNone) return fail(*call, reply.error);
@@ -82,7 +82,8 @@ void member_add(ServiceContext& context, CallPtr call, std::string message) {
   wire::Reader reader(message);
   while (reader.next()) {
     if (reader.field() == 1) out.peer_urls.emplace_back(reader.bytes());
-    if (reader.field() == 2) out.kind = reader.boolean() ? Kind::kAddLearner : Kind::kAdd;
+    if (reader.field() == 2)
+      out.kind = reader.boolean() ? ChangeKind::kAddLearner : ChangeKind::kAdd;
   }
   if (!reader.ok()) return fail(*call, Error::kMalformedRequest);
   change(context, std::move(call), std::move(out));
@@ -90,14 +91,15 @@ void member_add(ServiceContext& context, CallPtr call, std::string message) {
 
 // MemberRemoveRequest, MemberUpdateRequest and MemberPromoteRequest{ID 1, peerURLs 2}, of which
 // only an update has the URLs.
-template <Kind kKind>
+template <ChangeKind kKind>
 void member_change(ServiceContext& context, CallPtr call, std::string message) {
   model::MembershipChange out;
   out.kind = kKind;
   wire::Reader reader(message);
   while (reader.next()) {
     if (reader.field() == 1) out.member = MemberId(reader.uint());
-    if (reader.field() == 2 && kKind == Kind::kUpdate) out.peer_urls.emplace_back(reader.bytes());
+    if (reader.field() == 2 && kKind == ChangeKind::kUpdate)
+      out.peer_urls.emplace_back(reader.bytes());
   }
   if (!reader.ok()) return fail(*call, Error::kMalformedRequest);
   change(context, std::move(call), std::move(out));
@@ -107,9 +109,12 @@ void member_change(ServiceContext& context, CallPtr call, std::string message) {
 void add_cluster_methods(transport::MethodTable& table, ServiceContext& context) {
   add_unary(table, context, "/etcdserverpb.Cluster/MemberList", member_list);
   add_unary(table, context, "/etcdserverpb.Cluster/MemberAdd", member_add);
-  add_unary(table, context, "/etcdserverpb.Cluster/MemberRemove", member_change<Kind::kRemove>);
-  add_unary(table, context, "/etcdserverpb.Cluster/MemberUpdate", member_change<Kind::kUpdate>);
-  add_unary(table, context, "/etcdserverpb.Cluster/MemberPromote", member_change<Kind::kPromote>);
+  add_unary(table, context, "/etcdserverpb.Cluster/MemberRemove",
+            member_change<ChangeKind::kRemove>);
+  add_unary(table, context, "/etcdserverpb.Cluster/MemberUpdate",
+            member_change<ChangeKind::kUpdate>);
+  add_unary(table, context, "/etcdserverpb.Cluster/MemberPromote",
+            member_change<ChangeKind::kPromote>);
 }
 
 }  // namespace keelson::rpc

@@ -33,7 +33,7 @@ std::optional<Version> read_target(std::string text) {
 }
 
 // DowngradeResponse{header 1, version 2}: the cluster's, without its patch.
-void answer(ServiceContext& context, transport::Call& call) {
+void respond_downgrade(ServiceContext& context, transport::Call& call) {
   const model::StoreStatus status = context.store.status();
   const std::string version = context.cluster.cluster_version();
   std::string out;
@@ -43,7 +43,7 @@ void answer(ServiceContext& context, transport::Call& call) {
 }
 
 // After a barrier.
-Error check(ServiceContext& context, const Version& target) {
+Error check_downgrade(ServiceContext& context, const Version& target) {
   const std::optional<Version> now = base::parse_version(context.cluster.cluster_version());
   if (!now) return Error::kClusterVersionUnavailable;
   if (target != Version{now->major, now->minor - 1}) return Error::kInvalidDowngradeTargetVersion;
@@ -59,7 +59,7 @@ void propose_downgrade(ServiceContext& context, CallPtr call, const std::optiona
   context.store.propose(std::move(command),
                         [&context, call = std::move(call)](const model::Reply& reply) {
                           if (reply.error != Error::kNone) return fail(*call, reply.error);
-                          answer(context, *call);
+                          respond_downgrade(context, *call);
                         });
 }
 
@@ -69,7 +69,7 @@ void cancel(ServiceContext& context, CallPtr call) {
     // etcd reports success here too, although the downgrade stays enabled.
     if (error != Error::kNone) return fail(*call, error);
     if (context.cluster.downgrade().enabled) return propose_downgrade(context, call, std::nullopt);
-    answer(context, *call);
+    respond_downgrade(context, *call);
   });
 }
 
@@ -92,10 +92,10 @@ void downgrade(ServiceContext& context, CallPtr call, std::string message) {
   const std::optional<Version> target = read_target(std::move(version));
   if (!target) return fail(*call, Error::kWrongDowngradeVersionFormat);
   context.store.read_barrier([&context, action, target, call = std::move(call)](Error error) {
-    if (error == Error::kNone) error = check(context, *target);
+    if (error == Error::kNone) error = check_downgrade(context, *target);
     if (error != Error::kNone) return fail(*call, error);
     if (action == kEnable) return propose_downgrade(context, call, target);
-    answer(context, *call);
+    respond_downgrade(context, *call);
   });
 }
 }  // namespace

@@ -39,7 +39,7 @@ Error decode(std::string_view message, std::string& service) {
   return text ? Error::kNone : Error::kRequestNotUtf8;
 }
 
-void check(ServiceContext&, CallPtr call, std::string message) {
+void check_health(ServiceContext&, CallPtr call, std::string message) {
   std::string service;
   if (Error error = decode(message, service); error != Error::kNone) return fail(*call, error);
   if (!service.empty()) return fail(*call, Error::kHealthUnknownService);
@@ -47,7 +47,7 @@ void check(ServiceContext&, CallPtr call, std::string message) {
 }
 
 // HealthListResponse{statuses 1: map entry {key 1, value 2}}.
-void list(ServiceContext&, CallPtr call, std::string message) {
+void list_health(ServiceContext&, CallPtr call, std::string message) {
   if (!well_formed(message)) return fail(*call, Error::kMalformedRequest);
   std::string entry, out;
   wire::append_message(entry, 1, "");
@@ -88,8 +88,8 @@ class Watch : public transport::StreamHandler {
 }  // namespace
 
 void add_health_methods(transport::MethodTable& table, ServiceContext& context) {
-  add_unary(table, context, "/grpc.health.v1.Health/Check", check);
-  add_unary(table, context, "/grpc.health.v1.Health/List", list);
+  add_unary(table, context, "/grpc.health.v1.Health/Check", check_health);
+  add_unary(table, context, "/grpc.health.v1.Health/List", list_health);
   transport::Method method;
   method.path = "/grpc.health.v1.Health/Watch";
   method.server_streaming = method.endless = true;

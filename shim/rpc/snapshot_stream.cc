@@ -23,7 +23,7 @@ using model::Error;
 namespace wire = base::wire;
 
 constexpr size_t kBlobBytes = 32 * 1024;
-constexpr size_t kQueueLimit = 1024 * 1024;
+constexpr size_t kSnapshotQueueLimit = 1024 * 1024;
 // Each snapshot that is being read is a thread and a state that is pinned: without a bound one
 // client that reads none of them takes all memory.
 constexpr int kMostSnapshots = 8;
@@ -72,7 +72,7 @@ class SnapshotStream final : public model::SnapshotReceiver,
   }
   Room wait(base::Duration limit) override {
     std::unique_lock lock(mutex_);
-    auto full = [&] { return call_->queued_bytes() >= kQueueLimit; };
+    auto full = [&] { return call_->queued_bytes() >= kSnapshotQueueLimit; };
     writable_.wait_for(lock, limit, [&] { return call_->cancelled() || !full(); });
     if (call_->cancelled()) return Room::kGone;
     return full() ? Room::kFull : Room::kFree;

@@ -91,7 +91,7 @@ bool decode_cancel(std::string_view bytes, int64_t& id) {
   return reader.ok();
 }
 
-bool well_formed(std::string_view bytes) {
+bool is_valid_watch_request(std::string_view bytes) {
   wire::Reader reader(bytes);
   while (reader.next()) {
   }
@@ -190,7 +190,7 @@ bool decode(std::string_view bytes, WatchRequest& out) {
     std::string_view body = reader.bytes();
     if (kind == Kind::kCreate && !decode_create(body, out.create)) return false;
     if (kind == Kind::kCancel && !decode_cancel(body, out.cancel_id)) return false;
-    if (kind == Kind::kProgress && !well_formed(body)) return false;
+    if (kind == Kind::kProgress && !is_valid_watch_request(body)) return false;
   }
   return reader.ok();
 }

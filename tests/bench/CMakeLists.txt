@@ -1,11 +1,11 @@
 add_executable(transport_bench transport_bench.cc transport_load.cc)
-target_compile_options(transport_bench PRIVATE ${KEELSON_WARNINGS})
+keelson_own_code(transport_bench)
 target_link_libraries(transport_bench PRIVATE shim_transport shim_os support_grpc_mount)
 
 add_executable(watch_bench watch_bench.cc)
-target_compile_options(watch_bench PRIVATE ${KEELSON_WARNINGS})
+keelson_own_code(watch_bench)
 target_link_libraries(watch_bench PRIVATE shim_watch shim_os api_proto GTest::gtest)
 
 add_executable(raft_bench raft_bench.cc)
-target_compile_options(raft_bench PRIVATE ${KEELSON_WARNINGS})
+keelson_own_code(raft_bench)
 target_link_libraries(raft_bench PRIVATE raft_core)

@@ -1,7 +1,6 @@
 add_library(sim STATIC availability.cc call.cc directory_faults.cc disasters.cc faults.cc kv_client.cc lease_client.cc
             lease_forwarding.cc lease_rules.cc life.cc machine.cc membership.cc network.cc raft_rules.cc truth.cc watch_client.cc
             world.cc)
-target_compile_options(sim PRIVATE ${KEELSON_WARNINGS})
-target_include_directories(sim PUBLIC ${CMAKE_SOURCE_DIR})
+keelson_own_code(sim)
 target_link_libraries(sim PUBLIC backends_native backends_store shim_main shim_watch shim_os support_sim_disk api_proto)
 keelson_test(sim_test TIMEOUT 14400 DEPS sim)

@@ -8,7 +8,7 @@
 namespace keelson::sim {
 
 namespace {
-using Kind = Call::Kind;
+using CallKind = Call::Kind;
 
 model::TxnRequest swap(const Call& call) {
   model::TxnRequest out;
@@ -43,11 +43,11 @@ std::string changed(const Truth& truth, const Call& call, Revision at) {
   if (at <= call.floor) return "a write took effect before it was asked for";
   if (at > truth.latest()) return "a write at a revision that no member has shown";
   const std::vector<Change>& changes = truth.changes(at);
-  const bool removes = call.kind == Kind::kDelete;
+  const bool removes = call.kind == CallKind::kDelete;
   const auto is = [&](size_t i, const std::string& key) {
     return changes[i].key == key && changes[i].deleted == removes && changes[i].value == call.value;
   };
-  const bool two = call.kind == Kind::kPair;
+  const bool two = call.kind == CallKind::kPair;
   const bool right =
       changes.size() == (two ? 2 : 1) && is(0, call.key) && (!two || is(1, call.other));
   return right ? "" : "revision " + std::to_string(at) + " has another write";
@@ -94,8 +94,8 @@ std::string read(const Truth& truth, const Call& call, const model::Reply& reply
   etcdserverpb::RangeResponse got;
   if (!got.ParseFromString(reply.body)) return "an answer that cannot be read";
   const Revision at = call.at != 0 ? call.at : reply.revision;
-  return call.kind == Kind::kList ? compare_all(truth, got, call.key, at)
-                                  : compare(truth, got, call.key, at);
+  return call.kind == CallKind::kList ? compare_all(truth, got, call.key, at)
+                                      : compare(truth, got, call.key, at);
 }
 }  // namespace
 
@@ -103,23 +103,23 @@ void put_to(model::Store& store, const Call& call, base::Done<model::Reply> done
   model::Command command;
   model::RangeRequest range;
   switch (call.kind) {
-    case Kind::kPut:
+    case CallKind::kPut:
       command.body = model::PutRequest{call.key, call.value};
       break;
-    case Kind::kDelete:
+    case CallKind::kDelete:
       command.body = model::DeleteRangeRequest{call.key, {}};
       break;
-    case Kind::kSwap:
+    case CallKind::kSwap:
       command.body = swap(call);
       break;
-    case Kind::kPair:
+    case CallKind::kPair:
       command.body = pair(call);
       break;
-    case Kind::kCompact:
+    case CallKind::kCompact:
       command.body = model::CompactionRequest{call.at, false};
       break;
-    case Kind::kGet:
-    case Kind::kList:
+    case CallKind::kGet:
+    case CallKind::kList:
       range.key = call.key;
       range.range_end = call.other;
       range.revision = call.at;
@@ -134,10 +134,10 @@ std::string contradiction(const Truth& truth, const Call& call, const model::Rep
     return "asked at revision " + std::to_string(call.floor) + " and answered at " +
            std::to_string(reply.revision);
   }
-  if (call.kind == Kind::kCompact) return "";
-  if (call.kind == Kind::kSwap) return swapped(truth, call, reply);
+  if (call.kind == CallKind::kCompact) return "";
+  if (call.kind == CallKind::kSwap) return swapped(truth, call, reply);
   if (!call.writes()) return read(truth, call, reply);
-  if (call.kind == Kind::kDelete) {
+  if (call.kind == CallKind::kDelete) {
     etcdserverpb::DeleteRangeResponse got;
     if (!got.ParseFromString(reply.body)) return "an answer that cannot be read";
     if (got.deleted() == 0) return compare(truth, {}, call.key, reply.revision);

@@ -6,7 +6,7 @@
 
 namespace keelson::sim {
 
-using Kind = model::MembershipChange::Kind;
+using ChangeKind = model::MembershipChange::Kind;
 
 void Membership::next() {
   world_.time.after(std::chrono::milliseconds(random_.between(500, 4000)), [this] {
@@ -15,7 +15,7 @@ void Membership::next() {
       start_new(members);
       stop_strangers();
       if (const Machine* lost = unreplaced()) {
-        propose({Kind::kRemove, lost->id(), {}, {}, {}});
+        propose({ChangeKind::kRemove, lost->id(), {}, {}, {}});
       } else if (!over_) {
         change(members);
       }
@@ -57,15 +57,16 @@ void Membership::stop_strangers() {
 
 void Membership::change(const std::vector<model::Member>& members) {
   const auto learner = std::ranges::find_if(members, &model::Member::is_learner);
-  if (learner != members.end()) return propose({Kind::kPromote, learner->id, {}, {}, {}});
+  if (learner != members.end()) return propose({ChangeKind::kPromote, learner->id, {}, {}, {}});
   if (only_lost_ && members.size() >= founders_) return;
   if (members.size() <= founders_) return add();
-  propose({Kind::kRemove, members[random_.below(members.size())].id, {}, {}, {}});
+  propose({ChangeKind::kRemove, members[random_.below(members.size())].id, {}, {}, {}});
 }
 
 void Membership::add() {
   const MemberId id(random_.next() >> 1);
-  propose({Kind::kAddLearner, id, {"http://x" + std::to_string(id.value()) + ":2380"}, {}, {}});
+  propose(
+      {ChangeKind::kAddLearner, id, {"http://x" + std::to_string(id.value()) + ":2380"}, {}, {}});
 }
 
 void Membership::propose(model::MembershipChange change) {

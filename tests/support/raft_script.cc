@@ -15,7 +15,7 @@ class Shortest final : public base::Random {
   uint64_t next() override { return 0; }
 };
 
-uint64_t number(std::istringstream& words, uint64_t otherwise = 0) {
+uint64_t script_number(std::istringstream& words, uint64_t otherwise = 0) {
   uint64_t out = 0;
   return words >> out ? out : otherwise;
 }
@@ -29,7 +29,7 @@ bool fits(const core::Message& message, const std::string& word) {
          (to.empty() || std::stoull(to) == message.to.value());
 }
 
-std::string text(const core::Progress& peer) {
+std::string script_text(const core::Progress& peer) {
   static constexpr const char* kStates[] = {"probe", "replicate", "snapshot"};
   return std::string(kStates[static_cast<size_t>(peer.state())]) + " match " +
          std::to_string(peer.match().value()) + " next " + std::to_string(peer.next().value());
@@ -83,19 +83,19 @@ void RaftScript::act(const std::string& verb, Words& words) {
 void RaftScript::set_the_scene(const std::string& verb, Words& words) {
   quiet_ = true;
   if (verb == "limits") {
-    config_.flow.messages = static_cast<uint32_t>(number(words));
-    config_.flow.bytes = number(words);
-    config_.append_bytes = number(words);
+    config_.flow.messages = static_cast<uint32_t>(script_number(words));
+    config_.flow.bytes = script_number(words);
+    config_.append_bytes = script_number(words);
   } else if (verb == "members") {
-    const uint64_t count = number(words);
+    const uint64_t count = script_number(words);
     for (uint64_t id = 1; id <= count; ++id) place(MemberId(id), bootstrapped_disk(count));
   } else if (verb == "add") {
-    place(MemberId(number(words)), {});
+    place(MemberId(script_number(words)), {});
   } else {
-    const MemberId id(number(words));
+    const MemberId id(script_number(words));
     RaftDisk disk = members_.at(id)->disk();
-    if (verb == "term") disk.state.term = Term(number(words));
-    for (uint64_t term = number(words); term != 0; term = number(words)) {
+    if (verb == "term") disk.state.term = Term(script_number(words));
+    for (uint64_t term = script_number(words); term != 0; term = script_number(words)) {
       core::Entry entry = text_entry("term" + std::to_string(term));
       entry.term = disk.state.term = Term(term);
       entry.index = disk.last().index.next();
@@ -113,7 +113,7 @@ void RaftScript::place(MemberId id, RaftDisk disk) {
 }
 
 RaftMember& RaftScript::member(Words& words) {
-  const auto found = members_.find(MemberId(number(words)));
+  const auto found = members_.find(MemberId(script_number(words)));
   KEELSON_CHECK(found != members_.end(), "a case names a member that it does not have");
   return *found->second;
 }
@@ -125,7 +125,7 @@ bool RaftScript::ask(const std::string& verb, Words& words) {
   RaftMember& asked = member(words);
   core::Raft& raft = asked.raft();
   if (verb == "tick") {
-    for (uint64_t times = number(words, 1); times > 0; --times) {
+    for (uint64_t times = script_number(words, 1); times > 0; --times) {
       raft.tick();
       work(asked);
     }
@@ -135,17 +135,17 @@ bool RaftScript::ask(const std::string& verb, Words& words) {
   if (verb == "propose" || verb == "change") {
     std::vector<core::Entry> entries;
     for (std::string word; words >> word;) {
-      entries.push_back(verb == "change" ? change_entry(word, MemberId(number(words)))
+      entries.push_back(verb == "change" ? change_entry(word, MemberId(script_number(words)))
                                          : text_entry(word));
     }
     using How = core::Proposed::How;
     const How how = raft.propose(std::move(entries)).how;
     if (how != How::kAppended) out_ += how == How::kRefused ? "refused\n" : "forwarded\n";
   }
-  if (verb == "read") asked.read(number(words));
-  if (verb == "transfer" && !raft.transfer(MemberId(number(words)))) out_ += "refused\n";
-  if (verb == "compact") asked.compact(Index(number(words)));
-  if (verb == "unreachable") raft.unreachable(MemberId(number(words)));
+  if (verb == "read") asked.read(script_number(words));
+  if (verb == "transfer" && !raft.transfer(MemberId(script_number(words)))) out_ += "refused\n";
+  if (verb == "compact") asked.compact(Index(script_number(words)));
+  if (verb == "unreachable") raft.unreachable(MemberId(script_number(words)));
   work(asked);
   return true;
 }
@@ -169,7 +169,7 @@ bool RaftScript::fate(const std::string& verb, Words& words) {
     slow_stores_.erase(struck.id());
   }
   if (verb == "save" && struck.saving()) struck.end_save();
-  if (verb == "apply") struck.apply(number(words, 1));
+  if (verb == "apply") struck.apply(script_number(words, 1));
   work(struck);
   return true;
 }
@@ -238,7 +238,8 @@ void RaftScript::show() {
     out_ += "\n";
     for (const auto& [other, unused] : members_) {
       const core::Progress* peer = member->up() ? member->raft().progress(other) : nullptr;
-      if (peer != nullptr) out_ += "  " + std::to_string(other.value()) + " " + text(*peer) + "\n";
+      if (peer != nullptr)
+        out_ += "  " + std::to_string(other.value()) + " " + script_text(*peer) + "\n";
     }
   }
 }

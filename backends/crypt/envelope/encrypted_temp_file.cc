@@ -16,7 +16,7 @@ using base::IoError;
 constexpr size_t kPiece = size_t{64} << 10;
 constexpr size_t kSealedPiece = kPiece + kGcmNonce + kTag;
 
-std::string place_of(uint64_t piece) {
+std::string chunk_context(uint64_t piece) {
   std::string out(8, '\0');
   base::store_be64(out.data(), piece);
   return out;
@@ -46,7 +46,7 @@ IoError PassingFile::write_at(uint64_t offset, std::string_view bytes) {
 IoError PassingFile::flush() {
   const uint64_t piece = (size_ - piece_.size()) / kPiece;
   std::string sealed;
-  seal_gcm(key_.view(), place_of(piece), piece_, sealed);
+  seal_gcm(key_.view(), chunk_context(piece), piece_, sealed);
   wipe(piece_);
   piece_.clear();
   return file_->write_at(piece * kSealedPiece, sealed);
@@ -63,7 +63,7 @@ IoError PassingFile::load(uint64_t piece) {
     return error;
   }
   loaded_ = UINT64_MAX;
-  if (!open_gcm(key_.view(), place_of(piece), sealed, piece_)) {
+  if (!open_gcm(key_.view(), chunk_context(piece), sealed, piece_)) {
     return {EIO, "a file on its way has changed"};
   }
   loaded_ = piece;

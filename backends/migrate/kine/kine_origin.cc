@@ -13,7 +13,7 @@ using sql::SqlError;
 
 namespace {
 
-constexpr int64_t kPortion = 500;
+constexpr int64_t kRowsPerPoll = 500;
 constexpr base::Duration kBetweenLooks = std::chrono::milliseconds(50);
 // kine fills a hole within a second or two; one that stays longer is of a kine that was stopped.
 constexpr base::Duration kHolesLast = std::chrono::seconds(10);
@@ -83,7 +83,7 @@ follow::Transaction KineOrigin::made_of(KineRow row) {
 Outcome KineOrigin::read_portion() {
   if (Outcome outcome = connect(); !outcome.ok()) return outcome;
   int64_t behind_hole = 0;
-  SqlError error = read_kine(*at_.session, last_, kPortion, [&](const KineRow& row) {
+  SqlError error = read_kine(*at_.session, last_, kRowsPerPoll, [&](const KineRow& row) {
     if (behind_hole == 0 && row.id == last_ + 1) {
       last_ = row.id;
       portion_.push_back(made_of(row));
@@ -147,7 +147,7 @@ Outcome KineOrigin::read_live(Revision at, std::map<std::string, Live>& out) {
   int64_t last = -1;
   for (bool more = error.ok(); more && error.ok();) {
     more = false;
-    error = read_kine(*at_.session, last, kPortion, [&](const KineRow& from) {
+    error = read_kine(*at_.session, last, kRowsPerPoll, [&](const KineRow& from) {
       last = from.id;
       more = from.id <= at;
       KineRow row = from;

@@ -148,7 +148,7 @@ CallEnd http_end(std::string_view status) {
 }
 
 // As gRPC names a Unix socket.
-std::string authority_of(const ClientTarget& target) {
+std::string grpc_authority(const ClientTarget& target) {
   if (!target.unix_path.empty()) return "localhost";
   const bool v6 = target.host.find(':') != std::string::npos;
   return (v6 ? "[" + target.host + "]" : target.host) + ":" + target.port;
@@ -226,7 +226,7 @@ class ClientConnection::Session {
   // The stream, or below 0.
   int32_t submit(const ClientTarget& target, const std::string& method, base::Duration within,
                  Exchange& call) {
-    const std::string authority = authority_of(target);
+    const std::string authority = grpc_authority(target);
     const std::string timeout = timeout_text(within);
     std::vector<nghttp2_nv> head = {constant_nv(":method", "POST"),
                                     constant_nv(":scheme", target.tls ? "https" : "http"),

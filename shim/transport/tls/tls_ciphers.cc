@@ -41,11 +41,12 @@ constexpr Suite kSuites[] = {
 };
 
 // Allowed by name, and always spoken.
-constexpr std::string_view kSuites13[] = {"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384",
-                                          "TLS_CHACHA20_POLY1305_SHA256"};
+constexpr std::string_view kSuiteNames13[] = {"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384",
+                                              "TLS_CHACHA20_POLY1305_SHA256"};
 
 bool is_known(std::string_view name) {
-  return std::find(std::begin(kSuites13), std::end(kSuites13), name) != std::end(kSuites13) ||
+  return std::find(std::begin(kSuiteNames13), std::end(kSuiteNames13), name) !=
+             std::end(kSuiteNames13) ||
          std::any_of(std::begin(kSuites), std::end(kSuites),
                      [name](const Suite& suite) { return suite.name == name; });
 }

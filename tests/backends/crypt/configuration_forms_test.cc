@@ -22,13 +22,13 @@ namespace {
 using testing::HasSubstr;
 using testing::Not;
 
-const std::string kKey = "\xff\xff\xff" + std::string(29, 'k');
+const std::string kBase64Key = "\xff\xff\xff" + std::string(29, 'k');
 const std::string kTail = "a2tra2tra2tra2tra2tra2tra2tra2tra2tra2s";
 const std::string kEncoded = "////" + kTail + "=";
 const std::string kHeader =
     "apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\n";
 const std::string kAes = "{aesgcm: {keys: [{name: a, secret: " + kEncoded + "}]}}";
-const std::string kPlain = "{identity: {}}";
+const std::string kPlainForm = "{identity: {}}";
 
 std::string body(const std::string& secret) {
   return "resources:\n- resources: [secrets]\n  providers:\n  - aesgcm:\n      keys:\n"
@@ -94,7 +94,7 @@ TEST(ConfigurationForms, AllGiveTheSameKeyAndHideItFromTheParser) {
     ASSERT_EQ(read_configuration(text, "/registry", out), "");
     EXPECT_NE(out.of("/registry/secrets/a"), nullptr);
     EXPECT_EQ(out.providers.at(0).keys.at(0).name, "first-key");
-    EXPECT_EQ(out.providers.at(0).keys.back().secret.view(), kKey);
+    EXPECT_EQ(out.providers.at(0).keys.back().secret.view(), kBase64Key);
     EXPECT_THAT(SecretText(text).masked(), Not(HasSubstr("a2t")));
   }
 }
@@ -135,10 +135,12 @@ TEST(ResourcePaths, UnknownResourcesAreCoveredAtBothPaths) {
 }
 
 TEST(ResourcePaths, AnInferredPathNeverExemptsAnotherResource) {
-  EXPECT_TRUE(encrypted({{"secrets.a.io", kPlain}, {"secrets", kAes}}, "/registry/secrets/a"));
-  EXPECT_TRUE(encrypted({{"gadgets.a.io", kPlain}, {"'*.*'", kAes}}, "/registry/gadgets/a"));
-  EXPECT_TRUE(encrypted({{"gadgets.a.io", kPlain}, {"gadgets.b.io", kAes}}, "/registry/gadgets/a"));
-  EXPECT_FALSE(encrypted({{"gadgets.a.io", kPlain}, {"'*.*'", kAes}}, "/registry/a.io/gadgets/a"));
+  EXPECT_TRUE(encrypted({{"secrets.a.io", kPlainForm}, {"secrets", kAes}}, "/registry/secrets/a"));
+  EXPECT_TRUE(encrypted({{"gadgets.a.io", kPlainForm}, {"'*.*'", kAes}}, "/registry/gadgets/a"));
+  EXPECT_TRUE(
+      encrypted({{"gadgets.a.io", kPlainForm}, {"gadgets.b.io", kAes}}, "/registry/gadgets/a"));
+  EXPECT_FALSE(
+      encrypted({{"gadgets.a.io", kPlainForm}, {"'*.*'", kAes}}, "/registry/a.io/gadgets/a"));
   EXPECT_FALSE(encrypted({{"services.a.io", kAes}}, "/registry/services/specs/a"));
 }
 

@@ -51,21 +51,21 @@ struct Setting {
   KeyRing ring;
 };
 
-constexpr std::string_view kKey = "/registry/secrets/default/a";
-const Place kHere{Place::Kind::kRow, 7, 0, kKey};
+constexpr std::string_view kSecretKey = "/registry/secrets/default/a";
+const Place kRowContext{Place::Kind::kRow, 7, 0, kSecretKey};
 
 std::string sealed_with(const Keys& keys) {
   std::string out;
-  keys.seal(keys.writer(kKey), kHere, "secret", out);
+  keys.seal(keys.writer(kSecretKey), kRowContext, "secret", out);
   return out;
 }
 
 TEST(Keys, WithoutAnyNothingIsProtected) {
   const Keys keys;
   EXPECT_FALSE(keys.protect());
-  EXPECT_EQ(keys.writer(kKey), SeedId());
+  EXPECT_EQ(keys.writer(kSecretKey), SeedId());
   std::string out;
-  EXPECT_EQ(keys.open(kHere, "no envelope", out), Keys::Opened::kDamaged);
+  EXPECT_EQ(keys.open(kRowContext, "no envelope", out), Keys::Opened::kDamaged);
 }
 
 TEST(Keys, ASeedIsMadeOnceAndFoundAgain) {
@@ -80,7 +80,7 @@ TEST(Keys, ASeedIsMadeOnceAndFoundAgain) {
     EXPECT_EQ(keyring, stored) << "nothing to store";
     EXPECT_EQ(first.mark(), second.mark());
     std::string out;
-    EXPECT_EQ(second.open(kHere, sealed_with(first), out), Keys::Opened::kOpened);
+    EXPECT_EQ(second.open(kRowContext, sealed_with(first), out), Keys::Opened::kOpened);
     EXPECT_EQ(out, "secret");
     EXPECT_EQ(second.writer("/registry/pods/a"), SeedId());
   }
@@ -92,13 +92,13 @@ TEST(Keys, ANewKeyTakesOverTheOldOnesSeeds) {
   ASSERT_EQ(Setting({"aesgcm:a"}).run(keyring, old), "");
   const std::string sealed = sealed_with(old);
   ASSERT_EQ(Setting({"aesgcm:b", "aesgcm:a"}).run(keyring, both), "");
-  EXPECT_EQ(both.writer(kKey), old.writer(kKey)) << "no value is written again";
+  EXPECT_EQ(both.writer(kSecretKey), old.writer(kSecretKey)) << "no value is written again";
   EXPECT_EQ(both.mark(), old.mark());
   ASSERT_EQ(keyring.seeds.size(), 1u);
   // The old one is not needed any more.
   ASSERT_EQ(Setting({"aesgcm:b"}).run(keyring, fresh), "");
   std::string out;
-  EXPECT_EQ(fresh.open(kHere, sealed, out), Keys::Opened::kOpened);
+  EXPECT_EQ(fresh.open(kRowContext, sealed, out), Keys::Opened::kOpened);
 }
 
 TEST(Keys, RenewedSeedsProtectWhatIsWrittenFromThenOn) {
@@ -108,14 +108,14 @@ TEST(Keys, RenewedSeedsProtectWhatIsWrittenFromThenOn) {
   ASSERT_EQ(setting.run(keyring, before), "");
   const std::string sealed = sealed_with(before);
   ASSERT_EQ(setting.run(keyring, after, {.rotate = true}), "");
-  EXPECT_NE(after.writer(kKey), before.writer(kKey));
+  EXPECT_NE(after.writer(kSecretKey), before.writer(kSecretKey));
   EXPECT_NE(after.mark(), before.mark());
   std::string out;
-  EXPECT_EQ(after.open(kHere, sealed, out), Keys::Opened::kOpened);
+  EXPECT_EQ(after.open(kRowContext, sealed, out), Keys::Opened::kOpened);
   keyring = after.portable_keyring();
   ASSERT_EQ(keyring.seeds.size(), 1u);
   ASSERT_EQ(setting.run(keyring, last), "");
-  EXPECT_EQ(last.open(kHere, sealed, out), Keys::Opened::kUnknown);
+  EXPECT_EQ(last.open(kRowContext, sealed, out), Keys::Opened::kUnknown);
   EXPECT_THAT(Setting({"identity", "aesgcm:a"}).run(keyring, last, {.rotate = true}),
               HasSubstr("protects nothing"));
 }
@@ -157,7 +157,7 @@ TEST(Keys, IdentityFirstWritesPlainAndStillReads) {
   ASSERT_EQ(Setting({"identity", "secretbox:a"}).run(keyring, plain), "");
   EXPECT_FALSE(plain.protect());
   std::string out;
-  EXPECT_EQ(plain.open(kHere, sealed_with(sealing), out), Keys::Opened::kOpened);
+  EXPECT_EQ(plain.open(kRowContext, sealed_with(sealing), out), Keys::Opened::kOpened);
   keyring = plain.portable_keyring();
   EXPECT_TRUE(keyring.seeds.empty());
 }

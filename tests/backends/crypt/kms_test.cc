@@ -24,8 +24,9 @@ using testing::HasSubstr;
 constexpr std::string_view kKms = "  - kms: {apiVersion: v2, name: vault, endpoint: 'unix:///v'}\n";
 constexpr std::string_view kLocal =
     "  - aesgcm: {keys: [{name: a, secret: MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE=}]}\n";
-constexpr std::string_view kKey = "/registry/secrets/a", kOther = "/registry/configmaps/a";
-const Place kHere{Place::Kind::kRow, 7, 0, kKey};
+constexpr std::string_view kKmsProtectedKey = "/registry/secrets/a",
+                           kOther = "/registry/configmaps/a";
+const Place kKmsContext{Place::Kind::kRow, 7, 0, kKmsProtectedKey};
 
 class KmsTest : public testing::Test {
  protected:
@@ -55,12 +56,13 @@ class KmsTest : public testing::Test {
   std::unique_ptr<Keeper> running() {
     auto out = keeper();
     EXPECT_EQ(out->open(seeds), "");
-    if (sealed.empty()) out->keys()->seal(out->keys()->writer(kKey), kHere, "secret", sealed);
+    if (sealed.empty())
+      out->keys()->seal(out->keys()->writer(kKmsProtectedKey), kKmsContext, "secret", sealed);
     return out;
   }
   void expect_open(const Keeper& keeper) {
     std::string out;
-    EXPECT_EQ(keeper.keys()->open(kHere, sealed, out), Keys::Opened::kOpened);
+    EXPECT_EQ(keeper.keys()->open(kKmsContext, sealed, out), Keys::Opened::kOpened);
     EXPECT_EQ(out, "secret");
   }
   std::vector<WrappedSeed> wrapped() {
@@ -100,12 +102,12 @@ TEST_F(KmsTest, ASeedIsWrappedOnceAndOpenedAtTheNextStart) {
 TEST_F(KmsTest, AChangedKeyWrapsAnewAndNoValueIsWrittenAgain) {
   auto keeper = running();
   keeper->settle(*keeper->keys());
-  const SeedId before = keeper->keys()->writer(kKey);
+  const SeedId before = keeper->keys()->writer(kKmsProtectedKey);
   kms.key_id = "key-2";
   pass(seconds(59), *keeper);
   EXPECT_EQ(kms.calls["Encrypt"], 1) << "asked once a minute";
   pass(seconds(1), *keeper);
-  EXPECT_EQ(keeper->keys()->writer(kKey), before);
+  EXPECT_EQ(keeper->keys()->writer(kKmsProtectedKey), before);
   EXPECT_FALSE(keeper->due());
   EXPECT_THAT(logger.messages(), Contains(HasSubstr("has another key")));
   kms.lost["key-1"];
@@ -203,7 +205,7 @@ TEST_F(KmsTest, TwoServersFollowAChangeOfTheKey) {
   EXPECT_EQ(second->complaint(), "");
   EXPECT_EQ(first->refresh(), "");
   first->look();
-  EXPECT_EQ(second->keys()->writer(kKey), first->keys()->writer(kKey));
+  EXPECT_EQ(second->keys()->writer(kKmsProtectedKey), first->keys()->writer(kKmsProtectedKey));
   for (const WrappedSeed& seed : wrapped())
     EXPECT_THAT(seed.key(), testing::Not(HasSubstr("key-1"))) << "nobody wraps back";
   expect_open(*second);
@@ -229,9 +231,9 @@ TEST_F(KmsTest, WritesGoOnForThreeMinutes) {
   keeper->look();
   EXPECT_THAT(registries.back().text(), HasSubstr("keelson_encryption_kms_failing 1"));
   clock.advance(minutes(2) - base::Duration(1));
-  EXPECT_EQ(keeper->refusal(kKey), "");
+  EXPECT_EQ(keeper->refusal(kKmsProtectedKey), "");
   clock.advance(base::Duration(1));
-  EXPECT_THAT(keeper->refusal(kKey), HasSubstr("KMS plugin vault"));
+  EXPECT_THAT(keeper->refusal(kKmsProtectedKey), HasSubstr("KMS plugin vault"));
   EXPECT_EQ(keeper->refusal(kOther), "") << "another key protects it";
   EXPECT_EQ(keeper->refusal("/registry/pods/a"), "");
   expect_open(*keeper);
@@ -240,7 +242,7 @@ TEST_F(KmsTest, WritesGoOnForThreeMinutes) {
   EXPECT_THAT(registries.back().text(), HasSubstr("keelson_encryption_config_refused 0"));
   kms.away = false;
   pass(seconds(2), *keeper);
-  EXPECT_EQ(keeper->refusal(kKey), "");
+  EXPECT_EQ(keeper->refusal(kKmsProtectedKey), "");
   EXPECT_THAT(logger.messages(), Contains(HasSubstr("well again")));
   EXPECT_THAT(registries.back().text(), HasSubstr("keelson_encryption_kms_failing 0"));
 }
@@ -251,7 +253,7 @@ TEST_F(KmsTest, OneThatOnlyReadsHoldsNothingUp) {
   auto keeper = running();
   clock.advance(minutes(10));
   keeper->look();
-  EXPECT_EQ(keeper->refusal(kKey), "");
+  EXPECT_EQ(keeper->refusal(kKmsProtectedKey), "");
   EXPECT_THAT(keeper->complaint(), HasSubstr("KMS plugin vault")) << "it has no copy yet";
   kms.away = false;
   keeper->look();
@@ -307,7 +309,7 @@ TEST_F(KmsTest, AReloadThatAPluginFailsIsTriedAgain) {
   EXPECT_EQ(keeper->keys(), before);
   pass(seconds(1), *keeper);
   EXPECT_EQ(keeper->complaint(), "");
-  EXPECT_NE(keeper->keys()->writer(kKey), before->writer(kKey));
+  EXPECT_NE(keeper->keys()->writer(kKmsProtectedKey), before->writer(kKmsProtectedKey));
   expect_open(*keeper);
 }
 

@@ -1,5 +1,5 @@
 add_library(engine_test_support STATIC reference.cc reference_txn.cc engine_support.cc)
-target_compile_options(engine_test_support PRIVATE ${KEELSON_WARNINGS})
+keelson_own_code(engine_test_support)
 target_link_libraries(engine_test_support PUBLIC backends_engine api_proto absl::btree)
 keelson_test(engine_test DEPS engine_test_support backends_engine api_proto shim_os Threads::Threads)
 
@@ -12,7 +12,7 @@ if(NOT KEELSON_SANITIZE)
 endif()
 
 add_executable(engine_bench engine_bench.cc)
-target_compile_options(engine_bench PRIVATE ${KEELSON_WARNINGS})
+keelson_own_code(engine_bench)
 target_link_libraries(engine_bench PRIVATE engine_test_support)
 
 # The engine is pure, with what it uses of backends: no clock, file, thread, socket or randomness

@@ -19,7 +19,7 @@ namespace wire = base::wire;
 using backends::Bucket;
 
 // Rows as a database file holds them: version after version of `keys` keys, `rows` in all.
-struct Shape {
+struct RowShape {
   const char* name;
   int64_t rows, keys;
   size_t key_bytes, value_bytes;
@@ -30,7 +30,7 @@ struct Shape {
 // Made while they are read, so that they occupy nothing themselves.
 class GeneratedRows final : public backends::CheckpointReader {
  public:
-  explicit GeneratedRows(const Shape& shape) : shape_(shape), content_(shape.value_bytes, 'v') {}
+  explicit GeneratedRows(const RowShape& shape) : shape_(shape), content_(shape.value_bytes, 'v') {}
   Index index() const override { return Index(1); }
   Term term() const override { return Term(1); }
   void rows(Bucket bucket, const backends::RowVisitor& visit) override {
@@ -72,7 +72,7 @@ class GeneratedRows final : public backends::CheckpointReader {
     }
   }
 
-  const Shape shape_;
+  const RowShape shape_;
   const std::string content_;
 };
 
@@ -84,16 +84,16 @@ int64_t allocated() {
 
 // Within 3 %; measured is half a percent, leases included.
 TEST(Memory, ResidentBytesAreWhatTheAllocatorGaveOut) {
-  for (const Shape& shape : {
-           Shape{"tiny values", 100'000, 100'000, 12, 1},
-           Shape{"100 bytes", 100'000, 100'000, 40, 100},
-           Shape{"1 KiB", 50'000, 50'000, 45, 1024},
-           Shape{"10 KB", 5'000, 5'000, 45, 10'000},
-           Shape{"history", 100'000, 1'000, 40, 100},
-           Shape{"one key", 100'000, 1, 40, 1},
-           Shape{"every other version a delete", 100'000, 1'000, 40, 100, 2},
-           Shape{"a lease per key", 50'000, 50'000, 40, 100, 0, 50'000},
-           Shape{"200 keys per lease", 50'000, 50'000, 40, 100, 0, 250},
+  for (const RowShape& shape : {
+           RowShape{"tiny values", 100'000, 100'000, 12, 1},
+           RowShape{"100 bytes", 100'000, 100'000, 40, 100},
+           RowShape{"1 KiB", 50'000, 50'000, 45, 1024},
+           RowShape{"10 KB", 5'000, 5'000, 45, 10'000},
+           RowShape{"history", 100'000, 1'000, 40, 100},
+           RowShape{"one key", 100'000, 1, 40, 1},
+           RowShape{"every other version a delete", 100'000, 1'000, 40, 100, 2},
+           RowShape{"a lease per key", 50'000, 50'000, 40, 100, 0, 50'000},
+           RowShape{"200 keys per lease", 50'000, 50'000, 40, 100, 0, 250},
        }) {
     int64_t before = allocated();
     auto engine = std::make_unique<Engine>(EngineOptions{});
@@ -118,7 +118,7 @@ int64_t needed(const std::string& refusal) {
 }
 
 TEST(Memory, ARestoreBeyondTheLimitIsRefusedWithTheSizeOfTheWhole) {
-  const Shape shape{"", 100'000, 50'000, 40, 300, 0, 100};
+  const RowShape shape{"", 100'000, 50'000, 40, 300, 0, 100};
   GeneratedRows rows(shape);
   Engine engine{EngineOptions{}};
   ASSERT_EQ(engine.restore(rows, {}), "");

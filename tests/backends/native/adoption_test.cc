@@ -22,8 +22,8 @@ using core::EntryType;
 using core::HardState;
 using testing::HasSubstr;
 
-constexpr char kWal[] = "/data/member/wal";
-constexpr char kDatabase[] = "/data/member/snap/db";
+constexpr char kAdoptedWal[] = "/data/member/wal";
+constexpr char kAdoptedDatabase[] = "/data/member/snap/db";
 constexpr MemberId kSelf(1), kOther(2);
 
 std::string joining(MemberId id,
@@ -104,7 +104,7 @@ class Adoption : public testing::Test {
   void write_database(const backends::CheckpointSource& source) {
     std::unique_ptr<base::File> file;
     uint64_t size = 0;
-    ASSERT_TRUE(disk_.open(kDatabase, base::OpenMode::kCreate, 0600, file).ok());
+    ASSERT_TRUE(disk_.open(kAdoptedDatabase, base::OpenMode::kCreate, 0600, file).ok());
     ASSERT_TRUE(native::write_checkpoint(source, *file, size).ok());
   }
 
@@ -147,7 +147,7 @@ class Adoption : public testing::Test {
 
   static wal::WalOptions wal_options() {
     wal::WalOptions out;
-    out.dir = kWal;
+    out.dir = kAdoptedWal;
     out.segment_bytes = 8192;
     return out;
   }
@@ -156,7 +156,7 @@ class Adoption : public testing::Test {
     wal::Recovered recovered;
     std::unique_ptr<wal::Wal> out;
     EXPECT_TRUE(wal::Wal::lock(disk_, wal_options(), wal::Wal::Use::kWrite, held).ok());
-    EXPECT_EQ(wal::recover(disk_, kWal, Index(), recovered), "");
+    EXPECT_EQ(wal::recover(disk_, kAdoptedWal, Index(), recovered), "");
     EXPECT_TRUE(wal::Wal::open(disk_, wal_options(), recovered, std::move(held), out).ok());
     return out;
   }
@@ -232,7 +232,7 @@ TEST_F(Adoption, OneOfSeveralMayHaveADatabaseAheadOfItsLog) {
 TEST_F(Adoption, AnEtcdThatWasKilledAtItsFirstStartIsGoneOnWith) {
   write_log({kSelf}, 0, {Term(1), MemberId(), Index(1)});
   std::unique_ptr<base::File> file;
-  ASSERT_TRUE(disk_.open(kDatabase, base::OpenMode::kCreate, 0600, file).ok());
+  ASSERT_TRUE(disk_.open(kAdoptedDatabase, base::OpenMode::kCreate, 0600, file).ok());
   bbolt::Layout layout;
   bbolt::BulkWriter writer(
       [&](uint64_t offset, std::string_view pages) { return file->write_at(offset, pages); });
@@ -261,7 +261,7 @@ TEST_F(Adoption, OnlyFilesOfAReleaseWithoutAuthHaveUncheckedWrites) {
   const auto marker = [&] {
     std::unique_ptr<base::File> reading;
     std::unique_ptr<native::CheckpointFile> checkpoint;
-    EXPECT_TRUE(disk_.open(kDatabase, base::OpenMode::kRead, 0, reading).ok());
+    EXPECT_TRUE(disk_.open(kAdoptedDatabase, base::OpenMode::kRead, 0, reading).ok());
     std::string found = native::CheckpointFile::open(std::move(reading), checkpoint);
     if (!found.empty()) return found;
     checkpoint->rows(Bucket::kMeta, [&](std::string_view key, std::string_view value) {
@@ -273,12 +273,12 @@ TEST_F(Adoption, OnlyFilesOfAReleaseWithoutAuthHaveUncheckedWrites) {
   EXPECT_EQ(marker(), "");
 
   // That release numbered the transaction index + 1.
-  const std::string bytes = disk_.contents(kDatabase);
+  const std::string bytes = disk_.contents(kAdoptedDatabase);
   bbolt::Layout layout;
   layout.pages = bytes.size() / bbolt::kPageSize;
   layout.root = layout.pages - 1;
   std::unique_ptr<base::File> file;
-  ASSERT_TRUE(disk_.open(kDatabase, base::OpenMode::kCreate, 0600, file).ok());
+  ASSERT_TRUE(disk_.open(kAdoptedDatabase, base::OpenMode::kCreate, 0600, file).ok());
   ASSERT_TRUE(file->write_at(0, bytes + std::string(bbolt::kPageSize, '\0')).ok());
   ASSERT_TRUE(file->write_at(0, bbolt::head_pages(4, layout)).ok());
   EXPECT_EQ(marker(), "3");
@@ -351,7 +351,7 @@ TEST_F(Adoption, ABucketThatLacksAVoterIsRefused) {
 // A torn tail, and what else a crash has left, goes when all is certain, and not before.
 TEST_F(Adoption, WhatTheStoreRefusesStaysAsItIs) {
   write_log({kSelf}, 3, {Term(1), kSelf, Index(4)});
-  const std::string first = std::string(kWal) + "/" + wal::SegmentName{}.text();
+  const std::string first = std::string(kAdoptedWal) + "/" + wal::SegmentName{}.text();
   std::string bytes = disk_.contents(first);
   const size_t end = bytes.find_last_not_of('\0') / 8 * 8 + 8;
   base::store_le64(bytes.data() + end, 100'000);

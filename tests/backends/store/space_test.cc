@@ -159,7 +159,7 @@ TEST_F(QuotaTest, ADefragmentationWaitsForTheRemoval) {
   EXPECT_LE(status.db_size_in_use, status.db_size);
 }
 
-struct Receiver final : model::SnapshotReceiver {
+struct SnapshotReceiver final : model::SnapshotReceiver {
   void begin(uint64_t) override {}
   Room wait(base::Duration) override { return Room::kFree; }
   void take(std::string_view) override {}
@@ -181,7 +181,7 @@ TEST(Defragmentation, GivesUpOnRowsThatAreHeld) {
   Harness harness(log, options);
   harness.start();
   const Revision last = harness.fill(100, "v");
-  auto receiver = std::make_shared<Receiver>();
+  auto receiver = std::make_shared<SnapshotReceiver>();
   harness.store().snapshot(receiver);
   Harness::eventually([&] { return held.load(); });
   EXPECT_EQ(harness.propose(command_of(model::CompactionRequest{last, false})).get().error,

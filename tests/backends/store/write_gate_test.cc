@@ -13,17 +13,17 @@ std::string shut_for_b(std::string_view key) {
   return key == "b" ? "b is not taken" : "";
 }
 
-model::PutRequest put_of(std::string_view key) {
+model::PutRequest gated_put(std::string_view key) {
   model::PutRequest put;
   put.key = key;
   return put;
 }
 
-model::TxnRequest txn_of(std::vector<std::string_view> success,
-                         std::vector<std::string_view> failure) {
+model::TxnRequest gated_txn(std::vector<std::string_view> success,
+                            std::vector<std::string_view> failure) {
   model::TxnRequest txn;
-  for (std::string_view key : success) txn.success.emplace_back(put_of(key));
-  for (std::string_view key : failure) txn.failure.emplace_back(put_of(key));
+  for (std::string_view key : success) txn.success.emplace_back(gated_put(key));
+  for (std::string_view key : failure) txn.failure.emplace_back(gated_put(key));
   return txn;
 }
 
@@ -32,18 +32,18 @@ TEST(WriteGate, LooksAtEveryPut) {
   const std::string why = "b is not taken";
   EXPECT_EQ(told(put_command("b", "value")), why);
   EXPECT_EQ(told(put_command("a", "value")), "");
-  EXPECT_EQ(told(command_of(txn_of({"a", "b"}, {}))), why);
-  EXPECT_EQ(told(command_of(txn_of({"a"}, {"c", "b"}))), why);
-  EXPECT_EQ(told(command_of(txn_of({"a"}, {"c"}))), "");
-  model::TxnRequest outer = txn_of({"a"}, {});
-  outer.failure.emplace_back(std::make_unique<model::TxnRequest>(txn_of({"b"}, {})));
+  EXPECT_EQ(told(command_of(gated_txn({"a", "b"}, {}))), why);
+  EXPECT_EQ(told(command_of(gated_txn({"a"}, {"c", "b"}))), why);
+  EXPECT_EQ(told(command_of(gated_txn({"a"}, {"c"}))), "");
+  model::TxnRequest outer = gated_txn({"a"}, {});
+  outer.failure.emplace_back(std::make_unique<model::TxnRequest>(gated_txn({"b"}, {})));
   EXPECT_EQ(told(command_of(std::move(outer))), why);
 }
 
 TEST(WriteGate, LetsDeletionsAndReadsPass) {
   const auto told = [](model::Command command) { return refusal_of(command, shut_for_b); };
   EXPECT_EQ(told(command_of(model::DeleteRangeRequest{"b", "", false})), "");
-  model::TxnRequest txn = txn_of({"a"}, {});
+  model::TxnRequest txn = gated_txn({"a"}, {});
   txn.compare.emplace_back().key = "b";
   txn.success.emplace_back(model::DeleteRangeRequest{"b", "", false});
   txn.failure.emplace_back(model::RangeRequest()).emplace<model::RangeRequest>().key = "b";

@@ -9,7 +9,7 @@
 namespace keelson::core {
 namespace {
 
-Entry entry(uint64_t term, uint64_t index) {
+Entry log_entry(uint64_t term, uint64_t index) {
   Entry out = tests::text_entry("xy");
   out.term = Term(term);
   out.index = Index(index);
@@ -19,7 +19,7 @@ Entry entry(uint64_t term, uint64_t index) {
 // Entries behind `before`, of these terms, with two bytes each.
 Log log_of(Position before, const std::vector<uint64_t>& terms) {
   Log log(before);
-  for (uint64_t term : terms) log.append(entry(term, log.last().index.value() + 1));
+  for (uint64_t term : terms) log.append(log_entry(term, log.last().index.value() + 1));
   return log;
 }
 
@@ -77,8 +77,8 @@ TEST(Log, CopiesAsMuchAsFitsAndOneAtLeast) {
 
 TEST(LogDeathTest, RefusesWhatWouldBreakIt) {
   Log log = log_of({}, {2, 2});
-  EXPECT_DEATH(log.append(entry(2, 4)), "gap");
-  EXPECT_DEATH(log.append(entry(1, 3)), "terms fall");
+  EXPECT_DEATH(log.append(log_entry(2, 4)), "gap");
+  EXPECT_DEATH(log.append(log_entry(1, 3)), "terms fall");
   log.compact(Index(1));
   EXPECT_DEATH(log.cut(Index(0)), "cut before");
   EXPECT_DEATH(log.compact(Index(3)), "outside");

@@ -7,11 +7,11 @@
 namespace keelson::core {
 namespace {
 
-constexpr MemberId kSelf{1};
+constexpr MemberId kReader{1};
 
 std::vector<uint64_t> taken(PendingReads& reads, const Members& members) {
   std::vector<uint64_t> out;
-  for (const ConfirmedRead& read : reads.take(members, kSelf)) out.push_back(read.index.value());
+  for (const ConfirmedRead& read : reads.take(members, kReader)) out.push_back(read.index.value());
   return out;
 }
 

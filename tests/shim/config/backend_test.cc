@@ -10,13 +10,13 @@ namespace {
 
 constexpr const char* kUrl = "postgres://keel:pw@db:5432/k";
 
-Outcome with(std::vector<std::string> arguments) {
+Outcome with_backend(std::vector<std::string> arguments) {
   return run({std::move(arguments), {}, ""});
 }
 
 Outcome postgres(std::vector<std::string> more, const std::string& url = kUrl) {
   more.insert(more.begin(), {"--backend=postgres", "--backend-url=" + url});
-  return with(std::move(more));
+  return with_backend(std::move(more));
 }
 
 TEST(Backend, PostgresByUri) {
@@ -72,15 +72,15 @@ TEST(Backend, TlsFilesJoinTheAddress) {
 }
 
 TEST(Backend, Sqlite) {
-  Outcome outcome = with({"--backend=sqlite", "--data-dir=/d"});
+  Outcome outcome = with_backend({"--backend=sqlite", "--data-dir=/d"});
   ASSERT_EQ(outcome.exit_code, -1);
   EXPECT_EQ(outcome.config.sql.url, "/d/keelson.sqlite");
-  outcome = with({"--backend=sqlite", "--name=n"});
+  outcome = with_backend({"--backend=sqlite", "--name=n"});
   EXPECT_EQ(outcome.config.data_dir, "n.etcd");
   EXPECT_EQ(outcome.config.sql.url, "n.etcd/keelson.sqlite");
-  outcome = with({"--backend=sqlite", "--backend-url=sqlite:///var/k.db"});
+  outcome = with_backend({"--backend=sqlite", "--backend-url=sqlite:///var/k.db"});
   EXPECT_EQ(outcome.config.sql.url, "/var/k.db");
-  outcome = with({"--backend=sqlite", "--backend-url=sqlite://db/k.db"});
+  outcome = with_backend({"--backend=sqlite", "--backend-url=sqlite://db/k.db"});
   EXPECT_EQ(outcome.config.sql.url, "db/k.db");
 }
 
@@ -115,8 +115,8 @@ TEST(Backend, SentencesOfWrongAddresses) {
       {{"--backend-url=postgres://h/d"},
        "--backend-url is for --backend=postgres or sqlite; this is --backend=native"},
   };
-  for (const auto& [arguments, error] : cases) EXPECT_EQ(error_of(with(arguments)), error);
-  EXPECT_EQ(with({"--backend=mysql"}).exit_code, 2);
+  for (const auto& [arguments, error] : cases) EXPECT_EQ(error_of(with_backend(arguments)), error);
+  EXPECT_EQ(with_backend({"--backend=mysql"}).exit_code, 2);
 }
 
 TEST(Backend, FlagsOfPostgresAreRefusedElsewhere) {
@@ -124,7 +124,7 @@ TEST(Backend, FlagsOfPostgresAreRefusedElsewhere) {
        {"schema=x", "max-connections=5", "ca-file=x", "cert-file=x", "key-file=x", "listen=true"}) {
     std::string text = std::string("--backend-") + flag;
     for (const char* backend : {"native", "sqlite", "memory"}) {
-      EXPECT_EQ(error_of(with({std::string("--backend=") + backend, text})),
+      EXPECT_EQ(error_of(with_backend({std::string("--backend=") + backend, text})),
                 text.substr(0, text.find('=')) +
                     " is for --backend=postgres; this is --backend=" + backend);
     }

@@ -60,7 +60,7 @@ std::string other_value(const FlagSpec& spec) {
   }
 }
 
-Outcome run(std::vector<std::string> arguments) {
+Outcome run_flag(std::vector<std::string> arguments) {
   Sources sources;
   sources.arguments = std::move(arguments);
   return load(sources);
@@ -126,7 +126,7 @@ TEST(FlagTable, GatesAreEtcds) {
 TEST(FlagTable, FlagsThatEtcdDoesNotKnowAreUnknown) {
   for (const char* name : {"discovery", "discovery-proxy", "enable-v2", "proxy", "bogus",
                            "experimental-initial-corrupt-check", "yaml:allowed-cn"}) {
-    Outcome outcome = run({std::string("--") + name + "=x"});
+    Outcome outcome = run_flag({std::string("--") + name + "=x"});
     EXPECT_EQ(outcome.exit_code, 2);
     EXPECT_TRUE(outcome.err.starts_with("flag provided but not defined: -" + std::string(name) +
                                         "\nUsage:\n"))
@@ -149,7 +149,7 @@ TEST(FlagTable, EachFlagIsBuiltWarnedOrRefused) {
     if (spec.name.starts_with("yaml:") || spec.handling == Handling::kBuilt) continue;
     std::string name(spec.name);
     std::string mode = spec.group == FlagGroup::kKine ? "--endpoint=sqlite" : "--name=x";
-    Outcome outcome = run({mode, "--" + name + "=" + other_value(spec)});
+    Outcome outcome = run_flag({mode, "--" + name + "=" + other_value(spec)});
     if (spec.handling == Handling::kRefused) {
       ++refused;
       EXPECT_EQ(outcome.exit_code, 1) << name;
@@ -157,7 +157,8 @@ TEST(FlagTable, EachFlagIsBuiltWarnedOrRefused) {
       EXPECT_EQ(outcome.notes.back().message, "failed to verify flags");
       EXPECT_TRUE(outcome.notes.back().fields[0].second.starts_with("--" + name + " is refused: "))
           << outcome.notes.back().fields[0].second;
-      EXPECT_EQ(run({mode, "--" + name + "=" + std::string(spec.fallback)}).exit_code, -1) << name;
+      EXPECT_EQ(run_flag({mode, "--" + name + "=" + std::string(spec.fallback)}).exit_code, -1)
+          << name;
     } else {
       ++warned;
       EXPECT_EQ(outcome.exit_code, -1) << name;
@@ -198,7 +199,7 @@ TEST(FlagTable, WhatMattersIsNotIgnored) {
 }
 
 TEST(FlagTable, HelpNamesEveryFlag) {
-  Outcome outcome = run({"--help"});
+  Outcome outcome = run_flag({"--help"});
   EXPECT_EQ(outcome.exit_code, 0);
   for (const FlagSpec& spec : flag_table()) {
     if (spec.name.starts_with("yaml:") || spec.type == FlagType::kIgnored) continue;

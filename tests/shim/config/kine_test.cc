@@ -8,19 +8,19 @@
 namespace keelson::config {
 namespace {
 
-Outcome with(std::vector<std::string> arguments) {
+Outcome with_kine(std::vector<std::string> arguments) {
   return run({std::move(arguments), {}, ""});
 }
 
 TEST(Kine, ACommandLineOfKamaji) {
-  Outcome outcome =
-      with({"--endpoint=postgres://k:pw@pg:5432/Tenant_1", "--ca-file=/certs/ca.crt",
-            "--cert-file=/certs/server.crt", "--key-file=/certs/server.key",
-            "--listen-address=0.0.0.0:2399", "--server-cert-file=/s.crt",
-            "--server-key-file=/s.key", "--trusted-ca-file=/t.crt", "--metrics-bind-address=:9090",
-            "--datastore-max-open-connections=20", "--datastore-max-idle-connections=3",
-            "--datastore-poll-interval=250ms", "--log-format=plain", "--debug",
-            "--compact-interval=5m", "--watch-progress-notify-interval=5s"});
+  Outcome outcome = with_kine(
+      {"--endpoint=postgres://k:pw@pg:5432/Tenant_1", "--ca-file=/certs/ca.crt",
+       "--cert-file=/certs/server.crt", "--key-file=/certs/server.key",
+       "--listen-address=0.0.0.0:2399", "--server-cert-file=/s.crt", "--server-key-file=/s.key",
+       "--trusted-ca-file=/t.crt", "--metrics-bind-address=:9090",
+       "--datastore-max-open-connections=20", "--datastore-max-idle-connections=3",
+       "--datastore-poll-interval=250ms", "--log-format=plain", "--debug", "--compact-interval=5m",
+       "--watch-progress-notify-interval=5s"});
   ASSERT_EQ(outcome.exit_code, -1) << error_of(outcome);
   const Config& config = outcome.config;
   EXPECT_EQ(config.backend, "postgres");
@@ -57,7 +57,7 @@ TEST(Kine, Endpoints) {
       {"memory://", {"memory", ""}},
   };
   for (const auto& [endpoint, wanted] : cases) {
-    Outcome outcome = with({std::string("--endpoint=") + endpoint});
+    Outcome outcome = with_kine({std::string("--endpoint=") + endpoint});
     ASSERT_EQ(outcome.exit_code, -1) << endpoint << error_of(outcome);
     EXPECT_EQ(outcome.config.backend, wanted.first) << endpoint;
     EXPECT_EQ(outcome.config.sql.url, wanted.second) << endpoint;
@@ -65,7 +65,7 @@ TEST(Kine, Endpoints) {
               std::vector<std::string>{"http://0.0.0.0:2379"});
     EXPECT_TRUE(outcome.config.listen_metrics.empty());
   }
-  EXPECT_TRUE(has_note(with({"--endpoint=sqlite://a?b=c"}),
+  EXPECT_TRUE(has_note(with_kine({"--endpoint=sqlite://a?b=c"}),
                        "parameters of the endpoint have no effect", "b=c"));
 }
 
@@ -81,13 +81,13 @@ TEST(Kine, OtherStoresAreRefusedByName) {
                                                        {"unix", "another etcd"},
                                                        {"unixs", "another etcd"}};
   for (const auto& [scheme, name] : cases) {
-    EXPECT_EQ(error_of(with({"--endpoint=" + std::string(scheme) + "://x"})),
+    EXPECT_EQ(error_of(with_kine({"--endpoint=" + std::string(scheme) + "://x"})),
               "--endpoint=" + std::string(scheme) +
                   "://... is refused: Keelson does not store in " + name +
                   "; it stores in postgres:// and sqlite://");
   }
   for (const char* bad : {"x", "db.example.com:5432", "foo://x", "/var/s.db"}) {
-    EXPECT_EQ(error_of(with({std::string("--endpoint=") + bad})),
+    EXPECT_EQ(error_of(with_kine({std::string("--endpoint=") + bad})),
               "--endpoint is refused: it must be postgres://user:password@host:port/database, "
               "sqlite or sqlite://path");
   }
@@ -96,7 +96,7 @@ TEST(Kine, OtherStoresAreRefusedByName) {
 TEST(Kine, ListenAddresses) {
   auto urls = [](const std::string& address, std::vector<std::string> more = {}) {
     more.insert(more.end(), {"--endpoint=sqlite", "--listen-address=" + address});
-    Outcome outcome = with(more);
+    Outcome outcome = with_kine(more);
     EXPECT_EQ(outcome.exit_code, -1) << error_of(outcome);
     return texts_of(outcome.config.listen_client)[0] + " " +
            texts_of(outcome.config.advertise_client)[0];
@@ -108,15 +108,15 @@ TEST(Kine, ListenAddresses) {
   EXPECT_EQ(urls("unix://kine.sock"), "unix://kine.sock unix://kine.sock");
   EXPECT_EQ(urls("unix:///run/k", {"--server-cert-file=c", "--server-key-file=k"}),
             "unixs:///run/k unixs:///run/k");
-  EXPECT_EQ(error_of(with({"--endpoint=sqlite", "--listen-address=x"})),
+  EXPECT_EQ(error_of(with_kine({"--endpoint=sqlite", "--listen-address=x"})),
             "--listen-address: URL address does not have the form \"host:port\": http://x");
-  Outcome outcome = with({"--endpoint=sqlite", "--metrics-bind-address=0"});
+  Outcome outcome = with_kine({"--endpoint=sqlite", "--metrics-bind-address=0"});
   EXPECT_TRUE(outcome.config.listen_metrics.empty());
-  outcome = with({"--endpoint=sqlite", "--metrics-bind-address=:1", "--server-cert-file=c",
-                  "--server-key-file=k", "--metrics-ignore-tls-config"});
+  outcome = with_kine({"--endpoint=sqlite", "--metrics-bind-address=:1", "--server-cert-file=c",
+                       "--server-key-file=k", "--metrics-ignore-tls-config"});
   EXPECT_EQ(texts_of(outcome.config.listen_metrics), std::vector<std::string>{"http://0.0.0.0:1"});
   EXPECT_EQ(
-      error_of(with({"--endpoint=sqlite", "--metrics-bind-address=8080"})),
+      error_of(with_kine({"--endpoint=sqlite", "--metrics-bind-address=8080"})),
       "--metrics-bind-address: URL address does not have the form \"host:port\": http://8080");
 }
 
@@ -146,7 +146,7 @@ TEST(Kine, Conflicts) {
        "--skip-verify is refused: Keelson does not have a switch against verification: sslmode in "
        "the URL says what is verified"},
   };
-  for (const auto& [arguments, error] : cases) EXPECT_EQ(error_of(with(arguments)), error);
+  for (const auto& [arguments, error] : cases) EXPECT_EQ(error_of(with_kine(arguments)), error);
 }
 
 TEST(Kine, ItsFlagsNeedAnEndpoint) {
@@ -155,7 +155,7 @@ TEST(Kine, ItsFlagsNeedAnEndpoint) {
     if (spec.group != FlagGroup::kKine || spec.name == "endpoint") continue;
     ++seen;
     std::string name = "--" + std::string(spec.name);
-    EXPECT_EQ(error_of(with({name + "=" + std::string(spec.fallback)})),
+    EXPECT_EQ(error_of(with_kine({name + "=" + std::string(spec.fallback)})),
               name + " is a flag of kine and needs --endpoint");
   }
   EXPECT_EQ(seen, 23u);

@@ -12,20 +12,20 @@
 namespace keelson::config {
 namespace {
 
-struct Row {
+struct ReleasedFlag {
   std::string flag, variable, value, key, yaml;
   std::vector<std::string> beside;  // flags with their own rows
 };
 
-std::vector<Row> released() {
-  std::vector<Row> out;
+std::vector<ReleasedFlag> released() {
+  std::vector<ReleasedFlag> out;
   std::ifstream in(KEELSON_RELEASED_FLAGS);
   for (std::string line; std::getline(in, line);) {
     if (line.starts_with("#")) continue;
     const auto c = split(line, '\t');
     EXPECT_EQ(c.size(), 6u) << line;
-    Row row{std::string(c[0]), std::string(c[1]), std::string(c[2]),
-            std::string(c[3]), std::string(c[4]), {}};
+    ReleasedFlag row{std::string(c[0]), std::string(c[1]), std::string(c[2]),
+                     std::string(c[3]), std::string(c[4]), {}};
     for (std::string_view flag : split(c[5], ' ')) {
       if (!flag.empty()) row.beside.emplace_back(flag);
     }
@@ -37,18 +37,18 @@ std::vector<Row> released() {
 class Released : public testing::Test {
  protected:
   Released() : rows_(released()) {
-    for (const Row& row : rows_) by_flag_.emplace(row.flag, row);
+    for (const ReleasedFlag& row : rows_) by_flag_.emplace(row.flag, row);
   }
 
   // The row itself and those beside it.
-  std::vector<Row> together(const Row& row) const {
-    std::vector<Row> out = {row};
+  std::vector<ReleasedFlag> together(const ReleasedFlag& row) const {
+    std::vector<ReleasedFlag> out = {row};
     for (const std::string& flag : row.beside) out.push_back(by_flag_.at(flag));
     return out;
   }
 
-  std::vector<Row> rows_;
-  std::map<std::string, Row> by_flag_;
+  std::vector<ReleasedFlag> rows_;
+  std::map<std::string, ReleasedFlag> by_flag_;
 };
 
 void expect_taken(const Outcome& outcome, const std::string& what) {
@@ -60,11 +60,11 @@ void expect_taken(const Outcome& outcome, const std::string& what) {
 
 TEST_F(Released, Flags) {
   size_t seen = 0;
-  for (const Row& row : rows_) {
+  for (const ReleasedFlag& row : rows_) {
     if (row.flag.empty()) continue;
     ++seen;
     Case input;
-    for (const Row& one : together(row)) {
+    for (const ReleasedFlag& one : together(row)) {
       input.arguments.push_back("--" + one.flag + "=" + one.value);
     }
     expect_taken(run(input), "--" + row.flag + "=" + row.value);
@@ -75,17 +75,18 @@ TEST_F(Released, Flags) {
 }
 
 TEST_F(Released, Variables) {
-  for (const Row& row : rows_) {
+  for (const ReleasedFlag& row : rows_) {
     // An empty variable is none.
     if (row.variable.empty() || row.value.empty()) continue;
     Case input;
-    for (const Row& one : together(row)) input.environment.emplace_back(one.variable, one.value);
+    for (const ReleasedFlag& one : together(row))
+      input.environment.emplace_back(one.variable, one.value);
     expect_taken(run(input), row.variable + "=" + row.value);
   }
 }
 
 // "a.b: c" as "a: {b: c}".
-std::string yaml_line(const Row& row) {
+std::string yaml_line(const ReleasedFlag& row) {
   std::string out, end = "\n";
   for (std::string_view part : split(row.key, '.')) {
     if (!out.empty()) {
@@ -99,11 +100,11 @@ std::string yaml_line(const Row& row) {
 
 TEST_F(Released, KeysOfTheFile) {
   size_t seen = 0;
-  for (const Row& row : rows_) {
+  for (const ReleasedFlag& row : rows_) {
     if (row.key.empty()) continue;
     ++seen;
     std::string text;
-    for (const Row& one : together(row)) text += yaml_line(one);
+    for (const ReleasedFlag& one : together(row)) text += yaml_line(one);
     expect_taken(from_file(text), text);
   }
   EXPECT_GE(seen, 110u);

@@ -13,35 +13,36 @@ namespace {
 using testing::HasSubstr;
 using testing::Not;
 
-std::string parse(const std::vector<std::string>& arguments, InspectFlags& out,
-                  const std::string& variable = "") {
+std::string parse_inspect_arguments(const std::vector<std::string>& arguments, InspectFlags& out,
+                                    const std::string& variable = "") {
   return parse_inspect_flags(
       arguments,
       [&](const std::string& name) { return name == "KEELSON_MIGRATE_FROM" ? variable : ""; }, out);
 }
-std::string wrong_with(const std::string& flag) {
+std::string inspect_error(const std::string& flag) {
   InspectFlags out;
-  return parse({"--from=native:/d", flag}, out);
+  return parse_inspect_arguments({"--from=native:/d", flag}, out);
 }
 
 TEST(InspectFlags, ASourceIsEnough) {
   InspectFlags flags;
-  ASSERT_EQ(parse({"--from=snapshot:/s"}, flags), "");
+  ASSERT_EQ(parse_inspect_arguments({"--from=snapshot:/s"}, flags), "");
   EXPECT_EQ(flags.source.from, (migrate::Endpoint{migrate::Kind::kSnapshot, "/s"}));
   EXPECT_EQ(flags.keys_file, "");
   EXPECT_EQ(flags.storage_prefix, "/registry");
   EXPECT_FALSE(flags.json || flags.help);
-  ASSERT_EQ(parse({}, flags, "postgres://u:secret@h/d"), "");
+  ASSERT_EQ(parse_inspect_arguments({}, flags, "postgres://u:secret@h/d"), "");
   EXPECT_EQ(flags.source.from.place, "postgres://u:secret@h/d");
 }
 
 TEST(InspectFlags, EveryFlagIsTaken) {
   InspectFlags flags;
-  ASSERT_EQ(parse({"--from=native:/d", "--keys=/k", "--etcd-prefix=/kube/", "-w", "json",
-                   "--wal-dir=/w", "--skip-hash-check", "--backend-schema=two", "--cacert=/ca",
-                   "--cert=/c", "--key=/ck", "--encryption-config=/e"},
-                  flags),
-            "");
+  ASSERT_EQ(
+      parse_inspect_arguments({"--from=native:/d", "--keys=/k", "--etcd-prefix=/kube/", "-w",
+                               "json", "--wal-dir=/w", "--skip-hash-check", "--backend-schema=two",
+                               "--cacert=/ca", "--cert=/c", "--key=/ck", "--encryption-config=/e"},
+                              flags),
+      "");
   EXPECT_EQ(flags.keys_file, "/k");
   EXPECT_EQ(flags.storage_prefix, "/kube");
   EXPECT_TRUE(flags.json);
@@ -51,25 +52,25 @@ TEST(InspectFlags, EveryFlagIsTaken) {
   EXPECT_TRUE(flags.source.skip_hash_check);
   EXPECT_EQ(flags.source.postgres_schema, "two");
   EXPECT_EQ(flags.client.key_file, "/ck");
-  ASSERT_EQ(parse({"--from=kine-sqlite:/f", "--while-in-use"}, flags), "");
+  ASSERT_EQ(parse_inspect_arguments({"--from=kine-sqlite:/f", "--while-in-use"}, flags), "");
   EXPECT_TRUE(flags.source.while_in_use);
 }
 
 TEST(InspectFlags, MistakesAreNamed) {
   InspectFlags flags;
-  EXPECT_EQ(parse({}, flags), "--from is missing");
-  EXPECT_EQ(wrong_with("--to=native:/e"), "unknown flag --to");
-  EXPECT_EQ(wrong_with("--write-out=xml"), "--write-out is one of table|json");
-  EXPECT_EQ(wrong_with("-w=table|json"), "--write-out is one of table|json");
-  EXPECT_EQ(wrong_with("--keys="), "--keys names no file");
-  EXPECT_EQ(wrong_with("--keys"), "--keys needs a value");
-  EXPECT_EQ(wrong_with("--while-in-use"), "--while-in-use is for kine's table");
-  EXPECT_EQ(wrong_with("--cert=/c"), "--cert and --key come together");
+  EXPECT_EQ(parse_inspect_arguments({}, flags), "--from is missing");
+  EXPECT_EQ(inspect_error("--to=native:/e"), "unknown flag --to");
+  EXPECT_EQ(inspect_error("--write-out=xml"), "--write-out is one of table|json");
+  EXPECT_EQ(inspect_error("-w=table|json"), "--write-out is one of table|json");
+  EXPECT_EQ(inspect_error("--keys="), "--keys names no file");
+  EXPECT_EQ(inspect_error("--keys"), "--keys needs a value");
+  EXPECT_EQ(inspect_error("--while-in-use"), "--while-in-use is for kine's table");
+  EXPECT_EQ(inspect_error("--cert=/c"), "--cert and --key come together");
 }
 
 TEST(InspectFlags, HelpNeedsNothingElse) {
   InspectFlags flags;
-  ASSERT_EQ(parse({"-h"}, flags), "");
+  ASSERT_EQ(parse_inspect_arguments({"-h"}, flags), "");
   EXPECT_TRUE(flags.help);
   EXPECT_THAT(inspect_help(), testing::AllOf(HasSubstr("kine-postgres:URL"), HasSubstr("--keys"),
                                              Not(HasSubstr("--live"))));
@@ -84,7 +85,7 @@ crypt::Configuration keys() {
   out.protect("/registry/secrets/", {0});
   return out;
 }
-void fill(crypt::KubeSurvey& survey) {
+void fill_report(crypt::KubeSurvey& survey) {
   for (int i = 0; i < 12; ++i) survey.add("/registry/pods/default/" + std::to_string(i), "{}");
   survey.add("/registry/secrets/default/\x1b[2J", "k8s:enc:secretbox:v1:k:none");
   survey.add("/registry/secrets/default/b", "k8s:enc:kms:v2:caf\xc3\xa9:\x12\x02id");
@@ -94,7 +95,7 @@ void fill(crypt::KubeSurvey& survey) {
 TEST(InspectReport, ATableForPeople) {
   const crypt::Configuration configuration = keys();
   crypt::KubeSurvey survey("/registry", &configuration);
-  fill(survey);
+  fill_report(survey);
   EXPECT_EQ(inspect_table(survey, true),
             "RESOURCE      SEALED BY     KEY       VALUES  OPENED\n"
             "(other keys)  plain                        1\n"
@@ -127,7 +128,7 @@ TEST(InspectReport, PlainValuesNeedIdentity) {
 
 TEST(InspectReport, WithoutKeysNothingIsSaidOfThem) {
   crypt::KubeSurvey survey("/registry", nullptr);
-  fill(survey);
+  fill_report(survey);
   EXPECT_THAT(inspect_table(survey, false), Not(HasSubstr("OPENED")));
   EXPECT_THAT(inspect_table(survey, false), Not(HasSubstr("not")));
   EXPECT_THAT(inspect_json(survey, 9), Not(HasSubstr("opened")));

@@ -14,7 +14,7 @@ namespace {
 using model::Error;
 using store::Awaited;
 using store::Harness;
-using Kind = model::MembershipChange::Kind;
+using ChangeKind = model::MembershipChange::Kind;
 
 class PromotionTest : public testing::Test {
  protected:
@@ -23,8 +23,8 @@ class PromotionTest : public testing::Test {
     leader_.start();
     client_.page = promotion_page(leader_.store(), leader_.running->cluster());
     Awaited<model::MembersReply> added;
-    leader_.running->cluster().change_members({Kind::kAddLearner, {}, {"http://two:2380"}, "", {}},
-                                              added.done());
+    leader_.running->cluster().change_members(
+        {ChangeKind::kAddLearner, {}, {"http://two:2380"}, "", {}}, added.done());
     ASSERT_EQ(added.get().added.id, MemberId(2));
   }
   static store::StoreOptions options() {

@@ -7,7 +7,7 @@
 namespace keelson::main {
 namespace {
 
-std::string parse(const std::vector<std::string>& arguments) {
+std::string parse_released(const std::vector<std::string>& arguments) {
   MigrateFlags flags;
   return parse_migrate_flags(
       arguments, [](const std::string&) { return std::string(); }, flags);
@@ -34,7 +34,7 @@ TEST(ReleasedMigrate, Flags) {
   for (std::vector<std::string> arguments : cases) {
     const std::string shown = arguments.front();
     arguments.insert(arguments.end(), {"--from=snapshot:/s", "--to=native:/d"});
-    EXPECT_EQ(parse(arguments), "") << shown;
+    EXPECT_EQ(parse_released(arguments), "") << shown;
   }
 }
 
@@ -43,14 +43,15 @@ TEST(ReleasedMigrate, Stores) {
        {"snapshot:/s.db", "native:/d", "sqlite:/f", "postgres:postgres://u:p@h/d", "kine-sqlite:/k",
         "kine-postgres:postgres://u:p@h/k", "etcd:https://h:2379", "etcd:http://h:2379",
         "sqlite:///f", "postgres://u:p@h/d", "kine-sqlite:///k", "kine-postgres://u:p@h/k"}) {
-    EXPECT_EQ(parse({std::string("--from=") + from, "--to=native:/new"}), "") << from;
+    EXPECT_EQ(parse_released({std::string("--from=") + from, "--to=native:/new"}), "") << from;
   }
   for (const char* to : {"native:/new", "sqlite:/new", "postgres:postgres://u:p@h/new"}) {
-    EXPECT_EQ(parse({"--from=snapshot:/s.db", std::string("--to=") + to}), "") << to;
+    EXPECT_EQ(parse_released({"--from=snapshot:/s.db", std::string("--to=") + to}), "") << to;
   }
-  EXPECT_EQ(parse({"--from=etcd:https://a:2379", "--to=etcd:https://b:2379", "--live"}), "");
-  EXPECT_EQ(parse({"--from=kine-sqlite:/k", "--to=etcd:https://b:2379", "--live"}), "");
-  EXPECT_EQ(parse({"--from=kine-sqlite:/k", "--to=sqlite:/new", "--while-in-use"}), "");
+  EXPECT_EQ(parse_released({"--from=etcd:https://a:2379", "--to=etcd:https://b:2379", "--live"}),
+            "");
+  EXPECT_EQ(parse_released({"--from=kine-sqlite:/k", "--to=etcd:https://b:2379", "--live"}), "");
+  EXPECT_EQ(parse_released({"--from=kine-sqlite:/k", "--to=sqlite:/new", "--while-in-use"}), "");
 }
 
 }  // namespace

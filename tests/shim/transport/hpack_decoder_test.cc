@@ -22,12 +22,12 @@ std::optional<Fields> ours(HpackDecoder& decoder, std::string_view block) {
   return ok ? std::optional(out) : std::nullopt;
 }
 
-struct Peer {
-  Peer() {
+struct TestPeer {
+  TestPeer() {
     nghttp2_hd_deflate_new(&deflater, HpackDecoder::kTableBytes);
     nghttp2_hd_inflate_new(&inflater);
   }
-  ~Peer() {
+  ~TestPeer() {
     nghttp2_hd_deflate_del(deflater);
     nghttp2_hd_inflate_del(inflater);
   }
@@ -80,7 +80,7 @@ Fields random_fields(std::mt19937_64& random) {
 TEST(HpackDecoder, ReadsWhatNghttp2Writes) {
   std::mt19937_64 random(tests::run_seed());
   for (int connection = 0; connection < 30; ++connection) {
-    Peer peer;
+    TestPeer peer;
     HpackDecoder decoder;
     for (int i = 0; i < 200; ++i) {
       if (random() % 50 == 0)
@@ -96,7 +96,7 @@ TEST(HpackDecoder, AgreesWithNghttp2OnDamage) {
   std::mt19937_64 random(tests::run_seed());
   int taken = 0, refused = 0;
   for (int round = 0; round < 20'000; ++round) {
-    Peer peer;
+    TestPeer peer;
     HpackDecoder decoder;
     for (int i = 0; i < 3; ++i) {
       Fields sent = random_fields(random);

@@ -14,9 +14,9 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr size_t kMiB = 1 << 20;
+constexpr size_t kMebibyte = 1 << 20;
 // What sockets on loopback and the session's own buffers may hold of a stream that nobody reads.
-constexpr size_t kHeldOnTheWay = 16 * kMiB;
+constexpr size_t kHeldOnTheWay = 16 * kMebibyte;
 
 std::string head_of(const std::string& method, const std::string& path) {
   return method + " " + path + " HTTP/1.1\r\nHost: x\r\n";
@@ -93,10 +93,10 @@ TEST(HttpStream, ASlowReaderHoldsTheWriterBack) {
   std::this_thread::sleep_for(milliseconds(300));
   EXPECT_GE(end->sender->queued_bytes(), 64u << 10) << "it waits for the client";
   bool closed = false;
-  EXPECT_GE(client.read_all(closed).size(), 100 * kMiB);
+  EXPECT_GE(client.read_all(closed).size(), 100 * kMebibyte);
   EXPECT_TRUE(closed);
   EXPECT_TRUE(end->wait_end());
-  EXPECT_LE(server->streams().most_queued, 2 * kMiB);
+  EXPECT_LE(server->streams().most_queued, 2 * kMebibyte);
 }
 
 // The sender's head is known to promise more than any whole body may have.
@@ -104,19 +104,19 @@ TEST(HttpStream, ASlowReceiverHoldsTheClientBack) {
   auto server = plain_server();
   server->streams().pauses = true;
   RawClient client(server->port());
-  const size_t size = 64 * kMiB;
+  const size_t size = 64 * kMebibyte;
   client.write(head_of("POST", "/stream/sink") + "Content-Length: " + std::to_string(size) +
                "\r\n\r\n");
   client.set_send_patience(milliseconds(300));
   const size_t taken = client.write_some(std::string(size, 'u'));
   EXPECT_LT(taken, kHeldOnTheWay);
   const auto end = server->streams().end();
-  EXPECT_LT(end->bytes(), kMiB);
+  EXPECT_LT(end->bytes(), kMebibyte);
   end->pause(false);
   client.set_send_patience(milliseconds(5000));
   EXPECT_TRUE(client.write(std::string(size - taken, 'u')));
   EXPECT_TRUE(client.read_until(std::to_string(size)).ends_with(std::to_string(size)));
-  EXPECT_LT(end->largest, kMiB) << "it comes in pieces";
+  EXPECT_LT(end->largest, kMebibyte) << "it comes in pieces";
 }
 
 TEST(HttpStream, AClientThatGoesEndsTheExchange) {
@@ -251,8 +251,8 @@ TEST(HttpStream, Http2WindowsHoldBothSidesBack) {
   const auto flood = server->streams().end(0);
   std::this_thread::sleep_for(milliseconds(100));
   EXPECT_GE(flood->sender->queued_bytes(), 64u << 10);
-  EXPECT_EQ(client.answer(1).body.size(), 4 * kMiB);
-  EXPECT_LE(server->streams().most_queued, 2 * kMiB);
+  EXPECT_EQ(client.answer(1).body.size(), 4 * kMebibyte);
+  EXPECT_LE(server->streams().most_queued, 2 * kMebibyte);
   // Ours for the client is as small, and grows with what the receiver takes.
   server->streams().pauses = true;
   client.send(NGHTTP2_HEADERS, 4, 3, H2Client::encode(h2_head("/stream/sink")));

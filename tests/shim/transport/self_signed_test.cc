@@ -23,7 +23,7 @@ namespace {
 
 constexpr base::Duration kYear = std::chrono::hours(24 * 365);
 
-std::string contents(const std::string& file) {
+std::string file_contents(const std::string& file) {
   std::ostringstream out;
   out << std::ifstream(file, std::ios::binary).rdbuf();
   return out.str();
@@ -106,18 +106,18 @@ TEST_F(SelfSigned, IsValidForSoManyYears) {
 // Clients may hold a copy of it, so it stays as it is, as with etcd.
 TEST_F(SelfSigned, StaysUntilItIsRemoved) {
   make();
-  const std::string first = contents(options_.cert_file);
+  const std::string first = file_contents(options_.cert_file);
   make();
-  EXPECT_EQ(contents(options_.cert_file), first);
+  EXPECT_EQ(file_contents(options_.cert_file), first);
   EXPECT_FALSE(warned());
   clock_.advance(kYear);
   make();
-  EXPECT_EQ(contents(options_.cert_file), first);
+  EXPECT_EQ(file_contents(options_.cert_file), first);
   EXPECT_TRUE(warned());
   // Half a pair is none.
   std::filesystem::remove(options_.key_file);
   make();
-  EXPECT_NE(contents(options_.cert_file), first);
+  EXPECT_NE(file_contents(options_.cert_file), first);
   EXPECT_EQ(TestServer().listen(true, options_), "") << "the halves fit";
 }
 

@@ -16,7 +16,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr std::string_view kCancel("\0\0\0\x08", 4);
+constexpr std::string_view kCancelCode("\0\0\0\x08", 4);
 constexpr std::string_view kNoWindows("\0\x04\0\0\0\0", 6);  // SETTINGS: INITIAL_WINDOW_SIZE 0
 
 // A WINDOW_UPDATE's payload.
@@ -153,7 +153,7 @@ TEST(Waiting, DeadlinesAndResetsReachThoseWhoWait) {
   client.unary(3, "/test.Test/Huge", "1", {{"grpc-timeout", "30m"}});
   client.unary(5, "/test.Test/Huge", "1");
   client.unary(7, "/test.Test/Huge", "1");
-  client.send(NGHTTP2_RST_STREAM, 0, 5, kCancel);
+  client.send(NGHTTP2_RST_STREAM, 0, 5, kCancelCode);
   Frame frame;
   do {
     frame = client.expect(NGHTTP2_HEADERS);
@@ -204,7 +204,7 @@ TEST(Waiting, CallsThatTheClientEndsAfterTheirAnswer) {
       calls += frame_bytes(NGHTTP2_HEADERS, 4, id += 2,
                            H2Client::encode(H2Client::grpc_headers("/test.Test/Stream")));
       calls += frame_bytes(NGHTTP2_DATA, 0, id, grpc_message("renew"));
-      ends += frame_bytes(NGHTTP2_RST_STREAM, 0, id, kCancel);
+      ends += frame_bytes(NGHTTP2_RST_STREAM, 0, id, kCancelCode);
     }
     client.raw().write(calls);
     for (int i = 0; i < 100; ++i) ASSERT_EQ(client.expect(NGHTTP2_DATA).type, NGHTTP2_DATA);
