@@ -1,0 +1,1 @@
+keelson_test(shim_cli_test DEPS shim_cli)
