@@ -9,15 +9,19 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/status.h"
+
 namespace keelson::base {
 
 // errno of a failed operation, or 0. `what` names the call and the path for a message.
-struct IoError {
+struct [[nodiscard]] IoError {
   int code = 0;
   std::string what;
   bool ok() const { return code == 0; }
   // "fdatasync /a/b: Input/output error"; "" when ok.
   std::string text() const;
+  // text() under the canonical code of the errno, such as kResourceExhausted for ENOSPC.
+  absl::Status status() const { return {absl::ErrnoToStatusCode(code), text()}; }
 };
 
 // An open file. Not thread-safe except that sync_data() may run beside write_at() of other ranges.
