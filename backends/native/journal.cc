@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/base/injected_bug.h"
 #include "api/base/seconds.h"
 
 namespace keelson::native {
@@ -55,7 +56,7 @@ bool Journal::save(std::span<core::Entry> entries, const core::HardState& state,
   if (entries.empty() && !sync) return true;
   parts_.sealing.seal(entries);
   if (!write(entries)) return false;
-  if (parts_.options.acknowledge_before_sync) {
+  if (KEELSON_INJECTED(parts_.options.acknowledge_before_sync)) {
     unsynced_ = true;
     return true;
   }

@@ -3,6 +3,7 @@
 // once it is, instead of never.
 #include <algorithm>
 
+#include "api/base/injected_bug.h"
 #include "shim/watch/fanout.h"
 
 namespace keelson::watch {
@@ -39,7 +40,7 @@ void Fanout::settle_progress(StreamId id) {
 bool Fanout::answer_progress(Stream& stream) {
   const bool drained = stream.pending.empty() && stream.history.empty();
   const bool complete = revision_ >= *stream.progress_target && drained;
-  if (!complete && !options_.progress_ahead) return false;
+  if (!complete && !KEELSON_INJECTED(options_.progress_ahead)) return false;
   auto& ahead = stream.ahead;
   while (!ahead.empty() && *ahead.begin() <= revision_) ahead.erase(ahead.begin());
   // A watch that ended by compaction, or that has not begun, silences the stream, as in etcd.

@@ -3,4 +3,5 @@ add_library(sim STATIC availability.cc call.cc directory_faults.cc disasters.cc 
             world.cc)
 keelson_own_code(sim)
 target_link_libraries(sim PUBLIC backends_native backends_store shim_main shim_watch shim_os support_sim_disk api_proto)
-keelson_test(sim_test TIMEOUT 14400 DEPS sim)
+keelson_test(sim_test TIMEOUT 14400 DEPS sim raft_core_with_bugs raft_node_with_bugs backends_native_with_bugs
+             shim_watch_with_bugs)

@@ -15,3 +15,13 @@ add_library(support_raft STATIC raft_cluster.cc raft_disk.cc raft_member.cc raft
             raft_witness.cc)
 keelson_own_code(support_raft)
 target_link_libraries(support_raft PUBLIC raft_core)
+
+# The modules that have injected bugs (api/base/injected_bug.h), with the bugs compiled in. The linker
+# prefers these objects to those in the modules' libraries.
+foreach(module raft_core raft_node backends_native shim_watch)
+  get_target_property(sources ${module} SOURCES)
+  add_library(${module}_with_bugs OBJECT ${sources})
+  keelson_own_code(${module}_with_bugs)
+  target_compile_definitions(${module}_with_bugs PRIVATE KEELSON_INJECT_BUGS)
+  target_link_libraries(${module}_with_bugs PUBLIC ${module})
+endforeach()

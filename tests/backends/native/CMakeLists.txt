@@ -1,1 +1,1 @@
-keelson_test(backends_native_test DEPS backends_native support_sim_disk shim_os)
+keelson_test(backends_native_test DEPS backends_native_with_bugs support_sim_disk shim_os)

@@ -1,1 +1,1 @@
-keelson_test(raft_node_test DEPS raft_node support_raft)
+keelson_test(raft_node_test DEPS raft_node_with_bugs support_raft)
