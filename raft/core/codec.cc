@@ -13,7 +13,7 @@ char* put_uint(char* out, uint32_t field, uint64_t value) {
   return wire::put_varint(out, value);
 }
 
-// Repeated uint64 fields come unpacked from etcd (proto2); a parser must take the packed form too.
+// etcd writes repeated uint64 fields unpacked (proto2), but a parser must accept both forms.
 void read_ids(wire::Reader& reader, std::vector<uint64_t>& out) {
   if (reader.type() == wire::kVarint) {
     out.push_back(reader.uint());

@@ -1,9 +1,9 @@
-// The bytes of types.h: raftpb as etcd 3.7 writes it. A reader takes 3.6's bytes too, which have
-// every scalar written. Pure, thread-safe.
+// Encodes and decodes the types of types.h as raftpb, byte for byte as etcd 3.7 writes them. The
+// decoders also accept etcd 3.6's encoding, which includes every scalar. Pure, thread-safe.
 //
-// Source: raftpb is proto2. etcd 3.7 writes only the fields that were set: a normal entry has no
-// Type, an empty entry no Data; a HardState always has all three fields; a ConfState made by Raft
-// always has auto_leave.
+// raftpb is proto2, and etcd 3.7 writes only the fields that were set: a normal entry has no Type,
+// an empty entry has no Data, a HardState always has all three fields, and a ConfState created by
+// Raft always has auto_leave.
 #pragma once
 
 #include <string>
@@ -13,10 +13,9 @@
 
 namespace keelson::core {
 
-// The fields of `entry` in front of its data's bytes, and that they need at most this many bytes.
-// An entry's encoding is encode_entry_head() followed by entry.data.
+// An encoded entry is a head of at most this many bytes, followed by entry.data.
 inline constexpr size_t kMaxEntryHead = 2 + 11 + 11 + 11;
-// Writes at `out` (REQUIRES: kMaxEntryHead bytes of room) and returns the end.
+// Writes the head at `out` and returns its end. REQUIRES: `out` has space for kMaxEntryHead bytes.
 char* encode_entry_head(const Entry& entry, char* out);
 
 void encode(const Entry& entry, std::string& out);
@@ -24,7 +23,7 @@ void encode(const HardState& state, std::string& out);
 void encode(const ConfState& state, std::string& out);
 void encode(const ConfChange& change, std::string& out);
 
-// False on malformed bytes or numbers out of range. Views point into `bytes`.
+// Return false if the input is malformed or a number is out of range. Views point into `bytes`.
 bool decode(std::string_view bytes, Entry& out);
 bool decode(std::string_view bytes, HardState& out);
 bool decode(std::string_view bytes, ConfState& out);

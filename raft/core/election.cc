@@ -1,4 +1,4 @@
-// Timeouts, votes, and leaders that step down.
+// Leader election: timeouts, votes and CheckQuorum.
 
 #include <algorithm>
 
@@ -11,118 +11,126 @@ void Raft::enter_term(Term term) {
   vote_ = MemberId();
 }
 
-void Raft::follow(Term term, MemberId leader) {
+void Raft::become_follower(Term term, MemberId leader) {
   if (term != term_) enter_term(term);
   role_ = Follower();
   leader_ = leader;
-  wait_anew();
+  reset_randomized_election_timeout();
 }
 
-// Thesis 3.4: timeouts differ, so that one member is mostly first.
-void Raft::wait_anew() {
-  elapsed_ = 0;
-  timeout_ = config_.election_ticks + static_cast<uint32_t>(random_.below(config_.election_ticks));
+// Thesis 3.4: randomized timeouts make split votes rare.
+void Raft::reset_randomized_election_timeout() {
+  election_elapsed_ = 0;
+  randomized_election_timeout_ =
+      config_.election_ticks + static_cast<uint32_t>(random_.below(config_.election_ticks));
 }
 
-// Any message that only a leader sends, of this term. False: it cannot be one.
-bool Raft::hear_leader(MemberId from) {
+// Called for each message of the current term that only a leader sends. Returns false, with a fatal
+// error, if the term already has a different leader.
+bool Raft::accept_leader(MemberId from) {
   if (role() == Role::kLeader || (leader_ != MemberId() && leader_ != from)) {
     fail("two members lead term " + std::to_string(term_.value()) +
          ": one of the members lost what it had saved, and voted twice");
     return false;
   }
-  if (role() != Role::kFollower) follow(term_, from);
+  if (role() != Role::kFollower) become_follower(term_, from);
   leader_ = from;
-  elapsed_ = 0;
+  election_elapsed_ = 0;
   return true;
 }
 
-// Thesis 4.2.2: who does not vote may be needed all the same, as long as the others lack what it
-// has: a member that was removed, or one whose log makes it a voter but not yet surely. It stands
-// like a voter, and hands over if it leads for nothing. Not so a mere learner, a member that has
-// not its place in the cluster yet, and one that knows of a change and has not applied it.
-bool Raft::may_campaign() const {
+// Thesis 4.2.2: the cluster may need a non-voter as leader while the voters lack some of its
+// entries. That applies to a removed member, and to one whose promotion is in its log but not known
+// to be committed. It campaigns like a voter, and transfers leadership if it remains a non-voter.
+//
+// Ordinary learners do not campaign. Nor does a member that has no configuration yet, or that has
+// not applied a committed configuration change.
+bool Raft::can_campaign() const {
   if (members_.voters().empty() || saved_ < log_.before().index) return false;
-  if (!changes_.empty()) return changes_.front() > commit_;
-  return members_.votes(config_.self) || !members_.has(config_.self);
+  if (!conf_changes_.empty()) return conf_changes_.front() > commit_;
+  return members_.is_voter(config_.self) || !members_.contains(config_.self);
 }
 
-// Who may not stand forgets the leader as well, or would go on refusing its vote to others.
+// A member that cannot campaign still forgets its leader, or it would keep rejecting other
+// candidates.
 void Raft::campaign() {
   if (role() == Role::kLeader) return;
-  follow(term_, MemberId());
-  if (may_campaign()) stand(config_.pre_vote ? Campaign::kPre : Campaign::kReal);
+  become_follower(term_, MemberId());
+  if (can_campaign())
+    become_candidate(config_.pre_vote ? CampaignType::kPreElection : CampaignType::kElection);
 }
 
-void Raft::stand(Campaign how) {
-  const bool pre = how == Campaign::kPre;
-  if (!pre) {
+void Raft::become_candidate(CampaignType type) {
+  const bool pre_vote = type == CampaignType::kPreElection;
+  if (!pre_vote) {
     enter_term(term_.next());
     vote_ = config_.self;
-    wait_anew();
+    reset_randomized_election_timeout();
   }
   leader_ = MemberId();
-  role_ = Candidate{pre, {}};
+  role_ = Candidate{pre_vote, {}};
   for (MemberId id : members_.voters()) {
     if (id == config_.self) continue;
-    Message ask;
-    ask.type = pre ? MessageType::kPreVote : MessageType::kVote;
-    ask.to = id;
-    ask.term = pre ? term_.next() : term_;
-    ask.index = log_.last().index;
-    ask.log_term = log_.last().term;
-    if (how == Campaign::kTransfer) ask.context = kTransferContext;
-    // An answer counts in this term, whenever it comes: after a crash, too, this member must have
-    // the log that it asked with.
-    pre ? send(std::move(ask)) : reply(std::move(ask));
+    Message request;
+    request.type = pre_vote ? MessageType::kPreVote : MessageType::kVote;
+    request.to = id;
+    request.term = pre_vote ? term_.next() : term_;
+    request.index = log_.last().index;
+    request.log_term = log_.last().term;
+    if (type == CampaignType::kTransfer) request.context = kTransferContext;
+    // A vote counts whenever it arrives in this term, even after a crash, so the log that the
+    // request describes must be durable first.
+    pre_vote ? send(std::move(request)) : send_after_save(std::move(request));
   }
-  // The own vote of a real election counts once it is saved: saved().
-  if (pre) count_vote(config_.self, true);
+  // In a real election, report_saved() counts this member's own vote once it is durable.
+  if (pre_vote) record_vote(config_.self, true);
 }
 
-void Raft::on_vote(const Message& message) {
-  const bool pre = message.type == MessageType::kPreVote;
-  const bool free = vote_ == message.from || (vote_ == MemberId() && leader_ == MemberId()) ||
-                    (pre && message.term > term_);
-  // Thesis 3.6.1: only who has all that may be committed can lead.
+void Raft::handle_vote_request(const Message& message) {
+  const bool pre_vote = message.type == MessageType::kPreVote;
+  const bool can_vote = vote_ == message.from || (vote_ == MemberId() && leader_ == MemberId()) ||
+                        (pre_vote && message.term > term_);
+  // Thesis 3.6.1: a leader must have every entry that may be committed.
   const Position last = log_.last();
-  const bool complete = message.log_term > last.term ||
-                        (message.log_term == last.term && message.index >= last.index) ||
-                        planted(Mistake::kVoteForShorterLog);
-  Message answer;
-  answer.type = pre ? MessageType::kPreVoteReply : MessageType::kVoteReply;
-  answer.to = message.from;
-  answer.reject = !free || !complete;
-  if (!answer.reject) answer.term = message.term;
-  if (!answer.reject && !pre) {
+  const bool up_to_date = message.log_term > last.term ||
+                          (message.log_term == last.term && message.index >= last.index) ||
+                          planted(Mistake::kVoteForShorterLog);
+  Message response;
+  response.type = pre_vote ? MessageType::kPreVoteReply : MessageType::kVoteReply;
+  response.to = message.from;
+  response.reject = !can_vote || !up_to_date;
+  if (!response.reject) response.term = message.term;
+  if (!response.reject && !pre_vote) {
     vote_ = message.from;
-    elapsed_ = 0;
+    election_elapsed_ = 0;
   }
-  reply(std::move(answer));
+  send_after_save(std::move(response));
 }
 
-void Raft::on_vote_reply(const Message& message) {
-  const Role asked =
+void Raft::handle_vote_response(const Message& message) {
+  const Role expected_role =
       message.type == MessageType::kPreVoteReply ? Role::kPreCandidate : Role::kCandidate;
-  if (role() == asked && members_.votes(message.from)) count_vote(message.from, !message.reject);
+  if (role() == expected_role && members_.is_voter(message.from))
+    record_vote(message.from, !message.reject);
 }
 
-void Raft::count_vote(MemberId from, bool granted) {
+void Raft::record_vote(MemberId from, bool granted) {
   auto& candidate = std::get<Candidate>(role_);
   candidate.votes.emplace(from, granted);
-  size_t yes = 0, no = 0;
+  size_t grants = 0, rejections = 0;
   for (MemberId id : members_.voters()) {
     const auto vote = candidate.votes.find(id);
-    if (vote != candidate.votes.end()) ++(vote->second ? yes : no);
+    if (vote != candidate.votes.end()) ++(vote->second ? grants : rejections);
   }
-  if (yes >= members_.quorum()) return candidate.pre ? stand(Campaign::kReal) : lead();
-  if (members_.voters().size() - no < members_.quorum()) follow(term_, MemberId());
+  if (grants >= members_.quorum())
+    return candidate.pre_vote ? become_candidate(CampaignType::kElection) : become_leader();
+  if (members_.voters().size() - rejections < members_.quorum()) become_follower(term_, MemberId());
 }
 
-void Raft::lead() {
+void Raft::become_leader() {
   Leader leader;
   const Index last = log_.last().index;
-  leader.last_change = last;
+  leader.pending_conf_index = last;
   for (const auto* ids : {&members_.voters(), &members_.learners()}) {
     for (MemberId id : *ids) {
       if (id != config_.self) leader.peers.emplace(id, Progress(last.next(), config_.flow));
@@ -130,31 +138,34 @@ void Raft::lead() {
   }
   role_ = std::move(leader);
   leader_ = config_.self;
-  wait_anew();
-  // Thesis 6.4 and 3.6.2: what earlier leaders left is committed with an entry of this term.
-  auto& led = std::get<Leader>(role_);
-  led.first = append_own({Entry()});
+  reset_randomized_election_timeout();
+  // Thesis 3.6.2 and 6.4: an empty entry of this term commits the entries of earlier terms.
+  auto& state = std::get<Leader>(role_);
+  state.term_start = append_as_leader({Entry()});
 }
 
-// Thesis 6.2: a leader that hears no quorum for an election timeout steps down, so that its clients
-// look for another one. So does one whose disk saved nothing in that time: others may commit, but
-// here no answer would come of it.
-void Raft::leader_tick(Leader& leader) {
-  if (elapsed_ >= config_.election_ticks) {
-    elapsed_ = 0;
-    const bool hangs = saved_ < leader.given && !members_.sole_voter(config_.self);
-    leader.given = given_;
-    size_t heard = members_.votes(config_.self) ? 1 : 0;
+// CheckQuorum (thesis 6.2): a leader that does not hear from a quorum for an election timeout steps
+// down, so that its clients look for another one. It also steps down if its disk stalls for that
+// long: the followers could still commit, but this member could not apply or respond.
+void Raft::tick_leader(Leader& leader) {
+  if (election_elapsed_ >= config_.election_ticks) {
+    election_elapsed_ = 0;
+    const bool disk_stalled =
+        saved_ < leader.saving_at_last_check && !members_.sole_voter(config_.self);
+    leader.saving_at_last_check = saving_;
+    size_t active_voters = members_.is_voter(config_.self) ? 1 : 0;
     for (auto& [id, peer] : leader.peers) {
-      if (peer.active() && members_.votes(id)) ++heard;
-      peer.forget();
+      if (peer.recently_active() && members_.is_voter(id)) ++active_voters;
+      peer.clear_active();
     }
-    if (heard < members_.quorum() || hangs) return follow(term_, MemberId());
-    leader.transferee = MemberId();  // it had its time
+    if (active_voters < members_.quorum() || disk_stalled)
+      return become_follower(term_, MemberId());
+    leader.transferee = MemberId();  // abort a transfer that has timed out
   }
   for (auto& [id, peer] : leader.peers) peer.tick();
-  send_heartbeats(leader);
-  if (!members_.votes(config_.self) && leader.transferee == MemberId()) transfer(successor(*this));
+  broadcast_heartbeat(leader);
+  if (!members_.is_voter(config_.self) && leader.transferee == MemberId())
+    transfer_leadership(successor(*this));
 }
 
 }  // namespace keelson::core

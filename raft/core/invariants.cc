@@ -3,7 +3,7 @@
 namespace keelson::core {
 
 namespace {
-bool progress_fits(const Raft& raft, const std::vector<MemberId>& ids) {
+bool progress_is_valid(const Raft& raft, const std::vector<MemberId>& ids) {
   for (MemberId id : ids) {
     if (id == raft.config().self) continue;
     const Progress* peer = raft.progress(id);
@@ -14,7 +14,7 @@ bool progress_fits(const Raft& raft, const std::vector<MemberId>& ids) {
 }
 }  // namespace
 
-const char* broken_invariant(const Raft& raft) {
+const char* violated_invariant(const Raft& raft) {
   const Index last = raft.log().last().index;
   if (raft.log().before().index > raft.applied_index() || raft.applied_index() > raft.commit() ||
       raft.commit() > last || raft.saved_index() > last) {
@@ -22,20 +22,20 @@ const char* broken_invariant(const Raft& raft) {
   }
   const MemberId self = raft.config().self;
   const Role role = raft.role();
-  const bool leads = role == Role::kLeader;
-  if (leads != (raft.leader() == self) || (leads && raft.vote() != self) ||
+  const bool is_leader = role == Role::kLeader;
+  if (is_leader != (raft.leader() == self) || (is_leader && raft.vote() != self) ||
       (role == Role::kCandidate && raft.vote() != self) ||
-      (role != Role::kFollower && !leads && raft.leader() != MemberId())) {
+      (role != Role::kFollower && !is_leader && raft.leader() != MemberId())) {
     return "I2: the role, the known leader and the vote agree";
   }
-  if (leads && (!progress_fits(raft, raft.members().voters()) ||
-                !progress_fits(raft, raft.members().learners()))) {
+  if (is_leader && (!progress_is_valid(raft, raft.members().voters()) ||
+                    !progress_is_valid(raft, raft.members().learners()))) {
     return "I3: a leader knows the progress of every other member";
   }
   return nullptr;
 }
 
-const char* broken_log_invariant(const Raft& raft) {
+const char* violated_log_invariant(const Raft& raft) {
   const Log& log = raft.log();
   Term term = log.before().term;
   int changes = 0;

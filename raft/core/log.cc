@@ -17,7 +17,7 @@ std::optional<Term> Log::term(Index index) const {
   return at(index).term;
 }
 
-Position Log::last_not_above(Index index, Term term) const {
+Position Log::find_conflict_by_term(Index index, Term term) const {
   if (index < before_.index) return {index, Term()};
   const Index from = std::min(index, last().index);
   const auto end = entries_.begin() + static_cast<ptrdiff_t>(offset(from.next()));
@@ -35,7 +35,7 @@ void Log::append(Entry entry) {
   entries_.push_back(std::move(entry));
 }
 
-void Log::cut(Index last) {
+void Log::truncate_after(Index last) {
   KEELSON_CHECK(last >= before_.index, "cut before the log's beginning");
   while (!entries_.empty() && entries_.back().index > last) {
     bytes_ -= entries_.back().data.size();

@@ -1,5 +1,5 @@
-// The part of Raft's log that is in memory: the entries behind a point up to which the state
-// machine has them all. Which of them are saved or committed is Raft's to know.
+// The in-memory part of the Raft log: the entries after the compaction point. The state machine has
+// applied all earlier ones. Raft, not this class, tracks what is saved or committed.
 #pragma once
 
 #include <cstdint>
@@ -12,42 +12,42 @@
 
 namespace keelson::core {
 
-// A place in the log, and the term of what lies there. {0, 0} is the place before the first entry.
+// The index and term of an entry. {0, 0} is the position before the first entry of a cluster.
 struct Position {
   Index index;
   Term term;
   friend bool operator==(const Position&, const Position&) = default;
 };
 
-// Invariants: indices are consecutive, terms never fall (Raft thesis 3.5).
+// Invariants: indexes are consecutive and terms never decrease (thesis 3.5). Not thread-safe.
 class Log {
  public:
   Log() = default;
   explicit Log(Position before) : before_(before) {}
 
-  Position before() const { return before_; }  // of the first entry that is held
+  Position before() const { return before_; }  // precedes the first entry in memory
   Position last() const;
   size_t size() const { return entries_.size(); }
-  uint64_t bytes() const { return bytes_; }  // of the entries' data
+  uint64_t bytes() const { return bytes_; }  // total size of the entries' data
 
-  // The term at `index`; none if it is not known any more or not yet.
+  // Returns the term at `index`, or nullopt if it is compacted or past the end of the log.
   std::optional<Term> term(Index index) const;
-  bool holds(Position position) const { return term(position.index) == position.term; }
+  bool matches(Position position) const { return term(position.index) == position.term; }
   // REQUIRES: before() < index <= last().
   const Entry& at(Index index) const { return entries_[offset(index)]; }
-  // The last place at or before `index` whose term is not above `term`. Where the log's beginning
-  // is not known any more, the place there with term 0.
-  Position last_not_above(Index index, Term term) const;
+  // Returns the last position at or before `index` whose term is at most `term`. If the search
+  // reaches the compacted part of the log, returns the index where it stopped, with term 0.
+  Position find_conflict_by_term(Index index, Term term) const;
 
-  // REQUIRES: the next index, and a term not below the last one.
+  // REQUIRES: `entry` has the next index, and at least the term of the last entry.
   void append(Entry entry);
-  // Forgets the entries behind `last`. REQUIRES: before() <= last.
-  void cut(Index last);
-  // Forgets the entries up to and with `index`. REQUIRES: before() <= index <= last().
+  // Removes the entries after `last`. REQUIRES: before() <= last.
+  void truncate_after(Index last);
+  // Removes the entries up to and including `index`. REQUIRES: before() <= index <= last().
   void compact(Index index);
 
-  // Appends to `out` the entries from `from` on, as many as have `max_bytes` of data, but one at
-  // least. REQUIRES: before() < from.
+  // Appends entries to `out`, starting at `from`, up to `max_bytes` of data. The first entry is
+  // copied whatever its size. REQUIRES: before() < from <= last() + 1.
   void copy(Index from, uint64_t max_bytes, std::vector<Entry>& out) const;
 
  private:

@@ -3,7 +3,7 @@
 namespace keelson::core {
 
 namespace {
-std::vector<MemberId> ascending(const std::vector<uint64_t>& ids) {
+std::vector<MemberId> sorted_ids(const std::vector<uint64_t>& ids) {
   std::vector<MemberId> out;
   for (uint64_t id : ids) out.emplace_back(id);
   std::ranges::sort(out);
@@ -17,15 +17,15 @@ void insert(std::vector<MemberId>& ids, MemberId id) {
 }  // namespace
 
 Members::Members(const ConfState& state)
-    : voters_(ascending(state.voters)), learners_(ascending(state.learners)) {}
+    : voters_(sorted_ids(state.voters)), learners_(sorted_ids(state.learners)) {}
 
-bool Members::change(const ConfChange& change) {
-  const bool votes_after = change.type == ConfChangeType::kAddNode;
+bool Members::apply(const ConfChange& change) {
+  const bool becomes_voter = change.type == ConfChangeType::kAddNode;
   if (change.type == ConfChangeType::kUpdateNode) return true;
-  if (!votes_after && sole_voter(change.node)) return false;
+  if (!becomes_voter && sole_voter(change.node)) return false;
   std::erase(voters_, change.node);
   std::erase(learners_, change.node);
-  if (votes_after) insert(voters_, change.node);
+  if (becomes_voter) insert(voters_, change.node);
   if (change.type == ConfChangeType::kAddLearnerNode) insert(learners_, change.node);
   return true;
 }

@@ -1,7 +1,7 @@
-// Who votes, who only learns, and what a quorum of the voters agrees on. Pure values.
+// The cluster configuration (voters and learners) and its quorum arithmetic. A value type.
 //
-// One member changes at a time, so any two quorums of neighbouring configurations share a voter
-// (Raft thesis 4.1). etcd never uses joint configurations, and neither do we.
+// Members change one at a time, so any two quorums of consecutive configurations share a voter
+// (thesis 4.1). Like etcd, Keelson never uses joint consensus.
 #pragma once
 
 #include <algorithm>
@@ -20,14 +20,16 @@ class Members {
 
   const std::vector<MemberId>& voters() const { return voters_; }  // ascending
   const std::vector<MemberId>& learners() const { return learners_; }
-  bool votes(MemberId id) const { return std::ranges::binary_search(voters_, id); }
-  bool has(MemberId id) const { return votes(id) || std::ranges::binary_search(learners_, id); }
+  bool is_voter(MemberId id) const { return std::ranges::binary_search(voters_, id); }
+  bool contains(MemberId id) const {
+    return is_voter(id) || std::ranges::binary_search(learners_, id);
+  }
   bool sole_voter(MemberId id) const { return voters_.size() == 1 && voters_.front() == id; }
   size_t quorum() const { return voters_.size() / 2 + 1; }
 
-  // The largest value that a quorum of the voters has reached. REQUIRES: there are voters.
+  // Returns the largest value that a quorum of voters has reached. REQUIRES: there are voters.
   template <class Value, class ValueOf>
-  Value agreed(ValueOf value_of) const {
+  Value quorum_value(ValueOf value_of) const {
     std::vector<Value> values;
     values.reserve(voters_.size());
     for (MemberId id : voters_) values.push_back(value_of(id));
@@ -36,9 +38,9 @@ class Members {
     return *nth;
   }
 
-  // By raftpb's rules: kAddNode makes a learner a voter, kUpdateNode changes nothing here. False,
-  // and nothing is changed, if no voter would be left.
-  bool change(const ConfChange& change);
+  // Follows raftpb's rules: kAddNode also promotes a learner, and kUpdateNode has no effect here.
+  // Returns false and changes nothing if no voter would remain.
+  bool apply(const ConfChange& change);
 
   ConfState state() const;
   friend bool operator==(const Members&, const Members&) = default;

@@ -1,4 +1,4 @@
-// Changes of the members, and leadership that is handed over.
+// Configuration changes and leadership transfer.
 
 #include <algorithm>
 #include <utility>
@@ -8,15 +8,15 @@
 namespace keelson::core {
 
 namespace {
-// A leader whose connection broke has so many ticks to be heard again, at least, and less than
-// twice as many. A new connection with TLS takes three round trips, each no longer than a tick.
+// After its connection breaks, a leader gets between one and two times this many ticks to
+// reconnect. A new TLS connection takes three round trips, each at most one tick.
 constexpr uint32_t kReconnectTicks = 5;
 
-// Where a connection breaks, a process has mostly ended: its followers need not wait for a whole
-// timeout. Gives the ticks that count as waited for.
-uint32_t hurried(uint32_t elapsed, uint32_t timeout, base::Random& random) {
-  const auto left = kReconnectTicks + static_cast<uint32_t>(random.below(kReconnectTicks));
-  return std::max(elapsed, timeout - std::min(timeout, left));
+// A broken connection usually means that the leader's process has exited, so followers need not
+// wait for a full election timeout. Returns the new number of elapsed ticks.
+uint32_t fast_forward_election(uint32_t elapsed, uint32_t timeout, base::Random& random) {
+  const auto remaining = kReconnectTicks + static_cast<uint32_t>(random.below(kReconnectTicks));
+  return std::max(elapsed, timeout - std::min(timeout, remaining));
 }
 
 Message timeout_now(MemberId to) {
@@ -38,72 +38,74 @@ bool Raft::transferring() const {
   return leader != nullptr && leader->transferee != MemberId();
 }
 
-// Thesis 4.1 lets a change count as soon as it is in the log; etcd's members, and so all here, wait
-// until it is applied.
-void Raft::change_members(const ConfChange* change) {
+// In thesis 4.1 a change takes effect once it is in the log. Like etcd, Keelson waits until it is
+// applied.
+void Raft::apply_conf_change(const ConfChange* change) {
   if (change == nullptr) return;
-  if (!members_.change(*change)) {
+  if (!members_.apply(*change)) {
     return fail("the log removes the last voter of the cluster, and nobody could go on");
   }
   Leader* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) return;
   const MemberId id = change->node;
-  if (!members_.has(id)) {
+  if (!members_.contains(id)) {
     leader->peers.erase(id);
     if (leader->transferee == id) leader->transferee = MemberId();
   } else if (id != config_.self && !leader->peers.contains(id)) {
     Progress peer(log_.last().index, config_.flow);
-    peer.heard();  // it has until the next check to say something
+    peer.mark_active();  // give it until the next quorum check to respond
     leader->peers.emplace(id, std::move(peer));
   }
-  count_commit(*leader);  // the quorum may be smaller
-  answer_reads(*leader);
+  maybe_commit(*leader);  // the quorum may have shrunk
+  release_confirmed_reads(*leader);
 }
 
-void Raft::unreachable(MemberId member) {
+void Raft::report_unreachable(MemberId member) {
   Leader* leader = std::get_if<Leader>(&role_);
-  if (leader != nullptr && leader->peers.contains(member)) leader->peers.at(member).unreachable();
+  if (leader != nullptr && leader->peers.contains(member))
+    leader->peers.at(member).report_unreachable();
   if (role() == Role::kFollower && member == leader_)
-    elapsed_ = hurried(elapsed_, timeout_, random_);
+    election_elapsed_ =
+        fast_forward_election(election_elapsed_, randomized_election_timeout_, random_);
 }
 
 // Thesis 3.10.
-bool Raft::transfer(MemberId to) {
+bool Raft::transfer_leadership(MemberId to) {
   Leader* leader = std::get_if<Leader>(&role_);
-  if (leader == nullptr || to == config_.self || !members_.votes(to)) return false;
+  if (leader == nullptr || to == config_.self || !members_.is_voter(to)) return false;
   if (leader->transferee == to) return true;
   leader->transferee = to;
-  elapsed_ = 0;  // from here it has an election timeout
-  continue_transfer(*leader);
+  election_elapsed_ = 0;  // the transfer gets a full election timeout
+  maybe_send_timeout_now(*leader);
   return true;
 }
 
-void Raft::continue_transfer(Leader& leader) {
+void Raft::maybe_send_timeout_now(Leader& leader) {
   if (leader.transferee == MemberId()) return;
   if (leader.peers.at(leader.transferee).match() != log_.last().index) return;
   send(timeout_now(leader.transferee));
 }
 
-// Also when it was removed (thesis 4.2.2): it leads until the others can do without it. If it just
-// went, some might wait for the vote of a member that is no more.
+// A removed leader also needs a successor (thesis 4.2.2), and leads until there is one. If it
+// simply left, other members might wait for the vote of a member that no longer exists.
 MemberId successor(const Raft& raft) {
   std::pair<Index, MemberId> best;
   for (MemberId id : raft.members().voters()) {
     const Progress* peer = raft.progress(id);
-    if (peer != nullptr && peer->active()) best = std::max(best, {peer->match(), id});
+    if (peer != nullptr && peer->recently_active()) best = std::max(best, {peer->match(), id});
   }
   return best.second;
 }
 
-void Raft::resign() {
+void Raft::step_down() {
   if (role() == Role::kFollower && leader_ == MemberId()) return;
   if (const MemberId next = successor(*this); next != MemberId()) send(timeout_now(next));
-  follow(term_, MemberId());
+  become_follower(term_, MemberId());
 }
 
-void Raft::on_timeout_now(const Message& message) {
-  if (message.from == leader_ && role() == Role::kFollower && may_campaign()) {
-    stand(Campaign::kTransfer);
+void Raft::handle_timeout_now(const Message& message) {
+  if (message.from == leader_ && role() == Role::kFollower && can_campaign()) {
+    become_candidate(CampaignType::kTransfer);
   }
 }
 

@@ -1,6 +1,6 @@
-// What members say to each other. Plain values; message_codec.h has their bytes.
+// The messages that members exchange. Value types; message_codec.h encodes them.
 //
-// Names and numbers are those of etcd's raftpb, of which only what travels between members is here.
+// Fields and type numbers are those of etcd's raftpb, without its local message types.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@
 namespace keelson::core {
 
 enum class MessageType : uint8_t {
-  kNone = 0,  // what this version does not know, and what must not come from outside
+  kNone = 0,  // an unknown type, or one that a peer must not send
   kPropose = 2,
   kAppend = 3,
   kAppendReply = 4,
@@ -30,28 +30,28 @@ enum class MessageType : uint8_t {
   kPreVoteReply = 18,
 };
 
-// The state of the store behind entry `index`. The store's data travel beside the message.
+// Describes the store after applying entry `index`. The data is sent alongside the message.
 struct Snapshot {
   Index index;
   Term term;
   ConfState members;
-  // What versions of etcd before 3.8 need for themselves: the membership as a v2 store's JSON.
+  // The membership as v2 store JSON, which etcd before 3.8 requires.
   std::string data;
   friend bool operator==(const Snapshot&, const Snapshot&) = default;
 };
 
-// Which fields a type uses:
+// The fields that each type uses:
 //
-//   kAppend          log_term and index of the entry before `entries`; commit
-//   kAppendReply     index: the log is equal up to here; or reject, index (the refused one),
-//                    reject_hint and log_term (where the log may be equal)
-//   kVote, kPreVote  log_term and index of the sender's last entry; context
-//   their replies    reject
-//   kHeartbeat       commit; context, which the reply repeats to the byte
-//   kSnapshot        snapshot
-//   kPropose         entries with data only; no term
-//   kRead            one entry, whose data are the asking member's id of the read; no term
-//   kReadReply       the same entry; index, from which on the read is linearizable
+//   kAppend             log_term and index of the entry before `entries`; commit
+//   kAppendResponse     index, up to which the logs match; or reject, the rejected index, and
+//                       reject_hint and log_term (the last position that may match)
+//   kVote, kPreVote     log_term and index of the sender's last entry; context
+//   their responses     reject
+//   kHeartbeat          commit; context, which the response echoes exactly
+//   kSnapshot           snapshot
+//   kPropose            entries with data only; no term
+//   kReadIndex          one entry, whose data is the sender's request ID; no term
+//   kReadIndexResponse  the same entry; index, the read index
 struct Message {
   MessageType type = MessageType::kNone;
   MemberId to, from;
@@ -67,7 +67,7 @@ struct Message {
   friend bool operator==(const Message&, const Message&) = default;
 };
 
-// In `context` of a kVote: the leader asked for this election, so nobody holds on to that leader.
+// The `context` of a kVote during a leadership transfer: members vote even if the leader is active.
 inline constexpr char kTransferContext[] = "CampaignTransfer";
 
 }  // namespace keelson::core

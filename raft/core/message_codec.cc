@@ -26,17 +26,17 @@ enum Field : uint32_t {
   kContext = 12,
 };
 
-// What Raft sets in a message of this type whatever its value. Other fields are there if they are
-// not zero.
-struct Always {
-  explicit Always(const Message& m) {
-    const bool refusal = m.type == MessageType::kAppendReply && m.reject;
+// The fields that etcd writes for this message type even if they are zero. All others are written
+// only if nonzero.
+struct AlwaysWritten {
+  explicit AlwaysWritten(const Message& m) {
+    const bool rejection = m.type == MessageType::kAppendReply && m.reject;
     term = m.type != MessageType::kPropose && m.type != MessageType::kRead;
     commit = m.type == MessageType::kAppend || m.type == MessageType::kHeartbeat;
-    log_term = refusal || m.type == MessageType::kAppend || m.type == MessageType::kVote ||
+    log_term = rejection || m.type == MessageType::kAppend || m.type == MessageType::kVote ||
                m.type == MessageType::kPreVote;
     index = log_term || m.type == MessageType::kReadReply;
-    reject_hint = refusal;
+    reject_hint = rejection;
   }
   bool term, log_term, index, commit, reject_hint;
 };
@@ -67,9 +67,9 @@ void put_entry(const Entry& entry, std::string& out) {
 }
 
 void put_snapshot(const Snapshot& snapshot, std::string& out) {
-  std::string whole;
-  encode(snapshot, whole);
-  wire::append_message(out, kSnapshotField, whole);
+  std::string encoded;
+  encode(snapshot, encoded);
+  wire::append_message(out, kSnapshotField, encoded);
 }
 
 bool read_metadata(std::string_view bytes, Snapshot& out) {
@@ -124,13 +124,13 @@ MessageType type_of(uint64_t number) {
 
 bool read_entry(std::string_view bytes, const std::shared_ptr<const void>& owner, Message& out) {
   Entry entry;
-  if (out.entries.size() == kMostEntries || !decode(bytes, entry)) return false;
+  if (out.entries.size() == kMaxEntries || !decode(bytes, entry)) return false;
   entry.owner = owner;
   out.entries.push_back(std::move(entry));
   return true;
 }
 
-// The field that the reader is at. False: it is malformed.
+// Decodes the reader's current field. Returns false if it is malformed.
 bool read_field(wire::Reader& reader, const std::shared_ptr<const void>& owner, Message& out) {
   switch (reader.field()) {
     case kType:
@@ -185,7 +185,7 @@ void encode(const Snapshot& snapshot, std::string& out) {
 }
 
 void encode(const Message& message, std::string& out) {
-  const Always always(message);
+  const AlwaysWritten always(message);
   put(out, kType, static_cast<uint64_t>(message.type), true);
   put(out, kTo, message.to.value(), true);
   put(out, kFrom, message.from.value(), true);
@@ -206,7 +206,7 @@ bool decode(std::string_view bytes, const std::shared_ptr<const void>& owner, Me
   while (reader.next()) {
     if (!read_field(reader, owner, out)) return false;
   }
-  // 3.6 writes an empty one into every message.
+  // etcd 3.6 writes an empty snapshot into every message.
   if (out.type != MessageType::kSnapshot) out.snapshot.reset();
   return reader.ok();
 }

@@ -1,8 +1,8 @@
-// The bytes of message.h: raftpb.Message as etcd 3.7 writes it. A reader takes 3.6's bytes too,
-// which have every scalar written. Pure, thread-safe.
+// Encodes and decodes raftpb.Message, byte for byte as etcd 3.7 writes it. The decoder also accepts
+// etcd 3.6's encoding, which includes every scalar. Pure, thread-safe.
 //
-// Source: raftpb is proto2, and etcd 3.7 writes a field if it was set, be it to zero. Which fields
-// Raft sets depends on the type of the message.
+// raftpb is proto2, and etcd 3.7 writes every field that was set, even to zero. Which fields are
+// set depends on the message type.
 #pragma once
 
 #include <cstddef>
@@ -14,16 +14,16 @@
 
 namespace keelson::core {
 
-// More entries than this make a message malformed. etcd puts 1 MiB of them into one, or a single
-// one that is larger; an empty one takes few bytes on the wire, and many more in memory.
-inline constexpr size_t kMostEntries = size_t{1} << 19;
+// A message with more entries is malformed. etcd sends up to 1 MiB of entries, or a single larger
+// one. The limit bounds memory: an empty entry is far larger in memory than on the wire.
+inline constexpr size_t kMaxEntries = size_t{1} << 19;
 
-// Appends. An entry of a proposal or a read has neither term nor index, which is how it is told.
+// Append to `out`. Entries of proposals and reads are recognized by having no term and no index.
 void encode(const Message& message, std::string& out);
 void encode(const Snapshot& snapshot, std::string& out);
 
-// False on malformed bytes. The entries' data view `bytes`, which `owner` keeps alive; each entry
-// holds on to it. Types that must not come from outside, or are not known, give kNone.
+// Returns false if the input is malformed. The entries' data points into `bytes`, which `owner`
+// keeps alive; each entry shares `owner`. Unknown and local message types decode as kNone.
 bool decode(std::string_view bytes, const std::shared_ptr<const void>& owner, Message& out);
 
 }  // namespace keelson::core

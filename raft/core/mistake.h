@@ -1,4 +1,5 @@
-// Faults that a simulation plants, to show that its checkers would notice them. A server has none.
+// Bugs that simulations inject to show that their checkers detect them. They take effect only in
+// the *_with_bugs test targets and are not compiled into the server (api/base/injected_bug.h).
 #pragma once
 
 #include <cstdint>
@@ -9,17 +10,17 @@ enum class Mistake : uint8_t {
   kNone,
   kFullDiskIgnored,      // a member whose disk is full keeps its role
   kVoteForgotten,        // a vote is not saved
-  kVoteForShorterLog,    // a candidate's log is not looked at
-  kOldTermCounted,       // an entry of an earlier term is committed by counting
-  kUnsavedCounted,       // the leader counts itself before its disk has the entries
-  kUnsavedAcknowledged,  // a follower answers before its disk has the entries
-  kCommitUnchecked,      // a follower takes the leader's commit beyond what it compared
-  kNewerEntriesCut,      // a late append cuts off what came after it
-  kReadUnconfirmed,      // reads are answered without asking a quorum
-  kReadBeforeOwnEntry,   // a new leader reads at a commit index that may be old
-  kReadKeptAcrossTerms,  // an answer of one leadership confirms reads of the next
-  kChangesOverlap,       // a second change of the members while one is under way
-  kMembersNotRestored,   // a snapshot's members are ignored
+  kVoteForShorterLog,    // the candidate's log is not checked
+  kOldTermCounted,       // an entry of an earlier term is committed by counting replicas
+  kUnsavedCounted,       // the leader counts its own entries before they are durable
+  kUnsavedAcknowledged,  // a follower acknowledges entries before they are durable
+  kCommitUnchecked,      // a follower commits beyond the entries that it has matched
+  kNewerEntriesCut,      // a delayed append truncates newer entries
+  kReadUnconfirmed,      // reads are served without confirmation by a quorum
+  kReadBeforeOwnEntry,   // a new leader serves reads at a possibly stale commit index
+  kReadKeptAcrossTerms,  // a ReadIndex response of one term confirms reads of the next
+  kChangesOverlap,       // a configuration change is accepted while another is pending
+  kMembersNotRestored,   // a snapshot's configuration is ignored
 };
 
 }  // namespace keelson::core

@@ -1,4 +1,4 @@
-// What a step of Raft asks its driver to do. Plain values.
+// The work that Raft asks its driver to do, like Ready in etcd-io/raft. Value types.
 #pragma once
 
 #include <optional>
@@ -12,53 +12,53 @@
 
 namespace keelson::core {
 
-// How far the disk is once an output is saved; given back to Raft::saved() as it is.
+// The state of the disk once an output is saved. Pass it unchanged to Raft::report_saved().
 struct SaveMark {
-  Position last;  // of the log then
+  Position last;  // the last log entry
   Term term;
   MemberId vote;
-  Index commit;       // if the output is synced
-  uint64_t cuts = 0;  // how often something had been taken out of the log
+  Index commit;              // set only if the output is synced
+  uint64_t truncations = 0;  // the number of log truncations so far
 };
 
-// A read that was asked for here is linearizable on any state that has the entry `index`.
-struct ReadReady {
+// The result of Raft::read_index(): the read is linearizable once `index` is applied.
+struct ReadState {
   uint64_t id = 0;
   Index index;
 };
 
-// The driver's duties, in this order; the numbers are those of Raft's outputs:
+// The driver handles an output in this order:
 //
-//   1 fault      not empty: a sentence for the operator. This member's log is not one with the
-//                cluster's; the process ends and does nothing of the rest.
-//   2 messages   may leave at once, while the disk is at work. A kSnapshot has no snapshot: the
-//                driver sends the state of its own store, and tells Raft::snapshot_sent().
-//   3 install    the store's state is replaced by this snapshot's, which came with its message. It
-//                waits until all that was given out is applied; one that is not needed never comes.
-//   4 entries    are appended to the log on disk, in place of whatever it has from the first of
-//                them on; `state` behind them. All of it is durable before 5 if `sync` says so.
-//   5 Raft::saved(mark), then `replies` leave: they promise what was saved. Among them are
-//                requests for votes.
-//   6 committed  entries are applied in order. They are read with Raft::log() until compact().
-//   7 reads      are answered once their index is applied.
+//   1 If `fatal_error` is set, this member's log is inconsistent with the cluster's. Report the
+//     message to the operator and exit without doing the rest.
+//   2 Send `messages`, possibly in parallel with the disk write. A kSnapshot has no snapshot yet:
+//     attach the local store's state, then call Raft::report_snapshot().
+//   3 Replace the store's state with `snapshot`, whose data arrived with its message. Raft emits a
+//     snapshot only if it is needed, and only after all delivered entries are applied.
+//   4 Append `entries` to the log on disk, replacing any from the same index on, then `state`. If
+//     `sync` is set, both must be durable before step 5.
+//   5 Call Raft::report_saved(mark), then send `messages_after_save`, which vouch for the saved
+//     state. They include vote requests.
+//   6 Apply the committed entries in order. Raft::log() holds them until Raft::compact_log().
+//   7 Serve each of `reads` once its index is applied.
 //
-// 6 and 7 rest on what was saved before this output, so they may come ahead of 3.
+// Steps 6 and 7 depend only on earlier saves, so they may run before step 3.
 //
-// Outputs are saved in their order; a later one may be taken before an earlier one is saved. One
-// that has nothing to save is saved as soon as those before it are.
+// Outputs must be saved in order, but the driver may take the next one before that. An output with
+// nothing to save counts as saved once all earlier ones are.
 struct Output {
-  std::string fault;
+  std::string fatal_error;
   std::vector<Message> messages;
-  std::optional<Snapshot> install;
+  std::optional<Snapshot> snapshot;
   std::vector<Entry> entries;
-  std::optional<HardState> state;  // if it changed
+  std::optional<HardState> state;  // set if it changed
   bool sync = false;
   SaveMark mark;
-  std::vector<Message> replies;
-  Index committed_from, committed_to;  // none if from > to
-  std::vector<ReadReady> reads;
+  std::vector<Message> messages_after_save;
+  Index committed_from, committed_to;  // inclusive; empty if from > to
+  std::vector<ReadState> reads;
 
-  bool saves() const { return install || !entries.empty() || state; }
+  bool needs_save() const { return snapshot || !entries.empty() || state; }
 };
 
 }  // namespace keelson::core

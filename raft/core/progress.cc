@@ -4,100 +4,101 @@
 
 namespace keelson::core {
 
-bool Progress::due(Index last, Index commit) const {
+bool Progress::should_send_append(Index last, Index commit) const {
   switch (state_) {
     case State::kProbe:
-      return !waiting_;
+      return !paused_;
     case State::kReplicate:
-      return ask_ || (has_room() && (next_ <= last || told_ < std::min(commit, last)));
+      return check_delivery_ ||
+             (can_send_entries() && (next_ <= last || sent_commit_ < std::min(commit, last)));
     case State::kSnapshot:
       return false;
   }
   return false;
 }
 
-bool Progress::has_room() const {
-  return under_way_.size() < limits_.messages && bytes_ < limits_.bytes;
+bool Progress::can_send_entries() const {
+  return in_flight_.size() < limits_.messages && in_flight_bytes_ < limits_.bytes;
 }
 
-void Progress::sent(Index last, uint64_t bytes, Index commit) {
-  told_ = std::max(told_, std::min(commit, last));
-  ask_ = false;
-  quiet_ = 0;
+void Progress::sent_append(Index last, uint64_t bytes, Index commit) {
+  sent_commit_ = std::max(sent_commit_, std::min(commit, last));
+  check_delivery_ = false;
+  idle_ticks_ = 0;
   if (state_ == State::kProbe) {
-    waiting_ = true;  // next_ stays: the answer tells where to go on
+    paused_ = true;  // next_ is unchanged: the response says where to continue
     return;
   }
   if (last < next_) return;
   next_ = last.next();
-  under_way_.push_back({last, bytes});
-  bytes_ += bytes;
+  in_flight_.push_back({last, bytes});
+  in_flight_bytes_ += bytes;
 }
 
-void Progress::told(Index commit) {
-  told_ = std::max(told_, commit);
+void Progress::sent_commit(Index commit) {
+  sent_commit_ = std::max(sent_commit_, commit);
 }
 
-bool Progress::acknowledged(Index index, Index first) {
-  const bool news = index > match_;
-  if (news) match_ = index;
+bool Progress::maybe_update(Index index, Index first) {
+  const bool updated = index > match_;
+  if (updated) match_ = index;
   next_ = std::max(next_, match_.next());
-  while (!under_way_.empty() && under_way_.front().last <= index) {
-    bytes_ -= under_way_.front().bytes;
-    under_way_.pop_front();
+  while (!in_flight_.empty() && in_flight_.front().last <= index) {
+    in_flight_bytes_ -= in_flight_.front().bytes;
+    in_flight_.pop_front();
   }
-  // An answer to the probe, or from a member that has come into reach of the log again.
-  const bool equal = state_ == State::kProbe && index == match_;
-  if (equal || (state_ == State::kSnapshot && news && match_.next() >= first)) {
+  // The probe succeeded, or a follower that needed a snapshot can be served from the log again.
+  const bool probe_matched = state_ == State::kProbe && index == match_;
+  if (probe_matched || (state_ == State::kSnapshot && updated && match_.next() >= first)) {
     state_ = State::kReplicate;
-    waiting_ = false;
+    paused_ = false;
     next_ = match_.next();
-    told_ = std::min(told_, match_);
+    sent_commit_ = std::min(sent_commit_, match_);
   }
-  return news;
+  return updated;
 }
 
-bool Progress::rejected(Index refused, Index hint) {
-  if (state_ == State::kSnapshot || refused <= match_) return false;
+bool Progress::maybe_decrement(Index rejected, Index hint) {
+  if (state_ == State::kSnapshot || rejected <= match_) return false;
   if (state_ == State::kReplicate) {
-    probe_from(match_.next());
+    become_probe(match_.next());
     return true;
   }
-  if (refused.next() != next_) return false;  // of an earlier probe
-  probe_from(std::max(std::min(refused, hint.next()), match_.next()));
+  if (rejected.next() != next_) return false;  // a response to an earlier probe
+  become_probe(std::max(std::min(rejected, hint.next()), match_.next()));
   return true;
 }
 
-void Progress::heartbeat_answered() {
-  if (quiet_ == 0) return;
-  waiting_ = false;
-  // Whatever was sent and did not come would be asked for by nobody else.
-  ask_ = state_ == State::kReplicate && match_.next() < next_;
+void Progress::on_heartbeat_response() {
+  if (idle_ticks_ == 0) return;
+  paused_ = false;
+  // Nothing else would detect that the last appends were lost.
+  check_delivery_ = state_ == State::kReplicate && match_.next() < next_;
 }
 
-void Progress::unreachable() {
-  if (state_ == State::kReplicate) probe_from(match_.next());
+void Progress::report_unreachable() {
+  if (state_ == State::kReplicate) become_probe(match_.next());
 }
 
-void Progress::needs_snapshot() {
-  probe_from(match_.next());
+void Progress::become_snapshot() {
+  become_probe(match_.next());
   state_ = State::kSnapshot;
 }
 
-void Progress::snapshot_sent(Index index) {
+void Progress::report_snapshot(Index index) {
   if (state_ != State::kSnapshot) return;
-  probe_from(std::max(match_, index).next());
-  waiting_ = true;  // until the member has it in place, or can be asked again
+  become_probe(std::max(match_, index).next());
+  paused_ = true;  // until the follower installs the snapshot or can be probed again
 }
 
-void Progress::probe_from(Index next) {
+void Progress::become_probe(Index next) {
   state_ = State::kProbe;
   next_ = next;
-  quiet_ = 0;
-  waiting_ = ask_ = false;
-  told_ = std::min(told_, match_);
-  under_way_.clear();
-  bytes_ = 0;
+  idle_ticks_ = 0;
+  paused_ = check_delivery_ = false;
+  sent_commit_ = std::min(sent_commit_, match_);
+  in_flight_.clear();
+  in_flight_bytes_ = 0;
 }
 
 }  // namespace keelson::core

@@ -1,10 +1,10 @@
-// What a leader knows of one other member's log, and how much it may send there.
+// The leader's view of one follower's log, with flow control. Not thread-safe. The states are:
 //
-//   probe      it is not known where the logs are equal: one append, then wait for its answer
-//   replicate  appends follow each other without waiting, up to a limit of those unanswered
-//   snapshot   the entries that the member needs are gone: nothing, until it has a snapshot
+//   probe      The last matching index is unknown. Send one append and wait for the response.
+//   replicate  Pipeline appends, up to the in-flight limits.
+//   snapshot   The entries that the follower needs are compacted. Wait until it has a snapshot.
 //
-// Invariant: match < next; what lies at or before match is in the member's log, saved.
+// Invariant: match < next, and all entries up to match are durable on the follower.
 #pragma once
 
 #include <cstdint>
@@ -14,8 +14,8 @@
 
 namespace keelson::core {
 
-// Of the appends to one member that wait for an answer.
-struct FlowLimits {
+// Limits on the unacknowledged appends to one follower.
+struct InFlightLimits {
   uint32_t messages = 512;
   uint64_t bytes = uint64_t{64} << 20;
 };
@@ -24,60 +24,61 @@ class Progress {
  public:
   enum class State : uint8_t { kProbe, kReplicate, kSnapshot };
 
-  // Of a member about which nothing is known; `next` is a guess.
-  Progress(Index next, FlowLimits limits) : next_(next), limits_(limits) {}
+  // Starts in the probe state; `next` is a guess.
+  Progress(Index next, InFlightLimits limits) : next_(next), limits_(limits) {}
 
   State state() const { return state_; }
   Index match() const { return match_; }
-  Index next() const { return next_; }  // the first entry that is sent next
-  // Heard since the last forget(). A leader that hears no quorum steps down.
-  bool active() const { return active_; }
-  void heard() { active_ = true; }
-  void forget() { active_ = false; }
+  Index next() const { return next_; }  // the next entry to send
+  // Whether the follower has responded since the last clear_active(). Used by CheckQuorum.
+  bool recently_active() const { return recently_active_; }
+  void mark_active() { recently_active_ = true; }
+  void clear_active() { recently_active_ = false; }
 
-  // Whether an append is due: entries that the member was not sent, up to `last`, or the news that
-  // `commit` is committed, or the question whether it has what it was sent.
-  bool due(Index last, Index commit) const;
-  // Whether that append may have entries.
-  bool has_room() const;
-  // An append with the entries from next() to `last` (next() - 1: none) and `commit` is on its way.
-  void sent(Index last, uint64_t bytes, Index commit);
-  // So is a heartbeat.
-  void told(Index commit);
+  // Whether an append is due: to send new entries up to `last`, to announce `commit`, or to check
+  // that earlier appends arrived.
+  bool should_send_append(Index last, Index commit) const;
+  // Whether the in-flight limits allow that append to carry entries.
+  bool can_send_entries() const;
+  // Records an append of `commit` and the entries from next() to `last` (none if next() - 1).
+  void sent_append(Index last, uint64_t bytes, Index commit);
+  // Records the commit index of a heartbeat.
+  void sent_commit(Index commit);
 
-  // The member has everything up to `index`. `first`: of the entries that the leader still has.
-  // False: that is old news.
-  bool acknowledged(Index index, Index first);
-  // The member refused an append behind `refused` and may be equal up to `hint`. False: old news.
-  bool rejected(Index refused, Index hint);
-  // To be called at each tick. Who answers a heartbeat, but nothing that was sent before the last
-  // tick, is asked: it may be lost. Reads have heartbeats of their own, so a tick has to be
-  // between.
-  void tick() { ++quiet_; }
-  void heartbeat_answered();
-  // The connection failed, and what was under way with it.
-  void unreachable();
-  void needs_snapshot();
-  // It has the snapshot at `index`, or (0) that failed.
-  void snapshot_sent(Index index);
+  // The follower acknowledged all entries up to `index`. `first` is the first index still in the
+  // leader's log. Returns false if match() did not advance.
+  bool maybe_update(Index index, Index first);
+  // The follower rejected the append after index `rejected`, and its log may match up to `hint`.
+  // Returns false if the rejection is stale.
+  bool maybe_decrement(Index rejected, Index hint);
+  // Call on every tick. If a follower responds to a heartbeat but not to appends sent before the
+  // last tick, they may be lost, so it gets another append. Waiting for a tick is necessary because
+  // reads trigger extra heartbeats.
+  void tick() { ++idle_ticks_; }
+  void on_heartbeat_response();
+  // The connection failed, so appends in flight may be lost.
+  void report_unreachable();
+  void become_snapshot();
+  // The follower received the snapshot at `index`; 0 means that sending failed.
+  void report_snapshot(Index index);
 
  private:
-  struct Sent {
+  struct InFlight {
     Index last;
     uint64_t bytes;
   };
-  void probe_from(Index next);
+  void become_probe(Index next);
 
   State state_ = State::kProbe;
   Index match_, next_;
-  Index told_;  // the highest commit index that was sent
-  bool active_ = false;
-  uint32_t quiet_ = 0;          // ticks since the last append
-  bool waiting_ = false;        // probe: for an answer to the append, or to a heartbeat
-  bool ask_ = false;            // replicate: whether what was sent has come
-  std::deque<Sent> under_way_;  // ascending
-  uint64_t bytes_ = 0;          // of under_way_
-  FlowLimits limits_;
+  Index sent_commit_;  // the highest commit index sent
+  bool recently_active_ = false;
+  uint32_t idle_ticks_ = 0;         // since the last append
+  bool paused_ = false;             // probe: waiting for an append or heartbeat response
+  bool check_delivery_ = false;     // replicate: check that the appends in flight arrived
+  std::deque<InFlight> in_flight_;  // ascending
+  uint64_t in_flight_bytes_ = 0;
+  InFlightLimits limits_;
 };
 
 }  // namespace keelson::core

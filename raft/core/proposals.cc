@@ -1,4 +1,4 @@
-// Entries and reads that are asked for, here or by another member.
+// Proposals and ReadIndex requests, local or forwarded by a follower.
 
 #include <memory>
 #include <utility>
@@ -9,8 +9,8 @@
 namespace keelson::core {
 
 namespace {
-// An entry that carries the number of a read, as etcd's members send it.
-Entry entry_of(uint64_t id) {
+// Wraps the ID of a ReadIndex request in an entry, as etcd does.
+Entry read_index_entry(uint64_t id) {
   auto bytes = std::make_shared<std::string>(8, '\0');
   base::store_be64(bytes->data(), id);
   Entry out;
@@ -20,7 +20,7 @@ Entry entry_of(uint64_t id) {
 }
 }  // namespace
 
-Index Raft::append_own(std::vector<Entry> entries) {
+Index Raft::append_as_leader(std::vector<Entry> entries) {
   const Index first = log_.last().index.next();
   for (Entry& entry : entries) {
     entry.term = term_;
@@ -30,93 +30,96 @@ Index Raft::append_own(std::vector<Entry> entries) {
   return first;
 }
 
-Proposed Raft::propose(std::vector<Entry> entries) {
-  using How = Proposed::How;
+ProposeResult Raft::propose(std::vector<Entry> entries) {
+  using Outcome = ProposeResult::Outcome;
   Leader* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) {
-    if (leader_ == MemberId()) return {How::kRefused, {}};
+    if (leader_ == MemberId()) return {Outcome::kDropped, {}};
     Message forward;
     forward.type = MessageType::kPropose;
     forward.to = leader_;
     forward.entries = std::move(entries);
     send(std::move(forward));
-    return {How::kForwarded, {}};
+    return {Outcome::kForwarded, {}};
   }
-  if (leader->transferee != MemberId() || !members_.has(config_.self)) return {How::kRefused, {}};
+  if (leader->transferee != MemberId() || !members_.contains(config_.self))
+    return {Outcome::kDropped, {}};
   Index index = log_.last().index;
   for (Entry& entry : entries) {
     index = index.next();
     if (entry.type == EntryType::kNormal) [[likely]]
       continue;
-    // Thesis 4.1: two changes at once could make two quorums that share nobody. Joint
-    // configurations (kConfChangeV2) would end every etcd member.
-    const bool free = leader->last_change <= applied_ || planted(Mistake::kChangesOverlap);
-    if (free && entry.type == EntryType::kConfChange) {
-      leader->last_change = index;
+    // Thesis 4.1: two concurrent changes could create disjoint quorums. A joint configuration
+    // (kConfChangeV2) would crash every etcd member.
+    const bool none_pending =
+        leader->pending_conf_index <= applied_ || planted(Mistake::kChangesOverlap);
+    if (none_pending && entry.type == EntryType::kConfChange) {
+      leader->pending_conf_index = index;
     } else {
       entry = Entry();
     }
   }
-  return {How::kAppended, append_own(std::move(entries))};
+  return {Outcome::kAppended, append_as_leader(std::move(entries))};
 }
 
-void Raft::on_propose(Message& message) {
-  // Whoever asked hears nothing of a refusal, as from an etcd leader, and gives up in time.
+void Raft::handle_proposal(Message& message) {
+  // As in etcd, the sender is not told if the proposal is dropped; its request times out.
   propose(std::move(message.entries));
 }
 
-bool Raft::read(uint64_t id) {
+bool Raft::read_index(uint64_t id) {
   if (leader_ == MemberId()) return false;
   if (Leader* leader = std::get_if<Leader>(&role_)) {
-    begin_read(*leader, {config_.self, entry_of(id)});
+    begin_read(*leader, {config_.self, read_index_entry(id)});
     return true;
   }
-  Message ask;
-  ask.type = MessageType::kRead;
-  ask.to = leader_;
-  ask.entries.push_back(entry_of(id));
-  send(std::move(ask));
+  Message request;
+  request.type = MessageType::kRead;
+  request.to = leader_;
+  request.entries.push_back(read_index_entry(id));
+  send(std::move(request));
   return true;
 }
 
-void Raft::on_read(Message& message) {
+void Raft::handle_read_index(Message& message) {
   if (Leader* leader = std::get_if<Leader>(&role_)) {
     begin_read(*leader, {message.from, std::move(message.entries.front())});
   }
 }
 
-// Thesis 6.4: an index that is surely current needs a committed entry of this term, and the word of
-// a quorum that nobody else led when the read came.
-void Raft::begin_read(Leader& leader, Read read) {
-  if (commit_ < leader.first && !planted(Mistake::kReadBeforeOwnEntry)) {
-    leader.early_reads.push_back(std::move(read));
+// Thesis 6.4: the commit index is a valid read index only after an entry of this term has committed
+// and a quorum has confirmed that this member was still leader when the read arrived.
+void Raft::begin_read(Leader& leader, ReadIndexRequest read) {
+  if (commit_ < leader.term_start && !planted(Mistake::kReadBeforeOwnEntry)) {
+    leader.deferred_reads.push_back(std::move(read));
   } else if (members_.sole_voter(config_.self) || planted(Mistake::kReadUnconfirmed)) {
-    answer({std::move(read), commit_});
+    respond_to_read({std::move(read), commit_});
   } else {
     leader.reads.add(std::move(read), commit_);
   }
 }
 
-void Raft::answer_reads(Leader& leader) {
-  for (ConfirmedRead& read : leader.reads.take(members_, config_.self)) answer(std::move(read));
+void Raft::release_confirmed_reads(Leader& leader) {
+  for (ConfirmedRead& read : leader.reads.take_confirmed(members_, config_.self))
+    respond_to_read(std::move(read));
 }
 
-void Raft::answer(ConfirmedRead read) {
+void Raft::respond_to_read(ConfirmedRead read) {
   if (read.read.from == config_.self) {
-    next_.reads.push_back({base::load_be64(read.read.request.data.data()), read.index});
+    output_.reads.push_back({base::load_be64(read.read.request.data.data()), read.index});
     return;
   }
-  Message answer;
-  answer.type = MessageType::kReadReply;
-  answer.to = read.read.from;
-  answer.index = read.index;
-  answer.entries.push_back(std::move(read.read.request));
-  send(std::move(answer));
+  Message response;
+  response.type = MessageType::kReadReply;
+  response.to = read.read.from;
+  response.index = read.index;
+  response.entries.push_back(std::move(read.read.request));
+  send(std::move(response));
 }
 
-void Raft::on_read_reply(const Message& message) {
+void Raft::handle_read_index_response(const Message& message) {
   const std::string_view id = message.entries.front().data;
-  if (id.size() == 8) next_.reads.push_back({base::load_be64(id.data()), message.index});
+  if (id.size() == 8) output_.reads.push_back({base::load_be64(id.data()), message.index});
 }
 
 }  // namespace keelson::core

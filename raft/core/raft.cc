@@ -9,8 +9,8 @@
 namespace keelson::core {
 
 namespace {
-// No cluster's terms and indices get there, and the next one can be counted to.
-constexpr uint64_t kMost = uint64_t{1} << 62;
+// Higher than any real term or index, and low enough that incrementing cannot overflow.
+constexpr uint64_t kMaxTermOrIndex = uint64_t{1} << 62;
 
 bool consecutive(const Message& message) {
   Position last{message.index, message.log_term};
@@ -22,14 +22,14 @@ bool consecutive(const Message& message) {
 }
 
 bool well_formed(const Message& message) {
-  if (message.from == MemberId() || message.term.value() > kMost) return false;
+  if (message.from == MemberId() || message.term.value() > kMaxTermOrIndex) return false;
   switch (message.type) {
     case MessageType::kAppend:
       return consecutive(message);
     case MessageType::kSnapshot:
       return message.snapshot && message.snapshot->index > Index() &&
-             message.snapshot->index.value() <= kMost && message.snapshot->term <= message.term &&
-             !message.snapshot->members.voters.empty();
+             message.snapshot->index.value() <= kMaxTermOrIndex &&
+             message.snapshot->term <= message.term && !message.snapshot->members.voters.empty();
     case MessageType::kRead:
     case MessageType::kReadReply:
       return message.entries.size() == 1;
@@ -38,7 +38,7 @@ bool well_formed(const Message& message) {
   }
 }
 
-bool answers(MessageType type) {
+bool is_response(MessageType type) {
   return type == MessageType::kAppendReply || type == MessageType::kVoteReply ||
          type == MessageType::kHeartbeatReply || type == MessageType::kReadReply ||
          type == MessageType::kPreVoteReply;
@@ -54,103 +54,104 @@ Raft::Raft(const Config& config, Restored restored, base::Random& random)
       log_(restored.before),
       members_(std::move(restored.members)),
       applied_(restored.applied),
-      given_state_(restored.state) {
+      prev_hard_state_(restored.state) {
   KEELSON_CHECK(config_.election_ticks > 1, "an election timeout needs more than one tick");
   for (Entry& entry : restored.entries) append(std::move(entry));
-  // Invariant I5: a change of the members is behind another one only if that is committed, though
-  // the state that said so may be lost. Who did not know it could win by a quorum of the past.
-  if (changes_.size() > 1) commit_ = std::max(commit_, changes_[changes_.size() - 2]);
-  std::erase_if(changes_, [&](Index change) { return change <= applied_; });
-  // The entries of a new term may have come to the disk without its state.
+  // Invariant I5: a configuration change proves that the previous one committed, even if the
+  // HardState that said so was lost. Otherwise this member could be elected by an obsolete quorum.
+  if (conf_changes_.size() > 1)
+    commit_ = std::max(commit_, conf_changes_[conf_changes_.size() - 2]);
+  std::erase_if(conf_changes_, [&](Index change) { return change <= applied_; });
+  // Entries of a new term may have reached the disk without their HardState.
   if (log_.last().term > term_) enter_term(log_.last().term);
-  saved_ = given_ = log_.last().index;
+  saved_ = saving_ = log_.last().index;
   saved_commit_ = commit_;
-  handed_out_ = applied_;
+  applying_ = applied_;
   KEELSON_CHECK(restored.before.index <= applied_ && applied_ <= commit_ && commit_ <= saved_,
                 "the restored log does not fit the restored state");
-  follow(term_, MemberId());
+  become_follower(term_, MemberId());
 }
 
 Role Raft::role() const {
   if (std::holds_alternative<Leader>(role_)) return Role::kLeader;
   const Candidate* candidate = std::get_if<Candidate>(&role_);
   if (candidate == nullptr) return Role::kFollower;
-  return candidate->pre ? Role::kPreCandidate : Role::kCandidate;
+  return candidate->pre_vote ? Role::kPreCandidate : Role::kCandidate;
 }
 
 void Raft::tick() {
-  ++elapsed_;
-  if (Leader* leader = std::get_if<Leader>(&role_)) return leader_tick(*leader);
-  if (elapsed_ >= timeout_) campaign();
+  ++election_elapsed_;
+  if (Leader* leader = std::get_if<Leader>(&role_)) return tick_leader(*leader);
+  if (election_elapsed_ >= randomized_election_timeout_) campaign();
 }
 
 void Raft::step(Message message) {
   if (message.to != config_.self || message.from == config_.self || !well_formed(message)) return;
-  // Who was removed may be in a later term than the cluster, and must not draw it there.
-  if (answers(message.type) && !members_.has(message.from)) return;
-  if (message.type == MessageType::kPropose) return on_propose(message);
-  if (message.type == MessageType::kRead) return on_read(message);
-  if (message.term < term_) return older_term(message);
-  if (message.term > term_ && !newer_term(message)) return;
+  // A removed member may have a higher term, which must not disrupt the cluster.
+  if (is_response(message.type) && !members_.contains(message.from)) return;
+  if (message.type == MessageType::kPropose) return handle_proposal(message);
+  if (message.type == MessageType::kRead) return handle_read_index(message);
+  if (message.term < term_) return handle_lower_term(message);
+  if (message.term > term_ && !handle_higher_term(message)) return;
   dispatch(message);
 }
 
-// Thesis 3.3: whoever hears of a newer term goes there. False: the message is not to be looked at.
-bool Raft::newer_term(const Message& message) {
+// Thesis 3.3: a member that sees a higher term adopts it. Returns false to ignore the message.
+bool Raft::handle_higher_term(const Message& message) {
   const bool pre_vote = message.type == MessageType::kPreVote;
   if (pre_vote || message.type == MessageType::kVote) {
-    // Thesis 4.2.3: a member that hears its leader lets nobody else disturb it.
-    const bool led = leader_ != MemberId() && elapsed_ < config_.election_ticks;
-    if (led && message.context != kTransferContext) return false;
+    // Thesis 4.2.3: ignore vote requests while the current leader is active.
+    const bool in_lease = leader_ != MemberId() && election_elapsed_ < config_.election_ticks;
+    if (in_lease && message.context != kTransferContext) return false;
   }
-  // Thesis 9.6: asking whether an election would be won begins no term, nor does a yes.
+  // Thesis 9.6: neither requesting nor being granted a pre-vote changes the term.
   if (pre_vote || (message.type == MessageType::kPreVoteReply && !message.reject)) return true;
-  follow(message.term, MemberId());
+  become_follower(message.term, MemberId());
   return true;
 }
 
-// A leader of an earlier term has to hear of this one, or it would hold on; and one that asks for
-// votes in a term that is over may not hear of it otherwise.
-void Raft::older_term(const Message& message) {
-  Message answer;
-  answer.to = message.from;
+// A stale leader must learn the current term in order to step down. A stale pre-candidate may have
+// no other way to learn it.
+void Raft::handle_lower_term(const Message& message) {
+  Message response;
+  response.to = message.from;
   if (message.type == MessageType::kAppend || message.type == MessageType::kHeartbeat) {
-    answer.type = MessageType::kAppendReply;
+    response.type = MessageType::kAppendReply;
   } else if (message.type == MessageType::kPreVote) {
-    answer.type = MessageType::kPreVoteReply;
-    answer.reject = true;
+    response.type = MessageType::kPreVoteReply;
+    response.reject = true;
   } else {
     return;
   }
-  reply(std::move(answer));
+  send_after_save(std::move(response));
 }
 
-// The message is of this term, but for what asks for the next one.
+// The message is of the current term, except for pre-vote messages, which may be of a later one.
 void Raft::dispatch(Message& message) {
   switch (message.type) {
     case MessageType::kVote:
     case MessageType::kPreVote:
-      return on_vote(message);
+      return handle_vote_request(message);
     case MessageType::kVoteReply:
     case MessageType::kPreVoteReply:
-      return on_vote_reply(message);
+      return handle_vote_response(message);
     case MessageType::kAppend:
-      if (hear_leader(message.from)) on_append(message);
+      if (accept_leader(message.from)) handle_append(message);
       return;
     case MessageType::kHeartbeat:
-      if (hear_leader(message.from)) on_heartbeat(message);
+      if (accept_leader(message.from)) handle_heartbeat(message);
       return;
     case MessageType::kSnapshot:
-      if (hear_leader(message.from)) on_snapshot(message);
+      if (accept_leader(message.from)) handle_snapshot(message);
       return;
     case MessageType::kAppendReply:
-      return on_append_reply(message);
+      return handle_append_response(message);
     case MessageType::kHeartbeatReply:
-      return on_heartbeat_reply(message);
+      return handle_heartbeat_response(message);
     case MessageType::kReadReply:
-      return on_read_reply(message);
+      return handle_read_index_response(message);
     case MessageType::kTimeoutNow:
-      return on_timeout_now(message);
+      return handle_timeout_now(message);
     case MessageType::kNone:
     case MessageType::kPropose:
     case MessageType::kRead:
@@ -160,87 +161,91 @@ void Raft::dispatch(Message& message) {
 
 void Raft::send(Message message) {
   message.from = config_.self;
-  const bool asks = message.type == MessageType::kPropose || message.type == MessageType::kRead;
-  if (!asks && message.term == Term()) message.term = term_;
-  next_.messages.push_back(std::move(message));
+  const bool forwarded =
+      message.type == MessageType::kPropose || message.type == MessageType::kRead;
+  if (!forwarded && message.term == Term()) message.term = term_;
+  output_.messages.push_back(std::move(message));
 }
 
-void Raft::reply(Message message) {
+void Raft::send_after_save(Message message) {
   message.from = config_.self;
   if (message.term == Term()) message.term = term_;
-  next_.replies.push_back(std::move(message));
+  output_.messages_after_save.push_back(std::move(message));
 }
 
-void Raft::fail(std::string fault) {
-  if (next_.fault.empty()) next_.fault = std::move(fault);
+void Raft::fail(std::string fatal_error) {
+  if (output_.fatal_error.empty()) output_.fatal_error = std::move(fatal_error);
 }
 
-void Raft::saved(const SaveMark& mark) {
-  // After a cut the disk has in its place what a later mark stands for.
-  if (mark.cuts == cuts_) saved_ = std::max(saved_, mark.last.index);
+void Raft::report_saved(const SaveMark& mark) {
+  // After a truncation, an older mark describes entries that a later save will replace.
+  if (mark.truncations == truncations_) saved_ = std::max(saved_, mark.last.index);
   saved_commit_ = std::max(saved_commit_, mark.commit);
   if (role() == Role::kCandidate && mark.term == term_ && mark.vote == config_.self) {
-    count_vote(config_.self, true);
+    record_vote(config_.self, true);
   }
-  if (Leader* leader = std::get_if<Leader>(&role_)) count_commit(*leader);
+  if (Leader* leader = std::get_if<Leader>(&role_)) maybe_commit(*leader);
 }
 
-void Raft::applied(Index index) {
+void Raft::report_applied(Index index) {
   KEELSON_CHECK(index <= commit_, "an entry was applied that is not committed");
   applied_ = std::max(applied_, index);
-  if (!changes_.empty()) {
-    std::erase_if(changes_, [&](Index change) { return change <= applied_; });
+  if (!conf_changes_.empty()) {
+    std::erase_if(conf_changes_, [&](Index change) { return change <= applied_; });
   }
-  if (early_snapshot_ && applied_ >= handed_out_) {
-    step(*std::exchange(early_snapshot_, std::nullopt));
+  if (deferred_snapshot_ && applied_ >= applying_) {
+    step(*std::exchange(deferred_snapshot_, std::nullopt));
   }
 }
 
-void Raft::compact(Index index) {
+void Raft::compact_log(Index index) {
   KEELSON_CHECK(index <= applied_, "an entry was given up that is not applied");
   if (index > log_.before().index) log_.compact(index);
 }
 
 void Raft::append(Entry&& entry) {
-  if (entry.type != EntryType::kNormal) changes_.push_back(entry.index);
+  if (entry.type != EntryType::kNormal) conf_changes_.push_back(entry.index);
   log_.append(std::move(entry));
 }
 
-// What is committed and on this disk; but a change of the members only where the disk also knows
-// that it is committed. Or the last member of a cluster could wait after a crash for one that is
-// gone.
-Index Raft::ready_to_apply() const {
+// Entries can be applied once they are committed and saved locally. A configuration change also
+// needs a durable commit index (I17); otherwise, after a crash, the last member of a cluster could
+// wait for one that was removed.
+Index Raft::max_appliable_index() const {
   const Index ready = std::min(commit_, saved_);
-  const auto unsure = std::ranges::upper_bound(changes_, saved_commit_);
-  return unsure == changes_.end() ? ready : std::min(ready, Index(unsure->value() - 1));
+  const auto unsynced_change = std::ranges::upper_bound(conf_changes_, saved_commit_);
+  return unsynced_change == conf_changes_.end()
+             ? ready
+             : std::min(ready, Index(unsynced_change->value() - 1));
 }
 
 Output Raft::output() {
   if (Leader* leader = std::get_if<Leader>(&role_)) {
-    if (leader->reads.fresh()) send_heartbeats(*leader);
-    replicate(*leader);
+    if (leader->reads.has_unsent()) broadcast_heartbeat(*leader);
+    broadcast_append(*leader);
   }
   Output out;
-  std::swap(out, next_);
+  std::swap(out, output_);
   const Position last = log_.last();
-  if (given_ < last.index) log_.copy(given_.next(), UINT64_MAX, out.entries);
-  given_ = last.index;
+  if (saving_ < last.index) log_.copy(saving_.next(), UINT64_MAX, out.entries);
+  saving_ = last.index;
   HardState state{term_, vote_, commit_};
-  // A quorum of one commits what it saves: the state beside the entries says so already.
+  // A sole voter commits entries by saving them, so the same write can record their commit.
   if (role() == Role::kLeader && members_.sole_voter(config_.self)) state.commit = last.index;
   if (planted(Mistake::kVoteForgotten)) state.vote = MemberId();
-  out.sync = !out.entries.empty() || out.install || state.term != given_state_.term ||
-             state.vote != given_state_.vote;
-  if (state != given_state_) out.state = given_state_ = state;
-  const auto unsure = std::ranges::upper_bound(changes_, saved_commit_);
-  out.sync |= out.state && unsure != changes_.end() && *unsure <= state.commit;
-  out.mark = {last, term_, vote_, out.sync ? state.commit : Index(), cuts_};
-  out.committed_from = handed_out_.next();
-  handed_out_ = std::max(handed_out_, ready_to_apply());
-  out.committed_to = handed_out_;
+  out.sync = !out.entries.empty() || out.snapshot || state.term != prev_hard_state_.term ||
+             state.vote != prev_hard_state_.vote;
+  if (state != prev_hard_state_) out.state = prev_hard_state_ = state;
+  const auto unsynced_change = std::ranges::upper_bound(conf_changes_, saved_commit_);
+  out.sync |=
+      out.state && unsynced_change != conf_changes_.end() && *unsynced_change <= state.commit;
+  out.mark = {last, term_, vote_, out.sync ? state.commit : Index(), truncations_};
+  out.committed_from = applying_.next();
+  applying_ = std::max(applying_, max_appliable_index());
+  out.committed_to = applying_;
   if (config_.mistake == Mistake::kNone) [[likely]] {
-    const char* broken = broken_invariant(*this);
-    KEELSON_CHECK(broken == nullptr, broken);
+    const char* violation = violated_invariant(*this);
+    KEELSON_CHECK(violation == nullptr, violation);
   }
   return out;
 }

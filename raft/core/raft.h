@@ -1,18 +1,17 @@
-// Raft as a function: messages, ticks and proposals go in, and output() says what is to be done.
-// There is no disk, network, clock or thread in here; the same inputs give the same outputs.
+// Raft as a deterministic state machine: messages, ticks and proposals go in, and output() returns
+// the work to do. It uses no disk, network, clock or thread.
 //
-// The rules are those of Ongaro's thesis ("CRaft: Bridging Theory and Practice", 2014), with
-// PreVote (9.6) and CheckQuorum (6.2), and where that leaves a choice, those that a member of an
-// etcd 3.7 cluster depends on. One file has one part of the protocol:
+// It follows Ongaro's thesis ("Consensus: Bridging Theory and Practice", 2014), with PreVote (9.6)
+// and CheckQuorum (6.2). Where the thesis leaves a choice, it does what etcd 3.7 members expect.
 //
-//   raft.cc         terms, and who takes which message
-//   election.cc     timeouts, votes, and leaders that step down
-//   replication.cc  appends, their answers, heartbeats, what is committed
-//   proposals.cc    entries and reads that are asked for, here or by another member
-//   snapshots.cc    members that are too far behind for the log
-//   membership.cc   changes of the members, and leadership that is handed over
+//   raft.cc         terms, message dispatch, output
+//   election.cc     timeouts, votes, CheckQuorum
+//   replication.cc  appends, heartbeats, the commit index
+//   proposals.cc    proposals and ReadIndex requests
+//   snapshots.cc    snapshots for followers that need compacted entries
+//   membership.cc   configuration changes and leadership transfer
 //
-// Not thread-safe. What other members say is checked, and nothing that they say breaks a rule here.
+// Not thread-safe. Messages from peers are validated and cannot violate a local invariant.
 #pragma once
 
 #include <cstdint>
@@ -36,83 +35,80 @@ namespace keelson::core {
 
 struct Config {
   MemberId self;
-  // A leader says that it is there at every tick; who hears none for this many to twice as many
-  // ticks stands for election. All members must have the same. REQUIRES: > 1.
+  // The leader sends a heartbeat on every tick. A follower campaigns after one to two times this
+  // many ticks without one. Must be the same on all members. REQUIRES: > 1.
   uint32_t election_ticks = 10;
   bool pre_vote = true;
-  uint64_t append_bytes = uint64_t{1} << 20;  // data in one append; one entry may have more
-  FlowLimits flow;
+  uint64_t append_bytes = uint64_t{1} << 20;  // data per append; a single entry may exceed it
+  InFlightLimits flow;
   Mistake mistake = Mistake::kNone;
 };
 
-// What a member has after a start: from its disk, or for a new cluster the same on all members.
+// The state at startup: read from disk or, in a new cluster, identical on all members.
 struct Restored {
   HardState state;
   Members members;             // as of `applied`
-  Position before;             // `entries` begin behind it
-  std::vector<Entry> entries;  // saved. REQUIRES: consecutive; last >= state.commit
+  Position before;             // the position that precedes `entries`
+  std::vector<Entry> entries;  // durable. REQUIRES: consecutive; last >= state.commit
   Index applied;               // REQUIRES: before <= applied <= state.commit
 };
 
 enum class Role : uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };
 
-// What became of a proposal.
-struct Proposed {
-  enum class How : uint8_t {
-    kAppended,   // at `first` and what follows; committed, or another entry is in its place then
-    kForwarded,  // to the leader, or lost on the way there
-    kRefused,    // there is no leader, or it hands over: surely in no log
-  } how = How::kRefused;
+struct ProposeResult {
+  enum class Outcome : uint8_t {
+    kAppended,   // starting at `first`; will be committed or overwritten
+    kForwarded,  // to the leader; may be lost on the way
+    kDropped,    // no leader, or leadership is being transferred; certainly in no log
+  } outcome = Outcome::kDropped;
   Index first;
 };
 
 class Raft {
  public:
-  // `random` outlives this; election timeouts come from it.
+  // `random` randomizes the election timeouts and must outlive this object.
   Raft(const Config& config, Restored restored, base::Random& random);
 
-  // --- inputs ---
+  // --- Inputs ---
 
   void tick();
   void step(Message message);
-  // Stands for election at once: a sole voter at its start need not wait.
+  // Starts an election now, so that a sole voter need not wait for a timeout at startup.
   void campaign();
-  // Of `entries` only type and data are looked at. A change of members takes the place of nothing
-  // but an empty entry if another one is under way.
-  Proposed propose(std::vector<Entry> entries);
-  // False: there is no leader to ask. Else the id comes back in Output::reads, or, where a message
-  // is lost or leadership changes, never. REQUIRES: an id that this member never used before.
-  bool read(uint64_t id);
-  // The leader hands over as soon as `to` has its whole log, and takes no proposals meanwhile. It
-  // gives up after an election timeout. False: not the leader, or `to` is no other voter.
-  bool transfer(MemberId to);
+  // Uses only the type and data of `entries`. A configuration change is replaced by an empty entry
+  // if another one is pending.
+  ProposeResult propose(std::vector<Entry> entries);
+  // Returns false if no leader is known. Otherwise `id` appears in Output::reads, unless a message
+  // is lost or the leader changes. REQUIRES: this member has never used `id` before.
+  bool read_index(uint64_t id);
+  // Transfers leadership once `to` has caught up, dropping proposals meanwhile. Aborts after an
+  // election timeout. Returns false unless this member is the leader and `to` is another voter.
+  bool transfer_leadership(MemberId to);
   // Becomes a follower that knows no leader. A leader first asks its successor to campaign.
-  void resign();
+  void step_down();
 
-  // --- what the driver has done ---
+  // --- Reports from the driver ---
 
-  void saved(const SaveMark& mark);
-  // Committed entries up to here are applied; each change of the members was told before, by the
-  // next function.
-  void applied(Index index);
-  // An entry of type kConfChange was applied: to the members as it says, or (null) refused.
-  void change_members(const ConfChange* change);
-  // Messages to this member may be lost.
-  void unreachable(MemberId member);
-  // The snapshot for which a kSnapshot message had asked is at the member, which has the entry
-  // `index` with it; or (0) it could not be sent.
-  void snapshot_sent(MemberId member, Index index);
-  // The entries up to `index` are no longer needed here; who lags behind them gets a snapshot.
-  // REQUIRES: applied.
-  void compact(Index index);
+  void report_saved(const SaveMark& mark);
+  // Entries up to `index` are applied. Call apply_conf_change() first for each change among them.
+  void report_applied(Index index);
+  // A kConfChange entry was applied. `change` is null if the state machine rejected it.
+  void apply_conf_change(const ConfChange* change);
+  // Messages to `member` may have been lost.
+  void report_unreachable(MemberId member);
+  // The result of a kSnapshot message: `member` received a snapshot at `index`, or 0 on failure.
+  void report_snapshot(MemberId member, Index index);
+  // Discards entries up to `index`; followers that need them get a snapshot instead.
+  // REQUIRES: `index` is applied.
+  void compact_log(Index index);
 
   Output output();
 
-  // --- how things stand ---
+  // --- Status ---
 
   Term term() const { return term_; }
   MemberId vote() const { return vote_; }
-  MemberId leader() const { return leader_; }  // 0: none is known
+  MemberId leader() const { return leader_; }  // 0 if unknown
   Role role() const;
   Index commit() const { return commit_; }
   Index applied_index() const { return applied_; }
@@ -120,80 +116,80 @@ class Raft {
   const Log& log() const { return log_; }
   const Members& members() const { return members_; }
   const Config& config() const { return config_; }
-  // Of another member; null if this one does not lead.
+  // Returns null unless this member is the leader and `member` is one of its peers.
   const Progress* progress(MemberId member) const;
   bool transferring() const;
 
  private:
   struct Follower {};
   struct Candidate {
-    bool pre = false;  // asks whether an election would be won; its term is the old one
+    bool pre_vote = false;  // in the PreVote phase, before the term is incremented
     std::map<MemberId, bool> votes;
   };
   struct Leader {
     std::map<MemberId, Progress> peers;
-    Index first;        // the entry that began this leadership
-    Index last_change;  // no change of the members before everything up to here is applied
-    Index given;        // what the disk had been given when the quorum was checked last
+    Index term_start;            // the first entry of this term
+    Index pending_conf_index;    // no configuration change until this index is applied
+    Index saving_at_last_check;  // saving_ at the last quorum check
     PendingReads reads;
-    std::vector<Read> early_reads;  // came before `first` was committed
-    MemberId transferee;            // 0: none
+    std::vector<ReadIndexRequest> deferred_reads;  // arrived before `term_start` was committed
+    MemberId transferee;                           // 0 if none
   };
-  enum class Campaign : uint8_t { kPre, kReal, kTransfer };
+  enum class CampaignType : uint8_t { kPreElection, kElection, kTransfer };
 
   // --- raft.cc ---
   void append(Entry&& entry);
-  Index ready_to_apply() const;
-  bool newer_term(const Message& message);
-  void older_term(const Message& message);
+  Index max_appliable_index() const;
+  bool handle_higher_term(const Message& message);
+  void handle_lower_term(const Message& message);
   void dispatch(Message& message);
-  void send(Message message);   // at once
-  void reply(Message message);  // once everything up to now is saved
-  void fail(std::string fault);
+  void send(Message message);
+  void send_after_save(Message message);
+  void fail(std::string fatal_error);
   bool planted(Mistake mistake) const { return config_.mistake == mistake; }
 
   // --- election.cc ---
-  void follow(Term term, MemberId leader);
+  void become_follower(Term term, MemberId leader);
   void enter_term(Term term);
-  void wait_anew();
-  bool hear_leader(MemberId from);
-  bool may_campaign() const;
-  void stand(Campaign how);
-  void count_vote(MemberId from, bool granted);
-  void lead();
-  void on_vote(const Message& message);
-  void on_vote_reply(const Message& message);
-  void leader_tick(Leader& leader);
+  void reset_randomized_election_timeout();
+  bool accept_leader(MemberId from);
+  bool can_campaign() const;
+  void become_candidate(CampaignType type);
+  void record_vote(MemberId from, bool granted);
+  void become_leader();
+  void handle_vote_request(const Message& message);
+  void handle_vote_response(const Message& message);
+  void tick_leader(Leader& leader);
 
   // --- replication.cc ---
-  void send_heartbeats(Leader& leader);
-  void replicate(Leader& leader);
-  bool send_append(MemberId to, Progress& peer);
-  void count_commit(Leader& leader);
+  void broadcast_heartbeat(Leader& leader);
+  void broadcast_append(Leader& leader);
+  bool maybe_send_append(MemberId to, Progress& peer);
+  void maybe_commit(Leader& leader);
   void commit_to(Index index);
-  void on_append(Message& message);
-  void take_entries(Message& message);
-  void cut(Index last);
-  void reply_to_append(Message answer);
-  void on_append_reply(const Message& message);
-  void on_heartbeat(const Message& message);
-  void on_heartbeat_reply(const Message& message);
+  void handle_append(Message& message);
+  void append_from_leader(Message& message);
+  void truncate_after(Index last);
+  void send_append_response(Message response);
+  void handle_append_response(const Message& message);
+  void handle_heartbeat(const Message& message);
+  void handle_heartbeat_response(const Message& message);
 
   // --- proposals.cc ---
-  Index append_own(std::vector<Entry> entries);
-  void on_propose(Message& message);
-  void on_read(Message& message);
-  void on_read_reply(const Message& message);
-  void begin_read(Leader& leader, Read read);
-  void answer_reads(Leader& leader);
-  void answer(ConfirmedRead read);
+  Index append_as_leader(std::vector<Entry> entries);
+  void handle_proposal(Message& message);
+  void handle_read_index(Message& message);
+  void handle_read_index_response(const Message& message);
+  void begin_read(Leader& leader, ReadIndexRequest read);
+  void release_confirmed_reads(Leader& leader);
+  void respond_to_read(ConfirmedRead read);
 
   // --- snapshots.cc ---
-  void on_snapshot(Message& message);
+  void handle_snapshot(Message& message);
 
   // --- membership.cc ---
-  void on_timeout_now(const Message& message);
-  void continue_transfer(Leader& leader);
+  void handle_timeout_now(const Message& message);
+  void maybe_send_timeout_now(Leader& leader);
 
   const Config config_;
   base::Random& random_;
@@ -204,26 +200,27 @@ class Raft {
   Log log_;
   Members members_;
   Index applied_;
-  Index saved_;                 // the log is on disk up to here
-  Index saved_commit_;          // and so is that this is committed
-  std::vector<Index> changes_;  // of the members, in the log and not applied
-  uint64_t cuts_ = 0;           // how often something was taken out of the log's end
-  // Came while entries that it would take away were still being applied.
-  std::optional<Message> early_snapshot_;
+  Index saved_;                      // the last durable entry
+  Index saved_commit_;               // the durable commit index
+  std::vector<Index> conf_changes_;  // in the log but not yet applied
+  uint64_t truncations_ = 0;         // how often the log was truncated
+  // A snapshot that arrived while entries that it would discard were still being applied.
+  std::optional<Message> deferred_snapshot_;
 
   std::variant<Follower, Candidate, Leader> role_;
   MemberId leader_;
-  uint32_t elapsed_ = 0;  // ticks since the leader was heard, or the quorum was checked
-  uint32_t timeout_ = 0;
+  uint32_t election_elapsed_ = 0;  // ticks since the leader's last message or the last quorum check
+  uint32_t randomized_election_timeout_ = 0;
 
-  // For the next output().
-  Output next_;
-  HardState given_state_;
-  Index given_;       // entries up to here were given out to be saved
-  Index handed_out_;  // likewise to be applied
+  // State for the next output().
+  Output output_;
+  HardState prev_hard_state_;
+  Index saving_;    // the last entry given to the driver to save
+  Index applying_;  // the last entry given to the driver to apply
 };
 
-// Of a leader: the other voter that is there and lacks least; 0 if there is none.
+// Returns the active voter, other than the leader, with the highest match index. Returns 0 if there
+// is none or `raft` is not the leader.
 MemberId successor(const Raft& raft);
 
 }  // namespace keelson::core

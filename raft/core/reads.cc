@@ -7,7 +7,7 @@
 
 namespace keelson::core {
 
-void PendingReads::add(Read read, Index commit) {
+void PendingReads::add(ReadIndexRequest read, Index commit) {
   ++count_;
   waiting_.push_back({std::move(read), commit});
 }
@@ -19,19 +19,19 @@ std::string PendingReads::context() const {
   return out;
 }
 
-void PendingReads::answered(MemberId member, std::string_view context) {
+void PendingReads::record_ack(MemberId member, std::string_view context) {
   if (context.size() != 8) return;
-  uint64_t& answer = answers_[member];
-  // No more than was asked: what came back is a member's word.
-  answer = std::max(answer, std::min(base::load_le64(context.data()), count_));
+  uint64_t& ack = acks_[member];
+  // The value comes from a peer, so do not let it confirm reads that do not exist yet.
+  ack = std::max(ack, std::min(base::load_le64(context.data()), count_));
 }
 
-std::vector<ConfirmedRead> PendingReads::take(const Members& members, MemberId self) {
+std::vector<ConfirmedRead> PendingReads::take_confirmed(const Members& members, MemberId self) {
   std::vector<ConfirmedRead> out;
   if (waiting_.empty()) return out;
-  const uint64_t confirmed = members.agreed<uint64_t>([&](MemberId id) {
-    const auto answer = answers_.find(id);
-    return id == self ? count_ : answer == answers_.end() ? 0 : answer->second;
+  const uint64_t confirmed = members.quorum_value<uint64_t>([&](MemberId id) {
+    const auto ack = acks_.find(id);
+    return id == self ? count_ : ack == acks_.end() ? 0 : ack->second;
   });
   while (!waiting_.empty() && count_ - waiting_.size() < confirmed) {
     out.push_back(std::move(waiting_.front()));

@@ -1,7 +1,8 @@
-// Linearizable reads that wait until a quorum confirms that their leader still leads (Raft thesis
-// 6.4): every heartbeat carries the number of the newest read, and an answer to it confirms that
-// one and all before it. So any number of reads share a round. The numbers begin anew with each
-// leadership, whose term no answer to another one has.
+// ReadIndex requests that wait for a quorum to confirm the leader (thesis 6.4). Not thread-safe.
+//
+// Every heartbeat carries the sequence number of the newest read. A response confirms that read and
+// all earlier ones, so any number of reads share one round trip. Numbering restarts in each term,
+// which is safe because responses from other terms are ignored.
 #pragma once
 
 #include <cstdint>
@@ -17,37 +18,37 @@
 
 namespace keelson::core {
 
-// Who asked, and what to repeat in the answer.
-struct Read {
+// The requesting member, and the entry to echo in the response.
+struct ReadIndexRequest {
   MemberId from;
   Entry request;
 };
 
 struct ConfirmedRead {
-  Read read;
-  Index index;  // what was committed when the read came
+  ReadIndexRequest read;
+  Index index;  // the commit index when the read arrived
 };
 
 class PendingReads {
  public:
-  // `commit`: what is committed now, an entry of this leader's term.
-  void add(Read read, Index commit);
+  // `commit` is the current commit index, which must be at an entry of the leader's term.
+  void add(ReadIndexRequest read, Index commit);
   bool empty() const { return waiting_.empty(); }
-  // What heartbeats carry, and the answers repeat: 8 bytes, little-endian, as etcd 3.7 has them.
-  // "" when nothing waits.
+  // The heartbeat context, which responses echo: 8 bytes, little-endian, as in etcd 3.7. Empty if
+  // no read is waiting.
   std::string context() const;
-  // Reads were added since context() was last sent.
-  bool fresh() const { return count_ > sent_; }
-  void sent() { sent_ = count_; }
-  void answered(MemberId member, std::string_view context);
-  // Takes out what a quorum has confirmed, in order.
-  std::vector<ConfirmedRead> take(const Members& members, MemberId self);
+  // Whether reads were added since the last mark_sent().
+  bool has_unsent() const { return count_ > sent_; }
+  void mark_sent() { sent_ = count_; }
+  void record_ack(MemberId member, std::string_view context);
+  // Removes and returns the reads that a quorum has confirmed, in order.
+  std::vector<ConfirmedRead> take_confirmed(const Members& members, MemberId self);
 
  private:
-  uint64_t count_ = 0;  // number of the newest read
+  uint64_t count_ = 0;  // sequence number of the newest read
   uint64_t sent_ = 0;
-  std::deque<ConfirmedRead> waiting_;  // the last one has the number count_
-  std::map<MemberId, uint64_t> answers_;
+  std::deque<ConfirmedRead> waiting_;  // the last one has sequence number count_
+  std::map<MemberId, uint64_t> acks_;
 };
 
 }  // namespace keelson::core

@@ -1,4 +1,4 @@
-// Appends, their answers, heartbeats, and what is committed.
+// Log replication: appends, heartbeats and the commit index.
 
 #include <algorithm>
 
@@ -6,38 +6,38 @@
 
 namespace keelson::core {
 
-void Raft::send_heartbeats(Leader& leader) {
+void Raft::broadcast_heartbeat(Leader& leader) {
   const std::string context = leader.reads.context();
   for (auto& [id, peer] : leader.peers) {
     Message heartbeat;
     heartbeat.type = MessageType::kHeartbeat;
     heartbeat.to = id;
-    // Beyond what the member surely has, its log may be another one.
+    // Beyond the match index, the follower's log may differ from the leader's.
     heartbeat.commit = std::min(peer.match(), commit_);
     heartbeat.context = context;
-    peer.told(heartbeat.commit);
+    peer.sent_commit(heartbeat.commit);
     send(std::move(heartbeat));
   }
-  leader.reads.sent();
+  leader.reads.mark_sent();
 }
 
-// Looks at what each member lacks, so that all that came since the last output travels together.
-void Raft::replicate(Leader& leader) {
+// Runs once per output, so that all entries proposed since the previous one are sent together.
+void Raft::broadcast_append(Leader& leader) {
   for (auto& [id, peer] : leader.peers) {
-    while (peer.due(log_.last().index, commit_) && send_append(id, peer)) {
+    while (peer.should_send_append(log_.last().index, commit_) && maybe_send_append(id, peer)) {
     }
   }
 }
 
-// False: the member has to be heard first.
-bool Raft::send_append(MemberId to, Progress& peer) {
+// Returns false if the follower needs a snapshot but has not been active recently.
+bool Raft::maybe_send_append(MemberId to, Progress& peer) {
   Message append;
   append.to = to;
   append.index = Index(peer.next().value() - 1);
   const std::optional<Term> term = log_.term(append.index);
   if (!term) {
-    if (!peer.active()) return false;
-    peer.needs_snapshot();
+    if (!peer.recently_active()) return false;
+    peer.become_snapshot();
     append.type = MessageType::kSnapshot;
     append.index = Index();
     send(std::move(append));
@@ -47,112 +47,117 @@ bool Raft::send_append(MemberId to, Progress& peer) {
   append.log_term = *term;
   append.commit = commit_;
   uint64_t bytes = 0;
-  if (peer.next() <= log_.last().index && peer.has_room()) {
+  if (peer.next() <= log_.last().index && peer.can_send_entries()) {
     log_.copy(peer.next(), config_.append_bytes, append.entries);
     for (const Entry& entry : append.entries) bytes += entry.data.size();
   }
-  peer.sent(Index(append.index.value() + append.entries.size()), bytes, commit_);
+  peer.sent_append(Index(append.index.value() + append.entries.size()), bytes, commit_);
   send(std::move(append));
   return true;
 }
 
-// Thesis 3.5 and 10.2.1: committed is what a quorum has saved, and the leader's disk is one of
-// theirs, no more; but only an entry of the leader's own term is counted (3.6.2).
-void Raft::count_commit(Leader& leader) {
-  const Index own = planted(Mistake::kUnsavedCounted) ? log_.last().index : saved_;
-  const Index agreed = members_.agreed<Index>(
-      [&](MemberId id) { return id == config_.self ? own : leader.peers.at(id).match(); });
-  if (agreed <= commit_) return;
-  if (log_.term(agreed) != term_ && !planted(Mistake::kOldTermCounted)) return;
-  const bool first = commit_ < leader.first && agreed >= leader.first;
-  commit_to(agreed);
-  if (!first) return;
-  for (Read& read : std::exchange(leader.early_reads, {})) begin_read(leader, std::move(read));
+// Thesis 3.5 and 10.2.1: an entry is committed once a quorum has saved it, and the leader's disk
+// counts like any other. Only entries of the current term commit by counting replicas (3.6.2).
+void Raft::maybe_commit(Leader& leader) {
+  const Index own_match = planted(Mistake::kUnsavedCounted) ? log_.last().index : saved_;
+  const Index quorum_index = members_.quorum_value<Index>(
+      [&](MemberId id) { return id == config_.self ? own_match : leader.peers.at(id).match(); });
+  if (quorum_index <= commit_) return;
+  if (log_.term(quorum_index) != term_ && !planted(Mistake::kOldTermCounted)) return;
+  const bool first_commit_in_term =
+      commit_ < leader.term_start && quorum_index >= leader.term_start;
+  commit_to(quorum_index);
+  if (!first_commit_in_term) return;
+  for (ReadIndexRequest& read : std::exchange(leader.deferred_reads, {}))
+    begin_read(leader, std::move(read));
 }
 
 void Raft::commit_to(Index index) {
   commit_ = std::max(commit_, index);
 }
 
-void Raft::on_append(Message& message) {
-  Message answer;
-  answer.type = MessageType::kAppendReply;
-  answer.to = message.from;
-  const Index before = message.index;
-  if (early_snapshot_) return;  // that comes first
-  if (before <= commit_ && log_.term(before).value_or(message.log_term) != message.log_term) {
-    return fail("entry " + std::to_string(before.value()) +
+void Raft::handle_append(Message& message) {
+  Message response;
+  response.type = MessageType::kAppendReply;
+  response.to = message.from;
+  const Index prev = message.index;
+  if (deferred_snapshot_) return;  // the snapshot must be installed first
+  if (prev <= commit_ && log_.term(prev).value_or(message.log_term) != message.log_term) {
+    return fail("entry " + std::to_string(prev.value()) +
                 " is committed here and another one at the leader: the members' histories differ");
   }
-  if (before < commit_ && !planted(Mistake::kNewerEntriesCut)) {
-    answer.index = commit_;  // equal up to there in every log
-  } else if (!log_.holds({before, message.log_term})) {
-    const Position equal = log_.last_not_above(before, message.log_term);
-    answer.reject = true;
-    answer.index = before;
-    answer.reject_hint = equal.index;
-    answer.log_term = equal.term;
+  if (prev < commit_ && !planted(Mistake::kNewerEntriesCut)) {
+    response.index = commit_;  // all logs match up to the commit index
+  } else if (!log_.matches({prev, message.log_term})) {
+    const Position hint = log_.find_conflict_by_term(prev, message.log_term);
+    response.reject = true;
+    response.index = prev;
+    response.reject_hint = hint.index;
+    response.log_term = hint.term;
   } else {
-    const Index last = Index(before.value() + message.entries.size());
-    take_entries(message);
+    const Index last = Index(prev.value() + message.entries.size());
+    append_from_leader(message);
     commit_to(planted(Mistake::kCommitUnchecked) ? std::min(message.commit, log_.last().index)
                                                  : std::min(message.commit, last));
-    answer.index = last;
+    response.index = last;
   }
-  reply_to_append(std::move(answer));
+  send_append_response(std::move(response));
 }
 
-// Thesis 3.5: an entry that differs goes with all behind it; one that is there already says nothing
-// of those behind it, for this message may be late.
-void Raft::take_entries(Message& message) {
-  if (planted(Mistake::kNewerEntriesCut)) cut(message.index);
+// Thesis 3.5: a conflicting entry is removed with all that follow it. A matching entry causes no
+// truncation, because the message may be a delayed one.
+void Raft::append_from_leader(Message& message) {
+  if (planted(Mistake::kNewerEntriesCut)) truncate_after(message.index);
   for (Entry& entry : message.entries) {
-    if (log_.holds({entry.index, entry.term})) continue;
-    cut(Index(entry.index.value() - 1));
+    if (log_.matches({entry.index, entry.term})) continue;
+    truncate_after(Index(entry.index.value() - 1));
     append(std::move(entry));
   }
 }
 
-void Raft::cut(Index last) {
+void Raft::truncate_after(Index last) {
   if (last >= log_.last().index) return;
-  log_.cut(last);
-  ++cuts_;
-  while (!changes_.empty() && changes_.back() > last) changes_.pop_back();
+  log_.truncate_after(last);
+  ++truncations_;
+  while (!conf_changes_.empty() && conf_changes_.back() > last) conf_changes_.pop_back();
   saved_ = std::min(saved_, last);
-  given_ = std::min(given_, last);
+  saving_ = std::min(saving_, last);
 }
 
-// The answers to several appends of one output are one: the last says all.
-void Raft::reply_to_append(Message answer) {
-  if (planted(Mistake::kUnsavedAcknowledged)) return send(std::move(answer));
-  Message* before = next_.replies.empty() ? nullptr : &next_.replies.back();
-  const bool joins = before != nullptr && before->type == answer.type && before->to == answer.to &&
-                     before->term == term_ && !before->reject && !answer.reject;
-  if (!joins) return reply(std::move(answer));
-  before->index = std::max(before->index, answer.index);
+// Merges consecutive acknowledgements within an output, since the highest index implies the rest.
+void Raft::send_append_response(Message response) {
+  if (planted(Mistake::kUnsavedAcknowledged)) return send(std::move(response));
+  Message* prev =
+      output_.messages_after_save.empty() ? nullptr : &output_.messages_after_save.back();
+  const bool can_merge = prev != nullptr && prev->type == response.type &&
+                         prev->to == response.to && prev->term == term_ && !prev->reject &&
+                         !response.reject;
+  if (!can_merge) return send_after_save(std::move(response));
+  prev->index = std::max(prev->index, response.index);
 }
 
-void Raft::on_append_reply(const Message& message) {
+void Raft::handle_append_response(const Message& message) {
   Leader* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr || !leader->peers.contains(message.from)) return;
   Progress& peer = leader->peers.at(message.from);
-  peer.heard();
+  peer.mark_active();
   if (message.reject) {
-    // Thesis 3.5 skips back entry by entry; by terms on both sides it takes a round for each term
-    // in which the logs differ.
-    const Index equal = message.log_term == Term()
-                            ? message.reject_hint
-                            : log_.last_not_above(message.reject_hint, message.log_term).index;
-    peer.rejected(message.index, equal);
+    // Thesis 3.5 backs up one entry at a time. Skipping whole terms on both sides takes only one
+    // round trip per term in which the logs differ.
+    const Index hint =
+        message.log_term == Term()
+            ? message.reject_hint
+            : log_.find_conflict_by_term(message.reject_hint, message.log_term).index;
+    peer.maybe_decrement(message.index, hint);
     return;
   }
-  // 0 only tells of a term; and nobody has more than was sent.
+  // Index 0 only announces a term, and a follower cannot have more entries than were sent.
   if (message.index == Index() || message.index > log_.last().index) return;
-  if (peer.acknowledged(message.index, log_.before().index.next())) count_commit(*leader);
-  if (message.from == leader->transferee) continue_transfer(*leader);
+  if (peer.maybe_update(message.index, log_.before().index.next())) maybe_commit(*leader);
+  if (message.from == leader->transferee) maybe_send_timeout_now(*leader);
 }
 
-void Raft::on_heartbeat(const Message& message) {
+void Raft::handle_heartbeat(const Message& message) {
   if (message.commit > log_.last().index) {
     return fail("the leader knows entries up to " + std::to_string(message.commit.value()) +
                 " to be saved here, but the log ends at " +
@@ -160,23 +165,23 @@ void Raft::on_heartbeat(const Message& message) {
                 ": this member's disk lost what it had synced");
   }
   commit_to(message.commit);
-  Message answer;
-  answer.type = MessageType::kHeartbeatReply;
-  answer.to = message.from;
-  answer.context = message.context;
-  send(std::move(answer));
+  Message response;
+  response.type = MessageType::kHeartbeatReply;
+  response.to = message.from;
+  response.context = message.context;
+  send(std::move(response));
 }
 
-void Raft::on_heartbeat_reply(const Message& message) {
+void Raft::handle_heartbeat_response(const Message& message) {
   Leader* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr || !leader->peers.contains(message.from)) return;
   Progress& peer = leader->peers.at(message.from);
-  peer.heard();
-  peer.heartbeat_answered();
-  leader->reads.answered(message.from, message.context);
-  answer_reads(*leader);
-  // What asked it to stand for election may be lost.
-  if (message.from == leader->transferee) continue_transfer(*leader);
+  peer.mark_active();
+  peer.on_heartbeat_response();
+  leader->reads.record_ack(message.from, message.context);
+  release_confirmed_reads(*leader);
+  // The earlier kTimeoutNow may have been lost.
+  if (message.from == leader->transferee) maybe_send_timeout_now(*leader);
 }
 
 }  // namespace keelson::core

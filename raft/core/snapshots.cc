@@ -1,4 +1,4 @@
-// A member that is too far behind for the leader's log gets the state of a store instead.
+// Snapshots, for followers that need entries which the leader has compacted.
 
 #include <algorithm>
 
@@ -6,38 +6,38 @@
 
 namespace keelson::core {
 
-// Thesis 5.1. The store's data have come before the message.
-void Raft::on_snapshot(Message& message) {
+// Thesis 5.1. The snapshot's data has already been received.
+void Raft::handle_snapshot(Message& message) {
   const Snapshot& snapshot = *message.snapshot;
-  Message answer;
-  answer.type = MessageType::kAppendReply;
-  answer.to = message.from;
+  Message response;
+  response.type = MessageType::kAppendReply;
+  response.to = message.from;
   const Members members(snapshot.members);
   const Position position{snapshot.index, snapshot.term};
-  if (snapshot.index <= commit_ || log_.holds(position)) {
-    commit_to(snapshot.index);  // it is not needed any more
-  } else if (!members.has(config_.self)) {
-    return;  // for a place in the cluster that this member has lost, or not yet
-  } else if (applied_ < handed_out_) {
-    early_snapshot_ = std::move(message);
+  if (snapshot.index <= commit_ || log_.matches(position)) {
+    commit_to(snapshot.index);  // the log makes the snapshot unnecessary
+  } else if (!members.contains(config_.self)) {
+    return;  // taken before this member was added or after it was removed
+  } else if (applied_ < applying_) {
+    deferred_snapshot_ = std::move(message);
     return;
   } else {
-    saved_ = std::min(saved_, commit_);  // what may be equal; the rest goes
-    ++cuts_;
-    changes_.clear();
+    saved_ = std::min(saved_, commit_);  // only committed entries are known to match
+    ++truncations_;
+    conf_changes_.clear();
     log_ = Log(position);
-    commit_ = applied_ = given_ = handed_out_ = snapshot.index;
+    commit_ = applied_ = saving_ = applying_ = snapshot.index;
     if (!planted(Mistake::kMembersNotRestored)) members_ = members;
-    next_.install = std::move(message.snapshot);
+    output_.snapshot = std::move(message.snapshot);
   }
-  answer.index = commit_;
-  reply(std::move(answer));
+  response.index = commit_;
+  send_after_save(std::move(response));
 }
 
-void Raft::snapshot_sent(MemberId member, Index index) {
+void Raft::report_snapshot(MemberId member, Index index) {
   Leader* leader = std::get_if<Leader>(&role_);
   if (leader != nullptr && leader->peers.contains(member)) {
-    leader->peers.at(member).snapshot_sent(index);
+    leader->peers.at(member).report_snapshot(index);
   }
 }
 

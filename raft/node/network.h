@@ -1,6 +1,5 @@
-// How a node reaches the other members, and how they reach it: the seam between raft/node, which
-// knows no socket, and whoever carries its messages. raft/peer speaks etcd's peer protocol behind
-// it; a simulation loses, delays and repeats there.
+// The interfaces between a node, which uses no sockets, and its transport. raft/peer implements
+// them with etcd's peer protocol; simulations drop, delay and duplicate messages here.
 #pragma once
 
 #include <functional>
@@ -17,66 +16,67 @@
 
 namespace keelson::node {
 
-// Takes a body in pieces. Called by one thread, which may have to wait there until there is room.
+// Receives a body in chunks. Called by one thread, which may block for backpressure.
 class BodySink {
  public:
   virtual ~BodySink() = default;
-  // False: nobody wants the rest.
-  virtual bool write(std::string_view piece) = 0;
+  // Returns false if the transfer was aborted.
+  virtual bool write(std::string_view chunk) = 0;
 };
 
-// The snapshot that a kSnapshot message goes with: the store's data as etcd's database file.
-// `message.snapshot` says of which entry; `write` brings the file, on a thread of the network's
-// choice, and says false if it had to stop. A receiver gives up after 5 s without a piece.
+// A kSnapshot message and its data, the store in etcd's database format. `message.snapshot` holds
+// the metadata. `write` produces the file on a thread chosen by the network, and returns false if
+// it could not finish. The receiver times out after 5 s without a chunk.
 struct OutgoingSnapshot {
   core::Message message;
   std::function<bool(BodySink&)> write;
 };
 
-// Takes a snapshot that another member sends. Called on one thread at a time.
+// Stores a snapshot that a peer is sending. Called by one thread at a time.
 class SnapshotIntake {
  public:
-  // Without finish() before: it did not come whole, and nothing of it is kept.
+  // Discards the partial snapshot unless finish() was called.
   virtual ~SnapshotIntake() = default;
-  virtual bool write(std::string_view piece) = 0;  // false: it cannot be kept
-  // It is whole. `done` comes once it is durable and the node has the message, or with an error,
-  // possibly after this object has gone.
+  virtual bool write(std::string_view chunk) = 0;  // false if it cannot be stored
+  // Marks the snapshot complete. `done` runs once it is durable and the node has the message, or
+  // with an error, possibly after this object is destroyed.
   virtual void finish(base::Done<std::string> done) = 0;
 };
 
-// What comes from other members. Thread-safe; nothing blocks.
+// Receives messages and events from the network. Thread-safe and non-blocking.
 class Inbound {
  public:
   virtual ~Inbound() = default;
-  // Of a stream in their order, among streams in any. REQUIRES: message.to is this member.
+  // Messages are ordered within a stream, but not across streams. REQUIRES: message.to is this
+  // member.
   virtual void on_message(core::Message message) = 0;
-  // Null: it is not wanted.
+  // Returns null to reject the snapshot.
   virtual std::unique_ptr<SnapshotIntake> on_snapshot(core::Message message) = 0;
-  // Messages to this member may have been lost.
+  // Messages to `member` may have been lost.
   virtual void on_unreachable(MemberId member) = 0;
-  // What became of a snapshot: whether the member has it.
-  virtual void on_snapshot_sent(MemberId member, bool whole) = 0;
-  // Another member says that this one was removed from the cluster, for good.
+  // Reports whether `member` received the whole snapshot.
+  virtual void on_snapshot_sent(MemberId member, bool succeeded) = 0;
+  // A peer reports that this member was permanently removed from the cluster.
   virtual void on_removed() = 0;
 };
 
-// Thread-safe; nothing blocks. What is sent may be lost, come late, twice or out of order; only a
-// kPropose never comes twice, for its entries would be committed twice.
+// Thread-safe and non-blocking. Messages may be lost, delayed, duplicated or reordered, except that
+// a kPropose is never duplicated, because its entries would be committed twice.
 class Network {
  public:
   virtual ~Network() = default;
 
-  // The other members that there are from now on, or that have other URLs. Who was removed is not
-  // heard any more, and told so, and its id not used again: at a start come also those that were
-  // removed before.
+  // Add a peer or update its URLs, and remove one. A removed member's messages are rejected, it is
+  // told of its removal, and its ID is never reused. At startup, remove_member() is also called for
+  // members that were removed earlier.
   virtual void set_member(MemberId member, std::vector<std::string> peer_urls) = 0;
   virtual void remove_member(MemberId member) = 0;
 
-  // Messages to those who are no members are dropped. REQUIRES: no kSnapshot among them.
+  // Drops messages to unknown members. REQUIRES: none is a kSnapshot.
   virtual void send(std::vector<core::Message> messages) = 0;
   virtual void send_snapshot(OutgoingSnapshot snapshot) = 0;
 
-  // Since when this member is heard without a pause; none: it is not.
+  // The time since which `member` has been continuously connected, or nullopt if it is inactive.
   virtual std::optional<base::MonotonicTime> heard_since(MemberId member) = 0;
 };
 

@@ -8,20 +8,20 @@
 namespace keelson::node {
 
 namespace {
-// What is taken in before it is saved: a slow disk may have let much more gather, which is not to
-// be copied at once.
-constexpr uint64_t kSliceBytes = uint64_t{4} << 20;
+// Input is saved after about this many bytes. Much more may queue up while the disk is slow, and it
+// should not be copied all at once.
+constexpr uint64_t kMaxBatchBytes = uint64_t{4} << 20;
 constexpr base::MonotonicTime kForever{base::Duration::max()};
 }  // namespace
 
-Node::Node(const NodeOptions& options, core::Restored restored, NodeParts parts)
+Node::Node(const NodeOptions& options, core::Restored restored, NodeParts deps)
     : options_(options),
-      parts_(parts),
+      deps_(deps),
       state_(restored.state),
-      raft_(options.raft, std::move(restored), parts.random),
-      now_(parts.clock.now()),
-      ticked_(now_),
-      barriers_(parts.random.next(), options.raft.mistake) {
+      raft_(options.raft, std::move(restored), deps.random),
+      now_(deps.clock.now()),
+      last_tick_(now_),
+      reads_(deps.random.next(), options.raft.mistake) {
   KEELSON_CHECK(options.raft.self != MemberId(), "a node needs a member ID");
   KEELSON_CHECK(options.tick > base::Duration::zero(), "the heartbeat interval must be positive");
 }
@@ -39,81 +39,83 @@ bool Node::alone() const {
 
 std::optional<base::MonotonicTime> Node::wake_at() const {
   if (failed_ || (alone() && !disk_full())) return std::nullopt;
-  return ticked_ + options_.tick;
+  return last_tick_ + options_.tick;
 }
 
-void Node::turn(Work& work) {
-  now_ = parts_.clock.now();
-  // What a leader says comes before the tick that would end one's patience with it.
-  take_messages(work.messages);
+void Node::turn(Work& inputs) {
+  now_ = deps_.clock.now();
+  // Messages go first, so that a queued heartbeat resets the election timer before it expires.
+  step_messages(inputs.messages);
   tick();
-  for (Task& task : work.tasks) std::move(task)();
-  work.tasks.clear();
-  for (ReadDone& read : work.reads) barriers_.add(std::move(read), now_);
-  work.reads.clear();
-  offer_held();
-  take_proposals(work.proposals);
-  settle();
+  for (Task& task : inputs.tasks) std::move(task)();
+  inputs.tasks.clear();
+  for (ReadDone& read : inputs.reads) reads_.add(std::move(read), now_);
+  inputs.reads.clear();
+  propose_queued();
+  propose_in_batches(inputs.proposals);
+  drain_output();
   if (suspended()) [[unlikely]] {
-    raft_.resign();
-    settle();
-    barriers_.expire(kForever);
+    raft_.step_down();
+    drain_output();
+    reads_.expire(kForever);
   }
-  expire();
+  expire_requests();
 }
 
 void Node::end() {
   failed_ = true;
-  for (const Held& held : std::exchange(held_, {})) {
-    for (const Proposal& proposal : *held.batch) lost_.unknown.push_back(proposal.id);
+  for (const QueuedBatch& queued : std::exchange(queued_, {})) {
+    for (const Proposal& proposal : *queued.batch) failed_proposals_.unknown.push_back(proposal.id);
   }
-  outcomes_.give_up(lost_);
-  tell_lost();
-  barriers_.expire(kForever);
+  proposals_.abandon_all(failed_proposals_);
+  notify_failed_proposals();
+  reads_.expire(kForever);
   for (Transfer& each : std::exchange(transfers_, {})) std::move(each.done)(Transferred::kTooLate);
 }
 
-// --- What comes in ---
+// --- Inputs ---
 
-void Node::take_messages(std::vector<core::Message>& messages) {
-  // After forget(), the log exceeds kept_bytes only if none of its entries is applied. Dropping
-  // appends then bounds the apply queue; the leader sends them again.
+void Node::step_messages(std::vector<core::Message>& messages) {
+  // After compact_log(), the log exceeds kept_bytes only if none of its entries is applied.
+  // Dropping appends then bounds the apply queue; the leader sends them again.
   const auto apply_queue_full = [this] {
     return raft_.log().bytes() > options_.kept_bytes &&
-           parts_.owner.applied() < raft_.applied_index();
+           deps_.application.applied() < raft_.applied_index();
   };
   bool drop_appends = apply_queue_full();
   for (core::Message& message : messages) {
     if (drop_appends && message.type == core::MessageType::kAppend) continue;
     uint64_t bytes = 0;
     for (const core::Entry& entry : message.entries) bytes += entry.data.size();
-    // Without room a message counts as lost: the leader will say it again.
+    // Without disk space, drop the message as if it were lost; the leader sends it again.
     const bool appends =
         message.type == core::MessageType::kAppend || message.type == core::MessageType::kPropose;
-    if (failed_ || !has_room(appends ? message.entries.size() : 0, appends ? bytes : 0)) continue;
+    if (failed_ || !reserve_space(appends ? message.entries.size() : 0, appends ? bytes : 0))
+      continue;
     raft_.step(std::move(message));
-    if (unsaved_bytes_ < kSliceBytes) continue;
-    settle();
+    if (unsaved_bytes_ < kMaxBatchBytes) continue;
+    drain_output();
     drop_appends = apply_queue_full();
   }
   messages.clear();
 }
 
-// After a pause one tick has to do: others may have spoken meanwhile, and are heard first.
+// After a pause, tick only once: peers may have sent messages meanwhile, which should be read
+// before a timeout expires.
 void Node::tick() {
-  const base::Duration since = now_ - ticked_;
+  const base::Duration since = now_ - last_tick_;
   if (failed_ || since < options_.tick) return;
-  ticked_ = since < 2 * options_.tick ? ticked_ + options_.tick : now_;
-  if (needed_bytes_ && now_ >= full_until_ && parts_.disk.has_room(1, *needed_bytes_)) {
+  last_tick_ = since < 2 * options_.tick ? last_tick_ + options_.tick : now_;
+  if (needed_bytes_ && now_ >= full_until_ && deps_.storage.has_room(1, *needed_bytes_)) {
     needed_bytes_.reset();
   }
   // A tick may start an election, whose winner appends an entry.
-  if (!alone() && has_room(1, 0)) raft_.tick();
+  if (!alone() && reserve_space(1, 0)) raft_.tick();
 }
 
-bool Node::has_room(size_t entries, uint64_t bytes) {
+bool Node::reserve_space(size_t entries, uint64_t bytes) {
   if (suspended()) return false;
-  if (!parts_.disk.has_room(unsaved_entries_ + entries, unsaved_bytes_ + bytes)) {
+  if (!deps_.storage.has_room(unsaved_entries_ + entries, unsaved_bytes_ + bytes)) {
     mark_disk_full(bytes);
     return false;
   }
@@ -131,17 +133,17 @@ void Node::no_space_for_snapshot() {
   full_until_ = now_ + 10 * options_.raft.election_ticks * options_.tick;
 }
 
-void Node::take_proposals(std::vector<Proposal>& proposals) {
+void Node::propose_in_batches(std::vector<Proposal>& proposals) {
   auto next = proposals.begin();
   while (next != proposals.end()) {
     auto end = next;
-    for (uint64_t bytes = 0; end != proposals.end() && bytes < kSliceBytes; ++end) {
+    for (uint64_t bytes = 0; end != proposals.end() && bytes < kMaxBatchBytes; ++end) {
       bytes += end->data.size();
     }
-    offer(std::make_shared<const std::vector<Proposal>>(std::make_move_iterator(next),
-                                                        std::make_move_iterator(end)));
+    propose_or_queue(std::make_shared<const std::vector<Proposal>>(std::make_move_iterator(next),
+                                                                   std::make_move_iterator(end)));
     next = end;
-    if (next != proposals.end()) settle();
+    if (next != proposals.end()) drain_output();
   }
   proposals.clear();
 }
@@ -149,28 +151,28 @@ void Node::take_proposals(std::vector<Proposal>& proposals) {
 void Node::propose(Proposal proposal) {
   std::vector<Proposal> one;
   one.push_back(std::move(proposal));
-  take_proposals(one);
+  propose_in_batches(one);
 }
 
-void Node::offer(Batch batch) {
-  // None overtakes another.
-  if (!held_.empty() || !offer_now(batch)) held_.push_back({std::move(batch), now_});
+void Node::propose_or_queue(Batch batch) {
+  // Proposals keep their order.
+  if (!queued_.empty() || !try_propose(batch)) queued_.push_back({std::move(batch), now_});
 }
 
-void Node::offer_held() {
-  size_t taken = 0;
-  while (taken < held_.size() && offer_now(held_[taken].batch)) ++taken;
-  held_.erase(held_.begin(), held_.begin() + static_cast<ptrdiff_t>(taken));
+void Node::propose_queued() {
+  size_t proposed = 0;
+  while (proposed < queued_.size() && try_propose(queued_[proposed].batch)) ++proposed;
+  queued_.erase(queued_.begin(), queued_.begin() + static_cast<ptrdiff_t>(proposed));
 }
 
-// False: there is no leader to take it.
-bool Node::offer_now(const Batch& batch) {
+// Returns false if no leader can accept the batch now.
+bool Node::try_propose(const Batch& batch) {
   KEELSON_CHECK(!batch->empty(), "a batch has at least one proposal");
   const Term only_in = batch->front().only_in;
   KEELSON_CHECK(only_in == Term() || batch->size() == 1, "a proposal for one term is not batched");
-  const bool too_late = raft_.role() != core::Role::kLeader || raft_.term() != only_in;
-  if (only_in != Term() && too_late) [[unlikely]] {
-    lost_.refused.push_back(batch->front().id);
+  const bool not_leader_in_term = raft_.role() != core::Role::kLeader || raft_.term() != only_in;
+  if (only_in != Term() && not_leader_in_term) [[unlikely]] {
+    failed_proposals_.refused.push_back(batch->front().id);
     return true;
   }
   std::vector<core::Entry> entries;
@@ -183,23 +185,23 @@ bool Node::offer_now(const Batch& batch) {
     entry.owner = batch;
     bytes += proposal.data.size();
   }
-  const bool leads = raft_.role() == core::Role::kLeader;
-  if (failed_ || suspended() || (leads && !has_room(batch->size(), bytes))) {
-    for (const Proposal& proposal : *batch) lost_.refused.push_back(proposal.id);
+  const bool is_leader = raft_.role() == core::Role::kLeader;
+  if (failed_ || suspended() || (is_leader && !reserve_space(batch->size(), bytes))) {
+    for (const Proposal& proposal : *batch) failed_proposals_.refused.push_back(proposal.id);
     return true;
   }
   std::vector<core::Entry> sent;
-  if (!leads) sent = entries;
-  const core::Proposed result = raft_.propose(std::move(entries));
-  if (result.how == core::Proposed::How::kRefused) return false;
+  if (!is_leader) sent = entries;
+  const core::ProposeResult result = raft_.propose(std::move(entries));
+  if (result.outcome == core::ProposeResult::Outcome::kDropped) return false;
   Index index = result.first;
   for (size_t i = 0; i < batch->size(); ++i, index = index.next()) {
     const ProposalId id = (*batch)[i].id;
     if (id == 0) continue;
-    if (leads) {
-      outcomes_.appended(index, raft_.term(), id);
+    if (is_leader) {
+      proposals_.appended(index, raft_.term(), id);
     } else {
-      outcomes_.forwarded(std::move(sent[i]), id, now_);
+      proposals_.forwarded(std::move(sent[i]), id, now_);
     }
   }
   return true;
@@ -208,53 +210,54 @@ bool Node::offer_now(const Batch& batch) {
 void Node::transfer(MemberId to, base::Done<Transferred> done) {
   if (raft_.role() != core::Role::kLeader) return std::move(done)(Transferred::kNotLeader);
   if (to == raft_.config().self) return std::move(done)(Transferred::kDone);
-  if (!raft_.transfer(to)) return std::move(done)(Transferred::kNoVoter);
+  if (!raft_.transfer_leadership(to)) return std::move(done)(Transferred::kNoVoter);
   transfers_.push_back({to, now_, std::move(done)});
 }
 
-// --- What Raft says ---
+// --- Raft's output ---
 
-void Node::settle() {
+void Node::drain_output() {
   do {
-    barriers_.ask(raft_, now_);
-  } while (advance());
+    reads_.maybe_send_request(raft_, now_);
+  } while (handle_output());
   unsaved_entries_ = 0;
   unsaved_bytes_ = 0;
-  tell_lost();
+  notify_failed_proposals();
   if (failed_) return;
-  tell_leadership();
-  end_transfers();
-  forget();
+  notify_leadership();
+  complete_transfers();
+  compact_log();
 }
 
-// The duties of core::Output. What is committed was saved before, so those who wait for it do not
-// wait for the disk once more. False: there were none, so no others follow.
-bool Node::advance() {
+// Handles one core::Output. Its committed entries were saved earlier, so they are delivered before
+// this save rather than waiting for it. Returns false if there is nothing more to do.
+bool Node::handle_output() {
   if (failed_) return false;
   core::Output output = raft_.output();
-  if (!output.fault.empty()) {
-    fail(output.fault);
+  if (!output.fatal_error.empty()) {
+    fail(output.fatal_error);
     return false;
   }
-  const bool saves = output.saves(), sends = !output.messages.empty() || !output.replies.empty();
+  const bool saves = output.needs_save(),
+             sends = !output.messages.empty() || !output.messages_after_save.empty();
   send(std::move(output.messages));
   const bool applies = output.committed_from <= output.committed_to;
-  if (applies) hand_out(output.committed_from, output.committed_to);
-  for (const core::ReadReady& ready : output.reads) barriers_.answer(ready);
+  if (applies) deliver_committed(output.committed_from, output.committed_to);
+  for (const core::ReadState& read : output.reads) reads_.handle_response(read);
   if (saves && !save(output)) {
     fail("");
     return false;
   }
-  send(std::move(output.replies));
+  send(std::move(output.messages_after_save));
   return saves || sends || applies || !output.reads.empty();
 }
 
 bool Node::save(core::Output& output) {
   KEELSON_CHECK(!output.state || output.state->term >= state_.term, "the saved term never falls");
   if (output.state) state_ = *output.state;
-  if (output.install && !parts_.owner.install(*output.install, state_)) return false;
-  if (!parts_.disk.save(output.entries, state_, output.sync)) return false;
-  raft_.saved(output.mark);
+  if (output.snapshot && !deps_.application.install(*output.snapshot, state_)) return false;
+  if (!deps_.storage.save(output.entries, state_, output.sync)) return false;
+  raft_.report_saved(output.mark);
   return true;
 }
 
@@ -262,59 +265,59 @@ void Node::send(std::vector<core::Message> messages) {
   if (messages.empty()) return;
   for (core::Message& message : messages) {
     if (message.type == core::MessageType::kSnapshot) {
-      parts_.owner.on_snapshot_wanted(std::exchange(message, {}));
+      deps_.application.on_snapshot_wanted(std::exchange(message, {}));
     }
   }
   std::erase_if(messages, [](const core::Message& message) {
     return message.type == core::MessageType::kNone;
   });
-  if (parts_.network != nullptr && !messages.empty()) parts_.network->send(std::move(messages));
+  if (deps_.network != nullptr && !messages.empty()) deps_.network->send(std::move(messages));
 }
 
-void Node::hand_out(Index from, Index to) {
+void Node::deliver_committed(Index from, Index to) {
   KEELSON_CHECK(to <= raft_.commit(), "only committed entries are applied");
-  handing_.clear();
+  committed_.clear();
   for (Index index = from; index <= to; index = index.next()) {
     const core::Entry& entry = raft_.log().at(index);
     if (entry.type != core::EntryType::kNormal) [[unlikely]]
-      change_members(entry);
-    ProposalId id = outcomes_.committed(entry, lost_);
-    // A change of the members that came too early has left an empty entry in its place.
+      apply_conf_change(entry);
+    ProposalId id = proposals_.committed(entry, failed_proposals_);
+    // Raft replaces a configuration change with an empty entry if another one is pending.
     if (id != 0 && entry.data.empty()) [[unlikely]]
-      lost_.refused.push_back(std::exchange(id, 0));
-    handing_.push_back({&entry, id});
+      failed_proposals_.refused.push_back(std::exchange(id, 0));
+    committed_.push_back({&entry, id});
   }
-  parts_.owner.on_committed(handing_);
-  raft_.applied(to);
+  deps_.application.on_committed(committed_);
+  raft_.report_applied(to);
 }
 
-void Node::change_members(const core::Entry& entry) {
+void Node::apply_conf_change(const core::Entry& entry) {
   core::ConfChange change;
-  const bool accepted = parts_.owner.accepts(entry, change);
-  raft_.change_members(accepted ? &change : nullptr);
+  const bool accepted = deps_.application.accepts(entry, change);
+  raft_.apply_conf_change(accepted ? &change : nullptr);
 }
 
-// --- What others are told ---
+// --- Notifications and cleanup ---
 
-void Node::tell_lost() {
-  if (lost_.empty()) return;
-  std::erase(lost_.refused, 0);
-  std::erase(lost_.unknown, 0);
-  parts_.owner.on_lost(std::exchange(lost_, {}));
+void Node::notify_failed_proposals() {
+  if (failed_proposals_.empty()) return;
+  std::erase(failed_proposals_.refused, 0);
+  std::erase(failed_proposals_.unknown, 0);
+  deps_.application.on_lost(std::exchange(failed_proposals_, {}));
 }
 
-void Node::tell_leadership() {
+void Node::notify_leadership() {
   MemberId leader = raft_.leader();
   if (leader == raft_.config().self && raft_.log().term(raft_.applied_index()) != raft_.term()) {
     leader = MemberId();
   }
-  if (leader == told_leader_ && raft_.term() == told_term_) return;
-  told_leader_ = leader;
-  told_term_ = raft_.term();
-  parts_.owner.on_leadership(leader, told_term_);
+  if (leader == notified_leader_ && raft_.term() == notified_term_) return;
+  notified_leader_ = leader;
+  notified_term_ = raft_.term();
+  deps_.application.on_leadership(leader, notified_term_);
 }
 
-void Node::end_transfers() {
+void Node::complete_transfers() {
   std::erase_if(transfers_, [this](Transfer& each) {
     const bool done = raft_.leader() == each.to;
     if (done) std::move(each.done)(Transferred::kDone);
@@ -322,28 +325,29 @@ void Node::end_transfers() {
   });
 }
 
-void Node::expire() {
+void Node::expire_requests() {
   if (now_.since_start < options_.patience) return;
-  const base::MonotonicTime then{now_.since_start - options_.patience};
-  barriers_.expire(then);
-  outcomes_.expire(then, lost_);
-  while (!held_.empty() && held_.front().since < then) {
-    for (const Proposal& proposal : *held_.front().batch) lost_.refused.push_back(proposal.id);
-    held_.erase(held_.begin());
+  const base::MonotonicTime cutoff{now_.since_start - options_.patience};
+  reads_.expire(cutoff);
+  proposals_.expire(cutoff, failed_proposals_);
+  while (!queued_.empty() && queued_.front().since < cutoff) {
+    for (const Proposal& proposal : *queued_.front().batch)
+      failed_proposals_.refused.push_back(proposal.id);
+    queued_.erase(queued_.begin());
   }
   std::erase_if(transfers_, [&](Transfer& each) {
-    const bool late = each.since < then;
-    if (late) std::move(each.done)(Transferred::kTooLate);
-    return late;
+    const bool expired = each.since < cutoff;
+    if (expired) std::move(each.done)(Transferred::kTooLate);
+    return expired;
   });
-  tell_lost();
+  notify_failed_proposals();
 }
 
-// Entries stay until a snapshot could take their place, and for a while longer where a member may
-// lag behind.
-void Node::forget() {
+// Entries are kept until a snapshot could replace them, and longer if a follower may need them to
+// catch up.
+void Node::compact_log() {
   const core::Log& log = raft_.log();
-  const Index applied = std::min(raft_.applied_index(), parts_.owner.applied());
+  const Index applied = std::min(raft_.applied_index(), deps_.application.applied());
   const uint64_t kept = alone() ? 0 : options_.kept_entries;
   size_t entries = log.size();
   uint64_t bytes = log.bytes();
@@ -353,13 +357,13 @@ void Node::forget() {
     bytes -= log.at(last).data.size();
     --entries;
   }
-  if (last > log.before().index) raft_.compact(last);
+  if (last > log.before().index) raft_.compact_log(last);
 }
 
-void Node::fail(const std::string& why) {
+void Node::fail(const std::string& reason) {
   failed_ = true;
-  outcomes_.give_up(lost_);
-  parts_.owner.on_end(why);
+  proposals_.abandon_all(failed_proposals_);
+  deps_.application.on_end(reason);
 }
 
 }  // namespace keelson::node

@@ -1,11 +1,10 @@
-// One member's Raft in motion: what comes in is given to Raft, and what Raft says is saved, sent
-// and handed out, in that order.
+// Drives one member's Raft: feeds it inputs, then saves, sends and delivers its output.
 //
-// All that gathers while the disk is at work is taken in by the next turn() and saved together, so
-// that batches grow with the load and no timer is needed. One member alone is the same with nobody
-// to send to: its own disk is the quorum.
+// Inputs that queue up during a disk write are saved together by the next process() call, so
+// batches grow with the load and need no timer. A single-member cluster takes the same path, with
+// its own disk as the quorum.
 //
-// A member whose disk is full is suspended until there is space: it resigns, ignores the other
+// A member whose disk is full is suspended until there is space: it steps down, ignores the other
 // members and fails its requests. A sole voter has no successor, so it only rejects writes.
 #pragma once
 
@@ -19,100 +18,99 @@
 #include "api/base/clock.h"
 #include "api/base/random.h"
 #include "raft/core/raft.h"
-#include "raft/node/barriers.h"
 #include "raft/node/disk.h"
+#include "raft/node/inbox.h"
 #include "raft/node/network.h"
-#include "raft/node/outcomes.h"
-#include "raft/node/work.h"
+#include "raft/node/proposal_tracker.h"
+#include "raft/node/read_index_queue.h"
 
 namespace keelson::node {
 
 struct Committed {
-  const core::Entry* entry = nullptr;  // good during the call
+  const core::Entry* entry = nullptr;  // valid during the call
   ProposalId proposal = 0;
 };
 
-// What the state machine's side is told and asked, on the node's thread. Nothing may block for
-// long.
+// The state machine's side of a node. Called on the node's thread; must not block for long.
 class Owner {
  public:
   virtual ~Owner() = default;
-  // An entry that changes the members is about to be handed out. True: it is taken in, as `change`
-  // says. All members have to decide alike.
+  // Called before a configuration change is delivered. Returns true and sets `change` to accept it.
+  // All members must make the same decision.
   virtual bool accepts(const core::Entry& entry, core::ConfChange& change) = 0;
-  // Consecutive entries.
+  // Delivers consecutive committed entries.
   virtual void on_committed(std::span<const Committed> entries) = 0;
   virtual void on_lost(const Lost& proposals) = 0;
-  // Who leads: 0 while nobody is known to. This member is told to lead once all is handed out that
-  // earlier leaders have left.
+  // `leader` is 0 while unknown. This member is reported as leader only after all entries of
+  // earlier terms have been delivered.
   virtual void on_leadership(MemberId leader, Term term) = 0;
-  // What is applied, so that it can be given to a member in place of entries.
+  // The applied index: a snapshot can replace the entries up to it.
   virtual Index applied() = 0;
-  // That member needs it now; Node::snapshot_sent() is told what became of it.
+  // `message.to` needs a snapshot. Report the result with Node::report_snapshot().
   virtual void on_snapshot_wanted(core::Message message) = 0;
-  // The store's state that came with this snapshot takes the place of all that was applied; so does
-  // `state` of what the disk has. Both are durable on return. False: the disk has failed.
+  // Replaces the store's state with the data received for `snapshot`, and the saved HardState with
+  // `state`. Both are durable on return. Returns false if the disk has failed.
   virtual bool install(const core::Snapshot& snapshot, const core::HardState& state) = 0;
-  // Nothing is done any more. `why` is a sentence for the operator, or "" where Disk has told it.
-  virtual void on_end(const std::string& why) = 0;
+  // The node has stopped. `reason` is for the operator; it is empty if Storage has reported it.
+  virtual void on_end(const std::string& reason) = 0;
 };
 
 struct NodeOptions {
   core::Config raft;
   base::Duration tick = std::chrono::milliseconds(100);
-  // What has no outcome by then has none, as in etcd: 5 s and two election timeouts.
+  // Requests fail after this time. As in etcd, it is 5 s plus two election timeouts.
   base::Duration patience = std::chrono::seconds(7);
-  // Entries that are kept for members that lag behind, as far as they have no more data than that.
+  // Limits on the applied entries that are kept so that slow followers can catch up.
   uint64_t kept_entries = 5000;
   uint64_t kept_bytes = uint64_t{64} << 20;
   // A disk counts as full until this much fits again, so that a few free bytes cause no flapping.
   uint64_t resume_bytes = uint64_t{4} << 20;
 };
 
-// All outlive the node.
+// All must outlive the node.
 struct NodeParts {
-  Disk& disk;
-  Owner& owner;
-  Network* network;  // null: there are no other members
+  Disk& storage;
+  Owner& application;
+  Network* network;  // null if there are no other members
   base::Clock& clock;
   base::Random& random;
 };
 
 enum class Transferred : uint8_t { kDone, kNotLeader, kNoVoter, kTooLate };
 
-// One thread at a time.
+// Use from one thread at a time.
 class Node {
  public:
-  Node(const NodeOptions& options, core::Restored restored, NodeParts parts);
+  Node(const NodeOptions& options, core::Restored restored, NodeParts deps);
 
-  // Does all that can be done now. Leaves `work` empty.
-  void turn(Work& work);
-  // When the next turn is due though nothing came. None: it is not.
+  // Handles `inputs`, any tick that is due, and all resulting output. Leaves `inputs` empty.
+  void turn(Work& inputs);
+  // When to call process() even without input, or nullopt if there is no need.
   std::optional<base::MonotonicTime> wake_at() const;
-  // Nothing follows. Proposals without an outcome are unknown.
+  // Stops for good. Pending proposals are reported as having an unknown outcome.
   void end();
 
-  // --- from tasks, and before the first turn ---
+  // --- Call these from a Task, or before the first process() ---
 
-  // Stands for election at once.
+  // Starts an election now.
   void campaign() { raft_.campaign(); }
   void transfer(MemberId to, base::Done<Transferred> done);
-  void unreachable(MemberId member) { raft_.unreachable(member); }
-  void snapshot_sent(MemberId member, Index index) { raft_.snapshot_sent(member, index); }
+  void unreachable(MemberId member) { raft_.report_unreachable(member); }
+  void snapshot_sent(MemberId member, Index index) { raft_.report_snapshot(member, index); }
   void propose(Proposal proposal);
   // The leader's snapshot did not fit. Its size is unknown, so the disk counts as full for ten
   // election timeouts, and then the leader may send it again.
   void no_space_for_snapshot();
 
   const core::Raft& raft() const { return raft_; }
-  // Nobody else can have committed anything: this member leads, and is the only one.
+  // Whether this is the leader and the only member, so no other can have committed anything.
   bool alone() const;
   bool disk_full() const { return needed_bytes_.has_value(); }
   bool suspended() const;
 
  private:
   using Batch = std::shared_ptr<const std::vector<Proposal>>;
-  struct Held {
+  struct QueuedBatch {
     Batch batch;
     base::MonotonicTime since;
   };
@@ -122,47 +120,47 @@ class Node {
     base::Done<Transferred> done;
   };
 
-  void take_messages(std::vector<core::Message>& messages);
+  void step_messages(std::vector<core::Message>& messages);
   void tick();
-  void take_proposals(std::vector<Proposal>& proposals);
-  void offer(Batch batch);
-  bool offer_now(const Batch& batch);
-  void offer_held();
-  bool has_room(size_t entries, uint64_t bytes);
+  void propose_in_batches(std::vector<Proposal>& proposals);
+  void propose_or_queue(Batch batch);
+  bool try_propose(const Batch& batch);
+  void propose_queued();
+  bool reserve_space(size_t entries, uint64_t bytes);
   void mark_disk_full(uint64_t needed_bytes);
 
-  void settle();
-  bool advance();
+  void drain_output();
+  bool handle_output();
   bool save(core::Output& output);
   void send(std::vector<core::Message> messages);
-  void hand_out(Index from, Index to);
-  void change_members(const core::Entry& entry);
-  void tell_lost();
-  void tell_leadership();
-  void end_transfers();
-  void expire();
-  void forget();
-  void fail(const std::string& why);
+  void deliver_committed(Index from, Index to);
+  void apply_conf_change(const core::Entry& entry);
+  void notify_failed_proposals();
+  void notify_leadership();
+  void complete_transfers();
+  void expire_requests();
+  void compact_log();
+  void fail(const std::string& reason);
 
   const NodeOptions options_;
-  const NodeParts parts_;
-  core::HardState state_;  // the last one that Raft gave out
+  const NodeParts deps_;
+  core::HardState state_;  // the latest from Raft's output
   core::Raft raft_;
   bool failed_ = false;
   std::optional<uint64_t> needed_bytes_;  // set while the disk is full
-  base::MonotonicTime full_until_;        // at least
+  base::MonotonicTime full_until_;        // the disk counts as full at least until then
 
-  base::MonotonicTime now_, ticked_;
-  std::vector<Held> held_;  // no leader has taken these
-  Outcomes outcomes_;
-  Barriers barriers_;
+  base::MonotonicTime now_, last_tick_;
+  std::vector<QueuedBatch> queued_;  // waiting for a leader
+  ProposalTracker proposals_;
+  ReadIndexQueue reads_;
   std::vector<Transfer> transfers_;
-  Lost lost_;                       // to be told
-  std::vector<Committed> handing_;  // scratch
-  size_t unsaved_entries_ = 0;      // taken in since settle()
+  Lost failed_proposals_;             // not yet reported
+  std::vector<Committed> committed_;  // scratch
+  size_t unsaved_entries_ = 0;        // accepted since the last drain_output()
   uint64_t unsaved_bytes_ = 0;
-  MemberId told_leader_;
-  Term told_term_;
+  MemberId notified_leader_;
+  Term notified_term_;
 };
 
 }  // namespace keelson::node

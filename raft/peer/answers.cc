@@ -13,14 +13,15 @@ base::HttpResponse text_answer(int status, std::string_view text) {
           std::string(text) + "\n"};
 }
 
-void answer(base::HttpAnswer& to, ClusterId cluster, int status, std::string_view text) {
+void send_response(base::HttpAnswer& responder, ClusterId cluster, int status,
+                   std::string_view text) {
   base::HttpResponse response =
       text.empty() ? base::HttpResponse{status, {}, ""} : text_answer(status, text);
   response.headers.emplace_back("x-etcd-cluster-id", base::hex_id(cluster.value()));
-  // Without it etcd looks no further at a refused stream, not even at "removed member".
+  // Without this header, etcd ignores why a stream was rejected, even for "removed member".
   response.headers.emplace_back("x-server-version", base::kEtcdVersion);
-  to.respond(std::move(response));
-  to.finish();
+  responder.respond(std::move(response));
+  responder.finish();
 }
 
 }  // namespace keelson::peer

@@ -1,4 +1,4 @@
-// Small answers to other members, in etcd's words.
+// Short HTTP responses to peers, in etcd's format. Thread-safe.
 #pragma once
 
 #include <string>
@@ -9,9 +9,10 @@
 
 namespace keelson::peer {
 
-// A text with a line break, as every error has it.
+// A plain-text response that ends with a newline, as all errors do.
 base::HttpResponse text_answer(int status, std::string_view text);
-// The whole answer to a request to /raft: a text, or nothing with status 204.
-void answer(base::HttpAnswer& to, ClusterId cluster, int status, std::string_view text = "");
+// Sends a complete response to a request under /raft. `text` is empty for status 204.
+void send_response(base::HttpAnswer& responder, ClusterId cluster, int status,
+                   std::string_view text = "");
 
 }  // namespace keelson::peer

@@ -1,4 +1,4 @@
-// What members ask each other about the cluster besides Raft. Who applies the log knows it.
+// The cluster information that peers request outside of Raft. The state machine provides it.
 #pragma once
 
 #include <string>
@@ -8,21 +8,21 @@
 namespace keelson::peer {
 
 struct Downgrade {
-  std::string error;  // "" or why it cannot be said now, in etcd's words
+  std::string error;  // etcd's error text if the read failed, otherwise empty
   bool enabled = false;
 };
 
-// Thread-safe; nothing blocks. Called on io threads.
+// Thread-safe and non-blocking. Called on I/O threads.
 class ClusterView {
  public:
   virtual ~ClusterView() = default;
-  // The members as etcd's JSON: an array ascending by id, without a line break.
+  // The members in etcd's JSON format: an array sorted by ID, without a trailing newline.
   virtual std::string members_json() = 0;
-  // "3.7.0"; "" before the cluster has agreed on one.
+  // For example "3.7.0". Empty until the cluster has agreed on a version.
   virtual std::string cluster_version() = 0;
-  // "3.7.0"; "" if the files have none yet.
+  // For example "3.7.0". Empty if the storage has no version yet.
   virtual std::string storage_version() = 0;
-  // Is a downgrade under way? As of a linearizable read.
+  // Reports whether a downgrade is in progress, using a linearizable read.
   virtual void downgrade(base::Done<Downgrade> done) = 0;
 };
 

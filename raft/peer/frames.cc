@@ -11,22 +11,23 @@
 namespace keelson::peer {
 namespace {
 
-constexpr size_t kNumber = 8;  // bytes of a length or a count, big-endian
+constexpr size_t kUint64Bytes = 8;  // a big-endian length or count
 
-void add_number(uint64_t value, std::string& out) {
-  char bytes[kNumber];
+void append_uint64(uint64_t value, std::string& out) {
+  char bytes[kUint64Bytes];
   base::store_be64(bytes, value);
-  out.append(bytes, kNumber);
+  out.append(bytes, kUint64Bytes);
 }
 
-// The size of what begins with its length: that and the length.
-size_t sized(std::string_view start) {
-  if (start.size() < kNumber) return 0;
+// Returns the size of a length-prefixed item, including the prefix: 0 if the prefix is incomplete,
+// SIZE_MAX if the item is too long.
+size_t prefixed_size(std::string_view start) {
+  if (start.size() < kUint64Bytes) return 0;
   const uint64_t length = base::load_be64(start.data());
-  return length > kLongestRecord ? SIZE_MAX : kNumber + length;
+  return length > kMaxRecordBytes ? SIZE_MAX : kUint64Bytes + length;
 }
 
-// A message that says only its type, a heartbeat, is one of the stream.
+// A link heartbeat is a kHeartbeat message with no other field.
 constexpr std::string_view kLinkHeartbeat("\0\0\0\0\0\0\0\2\x08\x08", 10);
 
 bool is_link_heartbeat(const core::Message& message) {
@@ -42,28 +43,28 @@ class MessageWriter final : public FrameWriter {
 
 class MessageReader final : public FrameReader {
  private:
-  size_t size_of(std::string_view start) override { return sized(start); }
+  size_t record_size(std::string_view start) override { return prefixed_size(start); }
   std::string decode(std::string_view record, const std::shared_ptr<const void>& owner,
                      std::vector<core::Message>& out) override {
     core::Message message;
-    if (!core::decode(record.substr(kNumber), owner, message)) return "a message is malformed";
+    if (!core::decode(record.substr(kUint64Bytes), owner, message)) return "a message is malformed";
     if (!is_link_heartbeat(message)) out.push_back(std::move(message));
     return "";
   }
 };
 
-// Records of a kAppends begin with one of these.
-enum Record : char {
+// The first byte of each record in a kAppends stream.
+enum RecordType : char {
   kHeartbeat = 0,
-  kEntries = 1,  // an append that goes on where the one before ended, in the same term
-  kWhole = 2,    // any append as a message
+  kEntries = 1,      // an append that continues the previous one, in the same term
+  kFullMessage = 2,  // any append, as a full message
 };
 
-// What both ends of a kAppends remember of the last append.
+// The end of the previous append, which both sides of a kAppends stream track.
 struct Position {
-  void after(const core::Message& whole) {
-    term = whole.term;
-    index = whole.entries.empty() ? whole.index : whole.entries.back().index;
+  void advance_past(const core::Message& message) {
+    term = message.term;
+    index = message.entries.empty() ? message.index : message.entries.back().index;
   }
   Term term;
   Index index;
@@ -72,18 +73,18 @@ struct Position {
 class AppendWriter final : public FrameWriter {
  public:
   void add(const core::Message& message, Pieces& out) override {
-    const bool goes_on = message.index == last_.index && message.log_term == last_.term &&
-                         message.log_term == message.term;
-    if (!goes_on) {
-      out.bytes().push_back(kWhole);
+    const bool continues = message.index == last_.index && message.log_term == last_.term &&
+                           message.log_term == message.term;
+    if (!continues) {
+      out.bytes().push_back(kFullMessage);
       add_framed(message, out.bytes());
-      last_.after(message);
+      last_.advance_past(message);
       return;
     }
     out.bytes().push_back(kEntries);
-    add_number(message.entries.size(), out.bytes());
+    append_uint64(message.entries.size(), out.bytes());
     for (const core::Entry& entry : message.entries) add_entry(entry, out);
-    add_number(message.commit.value(), out.bytes());
+    append_uint64(message.commit.value(), out.bytes());
     last_.index = Index(last_.index.value() + message.entries.size());
   }
   void add_heartbeat(Pieces& out) override { out.bytes().push_back(kHeartbeat); }
@@ -93,7 +94,7 @@ class AppendWriter final : public FrameWriter {
     KEELSON_CHECK(!entry.sealed, "what this member has sealed is for its own disk");
     char head[core::kMaxEntryHead];
     const auto size = static_cast<size_t>(core::encode_entry_head(entry, head) - head);
-    add_number(size + entry.data.size(), out.bytes());
+    append_uint64(size + entry.data.size(), out.bytes());
     out.bytes().append(head, size);
     out.share(entry.data, entry.owner);
   }
@@ -106,29 +107,29 @@ class AppendReader final : public FrameReader {
   AppendReader(MemberId self, MemberId other) : self_(self), other_(other) {}
 
  private:
-  size_t size_of(std::string_view start) override {
-    if (start[0] == kEntries) return size_of_entries(start);
-    if (start[0] != kWhole) return 1;
-    const size_t size = sized(start.substr(1));
+  size_t record_size(std::string_view start) override {
+    if (start[0] == kEntries) return entries_record_size(start);
+    if (start[0] != kFullMessage) return 1;
+    const size_t size = prefixed_size(start.substr(1));
     return size == 0 || size == SIZE_MAX ? size : 1 + size;
   }
 
-  // Goes from entry to entry as they come, each once.
-  size_t size_of_entries(std::string_view start) {
-    if (!left_) {
-      if (start.size() < 1 + kNumber) return 0;
-      left_ = base::load_be64(start.data() + 1);
-      if (*left_ > core::kMostEntries) return kTooLong;
-      at_ = 1 + kNumber;
+  // Resumes where the previous call stopped, so each entry is scanned once.
+  size_t entries_record_size(std::string_view start) {
+    if (!entries_left_) {
+      if (start.size() < 1 + kUint64Bytes) return 0;
+      entries_left_ = base::load_be64(start.data() + 1);
+      if (*entries_left_ > core::kMaxEntries) return kTooLong;
+      offset_ = 1 + kUint64Bytes;
     }
-    for (; *left_ > 0; --*left_) {
-      if (at_ > kLongestRecord) return kTooLong;
-      const size_t size = at_ < start.size() ? sized(start.substr(at_)) : 0;
+    for (; *entries_left_ > 0; --*entries_left_) {
+      if (offset_ > kMaxRecordBytes) return kTooLong;
+      const size_t size = offset_ < start.size() ? prefixed_size(start.substr(offset_)) : 0;
       if (size == 0 || size == SIZE_MAX) return size;
-      at_ += size;
+      offset_ += size;
     }
-    const size_t size = at_ + kNumber;
-    if (size <= start.size()) left_.reset();
+    const size_t size = offset_ + kUint64Bytes;
+    if (size <= start.size()) entries_left_.reset();
     return size;
   }
 
@@ -136,10 +137,11 @@ class AppendReader final : public FrameReader {
                      std::vector<core::Message>& out) override {
     if (record[0] == kHeartbeat) return "";
     if (record[0] == kEntries) return decode_entries(record.substr(1), owner, out);
-    if (record[0] != kWhole) return "there is no record of type " + std::to_string(record[0]);
+    if (record[0] != kFullMessage) return "there is no record of type " + std::to_string(record[0]);
     core::Message message;
-    if (!core::decode(record.substr(1 + kNumber), owner, message)) return "a message is malformed";
-    last_.after(message);
+    if (!core::decode(record.substr(1 + kUint64Bytes), owner, message))
+      return "a message is malformed";
+    last_.advance_past(message);
     out.push_back(std::move(message));
     return "";
   }
@@ -153,12 +155,12 @@ class AppendReader final : public FrameReader {
     message.term = message.log_term = last_.term;
     message.index = last_.index;
     message.entries.resize(base::load_be64(rest.data()));
-    rest.remove_prefix(kNumber);
+    rest.remove_prefix(kUint64Bytes);
     for (core::Entry& entry : message.entries) {
       const uint64_t size = base::load_be64(rest.data());
-      if (!core::decode(rest.substr(kNumber, size), entry)) return "an entry is malformed";
+      if (!core::decode(rest.substr(kUint64Bytes, size), entry)) return "an entry is malformed";
       entry.owner = owner;
-      rest.remove_prefix(kNumber + size);
+      rest.remove_prefix(kUint64Bytes + size);
     }
     message.commit = Index(base::load_be64(rest.data()));
     last_.index = Index(last_.index.value() + message.entries.size());
@@ -168,34 +170,35 @@ class AppendReader final : public FrameReader {
 
   const MemberId self_, other_;
   Position last_;
-  // Of the entries that are coming: how many have not begun, and where the next one begins.
-  std::optional<uint64_t> left_;
-  size_t at_ = 0;
+  // For a partial record: the number of entries left to scan, and the offset of the next one.
+  std::optional<uint64_t> entries_left_;
+  size_t offset_ = 0;
 };
 
 }  // namespace
 
-std::string FrameReader::read(std::string_view piece, std::vector<core::Message>& out) {
-  buffer_.append(piece);
+std::string FrameReader::read(std::string_view chunk, std::vector<core::Message>& out) {
+  buffer_.append(chunk);
   std::vector<size_t> sizes;
-  size_t whole = 0;
-  while (whole < buffer_.size()) {
-    const std::string_view rest = std::string_view(buffer_).substr(whole);
-    const size_t size = size_of(rest);
-    if (size > kLongestRecord) return "a record is too long";
+  size_t complete_bytes = 0;
+  while (complete_bytes < buffer_.size()) {
+    const std::string_view rest = std::string_view(buffer_).substr(complete_bytes);
+    const size_t size = record_size(rest);
+    if (size > kMaxRecordBytes) return "a record is too long";
     if (size == 0 || size > rest.size()) break;
     sizes.push_back(size);
-    whole += size;
+    complete_bytes += size;
   }
   if (sizes.empty()) return "";
-  // The messages view these bytes, so what has begun goes to a buffer of its own.
-  std::string begun = buffer_.substr(whole);
-  buffer_.resize(whole);
-  if (whole < buffer_.capacity() / 4 * 3) buffer_.shrink_to_fit();
-  const auto owner = std::make_shared<const std::string>(std::exchange(buffer_, std::move(begun)));
+  // The messages point into these bytes, so a trailing partial record moves to a new buffer.
+  std::string partial = buffer_.substr(complete_bytes);
+  buffer_.resize(complete_bytes);
+  if (complete_bytes < buffer_.capacity() / 4 * 3) buffer_.shrink_to_fit();
+  const auto owner =
+      std::make_shared<const std::string>(std::exchange(buffer_, std::move(partial)));
   std::string_view rest = *owner;
   for (const size_t size : sizes) {
-    if (std::string wrong = decode(rest.substr(0, size), owner, out); !wrong.empty()) return wrong;
+    if (std::string error = decode(rest.substr(0, size), owner, out); !error.empty()) return error;
     rest.remove_prefix(size);
   }
   return "";
@@ -203,9 +206,9 @@ std::string FrameReader::read(std::string_view piece, std::vector<core::Message>
 
 void add_framed(const core::Message& message, std::string& out) {
   const size_t start = out.size();
-  out.append(kNumber, '\0');
+  out.append(kUint64Bytes, '\0');
   core::encode(message, out);
-  base::store_be64(out.data() + start, out.size() - start - kNumber);
+  base::store_be64(out.data() + start, out.size() - start - kUint64Bytes);
 }
 
 bool decode_message(std::string bytes, core::Message& out) {

@@ -1,9 +1,9 @@
-// The two kinds of stream between members: how a stream's bytes are cut into messages.
+// Message framing for the two kinds of peer stream.
 //
-// A member hears another by asking it for a stream of each kind, which then never ends. Source:
-// etcd's rafthttp; docs/formats/peer_protocol.md has the layout. etcd's own reader has no limits
-// and takes its process down on a record that it cannot read, so whatever is written here is right;
-// what is read here may be anything.
+// A member receives from a peer by requesting one long-lived stream of each kind. The format is
+// that of etcd's rafthttp; see docs/formats/peer_protocol.md. etcd's reader has no limits and
+// crashes on a record that it cannot parse, so the writers must produce only valid records. The
+// readers treat their input as untrusted.
 #pragma once
 
 #include <cstdint>
@@ -13,59 +13,58 @@
 #include <vector>
 
 #include "raft/core/message.h"
-#include "raft/peer/pieces.h"
+#include "raft/peer/chunks.h"
 
 namespace keelson::peer {
 
 enum class StreamKind : uint8_t {
-  kMessages,  // "message": everything but appends
-  kAppends,   // "msgappv2": appends, most of them without what the one before has said
+  kMessages,  // "message": everything except appends
+  kAppends,   // "msgappv2": appends, usually without the fields implied by the previous one
 };
 
-// The longest record that is read, or message that is posted: a request of 512 MiB, which is the
-// most that a store proposes and that etcd reads as one message, plus the rest of its batch. It
-// does not follow --max-request-bytes, because a member must accept entries written under a higher
-// value.
-inline constexpr size_t kLongestRecord = size_t{512 + 16} << 20;
+// The size limit of a stream record or a posted message: a request of 512 MiB, the most that a
+// store proposes and that etcd reads as one message, plus the rest of its batch. It does not follow
+// --max-request-bytes, because a member must accept entries written under a higher value.
+inline constexpr size_t kMaxRecordBytes = size_t{512 + 16} << 20;
 
-// One stream's writer. Not thread-safe.
+// Encodes one stream. Not thread-safe.
 class FrameWriter {
  public:
   virtual ~FrameWriter() = default;
-  // REQUIRES of a kAppends: kAppend.
+  // REQUIRES: a kAppends stream is given only kAppend messages.
   virtual void add(const core::Message& message, Pieces& out) = 0;
-  // Says only that this member is there. A reader that hears nothing for 5 s gives the stream up.
+  // Adds a link heartbeat. The reader closes a stream that is silent for 5 s.
   virtual void add_heartbeat(Pieces& out) = 0;
 };
 std::unique_ptr<FrameWriter> make_writer(StreamKind kind);
 
-// One stream's reader. Not thread-safe. It holds what has come of a record that is not whole yet,
-// never more: a length alone takes no memory.
+// Decodes one stream. Not thread-safe. It buffers only the received part of an incomplete record,
+// so a length prefix alone allocates nothing.
 class FrameReader {
  public:
   virtual ~FrameReader() = default;
-  // Takes the next bytes and appends the messages that they make whole, heartbeats of the stream
-  // left out. "" or what is wrong with them; then the stream is of no more use.
-  std::string read(std::string_view piece, std::vector<core::Message>& out);
+  // Consumes `chunk` and appends the completed messages, except link heartbeats, to `out`. Returns
+  // "" on success, or an error after which the stream is unusable.
+  std::string read(std::string_view chunk, std::vector<core::Message>& out);
 
  protected:
   static constexpr size_t kTooLong = SIZE_MAX;
-  // Looks at what has come of a record, from its first byte on; asked again when there is more.
-  // Its size as soon as that is known, which may be before it is whole; 0 until then.
-  virtual size_t size_of(std::string_view start) = 0;
-  // Reads a whole record. "" or what is wrong.
+  // Returns the size of the record that begins with `start`, or 0 if it is not yet known. Called
+  // again as more arrives; the size may be known before the record is complete.
+  virtual size_t record_size(std::string_view start) = 0;
+  // Decodes a complete record. Returns an error, or "" on success.
   virtual std::string decode(std::string_view record, const std::shared_ptr<const void>& owner,
                              std::vector<core::Message>& out) = 0;
 
  private:
   std::string buffer_;
 };
-// `self` reads what `other` says.
+// Creates a reader for the stream from `other` to `self`.
 std::unique_ptr<FrameReader> make_reader(StreamKind kind, MemberId self, MemberId other);
 
-// A message with its length before it, in 8 bytes: in a kMessages, and before a snapshot's file.
+// Appends a message with an 8-byte length prefix, as in a kMessages stream or a snapshot request.
 void add_framed(const core::Message& message, std::string& out);
-// A message by itself, as it is posted. It keeps `bytes`. False: they are malformed.
+// Decodes a posted message, which has no prefix; `out` owns `bytes`. Returns false if malformed.
 bool decode_message(std::string bytes, core::Message& out);
 
 }  // namespace keelson::peer

@@ -10,7 +10,7 @@
 namespace keelson::peer {
 namespace {
 
-// The oldest cluster that this member can be in: etcd's MinClusterVersion.
+// The oldest cluster version that this member supports: etcd's MinClusterVersion.
 constexpr std::string_view kMinClusterVersion = "3.0.0";
 
 template <class Int>
@@ -19,15 +19,15 @@ bool parse_all(std::string_view text, Int& out, int base = 10) {
   return error == std::errc() && end == text.data() + text.size();
 }
 
-// Members before 2.1 did not say theirs.
-std::optional<base::Version> version_in(const base::Metadata& headers, std::string_view name) {
+// etcd before 2.1 did not send version headers.
+std::optional<base::Version> version_header(const base::Metadata& headers, std::string_view name) {
   const std::string_view text = header(headers, name);
   return text.empty() ? base::Version{2, 0} : base::parse_version(text);
 }
 
 }  // namespace
 
-base::Metadata headers_of(const Identity& identity) {
+base::Metadata identity_headers(const Identity& identity) {
   std::string urls;
   for (const std::string& url : identity.peer_urls) urls += (urls.empty() ? "" : ",") + url;
   return {{"x-server-from", base::hex_id(identity.self.value())},
@@ -54,10 +54,11 @@ std::string_view header(const base::Metadata& headers, std::string_view name) {
 }
 
 std::string refusal(const base::Metadata& headers, ClusterId cluster) {
-  const std::optional<base::Version> theirs = version_in(headers, "x-server-version");
-  const std::optional<base::Version> least = version_in(headers, "x-min-cluster-version");
-  if (!theirs || !least || *theirs < base::parse_version(kMinClusterVersion) ||
-      *least > base::parse_version(base::kEtcdVersion))
+  const std::optional<base::Version> peer_version = version_header(headers, "x-server-version");
+  const std::optional<base::Version> peer_minimum =
+      version_header(headers, "x-min-cluster-version");
+  if (!peer_version || !peer_minimum || *peer_version < base::parse_version(kMinClusterVersion) ||
+      *peer_minimum > base::parse_version(base::kEtcdVersion))
     return "incompatible version";
   if (header(headers, "x-etcd-cluster-id") != base::hex_id(cluster.value()))
     return "cluster ID mismatch";

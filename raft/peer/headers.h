@@ -1,4 +1,4 @@
-// The headers by which members know each other. Pure, thread-safe.
+// The HTTP headers that identify a member to its peers. Pure, thread-safe.
 #pragma once
 
 #include <optional>
@@ -12,26 +12,27 @@
 
 namespace keelson::peer {
 
-// Who this member is.
+// The local member.
 struct Identity {
   MemberId self;
   ClusterId cluster;
-  std::vector<std::string> peer_urls;  // where others reach it
+  std::vector<std::string> peer_urls;  // as advertised
 };
 
-// etcd's, for a request to another member.
-base::Metadata headers_of(const Identity& identity);
-// The value of "x-peerurls".
+// The headers that etcd sends with a request to a peer.
+base::Metadata identity_headers(const Identity& identity);
+// Splits the value of "x-peerurls".
 std::vector<std::string> split_urls(std::string_view text);
-// The first value of a header, "" without it. `name` is in lower case.
+// Returns the first value of a header, or "" if it is absent. `name` must be in lower case.
 std::string_view header(const base::Metadata& headers, std::string_view name);
-// "" or why a request to this cluster is refused, in etcd's words, with status 412.
+// Checks the sender's versions and cluster ID. Returns etcd's text for the 412 response, or "" if
+// they are compatible.
 std::string refusal(const base::Metadata& headers, ClusterId cluster);
 
-// Ids travel in hexadecimal, without leading zeros.
+// Parses a member ID, which peers send in hexadecimal without leading zeros.
 std::optional<MemberId> parse_id(std::string_view text);
 
-// Where a peer URL points, such as "https://10.0.0.7:2380"; none if that is no URL of a member.
+// Parses a peer URL such as "https://10.0.0.7:2380". Returns nullopt if it is invalid.
 std::optional<base::HttpTarget> parse_url(std::string_view url);
 
 }  // namespace keelson::peer

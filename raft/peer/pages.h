@@ -1,5 +1,5 @@
-// The small pages on a member's peer port: /version, /members, /downgrade/enabled, /raft/probing.
-// Members read them before they join, to agree on the cluster's version, and to measure the way.
+// The informational endpoints of the peer port: /version, /members, /downgrade/enabled and
+// /raft/probing. Members use them to join, to agree on the cluster version and to measure latency.
 #pragma once
 
 #include "api/base/clock.h"
@@ -9,15 +9,15 @@
 
 namespace keelson::peer {
 
-// All outlive the handler.
-struct PageParts {
+// All must outlive the handler.
+struct InfoDependencies {
   ClusterId cluster;
   ClusterView& view;
   const base::Clock& clock;
 };
 
-// `others` answers the rest: what members forward to each other (/leases, /leases/internal,
-// /members/promote/ID, /members/hashkv). Null: they get 404.
-base::HttpHandler pages(PageParts parts, base::HttpHandler others);
+// `fallback` serves all other paths, such as /leases, /leases/internal, /members/promote/ID and
+// /members/hashkv. If it is null, they return 404.
+base::HttpHandler pages(InfoDependencies deps, base::HttpHandler fallback);
 
 }  // namespace keelson::peer

@@ -5,50 +5,50 @@
 #include <utility>
 
 #include "api/base/check.h"
-#include "raft/peer/requests.h"
-#include "raft/peer/roster.h"
+#include "raft/peer/peer_set.h"
+#include "raft/peer/raft_handlers.h"
 
 namespace keelson::peer {
 namespace {
 
-// Of the thread, when nothing is due.
-constexpr base::Duration kLongestRest = std::chrono::seconds(10);
-// That are sent at once, to all members.
-constexpr size_t kMostSnapshots = 16;
+// How long the thread sleeps when nothing is due.
+constexpr base::Duration kMaxSleep = std::chrono::seconds(10);
+// Concurrent transfers to all peers together.
+constexpr size_t kMaxOutgoingSnapshots = 16;
 
 }  // namespace
 
-class PeerNetwork::Core {
+class PeerNetwork::Impl {
  public:
-  Core(PeerOptions options, PeerParts parts)
-      : threads_(parts.threads),
-        gate_(options.identity.self),
-        shared_{std::move(options.identity),
-                options.dial_timeout,
-                parts.clock,
-                parts.logger,
-                parts.metrics,
-                gate_,
-                [this] { wake(); }},
-        errands_(parts.threads, kMostSnapshots),
-        roster_(shared_, errands_),
-        requests_(shared_, roster_, parts.threads) {}
+  Impl(PeerOptions options, PeerDependencies deps)
+      : threads_(deps.threads),
+        filter_(options.identity.self),
+        context_{std::move(options.identity),
+                 options.dial_timeout,
+                 deps.clock,
+                 deps.logger,
+                 deps.metrics,
+                 filter_,
+                 [this] { wake(); }},
+        tasks_(deps.threads, kMaxOutgoingSnapshots),
+        peers_(context_, tasks_),
+        handlers_(context_, peers_, deps.threads) {}
 
   void start(base::HttpClient& client, node::Inbound& node) {
     KEELSON_CHECK(thread_ == nullptr, "start() comes once");
-    gate_.open(node);
-    shared_.client = &client;
-    runs_ = true;
+    filter_.set_node(node);
+    context_.client = &client;
+    running_ = true;
     thread_ = threads_.start("peers", [this] { run(); });
   }
 
   void stop() {
-    if (!runs_.exchange(false)) return;
+    if (!running_.exchange(false)) return;
     wake();
     thread_.reset();
-    requests_.stop();
-    roster_.clear();
-    errands_.stop();
+    handlers_.stop();
+    peers_.clear();
+    tasks_.stop();
   }
 
   void wake() {
@@ -57,19 +57,19 @@ class PeerNetwork::Core {
     changed_.notify_all();
   }
 
-  bool runs() const { return runs_; }
-  const Shared& shared() const { return shared_; }
-  Gate& gate() { return gate_; }
-  Roster& roster() { return roster_; }
-  Requests& requests() { return requests_; }
+  bool running() const { return running_; }
+  const Context& context() const { return context_; }
+  MessageFilter& filter() { return filter_; }
+  PeerSet& peers() { return peers_; }
+  RaftHandlers& handlers() { return handlers_; }
 
  private:
-  // Keeps the streams, which somebody has to ask for again and to say heartbeats on.
+  // Maintains the streams: redials them and sends link heartbeats.
   void run() {
-    while (runs_) {
-      const base::MonotonicTime now = shared_.clock.now();
-      base::MonotonicTime next = now + kLongestRest;
-      for (const auto& link : roster_.all()) next = std::min(next, link->tick(now));
+    while (running_) {
+      const base::MonotonicTime now = context_.clock.now();
+      base::MonotonicTime next = now + kMaxSleep;
+      for (const auto& peer : peers_.all()) next = std::min(next, peer->tick(now));
       base::Lock lock(mutex_);
       lock.wait_for(changed_, next - now,
                     [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return woken_; });
@@ -78,73 +78,74 @@ class PeerNetwork::Core {
   }
 
   base::Threads& threads_;
-  Gate gate_;
-  Shared shared_;
-  Errands errands_;  // snapshots that are sent
-  Roster roster_;
-  Requests requests_;
-  std::atomic<bool> runs_{false};
+  MessageFilter filter_;
+  Context context_;
+  BackgroundTasks tasks_;  // for outgoing snapshots
+  PeerSet peers_;
+  RaftHandlers handlers_;
+  std::atomic<bool> running_{false};
   std::unique_ptr<base::Thread> thread_;
   base::Mutex mutex_;
   std::condition_variable changed_;
   bool woken_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
-PeerNetwork::PeerNetwork(PeerOptions options, PeerParts parts)
-    : core_(std::make_unique<Core>(std::move(options), parts)) {}
+PeerNetwork::PeerNetwork(PeerOptions options, PeerDependencies deps)
+    : impl_(std::make_unique<Impl>(std::move(options), deps)) {}
 
 PeerNetwork::~PeerNetwork() {
   stop();
 }
 
 base::HttpStreamRoutes PeerNetwork::routes() {
-  return [core = core_.get()](const base::HttpRequest& head) -> base::HttpStreamHandler {
-    return core->runs() ? core->requests().route(head) : nullptr;
+  return [impl = impl_.get()](const base::HttpRequest& head) -> base::HttpStreamHandler {
+    return impl->running() ? impl->handlers().route(head) : nullptr;
   };
 }
 
 void PeerNetwork::start(base::HttpClient& client, node::Inbound& node) {
-  core_->start(client, node);
+  impl_->start(client, node);
 }
 
 void PeerNetwork::stop() {
-  core_->stop();
+  impl_->stop();
 }
 
 void PeerNetwork::set_member(MemberId member, std::vector<std::string> peer_urls) {
-  if (member == core_->shared().identity.self || core_->gate().removed(member)) return;
-  core_->roster().set(member, std::move(peer_urls));
-  core_->wake();
+  if (member == impl_->context().identity.self || impl_->filter().removed(member)) return;
+  impl_->peers().set(member, std::move(peer_urls));
+  impl_->wake();
 }
 
 void PeerNetwork::remove_member(MemberId member) {
-  core_->gate().remove(member);
-  core_->roster().remove(member);
-  core_->wake();
+  impl_->filter().remove(member);
+  impl_->peers().remove(member);
+  impl_->wake();
 }
 
 void PeerNetwork::send(std::vector<core::Message> messages) {
-  if (!core_->runs()) return;
-  std::shared_ptr<Link> link;
+  if (!impl_->running()) return;
+  std::shared_ptr<Peer> peer;
   MemberId to;
   for (const core::Message& message : messages) {
     KEELSON_CHECK(message.type != core::MessageType::kSnapshot, "a snapshot goes with its file");
-    if (message.to != to) link = core_->roster().find(to = message.to);
-    if (link != nullptr) link->send(message);
+    if (message.to != to) peer = impl_->peers().find(to = message.to);
+    if (peer != nullptr) peer->send(message);
   }
 }
 
 void PeerNetwork::send_snapshot(node::OutgoingSnapshot snapshot) {
-  if (!core_->runs()) return;
+  if (!impl_->running()) return;
   const MemberId to = snapshot.message.to;
-  const std::shared_ptr<Link> link = core_->roster().find(to);
-  if (link == nullptr || link->stranger()) return core_->gate().node().on_snapshot_sent(to, false);
-  link->send_snapshot(std::move(snapshot));
+  const std::shared_ptr<Peer> peer = impl_->peers().find(to);
+  if (peer == nullptr || peer->provisional())
+    return impl_->filter().node().on_snapshot_sent(to, false);
+  peer->send_snapshot(std::move(snapshot));
 }
 
 std::optional<base::MonotonicTime> PeerNetwork::heard_since(MemberId member) {
-  const std::shared_ptr<Link> link = core_->roster().find(member);
-  return link == nullptr ? std::nullopt : link->heard_since();
+  const std::shared_ptr<Peer> peer = impl_->peers().find(member);
+  return peer == nullptr ? std::nullopt : peer->heard_since();
 }
 
 }  // namespace keelson::peer

@@ -1,16 +1,15 @@
-// The network between members as etcd has it, so that members of both kinds sit in one cluster:
-// etcd's rafthttp over HTTP/1.1, behind the seam of raft/node. docs/formats/peer_protocol.md has
-// what goes over the wire.
+// Implements node::Network with etcd's peer protocol (rafthttp over HTTP/1.1), so that Keelson and
+// etcd members can form one cluster. See docs/formats/peer_protocol.md.
 //
-// It knows no socket. Whoever wires it up gives what it needs of a transport, which in turn needs
-// its routes, hence two steps:
+// It opens no sockets itself. It needs the transport's client, and the transport needs its routes,
+// so construction and start are separate:
 //
-//   PeerNetwork network(options, parts);
-//   server = a server on the peer URLs, with network.routes() and the pages of pages.h
+//   PeerNetwork network(options, dependencies);
+//   server = a server on the peer URLs, with network.routes() and info_handler()
 //   network.start(a client of that server, the node);
 //
-// The client's kept connections must not rest for longer than 4 s: etcd closes its ends after 5.
-// At the end comes stop(), while the node still answers; then the transport goes, and then this.
+// The client's idle timeout must be at most 4 s, because etcd closes idle connections after 5 s. To
+// shut down, call stop() while the node still runs, destroy the transport, then this object.
 #pragma once
 
 #include <memory>
@@ -30,31 +29,31 @@ namespace keelson::peer {
 
 struct PeerOptions {
   Identity identity;
-  // For a connection to stand. etcd's is a second and the election timeout.
+  // The time allowed to establish a connection. etcd uses one second plus the election timeout.
   base::Duration dial_timeout = std::chrono::seconds(2);
 };
 
-// All outlive the network.
-struct PeerParts {
+// All must outlive the network.
+struct PeerDependencies {
   base::Threads& threads;
   const base::Clock& clock;
   base::Logger& logger;
   base::Registry& metrics;
 };
 
-// Thread-safe but for start() and stop(). Before start() and after stop() members may come and go,
-// and messages are dropped.
+// Thread-safe, except for start() and stop(). Before start() and after stop(), members can be added
+// and removed, but messages are dropped.
 class PeerNetwork final : public node::Network {
  public:
-  PeerNetwork(PeerOptions options, PeerParts parts);
+  PeerNetwork(PeerOptions options, PeerDependencies deps);
   ~PeerNetwork() override;
 
-  // What other members ask below /raft, for the server on the peer URLs.
+  // The handlers under /raft, for the server on the peer URLs.
   base::HttpStreamRoutes routes();
 
-  // Both outlive the transport.
+  // `client` and `node` must outlive the transport.
   void start(base::HttpClient& client, node::Inbound& node);
-  // Ends what is under way. The node is told no more once the transport is gone, too.
+  // Cancels work in flight. The node may still be called until the transport is destroyed.
   void stop();
 
   void set_member(MemberId member, std::vector<std::string> peer_urls) override;
@@ -64,8 +63,8 @@ class PeerNetwork final : public node::Network {
   std::optional<base::MonotonicTime> heard_since(MemberId member) override;
 
  private:
-  class Core;
-  const std::unique_ptr<Core> core_;
+  class Impl;
+  const std::unique_ptr<Impl> impl_;
 };
 
 }  // namespace keelson::peer

@@ -1,5 +1,5 @@
-// Messages as requests of their own, for a member that has not asked for a stream: it does not know
-// this one yet, or they have just found each other.
+// Sends each message as a separate POST request. Used while a peer has no stream open, because it
+// does not know this member yet or is still connecting.
 #pragma once
 
 #include <deque>
@@ -7,33 +7,33 @@
 #include <string>
 
 #include "raft/core/message.h"
-#include "raft/peer/contact.h"
+#include "raft/peer/peer_state.h"
 
 namespace keelson::peer {
 
-// Thread-safe. Kept by its owner and by the requests under way, of which there are four at most.
+// Thread-safe. Kept alive by its owner and by the requests in flight, at most four.
 class Pipeline : public std::enable_shared_from_this<Pipeline> {
  public:
-  explicit Pipeline(std::shared_ptr<Contact> member) : member_(std::move(member)) {}
+  explicit Pipeline(std::shared_ptr<PeerState> peer) : peer_(std::move(peer)) {}
 
-  // False: too many wait already, and this one is dropped.
+  // Returns false and drops the message if the queue is full.
   bool send(const core::Message& message);
-  // Drops what waits. What is under way ends by itself.
+  // Drops the queued messages. Requests in flight run to completion.
   void stop();
 
  private:
   void post(std::string message);
-  void on_answer(const Contact::Address& address, const base::HttpResult& result);
+  void on_response(const PeerState::Address& address, const base::HttpResult& result);
 
-  const std::shared_ptr<Contact> member_;
+  const std::shared_ptr<PeerState> peer_;
   base::Mutex mutex_;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
-  int under_way_ ABSL_GUARDED_BY(mutex_) = 0;
+  int in_flight_ ABSL_GUARDED_BY(mutex_) = 0;
   std::deque<std::string> waiting_ ABSL_GUARDED_BY(mutex_);
 };
 
-// "" or why a member did not take what was posted to it. If that is because this one was removed,
-// the node is told.
-std::string verdict(const Contact& member, const base::HttpResult& result);
+// Returns why the peer did not accept a POST, or "" if it did. Notifies the node if the reason is
+// that this member was removed.
+std::string check_post_response(const PeerState& peer, const base::HttpResult& result);
 
 }  // namespace keelson::peer

@@ -9,9 +9,10 @@
 namespace keelson::peer {
 namespace {
 
-constexpr base::Duration kProbeEvery = kSilence - std::chrono::seconds(1);  // etcd's
+constexpr base::Duration kProbeInterval =
+    kConnectionTimeout - std::chrono::seconds(1);  // as in etcd
 constexpr size_t kMaxProbeResponseBytes = 4096;
-constexpr base::Duration kMostDrift = std::chrono::seconds(1);
+constexpr base::Duration kMaxClockDrift = std::chrono::seconds(1);
 constexpr base::Duration kProbeLogInterval = std::chrono::seconds(30);
 
 }  // namespace
@@ -19,40 +20,40 @@ constexpr base::Duration kProbeLogInterval = std::chrono::seconds(30);
 base::MonotonicTime Prober::tick(base::MonotonicTime now) {
   {
     const base::Lock lock(mutex_);
-    if (now < next_) return next_;
-    next_ = now + kProbeEvery;
+    if (now < next_probe_) return next_probe_;
+    next_probe_ = now + kProbeInterval;
   }
-  if (const std::optional<Contact::Address> address = member_->address()) {
-    base::ask(*member_->shared.client, member_->ask(*address, "GET", "/raft/probing"),
+  if (const std::optional<PeerState::Address> address = peer_->address()) {
+    base::ask(*peer_->context.client, peer_->make_request(*address, "GET", "/raft/probing"),
               kMaxProbeResponseBytes,
               [self = shared_from_this(), now](const base::HttpResult& result) {
                 if (!result.error.empty() || result.response.status != 200) return;
-                self->take(result.response.body, self->member_->shared.clock.now() - now);
+                self->on_response(result.response.body, self->peer_->context.clock.now() - now);
               });
   }
-  return now + kProbeEvery;
+  return now + kProbeInterval;
 }
 
-// {"OK":true,"Now":"..."}
-void Prober::take(const std::string& answer, base::Duration took) {
-  member_->figures.round_trip_seconds.observe(std::chrono::duration<double>(took).count());
+void Prober::on_response(const std::string& body, base::Duration round_trip) {
+  peer_->metrics.round_trip_seconds.observe(std::chrono::duration<double>(round_trip).count());
   constexpr std::string_view kNow = "\"Now\":\"";
-  const size_t at = answer.find(kNow);
+  const size_t at = body.find(kNow);
   if (at == std::string::npos) return;
-  const std::string_view text = std::string_view(answer).substr(at + kNow.size());
-  const std::optional<base::WallTime> theirs = read_time(text.substr(0, text.find('"')));
-  if (!theirs) return;
-  const Shared& shared = member_->shared;
-  const base::Duration drift = shared.clock.wall().since_epoch - theirs->since_epoch - took / 2;
-  if (drift <= kMostDrift && drift >= -kMostDrift) return;
+  const std::string_view text = std::string_view(body).substr(at + kNow.size());
+  const std::optional<base::WallTime> peer_time = read_time(text.substr(0, text.find('"')));
+  if (!peer_time) return;
+  const Context& context = peer_->context;
+  const base::Duration drift =
+      context.clock.wall().since_epoch - peer_time->since_epoch - round_trip / 2;
+  if (drift <= kMaxClockDrift && drift >= -kMaxClockDrift) return;
   {
     const base::Lock lock(mutex_);
-    if (shared.clock.now() < next_word_) return;
-    next_word_ = shared.clock.now() + kProbeLogInterval;
+    if (context.clock.now() < next_warning_) return;
+    next_warning_ = context.clock.now() + kProbeLogInterval;
   }
-  KEELSON_LOG(shared.logger, kWarn, "prober found high clock drift",
-              {"remote-peer-id", base::hex_id(member_->id.value())}, {"clock-drift", drift},
-              {"rtt", took});
+  KEELSON_LOG(context.logger, kWarn, "prober found high clock drift",
+              {"remote-peer-id", base::hex_id(peer_->id.value())}, {"clock-drift", drift},
+              {"rtt", round_trip});
 }
 
 }  // namespace keelson::peer

@@ -1,27 +1,27 @@
-// Measures how long the way to a member and back takes, and whether its clock is right.
+// Measures the round-trip time to a peer and warns about clock drift.
 #pragma once
 
 #include <memory>
 #include <string>
 
-#include "raft/peer/contact.h"
+#include "raft/peer/peer_state.h"
 
 namespace keelson::peer {
 
-// Thread-safe. Kept by its owner and by the request under way.
+// Thread-safe. Kept alive by its owner and by the request in flight.
 class Prober : public std::enable_shared_from_this<Prober> {
  public:
-  explicit Prober(std::shared_ptr<Contact> member) : member_(std::move(member)) {}
-  // Asks when it is time. When to call again.
+  explicit Prober(std::shared_ptr<PeerState> peer) : peer_(std::move(peer)) {}
+  // Sends a probe if one is due. Returns the time of the next call.
   base::MonotonicTime tick(base::MonotonicTime now);
 
  private:
-  void take(const std::string& answer, base::Duration took);
+  void on_response(const std::string& body, base::Duration round_trip);
 
-  const std::shared_ptr<Contact> member_;
+  const std::shared_ptr<PeerState> peer_;
   base::Mutex mutex_;
-  base::MonotonicTime next_ ABSL_GUARDED_BY(mutex_);
-  base::MonotonicTime next_word_ ABSL_GUARDED_BY(mutex_);  // on a clock that goes wrong
+  base::MonotonicTime next_probe_ ABSL_GUARDED_BY(mutex_);
+  base::MonotonicTime next_warning_ ABSL_GUARDED_BY(mutex_);  // rate-limits the drift warning
 };
 
 }  // namespace keelson::peer

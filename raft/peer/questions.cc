@@ -9,33 +9,33 @@
 namespace keelson::peer {
 namespace {
 
-// Kept by the request under way.
-class Round : public std::enable_shared_from_this<Round> {
+// Kept alive by the request in flight.
+class FailoverCall : public std::enable_shared_from_this<FailoverCall> {
  public:
-  Round(base::HttpClient& client, std::vector<std::string> urls, Question question,
-        base::Done<base::HttpResult> done)
+  FailoverCall(base::HttpClient& client, std::vector<std::string> urls, Question request,
+               base::Done<base::HttpResult> done)
       : client_(client),
         urls_(std::move(urls)),
-        question_(std::move(question)),
+        request_(std::move(request)),
         done_(std::move(done)) {}
 
-  void go_on(base::HttpResult last) {
+  void try_next_url(base::HttpResult last) {
     if (next_ == urls_.size()) return std::move(done_)(std::move(last));
     const std::string& url = urls_[next_++];
     const std::optional<base::HttpTarget> target = parse_url(url);
-    if (!target) return go_on({"\"" + url + "\" is no peer URL", {}});
-    base::HttpAsk ask;
-    ask.target = *target;
-    ask.request.method = question_.method;
-    ask.request.path = question_.path;
-    ask.request.headers = question_.headers;
-    ask.request.body = question_.body;
-    ask.connect_within = question_.patience;
-    ask.patience = {question_.patience, question_.patience};
-    base::ask(client_, std::move(ask), question_.max_response_bytes,
+    if (!target) return try_next_url({"\"" + url + "\" is no peer URL", {}});
+    base::HttpAsk call;
+    call.target = *target;
+    call.request.method = request_.method;
+    call.request.path = request_.path;
+    call.request.headers = request_.headers;
+    call.request.body = request_.body;
+    call.connect_within = request_.patience;
+    call.patience = {request_.patience, request_.patience};
+    base::ask(client_, std::move(call), request_.max_response_bytes,
               [self = shared_from_this()](base::HttpResult result) {
                 if (!result.error.empty() || result.response.status >= 500)
-                  return self->go_on(std::move(result));
+                  return self->try_next_url(std::move(result));
                 std::move(self->done_)(std::move(result));
               });
   }
@@ -43,17 +43,17 @@ class Round : public std::enable_shared_from_this<Round> {
  private:
   base::HttpClient& client_;
   const std::vector<std::string> urls_;
-  const Question question_;
+  const Question request_;
   base::Done<base::HttpResult> done_;
   size_t next_ = 0;
 };
 
 }  // namespace
 
-void ask_one_of(base::HttpClient& client, std::vector<std::string> peer_urls, Question question,
+void ask_one_of(base::HttpClient& client, std::vector<std::string> peer_urls, Question request,
                 base::Done<base::HttpResult> done) {
-  std::make_shared<Round>(client, std::move(peer_urls), std::move(question), std::move(done))
-      ->go_on({"there is no peer URL", {}});
+  std::make_shared<FailoverCall>(client, std::move(peer_urls), std::move(request), std::move(done))
+      ->try_next_url({"there is no peer URL", {}});
 }
 
 }  // namespace keelson::peer

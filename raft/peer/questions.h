@@ -1,6 +1,5 @@
-// Asks members something besides Raft: who is in the cluster, which version they have, and what
-// only the leader can do, such as keeping a lease alive. docs/formats/peer_protocol.md lists the
-// pages.
+// HTTP requests to peers outside of Raft: the member list, versions, and operations that only the
+// leader can perform, such as renewing a lease. docs/formats/peer_protocol.md lists the endpoints.
 #pragma once
 
 #include <string>
@@ -14,14 +13,15 @@ struct Question {
   std::string method = "GET", path;
   base::Metadata headers = {};
   std::string body = {};
-  base::Duration patience = std::chrono::seconds(5);  // with each URL, before it answers
-  size_t max_response_bytes = size_t{1} << 20;        // a longer body is an error
+  base::Duration patience =
+      std::chrono::seconds(5);                  // per URL: to connect, and for each read or write
+  size_t max_response_bytes = size_t{1} << 20;  // a longer body is an error
 };
 
-// Asks at one URL after another until one answers with a status below 500; else `done` gets what
-// came of the last one. `done` runs on an io thread, or on this one if no URL can be asked.
-// `client` outlives that.
-void ask_one_of(base::HttpClient& client, std::vector<std::string> peer_urls, Question question,
+// Tries each URL in order until one responds with a status below 500. If none does, `done` gets the
+// last result. It runs on an I/O thread, or on the calling thread if no URL is valid. `client` must
+// stay alive until then.
+void ask_one_of(base::HttpClient& client, std::vector<std::string> peer_urls, Question request,
                 base::Done<base::HttpResult> done);
 
 }  // namespace keelson::peer

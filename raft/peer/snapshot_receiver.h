@@ -1,23 +1,23 @@
-// Takes the snapshots that other members send: a request whose body is the message and then the
-// database file. The file is written on a thread of its own, and the sender waits for that.
+// Receives snapshots from peers. The request body is the Raft message followed by the database
+// file. A background thread writes the file, with backpressure on the sender.
 #pragma once
 
 #include <memory>
 #include <vector>
 
 #include "api/base/http_stream.h"
-#include "raft/peer/errands.h"
-#include "raft/peer/roster.h"
+#include "raft/peer/background_tasks.h"
+#include "raft/peer/peer_set.h"
 
 namespace keelson::peer {
 
 // Thread-safe.
 class SnapshotReceiver {
  public:
-  SnapshotReceiver(const Shared& shared, const Roster& roster, base::Threads& threads);
-  // A member begins to send one.
-  std::unique_ptr<base::HttpReceiver> open(std::shared_ptr<base::HttpAnswer> answer);
-  // Gives up those that come and takes no more.
+  SnapshotReceiver(const Context& context, const PeerSet& peers, base::Threads& threads);
+  // Starts receiving a snapshot request.
+  std::unique_ptr<base::HttpReceiver> open(std::shared_ptr<base::HttpAnswer> responder);
+  // Aborts the transfers in progress and rejects new ones.
   void stop();
 
  private:
@@ -25,9 +25,9 @@ class SnapshotReceiver {
   class Receiver;
   bool start(const std::shared_ptr<Transfer>& transfer);
 
-  const Shared& shared_;
-  const Roster& roster_;
-  Errands errands_;
+  const Context& context_;
+  const PeerSet& peers_;
+  BackgroundTasks tasks_;
   base::Mutex mutex_;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
   std::vector<std::weak_ptr<Transfer>> transfers_ ABSL_GUARDED_BY(mutex_);

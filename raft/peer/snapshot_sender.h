@@ -1,30 +1,30 @@
-// Sends a snapshot: one request whose body is the message and then the database file.
+// Sends a snapshot as one request, whose body is the Raft message followed by the database file.
 #pragma once
 
 #include <memory>
 
 #include "raft/node/network.h"
-#include "raft/peer/contact.h"
+#include "raft/peer/peer_state.h"
 
 namespace keelson::peer {
 
-// One snapshot on its way to one member. Thread-safe.
+// One snapshot transfer to one peer. Thread-safe.
 class SnapshotSender {
  public:
-  SnapshotSender(std::shared_ptr<Contact> member, node::OutgoingSnapshot snapshot);
+  SnapshotSender(std::shared_ptr<PeerState> peer, node::OutgoingSnapshot snapshot);
   ~SnapshotSender();
 
-  // Returns when the member has it, or does not get it. On a thread that may wait.
+  // Blocks until the peer has the snapshot or the transfer fails.
   void run();
-  // Lets run() end soon.
+  // Cancels the transfer, so that run() returns soon.
   void stop();
 
  private:
   class Body;
   class Receiver;
-  base::HttpResult post(const Contact::Address& address);
+  base::HttpResult post(const PeerState::Address& address);
 
-  const std::shared_ptr<Contact> member_;
+  const std::shared_ptr<PeerState> peer_;
   const node::OutgoingSnapshot snapshot_;
   const std::shared_ptr<Body> body_;
 };

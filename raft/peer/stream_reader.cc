@@ -7,46 +7,46 @@
 namespace keelson::peer {
 namespace {
 
-// Of an answer that refuses the stream.
-constexpr size_t kMostText = 256;
+// How much of an error response is kept.
+constexpr size_t kMaxErrorBodyBytes = 256;
 constexpr base::MonotonicTime kNoReadDeadline{base::Duration::max()};
 
 }  // namespace
 
-std::string_view name_of(StreamKind kind) {
+std::string_view stream_name(StreamKind kind) {
   return kind == StreamKind::kMessages ? "message" : "msgapp";
 }
 
-// Runs on an io thread.
+// Runs on an I/O thread.
 class StreamReader::Receiver final : public base::HttpReceiver {
  public:
-  Receiver(std::shared_ptr<StreamReader> reader, Contact::Address address,
+  Receiver(std::shared_ptr<StreamReader> reader, PeerState::Address address,
            std::shared_ptr<base::HttpSender> exchange)
       : reader_(std::move(reader)),
-        member_(*reader_->member_),
+        peer_(*reader_->peer_),
         address_(std::move(address)),
         exchange_(std::move(exchange)) {}
 
   void on_head(base::HttpResponse head) override {
     status_ = head.status;
     if (status_ != 200) return;
-    frames_ = make_reader(reader_->kind_, member_.shared.identity.self, member_.id);
-    member_.on_heard();
+    frames_ = make_reader(reader_->kind_, peer_.context.identity.self, peer_.id);
+    peer_.activate();
     log_change("established TCP streaming connection with remote peer", "");
   }
 
-  bool on_data(std::string_view piece) override {
+  bool on_data(std::string_view chunk) override {
     if (frames_ == nullptr) {
-      text_.append(piece.substr(0, kMostText - text_.size()));
+      error_body_.append(chunk.substr(0, kMaxErrorBodyBytes - error_body_.size()));
       return true;
     }
-    if (!wrong_.empty()) return true;
-    member_.figures.received_bytes.add(piece.size());
+    if (!error_.empty()) return true;
+    peer_.metrics.received_bytes.add(chunk.size());
     std::vector<core::Message> messages;
-    wrong_ = frames_->read(piece, messages);
-    for (core::Message& message : messages) (void)member_.shared.gate.take(std::move(message));
-    if (wrong_.empty()) return true;
-    member_.figures.received_failures.add();
+    error_ = frames_->read(chunk, messages);
+    for (core::Message& message : messages) (void)peer_.context.filter.deliver(std::move(message));
+    if (error_.empty()) return true;
+    peer_.metrics.received_failures.add();
     exchange_->cancel();
     return true;
   }
@@ -54,61 +54,62 @@ class StreamReader::Receiver final : public base::HttpReceiver {
   void on_whole() override {}
 
   void on_end(std::string_view error) override {
-    if (!reader_->stopped()) report(wrong_.empty() ? error : wrong_);
-    reader_->on_over();
-    if (status_ == 410) member_.shared.gate.node().on_removed();
+    if (!reader_->stopped()) report(error_.empty() ? error : error_);
+    reader_->on_closed();
+    if (status_ == 410) peer_.context.filter.node().on_removed();
   }
 
  private:
   void report(std::string_view error) {
-    const std::string stream = "stream " + std::string(name_of(reader_->kind_));
+    const std::string stream = "stream " + std::string(stream_name(reader_->kind_));
     if (frames_ != nullptr) {
-      // Without an error the other end has closed it, and may have opened another one.
-      if (!error.empty()) member_.on_failed("read " + stream, error);
+      // No error means that the peer closed the stream, possibly to replace it.
+      if (!error.empty()) peer_.deactivate("read " + stream, error);
       log_change("lost TCP streaming connection with remote peer", error);
     } else {
-      member_.failed_at(address_);
-      member_.on_failed("dial " + stream, status_ == 0 ? std::string(error) : refusal_text());
+      peer_.mark_unreachable(address_);
+      peer_.deactivate("dial " + stream, status_ == 0 ? std::string(error) : response_error());
     }
   }
-  void log_change(const char* what, std::string_view error) const {
-    KEELSON_LOG(member_.shared.logger, kInfo, what, {"stream-reader-type", name_of(reader_->kind_)},
-                {"remote-peer-id", base::hex_id(member_.id.value())}, {"error", error});
+  void log_change(const char* message, std::string_view error) const {
+    KEELSON_LOG(peer_.context.logger, kInfo, message,
+                {"stream-reader-type", stream_name(reader_->kind_)},
+                {"remote-peer-id", base::hex_id(peer_.id.value())}, {"error", error});
   }
-  std::string refusal_text() const {
-    const std::string_view line = std::string_view(text_).substr(0, text_.find('\n'));
+  std::string response_error() const {
+    const std::string_view line = std::string_view(error_body_).substr(0, error_body_.find('\n'));
     return "it answered " + std::to_string(status_) + " " + std::string(line);
   }
 
   const std::shared_ptr<StreamReader> reader_;
-  Contact& member_;
-  const Contact::Address address_;
+  PeerState& peer_;
+  const PeerState::Address address_;
   const std::shared_ptr<base::HttpSender> exchange_;
   int status_ = 0;
-  std::unique_ptr<FrameReader> frames_;  // while the stream is read
-  std::string text_, wrong_;
+  std::unique_ptr<FrameReader> frames_;  // set once the stream is established
+  std::string error_body_, error_;
 };
 
 base::MonotonicTime StreamReader::tick(base::MonotonicTime now) {
   {
     const base::Lock lock(mutex_);
-    if (stopped_ || asked_) return kNoReadDeadline;
-    if (now < next_) return next_;
-    next_ = now + kRedial;
-    asked_ = true;
+    if (stopped_ || in_flight_) return kNoReadDeadline;
+    if (now < next_dial_) return next_dial_;
+    next_dial_ = now + kRedialInterval;
+    in_flight_ = true;
   }
-  ask();
+  dial();
   return kNoReadDeadline;
 }
 
-void StreamReader::ask() {
-  const std::optional<Contact::Address> address = member_->address();
-  if (!address) return on_over();
-  const std::string self = base::hex_id(member_->shared.identity.self.value());
-  base::HttpAsk ask =
-      member_->ask(*address, "GET", "/raft/stream/" + std::string(name_of(kind_)) + "/" + self);
-  ask.request.headers.emplace_back("x-raft-to", base::hex_id(member_->id.value()));
-  member_->shared.client->open(std::move(ask), [&](std::shared_ptr<base::HttpSender> exchange) {
+void StreamReader::dial() {
+  const std::optional<PeerState::Address> address = peer_->address();
+  if (!address) return on_closed();
+  const std::string self = base::hex_id(peer_->context.identity.self.value());
+  base::HttpAsk call = peer_->make_request(
+      *address, "GET", "/raft/stream/" + std::string(stream_name(kind_)) + "/" + self);
+  call.request.headers.emplace_back("x-raft-to", base::hex_id(peer_->id.value()));
+  peer_->context.client->open(std::move(call), [&](std::shared_ptr<base::HttpSender> exchange) {
     const base::Lock lock(mutex_);
     if (stopped_) exchange->cancel();
     exchange_ = exchange;
@@ -116,14 +117,14 @@ void StreamReader::ask() {
   });
 }
 
-void StreamReader::on_over() {
+void StreamReader::on_closed() {
   {
     const base::Lock lock(mutex_);
-    asked_ = false;
+    in_flight_ = false;
     exchange_ = nullptr;
     if (stopped_) return;
   }
-  member_->shared.wake();
+  peer_->context.wake();
 }
 
 bool StreamReader::stopped() {

@@ -1,40 +1,40 @@
-// Hears one kind of message from one member: asks it for the stream, for as long as it is wanted.
+// Receives one stream from one peer, and redials it until stopped.
 #pragma once
 
 #include <memory>
 
 #include "api/base/http_stream.h"
-#include "raft/peer/contact.h"
 #include "raft/peer/frames.h"
+#include "raft/peer/peer_state.h"
 
 namespace keelson::peer {
 
-// "message" or "msgapp", as in a stream's path.
-std::string_view name_of(StreamKind kind);
+// Returns "message" or "msgapp", as in the stream's URL path.
+std::string_view stream_name(StreamKind kind);
 
-// Thread-safe. Kept by its owner and by the exchange under way.
+// Thread-safe. Kept alive by its owner and by the request in flight.
 class StreamReader : public std::enable_shared_from_this<StreamReader> {
  public:
-  StreamReader(std::shared_ptr<Contact> member, StreamKind kind)
-      : member_(std::move(member)), kind_(kind) {}
+  StreamReader(std::shared_ptr<PeerState> peer, StreamKind kind)
+      : peer_(std::move(peer)), kind_(kind) {}
 
-  // Asks for the stream if there is none, ten times a second at most. When to call again.
+  // Dials if there is no stream, at most ten times a second. Returns the time of the next call.
   base::MonotonicTime tick(base::MonotonicTime now);
-  // Wants no more of it.
+  // Closes the stream and stops redialing.
   void stop();
 
  private:
   class Receiver;
-  void ask();
+  void dial();
   bool stopped();
-  void on_over();
+  void on_closed();
 
-  const std::shared_ptr<Contact> member_;
+  const std::shared_ptr<PeerState> peer_;
   const StreamKind kind_;
   base::Mutex mutex_;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
-  bool asked_ ABSL_GUARDED_BY(mutex_) = false;
-  base::MonotonicTime next_ ABSL_GUARDED_BY(mutex_);  // attempt
+  bool in_flight_ ABSL_GUARDED_BY(mutex_) = false;
+  base::MonotonicTime next_dial_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<base::HttpSender> exchange_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -10,104 +10,105 @@
 namespace keelson::peer {
 namespace {
 
-// What waits for a member that reads slowly. More is dropped: Raft sends it again, from its log.
-constexpr size_t kMostQueued = size_t{64} << 20;
+// The queue limit for a slow peer. Further messages are dropped; Raft resends from its log.
+constexpr size_t kMaxQueuedStreamBytes = size_t{64} << 20;
 constexpr base::MonotonicTime kNever{base::Duration::max()};
 
 }  // namespace
 
-// Runs on an io thread.
+// Runs on an I/O thread.
 class StreamWriter::Receiver final : public base::HttpReceiver {
  public:
-  Receiver(std::shared_ptr<StreamWriter> writer, std::shared_ptr<base::HttpAnswer> answer)
-      : writer_(std::move(writer)), answer_(std::move(answer)) {}
+  Receiver(std::shared_ptr<StreamWriter> writer, std::shared_ptr<base::HttpAnswer> responder)
+      : writer_(std::move(writer)), responder_(std::move(responder)) {}
   bool on_data(std::string_view) override { return true; }
   void on_whole() override {}
-  void on_end(std::string_view error) override { writer_->detach(*answer_, error); }
+  void on_end(std::string_view error) override { writer_->detach(*responder_, error); }
 
  private:
   const std::shared_ptr<StreamWriter> writer_;
-  const std::shared_ptr<base::HttpAnswer> answer_;
+  const std::shared_ptr<base::HttpAnswer> responder_;
 };
 
-std::unique_ptr<base::HttpReceiver> StreamWriter::attach(std::shared_ptr<base::HttpAnswer> answer) {
-  const Shared& shared = member_->shared;
-  auto receiver = std::make_unique<Receiver>(shared_from_this(), answer);
-  answer->set_patience({base::Duration(0), kSilence});
-  answer->respond({200,
-                   {{"x-server-version", std::string(base::kEtcdVersion)},
-                    {"x-etcd-cluster-id", base::hex_id(shared.identity.cluster.value())}},
-                   ""});
+std::unique_ptr<base::HttpReceiver> StreamWriter::attach(
+    std::shared_ptr<base::HttpAnswer> responder) {
+  const Context& context = peer_->context;
+  auto receiver = std::make_unique<Receiver>(shared_from_this(), responder);
+  responder->set_patience({base::Duration(0), kConnectionTimeout});
+  responder->respond({200,
+                      {{"x-server-version", std::string(base::kEtcdVersion)},
+                       {"x-etcd-cluster-id", base::hex_id(context.identity.cluster.value())}},
+                      ""});
   {
     const base::Lock lock(mutex_);
     if (stopped_) {
-      answer->finish();
+      responder->finish();
       return receiver;
     }
-    if (answer_ != nullptr) answer_->finish();
-    answer_ = std::move(answer);
+    if (responder_ != nullptr) responder_->finish();
+    responder_ = std::move(responder);
     frames_ = make_writer(kind_);
-    next_ = shared.clock.now() + kHeartbeatEvery;
+    next_heartbeat_ = context.clock.now() + kLinkHeartbeatInterval;
   }
-  member_->on_heard();
-  shared.wake();  // there are heartbeats to be said
+  peer_->activate();
+  context.wake();  // to schedule link heartbeats
   return receiver;
 }
 
-void StreamWriter::detach(const base::HttpAnswer& answer, std::string_view error) {
+void StreamWriter::detach(const base::HttpAnswer& responder, std::string_view error) {
   {
     const base::Lock lock(mutex_);
-    if (answer_.get() != &answer) return;  // another one has taken its place
-    answer_ = nullptr;
+    if (responder_.get() != &responder) return;  // a newer stream has replaced it
+    responder_ = nullptr;
     if (stopped_) return;
   }
-  member_->on_failed("write stream " + std::string(name_of(kind_)), error);
-  member_->shared.gate.node().on_unreachable(member_->id);
+  peer_->deactivate("write stream " + std::string(stream_name(kind_)), error);
+  peer_->context.filter.node().on_unreachable(peer_->id);
 }
 
-StreamWriter::Taken StreamWriter::send(const core::Message& message) {
+StreamWriter::SendResult StreamWriter::send(const core::Message& message) {
   const base::Lock lock(mutex_);
-  if (answer_ == nullptr) return Taken::kNoStream;
+  if (responder_ == nullptr) return SendResult::kNoStream;
   // The largest message does not count, or one large request would drop everything after it.
-  const size_t queued = answer_->queued_bytes();
+  const size_t queued = responder_->queued_bytes();
   largest_ = std::min(largest_, queued);
-  const bool was_full = std::exchange(full_, queued - largest_ >= kMostQueued);
+  const bool was_full = std::exchange(full_, queued - largest_ >= kMaxQueuedStreamBytes);
   if (full_ && !was_full)
-    KEELSON_LOG(member_->shared.logger, kWarn,
+    KEELSON_LOG(peer_->context.logger, kWarn,
                 "dropped internal Raft message since sending buffer is full",
-                {"remote-peer-id", base::hex_id(member_->id.value())},
-                {"remote-peer-name", name_of(kind_)});
-  if (full_) return Taken::kFull;
-  Pieces pieces;
-  frames_->add(message, pieces);
-  write(std::move(pieces));
-  return Taken::kYes;
+                {"remote-peer-id", base::hex_id(peer_->id.value())},
+                {"remote-peer-name", stream_name(kind_)});
+  if (full_) return SendResult::kFull;
+  Pieces chunks;
+  frames_->add(message, chunks);
+  write(std::move(chunks));
+  return SendResult::kQueued;
 }
 
-void StreamWriter::write(Pieces pieces) {
+void StreamWriter::write(Pieces chunks) {
   size_t bytes = 0;
-  for (base::Payload& piece : pieces.take()) {
-    bytes += piece.size();
-    member_->figures.sent_bytes.add(piece.size());
-    answer_->send(std::move(piece));
+  for (base::Payload& chunk : chunks.take()) {
+    bytes += chunk.size();
+    peer_->metrics.sent_bytes.add(chunk.size());
+    responder_->send(std::move(chunk));
   }
   largest_ = std::max(largest_, bytes);
 }
 
 base::MonotonicTime StreamWriter::tick(base::MonotonicTime now) {
   const base::Lock lock(mutex_);
-  if (answer_ == nullptr) return kNever;
-  if (now < next_) return next_;
-  Pieces pieces;
-  frames_->add_heartbeat(pieces);
-  write(std::move(pieces));
-  return next_ = now + kHeartbeatEvery;
+  if (responder_ == nullptr) return kNever;
+  if (now < next_heartbeat_) return next_heartbeat_;
+  Pieces chunks;
+  frames_->add_heartbeat(chunks);
+  write(std::move(chunks));
+  return next_heartbeat_ = now + kLinkHeartbeatInterval;
 }
 
 void StreamWriter::stop() {
   const base::Lock lock(mutex_);
   stopped_ = true;
-  if (answer_ != nullptr) answer_->finish();
+  if (responder_ != nullptr) responder_->finish();
 }
 
 }  // namespace keelson::peer

@@ -1,48 +1,47 @@
-// Says one kind of message to one member, once that has asked for the stream.
+// Sends one stream to one peer, once the peer has requested it.
 #pragma once
 
 #include <memory>
 #include <optional>
 
 #include "api/base/http_stream.h"
-#include "raft/peer/contact.h"
 #include "raft/peer/frames.h"
+#include "raft/peer/peer_state.h"
 
 namespace keelson::peer {
 
-// Thread-safe. Kept by its owner and by the exchange under way.
+// Thread-safe. Kept alive by its owner and by the request in flight.
 class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
  public:
-  StreamWriter(std::shared_ptr<Contact> member, StreamKind kind)
-      : member_(std::move(member)), kind_(kind) {}
+  StreamWriter(std::shared_ptr<PeerState> peer, StreamKind kind)
+      : peer_(std::move(peer)), kind_(kind) {}
 
-  // The member asks for the stream, anew perhaps: then what is queued of the old one goes out,
-  // and that ends. Answers the request.
-  std::unique_ptr<base::HttpReceiver> attach(std::shared_ptr<base::HttpAnswer> answer);
+  // Responds to the peer's request for the stream. A previous stream is flushed and closed.
+  std::unique_ptr<base::HttpReceiver> attach(std::shared_ptr<base::HttpAnswer> responder);
 
-  enum class Taken : uint8_t { kYes, kNoStream, kFull };
-  // kFull: the member does not read fast enough, and the message is dropped.
-  Taken send(const core::Message& message);
+  enum class SendResult : uint8_t { kQueued, kNoStream, kFull };
+  // Returns kFull and drops the message if the peer reads too slowly.
+  SendResult send(const core::Message& message);
 
-  // Says that this member is there, when it is time. When to call again.
+  // Sends a link heartbeat if one is due. Returns the time of the next call.
   base::MonotonicTime tick(base::MonotonicTime now);
-  // Ends the stream. Later ones are refused.
+  // Closes the stream and rejects new ones.
   void stop();
 
  private:
   class Receiver;
-  void detach(const base::HttpAnswer& answer, std::string_view error);
-  void write(Pieces pieces) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void detach(const base::HttpAnswer& responder, std::string_view error);
+  void write(Pieces chunks) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  const std::shared_ptr<Contact> member_;
+  const std::shared_ptr<PeerState> peer_;
   const StreamKind kind_;
   base::Mutex mutex_;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
-  std::shared_ptr<base::HttpAnswer> answer_ ABSL_GUARDED_BY(mutex_);  // null: there is no stream
+  std::shared_ptr<base::HttpAnswer> responder_ ABSL_GUARDED_BY(mutex_);  // null without a stream
   std::unique_ptr<FrameWriter> frames_ ABSL_GUARDED_BY(mutex_);
   size_t largest_ ABSL_GUARDED_BY(mutex_) = 0;  // bytes of the largest message that may be queued
   bool full_ ABSL_GUARDED_BY(mutex_) = false;
-  base::MonotonicTime next_ ABSL_GUARDED_BY(mutex_);  // heartbeat
+  base::MonotonicTime next_heartbeat_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace keelson::peer

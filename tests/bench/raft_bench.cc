@@ -32,7 +32,7 @@ void lone(size_t batch) {
   config.self = MemberId(1);
   Raft raft(config, lone_member(), random);
   raft.campaign();
-  while (raft.role() != Role::kLeader) raft.saved(raft.output().mark);
+  while (raft.role() != Role::kLeader) raft.report_saved(raft.output().mark);
 
   const auto value = std::make_shared<const std::string>(1024, 'v');
   constexpr size_t kEntries = 2'000'000;
@@ -45,13 +45,13 @@ void lone(size_t batch) {
       entry.owner = value;
     }
     raft.propose(std::move(entries));
-    raft.saved(raft.output().mark);
+    raft.report_saved(raft.output().mark);
     const Output out = raft.output();
     for (Index i = out.committed_from; i <= out.committed_to; i = i.next()) {
       bytes += raft.log().at(i).data.size();
     }
-    raft.applied(out.committed_to);
-    raft.compact(out.committed_to);
+    raft.report_applied(out.committed_to);
+    raft.compact_log(out.committed_to);
   }
   const double spent = cpu_nanoseconds() - start;
   std::printf("lone member, %3zu entries at once: %5.0f ns per entry, %zu MiB applied\n", batch,

@@ -65,7 +65,7 @@ void Machine::wipe(std::vector<Machine*> peers) {
 
 // What the server does before a start without data, with the HTTP requests left out.
 bool Machine::passes_bootstrap_check() {
-  if (peers_to_ask_.empty() || common_.planted.no_bootstrap_check) return true;
+  if (peers_to_ask_.empty() || common_.bugs.no_bootstrap_check) return true;
   std::vector<native::PeerReport> reports;
   for (Machine* peer : peers_to_ask_) {
     reports.emplace_back();

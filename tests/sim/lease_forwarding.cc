@@ -23,8 +23,7 @@ Respond once(Machine& sender, Respond respond) {
 }
 
 void serve(Common& common, Machine& leader, const base::HttpRequest& request, Respond respond) {
-  leader.log().skip_barriers =
-      common.planted.stale_lease_reads && request.path == "/leases/internal";
+  leader.log().skip_barriers = common.bugs.stale_lease_reads && request.path == "/leases/internal";
   main::lease_pages(leader.store(), leader.cluster(), nullptr)(request, std::move(respond));
   leader.log().skip_barriers = false;
 }

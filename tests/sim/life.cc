@@ -25,7 +25,7 @@ class Run {
  public:
   Run(uint64_t seed, const Story& story)
       : storm_(story.length),
-        world_(seed, story.members == 0 ? members_of(seed) : story.members, story.planted,
+        world_(seed, story.members == 0 ? members_of(seed) : story.members, story.bugs,
                story.aloud),
         rules_(world_),
         faults_(world_, world_.random.next(), story.trouble),

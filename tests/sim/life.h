@@ -17,7 +17,7 @@ struct Outcome {
 };
 
 struct Story {
-  Planted planted = {};
+  InjectedBugs bugs = {};
   bool aloud = false;
   size_t members = 0;         // 0: as the seed says
   Trouble trouble = nullptr;  // none: as the seed says

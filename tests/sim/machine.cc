@@ -127,8 +127,8 @@ std::unique_ptr<Machine::Process> Machine::make_process() {
   options.append_bytes = 500;
   options.seed = random_.next();
   options.stepped = true;
-  options.mistake = common_.planted.mistake;
-  options.acknowledge_before_sync = common_.planted.forgetful;
+  options.mistake = common_.bugs.mistake;
+  options.acknowledge_before_sync = common_.bugs.forgetful;
   options.fatal = [this](const std::string& why) { dead_ = why; };
   native::NativeParts parts{disk, digests_, clock, out->threads, out->logger, out->metrics};
   parts.connect = [this](const backends::Identity& identity, node::Inbound& inbound) {
@@ -138,7 +138,7 @@ std::unique_ptr<Machine::Process> Machine::make_process() {
   store::StoreOptions with = store_options(number_);
   configure_leases(common_, *this, with.members);
   with.fatal = [this](const std::string& why) { dead_ = why; };
-  with.members.strict = !common_.planted.no_reconfiguration_check;
+  with.members.strict = !common_.bugs.no_reconfiguration_check;
   with.members.make_id = [this](const std::vector<std::string>& urls, int64_t) {
     return native::bootstrap_member_id(urls, "", digests_);
   };
@@ -147,7 +147,7 @@ std::unique_ptr<Machine::Process> Machine::make_process() {
   out->hub =
       std::make_unique<watch::Hub>(watch::Hub::Parts{out->store->store(), out->store->cluster(),
                                                      clock, out->random, out->metrics},
-                                   hub_options(common_.planted.progress_ahead));
+                                   hub_options(common_.bugs.progress_ahead));
   out->shown = std::make_unique<Shown>(common_.truth, *out->hub);
   out->store->set_event_sink(out->shown.get());
   return out;

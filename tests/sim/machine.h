@@ -23,7 +23,7 @@
 namespace keelson::sim {
 
 // Injected bugs, each of which a checker has to catch.
-struct Planted {
+struct InjectedBugs {
   core::Mistake mistake = core::Mistake::kNone;
   bool forgetful = false;          // acknowledges before the sync
   bool progress_ahead = false;     // in the watch hub
@@ -39,7 +39,7 @@ struct Common {
   Truth& truth;
   Network& network;
   RaftRules& raft_rules;
-  Planted planted;
+  InjectedBugs bugs;
 };
 
 enum class End : uint8_t {

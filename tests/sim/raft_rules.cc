@@ -10,8 +10,8 @@ namespace keelson::sim {
 void RaftRules::look(const core::Raft& raft, uint64_t life) {
   const MemberId self = raft.config().self;
   Known& known = known_[self];
-  const char* broken = core::broken_invariant(raft);
-  if (broken == nullptr) broken = core::broken_log_invariant(raft);
+  const char* broken = core::violated_invariant(raft);
+  if (broken == nullptr) broken = core::violated_log_invariant(raft);
   if (broken == nullptr) broken = broken_since(known, raft, life);
   if (broken != nullptr) trace_.fault("member " + std::to_string(self.value()) + ": " + broken);
   known = {life,

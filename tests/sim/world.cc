@@ -6,13 +6,13 @@
 
 namespace keelson::sim {
 
-World::World(uint64_t seed, size_t members, const Planted& planted, bool aloud)
+World::World(uint64_t seed, size_t members, const InjectedBugs& bugs, bool aloud)
     : random(seed),
       trace(time, aloud),
       truth(trace),
       network(time, trace, random.next()),
       raft_rules(trace),
-      common{time, trace, truth, network, raft_rules, planted} {
+      common{time, trace, truth, network, raft_rules, bugs} {
   std::vector<model::Member> founders;
   for (size_t i = 1; i <= members; ++i) {
     const std::string name = "m" + std::to_string(i);

@@ -13,7 +13,7 @@
 namespace keelson::sim {
 
 struct World {
-  World(uint64_t seed, size_t members, const Planted& planted, bool aloud);
+  World(uint64_t seed, size_t members, const InjectedBugs& bugs, bool aloud);
 
   // Lets time pass until then, or until a promise is broken: false.
   bool run_until(base::Duration end);

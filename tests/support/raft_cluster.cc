@@ -150,7 +150,7 @@ void RaftCluster::carry(core::Message message) {
     log([&] { return "lost " + text(message); });
     if (!random_.chance(30)) return;
     after_in_life(message.from, 1, [to = message.to](RaftMember& sender) {
-      sender.raft().unreachable(to);
+      sender.raft().report_unreachable(to);
       sender.turn();
     });
     return;
@@ -183,7 +183,7 @@ void RaftCluster::carry_snapshot(core::Message message) {
     const bool arrives = !lost && to != members_.end() && to->second->up();
     if (arrives) deliver(message);
     ++counts_.snapshots;
-    from.raft().snapshot_sent(message.to, arrives ? message.snapshot->index : Index());
+    from.raft().report_snapshot(message.to, arrives ? message.snapshot->index : Index());
     from.turn();
   });
 }
@@ -222,7 +222,7 @@ void RaftCluster::use(RaftMember& member) {
     change_members(member);
   } else if (what < 94) {
     const std::vector<MemberId>& voters = raft.members().voters();
-    if (!voters.empty() && raft.transfer(voters[random_.below(voters.size())])) {
+    if (!voters.empty() && raft.transfer_leadership(voters[random_.below(voters.size())])) {
       ++counts_.transfers;
     }
   } else if (what < 95) {
@@ -257,7 +257,7 @@ void RaftCluster::change_members(RaftMember& member) {
 void RaftCluster::accident() {
   // Whoever was added is started at some time.
   const core::Members now = latest_members();
-  if (now.has(MemberId(next_member_)) && random_.chance(10)) {
+  if (now.contains(MemberId(next_member_)) && random_.chance(10)) {
     add(MemberId(next_member_), RaftDisk());
     start(MemberId(next_member_++));
   }
@@ -302,12 +302,12 @@ std::string RaftCluster::heal() {
   for (int round = 0; round < 12 && !lacks.empty(); ++round) {
     cuts_.clear();
     const core::Members now = latest_members();
-    if (now.has(MemberId(next_member_))) add(MemberId(next_member_++), RaftDisk());
+    if (now.contains(MemberId(next_member_))) add(MemberId(next_member_++), RaftDisk());
     for (auto& [id, member] : members_) start(id);
     const Index committed = witness_.committed();
     const uint64_t reads = counts_.reads;
     for (RaftMember* member : up()) {
-      if (now.has(member->id())) try_out(*member);
+      if (now.contains(member->id())) try_out(*member);
     }
     run_until(now_ + 20 * kTick);
     if (!witness_.complaint().empty()) break;
@@ -359,7 +359,7 @@ std::string RaftCluster::work_in_part() {
 std::string RaftCluster::converged() {
   const core::Members now = latest_members();
   for (auto& [id, member] : members_) {
-    if (now.has(id)) {
+    if (now.contains(id)) {
       if (member->applied() == witness_.committed()) continue;
       return "it does not catch up: " + text(member->raft());
     }

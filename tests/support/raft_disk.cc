@@ -21,8 +21,8 @@ void RaftDisk::append(const core::Entry& entry) {
 }
 
 void RaftDisk::save(const core::Output& output) {
-  if (output.install) {
-    before = {output.install->index, output.install->term};
+  if (output.snapshot) {
+    before = {output.snapshot->index, output.snapshot->term};
     entries.clear();
     store = before.index;
   }
@@ -32,7 +32,7 @@ void RaftDisk::save(const core::Output& output) {
 }
 
 void RaftDisk::save_partly(const core::Output& output, SeededRandom& random) {
-  if (output.install) return;  // it is put in place in one step
+  if (output.snapshot) return;  // it is put in place in one step
   const uint64_t whole = random.between(0, output.entries.size());
   for (size_t i = 0; i < whole; ++i) append(output.entries[i]);
 }

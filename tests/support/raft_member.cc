@@ -13,7 +13,7 @@ namespace {
 // A store refuses what its rules forbid, on all members alike: null.
 const core::ConfChange* accepted(const core::Members& members, const core::ConfChange& change) {
   const bool adds = change.type != ConfChangeType::kRemoveNode;
-  if (adds ? members.votes(change.node) : !members.has(change.node)) return nullptr;
+  if (adds ? members.is_voter(change.node) : !members.contains(change.node)) return nullptr;
   return members.sole_voter(change.node) ? nullptr : &change;
 }
 }  // namespace
@@ -82,8 +82,8 @@ void RaftMember::turn() {
   world_.witness.sees(*raft_);
   if (!world_.witness.complaint().empty()) return;
   core::Output output = raft_->output();
-  if (!output.fault.empty()) {
-    fault_ = output.fault;
+  if (!output.fatal_error.empty()) {
+    fault_ = output.fatal_error;
     return crash(true);
   }
   world_.witness.gives(*raft_, output);
@@ -92,7 +92,7 @@ void RaftMember::turn() {
     world_.send(std::move(message));
   }
   if (output.committed_from <= output.committed_to) committed_ = output.committed_to;
-  for (const core::ReadReady& read : output.reads) {
+  for (const core::ReadState& read : output.reads) {
     const auto asked = asked_.find(read.id);
     if (asked == asked_.end()) continue;
     if (read.index < asked->second) {
@@ -102,8 +102,9 @@ void RaftMember::turn() {
     ready_[read.id] = read.index;
   }
   answer_reads();
-  if (!output.saves() && saves_.empty()) return saved(output);
-  if (output.saves() || !output.replies.empty()) saves_.push_back(std::move(output));
+  if (!output.needs_save() && saves_.empty()) return saved(output);
+  if (output.needs_save() || !output.messages_after_save.empty())
+    saves_.push_back(std::move(output));
 }
 
 void RaftMember::take(const core::Message& message) {
@@ -114,8 +115,8 @@ void RaftMember::take(const core::Message& message) {
 }
 
 void RaftMember::saved(const core::Output& output) {
-  raft_->saved(output.mark);
-  for (const core::Message& reply : output.replies) {
+  raft_->report_saved(output.mark);
+  for (const core::Message& reply : output.messages_after_save) {
     world_.witness.sends(reply);
     world_.send(reply);
   }
@@ -125,12 +126,12 @@ void RaftMember::end_save() {
   const core::Output output = std::move(saves_.front());
   saves_.pop_front();
   disk_.save(output);
-  if (output.install) {
-    applied_ = std::max(applied_, output.install->index);
+  if (output.snapshot) {
+    applied_ = std::max(applied_, output.snapshot->index);
     committed_ = std::max(committed_, applied_);
   }
   saved(output);
-  for (; !saves_.empty() && !saves_.front().saves(); saves_.pop_front()) saved(saves_.front());
+  for (; !saves_.empty() && !saves_.front().needs_save(); saves_.pop_front()) saved(saves_.front());
   turn();
 }
 
@@ -140,12 +141,12 @@ void RaftMember::apply(uint64_t most) {
     if (entry.type == core::EntryType::kConfChange) {
       core::ConfChange change;
       core::decode(entry.data, change);
-      raft_->change_members(accepted(raft_->members(), change));
+      raft_->apply_conf_change(accepted(raft_->members(), change));
     }
     applied_ = entry.index;
     world_.witness.applies(id(), entry, raft_->members());
   }
-  raft_->applied(applied_);
+  raft_->report_applied(applied_);
   answer_reads();
   turn();
 }
@@ -153,12 +154,12 @@ void RaftMember::apply(uint64_t most) {
 void RaftMember::compact(Index index) {
   disk_.store = std::max(disk_.store, applied_);
   disk_.compact(index);
-  raft_->compact(index);
+  raft_->compact_log(index);
 }
 
 void RaftMember::read(uint64_t id) {
   const Index floor = world_.witness.applied();
-  if (raft_->read(id)) asked_[id] = floor;
+  if (raft_->read_index(id)) asked_[id] = floor;
 }
 
 void RaftMember::answer_reads() {

@@ -138,14 +138,16 @@ bool RaftScript::ask(const std::string& verb, Words& words) {
       entries.push_back(verb == "change" ? change_entry(word, MemberId(script_number(words)))
                                          : text_entry(word));
     }
-    using How = core::Proposed::How;
-    const How how = raft.propose(std::move(entries)).how;
-    if (how != How::kAppended) out_ += how == How::kRefused ? "refused\n" : "forwarded\n";
+    using Outcome = core::ProposeResult::Outcome;
+    const Outcome outcome = raft.propose(std::move(entries)).outcome;
+    if (outcome != Outcome::kAppended)
+      out_ += outcome == Outcome::kDropped ? "refused\n" : "forwarded\n";
   }
   if (verb == "read") asked.read(script_number(words));
-  if (verb == "transfer" && !raft.transfer(MemberId(script_number(words)))) out_ += "refused\n";
+  if (verb == "transfer" && !raft.transfer_leadership(MemberId(script_number(words))))
+    out_ += "refused\n";
   if (verb == "compact") asked.compact(Index(script_number(words)));
-  if (verb == "unreachable") raft.unreachable(MemberId(script_number(words)));
+  if (verb == "unreachable") raft.report_unreachable(MemberId(script_number(words)));
   work(asked);
   return true;
 }
@@ -207,14 +209,14 @@ void RaftScript::deliver(const core::Message& message) {
   work(*to->second);
   if (message.type != core::MessageType::kSnapshot) return;
   RaftMember& from = *members_.at(message.from);
-  from.raft().snapshot_sent(message.to, message.snapshot->index);
+  from.raft().report_snapshot(message.to, message.snapshot->index);
   work(from);
 }
 
 void RaftScript::lose(const core::Message& message) {
   if (message.type != core::MessageType::kSnapshot) return;
   RaftMember& from = *members_.at(message.from);
-  from.raft().snapshot_sent(message.to, Index());
+  from.raft().report_snapshot(message.to, Index());
   work(from);
 }
 

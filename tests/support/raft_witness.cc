@@ -28,11 +28,11 @@ void RaftWitness::starts(const core::Raft& raft) {
 
 void RaftWitness::sees(const core::Raft& raft) {
   const MemberId self = raft.config().self;
-  if (const char* broken = core::broken_invariant(raft)) return complain(self, broken);
+  if (const char* broken = core::violated_invariant(raft)) return complain(self, broken);
   Known& known = known_[self];
   const Index last = raft.log().last().index;
   if (last != known.last || raft.commit() != known.commit || raft.term() != known.term) {
-    if (const char* broken = core::broken_log_invariant(raft)) return complain(self, broken);
+    if (const char* broken = core::violated_log_invariant(raft)) return complain(self, broken);
   }
   check_steps(raft, known);
   const bool leads = raft.role() == core::Role::kLeader;
@@ -65,7 +65,7 @@ void RaftWitness::check_leader(const core::Raft& raft) {
   size_t known = committed_.size();
   while (known > 0 && committed_[known - 1].by >= raft.term()) --known;
   if (known <= raft.log().before().index.value()) return;
-  if (!raft.log().holds({Index(known), committed_[known - 1].term})) {
+  if (!raft.log().matches({Index(known), committed_[known - 1].term})) {
     complain(self, "I9: it leads without an entry that is committed");
   }
 }

@@ -34,18 +34,18 @@ TEST(Log, KnowsTheTermsOfWhatItHolds) {
   EXPECT_EQ(log.term(Index(5)), Term(2)) << "the place before the first entry";
   EXPECT_EQ(log.term(Index(7)), Term(3));
   EXPECT_EQ(log.term(Index(9)), std::nullopt) << "not there yet";
-  EXPECT_TRUE(Log().holds(Position())) << "every log begins alike";
+  EXPECT_TRUE(Log().matches(Position())) << "every log begins alike";
 }
 
 TEST(Log, FindsTheLastPlaceOfATerm) {
   const Log log = log_of(at(5, 2), {2, 4, 4, 6});
-  EXPECT_EQ(log.last_not_above(Index(9), Term(9)), at(9, 6));
-  EXPECT_EQ(log.last_not_above(Index(99), Term(5)), at(8, 4));
-  EXPECT_EQ(log.last_not_above(Index(7), Term(5)), at(7, 4));
-  EXPECT_EQ(log.last_not_above(Index(9), Term(3)), at(6, 2));
-  EXPECT_EQ(log.last_not_above(Index(5), Term(3)), at(5, 2));
-  EXPECT_EQ(log.last_not_above(Index(9), Term(1)), at(5, 0)) << "before what is known";
-  EXPECT_EQ(log.last_not_above(Index(3), Term(9)), at(3, 0));
+  EXPECT_EQ(log.find_conflict_by_term(Index(9), Term(9)), at(9, 6));
+  EXPECT_EQ(log.find_conflict_by_term(Index(99), Term(5)), at(8, 4));
+  EXPECT_EQ(log.find_conflict_by_term(Index(7), Term(5)), at(7, 4));
+  EXPECT_EQ(log.find_conflict_by_term(Index(9), Term(3)), at(6, 2));
+  EXPECT_EQ(log.find_conflict_by_term(Index(5), Term(3)), at(5, 2));
+  EXPECT_EQ(log.find_conflict_by_term(Index(9), Term(1)), at(5, 0)) << "before what is known";
+  EXPECT_EQ(log.find_conflict_by_term(Index(3), Term(9)), at(3, 0));
 }
 
 TEST(Log, IsCutAtBothEnds) {
@@ -53,7 +53,7 @@ TEST(Log, IsCutAtBothEnds) {
   EXPECT_EQ(log.bytes(), 10u);
   log.compact(Index(3));
   EXPECT_EQ(log.before(), at(3, 2));
-  log.cut(Index(4));
+  log.truncate_after(Index(4));
   EXPECT_EQ(log.last(), at(4, 2));
   EXPECT_EQ(log.bytes(), 2u);
   log.compact(Index(4));
@@ -80,7 +80,7 @@ TEST(LogDeathTest, RefusesWhatWouldBreakIt) {
   EXPECT_DEATH(log.append(log_entry(2, 4)), "gap");
   EXPECT_DEATH(log.append(log_entry(1, 3)), "terms fall");
   log.compact(Index(1));
-  EXPECT_DEATH(log.cut(Index(0)), "cut before");
+  EXPECT_DEATH(log.truncate_after(Index(0)), "cut before");
   EXPECT_DEATH(log.compact(Index(3)), "outside");
 }
 

@@ -21,7 +21,9 @@ ConfState state(std::vector<uint64_t> voters, std::vector<uint64_t> learners = {
 uint64_t agreed(const std::vector<uint64_t>& values) {
   std::vector<uint64_t> ids;
   for (uint64_t id = 0; id < values.size(); ++id) ids.push_back(id);
-  return Members(state(ids)).agreed<uint64_t>([&](MemberId id) { return values[id.value()]; });
+  return Members(state(ids)).quorum_value<uint64_t>([&](MemberId id) {
+    return values[id.value()];
+  });
 }
 
 TEST(Members, AgreeByAMajority) {
@@ -36,15 +38,15 @@ TEST(Members, AgreeByAMajority) {
 TEST(Members, ChangeByRaftpbsRules) {
   Members members(state({3, 1}, {2}));
   EXPECT_EQ(members.state().voters, (std::vector<uint64_t>{1, 3}));
-  EXPECT_TRUE(members.has(MemberId(2)));
-  EXPECT_FALSE(members.votes(MemberId(2)));
+  EXPECT_TRUE(members.contains(MemberId(2)));
+  EXPECT_FALSE(members.is_voter(MemberId(2)));
 
-  EXPECT_TRUE(members.change(change(ConfChangeType::kAddNode, 2)));
+  EXPECT_TRUE(members.apply(change(ConfChangeType::kAddNode, 2)));
   EXPECT_EQ(members.state(), state({1, 2, 3}));
-  EXPECT_TRUE(members.change(change(ConfChangeType::kUpdateNode, 9)));
-  EXPECT_TRUE(members.change(change(ConfChangeType::kAddLearnerNode, 1)));
+  EXPECT_TRUE(members.apply(change(ConfChangeType::kUpdateNode, 9)));
+  EXPECT_TRUE(members.apply(change(ConfChangeType::kAddLearnerNode, 1)));
   EXPECT_EQ(members.state(), state({2, 3}, {1}));
-  EXPECT_TRUE(members.change(change(ConfChangeType::kRemoveNode, 3)));
+  EXPECT_TRUE(members.apply(change(ConfChangeType::kRemoveNode, 3)));
   EXPECT_TRUE(members.sole_voter(MemberId(2)));
   EXPECT_EQ(members.quorum(), 1u);
 }
@@ -52,8 +54,8 @@ TEST(Members, ChangeByRaftpbsRules) {
 TEST(Members, KeepTheirLastVoter) {
   Members members(state({1}, {2}));
   const Members before = members;
-  EXPECT_FALSE(members.change(change(ConfChangeType::kRemoveNode, 1)));
-  EXPECT_FALSE(members.change(change(ConfChangeType::kAddLearnerNode, 1)));
+  EXPECT_FALSE(members.apply(change(ConfChangeType::kRemoveNode, 1)));
+  EXPECT_FALSE(members.apply(change(ConfChangeType::kAddLearnerNode, 1)));
   EXPECT_EQ(members, before);
 }
 

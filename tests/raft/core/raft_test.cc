@@ -87,17 +87,17 @@ TEST_F(RaftTest, AnEntryProvesItsTerm) {
 TEST_F(RaftTest, AnotherHistoryEndsTheMember) {
   Raft raft = start(restored({2, 2}, Index(5)));
   raft.step(append(Term(4), {Index(5), Term(3)}, Index(5)));
-  EXPECT_THAT(raft.output().fault, HasSubstr("histories differ"));
+  EXPECT_THAT(raft.output().fatal_error, HasSubstr("histories differ"));
 }
 
 TEST_F(RaftTest, ASecondLeaderOfATermEndsTheMember) {
   Raft raft = start(restored({}));
   raft.step(append(Term(2), {Index(3), Term(1)}, Index(3)));
-  EXPECT_EQ(raft.output().fault, "");
+  EXPECT_EQ(raft.output().fatal_error, "");
   Message other = append(Term(2), {Index(3), Term(1)}, Index(3));
   other.from = kThird;
   raft.step(other);
-  EXPECT_THAT(raft.output().fault, HasSubstr("two members lead term 2"));
+  EXPECT_THAT(raft.output().fatal_error, HasSubstr("two members lead term 2"));
 }
 
 TEST_F(RaftTest, AnOldSaveSaysNothingOfWhatReplacedIt) {
@@ -115,9 +115,9 @@ TEST_F(RaftTest, AnOldSaveSaysNothingOfWhatReplacedIt) {
   // A leader that never heard of term 3's entry brings the first ones back.
   raft.step(first_ones(append(Term(4), {Index(3), Term(1)}, Index(3))));
   const SaveMark last = raft.output().mark;
-  raft.saved(first);
+  raft.report_saved(first);
   EXPECT_EQ(raft.saved_index(), Index(3)) << "the disk is about to replace them";
-  raft.saved(last);
+  raft.report_saved(last);
   EXPECT_EQ(raft.saved_index(), Index(5));
 }
 
@@ -126,8 +126,8 @@ TEST_F(RaftTest, IgnoresWhatMakesNoSense) {
   const auto unmoved = [&](Message message) {
     raft.step(std::move(message));
     const Output out = raft.output();
-    return out.fault.empty() && !out.saves() && out.messages.empty() && out.replies.empty() &&
-           raft.term() == Term(2) && raft.leader() == MemberId();
+    return out.fatal_error.empty() && !out.needs_save() && out.messages.empty() &&
+           out.messages_after_save.empty() && raft.term() == Term(2) && raft.leader() == MemberId();
   };
   const Message good = append(Term(2), {Index(4), Term(2)}, Index(3));
   Message bad = good;
@@ -169,11 +169,11 @@ TEST_F(RaftTest, ACommitBeyondTheLogEndsTheMember) {
   Message heartbeat = append(Term(2), {}, Index(4));
   heartbeat.type = MessageType::kHeartbeat;
   raft.step(heartbeat);
-  EXPECT_EQ(raft.output().fault, "");
+  EXPECT_EQ(raft.output().fatal_error, "");
   EXPECT_EQ(raft.commit(), Index(4));
   heartbeat.commit = Index(5);
   raft.step(heartbeat);
-  EXPECT_THAT(raft.output().fault, HasSubstr("lost what it had synced"));
+  EXPECT_THAT(raft.output().fatal_error, HasSubstr("lost what it had synced"));
 }
 
 }  // namespace

@@ -81,9 +81,9 @@ TEST(RandomCluster, IsTheSameForTheSameSeed) {
   EXPECT_NE(once.digest, other.digest);
 }
 
-class PlantedMistake : public testing::TestWithParam<core::Mistake> {};
+class InjectedBugTest : public testing::TestWithParam<core::Mistake> {};
 
-TEST_P(PlantedMistake, IsNoticed) {
+TEST_P(InjectedBugTest, IsNoticed) {
   const uint64_t first = run_seed();
   for (uint64_t seed = first; seed < first + 1000; ++seed) {
     if (!live(seed, {.mistake = GetParam()}).complaint.empty()) return;
@@ -93,7 +93,7 @@ TEST_P(PlantedMistake, IsNoticed) {
 
 using core::Mistake;
 // kReadKeptAcrossTerms is one of whoever drives Raft.
-INSTANTIATE_TEST_SUITE_P(Mistakes, PlantedMistake,
+INSTANTIATE_TEST_SUITE_P(All, InjectedBugTest,
                          testing::Values(Mistake::kVoteForgotten, Mistake::kVoteForShorterLog,
                                          Mistake::kOldTermCounted, Mistake::kUnsavedCounted,
                                          Mistake::kUnsavedAcknowledged, Mistake::kCommitUnchecked,

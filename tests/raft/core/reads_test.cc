@@ -11,7 +11,8 @@ constexpr MemberId kReader{1};
 
 std::vector<uint64_t> taken(PendingReads& reads, const Members& members) {
   std::vector<uint64_t> out;
-  for (const ConfirmedRead& read : reads.take(members, kReader)) out.push_back(read.index.value());
+  for (const ConfirmedRead& read : reads.take_confirmed(members, kReader))
+    out.push_back(read.index.value());
   return out;
 }
 
@@ -24,20 +25,20 @@ TEST(PendingReads, AreConfirmedByAQuorumInOrder) {
   reads.add({}, Index(10));
   const std::string first = reads.context();
   EXPECT_EQ(first, std::string("\1\0\0\0\0\0\0\0", 8)) << "as etcd 3.7 counts them";
-  reads.sent();
-  EXPECT_FALSE(reads.fresh());
+  reads.mark_sent();
+  EXPECT_FALSE(reads.has_unsent());
   reads.add({}, Index(11));
   reads.add({}, Index(12));
-  EXPECT_TRUE(reads.fresh());
+  EXPECT_TRUE(reads.has_unsent());
   const std::string third = reads.context();
 
-  reads.answered(MemberId(2), first);
-  reads.answered(MemberId(6), third);
+  reads.record_ack(MemberId(2), first);
+  reads.record_ack(MemberId(6), third);
   EXPECT_EQ(taken(reads, members), Indices()) << "two of five, and a learner";
-  reads.answered(MemberId(3), third);
+  reads.record_ack(MemberId(3), third);
   EXPECT_EQ(taken(reads, members), Indices{10});
-  reads.answered(MemberId(2), first);
-  reads.answered(MemberId(4), third);
+  reads.record_ack(MemberId(2), first);
+  reads.record_ack(MemberId(4), third);
   EXPECT_EQ(taken(reads, members), (Indices{11, 12}));
   EXPECT_TRUE(reads.empty());
   EXPECT_EQ(reads.context(), "");
@@ -47,8 +48,8 @@ TEST(PendingReads, AreNotConfirmedAhead) {
   const Members members({{1, 2}, {}, {}, {}});
   PendingReads reads;
   reads.add({}, Index(10));
-  reads.answered(MemberId(2), std::string(8, '\xff'));
-  reads.answered(MemberId(2), "short");
+  reads.record_ack(MemberId(2), std::string(8, '\xff'));
+  reads.record_ack(MemberId(2), "short");
   EXPECT_EQ(taken(reads, members), Indices{10});
   reads.add({}, Index(11));
   EXPECT_EQ(taken(reads, members), Indices()) << "nobody was asked yet";

@@ -11,7 +11,7 @@
 namespace keelson::node {
 namespace {
 
-struct SlowOwner final : Owner, Disk {
+struct SlowApplication final : Owner, Disk {
   bool accepts(const core::Entry&, core::ConfChange&) override { return false; }
   void on_committed(std::span<const Committed> entries) override {
     queued = entries.back().entry->index;
@@ -38,14 +38,14 @@ TEST(ApplyBacklog, PausesAppendsUntilItIsApplied) {
   members.voters = {1, 2, 3};
   core::Restored restored;
   restored.members = core::Members(members);
-  SlowOwner owner;
+  SlowApplication application;
   tests::ManualClock clock;
   base::SeededRandom random(1);
-  Node node(options, restored, {owner, owner, nullptr, clock, random});
+  Node node(options, restored, {application, application, nullptr, clock, random});
   const auto append = [&](uint64_t first, uint64_t last, uint64_t commit) {
     for (uint64_t index = first; index <= last; ++index) {
-      Work work;
-      core::Message& message = work.messages.emplace_back();
+      Work inputs;
+      core::Message& message = inputs.messages.emplace_back();
       message.type = core::MessageType::kAppend;
       message.from = MemberId(1);
       message.to = MemberId(2);
@@ -54,16 +54,16 @@ TEST(ApplyBacklog, PausesAppendsUntilItIsApplied) {
       message.index = Index(index - 1);
       message.commit = Index(commit);
       message.entries.push_back({Term(1), Index(index), core::EntryType::kNormal, data});
-      node.turn(work);
+      node.turn(inputs);
     }
   };
   append(1, 50, 50);
-  EXPECT_EQ(owner.queued.value(), 11u);
+  EXPECT_EQ(application.queued.value(), 11u);
 
-  owner.done = owner.queued;
+  application.done = application.queued;
   append(12, 49, 11);
   append(50, 50, 50);
-  EXPECT_EQ(owner.queued.value(), 50u) << "uncommitted entries alone never pause appends";
+  EXPECT_EQ(application.queued.value(), 50u) << "uncommitted entries alone never pause appends";
 }
 
 }  // namespace

@@ -16,16 +16,16 @@ using Type = core::MessageType;
 
 constexpr MemberId kSelf(2), kOther(1);
 
-std::string flatten(Pieces pieces) {
+std::string flatten(Pieces chunks) {
   std::string out;
-  for (const base::Payload& piece : pieces.take()) out += piece.flatten();
+  for (const base::Payload& chunk : chunks.take()) out += chunk.flatten();
   return out;
 }
 
 std::string written(FrameWriter& writer, const Message& message) {
-  Pieces pieces;
-  writer.add(message, pieces);
-  return flatten(std::move(pieces));
+  Pieces chunks;
+  writer.add(message, chunks);
+  return flatten(std::move(chunks));
 }
 
 // An append of entries with these data behind `index`.
@@ -65,9 +65,9 @@ TEST(AppendFrames, SaysOnlyWhatIsNew) {
 TEST(Frames, Heartbeats) {
   for (const auto& [kind, bytes] : {std::pair(StreamKind::kAppends, "00"),
                                     std::pair(StreamKind::kMessages, "00000000000000020808")}) {
-    Pieces pieces;
-    make_writer(kind)->add_heartbeat(pieces);
-    const std::string heartbeat = flatten(std::move(pieces));
+    Pieces chunks;
+    make_writer(kind)->add_heartbeat(chunks);
+    const std::string heartbeat = flatten(std::move(chunks));
     EXPECT_EQ(base::hex_bytes(heartbeat), bytes);
     std::vector<Message> read;
     EXPECT_EQ(make_reader(kind, kSelf, kOther)->read(heartbeat + heartbeat, read), "");
@@ -149,7 +149,7 @@ TEST(Frames, BoundsTheWholeRecord) {
   std::vector<Message> read;
   const std::string entry = number(1 << 20) + std::string(1 << 20, '\0');
   EXPECT_EQ(reader->read("\1" + number(1000) + entry, read), "");
-  EXPECT_EQ(reader->read(number(kLongestRecord - 100), read), "a record is too long");
+  EXPECT_EQ(reader->read(number(kMaxRecordBytes - 100), read), "a record is too long");
 }
 
 // Followers rejected an entry above 64 MiB, which blocked every later write.

@@ -175,7 +175,7 @@ TEST(MessageCodec, TypesThatDoNotTravel) {
 // Two bytes each on the wire, and sixty and more in memory.
 TEST(MessageCodec, RefusesCountlessEntries) {
   std::string bytes;
-  for (size_t i = 0; i <= kMostEntries; ++i) bytes.append("\x3a\0", 2);
+  for (size_t i = 0; i <= kMaxEntries; ++i) bytes.append("\x3a\0", 2);
   Message read;
   EXPECT_FALSE(decode(bytes, nullptr, read));
   EXPECT_TRUE(decode(std::string_view(bytes).substr(2), nullptr, read));

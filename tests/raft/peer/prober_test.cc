@@ -14,7 +14,7 @@ namespace {
 class ProberTest : public testing::Test {
  protected:
   ProberTest() {
-    contact_->set_urls({"http://two:2380"});
+    state_->set_urls({"http://two:2380"});
     client_.page = [this](const base::HttpRequest& request, const auto& respond) {
       EXPECT_EQ(request.path, "/raft/probing");
       const base::WallTime theirs{clock_.wall().since_epoch + ahead_};
@@ -22,7 +22,7 @@ class ProberTest : public testing::Test {
     };
   }
   // Words on the clock since the last call, after one more probe.
-  size_t words(base::Duration ahead, base::Duration later = std::chrono::minutes(1)) {
+  size_t warnings(base::Duration ahead, base::Duration later = std::chrono::minutes(1)) {
     ahead_ = ahead;
     clock_.advance(later);
     const size_t before = logger_.messages().size();
@@ -36,25 +36,25 @@ class ProberTest : public testing::Test {
   tests::QuietLogger logger_;
   base::Registry metrics_;
   tests::PageClient client_;
-  Gate gate_{MemberId(1)};
-  const Shared shared_{{MemberId(1), ClusterId(1), {}},
-                       std::chrono::seconds(1),
-                       clock_,
-                       logger_,
-                       metrics_,
-                       gate_,
-                       [] {},
-                       &client_};
-  const std::shared_ptr<Contact> contact_ = std::make_shared<Contact>(shared_, MemberId(2));
-  const std::shared_ptr<Prober> prober_ = std::make_shared<Prober>(contact_);
+  MessageFilter filter_{MemberId(1)};
+  const Context context_{{MemberId(1), ClusterId(1), {}},
+                         std::chrono::seconds(1),
+                         clock_,
+                         logger_,
+                         metrics_,
+                         filter_,
+                         [] {},
+                         &client_};
+  const std::shared_ptr<PeerState> state_ = std::make_shared<PeerState>(context_, MemberId(2));
+  const std::shared_ptr<Prober> prober_ = std::make_shared<Prober>(state_);
   base::Duration ahead_{0};
 };
 
 TEST_F(ProberTest, MoreThanASecondIsTooMuch) {
-  EXPECT_EQ(words(std::chrono::milliseconds(900)), 0u);
-  EXPECT_EQ(words(std::chrono::milliseconds(1100)), 1u);
-  EXPECT_EQ(words(std::chrono::milliseconds(-1100)), 1u);
-  EXPECT_EQ(words(std::chrono::hours(1), std::chrono::seconds(5)), 0u);  // not every time
+  EXPECT_EQ(warnings(std::chrono::milliseconds(900)), 0u);
+  EXPECT_EQ(warnings(std::chrono::milliseconds(1100)), 1u);
+  EXPECT_EQ(warnings(std::chrono::milliseconds(-1100)), 1u);
+  EXPECT_EQ(warnings(std::chrono::hours(1), std::chrono::seconds(5)), 0u);  // not every time
 }
 
 }  // namespace

@@ -12,14 +12,14 @@ namespace {
 
 base::HttpResult ask(TestMember& from, std::vector<std::string> urls, const std::string& path) {
   std::promise<base::HttpResult> result;
-  Question question;
-  question.path = path;
-  ask_one_of(from.client(), std::move(urls), question,
+  Question request;
+  request.path = path;
+  ask_one_of(from.client(), std::move(urls), request,
              [&](base::HttpResult got) { result.set_value(std::move(got)); });
   return result.get_future().get();
 }
 
-TEST(Questions, GoToTheNextMember) {
+TEST(PeerRequest, FailsOverToTheNextUrl) {
   TestMember a(1), b(2);
   a.view.state.error = "etcdserver: no leader";
   const std::string path = "/downgrade/enabled", nobody = "http://127.0.0.1:1";

@@ -91,8 +91,8 @@ class Member final : public node::Inbound {
   }
   void obey(const std::string& command, const std::string& argument) {
     tasks_.add([=, this] {
-      if (command == "read") raft_.read(++reads_);
-      if (command == "transfer") raft_.transfer(MemberId(from_hex(argument)));
+      if (command == "read") raft_.read_index(++reads_);
+      if (command == "transfer") raft_.transfer_leadership(MemberId(from_hex(argument)));
       if (command != "propose") return;
       const auto data = std::make_shared<std::string>();
       for (size_t i = 0; i < argument.size(); i += 2)
@@ -111,21 +111,21 @@ class Member final : public node::Inbound {
   // The duties of raft/core/output.h, for a log that is nowhere else. False: there were none.
   bool act(core::Output output) {
     const bool commits = output.committed_from <= output.committed_to;
-    const bool any = commits || output.saves() || !output.messages.empty() ||
-                     !output.replies.empty() || !output.reads.empty();
-    if (!output.fault.empty()) {
-      say("fault " + output.fault);
+    const bool any = commits || output.needs_save() || !output.messages.empty() ||
+                     !output.messages_after_save.empty() || !output.reads.empty();
+    if (!output.fatal_error.empty()) {
+      say("fault " + output.fatal_error);
       std::exit(1);
     }
     for (const core::Message& message : output.messages) {
-      if (message.type == core::MessageType::kSnapshot) raft_.snapshot_sent(message.to, Index());
+      if (message.type == core::MessageType::kSnapshot) raft_.report_snapshot(message.to, Index());
     }
     std::erase_if(output.messages, [](const core::Message& message) {
       return message.type == core::MessageType::kSnapshot;
     });
     network_.send(std::move(output.messages));
-    raft_.saved(output.mark);
-    network_.send(std::move(output.replies));
+    raft_.report_saved(output.mark);
+    network_.send(std::move(output.messages_after_save));
     if (commits) apply(output);
     for (size_t i = 0; i < output.reads.size(); ++i) say("read");
     if (raft_.leader() != leader_) {
@@ -140,9 +140,9 @@ class Member final : public node::Inbound {
       const core::Entry& entry = raft_.log().at(i);
       core::ConfChange change;
       if (entry.type == core::EntryType::kConfChange && core::decode(entry.data, change))
-        raft_.change_members(&change);
+        raft_.apply_conf_change(&change);
     }
-    raft_.applied(output.committed_to);
+    raft_.report_applied(output.committed_to);
     say("committed " + std::to_string(output.committed_to.value()));
   }
 
@@ -150,8 +150,8 @@ class Member final : public node::Inbound {
   class Intake final : public node::SnapshotIntake {
    public:
     Intake(Member& member, core::Message message) : member_(member), message_(std::move(message)) {}
-    bool write(std::string_view piece) override {
-      bytes_ += piece.size();
+    bool write(std::string_view chunk) override {
+      bytes_ += chunk.size();
       return true;
     }
     void finish(base::Done<std::string> done) override {
@@ -174,7 +174,7 @@ class Member final : public node::Inbound {
     return std::make_unique<Intake>(*this, std::move(message));
   }
   void on_unreachable(MemberId member) override {
-    tasks_.add([=, this] { raft_.unreachable(member); });
+    tasks_.add([=, this] { raft_.report_unreachable(member); });
   }
   void on_snapshot_sent(MemberId, bool) override {}
   void on_removed() override { say("removed"); }

@@ -70,9 +70,9 @@ TEST_F(Snapshots, ThatBreakOffAreNotKept) {
 TEST_F(Snapshots, ThatCannotBeWrittenAreRefused) {
   b_.node.most_bytes = 1 << 20;
   size_t written = 0;
-  const std::string piece(64 << 10, 'p');
+  const std::string chunk(64 << 10, 'p');
   send([&](node::BodySink& sink) {
-    while (written < (size_t{1} << 30) && sink.write(piece)) written += piece.size();
+    while (written < (size_t{1} << 30) && sink.write(chunk)) written += chunk.size();
     return written == size_t{1} << 30;
   });
   EXPECT_TRUE(arrived(false));

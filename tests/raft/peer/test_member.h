@@ -80,8 +80,8 @@ class TestNode::Intake final : public node::SnapshotIntake {
   ~Intake() override {
     node_.change([&] { snapshot_->gone = true; });
   }
-  bool write(std::string_view piece) override {
-    node_.change([&] { snapshot_->file += piece; });
+  bool write(std::string_view chunk) override {
+    node_.change([&] { snapshot_->file += chunk; });
     return snapshot_->file.size() <= node_.most_bytes;
   }
   void finish(base::Done<std::string> done) override {

@@ -52,7 +52,7 @@ class WiredMember {
     EXPECT_EQ(server_->listen(listen, options), "");
     identity.peer_urls = {url()};
     network_ = std::make_unique<PeerNetwork>(PeerOptions{std::move(identity)},
-                                             PeerParts{threads, clock, logger, metrics});
+                                             PeerDependencies{threads, clock, logger, metrics});
     routes_ = network_->routes();
   }
   // REQUIRES: stop() if start() was called.

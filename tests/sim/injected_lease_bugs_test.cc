@@ -14,7 +14,7 @@ namespace {
 TEST(InjectedLeaseBug, TheCheckerCatchesAReadWithoutABarrier) {
   const uint64_t first = first_seed();
   for (uint64_t seed = first; seed < first + 100; ++seed) {
-    const std::string fault = live(seed, {.planted = {.stale_lease_reads = true}}).fault;
+    const std::string fault = live(seed, {.bugs = {.stale_lease_reads = true}}).fault;
     if (!fault.ends_with("exists and was reported missing")) continue;
     EXPECT_EQ(live(seed).fault, "") << "seed " << seed << " also fails without the bug";
     return;

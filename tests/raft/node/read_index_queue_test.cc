@@ -1,5 +1,5 @@
 // Linearizable reads whose answers take longer than the next question.
-#include "raft/node/barriers.h"
+#include "raft/node/read_index_queue.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -22,9 +22,9 @@ using testing::IsEmpty;
 constexpr MemberId kSelf{1}, kLeader{2};
 
 // The reads of a follower, whose leader answers late.
-class BarriersTest : public testing::Test {
+class ReadIndexQueueTest : public testing::Test {
  protected:
-  BarriersTest() : raft_(config(), restored(), random_) {
+  ReadIndexQueueTest() : raft_(config(), restored(), random_) {
     core::Message heartbeat;
     heartbeat.type = core::MessageType::kHeartbeat;
     heartbeat.from = kLeader;
@@ -48,45 +48,45 @@ class BarriersTest : public testing::Test {
   }
 
   void add(std::string name) {
-    barriers_.add(
+    reads_.add(
         [this, name = std::move(name)](std::optional<Index> index) {
-          if (index) told_.push_back(name + "@" + std::to_string(index->value()));
+          if (index) completed_.push_back(name + "@" + std::to_string(index->value()));
         },
         now_);
   }
 
-  void ask_after(std::chrono::milliseconds pause) {
+  void request_after(std::chrono::milliseconds pause) {
     now_.since_start += pause;
-    barriers_.ask(raft_, now_);
+    reads_.maybe_send_request(raft_, now_);
   }
 
   tests::SeededRandom random_{1};
   core::Raft raft_;
-  Barriers barriers_{~uint64_t{0},
-                     core::Mistake::kNone};  // ids begin anew behind the first question
+  ReadIndexQueue reads_{~uint64_t{0},
+                        core::Mistake::kNone};  // ids begin anew behind the first question
   base::MonotonicTime now_;
-  std::vector<std::string> told_;
+  std::vector<std::string> completed_;
 };
 
-TEST_F(BarriersTest, AnAnswerThatIsOvertakenByTheNextQuestionCounts) {
+TEST_F(ReadIndexQueueTest, AcceptsAResponseThatArrivesAfterARetry) {
   add("a");
-  ask_after(std::chrono::milliseconds(0));  // 0
+  request_after(std::chrono::milliseconds(0));  // 0
   add("b");
-  ask_after(std::chrono::milliseconds(600));  // 1, for both
-  barriers_.answer({0, Index(7)});
-  EXPECT_THAT(told_, ElementsAre("a@7")) << "b came after that question";
-  ask_after(std::chrono::milliseconds(600));  // 2
-  barriers_.answer({1, Index(8)});
-  EXPECT_THAT(told_, ElementsAre("a@7", "b@8"));
-  EXPECT_TRUE(barriers_.empty());
+  request_after(std::chrono::milliseconds(600));  // 1, for both
+  reads_.handle_response({0, Index(7)});
+  EXPECT_THAT(completed_, ElementsAre("a@7")) << "b came after that question";
+  request_after(std::chrono::milliseconds(600));  // 2
+  reads_.handle_response({1, Index(8)});
+  EXPECT_THAT(completed_, ElementsAre("a@7", "b@8"));
+  EXPECT_TRUE(reads_.empty());
 }
 
-TEST_F(BarriersTest, AnAnswerToAnEarlierLifeCountsForNothing) {
+TEST_F(ReadIndexQueueTest, IgnoresResponsesFromBeforeARestart) {
   add("a");
-  ask_after(std::chrono::milliseconds(0));
-  barriers_.answer({~uint64_t{0}, Index(7)});
-  barriers_.answer({1, Index(7)});
-  EXPECT_THAT(told_, IsEmpty());
+  request_after(std::chrono::milliseconds(0));
+  reads_.handle_response({~uint64_t{0}, Index(7)});
+  reads_.handle_response({1, Index(7)});
+  EXPECT_THAT(completed_, IsEmpty());
 }
 
 }  // namespace

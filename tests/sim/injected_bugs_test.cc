@@ -17,11 +17,11 @@ using core::Mistake;
 
 struct Case {
   const char* name;
-  Planted planted;
+  InjectedBugs bugs;
   Story (*story)() = nullptr;  // null: arbitrary faults
 };
 
-class PlantedMistake : public testing::TestWithParam<Case> {};
+class InjectedBugTest : public testing::TestWithParam<Case> {};
 
 // In a process of its own, since an assertion of the server may end it. That does not count, nor
 // does an exit with an error: a real bug need not be so kind.
@@ -32,7 +32,7 @@ bool a_checker_catches(uint64_t seed, const Case& bug) {
   if (child == 0) {
     (void)!freopen("/dev/null", "w", stderr);
     Story story = bug.story != nullptr ? bug.story() : Story();
-    story.planted = bug.planted;
+    story.bugs = bug.bugs;
     const Outcome outcome = live(seed, story);
     if (outcome.fault.empty() || outcome.crashed) _exit(0);
     std::cout << "seed " << seed << ": " << outcome.fault << '\n' << std::flush;
@@ -43,7 +43,7 @@ bool a_checker_catches(uint64_t seed, const Case& bug) {
   return WIFEXITED(status) && WEXITSTATUS(status) == kCaught;
 }
 
-TEST_P(PlantedMistake, IsCaughtByAChecker) {
+TEST_P(InjectedBugTest, IsCaughtByAChecker) {
   const uint64_t first = first_seed();
   for (uint64_t seed = first; seed < first + 1000; ++seed) {
     if (a_checker_catches(seed, GetParam())) return;
@@ -52,7 +52,7 @@ TEST_P(PlantedMistake, IsCaughtByAChecker) {
 }
 
 INSTANTIATE_TEST_SUITE_P(
-    All, PlantedMistake,
+    All, InjectedBugTest,
     testing::Values(
         Case{"VoteForgotten", {Mistake::kVoteForgotten}},
         Case{"OldTermCounted", {Mistake::kOldTermCounted}},

@@ -1,4 +1,4 @@
-// What others want of a node, on its way to the node's thread.
+// The queue that carries inputs from other threads to the node's thread.
 #pragma once
 
 #include <condition_variable>
@@ -10,8 +10,8 @@
 #include "api/base/clock.h"
 #include "api/base/mutex.h"
 #include "raft/core/message.h"
-#include "raft/node/barriers.h"
-#include "raft/node/outcomes.h"
+#include "raft/node/proposal_tracker.h"
+#include "raft/node/read_index_queue.h"
 
 namespace keelson::node {
 
@@ -19,13 +19,13 @@ struct Proposal {
   ProposalId id = 0;
   core::EntryType type = core::EntryType::kNormal;
   std::string data;
-  Term only_in = Term();  // set: refused unless this member leads in that term
+  Term only_in = Term();  // if set, refused unless this member is the leader in that term
 };
 
 using Task = absl::AnyInvocable<void() &&>;  // runs on the node's thread
 
 struct Work {
-  std::vector<core::Message> messages;  // of other members
+  std::vector<core::Message> messages;  // from peers
   std::vector<Task> tasks;
   std::vector<Proposal> proposals;
   std::vector<ReadDone> reads;
@@ -34,21 +34,21 @@ struct Work {
   }
 };
 
-// Thread-safe; nothing blocks but wait().
+// Thread-safe. Only wait() blocks.
 class Inbox {
  public:
   void propose(std::vector<Proposal> proposals);
   void receive(core::Message message);
   void read(ReadDone done);
   void run(Task task);
-  // wait() says false from now on, once everything was taken.
+  // Makes wait() return false once the queue is drained.
   void close();
 
   bool empty();
 
-  // Takes all that came into `work`, which is empty. Waits until there is something, or `at_most`
-  // is over.
-  bool wait(Work& work, std::optional<base::Duration> at_most);
+  // Blocks until there is input or `timeout` expires, then moves everything queued to `inputs`.
+  // REQUIRES: `inputs` is empty.
+  bool wait(Work& inputs, std::optional<base::Duration> timeout);
 
  private:
   template <class Add>
@@ -56,8 +56,8 @@ class Inbox {
 
   base::Mutex mutex_;
   std::condition_variable wake_;
-  Work work_ ABSL_GUARDED_BY(mutex_);
-  bool waits_ ABSL_GUARDED_BY(mutex_) = false;  // for the first thing that comes
+  Work inputs_ ABSL_GUARDED_BY(mutex_);
+  bool waiting_ ABSL_GUARDED_BY(mutex_) = false;  // wait() needs a notification
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

@@ -1,4 +1,4 @@
-// What is counted of another member, by etcd's names.
+// Per-peer metrics, with etcd's names.
 #pragma once
 
 #include "api/base/ids.h"
@@ -6,9 +6,9 @@
 
 namespace keelson::peer {
 
-// Of one member as another one sees it. Thread-safe.
-struct Figures {
-  Figures(base::Registry& metrics, MemberId self, MemberId other);
+// Thread-safe.
+struct PeerMetrics {
+  PeerMetrics(base::Registry& registry, MemberId self, MemberId other);
 
   base::Gauge& active;
   base::Counter& disconnected;
@@ -17,9 +17,9 @@ struct Figures {
 
   // Snapshots in one direction.
   struct Snapshots {
-    base::Gauge& under_way;
-    base::Counter &whole, &failed;
-    base::Histogram& seconds;  // of those that came whole
+    base::Gauge& in_flight;
+    base::Counter &succeeded, &failed;
+    base::Histogram& seconds;  // duration of successful transfers
   };
   Snapshots snapshots_out, snapshots_in;
 };

@@ -1,5 +1,5 @@
 // What a member answers to requests of any kind: etcd's statuses and texts, whatever comes.
-#include "raft/peer/requests.h"
+#include "raft/peer/raft_handlers.h"
 
 #include <gtest/gtest.h>
 
@@ -22,7 +22,7 @@ class Requests : public testing::Test {
   // A request as member 1 would make it, but for what a test changes.
   base::HttpAsk ask(const std::string& method, const std::string& path, std::string body = {}) {
     base::HttpAsk out = transport::ask_for(member_.port(), method, path, std::move(body));
-    out.request.headers = headers_of({MemberId(1), kCluster, {"http://127.0.0.1:1"}});
+    out.request.headers = identity_headers({MemberId(1), kCluster, {"http://127.0.0.1:1"}});
     out.request.headers.emplace_back("x-raft-to", "2");
     return out;
   }
@@ -163,7 +163,7 @@ TEST_F(Requests, ForPages) {
 TEST_F(Requests, FromAMemberThatReadsNothing) {
   transport::RawClient raw(member_.port());
   std::string head = "GET /raft/stream/msgapp/1 HTTP/1.1\r\nhost: x\r\nx-raft-to: 2\r\n";
-  for (const auto& [name, value] : headers_of({MemberId(1), kCluster, {}})) {
+  for (const auto& [name, value] : identity_headers({MemberId(1), kCluster, {}})) {
     head += name;
     head += ": " + value + "\r\n";
   }

@@ -1,0 +1,78 @@
+#include "raft/node/inbox.h"
+
+#include <iterator>
+#include <utility>
+
+#include "api/base/check.h"
+
+namespace keelson::node {
+
+// Only the first input wakes the thread.
+template <class Add>
+void Inbox::put(Add add) {
+  bool was_waiting = false;
+  {
+    base::Lock lock(mutex_);
+    add(inputs_);
+    was_waiting = std::exchange(waiting_, false);
+  }
+  if (was_waiting) wake_.notify_one();
+}
+
+void Inbox::propose(std::vector<Proposal> proposals) {
+  put([&](Work& inputs) {
+    if (inputs.proposals.empty()) {
+      inputs.proposals = std::move(proposals);
+    } else {
+      std::move(proposals.begin(), proposals.end(), std::back_inserter(inputs.proposals));
+    }
+  });
+}
+
+void Inbox::receive(core::Message message) {
+  // Peers keep sending after close(), so accepting their messages would prevent shutdown.
+  put([&](Work& inputs) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (!closed_) inputs.messages.push_back(std::move(message));
+  });
+}
+
+void Inbox::read(ReadDone done) {
+  put([&](Work& inputs) { inputs.reads.push_back(std::move(done)); });
+}
+
+void Inbox::run(Task task) {
+  put([&](Work& inputs) { inputs.tasks.push_back(std::move(task)); });
+}
+
+void Inbox::close() {
+  {
+    base::Lock lock(mutex_);
+    closed_ = true;
+    waiting_ = false;
+  }
+  wake_.notify_one();
+}
+
+bool Inbox::empty() {
+  base::Lock lock(mutex_);
+  return inputs_.empty();
+}
+
+bool Inbox::wait(Work& inputs, std::optional<base::Duration> timeout) {
+  KEELSON_CHECK(inputs.empty(), "the previous work is done");
+  base::Lock lock(mutex_);
+  const auto ready = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    waiting_ = inputs_.empty() && !closed_;
+    return !waiting_;
+  };
+  if (!timeout) {
+    while (!ready()) lock.wait(wake_);
+  } else if (!ready() && *timeout > base::Duration::zero()) {
+    lock.wait_for(wake_, *timeout, ready);
+  }
+  waiting_ = false;
+  std::swap(inputs, inputs_);
+  return !closed_ || !inputs.empty();
+}
+
+}  // namespace keelson::node

@@ -1,0 +1,62 @@
+// Tracks this member's proposals from the time Raft accepts them until they commit, are
+// overwritten, or their outcome can no longer be determined. Not thread-safe.
+//
+// A proposal that this member appended as leader is identified by index and term. A forwarded one
+// is identified by its data, which is unique because every command carries a unique ID.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "api/base/clock.h"
+#include "api/base/ids.h"
+#include "raft/core/types.h"
+
+namespace keelson::node {
+
+using ProposalId = uint64_t;  // chosen by the proposer; 0 if no caller is waiting
+
+struct Lost {
+  std::vector<ProposalId> refused;  // will never be committed
+  std::vector<ProposalId> unknown;  // may have been committed, or may still be
+  bool empty() const { return refused.empty() && unknown.empty(); }
+};
+
+class ProposalTracker {
+ public:
+  void appended(Index index, Term term, ProposalId id);
+  // Records a proposal that was sent to the leader. REQUIRES: `entry` has an owner.
+  void forwarded(core::Entry entry, ProposalId id, base::MonotonicTime now);
+  bool empty() const { return appended_.empty() && earlier_.empty() && forwarded_.empty(); }
+
+  // Returns the proposal that produced a committed entry, or 0. REQUIRES: entries arrive in order,
+  // with gaps only where a snapshot was installed.
+  ProposalId committed(const core::Entry& entry, Lost& failed);
+  // Reports proposals that were forwarded before `cutoff` as unknown.
+  void expire(base::MonotonicTime cutoff, Lost& failed);
+  // Reports all pending proposals as unknown.
+  void abandon_all(Lost& failed);
+
+ private:
+  struct Appended {
+    Index index;
+    Term term;
+    ProposalId id;
+  };
+  struct Forwarded {
+    core::Entry entry;
+    ProposalId id;
+    base::MonotonicTime sent_at;
+  };
+  static ProposalId resolve(const Appended& proposal, const core::Entry& entry, Lost& failed);
+
+  std::deque<Appended> appended_;                                   // in one term, by index
+  std::multimap<Index, Appended> earlier_;                          // appended in earlier terms
+  std::unordered_multimap<std::string_view, Forwarded> forwarded_;  // keyed by the entry's data
+};
+
+}  // namespace keelson::node

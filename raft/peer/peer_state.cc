@@ -1,0 +1,84 @@
+#include "raft/peer/peer_state.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "api/base/bytes.h"
+
+namespace keelson::peer {
+namespace {
+
+constexpr base::Duration kFailureLogInterval = std::chrono::seconds(30);
+
+}  // namespace
+
+void PeerState::set_urls(std::vector<std::string> urls) {
+  std::sort(urls.begin(), urls.end());  // the order that etcd uses
+  std::vector<Address> addresses;
+  for (std::string& url : urls) {
+    const std::optional<base::HttpTarget> target = parse_url(url);
+    if (target)
+      addresses.push_back({*target, std::move(url)});
+    else
+      KEELSON_LOG(context.logger, kWarn, "ignored a peer URL that does not have the form URL:port",
+                  {"remote-peer-id", base::hex_id(id.value())}, {"url", url});
+  }
+  const base::Lock lock(mutex_);
+  addresses_ = std::move(addresses);
+  current_ = 0;
+}
+
+std::optional<PeerState::Address> PeerState::address() const {
+  const base::Lock lock(mutex_);
+  if (addresses_.empty()) return std::nullopt;
+  return addresses_[current_];
+}
+
+void PeerState::mark_unreachable(const Address& address) {
+  const base::Lock lock(mutex_);
+  if (addresses_.empty() || addresses_[current_].url != address.url) return;
+  current_ = (current_ + 1) % addresses_.size();
+}
+
+base::HttpAsk PeerState::make_request(const Address& address, std::string method,
+                                      std::string path) const {
+  base::HttpAsk out;
+  out.target = address.target;
+  out.request.method = std::move(method);
+  out.request.path = std::move(path);
+  out.request.headers = identity_headers(context.identity);
+  out.connect_within = context.dial_timeout;
+  out.patience = {kConnectionTimeout, kConnectionTimeout};
+  return out;
+}
+
+void PeerState::activate() {
+  const base::Lock lock(mutex_);
+  if (active_since_) return;
+  active_since_ = context.clock.now();
+  metrics.active.set(1);
+  KEELSON_LOG(context.logger, kInfo, "peer became active", {"peer-id", base::hex_id(id.value())});
+}
+
+void PeerState::deactivate(std::string_view action, std::string_view reason) {
+  const base::Lock lock(mutex_);
+  const base::MonotonicTime now = context.clock.now();
+  const bool was_active = active_since_.has_value();
+  active_since_.reset();
+  metrics.active.set(0);
+  if (was_active) metrics.disconnected.add();
+  if (!was_active && now < next_warning_) return;
+  next_warning_ = now + kFailureLogInterval;
+  KEELSON_LOG(
+      context.logger, kWarn,
+      was_active ? "peer became inactive (message send to peer failed)" : "peer is not reached",
+      {"peer-id", base::hex_id(id.value())},
+      {"error", "failed to " + std::string(action) + " (" + std::string(reason) + ")"});
+}
+
+std::optional<base::MonotonicTime> PeerState::heard_since() const {
+  const base::Lock lock(mutex_);
+  return active_since_;
+}
+
+}  // namespace keelson::peer

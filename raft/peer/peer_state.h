@@ -1,0 +1,81 @@
+// The state that all connections to one peer share: its URLs, its metrics and whether it is active.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "api/base/clock.h"
+#include "api/base/http_client.h"
+#include "api/base/log.h"
+#include "api/base/mutex.h"
+#include "raft/peer/headers.h"
+#include "raft/peer/message_filter.h"
+#include "raft/peer/metrics.h"
+
+namespace keelson::peer {
+
+// etcd's values. A connection that is silent for kConnectionTimeout is considered dead, so each
+// stream sends three heartbeats in that time.
+inline constexpr base::Duration kConnectionTimeout = std::chrono::seconds(5);
+inline constexpr base::Duration kLinkHeartbeatInterval = kConnectionTimeout / 3;
+// The minimum time between attempts to open a stream. There is no backoff.
+inline constexpr base::Duration kRedialInterval = std::chrono::milliseconds(100);
+
+// The settings and dependencies of this module's classes. Outlives all of them.
+struct Context {
+  const Identity identity;
+  const base::Duration dial_timeout;  // covers DNS, connecting and the TLS handshake
+  const base::Clock& clock;
+  base::Logger& logger;
+  base::Registry& registry;
+  MessageFilter& filter;
+  const std::function<void()> wake;    // runs the peers' tick() ahead of schedule
+  base::HttpClient* client = nullptr;  // set before the first request
+};
+
+// Thread-safe.
+class PeerState {
+ public:
+  PeerState(const Context& shared_context, MemberId member)
+      : context(shared_context),
+        id(member),
+        metrics(shared_context.registry, shared_context.identity.self, member) {}
+
+  // Replaces the URLs, ignoring invalid ones. Requests in flight are not affected.
+  void set_urls(std::vector<std::string> urls);
+
+  // One of the peer's URLs.
+  struct Address {
+    base::HttpTarget target;
+    std::string url;
+  };
+  // The current address, or nullopt if the peer has none.
+  std::optional<Address> address() const;
+  // Switches to the next URL, if `address` is still the current one.
+  void mark_unreachable(const Address& address);
+  // Builds a request to `address` with this member's headers.
+  base::HttpAsk make_request(const Address& address, std::string method, std::string path) const;
+
+  // Marks the peer active: it has connected or accepted a request.
+  void activate();
+  // Marks the peer inactive because `action`, such as "dial stream message", failed.
+  void deactivate(std::string_view action, std::string_view reason);
+  // When the peer became active; nullopt if the last attempt failed or none was made.
+  std::optional<base::MonotonicTime> heard_since() const;
+
+  const Context& context;
+  const MemberId id;
+  const PeerMetrics metrics;
+
+ private:
+  mutable base::Mutex mutex_;
+  std::vector<Address> addresses_ ABSL_GUARDED_BY(mutex_);
+  size_t current_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::optional<base::MonotonicTime> active_since_ ABSL_GUARDED_BY(mutex_);
+  base::MonotonicTime next_warning_ ABSL_GUARDED_BY(mutex_);  // rate-limits repeated failures
+};
+
+}  // namespace keelson::peer
