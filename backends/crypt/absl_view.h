@@ -1,4 +1,4 @@
-// The string_view of absl, which on Debian 12 is a type of its own.
+// Converts to absl::string_view, which is a distinct type in the Abseil of Debian 12.
 #pragma once
 
 #include <string_view>

@@ -1,10 +1,10 @@
-// Any bytes as an EncryptionConfiguration, as the file of seeds, or as a value that kube-apiserver
-// sealed are safe. The first byte chooses. A refusal of a configuration shows nothing of its
-// secrets.
+// Parses arbitrary bytes as an EncryptionConfiguration, a keyring, or a value that kube-apiserver
+// encrypted; the first byte selects which. A configuration error must not reveal a secret.
 #include <cstdint>
 #include <string>
 #include <string_view>
 
+#include "api/base/status.h"
 #include "backends/crypt/config/configuration.h"
 #include "backends/crypt/keys/keyring_store.h"
 #include "backends/crypt/kube/kube_values.h"
@@ -17,7 +17,7 @@ constexpr std::string_view kKey = "/registry/secrets/a";
 // The secrets of the seeds' configurations begin so.
 constexpr std::string_view kSecret = "MDEyMzQ1Njc4OWFi";
 
-// Elsewhere it is the name of a resource or a field, which a refusal may show.
+// Elsewhere it is the name of a resource or a field, which an error may show.
 bool stands_for_secrets_only(std::string_view text) {
   for (size_t at = text.find(kSecret); at != text.npos; at = text.find(kSecret, at + 1)) {
     const std::string_view before = text.substr(0, at);
@@ -28,17 +28,17 @@ bool stands_for_secrets_only(std::string_view text) {
 
 void configuration(std::string_view text) {
   Configuration out;
-  const std::string wrong = read_configuration(text, "/registry", out);
-  if (wrong.find(kSecret) != wrong.npos && stands_for_secrets_only(text)) __builtin_trap();
-  if (!wrong.empty()) return;
-  for (const Protection& protection : out.protections) {
-    if (protection.providers.empty()) __builtin_trap();
-    (void)out.of(protection.prefix);
+  const std::string error = keelson::base::error_text(read_configuration(text, "/registry", out));
+  if (error.find(kSecret) != error.npos && stands_for_secrets_only(text)) __builtin_trap();
+  if (!error.empty()) return;
+  for (const PrefixEntry& entry : out.prefixes) {
+    if (entry.providers.empty()) __builtin_trap();
+    (void)out.find(entry.prefix);
   }
 }
 
 // What is taken is written again as something that is taken, and equal.
-void book(std::string_view text) {
+void keyring(std::string_view text) {
   SeedBook first, second;
   if (!decode(text, first)) return;
   if (!decode(encode(first), second) || !(first == second)) __builtin_trap();
@@ -56,9 +56,9 @@ void value(std::string_view bytes) {
     out.protect("/registry/secrets/", {0, 1, 2});
     return out;
   }();
-  std::optional<KubeSeal> seal = kube_seal(bytes);
+  std::optional<KubeSeal> seal = parse_kube_header(bytes);
   std::string out;
-  if (seal) (void)open_kube_value(keys, kKey, bytes, *seal, out);
+  if (seal) (void)decrypt_kube_value(keys, kKey, bytes, *seal, out);
 }
 
 }  // namespace
@@ -67,7 +67,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size == 0) return 0;
   const std::string_view rest(reinterpret_cast<const char*>(data) + 1, size - 1);
   if (data[0] % 3 == 0) configuration(rest);
-  if (data[0] % 3 == 1) book(rest);
+  if (data[0] % 3 == 1) keyring(rest);
   if (data[0] % 3 == 2) value(rest);
   return 0;
 }

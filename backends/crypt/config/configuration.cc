@@ -6,8 +6,8 @@
 namespace keelson::crypt {
 namespace {
 
-// Far more than any configuration.
-constexpr size_t kMostBytes = size_t{1} << 20;
+// Far larger than any real configuration.
+constexpr size_t kMaxFileBytes = size_t{1} << 20;
 
 }  // namespace
 
@@ -16,45 +16,46 @@ std::string_view name_of(ProviderKind kind) {
   return kNames[static_cast<int>(kind)];
 }
 
-void Configuration::protect(std::string_view prefix, const std::vector<size_t>& by) {
+void Configuration::protect(std::string_view prefix, const std::vector<size_t>& indexes) {
   auto at = std::lower_bound(
-      protections.begin(), protections.end(), prefix,
-      [](const Protection& each, std::string_view wanted) { return each.prefix < wanted; });
-  if (at == protections.end() || at->prefix != prefix) {
-    at = protections.insert(at, Protection());
+      prefixes.begin(), prefixes.end(), prefix,
+      [](const PrefixEntry& each, std::string_view wanted) { return each.prefix < wanted; });
+  if (at == prefixes.end() || at->prefix != prefix) {
+    at = prefixes.insert(at, PrefixEntry());
     at->prefix = prefix;
   }
-  for (const size_t each : by) {
+  for (const size_t each : indexes) {
     if (std::find(at->providers.begin(), at->providers.end(), each) == at->providers.end())
       at->providers.push_back(each);
   }
-  for (size_t i = 0; i < protections.size(); ++i) {
-    size_t before = i == 0 ? Protection::kNone : i - 1;
-    while (before != Protection::kNone &&
-           !protections[i].prefix.starts_with(protections[before].prefix))
-      before = protections[before].shorter;
-    protections[i].shorter = before;
+  for (size_t i = 0; i < prefixes.size(); ++i) {
+    size_t before = i == 0 ? PrefixEntry::kNone : i - 1;
+    while (before != PrefixEntry::kNone && !prefixes[i].prefix.starts_with(prefixes[before].prefix))
+      before = prefixes[before].parent;
+    prefixes[i].parent = before;
   }
 }
 
-// A prefix of the key is also one of whatever stands between it and the key.
-const Protection* Configuration::of(std::string_view key) const {
-  const auto behind = std::upper_bound(
-      protections.begin(), protections.end(), key,
-      [](std::string_view wanted, const Protection& each) { return wanted < each.prefix; });
-  size_t at = behind == protections.begin() ? Protection::kNone
-                                            : static_cast<size_t>(behind - protections.begin()) - 1;
-  while (at != Protection::kNone && !key.starts_with(protections[at].prefix))
-    at = protections[at].shorter;
-  return at == Protection::kNone ? nullptr : &protections[at];
+// Any prefix of `key` is also a prefix of every entry that sorts between the two.
+const PrefixEntry* Configuration::find(std::string_view key) const {
+  const auto after = std::upper_bound(
+      prefixes.begin(), prefixes.end(), key,
+      [](std::string_view wanted, const PrefixEntry& each) { return wanted < each.prefix; });
+  size_t at = after == prefixes.begin() ? PrefixEntry::kNone
+                                        : static_cast<size_t>(after - prefixes.begin()) - 1;
+  while (at != PrefixEntry::kNone && !key.starts_with(prefixes[at].prefix))
+    at = prefixes[at].parent;
+  return at == PrefixEntry::kNone ? nullptr : &prefixes[at];
 }
 
-std::string read_text(base::FileSystem& files, const std::string& path, Wiped& out) {
+absl::Status read_text(base::FileSystem& files, const std::string& path, Wiped& out) {
   std::unique_ptr<base::File> file;
   base::IoError error = files.open(path, base::OpenMode::kRead, 0, file);
-  if (error.ok()) error = file->read_at(0, kMostBytes + 1, out.text);
-  if (!error.ok()) return error.text();
-  return out.text.size() > kMostBytes ? "it is larger than any configuration" : "";
+  if (error.ok()) error = file->read_at(0, kMaxFileBytes + 1, out.text);
+  if (!error.ok()) return error.status();
+  if (out.text.size() > kMaxFileBytes)
+    return absl::InvalidArgumentError("the file exceeds the limit of 1 MiB");
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::crypt

@@ -1,9 +1,9 @@
-// What is protected, and by which keys: Kubernetes' EncryptionConfiguration as Keelson reads it.
+// Kubernetes' EncryptionConfiguration: which resources are encrypted, and with which providers.
 //
-// The file is the one that kube-apiserver takes (apiserver.config.k8s.io/v1), with two additions
-// for what no API server stores: beside `resources` an entry may have `prefixes`, which are keys'
-// first bytes, or `all: true`. Every provider is a key-encryption key only: it wraps the seeds of
-// which Keelson derives a key for each value. docs/operating/encryption.md is the operator's side.
+// The format is kube-apiserver's (apiserver.config.k8s.io/v1), with two additions for other
+// clients' data: besides `resources`, an entry may have key `prefixes` or `all: true`. Providers
+// act only as key encryption keys (KEKs): they wrap the DEK seeds from which Keelson derives a key
+// for each value. docs/operating/encryption.md is the operator's guide.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/clock.h"
 #include "api/base/file.h"
 #include "backends/crypt/keys/secret.h"
@@ -27,42 +28,42 @@ struct Provider {
   };
 
   ProviderKind kind = ProviderKind::kIdentity;
-  std::vector<Key> keys;  // of aesgcm, aescbc and secretbox; the first one writes
-  // Of kms.
+  std::vector<Key> keys;  // for aesgcm, aescbc and secretbox; the first one encrypts
+  // For kms.
   std::string name;
   std::string socket;  // a path, or @ and the name of an abstract socket
   base::Duration timeout = std::chrono::seconds(3);
 };
 
-// The providers of the values whose keys begin with `prefix`; "" is every key. All of them read, in
-// this order, the first one writes.
-struct Protection {
+// The providers for the keys that start with `prefix`; "" matches every key. The first provider
+// encrypts, and all can decrypt.
+struct PrefixEntry {
   std::string prefix;
-  std::vector<size_t> providers;  // places in Configuration::providers
-  // The place of the next shorter prefix of this one, or kNone.
-  size_t shorter = kNone;
+  std::vector<size_t> providers;  // indexes into Configuration::providers
+  // The index of the entry with the longest proper prefix of this prefix, or kNone.
+  size_t parent = kNone;
   static constexpr size_t kNone = SIZE_MAX;
 };
 
 struct Configuration {
   std::vector<Provider> providers;
-  // Ascending by prefix, each prefix once. The longest that a key has counts.
-  std::vector<Protection> protections;
-  // `all: true`: the names of keys are protected in the log, too.
+  // Sorted by prefix, without duplicates. The longest matching prefix applies to a key.
+  std::vector<PrefixEntry> prefixes;
+  // `all: true`: key names are encrypted in the log too.
   bool all = false;
 
-  // Adds, in order; a prefix that is there gets these providers behind its own.
-  void protect(std::string_view prefix, const std::vector<size_t>& by);
-  // nullptr: the key's values are written as they are.
-  const Protection* of(std::string_view key) const;
+  // Inserts `prefix` if it is new, and appends the providers at `indexes` to its list.
+  void protect(std::string_view prefix, const std::vector<size_t>& indexes);
+  // The entry that applies to `key`; nullptr if there is none, which means plaintext.
+  const PrefixEntry* find(std::string_view key) const;
 };
 
-// Reads YAML, or JSON. `storage_prefix` is --etcd-prefix of the API server, /registry. "" or a
-// sentence with line, field and reason, which holds nothing of a secret. Any bytes are safe. The
-// caller wipes `text`.
-std::string read_configuration(std::string_view text, std::string_view storage_prefix,
-                               Configuration& out);
-// The text of its file, at most a megabyte. "" or why there is none.
-std::string read_text(base::FileSystem& files, const std::string& path, Wiped& out);
+// Parses YAML or JSON. `storage_prefix` is the API server's --etcd-prefix, usually /registry. An
+// error is InvalidArgument with the line, field and reason, and never contains a secret. Safe for
+// arbitrary input. The caller wipes `text`.
+absl::Status read_configuration(std::string_view text, std::string_view storage_prefix,
+                                Configuration& out);
+// Reads a configuration file of at most 1 MiB.
+absl::Status read_text(base::FileSystem& files, const std::string& path, Wiped& out);
 
 }  // namespace keelson::crypt

@@ -1,5 +1,5 @@
-// Reads the configuration by the rules of kube-apiserver's strict decoding and validation, each
-// refusal with its place in the file.
+// Parses the configuration with kube-apiserver's strict decoding and validation rules. Each error
+// gives its position in the file.
 #include <yaml-cpp/yaml.h>
 
 #include <algorithm>
@@ -13,6 +13,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "api/base/duration_text.h"
+#include "api/base/status.h"
 #include "backends/crypt/config/configuration.h"
 #include "backends/crypt/config/configuration_warnings.h"
 #include "backends/crypt/config/resources.h"
@@ -21,28 +22,29 @@
 namespace keelson::crypt {
 namespace {
 
-// A file has a few dozen; one whose aliases multiply is not followed to its end.
-constexpr int kMostNodes = 100'000;
+// A real file has a few dozen nodes. The limit stops aliases that expand exponentially.
+constexpr int kMaxNodes = 100'000;
 constexpr int kMaxMergeDepth = 32;
 
-// Of fields that a refusal may show. The shortest key has 24 characters in base64.
-constexpr size_t kLongestName = 15;
+// The longest unknown field name that an error may quote. The shortest secret has 24 characters in
+// base64.
+constexpr size_t kMaxQuotedName = 15;
 
-// Thrown at the first fault and caught in parse(), as the library's own are.
-struct Refusal {
+// Thrown at the first error and caught in parse(), like yaml-cpp's own exceptions.
+struct ParseError {
   std::string text;
 };
 
-// A node with its place, for the refusal.
+// A node and its path, for error messages.
 struct Field {
   YAML::Node node;
   std::string path;
   const SecretText* source = nullptr;
 
-  [[noreturn]] void refuse(std::string_view why) const {
+  [[noreturn]] void fail(std::string_view reason) const {
     const YAML::Mark mark = node.Mark();
     const std::string line = mark.is_null() ? "" : "line " + std::to_string(mark.line + 1) + ": ";
-    throw Refusal{line + (path.empty() ? "the file" : path) + " " + std::string(why)};
+    throw ParseError{line + (path.empty() ? "the file" : path) + " " + std::string(reason)};
   }
   bool is_null() const {
     return node.IsNull() ||
@@ -51,13 +53,13 @@ struct Field {
   }
   // Secrets are read this way, into a string that is wiped.
   void read(std::string& out) const {
-    if (!node.IsScalar()) refuse("is not a text");
+    if (!node.IsScalar()) fail("must be a string");
     std::string tag;
     source->unmask(node.Tag(), tag);
     if (tag != "tag:yaml.org,2002:binary") return source->unmask(node.Scalar(), out);
     Wiped encoded;
     source->unmask(node.Scalar(), encoded.text);
-    if (!absl::Base64Unescape(encoded.text, &out)) refuse("is not base64");
+    if (!absl::Base64Unescape(encoded.text, &out)) fail("is not valid base64");
   }
   std::string text() const {
     std::string out;
@@ -83,13 +85,13 @@ class Reader {
   // Returns the resource names that the file lists.
   std::vector<ResourceName> read(const YAML::Node& root) {
     const Field file{root, "", &secrets_};
-    if (file.is_null()) file.refuse("is empty");
+    if (file.is_null()) file.fail("is empty");
     const Fields fields = members(file, {"kind", "apiVersion", "resources"});
     const bool legacy = fields.contains("kind") && fields.at("kind").text() == "EncryptionConfig";
     if (!legacy) expect(file, fields, "kind", "EncryptionConfiguration");
     expect(file, fields, "apiVersion", legacy ? "v1" : "apiserver.config.k8s.io/v1");
     for (const Field& each : items(file, fields, "resources")) read_entry(each);
-    protect_inferred();
+    add_inferred_prefixes();
     return listed_;
   }
 
@@ -97,12 +99,12 @@ class Reader {
   using Fields = std::map<std::string, Field>;
   using Names = std::initializer_list<std::string_view>;
 
-  void count(const Field& field) {
-    if (++nodes_ > kMostNodes) field.refuse("has more values than any real configuration");
+  void count_node(const Field& field) {
+    if (++nodes_ > kMaxNodes) field.fail("expands to too many YAML nodes");
   }
 
-  // The members of a map, of which none is unknown or there twice. As in Go, a null member is
-  // absent. The exception is a bare `identity:`, which released versions accept.
+  // Returns the members of a map, rejecting unknown and duplicate fields. As in Go, a null member
+  // counts as absent. The exception is a bare `identity:`, which released versions accept.
   Fields members(const Field& map, Names known) {
     Fields out = merged_members(map, known, 0);
     if (out.size() == 1 && out.contains("identity")) return out;
@@ -112,14 +114,14 @@ class Reader {
 
   // Resolves merge keys (`<<: *anchor`): the map's own members win, then earlier sources.
   Fields merged_members(const Field& map, Names known, int depth) {
-    count(map);
-    if (!map.node.IsMap()) map.refuse("is not a map of fields");
-    if (depth > kMaxMergeDepth) map.refuse("has merge keys that are circular or nested too deeply");
+    count_node(map);
+    if (!map.node.IsMap()) map.fail("must be a map");
+    if (depth > kMaxMergeDepth) map.fail("has merge keys that are circular or nested too deeply");
     Fields out;
     std::vector<Field> sources;
     for (const auto& pair : map.node) {
-      count(map);
-      if (!pair.first.IsScalar()) map.refuse("has a field whose name is no text");
+      count_node(map);
+      if (!pair.first.IsScalar()) map.fail("has a field name that is not a string");
       const std::string name = map.child(pair.first, map.path).text();
       if (name == "<<") {
         sources.push_back(map.child(pair.second, map.path));
@@ -128,11 +130,11 @@ class Reader {
       const Field field = map.child(pair.second, map.path.empty() ? name : map.path + "." + name);
       const Field named = map.child(pair.first, field.path);
       if (std::find(known.begin(), known.end(), name) == known.end()) {
-        // A forgotten colon or quote puts a secret in the place of a name.
-        if (name.size() > kLongestName) map.refuse("has a field that there is not");
-        named.refuse("is no field that there is");
+        // A missing colon or quote can turn a secret into a field name.
+        if (name.size() > kMaxQuotedName) map.fail("has an unknown field");
+        named.fail("is an unknown field");
       }
-      if (!out.emplace(name, field).second) named.refuse("is there twice");
+      if (!out.emplace(name, field).second) named.fail("is specified twice");
     }
     for (const Field& source : sources) {
       if (!source.node.IsSequence()) {
@@ -149,21 +151,21 @@ class Reader {
   static void expect(const Field& map, const Fields& fields, const std::string& name,
                      std::string_view value) {
     const auto at = fields.find(name);
-    if (at == fields.end()) map.refuse("has no " + name + ": it is " + std::string(value));
-    if (at->second.text() != value) at->second.refuse("is not " + std::string(value));
+    if (at == fields.end()) map.fail("has no " + name + ": set it to " + std::string(value));
+    if (at->second.text() != value) at->second.fail("must be " + std::string(value));
   }
 
-  // The items of a list that has at least one.
+  // Returns the items of a required, non-empty list.
   std::vector<Field> items(const Field& map, const Fields& fields, const std::string& name) {
     const auto at = fields.find(name);
-    if (at == fields.end()) map.refuse("has no " + name);
-    if (!at->second.node.IsSequence()) at->second.refuse("is not a list");
+    if (at == fields.end()) map.fail("has no " + name);
+    if (!at->second.node.IsSequence()) at->second.fail("must be a list");
     std::vector<Field> out;
     for (const YAML::Node& each : at->second.node) {
-      count(at->second);
+      count_node(at->second);
       out.push_back(map.child(each, at->second.path + "[" + std::to_string(out.size()) + "]"));
     }
-    if (out.empty()) at->second.refuse("is empty");
+    if (out.empty()) at->second.fail("is empty");
     return out;
   }
 
@@ -182,11 +184,11 @@ class Reader {
     }
     if (fields.contains("prefixes")) {
       for (const Field& each : items(entry, fields, "prefixes")) {
-        if (each.text().empty()) each.refuse("is empty: write all: true");
+        if (each.text().empty()) each.fail("is empty: use `all: true` to match every key");
         prefixes.push_back(each.text());
       }
     }
-    if (prefixes.empty() && inferred.empty()) entry.refuse("has no resources");
+    if (prefixes.empty() && inferred.empty()) entry.fail("has no resources");
     std::vector<size_t> providers;
     for (const Field& each : items(entry, fields, "providers")) {
       providers.push_back(out_.providers.size());
@@ -202,13 +204,13 @@ class Reader {
   }
 
   // An inferred path may hold another resource, so it can add encryption but never remove it.
-  void protect_inferred() {
+  void add_inferred_prefixes() {
     for (const auto& [prefix, providers] : inferred_) {
       if (encrypts(providers)) out_.protect(prefix, providers);
     }
     for (const auto& [prefix, providers] : inferred_) {
-      if (const Protection* covering = out_.of(prefix)) {
-        const std::vector<size_t> first = covering->providers;  // protect() invalidates `covering`
+      if (const PrefixEntry* covering = out_.find(prefix)) {
+        const std::vector<size_t> first = covering->providers;  // add_prefix() invalidates it
         if (encrypts(first)) out_.protect(prefix, first);
       }
       out_.protect(prefix, providers);
@@ -218,40 +220,41 @@ class Reader {
   static bool read_all(const Field& field) {
     if (field.text() == "true") return true;
     if (field.text() == "false") return false;
-    field.refuse("is neither true nor false");
+    field.fail("must be true or false");
   }
 
   std::vector<ResourceName> read_resources(const std::vector<Field>& fields) {
-    std::vector<ResourceName> here;
+    std::vector<ResourceName> names;
     for (const Field& field : fields) {
       ResourceName name;
       const std::string text = field.text(), shown = quoted_name(text);
-      if (std::string wrong = parse_resource(text, name); !wrong.empty())
-        field.refuse(shown + " " + wrong);
-      for (const ResourceName& other : here) {
-        if (other == name) field.refuse(shown + " is there twice");
+      if (const absl::Status status = parse_resource(text, name); !status.ok())
+        field.fail(shown + " " + base::error_text(status));
+      for (const ResourceName& other : names) {
+        if (other == name) field.fail(shown + " is specified twice");
         const bool covers =
             other.everything() || name.everything() ||
             (other.group == name.group && (other.any_resource() || name.any_resource()));
         if (covers)
-          field.refuse(shown + " and " + quoted_name(other.text()) + " mean the same objects");
+          field.fail(shown + " and " + quoted_name(other.text()) +
+                     " overlap: they match the same objects");
       }
-      for (const ResourceName& wide : wide_) {
-        if (wide.everything() || (wide.group == name.group && !name.everything()))
-          field.refuse(shown + " is never reached: " + quoted_name(wide.text()) +
-                       " stands before it");
+      for (const ResourceName& wildcard : wildcards_) {
+        if (wildcard.everything() || (wildcard.group == name.group && !name.everything()))
+          field.fail(shown + " is never reached: " + quoted_name(wildcard.text()) +
+                     " in an earlier entry masks it");
       }
-      here.push_back(name);
+      names.push_back(name);
     }
-    for (const ResourceName& name : here) {
-      if (name.any_resource()) wide_.push_back(name);
+    for (const ResourceName& name : names) {
+      if (name.any_resource()) wildcards_.push_back(name);
     }
-    return here;
+    return names;
   }
 
   Provider read_provider(const Field& field) {
     const Fields fields = members(field, {"aesgcm", "aescbc", "secretbox", "kms", "identity"});
-    if (fields.size() != 1) field.refuse("is to have exactly one provider");
+    if (fields.size() != 1) field.fail("must have exactly one provider");
     const auto& [name, value] = *fields.begin();
     Provider out;
     for (const ProviderKind kind : {ProviderKind::kAesGcm, ProviderKind::kAesCbc,
@@ -271,19 +274,19 @@ class Reader {
 
   Provider::Key read_key(const Field& field, ProviderKind kind) {
     const Fields fields = members(field, {"name", "secret"});
-    if (!fields.contains("name") || fields.at("name").text().empty()) field.refuse("has no name");
+    if (!fields.contains("name") || fields.at("name").text().empty()) field.fail("has no name");
     Wiped encoded, secret;
     if (fields.contains("secret")) fields.at("secret").read(encoded.text);
-    if (encoded.text.empty()) field.refuse("has no secret");
+    if (encoded.text.empty()) field.fail("has no secret");
     if (!absl::Base64Unescape(encoded.text, &secret.text))
-      fields.at("secret").refuse("is not base64");
+      fields.at("secret").fail("is not valid base64");
     const size_t size = secret.text.size();
     const bool fits =
         size == 32 || (kind != ProviderKind::kSecretbox && (size == 16 || size == 24));
     if (!fits) {
-      fields.at("secret").refuse(
-          "has " + std::to_string(size) + " bytes; such a key has " +
-          (kind == ProviderKind::kSecretbox ? "32" : "16, 24 or 32, of which 32 is best"));
+      fields.at("secret").fail(
+          "is " + std::to_string(size) + " bytes long, but must be " +
+          (kind == ProviderKind::kSecretbox ? "32" : "16, 24 or 32 (recommended)"));
     }
     return {fields.at("name").text(), Secret(secret.text)};
   }
@@ -291,35 +294,36 @@ class Reader {
   void read_kms(const Field& field, Provider& out) {
     const Fields fields =
         members(field, {"apiVersion", "name", "endpoint", "timeout", "cachesize"});
-    for (const char* wanted : {"name", "endpoint"}) {
-      if (!fields.contains(wanted) || fields.at(wanted).text().empty())
-        field.refuse("has no " + std::string(wanted));
+    for (const char* required : {"name", "endpoint"}) {
+      if (!fields.contains(required) || fields.at(required).text().empty())
+        field.fail("has no " + std::string(required));
     }
     if (!fields.contains("apiVersion") || fields.at("apiVersion").text() == "v1")
-      field.refuse("is to have apiVersion v2: version 1 is no longer built into Kubernetes");
-    if (fields.at("apiVersion").text() != "v2") fields.at("apiVersion").refuse("is not v2");
-    if (fields.contains("cachesize")) fields.at("cachesize").refuse("is of version 1 only");
+      field.fail("must have apiVersion v2: KMS v1 is deprecated in Kubernetes and not supported");
+    if (fields.at("apiVersion").text() != "v2") fields.at("apiVersion").fail("must be v2");
+    if (fields.contains("cachesize"))
+      fields.at("cachesize").fail("is only valid for KMS v1: remove it");
     out.name = fields.at("name").text();
-    if (out.name.find(':') != std::string::npos) fields.at("name").refuse("has a colon");
-    if (!names_.insert(out.name).second)
-      fields.at("name").refuse("is that of another kms provider");
+    if (out.name.find(':') != std::string::npos) fields.at("name").fail("must not contain a colon");
+    if (!kms_names_.insert(out.name).second)
+      fields.at("name").fail("is already used by another kms provider");
     read_endpoint(fields.at("endpoint"), out);
     if (!fields.contains("timeout")) return;
     const std::optional<base::Duration> timeout = base::parse_duration(fields.at("timeout").text());
     if (!timeout || timeout->count() <= 0)
-      fields.at("timeout").refuse("is no time above zero, such as 3s");
+      fields.at("timeout").fail("must be a positive duration, such as 3s");
     out.timeout = *timeout;
   }
 
   static void read_endpoint(const Field& field, Provider& out) {
     constexpr std::string_view kScheme = "unix:";
     const std::string url = field.text();
-    if (!absl::StartsWithIgnoreCase(url, "unix:/")) field.refuse("does not begin with unix://");
+    if (!absl::StartsWithIgnoreCase(url, "unix:/")) field.fail("must start with unix://");
     std::string_view rest = std::string_view(url).substr(kScheme.size());
-    // Go takes what stands between // and the next slash for a host, and leaves it out.
+    // Go parses the text between // and the next slash as a host, which is ignored.
     const size_t path = rest.starts_with("//") ? rest.find('/', 2) : 0;
     if (path == std::string_view::npos || path + 1 == rest.size())
-      field.refuse("has no path: unix:///run/plugin.sock, or unix:///@name");
+      field.fail("has no socket path: use unix:///run/plugin.sock or unix:///@name");
     rest.remove_prefix(path);
     out.socket = rest.starts_with("/@") ? rest.substr(1) : rest;
   }
@@ -330,29 +334,30 @@ class Reader {
   int nodes_ = 0;
   std::vector<ResourceName> listed_;
   std::vector<std::pair<std::string, std::vector<size_t>>> inferred_;  // prefix, providers
-  std::vector<ResourceName> wide_;  // wildcards of the entries before
-  std::set<std::string> names_;     // of kms providers
+  std::vector<ResourceName> wildcards_;                                // from earlier entries
+  std::set<std::string> kms_names_;
 };
 
-std::string parse(std::string_view text, std::string_view storage_prefix, Configuration& out,
-                  std::vector<ResourceName>& names) {
+absl::Status parse(std::string_view text, std::string_view storage_prefix, Configuration& out,
+                   std::vector<ResourceName>& names) {
   out = {};
-  // Faults come as exceptions, the library's and ours; they end here.
+  // No exception leaves this function.
   try {
     const SecretText secrets(text);
     names = Reader(storage_prefix, secrets, out).read(YAML::Load(secrets.masked()));
-    return "";
-  } catch (const Refusal& refusal) {
-    return refusal.text;
+    return absl::OkStatus();
+  } catch (const ParseError& error) {
+    return absl::InvalidArgumentError(error.text);
   } catch (const YAML::Exception& error) {
-    return "line " + std::to_string(error.mark.line + 1) + ": no YAML: " + error.msg;
+    return absl::InvalidArgumentError("line " + std::to_string(error.mark.line + 1) +
+                                      ": invalid YAML: " + error.msg);
   }
 }
 
 }  // namespace
 
-std::string read_configuration(std::string_view text, std::string_view storage_prefix,
-                               Configuration& out) {
+absl::Status read_configuration(std::string_view text, std::string_view storage_prefix,
+                                Configuration& out) {
   std::vector<ResourceName> names;
   return parse(text, storage_prefix, out, names);
 }
@@ -360,7 +365,7 @@ std::string read_configuration(std::string_view text, std::string_view storage_p
 void log_configuration_warnings(std::string_view text, base::Logger& logger) {
   Configuration unused;
   std::vector<ResourceName> names;
-  if (!parse(text, "", unused, names).empty()) return;
+  if (!parse(text, "", unused, names).ok()) return;
   for (const ResourceName& name : names) {
     const std::string reason = resource_warning(name);
     if (reason.empty()) continue;

@@ -8,7 +8,7 @@ namespace {
 
 // Resources that kube-apiserver and OpenShift's API servers store without their group in the path.
 struct BuiltIn {
-  std::string_view group, resource, folder = resource;
+  std::string_view group, resource, directory = resource;
 };
 constexpr BuiltIn kBuiltIn[] = {
     {"", "configmaps"},
@@ -87,7 +87,7 @@ constexpr BuiltIn kBuiltIn[] = {
     {"user.openshift.io", "identities", "useridentities"},
 };
 
-constexpr std::array<std::string_view, 3> kNeverStoredSo = {
+constexpr std::array<std::string_view, 3> kInternalResources = {
     "apiserveripinfo", "serviceipallocations", "servicenodeportallocations"};
 
 // OpenShift's own API servers share the store with kube-apiserver, under this prefix.
@@ -101,10 +101,10 @@ bool matches(const ResourceName& name, const BuiltIn& known) {
   return known.group == name.group && (name.any_resource() || known.resource == name.resource);
 }
 
-// Whether a known resource is stored in or below this top-level folder.
-bool is_known_folder(std::string_view folder) {
+// Whether a known resource is stored in or below this top-level directory.
+bool is_known_directory(std::string_view directory) {
   return std::ranges::any_of(kBuiltIn, [&](const BuiltIn& each) {
-    return each.folder.substr(0, each.folder.find('/')) == folder;
+    return each.directory.substr(0, each.directory.find('/')) == directory;
   });
 }
 
@@ -127,14 +127,14 @@ void add_prefixes(const ResourceName& name, const std::string& root, ResourcePre
   bool known = name.any_resource();
   for (const BuiltIn& each : kBuiltIn) {
     if (!matches(name, each)) continue;
-    out.exact.push_back(root + std::string(each.folder) + "/");
+    out.exact.push_back(root + std::string(each.directory) + "/");
     known = true;
   }
-  if (!known && (name.group.empty() || !is_known_folder(name.resource))) {
+  if (!known && (name.group.empty() || !is_known_directory(name.resource))) {
     out.inferred.push_back(root + name.resource + "/");
   }
   if (name.group.empty()) return;
-  // Custom resources, definitions of them and API services have their group in the path.
+  // Custom resources, their definitions and API services have their group in the path.
   out.exact.push_back(root + name.group + "/" + (name.any_resource() ? "" : name.resource + "/"));
 }
 
@@ -144,19 +144,26 @@ std::string ResourceName::text() const {
   return group.empty() && !any_resource() ? resource : resource + "." + group;
 }
 
-std::string parse_resource(std::string_view text, ResourceName& out) {
+absl::Status parse_resource(std::string_view text, ResourceName& out) {
   const size_t dot = text.find('.');
   out.resource = text.substr(0, dot);
   out.group = dot == std::string_view::npos ? "" : text.substr(dot + 1);
   const auto upper = [](char each) { return each >= 'A' && each <= 'Z'; };
-  if (std::any_of(text.begin(), text.end(), upper)) return "has capital letters";
-  if (text == "*") return "means nothing: *. is the core group, *.* everything";
-  if (out.group == "*" && !out.any_resource()) return "has a wildcard as its group";
-  if (out.group == "extensions") return "is of the group extensions, which is gone";
-  if (out.group == "events.k8s.io") return "is stored in the core group: write events";
-  if (std::find(kNeverStoredSo.begin(), kNeverStoredSo.end(), text) != kNeverStoredSo.end())
-    return "is never encrypted";
-  return "";
+  if (std::any_of(text.begin(), text.end(), upper))
+    return absl::InvalidArgumentError("must not contain capital letters");
+  if (text == "*")
+    return absl::InvalidArgumentError(
+        "is invalid: use *. for the core group or *.* for all groups");
+  if (out.group == "*" && !out.any_resource())
+    return absl::InvalidArgumentError("must not have a wildcard as its group");
+  if (out.group == "extensions")
+    return absl::InvalidArgumentError("is in the extensions group, which Kubernetes has removed");
+  if (out.group == "events.k8s.io")
+    return absl::InvalidArgumentError("is stored in the core group: use `events`");
+  if (std::find(kInternalResources.begin(), kInternalResources.end(), text) !=
+      kInternalResources.end())
+    return absl::InvalidArgumentError("is an internal resource that cannot be encrypted");
+  return absl::OkStatus();
 }
 
 ResourcePrefixes prefixes_of(const ResourceName& name, std::string_view storage_prefix) {
@@ -203,7 +210,7 @@ std::string resource_of(std::string_view key, std::string_view storage_prefix) {
   const bool below = key.starts_with(root_prefix);
   const std::string_view rest = below ? key.substr(root) : std::string_view();
   for (const BuiltIn& each : kBuiltIn) {
-    if (rest.starts_with(each.folder) && rest.substr(each.folder.size()).starts_with('/'))
+    if (rest.starts_with(each.directory) && rest.substr(each.directory.size()).starts_with('/'))
       return ResourceName{std::string(each.resource), std::string(each.group)}.text();
   }
   const size_t first = rest.find('/');

@@ -1,9 +1,11 @@
-// Where kube-apiserver keeps the objects of a resource.
+// Maps Kubernetes resource names to the key prefixes under which kube-apiserver stores them.
 #pragma once
 
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "absl/status/status.h"
 
 namespace keelson::crypt {
 
@@ -17,8 +19,8 @@ struct ResourceName {
   friend bool operator==(const ResourceName&, const ResourceName&) = default;
 };
 
-// "" or why kube-apiserver refuses it.
-std::string parse_resource(std::string_view text, ResourceName& out);
+// InvalidArgument if kube-apiserver rejects the name. The message is worded to follow the name.
+absl::Status parse_resource(std::string_view text, ResourceName& out);
 
 // Key prefixes of a resource, each ending in a slash. Some may match no key: the name does not tell
 // whether a resource is built into an API server or defined by a CustomResourceDefinition.
@@ -32,11 +34,11 @@ struct ResourcePrefixes {
 // `registry`, `/registry/` and `//registry` are all `/registry`.
 ResourcePrefixes prefixes_of(const ResourceName& name, std::string_view storage_prefix);
 
-// Why the name may not match the objects that the operator means; "" if there is no such doubt.
+// Why the name may not match the intended objects; "" if there is nothing to warn about.
 std::string resource_warning(const ResourceName& name);
 
-// What a key holds, for people: the name of the resource, or the key's first parts where it is of
-// none, "/registry/ranges/". "" for a key without folders.
+// A display name for `key`: its resource, or else its leading path segments, such as
+// "/registry/ranges/". Returns "" for a key without a directory.
 std::string resource_of(std::string_view key, std::string_view storage_prefix);
 
 }  // namespace keelson::crypt

@@ -12,9 +12,9 @@ namespace {
 constexpr std::string_view kTokenStart = "MASKED";
 constexpr char kTokenEnd = 'X';
 // Shorter words may be syntax: `null`, `%YAML 1.1`, `|+2`.
-constexpr size_t kShortestMasked = 5;
+constexpr size_t kMinMaskedBytes = 5;
 // Bounds a scalar whose escapes spell tokens. No configuration file is this large.
-constexpr size_t kLongestScalar = size_t{2} << 20;
+constexpr size_t kMaxScalarBytes = size_t{2} << 20;
 
 bool is_base64(char each) {
   return (each >= 'A' && each <= 'Z') || (each >= 'a' && each <= 'z') ||
@@ -82,7 +82,7 @@ SecretText::SecretText(std::string_view text) {
   std::map<std::string_view, size_t> numbers;
   while (!text.empty()) {
     auto length = static_cast<size_t>(std::ranges::find_if_not(text, is_base64) - text.begin());
-    if (length >= kShortestMasked) {
+    if (length >= kMinMaskedBytes) {
       const auto [word, added] = numbers.emplace(text.substr(0, length), words_.size());
       if (added) words_.push_back(word->first);
       masked_.append(kTokenStart).append(std::to_string(word->second)).push_back(kTokenEnd);
@@ -117,7 +117,7 @@ std::string_view SecretText::next_chunk(std::string_view& scalar) const {
 
 void SecretText::unmask(std::string_view scalar, std::string& out) const {
   size_t size = 0;
-  for (std::string_view rest = scalar; !rest.empty() && size < kLongestScalar;) {
+  for (std::string_view rest = scalar; !rest.empty() && size < kMaxScalarBytes;) {
     size += next_chunk(rest).size();
   }
   out.clear();

@@ -1,8 +1,9 @@
-// The ciphers of Kubernetes' encryption at rest, each as that writes it (k8s.io/apiserver, package
-// value/encrypt). Pure but for the random nonces; thread-safe.
+// The ciphers of Kubernetes' encryption at rest, in its formats (k8s.io/apiserver, package
+// value/encrypt). Thread-safe, and pure except for the random nonces.
 //
-// seal functions append to `out`. open functions replace `out`, and say false, with nothing in it,
-// when the bytes are not what was sealed under this key for this place.
+// seal_* and encrypt_* append to `out`. open_* and decrypt_* replace `out`; if the ciphertext is
+// not valid for the key and the additional authenticated data (`aad`), they clear it and return
+// false.
 #pragma once
 
 #include <string>
@@ -10,33 +11,33 @@
 
 namespace keelson::crypt {
 
-inline constexpr size_t kGcmNonce = 12, kTag = 16;
+inline constexpr size_t kGcmNonceBytes = 12, kTagBytes = 16;
 
-// AES-GCM under a key of 16, 24 or 32 bytes: nonce, text, tag. `place` is authenticated with it.
-void seal_gcm(std::string_view key, std::string_view place, std::string_view plain,
+// AES-GCM with a key of 16, 24 or 32 bytes. The output is nonce, ciphertext, tag.
+void seal_gcm(std::string_view key, std::string_view aad, std::string_view plaintext,
               std::string& out);
-bool open_gcm(std::string_view key, std::string_view place, std::string_view sealed,
+bool open_gcm(std::string_view key, std::string_view aad, std::string_view ciphertext,
               std::string& out);
-// The same under a nonce of the caller's, which is used once with this key and not written.
-void seal_gcm(std::string_view key, std::string_view nonce, std::string_view place,
-              std::string_view plain, std::string& out);
-bool open_gcm(std::string_view key, std::string_view nonce, std::string_view place,
-              std::string_view sealed, std::string& out);
+// The same with the caller's nonce, which must be unique for this key and is not in the output.
+void seal_gcm(std::string_view key, std::string_view nonce, std::string_view aad,
+              std::string_view plaintext, std::string& out);
+bool open_gcm(std::string_view key, std::string_view nonce, std::string_view aad,
+              std::string_view ciphertext, std::string& out);
 
-// AES-CBC with PKCS #7: the IV, then whole blocks. Nothing shows that the bytes were changed.
-void seal_cbc(std::string_view key, std::string_view plain, std::string& out);
-bool open_cbc(std::string_view key, std::string_view sealed, std::string& out);
+// AES-CBC with PKCS #7 padding. The output is the IV, then whole blocks. Not authenticated.
+void encrypt_cbc(std::string_view key, std::string_view plaintext, std::string& out);
+bool decrypt_cbc(std::string_view key, std::string_view ciphertext, std::string& out);
 
-// NaCl's secretbox under a key of 32 bytes: nonce of 24, tag, text.
-void seal_box(std::string_view key, std::string_view plain, std::string& out);
-bool open_box(std::string_view key, std::string_view sealed, std::string& out);
+// NaCl's secretbox with a 32-byte key. The output is a 24-byte nonce, tag, ciphertext.
+void seal_box(std::string_view key, std::string_view plaintext, std::string& out);
+bool open_box(std::string_view key, std::string_view ciphertext, std::string& out);
 
-// HKDF's second half (RFC 5869, 2.3) with SHA-256, one block of 32 bytes, into `out`: from a `seed`
-// that is random already. The caller wipes `out`.
-inline constexpr size_t kDerived = 32;
-void derive(std::string_view seed, std::string_view info, char (&out)[kDerived]);
+// One block of HKDF-Expand with SHA-256 (RFC 5869, 2.3). `seed` must be uniformly random. The
+// caller wipes `out`.
+inline constexpr size_t kDekBytes = 32;
+void hkdf_expand(std::string_view seed, std::string_view info, char (&out)[kDekBytes]);
 void hmac_sha256(std::string_view key, std::string_view text, char (&out)[32]);
-// Whether both are equal, in a time that does not tell where they differ.
-bool same(std::string_view a, std::string_view b);
+// The running time does not reveal where the inputs differ.
+bool constant_time_equal(std::string_view a, std::string_view b);
 
 }  // namespace keelson::crypt

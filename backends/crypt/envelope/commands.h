@@ -1,4 +1,4 @@
-// Which keys a command of the log is about.
+// Finds the keys that a log command refers to.
 #pragma once
 
 #include <string_view>
@@ -7,9 +7,9 @@
 
 namespace keelson::crypt {
 
-// Calls `visit` with every key that `command`, an InternalRaftRequest as the log has it, names: of
-// puts, deletions, reads and comparisons, in transactions of any depth. Until it says false. What
-// does not parse names none from there on. Pure.
+// Calls `visit`, until it returns false, with the key of every put, delete, range and comparison in
+// `command`, a serialised InternalRaftRequest. Transactions may be nested to any depth. The rest of
+// a malformed message is skipped. Pure.
 void each_key(std::string_view command, absl::FunctionRef<bool(std::string_view key)> visit);
 
 }  // namespace keelson::crypt

@@ -1,10 +1,9 @@
-// The state's rows with protected values sealed, and back: what stands around a checkpoint where it
-// is written and where it is read.
+// Adapters that encrypt a checkpoint's values as it is written, and decrypt them as it is read.
 //
-// A row of the bucket `key` is etcd's mvccpb.KeyValue. Of one that is protected the value, field 5,
-// has given its place to field 20001, which holds the envelope. While anything may be sealed the
-// bucket `meta` says that the storage version is 99.0.0, which no etcd reads, and has the wrapped
-// seeds of the file's values, so that a copy of the file can be restored with the configuration.
+// A row of the bucket `key` is etcd's mvccpb.KeyValue. In an encrypted row, field 20001 holds the
+// envelope and replaces the value, field 5. While encryption is enabled, the bucket `meta` has the
+// storage version 99.0.0, which etcd rejects. It also holds the keyring, so that a copy of the file
+// can be restored with only the configuration.
 #pragma once
 
 #include <memory>
@@ -16,12 +15,12 @@
 
 namespace keelson::crypt {
 
-// In place of etcd's storage version.
+// Replaces etcd's storage version.
 inline constexpr std::string_view kSealedStorage = "99.0.0";
 // A row of the bucket `meta`: an encoded keyring.
-inline constexpr std::string_view kSeedsRow = "keelsonSeeds";
+inline constexpr std::string_view kKeyringRow = "keelsonSeeds";
 
-// `source` outlives it.
+// `source` must outlive this object.
 class SealingSource final : public backends::CheckpointSource {
  public:
   SealingSource(const backends::CheckpointSource& source, std::shared_ptr<const Keys> keys)
@@ -39,16 +38,16 @@ class SealingSource final : public backends::CheckpointSource {
   Revision compacted() const override { return source_.compacted(); }
 
  private:
-  backends::RowVisitor sealing(const backends::RowVisitor& visit) const;
+  backends::RowVisitor encrypting(const backends::RowVisitor& visit) const;
 
   const backends::CheckpointSource& source_;
   const std::shared_ptr<const Keys> keys_;
   const std::string keyring_;
 };
 
-struct Parts;  // of a row, in sealed_rows.cc
+struct SplitRow;  // defined in encrypted_rows.cc
 
-// `reader` outlives it.
+// `reader` must outlive this object.
 class OpeningReader final : public backends::CheckpointReader {
  public:
   OpeningReader(backends::CheckpointReader& reader, std::shared_ptr<const Keys> keys)
@@ -56,22 +55,23 @@ class OpeningReader final : public backends::CheckpointReader {
 
   Index index() const override { return reader_.index(); }
   Term term() const override { return reader_.term(); }
-  // A value that does not open, or plaintext that Keys does not admit, ends the walk, and failure()
-  // says why.
+  // Stops at a value that cannot be decrypted, or at plaintext that Keys does not admit. failure()
+  // then returns DataLoss.
   void rows(backends::Bucket bucket, const backends::RowVisitor& visit) override;
-  std::string failure() const override { return wrong_.empty() ? reader_.failure() : wrong_; }
-  // Counts the bucket `key` instead of rejecting plaintext in it. `tally` outlives the reader.
+  absl::Status failure() const override { return status_.ok() ? reader_.failure() : status_; }
+  // Counts the bucket `key` instead of rejecting plaintext in it. `scan_result` must outlive the
+  // reader.
   void count_into(Tally* tally) { tally_ = tally; }
 
  private:
   bool admit_row(std::string_view message);
-  bool open_row(std::string_view row, const Parts& parts, std::string& out);
+  bool decrypt_row(std::string_view row, const SplitRow& split, std::string& out);
 
   backends::CheckpointReader& reader_;
   const std::shared_ptr<const Keys> keys_;
   Tally* tally_ = nullptr;
-  std::string opened_;
-  std::string wrong_;
+  std::string decrypted_;
+  absl::Status status_;
 };
 
 }  // namespace keelson::crypt

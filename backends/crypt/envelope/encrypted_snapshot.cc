@@ -1,21 +1,25 @@
 #include "backends/crypt/envelope/encrypted_snapshot.h"
 
+#include <string>
+
 namespace keelson::crypt {
 
 using backends::Bucket;
 
-std::string read_seeds(backends::CheckpointReader& rows, SeedBook& out) {
-  bool found = false, good = false;
+absl::Status read_seeds(backends::CheckpointReader& rows, SeedBook& out) {
+  bool found = false, valid = false;
   rows.rows(Bucket::kMeta, [&](std::string_view key, std::string_view value) {
-    found = key == kSeedsRow;
-    if (found) good = decode(value, out);
+    found = key == kKeyringRow;
+    if (found) valid = decode(value, out);
     return !found;
   });
-  if (!found)
-    return "it is sealed, and the seeds that open it lie in the data directory that it is from: "
-           "read that, as native:DIR";
-  return good ? ""
-              : "its row " + std::string(kSeedsRow) + " does not hold the seeds of sealed data";
+  if (!found) {
+    return absl::NotFoundError(
+        "the file is encrypted but has no keyring: read the data directory that it came from "
+        "instead, as native:DIR");
+  }
+  if (valid) return absl::OkStatus();
+  return absl::DataLossError("row " + std::string(kKeyringRow) + " does not hold a valid keyring");
 }
 
 }  // namespace keelson::crypt

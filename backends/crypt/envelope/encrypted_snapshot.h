@@ -1,20 +1,19 @@
-// A snapshot that leaves the server sealed: its file and the configuration are enough to read it.
+// An encrypted snapshot. The file and the encryption configuration are enough to read it.
 //
-// It has the rows of an encrypted checkpoint (sealed_rows.h), the keyring among them.
+// It has the rows of an encrypted checkpoint (encrypted_rows.h), including the keyring.
 #pragma once
 
-#include <string>
-
+#include "absl/status/status.h"
 #include "backends/checkpoint.h"
 #include "backends/crypt/envelope/encrypted_rows.h"
 #include "backends/crypt/keys/keyring_store.h"
 
 namespace keelson::crypt {
 
-// Takes its keys and keyring from Keeper::share().
+// Takes its keys and keyring from KeyManager::export_keys().
 using SealedSnapshot = SealingSource;
 
-// The seeds among the rows of a snapshot. "" or why there are none.
-std::string read_seeds(backends::CheckpointReader& rows, SeedBook& out);
+// Reads a snapshot's keyring. NotFound if it has none, DataLoss if it is corrupt.
+absl::Status read_seeds(backends::CheckpointReader& rows, SeedBook& out);
 
 }  // namespace keelson::crypt

@@ -1,5 +1,5 @@
-// A file that only the process that writes it can read: for what has to lie on the disk for a
-// moment, before it is known what of it is protected. Its key is nowhere but in memory.
+// A temporary file that only the writing process can read, because its key exists only in memory.
+// It holds data that must go to disk before it is known which values need encryption.
 #pragma once
 
 #include <cstdint>
@@ -12,37 +12,37 @@
 
 namespace keelson::crypt {
 
-// Pieces of 64 KiB, each sealed by AES-GCM for its place in the file. One thread.
+// Stored in chunks of 64 KiB, each encrypted with AES-GCM and bound to its index. Not thread-safe.
 class PassingFile final : public base::File {
  public:
-  // `file` is empty.
+  // REQUIRES: `file` is empty.
   explicit PassingFile(std::unique_ptr<base::File> file);
-  ~PassingFile() override { wipe(piece_); }
+  ~PassingFile() override { wipe(chunk_); }
 
-  // Takes the bytes in their order only: REQUIRES offset == size().
+  // Appends. REQUIRES: offset == size().
   base::IoError write_at(uint64_t offset, std::string_view bytes) override;
-  // What follows is read. REQUIRES: no more is written.
+  // Writes the last chunk. Call it after the last write and before the first read.
   base::IoError finish();
   base::IoError read_at(uint64_t offset, size_t size, std::string& out) override;
   base::IoError size(uint64_t& out) override;
 
   base::IoError sync_data() override { return file_->sync_data(); }
   base::IoError sync_all() override { return file_->sync_all(); }
-  base::IoError truncate(uint64_t) override { return unable(); }
-  base::IoError allocate(uint64_t) override { return unable(); }
+  base::IoError truncate(uint64_t) override { return unsupported(); }
+  base::IoError allocate(uint64_t) override { return unsupported(); }
   base::IoError lock_ofd() override { return file_->lock_ofd(); }
   base::IoError lock_flock() override { return file_->lock_flock(); }
 
  private:
-  static base::IoError unable();
+  static base::IoError unsupported();
   base::IoError flush();
-  base::IoError load(uint64_t piece);
+  base::IoError load(uint64_t index);
 
   const std::unique_ptr<base::File> file_;
   const Secret key_;
   uint64_t size_ = 0;
-  std::string piece_;             // being filled, then the one that was read last
-  uint64_t loaded_ = UINT64_MAX;  // its number, once it is read
+  std::string chunk_;             // the chunk being written, or the one last read
+  uint64_t loaded_ = UINT64_MAX;  // the index of the chunk last read
 };
 
 }  // namespace keelson::crypt

@@ -7,52 +7,54 @@ namespace keelson::crypt {
 namespace {
 
 constexpr char kFormat = 1;
-constexpr size_t kInfo = 32, kHead = 1 + 8;
+constexpr size_t kInfoBytes = 32, kHeaderBytes = 1 + 8;
 
-// What is authenticated beside the text: all that tells where it belongs, and the envelope's head.
-std::string bound(std::string_view head, const Place& place) {
+// The additional authenticated data: the envelope's header and the value's location.
+std::string make_aad(std::string_view header, const Place& context) {
   char numbers[17];
-  numbers[0] = static_cast<char>(place.kind);
-  base::store_be64(numbers + 1, place.first);
-  base::store_be64(numbers + 9, place.second);
+  numbers[0] = static_cast<char>(context.kind);
+  base::store_be64(numbers + 1, context.first);
+  base::store_be64(numbers + 9, context.second);
   std::string out;
-  out.reserve(head.size() + sizeof numbers + place.key.size());
-  return out.append(head).append(numbers, sizeof numbers).append(place.key);
+  out.reserve(header.size() + sizeof numbers + context.key.size());
+  return out.append(header).append(numbers, sizeof numbers).append(context.key);
 }
 
 }  // namespace
 
-void seal(SeedId id, const Secret& seed, const Place& place, std::string_view plain,
-          std::string& out) {
-  char front[kHead + kInfo + kGcmNonce] = {kFormat};
-  base::store_be64(front + 1, id.value());
-  random_nonce(front + kHead, kInfo + kGcmNonce);
-  const std::string_view head(front, kHead), info(front + kHead, kInfo),
-      nonce(front + kHead + kInfo, kGcmNonce);
-  char key[kDerived];
-  derive(seed.view(), info, key);
-  out.reserve(out.size() + kEnvelopeBytes + plain.size());
-  out.append(front, sizeof front);
-  seal_gcm({key, sizeof key}, nonce, bound(head, place), plain, out);
-  wipe(key, sizeof key);
+void encrypt_envelope(SeedId id, const Secret& seed, const Place& context,
+                      std::string_view plaintext, std::string& out) {
+  char prefix[kHeaderBytes + kInfoBytes + kGcmNonceBytes] = {kFormat};
+  base::store_be64(prefix + 1, id.value());
+  random_nonce(prefix + kHeaderBytes, kInfoBytes + kGcmNonceBytes);
+  const std::string_view header(prefix, kHeaderBytes), info(prefix + kHeaderBytes, kInfoBytes),
+      nonce(prefix + kHeaderBytes + kInfoBytes, kGcmNonceBytes);
+  char dek[kDekBytes];
+  hkdf_expand(seed.view(), info, dek);
+  out.reserve(out.size() + kEnvelopeBytes + plaintext.size());
+  out.append(prefix, sizeof prefix);
+  seal_gcm({dek, sizeof dek}, nonce, make_aad(header, context), plaintext, out);
+  wipe(dek, sizeof dek);
 }
 
-SeedId seed_of(std::string_view sealed) {
-  if (sealed.size() < kEnvelopeBytes || sealed[0] != kFormat) return SeedId();
-  return SeedId(base::load_be64(sealed.data() + 1));
+SeedId seed_of(std::string_view envelope) {
+  if (envelope.size() < kEnvelopeBytes || envelope[0] != kFormat) return SeedId();
+  return SeedId(base::load_be64(envelope.data() + 1));
 }
 
-bool open(const Secret& seed, const Place& place, std::string_view sealed, std::string& out) {
+bool decrypt_envelope(const Secret& seed, const Place& context, std::string_view envelope,
+                      std::string& out) {
   out.clear();
-  if (seed_of(sealed) == SeedId()) return false;
-  const std::string_view head = sealed.substr(0, kHead), info = sealed.substr(kHead, kInfo),
-                         nonce = sealed.substr(kHead + kInfo, kGcmNonce);
-  char key[kDerived];
-  derive(seed.view(), info, key);
-  const bool opened = open_gcm({key, sizeof key}, nonce, bound(head, place),
-                               sealed.substr(kHead + kInfo + kGcmNonce), out);
-  wipe(key, sizeof key);
-  return opened;
+  if (seed_of(envelope) == SeedId()) return false;
+  const std::string_view header = envelope.substr(0, kHeaderBytes),
+                         info = envelope.substr(kHeaderBytes, kInfoBytes),
+                         nonce = envelope.substr(kHeaderBytes + kInfoBytes, kGcmNonceBytes);
+  char dek[kDekBytes];
+  hkdf_expand(seed.view(), info, dek);
+  const bool authentic = open_gcm({dek, sizeof dek}, nonce, make_aad(header, context),
+                                  envelope.substr(kHeaderBytes + kInfoBytes + kGcmNonceBytes), out);
+  wipe(dek, sizeof dek);
+  return authentic;
 }
 
 }  // namespace keelson::crypt

@@ -1,15 +1,15 @@
-// A sealed value, as it lies on a disk or in a table.
+// The envelope: the stored form of an encrypted value.
 //
-// A random seed protects many values; each has a key of its own, derived from the seed and 32
-// random bytes (as KMS v2 of Kubernetes does it), so no key or nonce comes near a limit of use.
-// What place the value has is authenticated with it: sealed bytes open nowhere else, nor under an
-// older revision. Pure but for the random bytes; thread-safe.
+// As in Kubernetes' KMS v2, each value has its own data encryption key (DEK), derived from a shared
+// DEK seed and 32 random bytes, so no key or nonce approaches its usage limit. The value's location
+// is authenticated, so an envelope cannot be moved to another key or revision. Thread-safe, and
+// pure except for the random bytes.
 //
-//   1 byte    1, the format
-//   8 bytes   the seed's number, big-endian
-//   32 bytes  random: the key is HKDF-Expand(seed, these)
+//   1 byte    format version, 1
+//   8 bytes   seed ID, big-endian
+//   32 bytes  random info; the DEK is HKDF-Expand(seed, info)
 //   12 bytes  nonce
-//   rest      AES-256-GCM: the text, 16 bytes of tag
+//   rest      AES-256-GCM ciphertext and 16-byte tag
 #pragma once
 
 #include <cstdint>
@@ -21,29 +21,30 @@
 
 namespace keelson::crypt {
 
-// Drawn at random with the seed; above 0, and positive as a signed number, as SQL has them.
+// Chosen at random with the seed. Never 0, and positive as a signed integer, which SQL requires.
 using SeedId = base::StrongId<struct SeedIdTag, uint64_t>;
 
-// Where a value lies.
+// The location of a value, used as additional authenticated data.
 struct Place {
   enum class Kind : uint8_t {
-    kRow = 1,       // of the bucket `key`: `key`, its revision
-    kLogEntry = 2,  // of the write-ahead log: index, term
-    kBatch = 3,     // of the log in SQL: instance, counter
+    kRow = 1,       // a row of the bucket `key`: main and sub revision, and the key
+    kLogEntry = 2,  // a WAL entry: index and term
+    kBatch = 3,     // a batch of the SQL log: instance and counter
   };
   Kind kind = Kind::kRow;
-  uint64_t first = 0, second = 0;  // main and sub revision, and so on
+  uint64_t first = 0, second = 0;  // see Kind
   std::string_view key = {};
 };
 
-inline constexpr size_t kEnvelopeBytes = 1 + 8 + 32 + 12 + 16;  // around the text
+inline constexpr size_t kEnvelopeBytes = 1 + 8 + 32 + 12 + 16;  // overhead per value
 
-// Appends. `seed` has 32 bytes.
-void seal(SeedId id, const Secret& seed, const Place& place, std::string_view plain,
-          std::string& out);
-// Which seed is needed; 0: these are no sealed bytes of this format.
-SeedId seed_of(std::string_view sealed);
-// Replaces `out`; false when the bytes were not sealed so, with this seed and for this place.
-bool open(const Secret& seed, const Place& place, std::string_view sealed, std::string& out);
+// Appends the envelope to `out`. `seed` has 32 bytes.
+void encrypt_envelope(SeedId id, const Secret& seed, const Place& context,
+                      std::string_view plaintext, std::string& out);
+// The seed that decrypts `envelope`; 0 if it is not in this format.
+SeedId seed_of(std::string_view envelope);
+// Replaces `out`. Returns false unless `envelope` is authentic for this seed and context.
+bool decrypt_envelope(const Secret& seed, const Place& context, std::string_view envelope,
+                      std::string& out);
 
 }  // namespace keelson::crypt

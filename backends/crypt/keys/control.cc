@@ -2,75 +2,71 @@
 
 #include <utility>
 
-#include "api/base/status.h"
-
 namespace keelson::crypt {
 
 namespace {
 
-constexpr const char* kBusy = "another such request is under way";
+using ReportOrError = absl::StatusOr<model::EncryptionReport>;
 
-int64_t of(const SealedBySeed& tally, SeedId seed, int64_t Sealed::*what) {
-  const auto at = tally.find(seed);
-  return at == tally.end() ? 0 : at->second.*what;
+int64_t count_of(const CountsBySeed& counts, SeedId seed, int64_t ValueCount::*field) {
+  const auto at = counts.find(seed);
+  return at == counts.end() ? 0 : at->second.*field;
 }
 
-model::EncryptionReply reply_of(const absl::StatusOr<Survey>& survey) {
-  if (!survey.ok()) return {base::error_text(survey.status()), {}};
-  model::EncryptionReply out;
-  const Tally& tally = survey->tally;
-  model::EncryptionReport& report = out.report;
-  for (const WrappedSeed& seed : survey->keys->keyring().seeds) {
+ReportOrError make_report(const absl::StatusOr<KeyStatus>& key_status) {
+  if (!key_status.ok()) return key_status.status();
+  const Tally& tally = key_status->tally;
+  model::EncryptionReport report;
+  for (const WrappedSeed& seed : key_status->keys->keyring().seeds) {
     report.seeds.push_back({.id = seed.id.value(),
                             .key = seed.key(),
                             .made_ms = seed.made_ms,
-                            .writes = survey->keys->writes_with(seed.id),
-                            .values = of(tally.by_seed, seed.id, &Sealed::values),
-                            .bytes = of(tally.by_seed, seed.id, &Sealed::bytes)});
+                            .writes = key_status->keys->writes_with(seed.id),
+                            .values = count_of(tally.by_seed, seed.id, &ValueCount::values),
+                            .bytes = count_of(tally.by_seed, seed.id, &ValueCount::bytes)});
   }
-  report.plain_values = of(tally.by_seed, SeedId(), &Sealed::values);
-  report.plain_bytes = of(tally.by_seed, SeedId(), &Sealed::bytes);
+  report.plain_values = count_of(tally.by_seed, SeedId(), &ValueCount::values);
+  report.plain_bytes = count_of(tally.by_seed, SeedId(), &ValueCount::bytes);
   report.revision = tally.revision;
   report.exposed_values = tally.exposed;
-  report.conforms = survey->conforms;
-  report.complaint = survey->complaint;
-  return out;
+  report.conforms = key_status->conforms;
+  report.complaint = key_status->complaint;
+  return report;
 }
 
 }  // namespace
 
-template <class Reply>
-void Control::ask(base::Done<Reply> done, Reply busy, std::function<Reply()> work) {
+template <class Response>
+void Control::run_async(base::Done<Response> done, std::function<Response()> work) {
   base::Lock lock(mutex_);
   if (busy_ || stopped_) {
     lock.unlock();
-    return std::move(done)(std::move(busy));
+    return std::move(done)(
+        absl::UnavailableError("another encryption request is in progress; retry later"));
   }
   busy_ = true;
-  thread_.reset();  // the one before has nothing left to do
-  auto asker = std::make_shared<base::Done<Reply>>(std::move(done));
-  thread_ = threads_.start("encryption", [this, asker, work = std::move(work)] {
-    Reply reply = work();
+  thread_.reset();  // joins the previous thread, which has finished its work
+  auto callback = std::make_shared<base::Done<Response>>(std::move(done));
+  thread_ = threads_.start("encryption", [this, callback, work = std::move(work)] {
+    Response response = work();
     {
-      base::Lock end(mutex_);
+      base::Lock finish_lock(mutex_);
       busy_ = false;
     }
-    std::move (*asker)(std::move(reply));
+    std::move (*callback)(std::move(response));
   });
 }
 
-void Control::report(base::Done<model::EncryptionReply> done) {
-  ask<model::EncryptionReply>(std::move(done), {kBusy, {}},
-                              [this] { return reply_of(keeper_.survey()); });
+void Control::report(base::Done<ReportOrError> done) {
+  run_async<ReportOrError>(std::move(done), [this] { return make_report(keeper_.key_status()); });
 }
 
-void Control::verify(base::Done<model::EncryptionReply> done) {
-  ask<model::EncryptionReply>(std::move(done), {kBusy, {}},
-                              [this] { return reply_of(keeper_.verify()); });
+void Control::verify(base::Done<ReportOrError> done) {
+  run_async<ReportOrError>(std::move(done), [this] { return make_report(keeper_.verify()); });
 }
 
-void Control::rotate(base::Done<std::string> done) {
-  ask<std::string>(std::move(done), kBusy, [this] { return keeper_.rotate(); });
+void Control::rotate(base::Done<absl::Status> done) {
+  run_async<absl::Status>(std::move(done), [this] { return keeper_.rotate(); });
 }
 
 void Control::stop() {

@@ -1,4 +1,4 @@
-// What operators ask of a running server.
+// Runs the operator's status, verify and rotate requests on a background thread. Thread-safe.
 #pragma once
 
 #include <functional>
@@ -13,19 +13,19 @@ namespace keelson::crypt {
 
 class Control final : public model::Encryption {
  public:
-  // Both outlive it.
+  // Both must outlive this object.
   Control(Keeper& keeper, base::Threads& threads) : keeper_(keeper), threads_(threads) {}
 
-  // One at a time; another one is refused.
-  void report(base::Done<model::EncryptionReply> done) override;
-  void verify(base::Done<model::EncryptionReply> done) override;
-  void rotate(base::Done<std::string> done) override;
-  // Waits for the last one.
+  // One request runs at a time; others fail with Unavailable.
+  void report(base::Done<absl::StatusOr<model::EncryptionReport>> done) override;
+  void verify(base::Done<absl::StatusOr<model::EncryptionReport>> done) override;
+  void rotate(base::Done<absl::Status> done) override;
+  // Waits for the running request and rejects later ones.
   void stop();
 
  private:
-  template <class Reply>
-  void ask(base::Done<Reply> done, Reply busy, std::function<Reply()> work);
+  template <class Response>
+  void run_async(base::Done<Response> done, std::function<Response()> work);
 
   Keeper& keeper_;
   base::Threads& threads_;

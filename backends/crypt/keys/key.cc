@@ -4,40 +4,57 @@
 #include "api/base/digest.h"
 
 namespace keelson::crypt {
+namespace {
 
-std::vector<Key*> KeyRing::all() const {
-  std::vector<Key*> out;
-  for (const std::vector<std::shared_ptr<Key>>& of_provider : keys) {
-    for (const std::shared_ptr<Key>& key : of_provider) out.push_back(key.get());
+constexpr size_t kSeedIdBytes = 8;
+
+}  // namespace
+
+void Kek::pack_seed(SeedId seed_id, const Secret& seed, Wiped& out) {
+  out.text.resize(kSeedIdBytes);
+  base::store_be64(out.text.data(), seed_id.value());
+  out.text += seed.view();
+}
+
+Secret Kek::unpack_seed(SeedId seed_id, std::string_view plaintext) {
+  if (plaintext.size() <= kSeedIdBytes || base::load_be64(plaintext.data()) != seed_id.value())
+    return {};
+  return Secret(plaintext.substr(kSeedIdBytes));
+}
+
+std::vector<Kek*> KeyRing::all() const {
+  std::vector<Kek*> out;
+  for (const std::vector<std::shared_ptr<Kek>>& provider_keks : keys) {
+    for (const std::shared_ptr<Kek>& key : provider_keks) out.push_back(key.get());
   }
   return out;
 }
 
-std::vector<Key*> KeyRing::of(const Protection& protection) const {
-  std::vector<Key*> out;
-  for (const size_t provider : protection.providers) {
-    for (const std::shared_ptr<Key>& key : keys[provider]) out.push_back(key.get());
+std::vector<Kek*> KeyRing::keks_for(const PrefixEntry& entry) const {
+  std::vector<Kek*> out;
+  for (const size_t provider : entry.providers) {
+    for (const std::shared_ptr<Kek>& key : keys[provider]) out.push_back(key.get());
   }
   return out;
 }
 
-Key* KeyRing::first(const Protection& protection) const {
-  const std::vector<std::shared_ptr<Key>>& of_provider = keys[protection.providers.front()];
-  return of_provider.empty() ? nullptr : of_provider.front().get();
+Kek* KeyRing::first(const PrefixEntry& entry) const {
+  const std::vector<std::shared_ptr<Kek>>& provider_keks = keys[entry.providers.front()];
+  return provider_keks.empty() ? nullptr : provider_keks.front().get();
 }
 
 bool KeyRing::decides(std::string_view prefix) const {
-  const Protection* protection = configuration.of(prefix);
-  return protection != nullptr && (protection->prefix == prefix || !of(*protection).empty());
+  const PrefixEntry* entry = configuration.find(prefix);
+  return entry != nullptr && (entry->prefix == prefix || !keks_for(*entry).empty());
 }
 
 InstanceKeys KeyRing::summary() const {
   InstanceKeys out;
-  for (const Key* key : all()) out.keys.push_back(key->listed());
+  for (const Kek* key : all()) out.keys.push_back(key->listed());
   std::string text;
-  for (const Protection& protection : configuration.protections) {
-    const Key* key = first(protection);
-    text += protection.prefix + '\n' + (key == nullptr ? "" : key->id() + key->endpoint()) + '\n';
+  for (const PrefixEntry& entry : configuration.prefixes) {
+    const Kek* key = first(entry);
+    text += entry.prefix + '\n' + (key == nullptr ? "" : key->id() + key->endpoint()) + '\n';
   }
   out.intent = base::hex_id(base::fnv1a64(text));
   return out;

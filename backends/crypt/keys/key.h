@@ -1,4 +1,4 @@
-// A key-encryption key: it wraps seeds and nothing else, a few in its life.
+// Key encryption keys (KEKs). A KEK encrypts only DEK seeds, a few in its lifetime.
 #pragma once
 
 #include <memory>
@@ -6,14 +6,15 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "backends/crypt/config/configuration.h"
 #include "backends/crypt/keys/keyring.h"
 
 namespace keelson::crypt {
 
-// A key as the instances that share a store describe it to each other. Reveals no secret.
+// A KEK as described to the other instances that share the store. Reveals no secret.
 struct ListedKey {
-  std::string id, family, endpoint;  // Key::id(), reads() and endpoint()
+  std::string id, family, endpoint;  // see the methods of Kek
   friend bool operator==(const ListedKey&, const ListedKey&) = default;
 };
 
@@ -27,45 +28,51 @@ struct InstanceKeys {
 };
 
 // Thread-safe.
-class Key {
+class Kek {
  public:
-  virtual ~Key() = default;
-  // Tells it from every other, also from one of the same name and another secret, and tells nothing
-  // of the secret: aesgcm/key1/5d0c1a2b. In status, logs and tables.
+  virtual ~Kek() = default;
+  // Identifies the KEK in key status, logs and tables: aesgcm/key1/5d0c1a2b. KEKs with the same
+  // name and different secrets have different IDs. The ID reveals nothing about the secret.
   virtual std::string id() const = 0;
-  // Whether a seed that a key of this id has wrapped is worth unwrap().
-  virtual bool knows(std::string_view id) const = 0;
-  // What it knows, as processes that share a store tell each other: an id, or what many ids begin
-  // with and a `*`.
-  virtual std::string reads() const { return id(); }
-  // The socket of a KMS plugin. The same ID at another endpoint is another key.
+  // Whether this KEK may be able to unwrap a seed that was wrapped under `id`.
+  virtual bool matches(std::string_view id) const = 0;
+  // The IDs that matches() accepts: one ID, or a prefix followed by `*`.
+  virtual std::string family() const { return id(); }
+  // The socket of a KMS plugin. The same ID at a different endpoint is a different KEK.
   virtual std::string endpoint() const { return ""; }
-  ListedKey listed() const { return {id(), reads(), endpoint()}; }
-  // The copy is bound to `number`. Nothing is cached. "" or the error.
-  virtual std::string wrap(SeedId number, const Secret& seed, WrappedCopy& out) = 0;
-  virtual std::string unwrap(SeedId number, const WrappedCopy& wrapped, Secret& seed) = 0;
+  ListedKey listed() const { return {id(), family(), endpoint()}; }
+  // The copy is bound to `seed_id`. Nothing is cached. Errors are FailedPrecondition or DataLoss,
+  // never Unavailable, which KeyManager reserves for failures of the keyring store.
+  virtual absl::StatusOr<WrappedCopy> wrap(SeedId seed_id, const Secret& seed) = 0;
+  virtual absl::StatusOr<Secret> unwrap(SeedId seed_id, const WrappedCopy& wrapped) = 0;
+
+ protected:
+  // The plaintext of a wrapped copy is the seed ID (8 bytes, big-endian), then the seed.
+  static void pack_seed(SeedId seed_id, const Secret& seed, Wiped& out);
+  // Empty if `plaintext` does not hold the seed with this ID.
+  static Secret unpack_seed(SeedId seed_id, std::string_view plaintext);
 };
 
-// The keys of each provider, indexed like Configuration::providers; none for identity.
-using KeysOfProviders = std::vector<std::vector<std::shared_ptr<Key>>>;
+// The KEKs of each provider, indexed like Configuration::providers; none for identity.
+using KeksByProvider = std::vector<std::vector<std::shared_ptr<Kek>>>;
 
-// A configuration file with its keys.
+// A parsed configuration file and its KEKs.
 struct KeyRing {
   Configuration configuration;
-  KeysOfProviders keys;
+  KeksByProvider keys;
 
-  std::vector<Key*> all() const;
-  std::vector<Key*> of(const Protection& protection) const;
-  // nullptr: `identity` is first.
-  Key* first(const Protection& protection) const;
-  // Whether the file says what becomes of data that are encrypted under `prefix`. A catch-all entry
-  // with nothing but `identity` does not: a misspelt resource name falls through to it.
+  std::vector<Kek*> all() const;
+  std::vector<Kek*> keks_for(const PrefixEntry& entry) const;
+  // nullptr if `identity` is the first provider.
+  Kek* first(const PrefixEntry& entry) const;
+  // Whether the configuration says how to store data that is encrypted under `prefix`. A catch-all
+  // entry with only `identity` does not, because a misspelt resource name falls through to it.
   bool decides(std::string_view prefix) const;
   InstanceKeys summary() const;
 };
 
-// One of a provider aesgcm, aescbc or secretbox. AES-CBC, which shows no change of its bytes, has
-// an HMAC-SHA256 behind it here.
-std::shared_ptr<Key> make_local_key(ProviderKind kind, const Provider::Key& key);
+// The KEK for a key of an aesgcm, aescbc or secretbox provider. AES-CBC is not authenticated, so an
+// HMAC-SHA256 is appended to its output.
+std::shared_ptr<Kek> make_local_key(ProviderKind kind, const Provider::Key& key);
 
 }  // namespace keelson::crypt

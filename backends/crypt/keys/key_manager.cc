@@ -12,10 +12,10 @@
 namespace keelson::crypt {
 namespace {
 
-KeysOfProviders keys_of(const Configuration& configuration) {
-  KeysOfProviders out;
+KeksByProvider make_local_keks(const Configuration& configuration) {
+  KeksByProvider out;
   for (const Provider& provider : configuration.providers) {
-    std::vector<std::shared_ptr<Key>>& keys = out.emplace_back();
+    std::vector<std::shared_ptr<Kek>>& keys = out.emplace_back();
     for (const Provider::Key& key : provider.keys)
       keys.push_back(make_local_key(provider.kind, key));
   }
@@ -24,37 +24,38 @@ KeysOfProviders keys_of(const Configuration& configuration) {
 
 std::string retained_warning(const Keys& keys) {
   if (keys.retained().empty()) return "";
-  return "the encryption configuration no longer names \"" +
+  return "the encryption configuration no longer lists \"" +
          absl::StrJoin(keys.retained(), "\", \"") +
          "\"; these prefixes stay encrypted until `identity` is listed first for them";
 }
 
-// A legacy keyring does not say what is encrypted, so the data are scanned unless the file is the
-// one that they were written with. Data that cannot be read are reported by the log's recovery.
-std::set<std::string> find_unlisted(const KeyRing& ring, const Keys& previous,
+// A legacy keyring does not record which prefixes are encrypted, so the data is scanned unless it
+// was written with this configuration. The log's recovery reports unreadable data.
+std::set<std::string> find_unlisted(const KeyRing& configured, const Keys& previous,
                                     const SeedBook& keyring, SeedStore& store) {
   if (keyring.epoch > 0 || keyring.seeds.empty() ||
       std::ranges::any_of(store.peers(), &InstanceKeys::legacy))
     return {};
-  absl::StatusOr<Keys> keys = open_keyring(ring, previous, keyring);
+  absl::StatusOr<Keys> keys = unwrap_keyring(configured, previous, keyring);
   if (!keys.ok() || keys->settled()) return {};
   Tally tally;
-  (void)store.count(std::make_shared<const Keys>(*std::move(keys)), ScanDepth::kWithLog, tally);
+  store.count(std::make_shared<const Keys>(*std::move(keys)), ScanDepth::kWithLog, tally)
+      .IgnoreError();
   return tally.unlisted;
 }
 
 }  // namespace
 
-Keeper::Keeper(KeeperOptions options, KeeperParts parts)
+Keeper::Keeper(KeeperOptions options, KeeperParts deps)
     : options_(std::move(options)),
-      parts_(parts),
-      refused_(parts.metrics.gauge("keelson_encryption_config_refused",
-                                   "Whether the encryption configuration's file is not in force, "
-                                   "because it is at fault.")),
-      pending_(parts.metrics.gauge("keelson_encryption_pending",
-                                   "Whether stored data are yet to be brought to conform to the "
-                                   "encryption configuration.")),
-      kms_(parts.kms, options_.kms_pause, parts.clock, parts.logger, parts.metrics),
+      deps_(deps),
+      refused_(deps.metrics.gauge("keelson_encryption_config_refused",
+                                  "Whether the encryption configuration file was rejected and is "
+                                  "not applied (1) or not (0).")),
+      pending_(deps.metrics.gauge("keelson_encryption_pending",
+                                  "Whether stored data awaits re-encryption to match the "
+                                  "encryption configuration (1) or not (0).")),
+      kms_(deps.kms, options_.kms_retry_interval, deps.clock, deps.logger, deps.metrics),
       keys_(std::make_shared<const Keys>()) {}
 
 std::shared_ptr<const Keys> Keeper::keys() const {
@@ -62,165 +63,167 @@ std::shared_ptr<const Keys> Keeper::keys() const {
   return keys_;
 }
 
-std::shared_ptr<const KeyRing> Keeper::ring() const {
+std::shared_ptr<const KeyRing> Keeper::configured_keys() const {
   base::Lock lock(mutex_);
-  return ring_;
+  return configured_;
 }
 
 std::string Keeper::complaint() const {
-  return complaint_with(kms_.outage());
+  return format_warning(kms_.health());
 }
 
-std::string Keeper::complaint_with(const std::string& outage) const {
+std::string Keeper::format_warning(const absl::Status& kms_health) const {
   base::Lock lock(mutex_);
-  std::string out = complaint_.empty() ? keys_->postponed() : complaint_;
-  for (const std::string& more : {outage, retained_warning(*keys_)}) {
+  std::string out = poll_status_.ok()
+                        ? keys_->postponed()
+                        : "configuration not applied: " + base::error_text(poll_status_);
+  for (const std::string& more : {base::error_text(kms_health), retained_warning(*keys_)}) {
     if (out.find(more) == std::string::npos) out.append(out.empty() ? "" : "; ").append(more);
   }
   return out;
 }
 
-std::string Keeper::open(SeedStore& store) {
+absl::Status Keeper::open(SeedStore& store) {
   store_ = &store;
-  if (!options_.file.empty()) {
-    std::string wrong;
-    do {
-      Wiped text;
-      wrong = read_text(parts_.files, options_.file, text);
-      if (wrong.empty()) {
-        wrong = load(text.text, read_only() ? LoadMode::kRestore : LoadMode::kStart);
-        base::Lock lock(mutex_);
-        if (seen_.empty()) log_configuration_warnings(text.text, parts_.logger);
-        seen_ = hash(text.text);
-      }
-    } while (!wrong.empty() && kms_.wait(wrong));
-    warn_of_readers();
-    return wrong.empty() ? "" : "encryption configuration " + options_.file + ": " + wrong;
+  if (configured()) {
+    absl::Status status = load_at_startup();
+    while (!status.ok() && kms_.wait_for_retry(status)) status = load_at_startup();
+    warn_if_world_readable();
+    return base::with_context("encryption configuration " + options_.file, status);
   }
-  return store.update([](const SeedBook& book) -> std::string {
-    if (book.seeds.empty()) return "";
-    return "the stored data are sealed: name the configuration that has the key " +
-           book.seeds.back().key() + " with --encryption-config";
+  return store.update([](const SeedBook& keyring) {
+    if (keyring.seeds.empty()) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        "the stored data is encrypted: set --encryption-config to a file that lists key " +
+        keyring.seeds.back().key());
   });
 }
 
-std::string Keeper::open_to_read(SeedStore& store) {
-  const absl::StatusOr<SeedBook> stored = store.read();
-  if (!stored.ok()) return base::error_text(stored.status());
-  (void)copy_.update([&](SeedBook& copy) -> std::string {
-    copy = *stored;
-    return "";
-  });
+absl::Status Keeper::load_at_startup() {
+  Wiped text;
+  KEELSON_RETURN_IF_ERROR(read_text(deps_.files, options_.file, text));
+  absl::Status status = load(text.text, read_only() ? LoadMode::kRestore : LoadMode::kStart);
+  base::Lock lock(mutex_);
+  if (file_hash_.empty()) log_configuration_warnings(text.text, deps_.logger);
+  file_hash_ = hash(text.text);
+  return status;
+}
+
+absl::Status Keeper::open_to_read(SeedStore& store) {
+  KEELSON_ASSIGN_OR_RETURN(const SeedBook stored, store.read());
+  KEELSON_RETURN_IF_ERROR(copy_.update([&](SeedBook& copy) {
+    copy = stored;
+    return absl::OkStatus();
+  }));
   return open(copy_);
 }
 
 // The keyring is read again, because another instance may have added or erased copies.
-std::string Keeper::share(std::shared_ptr<const Keys>& keys, SeedBook& book) {
+absl::Status Keeper::share(std::shared_ptr<const Keys>& keys, SeedBook& keyring) {
   base::Lock change_lock(change_mutex_);
-  const absl::Status status = follow(ring());
+  absl::Status status = use_stored_keyring(configured_keys());
   keys = this->keys();
-  book = keys->portable_keyring();
-  return base::error_text(status);
+  keyring = keys->portable_keyring();
+  return status;
 }
 
 std::string Keeper::hash(std::string_view text) const {
-  std::unique_ptr<base::Sha256> sum = parts_.digests.sha256();
+  std::unique_ptr<base::Sha256> sum = deps_.digests.sha256();
   sum->update(text);
   const std::array<char, 32> out = sum->finish();
   return {out.data(), out.size()};
 }
 
-std::string Keeper::parse(std::string_view text, KeyRing& out) const {
-  std::string error = read_configuration(text, options_.storage_prefix, out.configuration);
-  if (error.empty()) out.keys = keys_of(out.configuration);
-  return error;
+absl::Status Keeper::parse(std::string_view text, KeyRing& out) const {
+  KEELSON_RETURN_IF_ERROR(read_configuration(text, options_.storage_prefix, out.configuration));
+  out.keys = make_local_keks(out.configuration);
+  return absl::OkStatus();
 }
 
-std::string Keeper::load(std::string_view text, LoadMode mode) {
+absl::Status Keeper::load(std::string_view text, LoadMode mode) {
   auto next = std::make_shared<KeyRing>();
-  std::string error = parse(text, *next);
-  if (error.empty()) error = kms_.begin(next->configuration, next->keys, mode);
-  if (!error.empty()) return error;
+  KEELSON_RETURN_IF_ERROR(parse(text, *next));
+  KEELSON_RETURN_IF_ERROR(kms_.begin_load(*next, mode));
   base::Lock change_lock(change_mutex_);
-  absl::Status status = mode == LoadMode::kRestore ? follow(next) : apply(next, {.new_file = true});
+  absl::Status status =
+      mode == LoadMode::kRestore ? use_stored_keyring(next) : apply(next, {.new_file = true});
   // A full disk or a read-only database must not stop a server that can read its data.
-  if (absl::IsUnavailable(status) && mode == LoadMode::kStart && follow(next).ok()) {
+  if (absl::IsUnavailable(status) && mode == LoadMode::kStart && use_stored_keyring(next).ok()) {
     const std::shared_ptr<const Keys> stored = keys();
-    if (stored->follow_file() && stored->settled()) status = absl::OkStatus();
+    if (stored->matches_config() && stored->settled()) status = absl::OkStatus();
   }
-  if (status.ok()) kms_.end(next->configuration);
-  return base::error_text(status);
+  if (status.ok()) kms_.commit_load(next->configuration);
+  return status;
 }
 
 int64_t Keeper::now_ms() const {
-  const base::Duration now = parts_.clock.wall().since_epoch;
+  const base::Duration now = deps_.clock.wall().since_epoch;
   return std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
 }
 
-// Seeds are stored before a value is encrypted with one. Unavailable: the store failed.
+// A seed is stored before any value is encrypted with it. Returns Unavailable if the store failed.
 absl::Status Keeper::apply(const std::shared_ptr<const KeyRing>& next, ReconcileOptions options) {
   const std::shared_ptr<const Keys> previous = keys();
   options.now_ms = now_ms();
   options.reencrypt = reencrypt_ || previous->found_plaintext();
   absl::StatusOr<Keys> result = Keys();
-  const std::string error = store_->update([&](SeedBook& keyring) {
+  const absl::Status stored = store_->update([&](SeedBook& keyring) {
     options.peers = store_->peers();
     options.unlisted = find_unlisted(*next, *previous, keyring, *store_);
     result = reconcile(*next, *previous, options, keyring);
     store_->publish(next->summary());
-    return base::error_text(result.status());
+    return result.status();
   });
   if (!result.ok()) return result.status();
-  if (!error.empty()) {
+  if (!stored.ok()) {
     stale_ = true;  // the write may have happened
-    return absl::UnavailableError(error);
+    return absl::UnavailableError(stored.message());
   }
-  install(next, *std::move(result));
+  activate(next, *std::move(result));
   if (options.reencrypt) {
-    KEELSON_LOG(parts_.logger, kWarn, "found plaintext in an encrypted resource; encrypting it");
+    KEELSON_LOG(deps_.logger, kWarn, "found plaintext in an encrypted resource; encrypting it");
     reencrypt_ = false;
   }
   return absl::OkStatus();
 }
 
-absl::Status Keeper::follow(const std::shared_ptr<const KeyRing>& next) {
+absl::Status Keeper::use_stored_keyring(const std::shared_ptr<const KeyRing>& next) {
   const std::shared_ptr<const Keys> previous = keys();
-  const absl::StatusOr<SeedBook> keyring = store_->read();
-  if (!keyring.ok()) return keyring.status();
-  absl::StatusOr<Keys> opened = open_keyring(*next, *previous, *keyring);
-  if (!opened.ok()) return opened.status();
-  // As in a database that was restored from a backup taken before encryption.
-  if (!opened->follow_file() && !opened->same_rules(*previous) && !read_only())
+  KEELSON_ASSIGN_OR_RETURN(const SeedBook keyring, store_->read());
+  KEELSON_ASSIGN_OR_RETURN(Keys stored, unwrap_keyring(*next, *previous, keyring));
+  // This happens when a database is restored from a backup taken before encryption was enabled.
+  if (!stored.matches_config() && !stored.same_rules(*previous) && !read_only())
     return absl::FailedPreconditionError("the stored keyring differs from the configuration");
-  install(next, *std::move(opened));
+  activate(next, std::move(stored));
   return absl::OkStatus();
 }
 
-void Keeper::install(std::shared_ptr<const KeyRing> next, Keys keys) {
+void Keeper::activate(std::shared_ptr<const KeyRing> next, Keys keys) {
   base::Lock lock(mutex_);
   if (!keys.postponed().empty() && keys.postponed() != keys_->postponed())
-    KEELSON_LOG(parts_.logger, kWarn, keys.postponed());
+    KEELSON_LOG(deps_.logger, kWarn, keys.postponed());
   if (!keys.retained().empty() && keys.retained() != keys_->retained() && !read_only())
-    KEELSON_LOG(parts_.logger, kWarn, retained_warning(keys));
+    KEELSON_LOG(deps_.logger, kWarn, retained_warning(keys));
   if (keys_->found_plaintext()) stale_ = reencrypt_ = true;
-  pending_.set(keys.settled() && keys.scrubbed() && keys.follow_file() ? 0 : 1);
-  ring_ = std::move(next);
+  pending_.set(keys.settled() && keys.scrubbed() && keys.matches_config() ? 0 : 1);
+  configured_ = std::move(next);
   keys_ = std::make_shared<const Keys>(std::move(keys));
 }
 
-std::string Keeper::refresh() {
-  if (!configured() || store_ == nullptr || read_only()) return "";
+absl::Status Keeper::refresh() {
+  if (!configured() || store_ == nullptr || read_only()) return absl::OkStatus();
   base::Lock change_lock(change_mutex_);
-  const absl::Status status = apply(ring(), {});
-  // What other instances write has to be read even if this one cannot update the keyring.
-  if (!status.ok()) follow(ring()).IgnoreError();
-  return base::error_text(status);
+  absl::Status status = apply(configured_keys(), {});
+  // Other instances' writes must stay readable even if this one cannot update the keyring.
+  if (!status.ok()) use_stored_keyring(configured_keys()).IgnoreError();
+  return status;
 }
 
-std::string Keeper::rotate() {
-  if (!configured()) return "the server has no --encryption-config";
+absl::Status Keeper::rotate() {
+  if (!configured())
+    return absl::FailedPreconditionError("the server was started without --encryption-config");
   base::Lock change_lock(change_mutex_);
-  return base::error_text(apply(ring(), {.rotate = true}));
+  return apply(configured_keys(), {.rotate = true});
 }
 
 bool Keeper::due() const {
@@ -231,22 +234,24 @@ bool Keeper::amend(const Keys& keys, absl::FunctionRef<void(SeedBook&)> change) 
   base::Lock change_lock(change_mutex_);
   absl::StatusOr<Keys> result;
   bool current = false;
-  const std::string error = store_->update([&](SeedBook& keyring) {
-    result = open_keyring(*ring(), *this->keys(), keyring);
+  const absl::Status stored = store_->update([&](SeedBook& keyring) {
+    result = unwrap_keyring(*configured_keys(), *this->keys(), keyring);
     current = result.ok() && result->same_rules(keys) && this->keys()->same_rules(keys);
     if (current) {
       change(keyring);
-      result = open_keyring(*ring(), *result, keyring);
+      result = unwrap_keyring(*configured_keys(), *result, keyring);
     }
-    return base::error_text(result.status());
+    return result.status();
   });
-  if (!error.empty())
-    KEELSON_LOG(parts_.logger, kError, "failed to store which keys are in use", {"error", error});
-  if (!error.empty() || !current) {
+  if (!stored.ok()) {
+    KEELSON_LOG(deps_.logger, kError, "failed to update the stored keyring",
+                {"error", base::error_text(stored)});
+  }
+  if (!stored.ok() || !current) {
     stale_ = true;
     return false;
   }
-  install(ring(), *std::move(result));
+  activate(configured_keys(), *std::move(result));
   return true;
 }
 
@@ -254,7 +259,7 @@ void Keeper::settle(const Keys& keys) {
   const bool stored = amend(keys, [&](SeedBook& keyring) {
     keyring.settled = keys.mark();
     for (WriteRule& rule : keyring.rules) rule.complete = rule.seed != SeedId();
-    // Re-encryption rewrites the store's files, which also removes what was erased before it began.
+    // Re-encryption rewrites the store's files, which also removes copies erased before it began.
     keyring.scrubbed = std::max(keyring.scrubbed, keys.keyring().erased);
     const size_t retired = std::erase_if(keyring.seeds, [&](const WrappedSeed& seed) {
       return !keys.secret(seed.id).empty() && !keys.writes_with(seed.id);
@@ -262,7 +267,7 @@ void Keeper::settle(const Keys& keys) {
     if (retired > 0 && keyring.epoch > 0) ++keyring.erased;
   });
   if (stored)
-    KEELSON_LOG(parts_.logger, kInfo, "all stored data are as the encryption configuration says");
+    KEELSON_LOG(deps_.logger, kInfo, "all stored data matches the encryption configuration");
 }
 
 void Keeper::note_scrubbed(const Keys& keys) {
@@ -277,7 +282,7 @@ void Keeper::release_vacant_prefixes() {
   if (now->retained().empty()) occupied_.clear();
   if (now->retained() == occupied_ || !now->postponed().empty()) return;
   Tally tally;
-  if (!store_->count(now, ScanDepth::kWithLog, tally).empty()) return;
+  if (!store_->count(now, ScanDepth::kWithLog, tally).ok()) return;
   ReconcileOptions options;
   occupied_.clear();
   for (const std::string& prefix : now->retained()) {
@@ -288,58 +293,61 @@ void Keeper::release_vacant_prefixes() {
     }
   }
   base::Lock change_lock(change_mutex_);
-  if (!options.vacant.empty()) apply(ring(), std::move(options)).IgnoreError();  // look() retries
+  if (!options.vacant.empty())
+    apply(configured_keys(), std::move(options)).IgnoreError();  // poll() retries
 }
 
-void Keeper::warn_of_readers() {
+void Keeper::warn_if_world_readable() {
   constexpr uint32_t kOthersRead = 04;
   uint32_t bits = 0;
-  if (!parts_.files.permissions(options_.file, bits).ok() || (bits & kOthersRead) == 0) return;
-  KEELSON_LOG(parts_.logger, kWarn,
-              "every user of this machine can read the keys in the encryption configuration",
+  if (!deps_.files.permissions(options_.file, bits).ok() || (bits & kOthersRead) == 0) return;
+  KEELSON_LOG(deps_.logger, kWarn,
+              "the encryption configuration is world-readable, which exposes its keys; restrict "
+              "its permissions",
               {"path", options_.file});
 }
 
-void Keeper::look() {
-  const bool again = kms_.look();
-  // Cleared before load(), which sets it if the store fails: the next look then retries the file.
-  const bool was_stale = stale_.exchange(false);
+absl::Status Keeper::reload(bool force) {
   Wiped text;
-  std::string wrong = read_text(parts_.files, options_.file, text);
-  if (wrong.empty()) {
-    std::string now = hash(text.text);
-    base::Lock seen_lock(mutex_);
-    const bool changed = now != seen_;
-    seen_lock.unlock();
-    if (changed) log_configuration_warnings(text.text, parts_.logger);
-    // A file may have been refused for the state of the store, which has changed now.
-    if (changed || again || (!fault_.empty() && was_stale)) {
-      fault_ = load(text.text, LoadMode::kReload);
-      seen_lock.lock();
-      seen_ = std::move(now);
-      seen_lock.unlock();
-      if (fault_.empty() && changed) {
-        KEELSON_LOG(parts_.logger, kInfo, "the encryption configuration has changed",
-                    {"path", options_.file});
-        warn_of_readers();
-      }
-    }
-    wrong = fault_;
-  }
-  if (was_stale || stale_ || !keys()->postponed().empty() || keys()->found_plaintext()) {
-    const std::string stays = refresh();
-    if (!stays.empty()) stale_ = true;  // a KMS plugin may be away
-    if (wrong.empty()) wrong = stays;
-  }
-  if (wrong.empty()) release_vacant_prefixes();
-  refused_.set(wrong.empty() ? 0 : 1);
+  KEELSON_RETURN_IF_ERROR(read_text(deps_.files, options_.file, text));
+  std::string digest = hash(text.text);
   base::Lock lock(mutex_);
-  if (!wrong.empty() && wrong != complaint_) {
-    KEELSON_LOG(parts_.logger, kError,
-                "the encryption configuration is at fault; the one before stays in force",
-                {"path", options_.file}, {"error", wrong});
+  const bool changed = digest != file_hash_;
+  lock.unlock();
+  if (!changed && !force) return load_status_;
+  if (changed) log_configuration_warnings(text.text, deps_.logger);
+  load_status_ = load(text.text, LoadMode::kReload);
+  lock.lock();
+  file_hash_ = std::move(digest);
+  lock.unlock();
+  if (load_status_.ok() && changed) {
+    KEELSON_LOG(deps_.logger, kInfo, "the encryption configuration has changed",
+                {"path", options_.file});
+    warn_if_world_readable();
   }
-  complaint_ = wrong;
+  return load_status_;
+}
+
+void Keeper::look() {
+  const bool kms_needs_reload = kms_.poll();
+  // Cleared before load(), which sets it if the store fails: the next poll then retries the file.
+  const bool was_stale = stale_.exchange(false);
+  // The file may have been rejected because of the state of the store, which has changed since.
+  absl::Status status = reload(kms_needs_reload || (!load_status_.ok() && was_stale));
+  if (was_stale || stale_ || !keys()->postponed().empty() || keys()->found_plaintext()) {
+    const absl::Status refreshed = refresh();
+    if (!refreshed.ok()) stale_ = true;  // a KMS plugin may be unreachable
+    status.Update(refreshed);
+  }
+  if (status.ok()) release_vacant_prefixes();
+  refused_.set(status.ok() ? 0 : 1);
+  base::Lock lock(mutex_);
+  if (!status.ok() && status != poll_status_) {
+    KEELSON_LOG(deps_.logger, kError,
+                "failed to apply the encryption configuration; keeping the previous one",
+                {"path", options_.file}, {"error", base::error_text(status)});
+  }
+  poll_status_ = std::move(status);
 }
 
 void Keeper::start(base::Threads& threads) {
@@ -350,7 +358,7 @@ void Keeper::run() {
   base::Lock lock(mutex_);
   while (!stopping_) {
     const auto stopping = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stopping_; };
-    if (lock.wait_for(wake_, std::min(options_.look, kms_.rest()), stopping)) return;
+    if (lock.wait_for(wake_, std::min(options_.look, kms_.time_until_poll()), stopping)) return;
     lock.unlock();
     look();
     lock.lock();
@@ -363,7 +371,7 @@ void Keeper::stop() {
     stopping_ = true;
   }
   wake_.notify_all();
-  kms_.shut();
+  kms_.shutdown();
   thread_.reset();
 }
 

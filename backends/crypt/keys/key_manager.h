@@ -1,5 +1,5 @@
-// Keeps the keys in step with the configuration's file, which an operator changes while the server
-// runs. A bad file leaves the keys in force as they are, and is complained of.
+// Keeps the active keys in sync with the encryption configuration file, which an operator may edit
+// while the server runs. An invalid file is reported and leaves the active keys unchanged.
 #pragma once
 
 #include <atomic>
@@ -24,131 +24,131 @@
 namespace keelson::crypt {
 
 struct KeeperOptions {
-  std::string file;                          // "": nothing is protected
+  std::string file;                          // "": encryption is disabled
   std::string storage_prefix = "/registry";  // --etcd-prefix of the API server
   base::Duration look = std::chrono::seconds(5);
-  base::Duration kms_pause = std::chrono::seconds(2);  // between looks for a plugin that is away
+  base::Duration kms_retry_interval = std::chrono::seconds(2);  // for an unreachable plugin
 };
 
-// All outlive the keeper.
+// All must outlive the key manager.
 struct KeeperParts {
   base::FileSystem& files;
   base::Digests& digests;
   base::Clock& clock;
   base::Logger& logger;
   base::Registry& metrics;
-  KmsLine* kms = nullptr;  // without it a configuration with KMS plugins is refused
+  KmsConnection* kms = nullptr;  // if null, a configuration with KMS plugins is rejected
 };
 
-// The stored keyring and data, as `status` or `verify` found them.
-struct Survey {
+// The stored keyring and data, as found by `status` or `verify`. See model::EncryptionReport.
+struct KeyStatus {
   std::shared_ptr<const Keys> keys = std::make_shared<const Keys>();
   Tally tally;
   bool conforms = false;
   std::string complaint;
 };
 
-// All but open(), start(), stop() and look() are for any thread.
+// Thread-safe, except for open(), open_read_only(), start(), stop() and poll().
 class Keeper {
  public:
-  Keeper(KeeperOptions options, KeeperParts parts);
+  Keeper(KeeperOptions options, KeeperParts deps);
   ~Keeper() { stop(); }
 
-  // Called by the log as soon as it can read and write `store`, and before it reads anything else.
-  // "" or why the server must not start: a fault of the file, or sealed data whose key it does not
-  // have. Waits for an absent or unhealthy KMS plugin unless other keys suffice. `store` outlives
-  // stop().
-  std::string open(SeedStore& store);
-  // In place of open(), to read only: the store stays as it is, and plugins only decrypt.
-  std::string open_to_read(SeedStore& store);
-  // Whether there is a file to follow.
+  // The log calls this as soon as it can read and write `store`, before it reads any other data.
+  // After an error the server must not start: the file is invalid, or lacks a KEK that the stored
+  // data needs. Waits for an unreachable or unhealthy KMS plugin unless other KEKs suffice. `store`
+  // must stay valid until stop() returns.
+  absl::Status open(SeedStore& store);
+  // Like open(), but never changes `store`, and calls only Decrypt on plugins.
+  absl::Status open_to_read(SeedStore& store);
+  // Whether a configuration file was given.
   bool configured() const { return !options_.file.empty(); }
-  // Never null; before open() they protect nothing and open nothing.
+  // The active keys; never null. Before open() they neither encrypt nor decrypt anything.
   std::shared_ptr<const Keys> keys() const;
 
-  // Whether stored data do not conform to the keys yet, by what settle() was told last.
+  // Whether stored data has yet to be re-encrypted to match the active keys.
   bool due() const;
-  // The log says that all it has stored conforms to `keys`. Other seeds are forgotten.
+  // The log calls this once all its data matches `keys`. Removes the seeds that are no longer used.
   // Ignored if the stored rules have changed since `keys`.
   void settle(const Keys& keys);
-  // The log's files no longer hold any wrapped copy that was erased before `keys`.
+  // The log calls this once its files hold no wrapped copy that was erased before `keys`.
   void note_scrubbed(const Keys& keys);
 
-  // Another process has changed the seeds, or may have: looks at them again, now or at the next
-  // look at the file. "" or why the keys stay as they are.
-  std::string refresh();
+  // Rereads the keyring, which another instance may have changed: now, or at the next poll.
+  absl::Status refresh();
   void refresh_soon() { stale_ = true; }
-  // Every value gets another seed: new ones at once, the stored ones in the background. "" or why
-  // not.
-  std::string rotate();
-  // The keys in force with the seeds that they write with, wrapped: whoever has these and the
-  // configuration opens what the keys seal. "" or a sentence. REQUIRES: open() returned "".
-  std::string share(std::shared_ptr<const Keys>& keys, SeedBook& book);
-  // `status`: the keyring, and what each seed encrypts in the last checkpoint. Changes nothing.
-  absl::StatusOr<Survey> survey();
-  // `verify`: an error unless a restart with the file as it is now would read the checkpoint and
-  // the log. Changes nothing.
-  absl::StatusOr<Survey> verify();
+  // Replaces the DEK seeds. New values use the new seeds immediately; stored values are
+  // re-encrypted in the background.
+  absl::Status rotate();
+  // Returns the active keys and the wrapped seeds that they encrypt with. That keyring and the
+  // configuration are enough to decrypt their output. REQUIRES: open() succeeded.
+  absl::Status share(std::shared_ptr<const Keys>& keys, SeedBook& keyring);
+  // `status`: the keyring, and how much of the last checkpoint each seed encrypts. Read-only.
+  absl::StatusOr<KeyStatus> key_status();
+  // `verify`: fails unless a restart with the current file could read the checkpoint and the log.
+  // Read-only.
+  absl::StatusOr<KeyStatus> verify();
 
-  // Follows the file from now on.
+  // Starts the thread that calls poll().
   void start(base::Threads& threads);
   void stop();
-  // One look at the file: by the thread, or in its place.
+  // Checks the file and the KMS plugins once. Tests call it instead of start().
   void look();
-  // Why the file as it is now is not fully in force, and any KMS outage; "" if all is well.
+  // For the operator: why the file is not fully applied, and any KMS outage; "" if neither.
   std::string complaint() const;
-  // Why no value of `key` is taken now, for the client; "" if one is. See KmsWatch.
-  std::string refusal(std::string_view key) const { return kms_.refusal(key); }
+  // An error for the client if writes to `key` are rejected because of a KMS outage.
+  absl::Status refusal(std::string_view key) const { return kms_.check_writable(key); }
 
  private:
-  using OpenFn = absl::FunctionRef<absl::StatusOr<Keys>(const SeedBook&)>;
+  using UnwrapFn = absl::FunctionRef<absl::StatusOr<Keys>(const SeedBook&)>;
 
   void run();
   std::string hash(std::string_view text) const;
-  void warn_of_readers();
-  std::string parse(std::string_view text, KeyRing& out) const;
-  std::string load(std::string_view text, LoadMode mode);
-  // Reconciles the stored keyring with `next`, and uses the result.
+  void warn_if_world_readable();
+  absl::Status parse(std::string_view text, KeyRing& out) const;
+  absl::Status load(std::string_view text, LoadMode mode);
+  absl::Status load_at_startup();
+  // Loads the file if it has changed or `force` is set. Otherwise repeats the last result.
+  absl::Status reload(bool force);
+  // Reconciles the stored keyring with `next`, and activates the result.
   absl::Status apply(const std::shared_ptr<const KeyRing>& next, ReconcileOptions options)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_);
-  // Uses the stored keyring as it is, if that is safe to write with.
-  absl::Status follow(const std::shared_ptr<const KeyRing>& next)
+  // Activates the stored keyring unchanged, if it is safe to write with.
+  absl::Status use_stored_keyring(const std::shared_ptr<const KeyRing>& next)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_);
   // Changes the stored keyring if it still has the rules of `keys`; returns whether it did.
   bool amend(const Keys& keys, absl::FunctionRef<void(SeedBook&)> change);
-  void install(std::shared_ptr<const KeyRing> next, Keys keys)
+  void activate(std::shared_ptr<const KeyRing> next, Keys keys)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_);
   void release_vacant_prefixes();
-  absl::StatusOr<Survey> scan(ScanDepth depth, OpenFn open_keys);
-  std::shared_ptr<const KeyRing> ring() const;
-  std::string complaint_with(const std::string& outage) const;
+  absl::StatusOr<KeyStatus> scan(ScanDepth depth, UnwrapFn unwrap);
+  std::shared_ptr<const KeyRing> configured_keys() const;
+  std::string format_warning(const absl::Status& kms_health) const;
   bool read_only() const { return store_ == &copy_; }
   int64_t now_ms() const;
 
   const KeeperOptions options_;
-  const KeeperParts parts_;
+  const KeeperParts deps_;
   base::Gauge& refused_;
   base::Gauge& pending_;
-  KmsWatch kms_;
+  KmsMonitor kms_;
   SeedStore* store_ = nullptr;
-  SeedCopy copy_;  // of open_to_read()
+  SeedCopy copy_;  // used by open_read_only()
 
-  // Of the thread that calls look(): the error of the file that it saw last, and the retained
-  // prefixes that were found to hold data.
-  std::string fault_;
-  std::vector<std::string> occupied_;
+  // Owned by the thread that calls poll().
+  absl::Status load_status_;           // the result of the last reload
+  std::vector<std::string> occupied_;  // retained prefixes that were found to hold data
 
-  // Held from the moment that seeds are stored until they are in force, so that none is forgotten
-  // in between; the other one for moments only.
+  // Held from storing seeds until they are active, so that none is removed in between.
   base::Mutex change_mutex_;
   bool reencrypt_ ABSL_GUARDED_BY(change_mutex_) = false;  // replaced keys had found plaintext
   std::atomic<bool> stale_{false};
-  mutable base::Mutex mutex_;
+  mutable base::Mutex mutex_;  // held only briefly
   std::shared_ptr<const Keys> keys_ ABSL_GUARDED_BY(mutex_);
-  std::shared_ptr<const KeyRing> ring_ ABSL_GUARDED_BY(mutex_) = std::make_shared<const KeyRing>();
-  std::string seen_
-      ABSL_GUARDED_BY(mutex_);  // the hash of the file that was loaded or refused last
-  std::string complaint_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<const KeyRing> configured_ ABSL_GUARDED_BY(mutex_) =
+      std::make_shared<const KeyRing>();
+  std::string file_hash_ ABSL_GUARDED_BY(mutex_);  // of the file last loaded or rejected
+  absl::Status poll_status_ ABSL_GUARDED_BY(mutex_);
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   std::condition_variable wake_;
   std::unique_ptr<base::Thread> thread_;

@@ -17,7 +17,7 @@ using Json = nlohmann::ordered_json;
 
 constexpr int kCompatibleFormat = 1, kSharedFormat = 2;
 
-bool text_of(const Json& object, const char* name, std::string& out) {
+bool get_string(const Json& object, const char* name, std::string& out) {
   const auto at = object.find(name);
   if (at == object.end() || !at->is_string()) return false;
   out = at->get<std::string>();
@@ -25,9 +25,9 @@ bool text_of(const Json& object, const char* name, std::string& out) {
 }
 
 // 64-bit numbers are strings, because many JSON readers round them.
-bool number_of(const Json& object, const char* name, uint64_t& out) {
+bool get_number(const Json& object, const char* name, uint64_t& out) {
   std::string text;
-  return text_of(object, name, text) && absl::SimpleAtoi(text, &out);
+  return get_string(object, name, text) && absl::SimpleAtoi(text, &out);
 }
 
 template <class Item>
@@ -41,18 +41,19 @@ bool append_list(const Json& object, const char* name, bool (*decode_item)(const
 
 bool decode_copy(const Json& object, WrappedCopy& out) {
   std::string wrapped;
-  return text_of(object, "key", out.key) && text_of(object, "wrapped", wrapped) &&
+  return get_string(object, "key", out.key) && get_string(object, "wrapped", wrapped) &&
          absl::Base64Unescape(wrapped, &out.bytes) &&
-         (!object.contains("endpoint") || text_of(object, "endpoint", out.endpoint));
+         (!object.contains("endpoint") || get_string(object, "endpoint", out.endpoint));
 }
 
 bool decode_seed(const Json& object, WrappedSeed& out) {
   uint64_t id = 0;
-  const auto made = object.find("made_ms");
-  if (!number_of(object, "id", id) || id == 0 || made == object.end() || !made->is_number_integer())
+  const auto created = object.find("made_ms");
+  if (!get_number(object, "id", id) || id == 0 || created == object.end() ||
+      !created->is_number_integer())
     return false;
   out.id = SeedId(id);
-  out.made_ms = made->get<int64_t>();
+  out.made_ms = created->get<int64_t>();
   return decode_copy(object, out.copies.emplace_back()) &&
          (!object.contains("copies") || append_list(object, "copies", decode_copy, out.copies));
 }
@@ -61,8 +62,8 @@ bool decode_rule(const Json& object, WriteRule& out) {
   std::string prefix;
   uint64_t seed = 0;
   const auto complete = object.find("complete");
-  if (!text_of(object, "prefix", prefix) || !absl::CUnescape(prefix, &out.prefix) ||
-      !number_of(object, "seed", seed) || complete == object.end() || !complete->is_boolean())
+  if (!get_string(object, "prefix", prefix) || !absl::CUnescape(prefix, &out.prefix) ||
+      !get_number(object, "seed", seed) || complete == object.end() || !complete->is_boolean())
     return false;
   out.seed = SeedId(seed);
   out.complete = complete->get<bool>();
@@ -97,7 +98,7 @@ const WriteRule* find_rule(const std::vector<WriteRule>& rules, std::string_view
   return longest;
 }
 
-// At epoch 0 it equals the mark that instances of earlier releases compute.
+// At epoch 0 it equals the digest that instances of earlier releases compute.
 std::string mark_of(const std::vector<WriteRule>& rules, uint64_t epoch) {
   std::string text = epoch == 0 ? "" : std::to_string(epoch) + '\n';
   bool encrypts = false;
@@ -121,12 +122,12 @@ std::string encode(const SeedBook& keyring, bool shared) {
               {"seeds", Json::array()}};
   for (const WrappedSeed& seed : keyring.seeds) {
     KEELSON_CHECK(!seed.copies.empty(), "a stored seed has a wrapped copy");
-    Json one = {{"id", std::to_string(seed.id.value())}};
-    encode_copy(seed.copies.front(), one);
-    one["made_ms"] = seed.made_ms;
+    Json object = {{"id", std::to_string(seed.id.value())}};
+    encode_copy(seed.copies.front(), object);
+    object["made_ms"] = seed.made_ms;
     for (size_t i = 1; i < seed.copies.size(); ++i)
-      encode_copy(seed.copies[i], one["copies"].emplace_back());
-    out["seeds"].push_back(std::move(one));
+      encode_copy(seed.copies[i], object["copies"].emplace_back());
+    out["seeds"].push_back(std::move(object));
   }
   if (keyring.epoch > 0) {
     out["epoch"] = std::to_string(keyring.epoch);
@@ -147,11 +148,12 @@ bool decode(std::string_view text, SeedBook& out) {
   const Json file = Json::parse(text, nullptr, false);
   const auto format = file.find("format");
   if (format == file.end() || (*format != kCompatibleFormat && *format != kSharedFormat) ||
-      !text_of(file, "settled", out.settled) || !append_list(file, "seeds", decode_seed, out.seeds))
+      !get_string(file, "settled", out.settled) ||
+      !append_list(file, "seeds", decode_seed, out.seeds))
     return false;
   if (!file.contains("epoch")) return *format == kCompatibleFormat;
-  return number_of(file, "epoch", out.epoch) && out.epoch > 0 &&
-         number_of(file, "erased", out.erased) && number_of(file, "scrubbed", out.scrubbed) &&
+  return get_number(file, "epoch", out.epoch) && out.epoch > 0 &&
+         get_number(file, "erased", out.erased) && get_number(file, "scrubbed", out.scrubbed) &&
          append_list(file, "rules", decode_rule, out.rules) && rules_are_valid(out);
 }
 

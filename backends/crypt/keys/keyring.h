@@ -12,17 +12,17 @@
 
 namespace keelson::crypt {
 
-// A seed, encrypted by one key-encryption key.
+// A DEK seed, encrypted by one KEK.
 struct WrappedCopy {
-  std::string key;  // Key::id()
+  std::string key;  // Kek::id()
   std::string bytes;
-  std::string endpoint = {};  // of the KMS plugin; "" for a local key, and in a legacy keyring
+  std::string endpoint = {};  // the KMS socket; "" for a local KEK, and in a legacy keyring
   friend bool operator==(const WrappedCopy&, const WrappedCopy&) = default;
 };
 
 struct WrappedSeed {
   SeedId id;
-  std::vector<WrappedCopy> copies;  // never empty; the first is that of the primary key
+  std::vector<WrappedCopy> copies;  // never empty; the first belongs to the primary KEK
   int64_t made_ms = 0;              // since the Unix epoch
 
   const std::string& key() const { return copies.front().key; }
@@ -38,17 +38,18 @@ struct WriteRule {
   friend bool operator==(const WriteRule&, const WriteRule&) = default;
 };
 
-// SeedBook::settled from a change of the rules until re-encryption has finished.
-inline constexpr std::string_view kUnsettled = "pending";
+// The value of Keyring::settled from a change of the rules until re-encryption has finished.
+inline constexpr std::string_view kReencryptionPending = "pending";
 
 struct SeedBook {
   std::vector<WrappedSeed> seeds;
-  // mark_of() the rules that all stored data follow; "": nothing is encrypted.
+  // digest_rules() of the rules that all stored data follows; "" if nothing is encrypted.
   std::string settled;
   // Counts changes of the rules. 0: a legacy keyring, which has no rules and one copy per seed.
   uint64_t epoch = 0;
   std::vector<WriteRule> rules = {};  // ascending by prefix
-  // Counts removals of copies, and those whose traces are gone from the store's files as well.
+  // How often copies were removed, and how many of those removals have reached all the store's
+  // files.
   uint64_t erased = 0, scrubbed = 0;
   friend bool operator==(const SeedBook&, const SeedBook&) = default;
 };
@@ -60,10 +61,10 @@ std::string mark_of(const std::vector<WriteRule>& rules, uint64_t epoch);
 // Removes the seeds that none of `rules` uses. False if there were none.
 bool drop_unused_seeds(const std::vector<WriteRule>& rules, SeedBook& keyring);
 
-// JSON. Releases that know only legacy keyrings can read it, unless it is `shared` and has rules:
-// beside other instances they would write without regard to those.
+// Returns JSON. Releases that know only legacy keyrings can read it, unless it is `shared` and has
+// rules: they would ignore the rules while other instances rely on them.
 std::string encode(const SeedBook& keyring, bool shared = false);
-// False on anything else. Any bytes are safe.
+// Returns false if `text` is not a valid keyring. Safe for arbitrary input.
 bool decode(std::string_view text, SeedBook& out);
 
 }  // namespace keelson::crypt

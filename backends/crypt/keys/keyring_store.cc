@@ -9,37 +9,36 @@ using base::OpenMode;
 
 absl::StatusOr<SeedBook> SeedCopy::read() {
   base::Lock lock(mutex_);
-  return book_;
+  return keyring_;
 }
 
-std::string SeedCopy::update(absl::FunctionRef<std::string(SeedBook& book)> change) {
+absl::Status SeedCopy::update(absl::FunctionRef<absl::Status(SeedBook& keyring)> change) {
   base::Lock lock(mutex_);
-  SeedBook book = book_;
-  std::string wrong = change(book);
-  if (wrong.empty()) book_ = std::move(book);
-  return wrong;
+  SeedBook keyring = keyring_;
+  KEELSON_RETURN_IF_ERROR(change(keyring));
+  keyring_ = std::move(keyring);
+  return absl::OkStatus();
 }
 
-std::string SeedFile::update(absl::FunctionRef<std::string(SeedBook& book)> change) {
+absl::Status SeedFile::update(absl::FunctionRef<absl::Status(SeedBook& keyring)> change) {
   base::Lock lock(mutex_);
-  SeedBook book;
-  if (std::string wrong = load(book); !wrong.empty()) return wrong;
-  const SeedBook before = book;
-  std::string wrong = change(book);
-  const bool durable = !unsynced_ && (book.seeds.empty() || files_.exists(path_));
-  if (wrong.empty() && (book != before || !durable)) wrong = write(book);
-  return wrong;
+  SeedBook keyring;
+  KEELSON_RETURN_IF_ERROR(load(keyring));
+  const SeedBook before = keyring;
+  KEELSON_RETURN_IF_ERROR(change(keyring));
+  const bool durable = !unsynced_ && (keyring.seeds.empty() || files_.exists(path_));
+  return keyring == before && durable ? absl::OkStatus() : write(keyring);
 }
 
 absl::StatusOr<SeedBook> SeedFile::read() {
   base::Lock lock(mutex_);
   if (unsynced_) return absl::UnavailableError(path_ + " could not be synced");
   SeedBook keyring;
-  if (const std::string error = load(keyring); !error.empty()) return base::to_status(error);
+  KEELSON_RETURN_IF_ERROR(load(keyring));
   return keyring;
 }
 
-std::string SeedFile::load(SeedBook& out) {
+absl::Status SeedFile::load(SeedBook& out) {
   out = {};
   if (!files_.exists(path_)) return read_initial(out);
   std::unique_ptr<base::File> file;
@@ -48,21 +47,22 @@ std::string SeedFile::load(SeedBook& out) {
   IoError error = files_.open(path_, OpenMode::kRead, 0, file);
   if (error.ok()) error = file->size(size);
   if (error.ok()) error = file->read_at(0, size, text);
-  if (!error.ok()) return error.text();
-  return decode(text, out) ? "" : path_ + " does not hold the seeds of sealed data";
+  if (!error.ok()) return error.status();
+  if (decode(text, out)) return absl::OkStatus();
+  return absl::DataLossError("keyring " + path_ + " is corrupt, or was written by a newer release");
 }
 
-std::string SeedFile::write(const SeedBook& book) {
-  const std::string building = path_ + ".tmp";
+absl::Status SeedFile::write(const SeedBook& keyring) {
+  const std::string temp_path = path_ + ".tmp";
   std::unique_ptr<base::File> file;
-  IoError error = files_.open(building, OpenMode::kCreate, 0600, file);
-  if (error.ok()) error = file->write_at(0, encode(book));
+  IoError error = files_.open(temp_path, OpenMode::kCreate, 0600, file);
+  if (error.ok()) error = file->write_at(0, encode(keyring));
   if (error.ok()) error = file->sync_all();
-  if (error.ok()) error = files_.rename(building, path_);
-  if (!error.ok()) return error.text();
+  if (error.ok()) error = files_.rename(temp_path, path_);
+  if (!error.ok()) return error.status();
   error = files_.sync_dir(base::folder_of(path_));
   unsynced_ = !error.ok();
-  return error.text();
+  return error.status();
 }
 
 }  // namespace keelson::crypt

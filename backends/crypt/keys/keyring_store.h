@@ -1,4 +1,4 @@
-// Where a log keeps the wrapped seeds of all that it has sealed.
+// Storage for the keyring. Each log backend provides its own.
 #pragma once
 
 #include <memory>
@@ -15,56 +15,56 @@
 
 namespace keelson::crypt {
 
-// Thread-safe. Answers are "" or a sentence for the operator.
+// Thread-safe. Error messages are written for the operator.
 class SeedStore {
  public:
   virtual ~SeedStore() = default;
-  // Reads the book, which is empty where nothing was ever sealed, has it changed, and stores it if
-  // it is another one then; nobody else does the same meanwhile. Durable on return. What `change`
-  // answers is the answer, and nothing is stored if that is not "". It may take seconds, and be
-  // called again with a newer book; the last call counts.
-  virtual std::string update(absl::FunctionRef<std::string(SeedBook& book)> change) = 0;
+  // Atomically reads the keyring (empty if nothing was ever encrypted), applies `change`, and
+  // stores the result durably if it differs. If `change` fails, nothing is stored and its error is
+  // returned. `change` may take seconds and may be called again with a newer keyring; only the last
+  // call counts.
+  virtual absl::Status update(absl::FunctionRef<absl::Status(SeedBook& keyring)> change) = 0;
 
-  // The keyring as it is stored. Writes nothing.
+  // Returns the stored keyring. Writes nothing.
   virtual absl::StatusOr<SeedBook> read() = 0;
 
-  // Reads and decrypts the stored data. A value that cannot be decrypted is an error.
-  virtual std::string count(std::shared_ptr<const Keys> keys, ScanDepth, Tally& out) {
+  // Decrypts and counts the stored data. A value that cannot be decrypted is an error.
+  virtual absl::Status count(std::shared_ptr<const Keys> keys, ScanDepth, Tally& out) {
     (void)keys;
     out = {};
-    return "";
+    return absl::OkStatus();
   }
 
-  // For a shared store, and only within update(): the other live instances, and what they learn
-  // about this one if the update succeeds.
+  // For a shared store, and only within update(): the KEKs of the other live instances, and the
+  // KEKs that this instance announces if the update succeeds.
   virtual std::vector<InstanceKeys> peers() const { return {}; }
   virtual void publish(const InstanceKeys&) {}
 };
 
-// In memory alone: for who reads what a store has sealed, and leaves the store as it is.
+// An in-memory keyring, for reading an encrypted store without changing it.
 class SeedCopy final : public SeedStore {
  public:
-  explicit SeedCopy(SeedBook book = {}) : book_(std::move(book)) {}
-  std::string update(absl::FunctionRef<std::string(SeedBook& book)> change) override;
+  explicit SeedCopy(SeedBook keyring = {}) : keyring_(std::move(keyring)) {}
+  absl::Status update(absl::FunctionRef<absl::Status(SeedBook& keyring)> change) override;
   absl::StatusOr<SeedBook> read() override;
 
  private:
   base::Mutex mutex_;
-  SeedBook book_ ABSL_GUARDED_BY(mutex_);
+  SeedBook keyring_ ABSL_GUARDED_BY(mutex_);
 };
 
-// In a file, which is replaced as a whole. docs/formats/data_directory.md has it.
+// A keyring in a file that is replaced atomically. See docs/formats/data_directory.md.
 class SeedFile : public SeedStore {
  public:
   SeedFile(base::FileSystem& files, std::string path) : files_(files), path_(std::move(path)) {}
-  std::string update(absl::FunctionRef<std::string(SeedBook& book)> change) override;
+  absl::Status update(absl::FunctionRef<absl::Status(SeedBook& keyring)> change) override;
   absl::StatusOr<SeedBook> read() override;
 
  private:
-  // The keyring while the file does not exist. The first update() stores it.
-  virtual std::string read_initial(SeedBook&) { return ""; }
-  std::string load(SeedBook& out);
-  std::string write(const SeedBook& book);
+  // Supplies the keyring while the file does not exist. The first update() stores it.
+  virtual absl::Status read_initial(SeedBook&) { return absl::OkStatus(); }
+  absl::Status load(SeedBook& out);
+  absl::Status write(const SeedBook& keyring);
 
   base::FileSystem& files_;
   const std::string path_;

@@ -10,22 +10,22 @@
 
 namespace keelson::crypt {
 
-Keys::Keys(const KeyRing& ring, SeedBook keyring, std::vector<WriteRule> rules, OpenSeeds seeds,
-           std::string postponed)
+Keys::Keys(const KeyRing& configured, SeedBook keyring, std::vector<WriteRule> rules,
+           DekSeeds seeds, std::string postponed)
     : keyring_(std::move(keyring)),
       rules_(std::move(rules)),
-      file_(ring.configuration),
-      mark_(mark_of(rules_, keyring_.epoch)),
+      configuration_(configured.configuration),
+      rules_digest_(mark_of(rules_, keyring_.epoch)),
       postponed_(std::move(postponed)),
       seeds_(std::move(seeds)) {
   for (const WriteRule& each : rules_) {
-    configuration_.protect(each.prefix, {});
-    KEELSON_CHECK(configuration_.protections.back().prefix == each.prefix, "rules are sorted");
-    if (each.seed != SeedId() && !ring.decides(each.prefix)) retained_.push_back(each.prefix);
+    rule_index_.protect(each.prefix, {});
+    KEELSON_CHECK(rule_index_.prefixes.back().prefix == each.prefix, "rules are sorted");
+    if (each.seed != SeedId() && !configured.decides(each.prefix)) retained_.push_back(each.prefix);
   }
-  configuration_.all = writer("") != SeedId();
-  follow_file_ = std::ranges::all_of(file_.protections, [&](const Protection& each) {
-    return (ring.first(each) == nullptr) == (writer(each.prefix) == SeedId());
+  rule_index_.all = writer("") != SeedId();
+  matches_config_ = std::ranges::all_of(configuration_.prefixes, [&](const PrefixEntry& each) {
+    return (configured.first(each) == nullptr) == (writer(each.prefix) == SeedId());
   });
 }
 
@@ -37,7 +37,7 @@ SeedBook Keys::portable_keyring() const {
 
 bool Keys::settled() const {
   const auto in_use = [&](const WrappedSeed& seed) { return writes_with(seed.id); };
-  return keyring_.settled == mark_ && std::ranges::all_of(keyring_.seeds, in_use);
+  return keyring_.settled == rules_digest_ && std::ranges::all_of(keyring_.seeds, in_use);
 }
 
 Secret Keys::secret(SeedId id) const {
@@ -46,9 +46,9 @@ Secret Keys::secret(SeedId id) const {
 }
 
 const WriteRule* Keys::rule(std::string_view key) const {
-  const Protection* protection = configuration_.of(key);
-  if (protection == nullptr) return nullptr;
-  return &rules_[static_cast<size_t>(protection - configuration_.protections.data())];
+  const PrefixEntry* entry = rule_index_.find(key);
+  if (entry == nullptr) return nullptr;
+  return &rules_[static_cast<size_t>(entry - rule_index_.prefixes.data())];
 }
 
 SeedId Keys::writer(std::string_view key) const {
@@ -57,7 +57,7 @@ SeedId Keys::writer(std::string_view key) const {
 }
 
 SeedId Keys::writer_of_command(std::string_view command) const {
-  if (configuration_.all) return writer("");
+  if (rule_index_.all) return writer("");
   SeedId out;
   each_key(command, [&](std::string_view key) {
     out = writer(key);
@@ -70,40 +70,40 @@ bool Keys::writes_with(SeedId seed) const {
   return std::ranges::find(rules_, seed, &WriteRule::seed) != rules_.end();
 }
 
-void Keys::seal(SeedId seed, const Place& place, std::string_view plain, std::string& out) const {
+void Keys::seal(SeedId seed, const Place& context, std::string_view plaintext,
+                std::string& out) const {
   const auto at = seeds_.find(seed);
-  KEELSON_CHECK(at != seeds_.end(), "a writing seed is among the seeds");
-  crypt::seal(seed, at->second, place, plain, out);
+  KEELSON_CHECK(at != seeds_.end(), "the keyring has the seed of every rule");
+  encrypt_envelope(seed, at->second, context, plaintext, out);
 }
 
-Keys::Opened Keys::open(const Place& place, std::string_view sealed, std::string& out) const {
-  const SeedId id = seed_of(sealed);
+Keys::Opened Keys::open(const Place& context, std::string_view envelope, std::string& out) const {
+  const SeedId id = seed_of(envelope);
   if (id == SeedId()) return Opened::kDamaged;
   const auto at = seeds_.find(id);
   if (at == seeds_.end()) return Opened::kUnknown;
-  return crypt::open(at->second, place, sealed, out) ? Opened::kOpened : Opened::kDamaged;
+  return decrypt_envelope(at->second, context, envelope, out) ? Opened::kOpened : Opened::kDamaged;
 }
 
-std::string Keys::why_not(Opened result, std::string_view sealed) {
+std::string Keys::why_not(Opened result, std::string_view envelope) {
   if (result == Opened::kDamaged)
-    return "sealed data are damaged, or were moved from another place";
-  return "data are sealed with the seed " + std::to_string(seed_of(sealed).value()) +
+    return "encrypted data is corrupt or was moved from another location";
+  return "data is encrypted with DEK seed " + std::to_string(seed_of(envelope).value()) +
          ", which this store does not have";
 }
 
 absl::Status Keys::check_plaintext(std::string_view key) const {
   const WriteRule* found = rule(key);
   if (found == nullptr || !found->complete) return absl::OkStatus();
-  const Protection* protection = file_.of(key);
+  const PrefixEntry* entry = configuration_.find(key);
   const auto identity = [&](size_t i) {
-    return file_.providers[i].kind == ProviderKind::kIdentity;
+    return configuration_.providers[i].kind == ProviderKind::kIdentity;
   };
-  if (protection != nullptr && std::ranges::any_of(protection->providers, identity))
-    return absl::OkStatus();
+  if (entry != nullptr && std::ranges::any_of(entry->providers, identity)) return absl::OkStatus();
   return absl::DataLossError(
       "a value of " + absl::CEscape(absl_view(key)) +
-      " is stored in plaintext although its resource is fully encrypted, so the store was changed "
-      "from outside or by an earlier release; to accept and encrypt the value, list `identity` "
+      " is stored in plaintext although its resource is fully encrypted, so the store was modified "
+      "externally or by an earlier release; to accept and encrypt the value, list `identity` "
       "after the resource's keys");
 }
 

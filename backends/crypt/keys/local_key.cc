@@ -1,4 +1,4 @@
-// Keys that stand in the configuration itself.
+// KEKs whose secret is in the configuration file.
 #include <utility>
 
 #include "api/base/bytes.h"
@@ -8,61 +8,60 @@
 namespace keelson::crypt {
 namespace {
 
-constexpr size_t kNumber = 8, kMac = 32;
+constexpr size_t kMacBytes = 32;
 
-// What else than wrapping a secret is used for has a key of its own.
-void derived(const Secret& secret, std::string_view use, char (&out)[32]) {
-  hmac_sha256(secret.view(), use, out);
+// Every use of a secret other than wrapping gets its own subkey. The `purpose` strings are part of
+// the stored format.
+void derive_subkey(const Secret& secret, std::string_view purpose, char (&out)[32]) {
+  hmac_sha256(secret.view(), purpose, out);
 }
 
-class LocalKey final : public Key {
+class LocalKek final : public Kek {
  public:
-  LocalKey(ProviderKind kind, const Provider::Key& key) : kind_(kind), secret_(key.secret) {
-    char check[32];
-    derived(secret_, "keelson: which key", check);
-    id_ = std::string(name_of(kind)) + "/" + key.name + "/" + base::hex_bytes({check, 4});
-    wipe(check, sizeof check);
+  LocalKek(ProviderKind kind, const Provider::Key& key) : kind_(kind), secret_(key.secret) {
+    char fingerprint[32];
+    derive_subkey(secret_, "keelson: which key", fingerprint);
+    id_ = std::string(name_of(kind)) + "/" + key.name + "/" + base::hex_bytes({fingerprint, 4});
+    wipe(fingerprint, sizeof fingerprint);
   }
 
   std::string id() const override { return id_; }
-  bool knows(std::string_view id) const override { return id == id_; }
+  bool matches(std::string_view id) const override { return id == id_; }
 
-  std::string wrap(SeedId number, const Secret& seed, WrappedCopy& out) override {
-    Wiped plain;
-    plain.text.resize(kNumber);
-    base::store_be64(plain.text.data(), number.value());
-    plain.text += seed.view();
-    out.key = id_;
-    out.bytes.clear();
-    if (kind_ == ProviderKind::kAesGcm) seal_gcm(secret_.view(), {}, plain.text, out.bytes);
-    if (kind_ == ProviderKind::kSecretbox) seal_box(secret_.view(), plain.text, out.bytes);
-    if (kind_ != ProviderKind::kAesCbc) return "";
-    seal_cbc(secret_.view(), plain.text, out.bytes);
+  absl::StatusOr<WrappedCopy> wrap(SeedId seed_id, const Secret& seed) override {
+    Wiped plaintext;
+    pack_seed(seed_id, seed, plaintext);
+    WrappedCopy out{id_, ""};
+    if (kind_ == ProviderKind::kAesGcm) seal_gcm(secret_.view(), {}, plaintext.text, out.bytes);
+    if (kind_ == ProviderKind::kSecretbox) seal_box(secret_.view(), plaintext.text, out.bytes);
+    if (kind_ != ProviderKind::kAesCbc) return out;
+    encrypt_cbc(secret_.view(), plaintext.text, out.bytes);
     out.bytes += mac(out.bytes);
-    return "";
+    return out;
   }
 
-  std::string unwrap(SeedId number, const WrappedCopy& wrapped, Secret& seed) override {
-    Wiped plain;
-    if (!open(wrapped.bytes, plain.text) || plain.text.size() <= kNumber ||
-        base::load_be64(plain.text.data()) != number.value())
-      return "the key " + id_ + " does not open the seed " + std::to_string(number.value());
-    seed = Secret(std::string_view(plain.text).substr(kNumber));
-    return "";
+  absl::StatusOr<Secret> unwrap(SeedId seed_id, const WrappedCopy& wrapped) override {
+    Wiped plaintext;
+    Secret seed =
+        decrypt(wrapped.bytes, plaintext.text) ? unpack_seed(seed_id, plaintext.text) : Secret();
+    if (!seed.empty()) return seed;
+    return absl::DataLossError("key " + id_ + " cannot decrypt DEK seed " +
+                               std::to_string(seed_id.value()) + ": the stored copy is corrupt");
   }
 
  private:
-  bool open(std::string_view bytes, std::string& plain) const {
-    if (kind_ == ProviderKind::kAesGcm) return open_gcm(secret_.view(), {}, bytes, plain);
-    if (kind_ == ProviderKind::kSecretbox) return open_box(secret_.view(), bytes, plain);
-    if (bytes.size() < kMac) return false;
-    const std::string_view text = bytes.substr(0, bytes.size() - kMac);
-    return same(mac(text), bytes.substr(text.size())) && open_cbc(secret_.view(), text, plain);
+  bool decrypt(std::string_view bytes, std::string& plaintext) const {
+    if (kind_ == ProviderKind::kAesGcm) return open_gcm(secret_.view(), {}, bytes, plaintext);
+    if (kind_ == ProviderKind::kSecretbox) return open_box(secret_.view(), bytes, plaintext);
+    if (bytes.size() < kMacBytes) return false;
+    const std::string_view text = bytes.substr(0, bytes.size() - kMacBytes);
+    return constant_time_equal(mac(text), bytes.substr(text.size())) &&
+           decrypt_cbc(secret_.view(), text, plaintext);
   }
 
   std::string mac(std::string_view text) const {
-    char key[32], out[kMac];
-    derived(secret_, "keelson: changes of AES-CBC", key);
+    char key[32], out[kMacBytes];
+    derive_subkey(secret_, "keelson: changes of AES-CBC", key);
     hmac_sha256({key, sizeof key}, text, out);
     wipe(key, sizeof key);
     return {out, sizeof out};
@@ -75,8 +74,8 @@ class LocalKey final : public Key {
 
 }  // namespace
 
-std::shared_ptr<Key> make_local_key(ProviderKind kind, const Provider::Key& key) {
-  return std::make_shared<LocalKey>(kind, key);
+std::shared_ptr<Kek> make_local_key(ProviderKind kind, const Provider::Key& key) {
+  return std::make_shared<LocalKek>(kind, key);
 }
 
 }  // namespace keelson::crypt

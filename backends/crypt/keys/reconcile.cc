@@ -19,18 +19,18 @@ SeedId random_id() {
   return SeedId(number >> 1 | 1);
 }
 
-bool has_copy(const std::vector<Key*>& keys, const WrappedSeed& seed) {
-  return std::ranges::any_of(keys, [&](const Key* key) {
+bool has_copy(const std::vector<Kek*>& keys, const WrappedSeed& seed) {
+  return std::ranges::any_of(keys, [&](const Kek* key) {
     return std::ranges::any_of(seed.copies, [&](const WrappedCopy& copy) {
-      return owns(*key, copy) || (copy.endpoint.empty() && key->knows(copy.key));
+      return owns(*key, copy) || (copy.endpoint.empty() && key->matches(copy.key));
     });
   });
 }
 
-// The rules that earlier releases derive from the file: the newest seed of the first key, or else
-// of any listed one.
-std::vector<WriteRule> legacy_rules(const KeyRing& ring, const SeedBook& keyring) {
-  const auto newest = [&](const std::vector<Key*>& keys) {
+// The rules that earlier releases derive from the file: the newest seed of the first KEK, or else
+// of any listed KEK.
+std::vector<WriteRule> legacy_rules(const KeyRing& configured, const SeedBook& keyring) {
+  const auto newest = [&](const std::vector<Kek*>& keys) {
     const WrappedSeed* found = nullptr;
     for (const WrappedSeed& seed : keyring.seeds) {
       if (has_copy(keys, seed) && (found == nullptr || seed.made_ms >= found->made_ms))
@@ -39,53 +39,53 @@ std::vector<WriteRule> legacy_rules(const KeyRing& ring, const SeedBook& keyring
     return found == nullptr ? SeedId() : found->id;
   };
   std::vector<WriteRule> rules;
-  for (const Protection& protection : ring.configuration.protections) {
+  for (const PrefixEntry& entry : configured.configuration.prefixes) {
     SeedId seed;
-    if (Key* first = ring.first(protection); first != nullptr) {
+    if (Kek* first = configured.first(entry); first != nullptr) {
       seed = newest({first});
-      if (seed == SeedId()) seed = newest(ring.of(protection));
+      if (seed == SeedId()) seed = newest(configured.keks_for(entry));
     }
-    rules.push_back({protection.prefix, seed});
+    rules.push_back({entry.prefix, seed});
   }
   return rules;
 }
 
 class Reconciler {
  public:
-  Reconciler(const KeyRing& ring, const ReconcileOptions& options, SeedBook& keyring)
-      : ring_(ring), options_(options), keyring_(keyring), copies_(ring, options.peers) {}
+  Reconciler(const KeyRing& configured, const ReconcileOptions& options, SeedBook& keyring)
+      : configured_(configured),
+        options_(options),
+        keyring_(keyring),
+        copies_(configured, options.peers) {}
 
   absl::StatusOr<Keys> run(const Keys& previous) {
-    absl::Status status = open_seeds(previous);
-    if (!status.ok()) return status;
+    KEELSON_RETURN_IF_ERROR(unwrap_seeds(previous));
     const auto legacy = std::ranges::find_if(options_.peers, &InstanceKeys::legacy);
     if (keyring_.epoch == 0 && legacy != options_.peers.end()) {
-      postpone("the keyring is not changed until the process " + legacy->name +
+      postpone("keyring changes are postponed until instance " + legacy->name +
                ", which runs an earlier release, is upgraded or stopped");
       if (options_.rotate) return absl::FailedPreconditionError(postponed_);
-      rules_ = legacy_rules(ring_, keyring_);
+      rules_ = legacy_rules(configured_, keyring_);
     } else {
-      status = update();
+      KEELSON_RETURN_IF_ERROR(update());
     }
-    for (const SeedId id : unproven_) {
-      if (status.ok()) status = unwrap_any(ring_, stored(id)).status();
+    for (const SeedId id : unverified_) {
+      KEELSON_RETURN_IF_ERROR(unwrap_any(configured_, stored(id)).status());
     }
-    if (!status.ok()) return status;
-    return Keys(ring_, keyring_, std::move(rules_), std::move(secrets_), std::move(postponed_));
+    return Keys(configured_, keyring_, std::move(rules_), std::move(secrets_),
+                std::move(postponed_));
   }
 
  private:
-  // A seed in memory stands in for a listed key that no longer decrypts. That lets an operator
+  // A seed in memory is used even if its listed KEK no longer decrypts it. This lets an operator
   // replace a lost KMS key while the server runs.
-  absl::Status open_seeds(const Keys& previous) {
+  absl::Status unwrap_seeds(const Keys& previous) {
     for (const WrappedSeed& seed : keyring_.seeds) {
-      Secret secret = has_copy(ring_.all(), seed) ? previous.secret(seed.id) : Secret();
+      Secret secret = has_copy(configured_.all(), seed) ? previous.secret(seed.id) : Secret();
       if (secret.empty()) {
-        absl::StatusOr<Secret> opened = unwrap_any(ring_, seed);
-        if (!opened.ok()) return opened.status();
-        secret = *std::move(opened);
+        KEELSON_ASSIGN_OR_RETURN(secret, unwrap_any(configured_, seed));
       } else if (options_.new_file) {
-        unproven_.push_back(seed.id);
+        unverified_.push_back(seed.id);
       }
       secrets_[seed.id] = std::move(secret);
     }
@@ -95,84 +95,85 @@ class Reconciler {
   absl::Status update() {
     compare_with_peers();
     plan_rules();
-    absl::Status status = assign_seeds();
-    if (status.ok() && options_.rotate) status = rotate();
-    if (!status.ok()) return status;
+    KEELSON_RETURN_IF_ERROR(assign_seeds());
+    if (options_.rotate) KEELSON_RETURN_IF_ERROR(rotate());
     for (WrappedSeed& seed : keyring_.seeds) maintain_copies(seed);
     store_rules();
-    return status;
+    return absl::OkStatus();
   }
 
   void compare_with_peers() {
-    const std::string intent = ring_.summary().intent;
+    const std::string intent = configured_.summary().intent;
     for (const InstanceKeys& peer : options_.peers) {
       if (peer.intent == intent) continue;
       unanimous_ = false;
-      if (peer.legacy) postpone("the process " + peer.name + " runs an earlier release: stop it");
-      for (const Protection& protection : ring_.configuration.protections) {
-        if (const Key* key = ring_.first(protection); key != nullptr) postpone(missing_at(*key));
+      if (peer.legacy) postpone("instance " + peer.name + " runs an earlier release: stop it");
+      for (const PrefixEntry& entry : configured_.configuration.prefixes) {
+        if (const Kek* key = configured_.first(entry); key != nullptr)
+          postpone(base::error_text(check_peers_have(*key)));
       }
-      postpone("changes wait for the process " + peer.name +
-               ", whose encryption configuration has other resources or first providers");
+      postpone("keyring changes are waiting for instance " + peer.name +
+               ", whose encryption configuration has different resources or first providers");
     }
   }
 
-  // "" if every live instance lists `key`.
-  std::string missing_at(const Key& key) const {
+  // Fails unless every live instance lists `key`.
+  absl::Status check_peers_have(const Kek& key) const {
     const auto matches = [&](const ListedKey& each) {
-      return each.family == key.reads() && each.endpoint == key.endpoint();
+      return each.family == key.family() && each.endpoint == key.endpoint();
     };
     for (const InstanceKeys& peer : options_.peers) {
       if (std::ranges::any_of(peer.keys, matches)) continue;
-      return "the key " + key.id() + (key.endpoint().empty() ? "" : " at " + key.endpoint()) +
-             " is not used yet: the process " + peer.name +
-             " shares the store and does not have it";
+      return absl::FailedPreconditionError(
+          "key " + key.id() + (key.endpoint().empty() ? "" : " at " + key.endpoint()) +
+          " is not used yet: instance " + peer.name + " shares the store and does not have it");
     }
-    return "";
+    return absl::OkStatus();
   }
 
-  // One rule for each prefix of the file or the keyring, with the seed that it has had so far.
+  // Creates one rule for each prefix of the file or the keyring, with its current seed.
   void plan_rules() {
     const bool upgrade = keyring_.epoch == 0 && !keyring_.seeds.empty();
-    const std::vector<WriteRule> before = upgrade ? legacy_rules(ring_, keyring_) : keyring_.rules;
+    const std::vector<WriteRule> before =
+        upgrade ? legacy_rules(configured_, keyring_) : keyring_.rules;
     std::map<std::string, SeedId> seeds;
     for (const WriteRule& rule : before) seeds[rule.prefix] = rule.seed;
-    for (const Protection& protection : ring_.configuration.protections) {
-      const WriteRule* rule = find_rule(before, protection.prefix);
-      seeds[protection.prefix] = rule == nullptr ? SeedId() : rule->seed;
+    for (const PrefixEntry& entry : configured_.configuration.prefixes) {
+      const WriteRule* rule = find_rule(before, entry.prefix);
+      seeds[entry.prefix] = rule == nullptr ? SeedId() : rule->seed;
     }
     for (const std::string& prefix : options_.unlisted) {
       if (upgrade) seeds.emplace(prefix, keyring_.seeds.back().id);
     }
     for (const auto& [prefix, seed] : seeds) {
-      if (first_key(prefix) == nullptr) {
-        const bool plain = ring_.decides(prefix) || options_.vacant.contains(prefix);
-        rules_.push_back({prefix, plain && unanimous_ ? SeedId() : seed});
-      } else if (!unanimous_ || ring_.configuration.of(prefix)->prefix == prefix) {
+      if (first_kek(prefix) == nullptr) {
+        const bool plaintext = configured_.decides(prefix) || options_.vacant.contains(prefix);
+        rules_.push_back({prefix, plaintext && unanimous_ ? SeedId() : seed});
+      } else if (!unanimous_ || configured_.configuration.find(prefix)->prefix == prefix) {
         rules_.push_back({prefix, seed});
       }
     }
   }
 
-  // A seed follows its resources to their new first key, so that no value is rewritten. Where
-  // resources that shared a seed get different first keys, it stays with its primary key.
+  // A seed moves with its resources to their new first KEK, so that no value is rewritten. If
+  // resources that shared a seed get different first KEKs, the seed stays with its primary KEK.
   absl::Status assign_seeds() {
     for (const bool primary_only : {true, false}) {
       for (const WriteRule& rule : rules_) {
-        Key* key = first_key(rule.prefix);
+        Kek* key = first_kek(rule.prefix);
         if (key == nullptr || rule.seed == SeedId()) continue;
-        if (!primary_only || key->knows(stored(rule.seed).key())) owners_.emplace(rule.seed, key);
+        if (!primary_only || key->matches(stored(rule.seed).key())) owners_.emplace(rule.seed, key);
       }
     }
     for (WriteRule& rule : rules_) {
-      Key* key = first_key(rule.prefix);
+      Kek* key = first_kek(rule.prefix);
       if (key == nullptr) continue;
-      const auto is_own = [&](const auto& each) { return each.second->reads() == key->reads(); };
+      const auto is_own = [&](const auto& each) { return each.second->family() == key->family(); };
       if (rule.seed != SeedId() && (!unanimous_ || is_own(*owners_.find(rule.seed)))) continue;
       if (const auto own = std::ranges::find_if(owners_, is_own); own != owners_.end()) {
         rule.seed = own->first;
-      } else if (missing_at(*key).empty()) {
-        if (absl::Status status = create_seed(*key, rule.seed); !status.ok()) return status;
+      } else if (check_peers_have(*key).ok()) {
+        KEELSON_RETURN_IF_ERROR(create_seed(*key, rule.seed));
       }
     }
     return absl::OkStatus();
@@ -182,24 +183,23 @@ class Reconciler {
     std::map<SeedId, SeedId> successors;
     for (const WriteRule& rule : rules_) {
       if (rule.seed == SeedId() || successors.contains(rule.seed)) continue;
-      Key* key = primary_key(stored(rule.seed));
+      Kek* key = primary_kek(stored(rule.seed));
       if (key == nullptr) continue;
-      absl::Status status = base::to_status(missing_at(*key));
-      if (status.ok()) status = create_seed(*key, successors[rule.seed]);
-      if (!status.ok()) return status;
+      KEELSON_RETURN_IF_ERROR(check_peers_have(*key));
+      KEELSON_RETURN_IF_ERROR(create_seed(*key, successors[rule.seed]));
     }
     for (WriteRule& rule : rules_) {
       if (successors.contains(rule.seed)) rule.seed = successors[rule.seed];
     }
     if (!successors.empty()) return absl::OkStatus();
-    postpone("the encryption configuration protects nothing");
+    postpone("nothing to rotate: the encryption configuration encrypts no resources");
     return absl::FailedPreconditionError(postponed_);
   }
 
-  absl::Status create_seed(Key& key, SeedId& out) {
+  absl::Status create_seed(Kek& key, SeedId& out) {
     WrappedSeed seed{random_id(), {}, options_.now_ms};
     Secret secret = Secret::random(kSeedBytes);
-    if (absl::Status status = copies_.add(key, secret, seed); !status.ok()) return status;
+    KEELSON_RETURN_IF_ERROR(copies_.add(key, secret, seed));
     out = seed.id;
     owners_[out] = &key;
     secrets_[out] = std::move(secret);
@@ -207,41 +207,41 @@ class Reconciler {
     return absl::OkStatus();
   }
 
-  // The file's entries that write with `seed`; for one that none writes with, those that open it.
-  std::vector<const Protection*> users_of(const WrappedSeed& seed) const {
-    std::vector<const Protection*> writers, readers;
-    for (const Protection& protection : ring_.configuration.protections) {
-      if (find_rule(rules_, protection.prefix)->seed == seed.id) writers.push_back(&protection);
+  // The entries that encrypt with `seed`; if there are none, those whose KEKs can unwrap it.
+  std::vector<const PrefixEntry*> users_of(const WrappedSeed& seed) const {
+    std::vector<const PrefixEntry*> writers, readers;
+    for (const PrefixEntry& entry : configured_.configuration.prefixes) {
+      if (find_rule(rules_, entry.prefix)->seed == seed.id) writers.push_back(&entry);
     }
     if (!writers.empty()) return writers;
-    for (const Protection& protection : ring_.configuration.protections) {
-      if (has_copy(ring_.of(protection), seed)) readers.push_back(&protection);
+    for (const PrefixEntry& entry : configured_.configuration.prefixes) {
+      if (has_copy(configured_.keks_for(entry), seed)) readers.push_back(&entry);
     }
     return readers;
   }
 
   // nullptr if `identity` is first wherever the seed is used.
-  Key* primary_key(const WrappedSeed& seed) const {
+  Kek* primary_kek(const WrappedSeed& seed) const {
     if (const auto owner = owners_.find(seed.id); owner != owners_.end()) return owner->second;
-    Key* found = nullptr;
-    for (const Protection* protection : users_of(seed)) {
-      Key* key = ring_.first(*protection);
-      if (key != nullptr && (found == nullptr || key->knows(seed.key()))) found = key;
+    Kek* found = nullptr;
+    for (const PrefixEntry* entry : users_of(seed)) {
+      Kek* key = configured_.first(*entry);
+      if (key != nullptr && (found == nullptr || key->matches(seed.key()))) found = key;
     }
     return found;
   }
 
-  // A key that fails here costs nothing that is stored, so the update continues without it.
+  // A KEK that fails here endangers no stored data, so the update continues without it.
   void maintain_copies(WrappedSeed& seed) {
-    const Key* primary = unanimous_ ? primary_key(seed) : nullptr;
-    std::set<const Key*> done;
-    for (const Protection* protection : users_of(seed)) {
-      for (Key* key : ring_.of(*protection)) {
+    const Kek* primary = unanimous_ ? primary_kek(seed) : nullptr;
+    std::set<const Kek*> done;
+    for (const PrefixEntry* entry : users_of(seed)) {
+      for (Kek* key : configured_.keks_for(*entry)) {
         if (!done.insert(key).second) continue;
         absl::Status status = copies_.add(*key, secrets_[seed.id], seed);
         if (status.ok() && key == primary) status = SeedCopies::promote(*key, seed);
         if (!status.ok())
-          postpone("the key " + key->id() + " is not used yet: " + base::error_text(status));
+          postpone("key " + key->id() + " is not used yet: " + base::error_text(status));
       }
     }
     const absl::StatusOr<bool> erased = copies_.prune(seed);
@@ -274,13 +274,13 @@ class Reconciler {
     const bool distrusted = (keyring_.epoch == 0 || options_.reencrypt) && !keyring_.seeds.empty();
     if (rules_ == keyring_.rules && !distrusted) return;
     keyring_.rules = rules_;
-    keyring_.settled = kUnsettled;
+    keyring_.settled = kReencryptionPending;
     ++keyring_.epoch;
   }
 
-  Key* first_key(std::string_view prefix) const {
-    const Protection* protection = ring_.configuration.of(prefix);
-    return protection == nullptr ? nullptr : ring_.first(*protection);
+  Kek* first_kek(std::string_view prefix) const {
+    const PrefixEntry* entry = configured_.configuration.find(prefix);
+    return entry == nullptr ? nullptr : configured_.first(*entry);
   }
 
   const WrappedSeed& stored(SeedId id) const {
@@ -293,35 +293,36 @@ class Reconciler {
     if (postponed_.empty()) postponed_ = std::move(reason);
   }
 
-  const KeyRing& ring_;
+  const KeyRing& configured_;
   const ReconcileOptions& options_;
   SeedBook& keyring_;
   SeedCopies copies_;
-  OpenSeeds secrets_;
-  std::vector<SeedId> unproven_;  // taken from memory; the new file has yet to decrypt them
+  DekSeeds secrets_;
+  std::vector<SeedId> unverified_;  // taken from memory; the new file has yet to decrypt them
   std::vector<WriteRule> rules_;
-  std::map<SeedId, Key*> owners_;  // the first key of the resources that write with a seed
+  std::map<SeedId, Kek*> owners_;  // the first KEK of the resources that use each seed
   bool unanimous_ = true;
   std::string postponed_;
 };
 
 }  // namespace
 
-absl::StatusOr<Keys> reconcile(const KeyRing& ring, const Keys& previous,
+absl::StatusOr<Keys> reconcile(const KeyRing& configured, const Keys& previous,
                                const ReconcileOptions& options, SeedBook& keyring) {
-  return Reconciler(ring, options, keyring).run(previous);
+  return Reconciler(configured, options, keyring).run(previous);
 }
 
-absl::StatusOr<Keys> open_keyring(const KeyRing& ring, const Keys& previous,
-                                  const SeedBook& keyring) {
-  OpenSeeds secrets;
+absl::StatusOr<Keys> unwrap_keyring(const KeyRing& configured, const Keys& previous,
+                                    const SeedBook& keyring) {
+  DekSeeds secrets;
   for (const WrappedSeed& seed : keyring.seeds) {
     absl::StatusOr<Secret> secret = previous.secret(seed.id);
-    if (secret->empty()) secret = unwrap_any(ring, seed);
+    if (secret->empty()) secret = unwrap_any(configured, seed);
     if (!secret.ok()) return secret.status();
     secrets[seed.id] = *std::move(secret);
   }
-  return Keys(ring, keyring, keyring.epoch == 0 ? legacy_rules(ring, keyring) : keyring.rules,
+  return Keys(configured, keyring,
+              keyring.epoch == 0 ? legacy_rules(configured, keyring) : keyring.rules,
               std::move(secrets), previous.postponed());
 }
 

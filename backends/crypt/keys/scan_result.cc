@@ -7,7 +7,7 @@ namespace {
 
 constexpr size_t kMaxUnlisted = 256;
 
-// "/registry/secrets/" of "/registry/secrets/default/a".
+// Returns "/registry/secrets/" for "/registry/secrets/default/a".
 std::string_view resource_prefix(std::string_view key) {
   const size_t first = key.find('/', 1);
   if (first == std::string_view::npos) return key;
@@ -15,40 +15,40 @@ std::string_view resource_prefix(std::string_view key) {
   return key.substr(0, (second == std::string_view::npos ? first : second) + 1);
 }
 
-void note_key(const Keys& keys, std::string_view key, bool encrypted, Tally& tally) {
+void classify_key(const Keys& keys, std::string_view key, bool encrypted, Tally& result) {
   const WriteRule* rule = keys.rule(key);
   if (rule != nullptr && rule->seed != SeedId()) {
-    tally.occupied.insert(rule->prefix);
+    result.occupied.insert(rule->prefix);
     if (encrypted) return;
-    ++tally.exposed;
-    if (tally.rejected.ok()) tally.rejected = keys.check_plaintext(key);
+    ++result.exposed;
+    if (result.rejected.ok()) result.rejected = keys.check_plaintext(key);
   } else if (encrypted) {
     std::string_view prefix = resource_prefix(key);
     if (rule != nullptr && rule->prefix.size() > prefix.size()) prefix = rule->prefix;
     // The empty prefix covers everything, which bounds the set.
-    tally.unlisted.emplace(tally.unlisted.size() < kMaxUnlisted ? prefix : "");
+    result.unlisted.emplace(result.unlisted.size() < kMaxUnlisted ? prefix : "");
   }
 }
 
 }  // namespace
 
 void Tally::add_row(const Keys& keys, std::string_view key, SeedId seed, size_t bytes) {
-  Sealed& count = by_seed[seed];
+  ValueCount& count = by_seed[seed];
   ++count.values;
   count.bytes += static_cast<int64_t>(bytes);
-  note_key(keys, key, seed != SeedId(), *this);
+  classify_key(keys, key, seed != SeedId(), *this);
 }
 
 void Tally::add_record(const Keys& keys, std::span<const std::string_view> commands, SeedId seed) {
-  int64_t protected_commands = 0;
+  int64_t encrypted_commands = 0;
   for (std::string_view command : commands)
-    protected_commands += keys.writer_of_command(command) != SeedId() ? 1 : 0;
-  if (seed != SeedId()) by_seed[seed].values += protected_commands;
+    encrypted_commands += keys.writer_of_command(command) != SeedId() ? 1 : 0;
+  if (seed != SeedId()) by_seed[seed].values += encrypted_commands;
   for (std::string_view command : commands) {
     each_key(command, [&](std::string_view key) {
       // Other keys are encrypted only because they share a record with a protected one.
-      if (protected_commands == 0 || keys.writer(key) != SeedId())
-        note_key(keys, key, seed != SeedId(), *this);
+      if (encrypted_commands == 0 || keys.writer(key) != SeedId())
+        classify_key(keys, key, seed != SeedId(), *this);
       return true;
     });
   }

@@ -1,4 +1,4 @@
-// What a scan of the stored data found. One thread.
+// The result of a scan of the stored data. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -14,24 +14,24 @@
 
 namespace keelson::crypt {
 
-struct Sealed {
-  int64_t values = 0, bytes = 0;  // of the plain text
-  friend bool operator==(const Sealed&, const Sealed&) = default;
+struct ValueCount {
+  int64_t values = 0, bytes = 0;  // `bytes` is the plaintext size
+  friend bool operator==(const ValueCount&, const ValueCount&) = default;
 };
-// The seed 0 stands for those that are written as they are.
-using SealedBySeed = absl::flat_hash_map<SeedId, Sealed>;
+// Seed 0 counts the values that are stored in plaintext.
+using CountsBySeed = absl::flat_hash_map<SeedId, ValueCount>;
 
 enum class ScanDepth : uint8_t { kCheckpoint, kWithLog };
 
 struct Tally {
-  SealedBySeed by_seed;
-  Revision revision = 0;           // the last one among them
+  CountsBySeed by_seed;
+  Revision revision = 0;           // the highest revision scanned
   int64_t exposed = 0;             // plaintext values that the rules say to encrypt
-  absl::Status rejected;           // for the first of those that a start would refuse
+  absl::Status rejected;           // the first of those that would fail a startup
   std::set<std::string> occupied;  // prefixes of encrypting rules that have data
   std::set<std::string> unlisted;  // prefixes of encrypted data that no rule encrypts
 
-  // `seed` is what the value or the log record is encrypted with; 0 for plaintext.
+  // `seed` encrypts the value or the log record; 0 means plaintext.
   void add_row(const Keys& keys, std::string_view key, SeedId seed, size_t bytes);
   void add_record(const Keys& keys, std::span<const std::string_view> commands, SeedId seed);
 };

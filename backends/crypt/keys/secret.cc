@@ -11,25 +11,25 @@
 namespace keelson::crypt {
 namespace {
 
-std::shared_ptr<char[]> locked(size_t size) {
+std::shared_ptr<char[]> allocate_locked(size_t size) {
   static const bool ready = sodium_init() >= 0;
-  KEELSON_CHECK(ready, "libsodium starts");
-  // Where the limit of locked memory is reached it is plain memory, still between guard pages.
+  KEELSON_CHECK(ready, "libsodium is initialised");
+  // Beyond the limit on locked memory the allocation is not locked, but still has guard pages.
   auto* bytes = static_cast<char*>(sodium_malloc(size));
-  KEELSON_CHECK(bytes != nullptr, "memory for a key");
-  return {bytes, [](char* gone) { sodium_free(gone); }};
+  KEELSON_CHECK(bytes != nullptr, "memory for a key is allocated");
+  return {bytes, [](char* memory) { sodium_free(memory); }};
 }
 
 }  // namespace
 
 Secret::Secret(std::string_view bytes) : size_(bytes.size()) {
-  const std::shared_ptr<char[]> copy = locked(size_);
+  const std::shared_ptr<char[]> copy = allocate_locked(size_);
   std::memcpy(copy.get(), bytes.data(), size_);
   bytes_ = copy;
 }
 
 Secret Secret::random(size_t size) {
-  const std::shared_ptr<char[]> bytes = locked(size);
+  const std::shared_ptr<char[]> bytes = allocate_locked(size);
   random_bytes(bytes.get(), size);
   Secret out;
   out.bytes_ = bytes;
@@ -49,7 +49,7 @@ void wipe(void* bytes, size_t size) {
 
 void random_bytes(void* out, size_t size) {
   KEELSON_CHECK(RAND_bytes(static_cast<unsigned char*>(out), static_cast<int>(size)) == 1,
-                "the system gives random bytes");
+                "the random number generator works");
 }
 
 void random_nonce(void* out, size_t size) {
@@ -58,7 +58,7 @@ void random_nonce(void* out, size_t size) {
     size_t used = sizeof bytes;
   };
   thread_local Pool pool;
-  KEELSON_CHECK(size <= sizeof pool.bytes, "a nonce is short");
+  KEELSON_CHECK(size <= sizeof pool.bytes, "a nonce fits in the pool");
   if (pool.used + size > sizeof pool.bytes) {
     random_bytes(pool.bytes, sizeof pool.bytes);
     pool.used = 0;

@@ -1,6 +1,5 @@
-// Key material. It lies in memory of its own: locked, so that it is never swapped out, left out of
-// core files, and wiped at its end. What is derived from it for one record is wiped by whoever
-// derives it.
+// Key material, kept in dedicated memory that is locked against swapping, excluded from core dumps,
+// and wiped when freed. Code that derives a per-record key from it must wipe that key.
 #pragma once
 
 #include <cstddef>
@@ -10,11 +9,11 @@
 
 namespace keelson::crypt {
 
-// Immutable, cheap to copy, thread-safe. Each takes three pages or more: for keys, not for data.
+// Immutable, cheap to copy, thread-safe. Each uses at least three pages, so use it only for keys.
 class Secret {
  public:
   Secret() = default;
-  // A copy. Whoever had the bytes wipes them, with wipe().
+  // Copies `bytes`. The caller must wipe() the original.
   explicit Secret(std::string_view bytes);
   static Secret random(size_t size);
 
@@ -26,11 +25,12 @@ class Secret {
   size_t size_ = 0;
 };
 
-// Overwrites what the compiler would let stay, the capacity beyond the end included.
+// Zeroes memory in a way that the compiler cannot optimise out, including a string's spare
+// capacity.
 void wipe(std::string& bytes);
 void wipe(void* bytes, size_t size);
 
-// Wipes a string at the end of the block.
+// A string that is wiped on destruction.
 class Wiped {
  public:
   Wiped() = default;
@@ -41,10 +41,10 @@ class Wiped {
   std::string text;
 };
 
-// Random bytes that nobody can foretell. Thread-safe.
+// Cryptographically secure random bytes. Thread-safe.
 void random_bytes(void* out, size_t size);
-// The same for what is written beside the sealed bytes, where everybody may read it: a few bytes
-// each time, drawn many at once.
+// Like random_bytes(), but served from a per-thread buffer. Only for short public values, such as
+// nonces.
 void random_nonce(void* out, size_t size);
 
 }  // namespace keelson::crypt

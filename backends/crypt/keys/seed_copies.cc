@@ -11,13 +11,13 @@
 namespace keelson::crypt {
 namespace {
 
-// Key::reads() of the key with this ID.
+// Kek::family() of the KEK with this ID.
 std::string family_of(const std::string& id) {
   constexpr std::string_view kKms = "kms/";
   return id.starts_with(kKms) ? id.substr(0, id.find('/', kKms.size()) + 1) + "*" : id;
 }
 
-// A plugin's Status has not been requested unless it is the first provider of something.
+// Status is called only on first providers, so other plugins' key IDs may be unknown.
 bool has_key_id(const ListedKey& key) {
   return key.id + "*" != key.family;
 }
@@ -31,7 +31,7 @@ bool is_current(const ListedKey& key, const WrappedCopy& copy) {
 }
 
 // A plugin may have been renamed, or its socket moved. Only Decrypt can tell.
-bool may_open(const ListedKey& key, const WrappedCopy& copy) {
+bool may_unwrap(const ListedKey& key, const WrappedCopy& copy) {
   return key.family == family_of(copy.key) ||
          (!key.endpoint.empty() && key.endpoint == copy.endpoint);
 }
@@ -42,24 +42,24 @@ bool has_current(const ListedKey& key, const WrappedSeed& seed) {
 
 bool needs(const InstanceKeys& instance, const WrappedSeed& seed, const WrappedCopy& copy) {
   return std::ranges::any_of(instance.keys, [&](const ListedKey& key) {
-    return has_current(key, seed) ? is_current(key, copy) : may_open(key, copy);
+    return has_current(key, seed) ? is_current(key, copy) : may_unwrap(key, copy);
   });
 }
 
-absl::Status prove(Key& key, SeedId id, const WrappedCopy& copy, const Secret& expected) {
-  Secret opened;
-  absl::Status status = base::to_status(key.unwrap(id, copy, opened));
-  if (!status.ok() || same(opened.view(), expected.view())) return status;
-  return absl::DataLossError("the key " + copy.key + " does not decrypt what it encrypted");
+absl::Status verify_copy(Kek& key, SeedId id, const WrappedCopy& copy, const Secret& expected) {
+  KEELSON_ASSIGN_OR_RETURN(const Secret unwrapped, key.unwrap(id, copy));
+  if (constant_time_equal(unwrapped.view(), expected.view())) return absl::OkStatus();
+  return absl::DataLossError("key " + copy.key +
+                             " failed a round-trip check: decryption returned a different seed");
 }
 
-// Takes over a copy that was stored under another name or endpoint, which needs no Encrypt.
-void relabel(Key& key, const Secret& secret, WrappedSeed& seed) {
+// Reuses a copy that was stored under a different name or endpoint, which avoids calling Encrypt.
+void relabel(Kek& key, const Secret& secret, WrappedSeed& seed) {
   const ListedKey listed = key.listed();
   if (std::ranges::any_of(seed.copies, [&](const auto& copy) { return is_for(listed, copy); }))
     return;
   const auto found = std::ranges::find_if(seed.copies, [&](const WrappedCopy& copy) {
-    return may_open(listed, copy) && prove(key, seed.id, copy, secret).ok();
+    return may_unwrap(listed, copy) && verify_copy(key, seed.id, copy, secret).ok();
   });
   if (found == seed.copies.end()) return;
   WrappedCopy copy = *found;
@@ -70,22 +70,21 @@ void relabel(Key& key, const Secret& secret, WrappedSeed& seed) {
 
 }  // namespace
 
-bool owns(const Key& key, const WrappedCopy& copy) {
+bool owns(const Kek& key, const WrappedCopy& copy) {
   return is_for(key.listed(), copy);
 }
 
-absl::StatusOr<Secret> unwrap_any(const KeyRing& ring, const WrappedSeed& seed) {
-  std::vector<Key*> keys = ring.all();
+absl::StatusOr<Secret> unwrap_any(const KeyRing& configured, const WrappedSeed& seed) {
+  std::vector<Kek*> keys = configured.all();
   std::stable_partition(keys.begin(), keys.end(),
-                        [](const Key* key) { return key->endpoint().empty(); });
+                        [](const Kek* key) { return key->endpoint().empty(); });
   std::string errors;
-  for (Key* key : keys) {
+  for (Kek* key : keys) {
     for (const WrappedCopy& copy : seed.copies) {
-      if (!may_open(key->listed(), copy)) continue;
-      Secret secret;
-      const std::string error = key->unwrap(seed.id, copy, secret);
-      if (error.empty()) return secret;
-      errors.append(errors.empty() ? "" : "; ").append(error);
+      if (!may_unwrap(key->listed(), copy)) continue;
+      absl::StatusOr<Secret> secret = key->unwrap(seed.id, copy);
+      if (secret.ok()) return secret;
+      errors.append(errors.empty() ? "" : "; ").append(base::error_text(secret.status()));
     }
   }
   if (!errors.empty()) return absl::FailedPreconditionError(errors);
@@ -97,34 +96,32 @@ absl::StatusOr<Secret> unwrap_any(const KeyRing& ring, const WrappedSeed& seed) 
       ", which the encryption configuration does not list: add it after the first key");
 }
 
-absl::Status SeedCopies::add(Key& key, const Secret& secret, WrappedSeed& seed) {
+absl::Status SeedCopies::add(Kek& key, const Secret& secret, WrappedSeed& seed) {
   if (has_current(key.listed(), seed)) return absl::OkStatus();
   if (const auto at = failed_.find(&key); at != failed_.end()) return at->second;
   relabel(key, secret, seed);
   if (has_current(key.listed(), seed)) return absl::OkStatus();
-  WrappedCopy copy;
-  absl::Status status = base::to_status(key.wrap(seed.id, secret, copy));
-  if (status.ok()) status = prove(key, seed.id, copy, secret);
+  absl::StatusOr<WrappedCopy> copy = key.wrap(seed.id, secret);
+  absl::Status status = copy.ok() ? verify_copy(key, seed.id, *copy, secret) : copy.status();
   if (!status.ok()) return failed_[&key] = status;
   // Encrypt may reveal a new key ID, for which another instance has already stored a copy.
-  if (!has_current(key.listed(), seed)) seed.copies.push_back(std::move(copy));
+  if (!has_current(key.listed(), seed)) seed.copies.push_back(*std::move(copy));
   return status;
 }
 
-absl::Status SeedCopies::promote(Key& key, WrappedSeed& seed) {
+absl::Status SeedCopies::promote(Kek& key, WrappedSeed& seed) {
   const auto copy = std::ranges::find_if(
       seed.copies, [&](const WrappedCopy& each) { return is_current(key.listed(), each); });
   // A plugin can change its key ID at any call.
   if (copy == seed.copies.end()) return absl::UnavailableError("its key ID has just changed");
   if (copy == seed.copies.begin()) return absl::OkStatus();
-  Secret opened;
-  absl::Status status = base::to_status(key.unwrap(seed.id, *copy, opened));
-  if (status.ok()) std::rotate(seed.copies.begin(), copy, copy + 1);
-  return status;
+  KEELSON_RETURN_IF_ERROR(key.unwrap(seed.id, *copy).status());
+  std::rotate(seed.copies.begin(), copy, copy + 1);
+  return absl::OkStatus();
 }
 
 absl::StatusOr<bool> SeedCopies::prune(WrappedSeed& seed) const {
-  const InstanceKeys own = ring_.summary();
+  const InstanceKeys own = configured_.summary();
   WrappedSeed pruned = seed;
   std::erase_if(pruned.copies, [&](const WrappedCopy& copy) {
     const auto needs_it = [&](const InstanceKeys& each) { return needs(each, seed, copy); };
@@ -132,7 +129,7 @@ absl::StatusOr<bool> SeedCopies::prune(WrappedSeed& seed) const {
   });
   if (pruned.copies.size() == seed.copies.size()) return false;
   KEELSON_CHECK(!pruned.copies.empty(), "an accepted configuration lists a key of every seed");
-  if (const auto opened = unwrap_any(ring_, pruned); !opened.ok()) return opened.status();
+  KEELSON_RETURN_IF_ERROR(unwrap_any(configured_, pruned).status());
   seed = std::move(pruned);
   return true;
 }

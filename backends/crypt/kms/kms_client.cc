@@ -1,77 +1,69 @@
 #include "backends/crypt/kms/kms_client.h"
 
+#include "absl/strings/str_cat.h"
 #include "api/base/bytes.h"
-#include "api/base/grpc_code.h"
-#include "api/base/wire.h"
+#include "api/base/status.h"
+#include "api/proto/kms.pb.h"
+#include "backends/crypt/kms/kms_validation.h"
 
 namespace keelson::crypt {
 namespace {
 
-// Names a request in the logs of both sides.
-std::string draw_uid() {
+// Identifies a request in the plugin's log.
+std::string random_uid() {
   char bytes[16];
   random_bytes(bytes, sizeof bytes);
   return base::hex_bytes({bytes, sizeof bytes});
 }
 
-bool passes(const KmsEnd& end) {
-  using base::grpc::Code;
-  return end.kind == KmsEnd::Kind::kLost || end.code == Code::kUnavailable ||
-         end.code == Code::kDeadlineExceeded;
-}
-
-bool reports_unhealthy(std::string_view status) {
-  constexpr uint32_t kHealthz = 2;
-  std::string_view healthz;
-  base::wire::Reader reader(status);
-  while (reader.next()) {
-    if (reader.field() == kHealthz) healthz = reader.bytes();
-  }
-  return reader.ok() && healthz != "ok";
-}
-
 }  // namespace
 
-KmsFault KmsClient::wrong(const char* method, const std::string& why) const {
-  return {"the KMS plugin " + plugin_.name + " gave a bad answer to " + method + ": " + why, false};
+absl::Status KmsClient::call_error(const char* method, const absl::Status& status) const {
+  if (status.ok()) return status;
+  const bool transient = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+  return {transient ? absl::StatusCode::kUnavailable : absl::StatusCode::kFailedPrecondition,
+          absl::StrCat(method, " call to KMS plugin ", plugin_.name,
+                       " failed: ", base::error_text(status))};
 }
 
-KmsFault KmsClient::call(const char* method, const std::string& request,
-                         std::string& answer) const {
-  const KmsEnd end = line_->call(plugin_, method, request, answer);
-  if (end.kind == KmsEnd::Kind::kDone) return {};
-  return {"the KMS plugin " + plugin_.name + " fails at " + method + ": " + end.text, passes(end)};
+absl::Status KmsClient::response_error(const char* method, const absl::Status& status) const {
+  if (status.ok()) return status;
+  return absl::InternalError(absl::StrCat("KMS plugin ", plugin_.name, " returned an invalid ",
+                                          method, " response: ", status.message()));
 }
 
-KmsFault KmsClient::status(std::string& key_id) const {
-  std::string answer;
-  KmsFault fault = call("Status", "", answer);
-  fault.unhealthy = !fault.ok();
-  if (!fault.ok()) return fault;
-  const std::string why = read_status(answer, key_id);
-  if (why.empty()) return fault;
-  key_id.clear();
-  fault = wrong("Status", why);
-  fault.unhealthy = reports_unhealthy(answer);
-  return fault;
+absl::StatusOr<std::string> KmsClient::current_key_id() const {
+  v2::StatusResponse response;
+  KEELSON_RETURN_IF_ERROR(call_error("Status", connection_->status(plugin_, response)));
+  const absl::Status status = validate_response(response);
+  if (status.ok()) return response.key_id();
+  if (response.healthz() == "ok") return response_error("Status", status);
+  return absl::FailedPreconditionError(
+      absl::StrCat("KMS plugin ", plugin_.name, " is unhealthy: ", status.message()));
 }
 
-KmsFault KmsClient::encrypt(std::string_view plain, KmsSealed& out) const {
-  Wiped request;
-  std::string answer;
-  write_encrypt(plain, draw_uid(), request.text);
-  KmsFault fault = call("Encrypt", request.text, answer);
-  if (!fault.ok()) return fault;
-  const std::string why = read_sealed(answer, out);
-  return why.empty() ? KmsFault() : wrong("Encrypt", why);
+absl::Status KmsClient::encrypt(std::string_view plaintext, v2::EncryptResponse& out) const {
+  v2::EncryptRequest request;
+  request.mutable_plaintext()->assign(plaintext);
+  request.set_uid(random_uid());
+  const absl::Status status = connection_->encrypt(plugin_, request, out);
+  wipe(*request.mutable_plaintext());
+  if (!status.ok()) return call_error("Encrypt", status);
+  out.DiscardUnknownFields();  // the response is stored, and they have no size limit
+  return response_error("Encrypt", validate_response(out));
 }
 
-KmsFault KmsClient::decrypt(const KmsSealed& sealed, Wiped& plain) const {
-  Wiped answer;
-  KmsFault fault = call("Decrypt", write_decrypt(sealed, draw_uid()), answer.text);
-  if (!fault.ok()) return fault;
-  return read_plain(answer.text, plain.text) ? KmsFault()
-                                             : wrong("Decrypt", "it is no protobuf message");
+absl::Status KmsClient::decrypt(const v2::EncryptResponse& encrypted, Wiped& plaintext) const {
+  v2::DecryptRequest request;
+  request.set_ciphertext(encrypted.ciphertext());
+  request.set_uid(random_uid());
+  request.set_key_id(encrypted.key_id());
+  *request.mutable_annotations() = encrypted.annotations();
+  v2::DecryptResponse response;
+  const absl::Status status = connection_->decrypt(plugin_, request, response);
+  if (status.ok()) plaintext.text.swap(*response.mutable_plaintext());
+  wipe(*response.mutable_plaintext());
+  return call_error("Decrypt", status);
 }
 
 }  // namespace keelson::crypt

@@ -1,44 +1,46 @@
-// The calls to one KMS plugin, their answers held to the rules.
+// Calls one KMS plugin and validates its responses.
 #pragma once
 
 #include <string>
+#include <string_view>
+#include <utility>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "backends/crypt/keys/secret.h"
 #include "backends/crypt/kms/kms_connection.h"
-#include "backends/crypt/kms/kms_messages.h"
 
 namespace keelson::crypt {
 
-// Why a call gave nothing.
-struct KmsFault {
-  // A sentence that begins with the plugin's name; "": it gave what was asked.
-  std::string text;
-  // Nobody listens, nothing came in time, or the plugin says that this will pass: it may be on its
-  // way up. Else it has answered, and asking again would change nothing.
-  bool away = false;
-  bool unhealthy = false;  // Status failed, or says that the plugin is not healthy
-  bool ok() const { return text.empty(); }
-};
-
-// Thread-safe. Each call blocks for up to the provider's timeout.
+// Thread-safe. Each call blocks for at most the provider's timeout. Errors name the plugin:
+//
+//   Unavailable          no listener, a timeout, or a transient error; the plugin may be starting
+//   FailedPrecondition   the plugin returned another error, or reports that it is unhealthy
+//   Internal             the response violates the KMS v2 API
 class KmsClient {
  public:
-  // `line` outlives it.
-  KmsClient(Provider plugin, KmsLine& line) : plugin_(std::move(plugin)), line_(&line) {}
+  // `connection` must outlive the client.
+  KmsClient(Provider plugin, KmsConnection& connection)
+      : plugin_(std::move(plugin)), connection_(&connection) {}
 
   const Provider& plugin() const { return plugin_; }
 
-  // Which key the plugin encrypts with now.
-  KmsFault status(std::string& key_id) const;
-  KmsFault encrypt(std::string_view plain, KmsSealed& out) const;
-  KmsFault decrypt(const KmsSealed& sealed, Wiped& plain) const;
+  // Calls Status and returns the ID of the KEK that the plugin currently encrypts with.
+  absl::StatusOr<std::string> current_key_id() const;
+  absl::Status encrypt(std::string_view plaintext, v2::EncryptResponse& out) const;
+  absl::Status decrypt(const v2::EncryptResponse& encrypted, Wiped& plaintext) const;
 
  private:
-  KmsFault call(const char* method, const std::string& request, std::string& answer) const;
-  KmsFault wrong(const char* method, const std::string& why) const;
+  absl::Status call_error(const char* method, const absl::Status& status) const;
+  absl::Status response_error(const char* method, const absl::Status& status) const;
 
   Provider plugin_;
-  KmsLine* line_;
+  KmsConnection* connection_;
 };
+
+// Whether the status of current_key_id() shows an outage, which may end without intervention.
+inline bool is_kms_outage(const absl::Status& status) {
+  return !status.ok() && !absl::IsInternal(status);
+}
 
 }  // namespace keelson::crypt

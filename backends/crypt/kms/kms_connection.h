@@ -1,36 +1,37 @@
-// The seam to a KMS plugin: gRPC calls over its socket, as the process knows how to make them.
+// The interface through which KMS v2 plugins are called (api/proto/kms.proto). The server
+// implements it with gRPC, in KmsConnector; tests implement it with in-process plugins.
 #pragma once
 
-#include <cstdint>
-#include <string>
-
+#include "absl/status/status.h"
 #include "backends/crypt/config/configuration.h"
+
+namespace v2 {
+class DecryptRequest;
+class DecryptResponse;
+class EncryptRequest;
+class EncryptResponse;
+class StatusResponse;
+}  // namespace v2
 
 namespace keelson::crypt {
 
-// How a call ended.
-struct KmsEnd {
-  enum class Kind : uint8_t {
-    kDone,
-    kRefused,  // the plugin answered with a status
-    kLost,     // nobody listens, or no answer came in time
-  };
-  Kind kind = Kind::kDone;
-  int code = 0;      // gRPC's, of a refusal
-  std::string text;  // names the socket
-};
-
-// Thread-safe.
-class KmsLine {
+// Thread-safe. Each call goes to Provider::socket and blocks for at most Provider::timeout.
+//
+// Errors carry gRPC's code, and a message that names the socket. Unavailable (no listener, a lost
+// connection, shutdown) and DeadlineExceeded are transient; any other code is taken as the plugin's
+// final response. The caller validates responses and wipes the `plaintext` fields.
+class KmsConnection {
  public:
-  virtual ~KmsLine() = default;
-  // Calls `method` of v2.KeyManagementService and blocks until the call has ended, for no longer
-  // than Provider::timeout. `request` and `answer` may hold keys: the caller wipes them, and no
-  // copy stays behind here.
-  virtual KmsEnd call(const Provider& plugin, const std::string& method, const std::string& request,
-                      std::string& answer) = 0;
-  // Ends a call under way, and lets all later ones fail.
-  virtual void shut() = 0;
+  virtual ~KmsConnection() = default;
+
+  virtual absl::Status status(const Provider& plugin, v2::StatusResponse& response) = 0;
+  virtual absl::Status encrypt(const Provider& plugin, const v2::EncryptRequest& request,
+                               v2::EncryptResponse& response) = 0;
+  virtual absl::Status decrypt(const Provider& plugin, const v2::DecryptRequest& request,
+                               v2::DecryptResponse& response) = 0;
+
+  // Cancels the calls in flight. They and all later calls fail with Unavailable.
+  virtual void shutdown() = 0;
 };
 
 }  // namespace keelson::crypt

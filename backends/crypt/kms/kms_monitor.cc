@@ -3,220 +3,231 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/base/status.h"
+
 namespace keelson::crypt {
 namespace {
 
-constexpr base::Duration kWhenGood = std::chrono::minutes(1), kWhenBad = std::chrono::seconds(10),
-                         kTellEach = std::chrono::seconds(10);
+constexpr base::Duration kHealthyInterval = std::chrono::minutes(1);
+constexpr base::Duration kUnhealthyInterval = std::chrono::seconds(10);
+constexpr base::Duration kWaitLogInterval = std::chrono::seconds(10);
 
-// Whether it is the first provider of anything.
-bool writes(const Configuration& configuration, size_t place) {
-  return std::any_of(configuration.protections.begin(), configuration.protections.end(),
-                     [&](const Protection& each) { return each.providers.front() == place; });
+bool is_first_provider(const Configuration& configuration, size_t index) {
+  return std::any_of(configuration.prefixes.begin(), configuration.prefixes.end(),
+                     [&](const PrefixEntry& each) { return each.providers.front() == index; });
 }
 
-KmsRole role_of(const Configuration& configuration, size_t place) {
-  return writes(configuration, place) ? KmsRole::kFirst : KmsRole::kSecondary;
+KmsRole role_of(const Configuration& configuration, size_t index) {
+  return is_first_provider(configuration, index) ? KmsRole::kFirst : KmsRole::kSecondary;
 }
 
 }  // namespace
 
-KmsWatch::KmsWatch(KmsLine* line, base::Duration pause, base::Clock& clock, base::Logger& logger,
-                   base::Registry& metrics)
-    : line_(line),
-      pause_(pause),
+KmsMonitor::KmsMonitor(KmsConnection* connection, base::Duration retry_interval, base::Clock& clock,
+                       base::Logger& logger, base::Registry& metrics)
+    : connection_(connection),
+      retry_interval_(retry_interval),
       clock_(clock),
       logger_(logger),
-      failing_(metrics.gauge("keelson_encryption_kms_failing",
-                             "KMS plugins that encrypt and whose last Status was not good.")) {}
+      failing_(
+          metrics.gauge("keelson_encryption_kms_failing",
+                        "Number of first-provider KMS plugins whose last Status call failed.")) {}
 
-std::string KmsWatch::begin(const Configuration& configuration, KeysOfProviders& out,
-                            LoadMode mode) {
+absl::StatusOr<KmsClient> KmsMonitor::make_client(const Provider& provider) const {
+  if (connection_ != nullptr) return KmsClient(provider, *connection_);
+  return absl::FailedPreconditionError("cannot call KMS plugin " + provider.name +
+                                       ": this process has no KMS support");
+}
+
+absl::Status KmsMonitor::begin_load(KeyRing& configured, LoadMode mode) {
   load_ = std::make_shared<KmsLoad>();
   loading_.clear();
-  tried_ = clock_.now();
-  for (size_t place = 0; place < configuration.providers.size(); ++place) {
-    const Provider& provider = configuration.providers[place];
+  last_attempt_ = clock_.now();
+  const Configuration& configuration = configured.configuration;
+  for (size_t index = 0; index < configuration.providers.size(); ++index) {
+    const Provider& provider = configuration.providers[index];
     if (provider.kind != ProviderKind::kKms) continue;
-    if (line_ == nullptr) return "this process cannot call the KMS plugin " + provider.name;
-    const KmsClient client(provider, *line_);
+    KEELSON_ASSIGN_OR_RETURN(const KmsClient client, make_client(provider));
     std::string key_id;
     const KmsRole role =
-        mode == LoadMode::kRestore ? KmsRole::kRestore : role_of(configuration, place);
+        mode == LoadMode::kRestore ? KmsRole::kRestore : role_of(configuration, index);
     if (role == KmsRole::kFirst) {
-      const KmsFault fault = client.status(key_id);
-      if (!fault.ok() && (mode == LoadMode::kReload || !fault.unhealthy)) return load_->note(fault);
+      const absl::StatusOr<std::string> current = client.current_key_id();
+      const bool outage = is_kms_outage(current.status());
+      if (!current.ok() && (mode == LoadMode::kReload || !outage))
+        return load_->record(current.status(), outage);
+      key_id = current.value_or("");
       const base::MonotonicTime now = clock_.now();
-      const base::MonotonicTime next = now + (fault.ok() ? kWhenGood : pause_);
-      loading_.push_back({client, place, key_id, now, next, false, false, fault.text});
+      const base::MonotonicTime next_poll =
+          now + (current.ok() ? kHealthyInterval : retry_interval_);
+      loading_.push_back({client, index, key_id, now, next_poll, current.status()});
     }
-    out[place] = {make_kms_key(client, std::move(key_id), load_, role)};
+    configured.keys[index] = {make_kms_kek(client, std::move(key_id), load_, role)};
   }
-  return "";
+  return absl::OkStatus();
 }
 
-std::string KmsWatch::make_unwatched_keys(KeyRing& ring) const {
-  for (size_t place = 0; place < ring.keys.size(); ++place) {
-    const Provider& provider = ring.configuration.providers[place];
+absl::Status KmsMonitor::add_unmonitored_keks(KeyRing& configured) const {
+  for (size_t index = 0; index < configured.keys.size(); ++index) {
+    const Provider& provider = configured.configuration.providers[index];
     if (provider.kind != ProviderKind::kKms) continue;
-    if (line_ == nullptr) return "this process cannot call the KMS plugin " + provider.name;
-    ring.keys[place] = {make_kms_key(KmsClient(provider, *line_), "", std::make_shared<KmsLoad>(),
-                                     role_of(ring.configuration, place))};
+    KEELSON_ASSIGN_OR_RETURN(KmsClient client, make_client(provider));
+    configured.keys[index] = {make_kms_kek(std::move(client), "", std::make_shared<KmsLoad>(),
+                                           role_of(configured.configuration, index))};
   }
-  return "";
+  return absl::OkStatus();
 }
 
-std::string KmsWatch::outage() const {
+absl::Status KmsMonitor::health() const {
   base::Lock lock(mutex_);
-  for (const Writer& writer : writers_) {
-    if (!writer.error.empty()) return writer.error;
-  }
-  return "";
+  for (const Plugin& plugin : plugins_) KEELSON_RETURN_IF_ERROR(plugin.health);
+  return absl::OkStatus();
 }
 
-std::string KmsWatch::probe() const {
+absl::Status KmsMonitor::probe() const {
   base::Lock lock(mutex_);
-  const std::vector<Writer> writers = writers_;
+  const std::vector<Plugin> plugins = plugins_;
   lock.unlock();
-  for (const Writer& writer : writers) {
-    std::string key_id;
-    if (const KmsFault fault = writer.client.status(key_id); !fault.ok()) return fault.text;
-  }
-  return "";
+  for (const Plugin& plugin : plugins)
+    KEELSON_RETURN_IF_ERROR(plugin.client.current_key_id().status());
+  return absl::OkStatus();
 }
 
-void KmsWatch::end(const Configuration& configuration) {
+void KmsMonitor::commit_load(const Configuration& configuration) {
   load_.reset();
   base::Lock lock(mutex_);
-  for (const Writer& now : loading_) {
-    for (const Writer& before : writers_) {
+  for (const Plugin& now : loading_) {
+    for (const Plugin& before : plugins_) {
       const std::string& name = now.client.plugin().name;
       if (before.client.plugin().name != name || before.key_id == now.key_id ||
           before.key_id.empty())
         continue;
-      KEELSON_LOG(logger_, kInfo, "a KMS plugin has another key, which wraps the seeds now",
+      KEELSON_LOG(logger_, kInfo, "KMS plugin rotated its key; DEK seeds now use the new key",
                   {"plugin", name}, {"key", now.key_id});
     }
   }
   configuration_ = configuration;
-  put_in_force(std::exchange(loading_, {}));
+  set_plugins(std::exchange(loading_, {}));
 }
 
-void KmsWatch::put_in_force(std::vector<Writer> writers) {
-  writers_ = std::move(writers);
-  int64_t until = kEver, failing = 0;
-  for (const Writer& writer : writers_) {
-    until = std::min(until, (writer.good + kKmsGrace).since_start.count());
-    failing += writer.error.empty() ? 0 : 1;
+void KmsMonitor::set_plugins(std::vector<Plugin> plugins) {
+  plugins_ = std::move(plugins);
+  int64_t deadline = kNever, failing = 0;
+  for (const Plugin& plugin : plugins_) {
+    deadline = std::min(deadline, (plugin.last_healthy + kKmsGracePeriod).since_start.count());
+    failing += plugin.health.ok() ? 0 : 1;
   }
-  good_until_ = until;
+  grace_deadline_ = deadline;
   failing_.set(failing);
 }
 
-bool KmsWatch::wait(const std::string& wrong) {
+bool KmsMonitor::wait_for_retry(const absl::Status& error) {
   const std::shared_ptr<KmsLoad> load = std::exchange(load_, nullptr);
-  const KmsLoad::Trouble trouble = load ? load->trouble() : KmsLoad::Trouble::kNone;
-  if (trouble != KmsLoad::Trouble::kAway) return false;
+  if (load == nullptr || load->failure() != KmsFailure::kOutage) return false;
   const base::MonotonicTime now = clock_.now();
-  if (told_ == base::MonotonicTime() || now - told_ >= kTellEach) {
-    KEELSON_LOG(logger_, kWarn, "the start waits for a KMS plugin", {"error", wrong});
-    told_ = now;
+  if (last_wait_log_ == base::MonotonicTime() || now - last_wait_log_ >= kWaitLogInterval) {
+    KEELSON_LOG(logger_, kWarn, "waiting for KMS plugin before starting",
+                {"error", base::error_text(error)});
+    last_wait_log_ = now;
   }
   base::Lock lock(mutex_);
-  const auto shut = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return shut_; };
-  return !lock.wait_for(wake_, pause_, shut);
+  const auto stopped = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stopped_; };
+  return !lock.wait_for(wake_, retry_interval_, stopped);
 }
 
-bool KmsWatch::look() {
-  std::vector<Writer> writers;
+bool KmsMonitor::poll() {
+  std::vector<Plugin> plugins;
   {
     base::Lock lock(mutex_);
-    writers = writers_;
+    plugins = plugins_;
   }
-  bool again = tries_again() && clock_.now() >= next_try();
-  if (again) tried_ = clock_.now();  // whatever comes of it
-  for (Writer& writer : writers) {
-    if (clock_.now() < writer.next) continue;
-    std::string key_id;
-    const KmsFault fault = writer.client.status(key_id);
-    note(writer, fault);
-    again = again || (fault.ok() && key_id != writer.key_id);
+  bool reload = retry_pending() && clock_.now() >= next_retry();
+  if (reload) last_attempt_ = clock_.now();  // even if the reload fails before begin_load()
+  for (Plugin& plugin : plugins) {
+    if (clock_.now() < plugin.next_poll) continue;
+    const absl::StatusOr<std::string> key_id = plugin.client.current_key_id();
+    record_health(plugin, key_id.status());
+    reload = reload || (key_id.ok() && *key_id != plugin.key_id);
   }
   base::Lock lock(mutex_);
-  put_in_force(std::move(writers));
-  return again;
+  set_plugins(std::move(plugins));
+  return reload;
 }
 
-void KmsWatch::note(Writer& writer, const KmsFault& fault) {
+void KmsMonitor::record_health(Plugin& plugin, const absl::Status& status) {
   const base::MonotonicTime now = clock_.now();
-  const std::string& name = writer.client.plugin().name;
-  writer.error = fault.text;
-  if (fault.ok()) {
-    if (writer.failing) {
-      KEELSON_LOG(logger_, kInfo, "a KMS plugin is well again", {"plugin", name});
+  const std::string& name = plugin.client.plugin().name;
+  plugin.health = status;
+  if (status.ok()) {
+    if (plugin.logged_failure) {
+      KEELSON_LOG(logger_, kInfo, "KMS plugin is healthy again", {"plugin", name});
     }
-    writer.good = now;
-    writer.next = now + kWhenGood;
-    writer.failing = writer.lapsed = false;
+    plugin.last_healthy = now;
+    plugin.next_poll = now + kHealthyInterval;
+    plugin.logged_failure = plugin.logged_expiry = false;
     return;
   }
-  writer.next = now + (fault.away ? pause_ : kWhenBad);
+  plugin.next_poll = now + (absl::IsUnavailable(status) ? retry_interval_ : kUnhealthyInterval);
   {
     base::Lock lock(mutex_);
-    if (shut_) return;
+    if (stopped_) return;
   }
-  if (!std::exchange(writer.failing, true)) {
-    KEELSON_LOG(logger_, kWarn, "a KMS plugin fails; what it protects is written for 3 minutes yet",
-                {"plugin", name}, {"error", fault.text});
+  if (!std::exchange(plugin.logged_failure, true)) {
+    KEELSON_LOG(logger_, kWarn,
+                "KMS plugin unhealthy; encrypted writes will be rejected in 3 minutes",
+                {"plugin", name}, {"error", base::error_text(status)});
   }
-  if (now >= writer.good + kKmsGrace && !std::exchange(writer.lapsed, true)) {
+  if (now >= plugin.last_healthy + kKmsGracePeriod && !std::exchange(plugin.logged_expiry, true)) {
     KEELSON_LOG(logger_, kError,
-                "a KMS plugin has failed for 3 minutes; what it protects is only "
-                "read until it is well again",
-                {"plugin", name}, {"error", fault.text});
+                "KMS plugin unhealthy for 3 minutes; rejecting writes to its resources "
+                "until it recovers",
+                {"plugin", name}, {"error", base::error_text(status)});
   }
 }
 
-bool KmsWatch::tries_again() const {
-  return load_ != nullptr && load_->trouble() != KmsLoad::Trouble::kNone;
+bool KmsMonitor::retry_pending() const {
+  return load_ != nullptr && load_->failure() != KmsFailure::kNone;
 }
 
-base::MonotonicTime KmsWatch::next_try() const {
-  return tried_ + (load_->trouble() == KmsLoad::Trouble::kAway ? pause_ : kWhenBad);
+base::MonotonicTime KmsMonitor::next_retry() const {
+  return last_attempt_ +
+         (load_->failure() == KmsFailure::kOutage ? retry_interval_ : kUnhealthyInterval);
 }
 
-base::Duration KmsWatch::rest() const {
+base::Duration KmsMonitor::time_until_poll() const {
   base::Duration out = base::Duration::max();
   const base::MonotonicTime now = clock_.now();
-  if (tries_again()) out = next_try() - now;
+  if (retry_pending()) out = next_retry() - now;
   base::Lock lock(mutex_);
-  for (const Writer& writer : writers_) out = std::min(out, writer.next - now);
+  for (const Plugin& plugin : plugins_) out = std::min(out, plugin.next_poll - now);
   return std::max(out, base::Duration(0));
 }
 
-std::string KmsWatch::refusal(std::string_view key) const {
-  const int64_t until = good_until_.load(std::memory_order_relaxed);
-  if (until == kEver) return "";
+absl::Status KmsMonitor::check_writable(std::string_view key) const {
+  const int64_t deadline = grace_deadline_.load(std::memory_order_relaxed);
+  if (deadline == kNever) return absl::OkStatus();
   const base::MonotonicTime now = clock_.now();
-  if (now.since_start.count() < until) return "";
+  if (now.since_start.count() < deadline) return absl::OkStatus();
   base::Lock lock(mutex_);
-  const Protection* protection = configuration_.of(key);
-  if (protection == nullptr) return "";
-  for (const Writer& writer : writers_) {
-    if (writer.place != protection->providers.front() || now < writer.good + kKmsGrace) continue;
-    return "keelson: the KMS plugin " + writer.client.plugin().name +
-           ", which protects this key, has failed for 3 minutes: the server's log says why";
+  const PrefixEntry* entry = configuration_.find(key);
+  if (entry == nullptr) return absl::OkStatus();
+  for (const Plugin& plugin : plugins_) {
+    if (plugin.index != entry->providers.front() || now < plugin.last_healthy + kKmsGracePeriod)
+      continue;
+    return absl::UnavailableError(
+        "keelson: KMS plugin " + plugin.client.plugin().name +
+        ", which protects this key, has been unhealthy for 3 minutes; see the server log");
   }
-  return "";
+  return absl::OkStatus();
 }
 
-void KmsWatch::shut() {
+void KmsMonitor::shutdown() {
   {
     base::Lock lock(mutex_);
-    shut_ = true;
+    stopped_ = true;
   }
   wake_.notify_all();
-  if (line_ != nullptr) line_->shut();
+  if (connection_ != nullptr) connection_->shutdown();
 }
 
 }  // namespace keelson::crypt

@@ -1,9 +1,9 @@
-// Follows the KMS plugins of the configuration in force: how they are, which key they encrypt with,
-// and for how long values may still be sealed for which they stand.
+// Monitors the KMS plugins of the active configuration: their health, their current KEK, and
+// whether the resources that they protect may still be written.
 //
-// As kube-apiserver does it, each is asked for its Status once a minute. One that fails is asked
-// again after 10 s, one that is not there after 2 s. For 3 minutes after its last good Status a
-// plugin counts as there.
+// Like kube-apiserver, it calls Status once a minute. It retries after 10 s if the plugin returned
+// an error, and after 2 s if it was unreachable. Writes are accepted for 3 minutes after the last
+// successful call.
 #pragma once
 
 #include <atomic>
@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/clock.h"
 #include "api/base/log.h"
 #include "api/base/metrics.h"
@@ -23,7 +24,7 @@
 
 namespace keelson::crypt {
 
-inline constexpr base::Duration kKmsGrace = std::chrono::minutes(3);
+inline constexpr base::Duration kKmsGracePeriod = std::chrono::minutes(3);
 
 enum class LoadMode : uint8_t {
   kStart,    // an unhealthy plugin fails the load only if a seed needs it
@@ -31,80 +32,79 @@ enum class LoadMode : uint8_t {
   kRestore,  // a stopped store or a snapshot is read: Decrypt only
 };
 
-// The const methods but rest(), and shut(), are for any thread, the rest is for whoever loads keys,
-// one at a time.
-class KmsWatch {
+// shutdown() and the const methods, except time_until_poll(), are thread-safe. The other methods
+// belong to the one thread that loads the configuration.
+class KmsMonitor {
  public:
-  // `line` may be null: no plugin can be called. `pause` lies between two looks for a plugin that
-  // is not there. All outlive it.
-  KmsWatch(KmsLine* line, base::Duration pause, base::Clock& clock, base::Logger& logger,
-           base::Registry& metrics);
+  // If `connection` is null, no plugin can be called. `retry_interval` applies to an unreachable
+  // plugin. The dependencies must outlive the monitor.
+  KmsMonitor(KmsConnection* connection, base::Duration retry_interval, base::Clock& clock,
+             base::Logger& logger, base::Registry& metrics);
 
-  // Begins a load: puts the plugins' keys into their places of `out`, which has one for each
-  // provider. Those that would wrap seeds are asked for their Status. "" or why there is none.
-  std::string begin(const Configuration& configuration, KeysOfProviders& out, LoadMode mode);
-  // Adds the plugins' keys to `ring` as a start would, without affecting the watch. "" or an error.
-  std::string make_unwatched_keys(KeyRing& ring) const;
-  // The load has succeeded: `configuration` is in force.
-  void end(const Configuration& configuration);
+  // Adds the plugins' KEKs to `configured`, and calls Status on each first provider.
+  absl::Status begin_load(KeyRing& configured, LoadMode mode);
+  // Adds the plugins' KEKs as a startup would, without affecting the monitor.
+  absl::Status add_unmonitored_keks(KeyRing& configured) const;
+  // Called when the load has succeeded and `configuration` is active.
+  void commit_load(const Configuration& configuration);
 
-  // At a start, when a load has failed with `wrong`: waits, and says that it is worth another try.
-  // False at once unless a plugin is absent or unhealthy, and after shut().
-  bool wait(const std::string& wrong);
+  // Called at startup after a load failed with `error`. If a plugin is unreachable or unhealthy,
+  // waits and returns true. Otherwise, and after shutdown(), returns false immediately.
+  bool wait_for_retry(const absl::Status& error);
 
-  // Asks the plugins whose time has come. True: the keys are to be loaded again, since a plugin has
-  // another key, or the last load failed by one.
-  bool look();
-  // How long look() has nothing to do.
-  base::Duration rest() const;
+  // Calls Status on the plugins that are due. Returns true if the configuration should be reloaded,
+  // because a plugin has rotated its KEK or made the last load fail.
+  bool poll();
+  base::Duration time_until_poll() const;
 
-  // Why no value of `key` may be sealed now, for whoever writes it; "" if one may. Costs nothing
-  // where no plugin stands for anything, and a look at the clock while all are well.
-  std::string refusal(std::string_view key) const;
+  // Unavailable, with a message for the client, if the plugin that protects `key` is past its grace
+  // period. Costs an atomic load without plugins, plus a clock read while all are healthy.
+  absl::Status check_writable(std::string_view key) const;
 
-  // The error of a first provider whose last Status was bad; "" if there is none.
-  std::string outage() const;
-  // The same, by calling Status now.
-  std::string probe() const;
+  // An error if the last Status call to any first provider failed.
+  absl::Status health() const;
+  // Like health(), but calls Status now.
+  absl::Status probe() const;
 
-  // Ends calls and waits under way, and lets later ones fail.
-  void shut();
+  // Cancels calls and waits in progress, and makes later ones fail.
+  void shutdown();
 
  private:
-  // One that is the first provider of something.
-  struct Writer {
+  // A plugin that is the first provider of some prefix.
+  struct Plugin {
     KmsClient client;
-    size_t place;                          // in Configuration::providers
-    std::string key_id;                    // what its seeds are wrapped with
-    base::MonotonicTime good, next;        // its last good Status; when it is asked again
-    bool failing = false, lapsed = false;  // as the log has it
-    std::string error = {};                // of its last Status
+    size_t index;        // in Configuration::providers
+    std::string key_id;  // the KEK that wraps its seeds
+    base::MonotonicTime last_healthy, next_poll;
+    absl::Status health;  // of the last Status call
+    bool logged_failure = false, logged_expiry = false;
   };
-  void note(Writer& writer, const KmsFault& fault);
-  void put_in_force(std::vector<Writer> writers) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // When a load that failed by a plugin is tried again.
-  bool tries_again() const;
-  base::MonotonicTime next_try() const;
+  absl::StatusOr<KmsClient> make_client(const Provider& provider) const;
+  void record_health(Plugin& plugin, const absl::Status& status);
+  void set_plugins(std::vector<Plugin> plugins) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Whether a plugin made the last load fail, and if so, when the load is retried.
+  bool retry_pending() const;
+  base::MonotonicTime next_retry() const;
 
-  KmsLine* const line_;
-  const base::Duration pause_;
+  KmsConnection* const connection_;
+  const base::Duration retry_interval_;
   base::Clock& clock_;
   base::Logger& logger_;
   base::Gauge& failing_;
 
-  // Of the load under way, or the last one if that has failed.
+  // The load in progress, or the last one if it failed.
   std::shared_ptr<KmsLoad> load_;
-  std::vector<Writer> loading_;
-  base::MonotonicTime tried_;
-  base::MonotonicTime told_;  // of the last record about a plugin that a start waits for
+  std::vector<Plugin> loading_;
+  base::MonotonicTime last_attempt_;
+  base::MonotonicTime last_wait_log_;
 
-  // Until when all writers count as there, since the clock's start; kEver without any.
-  static constexpr int64_t kEver = INT64_MAX;
-  std::atomic<int64_t> good_until_{kEver};
+  // The earliest end of a grace period, in ticks of the monotonic clock; kNever without plugins.
+  static constexpr int64_t kNever = INT64_MAX;
+  std::atomic<int64_t> grace_deadline_{kNever};
   mutable base::Mutex mutex_;
   Configuration configuration_ ABSL_GUARDED_BY(mutex_);
-  std::vector<Writer> writers_ ABSL_GUARDED_BY(mutex_);
-  bool shut_ ABSL_GUARDED_BY(mutex_) = false;
+  std::vector<Plugin> plugins_ ABSL_GUARDED_BY(mutex_);
+  bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
   std::condition_variable wake_;
 };
 

@@ -1,5 +1,5 @@
-// The values of a store counted by resource and by who sealed them: kube-apiserver, by which of its
-// keys, or nobody. What the store itself seals does not show here.
+// Counts a store's values by resource and by the kube-apiserver provider and key that encrypted
+// them. Keelson's own encryption is not visible at this level.
 #pragma once
 
 #include <cstdint>
@@ -12,30 +12,30 @@
 
 namespace keelson::crypt {
 
-// One thread.
+// Not thread-safe.
 class KubeSurvey {
  public:
-  // `storage_prefix` is --etcd-prefix of the API server. `keys`, which outlives the survey, may be
-  // null: nothing is opened then.
+  // `storage_prefix` is the API server's --etcd-prefix. `keys` must outlive the scan; if it is
+  // null, nothing is decrypted.
   KubeSurvey(std::string storage_prefix, const Configuration* keys)
       : storage_prefix_(std::move(storage_prefix)), keys_(keys) {}
 
-  // A key there is, with its value.
+  // Counts one existing key.
   void add(std::string_view key, std::string_view value);
 
   struct Group {
     std::string resource;          // as resource_of() names it
-    std::optional<KubeSeal> seal;  // nothing: plain
+    std::optional<KubeSeal> seal;  // nullopt for plaintext
     friend auto operator<=>(const Group&, const Group&) = default;
   };
   struct Count {
     int64_t values = 0;
-    // Of those that were tried.
+    // The outcomes of attempted decryptions.
     int64_t opened = 0, closed = 0;
-    std::string first_closed;  // its key
-    int64_t refused = 0;       // plain ones that kube-apiserver does not take with these keys
+    std::string first_closed;  // the key of the first failure
+    int64_t refused = 0;       // plaintext that kube-apiserver rejects with this configuration
   };
-  // By resource, what is plain first.
+  // Sorted by resource, with plaintext first.
   const std::map<Group, Count>& counts() const { return counts_; }
   int64_t closed() const { return closed_; }
 

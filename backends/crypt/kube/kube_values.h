@@ -1,6 +1,6 @@
-// Values that kube-apiserver sealed itself, before any store got them (k8s.io/apiserver, package
-// value): k8s:enc:, provider, version and key, each closed by a colon, then the provider's bytes.
-// Whoever stores them need not know; this tells an operator what is there. Pure, thread-safe.
+// Values that kube-apiserver encrypted before storing them (k8s.io/apiserver, package value):
+// `k8s:enc:<provider>:<version>:<key name>:<ciphertext>`. The store treats them as opaque; these
+// functions only serve `keelson encryption inspect`. Pure and thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -12,33 +12,32 @@
 
 namespace keelson::crypt {
 
-// By whom. Names are given as they stand in the value, so they may hold any bytes. One ends at its
-// first colon, though that of a key may have more.
+// The names come from the value, so they may contain any bytes. Each ends at the first colon,
+// although a real key name may contain colons.
 struct KubeSeal {
-  std::string provider, version;  // "aesgcm", "v1"; both "" behind k8s:enc: that goes on otherwise
-  std::string key;                // its name; of kms the plugin's
-  std::string key_id;             // of kms v2: the plugin's own key
+  std::string provider, version;  // "aesgcm", "v1"; both "" if the header is malformed
+  std::string key;                // the key name; for kms, the provider name
+  std::string key_id;             // for kms v2, the ID of the plugin's KEK
   friend auto operator<=>(const KubeSeal&, const KubeSeal&) = default;
 };
 
-// Nothing: the value is plain.
-std::optional<KubeSeal> kube_seal(std::string_view value);
+// Returns nullopt for a plaintext value.
+std::optional<KubeSeal> parse_kube_header(std::string_view value);
 
-enum class KubeOpened : uint8_t {
-  kOpened,
-  kClosed,    // no key of the configuration opens it for this resource
-  kNotTried,  // a plugin has the key
+enum class KubeDecryptResult : uint8_t {
+  kDecrypted,
+  kFailed,    // none of the resource's configured keys decrypts it
+  kNotTried,  // the key is in a KMS
 };
 
-// Opens `value` of `key` as kube-apiserver does with this configuration: by the providers of the
-// key's resource in their order, each by those of its keys that the value names. `out` gets the
-// text, which the caller wipes, and `seal` the whole name of the key that opened it. REQUIRES:
-// kube_seal() gave `seal`.
-KubeOpened open_kube_value(const Configuration& configuration, std::string_view key,
-                           std::string_view value, KubeSeal& seal, std::string& out);
+// Decrypts `value` as kube-apiserver would: it tries the providers of the key's resource in order,
+// with the keys whose name matches the value. On success, `out` is the plaintext, which the caller
+// wipes, and `header` has the full key name. REQUIRES: `header` is from parse_kube_header(value).
+KubeDecryptResult decrypt_kube_value(const Configuration& configuration, std::string_view key,
+                                     std::string_view value, KubeSeal& seal, std::string& out);
 
-// Whether kube-apiserver takes a plain value of `key` with this configuration: without identity
-// among the providers of its resource that is an error.
-bool reads_plain(const Configuration& configuration, std::string_view key);
+// Whether kube-apiserver accepts a plaintext value of `key`. It does not if the resource has
+// providers and `identity` is not among them.
+bool accepts_plaintext(const Configuration& configuration, std::string_view key);
 
 }  // namespace keelson::crypt

@@ -18,7 +18,7 @@ std::string shown(std::string_view bytes) {
 }
 
 struct GcmCase {
-  const char *key, *nonce, *place, *plain, *sealed;
+  const char *key, *nonce, *context, *plain, *ciphertext;
 };
 // Cases 1, 2, 8, 14 and 16.
 constexpr GcmCase kGcmCases[] = {
@@ -43,20 +43,20 @@ constexpr GcmCase kGcmCases[] = {
 
 TEST(Ciphers, GcmAnswersAsItsSpecificationSays) {
   for (const GcmCase& each : kGcmCases) {
-    std::string sealed, opened;
-    seal_gcm(hex(each.key), hex(each.nonce), hex(each.place), hex(each.plain), sealed);
-    EXPECT_EQ(shown(sealed), each.sealed);
-    ASSERT_TRUE(open_gcm(hex(each.key), hex(each.nonce), hex(each.place), sealed, opened));
+    std::string ciphertext, opened;
+    seal_gcm(hex(each.key), hex(each.nonce), hex(each.context), hex(each.plain), ciphertext);
+    EXPECT_EQ(shown(ciphertext), each.ciphertext);
+    ASSERT_TRUE(open_gcm(hex(each.key), hex(each.nonce), hex(each.context), ciphertext, opened));
     EXPECT_EQ(shown(opened), each.plain);
-    EXPECT_FALSE(open_gcm(hex(each.key), hex(each.nonce), "elsewhere", sealed, opened));
+    EXPECT_FALSE(open_gcm(hex(each.key), hex(each.nonce), "elsewhere", ciphertext, opened));
     EXPECT_EQ(opened, "");
   }
 }
 
 TEST(Ciphers, DerivesAsRfc5869) {
-  char out[kDerived];
-  derive(hex("077709362c2e32df0ddc3f0dc47bba6390b6c73bb50f9c3122ec844ad7c2b3e5"),
-         hex("f0f1f2f3f4f5f6f7f8f9"), out);
+  char out[kDekBytes];
+  hkdf_expand(hex("077709362c2e32df0ddc3f0dc47bba6390b6c73bb50f9c3122ec844ad7c2b3e5"),
+              hex("f0f1f2f3f4f5f6f7f8f9"), out);
   EXPECT_EQ(shown({out, sizeof out}),
             "3cb25f25faacd57a90434f64d0362f2a2d2d0a90cf1a5a4c5db02d56ecc4c5bf");
 }
@@ -89,10 +89,10 @@ TEST(Ciphers, OpensWhatKubernetesWrote) {
                out));
   EXPECT_EQ(shown(out), kPlain);
   ASSERT_TRUE(
-      open_cbc(key,
-               hex("415cf012de47cbd34bf0a67f4f9478c7b425a4174c90ba1b39c15908bb7ccaf51ba08b9ba"
-                   "79b7d24f6d57df24eeb7847"),
-               out));
+      decrypt_cbc(key,
+                  hex("415cf012de47cbd34bf0a67f4f9478c7b425a4174c90ba1b39c15908bb7ccaf51ba08b9ba"
+                      "79b7d24f6d57df24eeb7847"),
+                  out));
   EXPECT_EQ(shown(out), kPlain);
   ASSERT_TRUE(
       open_box(key,
@@ -102,16 +102,16 @@ TEST(Ciphers, OpensWhatKubernetesWrote) {
   EXPECT_EQ(shown(out), kPlain);
 }
 
-TEST(Ciphers, TheWayBackAndNothingElse) {
+TEST(Ciphers, RoundTripAndTampering) {
   const std::string key(32, 'k');
   for (const size_t size : {0, 1, 15, 16, 17, 100'000}) {
     const std::string plain(size, 'p');
     std::string gcm, cbc, box, out;
     seal_gcm(key, "here", plain, gcm);
-    seal_cbc(key, plain, cbc);
+    encrypt_cbc(key, plain, cbc);
     seal_box(key, plain, box);
     EXPECT_TRUE(open_gcm(key, "here", gcm, out) && out == plain) << size;
-    EXPECT_TRUE(open_cbc(key, cbc, out) && out == plain) << size;
+    EXPECT_TRUE(decrypt_cbc(key, cbc, out) && out == plain) << size;
     EXPECT_TRUE(open_box(key, box, out) && out == plain) << size;
     gcm.back() = static_cast<char>(gcm.back() ^ 1);
     box.back() = static_cast<char>(box.back() ^ 1);
@@ -127,7 +127,7 @@ TEST(Ciphers, ShortBytesAreRefused) {
     const std::string bytes(size, 'x');
     EXPECT_FALSE(open_gcm(key, "", bytes, out));
     EXPECT_FALSE(open_box(key, bytes, out));
-    EXPECT_FALSE(open_cbc(key, size < 32 ? bytes : bytes + "x", out));
+    EXPECT_FALSE(decrypt_cbc(key, size < 32 ? bytes : bytes + "x", out));
   }
 }
 

@@ -15,6 +15,7 @@
 #include "backends/crypt/config/secret_text.h"
 #include "backends/crypt/envelope/commands.h"
 #include "tests/support/quiet_logger.h"
+#include "tests/support/status.h"
 
 namespace keelson::crypt {
 namespace {
@@ -62,10 +63,9 @@ std::string file_of(const Entries& entries) {
 bool encrypted(const Entries& entries, std::string_view key,
                std::string_view prefix = "/registry") {
   Configuration out;
-  EXPECT_EQ(read_configuration(file_of(entries), prefix, out), "");
-  const Protection* protection = out.of(key);
-  return protection != nullptr &&
-         out.providers[protection->providers[0]].kind != ProviderKind::kIdentity;
+  EXPECT_OK(read_configuration(file_of(entries), prefix, out));
+  const PrefixEntry* entry = out.find(key);
+  return entry != nullptr && out.providers[entry->providers[0]].kind != ProviderKind::kIdentity;
 }
 
 // Only a secret in one piece, on the line of its field name, was accepted.
@@ -91,8 +91,8 @@ TEST(ConfigurationForms, AllGiveTheSameKeyAndHideItFromTheParser) {
   for (const std::string& text : forms) {
     SCOPED_TRACE(text);
     Configuration out;
-    ASSERT_EQ(read_configuration(text, "/registry", out), "");
-    EXPECT_NE(out.of("/registry/secrets/a"), nullptr);
+    ASSERT_OK(read_configuration(text, "/registry", out));
+    EXPECT_NE(out.find("/registry/secrets/a"), nullptr);
     EXPECT_EQ(out.providers.at(0).keys.at(0).name, "first-key");
     EXPECT_EQ(out.providers.at(0).keys.back().secret.view(), kBase64Key);
     EXPECT_THAT(SecretText(text).masked(), Not(HasSubstr("a2t")));
@@ -101,7 +101,7 @@ TEST(ConfigurationForms, AllGiveTheSameKeyAndHideItFromTheParser) {
 
 TEST(ConfigurationForms, NamesSurviveMasking) {
   Configuration out;
-  ASSERT_EQ(read_configuration(json(R"(MASKED0X secret:\\n\ud83d\udd11)", kEncoded), "", out), "");
+  ASSERT_OK(read_configuration(json(R"(MASKED0X secret:\\n\ud83d\udd11)", kEncoded), "", out));
   EXPECT_EQ(out.providers.at(0).keys.at(0).name, "MASKED0X secret:\\n\xf0\x9f\x94\x91");
 }
 
@@ -110,10 +110,11 @@ TEST(ConfigurationForms, MergeKeys) {
       "{kms: &first {apiVersion: v2, name: a, endpoint: 'unix:/a', timeout: null}}, "
       "{kms: {<<: *first, name: b}}, {kms: {name: c, <<: [{endpoint: 'unix:///c'}, *first]}}";
   Configuration out;
-  ASSERT_EQ(read_configuration(file_of({{"secrets", providers}}), "", out), "");
+  ASSERT_OK(read_configuration(file_of({{"secrets", providers}}), "", out));
   EXPECT_EQ(out.providers.at(1).name + out.providers.at(1).socket, "b/a");
   EXPECT_EQ(out.providers.at(2).name + out.providers.at(2).socket, "c/c");
-  EXPECT_THAT(read_configuration("&loop {<<: *loop}", "", out), HasSubstr("circular"));
+  EXPECT_THAT(error_message(read_configuration("&loop {<<: *loop}", "", out)),
+              HasSubstr("circular"));
 }
 
 // With --encryption-prefix=registry nothing was encrypted.

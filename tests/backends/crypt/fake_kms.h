@@ -1,96 +1,100 @@
-// A KMS plugin in the process, which does what it is told to.
+// In-process KMS plugins with injectable faults.
 #pragma once
 
 #include <functional>
 #include <map>
 #include <string>
+#include <string_view>
 
-#include "api/base/bytes.h"
-#include "api/base/grpc_code.h"
-#include "api/base/wire.h"
+#include "api/base/status.h"
+#include "api/proto/kms.pb.h"
 #include "backends/crypt/kms/kms_connection.h"
-#include "backends/crypt/kms/kms_messages.h"
 
 namespace keelson::crypt {
 
-// One thread. It "encrypts" with the exclusive or of a byte that its key decides.
-class FakeKms final : public KmsLine {
+// Not thread-safe. It "encrypts" by XOR with a byte that depends on the key ID.
+class FakeKms final : public KmsConnection {
  public:
-  KmsEnd call(const Provider&, const std::string& method, const std::string& request,
-              std::string& answer) override {
-    ++calls[method];
-    if (before_call) before_call();
-    if (away) return {KmsEnd::Kind::kLost, 0, "/run/fake.sock: nobody listens"};
-    if (method == failing) return {KmsEnd::Kind::kRefused, base::grpc::kInternal, "no luck"};
-    if (method == "Status") answer = status();
-    if (method == "Encrypt") answer = encrypt(request);
-    return method == "Decrypt" ? decrypt(request, answer) : KmsEnd();
+  absl::Status status(const Provider&, v2::StatusResponse& response) override {
+    KEELSON_RETURN_IF_ERROR(begin_call("Status"));
+    response.set_version(version);
+    response.set_healthz(healthz);
+    response.set_key_id(key_id);
+    return absl::OkStatus();
   }
-  void shut() override {}  // the next server calls it again
 
-  bool away = false;
+  absl::Status encrypt(const Provider&, const v2::EncryptRequest& request,
+                       v2::EncryptResponse& response) override {
+    KEELSON_RETURN_IF_ERROR(begin_call("Encrypt"));
+    std::string plaintext = request.plaintext();
+    if (garbles) plaintext.back() = static_cast<char>(plaintext.back() ^ 1);
+    if (!response.ParseFromString(extra_fields)) return absl::InternalError("bad extra_fields");
+    response.set_key_id(encrypts_with.empty() ? key_id : encrypts_with);
+    response.set_ciphertext(transform(plaintext, response.key_id()));
+    response.mutable_annotations()->insert(annotations.begin(), annotations.end());
+    return absl::OkStatus();
+  }
+
+  absl::Status decrypt(const Provider&, const v2::DecryptRequest& request,
+                       v2::DecryptResponse& response) override {
+    KEELSON_RETURN_IF_ERROR(begin_call("Decrypt"));
+    std::map<std::string, std::string> received;
+    for (const auto& [name, value] : request.annotations()) received[name] = value;
+    if (lost.contains(request.key_id()) || received != annotations)
+      return absl::InvalidArgumentError("no such key");
+    response.set_plaintext(transform(request.ciphertext(), request.key_id()));
+    return absl::OkStatus();
+  }
+
+  void shutdown() override {}  // the test's next server uses the same object
+
+  bool unreachable = false;
   bool garbles = false;  // Encrypt returns something that Decrypt cannot undo
-  char salt = 0;         // tells apart plugins that use the same key IDs
-  std::string failing;   // the method that is answered with an error
+  char salt = 0;         // distinguishes plugins that use the same key IDs
+  std::string failing;   // the method that returns `failure`
+  absl::Status failure = absl::InternalError("injected failure");
   std::string version = "v2", healthz = "ok", key_id = "key-1";
   std::string encrypts_with;  // "": key_id
+  std::string extra_fields;   // serialised; added to the response of Encrypt
   std::map<std::string, std::string> annotations = {{"a.example.com", "note"}};
-  std::map<std::string, int> lost;  // keys that decrypt no more
+  std::map<std::string, int> lost;  // keys that no longer decrypt
   std::map<std::string, int> calls;
   std::function<void()> before_call;
 
  private:
-  std::string status() const {
-    std::string out;
-    base::wire::append_bytes(out, 1, version);
-    base::wire::append_bytes(out, 2, healthz);
-    base::wire::append_bytes(out, 3, key_id);
-    return out;
+  absl::Status begin_call(const std::string& method) {
+    ++calls[method];
+    if (before_call) before_call();
+    if (unreachable) return absl::UnavailableError("/run/fake.sock: connection refused");
+    return method == failing ? failure : absl::OkStatus();
   }
 
-  std::string crypted(std::string_view text, std::string_view key) const {
-    std::string out(text);
-    for (char& c : out) c = static_cast<char>(c ^ key.back() ^ salt);
-    return out;
-  }
-
-  std::string encrypt(const std::string& request) const {
-    std::string plain;
-    read_plain(request, plain);  // also field 1
-    if (garbles) plain.back() = static_cast<char>(plain.back() ^ 1);
-    const std::string& with = encrypts_with.empty() ? key_id : encrypts_with;
-    return write_sealed({crypted(plain, with), with, annotations});
-  }
-
-  KmsEnd decrypt(const std::string& request, std::string& answer) const {
-    base::wire::Reader reader(request);
-    std::string ciphertext, with;
-    bool annotated = false;
-    while (reader.next()) {
-      if (reader.field() == 1) ciphertext = reader.bytes();
-      if (reader.field() == 3) with = reader.bytes();
-      if (reader.field() == 4) annotated = true;
-    }
-    if (lost.contains(with) || annotated == annotations.empty())
-      return {KmsEnd::Kind::kRefused, base::grpc::kInvalidArgument, "no such key"};
-    base::wire::append_bytes(answer, 1, crypted(ciphertext, with));
-    return {};
+  std::string transform(std::string text, std::string_view key) const {
+    for (char& c : text) c = static_cast<char>(c ^ key.back() ^ salt);
+    return text;
   }
 };
 
-// A plugin with keys of its own at every endpoint. One thread.
-class FakeKmsEndpoints final : public KmsLine {
+// A separate plugin, with its own keys, at every endpoint. Not thread-safe.
+class FakeKmsEndpoints final : public KmsConnection {
  public:
   FakeKms& at(const std::string& socket) {
     const auto [plugin, added] = plugins_.try_emplace(socket);
     if (added) plugin->second.salt = socket.back();
     return plugin->second;
   }
-  KmsEnd call(const Provider& plugin, const std::string& method, const std::string& request,
-              std::string& answer) override {
-    return at(plugin.socket).call(plugin, method, request, answer);
+  absl::Status status(const Provider& plugin, v2::StatusResponse& response) override {
+    return at(plugin.socket).status(plugin, response);
   }
-  void shut() override {}
+  absl::Status encrypt(const Provider& plugin, const v2::EncryptRequest& request,
+                       v2::EncryptResponse& response) override {
+    return at(plugin.socket).encrypt(plugin, request, response);
+  }
+  absl::Status decrypt(const Provider& plugin, const v2::DecryptRequest& request,
+                       v2::DecryptResponse& response) override {
+    return at(plugin.socket).decrypt(plugin, request, response);
+  }
+  void shutdown() override {}
 
  private:
   std::map<std::string, FakeKms> plugins_;

@@ -1,4 +1,4 @@
-// From a configuration and what a store has of seeds to the keys in force.
+// Deriving the active keys from a configuration and the stored keyring.
 #include "backends/crypt/keys/keys.h"
 
 #include <gmock/gmock.h>
@@ -22,20 +22,20 @@ struct Setting {
            {ProviderKind::kAesGcm, ProviderKind::kAesCbc, ProviderKind::kSecretbox}) {
         if (name.starts_with(name_of(kind))) provider.kind = kind;
       }
-      std::vector<std::shared_ptr<Key>>& of_provider = ring.keys.emplace_back();
+      std::vector<std::shared_ptr<Kek>>& provider_keks = configured.keys.emplace_back();
       if (const size_t colon = name.find(':'); colon != std::string::npos) {
         std::string secret = name.substr(colon + 1);
         provider.keys = {{secret, Secret(std::string(32 - secret.size(), '.') + secret)}};
-        of_provider.push_back(make_local_key(provider.kind, provider.keys[0]));
+        provider_keks.push_back(make_local_key(provider.kind, provider.keys[0]));
       }
-      all.push_back(ring.configuration.providers.size());
-      ring.configuration.providers.push_back(std::move(provider));
+      all.push_back(configured.configuration.providers.size());
+      configured.configuration.providers.push_back(std::move(provider));
     }
-    ring.configuration.protect("/registry/secrets/", all);
+    configured.configuration.protect("/registry/secrets/", all);
   }
   std::string run(SeedBook& keyring, Keys& out, const ReconcileOptions& options = {}) const {
     SeedBook changed = keyring;
-    const absl::StatusOr<Keys> keys = reconcile(ring, {}, options, changed);
+    const absl::StatusOr<Keys> keys = reconcile(configured, {}, options, changed);
     if (!keys.ok()) return base::error_text(keys.status());
     keyring = changed;
     out = *keys;
@@ -43,18 +43,18 @@ struct Setting {
   }
   // Another instance has this configuration.
   ReconcileOptions as_peer() const {
-    ReconcileOptions out{.peers = {ring.summary()}};
+    ReconcileOptions out{.peers = {configured.summary()}};
     out.peers[0].name = "b";
     return out;
   }
 
-  KeyRing ring;
+  KeyRing configured;
 };
 
 constexpr std::string_view kSecretKey = "/registry/secrets/default/a";
 const Place kRowContext{Place::Kind::kRow, 7, 0, kSecretKey};
 
-std::string sealed_with(const Keys& keys) {
+std::string encrypted_with(const Keys& keys) {
   std::string out;
   keys.seal(keys.writer(kSecretKey), kRowContext, "secret", out);
   return out;
@@ -80,7 +80,7 @@ TEST(Keys, ASeedIsMadeOnceAndFoundAgain) {
     EXPECT_EQ(keyring, stored) << "nothing to store";
     EXPECT_EQ(first.mark(), second.mark());
     std::string out;
-    EXPECT_EQ(second.open(kRowContext, sealed_with(first), out), Keys::Opened::kOpened);
+    EXPECT_EQ(second.open(kRowContext, encrypted_with(first), out), Keys::Opened::kOpened);
     EXPECT_EQ(out, "secret");
     EXPECT_EQ(second.writer("/registry/pods/a"), SeedId());
   }
@@ -90,7 +90,7 @@ TEST(Keys, ANewKeyTakesOverTheOldOnesSeeds) {
   SeedBook keyring;
   Keys old, both, fresh;
   ASSERT_EQ(Setting({"aesgcm:a"}).run(keyring, old), "");
-  const std::string sealed = sealed_with(old);
+  const std::string ciphertext = encrypted_with(old);
   ASSERT_EQ(Setting({"aesgcm:b", "aesgcm:a"}).run(keyring, both), "");
   EXPECT_EQ(both.writer(kSecretKey), old.writer(kSecretKey)) << "no value is written again";
   EXPECT_EQ(both.mark(), old.mark());
@@ -98,7 +98,7 @@ TEST(Keys, ANewKeyTakesOverTheOldOnesSeeds) {
   // The old one is not needed any more.
   ASSERT_EQ(Setting({"aesgcm:b"}).run(keyring, fresh), "");
   std::string out;
-  EXPECT_EQ(fresh.open(kRowContext, sealed, out), Keys::Opened::kOpened);
+  EXPECT_EQ(fresh.open(kRowContext, ciphertext, out), Keys::Opened::kOpened);
 }
 
 TEST(Keys, RenewedSeedsProtectWhatIsWrittenFromThenOn) {
@@ -106,27 +106,27 @@ TEST(Keys, RenewedSeedsProtectWhatIsWrittenFromThenOn) {
   SeedBook keyring;
   Keys before, after, last;
   ASSERT_EQ(setting.run(keyring, before), "");
-  const std::string sealed = sealed_with(before);
+  const std::string ciphertext = encrypted_with(before);
   ASSERT_EQ(setting.run(keyring, after, {.rotate = true}), "");
   EXPECT_NE(after.writer(kSecretKey), before.writer(kSecretKey));
   EXPECT_NE(after.mark(), before.mark());
   std::string out;
-  EXPECT_EQ(after.open(kRowContext, sealed, out), Keys::Opened::kOpened);
+  EXPECT_EQ(after.open(kRowContext, ciphertext, out), Keys::Opened::kOpened);
   keyring = after.portable_keyring();
   ASSERT_EQ(keyring.seeds.size(), 1u);
   ASSERT_EQ(setting.run(keyring, last), "");
-  EXPECT_EQ(last.open(kRowContext, sealed, out), Keys::Opened::kUnknown);
+  EXPECT_EQ(last.open(kRowContext, ciphertext, out), Keys::Opened::kUnknown);
   EXPECT_THAT(Setting({"identity", "aesgcm:a"}).run(keyring, last, {.rotate = true}),
-              HasSubstr("protects nothing"));
+              HasSubstr("encrypts no resources"));
 }
 
-// Of processes that share a store each reads its configuration when it is told to.
+// Instances that share a store reload their configurations at different times.
 TEST(Keys, AKeyThatAnotherProcessLacksWaits) {
   SeedBook keyring;
   Keys keys, old;
   ASSERT_EQ(Setting({"aesgcm:a"}).run(keyring, keys, Setting({"identity"}).as_peer()), "");
   EXPECT_FALSE(keys.protect());
-  EXPECT_THAT(keys.postponed(), HasSubstr("the process b"));
+  EXPECT_THAT(keys.postponed(), HasSubstr("instance b"));
   EXPECT_TRUE(keyring.seeds.empty());
   ASSERT_EQ(Setting({"aesgcm:a"}).run(keyring, old), "");
   EXPECT_EQ(old.postponed(), "");
@@ -152,12 +152,12 @@ TEST(Keys, AKeyThatProtectsDataMustBeThere) {
 
 TEST(Keys, IdentityFirstWritesPlainAndStillReads) {
   SeedBook keyring;
-  Keys sealing, plain;
-  ASSERT_EQ(Setting({"secretbox:a"}).run(keyring, sealing), "");
+  Keys encrypting, plain;
+  ASSERT_EQ(Setting({"secretbox:a"}).run(keyring, encrypting), "");
   ASSERT_EQ(Setting({"identity", "secretbox:a"}).run(keyring, plain), "");
   EXPECT_FALSE(plain.protect());
   std::string out;
-  EXPECT_EQ(plain.open(kRowContext, sealed_with(sealing), out), Keys::Opened::kOpened);
+  EXPECT_EQ(plain.open(kRowContext, encrypted_with(encrypting), out), Keys::Opened::kOpened);
   keyring = plain.portable_keyring();
   EXPECT_TRUE(keyring.seeds.empty());
 }
@@ -171,23 +171,23 @@ TEST(Keys, ASeedOfAnotherNumberOrKeyIsRefused) {
     renamed.seeds[0].id = SeedId(7);
     changed.seeds[0].copies[0].bytes[20] =
         static_cast<char>(changed.seeds[0].copies[0].bytes[20] ^ 1);
-    EXPECT_THAT(Setting({provider}).run(renamed, keys), HasSubstr("does not open"));
-    EXPECT_THAT(Setting({provider}).run(changed, keys), HasSubstr("does not open"));
+    EXPECT_THAT(Setting({provider}).run(renamed, keys), HasSubstr("cannot decrypt"));
+    EXPECT_THAT(Setting({provider}).run(changed, keys), HasSubstr("cannot decrypt"));
   }
 }
 
-TEST(SeedBook, TheWayBackAndDamage) {
+TEST(SeedBook, RoundTripAndCorruption) {
   const SeedId id(UINT64_MAX >> 1);
   const WrappedSeed seed{
       id, {{"aesgcm/a/1", std::string("\0\xff", 2)}, {"kms/v/1", "x", "/v"}}, 12};
-  const SeedBook book{{seed}, "ab", 3, {{"/a\xff", id, true}, {"/b", SeedId()}}, 2, 1};
+  const SeedBook keyring{{seed}, "ab", 3, {{"/a\xff", id, true}, {"/b", SeedId()}}, 2, 1};
   SeedBook out;
-  const std::string text = encode(book);
+  const std::string text = encode(keyring);
   ASSERT_TRUE(decode(text, out));
-  EXPECT_EQ(out, book);
+  EXPECT_EQ(out, keyring);
   for (size_t size = 0; size + 2 < text.size(); ++size)
     EXPECT_FALSE(decode(text.substr(0, size), out)) << size;
-  SeedBook unsorted = book, dangling = book;
+  SeedBook unsorted = keyring, dangling = keyring;
   std::swap(unsorted.rules[0], unsorted.rules[1]);
   dangling.seeds.clear();
   EXPECT_FALSE(decode(encode(unsorted), out));

@@ -1,5 +1,4 @@
-// A KMS plugin keeps the key: its coming and going, its changes of key, and for how long a server
-// writes without it.
+// The key manager with a KMS plugin: outages, KEK rotation, and the grace period for writes.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -11,6 +10,7 @@
 #include "tests/support/manual_clock.h"
 #include "tests/support/quiet_logger.h"
 #include "tests/support/sim_disk.h"
+#include "tests/support/status.h"
 
 namespace keelson::crypt {
 namespace {
@@ -49,31 +49,23 @@ class KmsTest : public testing::Test {
   std::unique_ptr<Keeper> keeper() {
     registries.emplace_back();
     return std::make_unique<Keeper>(
-        KeeperOptions{.file = "/etc/enc.yaml", .kms_pause = std::chrono::milliseconds(1)},
+        KeeperOptions{.file = "/etc/enc.yaml", .kms_retry_interval = std::chrono::milliseconds(1)},
         KeeperParts{disk, digests, clock, logger, registries.back(), &kms});
   }
-  // A server that has sealed something.
+  // A server that has encrypted a value.
   std::unique_ptr<Keeper> running() {
     auto out = keeper();
-    EXPECT_EQ(out->open(seeds), "");
-    if (sealed.empty())
-      out->keys()->seal(out->keys()->writer(kKmsProtectedKey), kKmsContext, "secret", sealed);
+    EXPECT_OK(out->open(seeds));
+    if (ciphertext.empty())
+      out->keys()->seal(out->keys()->writer(kKmsProtectedKey), kKmsContext, "secret", ciphertext);
     return out;
   }
-  void expect_open(const Keeper& keeper) {
+  void expect_decrypts(const Keeper& keeper) {
     std::string out;
-    EXPECT_EQ(keeper.keys()->open(kKmsContext, sealed, out), Keys::Opened::kOpened);
+    EXPECT_EQ(keeper.keys()->open(kKmsContext, ciphertext, out), Keys::Opened::kOpened);
     EXPECT_EQ(out, "secret");
   }
-  std::vector<WrappedSeed> wrapped() {
-    std::vector<WrappedSeed> out;
-    EXPECT_EQ(seeds.update([&](const SeedBook& book) {
-      out = book.seeds;
-      return std::string();
-    }),
-              "");
-    return out;
-  }
+  std::vector<WrappedSeed> wrapped() { return seeds.read().value().seeds; }
   void pass(base::Duration time, Keeper& keeper) {
     clock.advance(time);
     keeper.look();
@@ -86,20 +78,20 @@ class KmsTest : public testing::Test {
   std::deque<base::Registry> registries;  // of each server
   FakeKms kms;
   SeedFile seeds{disk, "/data/seeds.json"};
-  std::string sealed;
+  std::string ciphertext;
 };
 
 TEST_F(KmsTest, ASeedIsWrappedOnceAndOpenedAtTheNextStart) {
   running();
   EXPECT_EQ(kms.calls["Encrypt"], 1);
   EXPECT_EQ(kms.calls["Decrypt"], 1) << "a new copy is proven";
-  expect_open(*running());
+  expect_decrypts(*running());
   EXPECT_EQ(kms.calls["Encrypt"], 1);
   EXPECT_EQ(kms.calls["Decrypt"], 2);
   EXPECT_THAT(wrapped(), Contains(testing::Property(&WrappedSeed::key, "kms/vault/key-1")));
 }
 
-TEST_F(KmsTest, AChangedKeyWrapsAnewAndNoValueIsWrittenAgain) {
+TEST_F(KmsTest, KekRotationRewrapsSeedsAndRewritesNoValue) {
   auto keeper = running();
   keeper->settle(*keeper->keys());
   const SeedId before = keeper->keys()->writer(kKmsProtectedKey);
@@ -109,66 +101,65 @@ TEST_F(KmsTest, AChangedKeyWrapsAnewAndNoValueIsWrittenAgain) {
   pass(seconds(1), *keeper);
   EXPECT_EQ(keeper->keys()->writer(kKmsProtectedKey), before);
   EXPECT_FALSE(keeper->due());
-  EXPECT_THAT(logger.messages(), Contains(HasSubstr("has another key")));
+  EXPECT_THAT(logger.messages(), Contains(HasSubstr("rotated its key")));
   kms.lost["key-1"];
-  expect_open(*running());
+  expect_decrypts(*running());
 }
 
-// The key may go with the change: what is open is not asked for.
+// The old KEK may already be lost, so a seed that is in memory is not unwrapped again.
 TEST_F(KmsTest, AKeyThatIsLostIsExchangedWhileTheServerRuns) {
   auto keeper = running();
   kms.lost["key-1"];
   EXPECT_THAT(
-      this->keeper()->open(seeds),
+      error_message(this->keeper()->open(seeds)),
       AllOf(HasSubstr("kms/vault/key-1"), HasSubstr("plugin vault"), HasSubstr("no such key")));
   write({kLocal, kKms});
   keeper->look();
   EXPECT_EQ(keeper->complaint(), "");
   write({kLocal});
-  kms.away = true;
-  expect_open(*running());
+  kms.unreachable = true;
+  expect_decrypts(*running());
 }
 
-TEST_F(KmsTest, APluginThatIsAwayIsWaitedFor) {
-  kms.away = true;
+TEST_F(KmsTest, AnUnreachablePluginIsWaitedFor) {
+  kms.unreachable = true;
   int attempts = 0;
   kms.before_call = [&] {
     clock.advance(seconds(2));
-    kms.away = ++attempts < 12;
+    kms.unreachable = ++attempts < 12;
   };
   running();
   EXPECT_EQ(attempts, 14) << "the last two are Encrypt and Decrypt";
   const std::vector<std::string> told = logger.messages();
-  EXPECT_EQ(std::count(told.begin(), told.end(), "the start waits for a KMS plugin"), 2)
+  EXPECT_EQ(std::count(told.begin(), told.end(), "waiting for KMS plugin before starting"), 2)
       << "at once, then each 10 s";
 }
 
 TEST_F(KmsTest, AnotherKeyOfTheSameNameIsRefused) {
   running();
-  // As "key-1" of another machine: what it decrypts is something else.
+  // Like a different KMS with the same key ID: Decrypt returns different bytes.
   const std::vector<WrappedSeed> before = wrapped();
-  ASSERT_EQ(seeds.update([](SeedBook& book) {
-    for (WrappedSeed& seed : book.seeds) {
-      KmsSealed inside;
+  ASSERT_OK(seeds.update([](SeedBook& keyring) {
+    for (WrappedSeed& seed : keyring.seeds) {
+      v2::EncryptResponse inside;
       if (!seed.key().starts_with("kms/")) continue;
-      EXPECT_EQ(read_sealed(seed.copies[0].bytes, inside), "");
-      inside.ciphertext[0] = static_cast<char>(inside.ciphertext[0] ^ 1);
-      seed.copies[0].bytes = write_sealed(inside);
+      EXPECT_TRUE(inside.ParseFromString(seed.copies[0].bytes));
+      inside.mutable_ciphertext()->front() ^= 1;
+      seed.copies[0].bytes = inside.SerializeAsString();
     }
-    return std::string();
-  }),
-            "");
+    return absl::OkStatus();
+  }));
   EXPECT_NE(wrapped(), before);
-  EXPECT_THAT(keeper()->open(seeds),
+  EXPECT_THAT(error_message(keeper()->open(seeds)),
               AllOf(HasSubstr("kms/vault/key-1"), HasSubstr("plugin vault")));
 }
 
-TEST_F(KmsTest, GarbageEndsTheStart) {
+TEST_F(KmsTest, InvalidResponsesFailStartup) {
   const auto start = [&] {
-    std::string wrong = keeper()->open(seeds);
-    EXPECT_THAT(wrong, HasSubstr("KMS plugin vault"));
+    std::string error = error_message(keeper()->open(seeds));
+    EXPECT_THAT(error, HasSubstr("KMS plugin vault"));
     EXPECT_TRUE(wrapped().empty());
-    return wrong;
+    return error;
   };
   kms.version = "v7";
   EXPECT_THAT(start(), HasSubstr("v7"));
@@ -177,7 +168,7 @@ TEST_F(KmsTest, GarbageEndsTheStart) {
   EXPECT_THAT(start(), AllOf(HasSubstr("key-7"), HasSubstr("key-1")));
   kms.encrypts_with = "";
   kms.failing = "Encrypt";
-  EXPECT_THAT(start(), HasSubstr("no luck"));
+  EXPECT_THAT(start(), HasSubstr("injected failure"));
   kms.failing = "";
   kms.annotations["no domain"];
   EXPECT_THAT(start(), HasSubstr("domain name"));
@@ -193,69 +184,69 @@ TEST_F(KmsTest, AStartMeetsAChangeOfTheKey) {
   EXPECT_THAT(wrapped(), Contains(testing::Property(&WrappedSeed::key, "kms/vault/key-2")));
 }
 
-// As processes that share a database: one wraps anew, the other is told to look at the seeds.
+// Like instances that share a database: one rewraps the seeds, and the other refreshes.
 TEST_F(KmsTest, TwoServersFollowAChangeOfTheKey) {
   auto first = running(), second = running();
   kms.key_id = "key-2";
   pass(minutes(1), *first);
   const std::vector<WrappedSeed> after = wrapped();
   EXPECT_THAT(after, Contains(testing::Property(&WrappedSeed::key, "kms/vault/key-2")));
-  EXPECT_EQ(second->refresh(), "");
+  EXPECT_OK(second->refresh());
   second->look();
   EXPECT_EQ(second->complaint(), "");
-  EXPECT_EQ(first->refresh(), "");
+  EXPECT_OK(first->refresh());
   first->look();
   EXPECT_EQ(second->keys()->writer(kKmsProtectedKey), first->keys()->writer(kKmsProtectedKey));
   for (const WrappedSeed& seed : wrapped())
     EXPECT_THAT(seed.key(), testing::Not(HasSubstr("key-1"))) << "nobody wraps back";
-  expect_open(*second);
+  expect_decrypts(*second);
 }
 
 TEST_F(KmsTest, ANameWithASlashIsItsOwn) {
   const auto key = [&](const std::string& name) {
     Provider plugin;
     plugin.name = name;
-    return make_kms_key(KmsClient(plugin, kms), "k", std::make_shared<KmsLoad>());
+    return make_kms_kek(KmsClient(plugin, kms), "k", std::make_shared<KmsLoad>());
   };
-  EXPECT_TRUE(key("a")->knows("kms/a/another"));
-  EXPECT_FALSE(key("a")->knows(key("a/b")->id()));
-  EXPECT_FALSE(key("a%2Fb")->knows(key("a/b")->id()));
-  EXPECT_EQ(key("a")->reads(), "kms/a/*");
+  EXPECT_TRUE(key("a")->matches("kms/a/another"));
+  EXPECT_FALSE(key("a")->matches(key("a/b")->id()));
+  EXPECT_FALSE(key("a%2Fb")->matches(key("a/b")->id()));
+  EXPECT_EQ(key("a")->family(), "kms/a/*");
 }
 
-TEST_F(KmsTest, WritesGoOnForThreeMinutes) {
+TEST_F(KmsTest, WritesContinueForThreeMinutes) {
   auto keeper = running();
   pass(minutes(1), *keeper);
-  kms.away = true;
+  kms.unreachable = true;
   clock.advance(minutes(1));
   keeper->look();
   EXPECT_THAT(registries.back().text(), HasSubstr("keelson_encryption_kms_failing 1"));
   clock.advance(minutes(2) - base::Duration(1));
-  EXPECT_EQ(keeper->refusal(kKmsProtectedKey), "");
+  EXPECT_OK(keeper->refusal(kKmsProtectedKey));
   clock.advance(base::Duration(1));
-  EXPECT_THAT(keeper->refusal(kKmsProtectedKey), HasSubstr("KMS plugin vault"));
-  EXPECT_EQ(keeper->refusal(kOther), "") << "another key protects it";
-  EXPECT_EQ(keeper->refusal("/registry/pods/a"), "");
-  expect_open(*keeper);
-  EXPECT_THAT(keeper->complaint(), HasSubstr("nobody listens"));
-  EXPECT_THAT(keeper->survey().value().complaint, HasSubstr("nobody listens"));
+  EXPECT_THAT(error_message(keeper->refusal(kKmsProtectedKey)), HasSubstr("KMS plugin vault"));
+  EXPECT_OK(keeper->refusal(kOther)) << "another key protects it";
+  EXPECT_OK(keeper->refusal("/registry/pods/a"));
+  expect_decrypts(*keeper);
+  EXPECT_THAT(keeper->complaint(), HasSubstr("connection refused"));
+  EXPECT_THAT(keeper->key_status().value().complaint, HasSubstr("connection refused"));
   EXPECT_THAT(registries.back().text(), HasSubstr("keelson_encryption_config_refused 0"));
-  kms.away = false;
+  kms.unreachable = false;
   pass(seconds(2), *keeper);
-  EXPECT_EQ(keeper->refusal(kKmsProtectedKey), "");
-  EXPECT_THAT(logger.messages(), Contains(HasSubstr("well again")));
+  EXPECT_OK(keeper->refusal(kKmsProtectedKey));
+  EXPECT_THAT(logger.messages(), Contains(HasSubstr("healthy again")));
   EXPECT_THAT(registries.back().text(), HasSubstr("keelson_encryption_kms_failing 0"));
 }
 
-TEST_F(KmsTest, OneThatOnlyReadsHoldsNothingUp) {
+TEST_F(KmsTest, ASecondaryPluginBlocksNothing) {
   write({kLocal, kKms});
-  kms.away = true;
+  kms.unreachable = true;
   auto keeper = running();
   clock.advance(minutes(10));
   keeper->look();
-  EXPECT_EQ(keeper->refusal(kKmsProtectedKey), "");
+  EXPECT_OK(keeper->refusal(kKmsProtectedKey));
   EXPECT_THAT(keeper->complaint(), HasSubstr("KMS plugin vault")) << "it has no copy yet";
-  kms.away = false;
+  kms.unreachable = false;
   keeper->look();
   EXPECT_EQ(keeper->complaint(), "");
   EXPECT_EQ(wrapped().at(0).copies.size(), 2u);
@@ -265,8 +256,8 @@ TEST_F(KmsTest, OneThatOnlyReadsHoldsNothingUp) {
 TEST_F(KmsTest, AnUnhealthyPluginIsWaitedFor) {
   running();
   kms.before_call = [&] { kms.healthz = kms.calls["Status"] < 10 ? "sealed" : "ok"; };
-  expect_open(*running());
-  EXPECT_THAT(logger.messages(), Contains("the start waits for a KMS plugin"));
+  expect_decrypts(*running());
+  EXPECT_THAT(logger.messages(), Contains("waiting for KMS plugin before starting"));
 }
 
 TEST_F(KmsTest, ARestoreOnlyDecrypts) {
@@ -274,22 +265,22 @@ TEST_F(KmsTest, ARestoreOnlyDecrypts) {
   kms.key_id = "key-2";
   kms.calls.clear();
   const auto reader = keeper();
-  ASSERT_EQ(reader->open_to_read(seeds), "");
-  expect_open(*reader);
+  ASSERT_OK(reader->open_to_read(seeds));
+  expect_decrypts(*reader);
   EXPECT_THAT(kms.calls, testing::ElementsAre(testing::Pair("Decrypt", 1)));
 }
 
 TEST_F(KmsTest, AnAbsentPluginIsNotWaitedForIfAnotherKeyWorks) {
   write({kKms, kLocal});
   running();
-  kms.away = true;
+  kms.unreachable = true;
   kms.calls.clear();
-  ASSERT_EQ(keeper()->open_to_read(seeds), "");
+  ASSERT_OK(keeper()->open_to_read(seeds));
   EXPECT_TRUE(kms.calls.empty());
   const auto server = running();
-  expect_open(*server);
-  EXPECT_THAT(server->complaint(), HasSubstr("nobody listens"));
-  kms.away = false;
+  expect_decrypts(*server);
+  EXPECT_THAT(server->complaint(), HasSubstr("connection refused"));
+  kms.unreachable = false;
   pass(seconds(2), *server);
   EXPECT_EQ(server->complaint(), "");
 }
@@ -301,7 +292,8 @@ TEST_F(KmsTest, AReloadThatAPluginFailsIsTriedAgain) {
   write({kKms, kLocal});
   kms.failing = "Encrypt";
   keeper->look();
-  EXPECT_THAT(keeper->complaint(), AllOf(HasSubstr("KMS plugin vault"), HasSubstr("no luck")));
+  EXPECT_THAT(keeper->complaint(),
+              AllOf(HasSubstr("KMS plugin vault"), HasSubstr("injected failure")));
   EXPECT_THAT(registries.back().text(), HasSubstr("keelson_encryption_config_refused 1"));
   EXPECT_EQ(keeper->keys(), before);
   kms.failing = "";
@@ -310,7 +302,7 @@ TEST_F(KmsTest, AReloadThatAPluginFailsIsTriedAgain) {
   pass(seconds(1), *keeper);
   EXPECT_EQ(keeper->complaint(), "");
   EXPECT_NE(keeper->keys()->writer(kKmsProtectedKey), before->writer(kKmsProtectedKey));
-  expect_open(*keeper);
+  expect_decrypts(*keeper);
 }
 
 }  // namespace

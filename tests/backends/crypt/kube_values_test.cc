@@ -1,4 +1,4 @@
-// Values that kube-apiserver's own transformers wrote: by whom, and what opens them.
+// Parsing and decrypting values that kube-apiserver's own transformers wrote.
 #include "backends/crypt/kube/kube_values.h"
 
 #include <gmock/gmock.h>
@@ -8,6 +8,7 @@
 #include "backends/crypt/absl_view.h"
 #include "backends/crypt/config/resources.h"
 #include "backends/crypt/kube/kube_scan.h"
+#include "tests/support/status.h"
 
 namespace keelson::crypt {
 namespace {
@@ -67,44 +68,44 @@ Configuration configured(std::string providers) {
       providers.replace(at, mark.size(), absl::Base64Escape(std::string(32, byte)));
   }
   Configuration out;
-  EXPECT_EQ(read_configuration("apiVersion: apiserver.config.k8s.io/v1\n"
-                               "kind: EncryptionConfiguration\nresources:\n"
-                               "- resources: [secrets]\n  providers:\n" +
-                                   providers,
-                               "/registry", out),
-            "");
+  EXPECT_OK(
+      read_configuration("apiVersion: apiserver.config.k8s.io/v1\n"
+                         "kind: EncryptionConfiguration\nresources:\n"
+                         "- resources: [secrets]\n  providers:\n" +
+                             providers,
+                         "/registry", out));
   return out;
 }
 
-KubeOpened opened(const Configuration& configuration, std::string_view key, const Known& known,
-                  std::string& out) {
+KubeDecryptResult try_decrypt(const Configuration& configuration, std::string_view key,
+                              const Known& known, std::string& out) {
   KubeSeal seal = known.seal;
-  return open_kube_value(configuration, key, value_of(known), seal, out);
+  return decrypt_kube_value(configuration, key, value_of(known), seal, out);
 }
 
 TEST(KubeValues, WhatKubernetesWroteTellsItsKey) {
   for (const Known& known : kKnown) {
-    const std::optional<KubeSeal> seal = kube_seal(value_of(known));
+    const std::optional<KubeSeal> seal = parse_kube_header(value_of(known));
     ASSERT_TRUE(seal.has_value());
     EXPECT_EQ(*seal, known.seal) << known.seal.provider;
   }
   for (const char* plain : {"", "k8s", "k8s:en", "{\"kind\":\"Secret\"}", "xk8s:enc:aesgcm:v1:a:"})
-    EXPECT_FALSE(kube_seal(plain).has_value()) << plain;
+    EXPECT_FALSE(parse_kube_header(plain).has_value()) << plain;
 }
 
-TEST(KubeValues, WhatIsCutOffIsSealedStill) {
+TEST(KubeValues, ATruncatedValueStillCountsAsEncrypted) {
   for (const Known& known : kKnown) {
     const std::string value = value_of(known);
     for (size_t size = 8; size < value.size(); ++size) {
-      const std::optional<KubeSeal> seal = kube_seal(value.substr(0, size));
+      const std::optional<KubeSeal> seal = parse_kube_header(value.substr(0, size));
       ASSERT_TRUE(seal.has_value()) << size;
       EXPECT_TRUE(seal->provider.empty() || seal->key == known.seal.key) << size;
     }
   }
-  EXPECT_EQ(kube_seal("k8s:enc:a:b:" + std::string(5000, 'x') + ":"), KubeSeal());
+  EXPECT_EQ(parse_kube_header("k8s:enc:a:b:" + std::string(5000, 'x') + ":"), KubeSeal());
 }
 
-TEST(KubeValues, WhatKubernetesWroteOpens) {
+TEST(KubeValues, DecryptsWhatKubernetesWrote) {
   const Configuration all = configured(
       "  - identity: {}\n"
       "  - aesgcm: {keys: [{name: key0, secret: $O}, {name: key1, secret: $K}]}\n"
@@ -112,12 +113,12 @@ TEST(KubeValues, WhatKubernetesWroteOpens) {
       "  - secretbox: {keys: [{name: key1, secret: $K}]}\n");
   for (const Known& known : kKnown) {
     std::string out;
-    const KubeOpened result = opened(all, kPath, known, out);
+    const KubeDecryptResult result = try_decrypt(all, kPath, known, out);
     if (known.seal.provider == "kms") {
-      EXPECT_EQ(result, KubeOpened::kNotTried);
+      EXPECT_EQ(result, KubeDecryptResult::kNotTried);
       continue;
     }
-    EXPECT_EQ(result, KubeOpened::kOpened) << known.seal.provider;
+    EXPECT_EQ(result, KubeDecryptResult::kDecrypted) << known.seal.provider;
     EXPECT_EQ(absl::BytesToHexString(out), kPlain);
   }
 }
@@ -134,25 +135,28 @@ TEST(KubeValues, NoOtherKeyNameOrResourceOpens) {
   std::string out;
   for (const size_t i : {0, 2}) {
     for (const Configuration& each : wrong)
-      EXPECT_EQ(opened(each, kPath, kKnown[i], out), KubeOpened::kClosed);
-    EXPECT_EQ(opened(right, "/registry/configmaps/default/s1", kKnown[i], out),
-              KubeOpened::kClosed);
+      EXPECT_EQ(try_decrypt(each, kPath, kKnown[i], out), KubeDecryptResult::kFailed);
+    EXPECT_EQ(try_decrypt(right, "/registry/configmaps/default/s1", kKnown[i], out),
+              KubeDecryptResult::kFailed);
     EXPECT_EQ(out, "");
   }
   // The key in the store is bound to the value by aesgcm alone.
-  EXPECT_EQ(opened(right, "/registry/secrets/default/s2", kKnown[0], out), KubeOpened::kClosed);
-  EXPECT_EQ(opened(right, "/registry/secrets/default/s2", kKnown[2], out), KubeOpened::kOpened);
+  EXPECT_EQ(try_decrypt(right, "/registry/secrets/default/s2", kKnown[0], out),
+            KubeDecryptResult::kFailed);
+  EXPECT_EQ(try_decrypt(right, "/registry/secrets/default/s2", kKnown[2], out),
+            KubeDecryptResult::kDecrypted);
 }
 
 TEST(KubeValues, AKeysNameMayHaveColons) {
   std::string value = value_of(kKnown[2]);
   value.replace(value.find("key1"), 4, "a:b");
-  KubeSeal seal = *kube_seal(value);
+  KubeSeal seal = *parse_kube_header(value);
   EXPECT_EQ(seal.key, "a");
   std::string out;
   const Configuration configuration =
       configured("  - secretbox: {keys: [{name: 'a:b', secret: $K}]}\n");
-  EXPECT_EQ(open_kube_value(configuration, kPath, value, seal, out), KubeOpened::kOpened);
+  EXPECT_EQ(decrypt_kube_value(configuration, kPath, value, seal, out),
+            KubeDecryptResult::kDecrypted);
   EXPECT_EQ(seal.key, "a:b");
 }
 

@@ -1,5 +1,5 @@
-// Whoever can write to the disk cannot change a sealed value, nor put it in the place of another
-// one, of an older revision, or of what another part of the store has: each such try is refused.
+// An encrypted value is rejected if it was modified, or moved to another key, revision or part of
+// the store.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -16,8 +16,8 @@ namespace {
 constexpr int kTries = 10'000;
 
 struct Value {
-  Place place;
-  std::string sealed;
+  Place context;
+  std::string ciphertext;
 };
 
 class Tamper : public testing::Test {
@@ -28,9 +28,9 @@ class Tamper : public testing::Test {
       for (const Place::Kind kind : kinds) {
         const bool row = kind == Place::Kind::kRow;
         Value& value = values_.emplace_back();
-        value.place = {kind, i / 2, i % 2, row ? kKeys[i % 3] : std::string_view()};
-        keys_->seal(keys_->writer(kKeys[0]), value.place, "secret " + std::to_string(i),
-                    value.sealed);
+        value.context = {kind, i / 2, i % 2, row ? kKeys[i % 3] : std::string_view()};
+        keys_->seal(keys_->writer(kKeys[0]), value.context, "secret " + std::to_string(i),
+                    value.ciphertext);
       }
     }
   }
@@ -47,11 +47,11 @@ TEST_F(Tamper, FlippedBitsAreRefused) {
   std::string out;
   for (int i = 0; i < kTries; ++i) {
     Value value = any();
-    const size_t bit = below(value.sealed.size() * 8);
-    value.sealed[bit / 8] = static_cast<char>(value.sealed[bit / 8] ^ 1 << bit % 8);
-    const Keys::Opened result = keys_->open(value.place, value.sealed, out);
+    const size_t bit = below(value.ciphertext.size() * 8);
+    value.ciphertext[bit / 8] = static_cast<char>(value.ciphertext[bit / 8] ^ 1 << bit % 8);
+    const Keys::Opened result = keys_->open(value.context, value.ciphertext, out);
     ASSERT_NE(result, Keys::Opened::kOpened) << bit;
-    EXPECT_NE(Keys::why_not(result, value.sealed), "");
+    EXPECT_NE(Keys::why_not(result, value.ciphertext), "");
   }
 }
 
@@ -60,7 +60,7 @@ TEST_F(Tamper, ValuesOfOtherPlacesAreRefused) {
   for (int i = 0; i < kTries; ++i) {
     const size_t here = below(values_.size()), there = below(values_.size());
     const bool same = here == there;
-    const Keys::Opened result = keys_->open(values_[here].place, values_[there].sealed, out);
+    const Keys::Opened result = keys_->open(values_[here].context, values_[there].ciphertext, out);
     ASSERT_EQ(result, same ? Keys::Opened::kOpened : Keys::Opened::kDamaged);
   }
 }
@@ -70,10 +70,10 @@ TEST_F(Tamper, SplicedValuesAreRefused) {
   std::string out;
   for (int i = 0; i < kTries; ++i) {
     const Value &one = any(), &other = any();
-    const size_t cut = below(std::min(one.sealed.size(), other.sealed.size()));
-    const std::string spliced = one.sealed.substr(0, cut) + other.sealed.substr(cut);
-    if (spliced == one.sealed) continue;
-    ASSERT_NE(keys_->open(one.place, spliced, out), Keys::Opened::kOpened) << cut;
+    const size_t cut = below(std::min(one.ciphertext.size(), other.ciphertext.size()));
+    const std::string spliced = one.ciphertext.substr(0, cut) + other.ciphertext.substr(cut);
+    if (spliced == one.ciphertext) continue;
+    ASSERT_NE(keys_->open(one.context, spliced, out), Keys::Opened::kOpened) << cut;
   }
 }
 

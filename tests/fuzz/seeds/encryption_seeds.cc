@@ -1,4 +1,4 @@
-// Configurations, a file of seeds, and values as kube-apiserver seals them.
+// Configurations, keyrings, and values as kube-apiserver encrypts them.
 #include "backends/crypt/envelope/ciphers.h"
 #include "backends/crypt/keys/keyring_store.h"
 #include "tests/fuzz/seeds/seeds.h"
@@ -12,18 +12,18 @@ void encryption_seeds(const Sink& sink) {
   };
   give_file(configurations, "fuzz_encryption", std::string(KEELSON_SEED_FILES) + "/encryption.txt");
 
-  crypt::SeedBook book;
-  sink("fuzz_encryption", "1" + encode(book));
-  book.seeds.push_back(
+  crypt::SeedBook keyring;
+  sink("fuzz_encryption", "1" + encode(keyring));
+  keyring.seeds.push_back(
       {crypt::SeedId(12), {{"aesgcm/key1/5d0c1a2b", "wrapped"}}, 1'700'000'000'000});
-  book.settled = "0123456789abcdef";
-  sink("fuzz_encryption", "1" + encode(book));
+  keyring.settled = "0123456789abcdef";
+  sink("fuzz_encryption", "1" + encode(keyring));
 
-  const std::string key(32, 'k'), place = "/registry/secrets/a";
+  const std::string key(32, 'k'), context = "/registry/secrets/a";
   std::string gcm = "2k8s:enc:aesgcm:v1:key1:", cbc = "2k8s:enc:aescbc:v1:key1:",
               box = "2k8s:enc:secretbox:v1:key1:";
-  crypt::seal_gcm(key, place, "a secret", gcm);
-  crypt::seal_cbc(key, "a secret", cbc);
+  crypt::seal_gcm(key, context, "a secret", gcm);
+  crypt::encrypt_cbc(key, "a secret", cbc);
   crypt::seal_box(key, "a secret", box);
   for (const std::string& value : {gcm, cbc, box}) sink("fuzz_encryption", value);
   sink("fuzz_encryption", std::string("2k8s:enc:kms:v2:vault:\x0a\x01x\x12\x02id", 29));

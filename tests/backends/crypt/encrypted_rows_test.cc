@@ -1,4 +1,6 @@
-// What stands around a checkpoint, and which commands are about a key.
+// Encrypted checkpoints and snapshots, and finding the keys of a log command.
+#include "backends/crypt/envelope/encrypted_rows.h"
+
 #include <gtest/gtest.h>
 
 #include <map>
@@ -6,9 +8,9 @@
 #include "api/base/bytes.h"
 #include "api/base/wire.h"
 #include "backends/crypt/envelope/commands.h"
-#include "backends/crypt/envelope/encrypted_rows.h"
 #include "backends/crypt/envelope/encrypted_snapshot.h"
 #include "tests/support/encryption_keys.h"
+#include "tests/support/status.h"
 
 namespace keelson::crypt {
 namespace {
@@ -84,44 +86,46 @@ State some_rows() {
   return state;
 }
 
-TEST(SealedRows, TheWayBack) {
+TEST(EncryptedRows, RoundTrip) {
   const State state = some_rows();
   const std::shared_ptr<const Keys> keys = some_keys();
-  const SealingSource sealing(state, keys);
-  State sealed = walked(sealing);
-  for (const auto& [key, value] : sealed.buckets[Bucket::kKey])
+  const SealingSource encrypting(state, keys);
+  State ciphertext = walked(encrypting);
+  for (const auto& [key, value] : ciphertext.buckets[Bucket::kKey])
     EXPECT_EQ(value.find("very secret"), std::string::npos);
-  EXPECT_EQ(sealed.buckets[Bucket::kKey][row_key(3, 0)], key_value("/registry/pods/a", "a pod"));
-  EXPECT_EQ(sealed.buckets[Bucket::kMeta]["storageVersion"], "99.0.0");
-  OpeningReader opening(sealed, keys);
+  EXPECT_EQ(ciphertext.buckets[Bucket::kKey][row_key(3, 0)],
+            key_value("/registry/pods/a", "a pod"));
+  EXPECT_EQ(ciphertext.buckets[Bucket::kMeta]["storageVersion"], "99.0.0");
+  OpeningReader decrypting(ciphertext, keys);
   Tally tally;
-  opening.count_into(&tally);
-  EXPECT_EQ(walked(opening).buckets, state.buckets);
-  EXPECT_EQ(opening.failure(), "");
-  SealedBySeed& counted = tally.by_seed;
-  EXPECT_EQ(counted[keys->writer("/registry/secrets/a")], (Sealed{1, 11}));
-  EXPECT_EQ(counted[SeedId()], (Sealed{1, 5}));
+  decrypting.count_into(&tally);
+  EXPECT_EQ(walked(decrypting).buckets, state.buckets);
+  EXPECT_OK(decrypting.failure());
+  CountsBySeed& counted = tally.by_seed;
+  EXPECT_EQ(counted[keys->writer("/registry/secrets/a")], (ValueCount{1, 11}));
+  EXPECT_EQ(counted[SeedId()], (ValueCount{1, 5}));
 }
 
-TEST(SealedRows, AnExchangedValueIsFound) {
+TEST(EncryptedRows, AnExchangedValueIsFound) {
   const State state = some_rows();
   const std::shared_ptr<const Keys> keys = some_keys();
-  const SealingSource sealing(state, keys);
-  State sealed = walked(sealing);
-  Rows& rows = sealed.buckets[Bucket::kKey];
+  const SealingSource encrypting(state, keys);
+  State ciphertext = walked(encrypting);
+  Rows& rows = ciphertext.buckets[Bucket::kKey];
   rows[row_key(6, 0)] = rows[row_key(2, 0)];
-  OpeningReader opening(sealed, keys);
-  EXPECT_EQ(walked(opening).buckets[Bucket::kKey].size(), 5u);
-  EXPECT_NE(opening.failure().find("revision 6"), std::string::npos) << opening.failure();
+  OpeningReader decrypting(ciphertext, keys);
+  EXPECT_EQ(walked(decrypting).buckets[Bucket::kKey].size(), 5u);
+  EXPECT_NE(error_message(decrypting.failure()).find("revision 6"), std::string::npos)
+      << decrypting.failure();
 }
 
 TEST(SealedSnapshot, TheSeedsLieInOrderAmongTheRowsOfMeta) {
   State state = some_rows();
   const std::shared_ptr<const Keys> keys = some_keys();
-  const SeedBook book{{{SeedId(7), {{"aesgcm/a/1", "wrapped"}}, 5}}, "mark"};
+  const SeedBook keyring{{{SeedId(7), {{"aesgcm/a/1", "wrapped"}}, 5}}, "mark"};
   for (const char* last : {"", "a", "zz"}) {
     if (*last != 0) state.buckets[Bucket::kMeta] = {{last, "1"}};
-    const SealedSnapshot snapshot(state, keys, book);
+    const SealedSnapshot snapshot(state, keys, keyring);
     std::vector<std::string> order;
     snapshot.rows(Bucket::kMeta, [&](std::string_view key, std::string_view) {
       order.emplace_back(key);
@@ -131,16 +135,16 @@ TEST(SealedSnapshot, TheSeedsLieInOrderAmongTheRowsOfMeta) {
     EXPECT_EQ(order.size(), state.buckets[Bucket::kMeta].size() + 1);
     State walk = walked(snapshot);
     SeedBook found;
-    EXPECT_EQ(read_seeds(walk, found), "");
-    EXPECT_EQ(found, book);
+    EXPECT_OK(read_seeds(walk, found));
+    EXPECT_EQ(found, keyring);
     int given = 0;
     snapshot.rows(Bucket::kMeta, [&](std::string_view, std::string_view) { return ++given < 1; });
     EXPECT_EQ(given, 1);
   }
   SeedBook found;
-  EXPECT_NE(read_seeds(state, found).find("native:DIR"), std::string::npos);
-  state.buckets[Bucket::kMeta] = {{std::string(kSeedsRow), "{}"}};
-  EXPECT_NE(read_seeds(state, found).find("does not hold"), std::string::npos);
+  EXPECT_NE(error_message(read_seeds(state, found)).find("native:DIR"), std::string::npos);
+  state.buckets[Bucket::kMeta] = {{std::string(kKeyringRow), "{}"}};
+  EXPECT_NE(error_message(read_seeds(state, found)).find("does not hold"), std::string::npos);
 }
 
 std::vector<std::string> keys_in(std::string_view command) {

@@ -1,13 +1,15 @@
-// The keys follow the configuration's file.
+// Loading and reloading of the configuration file.
+#include "backends/crypt/keys/key_manager.h"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "absl/strings/escaping.h"
-#include "backends/crypt/keys/key_manager.h"
 #include "shim/os/system.h"
 #include "tests/support/manual_clock.h"
 #include "tests/support/quiet_logger.h"
 #include "tests/support/sim_disk.h"
+#include "tests/support/status.h"
 
 namespace keelson::crypt {
 namespace {
@@ -25,9 +27,9 @@ std::string configuration(std::initializer_list<std::string> keys) {
   return out;
 }
 
-class KeeperTest : public testing::Test {
+class KeyManagerTest : public testing::Test {
  protected:
-  KeeperTest() {
+  KeyManagerTest() {
     EXPECT_TRUE(disk.make_dir("/etc", 0700).ok());
     EXPECT_TRUE(disk.make_dir("/data", 0700).ok());
   }
@@ -51,10 +53,10 @@ class KeeperTest : public testing::Test {
 
 constexpr std::string_view kKey = "/registry/secrets/a";
 
-TEST_F(KeeperTest, AChangedFileIsInForce) {
+TEST_F(KeyManagerTest, AChangedFileIsApplied) {
   write(configuration({"a"}));
   auto keeper = this->keeper();
-  ASSERT_EQ(keeper->open(seeds), "");
+  ASSERT_OK(keeper->open(seeds));
   const SeedId before = keeper->keys()->writer(kKey);
   keeper->look();
   EXPECT_EQ(keeper->keys()->writer(kKey), before);
@@ -62,7 +64,7 @@ TEST_F(KeeperTest, AChangedFileIsInForce) {
   keeper->look();
   EXPECT_EQ(keeper->keys()->writer(kKey), before) << "another key, the same seed";
   EXPECT_EQ(keeper->complaint(), "");
-  ASSERT_EQ(keeper->rotate(), "");
+  ASSERT_OK(keeper->rotate());
   EXPECT_NE(keeper->keys()->writer(kKey), before);
   EXPECT_TRUE(keeper->due());
   keeper->settle(*keeper->keys());
@@ -70,14 +72,14 @@ TEST_F(KeeperTest, AChangedFileIsInForce) {
   // The next start needs the new key alone.
   write(configuration({"b"}));
   auto next = this->keeper();
-  ASSERT_EQ(next->open(seeds), "");
+  ASSERT_OK(next->open(seeds));
   EXPECT_FALSE(next->due());
 }
 
-TEST_F(KeeperTest, ABadFileChangesNothing) {
+TEST_F(KeyManagerTest, ABadFileChangesNothing) {
   write(configuration({"a"}));
   auto keeper = this->keeper();
-  ASSERT_EQ(keeper->open(seeds), "");
+  ASSERT_OK(keeper->open(seeds));
   const std::shared_ptr<const Keys> before = keeper->keys();
   for (const std::string& bad : {std::string("kind: Pod\n"), configuration({"b"}), std::string()}) {
     write(bad);
@@ -93,62 +95,62 @@ TEST_F(KeeperTest, ABadFileChangesNothing) {
   EXPECT_EQ(keeper->complaint(), "");
 }
 
-TEST_F(KeeperTest, WhoOnlyReadsChangesNothing) {
+TEST_F(KeyManagerTest, OpeningReadOnlyChangesNothing) {
   write(configuration({"a"}));
   auto keeper = this->keeper();
-  ASSERT_EQ(keeper->open(seeds), "");
+  ASSERT_OK(keeper->open(seeds));
   const std::string before = disk.contents("/data/seeds.json");
-  std::string sealed, opened;
-  const Place place{Place::Kind::kRow, 1, 0, kKey};
-  keeper->keys()->seal(keeper->keys()->writer(kKey), place, "text", sealed);
+  std::string ciphertext, opened;
+  const Place context{Place::Kind::kRow, 1, 0, kKey};
+  keeper->keys()->seal(keeper->keys()->writer(kKey), context, "text", ciphertext);
   write(configuration({"b", "a"}));
   auto reader = this->keeper();
-  ASSERT_EQ(reader->open_to_read(seeds), "");
-  EXPECT_EQ(reader->keys()->open(place, sealed, opened), Keys::Opened::kOpened);
+  ASSERT_OK(reader->open_to_read(seeds));
+  EXPECT_EQ(reader->keys()->open(context, ciphertext, opened), Keys::Opened::kOpened);
   EXPECT_EQ(opened, "text");
   EXPECT_EQ(disk.contents("/data/seeds.json"), before);
 }
 
-// What a snapshot takes along: no seed but those that its values need.
-TEST_F(KeeperTest, KeysAreSharedWithTheirSeeds) {
+// A snapshot includes only the seeds that its values need.
+TEST_F(KeyManagerTest, KeysAreExportedWithTheirSeeds) {
   write(configuration({"a"}));
   auto keeper = this->keeper();
-  ASSERT_EQ(keeper->open(seeds), "");
+  ASSERT_OK(keeper->open(seeds));
   write(configuration({"b", "a"}));
   keeper->look();
   std::shared_ptr<const Keys> keys;
-  SeedBook book;
-  ASSERT_EQ(keeper->share(keys, book), "");
+  SeedBook keyring;
+  ASSERT_OK(keeper->share(keys, keyring));
   EXPECT_EQ(keys, keeper->keys());
-  ASSERT_EQ(book.seeds.size(), 1u);
-  EXPECT_EQ(book.seeds[0].id, keys->writer(kKey));
+  ASSERT_EQ(keyring.seeds.size(), 1u);
+  EXPECT_EQ(keyring.seeds[0].id, keys->writer(kKey));
   write(configuration({"b"}));
-  SeedCopy copy(book);
+  SeedCopy copy(keyring);
   auto other = this->keeper();
-  ASSERT_EQ(other->open_to_read(copy), "");
+  ASSERT_OK(other->open_to_read(copy));
   EXPECT_EQ(other->keys()->writer(kKey), keys->writer(kKey));
 }
 
 // A provider that cannot encrypt must not leave plain text behind.
-TEST_F(KeeperTest, KmsIsRefusedWhereNoPluginCanBeCalled) {
+TEST_F(KeyManagerTest, KmsIsRefusedWhereNoPluginCanBeCalled) {
   write(
       "apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\nresources:\n"
       "- resources: [secrets]\n  providers:\n"
       "  - kms: {apiVersion: v2, name: vault, endpoint: 'unix:///run/vault.sock'}\n");
-  EXPECT_THAT(keeper()->open(seeds), HasSubstr("KMS plugin vault"));
+  EXPECT_THAT(error_message(keeper()->open(seeds)), HasSubstr("KMS plugin vault"));
 }
 
-TEST_F(KeeperTest, WithoutTheFileSealedDataAreNotServed) {
+TEST_F(KeyManagerTest, EncryptedDataIsNotServedWithoutTheFile) {
   write(configuration({"a"}));
-  ASSERT_EQ(keeper()->open(seeds), "");
-  EXPECT_THAT(keeper("")->open(seeds), HasSubstr("--encryption-config"));
-  EXPECT_THAT(keeper("/etc/none")->open(seeds), HasSubstr("/etc/none"));
+  ASSERT_OK(keeper()->open(seeds));
+  EXPECT_THAT(error_message(keeper("")->open(seeds)), HasSubstr("--encryption-config"));
+  EXPECT_THAT(error_message(keeper("/etc/none")->open(seeds)), HasSubstr("/etc/none"));
 }
 
-TEST_F(KeeperTest, ASeedThatCannotBeStoredIsNotUsed) {
+TEST_F(KeyManagerTest, ASeedThatCannotBeStoredIsNotUsed) {
   write(configuration({"a"}));
   disk.die_after(1);
-  EXPECT_NE(keeper()->open(seeds), "");
+  EXPECT_FALSE(keeper()->open(seeds).ok());
 }
 
 }  // namespace
