@@ -1,4 +1,4 @@
-keelson_module(backends DEPS api_base api_model)
+keelson_module(backends DEPS api_base api_model LIBS nlohmann_json::nlohmann_json)
 add_subdirectory(bbolt)
 add_subdirectory(crypt)
 add_subdirectory(engine)

@@ -1,8 +1,9 @@
 #include "backends/member_json.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
+#include <nlohmann/json.hpp>
+#include <vector>
 
 namespace keelson::backends {
 
@@ -73,157 +74,57 @@ void append_strings(std::string& out, const std::vector<std::string>& list) {
   out += ']';
 }
 
-void append_utf8(std::string& out, uint32_t code) {
-  if (code < 0x80) {
-    out += static_cast<char>(code);
-  } else if (code < 0x800) {
-    out += static_cast<char>(0xc0 | code >> 6);
-    out += static_cast<char>(0x80 | (code & 0x3f));
-  } else if (code < 0x10000) {
-    out += static_cast<char>(0xe0 | code >> 12);
-    out += static_cast<char>(0x80 | (code >> 6 & 0x3f));
-    out += static_cast<char>(0x80 | (code & 0x3f));
-  } else {
-    out += static_cast<char>(0xf0 | code >> 18);
-    out += static_cast<char>(0x80 | (code >> 12 & 0x3f));
-    out += static_cast<char>(0x80 | (code >> 6 & 0x3f));
-    out += static_cast<char>(0x80 | (code & 0x3f));
+using Json = nlohmann::json;
+
+// Go's decoder replaces each invalid byte with U+FFFD, whereas nlohmann rejects the document.
+std::string replace_invalid_utf8(std::string_view text) {
+  std::string out;
+  while (!text.empty()) {
+    uint32_t code = 0;
+    const size_t length = utf8_length(text, code);
+    out += length == 0 ? "\xef\xbf\xbd" : text.substr(0, length);
+    text.remove_prefix(std::max<size_t>(length, 1));
   }
+  return out;
 }
 
-// A strict reader of one flat object: strings, lists of strings, unsigned integers, booleans, null.
-class Parser {
- public:
-  explicit Parser(std::string_view text) : at_(text) {}
+// Parses an object of scalars and arrays of scalars; null for anything else. Deeper values are
+// never built.
+Json parse_flat_object(std::string_view text) {
+  if (text.find('\0') != std::string_view::npos) return nullptr;  // nlohmann would stop there
+  bool flat = true;
+  const auto limit_depth = [&flat](int depth, Json::parse_event_t event, Json&) {
+    if (event == Json::parse_event_t::object_start && depth != 0) flat = false;
+    if (event == Json::parse_event_t::array_start && depth != 1) flat = false;
+    return flat;
+  };
+  Json json = Json::parse(replace_invalid_utf8(text), limit_depth, /*allow_exceptions=*/false);
+  if (!flat || !json.is_object()) return nullptr;
+  return json;
+}
 
-  bool failed() const { return failed_; }
-  // Opens the object, or goes on to its next member; false at its end. `name` is the member's.
-  bool member(std::string& name) {
-    if (failed_) return false;
-    if (!open_) {
-      open_ = true;
-      if (!expect('{')) return false;
-      if (take('}')) return end();
-    } else {
-      if (take('}')) return end();
-      if (!expect(',')) return false;
-    }
-    return string(name) && expect(':');
-  }
-  bool string(std::string& out) {
-    out.clear();
-    if (!expect('"')) return false;
-    while (!at_.empty()) {
-      char c = at_.front();
-      if (c != '"' && c != '\\') {
-        if (!plain(out)) return fail();
-        continue;
-      }
-      at_.remove_prefix(1);
-      if (c == '"') return true;
-      if (!escape(out)) return fail();
-    }
-    return fail();
-  }
-  bool strings(std::vector<std::string>& out) {
-    out.clear();
-    if (word("null")) return true;
-    if (!expect('[')) return false;
-    if (take(']')) return true;
-    do {
-      if (!string(out.emplace_back())) return false;
-    } while (take(','));
-    return expect(']');
-  }
-  bool number(uint64_t& out) {
-    space();
-    auto [end, error] = std::from_chars(at_.data(), at_.data() + at_.size(), out);
-    if (error != std::errc()) return fail();
-    at_.remove_prefix(static_cast<size_t>(end - at_.data()));
-    return true;
-  }
-  bool boolean(bool& out) {
-    out = word("true");
-    return out || word("false") || fail();
-  }
-  bool fail() {
-    failed_ = true;
-    return false;
-  }
+// False if `value` has another type.
+template <class T>
+bool read_value(const Json& value, T& out) {
+  const T* typed = value.get_ptr<const T*>();
+  if (typed != nullptr) out = *typed;
+  return typed != nullptr;
+}
 
- private:
-  bool end() {
-    space();
-    if (!at_.empty()) failed_ = true;
-    return false;
+bool read_value(const Json& value, std::vector<std::string>& out) {
+  if (!value.is_array()) return value.is_null();  // Go writes a nil slice as null
+  for (const Json& item : value) {
+    if (!read_value(item, out.emplace_back())) return false;
   }
-  void space() {
-    while (!at_.empty() && (at_.front() == ' ' || at_.front() == '\n' || at_.front() == '\t' ||
-                            at_.front() == '\r')) {
-      at_.remove_prefix(1);
-    }
-  }
-  bool take(char c) {
-    space();
-    if (at_.empty() || at_.front() != c) return false;
-    at_.remove_prefix(1);
-    return true;
-  }
-  bool expect(char c) { return take(c) || fail(); }
-  bool word(std::string_view w) {
-    space();
-    if (at_.substr(0, w.size()) != w) return false;
-    at_.remove_prefix(w.size());
-    return true;
-  }
-  bool hex4(uint32_t& code) {
-    if (at_.size() < 4) return false;
-    auto [end, error] = std::from_chars(at_.data(), at_.data() + 4, code, 16);
-    if (error != std::errc() || end != at_.data() + 4) return false;
-    at_.remove_prefix(4);
-    return true;
-  }
-  // One character as it stands. As Go's reader, a byte that is no UTF-8 becomes U+FFFD: kept as it
-  // is, the row would change when it is written and read again.
-  bool plain(std::string& out) {
-    if (static_cast<unsigned char>(at_.front()) < 0x20) return false;
-    uint32_t code = 0;
-    size_t n = utf8_length(at_, code);
-    if (n == 0) {
-      append_utf8(out, 0xfffd);
-    } else {
-      out += at_.substr(0, n);
-    }
-    at_.remove_prefix(std::max<size_t>(n, 1));
-    return true;
-  }
-  bool escape(std::string& out) {
-    if (at_.empty()) return false;
-    char c = at_.front();
-    at_.remove_prefix(1);
-    constexpr std::string_view kFrom = "\"\\/bfnrt";
-    constexpr std::string_view kTo = "\"\\/\b\f\n\r\t";
-    if (size_t i = kFrom.find(c); i != std::string_view::npos) {
-      out += kTo[i];
-      return true;
-    }
-    uint32_t code = 0;
-    if (c != 'u' || !hex4(code)) return false;
-    if (code >= 0xd800 && code < 0xdc00) {
-      uint32_t low = 0;
-      if (at_.substr(0, 2) != "\\u") return false;
-      at_.remove_prefix(2);
-      if (!hex4(low) || low < 0xdc00 || low >= 0xe000) return false;
-      code = 0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00);
-    }
-    append_utf8(out, code);
-    return true;
-  }
+  return true;
+}
 
-  std::string_view at_;
-  bool open_ = false;
-  bool failed_ = false;
-};
+// Moves field `name` from `object` to `out`. A field of another type stays in the object.
+template <class T>
+void take_field(Json& object, const char* name, T& out) {
+  const auto field = object.find(name);
+  if (field != object.end() && read_value(*field, out)) object.erase(field);
+}
 
 }  // namespace
 
@@ -244,25 +145,15 @@ std::string member_to_json(const model::Member& member) {
 
 bool member_from_json(std::string_view json, model::Member& out) {
   out = {};
-  Parser parser(json);
-  std::string name;
-  while (parser.member(name)) {
-    uint64_t id = 0;
-    if (name == "id") {
-      if (parser.number(id)) out.id = MemberId(id);
-    } else if (name == "peerURLs") {
-      parser.strings(out.peer_urls);
-    } else if (name == "isLearner") {
-      parser.boolean(out.is_learner);
-    } else if (name == "name") {
-      parser.string(out.name);
-    } else if (name == "clientURLs") {
-      parser.strings(out.client_urls);
-    } else {
-      parser.fail();
-    }
-  }
-  return !parser.failed();
+  Json object = parse_flat_object(json);
+  uint64_t id = 0;
+  take_field(object, "id", id);
+  out.id = MemberId(id);
+  take_field(object, "peerURLs", out.peer_urls);
+  take_field(object, "isLearner", out.is_learner);
+  take_field(object, "name", out.name);
+  take_field(object, "clientURLs", out.client_urls);
+  return object.is_object() && object.empty();
 }
 
 std::string downgrade_to_json(bool enabled, std::string_view target) {
@@ -273,18 +164,10 @@ std::string downgrade_to_json(bool enabled, std::string_view target) {
 }
 
 bool downgrade_from_json(std::string_view json, bool& enabled, std::string& target) {
-  Parser parser(json);
-  std::string name;
-  while (parser.member(name)) {
-    if (name == "target-version") {
-      parser.string(target);
-    } else if (name == "enabled") {
-      parser.boolean(enabled);
-    } else {
-      parser.fail();
-    }
-  }
-  return !parser.failed();
+  Json object = parse_flat_object(json);
+  take_field(object, "target-version", target);
+  take_field(object, "enabled", enabled);
+  return object.is_object() && object.empty();
 }
 
 }  // namespace keelson::backends

@@ -1,4 +1,7 @@
 // The JSON rows of members and cluster, as Go's encoding/json writes them. Pure.
+//
+// The parsers return false for malformed JSON, an unknown field or a field of the wrong type, and
+// do not throw. As in Go, each byte of invalid UTF-8 becomes U+FFFD.
 #pragma once
 
 #include <string>
