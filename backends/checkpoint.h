@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/status/status.h"
 #include "api/base/ids.h"
 
 namespace keelson::backends {
@@ -61,9 +62,9 @@ class CheckpointReader {
   virtual Index index() const = 0;
   virtual Term term() const = 0;
   virtual void rows(Bucket bucket, const RowVisitor& visit) = 0;
-  // Why a call of rows() ended before the end of the bucket; "" if none did. What was given is not
-  // the whole state then. A reader that cannot fail, or whose user asks it otherwise, says nothing.
-  virtual std::string failure() const { return ""; }
+  // The first error that ended a call of rows() early. If it is not OK, the rows that were visited
+  // are not the whole state.
+  virtual absl::Status failure() const { return absl::OkStatus(); }
 };
 
 }  // namespace keelson::backends

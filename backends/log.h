@@ -23,6 +23,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/clock.h"
 #include "api/base/done.h"
 #include "api/base/ids.h"
@@ -106,9 +107,9 @@ class LogListener {
   // Nothing is installed when the source has a failure() in the end: the Log tells that itself, at
   // the start, and else hands out nothing more until it has installed a whole state.
   virtual void on_install(CheckpointReader& source, bool went_back) = 0;
-  // Asked once at the start, when all that was saved is handed out: why that cannot be served, or
-  // "". Before it a Log that is kept in files changes none of them.
-  virtual std::string refusal() { return ""; }
+  // Called once at startup, after all saved state was delivered. An error says why that state
+  // cannot be served. A file-based Log modifies no file before this call.
+  virtual absl::Status refusal() { return absl::OkStatus(); }
   // Asked from a thread of the Log whenever it wants to save a checkpoint: the published state,
   // with its rows held until the source is destroyed. Null, to be asked again later, while a state
   // that was installed is not the published one yet, or compaction has its turn. Thread-safe.
@@ -162,10 +163,10 @@ class Log {
   }
 
   // Recovers: on_install() if a checkpoint was saved, then on_committed() for every committed entry
-  // after it, all before it returns; then serves. Returns "" or a sentence for the operator (a
-  // locked directory, damage, foreign data); after that the Log is only destroyed. REQUIRES: called
-  // once.
-  virtual std::string start(LogListener& listener) = 0;
+  // after it, all before it returns; then serves. An error (a locked directory, corruption,
+  // foreign data) is worded for the operator; the Log may then only be destroyed.
+  // REQUIRES: called once.
+  virtual absl::Status start(LogListener& listener) = 0;
   // Constant from a successful start() on, which may be the one to find it.
   virtual Identity identity() const = 0;
 

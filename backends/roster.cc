@@ -74,19 +74,19 @@ void Roster::set_attributes(const model::MemberAttrSetRequest& request) {
   found->second.client_urls.assign(request.client_urls.begin(), request.client_urls.end());
 }
 
-std::string Roster::take_member_row(Bucket bucket, std::string_view key, std::string_view value) {
+absl::Status Roster::take_member_row(Bucket bucket, std::string_view key, std::string_view value) {
   uint64_t id = 0;
   if (bucket == Bucket::kMembersRemoved) {
-    if (!parse_hex(key, id)) return "removed member row does not parse";
+    if (!parse_hex(key, id)) return absl::DataLossError("removed member row does not parse");
     removed.insert(MemberId(id));
-    return "";
+    return absl::OkStatus();
   }
   model::Member member;
   if (!parse_hex(key, id) || !member_from_json(value, member) || member.id != MemberId(id)) {
-    return "member row does not parse";
+    return absl::DataLossError("member row does not parse");
   }
   members[member.id] = std::move(member);
-  return "";
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::backends

@@ -1,7 +1,7 @@
-// Who the members of a cluster are, and the rules by which a change of them is taken in. Pure.
+// Cluster membership and the rules for changing it. Pure.
 //
-// All members take in the same changes in the same order, so all decide alike: the state machine of
-// each, and the log of each, which has to know whose votes count.
+// The state machine and the log, which needs to know the voters, each keep a copy. All copies on
+// all members apply the same changes in the same order, so they agree.
 #pragma once
 
 #include <map>
@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/ids.h"
 #include "api/model/cluster.h"
 #include "api/model/errors.h"
@@ -20,14 +21,15 @@ namespace keelson::backends {
 
 struct Roster {
   std::map<MemberId, model::Member> members;
-  std::set<MemberId> removed;  // ids never return
+  std::set<MemberId> removed;  // IDs are never reused
 
-  // Takes the change in, or says why not (etcd looks at these when it applies an entry).
-  model::Error change_membership(const model::MembershipChange& change, size_t max_learners);
+  // Applies the change or rejects it, with the checks that etcd makes at apply time.
+  [[nodiscard]] model::Error change_membership(const model::MembershipChange& change,
+                                               size_t max_learners);
   void set_attributes(const model::MemberAttrSetRequest& request);
 
-  // A row of Bucket::kMembers or kMembersRemoved. "" or what is wrong with it.
-  std::string take_member_row(Bucket bucket, std::string_view key, std::string_view value);
+  // Loads a row of Bucket::kMembers or kMembersRemoved. DataLoss if it is malformed.
+  absl::Status take_member_row(Bucket bucket, std::string_view key, std::string_view value);
 
  private:
   bool peer_url_used(const std::vector<std::string>& urls, MemberId except) const;

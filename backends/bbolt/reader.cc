@@ -4,6 +4,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/digest.h"
+#include "api/base/status.h"
 #include "backends/bbolt/format.h"
 
 namespace keelson::bbolt {
@@ -12,8 +13,9 @@ namespace {
 constexpr size_t kWindow = size_t{1} << 20;  // many pages of any size
 constexpr int kMaxDepth = 32;                // 2 keys a page would still address more than any disk
 
-std::string damaged(uint64_t page, std::string_view what) {
-  return "database page " + std::to_string(page) + ": " + std::string(what);
+absl::Status corrupt_page(uint64_t page, std::string_view reason) {
+  return absl::DataLossError("database page " + std::to_string(page) +
+                             " is corrupt: " + std::string(reason));
 }
 
 struct Meta {
@@ -58,25 +60,25 @@ bool newest_meta(std::string_view head, Meta& out) {
 }
 }  // namespace
 
-std::string Reader::open(base::File& file, std::unique_ptr<Reader>& out) {
+absl::StatusOr<std::unique_ptr<Reader>> Reader::open(base::File& file) {
   std::unique_ptr<Reader> reader(new Reader(file));
-  if (std::string wrong = reader->read_meta(); !wrong.empty()) return wrong;
-  out = std::move(reader);
-  return "";
+  KEELSON_RETURN_IF_ERROR(reader->read_meta());
+  return reader;
 }
 
-std::string Reader::read_meta() {
+absl::Status Reader::read_meta() {
   uint64_t size = 0;
   std::string head;
-  if (base::IoError error = file_.size(size); !error.ok()) return error.text();
+  KEELSON_RETURN_IF_ERROR(file_.size(size).status());
   base::IoError error = file_.read_at(0, kMaxPageSize + kPageHeaderSize + kMetaSize, head);
-  if (!error.ok()) return error.text();
+  if (!error.ok()) return error.status();
   Meta meta;
   if (size < 3 * kMinPageSize) {
-    return "database file of " + std::to_string(size) + " bytes is too short";
+    return absl::DataLossError("database file of " + std::to_string(size) + " bytes is too short");
   }
-  if (!newest_meta(head, meta)) return "database file has no valid meta page";
-  if (meta.pages > size / meta.page_size) return "database file is shorter than its meta page says";
+  if (!newest_meta(head, meta)) return absl::DataLossError("database file has no valid meta page");
+  if (meta.pages > size / meta.page_size)
+    return absl::DataLossError("database file is shorter than its meta page says");
   page_size_ = meta.page_size;
   pages_ = meta.pages;
   txid_ = meta.txid;
@@ -85,12 +87,12 @@ std::string Reader::read_meta() {
   return read_root(meta.root);
 }
 
-std::string Reader::read_root(uint64_t root) {
-  std::string wrong;
+absl::Status Reader::read_root(uint64_t root) {
+  absl::Status header_status;
   Visitor take = [&](std::string_view key, std::string_view value) {
     Bucket bucket{std::string(key), 0, {}};
     if (value.size() < kBucketHeaderSize) {
-      wrong = "bucket " + bucket.name + " has a short header";
+      header_status = absl::DataLossError("bucket " + bucket.name + " has a truncated header");
       return false;
     }
     bucket.root = base::load_le64(value.data());
@@ -99,22 +101,23 @@ std::string Reader::read_root(uint64_t root) {
     return true;
   };
   Walk state{take, {}, false, false, pages_};
-  std::string damage = walk(root, 0, state);
-  return damage.empty() ? wrong : damage;
+  KEELSON_RETURN_IF_ERROR(walk(root, 0, state));
+  return header_status;
 }
 
-std::string Reader::check() {
-  if (!sum_) return "";
+absl::Status Reader::check() {
+  if (!sum_) return absl::OkStatus();
   uint32_t sum = 0;
   std::string pages;
   const uint64_t end = pages_ * page_size_;
   for (uint64_t at = 2 * page_size_; at < end; at += pages.size()) {
     base::IoError error = file_.read_at(at, std::min<uint64_t>(kWindow, end - at), pages);
-    if (!error.ok()) return error.text();
-    if (pages.empty()) return "the file ends early";
+    if (!error.ok()) return error.status();
+    if (pages.empty()) return absl::DataLossError("database file is truncated");
     sum = base::crc32c(sum, pages);
   }
-  return sum == *sum_ ? "" : "the disk has changed what was written: checksum mismatch";
+  return sum == *sum_ ? absl::OkStatus()
+                      : absl::DataLossError("database file is corrupt: checksum mismatch");
 }
 
 std::vector<std::string> Reader::buckets() const {
@@ -128,7 +131,7 @@ bool Reader::has(std::string_view bucket) const {
                      [&](const Bucket& b) { return b.name == bucket; });
 }
 
-std::string Reader::rows(std::string_view name, const Visitor& visit) {
+absl::Status Reader::rows(std::string_view name, const Visitor& visit) {
   for (const Bucket& bucket : buckets_) {
     if (bucket.name != name) continue;
     Walk state{visit, {}, false, false, pages_};
@@ -136,12 +139,13 @@ std::string Reader::rows(std::string_view name, const Visitor& visit) {
     std::vector<Element> elements;
     if (bucket.inline_page.size() < kPageHeaderSize ||
         base::load_le16(bucket.inline_page.data() + 8) != kLeafFlag) {
-      return "bucket " + bucket.name + " has a damaged inline page";
+      return absl::DataLossError("bucket " + bucket.name + " has a corrupt inline page");
     }
-    std::string wrong = parse(bucket.inline_page, kLeafFlag, elements);
-    return wrong.empty() ? visit_leaf(elements, state) : "bucket " + bucket.name + ": " + wrong;
+    KEELSON_RETURN_IF_ERROR(base::with_context("bucket " + bucket.name + " is corrupt",
+                                               parse(bucket.inline_page, kLeafFlag, elements)));
+    return visit_leaf(elements, state);
   }
-  return "";
+  return absl::OkStatus();
 }
 
 bool Reader::bulk_written() {
@@ -149,39 +153,41 @@ bool Reader::bulk_written() {
   uint64_t unseen = pages_;
   for (const Bucket& bucket : buckets_) {
     Walk state{skip, {}, false, false, unseen};
-    if (bucket.root != 0 && !walk(bucket.root, 0, state).empty()) return false;
+    if (bucket.root != 0 && !walk(bucket.root, 0, state).ok()) return false;
     unseen = state.pages_left;
   }
   std::string root;
-  return load(root_, root).empty() && unseen == 2 + root.size() / page_size_;
+  return load(root_, root).ok() && unseen == 2 + root.size() / page_size_;
 }
 
 // Reads a page with its overflow into `out`.
-std::string Reader::load(uint64_t page, std::string& out) {
-  if (page < 2 || page >= pages_) return damaged(page, "number out of bounds");
+absl::Status Reader::load(uint64_t page, std::string& out) {
+  if (page < 2 || page >= pages_) return corrupt_page(page, "page number out of bounds");
   auto window_pages = window_.size() / page_size_;
   if (page < window_at_ || page >= window_at_ + window_pages) {
-    if (base::IoError e = file_.read_at(page * page_size_, kWindow, window_); !e.ok())
-      return e.text();
+    KEELSON_RETURN_IF_ERROR(file_.read_at(page * page_size_, kWindow, window_).status());
     window_at_ = page;
     window_pages = window_.size() / page_size_;
-    if (window_pages == 0) return damaged(page, "beyond the end of the file");
+    if (window_pages == 0) return corrupt_page(page, "beyond the end of the file");
   }
   size_t at = (page - window_at_) * page_size_;
-  if (base::load_le64(window_.data() + at) != page) return damaged(page, "carries another number");
+  if (base::load_le64(window_.data() + at) != page)
+    return corrupt_page(page, "its header has a different page number");
   uint64_t size = (uint64_t{base::load_le32(window_.data() + at + 12)} + 1) * page_size_;
-  if (size / page_size_ > pages_ - page) return damaged(page, "overflows the file");
+  if (size / page_size_ > pages_ - page)
+    return corrupt_page(page, "its overflow pages exceed the file");
   if (at + size <= window_.size()) {
     out.assign(window_, at, size);
-    return "";
+    return absl::OkStatus();
   }
-  if (base::IoError e = file_.read_at(page * page_size_, size, out); !e.ok()) return e.text();
-  return out.size() == size ? "" : damaged(page, "ends early");
+  KEELSON_RETURN_IF_ERROR(file_.read_at(page * page_size_, size, out).status());
+  return out.size() == size ? absl::OkStatus() : corrupt_page(page, "truncated");
 }
 
-std::string Reader::parse(std::string_view page, uint16_t flags, std::vector<Element>& out) {
+absl::Status Reader::parse(std::string_view page, uint16_t flags, std::vector<Element>& out) {
   size_t count = base::load_le16(page.data() + 10);
-  if (kPageHeaderSize + count * kElementSize > page.size()) return "more elements than fit";
+  if (kPageHeaderSize + count * kElementSize > page.size())
+    return absl::DataLossError("element count exceeds the page size");
   out.resize(count);
   // bbolt lays out keys and values one behind the other, in order, from the end of the elements: a
   // damaged count or size shows, which no checksum does.
@@ -194,54 +200,54 @@ std::string Reader::parse(std::string_view page, uint16_t flags, std::vector<Ele
     uint64_t key_size = base::load_le32(branch ? at + 4 : at + 8);
     uint64_t value_size = branch ? 0 : base::load_le32(at + 12);
     uint64_t begin = element_at + position;
-    if (begin + key_size + value_size > page.size()) return "element outside the page";
-    if (key_size == 0 && !branch) return "empty key";
-    if (begin != end) return "a gap before an element";
+    if (begin + key_size + value_size > page.size())
+      return absl::DataLossError("element outside the page");
+    if (key_size == 0 && !branch) return absl::DataLossError("empty key");
+    if (begin != end) return absl::DataLossError("a gap before an element");
     end = begin + key_size + value_size;
     out[i].flags = branch ? 0 : base::load_le32(at);
     out[i].key = page.substr(begin, key_size);
     out[i].value = page.substr(begin + key_size, value_size);
     out[i].child = branch ? base::load_le64(at + 8) : 0;
   }
-  return "";
+  return absl::OkStatus();
 }
 
-std::string Reader::visit_leaf(const std::vector<Element>& elements, Walk& state) {
+absl::Status Reader::visit_leaf(const std::vector<Element>& elements, Walk& state) {
   for (const Element& element : elements) {
-    if (state.any && element.key <= state.last_key) return "keys out of order";
+    if (state.any && element.key <= state.last_key) return absl::DataLossError("keys out of order");
     state.any = true;
     state.last_key.assign(element.key);
     if (!state.visit(element.key, element.value)) {
       state.stopped = true;
-      return "";
+      return absl::OkStatus();
     }
   }
-  return "";
+  return absl::OkStatus();
 }
 
-std::string Reader::walk(uint64_t page, int depth, Walk& state) {
-  if (depth > kMaxDepth) return damaged(page, "too deep");
+absl::Status Reader::walk(uint64_t page, int depth, Walk& state) {
+  if (depth > kMaxDepth) return corrupt_page(page, "the tree is too deep");
   std::string bytes;
-  if (std::string wrong = load(page, bytes); !wrong.empty()) return wrong;
+  KEELSON_RETURN_IF_ERROR(load(page, bytes));
   // With overflow pages: each page of the file is read once at most.
   const uint64_t pages = bytes.size() / page_size_;
-  if (state.pages_left < pages) return damaged(page, "pages refer to each other");
+  if (state.pages_left < pages) return corrupt_page(page, "page references form a cycle");
   state.pages_left -= pages;
   uint16_t flags = base::load_le16(bytes.data() + 8);
-  if (flags != kLeafFlag && flags != kBranchFlag) return damaged(page, "neither leaf nor branch");
+  if (flags != kLeafFlag && flags != kBranchFlag)
+    return corrupt_page(page, "neither leaf nor branch");
   std::vector<Element> elements;
-  if (std::string wrong = parse(bytes, flags, elements); !wrong.empty())
-    return damaged(page, wrong);
-  if (flags == kLeafFlag) {
-    std::string wrong = visit_leaf(elements, state);
-    return wrong.empty() ? "" : damaged(page, wrong);
-  }
-  if (elements.empty()) return damaged(page, "branch without children");
+  absl::Status status = parse(bytes, flags, elements);
+  if (status.ok() && flags == kLeafFlag) status = visit_leaf(elements, state);
+  if (!status.ok()) return corrupt_page(page, base::error_text(status));
+  if (flags == kLeafFlag) return status;
+  if (elements.empty()) return corrupt_page(page, "branch without children");
   for (const Element& element : elements) {
-    if (std::string wrong = walk(element.child, depth + 1, state); !wrong.empty()) return wrong;
+    KEELSON_RETURN_IF_ERROR(walk(element.child, depth + 1, state));
     if (state.stopped) break;
   }
-  return "";
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::bbolt

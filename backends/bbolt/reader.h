@@ -1,6 +1,6 @@
-// Reads a database file that may be damaged: every page number, offset and order is checked before
-// it is used, and whatever is wrong comes back as a sentence, never as a crash or an endless walk.
-// Pages may be of any size that a machine has.
+// Reads a database file that may be corrupt. Every page number, offset and key order is checked
+// before use, so corruption yields DataLoss, never a crash or an endless walk. I/O errors keep the
+// code of their errno. Pages may be of any size that a machine has.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "api/base/file.h"
 
 namespace keelson::bbolt {
@@ -21,9 +23,9 @@ class Reader {
   // Called with each row; the views are valid during the call. False ends the walk.
   using Visitor = std::function<bool(std::string_view key, std::string_view value)>;
 
-  // Picks the valid meta page with the higher transaction and reads the root bucket. Returns "" and
-  // sets `out`, or what is wrong. `file` outlives the reader.
-  static std::string open(base::File& file, std::unique_ptr<Reader>& out);
+  // Picks the valid meta page with the higher transaction and reads the root bucket.
+  // `file` outlives the reader.
+  static absl::StatusOr<std::unique_ptr<Reader>> open(base::File& file);
 
   uint64_t txid() const { return txid_; }
   uint64_t pages() const { return pages_; }  // the file's high-water mark, in pages
@@ -31,19 +33,18 @@ class Reader {
   std::vector<std::string> buckets() const;  // ascending
   bool has(std::string_view bucket) const;
 
-  // "" or that the disk has changed a page since our writer wrote it. Reads all of them. Files that
-  // others wrote, or have changed, do not say what to expect.
-  std::string check();
+  // Reads all pages and verifies their checksum. OK for a file without one, that is, a file that
+  // another program wrote or modified.
+  absl::Status check();
 
   // Whether BulkWriter wrote the file and bbolt has not changed it: then every page is in use,
   // while each transaction of bbolt frees at least the old root. May read all pages; false on
   // damage.
   bool bulk_written();
 
-  // Rows of a bucket in ascending order; none for a bucket that is not there. Returns "" when the
-  // walk ended by itself or by the visitor, or what is damaged; rows before the damage were
-  // visited.
-  std::string rows(std::string_view bucket, const Visitor& visit);
+  // Rows of a bucket in ascending order; none for a bucket that is not there. OK if the walk
+  // finished or the visitor ended it. On an error, the preceding rows have been visited.
+  absl::Status rows(std::string_view bucket, const Visitor& visit);
 
  private:
   struct Bucket {
@@ -65,12 +66,12 @@ class Reader {
   };
 
   explicit Reader(base::File& file) : file_(file) {}
-  std::string read_meta();
-  std::string read_root(uint64_t root);
-  std::string load(uint64_t page, std::string& out);
-  static std::string parse(std::string_view page, uint16_t flags, std::vector<Element>& out);
-  std::string walk(uint64_t page, int depth, Walk& state);
-  static std::string visit_leaf(const std::vector<Element>& elements, Walk& state);
+  absl::Status read_meta();
+  absl::Status read_root(uint64_t root);
+  absl::Status load(uint64_t page, std::string& out);
+  static absl::Status parse(std::string_view page, uint16_t flags, std::vector<Element>& out);
+  absl::Status walk(uint64_t page, int depth, Walk& state);
+  static absl::Status visit_leaf(const std::vector<Element>& elements, Walk& state);
 
   base::File& file_;
   size_t page_size_ = 0;

@@ -20,7 +20,7 @@ MemoryLog::~MemoryLog() {
   stop();
 }
 
-std::string MemoryLog::start(backends::LogListener& listener) {
+absl::Status MemoryLog::start(backends::LogListener& listener) {
   KEELSON_CHECK(listener_ == nullptr, "a log is started once");
   listener_ = &listener;
   bootstrap();
@@ -28,7 +28,7 @@ std::string MemoryLog::start(backends::LogListener& listener) {
   if (!options_.commit_inline) {
     thread_ = threads_.start("memory-log", [this] { run(); });
   }
-  return "";
+  return absl::OkStatus();
 }
 
 void MemoryLog::bootstrap() {

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/threads.h"
 #include "backends/log.h"
 
@@ -31,7 +32,7 @@ class MemoryLog final : public backends::Log {
   ~MemoryLog() override;
 
   backends::LogKind kind() const override { return backends::LogKind::kMember; }
-  std::string start(backends::LogListener& listener) override;
+  absl::Status start(backends::LogListener& listener) override;
   backends::Identity identity() const override { return {options_.cluster, options_.member}; }
   void append(std::vector<backends::Proposal> proposals) override;
   void read_barrier(base::Done<backends::BarrierReply> done) override;

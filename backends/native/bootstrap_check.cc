@@ -59,7 +59,7 @@ absl::Status check_bootstrap(const backends::Identity& self, std::span<const std
   const size_t size = peers.size() + 1;
   if (responded > size / 2) return absl::OkStatus();
   return absl::UnavailableError(std::to_string(responded) + " of " + std::to_string(size) +
-                                " initial members are up, which is no quorum");
+                                " initial members are up, which is not a quorum");
 }
 
 }  // namespace keelson::native

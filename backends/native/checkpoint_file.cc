@@ -6,6 +6,7 @@
 #include "absl/functional/function_ref.h"
 #include "api/base/bytes.h"
 #include "api/base/etcd_version.h"
+#include "api/base/status.h"
 #include "backends/auth_rows.h"
 #include "backends/bbolt/writer.h"
 #include "backends/crypt/envelope/encrypted_rows.h"
@@ -60,17 +61,17 @@ IoError write_checkpoint(const backends::CheckpointSource& source, base::File& f
   return error;
 }
 
-std::string give_checkpoint(const backends::CheckpointSource& source,
-                            backends::CheckpointTaker& taker) {
+absl::Status give_checkpoint(const backends::CheckpointSource& source,
+                             backends::CheckpointTaker& taker) {
   bbolt::Layout planned, found;
   {
     bbolt::BulkWriter measure;
-    if (!add_rows(source, measure, [&] { return taker.wanted(); }).ok()) return "";
-    (void)measure.finish(planned);  // without an output nothing can fail
+    if (!add_rows(source, measure, [&] { return taker.wanted(); }).ok()) return absl::OkStatus();
+    KEELSON_RETURN_IF_ERROR(measure.finish(planned).status());
   }
   taker.begin(planned.size());
   const std::string head = bbolt::head_pages(txid_of(source), planned);
-  if (!taker.take(head)) return "";
+  if (!taker.take(head)) return absl::OkStatus();
   // Never more bytes than were announced, whatever the rows do.
   uint64_t given = head.size();
   bbolt::BulkWriter writer([&](uint64_t, std::string_view pages) {
@@ -80,21 +81,21 @@ std::string give_checkpoint(const backends::CheckpointSource& source,
   });
   IoError error = add_rows(source, writer, [] { return true; });
   if (error.ok()) error = writer.finish(found);
-  if (error.code == ECANCELED) return "";
+  if (error.code == ECANCELED) return absl::OkStatus();
   found.sum = planned.sum;
-  if (error.ok() && found == planned) return "";
-  return "the state changed while it was read: " + std::to_string(found.size()) +
-         " bytes and not " + std::to_string(planned.size());
+  if (error.ok() && found == planned) return absl::OkStatus();
+  return absl::InternalError(
+      "the state changed while the snapshot was being written: " + std::to_string(found.size()) +
+      " bytes instead of " + std::to_string(planned.size()));
 }
 
-std::string CheckpointFile::open(std::unique_ptr<base::File> file,
-                                 std::unique_ptr<CheckpointFile>& out) {
+absl::StatusOr<std::unique_ptr<CheckpointFile>> CheckpointFile::open(
+    std::unique_ptr<base::File> file) {
   std::unique_ptr<CheckpointFile> checkpoint(new CheckpointFile());
   checkpoint->file_ = std::move(file);
-  std::string wrong = bbolt::Reader::open(*checkpoint->file_, checkpoint->reader_);
-  if (wrong.empty()) wrong = checkpoint->read_meta();
-  if (wrong.empty()) out = std::move(checkpoint);
-  return wrong;
+  KEELSON_ASSIGN_OR_RETURN(checkpoint->reader_, bbolt::Reader::open(*checkpoint->file_));
+  KEELSON_RETURN_IF_ERROR(checkpoint->read_meta());
+  return checkpoint;
 }
 
 IoError CheckpointFile::keep_sum(uint32_t sum, uint64_t size) {
@@ -105,19 +106,19 @@ IoError CheckpointFile::keep_sum(uint32_t sum, uint64_t size) {
   return error.ok() ? file_->sync_data() : error;
 }
 
-std::string CheckpointFile::check_buckets() const {
-  if (index_ == Index()) return "";
+absl::Status CheckpointFile::check_buckets() const {
+  if (index_ == Index()) return absl::OkStatus();
   for (int i = 0; i < backends::kBucketCount; ++i) {
     const std::string name(backends::bucket_name(static_cast<Bucket>(i)));
-    if (!reader_->has(name)) return "the database file has no bucket " + name;
+    if (!reader_->has(name)) return absl::DataLossError("the database file has no bucket " + name);
   }
-  return "";
+  return absl::OkStatus();
 }
 
-std::string CheckpointFile::read_meta() {
+absl::Status CheckpointFile::read_meta() {
   bool found = false, has_unchecked_writes = false;
   std::string version;
-  std::string wrong = reader_->rows("meta", [&](std::string_view key, std::string_view value) {
+  rows(Bucket::kMeta, [&](std::string_view key, std::string_view value) {
     if (key == "consistent_index" && value.size() == 8) {
       index_ = Index(base::load_be64(value.data()));
       found = true;
@@ -127,16 +128,18 @@ std::string CheckpointFile::read_meta() {
     if (key == "storageVersion") version = std::string(value);
     return true;
   });
-  if (!wrong.empty()) return wrong;
-  if (!found && !empty()) return "the database file has no consistent index";
+  const bool lacks_index = !found && !empty();
+  KEELSON_RETURN_IF_ERROR(failure_);
+  if (lacks_index) return absl::DataLossError("the database file has no consistent index");
   has_storage_version_ = !version.empty() && version != "3.5.0";
   add_unchecked_writes_ = !has_unchecked_writes && written_without_enforcing_auth();
   sealed_ = version == crypt::kSealedStorage;
   if (!version.empty() && !sealed_ && version != base::kStorageVersion && version != "3.6.0" &&
       version != "3.5.0") {
-    return "the database file has storage version " + version + ", this server knows 3.7";
+    return absl::FailedPreconditionError("the database file has storage version " + version +
+                                         ", but this server supports 3.5 to 3.7");
   }
-  return "";
+  return absl::OkStatus();
 }
 
 bool CheckpointFile::written_without_enforcing_auth() {
@@ -154,7 +157,7 @@ bool CheckpointFile::empty() {
       return false;
     });
   }
-  return !any && damage_.empty();
+  return !any;
 }
 
 void CheckpointFile::correct_member(const model::Member& member) {
@@ -169,11 +172,10 @@ void CheckpointFile::rows(Bucket bucket, const backends::RowVisitor& visit) {
     return wanted;
   };
   const bool add_row = bucket == Bucket::kMeta && add_unchecked_writes_;
-  std::string wrong = reader_->rows(backends::bucket_name(bucket),
-                                    add_row || bucket == Bucket::kMembers ? amended : visit);
+  failure_.Update(reader_->rows(backends::bucket_name(bucket),
+                                add_row || bucket == Bucket::kMembers ? amended : visit));
   if (add_row && wanted)
     visit(backends::kUncheckedWritesKey, backends::unchecked_writes_value(index_));
-  if (damage_.empty()) damage_ = std::move(wrong);
 }
 
 }  // namespace keelson::native

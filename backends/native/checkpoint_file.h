@@ -7,6 +7,8 @@
 #include <memory>
 #include <string>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "api/base/file.h"
 #include "api/model/cluster.h"
 #include "backends/bbolt/format.h"
@@ -21,22 +23,22 @@ base::IoError write_checkpoint(const backends::CheckpointSource& source, base::F
                                uint64_t& size);
 
 // Gives `taker` the bytes that write_checkpoint() would write, without a second copy of them on the
-// disk or in memory: the rows are walked twice, at first for their sizes only. "" when all of them
-// were given or `taker` has ended it; else why the bytes are no file, and are to be thrown away.
-std::string give_checkpoint(const backends::CheckpointSource& source,
-                            backends::CheckpointTaker& taker);
+// disk or in memory: the rows are walked twice, at first for their sizes only. OK if all bytes were
+// delivered or `taker` cancelled. After an error the bytes must be discarded.
+absl::Status give_checkpoint(const backends::CheckpointSource& source,
+                             backends::CheckpointTaker& taker);
 
 // Reads a database file. One thread.
 class CheckpointFile : public backends::CheckpointReader {
  public:
-  // "" or what is wrong with the file: damage, or a storage version above 3.7.
-  static std::string open(std::unique_ptr<base::File> file, std::unique_ptr<CheckpointFile>& out);
+  // DataLoss if the file is corrupt, FailedPrecondition for a storage version above 3.7.
+  static absl::StatusOr<std::unique_ptr<CheckpointFile>> open(std::unique_ptr<base::File> file);
 
-  // "" or which of the ten buckets is missing. write_checkpoint() makes all of them, empty or not,
-  // and so does etcd before it applies an entry: one that is missing has been damaged in its name.
-  std::string check_buckets() const;
+  // DataLoss if one of the ten buckets is missing. write_checkpoint() creates all of them, and so
+  // does etcd before it applies an entry, so a missing bucket means that its name is corrupt.
+  absl::Status check_buckets() const;
   // bbolt::Reader::check().
-  std::string check_pages() { return reader_->check(); }
+  absl::Status check_pages() { return reader_->check(); }
   // What check_pages() compares from the next opening on, for a file that came without it: `sum` is
   // that of all but the first kHeadBytes of its `size` bytes. Durable on return.
   static constexpr uint64_t kHeadBytes = 2 * bbolt::kPageSize;
@@ -44,9 +46,9 @@ class CheckpointFile : public backends::CheckpointReader {
   // 0: of an etcd that has applied nothing yet.
   Index index() const override { return index_; }
   Term term() const override { return term_; }
-  // Damage that shows only during the walk ends it and is told by damage().
+  // Corruption found during the walk ends it and is reported by failure().
   void rows(backends::Bucket bucket, const backends::RowVisitor& visit) override;
-  const std::string& damage() const { return damage_; }
+  absl::Status failure() const override { return failure_; }
   // Whether rows may be sealed, to be read through a crypt::OpeningReader.
   bool sealed() const { return sealed_; }
   // Whether etcd 3.6 or later, or Keelson, has marked the file with its layout.
@@ -55,7 +57,7 @@ class CheckpointFile : public backends::CheckpointReader {
   void correct_member(const model::Member& member);
 
  private:
-  std::string read_meta();
+  absl::Status read_meta();
   bool empty();
   bool written_without_enforcing_auth();
 
@@ -63,7 +65,7 @@ class CheckpointFile : public backends::CheckpointReader {
   std::unique_ptr<bbolt::Reader> reader_;
   Index index_;
   Term term_;
-  std::string damage_;
+  absl::Status failure_;
   bool sealed_ = false;
   bool has_storage_version_ = false;
   std::map<std::string, std::string, std::less<>> corrected_members_;  // rows by key

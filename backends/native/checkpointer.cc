@@ -7,6 +7,7 @@
 
 #include "api/base/check.h"
 #include "api/base/seconds.h"
+#include "api/base/status.h"
 #include "backends/crypt/envelope/encrypted_rows.h"
 #include "backends/native/checkpoint_file.h"
 #include "backends/native/log_members.h"
@@ -26,17 +27,11 @@ constexpr uint64_t kZerosPerByte = 2;
 constexpr uint64_t kTryAgain = uint64_t{8} << 20;
 // The state cannot be had while compaction removes rows; one that is asked for waits for that.
 constexpr base::Duration kAskAgain = std::chrono::milliseconds(20);
-constexpr base::Duration kReclaimPatience = std::chrono::minutes(1);
+constexpr base::Duration kReclaimTimeout = std::chrono::minutes(1);
 // Neither a change of the keys nor the age of the file is signalled.
 constexpr base::Duration kPollInterval = std::chrono::milliseconds(200);
 // How long a stop waits for the store to apply what is committed.
 constexpr base::Duration kApplyTimeout = std::chrono::seconds(5);
-
-core::ConfState members_of(const backends::CheckpointSource& source) {
-  backends::Roster roster;
-  (void)read_roster(source, roster);
-  return conf_state(roster);
-}
 }  // namespace
 
 Checkpointer::Checkpointer(CheckpointParts parts, Index saved_index, uint64_t saved_bytes,
@@ -131,34 +126,34 @@ void Checkpointer::step() {
 
 void Checkpointer::run_once() {
   bool work = false;
-  Wishes wishes;
+  Requests requests;
   {
     base::Lock lock(mutex_);
     work = has_work();
-    wishes = take_wishes();
+    requests = take_requests();
   }
-  if (work) grant(std::move(wishes));
-  if (parts_.sealing.possible()) conform();
+  if (work) process(std::move(requests));
+  if (parts_.encryption.configured()) reencrypt();
   save_if_old();
 }
 
-Checkpointer::Wishes Checkpointer::take_wishes() {
+Checkpointer::Requests Checkpointer::take_requests() {
   return {std::exchange(grown_, 0), std::exchange(released_, false), std::exchange(reclaims_, {})};
 }
 
 // A spare comes first, for the log would wait for it; then what frees space; then what takes long,
 // behind a spare that is whole.
-void Checkpointer::grant(Wishes wishes) {
-  const bool saves = !wishes.reclaims.empty() || due();
-  refused_ -= std::min(refused_, wishes.grown);
+void Checkpointer::process(Requests requests) {
+  const bool saves = !requests.reclaims.empty() || due();
+  spare_retry_bytes_ -= std::min(spare_retry_bytes_, requests.grown);
   if (saves) {
     prepare_spare(UINT64_MAX);
-  } else if (wishes.grown > 0 && refused_ == 0) {
-    prepare_spare(wishes.grown * kZerosPerByte);
+  } else if (requests.grown > 0 && spare_retry_bytes_ == 0) {
+    prepare_spare(requests.grown * kZerosPerByte);
   }
-  const bool more = wishes.remove && remove_segment();
-  if (!wishes.reclaims.empty()) {
-    reclaim_now(std::move(wishes.reclaims));
+  const bool more = requests.remove && remove_segment();
+  if (!requests.reclaims.empty()) {
+    reclaim_now(std::move(requests.reclaims));
   } else if (!more && due()) {
     (void)save();
   }
@@ -169,7 +164,7 @@ void Checkpointer::reclaim_now(std::vector<Reclaim> asked) {
   const IoError error = save();
   base::Lock lock(mutex_);
   if (error.code == EAGAIN && running_ &&
-      parts_.system.clock.now() - asked.front().asked < kReclaimPatience) {
+      parts_.system.clock.now() - asked.front().asked < kReclaimTimeout) {
     // Those that came meanwhile stand behind the older ones.
     std::move(reclaims_.begin(), reclaims_.end(), std::back_inserter(asked));
     reclaims_ = std::move(asked);
@@ -184,19 +179,25 @@ void Checkpointer::reclaim_now(std::vector<Reclaim> asked) {
   lock.lock();
 }
 
-void Checkpointer::conform() {
-  const bool begins = !parts_.sealing.gives_up_all();
-  switch (parts_.sealing.next(parts_.applied(), parts_.files.oldest())) {
-    case Sealing::Step::kNone:
-    case Sealing::Step::kWait:
+void Checkpointer::reencrypt() {
+  const bool begins = !parts_.encryption.reencrypting();
+  const absl::StatusOr<LogEncryption::Step> next =
+      parts_.encryption.next_step(parts_.applied(), parts_.files.oldest());
+  if (!next.ok() && next.status() != reencryption_status_) {
+    KEELSON_LOG(parts_.system.logger, kWarn, "failed to finish re-encryption; retrying",
+                {"error", base::error_text(next.status())});
+  }
+  reencryption_status_ = next.status();
+  switch (next.value_or(LogEncryption::Step::kWait)) {
+    case LogEncryption::Step::kNone:
+    case LogEncryption::Step::kWait:
       return;
-    case Sealing::Step::kCheckpoint:
-      if (save().ok()) parts_.sealing.saved();
+    case LogEncryption::Step::kCheckpoint:
+      if (save().ok()) parts_.encryption.on_checkpoint_saved();
       return;
-    case Sealing::Step::kEndSegment:
+    case LogEncryption::Step::kEndSegment:
       if (begins) {
-        KEELSON_LOG(parts_.system.logger, kInfo,
-                    "stored data are being encrypted as the keys say now");
+        KEELSON_LOG(parts_.system.logger, kInfo, "re-encrypting stored data with the current keys");
       }
       parts_.end_segment();
   }
@@ -205,8 +206,8 @@ void Checkpointer::conform() {
 void Checkpointer::prepare_spare(uint64_t at_most) {
   IoError error = parts_.files.prepare_spare(at_most);
   if (error.ok()) return;
-  refused_ = kTryAgain;
-  KEELSON_LOG(parts_.system.logger, kWarn, "failed to prepare a log segment",
+  spare_retry_bytes_ = kTryAgain;
+  KEELSON_LOG(parts_.system.logger, kWarn, "failed to preallocate a WAL segment",
               {"error", error.text()});
 }
 
@@ -214,7 +215,7 @@ bool Checkpointer::remove_segment() {
   bool more = false;
   IoError error = parts_.files.remove_released(more);
   if (error.ok()) return more;
-  KEELSON_LOG(parts_.system.logger, kWarn, "failed to remove a log segment",
+  KEELSON_LOG(parts_.system.logger, kWarn, "failed to remove a WAL segment",
               {"error", error.text()});
   return more;
 }
@@ -234,7 +235,7 @@ IoError Checkpointer::save() {
                 {"error", error.text()});
   }
   // Gives the space back, which the log may need.
-  (void)parts_.system.files.remove(parts_.directory.building());
+  (void)parts_.system.files.remove(parts_.directory.temp_database());
   if (before > most) behind_ -= before - (most - std::min(most, kTryAgain));
   return error;
 }
@@ -266,7 +267,7 @@ void Checkpointer::save_at_stop(Index committed) {
   while (parts_.applied() < committed && wait(kApplyTimeout)) {
   }
   committed = std::max(committed, parts_.applied());
-  while (Index(saved_index_) < committed && save().code == EAGAIN && wait(kReclaimPatience)) {
+  while (Index(saved_index_) < committed && save().code == EAGAIN && wait(kReclaimTimeout)) {
   }
   if (Index(saved_index_) >= committed) return;
   KEELSON_LOG(parts_.system.logger, kWarn,
@@ -288,21 +289,20 @@ std::optional<RoomToLeave> Checkpointer::room_to_leave() const {
 IoError Checkpointer::replace_database() {
   const base::MonotonicTime started = parts_.system.clock.now();
   auto source = parts_.listener.checkpoint();
-  if (source == nullptr) return {EAGAIN, "the state cannot be had at the moment"};
-  wal::SnapshotRecord record{source->index(), source->term(), true, members_of(*source)};
+  if (source == nullptr) return {EAGAIN, "reading the state for a checkpoint"};
+  wal::SnapshotRecord record{source->index(), source->term(), true, conf_state(roster_of(*source))};
   std::unique_ptr<base::File> file;
   uint64_t size = 0;
   IoError error = write(*source, file, size);
   base::FileSystem& files = parts_.system.files;
   const std::string folder = parts_.directory.snapshots();
   // Before the log has a record of this checkpoint.
-  if (error.ok()) error = keep_for_older(files, folder, *source);
+  if (error.ok()) error = maybe_write_snap_file(files, folder, *source);
   source.reset();
-  if (error.ok()) error = name(parts_.directory.building(), std::move(file), record.index);
+  if (error.ok()) error = name(parts_.directory.temp_database(), std::move(file), record.index);
   if (!error.ok()) return error;
   saved_bytes_ = size;
-  remove_snap_files(files, folder, parts_.files.oldest());
-  parts_.directory.remove_received(record.index);
+  remove_old_snapshots(record.index);
   const base::Duration took = parts_.system.clock.now() - started;
   parts_.metrics.checkpoint_seconds.observe(base::seconds(took));
   KEELSON_LOG(parts_.system.logger, kInfo, "saved snapshot",
@@ -312,16 +312,26 @@ IoError Checkpointer::replace_database() {
   return {};
 }
 
+// The next checkpoint retries after a failure.
+void Checkpointer::remove_old_snapshots(Index saved) {
+  absl::Status status =
+      remove_snap_files(parts_.system.files, parts_.directory.snapshots(), parts_.files.oldest());
+  status.Update(parts_.directory.remove_received(saved));
+  if (status.ok()) return;
+  KEELSON_LOG(parts_.system.logger, kWarn, "failed to remove an old snapshot file",
+              {"error", base::error_text(status)});
+}
+
 IoError Checkpointer::name(const std::string& path, std::unique_ptr<base::File> file, Index index) {
   base::Lock lock(naming_);
-  if (index < adopted_) return {EAGAIN, "a newer state has come meanwhile"};
+  if (index < adopted_) return {EAGAIN, "a newer snapshot was installed during the checkpoint"};
   KEELSON_CHECK(index >= Index(saved_index_), "the database file never goes back");
-  IoError error = parts_.directory.name_database(path, std::move(file));
+  IoError error = parts_.directory.install_database(path, std::move(file));
   if (error.ok()) saved_index_ = index.value();
   return error;
 }
 
-std::string Checkpointer::adopt(Index index, std::unique_ptr<CheckpointFile>& out) {
+absl::StatusOr<std::unique_ptr<CheckpointFile>> Checkpointer::adopt(Index index) {
   base::FileSystem& files = parts_.system.files;
   const std::string path = parts_.directory.received(index);
   std::unique_ptr<base::File> held, read;
@@ -329,28 +339,28 @@ std::string Checkpointer::adopt(Index index, std::unique_ptr<CheckpointFile>& ou
   IoError error = base::open_to_lock(files, path, held);
   if (error.ok()) error = files.open(path, base::OpenMode::kRead, 0, read);
   if (error.ok()) error = read->size(size);
-  if (!error.ok()) return error.text();
-  if (std::string wrong = CheckpointFile::open(std::move(read), out); !wrong.empty()) return wrong;
+  KEELSON_RETURN_IF_ERROR(error.status());
+  KEELSON_ASSIGN_OR_RETURN(auto checkpoint, CheckpointFile::open(std::move(read)));
   {
     base::Lock lock(naming_);
     adopted_ = index;
   }
-  error = name(path, std::move(held), index);
-  if (error.ok()) saved_bytes_ = size;
-  return error.text();
+  KEELSON_RETURN_IF_ERROR(name(path, std::move(held), index).status());
+  saved_bytes_ = size;
+  return checkpoint;
 }
 
 // Durable on return, but for its name.
 IoError Checkpointer::write(const backends::CheckpointSource& source,
                             std::unique_ptr<base::File>& file, uint64_t& size) {
-  IoError error =
-      parts_.system.files.open(parts_.directory.building(), base::OpenMode::kCreate, 0600, file);
+  IoError error = parts_.system.files.open(parts_.directory.temp_database(),
+                                           base::OpenMode::kCreate, 0600, file);
   if (!error.ok()) return error;
   PacedFile paced(*file, kSyncEvery, room_to_leave());
-  const std::shared_ptr<const crypt::Keys> keys = parts_.sealing.keys();
-  const crypt::SealingSource sealing(source, keys);
+  const std::shared_ptr<const crypt::Keys> keys = parts_.encryption.keys();
+  const crypt::SealingSource encrypted(source, keys);
   error = write_checkpoint(
-      keys->protect() ? static_cast<const backends::CheckpointSource&>(sealing) : source, paced,
+      keys->protect() ? static_cast<const backends::CheckpointSource&>(encrypted) : source, paced,
       size);
   return error.ok() ? file->sync_all() : error;
 }

@@ -14,6 +14,7 @@
 #include <optional>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "api/base/clock.h"
 #include "api/base/done.h"
 #include "api/base/mutex.h"
@@ -22,9 +23,9 @@
 #include "backends/native/checkpoint_file.h"
 #include "backends/native/checkpoint_schedule.h"
 #include "backends/native/directory.h"
+#include "backends/native/log_encryption.h"
 #include "backends/native/log_metrics.h"
 #include "backends/native/paced_file.h"
-#include "backends/native/sealing.h"
 #include "raft/wal/wal.h"
 
 namespace keelson::native {
@@ -34,10 +35,10 @@ struct CheckpointParts {
   const NativeParts& system;
   LogMetrics& metrics;
   Directory& directory;
-  Sealing& sealing;
-  wal::Wal& files;  // only what another thread may call
+  LogEncryption& encryption;
+  wal::Wal& files;  // only the methods that allow another thread
   backends::LogListener& listener;
-  // What the log's thread has to do, soon: note a saved checkpoint; begin a new segment.
+  // Requests to the log thread: record a saved checkpoint; start a new segment.
   std::function<void(wal::SnapshotRecord)> saved;
   std::function<void()> end_segment;
   std::function<Index()> applied;
@@ -47,52 +48,52 @@ struct CheckpointParts {
 // Thread-safe but for start(), stop(), save() and save_at_stop().
 class Checkpointer {
  public:
-  // `saved_index`, `saved_bytes`: of the database file that is there; `behind`: of the log since
-  // then.
+  // `saved_index` and `saved_bytes` describe the existing database file. `behind` is the size of
+  // the WAL after it.
   Checkpointer(CheckpointParts parts, Index saved_index, uint64_t saved_bytes, uint64_t behind);
   ~Checkpointer() { stop(); }
 
-  // Writes a checkpoint now, and logs a failure. EAGAIN: the state cannot be had at the moment.
+  // Writes a checkpoint now, and logs a failure. EAGAIN: the state is temporarily unavailable.
   // REQUIRES: the thread does not run, or is the caller.
   base::IoError save();
   // Brings the file up to `committed`, waiting a bounded time for the store. REQUIRES: after
   // stop().
   void save_at_stop(Index committed);
-  // A state that came from another member, as Directory::received(), is the checkpoint from now on;
-  // `out` reads it. "" or what is wrong. From the log's thread.
-  std::string adopt(Index index, std::unique_ptr<CheckpointFile>& out);
+  // Makes the snapshot at Directory::received(index) the database file, and returns a reader of it.
+  // Called on the log thread.
+  absl::StatusOr<std::unique_ptr<CheckpointFile>> adopt(Index index);
   void start();
   void stop();
   // What the thread would do now. REQUIRES: NativeOptions::stepped.
   void step();
 
-  // The log has so many more bytes.
+  // Reports that `bytes` were appended to the WAL.
   void log_grew(uint64_t bytes);
-  // Segments were given up.
+  // Reports that segments were released and can be removed.
   void released();
-  // Writes a checkpoint, which is as large as the data is now and lets the log go before it.
+  // Writes a checkpoint, which has no unused pages and lets older segments be removed.
   void reclaim(base::Done<model::Error> done);
   uint64_t saved_bytes() const { return saved_bytes_; }
-  // As backends::LogStatus has it.
+  // See backends::LogStatus.
   std::optional<base::MonotonicTime> unsaved_since() const;
 
  private:
-  // A wish for a checkpoint that is begun after it.
+  // A request for a checkpoint that starts after `asked`.
   struct Reclaim {
     base::MonotonicTime asked;
     base::Done<model::Error> done;
   };
-  // What one round of the thread does beside checkpoints that are due.
-  struct Wishes {
-    uint64_t grown = 0;   // by which the log has grown, about
+  // The work for one iteration of the thread, besides checkpoints that are due.
+  struct Requests {
+    uint64_t grown = 0;   // approximate bytes appended to the WAL
     bool remove = false;  // a segment
     std::vector<Reclaim> reclaims;
   };
 
   void run();
   void run_once();
-  Wishes take_wishes() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void grant(Wishes wishes);
+  Requests take_requests() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void process(Requests requests);
   uint64_t limit() const;
   bool due() const { return behind_ > limit(); }
   bool has_work() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
@@ -101,17 +102,19 @@ class Checkpointer {
   void prepare_spare(uint64_t at_most);
   bool remove_segment();  // true: there are more to remove
   void save_if_old();
+  void remove_old_snapshots(Index saved);
   base::IoError replace_database();
   base::IoError write(const backends::CheckpointSource& source, std::unique_ptr<base::File>& file,
                       uint64_t& size);
   base::IoError name(const std::string& path, std::unique_ptr<base::File> file, Index index);
   std::optional<RoomToLeave> room_to_leave() const;
   void reclaim_now(std::vector<Reclaim> asked);
-  void conform();
+  void reencrypt();
 
   const CheckpointParts parts_;
-  uint64_t refused_ = 0;  // so many bytes of the log go by without a spare, after a failure
+  uint64_t spare_retry_bytes_ = 0;  // WAL bytes until a failed preallocation is retried
   CheckpointSchedule schedule_;
+  absl::Status reencryption_status_;  // of the last step, so that a lasting error is logged once
   std::atomic<base::MonotonicTime> current_at_{parts_.system.clock.now()};  // of the file
   std::atomic<uint64_t> saved_index_, saved_bytes_;
   std::atomic<uint64_t> behind_;  // bytes of the log since the last checkpoint was begun

@@ -4,8 +4,6 @@
 
 namespace keelson::native {
 
-using Json = nlohmann::ordered_json;
-
 namespace {
 // Go's encoder escapes these in every string, and no JSON text has them outside of one.
 std::string escape_as_go(const std::string& json) {
@@ -38,7 +36,7 @@ core::ConfChange encode_change(const model::MembershipChange& change) {
     out.type = core::ConfChangeType::kRemoveNode;
     return out;
   }
-  Json json;
+  nlohmann::ordered_json json;
   json["id"] = change.member.value();
   json["peerURLs"] = nullptr;  // as Go writes a list that was never made
   if (!change.peer_urls.empty()) json["peerURLs"] = change.peer_urls;
@@ -50,21 +48,21 @@ core::ConfChange encode_change(const model::MembershipChange& change) {
   if (!change.name.empty()) json["name"] = change.name;
   if (!change.client_urls.empty()) json["clientURLs"] = change.client_urls;
   if (change.kind == Kind::kPromote) json["isPromote"] = true;
-  out.context = escape_as_go(json.dump(-1, ' ', false, Json::error_handler_t::replace));
+  out.context = escape_as_go(json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
   return out;
 }
 
 namespace {
-std::vector<std::string> strings(const Json& json, const char* key) {
+std::vector<std::string> strings(const nlohmann::json& json, const char* key) {
   std::vector<std::string> out;
   if (!json.contains(key) || !json[key].is_array()) return out;
-  for (const Json& item : json[key]) {
+  for (const nlohmann::json& item : json[key]) {
     if (item.is_string()) out.push_back(item.get<std::string>());
   }
   return out;
 }
 
-bool flag(const Json& json, const char* key) {
+bool flag(const nlohmann::json& json, const char* key) {
   return json.contains(key) && json[key].is_boolean() && json[key].get<bool>();
 }
 }  // namespace
@@ -77,7 +75,7 @@ bool decode_change(const core::ConfChange& change, model::MembershipChange& out)
     out.kind = Kind::kRemove;
     return true;
   }
-  Json json = Json::parse(change.context, nullptr, false);
+  nlohmann::json json = nlohmann::json::parse(change.context, nullptr, false);
   if (!json.is_object() || !json.contains("id") || !json["id"].is_number_unsigned()) return false;
   if (json["id"].get<uint64_t>() != change.node.value()) return false;
   out.peer_urls = strings(json, "peerURLs");

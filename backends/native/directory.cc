@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/base/bytes.h"
+#include "api/base/status.h"
 #include "raft/wal/segment.h"
 
 namespace keelson::native {
@@ -34,79 +35,82 @@ wal::WalOptions Directory::wal_options() const {
   return out;
 }
 
-std::string Directory::open(const std::string& metadata) {
+absl::Status Directory::open(const std::string& metadata) {
   if (parts_.files.exists(options_.data_dir + "/proxy")) {
-    return name() + " belongs to an etcd proxy";
+    return absl::FailedPreconditionError(name() + " belongs to an etcd proxy");
   }
-  bool there = false;
-  IoError error = wal::Wal::exists(parts_.files, log_, there);
-  if (!error.ok()) return error.text();
-  if (std::string wrong = check_places(there); !wrong.empty()) return wrong;
+  bool has_wal = false;
+  IoError error = wal::Wal::exists(parts_.files, log_, has_wal);
+  if (!error.ok()) return error.status();
+  KEELSON_RETURN_IF_ERROR(check_wal_location(has_wal));
   error = base::make_folders(parts_.files, snapshots());
   if (error.ok()) error = base::make_folders(parts_.files, base::folder_of(log_));
-  if (!error.ok()) return error.text();
+  if (!error.ok()) return error.status();
   KEELSON_LOG(parts_.logger, kInfo,
-              there ? "server has already been initialized" : "Initialize and start etcd server",
-              {"data-dir", options_.data_dir}, {"dir-type", there ? "member" : "empty"});
-  if (!there) error = wal::Wal::create(parts_.files, wal_options(), metadata);
-  if (error.code == EWOULDBLOCK) return in_use();
-  // Names that are there need not be durable: a process may have been killed before it synced them.
+              has_wal ? "server has already been initialized" : "Initialize and start etcd server",
+              {"data-dir", options_.data_dir}, {"dir-type", has_wal ? "member" : "empty"});
+  if (!has_wal) error = wal::Wal::create(parts_.files, wal_options(), metadata);
+  if (error.code == EWOULDBLOCK) return in_use_error();
+  // An earlier process may have been killed before it synced these directories.
   if (error.ok()) error = base::make_folders(parts_.files, log_);
   for (const std::string& dir : {snapshots(), member()}) {
     if (error.ok()) error = parts_.files.sync_dir(dir);
   }
-  return error.text();
+  return error.status();
 }
 
-std::string Directory::find() const {
-  bool there = false;
-  const IoError error = wal::Wal::exists(parts_.files, log_, there);
-  if (!error.ok()) return error.text();
-  if (there) return "";
+absl::Status Directory::find() const {
+  bool has_wal = false;
+  const IoError error = wal::Wal::exists(parts_.files, log_, has_wal);
+  if (!error.ok()) return error.status();
+  if (has_wal) return absl::OkStatus();
   return parts_.files.exists(database())
-             ? log_is_missing()
-             : "there is no data directory of a server at " + options_.data_dir;
+             ? missing_wal_error()
+             : absl::NotFoundError("there is no data directory at " + options_.data_dir);
 }
 
-// A log that is begun anew beside old data, or another's log, would hide what was acknowledged.
-std::string Directory::check_places(bool there) {
+// Creating a new WAL next to old data, or using the wrong WAL, would lose acknowledged writes.
+absl::Status Directory::check_wal_location(bool has_wal) {
   const std::string usual = member() + "/wal";
   std::string folder, own, other;
-  bool two = false;
+  bool has_default_wal = false;
   IoError error = parts_.files.resolve(log_, own);
   if (error.ok()) error = parts_.files.resolve(member(), folder);
   if (error.ok()) error = parts_.files.resolve(usual, other);
-  if (error.ok() && own != other) error = wal::Wal::exists(parts_.files, usual, two);
-  if (!error.ok()) return error.text();
+  if (error.ok() && own != other) error = wal::Wal::exists(parts_.files, usual, has_default_wal);
+  if (!error.ok()) return error.status();
   elsewhere_ = own != folder + "/wal";
-  if (two) {
-    return name() + " has a write-ahead log in " + usual + ", but it is to be in " + log_ +
-           (there ? ", where another one is: remove the one that is not the newest"
-                  : ": move the folder there, or start without --wal-dir");
+  if (has_default_wal) {
+    return absl::FailedPreconditionError(
+        name() + " has a write-ahead log in " + usual + ", but --wal-dir is " + log_ +
+        (has_wal ? ", which also contains one: remove the older of the two"
+                 : ": move the log to that directory, or start without --wal-dir"));
   }
-  return !there && parts_.files.exists(database()) ? log_is_missing() : "";
+  return !has_wal && parts_.files.exists(database()) ? missing_wal_error() : absl::OkStatus();
 }
 
-std::string Directory::log_is_missing() const {
-  return name() + " has a database file, but there is no " + "write-ahead log in " + log_ +
-         ": name the folder that --wal-dir named before";
+absl::Status Directory::missing_wal_error() const {
+  return absl::FailedPreconditionError(
+      name() + " has a database file, but there is no write-ahead log in " + log_ +
+      ": set --wal-dir to the directory that contains the log");
 }
 
-std::string Directory::in_use() const {
-  return name() + " is in use by another process";
+absl::Status Directory::in_use_error() const {
+  return absl::UnavailableError(name() + " is in use by another process");
 }
 
-std::string Directory::lock(wal::Wal::Use use, std::vector<wal::HeldSegment>& held) {
+absl::Status Directory::lock(wal::Wal::Use use, std::vector<wal::HeldSegment>& held) {
   IoError error = wal::Wal::lock(parts_.files, wal_options(), use, held);
-  if (error.ok() && held.empty()) return "no segment of a write-ahead log in " + log_;
+  if (error.ok() && held.empty())
+    return absl::DataLossError("no write-ahead log segment found in " + log_);
   if (error.ok() && parts_.files.exists(database())) {
     error = base::open_to_lock(parts_.files, database(), db_lock_);
     if (error.ok()) error = db_lock_->lock_flock();
   }
-  return error.code == EWOULDBLOCK ? in_use() : error.text();
+  return error.code == EWOULDBLOCK ? in_use_error() : error.status();
 }
 
-IoError Directory::name_database(const std::string& path, std::unique_ptr<base::File> file) {
+IoError Directory::install_database(const std::string& path, std::unique_ptr<base::File> file) {
   IoError error = file->lock_flock();
   if (error.ok()) error = parts_.files.rename(path, database());
   if (!error.ok()) return error;
@@ -115,39 +119,40 @@ IoError Directory::name_database(const std::string& path, std::unique_ptr<base::
   return parts_.files.sync_dir(snapshots());
 }
 
-std::string Directory::take_received(Index index) {
+absl::Status Directory::install_received(Index index) {
   std::unique_ptr<base::File> file;
   IoError error = base::open_to_lock(parts_.files, received(index), file);
-  if (error.ok()) error = name_database(received(index), std::move(file));
-  return error.text();
+  if (error.ok()) error = install_database(received(index), std::move(file));
+  return error.status();
 }
 
-void Directory::remove_received(Index until) const {
+absl::Status Directory::remove_received(Index until) const {
   std::vector<std::string> names;
-  if (!parts_.files.list(snapshots(), names).ok()) return;
+  absl::Status status = parts_.files.list(snapshots(), names).status();
   const std::string last = received(until);
   for (const std::string& name : names) {
     const std::string path = snapshots() + "/" + name;
     const bool old = name.ends_with(".snap.db") && path.size() == last.size() && path <= last;
-    if (old) (void)parts_.files.remove(path);  // one that stays is tried again
+    if (old) status.Update(parts_.files.remove(path).status());
   }
+  return status;
 }
 
 void Directory::remove_leftovers() const {
   std::vector<std::string> names;
-  if (!parts_.files.list(snapshots(), names).ok()) return;
+  absl::Status status = parts_.files.list(snapshots(), names).status();
   for (const std::string& name : names) {
-    bool leftover = name.starts_with("db.tmp") || name.starts_with("tmp");
-    if (!leftover) continue;
-    if (IoError error = parts_.files.remove(snapshots() + "/" + name); !error.ok()) {
-      KEELSON_LOG(parts_.logger, kWarn, "failed to remove a leftover", {"error", error.text()});
+    if (name.starts_with("db.tmp") || name.starts_with("tmp")) {
+      status.Update(parts_.files.remove(snapshots() + "/" + name).status());
     }
   }
+  if (status.ok()) return;
+  KEELSON_LOG(parts_.logger, kWarn, "failed to remove a temporary file",
+              {"error", base::error_text(status)});
 }
 
-// Files that are not the server's stay where they are; the operator hears of them, as of etcd's in
-// the WAL's folder. Names that are etcd's are none of them.
-void Directory::warn_of_strays() const {
+// Unknown files are never removed. etcd logs the same warning for its WAL directory.
+void Directory::warn_about_unknown_files() const {
   const struct {
     const char* message;
     std::string dir;

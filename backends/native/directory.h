@@ -1,61 +1,63 @@
-// Where the native log keeps its files: the folders, who has them, and what does not belong there.
+// The layout of the data directory: paths, creation, locking and cleanup.
 //
 //   DATA_DIR/member/snap/db   the last checkpoint, as etcd's database file
 //   DATA_DIR/member/wal/      the write-ahead log, or elsewhere with --wal-dir
-//   DATA_DIR/member/seeds.json   the seeds of encrypted data
+//   DATA_DIR/member/seeds.json   the keyring, if encryption is configured
 #pragma once
 
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/file.h"
 #include "backends/native/options.h"
 #include "raft/wal/wal.h"
 
 namespace keelson::native {
 
-// One thread at a time, but for the paths. Errors are sentences for the operator; "" is none.
+// The path accessors and const methods are thread-safe; the others need one thread at a time.
 class Directory {
  public:
   // Both outlive it.
   Directory(const NativeOptions& options, const NativeParts& parts);
 
-  std::string name() const { return "data directory " + options_.data_dir; }  // in sentences
+  std::string name() const { return "data directory " + options_.data_dir; }  // for messages
   const std::string& log() const { return log_; }
   std::string snapshots() const { return member() + "/snap"; }
   std::string database() const { return snapshots() + "/db"; }
-  std::string building() const { return snapshots() + "/db.tmp"; }  // the next one, not whole yet
-  // A database file that came from another member, until it is the one; by etcd's name.
+  std::string temp_database() const { return snapshots() + "/db.tmp"; }  // being written
+  // etcd's name for a snapshot that was received from the leader but is not installed yet.
   std::string received(Index index) const;
-  std::string seeds() const { return member() + "/seeds.json"; }
+  std::string keyring_file() const { return member() + "/seeds.json"; }
   wal::WalOptions wal_options() const;
 
-  // Makes what is missing; a log that is begun has `metadata`.
-  std::string open(const std::string& metadata);
-  // In place of open(): nothing is made, and there has to be a log.
-  std::string find() const;
-  // The log's segments, then the database file, if there is one: both, for the log may be anywhere.
-  std::string lock(wal::Wal::Use use, std::vector<wal::HeldSegment>& held);
-  // The file at `path`, which is durable, is the database file from now on. It is locked before it
-  // has the name, so that there is no moment without a lock.
-  base::IoError name_database(const std::string& path, std::unique_ptr<base::File> file);
-  // One that came from another member, before a crash, is the database file from now on.
-  std::string take_received(Index index);
-  // Of those up to `until` none will be needed: the log has gone beyond them.
-  void remove_received(Index until) const;
-  // Removes what a crash has left beside the log, whose own Wal::open() removes.
+  // Creates missing directories, and a WAL with `metadata` if there is none.
+  absl::Status open(const std::string& metadata);
+  // The read-only alternative to open(): creates nothing, and fails if there is no WAL.
+  absl::Status find() const;
+  // Locks the WAL segments and the database file, which may be in different directories.
+  // Unavailable if another process holds a lock.
+  absl::Status lock(wal::Wal::Use use, std::vector<wal::HeldSegment>& held);
+  // Renames the synced file at `path` to database(). It is locked first, so that the database file
+  // is never unlocked.
+  base::IoError install_database(const std::string& path, std::unique_ptr<base::File> file);
+  // Does the same with received(index), whose installation a crash interrupted.
+  absl::Status install_received(Index index);
+  // Removes the received snapshots up to index `until`. Returns the first error.
+  absl::Status remove_received(Index until) const;
+  // Removes temporary files left by a crash. Wal::open() removes the WAL's own.
   void remove_leftovers() const;
-  // Of files that are not the server's. REQUIRES: what a crash has left is gone.
-  void warn_of_strays() const;
-  // The log does not lie below the data directory. REQUIRES: open().
+  // Logs a warning for each unknown file. REQUIRES: temporary files have been removed.
+  void warn_about_unknown_files() const;
+  // Whether the WAL is somewhere other than member/wal. REQUIRES: open().
   bool log_is_elsewhere() const { return elsewhere_; }
 
  private:
   std::string member() const { return options_.data_dir + "/member"; }
-  std::string check_places(bool there);
-  std::string log_is_missing() const;
-  std::string in_use() const;
+  absl::Status check_wal_location(bool has_wal);
+  absl::Status missing_wal_error() const;
+  absl::Status in_use_error() const;
 
   const NativeOptions& options_;
   const NativeParts& parts_;

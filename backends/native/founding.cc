@@ -9,8 +9,8 @@
 
 namespace keelson::native {
 
-Founding found(const NativeOptions& options, base::Digests& digests) {
-  Founding out;
+BootstrapPlan found(const NativeOptions& options, base::Digests& digests) {
+  BootstrapPlan out;
   out.metadata.ours = true;
   if (options.joins) {
     out.metadata.member = options.joins->member;
@@ -40,9 +40,9 @@ core::Entry entry_of(const model::MembershipChange& change, core::Position at) {
 }
 }  // namespace
 
-std::vector<core::Entry> first_entries(const Founding& founding) {
+std::vector<core::Entry> bootstrap_entries(const BootstrapPlan& plan) {
   std::vector<core::Entry> out;
-  for (const model::Member& member : founding.members) {
+  for (const model::Member& member : plan.members) {
     model::MembershipChange change;
     change.member = member.id;
     change.peer_urls = member.peer_urls;
@@ -52,8 +52,8 @@ std::vector<core::Entry> first_entries(const Founding& founding) {
   return out;
 }
 
-// This one votes before the others go, for a cluster has a voter at every moment.
-std::vector<core::Entry> entries_that_leave_others(const backends::Roster& roster, MemberId self,
+// The promotion comes first, because a cluster must always have a voter.
+std::vector<core::Entry> force_new_cluster_entries(const backends::Roster& roster, MemberId self,
                                                    core::Position first) {
   using Kind = model::MembershipChange::Kind;
   std::vector<core::Entry> out;

@@ -1,5 +1,5 @@
-// How a log begins that nothing was written to: with the members of a new cluster, or as that of a
-// member who joins one; and how a cluster goes on that has lost all members but one.
+// Cluster bootstrap: the identity and first entries of a new member, and the entries of
+// --force-new-cluster. Pure.
 #pragma once
 
 #include <string>
@@ -12,20 +12,21 @@
 
 namespace keelson::native {
 
-struct Founding {
+struct BootstrapPlan {
   Metadata metadata;
-  std::vector<model::Member> members;  // ascending by id; none of one that joins
+  std::vector<model::Member> members;  // ascending by ID; empty when joining a cluster
 };
 
-Founding found(const NativeOptions& options, base::Digests& digests);
+// Derives the IDs from the initial cluster, or takes them from NativeOptions::joins.
+BootstrapPlan found(const NativeOptions& options, base::Digests& digests);
 
-// The entries that are committed before anybody votes, as etcd begins a log: the same on all
-// members, to the byte.
-std::vector<core::Entry> first_entries(const Founding& founding);
+// The configuration changes that start the log, committed without an election as in etcd. They are
+// byte-identical on all members.
+std::vector<core::Entry> bootstrap_entries(const BootstrapPlan& plan);
 
-// The changes that make `self` the only member, and a voter: the entries from `first` on. None if
-// it is.
-std::vector<core::Entry> entries_that_leave_others(const backends::Roster& roster, MemberId self,
+// The configuration changes, starting at `first`, that make `self` a voter and the only member.
+// Empty if it already is.
+std::vector<core::Entry> force_new_cluster_entries(const backends::Roster& roster, MemberId self,
                                                    core::Position first);
 
 }  // namespace keelson::native

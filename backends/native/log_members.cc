@@ -1,21 +1,23 @@
 #include "backends/native/log_members.h"
 
 #include "api/base/bytes.h"
+#include "api/base/status.h"
 #include "backends/native/conf_change_json.h"
 #include "backends/native/read_roster.h"
 #include "raft/core/codec.h"
 
 namespace keelson::native {
 
-std::string LogMembers::load(backends::CheckpointReader& checkpoint) {
-  return read_roster(checkpoint, roster_);
+absl::Status LogMembers::load(backends::CheckpointReader& checkpoint) {
+  KEELSON_ASSIGN_OR_RETURN(roster_, read_roster(checkpoint));
+  return absl::OkStatus();
 }
 
-absl::Status LogMembers::take(const core::Entry& entry, MemberChange& out) {
+absl::Status LogMembers::apply(const core::Entry& entry, MemberChange& out) {
   if (entry.type != core::EntryType::kConfChange || !core::decode(entry.data, out.raw) ||
       !decode_change(out.raw, out.change)) {
     return absl::DataLossError("entry " + std::to_string(entry.index.value()) +
-                               " is no configuration change");
+                               " is not a valid configuration change");
   }
   const MemberId id = out.change.member;
   const model::Error error = roster_.change_membership(out.change, max_learners_);

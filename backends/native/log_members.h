@@ -1,10 +1,9 @@
-// The members as the log knows them: the changes that it hands out, by the rules that every state
-// machine follows.
+// The log's copy of the cluster membership. It applies committed configuration changes by the same
+// rules as the state machine. Not thread-safe.
 #pragma once
 
 #include <cstddef>
 #include <set>
-#include <string>
 
 #include "absl/status/status.h"
 #include "backends/checkpoint.h"
@@ -14,21 +13,22 @@
 
 namespace keelson::native {
 
-// One committed entry that changes the members.
+// A committed configuration change.
 struct MemberChange {
   core::ConfChange raw;
   model::MembershipChange change;
-  bool accepted = false;  // else it leaves everything as it is
+  bool accepted = false;  // a rejected change has no effect
 };
 
 class LogMembers {
  public:
   explicit LogMembers(size_t max_learners) : max_learners_(max_learners) {}
 
-  // In place of all that is here. "" or what is wrong.
-  std::string load(backends::CheckpointReader& checkpoint);
-  // Fails if the entry is malformed, or shows that this member has lost track of the voters.
-  absl::Status take(const core::Entry& entry, MemberChange& out);
+  // Replaces the membership with the checkpoint's.
+  absl::Status load(backends::CheckpointReader& checkpoint);
+  // Applies a committed entry. Fails if it is malformed, or shows that this member has lost track
+  // of the voters.
+  absl::Status apply(const core::Entry& entry, MemberChange& out);
 
   const backends::Roster& roster() const { return roster_; }
   bool sole_voter(MemberId id) const;
@@ -41,7 +41,7 @@ class LogMembers {
 
 core::ConfState conf_state(const backends::Roster& roster);
 
-// A committed entry as the store is given it; `change` is null but for a change of the members.
+// Converts a committed entry for the store. `change` is set only for a configuration change.
 backends::LogEntry log_entry(const core::Entry& entry, const model::MembershipChange* change);
 
 }  // namespace keelson::native

@@ -1,4 +1,4 @@
-// What the native log measures, by etcd's names.
+// The native log's metrics, under etcd's names.
 #pragma once
 
 #include <string_view>
@@ -10,13 +10,13 @@ namespace keelson::native {
 struct LogMetrics {
   explicit LogMetrics(base::Registry& registry)
       : sync_seconds(histogram(registry, "etcd_disk_wal_fsync_duration_seconds",
-                               "Time of syncing the write-ahead log.")),
+                               "Latency of write-ahead log syncs.")),
         write_seconds(histogram(registry, "etcd_disk_wal_write_duration_seconds",
-                                "Time of writing to the write-ahead log.")),
+                                "Latency of write-ahead log writes.")),
         written_bytes(registry.gauge("etcd_disk_wal_write_bytes_total",
                                      "Bytes written to the write-ahead log.")),
         checkpoint_seconds(histogram(registry, "etcd_disk_backend_commit_duration_seconds",
-                                     "Time of saving a checkpoint.")),
+                                     "Time taken to save a checkpoint.")),
         disk_full(
             registry.gauge("keelson_disk_full", "1 while this member is out of disk space.")) {}
 

@@ -7,7 +7,12 @@
 
 #include "api/base/bytes.h"
 #include "api/base/digest.h"
-#include "api/base/wire.h"
+#include "api/base/etcd_version.h"
+#include "api/base/status.h"
+#include "api/base/version.h"
+#include "api/proto/snap.pb.h"
+#include "backends/native/log_members.h"
+#include "backends/native/read_roster.h"
 #include "raft/core/message_codec.h"
 
 namespace keelson::native {
@@ -19,11 +24,11 @@ using base::IoError;
 constexpr std::string_view kSuffix = ".snap";
 constexpr size_t kKeptSnapFiles = 5;  // as in etcd
 
-// etcd's v2 store, in which members before 3.8 look for the members: a tree of named values. What
-// else etcd writes there, of events and counts, its reader leaves as it is where it is missing.
+// etcd's v2 store, a tree of named values. etcd also saves events and statistics in it, but does
+// not require them.
 class V2Store {
  public:
-  V2Store() { root_ = folder("/"); }
+  V2Store() { root_ = directory("/"); }
 
   void set(const std::string& path, const std::string& value) {
     Json* node = &root_;
@@ -35,7 +40,7 @@ class V2Store {
       here += "/" + name;
       Json& children = (*node)["Children"];
       if (!children.contains(name)) {
-        children[name] = folder(here);
+        children[name] = directory(here);
         if (end == path.size()) children[name]["Children"] = nullptr;
       }
       node = &children[name];
@@ -48,11 +53,11 @@ class V2Store {
     out["Root"] = root_;
     out["CurrentIndex"] = index_;
     out["CurrentVersion"] = 2;
-    return out.dump();
+    return out.dump(-1, ' ', false, Json::error_handler_t::replace);
   }
 
  private:
-  Json folder(const std::string& path) {
+  Json directory(const std::string& path) {
     ++index_;
     return {{"Path", path},
             {"CreatedIndex", index_},
@@ -75,7 +80,6 @@ Index index_in(std::string_view name) {
   const auto [end, error] = std::from_chars(begin, begin + kDigits, index, 16);
   return Index(error == std::errc() && end == begin + kDigits ? index : 0);
 }
-}  // namespace
 
 std::string v2_members(const backends::Roster& roster, const std::string& cluster_version) {
   V2Store store;
@@ -95,33 +99,62 @@ std::string v2_members(const backends::Roster& roster, const std::string& cluste
   return store.text();
 }
 
-// snappb.Snapshot{crc 1, data 2}. Under a name that a start removes until it is whole.
-IoError write_snap_file(base::FileSystem& files, const std::string& folder,
+// The temporary name is one that startup removes.
+IoError write_snap_file(base::FileSystem& files, const std::string& directory,
                         const core::Snapshot& snapshot) {
-  std::string data, bytes;
-  core::encode(snapshot, data);
-  base::wire::append_uint_present(bytes, 1, base::crc32c(0, data));
-  base::wire::append_message(bytes, 2, data);
+  snappb::snapshot envelope;
+  core::encode(snapshot, *envelope.mutable_data());
+  envelope.set_crc(base::crc32c(0, envelope.data()));
   const std::string name =
       base::hex16(snapshot.term.value()) + "-" + base::hex16(snapshot.index.value());
-  const std::string building = folder + "/tmp." + name;
+  const std::string temp_path = directory + "/tmp." + name;
   std::unique_ptr<base::File> file;
-  IoError error = files.open(building, base::OpenMode::kCreate, 0600, file);
-  if (error.ok()) error = file->write_at(0, bytes);
+  IoError error = files.open(temp_path, base::OpenMode::kCreate, 0600, file);
+  if (error.ok()) error = file->write_at(0, envelope.SerializeAsString());
   if (error.ok()) error = file->sync_all();
-  if (error.ok()) error = files.rename(building, folder + "/" + name + std::string(kSuffix));
-  return error.ok() ? files.sync_dir(folder) : error;
+  if (error.ok()) error = files.rename(temp_path, directory + "/" + name + std::string(kSuffix));
+  return error.ok() ? files.sync_dir(directory) : error;
 }
 
-void remove_snap_files(base::FileSystem& files, const std::string& folder, Index oldest) {
+bool needs_snap_file(const std::string& version) {
+  return base::storage_version(version) != base::kStorageVersion;
+}
+}  // namespace
+
+core::Snapshot members_snapshot(const backends::CheckpointSource& state) {
+  const backends::Roster roster = roster_of(state);
+  return {state.index(), state.term(), conf_state(roster),
+          v2_members(roster, cluster_version(state))};
+}
+
+IoError maybe_write_snap_file(base::FileSystem& files, const std::string& directory,
+                              const backends::CheckpointSource& state) {
+  if (!needs_snap_file(cluster_version(state))) return {};
+  return write_snap_file(files, directory, members_snapshot(state));
+}
+
+absl::Status maybe_write_snap_file(base::FileSystem& files, const std::string& directory,
+                                   backends::CheckpointReader& checkpoint) {
+  const std::string version = cluster_version(checkpoint);
+  if (!needs_snap_file(version)) return checkpoint.failure();
+  KEELSON_ASSIGN_OR_RETURN(const backends::Roster roster, read_roster(checkpoint));
+  const core::Snapshot snapshot{checkpoint.index(), checkpoint.term(), conf_state(roster),
+                                v2_members(roster, version)};
+  return write_snap_file(files, directory, snapshot).status();
+}
+
+absl::Status remove_snap_files(base::FileSystem& files, const std::string& directory,
+                               Index oldest) {
   std::vector<std::string> names;
-  if (!files.list(folder, names).ok()) return;
+  absl::Status status = files.list(directory, names).status();
   std::erase_if(names, [](const std::string& name) { return index_in(name) == Index(); });
   for (size_t i = 0; i < names.size(); ++i) {
     const bool surplus = i + kKeptSnapFiles < names.size();
-    // One that stays is in nobody's way.
-    if (surplus || index_in(names[i]) < oldest) (void)files.remove(folder + "/" + names[i]);
+    if (surplus || index_in(names[i]) < oldest) {
+      status.Update(files.remove(directory + "/" + names[i]).status());
+    }
   }
+  return status;
 }
 
 }  // namespace keelson::native

@@ -7,6 +7,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/check.h"
+#include "api/base/request_timeout.h"
 #include "api/base/status.h"
 #include "backends/native/conf_change_json.h"
 #include "backends/request_ids.h"
@@ -15,8 +16,6 @@
 namespace keelson::native {
 
 namespace {
-constexpr char kCannotWrite[] = "the write-ahead log cannot be written";
-
 core::Config raft_config(const NativeOptions& options, MemberId self) {
   core::Config out;
   out.self = self;
@@ -47,13 +46,13 @@ NativeLog::NativeLog(NativeOptions options, NativeParts parts)
       parts_(parts),
       metrics_(parts.metrics),
       directory_(options_, parts_),
-      sealing_(parts.keeper, parts.files, directory_),
-      arrivals_({parts_, directory_, sealing_,
+      encryption_(parts.keeper, parts.files, directory_),
+      receiver_({parts_, directory_, encryption_,
                  [this] { inbox_.run([this] { node_->no_space_for_snapshot(); }); }},
                 inbox_,
                 {[this]() -> node::Node& { return *node_; },
                  [this](MemberId member, bool whole) { on_snapshot_sent(member, whole); },
-                 // Each dial of a stream tells it again: the first word counts.
+                 // Every reconnect reports the removal again; keep the first time.
                  [this] { removed_ = removed_.value_or(parts_.clock.now()); }}),
       random_(options_.seed),
       members_(options_.max_learners) {}
@@ -64,71 +63,71 @@ NativeLog::~NativeLog() {
 
 // --- The start ---
 
-std::string NativeLog::start(backends::LogListener& listener) {
+absl::Status NativeLog::start(backends::LogListener& listener) {
   KEELSON_CHECK(listener_ == nullptr, "a log is started or read once");
   listener_ = &listener;
-  const Founding founding = found(options_, parts_.digests);
+  const BootstrapPlan plan = found(options_, parts_.digests);
   std::vector<wal::HeldSegment> held;
-  std::string wrong = directory_.open(encode(founding.metadata));
-  if (wrong.empty()) wrong = directory_.lock(wal::Wal::Use::kWrite, held);
-  if (!wrong.empty()) return wrong;
-  Recovery recovery(directory_, parts_, sealing_);
-  if (wrong = take_in(recovery, listener); !wrong.empty()) return wrong;
+  KEELSON_RETURN_IF_ERROR(directory_.open(encode(plan.metadata)));
+  KEELSON_RETURN_IF_ERROR(directory_.lock(wal::Wal::Use::kWrite, held));
+  Recovery recovery(directory_, parts_, encryption_);
+  KEELSON_RETURN_IF_ERROR(load_state(recovery, listener));
   directory_.remove_leftovers();
-  if (wrong = recovery.settle(directory_); !wrong.empty()) return wrong;
+  KEELSON_RETURN_IF_ERROR(recovery.finish(directory_));
   // Before anything is answered: what was read is durable when this returns.
   std::unique_ptr<wal::Wal> files;
   base::IoError error = wal::Wal::open(parts_.files, directory_.wal_options(), recovery.log(),
                                        std::move(held), files);
-  if (!error.ok()) return error.text();
-  directory_.warn_of_strays();
-  journal_ = std::make_unique<Journal>(std::move(files), recovery.log().state,
-                                       JournalParts{options_, parts_, metrics_, sealing_});
-  if (recovery.ahead() && !journal_->restart_behind(*recovery.ahead(), recovery.log().state)) {
-    return kCannotWrite;
+  if (!error.ok()) return error.status();
+  directory_.warn_about_unknown_files();
+  storage_ = std::make_unique<WalStorage>(std::move(files), recovery.log().state,
+                                          WalStorageParts{options_, parts_, metrics_, encryption_});
+  if (recovery.ahead()) {
+    KEELSON_RETURN_IF_ERROR(storage_->restart_after(*recovery.ahead(), recovery.log().state));
   }
   make_checkpointer(recovery);
-  if (wrong = begin(recovery, founding); !wrong.empty()) return wrong;
+  KEELSON_RETURN_IF_ERROR(begin(recovery, plan));
   // A log elsewhere may not be there one day: the database file tells that there was one.
   // Otherwise a full disk must not prevent the start, and the schedule tries again.
   const bool required = directory_.log_is_elsewhere();
   if (!recovery.has_checkpoint() && (required || options_.keep_database_current)) {
     error = checkpointer_->save();
   }
-  if (!error.ok() && required) return "cannot write a first database file: " + error.text();
+  if (!error.ok() && required)
+    return base::with_context("cannot write the initial database file", error.status());
   running_ = true;
   checkpointer_->start();
   if (!options_.stepped) thread_ = parts_.threads.start("log", [this] { run(); });
-  return "";
+  return absl::OkStatus();
 }
 
-// What cannot be served leaves the directory as it is, to the byte.
-std::string NativeLog::take_in(Recovery& recovery, backends::LogListener& listener) {
-  std::string wrong = recovery.read();
-  if (wrong.empty()) wrong = base::error_text(recovery.check_membership());
-  const bool plain = wrong.empty() && recovery.surely_plain();
-  if (wrong.empty() && !plain) wrong = sealing_.start(false);
-  if (wrong.empty()) wrong = recovery.hand_out(listener, members_);
-  if (wrong.empty()) wrong = listener.refusal();
-  if (wrong.empty() && plain) wrong = sealing_.start(false);
+// If the state cannot be served, the directory is left unchanged.
+absl::Status NativeLog::load_state(Recovery& recovery, backends::LogListener& listener) {
+  KEELSON_RETURN_IF_ERROR(recovery.read());
+  KEELSON_RETURN_IF_ERROR(recovery.check_membership());
+  const bool plain = recovery.known_plaintext();
+  if (!plain) KEELSON_RETURN_IF_ERROR(encryption_.start(/*read_only=*/false));
+  KEELSON_RETURN_IF_ERROR(recovery.deliver(listener, members_));
+  KEELSON_RETURN_IF_ERROR(listener.refusal());
+  if (plain) KEELSON_RETURN_IF_ERROR(encryption_.start(/*read_only=*/false));
   metadata_ = recovery.metadata();
-  return wrong;
+  return absl::OkStatus();
 }
 
-std::string NativeLog::read(backends::LogListener& listener) {
+absl::Status NativeLog::read(backends::LogListener& listener) {
   KEELSON_CHECK(listener_ == nullptr, "a log is started or read once");
   listener_ = &listener;
-  Recovery recovery(directory_, parts_, sealing_);
-  std::string wrong = directory_.find();
-  if (wrong.empty()) wrong = directory_.lock(wal::Wal::Use::kRead, held_);
-  if (wrong.empty()) wrong = sealing_.start(true);
-  if (wrong.empty()) wrong = recovery.read();
-  if (wrong.empty()) wrong = recovery.hand_out(listener, members_);
-  return wrong.empty() ? recovery.hand_out_rest(listener, members_) : wrong;
+  Recovery recovery(directory_, parts_, encryption_);
+  KEELSON_RETURN_IF_ERROR(directory_.find());
+  KEELSON_RETURN_IF_ERROR(directory_.lock(wal::Wal::Use::kRead, held_));
+  KEELSON_RETURN_IF_ERROR(encryption_.start(/*read_only=*/true));
+  KEELSON_RETURN_IF_ERROR(recovery.read());
+  KEELSON_RETURN_IF_ERROR(recovery.deliver(listener, members_));
+  return recovery.deliver_uncommitted(listener, members_);
 }
 
 void NativeLog::make_checkpointer(const Recovery& recovery) {
-  CheckpointParts parts{options_,   parts_, metrics_, directory_, sealing_, journal_->files(),
+  CheckpointParts parts{options_,   parts_, metrics_, directory_, encryption_, storage_->files(),
                         *listener_, {},     {},       {},         {}};
   parts.saved = [this](wal::SnapshotRecord record) {
     inbox_.run([this, record = std::move(record)]() mutable { saved_ = std::move(record); });
@@ -138,83 +137,89 @@ void NativeLog::make_checkpointer(const Recovery& recovery) {
   parts.has_leader = [this] { return leader_ != 0; };
   checkpointer_ = std::make_unique<Checkpointer>(std::move(parts), recovery.checkpoint_index(),
                                                  recovery.checkpoint_bytes(),
-                                                 recovery.bytes_behind_checkpoint());
+                                                 recovery.bytes_after_checkpoint());
 }
 
 // A member that is its own quorum leads when this returns.
-std::string NativeLog::begin(const Recovery& recovery, const Founding& founding) {
+absl::Status NativeLog::begin(const Recovery& recovery, const BootstrapPlan& plan) {
   change_id_ = backends::first_request_id(metadata_.member, parts_.clock.wall());
   core::Restored restored;
-  const bool founds = recovery.empty() && founds_it(founding);
-  std::string wrong = founds ? bootstrap(founding, restored) : recovery.restore(members_, restored);
-  if (wrong.empty() && !founds && options_.force_new_cluster) wrong = leave_others(restored);
-  if (!wrong.empty()) return wrong;
-  KEELSON_LOG(parts_.logger, kInfo, founds ? "starting local member" : "restarting local member",
+  const bool bootstraps = recovery.empty() && should_bootstrap(plan);
+  const uint64_t catchup_entries =
+      options_.kept_entries == 0 ? kDefaultCatchupEntries : options_.kept_entries;
+  if (bootstraps) {
+    KEELSON_RETURN_IF_ERROR(bootstrap(plan, restored));
+  } else {
+    KEELSON_RETURN_IF_ERROR(recovery.restore(members_, catchup_entries, restored));
+    if (options_.force_new_cluster) KEELSON_RETURN_IF_ERROR(force_new_cluster(restored));
+  }
+  KEELSON_LOG(parts_.logger, kInfo,
+              bootstraps ? "starting local member" : "restarting local member",
               {"local-member-id", base::hex_id(metadata_.member.value())},
               {"cluster-id", base::hex_id(metadata_.cluster.value())},
               {"commit-index", recovery.log().state.commit.value()});
-  if (wrong = connect(); !wrong.empty()) return wrong;
+  KEELSON_RETURN_IF_ERROR(connect());
   node::NodeOptions options;
   options.raft = raft_config(options_, metadata_.member);
   options.tick = options_.heartbeat;
   options.resume_bytes = options_.segment_bytes / 16;
-  options.kept_entries = options_.kept_entries;
+  options.kept_entries = catchup_entries;
   options.kept_bytes = options_.kept_bytes;
   options.raft.flow.bytes = options_.inflight_bytes;
-  options.patience = std::chrono::seconds(5) + 2 * options_.election_timeout;
+  options.patience = base::request_timeout(options_.election_timeout);
   node_ = std::make_unique<node::Node>(
       options, std::move(restored),
-      node::NodeParts{*journal_, *this, network_.get(), parts_.clock, random_});
+      node::NodeParts{*storage_, *this, network_.get(), parts_.clock, random_});
   if (members_.sole_voter(metadata_.member)) node_->campaign();
   node::Work nothing;
   turn(nothing);
-  return journal_->failed() ? kCannotWrite : "";
+  return storage_->failure();
 }
 
-// The members that the flags name are those for which the log was begun. If not, other members have
-// this one's first entries.
-bool NativeLog::founds_it(const Founding& founding) const {
-  const Metadata& now = founding.metadata;
+// Whether the flags describe the new cluster that the WAL was created for. If not, the first
+// entries come from the leader.
+bool NativeLog::should_bootstrap(const BootstrapPlan& plan) const {
+  const Metadata& now = plan.metadata;
   return !metadata_.joined && !now.joined && now.member == metadata_.member &&
          now.cluster == metadata_.cluster;
 }
 
-std::string NativeLog::bootstrap(const Founding& founding, core::Restored& out) {
+absl::Status NativeLog::bootstrap(const BootstrapPlan& plan, core::Restored& out) {
   out.state = {Term(1), MemberId(), Index()};
-  return commit_alone(first_entries(founding), out);
+  return force_commit(bootstrap_entries(plan), out);
 }
 
-// The members that are lost go by entries of the log, as if they had agreed; what they have not
-// agreed to goes with them.
-std::string NativeLog::leave_others(core::Restored& out) {
-  std::vector<core::Entry> entries = entries_that_leave_others(
+// Removes the other members with configuration changes, and discards uncommitted entries.
+absl::Status NativeLog::force_new_cluster(core::Restored& out) {
+  std::vector<core::Entry> entries = force_new_cluster_entries(
       members_.roster(), metadata_.member, {out.applied.next(), out.state.term});
-  if (entries.empty()) return "";
-  KEELSON_LOG(parts_.logger, kWarn, "a new cluster of this member alone",
+  if (entries.empty()) return absl::OkStatus();
+  KEELSON_LOG(parts_.logger, kWarn, "forcing a new cluster with this member as its only member",
               {"local-member-id", base::hex_id(metadata_.member.value())},
               {"removed-members", members_.roster().members.size() - 1},
               {"last-index", out.applied.value()});
-  return commit_alone(std::move(entries), out);
+  return force_commit(std::move(entries), out);
 }
 
-// In place of what the log has behind `out.applied`, and without a vote.
-std::string NativeLog::commit_alone(std::vector<core::Entry> entries, core::Restored& out) {
+// Replaces the entries after `out.applied` and commits the new ones without a quorum.
+absl::Status NativeLog::force_commit(std::vector<core::Entry> entries, core::Restored& out) {
   KEELSON_CHECK(!entries.empty() && node_ == nullptr, "only the start commits without a quorum");
   std::vector<node::Committed> committed;
   for (const core::Entry& entry : entries) {
     core::ConfChange change;
-    if (!accepts(entry, change)) return "two of the first members have the same peer URL";
+    if (!accepts(entry, change))
+      return absl::InvalidArgumentError("two members of --initial-cluster have the same peer URL");
     committed.push_back({&entry, 0});
   }
   const core::Entry& last = entries.back();
   out.state.commit = last.index;
-  if (!journal_->save(entries, out.state, true)) return kCannotWrite;
+  if (!storage_->save(entries, out.state, true)) return storage_->failure();
   out.members = core::Members(conf_state(members_.roster()));
   out.before = {last.index, last.term};
   out.applied = last.index;
   out.entries.clear();
   on_committed(committed);
-  return "";
+  return absl::OkStatus();
 }
 
 // --- What is asked for ---
@@ -273,20 +278,20 @@ void NativeLog::stop() {
   checkpointer_->stop();
   // What was appended before is still made durable, and sent. Others say no more, or there would be
   // no end of it.
-  arrivals_.close();
+  receiver_.close();
   inbox_.close();
   thread_.reset();
   while (options_.stepped && wait_and_turn(base::Duration::zero())) {
   }
   network_.reset();
-  journal_->keep_commit(true);
+  storage_->flush_hard_state(true);
   node_->end();
   if (options_.keep_database_current) save_last_checkpoint();
 }
 
 // The commit index becomes durable first, so that the file is never ahead of the log.
 void NativeLog::save_last_checkpoint() {
-  if (!journal_->sync()) return;
+  if (!storage_->sync()) return;
   checkpointer_->save_at_stop(Index(commit_));
   (void)wait_and_turn(base::Duration::zero());  // writes the snapshot record
 }
@@ -322,18 +327,18 @@ std::optional<base::MonotonicTime> NativeLog::step() {
 
 void NativeLog::turn(node::Work& work) {
   node_->turn(work);
-  journal_->sync_late();
+  storage_->sync_late();
   last_.store(node_->raft().log().last().index.value(), std::memory_order_relaxed);
   note_alone();
-  pass_time();
-  if (!node_->alone()) journal_->keep_commit(false);
-  if (journal_->failed()) return;
+  check_deadlines();
+  if (!node_->alone()) storage_->flush_hard_state(false);
+  if (storage_->failed()) return;
   report_disk_space();
-  if (saved_ && journal_->note_checkpoint(*saved_)) {
+  if (saved_ && storage_->record_checkpoint(*saved_)) {
     saved_.reset();
     checkpointer_->released();
   }
-  checkpointer_->log_grew(journal_->take_written());
+  checkpointer_->log_grew(storage_->take_written());
 }
 
 void NativeLog::report_disk_space() {
@@ -375,15 +380,15 @@ void NativeLog::propose(backends::ProposalId id, const model::MembershipChange& 
 // The empty entry lets a checkpoint lie behind all that the segments before hold.
 void NativeLog::end_segment() {
   // Raft's log may be ahead of the WAL here, and without disk space no segment is started.
-  const Index first = journal_->files().next_index();
-  if (!journal_->begin_segment() || journal_->files().segment_start() != first) return;
-  sealing_.begun(first);
+  const Index first = storage_->files().next_index();
+  if (!storage_->begin_segment() || storage_->files().segment_start() != first) return;
+  encryption_.on_segment_started(first);
   node_->propose({});
 }
 
 bool NativeLog::accepts(const core::Entry& entry, core::ConfChange& change) {
   MemberChange& taken = changes_.emplace_back();
-  if (const absl::Status status = members_.take(entry, taken); !status.ok()) {
+  if (const absl::Status status = members_.apply(entry, taken); !status.ok()) {
     on_end(base::error_text(status));
     return false;
   }
@@ -391,7 +396,7 @@ bool NativeLog::accepts(const core::Entry& entry, core::ConfChange& change) {
   if (!taken.accepted) return false;
   // Before another member can acknowledge anything.
   if (members_.roster().members.size() > 1) alone_since_ = UINT64_MAX;
-  tell_network(change.node);
+  update_peer(change.node);
   if (members_.roster().removed.contains(metadata_.member)) removed_ = parts_.clock.now();
   return true;
 }
@@ -437,8 +442,8 @@ void NativeLog::on_leadership(MemberId leader, Term term) {
 }
 
 void NativeLog::on_end(const std::string& why) {
-  if (why.empty()) return;  // the journal has told it
-  KEELSON_LOG(parts_.logger, kFatal, "this member cannot go on", {"error", why});
+  if (why.empty()) return;  // WalStorage has reported the failure
+  KEELSON_LOG(parts_.logger, kFatal, "stopping this member after a fatal error", {"error", why});
   if (!options_.fatal) std::_Exit(1);
   options_.fatal(why);
 }

@@ -1,16 +1,16 @@
-// The native Log: Raft on etcd's data directory. One member is a Raft of one.
+// The native Log: Raft on etcd's data directory. A single member is a one-node Raft cluster.
 //
-//   directory.h     where the files are, and who has them
-//   recovery.h      what they hold at a start
-//   journal.h       the write-ahead log, as the node writes it
-//   checkpointer.h  database files, and segments that can go
-//   log_members.h   who the members are
-//   founding.h      how a log begins
-//   arrivals.h      what other members say, and the snapshots that they send
-//   members_view.cc what this one knows of them, for changes of the members
+//   directory.h       paths and file locks
+//   founding.h        cluster bootstrap
+//   recovery.h        loading the checkpoint and the WAL at startup
+//   wal_storage.h     Raft's stable storage
+//   checkpointer.h    writing checkpoints and removing old WAL segments
+//   log_encryption.h  encryption at rest
+//   log_members.h     cluster membership
+//   peer_receiver.h   messages and snapshots from peers
 //
-// The node (raft/node) has the thread `log`: what is proposed while a sync runs is written and
-// synced together by the next one, and handed out by the same thread.
+// The node (raft/node) runs on the thread `log`. Proposals that arrive during a sync are written
+// and synced as one batch by the next, and the same thread delivers them once they are committed.
 #pragma once
 
 #include <atomic>
@@ -21,20 +21,21 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/random.h"
 #include "api/base/threads.h"
 #include "backends/log.h"
-#include "backends/native/arrivals.h"
 #include "backends/native/checkpointer.h"
 #include "backends/native/directory.h"
 #include "backends/native/founding.h"
-#include "backends/native/journal.h"
+#include "backends/native/log_encryption.h"
 #include "backends/native/log_members.h"
 #include "backends/native/log_metrics.h"
 #include "backends/native/member_id.h"
 #include "backends/native/options.h"
+#include "backends/native/peer_receiver.h"
 #include "backends/native/recovery.h"
-#include "backends/native/sealing.h"
+#include "backends/native/wal_storage.h"
 #include "raft/node/node.h"
 
 namespace keelson::native {
@@ -48,12 +49,12 @@ class NativeLog final : public backends::Log, private node::Owner {
   bool sole_writer() const override {
     return applied_.load(std::memory_order_acquire) >= alone_since_.load(std::memory_order_acquire);
   }
-  std::string start(backends::LogListener& listener) override;
+  absl::Status start(backends::LogListener& listener) override;
   backends::Identity identity() const override { return {metadata_.cluster, metadata_.member}; }
-  // In place of start(): hands out all that the log holds and serves nothing. The directory is
-  // locked until the log is destroyed, and stays as it is. "" or a sentence for the operator.
+  // The read-only alternative to start(): delivers all entries and serves nothing. The directory is
+  // not modified, and stays locked until the log is destroyed.
   // REQUIRES: called once, and only destroyed afterwards.
-  std::string read(backends::LogListener& listener);
+  absl::Status read(backends::LogListener& listener);
   void append(std::vector<backends::Proposal> proposals) override;
   void read_barrier(base::Done<backends::BarrierReply> done) override;
   void move_leadership(MemberId to, base::Done<model::Error> done) override;
@@ -66,20 +67,20 @@ class NativeLog final : public backends::Log, private node::Owner {
   void reclaim(base::Done<model::Error> done) override;
   void stop() override;
 
-  // Does what both threads would do now. When it is due again though nothing has come; none: not.
+  // Runs one iteration of both threads. Returns when the next is due without new input, if ever.
   // REQUIRES: NativeOptions::stepped, and one thread for all calls.
   std::optional<base::MonotonicTime> step();
-  // To be looked at between steps. REQUIRES: as step(), and started.
+  // For inspection between steps. REQUIRES: as step(), and started.
   const core::Raft& raft() const;
 
  private:
   // --- the starting thread ---
-  std::string take_in(Recovery& recovery, backends::LogListener& listener);
-  std::string begin(const Recovery& recovery, const Founding& founding);
-  bool founds_it(const Founding& founding) const;
-  std::string bootstrap(const Founding& founding, core::Restored& out);
-  std::string leave_others(core::Restored& out);
-  std::string commit_alone(std::vector<core::Entry> entries, core::Restored& out);
+  absl::Status load_state(Recovery& recovery, backends::LogListener& listener);
+  absl::Status begin(const Recovery& recovery, const BootstrapPlan& plan);
+  bool should_bootstrap(const BootstrapPlan& plan) const;
+  absl::Status bootstrap(const BootstrapPlan& plan, core::Restored& out);
+  absl::Status force_new_cluster(core::Restored& out);
+  absl::Status force_commit(std::vector<core::Entry> entries, core::Restored& out);
   void make_checkpointer(const Recovery& recovery);
   void save_last_checkpoint();
 
@@ -101,17 +102,18 @@ class NativeLog final : public backends::Log, private node::Owner {
   void on_end(const std::string& why) override;
   void transfer(MemberId to, base::Done<model::Error> done);
 
-  // --- other_members.cc, on the log thread but for connect() ---
-  std::string connect();
-  void tell_network(MemberId member);
-  void tell_network_all();
+  // --- native_log_peers.cc, on the log thread except for connect() ---
+  absl::Status connect();
+  void update_peer(MemberId member);
+  void update_all_peers();
   void on_snapshot_wanted(core::Message message) override;
-  void on_snapshot_sent(MemberId member, bool whole);
+  void on_snapshot_sent(MemberId member, bool succeeded);
   bool install(const core::Snapshot& snapshot, const core::HardState& state) override;
-  void pass_time();
+  absl::Status load_snapshot(const core::Snapshot& snapshot);
+  void check_deadlines();
 
-  // A snapshot that a member has got or gets; the entries behind it have to be there when it asks.
-  struct Sending {
+  // A snapshot that a follower is receiving or loading. The entries after it must be retained.
+  struct SnapshotInFlight {
     Index index;
     base::MonotonicTime until;
   };
@@ -120,26 +122,26 @@ class NativeLog final : public backends::Log, private node::Owner {
   const NativeParts parts_;
   LogMetrics metrics_;
   Directory directory_;
-  Sealing sealing_;
+  LogEncryption encryption_;
   Metadata metadata_;
   backends::LogListener* listener_ = nullptr;
   std::vector<wal::HeldSegment> held_;  // of read()
 
   node::Inbox inbox_;
   node::Work work_;  // scratch
-  Arrivals arrivals_;
+  PeerReceiver receiver_;
   std::unique_ptr<node::Network> network_;  // null: there are no other members
   // The log thread's, once that runs.
   base::SeededRandom random_;
   LogMembers members_;
-  std::unique_ptr<Journal> journal_;
+  std::unique_ptr<WalStorage> storage_;
   std::unique_ptr<node::Node> node_;
   std::optional<wal::SnapshotRecord> saved_;   // a checkpoint that the log has not noted yet
   std::vector<MemberChange> changes_;          // of the entries that are being handed out
   std::vector<backends::LogEntry> committed_;  // scratch
   uint64_t change_id_ = 0;
-  std::map<MemberId, Sending> sending_;
-  std::optional<base::MonotonicTime> removed_;  // when this member was
+  std::map<MemberId, SnapshotInFlight> sending_;
+  std::optional<base::MonotonicTime> removed_;  // when this member learned of its removal
 
   std::atomic<uint64_t> last_{0}, commit_{0}, term_{0}, leader_{0}, applied_{0};
   // This member is the only one, and everything that others may have acknowledged lies before this

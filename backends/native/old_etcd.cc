@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "api/base/bytes.h"
+#include "api/base/status.h"
 #include "api/base/wire.h"
 #include "backends/native/members_snapshot.h"
 
@@ -58,18 +59,18 @@ absl::Status refuse_old_directory(base::FileSystem& files, const std::string& wa
                                   MemberId self) {
   if (checkpoint.has_storage_version()) return absl::OkStatus();
   const bool old_cluster = is_old_etcd(base::parse_version(cluster_version(checkpoint)));
+  KEELSON_RETURN_IF_ERROR(checkpoint.failure());
   bool old = old_cluster && !is_untouched_snapshot(log, checkpoint.index());
   // Every start publishes the member, so the last such entry tells which program ran last. An etcd
   // 3.6 in a half-upgraded cluster has applied its own to the file; Keelson has not.
   const std::string path = "/0/members/" + base::hex_id(self.value()) + "/attributes";
   const auto inspect = [&](const wal::EntryPlace& place, std::string_view entry) {
-    if (place.type != core::EntryType::kNormal) return;
+    if (place.type != core::EntryType::kNormal) return absl::OkStatus();
     if (publishes_by_v2(entry, path)) old = true;
     if (publishes_by_v3(entry, self)) old = old_cluster && place.index <= checkpoint.index();
+    return absl::OkStatus();
   };
-  const std::string error =
-      wal::read_entries(files, wal_dir, log, {0, log.entries.size()}, inspect);
-  if (!error.empty()) return absl::DataLossError(error);
+  KEELSON_RETURN_IF_ERROR(wal::read_entries(files, wal_dir, log, {0, log.entries.size()}, inspect));
   return old ? old_etcd_error("the data directory belongs to a cluster of") : absl::OkStatus();
 }
 

@@ -1,4 +1,4 @@
-// What the native log is given: its settings, and the parts of the runtime that it uses.
+// The settings and runtime dependencies of the native log.
 #pragma once
 
 #include <chrono>
@@ -23,6 +23,8 @@
 
 namespace keelson::native {
 
+inline constexpr uint64_t kDefaultCatchupEntries = 5000;
+
 struct NativeOptions {
   std::string data_dir;
   std::string wal_dir;                 // of the write-ahead log; "": member/wal below data_dir
@@ -30,32 +32,32 @@ struct NativeOptions {
   std::vector<std::string> peer_urls;  // advertised; with the token they make the member's id
   std::string cluster_token = "etcd-cluster";
   size_t max_learners = 1;
-  // The members of a new cluster, this one among them; their ids are of no account. Empty: it is
-  // alone. All of them have to be given the same.
+  // The initial cluster, including this member; IDs are ignored. It must be the same on all
+  // members. Empty: a single-member cluster.
   std::vector<model::Member> founders;
-  // Set: this member joins a cluster that is there, in which it has been added already.
+  // Set to join an existing cluster, to which this member has already been added.
   std::optional<backends::Identity> joins;
-  // The other members are lost: this one goes on without them, with what it has.
+  // Removes all other members at startup, for disaster recovery.
   bool force_new_cluster = false;
   base::Duration heartbeat = std::chrono::milliseconds(100);
-  base::Duration election_timeout = std::chrono::seconds(1);  // of all members the same
+  base::Duration election_timeout = std::chrono::seconds(1);  // the same on all members
   // A checkpoint is written when the WAL since the last one exceeds the larger of this and the last
   // file's size.
   uint64_t checkpoint_bytes = uint64_t{64} << 20;
   // Also at the first start, at a stop, and by CheckpointSchedule. Off in tests of WAL replay.
   bool keep_database_current = true;
   uint64_t segment_bytes = 64'000'000;
-  // Entries that are kept in memory for members that lag behind; who needs older ones gets a
-  // snapshot.
-  uint64_t kept_entries = 5000;
+  // --snapshot-catchup-entries: applied entries kept in memory for lagging followers, up to
+  // `kept_bytes`. A follower that needs older ones gets a snapshot. As in etcd, 0 means 5,000.
+  uint64_t kept_entries = kDefaultCatchupEntries;
   uint64_t kept_bytes = uint64_t{48} << 20;
-  // The same while a member receives and loads a snapshot, after which it needs them all.
+  // The limit while a member receives and loads a snapshot, after which it needs them all.
   uint64_t kept_for_snapshot_bytes = uint64_t{1} << 30;
   uint64_t inflight_bytes = uint64_t{64} << 20;  // sent to one member and not yet acknowledged
   uint64_t append_bytes = uint64_t{1} << 20;     // of entries in one message; one may have more
-  // Election timeouts follow from it, so no two members should have the same.
+  // Seeds the randomized election timeout, so it should differ between members.
   uint64_t seed = 1;
-  // Without threads: whoever has the log moves it by step().
+  // Starts no threads; the caller drives the log with step().
   bool stepped = false;
   // Acknowledges before the sync: loses data, and exists to show that the tests notice.
   bool acknowledge_before_sync = false;
@@ -65,8 +67,8 @@ struct NativeOptions {
   std::function<void(const std::string&)> fatal;
 };
 
-// Called by start() once it is known who this member is. What other members say goes to the Inbound
-// for as long as the Network is there, which ends before the log does.
+// Called by start() once the member's identity is known. The network delivers incoming messages to
+// the second argument until it is destroyed, which happens before the log is.
 using Connect =
     std::function<std::unique_ptr<node::Network>(const backends::Identity&, node::Inbound&)>;
 

@@ -65,7 +65,7 @@ class PacedFile final : public base::File {
     if (!room_) return {};
     base::IoError error = room_->files.free_bytes(room_->folder, left);
     if (!error.ok() || left >= room_->bytes) return error;
-    return {ENOSPC, "leaving room for the log in " + room_->folder};
+    return {ENOSPC, "reserving disk space for the write-ahead log in " + room_->folder};
   }
 
   base::File& file_;

@@ -1,27 +1,16 @@
-// The members that a checkpoint holds, one that is written as well as one that is read.
+// Reads the cluster membership from a checkpoint. Thread-compatible.
 #pragma once
 
-#include <string>
-
+#include "absl/status/statusor.h"
 #include "backends/checkpoint.h"
 #include "backends/roster.h"
 
 namespace keelson::native {
 
-// `rows` is a CheckpointSource or a CheckpointReader. "" or what is wrong with a row.
-template <class Rows>
-std::string read_roster(Rows& rows, backends::Roster& out) {
-  using backends::Bucket;
-  out = {};
-  std::string wrong;
-  for (const Bucket bucket : {Bucket::kMembers, Bucket::kMembersRemoved}) {
-    rows.rows(bucket, [&](std::string_view key, std::string_view value) {
-      wrong = out.take_member_row(bucket, key, value);
-      return wrong.empty();
-    });
-    if (!wrong.empty()) break;
-  }
-  return wrong;
-}
+// From stored rows. DataLoss for a malformed row, or the reader's failure().
+absl::StatusOr<backends::Roster> read_roster(backends::CheckpointReader& checkpoint);
+
+// From the state in memory, whose rows are always well-formed.
+backends::Roster roster_of(const backends::CheckpointSource& state);
 
 }  // namespace keelson::native

@@ -17,10 +17,10 @@ namespace keelson::native {
 namespace {
 using base::IoError;
 
-// What a file holds, as something that a file is written of.
-class Rows final : public backends::CheckpointSource {
+// Adapts a reader so that write_checkpoint() can copy it.
+class ReaderSource final : public backends::CheckpointSource {
  public:
-  explicit Rows(backends::CheckpointReader& reader) : reader_(reader) {}
+  explicit ReaderSource(backends::CheckpointReader& reader) : reader_(reader) {}
   Index index() const override { return reader_.index(); }
   Term term() const override { return reader_.term(); }
   Revision revision() const override { return 0; }
@@ -38,26 +38,26 @@ class Rows final : public backends::CheckpointSource {
 }  // namespace
 
 ReceivedSnapshot::ReceivedSnapshot(const ReceivingParts& parts, core::Message message,
-                                   std::function<void(core::Message)> arrived)
+                                   std::function<void(core::Message)> on_stored)
     : parts_(parts),
       message_(std::move(message)),
-      arrived_(std::move(arrived)),
-      keys_(parts.sealing.keys()) {
-  note(begin());
+      on_stored_(std::move(on_stored)),
+      keys_(parts.encryption.keys()) {
+  record_result(begin());
 }
 
 ReceivedSnapshot::~ReceivedSnapshot() {
   if (file_ == nullptr) return;
   file_.reset();
-  (void)parts_.system.files.remove(path());
+  remove_temp_file(path());
 }
 
-// Names that a start removes, should this process end before.
+// After a crash, startup removes files with these names.
 std::string ReceivedSnapshot::path() const {
   return parts_.directory.snapshots() + "/tmp." + base::hex16(message_.snapshot->index.value());
 }
 
-std::string ReceivedSnapshot::sealed_path() const {
+std::string ReceivedSnapshot::encrypted_path() const {
   return path() + ".sealed";
 }
 
@@ -73,95 +73,104 @@ RoomToLeave ReceivedSnapshot::room_to_leave() const {
   return {parts_.system.files, parts_.directory.snapshots(), kRoomToLeave};
 }
 
-bool ReceivedSnapshot::write(std::string_view piece) {
-  if (error_.ok()) note(paced_->write_at(size_, piece));
+bool ReceivedSnapshot::write(std::string_view chunk) {
+  if (status_.ok()) record_result(paced_->write_at(size_, chunk));
   const uint64_t head = CheckpointFile::kHeadBytes - std::min(size_, CheckpointFile::kHeadBytes);
-  if (piece.size() > head) sum_ = base::crc32c(sum_, piece.substr(head));
-  size_ += piece.size();
-  return error_.ok();
+  if (chunk.size() > head) sum_ = base::crc32c(sum_, chunk.substr(head));
+  size_ += chunk.size();
+  return status_.ok();
 }
 
-// The sender hears no more than that it was refused.
-void ReceivedSnapshot::note(IoError error) {
-  error_ = std::move(error);
-  if (error_.code == ENOSPC) parts_.on_disk_full();
-  if (!error_.ok()) warn(error_.text());
+void ReceivedSnapshot::record_result(const IoError& error) {
+  if (error.code == ENOSPC) parts_.on_disk_full();
+  if (!error.ok()) fail(error.status());
 }
 
-void ReceivedSnapshot::warn(const std::string& why) const {
-  KEELSON_LOG(parts_.system.logger, kWarn, "cannot keep a snapshot",
-              {"index", message_.snapshot->index.value()}, {"error", why});
+// The cause is logged here because the sender may only learn that the transfer failed.
+void ReceivedSnapshot::fail(absl::Status status) {
+  status_ = std::move(status);
+  KEELSON_LOG(parts_.system.logger, kWarn, "failed to save a received snapshot",
+              {"index", message_.snapshot->index.value()}, {"error", base::error_text(status_)});
 }
 
-void ReceivedSnapshot::finish(base::Done<std::string> done) {
-  const Index index = message_.snapshot->index;
-  std::string wrong = error_.ok() ? keep() : error_.text();
-  if (wrong.empty()) {
-    KEELSON_LOG(parts_.system.logger, kInfo, "received a snapshot", {"index", index.value()},
-                {"bytes", size_});
-    arrived_(std::move(message_));
-  } else if (error_.ok()) {
-    warn(wrong);
+void ReceivedSnapshot::finish(base::Done<absl::Status> done) {
+  if (!status_.ok()) return std::move(done)(status_);
+  if (absl::Status status = store(); !status.ok()) {
+    fail(std::move(status));
+  } else {
+    KEELSON_LOG(parts_.system.logger, kInfo, "received a snapshot",
+                {"index", message_.snapshot->index.value()}, {"bytes", size_});
+    on_stored_(std::move(message_));
   }
-  std::move(done)(std::move(wrong));
+  std::move(done)(status_);
 }
 
-std::string ReceivedSnapshot::keep() {
+absl::Status ReceivedSnapshot::store() {
   base::FileSystem& files = parts_.system.files;
-  const bool seals = keys_->protect();
-  IoError error = seals ? static_cast<crypt::PassingFile&>(*file_).finish() : file_->sync_all();
-  if (!error.ok()) return error.text();
-  std::unique_ptr<CheckpointFile> plain;
-  std::string wrong = check(std::move(file_), plain);
-  if (wrong.empty()) wrong = seals ? seal(*plain) : plain->keep_sum(sum_, size_).text();
-  if (wrong.empty()) {
-    wrong = keep_for_older(files, parts_.directory.snapshots(), *plain).text();
+  const bool encrypts = keys_->protect();
+  absl::Status status = prepare_file();
+  if (status.ok()) {
+    const std::string target = parts_.directory.received(message_.snapshot->index);
+    status = files.rename(encrypts ? encrypted_path() : path(), target).status();
   }
-  plain.reset();
+  if (status.ok()) status = files.sync_dir(parts_.directory.snapshots()).status();
+  file_.reset();
+  if (encrypts || !status.ok()) remove_temp_file(path());
+  if (encrypts && !status.ok()) remove_temp_file(encrypted_path());
+  return status;
+}
+
+// Leaves a validated, synced database file under its temporary name.
+absl::Status ReceivedSnapshot::prepare_file() {
+  const bool encrypts = keys_->protect();
+  const IoError error =
+      encrypts ? static_cast<crypt::PassingFile&>(*file_).finish() : file_->sync_all();
+  KEELSON_RETURN_IF_ERROR(error.status());
+  KEELSON_ASSIGN_OR_RETURN(const auto plain, CheckpointFile::open(std::move(file_)));
+  KEELSON_RETURN_IF_ERROR(validate(*plain));
+  KEELSON_RETURN_IF_ERROR(encrypts ? write_encrypted(*plain)
+                                   : plain->keep_sum(sum_, size_).status());
+  KEELSON_RETURN_IF_ERROR(
+      maybe_write_snap_file(parts_.system.files, parts_.directory.snapshots(), *plain));
   // Re-encryption does not see this file, which would bring back plaintext, a retired seed or an
   // erased key. The leader sends another snapshot.
-  const std::shared_ptr<const crypt::Keys> now = parts_.sealing.keys();
-  const bool stale =
-      !now->same_rules(*keys_) || now->portable_keyring().seeds != keys_->portable_keyring().seeds;
-  if (wrong.empty() && stale) {
-    wrong = "the encryption keys changed during the transfer";
-    (void)files.remove(sealed_path());
+  const std::shared_ptr<const crypt::Keys> now = parts_.encryption.keys();
+  if (!now->same_rules(*keys_) ||
+      now->portable_keyring().seeds != keys_->portable_keyring().seeds) {
+    return absl::AbortedError("the encryption keys changed during the transfer");
   }
-  if (wrong.empty()) {
-    const Index index = message_.snapshot->index;
-    error = files.rename(seals ? sealed_path() : path(), parts_.directory.received(index));
-    if (error.ok()) error = files.sync_dir(parts_.directory.snapshots());
-    wrong = error.text();
-  }
-  if (seals || !wrong.empty()) (void)files.remove(path());
-  return wrong;
+  return absl::OkStatus();
 }
 
-// Were the file older, entries would be lost; were it newer, some would be applied twice.
-std::string ReceivedSnapshot::check(std::unique_ptr<base::File> came,
-                                    std::unique_ptr<CheckpointFile>& out) const {
-  std::string wrong = CheckpointFile::open(std::move(came), out);
-  if (!wrong.empty()) return wrong;
-  if (out->index() != message_.snapshot->index) {
-    return "its file has the state of entry " + std::to_string(out->index().value());
+absl::Status ReceivedSnapshot::validate(CheckpointFile& checkpoint) const {
+  // An older file would lose entries; a newer one would apply some twice.
+  if (checkpoint.index() != message_.snapshot->index) {
+    return absl::InvalidArgumentError(
+        "the database file is at index " + std::to_string(checkpoint.index().value()) +
+        ", but the snapshot is at index " + std::to_string(message_.snapshot->index.value()));
   }
-  // Refused here, the snapshot leaves this member's directory as it is.
-  return base::error_text(reconcile_voters(message_.snapshot->members, *out, parts_.system.logger));
+  // Rejecting the snapshot here leaves this member's data unchanged.
+  return reconcile_voters(message_.snapshot->members, checkpoint, parts_.system.logger);
 }
 
-std::string ReceivedSnapshot::seal(CheckpointFile& plain) const {
-  std::unique_ptr<base::File> sealed;
-  IoError error = parts_.system.files.open(sealed_path(), base::OpenMode::kCreate, 0600, sealed);
-  if (!error.ok()) return error.text();
-  const Rows rows(plain);
+absl::Status ReceivedSnapshot::write_encrypted(CheckpointFile& plain) const {
+  std::unique_ptr<base::File> file;
+  IoError error = parts_.system.files.open(encrypted_path(), base::OpenMode::kCreate, 0600, file);
+  KEELSON_RETURN_IF_ERROR(error.status());
+  const ReaderSource rows(plain);
   uint64_t size = 0;
-  PacedFile paced(*sealed, kSyncEvery, room_to_leave());
+  PacedFile paced(*file, kSyncEvery, room_to_leave());
   error = write_checkpoint(crypt::SealingSource(rows, keys_), paced, size);
-  if (error.ok()) error = sealed->sync_all();
+  if (error.ok()) error = file->sync_all();
   if (error.code == ENOSPC) parts_.on_disk_full();
-  std::string wrong = error.ok() ? plain.damage() : error.text();
-  if (!wrong.empty()) (void)parts_.system.files.remove(sealed_path());
-  return wrong;
+  return error.ok() ? plain.failure() : error.status();
+}
+
+void ReceivedSnapshot::remove_temp_file(const std::string& temp_path) const {
+  const IoError error = parts_.system.files.remove(temp_path);
+  if (error.ok() || error.code == ENOENT) return;
+  KEELSON_LOG(parts_.system.logger, kWarn, "failed to remove a temporary file",
+              {"error", error.text()});
 }
 
 }  // namespace keelson::native

@@ -1,17 +1,18 @@
-// A database file that another member sends, on its way to this one's disk.
+// Receives a snapshot (a database file) from the leader and stores it on disk.
 //
-// It comes plain. Where something has to be sealed the file is written a second time, and what came
-// lies there only for so long, in a form that nobody else can read.
+// The snapshot arrives as plaintext. With encryption at rest it is spooled under an ephemeral key,
+// and then rewritten with this member's keys.
 #pragma once
 
 #include <functional>
 #include <memory>
 #include <string>
 
+#include "absl/status/status.h"
 #include "backends/native/checkpoint_file.h"
 #include "backends/native/directory.h"
+#include "backends/native/log_encryption.h"
 #include "backends/native/paced_file.h"
-#include "backends/native/sealing.h"
 #include "raft/node/network.h"
 
 namespace keelson::native {
@@ -19,41 +20,43 @@ namespace keelson::native {
 struct ReceivingParts {
   const NativeParts& system;
   const Directory& directory;
-  const Sealing& sealing;
+  const LogEncryption& encryption;
   std::function<void()> on_disk_full;  // a snapshot did not fit; called on the receiving thread
 };
 
 // One thread at a time.
 class ReceivedSnapshot final : public node::SnapshotIntake {
  public:
-  // `arrived` gets the message once the file is durable as Directory::received().
+  // `on_stored` gets the message once the file is durable as Directory::received().
   ReceivedSnapshot(const ReceivingParts& parts, core::Message message,
-                   std::function<void(core::Message)> arrived);
+                   std::function<void(core::Message)> on_stored);
   ~ReceivedSnapshot() override;
 
-  bool write(std::string_view piece) override;
-  void finish(base::Done<std::string> done) override;
+  bool write(std::string_view chunk) override;
+  void finish(base::Done<absl::Status> done) override;
 
  private:
   base::IoError begin();
-  void note(base::IoError error);
-  void warn(const std::string& why) const;
-  std::string keep();
-  std::string check(std::unique_ptr<base::File> came, std::unique_ptr<CheckpointFile>& out) const;
-  std::string seal(CheckpointFile& plain) const;
+  void record_result(const base::IoError& error);
+  void fail(absl::Status status);
+  absl::Status store();
+  absl::Status prepare_file();
+  absl::Status validate(CheckpointFile& checkpoint) const;
+  absl::Status write_encrypted(CheckpointFile& plain) const;
+  void remove_temp_file(const std::string& temp_path) const;
   RoomToLeave room_to_leave() const;
-  std::string path() const;         // of what comes
-  std::string sealed_path() const;  // of what is made of it
+  std::string path() const;            // the file as received
+  std::string encrypted_path() const;  // the rewritten file
 
   const ReceivingParts parts_;
   core::Message message_;
-  const std::function<void(core::Message)> arrived_;
+  const std::function<void(core::Message)> on_stored_;
   const std::shared_ptr<const crypt::Keys> keys_;
   std::unique_ptr<base::File> file_;
   std::unique_ptr<PacedFile> paced_;  // writes to file_
   uint64_t size_ = 0;
   uint32_t sum_ = 0;  // for CheckpointFile::keep_sum()
-  base::IoError error_;
+  absl::Status status_;
 };
 
 }  // namespace keelson::native

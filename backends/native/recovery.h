@@ -1,7 +1,6 @@
-// What a data directory holds when its log starts, be it Keelson's or etcd's: a checkpoint, the
-// entries behind it, and what Raft has to remember. Reads it, checks that the parts belong
-// together, and hands it out. All of that changes nothing in the directory; settle() does, once it
-// is certain that the whole can be served.
+// Recovers a data directory written by Keelson or etcd: reads the checkpoint and the WAL, checks
+// that they belong together, and delivers them to the store. Only finish() modifies the directory,
+// once it is certain that the state can be served.
 #pragma once
 
 #include <memory>
@@ -12,82 +11,85 @@
 #include "backends/log.h"
 #include "backends/native/checkpoint_file.h"
 #include "backends/native/directory.h"
+#include "backends/native/log_encryption.h"
 #include "backends/native/log_members.h"
 #include "backends/native/member_id.h"
-#include "backends/native/sealing.h"
 #include "raft/core/raft.h"
 #include "raft/wal/recovery.h"
 
 namespace keelson::native {
 
-// A checkpoint takes the place of the listener's state and of the members. "" or what is wrong.
-std::string install(CheckpointFile& checkpoint, const Sealing& sealing,
-                    backends::LogListener& listener, LogMembers& members);
+// Replaces the listener's state and `members` with the checkpoint's.
+absl::Status install(CheckpointFile& checkpoint, const LogEncryption& encryption,
+                     backends::LogListener& listener, LogMembers& members);
 
-// Used by the starting thread. Errors are sentences for the operator; "" is none.
+// Used by the starting thread. DataLoss means corrupt or missing data; FailedPrecondition means
+// intact files that this member must not use.
 class Recovery {
  public:
   // All outlive it.
-  Recovery(const Directory& directory, const NativeParts& parts, const Sealing& sealing)
-      : directory_(directory), parts_(parts), sealing_(sealing) {}
+  Recovery(const Directory& directory, const NativeParts& parts, const LogEncryption& encryption)
+      : directory_(directory), parts_(parts), encryption_(encryption) {}
 
   // REQUIRES: the directory is locked.
-  std::string read();
+  absl::Status read();
   // Whether the member may take part in its cluster with this directory; see old_etcd.h and
   // voter_check.h. Reading the data needs no such check. REQUIRES: read().
   absl::Status check_membership();
-  // Nothing in it is sealed, so that no key is needed to hand it out: etcd wrote it.
-  bool surely_plain() const;
+  // Whether etcd wrote the directory, so that it can be loaded without a key.
+  bool known_plaintext() const;
   const Metadata& metadata() const { return metadata_; }
   const wal::Recovered& log() const { return log_; }
   bool has_checkpoint() const { return checkpoint_ != nullptr; }
   Index checkpoint_index() const { return at_; }
   uint64_t checkpoint_bytes() const { return checkpoint_bytes_; }
-  // About what the log has behind the checkpoint.
-  uint64_t bytes_behind_checkpoint() const;
-  // The log was begun, and no more: entries without a state are what a crash left of a first write.
+  // The approximate size of the WAL after the checkpoint.
+  uint64_t bytes_after_checkpoint() const;
+  // Whether the WAL is new. Entries without a hard state are the remains of a torn first write.
   bool empty() const { return log_.state == core::HardState() && at_ == Index(); }
-  // Set: the database file of an etcd that was killed is ahead of its log, whose end the other
-  // members have. The log has to go on behind this record, with log().state.
+  // Set if etcd was killed while its database file was ahead of its WAL. The WAL must then restart
+  // after this record, with log().state.
   const std::optional<wal::SnapshotRecord>& ahead() const { return ahead_; }
 
-  // The checkpoint, then what is committed behind it. A member that is its own quorum has committed
-  // all that its disk holds.
-  std::string hand_out(backends::LogListener& listener, LogMembers& members);
-  // For who cannot ask the other members: what they have acknowledged may lie behind the last
-  // commit that the log knows of. REQUIRES: hand_out().
-  std::string hand_out_rest(backends::LogListener& listener, LogMembers& members);
-  // What Raft goes on from; of the entries those that are not handed out yet, and where there are
-  // other members, some before. REQUIRES: hand_out().
-  std::string restore(const LogMembers& members, core::Restored& out) const;
+  // Delivers the checkpoint and the committed entries after it. For a sole voter, every entry on
+  // disk is committed.
+  absl::Status deliver(backends::LogListener& listener, LogMembers& members);
+  // For offline readers: delivers the entries after the WAL's commit index too, because the cluster
+  // may have acknowledged them. REQUIRES: deliver().
+  absl::Status deliver_uncommitted(backends::LogListener& listener, LogMembers& members);
+  // Raft's initial state. It has the undelivered entries and, if there are peers, up to
+  // `catchup_entries` earlier ones. REQUIRES: deliver().
+  absl::Status restore(const LogMembers& members, uint64_t catchup_entries,
+                       core::Restored& out) const;
 
-  // Ends what a crash has cut short beside the log's own tail. REQUIRES: hand_out().
-  std::string settle(Directory& directory);
+  // Completes a snapshot installation that a crash interrupted. REQUIRES: deliver().
+  absl::Status finish(Directory& directory);
 
  private:
-  std::string read_parts(const std::string& database);
-  std::string find_received();
-  std::string open_checkpoint(const std::string& path);
-  std::string check_identity();
-  std::string check_member(const backends::Roster& roster) const;
-  std::string check_history(const backends::Roster& roster);
-  void go_on_behind_checkpoint(const backends::Roster& roster);
-  std::string replay(Index to, backends::LogListener& listener, LogMembers& members);
-  std::string read_some(size_t begin, size_t end, std::vector<core::Entry>& out) const;
-  size_t position(Index index) const;  // in log_.entries, of the entry behind `index`
+  absl::Status read_parts(const std::string& database);
+  absl::Status find_received();
+  absl::Status open_checkpoint(const std::string& path);
+  absl::Status check_identity();
+  absl::Status check_member(const backends::Roster& roster) const;
+  absl::Status check_history(const backends::Roster& roster);
+  absl::Status check_anonymous_writes() const;
+  void restart_after_checkpoint(const backends::Roster& roster);
+  absl::Status replay(Index to, backends::LogListener& listener, LogMembers& members);
+  absl::Status read_some(size_t begin, size_t end, std::vector<core::Entry>& out) const;
+  size_t position(Index index) const;  // in log_.entries, of the entry after `index`
 
   const Directory& directory_;
   const NativeParts& parts_;
-  const Sealing& sealing_;
+  const LogEncryption& encryption_;
   Metadata metadata_;
   std::unique_ptr<CheckpointFile> checkpoint_;  // null where there is no database file
   uint64_t checkpoint_bytes_ = 0;
   Index at_;        // the checkpoint's; 0 without one, or of an etcd that has applied nothing yet
-  Index received_;  // set: the checkpoint is the file that came from another member
+  Index received_;  // set if the checkpoint is a received snapshot that is not renamed yet
   wal::Recovered log_;
   std::optional<wal::SnapshotRecord> ahead_;
-  Index handed_out_;
-  bool delivered_ = false;  // hand_out() was called
+  Index last_delivered_;
+  bool delivered_ = false;  // deliver() was called
 };
 
 }  // namespace keelson::native

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "api/base/status.h"
 #include "backends/native/conf_change_json.h"
 #include "raft/core/codec.h"
 #include "raft/wal/wal.h"
@@ -17,21 +18,19 @@ Metadata seed_metadata(const SeedMember& member, base::Digests& digests) {
   return out;
 }
 
-std::string write_seed_log(base::FileSystem& files, const std::string& dir,
-                           const SeedMember& member, const Metadata& metadata) {
+absl::Status write_seed_log(base::FileSystem& files, const std::string& dir,
+                            const SeedMember& member, const Metadata& metadata) {
   wal::WalOptions options;
   options.dir = dir;
   base::IoError error = wal::Wal::create(files, options, encode(metadata));
   std::vector<wal::HeldSegment> held;
   if (error.ok()) error = wal::Wal::lock(files, options, wal::Wal::Use::kWrite, held);
-  if (!error.ok()) return error.text();
+  if (!error.ok()) return error.status();
   wal::Recovered recovered;
-  if (std::string wrong = wal::recover(files, dir, Index(), recovered); !wrong.empty()) {
-    return wrong;
-  }
+  KEELSON_RETURN_IF_ERROR(wal::recover(files, dir, Index(), recovered));
   std::unique_ptr<wal::Wal> log;
   error = wal::Wal::open(files, options, recovered, std::move(held), log);
-  if (!error.ok()) return error.text();
+  if (!error.ok()) return error.status();
 
   model::MembershipChange first;
   first.member = metadata.member;
@@ -49,7 +48,7 @@ std::string write_seed_log(base::FileSystem& files, const std::string& dir,
   error = log->append({&entry, 1}, state);
   if (error.ok()) error = log->append_snapshot(snapshot);
   if (error.ok()) error = log->sync();
-  return error.text();
+  return error.status();
 }
 
 }  // namespace keelson::native

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/digest.h"
 #include "api/base/file.h"
 #include "backends/native/member_id.h"
@@ -22,7 +23,7 @@ Metadata seed_metadata(const SeedMember& member, base::Digests& digests);
 
 // Writes the write-ahead log that belongs to a database file at index 1, term 1, into `dir`; all of
 // it is durable on return. REQUIRES: `dir` does not exist, the folder above it does.
-std::string write_seed_log(base::FileSystem& files, const std::string& dir,
-                           const SeedMember& member, const Metadata& metadata);
+absl::Status write_seed_log(base::FileSystem& files, const std::string& dir,
+                            const SeedMember& member, const Metadata& metadata);
 
 }  // namespace keelson::native

@@ -3,16 +3,17 @@
 #include <string>
 #include <utility>
 
+#include "api/base/status.h"
 #include "backends/native/checkpoint_file.h"
 #include "backends/native/members_snapshot.h"
 
 namespace keelson::native {
 
 namespace {
-// Gives the file's bytes on as they are made.
-class IntoSink final : public backends::CheckpointTaker {
+// Streams the database file writer the request body.
+class BodyWriter final : public backends::CheckpointTaker {
  public:
-  explicit IntoSink(node::BodySink& sink) : sink_(sink) {}
+  explicit BodyWriter(node::BodySink& sink) : sink_(sink) {}
   bool wanted() override { return true; }
   void begin(uint64_t) override {}
   bool take(std::string_view bytes) override {
@@ -33,12 +34,13 @@ node::OutgoingSnapshot sent_snapshot(core::Message message,
                                      base::Logger& logger) {
   message.snapshot = members_snapshot(*source);
   const auto write = [source = std::move(source), &logger](node::BodySink& sink) {
-    IntoSink into(sink);
-    const std::string wrong = give_checkpoint(*source, into);
-    if (!wrong.empty()) {
-      KEELSON_LOG(logger, kError, "cannot read the state for a member", {"error", wrong});
+    BodyWriter writer(sink);
+    const absl::Status status = give_checkpoint(*source, writer);
+    if (!status.ok()) {
+      KEELSON_LOG(logger, kError, "failed to generate a snapshot for a member",
+                  {"error", base::error_text(status)});
     }
-    return wrong.empty() && !into.stopped();
+    return status.ok() && !writer.stopped();
   };
   return {std::move(message), write};
 }

@@ -1,4 +1,4 @@
-// The store's state on its way to another member, as etcd's members send and take it.
+// Builds the snapshot that the leader sends to a follower, in etcd's format.
 #pragma once
 
 #include <memory>
@@ -9,8 +9,8 @@
 
 namespace keelson::native {
 
-// `message` is Raft's, and gets the snapshot that belongs to the state. The file is made while it
-// is sent; `logger` outlives that.
+// Adds the metadata of `source` to Raft's `message`. The database file is generated while it is
+// sent, on the network's thread; `logger` outlives the transfer.
 node::OutgoingSnapshot sent_snapshot(core::Message message,
                                      std::shared_ptr<const backends::CheckpointSource> source,
                                      base::Logger& logger);

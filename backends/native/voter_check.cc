@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "api/base/bytes.h"
+#include "api/base/status.h"
 #include "backends/native/conf_change_json.h"
 #include "backends/native/read_roster.h"
 #include "raft/core/codec.h"
@@ -38,11 +39,11 @@ absl::StatusOr<Changes> read_changes(base::FileSystem& files, const std::string&
     core::ConfChange raw;
     model::MembershipChange change;
     if (core::decode(data, raw) && decode_change(raw, change)) out[place.index] = std::move(change);
+    return absl::OkStatus();
   };
   for (size_t i = 0; i < log.entries.size() && log.entries[i].index <= last; ++i) {
     if (log.entries[i].type != core::EntryType::kConfChange) continue;
-    const std::string error = wal::read_entries(files, wal_dir, log, {i, i + 1}, decode);
-    if (!error.empty()) return absl::DataLossError(error);
+    KEELSON_RETURN_IF_ERROR(wal::read_entries(files, wal_dir, log, {i, i + 1}, decode));
   }
   return out;
 }
@@ -102,16 +103,14 @@ absl::StatusOr<core::ConfState> recover_conf_state(base::FileSystem& files,
                                                    const std::string& wal_dir,
                                                    const wal::Recovered& log,
                                                    CheckpointFile& checkpoint) {
-  backends::Roster roster;
-  if (std::string error = read_roster(checkpoint, roster); !error.empty())
-    return absl::DataLossError(error);
+  KEELSON_ASSIGN_OR_RETURN(backends::Roster roster, read_roster(checkpoint));
   // Release 90ca7ac copied a false learner into its own snapshot records, so that only older
-  // segments may know better. They are not needed otherwise, and damage in them is no error.
+  // segments may know better. They are not needed otherwise, and corruption there is ignored.
   const bool has_learner =
       std::ranges::any_of(roster.members, [](const auto& each) { return each.second.is_learner; });
   wal::Recovered whole;
   const bool extended = (has_learner || base_record(log, checkpoint.index()) == nullptr) &&
-                        wal::recover(files, wal_dir, Index(), whole).empty();
+                        wal::recover(files, wal_dir, Index(), whole).ok();
   const wal::Recovered& history = extended ? whole : log;
   const absl::StatusOr<Changes> changes = read_changes(files, wal_dir, history, checkpoint.index());
   if (!changes.ok()) return changes.status();
@@ -123,6 +122,7 @@ absl::StatusOr<core::ConfState> recover_conf_state(base::FileSystem& files,
   for (const uint64_t id : past_voters(history, *changes, checkpoint)) {
     if (roster.members.contains(MemberId(id)) || votes.contains(id)) votes[id] = true;
   }
+  KEELSON_RETURN_IF_ERROR(checkpoint.failure());
   core::ConfState out;
   for (const auto& [id, voter] : votes) (voter ? out.voters : out.learners).push_back(id);
   return out;
@@ -130,9 +130,7 @@ absl::StatusOr<core::ConfState> recover_conf_state(base::FileSystem& files,
 
 absl::Status reconcile_voters(const core::ConfState& conf_state, CheckpointFile& checkpoint,
                               base::Logger& logger) {
-  backends::Roster roster;
-  if (std::string error = read_roster(checkpoint, roster); !error.empty())
-    return absl::DataLossError(error);
+  KEELSON_ASSIGN_OR_RETURN(backends::Roster roster, read_roster(checkpoint));
   for (const uint64_t id : conf_state.learners) {
     const auto member = roster.members.find(MemberId(id));
     if (member != roster.members.end() && !member->second.is_learner) {

@@ -20,7 +20,7 @@ namespace keelson::native {
 
 // The ConfState as of `checkpoint`, from the snapshot records and configuration changes in the
 // write-ahead log in `wal_dir`, of which `log` is the part since the checkpoint. Members about
-// which the log says nothing are left out. DataLoss: the log cannot be read.
+// which the log says nothing are left out. Fails if the log or the checkpoint cannot be read.
 absl::StatusOr<core::ConfState> recover_conf_state(base::FileSystem& files,
                                                    const std::string& wal_dir,
                                                    const wal::Recovered& log,

@@ -6,7 +6,9 @@
 #include <optional>
 #include <utility>
 
+#include "api/base/check.h"
 #include "api/base/digest.h"
+#include "api/base/status.h"
 #include "raft/core/codec.h"
 #include "raft/wal/remains.h"
 
@@ -16,12 +18,12 @@ namespace {
 using base::IoError;
 using base::OpenMode;
 
-constexpr std::string_view kDamagedBefore =
-    "damage, not a torn write: records that were acknowledged lie behind it";
+constexpr char kNotTorn[] =
+    "corrupt record followed by acknowledged records, so this is not a torn write";
 
-std::string at(const SegmentName& segment, uint64_t offset, std::string_view what) {
-  return "write-ahead log " + segment.text() + " at byte " + std::to_string(offset) + ": " +
-         std::string(what);
+absl::Status at(const SegmentName& segment, uint64_t offset, const absl::Status& status) {
+  return base::with_context(
+      "write-ahead log " + segment.text() + " at byte " + std::to_string(offset), status);
 }
 
 // `from_disk`: not what a failed sync of an earlier process has left in memory.
@@ -50,28 +52,29 @@ class Scanner {
   Scanner(base::FileSystem& files, const std::string& dir, Recovered& out)
       : files_(files), dir_(dir), out_(out) {}
 
-  std::string run(Index from) {
+  absl::Status run(Index from) {
     std::vector<std::string> names;
-    if (IoError error = files_.list(dir_, names); !error.ok()) return error.text();
-    if (std::string wrong = pick_segments(names, from, out_.segments); !wrong.empty()) return wrong;
-    if (out_.segments.empty()) return "no segment of a write-ahead log in " + dir_;
+    KEELSON_RETURN_IF_ERROR(files_.list(dir_, names).status());
+    KEELSON_RETURN_IF_ERROR(pick_segments(names, from, out_.segments));
+    if (out_.segments.empty())
+      return absl::DataLossError("no write-ahead log segment found in " + dir_);
     const uint64_t first = out_.segments.front().first.value();
     out_.last = Index(first == 0 ? 0 : first - 1);
     for (size_t i = 0; i < out_.segments.size(); ++i) {
-      if (std::string wrong = segment(i); !wrong.empty()) return wrong;
+      KEELSON_RETURN_IF_ERROR(segment(i));
     }
-    if (!seen_metadata_) return "the write-ahead log has no metadata record";
-    return "";
+    if (!seen_metadata_) return absl::DataLossError("the write-ahead log has no metadata record");
+    return absl::OkStatus();
   }
 
  private:
-  std::string segment(size_t position) {
+  absl::Status segment(size_t position) {
     const SegmentName& name = out_.segments[position];
     std::string bytes;
     std::string path = dir_ + "/" + name.text();
     // A failed sync ends the process, so only the segment that was being written can have seen one.
     bool last = position + 1 == out_.segments.size();
-    if (IoError error = read_file(files_, path, last, bytes); !error.ok()) return error.text();
+    KEELSON_RETURN_IF_ERROR(read_file(files_, path, last, bytes).status());
     uint64_t offset = 0;
     while (true) {
       Record record;
@@ -79,13 +82,14 @@ class Scanner {
       std::string_view rest = std::string_view(bytes).substr(offset);
       FrameResult result = read_frame(rest, record, size);
       if (result == FrameResult::kEnd) {
-        if (last && holds_synced_records(rest)) return at(name, offset, kDamagedBefore);
+        if (last && holds_synced_records(rest))
+          return at(name, offset, absl::DataLossError(kNotTorn));
         break;
       }
       bool sum_ok = result == FrameResult::kRecord && check_sum(record);
       if (result == FrameResult::kRecord && sum_ok) {
-        std::string wrong = take(record, position, bytes);
-        if (!wrong.empty()) return at(name, offset, wrong);
+        const absl::Status status = take(record, position, bytes);
+        if (!status.ok()) return at(name, offset, status);
         offset += size;
         continue;
       }
@@ -93,15 +97,17 @@ class Scanner {
       const bool torn =
           last && !chain &&
           (result == FrameResult::kShort || has_zero_sector(rest.substr(0, size), offset));
-      if (!torn)
+      if (!torn) {
+        const bool parsed = result == FrameResult::kRecord;
         return at(name, offset,
-                  result == FrameResult::kRecord ? "checksum mismatch" : "damaged record");
-      if (holds_synced_records(rest)) return at(name, offset, kDamagedBefore);
+                  absl::DataLossError(parsed ? "checksum mismatch" : "corrupt record"));
+      }
+      if (holds_synced_records(rest)) return at(name, offset, absl::DataLossError(kNotTorn));
       out_.torn = true;
       break;
     }
     if (last) out_.end = offset;
-    return "";
+    return absl::OkStatus();
   }
 
   // The running checksum; a crc record may start it, as when reading begins at a later segment.
@@ -117,40 +123,42 @@ class Scanner {
     return true;
   }
 
-  std::string take(const Record& record, size_t position, const std::string& bytes) {
+  absl::Status take(const Record& record, size_t position, const std::string& bytes) {
     // It counts if a state is right behind it; without one, a crash has cut them apart.
     std::optional<SnapshotRecord> foreign = std::exchange(foreign_, std::nullopt);
     switch (record.type) {
       case RecordType::kCrc:
-        return "";
+        return absl::OkStatus();
       case RecordType::kMetadata:
-        if (seen_metadata_ && out_.metadata != record.data) return "conflicting metadata";
+        if (seen_metadata_ && out_.metadata != record.data)
+          return absl::DataLossError("conflicting metadata");
         seen_metadata_ = true;
         out_.metadata = std::string(record.data);
-        return "";
+        return absl::OkStatus();
       case RecordType::kState:
-        if (!core::decode(record.data, out_.state)) return "malformed hard state";
+        if (!core::decode(record.data, out_.state))
+          return absl::DataLossError("malformed hard state");
         if (foreign && out_.state.commit >= foreign->index) {
           out_.entries.clear();
           out_.last = foreign->index;
           out_.snapshots.push_back(*std::move(foreign));
         }
-        return "";
+        return absl::OkStatus();
       case RecordType::kSnapshot: {
         SnapshotRecord snapshot;
-        if (!decode(record.data, snapshot)) return "malformed snapshot record";
+        if (!decode(record.data, snapshot)) return absl::DataLossError("malformed snapshot record");
         if (replaces_log(snapshot)) {
           foreign_ = std::move(snapshot);
         } else {
           out_.snapshots.push_back(std::move(snapshot));
         }
-        return "";
+        return absl::OkStatus();
       }
       case RecordType::kEntry:
       case RecordType::kSealedEntry:
         return take_entry(record, position, bytes);
     }
-    return "unknown record";
+    return absl::DataLossError("unknown record type");
   }
 
   // A state that came from another member stands for entries that this log has not, or has
@@ -162,13 +170,14 @@ class Scanner {
     return entries[snapshot.index.value() - entries.front().index.value()].term != snapshot.term;
   }
 
-  std::string take_entry(const Record& record, size_t position, const std::string& bytes) {
+  absl::Status take_entry(const Record& record, size_t position, const std::string& bytes) {
     core::Entry entry;
-    if (!core::decode(record.data, entry)) return "malformed entry";
-    if (entry.index == Index()) return "entry without an index";
+    if (!core::decode(record.data, entry)) return absl::DataLossError("malformed entry");
+    if (entry.index == Index()) return absl::DataLossError("entry without an index");
     std::vector<EntryPlace>& entries = out_.entries;
     if (!entries.empty()) {
-      if (entry.index > entries.back().index.next()) return "gap before an entry";
+      if (entry.index > entries.back().index.next())
+        return absl::DataLossError("gap in the entry indexes");
       // A later entry with the same index replaces an uncommitted tail.
       while (!entries.empty() && entries.back().index >= entry.index) entries.pop_back();
     }
@@ -184,7 +193,7 @@ class Scanner {
       place.data_offset = static_cast<uint64_t>(entry.data.data() - bytes.data());
     }
     entries.push_back(place);
-    return "";
+    return absl::OkStatus();
   }
 
   base::FileSystem& files_;
@@ -195,7 +204,7 @@ class Scanner {
 };
 }  // namespace
 
-std::string recover(base::FileSystem& files, const std::string& dir, Index from, Recovered& out) {
+absl::Status recover(base::FileSystem& files, const std::string& dir, Index from, Recovered& out) {
   out = {};
   return Scanner(files, dir, out).run(from);
 }
@@ -215,9 +224,9 @@ IoError repair(base::FileSystem& files, const std::string& dir, const Recovered&
   return error.ok() ? files.sync_dir(dir) : error;
 }
 
-std::string read_entries(base::FileSystem& files, const std::string& dir,
-                         const Recovered& recovered, EntrySpan span,
-                         const std::function<void(const EntryPlace&, std::string_view)>& visit) {
+absl::Status read_entries(base::FileSystem& files, const std::string& dir,
+                          const Recovered& recovered, EntrySpan span, const EntryVisitor& visit) {
+  KEELSON_CHECK(span.end <= recovered.entries.size(), "the span exceeds the recovered entries");
   constexpr size_t kWindow = size_t{4} << 20;
   std::unique_ptr<base::File> file;
   uint32_t open_segment = UINT32_MAX;
@@ -227,8 +236,7 @@ std::string read_entries(base::FileSystem& files, const std::string& dir,
     const EntryPlace& place = recovered.entries[i];
     if (place.segment != open_segment) {
       std::string path = dir + "/" + recovered.segments[place.segment].text();
-      if (IoError error = files.open(path, OpenMode::kRead, 0, file); !error.ok())
-        return error.text();
+      KEELSON_RETURN_IF_ERROR(files.open(path, OpenMode::kRead, 0, file).status());
       open_segment = place.segment;
       window.clear();
     }
@@ -236,18 +244,18 @@ std::string read_entries(base::FileSystem& files, const std::string& dir,
                   place.data_offset + place.data_size <= window_at + window.size();
     if (!inside && place.data_size > 0) {
       size_t wanted = std::max<size_t>(kWindow, place.data_size);
-      if (IoError e = file->read_at(place.data_offset, wanted, window); !e.ok()) return e.text();
+      KEELSON_RETURN_IF_ERROR(file->read_at(place.data_offset, wanted, window).status());
       window_at = place.data_offset;
       if (window.size() < place.data_size)
-        return "the write-ahead log became shorter while it was read";
+        return absl::DataLossError("the write-ahead log was truncated while it was being read");
     }
     std::string_view data;
     if (place.data_size > 0) {
       data = std::string_view(window).substr(place.data_offset - window_at, place.data_size);
     }
-    visit(place, data);
+    KEELSON_RETURN_IF_ERROR(visit(place, data));
   }
-  return "";
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::wal

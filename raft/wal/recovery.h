@@ -1,7 +1,7 @@
 // Reads a write-ahead log after a crash, by etcd's rules and one stricter.
 //
 // Reading changes nothing. A torn tail (docs/formats/data_directory.md) is cut when the log is
-// opened to be written, after a copy to *.broken; any other damage is a sentence for the operator.
+// opened to be written, after a copy to *.broken; any other corruption is a DataLoss error.
 // So is a tail that looks torn, or like the end, but has synced records behind it (remains.h):
 // etcd, whose database file is ahead of what such a cut leaves, would not serve it either.
 #pragma once
@@ -9,8 +9,10 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/file.h"
 #include "raft/core/types.h"
 #include "raft/wal/record.h"
@@ -41,8 +43,8 @@ struct Recovered {
   bool torn = false;                      // what lies behind the end has to go
 };
 
-// Reads every segment in `dir` from the one that holds `from` on. "" or what is wrong.
-std::string recover(base::FileSystem& files, const std::string& dir, Index from, Recovered& out);
+// Reads every segment in `dir` from the one that holds `from` on. DataLoss, or an I/O error.
+absl::Status recover(base::FileSystem& files, const std::string& dir, Index from, Recovered& out);
 
 // Cuts the torn tail, if there is one, and keeps a copy of its segment.
 base::IoError repair(base::FileSystem& files, const std::string& dir, const Recovered& recovered);
@@ -52,10 +54,11 @@ struct EntrySpan {
   size_t begin = 0, end = 0;
 };
 
+using EntryVisitor = std::function<absl::Status(const EntryPlace&, std::string_view data)>;
+
 // Calls `visit` with the data of the entries of `recovered`, in order; the view is valid during the
-// call. "" or an I/O error.
-std::string read_entries(base::FileSystem& files, const std::string& dir,
-                         const Recovered& recovered, EntrySpan span,
-                         const std::function<void(const EntryPlace&, std::string_view)>& visit);
+// call. Stops at the first error, whether from reading or from `visit`.
+absl::Status read_entries(base::FileSystem& files, const std::string& dir,
+                          const Recovered& recovered, EntrySpan span, const EntryVisitor& visit);
 
 }  // namespace keelson::wal

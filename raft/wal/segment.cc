@@ -32,8 +32,8 @@ bool parse_segment_name(std::string_view name, SegmentName& out) {
   return true;
 }
 
-std::string pick_segments(const std::vector<std::string>& names, Index from,
-                          std::vector<SegmentName>& out) {
+absl::Status pick_segments(const std::vector<std::string>& names, Index from,
+                           std::vector<SegmentName>& out) {
   std::vector<SegmentName> all;
   for (const std::string& name : names) {
     SegmentName segment;
@@ -48,14 +48,15 @@ std::string pick_segments(const std::vector<std::string>& names, Index from,
     // Also before the first one that is read: a copy under a later number would hide the rest.
     const std::string between = all[i - 1].text() + " and " + all[i].text();
     if (all[i].sequence != all[i - 1].sequence + 1) {
-      return "a segment of the write-ahead log is missing between " + between;
+      return absl::DataLossError("a segment of the write-ahead log is missing between " + between);
     }
     if (all[i].first < all[i - 1].first) {
-      return "the segments of the write-ahead log are out of order: " + between;
+      return absl::DataLossError("the segments of the write-ahead log are out of order: " +
+                                 between);
     }
   }
   out.assign(all.begin() + static_cast<std::ptrdiff_t>(std::min(start, all.size())), all.end());
-  return "";
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::wal

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/ids.h"
 
 namespace keelson::wal {
@@ -22,10 +23,10 @@ struct SegmentName {
 // False for other files (N.tmp, *.broken).
 bool parse_segment_name(std::string_view name, SegmentName& out);
 
-// The segments among `names`, ascending. Returns "" or what is wrong: a gap between the sequence
+// The segments among `names`, ascending. DataLoss for a gap between the sequence
 // numbers, or first indices that fall. `from`: the first index wanted; earlier segments are left
 // out.
-std::string pick_segments(const std::vector<std::string>& names, Index from,
-                          std::vector<SegmentName>& out);
+absl::Status pick_segments(const std::vector<std::string>& names, Index from,
+                           std::vector<SegmentName>& out);
 
 }  // namespace keelson::wal

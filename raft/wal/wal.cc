@@ -248,6 +248,7 @@ IoError Wal::append_snapshot(const SnapshotRecord& record) {
 // The record comes first: without the state behind it, which a torn write may cut off, it points
 // beyond what is committed, and no reader looks at it.
 IoError Wal::restart_behind(const SnapshotRecord& record, const core::HardState& state) {
+  KEELSON_CHECK(state.commit >= record.index, "snapshot record beyond the commit index");
   std::string data;
   encode(record, data);
   append_frame(buffer_, RecordType::kSnapshot, data, {}, crc_);

@@ -9,15 +9,15 @@
 
 namespace keelson::main {
 
-std::string make_log(const ServeOptions& options, const Runtime& runtime, crypt::Keeper& keeper,
-                     native::Connect, std::unique_ptr<backends::Log>& out) {
+absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const ServeOptions& options,
+                                                        const Runtime& runtime,
+                                                        crypt::Keeper& keeper, native::Connect) {
   native::NativeOptions log_options = native_options(options);
   log_options.acknowledge_before_sync = true;
-  out = std::make_unique<native::NativeLog>(
+  return std::make_unique<native::NativeLog>(
       std::move(log_options),
       native::NativeParts{runtime.files, runtime.digests, runtime.clock, runtime.threads,
                           runtime.logger, runtime.metrics, &keeper});
-  return "";
 }
 
 }  // namespace keelson::main

@@ -11,10 +11,10 @@
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   keelson::tests::MemoryFile file;
   file.bytes = keelson::fuzz::with_valid_meta({reinterpret_cast<const char*>(data), size});
-  std::unique_ptr<keelson::bbolt::Reader> reader;
-  if (!keelson::bbolt::Reader::open(file, reader).empty()) return 0;
-  for (const std::string& bucket : reader->buckets()) {
-    reader->rows(bucket, [](auto, auto) { return true; });
+  const auto reader = keelson::bbolt::Reader::open(file);
+  if (!reader.ok()) return 0;
+  for (const std::string& bucket : (*reader)->buckets()) {
+    (*reader)->rows(bucket, [](auto, auto) { return true; }).IgnoreError();
   }
   return 0;
 }

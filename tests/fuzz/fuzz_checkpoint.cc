@@ -30,9 +30,9 @@ void make_metas_right(std::string& bytes) {
 bool restore(const std::string& bytes, keelson::engine::Engine& out) {
   auto file = std::make_unique<keelson::tests::MemoryFile>();
   file->bytes = bytes;
-  std::unique_ptr<keelson::native::CheckpointFile> checkpoint;
-  if (!keelson::native::CheckpointFile::open(std::move(file), checkpoint).empty()) return false;
-  if (!out.restore(*checkpoint, {}).empty() || !checkpoint->damage().empty()) return false;
+  const auto checkpoint = keelson::native::CheckpointFile::open(std::move(file));
+  if (!checkpoint.ok()) return false;
+  if (!out.restore(**checkpoint, {}).ok() || !(*checkpoint)->failure().ok()) return false;
   out.publish();
   return true;
 }

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "api/base/status.h"
 #include "raft/core/codec.h"
 #include "raft/wal/recovery.h"
 #include "raft/wal/wal.h"
@@ -46,12 +47,12 @@ std::string framed(std::string_view bytes, uint32_t& crc) {
   return out;
 }
 
-std::string run(tests::SimDisk& disk, wal::Recovered& out) {
-  std::string wrong = wal::recover(disk, "/wal", Index(0), out);
-  if (!wrong.empty()) return wrong;
+absl::Status run(tests::SimDisk& disk, wal::Recovered& out) {
+  KEELSON_RETURN_IF_ERROR(wal::recover(disk, "/wal", Index(0), out));
   return wal::read_entries(disk, "/wal", out, {0, out.entries.size()},
                            [](const wal::EntryPlace& place, std::string_view data) {
                              if (data.size() != place.data_size) std::abort();
+                             return absl::OkStatus();
                            });
 }
 }  // namespace
@@ -73,9 +74,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   put_file(disk, "/wal/" + wal::SegmentName{0, Index(0)}.text(), first);
   put_file(disk, "/wal/" + wal::SegmentName{1, Index(1)}.text(), second);
   wal::Recovered once, twice;
-  if (!run(disk, once).empty()) return 0;
+  if (!run(disk, once).ok()) return 0;
   if (!wal::repair(disk, "/wal", once).ok()) std::abort();
-  if (!run(disk, twice).empty() || twice.torn) std::abort();
+  if (!run(disk, twice).ok() || twice.torn) std::abort();
   if (once.entries.size() != twice.entries.size() || once.end != twice.end) std::abort();
   if (once.crc != twice.crc || !(once.state == twice.state)) std::abort();
   return 0;

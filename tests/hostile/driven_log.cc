@@ -3,6 +3,8 @@
 #include <chrono>
 #include <utility>
 
+#include "api/base/status.h"
+
 namespace keelson::tests {
 namespace {
 
@@ -41,10 +43,10 @@ HostileOptions DrivenLog::log_options() {
   return out;
 }
 
-std::string DrivenLog::start(backends::LogListener& listener) {
-  if (std::string wrong = log_.start(listener); !wrong.empty()) return wrong;
+absl::Status DrivenLog::start(backends::LogListener& listener) {
+  KEELSON_RETURN_IF_ERROR(log_.start(listener));
   thread_ = threads_.start("hostile-log", [this] { run(); });
-  return "";
+  return absl::OkStatus();
 }
 
 void DrivenLog::append(std::vector<backends::Proposal> proposals) {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/threads.h"
 #include "backends/log.h"
 #include "tests/hostile/journal.h"
@@ -37,7 +38,7 @@ class DrivenLog final : public backends::Log {
   ~DrivenLog() override;
 
   backends::LogKind kind() const override { return log_.kind(); }
-  std::string start(backends::LogListener& listener) override;
+  absl::Status start(backends::LogListener& listener) override;
   backends::Identity identity() const override { return log_.identity(); }
   void append(std::vector<backends::Proposal> proposals) override;
   void read_barrier(base::Done<backends::BarrierReply> done) override;

@@ -21,8 +21,9 @@ uint64_t seed_from_environment() {
 
 }  // namespace
 
-std::string make_log(const ServeOptions& options, const Runtime& runtime, crypt::Keeper&,
-                     native::Connect, std::unique_ptr<backends::Log>& out) {
+absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const ServeOptions& options,
+                                                        const Runtime& runtime, crypt::Keeper&,
+                                                        native::Connect) {
   std::filesystem::create_directories(options.data_dir);
   tests::DrivenOptions driven;
   driven.seed = seed_from_environment();
@@ -38,8 +39,7 @@ std::string make_log(const ServeOptions& options, const Runtime& runtime, crypt:
                 {"installs", counts.installs});
   };
   driven.member = kMember;
-  out = std::make_unique<tests::DrivenLog>(std::move(driven), runtime.threads);
-  return "";
+  return std::make_unique<tests::DrivenLog>(std::move(driven), runtime.threads);
 }
 
 }  // namespace keelson::main

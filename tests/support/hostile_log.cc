@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/base/status.h"
 #include "backends/engine/command_codec.h"
 
 namespace keelson::tests {
@@ -56,7 +57,7 @@ std::vector<model::Member> HostileLog::live_members() {
   return {self};
 }
 
-std::string HostileLog::start(backends::LogListener& listener) {
+absl::Status HostileLog::start(backends::LogListener& listener) {
   listener_ = &listener;
   if (!options_.saved.empty()) {
     recover();
@@ -67,7 +68,7 @@ std::string HostileLog::start(backends::LogListener& listener) {
     hand_out(0);
   }
   regain_leadership();
-  return "";
+  return absl::OkStatus();
 }
 
 void HostileLog::recover() {

@@ -18,6 +18,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "backends/engine/engine.h"
 #include "backends/log.h"
 
@@ -60,7 +61,7 @@ class HostileLog final : public backends::Log {
   backends::LogKind kind() const override {
     return options_.leaderless ? backends::LogKind::kDatabase : backends::LogKind::kCluster;
   }
-  std::string start(backends::LogListener& listener) override;
+  absl::Status start(backends::LogListener& listener) override;
   backends::Identity identity() const override { return {options_.cluster, options_.member}; }
   void append(std::vector<backends::Proposal> proposals) override;
   void read_barrier(base::Done<backends::BarrierReply> done) override;

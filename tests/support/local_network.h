@@ -100,7 +100,8 @@ class LocalNetwork {
       std::unique_ptr<node::SnapshotIntake> intake =
           inbound_[to]->on_snapshot(std::move(parcel.message));
       Into into(*intake);
-      if (parcel.body(into)) intake->finish([&](std::string wrong) { whole = wrong.empty(); });
+      if (parcel.body(into))
+        intake->finish([&](const absl::Status& status) { whole = status.ok(); });
     }
     ++(whole ? snapshots_ : failed_snapshots_);
     if (inbound_.contains(parcel.from)) inbound_[parcel.from]->on_snapshot_sent(to, whole);

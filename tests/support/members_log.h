@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/base/status.h"
 #include "backends/log.h"
 
 namespace keelson::tests {
@@ -34,7 +35,7 @@ class MembersLog final : public backends::Log {
   }
 
   backends::LogKind kind() const override { return backends::LogKind::kCluster; }
-  std::string start(backends::LogListener& listener) override {
+  absl::Status start(backends::LogListener& listener) override {
     listener_ = &listener;
     model::MembershipChange self;
     self.kind =
@@ -45,7 +46,7 @@ class MembersLog final : public backends::Log {
     first.change = std::make_shared<const model::MembershipChange>(std::move(self));
     commit(first);
     lead(MemberId(1));
-    return "";
+    return absl::OkStatus();
   }
   backends::Identity identity() const override { return {ClusterId(0xc1), MemberId(1)}; }
   void append(std::vector<backends::Proposal> proposals) override {

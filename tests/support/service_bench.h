@@ -36,7 +36,7 @@ class ServiceBench {
     rpc::add_maintenance_methods(table_, context_);
     rpc::add_health_methods(table_, context_);
     rpc::add_unbuilt_methods(table_);
-    started_ = store_->start().empty() && store_->wait_ready(std::chrono::seconds(10));
+    started_ = store_->start().ok() && store_->wait_ready(std::chrono::seconds(10));
   }
   ~ServiceBench() { store_->stop(); }
 

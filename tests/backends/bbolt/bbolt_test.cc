@@ -14,6 +14,7 @@
 #include "backends/bbolt/writer.h"
 #include "tests/support/memory_file.h"
 #include "tests/support/seed.h"
+#include "tests/support/status.h"
 
 namespace keelson::bbolt {
 namespace {
@@ -47,20 +48,21 @@ void write(const Database& database, tests::MemoryFile& file) {
   EXPECT_EQ(planned, layout);
 }
 
-// All rows, or the sentence about the damage.
-std::string read(tests::MemoryFile& file, Database& out) {
-  std::unique_ptr<Reader> reader;
-  std::string wrong = Reader::open(file, reader);
-  if (!wrong.empty()) return wrong;
+absl::Status open_reader(tests::MemoryFile& file, std::unique_ptr<Reader>& reader) {
+  KEELSON_ASSIGN_OR_RETURN(reader, Reader::open(file));
+  return absl::OkStatus();
+}
+
+absl::Status read(tests::MemoryFile& file, Database& out) {
+  KEELSON_ASSIGN_OR_RETURN(const auto reader, Reader::open(file));
   for (const std::string& name : reader->buckets()) {
     Rows& rows = out[name];
-    wrong = reader->rows(name, [&](std::string_view key, std::string_view value) {
+    KEELSON_RETURN_IF_ERROR(reader->rows(name, [&](std::string_view key, std::string_view value) {
       rows.emplace(key, value);
       return true;
-    });
-    if (!wrong.empty()) return wrong;
+    }));
   }
-  return "";
+  return absl::OkStatus();
 }
 
 std::string random_bytes(std::mt19937_64& random, size_t size) {
@@ -86,7 +88,7 @@ TEST(Bbolt, AnEmptyDatabaseHasItsBuckets) {
   tests::MemoryFile file;
   write({{"key", {}}, {"meta", {}}}, file);
   Database found;
-  EXPECT_EQ(read(file, found), "");
+  EXPECT_OK(read(file, found));
   EXPECT_EQ(found, (Database{{"key", {}}, {"meta", {}}}));
 }
 
@@ -97,7 +99,7 @@ TEST(Bbolt, RoundTrip) {
     tests::MemoryFile file;
     write(database, file);
     Database found;
-    ASSERT_EQ(read(file, found), "");
+    ASSERT_OK(read(file, found));
     ASSERT_TRUE(found == database);
   }
 }
@@ -112,7 +114,7 @@ TEST(Bbolt, LongKeysStillMakeATree) {
   tests::MemoryFile file;
   write(database, file);
   Database found;
-  ASSERT_EQ(read(file, found), "");
+  ASSERT_OK(read(file, found));
   EXPECT_TRUE(found == database);
 }
 
@@ -141,7 +143,7 @@ TEST(Bbolt, NoBranchHasOneChild) {
       EXPECT_TRUE(flags != 1 || count >= 2) << "of " << rows << " rows";
     }
     Database found;
-    ASSERT_EQ(read(file, found), "");
+    ASSERT_OK(read(file, found));
     EXPECT_TRUE(found == database);
   }
 }
@@ -152,11 +154,11 @@ TEST(Bbolt, TheVisitorCanStop) {
   for (int i = 0; i < 5000; ++i) database["key"]["k" + std::to_string(i)] = "v";
   write(database, file);
   std::unique_ptr<Reader> reader;
-  ASSERT_EQ(Reader::open(file, reader), "");
+  ASSERT_OK(open_reader(file, reader));
   int seen = 0;
-  EXPECT_EQ(reader->rows("key", [&](auto, auto) { return ++seen < 3; }), "");
+  EXPECT_OK(reader->rows("key", [&](auto, auto) { return ++seen < 3; }));
   EXPECT_EQ(seen, 3);
-  EXPECT_EQ(reader->rows("none", [&](auto, auto) { return ++seen > 0; }), "");
+  EXPECT_OK(reader->rows("none", [&](auto, auto) { return ++seen > 0; }));
   EXPECT_EQ(seen, 3);
 }
 
@@ -165,10 +167,11 @@ TEST(Bbolt, TheOtherMetaPageServesWhenOneIsDamaged) {
   write({{"meta", {{"k", "v"}}}}, file);
   file.bytes[kPageHeaderSize + 20] ^= 1;
   std::unique_ptr<Reader> reader;
-  ASSERT_EQ(Reader::open(file, reader), "");
+  ASSERT_OK(open_reader(file, reader));
   EXPECT_EQ(reader->txid(), 6u);
   file.bytes[kPageSize + kPageHeaderSize + 20] ^= 1;
-  EXPECT_EQ(Reader::open(file, reader), "database file has no valid meta page");
+  EXPECT_EQ(Reader::open(file).status(),
+            absl::DataLossError("database file has no valid meta page"));
 }
 
 TEST(Bbolt, AShorterFileIsRefused) {
@@ -176,7 +179,8 @@ TEST(Bbolt, AShorterFileIsRefused) {
   write({{"key", {{"k", std::string(20'000, 'v')}}}}, file);
   file.bytes.resize(file.bytes.size() - kPageSize);
   std::unique_ptr<Reader> reader;
-  EXPECT_EQ(Reader::open(file, reader), "database file is shorter than its meta page says");
+  EXPECT_EQ(Reader::open(file).status(),
+            absl::DataLossError("database file is shorter than its meta page says"));
 }
 
 TEST(Bbolt, APageThatRefersToItselfEnds) {
@@ -185,14 +189,14 @@ TEST(Bbolt, APageThatRefersToItselfEnds) {
   for (int i = 0; i < 5000; ++i) database["key"]["key" + std::to_string(i)] = "some value";
   write(database, file);
   std::unique_ptr<Reader> reader;
-  ASSERT_EQ(Reader::open(file, reader), "");
+  ASSERT_OK(open_reader(file, reader));
   // The bucket's root is a branch: point each branch's first child at the branch itself.
   for (uint64_t page = 2; page < reader->pages(); ++page) {
     char* at = file.bytes.data() + page * kPageSize;
     if (base::load_le16(at + 8) == kBranchFlag) base::store_le64(at + kPageHeaderSize + 8, page);
   }
-  ASSERT_EQ(Reader::open(file, reader), "");
-  EXPECT_NE(reader->rows("key", [](auto, auto) { return true; }), "");
+  ASSERT_OK(open_reader(file, reader));
+  EXPECT_FALSE(reader->rows("key", [](auto, auto) { return true; }).ok());
 }
 
 // A changed bit of a value looks like any other value.
@@ -201,22 +205,22 @@ TEST(Bbolt, AChangedBitIsNoticed) {
   tests::MemoryFile file;
   write(random_database(random), file);
   std::unique_ptr<Reader> reader;
-  ASSERT_EQ(Reader::open(file, reader), "");
-  EXPECT_EQ(reader->check(), "");
+  ASSERT_OK(open_reader(file, reader));
+  EXPECT_OK(reader->check());
   for (int round = 0; round < 50; ++round) {
     char& byte = file.bytes[2 * kPageSize + random() % (file.bytes.size() - 2 * kPageSize)];
     const char before = byte;
     byte = static_cast<char>(byte ^ (1 << random() % 8));
-    EXPECT_NE(reader->check(), "");
+    EXPECT_FALSE(reader->check().ok());
     byte = before;
   }
-  EXPECT_EQ(reader->check(), "");
+  EXPECT_OK(reader->check());
   // As bbolt writes its meta pages when it has changed others.
   file.bytes.back() ^= 1;
   file.bytes.replace(2 * kPageSize - kSumSize, kSumSize, kSumSize, '\0');
   file.bytes.replace(kPageSize - kSumSize, kSumSize, kSumSize, '\0');
-  ASSERT_EQ(Reader::open(file, reader), "");
-  EXPECT_EQ(reader->check(), "");
+  ASSERT_OK(open_reader(file, reader));
+  EXPECT_OK(reader->check());
 }
 
 TEST(Bbolt, DamageNeverCrashesTheReader) {
@@ -231,7 +235,8 @@ TEST(Bbolt, DamageNeverCrashesTheReader) {
       file.bytes[page * kPageSize + random() % 64] = static_cast<char>(random());
     }
     Database found;
-    read(file, found);
+    const absl::Status status = read(file, found);
+    EXPECT_TRUE(status.ok() || absl::IsDataLoss(status)) << status;
   }
 }
 
@@ -251,7 +256,7 @@ TEST(Bbolt, AWrongCountOfElementsIsNoticed) {
       tests::MemoryFile file = whole;
       file.bytes[page * kPageSize + 10] ^= static_cast<char>(1 << bit);
       Database found;
-      EXPECT_NE(read(file, found), "") << "bit " << bit;
+      EXPECT_FALSE(read(file, found).ok()) << "bit " << bit;
       ++noticed;
     }
   }
@@ -317,15 +322,16 @@ TEST(Bbolt, PagesMayBeLarger) {
     file.bytes = with_pages_of(page_size, usual.bytes);
     std::unique_ptr<Reader> reader;
     for (const uint64_t damaged : {0, 1}) {
-      ASSERT_EQ(Reader::open(file, reader), "");
+      ASSERT_OK(open_reader(file, reader));
       EXPECT_EQ(reader->page_size(), page_size);
       EXPECT_EQ(reader->txid(), 7 - damaged);
       Database found;
-      ASSERT_EQ(read(file, found), "");
+      ASSERT_OK(read(file, found));
       EXPECT_TRUE(found == database);
       file.bytes[damaged * page_size + kPageHeaderSize + 20] ^= 1;  // the root's page
     }
-    EXPECT_EQ(Reader::open(file, reader), "database file has no valid meta page");
+    EXPECT_EQ(Reader::open(file).status(),
+              absl::DataLossError("database file has no valid meta page"));
   }
 }
 
@@ -333,7 +339,7 @@ TEST(BboltDeathTest, RowsOutOfOrderAreOurBug) {
   BulkWriter writer;
   ASSERT_TRUE(writer.begin_bucket("key").ok());
   ASSERT_TRUE(writer.add("b", "1").ok());
-  EXPECT_DEATH(writer.add("a", "2"), "rows out of order");
+  EXPECT_DEATH((void)writer.add("a", "2"), "rows out of order");
 }
 
 }  // namespace

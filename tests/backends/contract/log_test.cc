@@ -9,8 +9,10 @@
 #include <future>
 #include <thread>
 
+#include "absl/status/status.h"
 #include "tests/backends/contract/places.h"
 #include "tests/backends/contract/witness.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -59,7 +61,7 @@ class Running {
   explicit Running(Place& place) : log(place.open()), kind(log->kind()), witness(kind) {}
   ~Running() { stop(); }
 
-  std::string start() { return log->start(witness); }
+  absl::Status start() { return log->start(witness); }
   void stop() {
     if (std::exchange(stopped_, true)) return;
     log->stop();
@@ -133,7 +135,7 @@ using AnyLog = LogTest;
 // That there are no gaps and nothing comes twice is looked at by the witness, as are the data.
 TEST_P(AnyLog, HandsOutWhatIsProposedInItsOrderWithItsId) {
   Running life(*place_);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   constexpr int kThreads = 3, kAppends = 30;
   std::vector<ProposalId> proposed[kThreads];
   {
@@ -160,7 +162,7 @@ TEST_P(AnyLog, HandsOutWhatIsProposedInItsOrderWithItsId) {
 
 TEST_P(AnyLog, ABarrierNamesWhatWasAcknowledgedBeforeIt) {
   Running life(*place_);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   for (int i = 0; i < 50; ++i) {
     const ProposalId id = life.settle_one();
     const Index at = life.witness.look([&](Witness& w) { return w.committed().at(id); });
@@ -181,7 +183,7 @@ TEST_P(AnyLog, ABarrierNamesWhatWasAcknowledgedBeforeIt) {
 
 TEST_P(AnyLog, TellsThatItLeads) {
   Running life(*place_);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   ASSERT_TRUE(life.witness.wait([&](Witness& w) {
     const backends::Leadership now = w.leadership();
     return now.is_leader && now.leader == life.log->status().leader && now.term >= w.term();
@@ -192,7 +194,7 @@ TEST_P(AnyLog, TellsThatItLeads) {
 
 TEST_P(AnyLog, ItsStatusMovesWithTheEntries) {
   Running life(*place_);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   backends::LogStatus before = life.log->status();
   for (int i = 0; i < 50; ++i) {
     const ProposalId id = life.settle_one();
@@ -214,7 +216,7 @@ TEST_P(AnyLog, ItsStatusMovesWithTheEntries) {
 
 TEST_P(AnyLog, AnswersEachReclaimOnce) {
   Running life(*place_);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   life.settle_one();
   Answer<Error> first, second, last;
   life.log->reclaim(first.done());
@@ -228,7 +230,7 @@ TEST_P(AnyLog, AnswersEachReclaimOnce) {
 
 TEST_P(AnyLog, IsOfOneKindForAllItsLife) {
   Running life(*place_);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   EXPECT_EQ(life.log->kind(), life.kind);
   life.settle_one();
   EXPECT_EQ(life.log->kind(), life.kind);
@@ -238,7 +240,7 @@ TEST_P(AnyLog, IsOfOneKindForAllItsLife) {
 
 TEST_P(AnyLog, LeavesNoProposalWithoutAnOutcome) {
   Running life(*place_);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   std::vector<ProposalId> ids = life.propose(100);
   place_->cut_off(true);
   for (ProposalId id : life.propose(100)) ids.push_back(id);
@@ -252,7 +254,7 @@ TEST_P(AnyLog, LeavesNoProposalWithoutAnOutcome) {
 // The witness fails the test at any call that comes later.
 TEST_P(AnyLog, CallsNobodyAfterItHasStopped) {
   Running life(*place_);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   std::jthread writer([&] {
     for (int late = 0; late < 100;) {
       const ProposalId id = life.propose(1)[0];
@@ -278,7 +280,7 @@ TEST_P(LastingLog, HasEverythingAgainAfterANewStart) {
   backends::Identity identity;
   for (int start = 0; start < 4; ++start) {
     Running life(*place_);
-    ASSERT_EQ(life.start(), "");
+    ASSERT_OK(life.start());
     if (start == 0) identity = life.log->identity();
     EXPECT_NE(life.log->identity().cluster, ClusterId());
     EXPECT_EQ(life.log->identity(), identity);
@@ -304,7 +306,7 @@ TEST_P(SoleMemberLog, CommitsAChangeOfItself) {
   const std::vector<std::string> urls = {"http://moved:2380"};
   for (int start = 0; start < 2; ++start) {
     Running life(*place_);
-    ASSERT_EQ(life.start(), "");
+    ASSERT_OK(life.start());
     const bool lasts = GetParam().name == kNative.name;
     EXPECT_EQ(life.witness.look([](Witness& w) { return w.members().at(0).peer_urls; }) == urls,
               lasts && start == 1);
@@ -320,7 +322,7 @@ TEST_P(SoleMemberLog, CommitsAChangeOfItself) {
 TEST_P(SoleMemberLog, RefusesAChangeThatOthersWouldVoteOn) {
   using Kind = model::MembershipChange::Kind;
   Running life(*place_);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   for (const auto& [kind, member] :
        {std::pair(Kind::kAdd, MemberId(7)), std::pair(Kind::kAddLearner, MemberId(7)),
         std::pair(Kind::kUpdate, MemberId(7)),
@@ -333,7 +335,7 @@ TEST_P(SoleMemberLog, RefusesAChangeThatOthersWouldVoteOn) {
 
 TEST_P(SoleMemberLog, HandsLeadershipToNobodyElse) {
   Running life(*place_);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   Answer<Error> to_itself, to_another;
   life.log->move_leadership(life.log->identity().member, to_itself.done());
   life.log->move_leadership(MemberId(7), to_another.done());
@@ -352,7 +354,7 @@ TEST_P(SavingLog, AsksAgainForACheckpointThatItCouldNotHave) {
   Witness::Rows before;
   {
     Running life(*place_);
-    ASSERT_EQ(life.start(), "");
+    ASSERT_OK(life.start());
     life.witness.withhold(1);
     ASSERT_TRUE(life.settle_until([](Witness& w) { return w.saved() > 0; }));
     EXPECT_EQ(life.witness.look([](Witness& w) { return w.withheld(); }), 0);
@@ -360,7 +362,7 @@ TEST_P(SavingLog, AsksAgainForACheckpointThatItCouldNotHave) {
     before = life.witness.rows();
   }
   Running again(*place_);
-  ASSERT_EQ(again.start(), "");
+  ASSERT_OK(again.start());
   EXPECT_EQ(again.witness.look([](Witness& w) { return w.installed(); }), 1);
   EXPECT_EQ(again.witness.look([](Witness& w) { return w.rows(); }), before);
 }
@@ -376,7 +378,7 @@ TEST_P(RefusingLog, NeverCommitsWhatItRefused) {
   std::vector<ProposalId> refused, committed;
   {
     Running life(*place_);
-    ASSERT_EQ(life.start(), "");
+    ASSERT_OK(life.start());
     place_->refuse(true);
     ASSERT_TRUE(life.settle_until([](Witness& w) { return !w.refused().empty(); }));
     place_->refuse(false);
@@ -387,7 +389,7 @@ TEST_P(RefusingLog, NeverCommitsWhatItRefused) {
     committed = life.witness.order();
   }
   Running again(*place_);
-  ASSERT_EQ(again.start(), "");
+  ASSERT_OK(again.start());
   again.stop();
   for (ProposalId id : committed) EXPECT_TRUE(again.witness.has(id)) << id;
   for (ProposalId id : refused) EXPECT_FALSE(again.witness.has(id)) << id;
@@ -404,7 +406,7 @@ using LeaderlessLog = LogTest;
 // What is told is looked at by the witness: this process or nobody, in term 1.
 TEST_P(LeaderlessLog, TellsThatItMakesProgressAfterEveryGap) {
   Running life(*place_);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   ASSERT_TRUE(leaderless(life.kind));
   for (int gap = 0; gap < 3; ++gap) {
     ASSERT_TRUE(life.witness.wait([](Witness& w) { return w.leadership().is_leader; }));
@@ -424,14 +426,14 @@ using OwnedLog = LogTest;
 
 TEST_P(OwnedLog, IsRefusedToAnotherProcessWithASentence) {
   Running life(*place_);
-  ASSERT_EQ(life.start(), "");
-  EXPECT_THAT(place_->open_another(), testing::ContainsRegex("another process"));
+  ASSERT_OK(life.start());
+  EXPECT_THAT(error_message(place_->open_another()), testing::ContainsRegex("another process"));
   life.settle_one();
 }
 
 TEST_P(OwnedLog, ReclaimsOnceThereIsAStateToSave) {
   Running life(*place_);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   life.witness.withhold(1);
   life.settle_one();
   Answer<Error> answer;

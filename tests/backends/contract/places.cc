@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/status/status.h"
 #include "backends/memory/memory_log.h"
 #include "tests/backends/native/native_harness.h"
 #include "tests/backends/sql/flaky_database.h"
@@ -30,7 +31,7 @@ class NativePlace final : public Place {
     auto life = std::make_shared<Life>(disk_);
     return {life, &life->log()};
   }
-  std::string open_another() override { return Life(disk_).start(); }
+  absl::Status open_another() override { return Life(disk_).start(); }
   // By a full disk, once the segment at hand is full.
   void refuse(bool on) override {
     disk_.set_capacity(UINT64_MAX);
@@ -70,9 +71,8 @@ class SqlitePlace final : public Place {
     auto process = std::make_shared<Process>(machine_, std::move(file), sql_options());
     return {process, process->log.get()};
   }
-  std::string open_another() override {
-    std::unique_ptr<sqlite::SqliteDatabase> another;
-    return sqlite::SqliteDatabase::open({path_}, *machine_.files, machine_.digests, another);
+  absl::Status open_another() override {
+    return sqlite::SqliteDatabase::open({path_}, *machine_.files, machine_.digests).status();
   }
   void refuse(bool on) override { refuse_appends(*file_, on); }
 

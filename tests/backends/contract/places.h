@@ -16,7 +16,7 @@ class Place {
   // A log that is not started yet, with all that it needs. One at a time.
   virtual std::shared_ptr<backends::Log> open() = 0;
   // What the operator is told who starts another one while the first runs.
-  virtual std::string open_another() { return ""; }
+  virtual absl::Status open_another() { return absl::OkStatus(); }
   // From now on proposals are refused, sooner or later; or no more.
   virtual void refuse(bool) {}
   // A log that others share is cut off from them, or no more.

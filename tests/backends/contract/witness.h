@@ -18,6 +18,7 @@
 #include "backends/engine/command_codec.h"
 #include "backends/engine/engine.h"
 #include "backends/log.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 
@@ -84,8 +85,8 @@ class Witness final : public backends::LogListener {
   void on_install(backends::CheckpointReader& source, bool) override {
     const Call call(*this);
     begin_state();
-    EXPECT_EQ(states_.back()->restore(source, {}), "");
-    EXPECT_EQ(source.failure(), "");
+    EXPECT_OK(states_.back()->restore(source, {}));
+    EXPECT_OK(source.failure());
     last_ = source.index();
     term_ = source.term();
     ++installed_;

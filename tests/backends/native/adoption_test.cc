@@ -13,6 +13,7 @@
 #include "backends/native/recovery.h"
 #include "raft/core/codec.h"
 #include "tests/backends/native/native_harness.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -97,7 +98,7 @@ class Adoption : public testing::Test {
   }
   std::vector<MemberId> recovered_voters() {
     core::Restored restored;
-    EXPECT_EQ(recover(restored), "");
+    EXPECT_OK(recover(restored));
     return restored.members.voters();
   }
 
@@ -137,11 +138,11 @@ class Adoption : public testing::Test {
   }
 
   // `store`: what the listener has against the state.
-  void expect_refusal(const std::string& why, const std::string& store = "") {
+  void expect_refusal(const std::string& why, const absl::Status& store = absl::OkStatus()) {
     const auto before = files();
     Life life(disk_);
     life.listener.refuses = store;
-    EXPECT_THAT(life.start(), HasSubstr(why));
+    EXPECT_THAT(error_message(life.start()), HasSubstr(why));
     EXPECT_EQ(files(), before);
   }
 
@@ -156,13 +157,13 @@ class Adoption : public testing::Test {
     wal::Recovered recovered;
     std::unique_ptr<wal::Wal> out;
     EXPECT_TRUE(wal::Wal::lock(disk_, wal_options(), wal::Wal::Use::kWrite, held).ok());
-    EXPECT_EQ(wal::recover(disk_, kAdoptedWal, Index(), recovered), "");
+    EXPECT_OK(wal::recover(disk_, kAdoptedWal, Index(), recovered));
     EXPECT_TRUE(wal::Wal::open(disk_, wal_options(), recovered, std::move(held), out).ok());
     return out;
   }
 
   // What a start reads, without a network to the other members.
-  std::string recover(core::Restored& out) {
+  absl::Status recover(core::Restored& out) {
     os::OpenSslDigests digests;
     os::SystemThreads threads;
     ManualClock clock;
@@ -171,13 +172,13 @@ class Adoption : public testing::Test {
     const native::NativeOptions options = Life::small();
     const native::NativeParts parts{disk_, digests, clock, threads, logger, metrics};
     const native::Directory directory(options, parts);
-    const native::Sealing sealing(nullptr, disk_, directory);
-    native::Recovery recovery(directory, parts, sealing);
+    const native::LogEncryption encryption(nullptr, disk_, directory);
+    native::Recovery recovery(directory, parts, encryption);
     native::LogMembers members(1);
-    std::string wrong = recovery.read();
-    if (wrong.empty()) wrong = base::error_text(recovery.check_membership());
-    if (wrong.empty()) wrong = recovery.hand_out(listener_, members);
-    return wrong.empty() ? recovery.restore(members, out) : wrong;
+    KEELSON_RETURN_IF_ERROR(recovery.read());
+    KEELSON_RETURN_IF_ERROR(recovery.check_membership());
+    KEELSON_RETURN_IF_ERROR(recovery.deliver(listener_, members));
+    return recovery.restore(members, options.kept_entries, out);
   }
 
   bool ours_ = false;  // the log is one of Keelson's
@@ -188,7 +189,7 @@ class Adoption : public testing::Test {
 TEST_F(Adoption, ALoneMemberHasCommittedWhatItsLogHolds) {
   write_log({kSelf}, 3, {Term(1), kSelf, Index(2)});
   Life life(disk_);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   EXPECT_EQ(life.log().identity(), (backends::Identity{ClusterId(9), kSelf}));
   EXPECT_EQ(life.listener.history().at(4), (Kept{1, "command 2"}));
   EXPECT_EQ(life.listener.leadership().term, Term(2));
@@ -197,7 +198,7 @@ TEST_F(Adoption, ALoneMemberHasCommittedWhatItsLogHolds) {
 TEST_F(Adoption, OneOfSeveralKeepsItsTailUncommitted) {
   write_log({kSelf, kOther}, 3, {Term(4), kOther, Index(3)});
   core::Restored restored;
-  ASSERT_EQ(recover(restored), "");
+  ASSERT_OK(recover(restored));
   EXPECT_EQ(listener_.history().size(), 3u);
   EXPECT_EQ(restored.state, (HardState{Term(4), kOther, Index(3)}));
   EXPECT_EQ(restored.applied, Index(3));
@@ -209,7 +210,7 @@ TEST_F(Adoption, TheDatabaseMayBeBehindTheLogAndAheadOfItsCommit) {
   write_log({kSelf}, 5, {Term(1), kSelf, Index(2)});
   write_database(HistorySource(history(4), roster({kSelf})));
   Life life(disk_);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   EXPECT_EQ(life.listener.installed(), 4u);
   EXPECT_EQ(life.listener.history().at(4), (Kept{1, "entry"}));
   EXPECT_EQ(life.listener.history().at(6), (Kept{1, "command 4"}));
@@ -220,7 +221,7 @@ TEST_F(Adoption, OneOfSeveralMayHaveADatabaseAheadOfItsLog) {
   write_log({kSelf, kOther}, 1, {Term(1), kOther, Index(3)});
   write_database(HistorySource(history(5), roster({kSelf, kOther})));
   core::Restored restored;
-  ASSERT_EQ(recover(restored), "");
+  ASSERT_OK(recover(restored));
   EXPECT_EQ(restored.before, (core::Position{Index(5), Term(1)}));
   EXPECT_EQ(restored.state, (HardState{Term(1), kOther, Index(5)}));
   EXPECT_TRUE(restored.entries.empty());
@@ -242,7 +243,7 @@ TEST_F(Adoption, AnEtcdThatWasKilledAtItsFirstStartIsGoneOnWith) {
   ASSERT_TRUE(file->write_at(0, bbolt::head_pages(1, layout)).ok());
   file.reset();
   Life life(disk_);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   EXPECT_EQ(life.listener.history().at(1).data, "member m1");
 }
 
@@ -251,7 +252,7 @@ TEST_F(Adoption, ADirectoryWithAuthEnabledIsOpened) {
   write_log({kSelf}, 3, {Term(1), kSelf, Index(4)});
   write_database(WithRow(history(3), roster({kSelf}), Bucket::kAuth, "authEnabled", "\1"));
   Life life(disk_);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   EXPECT_EQ(life.listener.history().at(4).data, "command 2");
 }
 
@@ -260,11 +261,11 @@ TEST_F(Adoption, OnlyFilesOfAReleaseWithoutAuthHaveUncheckedWrites) {
   write_database(WithRow(history(3), roster({kSelf}), Bucket::kAuth, "authEnabled", "\1"));
   const auto marker = [&] {
     std::unique_ptr<base::File> reading;
-    std::unique_ptr<native::CheckpointFile> checkpoint;
     EXPECT_TRUE(disk_.open(kAdoptedDatabase, base::OpenMode::kRead, 0, reading).ok());
-    std::string found = native::CheckpointFile::open(std::move(reading), checkpoint);
-    if (!found.empty()) return found;
-    checkpoint->rows(Bucket::kMeta, [&](std::string_view key, std::string_view value) {
+    const auto checkpoint = native::CheckpointFile::open(std::move(reading));
+    if (!checkpoint.ok()) return error_message(checkpoint);
+    std::string found;
+    (*checkpoint)->rows(Bucket::kMeta, [&](std::string_view key, std::string_view value) {
       if (key == backends::kUncheckedWritesKey) found = value;
       return true;
     });
@@ -362,8 +363,8 @@ TEST_F(Adoption, WhatTheStoreRefusesStaysAsItIs) {
   }
   file.reset();
   write_database(HistorySource(history(3), roster({kSelf})));
-  expect_refusal("entry 4 holds nothing known", "entry 4 holds nothing known");
-  EXPECT_EQ(Life(disk_).start(), "");
+  expect_refusal("entry 4 holds nothing known", absl::DataLossError("entry 4 holds nothing known"));
+  EXPECT_OK(Life(disk_).start());
   EXPECT_TRUE(disk_.exists(first + ".broken"));
   EXPECT_FALSE(disk_.exists("/data/member/snap/db.tmp.1"));
 }
@@ -374,7 +375,7 @@ TEST_F(Adoption, ForceNewClusterLeavesTheOthersAndWhatTheyHaveNotAgreedTo) {
   options.force_new_cluster = true;
   {
     Life life(disk_, options);
-    ASSERT_EQ(life.start(), "");
+    ASSERT_OK(life.start());
     EXPECT_EQ(life.log().identity().member, kSelf);
     const History history = life.listener.history();
     EXPECT_EQ(history.at(4).data, "command 1");
@@ -384,7 +385,7 @@ TEST_F(Adoption, ForceNewClusterLeavesTheOthersAndWhatTheyHaveNotAgreedTo) {
   }
   disk_.kill();
   Life again(disk_, options);
-  ASSERT_EQ(again.start(), "");
+  ASSERT_OK(again.start());
   EXPECT_EQ(again.listener.history().size(), 7u) << "once was enough";
 }
 
@@ -395,16 +396,16 @@ TEST_F(Adoption, ACheckpointOfAnOlderClusterHasItsSnapFile) {
     const std::string folder = "/" + version;
     ASSERT_TRUE(disk_.make_dir(folder, 0700).ok());
     const WithRow rows(history(4), roster({kSelf}), Bucket::kCluster, "clusterVersion", version);
-    ASSERT_TRUE(native::keep_for_older(disk_, folder, rows).ok());
+    ASSERT_TRUE(native::maybe_write_snap_file(disk_, folder, rows).ok());
     ASSERT_TRUE(disk_.list(folder, names).ok());
     if (version == "3.7.0") {
       EXPECT_TRUE(names.empty());
       continue;
     }
     EXPECT_EQ(names, std::vector<std::string>{"0000000000000001-0000000000000004.snap"});
-    native::remove_snap_files(disk_, folder, Index(4));
+    EXPECT_OK(native::remove_snap_files(disk_, folder, Index(4)));
     EXPECT_TRUE(disk_.exists(folder + "/" + names.front())) << "the log goes on behind it";
-    native::remove_snap_files(disk_, folder, Index(5));
+    EXPECT_OK(native::remove_snap_files(disk_, folder, Index(5)));
     EXPECT_FALSE(disk_.exists(folder + "/" + names.front()));
   }
 }

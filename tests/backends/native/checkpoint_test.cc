@@ -3,8 +3,10 @@
 
 #include "backends/bbolt/writer.h"
 #include "backends/native/checkpoint_file.h"
+#include "backends/native/read_roster.h"
 #include "tests/backends/native/native_harness.h"
 #include "tests/support/memory_file.h"
+#include "tests/support/status.h"
 
 namespace keelson::native {
 namespace {
@@ -37,7 +39,7 @@ TEST(GivenCheckpoint, IsTheFile) {
     uint64_t size = 0;
     ASSERT_TRUE(write_checkpoint(source, file, size).ok());
     Taker taker;
-    EXPECT_EQ(give_checkpoint(source, taker), "");
+    EXPECT_OK(give_checkpoint(source, taker));
     EXPECT_EQ(taker.announced, size);
     // The checksum comes too late for the first pages.
     ASSERT_TRUE(bbolt::write_sum(file, 0).ok());
@@ -53,11 +55,11 @@ TEST(GivenCheckpoint, EndsWhenNobodyWantsIt) {
   const tests::HistorySource source(rows(10'000));
   Taker early;
   early.looks_left = 1;
-  EXPECT_EQ(give_checkpoint(source, early), "");
+  EXPECT_OK(give_checkpoint(source, early));
   EXPECT_EQ(early.announced, 0u);
   Taker late;
   late.enough = 5'000'000;
-  EXPECT_EQ(give_checkpoint(source, late), "");
+  EXPECT_OK(give_checkpoint(source, late));
   EXPECT_GE(late.bytes.size(), 5'000'000u);
   EXPECT_LT(late.bytes.size(), late.announced);
 }
@@ -84,9 +86,25 @@ TEST(GivenCheckpoint, AStateThatChangesIsToldAndNeverLongerThanAnnounced) {
   for (const int change : {1, 1000}) {
     const Restless source(change);
     Taker taker;
-    EXPECT_NE(give_checkpoint(source, taker), "");
+    EXPECT_FALSE(give_checkpoint(source, taker).ok());
     EXPECT_LE(taker.bytes.size(), taker.announced);
   }
+}
+
+// The file did not report corruption through failure(), so the store installed a partial state.
+TEST(CheckpointFile, ReportsCorruptionFoundDuringAWalk) {
+  auto file = std::make_unique<tests::MemoryFile>();
+  const tests::HistorySource source(tests::History{{1, {1, std::string(2000, 'v')}}});
+  uint64_t size = 0;
+  ASSERT_OK(write_checkpoint(source, *file, size).status());
+  file->bytes[CheckpointFile::kHeadBytes] ^= 1;  // the page number of the leaf of bucket `key`
+  const auto checkpoint = CheckpointFile::open(std::move(file));
+  ASSERT_OK(checkpoint);
+  backends::CheckpointReader& reader = **checkpoint;
+  EXPECT_OK(read_roster(reader));
+  reader.rows(backends::Bucket::kKey, [](auto, auto) { return true; });
+  EXPECT_EQ(reader.failure().code(), absl::StatusCode::kDataLoss);
+  EXPECT_EQ(read_roster(reader).status(), reader.failure());
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 
 #include "tests/backends/native/native_harness.h"
 #include "tests/support/local_network.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -33,7 +34,8 @@ class NativeCluster : public testing::Test {
     out.peer_urls = url(number);
     out.seed = static_cast<uint64_t>(number);
     out.stepped = true;
-    out.kept_entries = 100;
+    out.checkpoint_bytes = checkpoint_bytes_;
+    out.kept_entries = catchup_entries_;
     for (int i = 1; i <= founders; ++i) {
       out.founders.push_back({{}, "m" + std::to_string(i), url(i), {}, false});
     }
@@ -51,7 +53,7 @@ class NativeCluster : public testing::Test {
       return network_.connect(identity.member, inbound);
     };
     member.log = std::make_unique<native::NativeLog>(std::move(with), parts);
-    EXPECT_EQ(member.log->start(*member.listener), "");
+    EXPECT_OK(member.log->start(*member.listener));
     return member;
   }
   void start_all(int count) {
@@ -109,18 +111,18 @@ class NativeCluster : public testing::Test {
            listener.proposed(id);
   }
   // The number of a member that was cut off until the others had given up what it lacks.
-  int leave_one_behind() {
+  int leave_one_behind(size_t entries = 400) {
     start_all(3);
     EXPECT_TRUE(run_until([&] { return leader() != 0; }));
     const int by = leader(), away = by % 3 + 1;
     network_.cut_off(id(away), true);
-    std::vector<backends::Proposal> many(400);
+    std::vector<backends::Proposal> many(entries);
     for (size_t i = 0; i < many.size(); ++i) {
       many[i].id = 1 + i;
       many[i].data = std::to_string(i);
     }
     members_[by]->log->append(std::move(many));
-    EXPECT_TRUE(run_until([&] { return members_[by]->listener->proposed(400); }));
+    EXPECT_TRUE(run_until([&] { return members_[by]->listener->proposed(entries); }));
     return away;
   }
   bool equal() {
@@ -140,6 +142,8 @@ class NativeCluster : public testing::Test {
   LocalNetwork network_;
   std::map<int, std::unique_ptr<Member>> members_;
   std::vector<std::string> ends_;
+  uint64_t catchup_entries_ = 100;
+  uint64_t checkpoint_bytes_ = Life::small().checkpoint_bytes;
 };
 
 TEST_F(NativeCluster, EveryMemberTakesProposalsAndAllHaveThem) {
@@ -256,6 +260,39 @@ TEST_F(NativeCluster, AMemberThatLagsFarBehindGetsASnapshot) {
   start(away, options(away, 3));
   ASSERT_TRUE(propose(away, 1, "still here"));
   ASSERT_TRUE(run_until([&] { return equal(); }));
+}
+
+struct CatchupCase {
+  uint64_t option = 0, missed = 0, retained = 0;
+};
+
+class CatchupEntries : public NativeCluster, public testing::WithParamInterface<CatchupCase> {};
+
+TEST_P(CatchupEntries, AFollowerGetsASnapshotOnlyIfItMissedMore) {
+  catchup_entries_ = GetParam().option;
+  const int away = leave_one_behind(GetParam().missed);
+  EXPECT_EQ(members_[leader()]->log->raft().log().size(), GetParam().retained);
+  network_.cut_off(id(away), false);
+  ASSERT_TRUE(run_until([&] { return equal(); }));
+  EXPECT_EQ(network_.snapshots() > 0, GetParam().missed > GetParam().retained);
+  EXPECT_TRUE(propose(away, 1, "caught up"));
+  EXPECT_THAT(ends_, testing::IsEmpty());
+}
+
+// 0 selects the default. Below the limit, the leader's empty entry is retained too.
+INSTANTIATE_TEST_SUITE_P(Values, CatchupEntries,
+                         testing::Values(CatchupCase{1, 20, 1}, CatchupCase{19, 20, 19},
+                                         CatchupCase{20, 20, 20}, CatchupCase{0, 20, 21},
+                                         CatchupCase{UINT64_MAX, 20, 21}));
+
+// Recovery reloaded at most 5,000 entries, whatever the option said.
+TEST_F(NativeCluster, ARestartReloadsTheConfiguredCatchupEntries) {
+  catchup_entries_ = 5100;
+  checkpoint_bytes_ = uint64_t{1} << 30;  // recovery skips the segments before a checkpoint
+  leave_one_behind(5200);
+  const int restarted = leader();
+  members_[restarted]->log.reset();
+  EXPECT_EQ(start(restarted, options(restarted, 3)).log->raft().log().size(), 5100u);
 }
 
 // Wherever it fails: the leader's state cannot be had, the line is cut, the member has no room.

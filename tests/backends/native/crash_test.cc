@@ -11,6 +11,7 @@
 
 #include "tests/backends/native/native_harness.h"
 #include "tests/support/seed.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -24,12 +25,12 @@ struct Loop {
     options.acknowledge_before_sync = unsafe_ack;
     Life life(disk, options);
     disk.die_after(1 + random() % 60);
-    std::string wrong = life.start();
-    if (!wrong.empty() && !disk.dead()) return "start: " + wrong;
-    if (wrong.empty()) work(life, number);
+    const absl::Status started = life.start();
+    if (!started.ok() && !disk.dead()) return "start: " + started.ToString();
+    if (started.ok()) work(life, number);
     life.log().stop();
     if (life.listener.gap()) return "a gap between entries";
-    if (std::string bad = compare(life, wrong.empty()); !bad.empty()) return bad;
+    if (std::string bad = compare(life, started.ok()); !bad.empty()) return bad;
     if (random() % 4 == 0) {
       disk.kill();
     } else {
@@ -109,14 +110,14 @@ TEST(Crash, AStartThatWasKilledLeavesNoNameUnsynced) {
       {
         Life first(disk);
         disk.die_after(operation);
-        whole = first.start().empty() && !disk.dead();
+        whole = first.start().ok() && !disk.dead();
         first.log().stop();
       }
       disk.kill();
       History promised;
       {
         Life second(disk);
-        ASSERT_EQ(second.start(), "");
+        ASSERT_OK(second.start());
         second.propose({{1, "a"}, {2, "b"}});
         second.listener.settle();
         second.log().stop();
@@ -125,7 +126,7 @@ TEST(Crash, AStartThatWasKilledLeavesNoNameUnsynced) {
       ASSERT_GE(promised.size(), 2u);
       disk.crash();
       Life third(disk);
-      ASSERT_EQ(third.start(), "");
+      ASSERT_OK(third.start());
       third.listener.settle();
       const History now = third.listener.history();
       for (const auto& [index, kept] : promised) {
@@ -151,7 +152,7 @@ TEST(Crash, AcknowledgingBeforeTheSyncIsCaught) {
 TEST(Crash, AFailedSyncEndsTheLog) {
   SimDisk disk(1);
   Life life(disk);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   disk.fail_sync_after(1);
   life.propose({{1, "a"}});
   life.listener.settle();
@@ -167,7 +168,7 @@ TEST(Crash, AFailedSyncEndsTheLog) {
 TEST(Crash, ADiskThatReservesNothingMoreButFailsEndsTheLog) {
   SimDisk disk(1);
   Life life(disk);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   disk.die_after(1);
   life.propose({{1, std::string(20'000, 'a')}});  // more than the segment has room for
   life.listener.settle();
@@ -195,7 +196,7 @@ TEST(Crash, AFullDiskThatReservesNothingEndsTheProcessAndLosesNothing) {
     History promised;
     {
       Life life(disk, options);
-      ASSERT_EQ(life.start(), "");
+      ASSERT_OK(life.start());
       life.propose({{1, std::string(5000, 'a')}, {2, "b"}});
       life.listener.settle();
       leave(disk, seed * 512);  // sometimes some of it fits
@@ -216,20 +217,21 @@ TEST(Crash, AFullDiskThatReservesNothingEndsTheProcessAndLosesNothing) {
     for (const uint64_t left : {uint64_t{0}, seed * 512}) {
       leave(disk, left);
       Life full(disk, options);
-      const std::string wrong = full.start();
+      const absl::Status started = full.start();
       // A start writes a few bytes; it may have room for them, and none for what follows.
-      if (wrong.empty()) {
+      if (started.ok()) {
         EXPECT_GT(left, 0u);
         compare(full);
       } else {
-        EXPECT_THAT(wrong + full.why(), testing::HasSubstr("No space left on device"));
+        EXPECT_THAT(error_message(started) + full.why(),
+                    testing::HasSubstr("No space left on device"));
       }
       full.log().stop();
       end();
     }
     disk.set_capacity(UINT64_MAX);
     Life life(disk, options);
-    ASSERT_EQ(life.start(), "");
+    ASSERT_OK(life.start());
     compare(life);
     life.propose({{4, "room again"}});
     life.listener.settle();
@@ -244,7 +246,7 @@ TEST(Crash, AFailedCheckpointGivesBackItsSpace) {
   native::NativeOptions options = Life::small();
   options.segment_bytes = 1 << 20;
   Life life(disk, options);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   uint64_t room = 0;
   ASSERT_TRUE(disk.free_bytes("/", room).ok());
   disk.set_capacity(UINT64_MAX - room + 20'000);

@@ -10,6 +10,7 @@
 #include "raft/core/codec.h"
 #include "raft/wal/recovery.h"
 #include "tests/backends/native/native_harness.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -29,7 +30,7 @@ void fill(Life& life, int entries) {
 // A directory with checkpoints and several segments.
 void grow(SimDisk& disk) {
   Life life(disk);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   for (int i = 0; i < 500 && disk.exists(kFirst); ++i) {
     fill(life, 10);
     std::this_thread::sleep_for(std::chrono::milliseconds(5));  // checkpoints have their own thread
@@ -47,7 +48,7 @@ std::vector<std::string> segments(SimDisk& disk) {
   return names;
 }
 
-std::string restart(SimDisk& disk) {
+absl::Status restart(SimDisk& disk) {
   disk.kill();
   return Life(disk).start();
 }
@@ -57,7 +58,7 @@ TEST(Directory, FirstDayIsEtcds) {
   uint64_t member = 0;
   {
     Life life(disk);
-    ASSERT_EQ(life.start(), "");
+    ASSERT_OK(life.start());
     member = life.log().identity().member.value();
     // SHA-1 of "http://localhost:2380etcd-cluster": the ids of a default etcd.
     EXPECT_EQ(base::hex_id(member), "8e9e05c52164694d");
@@ -69,27 +70,27 @@ TEST(Directory, FirstDayIsEtcds) {
     EXPECT_EQ(history.at(2), (Kept{2, ""}));
   }
   wal::Recovered read;
-  ASSERT_EQ(wal::recover(disk, kWal, Index(0), read), "");
+  ASSERT_OK(wal::recover(disk, kWal, Index(0), read));
   ASSERT_EQ(read.entries.size(), 2u);
   EXPECT_EQ(read.entries[0].type, core::EntryType::kConfChange);
   EXPECT_EQ(read.state, (core::HardState{Term(2), MemberId(member), Index(2)}));
-  ASSERT_EQ(wal::read_entries(disk, kWal, read, {0, 1},
+  ASSERT_OK(wal::read_entries(disk, kWal, read, {0, 1},
                               [&](const wal::EntryPlace&, std::string_view data) {
                                 core::ConfChange change;
-                                ASSERT_TRUE(core::decode(data, change));
+                                EXPECT_TRUE(core::decode(data, change));
                                 EXPECT_FALSE(change.id.has_value());
                                 EXPECT_EQ(change.context,
                                           "{\"id\":10276657743932975437,\"peerURLs\":[\"http://"
                                           "localhost:2380\"],\"name\":\"m1\"}");
-                              }),
-            "");
+                                return absl::OkStatus();
+                              }));
 }
 
 TEST(Directory, EveryStartIsANewTerm) {
   SimDisk disk(1);
   for (uint64_t start = 0; start < 4; ++start) {
     Life life(disk);
-    ASSERT_EQ(life.start(), "");
+    ASSERT_OK(life.start());
     EXPECT_EQ(life.listener.leadership().term, Term(2 + start));
     EXPECT_EQ(life.listener.history().size(), 2 + start);
   }
@@ -106,10 +107,10 @@ class ReadOnlyRoot : public SimDisk {
 
 TEST(Directory, ARootWithoutFsyncIsNotOurs) {
   ReadOnlyRoot disk(1);
-  EXPECT_NE(Life(disk).start(), "") << "the data's own name is not durable";
+  EXPECT_FALSE(Life(disk).start().ok()) << "the data's own name is not durable";
   ASSERT_TRUE(disk.make_dir("/data", 0700).ok());
   disk.kill();
-  EXPECT_EQ(Life(disk).start(), "");
+  EXPECT_OK(Life(disk).start());
 }
 
 TEST(Directory, CheckpointsReleaseSegments) {
@@ -117,7 +118,7 @@ TEST(Directory, CheckpointsReleaseSegments) {
   grow(disk);
   disk.kill();
   Life life(disk);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   EXPECT_GT(life.listener.installed(), 0u);
   EXPECT_FALSE(life.listener.gap());
   // The first segments are gone, five or more stay.
@@ -130,7 +131,7 @@ TEST(Directory, CheckpointsReleaseSegments) {
 // They are as large as the store, and stayed where the log had come as far by itself.
 TEST(Directory, StatesOfOthersThatWereNotNeededGo) {
   SimDisk disk(1);
-  ASSERT_EQ(Life(disk).start(), "");
+  ASSERT_OK(Life(disk).start());
   const std::string old = "/data/member/snap/0000000000000001.snap.db";
   const std::string coming = "/data/member/snap/00000000ffffffff.snap.db";
   for (const std::string& path : {old, coming}) {
@@ -146,7 +147,7 @@ TEST(Directory, AMissingDatabaseIsRefused) {
   SimDisk disk(1);
   grow(disk);
   ASSERT_TRUE(disk.remove("/data/member/snap/db").ok());
-  EXPECT_THAT(restart(disk), HasSubstr("missing or older"));
+  EXPECT_THAT(error_message(restart(disk)), HasSubstr("missing or older"));
 }
 
 // A copy would be taken for the newest segment, and what the real one holds behind it be lost.
@@ -157,7 +158,7 @@ TEST(Directory, ACopyOfASegmentUnderALaterNumberIsRefused) {
     SimDisk disk(1);
     {
       Life life(disk);
-      ASSERT_EQ(life.start(), "");
+      ASSERT_OK(life.start());
       fill(life, 12);
     }
     ASSERT_EQ(segments(disk).size(), 2u);
@@ -166,7 +167,7 @@ TEST(Directory, ACopyOfASegmentUnderALaterNumberIsRefused) {
         disk.open(std::string(kWal) + "/" + copy, base::OpenMode::kCreate, 0600, file).ok());
     file.reset();
     disk.set_contents(std::string(kWal) + "/" + copy, disk.contents(kFirst));
-    EXPECT_THAT(restart(disk), HasSubstr(wrong));
+    EXPECT_THAT(error_message(restart(disk)), HasSubstr(wrong));
   }
 }
 
@@ -176,16 +177,16 @@ TEST(Directory, AMissingSegmentIsRefused) {
     native::NativeOptions options = Life::small();
     options.checkpoint_bytes = 1 << 20;
     Life life(disk, options);
-    ASSERT_EQ(life.start(), "");
+    ASSERT_OK(life.start());
     fill(life, 40);
   }
   const std::vector<std::string> names = segments(disk);
   ASSERT_GE(names.size(), 4u);
   ASSERT_TRUE(disk.remove(std::string(kWal) + "/" + names[2]).ok());
-  EXPECT_THAT(restart(disk), HasSubstr("is missing between"));
+  EXPECT_THAT(error_message(restart(disk)), HasSubstr("is missing between"));
   ASSERT_TRUE(disk.remove(kFirst).ok());
   ASSERT_TRUE(disk.remove(std::string(kWal) + "/" + names[1]).ok());
-  EXPECT_THAT(restart(disk), HasSubstr("entries from index 1 on are missing"));
+  EXPECT_THAT(error_message(restart(disk)), HasSubstr("entries from index 1 on are missing"));
 }
 
 TEST(Directory, ADamagedDatabaseIsRefused) {
@@ -201,10 +202,10 @@ TEST(Directory, ADamagedDatabaseIsRefused) {
       for (int i = 0; i < 40; ++i) bad[p * 4096 + static_cast<size_t>(i)] ^= 0x55;
     }
     disk.set_contents("/data/member/snap/db", bad);
-    EXPECT_NE(restart(disk), "") << "page " << page;
+    EXPECT_EQ(restart(disk).code(), absl::StatusCode::kDataLoss) << "page " << page;
   }
   disk.set_contents("/data/member/snap/db", good);
-  EXPECT_EQ(restart(disk), "");
+  EXPECT_OK(restart(disk));
 }
 
 // One flipped bit in a bucket's name, and the server began without a single key.
@@ -218,7 +219,7 @@ TEST(Directory, ADatabaseWithoutABucketIsRefused) {
     ASSERT_NE(at, std::string::npos);
     bad[at + name.size() - 1] ^= 16;
     disk.set_contents(path, bad);
-    EXPECT_THAT(restart(disk), HasSubstr("the database file has no bucket " + name));
+    EXPECT_THAT(error_message(restart(disk)), HasSubstr("the database file has no bucket " + name));
   }
 }
 
@@ -226,7 +227,7 @@ TEST(Directory, AFlippedBitIsFatalAndNamed) {
   SimDisk disk(1);
   {
     Life life(disk);
-    ASSERT_EQ(life.start(), "");
+    ASSERT_OK(life.start());
     fill(life, 3);
   }
   std::string bytes = disk.contents(kFirst);
@@ -234,7 +235,7 @@ TEST(Directory, AFlippedBitIsFatalAndNamed) {
   ASSERT_NE(at, std::string::npos);
   bytes[at] ^= 1;
   disk.set_contents(kFirst, bytes);
-  EXPECT_THAT(restart(disk), HasSubstr("checksum mismatch"));
+  EXPECT_THAT(error_message(restart(disk)), HasSubstr("checksum mismatch"));
 }
 
 }  // namespace

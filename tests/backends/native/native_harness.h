@@ -107,7 +107,7 @@ class HistoryListener : public backends::LogListener {
     history_.clear();
     roster_ = {};
     source.rows(backends::Bucket::kMembers, [&](std::string_view key, std::string_view value) {
-      return roster_.take_member_row(backends::Bucket::kMembers, key, value).empty();
+      return roster_.take_member_row(backends::Bucket::kMembers, key, value).ok();
     });
     source.rows(backends::Bucket::kKey, [&](std::string_view key, std::string_view value) {
       history_[base::load_be64(key.data())] = {base::load_be64(value.data()),
@@ -116,7 +116,7 @@ class HistoryListener : public backends::LogListener {
     });
     installed_ = source.index().value();
   }
-  std::string refusal() override { return refuses; }
+  absl::Status refusal() override { return refuses; }
   std::unique_ptr<backends::CheckpointSource> checkpoint() override {
     std::lock_guard lock(mutex_);
     if (withheld_ > 0) {
@@ -127,7 +127,7 @@ class HistoryListener : public backends::LogListener {
     return std::make_unique<HistorySource>(history_, roster_);
   }
 
-  std::string refuses;  // set before the start
+  absl::Status refuses;  // set before the start
 
   // The next ones cannot be had, as while compaction removes rows.
   void withhold_checkpoints(int count) {
@@ -206,7 +206,7 @@ class Life {
     return options;
   }
 
-  std::string start() { return log_.start(listener); }
+  absl::Status start() { return log_.start(listener); }
   void propose(std::vector<backends::Proposal> batch) {
     for (const backends::Proposal& proposal : batch) listener.expect(proposal.id);
     log_.append(std::move(batch));

@@ -5,6 +5,7 @@
 #include <future>
 
 #include "tests/backends/native/native_harness.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -29,7 +30,7 @@ void write(Life& life, uint64_t first, int entries) {
 TEST(Reclaim, WritesTheDatabaseAtOnce) {
   SimDisk disk(1);
   Life life(disk);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   write(life, 1, 3);
   EXPECT_FALSE(disk.exists(kDatabase));
   EXPECT_EQ(reclaim(life.log()).get(), Error::kNone);
@@ -44,7 +45,7 @@ TEST(Reclaim, WritesTheDatabaseAtOnce) {
 TEST(Reclaim, SaysWhenTheDiskIsFullAndLeavesTheOldFile) {
   SimDisk disk(1);
   Life life(disk);
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   write(life, 1, 3);
   EXPECT_EQ(reclaim(life.log()).get(), Error::kNone);
   const std::string before = disk.contents(kDatabase);

@@ -13,6 +13,7 @@
 #include "api/base/bytes.h"
 #include "raft/wal/remains.h"
 #include "tests/support/sim_disk.h"
+#include "tests/support/status.h"
 
 namespace keelson::wal {
 namespace {
@@ -27,7 +28,7 @@ WalOptions options(uint64_t segment_bytes = 8192) {
   return out;
 }
 
-std::string read(base::FileSystem& disk, Recovered& out) {
+absl::Status read(base::FileSystem& disk, Recovered& out) {
   return recover(disk, "/wal", Index(0), out);
 }
 
@@ -36,7 +37,7 @@ std::unique_ptr<Wal> reopen(base::FileSystem& disk, const WalOptions& with = opt
   Recovered recovered;
   std::unique_ptr<Wal> wal;
   EXPECT_TRUE(Wal::lock(disk, with, Wal::Use::kWrite, held).ok());
-  EXPECT_EQ(recover(disk, "/wal", Index(0), recovered), "");
+  EXPECT_OK(recover(disk, "/wal", Index(0), recovered));
   EXPECT_TRUE(Wal::open(disk, with, recovered, std::move(held), wal).ok());
   return wal;
 }
@@ -49,11 +50,13 @@ void append(Wal& wal, uint64_t index, const std::string& data) {
 
 std::vector<std::string> all_data(base::FileSystem& disk) {
   Recovered recovered;
-  EXPECT_EQ(read(disk, recovered), "");
+  EXPECT_OK(read(disk, recovered));
   std::vector<std::string> out;
-  EXPECT_EQ(read_entries(disk, "/wal", recovered, {0, recovered.entries.size()},
-                         [&](const EntryPlace&, std::string_view data) { out.emplace_back(data); }),
-            "");
+  EXPECT_OK(read_entries(disk, "/wal", recovered, {0, recovered.entries.size()},
+                         [&](const EntryPlace&, std::string_view data) {
+                           out.emplace_back(data);
+                           return absl::OkStatus();
+                         }));
   return out;
 }
 
@@ -72,14 +75,14 @@ TEST(Wal, KeepsWhatWasAppended) {
     ASSERT_EQ(all_data(disk), expected);
   }
   Recovered recovered;
-  ASSERT_EQ(read(disk, recovered), "");
+  ASSERT_OK(read(disk, recovered));
   EXPECT_EQ(recovered.metadata, "meta");
   EXPECT_EQ(recovered.state, (core::HardState{Term(1), MemberId(7), Index(100)}));
   EXPECT_GT(recovered.segments.size(), 5u);
   // A segment's name is the index of its first entry, and each can be the first to be read.
   for (const SegmentName& name : recovered.segments) {
     Recovered later;
-    ASSERT_EQ(recover(disk, "/wal", name.first, later), "");
+    ASSERT_OK(recover(disk, "/wal", name.first, later));
     ASSERT_EQ(later.segments.front(), name);
     if (name.first == Index(0)) continue;
     EXPECT_EQ(later.entries.front().index, name.first);
@@ -117,7 +120,7 @@ TEST(Wal, ReleaseKeepsTheSegmentOfTheIndexAndFive) {
   };
   release(Index(10));
   Recovered recovered;
-  ASSERT_EQ(recover(disk, "/wal", Index(10), recovered), "");
+  ASSERT_OK(recover(disk, "/wal", Index(10), recovered));
   EXPECT_LE(recovered.entries.front().index, Index(10));
   EXPECT_LT(segments(), before);
   release(Index(40));
@@ -135,7 +138,7 @@ TEST(Wal, ASegmentThatCannotBeRemovedKeepsThoseBehindIt) {
   EXPECT_FALSE(wal->remove_released(more).ok());
   EXPECT_FALSE(more);
   Recovered recovered;
-  EXPECT_EQ(recover(disk, "/wal", Index(40), recovered), "") << "no gap";
+  EXPECT_OK(recover(disk, "/wal", Index(40), recovered)) << "no gap";
 }
 
 // A crash that leaves the last batch cut off at any byte, zeros behind it: what was before is kept.
@@ -145,11 +148,11 @@ TEST(Wal, TornAtEveryByte) {
   std::unique_ptr<Wal> wal = reopen(disk);
   append(*wal, 1, "first");
   Recovered whole;
-  ASSERT_EQ(read(disk, whole), "");
+  ASSERT_OK(read(disk, whole));
   const uint64_t kept = whole.end;
   append(*wal, 2, std::string(1500, 'y'));
   wal.reset();
-  ASSERT_EQ(read(disk, whole), "");
+  ASSERT_OK(read(disk, whole));
   const std::string full = disk.contents(kFirst);
   const uint64_t end = whole.end;
   ASSERT_EQ(whole.entries.size(), 2u);
@@ -157,7 +160,7 @@ TEST(Wal, TornAtEveryByte) {
     // A file that ends there: the frame is longer than the rest.
     disk.set_contents(kFirst, full.substr(0, cut));
     Recovered short_file;
-    ASSERT_EQ(read(disk, short_file), "") << cut;
+    ASSERT_OK(read(disk, short_file)) << cut;
     ASSERT_GE(short_file.entries.size(), 1u);
     ASSERT_EQ(short_file.torn, short_file.end != cut) << cut;
     ASSERT_TRUE(repair(disk, "/wal", short_file).ok());
@@ -166,7 +169,7 @@ TEST(Wal, TornAtEveryByte) {
     if (cut % kSector != 0) continue;
     disk.set_contents(kFirst, full.substr(0, cut) + std::string(full.size() - cut, '\0'));
     Recovered zeros;
-    ASSERT_EQ(read(disk, zeros), "") << cut;
+    ASSERT_OK(read(disk, zeros)) << cut;
     ASSERT_GE(zeros.entries.size(), 1u);
   }
 }
@@ -184,13 +187,13 @@ TEST(Wal, NothingLaxerThanEtcdsRule) {
   flipped[at + 100] ^= 1;
   disk.set_contents(kFirst, flipped);
   Recovered recovered;
-  EXPECT_THAT(read(disk, recovered), HasSubstr("checksum mismatch"));
+  EXPECT_THAT(error_message(read(disk, recovered)), HasSubstr("checksum mismatch"));
   EXPECT_EQ(disk.contents(kFirst), flipped) << "damage is left as it is";
   // A zeroed sector inside a record is a torn write: cut there, once, with a copy kept.
   std::string torn = full;
   torn.replace(1024, 512, 512, '\0');
   disk.set_contents(kFirst, torn);
-  EXPECT_EQ(read(disk, recovered), "");
+  EXPECT_OK(read(disk, recovered));
   EXPECT_TRUE(recovered.torn);
   EXPECT_EQ(disk.contents(kFirst), torn) << "reading changes nothing";
   ASSERT_TRUE(repair(disk, "/wal", recovered).ok());
@@ -215,19 +218,19 @@ TEST(Wal, WhatWasSyncedBehindDamageIsNeverCutOff) {
   std::unique_ptr<Wal> wal = reopen(disk);
   append(*wal, 1, "first");
   Recovered whole;
-  ASSERT_EQ(read(disk, whole), "");
+  ASSERT_OK(read(disk, whole));
   const uint64_t second = whole.end;
   append(*wal, 2, std::string(1500, '\0'));
   append(*wal, 3, "third");
   append(*wal, 4, "fourth");
   wal.reset();
   const std::string full = disk.contents(kFirst);
-  auto wrong = [&](const std::string& damaged) {
+  auto read_corrupt = [&](const std::string& damaged) {
     disk.set_contents(kFirst, damaged);
     Recovered recovered;
-    std::string sentence = read(disk, recovered);
+    absl::Status status = read(disk, recovered);
     EXPECT_EQ(disk.contents(kFirst), damaged) << "left as it is";
-    return sentence;
+    return status;
   };
   std::string longer = full, shorter = full, value = full, length = full;
   longer[second + 3] ^= 1 << 6;  // bit 30 of the length: beyond the end of the segment
@@ -235,10 +238,10 @@ TEST(Wal, WhatWasSyncedBehindDamageIsNeverCutOff) {
   value[second + 700] ^= 1;      // all zeros but for it, so a sector of it looks unwritten
   length.replace(second, 8, 8, '\0');
   for (const std::string& damaged : {longer, shorter, value, length}) {
-    EXPECT_NE(wrong(damaged), "");
+    EXPECT_EQ(read_corrupt(damaged).code(), absl::StatusCode::kDataLoss);
   }
-  EXPECT_THAT(wrong(longer), HasSubstr("records that were acknowledged lie behind it"));
-  EXPECT_THAT(wrong(length), HasSubstr("records that were acknowledged lie behind it"));
+  EXPECT_THAT(error_message(read_corrupt(longer)), HasSubstr("followed by acknowledged records"));
+  EXPECT_THAT(error_message(read_corrupt(length)), HasSubstr("followed by acknowledged records"));
 }
 
 // A value that is full of frames costs a start no more than its size.
@@ -395,9 +398,9 @@ TEST(Wal, DamageBeforeTheLastSegmentIsNeverRepaired) {
   bytes.replace(512, 512, 512, '\0');
   disk.set_contents(kFirst, bytes);
   Recovered recovered;
-  EXPECT_NE(read(disk, recovered), "");
+  EXPECT_FALSE(read(disk, recovered).ok());
   disk.set_contents(kFirst, bytes.substr(0, 700));
-  EXPECT_NE(read(disk, recovered), "");
+  EXPECT_FALSE(read(disk, recovered).ok());
 }
 
 TEST(Wal, ASecondProcessIsLockedOut) {

@@ -1,4 +1,4 @@
-// What the native log writes of protected keys, and how stored data come to conform to new keys.
+// Encryption of WAL entries and snapshots, and re-encryption after a key change.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -8,6 +8,7 @@
 #include "api/base/wire.h"
 #include "backends/native/received_snapshot.h"
 #include "tests/backends/native/native_harness.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -25,9 +26,9 @@ std::string put(std::string_view key, std::string_view value) {
   return command;
 }
 
-class SealingTest : public testing::Test {
+class LogEncryptionTest : public testing::Test {
  protected:
-  SealingTest() { EXPECT_TRUE(disk.make_dir("/etc", 0700).ok()); }
+  LogEncryptionTest() { EXPECT_TRUE(disk.make_dir("/etc", 0700).ok()); }
 
   void configure(const std::string& providers) {
     const std::string text =
@@ -65,8 +66,8 @@ class SealingTest : public testing::Test {
     for (const std::string& name : names) out += disk.contents("/data/member/wal/" + name);
     return out;
   }
-  // Until the stored data conform to the keys; applies what comes, as the store does.
-  static bool conforms(Life& life, crypt::Keeper& keeper) {
+  // Waits for re-encryption, applying entries as the store would.
+  static bool wait_for_reencryption(Life& life, crypt::Keeper& keeper) {
     for (int i = 0; i < 500 && keeper.due(); ++i) {
       life.log().on_applied(life.log().status().last);
       std::this_thread::sleep_for(std::chrono::milliseconds(20));
@@ -81,13 +82,13 @@ class SealingTest : public testing::Test {
   base::Registry metrics;
 };
 
-TEST_F(SealingTest, EntriesOfProtectedKeysLieSealed) {
+TEST_F(LogEncryptionTest, EncryptsEntriesOfProtectedKeys) {
   configure(key('a'));
   History written;
   {
     const auto keeper = this->keeper();
     Life life(disk, Life::small(), keeper.get());
-    ASSERT_EQ(life.start(), "");
+    ASSERT_OK(life.start());
     write(life, 1, "/registry/secrets/a");
     EXPECT_THAT(log_files(), Not(HasSubstr(kCanary)));
     write(life, 100, "/registry/pods/a");
@@ -97,52 +98,53 @@ TEST_F(SealingTest, EntriesOfProtectedKeysLieSealed) {
   {
     const auto keeper = this->keeper();
     Life life(disk, Life::small(), keeper.get());
-    ASSERT_EQ(life.start(), "");
+    ASSERT_OK(life.start());
     const History now = life.listener.history();
     for (const auto& [index, kept] : written) EXPECT_EQ(now.at(index), kept);
   }
   const auto none = keeper("");
-  EXPECT_THAT(Life(disk, Life::small(), none.get()).start(), HasSubstr("--encryption-config"));
-  EXPECT_THAT(Life(disk).start(), HasSubstr("sealed"));
+  EXPECT_THAT(error_message(Life(disk, Life::small(), none.get()).start()),
+              HasSubstr("--encryption-config"));
+  EXPECT_THAT(error_message(Life(disk).start()), HasSubstr("is encrypted"));
 }
 
-TEST_F(SealingTest, WhatIsOlderThanTheKeysIsSealedToo) {
+TEST_F(LogEncryptionTest, EncryptsExistingData) {
   {
     Life life(disk);
-    ASSERT_EQ(life.start(), "");
+    ASSERT_OK(life.start());
     write(life, 1, "/registry/secrets/a");
   }
   ASSERT_THAT(log_files(), HasSubstr(kCanary));
   configure(key('a'));
   const auto keeper = this->keeper();
   Life life(disk, Life::small(), keeper.get());
-  ASSERT_EQ(life.start(), "");
-  ASSERT_TRUE(conforms(life, *keeper));
+  ASSERT_OK(life.start());
+  ASSERT_TRUE(wait_for_reencryption(life, *keeper));
   EXPECT_THAT(log_files(), Not(HasSubstr(kCanary)));
   EXPECT_FALSE(life.fatal());
 }
 
-TEST_F(SealingTest, AfterIdentityAndASettlingNoKeyIsNeeded) {
+TEST_F(LogEncryptionTest, NeedsNoKeyAfterDecryption) {
   configure(key('a'));
   {
     const auto keeper = this->keeper();
     Life life(disk, Life::small(), keeper.get());
-    ASSERT_EQ(life.start(), "");
+    ASSERT_OK(life.start());
     write(life, 1, "/registry/secrets/a");
-    ASSERT_TRUE(conforms(life, *keeper));
+    ASSERT_TRUE(wait_for_reencryption(life, *keeper));
     configure("  - identity: {}\n" + key('a'));
     keeper->look();
     ASSERT_TRUE(keeper->due());
-    ASSERT_TRUE(conforms(life, *keeper));
+    ASSERT_TRUE(wait_for_reencryption(life, *keeper));
   }
-  EXPECT_EQ(Life(disk).start(), "");
+  EXPECT_OK(Life(disk).start());
 }
 
-TEST_F(SealingTest, AFileEditedOnAFullDiskIsAppliedOnceThereIsSpace) {
+TEST_F(LogEncryptionTest, AFileEditedOnAFullDiskIsAppliedOnceThereIsSpace) {
   configure(key('a'));
   const auto keeper = this->keeper();
   Life life(disk, Life::small(), keeper.get());
-  ASSERT_EQ(life.start(), "");
+  ASSERT_OK(life.start());
   life.log().stop();
   configure(key('b') + key('a'));
   uint64_t room = 0;
@@ -156,11 +158,11 @@ TEST_F(SealingTest, AFileEditedOnAFullDiskIsAppliedOnceThereIsSpace) {
   EXPECT_THAT(keeper->keys()->keyring().seeds.at(0).key(), HasSubstr("aesgcm/b/"));
 }
 
-TEST_F(SealingTest, ASnapshotIsRefusedIfTheKeysChangeDuringItsTransfer) {
+TEST_F(LogEncryptionTest, ASnapshotIsRefusedIfTheKeysChangeDuringItsTransfer) {
   {
     std::promise<model::Error> saved;
     Life life(disk);
-    ASSERT_EQ(life.start(), "");
+    ASSERT_OK(life.start());
     write(life, 1, "/registry/secrets/a");
     life.log().reclaim([&](model::Error error) { saved.set_value(error); });
     ASSERT_EQ(saved.get_future().get(), model::Error::kNone);
@@ -171,28 +173,29 @@ TEST_F(SealingTest, ASnapshotIsRefusedIfTheKeysChangeDuringItsTransfer) {
   const native::NativeOptions options = Life::small();
   const native::NativeParts parts{disk, digests, clock, threads, logger, metrics};
   const native::Directory directory(options, parts);
-  native::Sealing sealing(keeper.get(), disk, directory);
-  ASSERT_EQ(sealing.start(false), "");
+  native::LogEncryption encryption(keeper.get(), disk, directory);
+  ASSERT_OK(encryption.start(false));
   std::unique_ptr<base::File> file;
-  std::unique_ptr<native::CheckpointFile> checkpoint;
   ASSERT_TRUE(disk.open(directory.database(), base::OpenMode::kRead, 0, file).ok());
-  ASSERT_EQ(native::CheckpointFile::open(std::move(file), checkpoint), "");
+  const auto checkpoint = native::CheckpointFile::open(std::move(file));
+  ASSERT_OK(checkpoint);
   core::Message message;
-  message.snapshot.emplace().index = checkpoint->index();
-  const native::ReceivingParts receiving{parts, directory, sealing, [] {}};
+  message.snapshot.emplace().index = (*checkpoint)->index();
+  const native::ReceivingParts receiving{parts, directory, encryption, [] {}};
   const auto receive = [&](const auto& meanwhile) {
     native::ReceivedSnapshot snapshot(receiving, message, [](const core::Message&) {});
     EXPECT_TRUE(snapshot.write(disk.contents(directory.database())));
     meanwhile();
-    std::string result;
-    snapshot.finish([&](const std::string& error) { result = error; });
-    EXPECT_EQ(disk.exists(directory.received(checkpoint->index())), result.empty());
+    absl::Status result;
+    snapshot.finish([&](const absl::Status& status) { result = status; });
+    EXPECT_EQ(disk.exists(directory.received((*checkpoint)->index())), result.ok());
     return result;
   };
-  EXPECT_THAT(receive([&] { (void)keeper->rotate(); }), HasSubstr("keys changed"));
+  EXPECT_THAT(error_message(receive([&] { EXPECT_OK(keeper->rotate()); })),
+              HasSubstr("keys changed"));
   configure(key('a'));
-  EXPECT_THAT(receive([&] { keeper->look(); }), HasSubstr("keys changed"));
-  EXPECT_EQ(receive([&] { keeper->settle(*keeper->keys()); }), "");
+  EXPECT_THAT(error_message(receive([&] { keeper->look(); })), HasSubstr("keys changed"));
+  EXPECT_OK(receive([&] { keeper->settle(*keeper->keys()); }));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// What the native log has to do with other members: who they are, and the snapshots between them.
+// NativeLog's dealings with peers: the peer set, snapshots and leadership transfer.
 
 #include <algorithm>
 #include <utility>
@@ -13,32 +13,34 @@
 namespace keelson::native {
 
 namespace {
-// As etcd: for how long a member may take to load a snapshot that it has got; and for how long one
-// that was removed stays, so that others hear of it.
-constexpr base::Duration kLoading = std::chrono::seconds(30);
-constexpr base::Duration kFarewell = std::chrono::seconds(1);
+// As in etcd: how long a follower may take to load a snapshot, and how long a removed member keeps
+// running so that its peers learn of the commit.
+constexpr base::Duration kSnapshotLoadTimeout = std::chrono::seconds(30);
+constexpr base::Duration kRemovalGracePeriod = std::chrono::seconds(1);
 constexpr base::MonotonicTime kNever{base::Duration::max()};
 }  // namespace
 
-std::string NativeLog::connect() {
-  if (parts_.connect) network_ = parts_.connect(identity(), arrivals_);
+absl::Status NativeLog::connect() {
+  if (parts_.connect) network_ = parts_.connect(identity(), receiver_);
   if (network_ == nullptr && (metadata_.joined || members_.roster().members.size() > 1)) {
-    return "the cluster has other members, and this one can neither reach nor be reached";
+    return absl::FailedPreconditionError(
+        "the cluster has other members, but the peer transport is not running: check "
+        "--listen-peer-urls and earlier log messages");
   }
-  tell_network_all();
-  return "";
+  update_all_peers();
+  return absl::OkStatus();
 }
 
-void NativeLog::tell_network(MemberId member) {
+void NativeLog::update_peer(MemberId member) {
   if (network_ == nullptr || member == metadata_.member) return;
   const auto found = members_.roster().members.find(member);
   if (found == members_.roster().members.end()) return network_->remove_member(member);
   network_->set_member(member, found->second.peer_urls);
 }
 
-void NativeLog::tell_network_all() {
-  for (const auto& [id, member] : members_.roster().members) tell_network(id);
-  for (MemberId id : members_.roster().removed) tell_network(id);
+void NativeLog::update_all_peers() {
+  for (const auto& [id, member] : members_.roster().members) update_peer(id);
+  for (MemberId id : members_.roster().removed) update_peer(id);
 }
 
 Index NativeLog::applied() {
@@ -64,16 +66,16 @@ void NativeLog::on_snapshot_wanted(core::Message message) {
   network_->send_snapshot(sent_snapshot(std::move(message), std::move(source), parts_.logger));
 }
 
-void NativeLog::on_snapshot_sent(MemberId member, bool whole) {
+void NativeLog::on_snapshot_sent(MemberId member, bool succeeded) {
   const auto found = sending_.find(member);
   if (found == sending_.end()) return;
   const Index index = found->second.index;
-  if (whole) {
-    found->second.until = parts_.clock.now() + kLoading;
+  if (succeeded) {
+    found->second.until = parts_.clock.now() + kSnapshotLoadTimeout;
   } else {
     sending_.erase(found);
   }
-  node_->snapshot_sent(member, whole ? index : Index());
+  node_->snapshot_sent(member, succeeded ? index : Index());
 }
 
 void NativeLog::transfer(MemberId to, base::Done<model::Error> done) {
@@ -92,11 +94,11 @@ void NativeLog::step_down(base::Done<model::Error> done) {
   });
 }
 
-void NativeLog::pass_time() {
+void NativeLog::check_deadlines() {
   if (!removed_ && sending_.empty()) return;
   const base::MonotonicTime now = parts_.clock.now();
   std::erase_if(sending_, [&](const auto& each) { return each.second.until < now; });
-  if (!removed_ || now - *removed_ < kFarewell) return;
+  if (!removed_ || now - *removed_ < kRemovalGracePeriod) return;
   removed_.reset();
   on_end("the member has been permanently removed from the cluster");
 }
@@ -104,21 +106,44 @@ void NativeLog::pass_time() {
 bool NativeLog::install(const core::Snapshot& snapshot, const core::HardState& state) {
   KEELSON_CHECK(snapshot.index > Index(commit_), "a snapshot never takes the state back");
   const wal::SnapshotRecord record{snapshot.index, snapshot.term, true, snapshot.members};
-  if (!journal_->restart_behind(record, state)) return false;
-  std::unique_ptr<CheckpointFile> checkpoint;
-  std::string wrong = checkpointer_->adopt(snapshot.index, checkpoint);
-  if (wrong.empty())
-    wrong = base::error_text(reconcile_voters(snapshot.members, *checkpoint, parts_.logger));
-  if (wrong.empty()) wrong = native::install(*checkpoint, sealing_, *listener_, members_);
-  if (!wrong.empty()) {
-    on_end("cannot take over a snapshot of another member: " + wrong);
+  if (!storage_->restart_after(record, state).ok()) return false;  // already reported as fatal
+  if (const absl::Status status = load_snapshot(snapshot); !status.ok()) {
+    on_end("cannot install the leader's snapshot: " + base::error_text(status));
     return false;
   }
   saved_.reset();
   commit_ = snapshot.index.value();
   alone_since_ = UINT64_MAX;
-  tell_network_all();
+  update_all_peers();
   return true;
+}
+
+absl::Status NativeLog::load_snapshot(const core::Snapshot& snapshot) {
+  KEELSON_ASSIGN_OR_RETURN(const auto checkpoint, checkpointer_->adopt(snapshot.index));
+  KEELSON_RETURN_IF_ERROR(reconcile_voters(snapshot.members, *checkpoint, parts_.logger));
+  return native::install(*checkpoint, encryption_, *listener_, members_);
+}
+
+void NativeLog::view_members(base::Done<backends::MembersView> done) {
+  inbox_.run([this, done = std::move(done)]() mutable { std::move(done)(members_view()); });
+}
+
+backends::MembersView NativeLog::members_view() {
+  backends::MembersView out;
+  const core::Raft& raft = node_->raft();
+  out.open = network_ != nullptr;
+  out.leads = raft.role() == core::Role::kLeader;
+  for (const auto& [id, member] : members_.roster().members) {
+    if (id == metadata_.member) {
+      if (out.leads) out.matches[id] = raft.saved_index();
+      continue;
+    }
+    if (network_ != nullptr) {
+      if (const auto since = network_->heard_since(id)) out.heard_since[id] = *since;
+    }
+    if (const core::Progress* progress = raft.progress(id)) out.matches[id] = progress->match();
+  }
+  return out;
 }
 
 }  // namespace keelson::native

@@ -1,4 +1,4 @@
-#include "backends/native/journal.h"
+#include "backends/native/wal_storage.h"
 
 #include <cerrno>
 #include <cstdlib>
@@ -7,6 +7,7 @@
 #include "api/base/check.h"
 #include "api/base/injected_bug.h"
 #include "api/base/seconds.h"
+#include "api/base/status.h"
 
 namespace keelson::native {
 
@@ -20,14 +21,14 @@ constexpr base::Duration kSlowSync = std::chrono::seconds(1);  // as in etcd
 constexpr base::Duration kSpaceErrorInterval = std::chrono::seconds(10);
 }  // namespace
 
-Journal::Journal(std::unique_ptr<wal::Wal> files, const core::HardState& state,
-                 const JournalParts& parts)
+WalStorage::WalStorage(std::unique_ptr<wal::Wal> files, const core::HardState& state,
+                       const WalStorageParts& parts)
     : parts_(parts), files_(std::move(files)), state_(state) {}
 
-// On a full disk the prepared segment is room still. A snapshot record behind it finds room as
-// well.
-bool Journal::has_room(size_t entries, uint64_t bytes) {
-  if (failed_) return false;
+// On a full disk, the preallocated segment still has space. The reservation covers a snapshot
+// record too.
+bool WalStorage::has_room(size_t entries, uint64_t bytes) {
+  if (failed()) return false;
   const uint64_t wanted = bytes + entries * kEntryOverhead + 2 * kRecordOverhead;
   IoError error = files_->reserve(wanted);
   if (error.code == ENOSPC) {
@@ -37,24 +38,24 @@ bool Journal::has_room(size_t entries, uint64_t bytes) {
     if (used) error = files_->reserve(wanted);
   }
   if (error.ok()) return true;
-  // A disk that fails never has room again, and somebody has to hear of it.
+  // Unlike a full disk, these errors do not go away.
   if (error.code == EIO || error.code == EROFS) return require(error);
   if (const base::MonotonicTime now = parts_.system.clock.now(); now >= next_space_error_) {
     next_space_error_ = now + kSpaceErrorInterval;
-    KEELSON_LOG(parts_.system.logger, kError, "no room for the write-ahead log",
-                {"error", error.text()});
+    KEELSON_LOG(parts_.system.logger, kError,
+                "failed to reserve disk space for the write-ahead log", {"error", error.text()});
   }
   return false;
 }
 
-bool Journal::save(std::span<core::Entry> entries, const core::HardState& state, bool sync) {
-  if (failed_) return false;
+bool WalStorage::save(std::span<core::Entry> entries, const core::HardState& state, bool sync) {
+  if (failed()) return false;
   state_ = state;
-  behind_ = true;
+  state_dirty_ = true;
   KEELSON_CHECK(entries.empty() || entries.back().term <= state.term,
                 "no entry is of a future term");
   if (entries.empty() && !sync) return true;
-  parts_.sealing.seal(entries);
+  parts_.encryption.encrypt(entries);
   if (!write(entries)) return false;
   if (KEELSON_INJECTED(parts_.options.acknowledge_before_sync)) {
     unsynced_ = true;
@@ -63,16 +64,16 @@ bool Journal::save(std::span<core::Entry> entries, const core::HardState& state,
   return !sync || this->sync();
 }
 
-void Journal::keep_commit(bool now) {
-  if (!behind_ || failed_) return;
+void WalStorage::flush_hard_state(bool now) {
+  if (!state_dirty_ || failed()) return;
   const base::MonotonicTime time = parts_.system.clock.now();
-  if (!now && time - kept_ < parts_.options.heartbeat) return;
-  kept_ = time;
+  if (!now && time - state_flushed_at_ < parts_.options.heartbeat) return;
+  state_flushed_at_ = time;
   if (files_->reserve(kRecordOverhead).ok()) (void)write({});
 }
 
-bool Journal::write(std::span<const core::Entry> entries) {
-  behind_ = false;
+bool WalStorage::write(std::span<const core::Entry> entries) {
+  state_dirty_ = false;
   const uint64_t before = files_->bytes_written();
   const base::MonotonicTime started = parts_.system.clock.now();
   if (!require(files_->append(entries, state_))) return false;
@@ -81,8 +82,8 @@ bool Journal::write(std::span<const core::Entry> entries) {
   return true;
 }
 
-bool Journal::sync() {
-  if (failed_) return false;
+bool WalStorage::sync() {
+  if (failed()) return false;
   unsynced_ = false;
   const base::MonotonicTime started = parts_.system.clock.now();
   if (!require(files_->sync())) return false;
@@ -95,44 +96,45 @@ bool Journal::sync() {
   return true;
 }
 
-void Journal::sync_late() {
+void WalStorage::sync_late() {
   if (unsynced_) sync();
 }
 
-bool Journal::note_checkpoint(const wal::SnapshotRecord& record) {
+bool WalStorage::record_checkpoint(const wal::SnapshotRecord& record) {
   // Without the record the next start reads more of the log than it needs to; nothing is lost.
-  if (failed_) return true;
-  if (!has_room(0, 0)) return failed_;
+  if (failed()) return true;
+  if (!has_room(0, 0)) return failed();
   // The state in the log may lag behind what is committed.
   if (!write({}) || !require(files_->append_snapshot(record)) || !sync()) return true;
-  files_->release(record.index, parts_.sealing.gives_up_all());
+  files_->release(record.index, parts_.encryption.reencrypting());
   return true;
 }
 
-bool Journal::restart_behind(const wal::SnapshotRecord& record, const core::HardState& state) {
-  KEELSON_CHECK(state.commit >= record.index, "an installed snapshot is committed");
-  if (failed_) return false;
+absl::Status WalStorage::restart_after(const wal::SnapshotRecord& record,
+                                       const core::HardState& state) {
+  if (failed()) return failure_;
   state_ = state;
-  behind_ = false;
-  return require(files_->restart_behind(record, state)) && sync();
+  state_dirty_ = false;
+  if (require(files_->restart_behind(record, state))) sync();
+  return failure_;
 }
 
-bool Journal::begin_segment() {
+bool WalStorage::begin_segment() {
   sync_late();
   return has_room(0, 0) && require(files_->begin_segment());
 }
 
-uint64_t Journal::take_written() {
+uint64_t WalStorage::take_written() {
   const uint64_t written = files_->bytes_written();
   return written - std::exchange(taken_, written);
 }
 
 // A failed write or sync is final: the kernel may have dropped the pages and marked them clean, so
 // a retry would report success for data that is gone.
-bool Journal::require(const IoError& error) {
+bool WalStorage::require(const IoError& error) {
   if (error.ok()) return true;
-  failed_ = true;
-  const std::string text = "write-ahead log: " + error.text();
+  failure_ = base::with_context("write-ahead log", error.status());
+  const std::string text = base::error_text(failure_);
   KEELSON_LOG(parts_.system.logger, kFatal, "failed to save Raft hard state and entries",
               {"error", text});
   if (!parts_.options.fatal) std::_Exit(1);

@@ -1,4 +1,4 @@
-// What other members say and send, brought to the log's thread.
+// Passes messages, snapshots and network events from peers to the log thread.
 #pragma once
 
 #include <atomic>
@@ -13,31 +13,31 @@
 namespace keelson::native {
 
 // Thread-safe.
-class Arrivals final : public node::Inbound {
+class PeerReceiver final : public node::Inbound {
  public:
-  // Called on the log's thread, or (removed) soon after.
-  struct Calls {
+  // Called on the log thread.
+  struct Callbacks {
     std::function<node::Node&()> node;
     std::function<void(MemberId, bool)> snapshot_sent;
     std::function<void()> removed;
   };
-  Arrivals(const ReceivingParts& parts, node::Inbox& inbox, Calls calls)
-      : parts_(parts), inbox_(inbox), calls_(std::move(calls)) {}
+  PeerReceiver(const ReceivingParts& parts, node::Inbox& inbox, Callbacks callbacks)
+      : parts_(parts), inbox_(inbox), callbacks_(std::move(callbacks)) {}
 
   void on_message(core::Message message) override;
   std::unique_ptr<node::SnapshotIntake> on_snapshot(core::Message message) override;
   void on_unreachable(MemberId member) override;
-  void on_snapshot_sent(MemberId member, bool whole) override;
+  void on_snapshot_sent(MemberId member, bool succeeded) override;
   void on_removed() override;
-  // Nothing that comes from now on is heard.
+  // Drops everything that arrives from now on.
   void close() { closed_ = true; }
 
  private:
-  void hear(core::Message message);
+  void deliver(core::Message message);
 
   const ReceivingParts parts_;
   node::Inbox& inbox_;
-  const Calls calls_;
+  const Callbacks callbacks_;
   std::atomic<bool> closed_{false};
 };
 
