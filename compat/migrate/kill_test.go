@@ -54,7 +54,7 @@ func isWhole(t *testing.T, place string, wanted content) bool {
 	t.Helper()
 	out, err := migrate(place, "snapshot:"+filepath.Join(t.TempDir(), "copy"))
 	if err != nil {
-		for _, nothing := range []string{"there is no file", "there is no data directory", "has no tables of Keelson",
+		for _, nothing := range []string{"does not exist", "there is no data directory", "has no Keelson tables",
 			"was not finished"} {
 			if strings.Contains(out, nothing) {
 				return false

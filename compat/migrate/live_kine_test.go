@@ -116,7 +116,7 @@ func liveFromKine(t *testing.T, database string, seed uint64) {
 	}
 	moving(t, from)
 	l.signal(syscall.SIGUSR1)
-	l.await("not yet: " + "kine-")
+	l.await("cutover postponed: kine-")
 	stop.Store(true)
 	for range 3 {
 		if err := <-done; err != nil {

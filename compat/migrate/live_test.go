@@ -306,7 +306,7 @@ func liveBetween(t *testing.T, fromKind, toKind harness.Kind, seed uint64) {
 	}
 	moving(t, from)
 	l.signal(syscall.SIGUSR1)
-	l.await("not yet: etcd:" + from.ClientURL + " is still written to")
+	l.await("cutover postponed: etcd:" + from.ClientURL + " is still receiving writes")
 	stop.Store(true)
 	for range 2 {
 		if err := <-done; err != nil {
@@ -406,12 +406,12 @@ func TestLiveRefusals(t *testing.T) {
 		}
 	}
 	empty := harness.Start(t, harness.Options{Kind: harness.Native, Dir: t.TempDir()})
-	refused(empty, "stands at revision 1, of which the source says")
+	refused(empty, "is at revision 1, which the source does not have")
 	other := harness.Start(t, harness.Options{Kind: harness.Native, Dir: t.TempDir()})
 	if err := newLoader(seed+1).load(other, 290); err != nil {
 		t.Fatal(err)
 	}
-	refused(other, "seed")
+	refused(other, "copy the source to it again")
 	ahead := seeded(t, from, harness.Native)
 	if err := ahead.Start(); err != nil {
 		t.Fatal(err)
@@ -425,7 +425,7 @@ func TestLiveRefusals(t *testing.T) {
 	put(ahead, "/foreign")
 	refused(ahead, "required revision is a future revision")
 	put(from, "/own")
-	refused(ahead, "is no past of the source")
+	refused(ahead, "does not match the source")
 
 	spoilt := seeded(t, from, harness.Native)
 	if err := spoilt.Start(); err != nil {
@@ -435,21 +435,21 @@ func TestLiveRefusals(t *testing.T) {
 	l.await("; following.")
 	put(spoilt, "/foreign")
 	put(from, "/own")
-	if said, good := l.ended(); good || !strings.Contains(said, "somebody else has written to it") {
+	if said, good := l.ended(); good || !strings.Contains(said, "another client has written to the destination") {
 		t.Errorf("another writer: %s", said)
 	}
 	stopped := startLive(t, from, harness.Start(t, harness.Options{Kind: harness.Etcd, Dir: t.TempDir()}))
 	if said, good := stopped.ended(); good {
 		t.Errorf("an empty destination: %s", said)
 	}
-	nobody := &harness.Server{ClientURL: "http://127.0.0.1:1"}
+	nobody := &harness.Server{ClientURL: "http://" + refusingAddress(t)}
 	waiting := startLive(t, from, nobody)
-	waiting.await("waiting: etcd:http://127.0.0.1:1: cannot connect")
+	waiting.await("waiting: etcd:" + nobody.ClientURL + ": cannot connect")
 	waiting.signal(syscall.SIGTERM)
-	if said, good := waiting.ended(); good || !strings.Contains(said, "error: stopped; etcd:http://127.0.0.1:1 holds what it held") {
+	if said, good := waiting.ended(); good || !strings.Contains(said, "error: stopped; etcd:"+nobody.ClientURL+" is unchanged") {
 		t.Errorf("stopped while it waits: %s", said)
 	}
-	if said, _ := startLive(t, nobody, from).ended(); !strings.Contains(said, "error: etcd:http://127.0.0.1:1: cannot connect") {
+	if said, _ := startLive(t, nobody, from).ended(); !strings.Contains(said, "error: etcd:"+nobody.ClientURL+": cannot connect") {
 		t.Errorf("a source that is not there: %s", said)
 	}
 }

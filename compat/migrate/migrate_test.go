@@ -1,9 +1,11 @@
 package migrate
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -281,7 +283,7 @@ func TestAKineOfAnotherRole(t *testing.T) {
 			t.Fatalf("%s %v", out, err)
 		}
 	}
-	refused("cannot be seen: there are connections of keelson, whose statements this role may not see")
+	refused("cannot check whether kine is running: this role may not inspect the connections of keelson")
 	grant("GRANT pg_read_all_stats TO mover")
 	refused("stop kine")
 	grant("REVOKE pg_read_all_stats FROM mover")
@@ -313,7 +315,26 @@ func hostOf(url string) string {
 	return host
 }
 
+// refusingAddress reserves a loopback port that refuses connections until the test ends.
+func refusingAddress(t *testing.T) string {
+	t.Helper()
+	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { syscall.Close(fd) })
+	if err := syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}); err != nil {
+		t.Fatal(err)
+	}
+	bound, err := syscall.Getsockname(fd)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprintf("127.0.0.1:%d", bound.(*syscall.SockaddrInet4).Port)
+}
+
 func TestRefusals(t *testing.T) {
+	nobody := refusingAddress(t)
 	wanted, snapshot := loadedEtcd(t)
 	url := newDatabase(t)
 	harness.Start(t, harness.Options{Kind: harness.Postgres, Database: url})
@@ -324,16 +345,16 @@ func TestRefusals(t *testing.T) {
 		says     string
 	}{
 		{"", "sqlite:x", 2, "--from is missing"},
-		{"nowhere", "sqlite:x", 2, "--from: it begins with none of snapshot:"},
-		{"snapshot:" + snapshot, "etcd:http://127.0.0.1:1", 1, "--to cannot be etcd: without --live: move to a snapshot:"},
+		{"nowhere", "sqlite:x", 2, "--from: must start with one of snapshot:"},
+		{"snapshot:" + snapshot, "etcd:http://" + nobody, 1, "--to=etcd: requires --live; otherwise migrate to snapshot:"},
 		{url, "snapshot:" + snapshot + "x", 1, "stop the servers on postgres:postgres://keelson:***@127.0.0.1"},
-		{"snapshot:" + snapshot, url, 1, "holds data already"},
-		{"snapshot:" + snapshot, "postgres://u:s3cret@127.0.0.1:1/none", 1, "cannot connect to postgres:"},
-		{"kine-" + newDatabase(t), "snapshot:" + snapshot + "x", 1, "has no table of kine"},
-		{newDatabase(t), "snapshot:" + snapshot + "x", 1, "has no tables of Keelson"},
-		{"etcd:http://127.0.0.1:1", "snapshot:" + snapshot + "x", 1, "127.0.0.1:1: Connection refused"},
-		{"etcd:" + hostOf(url), "snapshot:" + snapshot + "x", 1, hostOf(url) + ": the connection broke off"},
-		{"etcd:" + kine.ClientURL, "snapshot:" + snapshot + "x", 1, "it answered: snapshot is not supported"},
+		{"snapshot:" + snapshot, url, 1, "already contains data"},
+		{"snapshot:" + snapshot, "postgres://u:s3cret@" + nobody + "/none", 1, "cannot connect to postgres:"},
+		{"kine-" + newDatabase(t), "snapshot:" + snapshot + "x", 1, "table kine does not exist"},
+		{newDatabase(t), "snapshot:" + snapshot + "x", 1, "has no Keelson tables"},
+		{"etcd:http://" + nobody, "snapshot:" + snapshot + "x", 1, nobody + ": Connection refused"},
+		{"etcd:" + hostOf(url), "snapshot:" + snapshot + "x", 1, "cannot connect to " + hostOf(url) + ": "},
+		{"etcd:" + kine.ClientURL, "snapshot:" + snapshot + "x", 1, ": snapshot is not supported (gRPC status UNKNOWN)"},
 	}
 	binary, err := harness.KeelsonBinary()
 	if err != nil {

@@ -1,1 +1,2 @@
-keelson_module(shim_client DEPS api_base backends_crypt backends_migrate shim_config shim_transport)
+keelson_module(shim_client
+               DEPS api_base api_grpc backends_crypt backends_migrate_live shim_os shim_transport)

@@ -1,44 +1,35 @@
 #include "shim/client/fetch_snapshot.h"
 
+#include <grpcpp/channel.h>
+
 #include <chrono>
-#include <memory>
-#include <string_view>
 
-#include "api/base/wire.h"
-#include "shim/transport/client/client_connection.h"
+#include "api/proto/rpc.grpc.pb.h"
+#include "shim/client/connection.h"
+#include "shim/client/stream.h"
 
-namespace keelson::main {
+namespace keelson::client {
 
-namespace {
-
-// A server may have to write a whole snapshot before its first byte.
-constexpr base::Duration kPatience = std::chrono::minutes(5);
-
-}  // namespace
-
-std::string fetch_snapshot(const std::string& endpoint, const ClientFiles& files,
-                           base::File& file) {
-  transport::ClientTarget target;
-  if (std::string wrong = parse_target(endpoint, files, target); !wrong.empty()) return wrong;
-  std::unique_ptr<transport::ClientConnection> connection;
-  std::string wrong = transport::ClientConnection::open(target, kPatience, connection);
-  if (!wrong.empty()) return wrong;
+absl::Status fetch_snapshot(const std::string& endpoint, const ClientFiles& files,
+                            base::File& file) {
+  // A server may have to write the whole snapshot before it sends the first byte.
+  const base::Duration timeout = std::chrono::minutes(5);
+  KEELSON_ASSIGN_OR_RETURN(const Target target, parse_target(endpoint, files));
+  KEELSON_ASSIGN_OR_RETURN(const auto connection, Connection::open(target, timeout));
   uint64_t size = 0;
   base::IoError error;
-  const std::string all;  // the request names nothing
-  // SnapshotResponse: remaining_bytes 2, blob 3.
-  const transport::CallEnd end =
-      connection->call("/etcdserverpb.Maintenance/Snapshot", {&all, 1}, [&](std::string_view part) {
-        base::wire::Reader reader(part);
-        while (reader.next() && error.ok()) {
-          if (reader.field() != 3) continue;
-          const std::string_view blob = reader.bytes();
-          error = file.write_at(size, blob);
-          size += blob.size();
-        }
-        return reader.ok() && error.ok();
-      });
-  return error.ok() ? end.text : error.text();
+  const auto append = [&](const etcdserverpb::SnapshotResponse& response) {
+    error = file.write_at(size, response.blob());
+    size += response.blob().size();
+    return error.ok();
+  };
+  etcdserverpb::Maintenance::Stub stub(connection->channel());
+  const etcdserverpb::SnapshotRequest request;
+  const absl::Status status = connection->call_without_deadline([&](grpc::ClientContext* context) {
+    StreamRunner runner(context, timeout);
+    return runner.read(*stub.PrepareAsyncSnapshot(context, request, runner.queue()), append);
+  });
+  return error.ok() ? status : error.status();
 }
 
-}  // namespace keelson::main
+}  // namespace keelson::client

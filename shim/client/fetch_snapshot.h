@@ -1,14 +1,17 @@
-// The snapshot of a running server, by Maintenance.Snapshot.
+// Downloads the snapshot of a running server with Maintenance.Snapshot.
 #pragma once
 
 #include <string>
 
+#include "absl/status/status.h"
 #include "api/base/file.h"
 #include "shim/client/client_target.h"
 
-namespace keelson::main {
+namespace keelson::client {
 
-// Writes the database with its SHA-256 behind it into the empty `file`. "" or a sentence.
-std::string fetch_snapshot(const std::string& endpoint, const ClientFiles& files, base::File& file);
+// Writes the database, followed by its SHA-256, into the empty `file`. Blocks; gives up when the
+// server sends nothing for five minutes.
+absl::Status fetch_snapshot(const std::string& endpoint, const ClientFiles& files,
+                            base::File& file);
 
-}  // namespace keelson::main
+}  // namespace keelson::client

@@ -1,2 +1,4 @@
 # libresolv is glibc's own.
-keelson_module(shim_discovery DEPS api_base raft_peer backends_migrate_live shim_cluster LIBS resolv)
+keelson_module(shim_discovery
+               DEPS api_base api_proto raft_peer backends_migrate_live shim_client shim_cluster shim_config
+               LIBS resolv)

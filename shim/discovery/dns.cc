@@ -10,9 +10,15 @@
 #include <memory>
 #include <utility>
 
+#include "api/base/status.h"
+
 namespace keelson::discovery {
 
 namespace {
+
+absl::Status lookup_error(const std::string& name, const char* cause) {
+  return absl::UnavailableError("lookup " + name + ": " + cause);
+}
 
 // The state of a resolver of our own: that of the process belongs to everybody.
 class ResolverState {
@@ -32,17 +38,16 @@ class ResolverState {
   ResolverState(const ResolverState&) = delete;
   ResolverState& operator=(const ResolverState&) = delete;
 
-  // Asks as for any host, with the suffixes of the system's configuration. "" or why not.
-  std::string ask(const std::string& name, std::vector<unsigned char>& answer) {
-    if (!ready_) return "the system's resolver cannot be set up";
+  // Asks as for any host, with the suffixes of the system's configuration.
+  absl::Status ask(const std::string& name, std::vector<unsigned char>& answer) {
+    if (!ready_) return lookup_error(name, "cannot initialize the system's DNS resolver");
     answer.resize(NS_MAXMSG);
     const int size = res_nsearch(&state_, name.c_str(), ns_c_in, ns_t_srv, answer.data(),
                                  static_cast<int>(answer.size()));
     answer.resize(static_cast<size_t>(std::max(size, 0)));
-    if (size >= 0) return "";
-    return state_.res_h_errno == HOST_NOT_FOUND || state_.res_h_errno == NO_DATA
-               ? "no such host"
-               : "the name server does not answer";
+    if (size >= 0) return absl::OkStatus();
+    const bool unknown = state_.res_h_errno == HOST_NOT_FOUND || state_.res_h_errno == NO_DATA;
+    return lookup_error(name, unknown ? "no such host" : "no response from the DNS server");
   }
 
  private:
@@ -69,14 +74,12 @@ bool read_record(const ns_msg& message, const ns_rr& record, Ranked& out) {
 
 }  // namespace
 
-std::string find_services(const std::string& name, uint16_t local_server,
-                          std::vector<Service>& out) {
+absl::StatusOr<std::vector<Service>> find_services(const std::string& name, uint16_t local_server) {
   std::vector<unsigned char> answer;
-  const std::string wrong = ResolverState(local_server).ask(name, answer);
-  if (!wrong.empty()) return "lookup " + name + ": " + wrong;
+  KEELSON_RETURN_IF_ERROR(ResolverState(local_server).ask(name, answer));
   ns_msg message;
   if (ns_initparse(answer.data(), static_cast<int>(answer.size()), &message) != 0)
-    return "lookup " + name + ": the answer is malformed";
+    return lookup_error(name, "malformed DNS response");
   std::vector<Ranked> found;
   for (int i = 0; i < ns_msg_count(message, ns_s_an); ++i) {
     ns_rr record;
@@ -85,16 +88,18 @@ std::string find_services(const std::string& name, uint16_t local_server,
       found.push_back(std::move(one));
   }
   std::ranges::stable_sort(found, {}, &Ranked::priority);
+  if (found.empty()) return lookup_error(name, "no such host");
+  std::vector<Service> out;
   for (Ranked& each : found) out.push_back(std::move(each.service));
-  return found.empty() ? "lookup " + name + ": no such host" : "";
+  return out;
 }
 
-std::string find_address(const std::string& host, uint16_t port, std::string& out) {
+absl::StatusOr<std::string> find_address(const std::string& host, uint16_t port) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
   const int code = getaddrinfo(host.c_str(), nullptr, &hints, &found);
-  if (code != 0) return "lookup " + host + ": " + gai_strerror(code);
+  if (code != 0) return lookup_error(host, gai_strerror(code));
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner(found, &freeaddrinfo);
   // As Go: an IPv4 address where there is one.
   const addrinfo* best = found;
@@ -104,10 +109,9 @@ std::string find_address(const std::string& host, uint16_t port, std::string& ou
   char text[NI_MAXHOST];
   if (getnameinfo(best->ai_addr, best->ai_addrlen, text, sizeof text, nullptr, 0, NI_NUMERICHOST) !=
       0)
-    return "lookup " + host + ": no address";
+    return lookup_error(host, "no address");
   const bool v6 = best->ai_family == AF_INET6;
-  out = (v6 ? "[" + std::string(text) + "]" : text) + ":" + std::to_string(port);
-  return "";
+  return (v6 ? "[" + std::string(text) + "]" : text) + ":" + std::to_string(port);
 }
 
 }  // namespace keelson::discovery

@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/statusor.h"
+
 namespace keelson::discovery {
 
 struct Service {
@@ -14,13 +16,11 @@ struct Service {
 };
 
 // The SRV records of a name such as _etcd-server._tcp.example.com, by priority. `local_server`: the
-// port of a name server at 127.0.0.1 that is asked in place of the system's; 0: none. "" or why
-// there are none.
-std::string find_services(const std::string& name, uint16_t local_server,
-                          std::vector<Service>& out);
+// port of a name server at 127.0.0.1 that is asked in place of the system's; 0: none. Unavailable
+// if there is no record.
+absl::StatusOr<std::vector<Service>> find_services(const std::string& name, uint16_t local_server);
 
-// The first address of a host as the system finds it, with the port: "10.0.0.1:2380". "" or why
-// there is none.
-std::string find_address(const std::string& host, uint16_t port, std::string& out);
+// The host's first address, with the port: "10.0.0.1:2380". Unavailable if it does not resolve.
+absl::StatusOr<std::string> find_address(const std::string& host, uint16_t port);
 
 }  // namespace keelson::discovery

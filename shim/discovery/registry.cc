@@ -6,16 +6,14 @@
 #include <string_view>
 #include <utility>
 
-#include "api/base/wire.h"
+#include "api/proto/rpc.pb.h"
 
 namespace keelson::discovery {
 
 namespace {
-namespace wire = base::wire;
-using follow::Outcome;
 
-constexpr char kRange[] = "/etcdserverpb.KV/Range", kPut[] = "/etcdserverpb.KV/Put",
-               kWatch[] = "/etcdserverpb.Watch/Watch";
+namespace pb = ::etcdserverpb;
+using migrate::live::Channel;
 
 std::string folder(const std::string& token) {
   return "/_etcd/registry/" + token;
@@ -37,94 +35,55 @@ std::string_view trimmed(std::string_view text) {
   return text.substr(first, text.find_last_not_of(kSpace) - first + 1);
 }
 
-// KeyValue{key 1, create_revision 2, value 5}.
-RegisteredMember read_pair(std::string_view bytes) {
-  RegisteredMember out;
-  wire::Reader reader(bytes);
-  while (reader.next()) {
-    if (reader.field() == 1) out.key = trimmed(reader.bytes());
-    if (reader.field() == 2) out.created = reader.integer();
-    if (reader.field() == 5) out.urls = trimmed(reader.bytes());
-  }
-  return out;
-}
-
-// RangeResponse{header 1 {revision 3}, kvs 2}.
-bool read_range(std::string_view message, std::vector<RegisteredMember>& pairs, int64_t& revision) {
-  wire::Reader reader(message);
-  while (reader.next()) {
-    if (reader.field() == 2) pairs.push_back(read_pair(reader.bytes()));
-    if (reader.field() != 1) continue;
-    wire::Reader header(reader.bytes());
-    while (header.next()) {
-      if (header.field() == 3) revision = header.integer();
-    }
-  }
-  return reader.ok();
-}
-
-// WatchResponse{events 11}.
-bool has_events(std::string_view message) {
-  wire::Reader reader(message);
-  bool out = false;
-  while (reader.next()) out = out || reader.field() == 11;
-  return out;
-}
-
 }  // namespace
 
-Outcome Registry::ask(const std::string& method, const std::string& request,
-                      const follow::Take& take, base::Duration patience) {
-  Outcome last{Outcome::Kind::kLost, 0, "there is no endpoint"};
-  for (const follow::Dial& dial : options_.endpoints) {
-    std::unique_ptr<follow::Channel> channel;
-    const std::string wrong = dial(patience, channel);
-    bool enough = false;
-    const auto take_more = [&](std::string_view message) { return !(enough = !take(message)); };
-    last = wrong.empty() ? channel->call(method, {&request, 1}, take_more)
-                         : Outcome{Outcome::Kind::kLost, 0, wrong};
-    if (last.ok() || enough) break;
+absl::Status Registry::try_endpoints(const Rpc& rpc, base::Duration timeout) {
+  absl::Status status = absl::UnavailableError("no discovery endpoint is configured");
+  for (const migrate::live::Dial& dial : options_.endpoints) {
+    const absl::StatusOr<std::unique_ptr<Channel>> channel = dial(timeout);
+    status = channel.ok() ? rpc(**channel) : channel.status();
+    if (status.ok()) break;
   }
-  return last;
+  return status;
 }
 
-void Registry::insist(const std::string& method, const std::string& request,
-                      const follow::Take& take) {
-  constexpr int kMostDoublings = 8;  // etcd's
+absl::Status Registry::retry(const Rpc& rpc) {
+  constexpr int kMaxDoublings = 8;  // as in etcd
   for (int attempt = 1;; ++attempt) {
-    const Outcome outcome = ask(method, request, take, options_.request);
-    if (outcome.ok()) return;
-    const base::Duration rest = std::chrono::seconds(1) * (1 << std::min(attempt, kMostDoublings));
-    KEELSON_LOG(logger_, kWarn, "retry connecting to discovery service", {"reason", outcome.text},
-                {"backoff", rest});
-    if (!waiter_.rest(rest)) return;
+    absl::Status status = try_endpoints(rpc, options_.request);
+    if (status.ok()) return status;
+    const base::Duration backoff =
+        std::chrono::seconds(1) * (1 << std::min(attempt, kMaxDoublings));
+    KEELSON_LOG(logger_, kWarn, "retry connecting to discovery service",
+                {"reason", base::error_text(status)}, {"backoff", backoff});
+    if (!waiter_.rest(backoff)) return status;
   }
 }
 
-std::string Registry::read_size(State& out) {
-  std::string request;
-  wire::append_bytes(request, 1, folder(options_.token) + "/_config/size");
-  std::vector<RegisteredMember> pairs;
-  insist(kRange, request, [&](std::string_view message) {
-    pairs.clear();
-    return read_range(message, pairs, out.revision);
-  });
-  if (pairs.empty()) return "discovery: size key not found";
-  const std::string& text = pairs.front().urls;
+absl::Status Registry::read_size(State& out) {
+  pb::RangeRequest request;
+  request.set_key(folder(options_.token) + "/_config/size");
+  pb::RangeResponse response;
+  KEELSON_RETURN_IF_ERROR(retry([&](Channel& channel) { return channel.call(request, response); }));
+  if (response.kvs().empty()) return absl::NotFoundError("discovery: size key not found");
+  const std::string_view text = trimmed(response.kvs(0).value());
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out.size);
-  const bool good = error == std::errc() && end == text.data() + text.size() && out.size > 0;
-  return good ? "" : "discovery: size key is bad";
+  const bool valid = error == std::errc() && end == text.data() + text.size() && out.size > 0;
+  return valid ? absl::OkStatus() : absl::FailedPreconditionError("discovery: size key is bad");
 }
 
-void Registry::read_members(State& out) {
-  const std::string prefix = members_of(options_.token);
-  std::string request;
-  wire::append_bytes(request, 1, prefix);
-  wire::append_bytes(request, 2, after(prefix));
-  insist(kRange, request, [&](std::string_view message) {
-    out.members.clear();
-    return read_range(message, out.members, out.revision);
-  });
+absl::Status Registry::read_members(State& out) {
+  pb::RangeRequest request;
+  request.set_key(members_of(options_.token));
+  request.set_range_end(after(request.key()));
+  pb::RangeResponse response;
+  KEELSON_RETURN_IF_ERROR(retry([&](Channel& channel) { return channel.call(request, response); }));
+  out.revision = response.header().revision();
+  out.members.clear();
+  for (const mvccpb::KeyValue& kv : response.kvs()) {
+    out.members.push_back(
+        {std::string(trimmed(kv.key())), std::string(trimmed(kv.value())), kv.create_revision()});
+  }
   std::erase_if(out.members, [this](const RegisteredMember& member) {
     if (member.urls.find('=') != std::string::npos) return false;
     KEELSON_LOG(logger_, kWarn, "invalid peer info returned from discovery service",
@@ -132,60 +91,62 @@ void Registry::read_members(State& out) {
     return true;
   });
   std::ranges::stable_sort(out.members, {}, &RegisteredMember::created);
+  return absl::OkStatus();
 }
 
-std::string Registry::look(const std::string& self, State& out) {
-  if (std::string wrong = read_size(out); !wrong.empty()) return wrong;
-  read_members(out);
+absl::Status Registry::read_state(const std::string& self, State& out) {
+  KEELSON_RETURN_IF_ERROR(read_size(out));
+  KEELSON_RETURN_IF_ERROR(read_members(out));
   const auto place = std::ranges::find(out.members, self, &RegisteredMember::key);
   const auto before = static_cast<size_t>(place - out.members.begin());
-  return before < out.size ? "" : "discovery: cluster is full";
+  if (before >= out.size) return absl::ResourceExhaustedError("discovery: cluster is full");
+  return absl::OkStatus();
 }
 
-// Returns when somebody has come, or the connection is worth nothing any more.
+// Returns when a member has registered, or when the watch has failed or timed out.
 void Registry::wait_for_more(const State& now) {
-  const std::string prefix = members_of(options_.token);
-  // WatchRequest{create_request 1 {key 1, range_end 2, start_revision 3}}.
-  std::string create, request;
-  wire::append_bytes(create, 1, prefix);
-  wire::append_bytes(create, 2, after(prefix));
-  wire::append_int(create, 3, now.revision + 1);
-  wire::append_message(request, 1, create);
-  bool came = false;
-  (void)ask(
-      kWatch, request,
-      [&](std::string_view message) {
-        came = has_events(message);
-        return !came;
-      },
-      options_.silence);
-  if (!came) (void)waiter_.rest(std::chrono::seconds(1));
+  pb::WatchRequest request;
+  pb::WatchCreateRequest& create = *request.mutable_create_request();
+  create.set_key(members_of(options_.token));
+  create.set_range_end(after(create.key()));
+  create.set_start_revision(now.revision + 1);
+  bool changed = false;
+  const auto watch = [&](Channel& channel) {
+    return channel.watch(request, [&](const pb::WatchResponse& response) {
+      changed = !response.events().empty();
+      return !changed;
+    });
+  };
+  try_endpoints(watch, options_.silence).IgnoreError();  // the caller reads the registry again
+  if (!changed) (void)waiter_.rest(std::chrono::seconds(1));
 }
 
-std::string Registry::join(const std::string& id, const std::string& urls, std::string& cluster) {
+absl::StatusOr<std::string> Registry::join(const std::string& id, const std::string& urls) {
   const std::string self = members_of(options_.token) + "/" + id;
   State now;
-  if (std::string wrong = look(self, now); !wrong.empty()) return wrong;
-  std::string request;
-  wire::append_bytes(request, 1, self);
-  wire::append_bytes(request, 2, urls);
-  insist(kPut, request, [](std::string_view) { return true; });
+  KEELSON_RETURN_IF_ERROR(read_state(self, now));
+  pb::PutRequest request;
+  request.set_key(self);
+  request.set_value(urls);
+  pb::PutResponse response;
+  KEELSON_RETURN_IF_ERROR(retry([&](Channel& channel) { return channel.call(request, response); }));
   KEELSON_LOG(logger_, kInfo, "register member itself successfully", {"memberKey", self},
               {"memberInfo", urls});
   for (;;) {
-    if (std::string wrong = look(self, now); !wrong.empty()) return wrong;
+    KEELSON_RETURN_IF_ERROR(read_state(self, now));
     if (now.members.size() >= now.size) break;
     KEELSON_LOG(logger_, kInfo, "waiting for peers from discovery service",
                 {"clusterSize", static_cast<int64_t>(now.size)},
                 {"found-peers", static_cast<int64_t>(now.members.size())});
-    if (waiter_.stopped()) return "discovery was given up";
+    if (waiter_.stopped()) return absl::CancelledError("discovery was cancelled");
     wait_for_more(now);
   }
+  std::string cluster;
   for (size_t i = 0; i < now.size; ++i) {
     cluster += (cluster.empty() ? "" : ",") + now.members[i].urls;
   }
   KEELSON_LOG(logger_, kInfo, "discovery joined cluster successfully", {"cluster", cluster});
-  return "";
+  return cluster;
 }
 
 }  // namespace keelson::discovery

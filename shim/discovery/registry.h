@@ -7,7 +7,9 @@
 // The first so many members by the order in which they came are the cluster.
 #pragma once
 
+#include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "api/base/clock.h"
@@ -19,7 +21,7 @@ namespace keelson::discovery {
 
 struct RegistryOptions {
   std::string token;
-  std::vector<follow::Dial> endpoints;               // at least one; each is tried
+  std::vector<migrate::live::Dial> endpoints;        // at least one; each is tried
   base::Duration request = std::chrono::seconds(5);  // the longest wait for an answer
   // While nobody comes: a connection that was silent for so long is taken for dead.
   base::Duration silence = std::chrono::seconds(8);
@@ -37,9 +39,9 @@ class Registry {
       : options_(std::move(options)), waiter_(waiter), logger_(logger) {}
 
   // Registers the member `id` (hexadecimal) with its URLs as --initial-cluster has them, and blocks
-  // until all are there, however long that takes. "" or one of etcd's sentences: the cluster is
-  // full, or nobody has said how large it is to be.
-  std::string join(const std::string& id, const std::string& urls, std::string& cluster);
+  // until all are there, however long that takes. Returns a value for --initial-cluster. Fails
+  // with etcd's message if the cluster is full, or if the size key is missing or invalid.
+  absl::StatusOr<std::string> join(const std::string& id, const std::string& urls);
 
  private:
   struct State {
@@ -48,14 +50,16 @@ class Registry {
     int64_t revision = 0;                   // of the registry's store
   };
 
-  std::string look(const std::string& self, State& out);
-  std::string read_size(State& out);
-  void read_members(State& out);
+  using Rpc = std::function<absl::Status(migrate::live::Channel&)>;
+
+  absl::Status read_state(const std::string& self, State& out);
+  absl::Status read_size(State& out);
+  absl::Status read_members(State& out);
   void wait_for_more(const State& now);
-  // Until somebody has answered.
-  void insist(const std::string& method, const std::string& request, const follow::Take& take);
-  follow::Outcome ask(const std::string& method, const std::string& request,
-                      const follow::Take& take, base::Duration patience);
+  // Fails only if the waiter is stopped.
+  absl::Status retry(const Rpc& rpc);
+  // Stops at the first endpoint that succeeds; otherwise returns the last error.
+  absl::Status try_endpoints(const Rpc& rpc, base::Duration timeout);
 
   const RegistryOptions options_;
   cluster::Waiter& waiter_;

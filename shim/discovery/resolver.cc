@@ -10,10 +10,9 @@ namespace keelson::discovery {
 
 absl::StatusOr<std::string> Resolver::address(const std::string& host, uint16_t port) {
   for (;; ++retried_) {
-    std::string out;
-    const std::string error = options_.lookup(host, port, out);
-    if (error.empty()) return out;
-    if (retried_ >= options_.retries) return absl::UnavailableError(error);
+    absl::StatusOr<std::string> found = options_.lookup(host, port);
+    if (found.ok() || retried_ >= options_.retries) return found;
+    const std::string error(found.status().message());
     KEELSON_LOG(logger_, kWarn, "failed to resolve URL Host", {"host", host},
                 {"retry-interval", options_.retry_interval}, {"error", error});
     cluster::Waiter().rest(options_.retry_interval);

@@ -22,29 +22,29 @@ class Search {
   Search(const SrvQuestion& question, base::Logger& logger)
       : question_(question), resolver_(logger, question.resolver) {}
 
-  std::string find_self() {
+  absl::Status find_self() {
     for (const std::string& url : question_.peer_urls) {
       const std::optional<base::HttpTarget> target = peer::parse_url(url);
-      if (!target) return "\"" + url + "\" is no peer URL";
+      if (!target) return absl::InvalidArgumentError("invalid peer URL \"" + url + "\"");
       const absl::StatusOr<std::string> address = resolver_.address(target->host, target->port);
-      if (!address.ok()) return base::error_text(address.status());
+      if (!address.ok()) return address.status();
       own_[*address] = {url, target->tls};
     }
-    return "";
+    return absl::OkStatus();
   }
 
-  // The members with TLS, or those without. "" or why there are none.
-  std::string look(bool tls, std::vector<std::string>& members) {
+  // Appends the members with TLS, or those without. Fails if there are none.
+  absl::Status look(bool tls, std::vector<std::string>& members) {
     std::string service = tls ? "etcd-server-ssl" : "etcd-server";
     if (!question_.suffix.empty()) service += "-" + question_.suffix;
-    std::vector<Service> records;
-    std::string wrong =
-        find_services("_" + service + "._tcp." + question_.domain, question_.local_server, records);
+    const absl::StatusOr<std::vector<Service>> records =
+        find_services("_" + service + "._tcp." + question_.domain, question_.local_server);
+    absl::Status error = records.status();
     const size_t before = members.size();
-    for (const Service& record : records) {
+    for (const Service& record : records.value_or(std::vector<Service>())) {
       const absl::StatusOr<std::string> address = resolver_.address(record.host, record.port);
       if (!address.ok()) {
-        wrong = base::error_text(address.status());
+        error = address.status();
         continue;
       }
       const std::string url =
@@ -52,14 +52,16 @@ class Search {
       const auto own = own_.find(*address);
       const std::string name = own != own_.end() ? question_.name : std::to_string(unnamed_++);
       if (own != own_.end() && own->second.tls != tls) {
-        wrong = "bootstrap at " + url + " from DNS for " + service +
-                " has scheme mismatch with expected peer " + own->second.text;
+        error = absl::FailedPreconditionError("bootstrap at " + url + " from DNS for " + service +
+                                              " has scheme mismatch with expected peer " +
+                                              own->second.text);
         continue;
       }
       members.push_back(name + "=" + url);
     }
-    if (members.size() > before) return "";
-    return "error querying DNS SRV records for _" + service + " " + wrong;
+    if (members.size() > before) return absl::OkStatus();
+    return {error.code(),
+            "error querying DNS SRV records for _" + service + " " + base::error_text(error)};
   }
 
  private:
@@ -71,24 +73,24 @@ class Search {
 
 }  // namespace
 
-std::string cluster_by_srv(const SrvQuestion& question, base::Logger& logger, std::string& out) {
+absl::StatusOr<std::string> cluster_by_srv(const SrvQuestion& question, base::Logger& logger) {
   Search search(question, logger);
-  if (std::string wrong = search.find_self(); !wrong.empty()) return wrong;
+  KEELSON_RETURN_IF_ERROR(search.find_self());
   std::vector<std::string> members;
-  std::string wrong;
-  for (const bool tls : {true, false}) {
-    const std::string none = search.look(tls, members);
-    if (!none.empty()) wrong += (wrong.empty() ? "" : "\n") + none;
-  }
-  if (members.empty()) return wrong;
+  const absl::Status tls = search.look(true, members);
+  const absl::Status plaintext = search.look(false, members);
+  if (members.empty())
+    return absl::UnavailableError(base::error_text(tls) + "\n" + base::error_text(plaintext));
+  std::string out;
   bool found = false;
   for (const std::string& member : members) {
     KEELSON_LOG(logger, kInfo, "got bootstrap from DNS for etcd-server", {"node", member});
     out += (out.empty() ? "" : ",") + member;
     found = found || member.starts_with(question.name + "=");
   }
-  if (found) return "";
-  return "cannot find local etcd member \"" + question.name + "\" in SRV records";
+  if (found) return out;
+  return absl::NotFoundError("cannot find local etcd member \"" + question.name +
+                             "\" in SRV records");
 }
 
 }  // namespace keelson::discovery

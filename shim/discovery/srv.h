@@ -20,8 +20,8 @@ struct SrvQuestion {
   ResolverOptions resolver = {};       // of the hosts
 };
 
-// "" or a sentence. `out` is what --initial-cluster takes; members that are not this one are called
-// 0, 1 and so on, for a record has no name. Blocks.
-std::string cluster_by_srv(const SrvQuestion& question, base::Logger& logger, std::string& out);
+// Returns a value for --initial-cluster. SRV records have no member names, so the other members are
+// called 0, 1 and so on. Blocks. Fails if no record is usable, or none is this member's.
+absl::StatusOr<std::string> cluster_by_srv(const SrvQuestion& question, base::Logger& logger);
 
 }  // namespace keelson::discovery

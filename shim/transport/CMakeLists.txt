@@ -1,2 +1,2 @@
 keelson_module(shim_transport FOLDERS client grpc http http1 http2 io tls
-               DEPS api_base LIBS PkgConfig::nghttp2 OpenSSL::SSL ZLIB::ZLIB resolv)
+               DEPS api_base LIBS absl::strings OpenSSL::SSL ZLIB::ZLIB resolv)

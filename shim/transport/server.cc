@@ -156,7 +156,7 @@ class RealServer final : public Server {
 
 std::unique_ptr<base::HttpClient> Server::http_client(const HttpClientOptions&,
                                                       std::string& error) {
-  error = "this front end asks nobody";
+  error = "this transport has no HTTP client";
   return nullptr;
 }
 

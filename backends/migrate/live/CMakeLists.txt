@@ -1,1 +1,1 @@
-keelson_module(backends_migrate_live DEPS api_base api_model)
+keelson_module(backends_migrate_live DEPS api_base api_model api_proto)

@@ -1,77 +1,60 @@
 #include "backends/migrate/live/etcd_client.h"
 
 #include <algorithm>
+#include <string>
 
-#include "api/base/grpc_code.h"
-#include "api/base/wire.h"
-#include "api/model/kv_codec.h"
+#include "absl/strings/match.h"
+#include "api/proto/rpc.pb.h"
 
-namespace keelson::follow {
-
-namespace wire = base::wire;
+namespace keelson::migrate::live {
 
 namespace {
-
-using enum base::grpc::Code;
-
-// ResponseHeader: revision 3.
-Revision header_revision(std::string_view header) {
-  Revision out = 0;
-  wire::Reader reader(header);
-  while (reader.next()) {
-    if (reader.field() == 3) out = reader.integer();
-  }
-  return out;
-}
-
-std::string numbered(LeaseId id, uint32_t field = 1) {
-  std::string out;
-  wire::append_int(out, field, id);
-  return out;
-}
 
 constexpr int64_t kFirstPage = 32, kLargestPage = 1000;
 constexpr size_t kLightPage = size_t{8} << 20;
 
-// As gRPC says it, whichever side refuses the message.
-bool too_large(const Outcome& outcome) {
-  return outcome.kind == Outcome::Kind::kRefused && outcome.code == kResourceExhausted &&
-         outcome.text.find("message larger than max") != std::string::npos;
+// gRPC uses these words whichever side rejects the message.
+bool too_large(const absl::Status& status) {
+  return absl::IsResourceExhausted(status) &&
+         absl::StrContains(status.message(), "message larger than max");
 }
 
-bool says(const Outcome& outcome, std::string_view text) {
-  return outcome.kind == Outcome::Kind::kRefused && outcome.text.find(text) != std::string::npos;
+absl::Status ignore_error(absl::string_view text, const absl::Status& status) {
+  return absl::StrContains(status.message(), text) ? absl::OkStatus() : status;
 }
 
 }  // namespace
 
-bool Outcome::transient() const {
-  if (kind != Kind::kRefused) return kind == Kind::kLost;
-  return code == kUnavailable || code == kDeadlineExceeded ||
-         (code == kResourceExhausted && text.find("too many requests") != std::string::npos);
+bool is_transient(const absl::Status& status) {
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
+         (absl::IsResourceExhausted(status) &&
+          absl::StrContains(status.message(), "too many requests"));
 }
 
-Outcome EtcdClient::call(const std::string& method, std::span<const std::string> requests,
-                         const Take& take) {
-  Outcome outcome = connect();
-  if (!outcome.ok()) return outcome;
-  outcome = channel_->call("/etcdserverpb." + method, requests, take);
-  if (outcome.kind == Outcome::Kind::kLost) {
+absl::Status EtcdClient::with_channel(const std::function<absl::Status(Channel&)>& rpc) {
+  KEELSON_RETURN_IF_ERROR(connect());
+  absl::Status status = rpc(*channel_);
+  if (is_transient(status)) {
     std::lock_guard lock(mutex_);
     channel_.reset();
   }
-  return outcome;
+  return status;
 }
 
-Outcome EtcdClient::connect() {
-  if (channel_ != nullptr) return {};
-  std::unique_ptr<Channel> made;
-  std::string wrong = dial_(patience_, made);
+template <class Request, class Response>
+absl::Status EtcdClient::call(const Request& request, Response& response) {
+  return with_channel([&](Channel& channel) { return channel.call(request, response); });
+}
+
+absl::Status EtcdClient::connect() {
+  if (channel_ != nullptr) return absl::OkStatus();
+  absl::StatusOr<std::unique_ptr<Channel>> channel = dial_(timeout_);
+  // Always transient: even the TLS files may be in the middle of a renewal.
+  if (!channel.ok()) return absl::UnavailableError(channel.status().message());
   std::lock_guard lock(mutex_);
-  if (wrong.empty() && shut_) wrong = "it is being closed";
-  if (!wrong.empty()) return {Outcome::Kind::kLost, 0, std::move(wrong)};
-  channel_ = std::move(made);
-  return {};
+  if (shut_) return absl::UnavailableError("the client is shutting down");
+  channel_ = *std::move(channel);
+  return absl::OkStatus();
 }
 
 void EtcdClient::shut() {
@@ -80,74 +63,56 @@ void EtcdClient::shut() {
   if (channel_ != nullptr) channel_->shut();
 }
 
-Outcome EtcdClient::ask(const std::string& method, const std::string& request,
-                        const FieldFn& read) {
-  return call(method, {&request, 1}, [&](std::string_view message) {
-    wire::Reader field(message);
-    while (field.next()) read(field);
-    return field.ok();
-  });
+absl::Status EtcdClient::watch(const pb::WatchRequest& request,
+                               const OnResponse<pb::WatchResponse>& on_response) {
+  return with_channel([&](Channel& channel) { return channel.watch(request, on_response); });
 }
 
-Outcome EtcdClient::watch(const std::string& request, const Take& take) {
-  return call("Watch/Watch", {&request, 1}, take);
+absl::Status EtcdClient::probe(Revision at, Revision& now) {
+  pb::RangeRequest request;
+  request.set_key(std::string(1, '\0'));
+  request.set_count_only(true);
+  request.set_revision(at);
+  pb::RangeResponse response;
+  KEELSON_RETURN_IF_ERROR(call(request, response));
+  now = response.header().revision();
+  return absl::OkStatus();
 }
 
-Outcome EtcdClient::range(const model::RangeRequest& request, Revision& revision, int64_t& count) {
-  std::string out;
-  model::encode(request, out);
-  return ask("KV/Range", out, [&](wire::Reader& field) {
-    if (field.field() == 1) revision = header_revision(field.bytes());
-    if (field.field() == 4) count = field.integer();
-  });
+absl::Status EtcdClient::revision(Revision& out) {
+  return probe(0, out);
 }
 
-Outcome EtcdClient::look(Revision at, Revision& now) {
-  model::RangeRequest request;
-  request.key = std::string_view("\0", 1);
-  request.count_only = true;
-  request.revision = at;
-  int64_t count = 0;
-  return range(request, now, count);
+absl::Status EtcdClient::auth_status(AuthStatus& out) {
+  pb::AuthStatusResponse response;
+  const absl::Status status = call(pb::AuthStatusRequest(), response);
+  out = {response.enabled(), response.authrevision()};
+  return absl::IsUnimplemented(status) ? absl::OkStatus() : status;
 }
 
-Outcome EtcdClient::revision(Revision& out) {
-  return look(0, out);
-}
-
-Outcome EtcdClient::auth_status(AuthStatus& out) {
-  out = {};
-  Outcome outcome = ask("Auth/AuthStatus", "", [&](wire::Reader& field) {
-    if (field.field() == 2) out.enabled = field.boolean();
-    if (field.field() == 3) out.revision = field.uint();
-  });
-  if (outcome.kind == Outcome::Kind::kRefused && outcome.code == kUnimplemented) return {};
-  return outcome;
-}
-
-Outcome EtcdClient::barrier() {
+absl::Status EtcdClient::barrier() {
   constexpr LeaseId kBarrier = 0x6b65656c736f6e;  // "keelson"
   constexpr int64_t kTtl = 60;
-  Outcome outcome = grant(kBarrier, kTtl);
-  return outcome.ok() ? revoke(kBarrier) : outcome;
+  absl::Status status = grant(kBarrier, kTtl);
+  return status.ok() ? revoke(kBarrier) : status;
 }
 
-Outcome EtcdClient::readable(Revision at, bool& out) {
+absl::Status EtcdClient::readable(Revision at, bool& out) {
   Revision now = 0;
-  Outcome outcome = look(at, now);
-  out = outcome.ok();
-  if (outcome.kind == Outcome::Kind::kRefused && outcome.code == kOutOfRange) return {};
-  return outcome;
+  const absl::Status status = probe(at, now);
+  out = status.ok();
+  return absl::IsOutOfRange(status) ? absl::OkStatus() : status;
 }
 
-Outcome EtcdClient::count(std::string_view first, std::string_view end, int64_t& out) {
-  model::RangeRequest request;
-  request.key = first;
-  request.range_end = end;
-  request.count_only = true;
-  Revision revision = 0;
-  out = 0;
-  return range(request, revision, out);
+absl::Status EtcdClient::count(std::string_view first, std::string_view end, int64_t& out) {
+  pb::RangeRequest request;
+  request.set_key(std::string(first));
+  request.set_range_end(std::string(end));
+  request.set_count_only(true);
+  pb::RangeResponse response;
+  KEELSON_RETURN_IF_ERROR(call(request, response));
+  out = response.count();
+  return absl::OkStatus();
 }
 
 // Where the next page begins and how much it may hold.
@@ -160,127 +125,116 @@ struct EtcdClient::Page {
 
 // Servers find out how many keys there are for every page, so it should have many. But one of large
 // values is a burden to both sides long before it is refused here for its size.
-Outcome EtcdClient::each_key(Revision at, const KeyFn& visit) {
+absl::Status EtcdClient::each_key(Revision at, const KeyFn& visit) {
   Page page;
   while (page.more) {
-    Outcome outcome = read_page(at, page, visit);
-    if (outcome.ok()) {
+    absl::Status status = read_page(at, page, visit);
+    if (status.ok()) {
       if (page.bytes < kLightPage) page.limit = std::min(page.limit * 2, kLargestPage);
       if (page.bytes > 2 * kLightPage) page.limit = std::max<int64_t>(1, page.limit / 2);
-    } else if (too_large(outcome) && page.limit > 1) {
+    } else if (too_large(status) && page.limit > 1) {
       page.limit /= 2;
     } else {
-      if (too_large(outcome)) {
-        outcome.text = "the key behind " + page.last + " is too large to be read: " + outcome.text;
+      if (too_large(status)) {
+        return base::with_context("the key after " + page.last + " is too large to read", status);
       }
-      return outcome;
+      return status;
     }
   }
-  return {};
+  return absl::OkStatus();
 }
 
-Outcome EtcdClient::read_page(Revision at, Page& page, const KeyFn& visit) {
-  model::RangeRequest request;
-  const std::string first = page.last + '\0';
-  request.key = first;
-  request.range_end = std::string_view("\0", 1);
-  request.revision = at;
-  request.limit = page.limit;
-  std::string bytes;
-  model::encode(request, bytes);
-  bool wanted = true;
+absl::Status EtcdClient::read_page(Revision at, Page& page, const KeyFn& visit) {
+  pb::RangeRequest request;
+  request.set_key(page.last + '\0');
+  request.set_range_end(std::string(1, '\0'));
+  request.set_revision(at);
+  request.set_limit(page.limit);
+  pb::RangeResponse response;
+  KEELSON_RETURN_IF_ERROR(call(request, response));
   page.bytes = 0;
-  Outcome outcome = ask("KV/Range", bytes, [&](wire::Reader& field) {
-    if (field.field() != 2 || !wanted) return;
-    model::KeyValue kv;
-    if (!model::decode(field.bytes(), kv)) return field.fail();
-    page.bytes += kv.key.size() + kv.value.size();
-    page.last = kv.key;
-    wanted = visit(kv);
-  });
-  if (!outcome.ok()) return outcome;
-  page.more = wanted && page.bytes > 0;
-  return outcome;
+  page.more = false;
+  for (const mvccpb::KeyValue& kv : response.kvs()) {
+    page.bytes += kv.key().size() + kv.value().size();
+    page.last = kv.key();
+    page.more = visit(
+        {kv.key(), kv.value(), kv.create_revision(), kv.mod_revision(), kv.version(), kv.lease()});
+    if (!page.more) break;
+  }
+  return absl::OkStatus();
 }
 
-Outcome EtcdClient::hash(Revision at, Hash& out) {
-  out = {};
-  // HashKVResponse: hash 2, compact_revision 3.
-  return ask("Maintenance/HashKV", numbered(at), [&](wire::Reader& field) {
-    if (field.field() == 2) out.hash = static_cast<uint32_t>(field.uint());
-    if (field.field() == 3) out.compacted = std::max<Revision>(0, field.integer());
-  });
+absl::Status EtcdClient::hash(Revision at, Hash& out) {
+  pb::HashKVRequest request;
+  request.set_revision(at);
+  pb::HashKVResponse response;
+  KEELSON_RETURN_IF_ERROR(call(request, response));
+  out = {response.hash(), std::max<Revision>(0, response.compact_revision())};
+  return absl::OkStatus();
 }
 
-Outcome EtcdClient::transact(const model::TxnRequest& request, Revision& out) {
-  std::string bytes;
-  model::encode(request, bytes);
-  return ask("KV/Txn", bytes, [&](wire::Reader& field) {
-    if (field.field() == 1) out = header_revision(field.bytes());
-  });
+absl::Status EtcdClient::transact(const pb::TxnRequest& request, Revision& out) {
+  pb::TxnResponse response;
+  KEELSON_RETURN_IF_ERROR(call(request, response));
+  out = response.header().revision();
+  return absl::OkStatus();
 }
 
-Outcome EtcdClient::compact(Revision at) {
-  std::string bytes;
-  model::encode(model::CompactionRequest{at, true}, bytes);
-  Outcome outcome = ask("KV/Compact", bytes);
-  return says(outcome, "has been compacted") ? Outcome{} : outcome;
+absl::Status EtcdClient::compact(Revision at) {
+  pb::CompactionRequest request;
+  request.set_revision(at);
+  request.set_physical(true);
+  pb::CompactionResponse response;
+  return ignore_error("has been compacted", call(request, response));
 }
 
-Outcome EtcdClient::leases(std::vector<LeaseId>& out, Revision& at) {
+absl::Status EtcdClient::leases(std::vector<LeaseId>& out, Revision& at) {
   out.clear();
-  return ask("Lease/LeaseLeases", std::string(), [&](wire::Reader& field) {
-    if (field.field() == 1) at = header_revision(field.bytes());
-    if (field.field() != 2) return;
-    wire::Reader status(field.bytes());
-    while (status.next()) {
-      if (status.field() == 1) out.push_back(status.integer());
-    }
-  });
+  pb::LeaseLeasesResponse response;
+  KEELSON_RETURN_IF_ERROR(call(pb::LeaseLeasesRequest(), response));
+  at = response.header().revision();
+  for (const pb::LeaseStatus& each : response.leases()) out.push_back(each.id());
+  return absl::OkStatus();
 }
 
-Outcome EtcdClient::lease(LeaseId id, bool with_keys, LeaseState& out) {
-  std::string request = numbered(id);
-  wire::append_bool(request, 2, with_keys);
-  out = {true, 0, false};
-  // LeaseTimeToLiveResponse: TTL 3, -1 of one that is not there, grantedTTL 4, keys 5.
-  return ask("Lease/LeaseTimeToLive", request, [&](wire::Reader& field) {
-    if (field.field() == 3 && field.integer() < 0) out.there = false;
-    if (field.field() == 4) out.granted_ttl = field.integer();
-    if (field.field() == 5) out.has_keys = true;
-  });
+absl::Status EtcdClient::lease(LeaseId id, bool with_keys, LeaseState& out) {
+  pb::LeaseTimeToLiveRequest request;
+  request.set_id(id);
+  request.set_keys(with_keys);
+  pb::LeaseTimeToLiveResponse response;
+  KEELSON_RETURN_IF_ERROR(call(request, response));
+  // An unknown lease has a TTL of -1.
+  out = {response.ttl() >= 0, response.grantedttl(), !response.keys().empty()};
+  return absl::OkStatus();
 }
 
-Outcome EtcdClient::grant(LeaseId id, int64_t ttl) {
-  std::string bytes;
-  model::encode(model::LeaseGrantRequest{ttl, id}, bytes);
-  Outcome outcome = ask("Lease/LeaseGrant", bytes);
-  return says(outcome, "lease already exists") ? Outcome{} : outcome;
+absl::Status EtcdClient::grant(LeaseId id, int64_t ttl) {
+  pb::LeaseGrantRequest request;
+  request.set_id(id);
+  request.set_ttl(ttl);
+  pb::LeaseGrantResponse response;
+  return ignore_error("lease already exists", call(request, response));
 }
 
-Outcome EtcdClient::revoke(LeaseId id) {
-  Outcome outcome = ask("Lease/LeaseRevoke", numbered(id));
-  return says(outcome, "requested lease not found") ? Outcome{} : outcome;
+absl::Status EtcdClient::revoke(LeaseId id) {
+  pb::LeaseRevokeRequest request;
+  request.set_id(id);
+  pb::LeaseRevokeResponse response;
+  return ignore_error("requested lease not found", call(request, response));
 }
 
-Outcome EtcdClient::renew(std::span<const LeaseId> ids, std::vector<LeaseId>& gone) {
+absl::Status EtcdClient::renew(std::span<const LeaseId> ids, std::vector<LeaseId>& gone) {
   gone.clear();
-  if (ids.empty()) return {};
-  std::vector<std::string> requests;
+  if (ids.empty()) return absl::OkStatus();
+  std::vector<pb::LeaseKeepAliveRequest> requests;
   requests.reserve(ids.size());
-  for (LeaseId id : ids) requests.push_back(numbered(id));
-  // LeaseKeepAliveResponse: ID 2, TTL 3, 0 of one that is not there.
-  return call("Lease/LeaseKeepAlive", requests, [&](std::string_view message) {
-    LeaseId id = 0;
-    int64_t ttl = 0;
-    wire::Reader reader(message);
-    while (reader.next()) {
-      if (reader.field() == 2) id = reader.integer();
-      if (reader.field() == 3) ttl = reader.integer();
-    }
-    if (ttl <= 0) gone.push_back(id);
-    return reader.ok();
+  for (LeaseId id : ids) requests.emplace_back().set_id(id);
+  return with_channel([&](Channel& channel) {
+    return channel.keep_alive(requests, [&](const pb::LeaseKeepAliveResponse& response) {
+      if (response.ttl() <= 0) gone.push_back(response.id());
+      return true;
+    });
   });
 }
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

@@ -5,16 +5,15 @@
 #include <memory>
 #include <mutex>
 #include <span>
-#include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "api/base/ids.h"
-#include "api/base/wire.h"
 #include "api/model/key_value.h"
-#include "api/model/requests.h"
 #include "backends/migrate/live/server.h"
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 
 struct Hash {
   uint32_t hash = 0;
@@ -37,67 +36,64 @@ struct LeaseState {
 class EtcdClient {
  public:
   // HashKV reads the whole store before it answers.
-  static constexpr base::Duration kPatience = std::chrono::minutes(5);
-  explicit EtcdClient(Dial dial, base::Duration patience = kPatience)
-      : dial_(std::move(dial)), patience_(patience) {}
+  static constexpr base::Duration kTimeout = std::chrono::minutes(5);
+  explicit EtcdClient(Dial dial, base::Duration timeout = kTimeout)
+      : dial_(std::move(dial)), timeout_(timeout) {}
   // Any thread: ends a call under way, and lets all later ones fail.
   void shut();
 
   // Linearizable.
-  Outcome revision(Revision& out);
+  absl::Status revision(Revision& out);
   // Behind every request that reached this server before, whoever sent it: by a lease that is
   // granted and revoked, which takes its place in the server's log and makes no revision.
-  Outcome barrier();
+  absl::Status barrier();
   // HashKV over all that is left of the revisions up to `at`.
-  Outcome hash(Revision at, Hash& out);
+  absl::Status hash(Revision at, Hash& out);
   // A server without the Auth service counts as one with auth disabled.
-  Outcome auth_status(AuthStatus& out);
+  absl::Status auth_status(AuthStatus& out);
   // Whether `at` can still be read.
-  Outcome readable(Revision at, bool& out);
+  absl::Status readable(Revision at, bool& out);
   // Keys in [first, end).
-  Outcome count(std::string_view first, std::string_view end, int64_t& out);
+  absl::Status count(std::string_view first, std::string_view end, int64_t& out);
   // All keys, ascending, as they were at `at`, until the visitor says false. They are asked for in
   // pages that an answer can hold, whatever their size.
   using KeyFn = std::function<bool(const model::KeyValue&)>;
-  Outcome each_key(Revision at, const KeyFn& visit);
+  absl::Status each_key(Revision at, const KeyFn& visit);
   // The revision that it made.
-  Outcome transact(const model::TxnRequest& request, Revision& out);
+  absl::Status transact(const pb::TxnRequest& request, Revision& out);
   // Done already is done.
-  Outcome compact(Revision at);
+  absl::Status compact(Revision at);
 
-  // Until `take` has enough, or the server ends it; the request's direction is closed at once, and
-  // a watch goes on without it.
-  Outcome watch(const std::string& request, const Take& take);
+  // Blocks until `on_response` returns false or the server ends the watch.
+  absl::Status watch(const pb::WatchRequest& request,
+                     const OnResponse<pb::WatchResponse>& on_response);
 
   // All leases, and a revision at which that was so.
-  Outcome leases(std::vector<LeaseId>& out, Revision& at);
-  Outcome lease(LeaseId id, bool with_keys, LeaseState& out);
+  absl::Status leases(std::vector<LeaseId>& out, Revision& at);
+  absl::Status lease(LeaseId id, bool with_keys, LeaseState& out);
   // There already, or gone already, is done.
-  Outcome grant(LeaseId id, int64_t ttl);
-  Outcome revoke(LeaseId id);
+  absl::Status grant(LeaseId id, int64_t ttl);
+  absl::Status revoke(LeaseId id);
   // Renews all; `gone` are those that the server no longer has.
-  Outcome renew(std::span<const LeaseId> ids, std::vector<LeaseId>& gone);
+  absl::Status renew(std::span<const LeaseId> ids, std::vector<LeaseId>& gone);
 
  private:
-  Outcome call(const std::string& method, std::span<const std::string> requests, const Take& take);
-  // Given each field of the answer.
-  using FieldFn = std::function<void(base::wire::Reader& field)>;
-  Outcome ask(
-      const std::string& method, const std::string& request,
-      const FieldFn& read = [](base::wire::Reader&) {});
-  // At the revision `at`, 0 for the current one.
-  Outcome look(Revision at, Revision& now);
-  Outcome range(const model::RangeRequest& request, Revision& revision, int64_t& count);
+  // Runs `rpc` on the channel, which is opened on demand and dropped after a transient error.
+  absl::Status with_channel(const std::function<absl::Status(Channel&)>& rpc);
+  template <class Request, class Response>
+  absl::Status call(const Request& request, Response& response);
+  // Reads at revision `at` (0: the latest) and returns the server's revision in `now`.
+  absl::Status probe(Revision at, Revision& now);
   struct Page;
-  Outcome read_page(Revision at, Page& page, const KeyFn& visit);
+  absl::Status read_page(Revision at, Page& page, const KeyFn& visit);
 
-  Outcome connect();
+  absl::Status connect();
 
   const Dial dial_;
-  const base::Duration patience_;
+  const base::Duration timeout_;
   std::mutex mutex_;                  // of what follows; only shut() looks from another thread
   std::unique_ptr<Channel> channel_;  // null: none
   bool shut_ = false;
 };
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

@@ -2,27 +2,26 @@
 
 #include <utility>
 
-#include "api/base/grpc_code.h"
-
-namespace keelson::follow {
+namespace keelson::migrate::live {
 
 namespace {
 
-std::string out_of_the_past(Revision at, const std::string& text) {
-  return "stands at revision " + std::to_string(at) + ", of which the source says: " + text +
-         ": it must be seeded from a snapshot of the source that is not older than its compaction";
+std::string outside_history(Revision at, const absl::Status& status) {
+  return "is at revision " + std::to_string(at) +
+         ", which the source does not have: " + base::error_text(status) +
+         "; copy the source to it again, from a snapshot taken since the source's last compaction";
 }
 
 std::string difference_of(const Hash& theirs, const Hash& ours, Revision at) {
   if (ours.compacted > theirs.compacted) {
-    return "is compacted at revision " + std::to_string(ours.compacted) + ", the source at " +
+    return "is compacted at revision " + std::to_string(ours.compacted) + ", the source only at " +
            std::to_string(theirs.compacted) +
-           ": turn its automatic compaction off until then, and seed it anew";
+           "; disable its auto-compaction until the cutover, and copy the source to it again";
   }
   if (ours.hash == theirs.hash) return "";
-  return "is no past of the source: at revision " + std::to_string(at) + " HashKV is " +
-         std::to_string(ours.hash) + " in place of " + std::to_string(theirs.hash) +
-         "; seed it anew";
+  return "does not match the source: at revision " + std::to_string(at) + " HashKV is " +
+         std::to_string(ours.hash) + " instead of " + std::to_string(theirs.hash) +
+         "; copy the source to it again";
 }
 
 }  // namespace
@@ -32,46 +31,46 @@ void EtcdOrigin::follow(Revision first) {
   tail_ = std::make_unique<Tail>(dial_, first, threads_);
 }
 
-Outcome EtcdOrigin::leases(std::optional<std::vector<LeaseId>>& out, Revision& at) {
+absl::Status EtcdOrigin::leases(std::optional<std::vector<LeaseId>>& out, Revision& at) {
   return client_.leases(out.emplace(), at);
 }
 
-Outcome EtcdOrigin::lease_ttl(LeaseId id, int64_t& out) {
+absl::Status EtcdOrigin::lease_ttl(LeaseId id, int64_t& out) {
   LeaseState state;
-  Outcome outcome = client_.lease(id, false, state);
+  absl::Status status = client_.lease(id, false, state);
   out = state.there ? state.granted_ttl : 0;
-  return outcome;
+  return status;
 }
 
-Outcome EtcdOrigin::compare(EtcdClient& to, Revision at, Comparison& out) {
+absl::Status EtcdOrigin::compare(EtcdClient& to, Revision at, Comparison& out) {
   Hash theirs;
-  Outcome outcome = client_.hash(at, theirs);
+  absl::Status status = client_.hash(at, theirs);
   // Compacted, or not there yet.
-  if (outcome.kind == Outcome::Kind::kRefused && outcome.code == base::grpc::kOutOfRange) {
-    out.difference = out_of_the_past(at, outcome.text);
-    return {};
+  if (absl::IsOutOfRange(status)) {
+    out.difference = outside_history(at, status);
+    return absl::OkStatus();
   }
-  if (outcome.ok()) outcome = to.hash(at, out.hash);
-  if (outcome.ok() && out.hash.compacted < theirs.compacted) {
-    outcome = to.compact(theirs.compacted);
-    if (outcome.ok()) outcome = to.hash(at, out.hash);
+  if (status.ok()) status = to.hash(at, out.hash);
+  if (status.ok() && out.hash.compacted < theirs.compacted) {
+    status = to.compact(theirs.compacted);
+    if (status.ok()) status = to.hash(at, out.hash);
   }
-  if (outcome.ok()) out.difference = difference_of(theirs, out.hash, at);
-  return outcome;
+  if (status.ok()) out.difference = difference_of(theirs, out.hash, at);
+  return status;
 }
 
-Outcome EtcdOrigin::carry_compaction(EtcdClient& to, Revision replayed) {
+absl::Status EtcdOrigin::carry_compaction(EtcdClient& to, Revision replayed) {
   Revision below = 0, good = replayed;  // `below` cannot be read, `good` can
   bool readable = false;
-  Outcome outcome = client_.readable(good, readable);
-  if (!outcome.ok() || !readable) return outcome;
+  absl::Status status = client_.readable(good, readable);
+  if (!status.ok() || !readable) return status;
   while (good - below > 1) {
     const Revision middle = below + (good - below) / 2;
-    if (outcome = client_.readable(middle, readable); !outcome.ok()) return outcome;
+    if (status = client_.readable(middle, readable); !status.ok()) return status;
     (readable ? good : below) = middle;
   }
-  if (good <= 1) return {};  // never compacted
+  if (good <= 1) return absl::OkStatus();  // never compacted
   return to.compact(good);
 }
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

@@ -7,24 +7,24 @@
 #include "backends/migrate/live/origin.h"
 #include "backends/migrate/live/tail.h"
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 
 class EtcdOrigin final : public Origin {
  public:
   EtcdOrigin(Dial dial, base::Threads& threads)
       : dial_(std::move(dial)), threads_(threads), client_(dial_) {}
 
-  Outcome revision(Revision& out) override { return client_.revision(out); }
-  Outcome auth_status(AuthStatus& out) override { return client_.auth_status(out); }
+  absl::Status revision(Revision& out) override { return client_.revision(out); }
+  absl::Status auth_status(AuthStatus& out) override { return client_.auth_status(out); }
   void follow(Revision first) override;
   Next next(base::Duration at_most, Transaction& out) override { return tail_->next(at_most, out); }
   std::string reason() const override { return tail_->reason(); }
-  Outcome leases(std::optional<std::vector<LeaseId>>& out, Revision& at) override;
-  Outcome lease_ttl(LeaseId id, int64_t& out) override;
+  absl::Status leases(std::optional<std::vector<LeaseId>>& out, Revision& at) override;
+  absl::Status lease_ttl(LeaseId id, int64_t& out) override;
   // By HashKV.
-  Outcome compare(EtcdClient& to, Revision at, Comparison& out) override;
+  absl::Status compare(EtcdClient& to, Revision at, Comparison& out) override;
   // The API does not tell how far the origin is compacted; which revisions can be read does.
-  Outcome carry_compaction(EtcdClient& to, Revision replayed) override;
+  absl::Status carry_compaction(EtcdClient& to, Revision replayed) override;
 
  private:
   const Dial dial_;
@@ -33,4 +33,4 @@ class EtcdOrigin final : public Origin {
   std::unique_ptr<Tail> tail_;
 };
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

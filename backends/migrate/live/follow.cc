@@ -6,7 +6,7 @@
 #include "backends/migrate/live/leases.h"
 #include "backends/migrate/live/replay.h"
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 
 namespace {
 
@@ -34,7 +34,7 @@ class Follower {
     keeper_.start(seams.threads);
   }
 
-  std::string run() {
+  absl::Status run() {
     begin();
     while (!ended_) {
       if (!transaction_) take();
@@ -42,36 +42,38 @@ class Follower {
       if (!ended_) duties();
       if (!ended_) obey();
     }
-    return wrong_;
+    return result_;
   }
 
  private:
   // False: not now, try again. What cannot be mended ends it all.
-  bool good(const Outcome& outcome, const std::string& who) {
-    if (outcome.ok()) {
+  bool good(const absl::Status& status, const std::string& who) {
+    if (status.ok()) {
       trouble_.clear();
       return true;
     }
-    const std::string text = who + ": " + outcome.text;
-    if (!outcome.transient()) {
-      end(text);
+    const absl::Status error = base::with_context(who, status);
+    if (!is_transient(status)) {
+      end(error);
       return false;
     }
-    trouble_ = text;
+    trouble_ = base::error_text(error);
     tell();
     person_.rest(kBetweenAttempts);
     if (person_.order() == Order::kStop) stop();
     return false;
   }
 
-  void end(std::string wrong) {
+  void end(absl::Status result) {
     ended_ = true;
-    wrong_ = std::move(wrong);
+    result_ = std::move(result);
   }
+  void fail(const std::string& message) { end(absl::FailedPreconditionError(message)); }
   void stop() {
-    end("stopped; " + options_.to_name + " holds " +
-        (replay_ ? "revision " + std::to_string(replay_->at()) + " of the source"
-                 : "what it held"));
+    const std::string state =
+        replay_ ? " is at revision " + std::to_string(replay_->at()) + " of the source"
+                : " is unchanged";
+    end(absl::CancelledError("stopped; " + options_.to_name + state));
   }
 
   void tell() {
@@ -86,8 +88,8 @@ class Follower {
   // Leases first: they run out while anything else is looked at.
   void begin() {
     Revision at = 0;
-    if (Outcome outcome = from_.revision(at); !outcome.ok()) {
-      return end(options_.from_name + ": " + outcome.text);
+    if (absl::Status status = from_.revision(at); !status.ok()) {
+      return end(base::with_context(options_.from_name, status));
     }
     while (!ended_ && !good(leases_.begin(), options_.to_name)) {
     }
@@ -113,13 +115,13 @@ class Follower {
     }
     if (ended_) return false;
     if (!destination.enabled) {
-      end("authentication is enabled at " + options_.from_name + " but not at " + options_.to_name +
-          ": pass --disable-auth to move to a server without access control");
+      fail("authentication is enabled at " + options_.from_name + " but not at " +
+           options_.to_name + ": pass --disable-auth to move to a server without access control");
     } else if (destination.revision != source.revision) {
-      end("users or roles have changed, which --live does not replay: the auth revision is " +
-          std::to_string(source.revision) + " at " + options_.from_name + " and " +
-          std::to_string(destination.revision) + " at " + options_.to_name +
-          "; seed the destination again");
+      fail("users or roles have changed, which --live does not replay: the auth revision is " +
+           std::to_string(source.revision) + " at " + options_.from_name + " and " +
+           std::to_string(destination.revision) + " at " + options_.to_name +
+           "; copy the source to the destination again");
     }
     return !ended_;
   }
@@ -128,8 +130,8 @@ class Follower {
     if (!compare_auth()) return false;
     for (;;) {
       Comparison found;
-      if (good(from_.compare(to_, at, found), "comparing")) {
-        if (!found.difference.empty()) end(options_.to_name + " " + found.difference);
+      if (good(from_.compare(to_, at, found), "comparing source and destination")) {
+        if (!found.difference.empty()) fail(options_.to_name + " " + found.difference);
         hash_ = found.hash;
         return found.difference.empty();
       }
@@ -147,12 +149,13 @@ class Follower {
       case Next::kNothing:
         return;
       case Next::kBroken:
-        (void)good({Outcome::Kind::kLost, 0, from_.reason()}, options_.from_name);
+        (void)good(absl::UnavailableError(from_.reason()), options_.from_name);
         following_ = false;
         return;
       case Next::kCompacted:
-        return end(options_.from_name + " has compacted what comes behind revision " +
-                   std::to_string(replay_->at()) + ": seed " + options_.to_name + " anew");
+        return fail(options_.from_name + " has compacted the history after revision " +
+                    std::to_string(replay_->at()) + "; copy the source to " + options_.to_name +
+                    " again");
     }
   }
 
@@ -165,10 +168,10 @@ class Follower {
   void duties() {
     if (clock_.now() < next_duties_) return;
     next_duties_ = clock_.now() + kBetweenDuties;
-    if (!good(leases_.work(replay_->at()), "leases")) return;
+    if (!good(leases_.work(replay_->at()), "synchronizing leases")) return;
     if (clock_.now() >= next_compaction_) {
       next_compaction_ = clock_.now() + kBetweenCompactions;
-      (void)good(from_.carry_compaction(to_, replay_->at()), "compacting");
+      (void)good(from_.carry_compaction(to_, replay_->at()), "compacting the destination");
     }
     tell();
   }
@@ -198,7 +201,7 @@ class Follower {
     if (now - last_replay_ < kAtRest) return;
     const Revision at = replay_->at();
     Revision source = 0;
-    if (!good(leases_.look(at), "leases") || !compare(at) ||
+    if (!good(leases_.look(at), "synchronizing leases") || !compare(at) ||
         !good(replay_->confirm(), options_.to_name) ||
         !good(from_.revision(source), options_.from_name)) {
       return;
@@ -208,7 +211,7 @@ class Follower {
     report_.compacted = hash_.compacted;
     report_.hash_kv = hash_.hash;
     report_.leases = leases_.size();
-    end("");
+    end(absl::OkStatus());
   }
 
   // The source went on behind the revision at which it was to be left.
@@ -216,7 +219,7 @@ class Follower {
     last_replay_ = clock_.now();
     if (goal_ == 0 || replay_->at() <= goal_) goal_reached_ = last_replay_;
     if (goal_ == 0 || last_replay_ - goal_reached_ < kRestWithin) return;
-    person_.not_yet(options_.from_name + " is still written to: revision " +
+    person_.not_yet(options_.from_name + " is still receiving writes: revision " +
                     std::to_string(replay_->at()) + "; stop its clients first");
     goal_ = 0;
   }
@@ -237,14 +240,15 @@ class Follower {
   base::MonotonicTime last_replay_, goal_reached_;
   Hash hash_;  // the destination's, when it was last compared
   bool ended_ = false;
-  std::string wrong_, trouble_;
+  absl::Status result_;
+  std::string trouble_;
 };
 
 }  // namespace
 
-std::string follow(const Options& options, Origin& from, Operator& person, const Seams& seams,
-                   Report& out) {
+absl::Status follow(const Options& options, Origin& from, Operator& person, const Seams& seams,
+                    Report& out) {
   return Follower(options, from, person, seams, out).run();
 }
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

@@ -16,7 +16,7 @@
 #include "backends/migrate/live/origin.h"
 #include "backends/migrate/live/server.h"
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 
 // What is shown while it runs.
 struct Progress {
@@ -62,11 +62,11 @@ struct Report {
   Revision began = 0;  // where the destination stood
 };
 
-// "" when both are equal and the source was at rest for a second; else a sentence. The
-// destination holds the source's revisions up to some, and the same call goes on from there.
-// Unreachable servers are waited for, the source at the start excepted. One thread;
-// another one keeps leases alive.
-std::string follow(const Options& options, Origin& from, Operator& person, const Seams& seams,
-                   Report& out);
+// Returns OK once both stores are equal and the source has had no write for a second, and Cancelled
+// after Order::kStop. After an error the destination holds a prefix of the source's history, and a
+// new call resumes there. Waits for unreachable servers, except for the source at the start.
+// Blocks; a second thread renews the leases.
+absl::Status follow(const Options& options, Origin& from, Operator& person, const Seams& seams,
+                    Report& out);
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 
 namespace {
 
@@ -55,7 +55,7 @@ std::vector<LeaseId> Keeper::all() const {
   return out;
 }
 
-Outcome Keeper::round() {
+absl::Status Keeper::round() {
   const base::MonotonicTime now = clock_.now();
   std::vector<LeaseId> due, gone;
   {
@@ -64,15 +64,15 @@ Outcome Keeper::round() {
       if (kept.next <= now) due.push_back(id);
     }
   }
-  Outcome outcome = to_.renew(due, gone);
-  if (!outcome.ok()) return outcome;
+  absl::Status status = to_.renew(due, gone);
+  if (!status.ok()) return status;
   std::lock_guard lock(mutex_);
   for (LeaseId id : due) {
     auto found = kept_.find(id);
     if (found != kept_.end()) found->second.next = now + found->second.every;
   }
   for (LeaseId id : gone) kept_.erase(id);
-  return outcome;
+  return status;
 }
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

@@ -12,7 +12,7 @@
 #include "api/base/threads.h"
 #include "backends/migrate/live/etcd_client.h"
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 
 // Thread-safe, but for round().
 class Keeper {
@@ -31,7 +31,7 @@ class Keeper {
   std::vector<LeaseId> all() const;
 
   // Renews what is due. One that the destination no longer has is dropped.
-  Outcome round();
+  absl::Status round();
 
  private:
   struct Kept {
@@ -48,4 +48,4 @@ class Keeper {
   std::unique_ptr<base::Thread> thread_;  // last: uses all above
 };
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

@@ -4,7 +4,7 @@
 #include <optional>
 #include <vector>
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 
 namespace {
 
@@ -14,71 +14,71 @@ constexpr int64_t kShortLivedTtl = 60;
 
 }  // namespace
 
-Outcome Leases::begin() {
+absl::Status Leases::begin() {
   std::vector<LeaseId> all, gone;
   Revision at = 0;
-  Outcome outcome = to_.leases(all, at);
-  if (outcome.ok()) outcome = to_.renew(all, gone);
+  absl::Status status = to_.leases(all, at);
+  if (status.ok()) status = to_.renew(all, gone);
   for (LeaseId id : all) {
     LeaseState state;
-    if (outcome.ok()) outcome = to_.lease(id, false, state);
-    if (outcome.ok() && state.there) keeper_.keep(id, state.granted_ttl);
+    if (status.ok()) status = to_.lease(id, false, state);
+    if (status.ok() && state.there) keeper_.keep(id, state.granted_ttl);
   }
-  return outcome;
+  return status;
 }
 
-Outcome Leases::grant(LeaseId id) {
+absl::Status Leases::grant(LeaseId id) {
   int64_t ttl = 0;
-  Outcome outcome = from_.lease_ttl(id, ttl);
-  if (!outcome.ok()) return outcome;
+  absl::Status status = from_.lease_ttl(id, ttl);
+  if (!status.ok()) return status;
   if (ttl == 0) ttl = kShortLivedTtl;
-  outcome = to_.grant(id, ttl);
-  if (outcome.ok()) keeper_.keep(id, ttl);
-  return outcome;
+  status = to_.grant(id, ttl);
+  if (status.ok()) keeper_.keep(id, ttl);
+  return status;
 }
 
-Outcome Leases::provide(const Transaction& transaction) {
+absl::Status Leases::provide(const Transaction& transaction) {
   for (const Change& change : transaction.changes) {
     if (change.lease == 0 || keeper_.has(change.lease)) continue;
-    if (Outcome outcome = grant(change.lease); !outcome.ok()) return outcome;
+    if (absl::Status status = grant(change.lease); !status.ok()) return status;
   }
-  return {};
+  return absl::OkStatus();
 }
 
 void Leases::forget(const Transaction& transaction) {
   for (const Change& change : transaction.changes) keeper_.drop(change.lease);
 }
 
-Outcome Leases::work(Revision replayed) {
-  return clock_.now() >= next_look_ ? look(replayed) : Outcome{};
+absl::Status Leases::work(Revision replayed) {
+  return clock_.now() >= next_look_ ? look(replayed) : absl::OkStatus();
 }
 
-Outcome Leases::look(Revision replayed) {
+absl::Status Leases::look(Revision replayed) {
   std::optional<std::vector<LeaseId>> there;
-  Outcome outcome = from_.leases(there, source_revision_);
-  next_look_ = clock_.now() + (outcome.ok() ? kBetweenLooks : base::Duration(0));
-  if (!outcome.ok() || !there) return outcome;
+  absl::Status status = from_.leases(there, source_revision_);
+  next_look_ = clock_.now() + (status.ok() ? kBetweenLooks : base::Duration(0));
+  if (!status.ok() || !there) return status;
   std::sort(there->begin(), there->end());
   for (LeaseId id : *there) {
     if (keeper_.has(id)) continue;
-    if (outcome = grant(id); !outcome.ok()) return outcome;
+    if (status = grant(id); !status.ok()) return status;
   }
   // Before that revision is replayed the keys may still come.
-  if (replayed < source_revision_) return outcome;
+  if (replayed < source_revision_) return status;
   for (LeaseId id : keeper_.all()) {
     if (std::binary_search(there->begin(), there->end(), id)) continue;
-    if (outcome = revoke_if_empty(id); !outcome.ok()) return outcome;
+    if (status = revoke_if_empty(id); !status.ok()) return status;
   }
-  return outcome;
+  return status;
 }
 
-Outcome Leases::revoke_if_empty(LeaseId id) {
+absl::Status Leases::revoke_if_empty(LeaseId id) {
   LeaseState state;
-  Outcome outcome = to_.lease(id, true, state);
-  if (outcome.ok() && state.has_keys) return outcome;
-  if (outcome.ok()) outcome = to_.revoke(id);
-  if (outcome.ok()) keeper_.drop(id);
-  return outcome;
+  absl::Status status = to_.lease(id, true, state);
+  if (status.ok() && state.has_keys) return status;
+  if (status.ok()) status = to_.revoke(id);
+  if (status.ok()) keeper_.drop(id);
+  return status;
 }
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

@@ -10,7 +10,7 @@
 #include "backends/migrate/live/origin.h"
 #include "backends/migrate/live/transaction.h"
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 
 // One thread.
 class Leases {
@@ -19,24 +19,24 @@ class Leases {
       : from_(from), to_(to), keeper_(keeper), clock_(clock) {}
 
   // Renews what the destination has.
-  Outcome begin();
+  absl::Status begin();
   // Grants those that a transaction needs.
-  Outcome provide(const Transaction& transaction);
+  absl::Status provide(const Transaction& transaction);
   // The destination said that it has them not.
   void forget(const Transaction& transaction);
   // Now and then a look at the source. `replayed` is the destination's revision.
-  Outcome work(Revision replayed);
+  absl::Status work(Revision replayed);
   // The look at once. All that the source has are at the destination afterwards, and what it no
   // longer has is gone there, if `replayed` is a revision that the source has just had.
-  Outcome look(Revision replayed);
+  absl::Status look(Revision replayed);
 
   size_t size() const { return keeper_.all().size(); }
   // The source's revision at the last look.
   Revision source_revision() const { return source_revision_; }
 
  private:
-  Outcome grant(LeaseId id);
-  Outcome revoke_if_empty(LeaseId id);
+  absl::Status grant(LeaseId id);
+  absl::Status revoke_if_empty(LeaseId id);
 
   Origin& from_;
   EtcdClient& to_;
@@ -46,4 +46,4 @@ class Leases {
   Revision source_revision_ = 0;
 };
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

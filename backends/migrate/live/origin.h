@@ -9,7 +9,7 @@
 #include "backends/migrate/live/etcd_client.h"
 #include "backends/migrate/live/transaction.h"
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 
 enum class Next : uint8_t {
   kTransaction,
@@ -24,16 +24,16 @@ struct Comparison {
   Hash hash;               // the destination's
 };
 
-// One thread. Outcomes as of EtcdClient: a transient one is worth another attempt.
+// One thread. An error for which is_transient() holds is retried; any other ends the migration.
 class Origin {
  public:
   virtual ~Origin() = default;
 
-  virtual Outcome revision(Revision& out) = 0;
+  virtual absl::Status revision(Revision& out) = 0;
   // The default is for a store that has no access control, such as kine.
-  virtual Outcome auth_status(AuthStatus& out) {
+  virtual absl::Status auth_status(AuthStatus& out) {
     out = {};
-    return {};
+    return absl::OkStatus();
   }
 
   // Whatever was committed from `first` on is what next() gives, each revision once, in order. Ends
@@ -45,15 +45,15 @@ class Origin {
   virtual std::string reason() const = 0;
 
   // All leases, and a revision at which that was so; nullopt where leases cannot be listed.
-  virtual Outcome leases(std::optional<std::vector<LeaseId>>& out, Revision& at) = 0;
+  virtual absl::Status leases(std::optional<std::vector<LeaseId>>& out, Revision& at) = 0;
   // As granted, in seconds; 0 of one that is gone.
-  virtual Outcome lease_ttl(LeaseId id, int64_t& out) = 0;
+  virtual absl::Status lease_ttl(LeaseId id, int64_t& out) = 0;
 
   // Whether `to`, which stands at revision `at`, holds what the origin held then. Compacts `to` as
   // far as the origin is.
-  virtual Outcome compare(EtcdClient& to, Revision at, Comparison& out) = 0;
+  virtual absl::Status compare(EtcdClient& to, Revision at, Comparison& out) = 0;
   // Compacts `to`, which stands at `replayed`, as far as the origin is.
-  virtual Outcome carry_compaction(EtcdClient& to, Revision replayed) = 0;
+  virtual absl::Status carry_compaction(EtcdClient& to, Revision replayed) = 0;
 };
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

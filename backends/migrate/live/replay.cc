@@ -2,56 +2,56 @@
 
 #include <set>
 #include <string_view>
-#include <utility>
 
-namespace keelson::follow {
+#include "absl/strings/match.h"
+#include "api/proto/rpc.pb.h"
+
+namespace keelson::migrate::live {
 
 namespace {
 
-Outcome refusal(std::string text) {
-  return {Outcome::Kind::kRefused, 0, std::move(text)};
-}
-
-std::string somebody_else(Revision found, Revision wanted) {
-  return "it is at revision " + std::to_string(found) + " in place of " + std::to_string(wanted) +
-         ": somebody else has written to it (or one of its leases expired)";
+absl::Status unexpected_revision(Revision found, Revision expected) {
+  return absl::FailedPreconditionError(
+      "revision is " + std::to_string(found) + " instead of " + std::to_string(expected) +
+      ": another client has written to the destination, or a lease expired there");
 }
 
 }  // namespace
 
-Outcome Replay::apply(const Transaction& transaction) {
+absl::Status Replay::apply(const Transaction& transaction) {
   const Revision wanted = at_ + 1;
   if (transaction.revision != wanted) {
-    return refusal("the source has nothing at revision " + std::to_string(wanted) + ", then " +
-                   std::to_string(transaction.revision) + ": such a history cannot be replayed");
+    return absl::FailedPreconditionError("cannot replay a history with gaps: expected revision " +
+                                         std::to_string(wanted) + " from the source, got " +
+                                         std::to_string(transaction.revision));
   }
   if (doubt_) {
-    Outcome outcome = settle(wanted);
-    if (!outcome.ok() || at_ == wanted) return outcome;
+    absl::Status status = settle(wanted);
+    if (!status.ok() || at_ == wanted) return status;
   }
   return send(transaction);
 }
 
-Outcome Replay::confirm() {
+absl::Status Replay::confirm() {
   Revision found = 0;
-  Outcome outcome = to_.revision(found);
-  return outcome.ok() && found != at_ ? refusal(somebody_else(found, at_)) : outcome;
+  absl::Status status = to_.revision(found);
+  return status.ok() && found != at_ ? unexpected_revision(found, at_) : status;
 }
 
-Outcome Replay::settle(Revision wanted) {
+absl::Status Replay::settle(Revision wanted) {
   Revision found = 0;
-  Outcome outcome = to_.barrier();
-  if (outcome.ok()) outcome = to_.revision(found);
-  if (!outcome.ok()) return outcome;
-  if (found != at_ && found != wanted) return refusal(somebody_else(found, wanted));
+  absl::Status status = to_.barrier();
+  if (status.ok()) status = to_.revision(found);
+  if (!status.ok()) return status;
+  if (found != at_ && found != wanted) return unexpected_revision(found, wanted);
   doubt_ = false;
   at_ = found;
-  return outcome;
+  return status;
 }
 
 // Only this process writes there, so what a range holds stays so until the request. A request may
 // not put a key into a range that it removes, whichever comes first.
-Outcome Replay::whole_runs(const Transaction& transaction, std::vector<Run>& out) {
+absl::Status Replay::whole_runs(const Transaction& transaction, std::vector<Run>& out) {
   const std::vector<Run> runs = long_runs(transaction);
   std::set<std::string_view> puts;
   for (const Change& change : transaction.changes) {
@@ -63,35 +63,34 @@ Outcome Replay::whole_runs(const Transaction& transaction, std::vector<Run>& out
     const auto within = puts.lower_bound(first);
     if (within != puts.end() && *within < end) continue;
     int64_t held = 0;
-    Outcome outcome = to_.count(first, end, held);
-    if (!outcome.ok()) return outcome;
+    absl::Status status = to_.count(first, end, held);
+    if (!status.ok()) return status;
     if (held == static_cast<int64_t>(run.count)) out.push_back(run);
   }
-  return {};
+  return absl::OkStatus();
 }
 
-Outcome Replay::send(const Transaction& transaction) {
-  Outcome outcome = leases_.provide(transaction);
-  if (!outcome.ok()) return outcome;
+absl::Status Replay::send(const Transaction& transaction) {
+  absl::Status status = leases_.provide(transaction);
+  if (!status.ok()) return status;
   std::vector<Run> whole;
-  if (outcome = whole_runs(transaction, whole); !outcome.ok()) return outcome;
-  Shaped shaped;
-  std::string wrong = shape(transaction, whole, shaped);
-  if (!wrong.empty()) return refusal(std::move(wrong));
+  if (status = whole_runs(transaction, whole); !status.ok()) return status;
+  pb::TxnRequest request;
+  KEELSON_RETURN_IF_ERROR(shape(transaction, whole, request));
   Revision found = 0;
-  outcome = to_.transact(shaped.request, found);
-  if (outcome.ok()) {
-    if (found != at_ + 1) return refusal(somebody_else(found, at_ + 1));
+  status = to_.transact(request, found);
+  if (status.ok()) {
+    if (found != at_ + 1) return unexpected_revision(found, at_ + 1);
     at_ = found;
-  } else if (outcome.transient()) {
+  } else if (is_transient(status)) {
     doubt_ = true;
-  } else if (outcome.text.find("requested lease not found") != std::string::npos) {
+  } else if (absl::StrContains(status.message(), "requested lease not found")) {
     leases_.forget(transaction);
-    return {Outcome::Kind::kLost, 0, outcome.text};
+    return absl::UnavailableError(status.message());  // the retry grants it again
   } else {
-    outcome.text = "revision " + std::to_string(transaction.revision) + ": " + outcome.text;
+    return base::with_context("revision " + std::to_string(transaction.revision), status);
   }
-  return outcome;
+  return status;
 }
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

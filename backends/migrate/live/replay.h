@@ -8,7 +8,7 @@
 #include "backends/migrate/live/leases.h"
 #include "backends/migrate/live/transaction.h"
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 
 // One thread.
 class Replay {
@@ -16,19 +16,19 @@ class Replay {
   // The destination is at revision `at`.
   Replay(EtcdClient& to, Leases& leases, Revision at) : to_(to), leases_(leases), at_(at) {}
 
-  // One attempt to make the next revision. Ok: it is made. A transient outcome: call again with the
+  // One attempt to make the next revision. Ok: it is made. A transient status: call again with the
   // same transaction. Any other cannot be mended.
-  Outcome apply(const Transaction& transaction);
+  absl::Status apply(const Transaction& transaction);
 
   // Whether the destination stands where it was left; not, if somebody else has written there.
-  Outcome confirm();
+  absl::Status confirm();
 
   Revision at() const { return at_; }
 
  private:
-  Outcome settle(Revision wanted);
-  Outcome send(const Transaction& transaction);
-  Outcome whole_runs(const Transaction& transaction, std::vector<Run>& out);
+  absl::Status settle(Revision wanted);
+  absl::Status send(const Transaction& transaction);
+  absl::Status whole_runs(const Transaction& transaction, std::vector<Run>& out);
 
   EtcdClient& to_;
   Leases& leases_;
@@ -36,4 +36,4 @@ class Replay {
   bool doubt_ = false;  // whether the next revision has been made
 };
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

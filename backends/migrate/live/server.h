@@ -1,49 +1,80 @@
-// The seam to a server that speaks etcd's API: gRPC calls, as the process knows how to make them.
+// The RPCs of etcd's API that live migration and discovery use. shim/client implements them with
+// gRPC. The messages are only declared here, because api/proto/rpc.pb.h is slow to compile.
 #pragma once
 
 #include <functional>
 #include <memory>
-#include <span>
-#include <string>
-#include <string_view>
+#include <vector>
 
 #include "api/base/clock.h"
+#include "api/base/status.h"
 
-namespace keelson::follow {
+namespace etcdserverpb {
+class AuthStatusRequest;
+class AuthStatusResponse;
+class CompactionRequest;
+class CompactionResponse;
+class HashKVRequest;
+class HashKVResponse;
+class LeaseGrantRequest;
+class LeaseGrantResponse;
+class LeaseKeepAliveRequest;
+class LeaseKeepAliveResponse;
+class LeaseLeasesRequest;
+class LeaseLeasesResponse;
+class LeaseRevokeRequest;
+class LeaseRevokeResponse;
+class LeaseTimeToLiveRequest;
+class LeaseTimeToLiveResponse;
+class PutRequest;
+class PutResponse;
+class RangeRequest;
+class RangeResponse;
+class TxnRequest;
+class TxnResponse;
+class WatchRequest;
+class WatchResponse;
+}  // namespace etcdserverpb
 
-// How a call ended.
-struct Outcome {
-  enum class Kind : uint8_t {
-    kDone,
-    kRefused,  // the server answered with a status
-    kLost,     // no answer: whether the server did what it was asked is not known
-  };
-  Kind kind = Kind::kDone;
-  int code = 0;  // gRPC's, of a refusal
-  std::string text;
+namespace keelson::migrate::live {
 
-  bool ok() const { return kind == Kind::kDone; }
-  // Worth another attempt: no connection, no leader, too much to do. Of a write, whether it
-  // happened is not known.
-  bool transient() const;
-};
+namespace pb = ::etcdserverpb;
 
-// Given each answer of a call; false gives the call up.
-using Take = std::function<bool(std::string_view message)>;
+// Whether a retry may succeed: Unavailable (no connection, no leader), DeadlineExceeded, or etcd's
+// "too many requests". A write that failed in this way may still have been applied.
+bool is_transient(const absl::Status& status);
 
-// One connection. One thread calls; shut() is for any.
+// Receives each response of a stream. Returning false ends the call, which then returns OK.
+template <class Response>
+using OnResponse = std::function<bool(const Response&)>;
+
+// A connection to one server. Calls block and come from one thread at a time. Errors have the
+// server's gRPC code; a failed connection is Unavailable. Dial again after a transient error.
 class Channel {
  public:
   virtual ~Channel() = default;
-  // Sends all requests, says that there are no more, and blocks until the call has ended. After
-  // kLost the channel is of no more use.
-  virtual Outcome call(const std::string& method, std::span<const std::string> requests,
-                       const Take& take) = 0;
-  // Ends a call under way, and lets all later ones fail.
+
+  virtual absl::Status call(const pb::RangeRequest&, pb::RangeResponse&) = 0;
+  virtual absl::Status call(const pb::PutRequest&, pb::PutResponse&) = 0;
+  virtual absl::Status call(const pb::TxnRequest&, pb::TxnResponse&) = 0;
+  virtual absl::Status call(const pb::CompactionRequest&, pb::CompactionResponse&) = 0;
+  virtual absl::Status call(const pb::LeaseGrantRequest&, pb::LeaseGrantResponse&) = 0;
+  virtual absl::Status call(const pb::LeaseRevokeRequest&, pb::LeaseRevokeResponse&) = 0;
+  virtual absl::Status call(const pb::LeaseTimeToLiveRequest&, pb::LeaseTimeToLiveResponse&) = 0;
+  virtual absl::Status call(const pb::LeaseLeasesRequest&, pb::LeaseLeasesResponse&) = 0;
+  virtual absl::Status call(const pb::HashKVRequest&, pb::HashKVResponse&) = 0;
+  virtual absl::Status call(const pb::AuthStatusRequest&, pb::AuthStatusResponse&) = 0;
+
+  // These send the requests, half-close the stream, and read until it ends.
+  virtual absl::Status watch(const pb::WatchRequest&, const OnResponse<pb::WatchResponse>&) = 0;
+  virtual absl::Status keep_alive(const std::vector<pb::LeaseKeepAliveRequest>&,
+                                  const OnResponse<pb::LeaseKeepAliveResponse>&) = 0;
+
+  // Cancels the call in flight and fails all later ones. Thread-safe.
   virtual void shut() = 0;
 };
 
-// A server that says nothing for `patience` is taken for dead. "" or why there is no connection.
-using Dial = std::function<std::string(base::Duration patience, std::unique_ptr<Channel>& out)>;
+// Opens a channel. `timeout` limits each unary call, and each pause in a stream.
+using Dial = std::function<absl::StatusOr<std::unique_ptr<Channel>>(base::Duration timeout)>;
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

@@ -2,19 +2,20 @@
 
 #include <utility>
 
+#include "api/proto/rpc.pb.h"
 #include "backends/migrate/live/watch_answers.h"
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 
 namespace {
 
 constexpr size_t kHeldBytes = size_t{32} << 20;
-constexpr base::Duration kPatience = std::chrono::hours(1);  // of a store that nobody writes to
+constexpr base::Duration kWatchTimeout = std::chrono::hours(1);  // the source may be idle
 
 }  // namespace
 
 Tail::Tail(Dial dial, Revision from, base::Threads& threads)
-    : client_(std::move(dial), kPatience), from_(from) {
+    : client_(std::move(dial), kWatchTimeout), from_(from) {
   thread_ = threads.start("follow-watch", [this] { watch(); });
 }
 
@@ -61,18 +62,20 @@ void Tail::watch() {
   using Verdict = WatchAnswers::Verdict;
   WatchAnswers answers;
   auto verdict = Verdict::kMore;
-  Outcome outcome = client_.watch(watch_request(from_), [&](std::string_view message) {
-    verdict = answers.take(message, [&](Transaction t) { return push(std::move(t)); });
-    return verdict == Verdict::kMore;
-  });
-  if (verdict == Verdict::kCancelled) outcome.text = answers.reason();
-  if (verdict == Verdict::kMalformed) outcome.text = "an answer is no WatchResponse";
-  if (outcome.text.empty()) outcome.text = "the server ended the watch";
+  const absl::Status status =
+      client_.watch(watch_request(from_), [&](const pb::WatchResponse& response) {
+        verdict = answers.take(response, [&](Transaction t) { return push(std::move(t)); });
+        return verdict == Verdict::kMore;
+      });
+  std::string error = base::error_text(status);
+  if (verdict == Verdict::kCancelled) error = answers.reason();
+  if (verdict == Verdict::kMalformed) error = "a watch event has a missing or decreasing revision";
+  if (error.empty()) error = "the server closed the watch";
   std::lock_guard lock(mutex_);
   ended_ = true;
   compacted_ = verdict == Verdict::kCompacted;
-  reason_ = std::move(outcome.text);
+  reason_ = std::move(error);
   wake_.notify_all();
 }
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

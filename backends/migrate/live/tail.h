@@ -13,7 +13,7 @@
 #include "backends/migrate/live/origin.h"
 #include "backends/migrate/live/transaction.h"
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 
 // One thread asks. Holds at most 32 MiB and one answer; the source waits when that is full.
 class Tail {
@@ -43,4 +43,4 @@ class Tail {
   std::unique_ptr<base::Thread> thread_;  // last: uses all above
 };
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

@@ -1,12 +1,13 @@
 #include "backends/migrate/live/transaction.h"
 
 #include <algorithm>
-#include <memory>
 #include <span>
 #include <string_view>
 #include <utility>
 
-namespace keelson::follow {
+#include "api/proto/rpc.pb.h"
+
+namespace keelson::migrate::live {
 
 namespace {
 
@@ -16,16 +17,13 @@ constexpr size_t kTwoLevels[] = {64, 64};
 constexpr size_t kThreeLevels[] = {42, 43, 43};
 constexpr size_t kMost = size_t{42} * 43 * 43;
 
-using Ops = std::vector<model::RequestOp>;
+using Ops = std::vector<pb::RequestOp>;
 
 Ops grouped(Ops ops, size_t width) {
   Ops out;
-  for (size_t at = 0; at < ops.size(); at += width) {
-    auto group = std::make_unique<model::TxnRequest>();
-    const size_t end = std::min(ops.size(), at + width);
-    std::move(ops.begin() + static_cast<ptrdiff_t>(at), ops.begin() + static_cast<ptrdiff_t>(end),
-              std::back_inserter(group->success));
-    out.emplace_back(std::move(group));
+  for (size_t i = 0; i < ops.size(); ++i) {
+    if (i % width == 0) out.emplace_back();
+    *out.back().mutable_request_txn()->add_success() = std::move(ops[i]);
   }
   return out;
 }
@@ -40,33 +38,34 @@ Ops nested(Ops ops) {
   return ops;
 }
 
-model::RequestOp put_of(const Change& change) {
-  model::PutRequest put;
-  put.key = change.key;
-  put.value = change.value;
-  put.lease = change.lease;
-  return put;
+pb::RequestOp put_of(const Change& change) {
+  pb::RequestOp op;
+  pb::PutRequest& put = *op.mutable_request_put();
+  put.set_key(change.key);
+  put.set_value(change.value);
+  put.set_lease(change.lease);
+  return op;
 }
 
-model::RequestOp removal(std::string_view key, std::string_view end) {
-  model::DeleteRangeRequest request;
-  request.key = key;
-  request.range_end = end;
-  return request;
+pb::RequestOp removal(const std::string& key, const std::string& end) {
+  pb::RequestOp op;
+  op.mutable_request_delete_range()->set_key(key);
+  op.mutable_request_delete_range()->set_range_end(end);
+  return op;
 }
 
 // What is made once does not hold after it: a put leaves its revision at the key. Removals alone do
 // nothing the second time.
-model::Compare not_made(const Transaction& transaction) {
+pb::Compare not_made(const Transaction& transaction) {
   const Change* witness = &transaction.changes.front();
   for (const Change& change : transaction.changes) {
     if (witness->removed && !change.removed) witness = &change;
   }
-  model::Compare out;
-  out.target = model::CompareTarget::kMod;
-  out.result = model::CompareResult::kLess;
-  out.key = witness->key;
-  out.number = transaction.revision;
+  pb::Compare out;
+  out.set_target(pb::Compare::MOD);
+  out.set_result(pb::Compare::LESS);
+  out.set_key(witness->key);
+  out.set_mod_revision(transaction.revision);
   return out;
 }
 
@@ -102,10 +101,11 @@ std::vector<Run> long_runs(const Transaction& transaction) {
   return out;
 }
 
-std::string shape(const Transaction& transaction, const std::vector<Run>& whole, Shaped& out) {
+absl::Status shape(const Transaction& transaction, const std::vector<Run>& whole,
+                   pb::TxnRequest& out) {
   const std::string where = "revision " + std::to_string(transaction.revision);
   if (changes_a_key_twice(transaction)) {
-    return where + " changes a key twice, which no request can do again";
+    return absl::FailedPreconditionError(where + " changes a key twice, so it cannot be replayed");
   }
   Ops ops;
   auto run = whole.begin();
@@ -114,19 +114,20 @@ std::string shape(const Transaction& transaction, const std::vector<Run>& whole,
     if (run != whole.end() && run->first == i) {
       i += run->count - 1;
       ++run;
-      out.range_ends.push_back(transaction.changes[i].key + '\0');
-      ops.push_back(removal(change.key, out.range_ends.back()));
+      ops.push_back(removal(change.key, transaction.changes[i].key + '\0'));
     } else {
       ops.push_back(change.removed ? removal(change.key, {}) : put_of(change));
     }
   }
   if (ops.size() > kMost) {
-    return where + " has " + std::to_string(ops.size()) + " changes, more than the " +
-           std::to_string(kMost) + " that a request can hold";
+    return absl::FailedPreconditionError(where + " has " + std::to_string(ops.size()) +
+                                         " changes, more than the " + std::to_string(kMost) +
+                                         " that a request can hold");
   }
-  out.request.compare.push_back(not_made(transaction));
-  out.request.success = nested(std::move(ops));
-  return "";
+  out.Clear();
+  *out.add_compare() = not_made(transaction);
+  for (pb::RequestOp& op : nested(std::move(ops))) *out.add_success() = std::move(op);
+  return absl::OkStatus();
 }
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

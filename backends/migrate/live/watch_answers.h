@@ -3,16 +3,15 @@
 
 #include <functional>
 #include <string>
-#include <string_view>
 
 #include "api/base/ids.h"
 #include "backends/migrate/live/transaction.h"
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 
 // The request: every key from a revision on, large answers in fragments (etcd caps these at
 // max-request-bytes, where an answer may else hold a thousand revisions).
-std::string watch_request(Revision from);
+pb::WatchRequest watch_request(Revision from);
 
 // One thread. A revision's events may come in several fragments; it is whole when a later event or
 // the last fragment is there.
@@ -25,17 +24,15 @@ class WatchAnswers {
     kEnough,     // the sink wants no more
     kCompacted,  // the source no longer has the revision asked for
     kCancelled,  // the server ended the watch; reason() tells why
-    kMalformed,
+    kMalformed,  // an event has no revision, or is out of order
   };
-  Verdict take(std::string_view message, const Sink& sink);
+  Verdict take(const pb::WatchResponse& response, const Sink& sink);
 
   const std::string& reason() const { return reason_; }
 
  private:
-  bool add(std::string_view event, const Sink& sink, bool& wanted);
-
   Transaction current_;
   std::string reason_;
 };
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

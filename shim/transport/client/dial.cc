@@ -1,5 +1,7 @@
 #include "shim/transport/client/dial.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -8,7 +10,6 @@
 #include <system_error>
 #include <utility>
 
-#include "shim/transport/client/client_socket.h"
 #include "shim/transport/client/http1_client.h"
 #include "shim/transport/io/io_loop.h"
 
@@ -20,6 +21,17 @@ constexpr size_t kMostResting = 8;  // connections to one server
 // Would a request with this text in its first line be a different one?
 bool is_clean(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return c > ' ' && c != 0x7f; });
+}
+
+// TCP keepalive detects a dead peer within 30 seconds. A request is one write, so Nagle's algorithm
+// would only delay it.
+void prepare_outbound(int descriptor) {
+  const int on = 1, idle = 15, interval = 5, probes = 3;
+  setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+  setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof idle);
+  setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof interval);
+  setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes);
+  setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 }
 
 }  // namespace
@@ -72,7 +84,7 @@ Dial::Dial(std::shared_ptr<ClientPool> pool, base::HttpAsk ask, size_t body_byte
 // With a stream only if its loop has ended and dropped it.
 Dial::~Dial() {
   if (late_.armed()) pool_->loop().timers().cancel(late_);
-  if (stream_ != nullptr) stream_->abandon("the server has ended");
+  if (stream_ != nullptr) stream_->abandon("the local server is shutting down");
 }
 
 void Dial::start() {
@@ -156,7 +168,7 @@ void Dial::on_late(void* self) {
   auto* dial = static_cast<Dial*>(self);
   if (dial->client_ != nullptr && dial->next_ < dial->addresses_.size())
     return dial->client_->close();
-  dial->error_ = "it took too long";
+  dial->error_ = "connection timed out";
   dial->fail();
 }
 

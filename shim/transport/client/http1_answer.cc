@@ -19,7 +19,7 @@ void Http1Answer::begin(const HttpRequest& request) {
 }
 
 bool Http1Answer::fail(std::string_view what) {
-  error_ = "malformed HTTP answer: ";
+  error_ = "malformed HTTP response: ";
   error_ += what;
   return false;
 }

@@ -1,14 +1,15 @@
 #include "shim/transport/grpc/grpc_wire.h"
 
-#include <array>
+#include <algorithm>
 #include <cstdint>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 
 namespace keelson::transport {
 namespace {
 
 constexpr std::string_view kHexDigits = "0123456789ABCDEF";
-constexpr std::string_view kBase64 =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 // Nanoseconds of a unit letter, 0 for anything else.
 int64_t unit_nanoseconds(char unit) {
@@ -30,13 +31,8 @@ int64_t unit_nanoseconds(char unit) {
   }
 }
 
-int base64_value(char c) {
-  if (c >= 'A' && c <= 'Z') return c - 'A';
-  if (c >= 'a' && c <= 'z') return c - 'a' + 26;
-  if (c >= '0' && c <= '9') return c - '0' + 52;
-  if (c == '+') return 62;
-  if (c == '/') return 63;
-  return -1;
+bool is_base64_digit(char c) {
+  return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '+' || c == '/';
 }
 
 }  // namespace
@@ -80,35 +76,18 @@ std::string percent_encode(std::string_view message) {
 }
 
 std::string base64_encode(std::string_view bytes) {
-  std::string out;
-  out.reserve((bytes.size() * 4 + 2) / 3);
-  uint32_t bits = 0;
-  int have = 0;
-  for (char c : bytes) {
-    bits = bits << 8 | static_cast<unsigned char>(c);
-    for (have += 8; have >= 6; have -= 6) out.push_back(kBase64[bits >> (have - 6) & 63]);
-  }
-  if (have > 0) out.push_back(kBase64[bits << (6 - have) & 63]);
+  std::string out = absl::Base64Escape({bytes.data(), bytes.size()});
+  while (out.ends_with('=')) out.pop_back();
   return out;
 }
 
 std::optional<std::string> base64_decode(std::string_view text) {
   if (text.size() % 4 == 0)
     for (int i = 0; i < 2 && !text.empty() && text.back() == '='; ++i) text.remove_suffix(1);
-  if (text.size() % 4 == 1) return std::nullopt;
+  // Unlike grpc-go, Abseil skips spaces and accepts '.' as padding.
+  if (!std::ranges::all_of(text, is_base64_digit)) return std::nullopt;
   std::string out;
-  out.reserve(text.size() * 3 / 4);
-  uint32_t bits = 0;
-  int have = 0;
-  for (char c : text) {
-    const int value = base64_value(c);
-    if (value < 0) return std::nullopt;
-    bits = bits << 6 | static_cast<uint32_t>(value);
-    have += 6;
-    if (have < 8) continue;
-    have -= 8;
-    out.push_back(static_cast<char>(bits >> have));
-  }
+  if (!absl::Base64Unescape({text.data(), text.size()}, &out)) return std::nullopt;
   return out;
 }
 

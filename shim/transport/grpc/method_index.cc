@@ -50,7 +50,7 @@ void MethodIndex::add(const Method& method, base::Registry& metrics, bool timed)
   }
   if (timed) {
     entry.seconds = &metrics.histogram("grpc_server_handling_seconds",
-                                       "Seconds from the start of a call to its end.",
+                                       "Duration of gRPC calls handled by the server, in seconds.",
                                        {.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10}, labels);
   }
   services_.insert(std::move(service));

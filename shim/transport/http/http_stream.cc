@@ -155,11 +155,11 @@ void HttpStream::arm(Timer& timer, base::Duration limit) {
 }
 
 void HttpStream::on_silence(void* self) {
-  static_cast<HttpStream*>(self)->carrier_->on_give_up("nothing came in time");
+  static_cast<HttpStream*>(self)->carrier_->on_give_up("read timed out");
 }
 
 void HttpStream::on_stuck(void* self) {
-  static_cast<HttpStream*>(self)->carrier_->on_give_up("nothing was taken in time");
+  static_cast<HttpStream*>(self)->carrier_->on_give_up("write timed out");
 }
 
 void HttpStream::end(std::string_view error) {

@@ -202,7 +202,7 @@ void Http1Session::on_lost() {
   hold(0);
   connection_.loop().timers().cancel(timer_);
   if (exchange_ != nullptr) exchange_->let_go();
-  if (stream_ != nullptr) std::exchange(stream_, nullptr)->end("the client has gone");
+  if (stream_ != nullptr) std::exchange(stream_, nullptr)->end("client disconnected");
 }
 
 }  // namespace keelson::transport

@@ -77,26 +77,27 @@ size_t H2Session::take(std::string_view in) {
 void H2Session::on_frame(const h2::FrameHead& head, std::string_view payload) {
   if (head.length > h2::kPayloadBytes) return give_up(h2::kFrameSizeError);
   if (block_id_ != 0 && (head.type != h2::kContinuation || head.id != block_id_))
-    return give_up(h2::kProtocolError, "a header block goes on");
+    return give_up(h2::kProtocolError, "expected a CONTINUATION frame");
   if (!settled_ && (head.type != h2::kSettings || (head.flags & h2::kAck) != 0))
-    return give_up(h2::kProtocolError, "SETTINGS come first");
+    return give_up(h2::kProtocolError, "the first frame must be SETTINGS");
   switch (head.type) {
     case h2::kData:
     case h2::kHeaders:
     case h2::kPriority:
     case h2::kRstStream:
     case h2::kContinuation:
-      if (head.id == 0) return give_up(h2::kProtocolError, "a frame without its stream");
+      if (head.id == 0) return give_up(h2::kProtocolError, "stream frame with stream ID 0");
       return on_stream_frame(head, payload);
     case h2::kWindowUpdate:
       return on_window_update(head, payload);
     case h2::kSettings:
     case h2::kPing:
     case h2::kGoaway:
-      if (head.id != 0) return give_up(h2::kProtocolError, "a frame of the connection");
+      if (head.id != 0)
+        return give_up(h2::kProtocolError, "connection frame with a non-zero stream ID");
       return on_connection_frame(head, payload);
     case h2::kPushPromise:
-      return give_up(h2::kProtocolError, "clients do not push");
+      return give_up(h2::kProtocolError, "PUSH_PROMISE from a client");
     default:
       return work_in_vain(VainWork::kFrame);  // of an extension
   }
@@ -192,7 +193,7 @@ void H2Session::on_headers(const h2::FrameHead& head, std::string_view payload) 
 }
 
 void H2Session::on_continuation(const h2::FrameHead& head, std::string_view payload) {
-  if (block_id_ == 0) return give_up(h2::kProtocolError, "no header block goes on");
+  if (block_id_ == 0) return give_up(h2::kProtocolError, "unexpected CONTINUATION frame");
   if (payload.size() < kWholePart) work_in_vain(VainWork::kFrame);
   const bool fits = requests_.hold(static_cast<ssize_t>(payload.size()));
   block_held_ += payload.size();
@@ -223,7 +224,7 @@ void H2Session::on_head(int32_t id, bool ends) {
   // Trailers that were on their way when we ended the stream.
   if (!is_idle(id) && ends && !head_.has_pseudo()) return work_in_vain(VainWork::kFrame);
   if (id == last_id_) return give_up(h2::kStreamClosed, "headers on a closed stream");
-  if (!is_idle(id) || (id & 1) == 0) return give_up(h2::kProtocolError, "not the next stream");
+  if (!is_idle(id) || (id & 1) == 0) return give_up(h2::kProtocolError, "invalid stream ID");
   last_id_ = id;
   if (depends_on_itself_ || (!head_.too_large() && !head_.well_formed()))
     return fail_stream(id, h2::kProtocolError);
@@ -282,7 +283,7 @@ void H2Session::on_window_update(const h2::FrameHead& head, std::string_view pay
   if (payload.size() != 4) return give_up(h2::kFrameSizeError);
   const uint32_t more = low_31_bits(payload);
   if (head.id == 0) {
-    if (more == 0) return give_up(h2::kProtocolError, "an empty WINDOW_UPDATE");
+    if (more == 0) return give_up(h2::kProtocolError, "WINDOW_UPDATE with increment 0");
     if (!writer_.widen(more)) give_up(h2::kFlowControlError);
     return;  // produce() comes after every read
   }

@@ -49,7 +49,7 @@ void H2HttpStream::on_remote_end() {
 void H2HttpStream::on_closed() {
   if (!waiting_.empty()) session->requests().hold(-static_cast<ssize_t>(waiting_.size()));
   session->answers().count(-static_cast<ssize_t>(std::exchange(counted_, 0)));
-  if (stream_ != nullptr) stream_->end(answered_ ? "" : "the client has gone");
+  if (stream_ != nullptr) stream_->end(answered_ ? "" : "client disconnected");
 }
 
 void H2HttpStream::end_call(const Status&) {

@@ -1,7 +1,5 @@
 #include "shim/transport/http2/request_head.h"
 
-#include <nghttp2/nghttp2.h>
-
 #include <algorithm>
 #include <charconv>
 #include <utility>
@@ -11,14 +9,20 @@
 namespace keelson::transport {
 namespace {
 
-const uint8_t* bytes_of(std::string_view text) {
-  return reinterpret_cast<const uint8_t*>(text.data());
-}
+// A lower-case token (RFC 9110 5.6.2).
 bool valid_name(std::string_view name) {
-  return nghttp2_check_header_name(bytes_of(name), name.size()) != 0;
+  constexpr std::string_view kPunctuation = "!#$%&'*+.^_`|~";
+  for (const char c : name) {
+    const bool common = (c >= 'a' && c <= 'z') || c == '-' || (c >= '0' && c <= '9');
+    if (!common && kPunctuation.find(c) == std::string_view::npos) return false;
+  }
+  return !name.empty();
 }
+
+// No control character except tab (RFC 9110 5.5).
 bool valid_value(std::string_view value) {
-  return nghttp2_check_header_value(bytes_of(value), value.size()) != 0;
+  return std::ranges::all_of(
+      value, [](char c) { return static_cast<uint8_t>(c) >= ' ' ? c != 0x7f : c == '\t'; });
 }
 
 // Headers that speak of an HTTP/1.1 connection make a request malformed (RFC 9113 8.2.2).

@@ -92,7 +92,7 @@ void Connection::read_last() {
 
 std::string Connection::why() const {
   if (tls_ != nullptr && !tls_->error().empty()) return "tls: " + tls_->error();
-  if (error_ == 0) return "the other side has closed the connection";
+  if (error_ == 0) return "connection closed by peer";
   return std::generic_category().message(error_);
 }
 

@@ -153,7 +153,7 @@ std::string Listener::open(const Listen& listen, const ServerOptions& options,
     if (fd_ < 0 && (asked_v4 || !taken)) place = wildcard(AF_INET, listen.port);
     if (fd_ < 0) fd_ = listen_at(place, options.reuse_port, error);
     if (taken && fd_ >= 0)
-      KEELSON_LOG(logger, kWarn, "the port is taken for IPv6; listening for IPv4 only",
+      KEELSON_LOG(logger, kWarn, "port is already in use for IPv6; listening on IPv4 only",
                   {"address", join_host_port(listen.host, listen.port)});
   } else {
     fd_ = listen_at(place, options.reuse_port, error);

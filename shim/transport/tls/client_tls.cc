@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
 #include <utility>
@@ -80,6 +81,37 @@ void expect_host(SSL* ssl, const std::string& host) {
     SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
              const_cast<char*>(host.c_str()));
   }
+}
+
+std::string verify_server_chain(SSL_CTX* context, std::string_view pem, const std::string& host) {
+  if (pem.empty()) return "the server sent no certificate";
+  const std::unique_ptr<BIO, decltype(&BIO_free)> in(
+      BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())), &BIO_free);
+  const auto free_chain = [](STACK_OF(X509) * all) { sk_X509_pop_free(all, X509_free); };
+  const std::unique_ptr<STACK_OF(X509), decltype(free_chain)> chain(sk_X509_new_null(), free_chain);
+  while (X509* next = PEM_read_bio_X509(in.get(), nullptr, nullptr, nullptr))
+    sk_X509_push(chain.get(), next);
+
+  // The session is never connected. It only carries the parameters, and the context for verify().
+  const std::unique_ptr<SSL, decltype(&SSL_free)> ssl(SSL_new(context), &SSL_free);
+  expect_host(ssl.get(), host);
+  X509_VERIFY_PARAM* expected = SSL_get0_param(ssl.get());
+  X509_VERIFY_PARAM_set_auth_level(expected, SSL_get_security_level(ssl.get()));
+  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> owner(X509_STORE_CTX_new(),
+                                                                              &X509_STORE_CTX_free);
+  X509_STORE_CTX* store = owner.get();
+  const bool ready =
+      X509_STORE_CTX_init(store, SSL_CTX_get_cert_store(context), sk_X509_value(chain.get(), 0),
+                          chain.get()) == 1 &&
+      X509_STORE_CTX_set_default(store, "ssl_server") == 1 &&
+      X509_VERIFY_PARAM_set1(X509_STORE_CTX_get0_param(store), expected) == 1 &&
+      X509_STORE_CTX_set_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx(), ssl.get()) == 1;
+  X509_STORE_CTX_set_verify_cb(store, &verify);
+  const bool trusted = ready && X509_verify_cert(store) == 1;
+  ERR_clear_error();
+  if (trusted) return "";
+  const int error = X509_STORE_CTX_get_error(store);
+  return X509_verify_cert_error_string(error == X509_V_OK ? X509_V_ERR_UNSPECIFIED : error);
 }
 
 std::shared_ptr<ClientTlsContext> ClientTlsContext::make(const ClientTls& options,

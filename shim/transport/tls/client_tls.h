@@ -7,6 +7,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <string_view>
 
 #include "shim/transport/server.h"
 
@@ -24,6 +25,11 @@ using SslContext = std::unique_ptr<SSL_CTX, FreeSslContext>;
 SslContext make_client_context(const ClientTls& options, std::string& error);
 // The certificate has to be for `host`, a name or an IP address.
 void expect_host(SSL* ssl, const std::string& host);
+// Verifies a server's certificates (PEM, leaf first) as a handshake with `host` would, for a
+// connection that another library has made. `context` comes from make_client_context(). Returns ""
+// or the reason for rejecting them. Thread-safe.
+[[nodiscard]] std::string verify_server_chain(SSL_CTX* context, std::string_view pem,
+                                              const std::string& host);
 
 // Thread-safe after make(). Changed files are read again, as etcd does for its peers.
 class ClientTlsContext {

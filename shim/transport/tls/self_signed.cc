@@ -116,7 +116,7 @@ std::string make_pair(const TlsOptions& options, const Pair& pair, int64_t now,
   if (certificate == nullptr || PEM_write_bio_X509(cert_text.get(), certificate.get()) != 1 ||
       PEM_write_bio_PrivateKey(key_text.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr) !=
           1)
-    return "cannot make a certificate";
+    return "cannot generate a certificate";
   base::IoError error = base::make_folders(files, options.self_signed_dir);
   // Half of an older pair would not fit the new one, whenever the process ends.
   for (const std::string& old : {pair.cert_file, pair.key_file})
@@ -135,9 +135,10 @@ void warn_of_age(const std::string& file, int64_t now, base::Logger& logger) {
   time_t at = now;
   if (certificate == nullptr || X509_cmp_time(X509_get0_notAfter(certificate.get()), &at) > 0)
     return;
-  KEELSON_LOG(logger, kWarn,
-              "the self-signed certificate has expired; remove it for a new one at the next start",
-              {"cert-file", file});
+  KEELSON_LOG(
+      logger, kWarn,
+      "the self-signed certificate has expired; delete it and restart to generate a new one",
+      {"cert-file", file});
 }
 
 }  // namespace

@@ -70,10 +70,9 @@ bool map_cipher_suites(const std::vector<std::string>& names, std::string& opens
   if (!openssl_list.empty()) return true;
   // An empty list would be OpenSSL's own, of all that it has.
   error =
-      "--cipher-suites names cipher suites of TLS 1.3 only, which are spoken in any case: name "
-      "some "
-      "of TLS 1.2 too, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, or set "
-      "--tls-min-version=TLS1.3 in place of the list";
+      "--cipher-suites lists only TLS 1.3 cipher suites, which are always enabled: add a TLS 1.2 "
+      "suite such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, or replace the flag with "
+      "--tls-min-version=TLS1.3";
   return false;
 }
 

@@ -26,7 +26,7 @@ std::string RevocationLists::load(const std::string& file) {
   ERR_clear_error();
   if (!lists_.empty() && (error == 0 || ERR_GET_REASON(error) == PEM_R_NO_START_LINE)) return "";
   const char* text = ERR_reason_error_string(error);
-  return text != nullptr ? text : "it holds no revocation list";
+  return text != nullptr ? text : "no certificate revocation list found";
 }
 
 bool RevocationLists::lists(X509* certificate) const {

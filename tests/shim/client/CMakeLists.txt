@@ -1,1 +1,1 @@
-keelson_test(shim_client_test DEPS shim_client shim_os)
+keelson_test(shim_client_test DEPS shim_client transport_testing)

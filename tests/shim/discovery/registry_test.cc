@@ -8,14 +8,13 @@
 #include <mutex>
 #include <thread>
 
-#include "api/base/wire.h"
+#include "tests/backends/migrate/live/fake_channel.h"
 #include "tests/support/quiet_logger.h"
 
 namespace keelson::discovery {
 namespace {
 
-namespace wire = base::wire;
-using follow::Outcome;
+namespace pb = ::etcdserverpb;
 
 struct Pair {
   int64_t created = 0;
@@ -32,39 +31,32 @@ class Store {
     pairs_[key].value = value;
     changed_.notify_all();
   }
-  std::string range(std::string_view request) {
-    const auto [key, end, from] = read(request);
+  absl::Status serve(const pb::PutRequest& request, pb::PutResponse&) {
+    put(request.key(), request.value());
+    return absl::OkStatus();
+  }
+  absl::Status serve(const pb::RangeRequest& request, pb::RangeResponse& response) {
     const std::scoped_lock lock(mutex_);
-    std::string out, header;
-    wire::append_int(header, 3, revision_);
-    wire::append_message(out, 1, header);
-    for (const auto& [name, pair] : pairs_) {
-      if (name != key && (end.empty() || name < key || name >= end)) continue;
-      std::string one;
-      wire::append_bytes(one, 1, name);
-      wire::append_int(one, 2, pair.created);
-      wire::append_bytes(one, 5, pair.value);
-      wire::append_message(out, 2, one);
+    response.mutable_header()->set_revision(revision_);
+    for (const auto& [key, pair] : pairs_) {
+      if (key != request.key() && (key < request.key() || key >= request.range_end())) continue;
+      mvccpb::KeyValue& kv = *response.add_kvs();
+      kv.set_key(key);
+      kv.set_create_revision(pair.created);
+      kv.set_value(pair.value);
     }
-    return out;
+    return absl::OkStatus();
   }
-  // Whether something came in time.
-  bool watch(std::string_view request) {
-    wire::Reader reader(request);
-    if (!reader.next()) return false;
-    const int64_t from = std::get<2>(read(reader.bytes()));
+  absl::Status serve(const pb::WatchRequest& request,
+                     const migrate::live::OnResponse<pb::WatchResponse>& on_response) {
+    const int64_t from = request.create_request().start_revision();
     std::unique_lock lock(mutex_);
-    return changed_.wait_for(lock, std::chrono::seconds(10), [&] { return revision_ >= from; });
-  }
-  static std::tuple<std::string, std::string, int64_t> read(std::string_view request) {
-    std::tuple<std::string, std::string, int64_t> out;
-    wire::Reader reader(request);
-    while (reader.next()) {
-      if (reader.field() == 1) std::get<0>(out) = reader.bytes();
-      if (reader.field() == 2) std::get<1>(out) = reader.bytes();
-      if (reader.field() == 3) std::get<2>(out) = reader.integer();
-    }
-    return out;
+    if (!changed_.wait_for(lock, std::chrono::seconds(10), [&] { return revision_ >= from; }))
+      return absl::DeadlineExceededError("no event");
+    pb::WatchResponse response;
+    response.add_events();
+    EXPECT_FALSE(on_response(response));
+    return absl::OkStatus();
   }
 
  private:
@@ -74,43 +66,18 @@ class Store {
   std::map<std::string, Pair> pairs_;
 };
 
-class StoreChannel final : public follow::Channel {
- public:
-  explicit StoreChannel(Store& store) : store_(store) {}
-  Outcome call(const std::string& method, std::span<const std::string> requests,
-               const follow::Take& take) override {
-    if (method == "/etcdserverpb.KV/Range") {
-      take(store_.range(requests[0]));
-    } else if (method == "/etcdserverpb.KV/Put") {
-      const auto [key, value, none] = Store::read(requests[0]);
-      store_.put(key, value);
-    } else {
-      std::string event;
-      wire::append_message(event, 11, "");
-      if (store_.watch(requests[0])) take(event);
-      return {Outcome::Kind::kLost, 0, "given up"};
-    }
-    return {};
-  }
-  void shut() override {}
-
- private:
-  Store& store_;
-};
-
 class RegistryTest : public testing::Test {
  protected:
   std::string join(const std::string& id, std::string& cluster) {
     RegistryOptions options;
     options.token = "t";
     // The first endpoint is nobody's.
-    options.endpoints = {[](base::Duration, auto&) { return "nobody is there"; },
-                         [this](base::Duration, std::unique_ptr<follow::Channel>& out) {
-                           out = std::make_unique<StoreChannel>(store_);
-                           return std::string();
-                         }};
+    options.endpoints = {[](base::Duration) { return absl::UnavailableError("refused"); },
+                         migrate::live::dial_fake(store_)};
     cluster::Waiter waiter;
-    return Registry(options, waiter, logger_).join(id, "m" + id + "=http://" + id, cluster);
+    const auto joined = Registry(options, waiter, logger_).join(id, "m" + id + "=http://" + id);
+    cluster = joined.value_or("");
+    return base::error_text(joined.status());
   }
   void set_size(const std::string& size) { store_.put("/_etcd/registry/t/_config/size", size); }
 

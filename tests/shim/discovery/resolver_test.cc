@@ -11,19 +11,17 @@ namespace {
 class ResolverTest : public testing::Test {
  protected:
   // "pod" is 10.0.0.1 once `failures_` lookups of it have failed.
-  std::string lookup(const std::string& host, uint16_t port, std::string& out) {
-    if (host == "pod" && failures_-- > 0) return "lookup pod: no such host";
-    out = (host == "pod" ? "10.0.0.1" : host) + ":" + std::to_string(port);
-    return "";
+  absl::StatusOr<std::string> lookup(const std::string& host, uint16_t port) {
+    if (host == "pod" && failures_-- > 0) return absl::UnavailableError("lookup pod: no such host");
+    return (host == "pod" ? "10.0.0.1" : host) + ":" + std::to_string(port);
   }
 
   int failures_ = 0;
   tests::QuietLogger logger_;
-  Resolver resolver_{logger_,
-                     {.retry_interval = {},
-                      .lookup = [this](const std::string& host, uint16_t port, std::string& out) {
-                        return lookup(host, port, out);
-                      }}};
+  Resolver resolver_{
+      logger_, {.retry_interval = {}, .lookup = [this](const std::string& host, uint16_t port) {
+                  return lookup(host, port);
+                }}};
 };
 
 TEST_F(ResolverTest, ComparesSchemeAddressAndPortInAnyOrder) {

@@ -12,6 +12,7 @@
 #include <thread>
 
 #include "tests/support/quiet_logger.h"
+#include "tests/support/status.h"
 
 namespace keelson::discovery {
 namespace {
@@ -92,8 +93,10 @@ class NameServer {
 class SrvTest : public testing::Test {
  protected:
   std::string find(const std::string& url, const std::string& suffix = "") {
-    cluster_.clear();
-    return cluster_by_srv({"example.test", suffix, "m1", {url}, server_.port()}, logger_, cluster_);
+    const auto found =
+        cluster_by_srv({"example.test", suffix, "m1", {url}, server_.port()}, logger_);
+    cluster_ = found.value_or("");
+    return error_message(found);
   }
   NameServer server_{{{"_etcd-server._tcp.example.test.", {2001, 2002, 2003}},
                       {"_etcd-server-ssl._tcp.example.test.", {3001}},

@@ -125,7 +125,7 @@ TEST_F(HttpClientTest, TheHeadIsAsAsked) {
   EXPECT_EQ(transport::ask(*client_, ask).response.body, "GET /host?a=b elsewhere");
   ask.request.path = "/a b";
   EXPECT_EQ(transport::ask(*client_, ask).error, "malformed request line");
-  EXPECT_EQ(get(server_->port(), "/large").error, "the answer is longer than 1048576 bytes");
+  EXPECT_EQ(get(server_->port(), "/large").error, "the response is larger than 1048576 bytes");
 }
 
 TEST_F(HttpClientTest, BothDirectionsAtOnce) {
@@ -281,15 +281,15 @@ TEST_F(HttpClientTest, MalformedAnswersAreErrors) {
            "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nx\r\n",
            "HTTP/1.1 101 Switching Protocols\r\n\r\n",
        })
-    EXPECT_TRUE(error_of(answer).starts_with("malformed HTTP answer: ")) << answer;
+    EXPECT_TRUE(error_of(answer).starts_with("malformed HTTP response: ")) << answer;
   std::string interim;
   for (int i = 0; i < 100; ++i) interim += "HTTP/1.1 103 Early Hints\r\n\r\n";
-  EXPECT_EQ(error_of(interim), "malformed HTTP answer: unexpected status 103");
+  EXPECT_EQ(error_of(interim), "malformed HTTP response: unexpected status 103");
 }
 
 TEST_F(HttpClientTest, AHeadThatNeverEnds) {
   EXPECT_EQ(error_of("HTTP/1.1 200 OK\r\nA: " + std::string(4 * kMiB, 'a')),
-            "malformed HTTP answer: headers too large");
+            "malformed HTTP response: headers too large");
 }
 
 TEST_F(HttpClientTest, PatienceEnds) {
@@ -298,7 +298,7 @@ TEST_F(HttpClientTest, PatienceEnds) {
   ask.patience.read = milliseconds(500);
   const auto end = open(*client_, ask);
   EXPECT_TRUE(end->wait_end());
-  EXPECT_EQ(end->error, "nothing came in time");
+  EXPECT_EQ(end->error, "read timed out");
   EXPECT_EQ(end->body, "some");
   EXPECT_FALSE(end->whole);
 
@@ -307,13 +307,13 @@ TEST_F(HttpClientTest, PatienceEnds) {
   const auto port = static_cast<uint16_t>(std::stoi(silent.address().substr(10)));
   ask = ask_for(port, "POST", "/", std::string(64 * kMiB, 'p'));
   ask.patience.write = milliseconds(50);
-  EXPECT_EQ(transport::ask(*client_, ask).error, "nothing was taken in time");
+  EXPECT_EQ(transport::ask(*client_, ask).error, "write timed out");
   // Nor answers a handshake.
   ask = ask_for(port, "GET", "/");
   ask.target.tls = true;
   ask.connect_within = milliseconds(50);
   EXPECT_EQ(transport::ask(*client_, ask).error,
-            "cannot connect to " + silent.address() + ": it took too long");
+            "cannot connect to " + silent.address() + ": connection timed out");
 }
 
 TEST_F(HttpClientTest, NobodyThere) {
@@ -366,7 +366,7 @@ TEST_F(HttpClientTest, EveryExchangeEndsWithItsServer) {
   server_->server().drain(milliseconds(50));
   EXPECT_TRUE(open_one->wait_end());
   EXPECT_NE(open_one->error, "");
-  EXPECT_EQ(get(server_->port()).error, "the server has ended");
+  EXPECT_EQ(get(server_->port()).error, "the local server is shutting down");
 }
 
 class HttpClientTlsTest : public HttpClientTest {

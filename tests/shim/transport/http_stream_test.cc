@@ -127,7 +127,7 @@ TEST(HttpStream, AClientThatGoesEndsTheExchange) {
   const auto end = server->streams().end();
   client.reset();
   EXPECT_TRUE(end->wait_end());
-  EXPECT_EQ(end->error, "the client has gone");
+  EXPECT_EQ(end->error, "client disconnected");
   EXPECT_TRUE(end->whole) << "its request was";
 }
 
@@ -199,14 +199,14 @@ TEST(HttpStream, PatienceEnds) {
   auto end = server->streams().end(0);
   std::static_pointer_cast<base::HttpAnswer>(end->sender)->set_patience({milliseconds(50), {}});
   EXPECT_TRUE(end->wait_end());
-  EXPECT_EQ(end->error, "nothing came in time");
+  EXPECT_EQ(end->error, "read timed out");
 
   RawClient stuck(server->port());
   stuck.write(head_of("GET", "/stream/flood?1600") + "\r\n");
   end = server->streams().end(1);
   std::static_pointer_cast<base::HttpAnswer>(end->sender)->set_patience({{}, milliseconds(50)});
   EXPECT_TRUE(end->wait_end());
-  EXPECT_EQ(end->error, "nothing was taken in time");
+  EXPECT_EQ(end->error, "write timed out");
 }
 
 TEST(HttpStream, AServerThatEndsEndsThem) {
@@ -279,7 +279,7 @@ TEST(HttpStream, Http2AClientThatResetsEndsTheExchange) {
   client.send(NGHTTP2_RST_STREAM, 0, 1, std::string("\0\0\0\x08", 4));
   const auto end = server->streams().end();
   EXPECT_TRUE(end->wait_end());
-  EXPECT_EQ(end->error, "the client has gone");
+  EXPECT_EQ(end->error, "client disconnected");
   EXPECT_FALSE(end->whole);
   // The other way round.
   client.send(NGHTTP2_HEADERS, 4, 3, H2Client::encode(h2_head("/stream/open")));

@@ -104,7 +104,7 @@ TEST(Listener, TakesIPv4WhereIPv6IsTaken) {
   EXPECT_TRUE(reached_by_v4(server.port()));
   const auto messages = server.logger().messages();
   EXPECT_EQ(std::count(messages.begin(), messages.end(),
-                       "the port is taken for IPv6; listening for IPv4 only"),
+                       "port is already in use for IPv6; listening on IPv4 only"),
             port != 0 ? 1 : 0);
 }
 

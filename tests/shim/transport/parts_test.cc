@@ -10,6 +10,7 @@
 #include "shim/transport/http/http_exchange.h"
 #include "shim/transport/http1/http1_parser.h"
 #include "shim/transport/http2/h2_limits.h"
+#include "shim/transport/http2/request_head.h"
 #include "shim/transport/http2/unread_answers.h"
 #include "shim/transport/io/gather.h"
 #include "shim/transport/io/inbox.h"
@@ -39,6 +40,24 @@ TEST(GrpcWire, Timeouts) {
   EXPECT_FALSE(parse_timeout("-5S", error));
 }
 
+TEST(RequestHead, AcceptsTheSameCharactersAsNghttp2) {
+  const auto accepts = [](std::string_view name, std::string_view value) {
+    RequestHead head;
+    head.add(":method", "POST");
+    head.add(":scheme", "http");
+    head.add(":path", "/");
+    head.add(name, value);
+    return head.well_formed();
+  };
+  for (int c = 0; c < 256; ++c) {
+    const uint8_t bytes[] = {'a', static_cast<uint8_t>(c), 'a'};
+    const std::string text(bytes, bytes + 3);
+    EXPECT_EQ(accepts(text, "v"), nghttp2_check_header_name(bytes, 3) != 0) << c;
+    EXPECT_EQ(accepts("n", text), nghttp2_check_header_value(bytes, 3) != 0) << c;
+  }
+  EXPECT_FALSE(accepts("", "v"));
+}
+
 TEST(GrpcWire, Base64) {
   EXPECT_EQ(base64_encode(std::string("\0\1\2", 3)), "AAEC");
   EXPECT_EQ(base64_encode("a"), "YQ");
@@ -46,7 +65,9 @@ TEST(GrpcWire, Base64) {
   EXPECT_EQ(base64_decode("YQ=="), "a");
   EXPECT_EQ(base64_decode(""), "");
   EXPECT_FALSE(base64_decode("Y"));
-  EXPECT_FALSE(base64_decode("Y=Q="));
+  for (const char* bad : {"Y=Q=", "YQ=", "YQ..", "Y Q", "YQ\n", "YQ-_", "====", "YWJj="})
+    EXPECT_FALSE(base64_decode(bad)) << bad;
+  EXPECT_EQ(base64_decode("YR"), "a") << "unused bits are ignored";
   std::mt19937 random(1);
   for (int i = 0; i < 100; ++i) {
     std::string bytes(random() % 50, '\0');

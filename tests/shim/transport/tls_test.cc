@@ -134,8 +134,7 @@ TEST_F(Tls, CipherSuites) {
 TEST_F(Tls, SuitesOfTls13AloneAreRefused) {
   TlsOptions o = options();
   o.cipher_suites = {"TLS_AES_128_GCM_SHA256", "TLS_CHACHA20_POLY1305_SHA256"};
-  EXPECT_TRUE(serve(o).starts_with("--cipher-suites names cipher suites of TLS 1.3 only"))
-      << serve(o);
+  EXPECT_TRUE(serve(o).starts_with("--cipher-suites lists only TLS 1.3 cipher suites")) << serve(o);
 }
 
 // Without a list there were suites that Go does not offer: CCM with short tags, and CBC with

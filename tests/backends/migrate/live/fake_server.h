@@ -11,14 +11,12 @@
 #include <utility>
 #include <vector>
 
-#include "api/base/wire.h"
-#include "api/model/kv_codec.h"
 #include "backends/migrate/live/etcd_client.h"
 #include "backends/migrate/live/origin.h"
+#include "tests/backends/migrate/live/fake_channel.h"
+#include "tests/support/status.h"
 
-namespace keelson::follow {
-
-namespace wire = base::wire;
+namespace keelson::migrate::live {
 
 enum class Fate { kAnswered, kLostBefore, kLostAfter };
 
@@ -31,100 +29,94 @@ class FakeServer {
   std::map<std::string, Revision> changed;
   std::vector<std::string> calls;  // the methods, in order
   std::deque<Fate> fates;          // of the next calls
-  Outcome refusal;                 // of the next transaction, unless it is ok
-
-  Dial dial() {
-    return [this](base::Duration, std::unique_ptr<Channel>& out) {
-      out = std::make_unique<Connection>(*this);
-      return std::string();
-    };
-  }
+  absl::Status refusal;            // of the next transaction, unless it is ok
   AuthStatus auth;
 
+  Dial dial() { return dial_fake(*this); }
+
+  absl::Status serve(const pb::RangeRequest&, pb::RangeResponse& out) {
+    return run("Range", [&] {
+      out.mutable_header()->set_revision(revision);
+      out.set_count(count);
+      return absl::OkStatus();
+    });
+  }
+  absl::Status serve(const pb::TxnRequest& in, pb::TxnResponse& out) {
+    return run("Txn", [&] {
+      if (!refusal.ok()) return std::exchange(refusal, absl::OkStatus());
+      EXPECT_EQ(in.compare_size(), 1);
+      transact(in);
+      out.mutable_header()->set_revision(revision);
+      return absl::OkStatus();
+    });
+  }
+  absl::Status serve(const pb::AuthStatusRequest&, pb::AuthStatusResponse& out) {
+    return run("AuthStatus", [&] {
+      out.set_enabled(auth.enabled);
+      out.set_authrevision(auth.revision);
+      return absl::OkStatus();
+    });
+  }
+  absl::Status serve(const pb::LeaseGrantRequest& in, pb::LeaseGrantResponse&) {
+    return run("LeaseGrant", [&] {
+      if (!leases.insert(in.id()).second)
+        return absl::FailedPreconditionError("etcdserver: lease already exists");
+      return absl::OkStatus();
+    });
+  }
+  absl::Status serve(const pb::LeaseRevokeRequest& in, pb::LeaseRevokeResponse&) {
+    return run("LeaseRevoke", [&] {
+      leases.erase(in.id());
+      return absl::OkStatus();
+    });
+  }
+  absl::Status serve(const pb::LeaseTimeToLiveRequest& in, pb::LeaseTimeToLiveResponse& out) {
+    return run("LeaseTimeToLive", [&] {
+      out.set_ttl(leases.contains(in.id()) ? 20 : -1);
+      out.set_grantedttl(leases.contains(in.id()) ? 30 : 0);
+      return absl::OkStatus();
+    });
+  }
+  absl::Status serve(const pb::LeaseLeasesRequest&, pb::LeaseLeasesResponse& out) {
+    return run("LeaseLeases", [&] {
+      out.mutable_header()->set_revision(revision);
+      for (LeaseId id : leases) out.add_leases()->set_id(id);
+      return absl::OkStatus();
+    });
+  }
+  absl::Status serve(const std::vector<pb::LeaseKeepAliveRequest>& requests,
+                     const OnResponse<pb::LeaseKeepAliveResponse>& on_response) {
+    return run("LeaseKeepAlive", [&] {
+      for (const pb::LeaseKeepAliveRequest& request : requests) {
+        pb::LeaseKeepAliveResponse response;
+        response.set_id(request.id());
+        response.set_ttl(leases.contains(request.id()) ? 30 : 0);
+        on_response(response);
+      }
+      return absl::OkStatus();
+    });
+  }
+
  private:
-  class Connection final : public Channel {
-   public:
-    explicit Connection(FakeServer& server) : server_(server) {}
-    Outcome call(const std::string& method, std::span<const std::string> requests,
-                 const Take& take) override {
-      return server_.call(method, requests, take);
-    }
-    void shut() override {}
-
-   private:
-    FakeServer& server_;
-  };
-
-  Outcome call(const std::string& method, std::span<const std::string> requests, const Take& take) {
-    calls.push_back(method.substr(method.find('/', 1) + 1));
+  absl::Status run(const std::string& method, const std::function<absl::Status()>& handler) {
+    calls.push_back(method);
     Fate fate = Fate::kAnswered;
     if (!fates.empty()) {
       fate = fates.front();
       fates.pop_front();
     }
-    if (fate == Fate::kLostBefore) return {Outcome::Kind::kLost, 0, "lost"};
-    std::vector<std::string> answers;
-    for (const std::string& request : requests) {
-      Outcome outcome = answer(calls.back(), request, answers.emplace_back());
-      if (!outcome.ok()) return outcome;
-    }
-    if (fate == Fate::kLostAfter) return {Outcome::Kind::kLost, 0, "lost"};
-    for (const std::string& message : answers) take(message);
-    return {};
+    if (fate != Fate::kLostBefore) KEELSON_RETURN_IF_ERROR(handler());
+    return fate == Fate::kAnswered ? absl::OkStatus() : absl::UnavailableError("lost");
   }
 
   // Puts leave their revision; the first comparison decides.
-  void transact(const std::string& request) {
-    model::TxnRequest txn;
-    ASSERT_TRUE(model::decode(request, txn));
-    ASSERT_EQ(txn.compare.size(), 1u);
-    if (changed[std::string(txn.compare[0].key)] >= txn.compare[0].number) return;
+  void transact(const pb::TxnRequest& txn) {
+    if (changed[txn.compare(0).key()] >= txn.compare(0).mod_revision()) return;
     ++revision;
-    transactions.push_back(request);
-    for (const model::RequestOp& op : txn.success) {
-      if (const auto* put = std::get_if<model::PutRequest>(&op)) {
-        changed[std::string(put->key)] = revision;
-      }
+    transactions.push_back(txn.SerializeAsString());
+    for (const pb::RequestOp& op : txn.success()) {
+      if (op.has_request_put()) changed[op.request_put().key()] = revision;
     }
-  }
-
-  Outcome answer(const std::string& method, const std::string& request, std::string& out) {
-    wire::Reader reader(request);
-    LeaseId id = 0, second = 0;  // numbers 1 and 2
-    while (reader.next()) {
-      if (reader.type() == wire::kVarint && reader.field() == 1) id = reader.integer();
-      if (reader.type() == wire::kVarint && reader.field() == 2) second = reader.integer();
-    }
-    if (method == "Txn") {
-      if (!refusal.ok()) return std::exchange(refusal, Outcome());
-      transact(request);
-    }
-    if (method == "LeaseGrant" && !leases.insert(second).second) {
-      return {Outcome::Kind::kRefused, 9, "etcdserver: lease already exists"};
-    }
-    if (method == "LeaseRevoke") leases.erase(id);
-    std::string header;
-    wire::append_int(header, 3, revision);
-    wire::append_message(out, 1, header);
-    if (method == "AuthStatus") {
-      wire::append_bool(out, 2, auth.enabled);
-      wire::append_uint(out, 3, auth.revision);
-    }
-    if (method == "Range") wire::append_int(out, 4, count);
-    if (method == "LeaseTimeToLive") {
-      wire::append_int(out, 3, leases.contains(id) ? 20 : -1);
-      wire::append_int(out, 4, leases.contains(id) ? 30 : 0);
-    }
-    if (method == "LeaseKeepAlive") {
-      wire::append_int(out, 2, id);
-      wire::append_int(out, 3, leases.contains(id) ? 30 : 0);
-    }
-    for (LeaseId lease : method == "LeaseLeases" ? leases : std::set<LeaseId>()) {
-      std::string status;
-      wire::append_int(status, 1, lease);
-      wire::append_message(out, 2, status);
-    }
-    return {};
   }
 };
 
@@ -135,28 +127,28 @@ class FakeOrigin final : public Origin {
   Revision at = 10;
 
   AuthStatus auth;
-  Outcome auth_status(AuthStatus& out) override {
+  absl::Status auth_status(AuthStatus& out) override {
     out = auth;
     return {};
   }
-  Outcome revision(Revision& out) override {
+  absl::Status revision(Revision& out) override {
     out = at;
     return {};
   }
   void follow(Revision) override {}
   Next next(base::Duration, Transaction&) override { return Next::kNothing; }
   std::string reason() const override { return ""; }
-  Outcome leases(std::optional<std::vector<LeaseId>>& out, Revision& revision) override {
+  absl::Status leases(std::optional<std::vector<LeaseId>>& out, Revision& revision) override {
     out.emplace(leases_there.begin(), leases_there.end());
     revision = at;
     return {};
   }
-  Outcome lease_ttl(LeaseId id, int64_t& out) override {
+  absl::Status lease_ttl(LeaseId id, int64_t& out) override {
     out = leases_there.contains(id) ? 30 : 0;
     return {};
   }
-  Outcome compare(EtcdClient&, Revision, Comparison&) override { return {}; }
-  Outcome carry_compaction(EtcdClient&, Revision) override { return {}; }
+  absl::Status compare(EtcdClient&, Revision, Comparison&) override { return {}; }
+  absl::Status carry_compaction(EtcdClient&, Revision) override { return {}; }
 };
 
 inline Transaction transaction_of(Revision revision, std::vector<Change> changes) {
@@ -166,4 +158,4 @@ inline Change put_of(std::string key, LeaseId lease = 0) {
   return {false, std::move(key), "v", lease};
 }
 
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

@@ -10,7 +10,7 @@
 #include "tests/backends/migrate/live/fake_server.h"
 #include "tests/support/manual_clock.h"
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 namespace {
 
 // Cuts over once all is replayed; time passes with every question.
@@ -37,8 +37,8 @@ class Impatient final : public Operator {
 class FollowTest : public testing::Test {
  protected:
   std::string run(bool disable_auth = false) {
-    return follow({server_.dial(), "old", "new", disable_auth}, source_, person_,
-                  {clock_, threads_}, report_);
+    return error_message(follow({server_.dial(), "old", "new", disable_auth}, source_, person_,
+                                {clock_, threads_}, report_));
   }
 
   FakeOrigin source_;
@@ -60,8 +60,8 @@ TEST_F(FollowTest, EndsWhenBothAreEqual) {
 TEST_F(FollowTest, ADestinationThatWentOnByItselfIsNotEqual) {
   person_.then = [&] { server_.revision = 11; };
   EXPECT_EQ(run(),
-            "new: it is at revision 11 in place of 10: somebody else has written to it (or one of "
-            "its leases expired)");
+            "new: revision is 11 instead of 10: another client has written to the destination, or "
+            "a lease expired there");
 }
 
 TEST_F(FollowTest, RefusesAnOpenDestinationUnlessTold) {
@@ -83,4 +83,4 @@ TEST_F(FollowTest, NoticesPermissionsChangedDuringTheMigration) {
 }
 
 }  // namespace
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

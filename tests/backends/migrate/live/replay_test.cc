@@ -6,12 +6,12 @@
 #include "tests/backends/migrate/live/fake_server.h"
 #include "tests/support/manual_clock.h"
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 namespace {
 
 class ReplayTest : public testing::Test {
  protected:
-  Outcome apply(std::vector<Change> changes) {
+  absl::Status apply(std::vector<Change> changes) {
     return replay_.apply(transaction_of(replay_.at() + 1, std::move(changes)));
   }
 
@@ -29,15 +29,15 @@ TEST_F(ReplayTest, MakesOneRevisionAfterTheOther) {
   EXPECT_TRUE(apply({put_of("b")}).ok());
   EXPECT_EQ(replay_.at(), 12);
   EXPECT_EQ(server_.transactions.size(), 2u);
-  const Outcome gap = replay_.apply(transaction_of(15, {put_of("c")}));
-  EXPECT_EQ(gap.text,
-            "the source has nothing at revision 13, then 15: such a history cannot be replayed");
-  EXPECT_FALSE(gap.transient());
+  const absl::Status gap = replay_.apply(transaction_of(15, {put_of("c")}));
+  EXPECT_EQ(gap.message(),
+            "cannot replay a history with gaps: expected revision 13 from the source, got 15");
+  EXPECT_FALSE(is_transient(gap));
 }
 
 TEST_F(ReplayTest, WhatWasLostBeforeItHappenedIsSentAgain) {
   server_.fates = {Fate::kLostBefore};
-  EXPECT_TRUE(apply({put_of("a")}).transient());
+  EXPECT_TRUE(is_transient(apply({put_of("a")})));
   EXPECT_TRUE(apply({put_of("a")}).ok());
   EXPECT_EQ(replay_.at(), 11);
   EXPECT_EQ(server_.transactions.size(), 1u);
@@ -45,8 +45,8 @@ TEST_F(ReplayTest, WhatWasLostBeforeItHappenedIsSentAgain) {
 
 TEST_F(ReplayTest, WhatHappenedBeforeItsAnswerWasLostIsNotSentAgain) {
   server_.fates = {Fate::kLostAfter, Fate::kLostBefore};
-  EXPECT_TRUE(apply({put_of("a")}).transient());
-  EXPECT_TRUE(apply({put_of("a")}).transient()) << "the question got lost";
+  EXPECT_TRUE(is_transient(apply({put_of("a")})));
+  EXPECT_TRUE(is_transient(apply({put_of("a")}))) << "the question got lost";
   EXPECT_TRUE(apply({put_of("a")}).ok());
   EXPECT_EQ(replay_.at(), 11);
   EXPECT_EQ(server_.transactions.size(), 1u);
@@ -66,27 +66,27 @@ TEST_F(ReplayTest, WhatAPredecessorSentIsNotMadeTwice) {
 
 TEST_F(ReplayTest, AnotherWriterIsNoticed) {
   server_.revision = 11;
-  Outcome outcome = apply({put_of("a")});
-  EXPECT_FALSE(outcome.transient());
-  EXPECT_EQ(outcome.text,
-            "it is at revision 12 in place of 11: somebody else has written to it (or one of its "
-            "leases expired)");
+  absl::Status status = apply({put_of("a")});
+  EXPECT_FALSE(is_transient(status));
+  EXPECT_EQ(status.message(),
+            "revision is 12 instead of 11: another client has written to the destination, or a "
+            "lease expired there");
 }
 
 TEST_F(ReplayTest, AnotherWriterIsNoticedInDoubtToo) {
   server_.fates = {Fate::kLostBefore};
-  EXPECT_TRUE(apply({put_of("a")}).transient());
+  EXPECT_TRUE(is_transient(apply({put_of("a")})));
   server_.revision = 14;
-  Outcome outcome = apply({put_of("a")});
-  EXPECT_FALSE(outcome.transient());
-  EXPECT_NE(outcome.text.find("it is at revision 14 in place of 11"), std::string::npos);
+  absl::Status status = apply({put_of("a")});
+  EXPECT_FALSE(is_transient(status));
+  EXPECT_NE(status.message().find("revision is 14 instead of 11"), std::string::npos);
 }
 
 TEST_F(ReplayTest, ARefusalNamesTheRevision) {
-  server_.refusal = {Outcome::Kind::kRefused, 3, "etcdserver: request is too large"};
-  EXPECT_EQ(apply({put_of("a")}).text, "revision 11: etcdserver: request is too large");
-  server_.refusal = {Outcome::Kind::kRefused, 14, "etcdserver: no leader"};
-  EXPECT_TRUE(apply({put_of("a")}).transient());
+  server_.refusal = absl::InvalidArgumentError("etcdserver: request is too large");
+  EXPECT_EQ(apply({put_of("a")}).message(), "revision 11: etcdserver: request is too large");
+  server_.refusal = absl::UnavailableError("etcdserver: no leader");
+  EXPECT_TRUE(is_transient(apply({put_of("a")})));
 }
 
 TEST_F(ReplayTest, LeasesAreGrantedWithTheSourcesTtlBeforeTheyAreNeeded) {
@@ -101,8 +101,8 @@ TEST_F(ReplayTest, LeasesAreGrantedWithTheSourcesTtlBeforeTheyAreNeeded) {
 TEST_F(ReplayTest, ALeaseThatExpiredIsGrantedAgain) {
   EXPECT_TRUE(apply({put_of("a", 7)}).ok());
   server_.leases.clear();
-  server_.refusal = {Outcome::Kind::kRefused, 5, "etcdserver: requested lease not found"};
-  EXPECT_TRUE(apply({put_of("b", 7)}).transient());
+  server_.refusal = absl::NotFoundError("etcdserver: requested lease not found");
+  EXPECT_TRUE(is_transient(apply({put_of("b", 7)})));
   EXPECT_TRUE(apply({put_of("b", 7)}).ok());
   EXPECT_TRUE(server_.leases.contains(7));
 }
@@ -155,4 +155,4 @@ TEST_F(ReplayTest, LeasesAreKeptAliveAndRevokedWhenTheSourceHasThemNoMore) {
 }
 
 }  // namespace
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

@@ -3,23 +3,24 @@
 
 #include <gtest/gtest.h>
 
-#include "api/model/kv_codec.h"
+#include "api/proto/rpc.pb.h"
 #include "tests/backends/migrate/live/fake_server.h"
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 namespace {
 
 // The operations in order, and the widest sum of sizes along a path down.
-void walk(const model::TxnRequest& txn, size_t above, std::vector<std::string>& ops, size_t& most) {
-  const size_t here = above + txn.success.size();
+void walk(const pb::TxnRequest& txn, size_t above, std::vector<std::string>& ops, size_t& most) {
+  const size_t here = above + static_cast<size_t>(txn.success_size());
   most = std::max(most, here);
-  for (const model::RequestOp& op : txn.success) {
-    if (const auto* put = std::get_if<model::PutRequest>(&op)) {
-      ops.push_back("put " + std::string(put->key));
-    } else if (const auto* removal = std::get_if<model::DeleteRangeRequest>(&op)) {
-      ops.push_back("remove " + std::string(removal->key) + " " + std::string(removal->range_end));
+  for (const pb::RequestOp& op : txn.success()) {
+    if (op.has_request_put()) {
+      ops.push_back("put " + op.request_put().key());
+    } else if (op.has_request_delete_range()) {
+      const pb::DeleteRangeRequest& range = op.request_delete_range();
+      ops.push_back("remove " + range.key() + " " + range.range_end());
     } else {
-      walk(*std::get<std::unique_ptr<model::TxnRequest>>(op), here, ops, most);
+      walk(op.request_txn(), here, ops, most);
     }
   }
 }
@@ -34,11 +35,11 @@ TEST(Shape, KeepsTheOrderAtEverySizeThatFits) {
     Transaction all;
     all.revision = 5;
     for (size_t i = 0; i < count; ++i) all.changes.push_back(put_of(numbered(i)));
-    Shaped shaped;
-    ASSERT_EQ(shape(all, {}, shaped), "");
+    pb::TxnRequest shaped;
+    ASSERT_OK(shape(all, {}, shaped));
     std::vector<std::string> ops;
     size_t most = 0;
-    walk(shaped.request, 0, ops, most);
+    walk(shaped, 0, ops, most);
     EXPECT_LE(most, 128u) << "etcd's limit, " << count;
     ASSERT_EQ(ops.size(), count);
     for (size_t i = 0; i < count; ++i) ASSERT_EQ(ops[i], "put " + numbered(i));
@@ -49,11 +50,11 @@ TEST(Shape, WhatNoRequestCanDoIsRefused) {
   Transaction all;
   all.revision = 5;
   for (size_t i = 0; i < 77659; ++i) all.changes.push_back(put_of(numbered(i)));
-  Shaped shaped;
-  EXPECT_EQ(shape(all, {}, shaped),
+  pb::TxnRequest shaped;
+  EXPECT_EQ(shape(all, {}, shaped).message(),
             "revision 5 has 77659 changes, more than the 77658 that a request can hold");
-  EXPECT_EQ(shape(transaction_of(6, {put_of("a"), put_of("b"), put_of("a")}), {}, shaped),
-            "revision 6 changes a key twice, which no request can do again");
+  EXPECT_EQ(shape(transaction_of(6, {put_of("a"), put_of("b"), put_of("a")}), {}, shaped).message(),
+            "revision 6 changes a key twice, so it cannot be replayed");
 }
 
 TEST(Shape, ARunThatIsAllThereIsBecomesARange) {
@@ -66,11 +67,11 @@ TEST(Shape, ARunThatIsAllThereIsBecomesARange) {
   ASSERT_EQ(runs.size(), 1u);
   EXPECT_EQ(runs[0].first, 1u);
   EXPECT_EQ(runs[0].count, 64u);
-  Shaped shaped;
-  ASSERT_EQ(shape(all, runs, shaped), "");
+  pb::TxnRequest shaped;
+  ASSERT_OK(shape(all, runs, shaped));
   std::vector<std::string> ops;
   size_t most = 0;
-  walk(shaped.request, 0, ops, most);
+  walk(shaped, 0, ops, most);
   EXPECT_EQ(ops, (std::vector<std::string>{"put z", "remove k000000 k000063" + std::string(1, '\0'),
                                            "remove a "}));
 }
@@ -78,19 +79,19 @@ TEST(Shape, ARunThatIsAllThereIsBecomesARange) {
 // A process was killed with a request on its way, and the next one found the destination as it was
 // before: both then made the revision.
 TEST(Shape, ARequestDoesNothingTheSecondTime) {
-  Shaped shaped;
+  pb::TxnRequest shaped;
   const Transaction all = transaction_of(6, {{true, "a", "", 0}, put_of("b"), put_of("c")});
-  ASSERT_EQ(shape(all, {}, shaped), "");
-  ASSERT_EQ(shaped.request.compare.size(), 1u);
-  const model::Compare& guard = shaped.request.compare[0];
-  EXPECT_EQ(guard.key, "b") << "a removal leaves nothing to compare with";
-  EXPECT_EQ(guard.target, model::CompareTarget::kMod);
-  EXPECT_EQ(guard.result, model::CompareResult::kLess);
-  EXPECT_EQ(guard.number, 6);
-  Shaped removals;
+  ASSERT_OK(shape(all, {}, shaped));
+  ASSERT_EQ(shaped.compare_size(), 1);
+  const pb::Compare& guard = shaped.compare(0);
+  EXPECT_EQ(guard.key(), "b") << "a removal leaves nothing to compare with";
+  EXPECT_EQ(guard.target(), pb::Compare::MOD);
+  EXPECT_EQ(guard.result(), pb::Compare::LESS);
+  EXPECT_EQ(guard.mod_revision(), 6);
+  pb::TxnRequest removals;
   const Transaction gone = transaction_of(7, {{true, "a", "", 0}});
-  ASSERT_EQ(shape(gone, {}, removals), "");
-  EXPECT_EQ(removals.request.compare[0].key, "a");
+  ASSERT_OK(shape(gone, {}, removals));
+  EXPECT_EQ(removals.compare(0).key(), "a");
 }
 
 TEST(Shape, FewRemovalsAreNoRun) {
@@ -100,4 +101,4 @@ TEST(Shape, FewRemovalsAreNoRun) {
 }
 
 }  // namespace
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

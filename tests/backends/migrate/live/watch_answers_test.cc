@@ -5,12 +5,11 @@
 
 #include <vector>
 
-#include "api/base/wire.h"
+#include "api/proto/rpc.pb.h"
 
-namespace keelson::follow {
+namespace keelson::migrate::live {
 namespace {
 
-namespace wire = base::wire;
 using Verdict = WatchAnswers::Verdict;
 
 struct Event {
@@ -19,18 +18,14 @@ struct Event {
   bool removed = false;
 };
 
-std::string answer(const std::vector<Event>& events, bool fragment = false) {
-  std::string out;
-  wire::append_bool(out, 7, fragment);
+pb::WatchResponse answer(const std::vector<Event>& events, bool fragment = false) {
+  pb::WatchResponse out;
+  out.set_fragment(fragment);
   for (const Event& event : events) {
-    std::string pair, whole;
-    wire::append_bytes(pair, 1, event.key);
-    wire::append_int(pair, 3, event.revision);
-    if (!event.removed) wire::append_bytes(pair, 5, "v");
-    wire::append_int(pair, 6, event.removed ? 0 : 7);
-    wire::append_bool(whole, 1, event.removed);
-    wire::append_message(whole, 2, pair);
-    wire::append_message(out, 11, whole);
+    mvccpb::Event& added = *out.add_events();
+    added.set_type(event.removed ? mvccpb::Event::DELETE : mvccpb::Event::PUT);
+    added.mutable_kv()->set_key(event.key);
+    added.mutable_kv()->set_mod_revision(event.revision);
   }
   return out;
 }
@@ -69,11 +64,11 @@ TEST(WatchAnswers, ASinkThatHasEnoughIsNotGivenMore) {
 }
 
 TEST(WatchAnswers, TellsHowAWatchEnds) {
-  std::string cancelled, compacted;
-  wire::append_bool(cancelled, 4, true);
-  wire::append_bytes(cancelled, 6, "because");
-  wire::append_bool(compacted, 4, true);
-  wire::append_int(compacted, 5, 100);
+  pb::WatchResponse cancelled, compacted;
+  cancelled.set_canceled(true);
+  cancelled.set_cancel_reason("because");
+  compacted.set_canceled(true);
+  compacted.set_compact_revision(100);
   Taken taken;
   WatchAnswers answers;
   EXPECT_EQ(answers.take(cancelled, taken.sink()), Verdict::kCancelled);
@@ -86,11 +81,10 @@ TEST(WatchAnswers, RefusesWhatIsNoHistory) {
   Taken taken;
   EXPECT_EQ(WatchAnswers().take(answer({{5, "a"}, {4, "b"}}), taken.sink()), Verdict::kMalformed);
   EXPECT_EQ(WatchAnswers().take(answer({{0, "a"}}), taken.sink()), Verdict::kMalformed);
-  EXPECT_EQ(WatchAnswers().take("\xff\xff\xff", taken.sink()), Verdict::kMalformed);
   WatchAnswers answers;
   EXPECT_EQ(answers.take(answer({{5, "a"}}), taken.sink()), Verdict::kMore);
   EXPECT_EQ(answers.take(answer({{4, "b"}}), taken.sink()), Verdict::kMalformed);
 }
 
 }  // namespace
-}  // namespace keelson::follow
+}  // namespace keelson::migrate::live

@@ -1,0 +1,115 @@
+#include "shim/client/etcd_channel.h"
+
+#include <grpcpp/channel.h>
+
+#include <memory>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "api/proto/rpc.grpc.pb.h"
+#include "shim/client/connection.h"
+#include "shim/client/stream.h"
+
+namespace keelson::client {
+
+namespace {
+
+namespace live = migrate::live;
+namespace pb = ::etcdserverpb;
+
+class EtcdChannel final : public live::Channel {
+ public:
+  explicit EtcdChannel(std::unique_ptr<Connection> connection)
+      : connection_(std::move(connection)) {}
+
+  absl::Status call(const pb::RangeRequest& in, pb::RangeResponse& out) override {
+    return connection_->call([&](auto* context) { return kv_.Range(context, in, &out); });
+  }
+  absl::Status call(const pb::PutRequest& in, pb::PutResponse& out) override {
+    return connection_->call([&](auto* context) { return kv_.Put(context, in, &out); });
+  }
+  absl::Status call(const pb::TxnRequest& in, pb::TxnResponse& out) override {
+    return connection_->call([&](auto* context) { return kv_.Txn(context, in, &out); });
+  }
+  absl::Status call(const pb::CompactionRequest& in, pb::CompactionResponse& out) override {
+    return connection_->call([&](auto* context) { return kv_.Compact(context, in, &out); });
+  }
+  absl::Status call(const pb::LeaseGrantRequest& in, pb::LeaseGrantResponse& out) override {
+    return connection_->call([&](auto* context) { return lease_.LeaseGrant(context, in, &out); });
+  }
+  absl::Status call(const pb::LeaseRevokeRequest& in, pb::LeaseRevokeResponse& out) override {
+    return connection_->call([&](auto* context) { return lease_.LeaseRevoke(context, in, &out); });
+  }
+  absl::Status call(const pb::LeaseTimeToLiveRequest& in,
+                    pb::LeaseTimeToLiveResponse& out) override {
+    return connection_->call(
+        [&](auto* context) { return lease_.LeaseTimeToLive(context, in, &out); });
+  }
+  absl::Status call(const pb::LeaseLeasesRequest& in, pb::LeaseLeasesResponse& out) override {
+    return connection_->call([&](auto* context) { return lease_.LeaseLeases(context, in, &out); });
+  }
+  absl::Status call(const pb::HashKVRequest& in, pb::HashKVResponse& out) override {
+    return connection_->call([&](auto* context) { return maintenance_.HashKV(context, in, &out); });
+  }
+  absl::Status call(const pb::AuthStatusRequest& in, pb::AuthStatusResponse& out) override {
+    return connection_->call([&](auto* context) { return auth_.AuthStatus(context, in, &out); });
+  }
+
+  absl::Status watch(const pb::WatchRequest& request,
+                     const live::OnResponse<pb::WatchResponse>& on_response) override {
+    return connection_->call_without_deadline([&](grpc::ClientContext* context) {
+      StreamRunner runner(context, connection_->timeout());
+      return runner.exchange(*watch_.PrepareAsyncWatch(context, runner.queue()),
+                             std::span(&request, 1), on_response);
+    });
+  }
+  absl::Status keep_alive(
+      const std::vector<pb::LeaseKeepAliveRequest>& requests,
+      const live::OnResponse<pb::LeaseKeepAliveResponse>& on_response) override {
+    return connection_->call_without_deadline([&](grpc::ClientContext* context) {
+      StreamRunner runner(context, connection_->timeout());
+      return runner.exchange(*lease_.PrepareAsyncLeaseKeepAlive(context, runner.queue()),
+                             std::span(requests), on_response);
+    });
+  }
+
+  void shut() override { connection_->shut(); }
+
+ private:
+  const std::unique_ptr<Connection> connection_;
+  pb::KV::Stub kv_{connection_->channel()};
+  pb::Watch::Stub watch_{connection_->channel()};
+  pb::Lease::Stub lease_{connection_->channel()};
+  pb::Maintenance::Stub maintenance_{connection_->channel()};
+  pb::Auth::Stub auth_{connection_->channel()};
+};
+
+absl::StatusOr<std::string> authenticate(const Target& target, const Login& login,
+                                         base::Duration timeout) {
+  KEELSON_ASSIGN_OR_RETURN(const auto connection, Connection::open(target, timeout));
+  pb::AuthenticateRequest request;
+  request.set_name(login.user);
+  request.set_password(login.password);
+  pb::AuthenticateResponse response;
+  KEELSON_RETURN_IF_ERROR(connection->call([&](grpc::ClientContext* context) {
+    return pb::Auth::Stub(connection->channel()).Authenticate(context, request, &response);
+  }));
+  return response.token();
+}
+
+}  // namespace
+
+live::Dial dial_to(const Target& target, const Login& login) {
+  return [target, login](base::Duration timeout) -> absl::StatusOr<std::unique_ptr<live::Channel>> {
+    Target authenticated = target;
+    // Like etcd's client, ignore a user without a password.
+    if (!login.user.empty() && !login.password.empty()) {
+      KEELSON_ASSIGN_OR_RETURN(authenticated.token, authenticate(target, login, timeout));
+    }
+    KEELSON_ASSIGN_OR_RETURN(auto connection, Connection::open(authenticated, timeout));
+    return std::make_unique<EtcdChannel>(std::move(connection));
+  };
+}
+
+}  // namespace keelson::client
