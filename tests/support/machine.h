@@ -22,9 +22,7 @@ struct Machine {
   QuietLogger logger;
 
   std::unique_ptr<sqlite::SqliteDatabase> open(const std::string& path) {
-    std::unique_ptr<sqlite::SqliteDatabase> out;
-    EXPECT_EQ(sqlite::SqliteDatabase::open({path}, *files, digests, out), "");
-    return out;
+    return sqlite::SqliteDatabase::open({path}, *files, digests).value();
   }
 };
 
