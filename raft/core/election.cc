@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/base/injected_bug.h"
 #include "raft/core/raft.h"
 
 namespace keelson::core {
@@ -29,8 +30,9 @@ void Raft::reset_randomized_election_timeout() {
 // error, if the term already has a different leader.
 bool Raft::accept_leader(MemberId from) {
   if (role() == Role::kLeader || (leader_ != MemberId() && leader_ != from)) {
-    fail("two members lead term " + std::to_string(term_.value()) +
-         ": one of the members lost what it had saved, and voted twice");
+    fail("two leaders in term " + std::to_string(term_.value()) +
+         ": a member lost its saved Raft state and voted twice; check for a data directory that "
+         "was wiped or rolled back");
     return false;
   }
   if (role() != Role::kFollower) become_follower(term_, from);
@@ -94,7 +96,7 @@ void Raft::handle_vote_request(const Message& message) {
   const Position last = log_.last();
   const bool up_to_date = message.log_term > last.term ||
                           (message.log_term == last.term && message.index >= last.index) ||
-                          planted(Mistake::kVoteForShorterLog);
+                          KEELSON_INJECTED(has_bug(Mistake::kVoteForShorterLog));
   Message response;
   response.type = pre_vote ? MessageType::kPreVoteReply : MessageType::kVoteReply;
   response.to = message.from;

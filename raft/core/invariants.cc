@@ -41,12 +41,12 @@ const char* violated_log_invariant(const Raft& raft) {
   int changes = 0;
   for (Index i = log.before().index.next(); i <= log.last().index; i = i.next()) {
     const Entry& entry = log.at(i);
-    if (entry.term < term) return "I4: terms do not fall along the log";
+    if (entry.term < term) return "I4: terms never decrease along the log";
     term = entry.term;
     if (i > raft.commit() && entry.type != EntryType::kNormal) ++changes;
   }
-  if (term > raft.term()) return "I4: no entry is of a later term than its member";
-  if (changes > 1) return "I5: one change of the members at a time";
+  if (term > raft.term()) return "I4: no entry's term exceeds the current term";
+  if (changes > 1) return "I5: at most one configuration change is uncommitted";
   return nullptr;
 }
 

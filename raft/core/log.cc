@@ -30,13 +30,13 @@ Position Log::find_conflict_by_term(Index index, Term term) const {
 void Log::append(Entry entry) {
   const Position tail = last();
   KEELSON_CHECK(entry.index == tail.index.next(), "the log has a gap");
-  KEELSON_CHECK(entry.term >= tail.term, "terms fall along the log");
+  KEELSON_CHECK(entry.term >= tail.term, "terms decrease along the log");
   bytes_ += entry.data.size();
   entries_.push_back(std::move(entry));
 }
 
 void Log::truncate_after(Index last) {
-  KEELSON_CHECK(last >= before_.index, "cut before the log's beginning");
+  KEELSON_CHECK(last >= before_.index, "truncation before the start of the log");
   while (!entries_.empty() && entries_.back().index > last) {
     bytes_ -= entries_.back().data.size();
     entries_.pop_back();
@@ -54,6 +54,7 @@ void Log::compact(Index index) {
 }
 
 void Log::copy(Index from, uint64_t max_bytes, std::vector<Entry>& out) const {
+  KEELSON_CHECK(from > before_.index && offset(from) <= size(), "copy from outside of the log");
   const auto first = entries_.begin() + static_cast<ptrdiff_t>(offset(from));
   auto end = first;
   for (uint64_t bytes = 0; end != entries_.end(); ++end) {

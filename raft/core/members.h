@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "api/base/check.h"
 #include "api/base/ids.h"
 #include "raft/core/types.h"
 
@@ -30,6 +31,7 @@ class Members {
   // Returns the largest value that a quorum of voters has reached. REQUIRES: there are voters.
   template <class Value, class ValueOf>
   Value quorum_value(ValueOf value_of) const {
+    KEELSON_CHECK(!voters_.empty(), "a quorum needs at least one voter");
     std::vector<Value> values;
     values.reserve(voters_.size());
     for (MemberId id : voters_) values.push_back(value_of(id));

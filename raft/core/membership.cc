@@ -43,7 +43,7 @@ bool Raft::transferring() const {
 void Raft::apply_conf_change(const ConfChange* change) {
   if (change == nullptr) return;
   if (!members_.apply(*change)) {
-    return fail("the log removes the last voter of the cluster, and nobody could go on");
+    return fail("cannot apply a configuration change that removes the cluster's last voter");
   }
   Leader* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) return;

@@ -46,7 +46,7 @@ void put(std::string& out, Field field, uint64_t value, bool always) {
 }
 
 void put_entry(const Entry& entry, std::string& out) {
-  KEELSON_CHECK(!entry.sealed, "what this member has sealed is for its own disk");
+  KEELSON_CHECK(!entry.sealed, "entries encrypted for the local disk are never sent");
   char head[kMaxEntryHead];
   char* end = head;
   if (entry.index == Index() && entry.term == Term()) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/base/bytes.h"
+#include "api/base/injected_bug.h"
 #include "raft/core/raft.h"
 
 namespace keelson::core {
@@ -51,8 +52,8 @@ ProposeResult Raft::propose(std::vector<Entry> entries) {
       continue;
     // Thesis 4.1: two concurrent changes could create disjoint quorums. A joint configuration
     // (kConfChangeV2) would crash every etcd member.
-    const bool none_pending =
-        leader->pending_conf_index <= applied_ || planted(Mistake::kChangesOverlap);
+    const bool none_pending = leader->pending_conf_index <= applied_ ||
+                              KEELSON_INJECTED(has_bug(Mistake::kChangesOverlap));
     if (none_pending && entry.type == EntryType::kConfChange) {
       leader->pending_conf_index = index;
     } else {
@@ -90,9 +91,10 @@ void Raft::handle_read_index(Message& message) {
 // Thesis 6.4: the commit index is a valid read index only after an entry of this term has committed
 // and a quorum has confirmed that this member was still leader when the read arrived.
 void Raft::begin_read(Leader& leader, ReadIndexRequest read) {
-  if (commit_ < leader.term_start && !planted(Mistake::kReadBeforeOwnEntry)) {
+  if (commit_ < leader.term_start && !KEELSON_INJECTED(has_bug(Mistake::kReadBeforeOwnEntry))) {
     leader.deferred_reads.push_back(std::move(read));
-  } else if (members_.sole_voter(config_.self) || planted(Mistake::kReadUnconfirmed)) {
+  } else if (members_.sole_voter(config_.self) ||
+             KEELSON_INJECTED(has_bug(Mistake::kReadUnconfirmed))) {
     respond_to_read({std::move(read), commit_});
   } else {
     leader.reads.add(std::move(read), commit_);

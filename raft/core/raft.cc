@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/base/injected_bug.h"
 #include "raft/core/invariants.h"
 
 namespace keelson::core {
@@ -68,7 +69,7 @@ Raft::Raft(const Config& config, Restored restored, base::Random& random)
   saved_commit_ = commit_;
   applying_ = applied_;
   KEELSON_CHECK(restored.before.index <= applied_ && applied_ <= commit_ && commit_ <= saved_,
-                "the restored log does not fit the restored state");
+                "the restored log is inconsistent with the restored state");
   become_follower(term_, MemberId());
 }
 
@@ -188,7 +189,7 @@ void Raft::report_saved(const SaveMark& mark) {
 }
 
 void Raft::report_applied(Index index) {
-  KEELSON_CHECK(index <= commit_, "an entry was applied that is not committed");
+  KEELSON_CHECK(index <= commit_, "an uncommitted entry was applied");
   applied_ = std::max(applied_, index);
   if (!conf_changes_.empty()) {
     std::erase_if(conf_changes_, [&](Index change) { return change <= applied_; });
@@ -199,7 +200,7 @@ void Raft::report_applied(Index index) {
 }
 
 void Raft::compact_log(Index index) {
-  KEELSON_CHECK(index <= applied_, "an entry was given up that is not applied");
+  KEELSON_CHECK(index <= applied_, "cannot compact unapplied entries");
   if (index > log_.before().index) log_.compact(index);
 }
 
@@ -232,7 +233,7 @@ Output Raft::output() {
   HardState state{term_, vote_, commit_};
   // A sole voter commits entries by saving them, so the same write can record their commit.
   if (role() == Role::kLeader && members_.sole_voter(config_.self)) state.commit = last.index;
-  if (planted(Mistake::kVoteForgotten)) state.vote = MemberId();
+  if (KEELSON_INJECTED(has_bug(Mistake::kVoteForgotten))) state.vote = MemberId();
   out.sync = !out.entries.empty() || out.snapshot || state.term != prev_hard_state_.term ||
              state.vote != prev_hard_state_.vote;
   if (state != prev_hard_state_) out.state = prev_hard_state_ = state;
@@ -243,7 +244,8 @@ Output Raft::output() {
   out.committed_from = applying_.next();
   applying_ = std::max(applying_, max_appliable_index());
   out.committed_to = applying_;
-  if (config_.mistake == Mistake::kNone) [[likely]] {
+  // An injected bug is for the test's checkers to find.
+  if (!KEELSON_INJECTED(config_.mistake != Mistake::kNone)) {
     const char* violation = violated_invariant(*this);
     KEELSON_CHECK(violation == nullptr, violation);
   }

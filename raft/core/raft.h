@@ -146,7 +146,8 @@ class Raft {
   void send(Message message);
   void send_after_save(Message message);
   void fail(std::string fatal_error);
-  bool planted(Mistake mistake) const { return config_.mistake == mistake; }
+  // Use only inside KEELSON_INJECTED().
+  bool has_bug(Mistake bug) const { return config_.mistake == bug; }
 
   // --- election.cc ---
   void become_follower(Term term, MemberId leader);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/base/injected_bug.h"
 #include "raft/core/raft.h"
 
 namespace keelson::core {
@@ -59,11 +60,13 @@ bool Raft::maybe_send_append(MemberId to, Progress& peer) {
 // Thesis 3.5 and 10.2.1: an entry is committed once a quorum has saved it, and the leader's disk
 // counts like any other. Only entries of the current term commit by counting replicas (3.6.2).
 void Raft::maybe_commit(Leader& leader) {
-  const Index own_match = planted(Mistake::kUnsavedCounted) ? log_.last().index : saved_;
+  const Index own_match =
+      KEELSON_INJECTED(has_bug(Mistake::kUnsavedCounted)) ? log_.last().index : saved_;
   const Index quorum_index = members_.quorum_value<Index>(
       [&](MemberId id) { return id == config_.self ? own_match : leader.peers.at(id).match(); });
   if (quorum_index <= commit_) return;
-  if (log_.term(quorum_index) != term_ && !planted(Mistake::kOldTermCounted)) return;
+  if (log_.term(quorum_index) != term_ && !KEELSON_INJECTED(has_bug(Mistake::kOldTermCounted)))
+    return;
   const bool first_commit_in_term =
       commit_ < leader.term_start && quorum_index >= leader.term_start;
   commit_to(quorum_index);
@@ -83,10 +86,10 @@ void Raft::handle_append(Message& message) {
   const Index prev = message.index;
   if (deferred_snapshot_) return;  // the snapshot must be installed first
   if (prev <= commit_ && log_.term(prev).value_or(message.log_term) != message.log_term) {
-    return fail("entry " + std::to_string(prev.value()) +
-                " is committed here and another one at the leader: the members' histories differ");
+    return fail("committed entry " + std::to_string(prev.value()) +
+                " conflicts with the leader's log: the members' histories have diverged");
   }
-  if (prev < commit_ && !planted(Mistake::kNewerEntriesCut)) {
+  if (prev < commit_ && !KEELSON_INJECTED(has_bug(Mistake::kNewerEntriesCut))) {
     response.index = commit_;  // all logs match up to the commit index
   } else if (!log_.matches({prev, message.log_term})) {
     const Position hint = log_.find_conflict_by_term(prev, message.log_term);
@@ -97,8 +100,9 @@ void Raft::handle_append(Message& message) {
   } else {
     const Index last = Index(prev.value() + message.entries.size());
     append_from_leader(message);
-    commit_to(planted(Mistake::kCommitUnchecked) ? std::min(message.commit, log_.last().index)
-                                                 : std::min(message.commit, last));
+    commit_to(KEELSON_INJECTED(has_bug(Mistake::kCommitUnchecked))
+                  ? std::min(message.commit, log_.last().index)
+                  : std::min(message.commit, last));
     response.index = last;
   }
   send_append_response(std::move(response));
@@ -107,7 +111,7 @@ void Raft::handle_append(Message& message) {
 // Thesis 3.5: a conflicting entry is removed with all that follow it. A matching entry causes no
 // truncation, because the message may be a delayed one.
 void Raft::append_from_leader(Message& message) {
-  if (planted(Mistake::kNewerEntriesCut)) truncate_after(message.index);
+  if (KEELSON_INJECTED(has_bug(Mistake::kNewerEntriesCut))) truncate_after(message.index);
   for (Entry& entry : message.entries) {
     if (log_.matches({entry.index, entry.term})) continue;
     truncate_after(Index(entry.index.value() - 1));
@@ -126,7 +130,7 @@ void Raft::truncate_after(Index last) {
 
 // Merges consecutive acknowledgements within an output, since the highest index implies the rest.
 void Raft::send_append_response(Message response) {
-  if (planted(Mistake::kUnsavedAcknowledged)) return send(std::move(response));
+  if (KEELSON_INJECTED(has_bug(Mistake::kUnsavedAcknowledged))) return send(std::move(response));
   Message* prev =
       output_.messages_after_save.empty() ? nullptr : &output_.messages_after_save.back();
   const bool can_merge = prev != nullptr && prev->type == response.type &&
@@ -159,10 +163,10 @@ void Raft::handle_append_response(const Message& message) {
 
 void Raft::handle_heartbeat(const Message& message) {
   if (message.commit > log_.last().index) {
-    return fail("the leader knows entries up to " + std::to_string(message.commit.value()) +
-                " to be saved here, but the log ends at " +
-                std::to_string(log_.last().index.value()) +
-                ": this member's disk lost what it had synced");
+    return fail("this member acknowledged entries up to " + std::to_string(message.commit.value()) +
+                ", but its log ends at " + std::to_string(log_.last().index.value()) +
+                ": the disk lost synced data; remove the member and add it again with an empty "
+                "data directory");
   }
   commit_to(message.commit);
   Message response;

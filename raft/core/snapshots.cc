@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/base/injected_bug.h"
 #include "raft/core/raft.h"
 
 namespace keelson::core {
@@ -27,7 +28,7 @@ void Raft::handle_snapshot(Message& message) {
     conf_changes_.clear();
     log_ = Log(position);
     commit_ = applied_ = saving_ = applying_ = snapshot.index;
-    if (!planted(Mistake::kMembersNotRestored)) members_ = members;
+    if (!KEELSON_INJECTED(has_bug(Mistake::kMembersNotRestored))) members_ = members;
     output_.snapshot = std::move(message.snapshot);
   }
   response.index = commit_;

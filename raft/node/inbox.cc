@@ -59,7 +59,7 @@ bool Inbox::empty() {
 }
 
 bool Inbox::wait(Work& inputs, std::optional<base::Duration> timeout) {
-  KEELSON_CHECK(inputs.empty(), "the previous work is done");
+  KEELSON_CHECK(inputs.empty(), "the previous inputs must be consumed first");
   base::Lock lock(mutex_);
   const auto ready = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     waiting_ = inputs_.empty() && !closed_;

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/clock.h"
 #include "api/base/done.h"
 #include "api/base/ids.h"
@@ -40,7 +41,7 @@ class SnapshotIntake {
   virtual bool write(std::string_view chunk) = 0;  // false if it cannot be stored
   // Marks the snapshot complete. `done` runs once it is durable and the node has the message, or
   // with an error, possibly after this object is destroyed.
-  virtual void finish(base::Done<std::string> done) = 0;
+  virtual void finish(base::Done<absl::Status> done) = 0;
 };
 
 // Receives messages and events from the network. Thread-safe and non-blocking.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/base/injected_bug.h"
 
 namespace keelson::node {
 
@@ -28,7 +29,7 @@ Node::Node(const NodeOptions& options, core::Restored restored, NodeParts deps)
 
 bool Node::suspended() const {
   return disk_full() && !raft_.members().sole_voter(raft_.config().self) &&
-         options_.raft.mistake != core::Mistake::kFullDiskIgnored;
+         !KEELSON_INJECTED(options_.raft.mistake == core::Mistake::kFullDiskIgnored);
 }
 
 bool Node::alone() const {
@@ -253,7 +254,8 @@ bool Node::handle_output() {
 }
 
 bool Node::save(core::Output& output) {
-  KEELSON_CHECK(!output.state || output.state->term >= state_.term, "the saved term never falls");
+  KEELSON_CHECK(!output.state || output.state->term >= state_.term,
+                "the saved term never decreases");
   if (output.state) state_ = *output.state;
   if (output.snapshot && !deps_.application.install(*output.snapshot, state_)) return false;
   if (!deps_.storage.save(output.entries, state_, output.sync)) return false;
@@ -276,6 +278,7 @@ void Node::send(std::vector<core::Message> messages) {
 
 void Node::deliver_committed(Index from, Index to) {
   KEELSON_CHECK(to <= raft_.commit(), "only committed entries are applied");
+  KEELSON_CHECK(from > raft_.log().before().index, "entries are applied before they are compacted");
   committed_.clear();
   for (Index index = from; index <= to; index = index.next()) {
     const core::Entry& entry = raft_.log().at(index);

@@ -18,6 +18,7 @@ void ProposalTracker::appended(Index index, Term term, ProposalId id) {
 }
 
 void ProposalTracker::forwarded(core::Entry entry, ProposalId id, base::MonotonicTime now) {
+  KEELSON_CHECK(entry.owner != nullptr, "a forwarded entry must own its data");
   const std::string_view data = entry.data;
   forwarded_.emplace(data, Forwarded{std::move(entry), id, now});
 }

@@ -3,6 +3,8 @@
 #include <chrono>
 #include <utility>
 
+#include "api/base/injected_bug.h"
+
 namespace keelson::node {
 
 namespace {
@@ -33,7 +35,9 @@ void ReadIndexQueue::handle_response(const core::ReadState& state) {
   const uint64_t age = id_ - state.id;
   std::vector<PendingRead> confirmed;
   std::erase_if(in_flight_, [&](PendingRead& read) {
-    if (age > id_ - read.request_id && !kept_) return false;
+    if (age > id_ - read.request_id &&
+        !KEELSON_INJECTED(bug_ == core::Mistake::kReadKeptAcrossTerms))
+      return false;
     confirmed.push_back(std::move(read));
     return true;
   });

@@ -47,7 +47,7 @@ class MessageReader final : public FrameReader {
   std::string decode(std::string_view record, const std::shared_ptr<const void>& owner,
                      std::vector<core::Message>& out) override {
     core::Message message;
-    if (!core::decode(record.substr(kUint64Bytes), owner, message)) return "a message is malformed";
+    if (!core::decode(record.substr(kUint64Bytes), owner, message)) return "malformed Raft message";
     if (!is_link_heartbeat(message)) out.push_back(std::move(message));
     return "";
   }
@@ -73,6 +73,7 @@ struct Position {
 class AppendWriter final : public FrameWriter {
  public:
   void add(const core::Message& message, Pieces& out) override {
+    KEELSON_CHECK(message.type == core::MessageType::kAppend, "this stream carries only appends");
     const bool continues = message.index == last_.index && message.log_term == last_.term &&
                            message.log_term == message.term;
     if (!continues) {
@@ -91,7 +92,7 @@ class AppendWriter final : public FrameWriter {
 
  private:
   static void add_entry(const core::Entry& entry, Pieces& out) {
-    KEELSON_CHECK(!entry.sealed, "what this member has sealed is for its own disk");
+    KEELSON_CHECK(!entry.sealed, "entries encrypted for the local disk are never sent");
     char head[core::kMaxEntryHead];
     const auto size = static_cast<size_t>(core::encode_entry_head(entry, head) - head);
     append_uint64(size + entry.data.size(), out.bytes());
@@ -137,10 +138,10 @@ class AppendReader final : public FrameReader {
                      std::vector<core::Message>& out) override {
     if (record[0] == kHeartbeat) return "";
     if (record[0] == kEntries) return decode_entries(record.substr(1), owner, out);
-    if (record[0] != kFullMessage) return "there is no record of type " + std::to_string(record[0]);
+    if (record[0] != kFullMessage) return "unknown record type " + std::to_string(record[0]);
     core::Message message;
     if (!core::decode(record.substr(1 + kUint64Bytes), owner, message))
-      return "a message is malformed";
+      return "malformed Raft message";
     last_.advance_past(message);
     out.push_back(std::move(message));
     return "";
@@ -158,7 +159,7 @@ class AppendReader final : public FrameReader {
     rest.remove_prefix(kUint64Bytes);
     for (core::Entry& entry : message.entries) {
       const uint64_t size = base::load_be64(rest.data());
-      if (!core::decode(rest.substr(kUint64Bytes, size), entry)) return "an entry is malformed";
+      if (!core::decode(rest.substr(kUint64Bytes, size), entry)) return "malformed log entry";
       entry.owner = owner;
       rest.remove_prefix(kUint64Bytes + size);
     }
@@ -184,7 +185,7 @@ std::string FrameReader::read(std::string_view chunk, std::vector<core::Message>
   while (complete_bytes < buffer_.size()) {
     const std::string_view rest = std::string_view(buffer_).substr(complete_bytes);
     const size_t size = record_size(rest);
-    if (size > kMaxRecordBytes) return "a record is too long";
+    if (size > kMaxRecordBytes) return "record exceeds the size limit";
     if (size == 0 || size > rest.size()) break;
     sizes.push_back(size);
     complete_bytes += size;

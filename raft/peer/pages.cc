@@ -3,10 +3,10 @@
 #include <string>
 #include <utility>
 
+#include "absl/time/time.h"
 #include "api/base/bytes.h"
 #include "api/base/etcd_version.h"
 #include "raft/peer/answers.h"
-#include "raft/peer/time_text.h"
 
 namespace keelson::peer {
 namespace {
@@ -21,6 +21,12 @@ base::HttpResponse json(std::string text) {
   return {200, {{"content-type", "application/json"}}, std::move(text)};
 }
 
+// As Go writes it: "2026-01-02T03:04:05.678Z", without trailing zeros in the fraction.
+std::string format_rfc3339(base::WallTime time) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E*SZ", absl::FromUnixNanos(time.since_epoch.count()),
+                          absl::UTCTimeZone());
+}
+
 class InfoEndpoints {
  public:
   explicit InfoEndpoints(InfoDependencies deps) : deps_(deps) {}
@@ -28,7 +34,7 @@ class InfoEndpoints {
   // Returns false for an unknown path.
   bool handle(const base::HttpRequest& request, Respond& respond) const {
     if (request.path == "/raft/probing") {
-      respond(json("{\"OK\":true,\"Now\":\"" + time_text(deps_.clock.wall()) + "\"}\n"));
+      respond(json("{\"OK\":true,\"Now\":\"" + format_rfc3339(deps_.clock.wall()) + "\"}\n"));
       return true;
     }
     void (InfoEndpoints::*endpoint)(Respond&) const = nullptr;

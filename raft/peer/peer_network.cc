@@ -35,7 +35,7 @@ class PeerNetwork::Impl {
         handlers_(context_, peers_, deps.threads) {}
 
   void start(base::HttpClient& client, node::Inbound& node) {
-    KEELSON_CHECK(thread_ == nullptr, "start() comes once");
+    KEELSON_CHECK(thread_ == nullptr, "start() may be called only once");
     filter_.set_node(node);
     context_.client = &client;
     running_ = true;
@@ -128,7 +128,8 @@ void PeerNetwork::send(std::vector<core::Message> messages) {
   std::shared_ptr<Peer> peer;
   MemberId to;
   for (const core::Message& message : messages) {
-    KEELSON_CHECK(message.type != core::MessageType::kSnapshot, "a snapshot goes with its file");
+    KEELSON_CHECK(message.type != core::MessageType::kSnapshot,
+                  "use send_snapshot() for snapshots");
     if (message.to != to) peer = impl_->peers().find(to = message.to);
     if (peer != nullptr) peer->send(message);
   }

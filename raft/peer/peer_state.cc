@@ -20,7 +20,8 @@ void PeerState::set_urls(std::vector<std::string> urls) {
     if (target)
       addresses.push_back({*target, std::move(url)});
     else
-      KEELSON_LOG(context.logger, kWarn, "ignored a peer URL that does not have the form URL:port",
+      KEELSON_LOG(context.logger, kWarn,
+                  "ignored an invalid peer URL; expected http://host:port or https://host:port",
                   {"remote-peer-id", base::hex_id(id.value())}, {"url", url});
   }
   const base::Lock lock(mutex_);
@@ -71,7 +72,7 @@ void PeerState::deactivate(std::string_view action, std::string_view reason) {
   next_warning_ = now + kFailureLogInterval;
   KEELSON_LOG(
       context.logger, kWarn,
-      was_active ? "peer became inactive (message send to peer failed)" : "peer is not reached",
+      was_active ? "peer became inactive (message send to peer failed)" : "peer is unreachable",
       {"peer-id", base::hex_id(id.value())},
       {"error", "failed to " + std::string(action) + " (" + std::string(reason) + ")"});
 }

@@ -25,7 +25,7 @@ std::string check_post_response(const PeerState& peer, const base::HttpResult& r
   // the same URL.
   if (response.status == 403 && response.body.find("removed member") != std::string::npos)
     peer.context.filter.node().on_removed();
-  return "it answered " + std::to_string(response.status) + " " +
+  return "peer responded with HTTP " + std::to_string(response.status) + " " +
          response.body.substr(0, response.body.find('\n'));
 }
 
@@ -50,7 +50,7 @@ bool Pipeline::send(const core::Message& message) {
 
 void Pipeline::post(std::string message) {
   const std::optional<PeerState::Address> address = peer_->address();
-  if (!address) return on_response({}, {"it has no usable peer URL", {}});
+  if (!address) return on_response({}, {"peer has no valid URL", {}});
   base::HttpAsk call = peer_->make_request(*address, "POST", "/raft");
   call.request.headers.emplace_back("content-type", "application/protobuf");
   peer_->metrics.sent_bytes.add(message.size());

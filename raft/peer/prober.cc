@@ -1,10 +1,11 @@
 #include "raft/peer/prober.h"
 
+#include <algorithm>
+#include <nlohmann/json.hpp>
 #include <optional>
-#include <string_view>
 
+#include "absl/time/time.h"
 #include "api/base/bytes.h"
-#include "raft/peer/time_text.h"
 
 namespace keelson::peer {
 namespace {
@@ -14,6 +15,19 @@ constexpr base::Duration kProbeInterval =
 constexpr size_t kMaxProbeResponseBytes = 4096;
 constexpr base::Duration kMaxClockDrift = std::chrono::seconds(1);
 constexpr base::Duration kProbeLogInterval = std::chrono::seconds(30);
+
+// Returns the time in a probe response, {"OK":true,"Now":"<RFC 3339>"}, or nullopt if malformed.
+std::optional<absl::Time> parse_peer_time(const std::string& body) {
+  const nlohmann::json response = nlohmann::json::parse(body, nullptr, /*allow_exceptions=*/false);
+  const auto now = response.find("Now");
+  if (now == response.end() || !now->is_string()) return std::nullopt;
+  absl::Time time;
+  if (!absl::ParseTime(absl::RFC3339_full, now->get<std::string>(), &time, nullptr))
+    return std::nullopt;
+  // Abseil also accepts "infinite-future" and "infinite-past".
+  if (time == absl::InfiniteFuture() || time == absl::InfinitePast()) return std::nullopt;
+  return time;
+}
 
 }  // namespace
 
@@ -36,15 +50,14 @@ base::MonotonicTime Prober::tick(base::MonotonicTime now) {
 
 void Prober::on_response(const std::string& body, base::Duration round_trip) {
   peer_->metrics.round_trip_seconds.observe(std::chrono::duration<double>(round_trip).count());
-  constexpr std::string_view kNow = "\"Now\":\"";
-  const size_t at = body.find(kNow);
-  if (at == std::string::npos) return;
-  const std::string_view text = std::string_view(body).substr(at + kNow.size());
-  const std::optional<base::WallTime> peer_time = read_time(text.substr(0, text.find('"')));
+  const std::optional<absl::Time> peer_time = parse_peer_time(body);
   if (!peer_time) return;
   const Context& context = peer_->context;
+  const absl::Time local_time =
+      absl::FromUnixNanos((context.clock.wall().since_epoch - round_trip / 2).count());
+  // Saturates at 292 years in either direction.
   const base::Duration drift =
-      context.clock.wall().since_epoch - peer_time->since_epoch - round_trip / 2;
+      std::max(absl::ToChronoNanoseconds(local_time - *peer_time), -base::Duration::max());
   if (drift <= kMaxClockDrift && drift >= -kMaxClockDrift) return;
   {
     const base::Lock lock(mutex_);

@@ -23,7 +23,7 @@ class FailoverCall : public std::enable_shared_from_this<FailoverCall> {
     if (next_ == urls_.size()) return std::move(done_)(std::move(last));
     const std::string& url = urls_[next_++];
     const std::optional<base::HttpTarget> target = parse_url(url);
-    if (!target) return try_next_url({"\"" + url + "\" is no peer URL", {}});
+    if (!target) return try_next_url({"\"" + url + "\" is not a valid peer URL", {}});
     base::HttpAsk call;
     call.target = *target;
     call.request.method = request_.method;
@@ -53,7 +53,7 @@ class FailoverCall : public std::enable_shared_from_this<FailoverCall> {
 void ask_one_of(base::HttpClient& client, std::vector<std::string> peer_urls, Question request,
                 base::Done<base::HttpResult> done) {
   std::make_shared<FailoverCall>(client, std::move(peer_urls), std::move(request), std::move(done))
-      ->try_next_url({"there is no peer URL", {}});
+      ->try_next_url({"peer has no URL", {}});
 }
 
 }  // namespace keelson::peer

@@ -93,8 +93,8 @@ bool RaftHandlers::reject_if_invalid(const base::HttpRequest& head, std::string_
   }
   const std::string error = refusal(head.headers, context_.identity.cluster);
   if (error.empty()) return false;
-  KEELSON_LOG(context_.logger, kWarn, "request from a peer refused", {"error", error},
-              {"remote-peer-id", header(head.headers, "x-server-from")},
+  KEELSON_LOG(context_.logger, kWarn, "rejected a request from an incompatible peer",
+              {"error", error}, {"remote-peer-id", header(head.headers, "x-server-from")},
               {"remote-peer-server-version", header(head.headers, "x-server-version")},
               {"remote-peer-cluster-id", header(head.headers, "x-etcd-cluster-id")});
   send_response(responder, context_.identity.cluster, 412, error);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/base/bytes.h"
+#include "api/base/status.h"
 #include "raft/peer/answers.h"
 #include "raft/peer/frames.h"
 
@@ -54,12 +55,13 @@ class SnapshotReceiver::Transfer {
     const PeerMetrics::Snapshots& metrics = from_->metrics.snapshots_in;
     const base::MonotonicTime start = context_.clock.now();
     metrics.in_flight.add(1);
-    const std::string error = save();
+    const absl::Status status = save();
     metrics.in_flight.add(-1);
-    (error.empty() ? metrics.succeeded : metrics.failed).add();
+    (status.ok() ? metrics.succeeded : metrics.failed).add();
     const base::Duration took = context_.clock.now() - start;
-    if (error.empty()) return metrics.seconds.observe(std::chrono::duration<double>(took).count());
+    if (status.ok()) return metrics.seconds.observe(std::chrono::duration<double>(took).count());
     end(false);
+    const std::string error = base::error_text(status);
     KEELSON_LOG(context_.logger, kWarn, "failed to save incoming database snapshot",
                 {"remote-snapshot-sender-id", from}, {"incoming-snapshot-index", index},
                 {"error", error});
@@ -68,20 +70,22 @@ class SnapshotReceiver::Transfer {
   }
 
  private:
-  std::string save() {
+  absl::Status save() {
     const std::unique_ptr<node::SnapshotIntake> snapshot =
         context_.filter.node().on_snapshot(std::move(message_));
-    if (snapshot == nullptr) return "this member does not want it";
+    if (snapshot == nullptr)
+      return absl::FailedPreconditionError("this member rejected the snapshot");
     for (std::string chunk; next_chunk(chunk);) {
-      if (!snapshot->write(chunk)) return "it cannot be written";
+      if (!snapshot->write(chunk)) return absl::InternalError("cannot write the snapshot file");
     }
-    if (!complete()) return "unexpected EOF";
+    if (!complete()) return absl::AbortedError("unexpected EOF");
     snapshot->finish(
-        [responder = responder_, cluster = context_.identity.cluster](const std::string& error) {
-          if (error.empty()) return send_response(*responder, cluster, 204);
-          send_response(*responder, cluster, 500, "failed to process raft message (" + error + ")");
+        [responder = responder_, cluster = context_.identity.cluster](const absl::Status& status) {
+          if (status.ok()) return send_response(*responder, cluster, 204);
+          send_response(*responder, cluster, 500,
+                        "failed to process raft message (" + base::error_text(status) + ")");
         });
-    return "";
+    return absl::OkStatus();
   }
   // Blocks until the next chunk arrives. Returns false at the end of the body.
   bool next_chunk(std::string& chunk) {
@@ -144,16 +148,17 @@ class SnapshotReceiver::Receiver final : public base::HttpReceiver {
     if (prefix_.size() - 8 < size) return true;
     core::Message message;
     if (!decode_message(prefix_.substr(8, size), message))
-      return reject(400, "failed to decode raft message (it is malformed)");
+      return reject(400, "failed to decode raft message (malformed message)");
     if (message.type != core::MessageType::kSnapshot || !message.snapshot)
       return reject(400, "wrong raft message type");
     const std::shared_ptr<Peer> peer = owner_.peers_.find(message.from);
     if (peer == nullptr || !owner_.context_.filter.accepts(message))
-      return reject(500, "failed to process raft message (it is not from or for a member)");
+      return reject(
+          500, "failed to process raft message (unknown or removed sender, or wrong recipient)");
     const std::string rest = std::exchange(prefix_, {}).substr(8 + size);
     auto transfer = std::make_shared<Transfer>(peer->state(), responder_, std::move(message));
     if (!owner_.start(transfer))
-      return reject(500, "failed to process raft message (too many snapshots at once)");
+      return reject(500, "failed to process raft message (too many concurrent snapshots)");
     transfer_ = std::move(transfer);
     return rest.empty() || transfer_->add(rest);
   }

@@ -109,8 +109,8 @@ void SnapshotSender::run() {
   KEELSON_LOG(context.logger, kInfo, "sending database snapshot", {"remote-peer-id", id},
               {"snapshot-index", snapshot_.message.snapshot->index.value()});
   const std::optional<PeerState::Address> address = peer_->address();
-  const std::string error = address ? check_post_response(*peer_, post(*address))
-                                    : std::string("it has no usable peer URL");
+  const std::string error =
+      address ? check_post_response(*peer_, post(*address)) : std::string("peer has no valid URL");
   if (error.empty()) {
     peer_->activate();
     const base::Duration took = context.clock.now() - start;

@@ -78,7 +78,7 @@ class StreamReader::Receiver final : public base::HttpReceiver {
   }
   std::string response_error() const {
     const std::string_view line = std::string_view(error_body_).substr(0, error_body_.find('\n'));
-    return "it answered " + std::to_string(status_) + " " + std::string(line);
+    return "peer responded with HTTP " + std::to_string(status_) + " " + std::string(line);
   }
 
   const std::shared_ptr<StreamReader> reader_;

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "raft/peer/questions.h"
-#include "shim/main/lease_calls.h"
+#include "shim/cluster/lease_forwarding.h"
 #include "tests/support/page_client.h"
 
 namespace keelson::sim {
@@ -24,7 +24,7 @@ Respond once(Machine& sender, Respond respond) {
 
 void serve(Common& common, Machine& leader, const base::HttpRequest& request, Respond respond) {
   leader.log().skip_barriers = common.bugs.stale_lease_reads && request.path == "/leases/internal";
-  main::lease_pages(leader.store(), leader.cluster(), nullptr)(request, std::move(respond));
+  cluster::lease_handler(leader.store(), leader.cluster(), nullptr)(request, std::move(respond));
   leader.log().skip_barriers = false;
 }
 
@@ -56,10 +56,11 @@ void configure_leases(Common& common, Machine& machine, store::MemberOptions& op
       post(common, machine, to, request, once(machine, std::move(respond)));
     };
     // The callback keeps the client alive until the response.
-    main::ask_for_lease(*client, leader, question,
-                        [client, done = std::move(done)](model::LeaseReply reply) mutable {
-                          std::move(done)(std::move(reply));
-                        });
+    cluster::forward_lease_request(
+        *client, leader, question,
+        [client, done = std::move(done)](model::LeaseReply reply) mutable {
+          std::move(done)(std::move(reply));
+        });
   };
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/base/status.h"
 #include "tests/sim/lease_forwarding.h"
 
 namespace keelson::sim {
@@ -159,12 +160,13 @@ bool Machine::start() {
   ++life_;
   paused_until_ = common_.time.now();
   process_ = make_process();
-  const std::string wrong = process_->store->start();
-  common_.trace.note("start", {number_, static_cast<int64_t>(wrong.size())}, wrong);
-  if (!wrong.empty() || !dead_.empty()) {
-    const bool needs_space = disk_full_ && (wrong + dead_).ends_with("No space left on device");
-    if (!needs_space && !may_die(wrong + dead_)) {
-      common_.trace.crash("member cannot start: " + wrong + dead_);
+  const absl::Status status = process_->store->start();
+  const std::string error = base::error_text(status);
+  common_.trace.note("start", {number_, static_cast<int64_t>(error.size())}, error);
+  if (!status.ok() || !dead_.empty()) {
+    const bool needs_space = disk_full_ && (error + dead_).ends_with("No space left on device");
+    if (!needs_space && !may_die(error + dead_)) {
+      common_.trace.crash("member cannot start: " + error + dead_);
     }
     end(End::kPower);
     return false;

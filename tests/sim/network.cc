@@ -194,7 +194,7 @@ void Network::arrive_snapshot(Parcel parcel) {
     bool whole = false;
     const std::shared_ptr<Body> body = parcel.body.lock();
     if (body != nullptr && (*body)(into)) {
-      intake->finish([&](const std::string& wrong) { whole = wrong.empty(); });
+      intake->finish([&](const absl::Status& status) { whole = status.ok(); });
     }
     snapshots_ += whole ? 1 : 0;
     trace_.note("snapshot", {side->machine.number(), whole});

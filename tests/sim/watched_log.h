@@ -2,10 +2,10 @@
 #pragma once
 
 #include <span>
-#include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "backends/native/native_log.h"
 #include "tests/sim/truth.h"
 
@@ -18,7 +18,7 @@ class WatchedLog final : public backends::Log, private backends::LogListener {
 
   backends::LogKind kind() const override { return log_.kind(); }
   bool sole_writer() const override { return log_.sole_writer(); }
-  std::string start(backends::LogListener& listener) override {
+  absl::Status start(backends::LogListener& listener) override {
     store_ = &listener;
     return log_.start(*this);
   }

@@ -78,10 +78,13 @@ TEST(Log, CopiesAsMuchAsFitsAndOneAtLeast) {
 TEST(LogDeathTest, RefusesWhatWouldBreakIt) {
   Log log = log_of({}, {2, 2});
   EXPECT_DEATH(log.append(log_entry(2, 4)), "gap");
-  EXPECT_DEATH(log.append(log_entry(1, 3)), "terms fall");
+  EXPECT_DEATH(log.append(log_entry(1, 3)), "terms decrease");
   log.compact(Index(1));
-  EXPECT_DEATH(log.truncate_after(Index(0)), "cut before");
+  EXPECT_DEATH(log.truncate_after(Index(0)), "truncation before");
   EXPECT_DEATH(log.compact(Index(3)), "outside");
+  std::vector<Entry> out;
+  EXPECT_DEATH(log.copy(Index(1), 100, out), "copy from outside");
+  EXPECT_DEATH(log.copy(Index(4), 100, out), "copy from outside");
 }
 
 }  // namespace

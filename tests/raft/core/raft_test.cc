@@ -87,7 +87,7 @@ TEST_F(RaftTest, AnEntryProvesItsTerm) {
 TEST_F(RaftTest, AnotherHistoryEndsTheMember) {
   Raft raft = start(restored({2, 2}, Index(5)));
   raft.step(append(Term(4), {Index(5), Term(3)}, Index(5)));
-  EXPECT_THAT(raft.output().fatal_error, HasSubstr("histories differ"));
+  EXPECT_THAT(raft.output().fatal_error, HasSubstr("histories have diverged"));
 }
 
 TEST_F(RaftTest, ASecondLeaderOfATermEndsTheMember) {
@@ -97,7 +97,7 @@ TEST_F(RaftTest, ASecondLeaderOfATermEndsTheMember) {
   Message other = append(Term(2), {Index(3), Term(1)}, Index(3));
   other.from = kThird;
   raft.step(other);
-  EXPECT_THAT(raft.output().fatal_error, HasSubstr("two members lead term 2"));
+  EXPECT_THAT(raft.output().fatal_error, HasSubstr("two leaders in term 2"));
 }
 
 TEST_F(RaftTest, AnOldSaveSaysNothingOfWhatReplacedIt) {
@@ -173,7 +173,7 @@ TEST_F(RaftTest, ACommitBeyondTheLogEndsTheMember) {
   EXPECT_EQ(raft.commit(), Index(4));
   heartbeat.commit = Index(5);
   raft.step(heartbeat);
-  EXPECT_THAT(raft.output().fatal_error, HasSubstr("lost what it had synced"));
+  EXPECT_THAT(raft.output().fatal_error, HasSubstr("the disk lost synced data"));
 }
 
 }  // namespace

@@ -88,11 +88,11 @@ TEST_P(InjectedBugTest, IsNoticed) {
   for (uint64_t seed = first; seed < first + 1000; ++seed) {
     if (!live(seed, {.mistake = GetParam()}).complaint.empty()) return;
   }
-  FAIL() << "1000 clusters with the mistake break no invariant";
+  FAIL() << "1000 clusters with the injected bug break no invariant";
 }
 
 using core::Mistake;
-// kReadKeptAcrossTerms is one of whoever drives Raft.
+// kReadKeptAcrossTerms and kFullDiskIgnored are in raft/node; tests/sim covers them.
 INSTANTIATE_TEST_SUITE_P(All, InjectedBugTest,
                          testing::Values(Mistake::kVoteForgotten, Mistake::kVoteForShorterLog,
                                          Mistake::kOldTermCounted, Mistake::kUnsavedCounted,
@@ -100,8 +100,8 @@ INSTANTIATE_TEST_SUITE_P(All, InjectedBugTest,
                                          Mistake::kNewerEntriesCut, Mistake::kReadUnconfirmed,
                                          Mistake::kReadBeforeOwnEntry, Mistake::kChangesOverlap,
                                          Mistake::kMembersNotRestored),
-                         [](const auto& mistake) {
-                           return "number" + std::to_string(static_cast<int>(mistake.param));
+                         [](const auto& bug) {
+                           return "number" + std::to_string(static_cast<int>(bug.param));
                          });
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Linearizable reads whose answers take longer than the next question.
+// ReadIndex responses that arrive after a retry.
 #include "raft/node/read_index_queue.h"
 
 #include <gmock/gmock.h>
@@ -21,7 +21,7 @@ using testing::IsEmpty;
 
 constexpr MemberId kSelf{1}, kLeader{2};
 
-// The reads of a follower, whose leader answers late.
+// The reads of a follower, whose leader responds late.
 class ReadIndexQueueTest : public testing::Test {
  protected:
   ReadIndexQueueTest() : raft_(config(), restored(), random_) {
@@ -63,7 +63,7 @@ class ReadIndexQueueTest : public testing::Test {
   tests::SeededRandom random_{1};
   core::Raft raft_;
   ReadIndexQueue reads_{~uint64_t{0},
-                        core::Mistake::kNone};  // ids begin anew behind the first question
+                        core::Mistake::kNone};  // IDs wrap around at the first request
   base::MonotonicTime now_;
   std::vector<std::string> completed_;
 };
@@ -74,7 +74,7 @@ TEST_F(ReadIndexQueueTest, AcceptsAResponseThatArrivesAfterARetry) {
   add("b");
   request_after(std::chrono::milliseconds(600));  // 1, for both
   reads_.handle_response({0, Index(7)});
-  EXPECT_THAT(completed_, ElementsAre("a@7")) << "b came after that question";
+  EXPECT_THAT(completed_, ElementsAre("a@7")) << "b came after that request";
   request_after(std::chrono::milliseconds(600));  // 2
   reads_.handle_response({1, Index(8)});
   EXPECT_THAT(completed_, ElementsAre("a@7", "b@8"));

@@ -124,17 +124,18 @@ TEST(Frames, TellsWhatIsWrong) {
     StreamKind kind;
     std::string bytes, error;
   } cases[] = {
-      {StreamKind::kMessages, number(UINT64_MAX), "a record is too long"},
-      {StreamKind::kMessages, number(1ull << 40), "a record is too long"},
-      {StreamKind::kMessages, number(2) + "\x08\xff", "a message is malformed"},
-      {StreamKind::kAppends, "\2" + number(UINT64_MAX - 8), "a record is too long"},
-      {StreamKind::kAppends, "\2" + number(1) + "\x08", "a message is malformed"},
-      {StreamKind::kAppends, "\1" + number(1ull << 60), "a record is too long"},
-      {StreamKind::kAppends, "\1" + number(1) + number(UINT64_MAX), "a record is too long"},
+      {StreamKind::kMessages, number(UINT64_MAX), "record exceeds the size limit"},
+      {StreamKind::kMessages, number(1ull << 40), "record exceeds the size limit"},
+      {StreamKind::kMessages, number(2) + "\x08\xff", "malformed Raft message"},
+      {StreamKind::kAppends, "\2" + number(UINT64_MAX - 8), "record exceeds the size limit"},
+      {StreamKind::kAppends, "\2" + number(1) + "\x08", "malformed Raft message"},
+      {StreamKind::kAppends, "\1" + number(1ull << 60), "record exceeds the size limit"},
+      {StreamKind::kAppends, "\1" + number(1) + number(UINT64_MAX),
+       "record exceeds the size limit"},
       {StreamKind::kAppends, "\1" + number(1) + number(1) + "\x08" + number(0),
-       "an entry is malformed"},
-      {StreamKind::kAppends, "\3", "there is no record of type 3"},
-      {StreamKind::kAppends, "HTTP", "there is no record of type 72"},
+       "malformed log entry"},
+      {StreamKind::kAppends, "\3", "unknown record type 3"},
+      {StreamKind::kAppends, "HTTP", "unknown record type 72"},
   };
   for (const auto& one : cases) {
     std::vector<Message> read;
@@ -149,7 +150,7 @@ TEST(Frames, BoundsTheWholeRecord) {
   std::vector<Message> read;
   const std::string entry = number(1 << 20) + std::string(1 << 20, '\0');
   EXPECT_EQ(reader->read("\1" + number(1000) + entry, read), "");
-  EXPECT_EQ(reader->read(number(kMaxRecordBytes - 100), read), "a record is too long");
+  EXPECT_EQ(reader->read(number(kMaxRecordBytes - 100), read), "record exceeds the size limit");
 }
 
 // Followers rejected an entry above 64 MiB, which blocked every later write.

@@ -5,6 +5,7 @@
 
 #include <thread>
 
+#include "tests/raft/peer/closed_port.h"
 #include "tests/raft/peer/test_member.h"
 
 namespace keelson::peer {
@@ -70,16 +71,18 @@ TEST(PeerNetwork, FindsAMemberThatComesBack) {
 }
 
 TEST(PeerNetwork, TriesAllUrlsOfAMember) {
+  const ClosedPort closed, also_closed;
   TestMember a(1), b(2);
   b.know(a);
-  a.network().set_member(b.id(), {"http://127.0.0.1:1", b.url(), "http://127.0.0.1:2", "wrong"});
+  a.network().set_member(b.id(), {closed.url(), b.url(), also_closed.url(), "wrong"});
   EXPECT_TRUE(a.hears(b));
 }
 
 TEST(PeerNetwork, FollowsAMemberToAnotherUrl) {
+  const ClosedPort closed;
   TestMember a(1), b(2);
   b.know(a);
-  a.network().set_member(b.id(), {"http://127.0.0.1:1"});
+  a.network().set_member(b.id(), {closed.url()});
   std::this_thread::sleep_for(std::chrono::milliseconds(300));
   EXPECT_FALSE(a.network().heard_since(b.id()));
   a.know(b);

@@ -1,9 +1,11 @@
-// A member whose clock is wrong is told of.
+// Both sides of /raft/probing: the time format and the clock drift warning.
 #include "raft/peer/prober.h"
 
 #include <gtest/gtest.h>
 
-#include "raft/peer/time_text.h"
+#include "absl/time/time.h"
+#include "raft/peer/pages.h"
+#include "tests/raft/peer/wired_member.h"
 #include "tests/support/manual_clock.h"
 #include "tests/support/page_client.h"
 #include "tests/support/quiet_logger.h"
@@ -11,19 +13,28 @@
 namespace keelson::peer {
 namespace {
 
+std::string response_at(const std::string& time) {
+  return R"({"OK":true,"Now":")" + time + "\"}\n";
+}
+
 class ProberTest : public testing::Test {
  protected:
   ProberTest() {
     state_->set_urls({"http://two:2380"});
     client_.page = [this](const base::HttpRequest& request, const auto& respond) {
       EXPECT_EQ(request.path, "/raft/probing");
-      const base::WallTime theirs{clock_.wall().since_epoch + ahead_};
-      respond({200, {}, R"({"OK":true,"Now":")" + time_text(theirs) + "\"}\n"});
+      respond({200, {}, body_});
     };
   }
-  // Words on the clock since the last call, after one more probe.
-  size_t warnings(base::Duration ahead, base::Duration later = std::chrono::minutes(1)) {
-    ahead_ = ahead;
+  // Probes a peer whose clock is `ahead`, and returns the number of new warnings.
+  size_t warnings(base::Duration ahead, base::Duration later = std::chrono::minutes(1),
+                  absl::TimeZone zone = absl::UTCTimeZone()) {
+    const absl::Time time =
+        absl::FromUnixNanos((clock_.wall().since_epoch + later + ahead).count());
+    return warnings_for(response_at(absl::FormatTime(time, zone)), later);
+  }
+  size_t warnings_for(const std::string& body, base::Duration later = std::chrono::minutes(1)) {
+    body_ = body;
     clock_.advance(later);
     const size_t before = logger_.messages().size();
     prober_->tick(clock_.now());
@@ -47,7 +58,7 @@ class ProberTest : public testing::Test {
                          &client_};
   const std::shared_ptr<PeerState> state_ = std::make_shared<PeerState>(context_, MemberId(2));
   const std::shared_ptr<Prober> prober_ = std::make_shared<Prober>(state_);
-  base::Duration ahead_{0};
+  std::string body_;
 };
 
 TEST_F(ProberTest, MoreThanASecondIsTooMuch) {
@@ -55,6 +66,51 @@ TEST_F(ProberTest, MoreThanASecondIsTooMuch) {
   EXPECT_EQ(warnings(std::chrono::milliseconds(1100)), 1u);
   EXPECT_EQ(warnings(std::chrono::milliseconds(-1100)), 1u);
   EXPECT_EQ(warnings(std::chrono::hours(1), std::chrono::seconds(5)), 0u);  // not every time
+}
+
+TEST_F(ProberTest, HonorsThePeersTimeZone) {
+  for (const int minutes : {120, -330}) {
+    const absl::TimeZone zone = absl::FixedTimeZone(minutes * 60);
+    EXPECT_EQ(warnings(std::chrono::milliseconds(900), std::chrono::minutes(1), zone), 0u);
+    EXPECT_EQ(warnings(std::chrono::milliseconds(1100), std::chrono::minutes(1), zone), 1u);
+  }
+}
+
+TEST_F(ProberTest, AcceptsEveryTimeThatGoWrites) {
+  for (const char* time :
+       {"2001-01-02T03:04:05Z", "2001-01-02T03:04:05.678Z", "2001-01-01T21:34:05.678000001-05:30",
+        "0001-01-01T00:00:00Z", "9999-12-31T23:59:59Z"}) {
+    EXPECT_EQ(warnings_for(response_at(time)), 1u) << time;
+  }
+}
+
+TEST_F(ProberTest, IgnoresMalformedResponses) {
+  for (const char* time : {"", "now", "2001-01-02", "2001-13-02T03:04:05Z", "2001-01-02T03:04:05",
+                           "2001-01-02T03:04:05.6x", "infinite-future", "infinite-past"}) {
+    EXPECT_EQ(warnings_for(response_at(time)), 0u) << time;
+  }
+  for (const char* body : {"", "{", "{}", "[]", "7", R"({"Now":7})"}) {
+    EXPECT_EQ(warnings_for(body), 0u) << body;
+  }
+}
+
+TEST(ProbingEndpoint, FormatsTheTimeAsGoDoes) {
+  tests::ManualClock clock;
+  TestView view;
+  const auto probe = [&] {
+    base::HttpRequest request;
+    request.path = "/raft/probing";
+    std::string body;
+    pages({ClusterId(1), view, clock}, nullptr)(
+        request, [&](const base::HttpResponse& response) { body = response.body; });
+    return body;
+  };
+  clock.advance(std::chrono::seconds(1767323040) - clock.wall().since_epoch);
+  EXPECT_EQ(probe(), response_at("2026-01-02T03:04:00Z"));
+  clock.advance(std::chrono::milliseconds(5678));
+  EXPECT_EQ(probe(), response_at("2026-01-02T03:04:05.678Z"));
+  clock.advance(std::chrono::nanoseconds(1));
+  EXPECT_EQ(probe(), response_at("2026-01-02T03:04:05.678000001Z"));
 }
 
 }  // namespace

@@ -1,10 +1,11 @@
-// Questions to whichever member answers.
+// Requests that fail over between peer URLs.
 #include "raft/peer/questions.h"
 
 #include <gtest/gtest.h>
 
 #include <future>
 
+#include "tests/raft/peer/closed_port.h"
 #include "tests/raft/peer/test_member.h"
 
 namespace keelson::peer {
@@ -20,15 +21,16 @@ base::HttpResult ask(TestMember& from, std::vector<std::string> urls, const std:
 }
 
 TEST(PeerRequest, FailsOverToTheNextUrl) {
+  const ClosedPort closed;
   TestMember a(1), b(2);
   a.view.state.error = "etcdserver: no leader";
-  const std::string path = "/downgrade/enabled", nobody = "http://127.0.0.1:1";
+  const std::string path = "/downgrade/enabled", nobody = closed.url();
   EXPECT_EQ(ask(a, {nobody, "wrong", a.url(), b.url()}, path).response.body, "false");
   EXPECT_EQ(ask(a, {b.url(), a.url()}, "/elsewhere").response.status, 404);
   EXPECT_EQ(ask(a, {nobody, a.url()}, path).response.status, 500);
   EXPECT_NE(ask(a, {a.url(), nobody}, path).error, "");
-  EXPECT_EQ(ask(a, {}, path).error, "there is no peer URL");
-  EXPECT_EQ(ask(a, {"wrong"}, path).error, "\"wrong\" is no peer URL");
+  EXPECT_EQ(ask(a, {}, path).error, "peer has no URL");
+  EXPECT_EQ(ask(a, {"wrong"}, path).error, "\"wrong\" is not a valid peer URL");
 }
 
 }  // namespace

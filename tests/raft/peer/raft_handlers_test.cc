@@ -7,6 +7,7 @@
 #include "api/base/etcd_version.h"
 #include "raft/core/message_codec.h"
 #include "raft/peer/frames.h"
+#include "tests/raft/peer/closed_port.h"
 #include "tests/raft/peer/test_member.h"
 #include "tests/shim/transport/test_server.h"
 
@@ -17,12 +18,12 @@ using Type = core::MessageType;
 
 class Requests : public testing::Test {
  protected:
-  Requests() { member_.network().set_member(MemberId(1), {"http://127.0.0.1:1"}); }
+  Requests() { member_.network().set_member(MemberId(1), {closed_.url()}); }
 
   // A request as member 1 would make it, but for what a test changes.
   base::HttpAsk ask(const std::string& method, const std::string& path, std::string body = {}) {
     base::HttpAsk out = transport::ask_for(member_.port(), method, path, std::move(body));
-    out.request.headers = identity_headers({MemberId(1), kCluster, {"http://127.0.0.1:1"}});
+    out.request.headers = identity_headers({MemberId(1), kCluster, {closed_.url()}});
     out.request.headers.emplace_back("x-raft-to", "2");
     return out;
   }
@@ -55,6 +56,7 @@ class Requests : public testing::Test {
     return out + bytes;
   }
 
+  const ClosedPort closed_;
   TestMember member_{2};
 };
 
@@ -130,7 +132,7 @@ TEST_F(Requests, WithASnapshot) {
   EXPECT_EQ(answer(ask("POST", "/raft/snapshot", std::string(100, '\xff'))),
             "400 failed to decode raft message (error limit exceeded)\n");
   EXPECT_EQ(answer(ask("POST", "/raft/snapshot", framed("\x08"))),
-            "400 failed to decode raft message (it is malformed)\n");
+            "400 failed to decode raft message (malformed message)\n");
   const std::string stray = framed(message_to(3, 1, Type::kSnapshot));
   EXPECT_EQ(answer(ask("POST", "/raft/snapshot", stray)).substr(0, 3), "500");
   EXPECT_TRUE(member_.node.snapshots.empty());

@@ -154,11 +154,11 @@ class Member final : public node::Inbound {
       bytes_ += chunk.size();
       return true;
     }
-    void finish(base::Done<std::string> done) override {
+    void finish(base::Done<absl::Status> done) override {
       say("snapshot " + std::to_string(message_.snapshot->index.value()) + " " +
           std::to_string(bytes_));
       member_.on_message(std::move(message_));
-      std::move(done)("");
+      std::move(done)(absl::OkStatus());
     }
 
    private:

@@ -81,7 +81,7 @@ TEST_F(Snapshots, ThatCannotBeWrittenAreRefused) {
 }
 
 TEST_F(Snapshots, ThatTheNodeRefusesAreNotThere) {
-  b_.node.refusal = "it is of another world";
+  b_.node.finish_status = absl::DataLossError("corrupt snapshot");
   send([](node::BodySink& sink) { return sink.write("file"); });
   EXPECT_TRUE(arrived(false));
   EXPECT_TRUE(b_.node.snapshots.at(0)->whole);

@@ -45,7 +45,7 @@ class TestNode final : public node::Inbound {
   std::vector<std::pair<MemberId, bool>> sent;  // on_snapshot_sent()
   int removals = 0;
   size_t most_bytes = SIZE_MAX;  // of a snapshot that it takes
-  std::string refusal;           // of a whole one
+  absl::Status finish_status;    // for a complete snapshot
 
  private:
   class Intake;
@@ -84,9 +84,9 @@ class TestNode::Intake final : public node::SnapshotIntake {
     node_.change([&] { snapshot_->file += chunk; });
     return snapshot_->file.size() <= node_.most_bytes;
   }
-  void finish(base::Done<std::string> done) override {
+  void finish(base::Done<absl::Status> done) override {
     node_.change([&] { snapshot_->whole = true; });
-    std::move(done)(node_.refusal);
+    std::move(done)(node_.finish_status);
   }
 
  private:
