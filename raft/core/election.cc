@@ -73,9 +73,7 @@ void Raft::become_candidate(CampaignType type) {
   role_ = Candidate{pre_vote, {}};
   for (MemberId id : members_.voters()) {
     if (id == config_.self) continue;
-    Message request;
-    request.type = pre_vote ? MessageType::kPreVote : MessageType::kVote;
-    request.to = id;
+    Message request = make_message(pre_vote ? MessageType::kPreVote : MessageType::kVote, id);
     request.term = pre_vote ? term_.next() : term_;
     request.index = log_.last().index;
     request.log_term = log_.last().term;
@@ -97,9 +95,8 @@ void Raft::handle_vote_request(const Message& message) {
   const bool up_to_date = message.log_term > last.term ||
                           (message.log_term == last.term && message.index >= last.index) ||
                           KEELSON_INJECTED(has_bug(Mistake::kVoteForShorterLog));
-  Message response;
-  response.type = pre_vote ? MessageType::kPreVoteReply : MessageType::kVoteReply;
-  response.to = message.from;
+  Message response =
+      make_message(pre_vote ? MessageType::kPreVoteReply : MessageType::kVoteReply, message.from);
   response.reject = !can_vote || !up_to_date;
   if (!response.reject) response.term = message.term;
   if (!response.reject && !pre_vote) {

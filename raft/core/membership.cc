@@ -18,24 +18,12 @@ uint32_t fast_forward_election(uint32_t elapsed, uint32_t timeout, base::Random&
   const auto remaining = kReconnectTicks + static_cast<uint32_t>(random.below(kReconnectTicks));
   return std::max(elapsed, timeout - std::min(timeout, remaining));
 }
-
-Message timeout_now(MemberId to) {
-  Message out;
-  out.type = MessageType::kTimeoutNow;
-  out.to = to;
-  return out;
-}
 }  // namespace
 
 const Progress* Raft::progress(MemberId member) const {
   const Leader* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr || !leader->peers.contains(member)) return nullptr;
   return &leader->peers.at(member);
-}
-
-bool Raft::transferring() const {
-  const Leader* leader = std::get_if<Leader>(&role_);
-  return leader != nullptr && leader->transferee != MemberId();
 }
 
 // In thesis 4.1 a change takes effect once it is in the log. Like etcd, Keelson waits until it is
@@ -83,7 +71,7 @@ bool Raft::transfer_leadership(MemberId to) {
 void Raft::maybe_send_timeout_now(Leader& leader) {
   if (leader.transferee == MemberId()) return;
   if (leader.peers.at(leader.transferee).match() != log_.last().index) return;
-  send(timeout_now(leader.transferee));
+  send(make_message(MessageType::kTimeoutNow, leader.transferee));
 }
 
 // A removed leader also needs a successor (thesis 4.2.2), and leads until there is one. If it
@@ -99,7 +87,8 @@ MemberId successor(const Raft& raft) {
 
 void Raft::step_down() {
   if (role() == Role::kFollower && leader_ == MemberId()) return;
-  if (const MemberId next = successor(*this); next != MemberId()) send(timeout_now(next));
+  if (const MemberId next = successor(*this); next != MemberId())
+    send(make_message(MessageType::kTimeoutNow, next));
   become_follower(term_, MemberId());
 }
 

@@ -67,6 +67,14 @@ struct Message {
   friend bool operator==(const Message&, const Message&) = default;
 };
 
+// Returns a message with only its type and recipient set.
+inline Message make_message(MessageType type, MemberId to) {
+  Message message;
+  message.type = type;
+  message.to = to;
+  return message;
+}
+
 // The `context` of a kVote during a leadership transfer: members vote even if the leader is active.
 inline constexpr char kTransferContext[] = "CampaignTransfer";
 

@@ -36,9 +36,7 @@ ProposeResult Raft::propose(std::vector<Entry> entries) {
   Leader* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) {
     if (leader_ == MemberId()) return {Outcome::kDropped, {}};
-    Message forward;
-    forward.type = MessageType::kPropose;
-    forward.to = leader_;
+    Message forward = make_message(MessageType::kPropose, leader_);
     forward.entries = std::move(entries);
     send(std::move(forward));
     return {Outcome::kForwarded, {}};
@@ -74,9 +72,7 @@ bool Raft::read_index(uint64_t id) {
     begin_read(*leader, {config_.self, read_index_entry(id)});
     return true;
   }
-  Message request;
-  request.type = MessageType::kRead;
-  request.to = leader_;
+  Message request = make_message(MessageType::kRead, leader_);
   request.entries.push_back(read_index_entry(id));
   send(std::move(request));
   return true;
@@ -111,9 +107,7 @@ void Raft::respond_to_read(ConfirmedRead read) {
     output_.reads.push_back({base::load_be64(read.read.request.data.data()), read.index});
     return;
   }
-  Message response;
-  response.type = MessageType::kReadReply;
-  response.to = read.read.from;
+  Message response = make_message(MessageType::kReadReply, read.read.from);
   response.index = read.index;
   response.entries.push_back(std::move(read.read.request));
   send(std::move(response));

@@ -214,10 +214,8 @@ void Raft::append(Entry&& entry) {
 // wait for one that was removed.
 Index Raft::max_appliable_index() const {
   const Index ready = std::min(commit_, saved_);
-  const auto unsynced_change = std::ranges::upper_bound(conf_changes_, saved_commit_);
-  return unsynced_change == conf_changes_.end()
-             ? ready
-             : std::min(ready, Index(unsynced_change->value() - 1));
+  const auto unsynced = std::ranges::upper_bound(conf_changes_, saved_commit_);
+  return unsynced == conf_changes_.end() ? ready : std::min(ready, Index(unsynced->value() - 1));
 }
 
 Output Raft::output() {
@@ -237,9 +235,8 @@ Output Raft::output() {
   out.sync = !out.entries.empty() || out.snapshot || state.term != prev_hard_state_.term ||
              state.vote != prev_hard_state_.vote;
   if (state != prev_hard_state_) out.state = prev_hard_state_ = state;
-  const auto unsynced_change = std::ranges::upper_bound(conf_changes_, saved_commit_);
-  out.sync |=
-      out.state && unsynced_change != conf_changes_.end() && *unsynced_change <= state.commit;
+  const auto unsynced = std::ranges::upper_bound(conf_changes_, saved_commit_);
+  out.sync |= out.state && unsynced != conf_changes_.end() && *unsynced <= state.commit;
   out.mark = {last, term_, vote_, out.sync ? state.commit : Index(), truncations_};
   out.committed_from = applying_.next();
   applying_ = std::max(applying_, max_appliable_index());

@@ -118,7 +118,6 @@ class Raft {
   const Config& config() const { return config_; }
   // Returns null unless this member is the leader and `member` is one of its peers.
   const Progress* progress(MemberId member) const;
-  bool transferring() const;
 
  private:
   struct Follower {};

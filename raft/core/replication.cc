@@ -7,12 +7,27 @@
 
 namespace keelson::core {
 
+namespace {
+std::string lost_entries_error(Index acknowledged, Index last) {
+  return "this member acknowledged entries up to " + std::to_string(acknowledged.value()) +
+         ", but its log ends at " + std::to_string(last.value()) +
+         ": the disk lost synced data; remove the member and add it again with an empty data "
+         "directory";
+}
+
+// Returns the last index of the leader's log that may match, given a follower's rejection. Thesis
+// 3.5 backs up one entry at a time. Skipping whole terms on both sides takes only one round trip
+// per term in which the logs differ.
+Index match_hint(const Log& log, const Message& rejection) {
+  if (rejection.log_term == Term()) return rejection.reject_hint;
+  return log.find_conflict_by_term(rejection.reject_hint, rejection.log_term).index;
+}
+}  // namespace
+
 void Raft::broadcast_heartbeat(Leader& leader) {
   const std::string context = leader.reads.context();
   for (auto& [id, peer] : leader.peers) {
-    Message heartbeat;
-    heartbeat.type = MessageType::kHeartbeat;
-    heartbeat.to = id;
+    Message heartbeat = make_message(MessageType::kHeartbeat, id);
     // Beyond the match index, the follower's log may differ from the leader's.
     heartbeat.commit = std::min(peer.match(), commit_);
     heartbeat.context = context;
@@ -67,10 +82,9 @@ void Raft::maybe_commit(Leader& leader) {
   if (quorum_index <= commit_) return;
   if (log_.term(quorum_index) != term_ && !KEELSON_INJECTED(has_bug(Mistake::kOldTermCounted)))
     return;
-  const bool first_commit_in_term =
-      commit_ < leader.term_start && quorum_index >= leader.term_start;
+  const bool first_in_term = commit_ < leader.term_start && quorum_index >= leader.term_start;
   commit_to(quorum_index);
-  if (!first_commit_in_term) return;
+  if (!first_in_term) return;
   for (ReadIndexRequest& read : std::exchange(leader.deferred_reads, {}))
     begin_read(leader, std::move(read));
 }
@@ -80,9 +94,7 @@ void Raft::commit_to(Index index) {
 }
 
 void Raft::handle_append(Message& message) {
-  Message response;
-  response.type = MessageType::kAppendReply;
-  response.to = message.from;
+  Message response = make_message(MessageType::kAppendReply, message.from);
   const Index prev = message.index;
   if (deferred_snapshot_) return;  // the snapshot must be installed first
   if (prev <= commit_ && log_.term(prev).value_or(message.log_term) != message.log_term) {
@@ -146,13 +158,7 @@ void Raft::handle_append_response(const Message& message) {
   Progress& peer = leader->peers.at(message.from);
   peer.mark_active();
   if (message.reject) {
-    // Thesis 3.5 backs up one entry at a time. Skipping whole terms on both sides takes only one
-    // round trip per term in which the logs differ.
-    const Index hint =
-        message.log_term == Term()
-            ? message.reject_hint
-            : log_.find_conflict_by_term(message.reject_hint, message.log_term).index;
-    peer.maybe_decrement(message.index, hint);
+    peer.maybe_decrement(message.index, match_hint(log_, message));
     return;
   }
   // Index 0 only announces a term, and a follower cannot have more entries than were sent.
@@ -163,15 +169,10 @@ void Raft::handle_append_response(const Message& message) {
 
 void Raft::handle_heartbeat(const Message& message) {
   if (message.commit > log_.last().index) {
-    return fail("this member acknowledged entries up to " + std::to_string(message.commit.value()) +
-                ", but its log ends at " + std::to_string(log_.last().index.value()) +
-                ": the disk lost synced data; remove the member and add it again with an empty "
-                "data directory");
+    return fail(lost_entries_error(message.commit, log_.last().index));
   }
   commit_to(message.commit);
-  Message response;
-  response.type = MessageType::kHeartbeatReply;
-  response.to = message.from;
+  Message response = make_message(MessageType::kHeartbeatReply, message.from);
   response.context = message.context;
   send(std::move(response));
 }

@@ -10,9 +10,7 @@ namespace keelson::core {
 // Thesis 5.1. The snapshot's data has already been received.
 void Raft::handle_snapshot(Message& message) {
   const Snapshot& snapshot = *message.snapshot;
-  Message response;
-  response.type = MessageType::kAppendReply;
-  response.to = message.from;
+  Message response = make_message(MessageType::kAppendReply, message.from);
   const Members members(snapshot.members);
   const Position position{snapshot.index, snapshot.term};
   if (snapshot.index <= commit_ || log_.matches(position)) {
