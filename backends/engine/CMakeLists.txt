@@ -1,2 +1,3 @@
-keelson_module(backends_engine DEPS api_base api_model backends
-               LIBS absl::btree absl::flat_hash_set absl::inlined_vector PkgConfig::sodium)
+keelson_module(backends_engine DEPS api_base api_model api_proto backends
+               LIBS absl::btree absl::flat_hash_set absl::inlined_vector absl::strings
+                    PkgConfig::sodium)

@@ -28,10 +28,10 @@ Applied StateMachine::apply(const model::Command& command, Index index, Term ter
   Applied applied;
   applied.revision = current_;
   // What a checkpoint already holds is not done twice (etcd: index at or below consistent_index).
-  if (index <= index_ || !halted_.empty()) return applied;
+  if (index <= index_ || !halted_.ok()) return applied;
   if (const auto* settings = std::get_if<model::SettingsRequest>(&command.body)) {
-    halted_ = unsupported(*settings);
-    if (!halted_.empty()) return applied;
+    halted_ = check_level(*settings);
+    if (!halted_.ok()) return applied;
   }
   if (handed_on_) forget_events();
   index_ = index;

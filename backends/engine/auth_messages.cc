@@ -1,123 +1,126 @@
 #include "backends/engine/auth_messages.h"
 
-#include "api/base/wire.h"
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "api/proto/auth.pb.h"
+#include "api/proto/stored.pb.h"
+#include "backends/engine/parse_row.h"
 
 namespace keelson::engine {
 
-namespace wire = base::wire;
-
 namespace {
 
-bool decode_permission(std::string_view bytes, Permission& out) {
-  wire::Reader reader(bytes);
-  while (reader.next()) {
-    if (reader.field() == 1) out.access = static_cast<Access>(reader.int32());
-    if (reader.field() == 2) out.key = reader.bytes();
-    if (reader.field() == 3) out.range_end = reader.bytes();
-  }
-  return reader.ok();
+Permission to_permission(const authpb::Permission& message) {
+  return {static_cast<Access>(message.permtype()), message.key(), message.range_end()};
+}
+
+// Each overload copies the fields that a request has besides the name.
+void copy_arguments(const storedpb::NamedRequest&, AuthArguments&) {}
+void copy_arguments(const storedpb::UserAddRequest& request, AuthArguments& out) {
+  out.options = request.options();
+  out.hashed_password = request.hashed_password();
+}
+void copy_arguments(const storedpb::ChangePasswordRequest& request, AuthArguments& out) {
+  out.hashed_password = request.hashed_password();
+}
+void copy_arguments(const storedpb::UserRoleRequest& request, AuthArguments& out) {
+  out.role = request.role();
+}
+void copy_arguments(const storedpb::GrantPermissionRequest& request, AuthArguments& out) {
+  if (request.has_permission()) out.permission = to_permission(request.permission());
+}
+void copy_arguments(const storedpb::RevokePermissionRequest& request, AuthArguments& out) {
+  out.permission = Permission{.key = request.key(), .range_end = request.range_end()};
+}
+
+template <class Request>
+bool decode_arguments(std::string_view bytes, AuthArguments& out) {
+  Request request;
+  if (!parse_message(bytes, request)) return false;
+  out.name = request.name();
+  copy_arguments(request, out);
+  return true;
 }
 
 }  // namespace
 
 bool User::has_no_password() const {
-  if (!options) return false;
-  bool no_password = false;
-  wire::Reader reader(*options);
-  while (reader.next()) {
-    if (reader.field() == 1 && reader.type() == wire::kVarint) no_password = reader.boolean();
-  }
-  return no_password;
+  authpb::UserAddOptions message;
+  return options && parse_message(*options, message) && message.no_password();
 }
 
 std::string encode_row(std::string_view name, const User& user) {
-  std::string out;
-  wire::append_bytes(out, 1, name);
-  wire::append_bytes(out, 2, user.password_hash);
-  for (const std::string& role : user.roles) wire::append_message(out, 3, role);
-  if (user.options) wire::append_message(out, 4, *user.options);
-  return out;
+  storedpb::User row;
+  row.set_name(std::string(name));
+  row.set_password_hash(user.password_hash);
+  for (const std::string& role : user.roles) row.add_roles(role);
+  if (user.options) row.set_options(*user.options);
+  return row.SerializeAsString();
 }
 
 std::string encode_row(std::string_view name, const Role& role) {
-  std::string out;
-  wire::append_bytes(out, 1, name);
+  authpb::Role row;
+  row.set_name(std::string(name));
   for (const Permission& permission : role.permissions) {
-    std::string message;
-    wire::append_int(message, 1, static_cast<int32_t>(permission.access));
-    wire::append_bytes(message, 2, permission.key);
-    wire::append_bytes(message, 3, permission.range_end);
-    wire::append_message(out, 2, message);
+    authpb::Permission& message = *row.add_keypermission();
+    message.set_permtype(static_cast<authpb::Permission::Type>(permission.access));
+    message.set_key(permission.key);
+    message.set_range_end(permission.range_end);
   }
-  return out;
+  return row.SerializeAsString();
 }
 
 bool decode(std::string_view row, User& out) {
-  wire::Reader reader(row);
-  while (reader.next()) {
-    if (reader.field() == 2) out.password_hash = reader.bytes();
-    if (reader.field() == 3) out.roles.emplace_back(reader.bytes());
-    if (reader.field() == 4) out.options = std::string(reader.bytes());
-  }
-  return reader.ok();
+  storedpb::User user;
+  if (!parse_row(row, user)) return false;
+  out.password_hash = user.password_hash();
+  out.roles.assign(user.roles().begin(), user.roles().end());
+  if (user.has_options()) out.options = user.options();
+  return true;
 }
 
 bool decode(std::string_view row, Role& out) {
-  wire::Reader reader(row);
-  while (reader.next()) {
-    if (reader.field() != 2) continue;
-    if (!decode_permission(reader.bytes(), out.permissions.emplace_back())) return false;
+  authpb::Role role;
+  if (!parse_row(row, role)) return false;
+  for (const authpb::Permission& permission : role.keypermission()) {
+    if (has_mistyped_field(permission)) return false;
+    out.permissions.push_back(to_permission(permission));
   }
-  return reader.ok();
+  return true;
 }
 
 bool decode(const model::AuthRequest& request, AuthArguments& out) {
   using enum model::AuthRequest::Kind;
-  const model::AuthRequest::Kind kind = request.kind;
-  Permission permission;
-  bool has_permission = kind == kRoleRevokePermission;
-  wire::Reader reader(request.message);
-  while (reader.next()) {
-    if (reader.type() != wire::kBytes) continue;  // an unknown field, which etcd passes along
-    const uint32_t field = reader.field();
-    const std::string_view value = reader.bytes();
-    if (field == 1) out.name = value;
-    if (kind == kUserAdd && field == 3) out.options = value;
-    if (kind == kUserAdd && field == 4) out.hashed_password = value;
-    if (kind == kUserChangePassword && field == 3) out.hashed_password = value;
-    if ((kind == kUserGrantRole || kind == kUserRevokeRole) && field == 2) out.role = value;
-    if (kind == kRoleRevokePermission && field == 2) permission.key = value;
-    if (kind == kRoleRevokePermission && field == 3) permission.range_end = value;
-    if (kind == kRoleGrantPermission && field == 2) {
-      has_permission = true;
-      if (!decode_permission(value, permission)) return false;
-    }
+  switch (request.kind) {
+    case kUserAdd:
+      return decode_arguments<storedpb::UserAddRequest>(request.message, out);
+    case kUserChangePassword:
+      return decode_arguments<storedpb::ChangePasswordRequest>(request.message, out);
+    case kUserGrantRole:
+    case kUserRevokeRole:
+      return decode_arguments<storedpb::UserRoleRequest>(request.message, out);
+    case kRoleGrantPermission:
+      return decode_arguments<storedpb::GrantPermissionRequest>(request.message, out);
+    case kRoleRevokePermission:
+      return decode_arguments<storedpb::RevokePermissionRequest>(request.message, out);
+    default:
+      return decode_arguments<storedpb::NamedRequest>(request.message, out);
   }
-  if (has_permission) out.permission = permission;
-  return reader.ok();
 }
 
 std::optional<std::string> decode_password_hash(std::string_view base64) {
-  constexpr std::string_view kDigits =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string out;
-  size_t digits = 0, padding = 0;
-  uint32_t bits = 0;
-  for (const char c : base64) {
-    if (c == '\r' || c == '\n') continue;
-    if (c == '=') {
-      ++padding;
-      continue;
-    }
-    const size_t digit = kDigits.find(c);
-    if (digit == std::string_view::npos || padding > 0) return std::nullopt;
-    bits = bits << 6 | static_cast<uint32_t>(digit);
-    // Each digit but the first of a group of four completes one byte.
-    const size_t position = digits++ % 4;
-    if (position > 0) out.push_back(static_cast<char>(bits >> (6 - 2 * position)));
-  }
-  if (padding > 2 || (digits + padding) % 4 != 0) return std::nullopt;
-  return out;
+  std::string text(base64);
+  std::erase_if(text, [](char c) { return c == '\r' || c == '\n'; });
+  // Unlike Go, Abseil accepts other white space, missing padding and '.' as padding.
+  const auto allowed = [](char c) {
+    return absl::ascii_isalnum(c) || c == '+' || c == '/' || c == '=';
+  };
+  if (text.size() % 4 != 0 || !std::ranges::all_of(text, allowed)) return std::nullopt;
+  std::string hash;
+  if (!absl::Base64Unescape(text, &hash)) return std::nullopt;
+  return hash;
 }
 
 }  // namespace keelson::engine

@@ -1,6 +1,5 @@
 // etcd's auth messages: the rows of the buckets authUsers and authRoles, and the auth requests in
-// the log. Hand-written because the engine must not depend on the Protobuf runtime, which logs.
-// Pure functions. decode() returns false for malformed input.
+// the log (api/proto/stored.proto). Pure functions. decode() returns false for malformed input.
 #pragma once
 
 #include <cstdint>
@@ -34,23 +33,23 @@ struct User {
   bool has_no_password() const;
 };
 
-// The fields of any auth request. Views point into the request.
+// The fields of any auth request.
 struct AuthArguments {
-  std::string_view name;             // of the user or role that is changed
-  std::string_view role;             // that is granted to or revoked from the user
-  std::string_view hashed_password;  // base64
-  std::string_view options;          // encoded UserAddOptions
+  std::string name;             // of the user or role that is changed
+  std::string role;             // that is granted to or revoked from the user
+  std::string hashed_password;  // base64
+  std::string options;          // encoded UserAddOptions
   std::optional<Permission> permission;
 };
 
 std::string encode_row(std::string_view name, const User& user);
 std::string encode_row(std::string_view name, const Role& role);
-bool decode(std::string_view row, User& out);
-bool decode(std::string_view row, Role& out);
-bool decode(const model::AuthRequest& request, AuthArguments& out);
+[[nodiscard]] bool decode(std::string_view row, User& out);
+[[nodiscard]] bool decode(std::string_view row, Role& out);
+[[nodiscard]] bool decode(const model::AuthRequest& request, AuthArguments& out);
 
 // Decodes AuthArguments::hashed_password. A client can send any text there, so this accepts exactly
-// what Go's base64.StdEncoding accepts: Abseil's decoder accepts more, libsodium's less.
+// what Go's base64.StdEncoding accepts.
 std::optional<std::string> decode_password_hash(std::string_view base64);
 
 }  // namespace keelson::engine

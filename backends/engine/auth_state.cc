@@ -141,7 +141,7 @@ Error AuthState::add_user(const AuthArguments& arguments) {
   if (arguments.name.empty()) return Error::kUserEmpty;
   if (users_.contains(arguments.name)) return Error::kUserAlreadyExist;
   User user;
-  user.options = std::string(arguments.options);
+  user.options = arguments.options;
   const Error error = set_password(user, arguments.hashed_password);
   if (error != Error::kNone) return error;
   users_.emplace(arguments.name, std::move(user));

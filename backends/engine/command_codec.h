@@ -19,6 +19,6 @@ void encode_command(const model::Command& command, uint64_t request_id, std::str
 // questions through their log, and those before 3.5 name themselves there in another form.
 bool decode_command(std::string_view bytes, model::Command& out);
 // What such bytes are, for the operator.
-inline constexpr char kUnknownCommand[] = "a command that this version of keelson does not know";
+inline constexpr char kUnknownCommand[] = "a command that this version of keelson does not support";
 
 }  // namespace keelson::engine

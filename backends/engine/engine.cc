@@ -1,6 +1,7 @@
 #include "backends/engine/engine.h"
 
 #include "api/base/check.h"
+#include "api/base/status.h"
 #include "api/base/version.h"
 #include "backends/engine/cursor.h"
 #include "backends/engine/state_machine.h"
@@ -51,7 +52,7 @@ Applied Engine::apply(const model::Command& command, Index index, Term term,
   KEELSON_CHECK(!is_placeholder(), "no entry is applied before the snapshot is installed");
   return state_->machine->apply(command, index, term, now);
 }
-const std::string& Engine::halted() const {
+const absl::Status& Engine::halted() const {
   return state_->machine->halted();
 }
 AuthStatus Engine::auth_status() const {
@@ -95,12 +96,12 @@ std::string Engine::check() const {
   return state_->machine->check();
 }
 
-std::string Engine::restore(backends::CheckpointReader& rows, base::MonotonicTime now,
-                            int64_t max_bytes) {
+absl::Status Engine::restore(backends::CheckpointReader& rows, base::MonotonicTime now,
+                             int64_t max_bytes) {
   auto fresh = std::make_unique<StateMachine>(state_->options);
-  std::string wrong = fresh->restore(rows, now, max_bytes);
-  if (wrong.empty()) state_->machine = std::move(fresh);
-  return wrong;
+  KEELSON_RETURN_IF_ERROR(fresh->restore(rows, now, max_bytes));
+  state_->machine = std::move(fresh);
+  return absl::OkStatus();
 }
 
 Revision Engine::revision() const {

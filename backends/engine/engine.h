@@ -19,6 +19,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/clock.h"
 #include "api/base/heap.h"
 #include "api/model/cluster.h"
@@ -110,9 +111,9 @@ class Engine {
   // returns its error and changes nothing. An entry at or below the last one is passed over.
   // REQUIRES: an extension command only with EngineOptions::leaderless.
   Applied apply(const model::Command& command, Index index, Term term, base::MonotonicTime now);
-  // "" or why nothing is applied any more: settings of a level that this version does not know. The
-  // state stays that of the entry before. A sentence for the operator.
-  const std::string& halted() const;
+  // An error once the log has set a feature level that this version does not support. The state
+  // stays that of the previous entry, and no later entry is applied.
+  const absl::Status& halted() const;
   // As of the last applied entry, published or not.
   AuthStatus auth_status() const;
 
@@ -155,10 +156,11 @@ class Engine {
   std::string check() const;
 
   // Replaces all state. REQUIRES: no reader is inside a [reader] call and no source is alive.
-  // Returns "" or what is wrong with the rows; a state that would occupy more than `max_bytes` (0:
-  // any size) is refused with both sizes before it does.
-  std::string restore(backends::CheckpointReader& rows, base::MonotonicTime now,
-                      int64_t max_bytes = 0);
+  // An error leaves the state unchanged: DataLoss for a corrupt row, FailedPrecondition for an
+  // unsupported feature level, ResourceExhausted before the state outgrows `max_bytes` (0: no
+  // limit).
+  absl::Status restore(backends::CheckpointReader& rows, base::MonotonicTime now,
+                       int64_t max_bytes = 0);
 
   // --- [reader] ---
 

@@ -1,7 +1,9 @@
 #include "backends/engine/extensions.h"
 
 #include "api/base/wire.h"
+#include "api/proto/stored.pb.h"
 #include "backends/engine/engine.h"
+#include "backends/engine/parse_row.h"
 
 namespace keelson::engine {
 
@@ -13,11 +15,12 @@ bool is_extension(const model::Command& command) {
          std::holds_alternative<model::SettingsRequest>(command.body);
 }
 
-std::string unsupported(const model::SettingsRequest& settings) {
-  if (settings.level <= kSupportedLevel) return "";
-  return "the log is at level " + std::to_string(settings.level) +
-         ", this version of keelson knows levels up to " + std::to_string(kSupportedLevel) +
-         ": a newer version is needed";
+absl::Status check_level(const model::SettingsRequest& settings) {
+  if (settings.level <= kSupportedLevel) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the log is at feature level " + std::to_string(settings.level) +
+      ", but this version supports levels up to " + std::to_string(kSupportedLevel) +
+      "; upgrade keelson to a newer version");
 }
 
 void encode(const model::LeaseKeepAliveRequest& request, std::string& out) {
@@ -28,9 +31,11 @@ void encode(const model::LeaseExpireRequest& request, std::string& out) {
   wire::append_uint(out, 2, request.renewal.value());
 }
 void encode(const model::SettingsRequest& request, std::string& out) {
-  wire::append_int(out, 1, request.min_lease_ttl_seconds);
-  wire::append_uint(out, 2, request.max_learners);
-  wire::append_uint(out, 3, request.level);
+  storedpb::Settings settings;
+  settings.set_min_lease_ttl_seconds(request.min_lease_ttl_seconds);
+  settings.set_max_learners(request.max_learners);
+  settings.set_level(request.level);
+  out += settings.SerializeAsString();
 }
 
 bool decode(std::string_view bytes, model::LeaseKeepAliveRequest& out) {
@@ -49,13 +54,12 @@ bool decode(std::string_view bytes, model::LeaseExpireRequest& out) {
   return reader.ok();
 }
 bool decode(std::string_view bytes, model::SettingsRequest& out) {
-  wire::Reader reader(bytes);
-  while (reader.next()) {
-    if (reader.field() == 1) out.min_lease_ttl_seconds = reader.integer();
-    if (reader.field() == 2) out.max_learners = reader.uint();
-    if (reader.field() == 3) out.level = reader.uint();
-  }
-  return reader.ok();
+  storedpb::Settings settings;
+  if (!parse_row(bytes, settings)) return false;
+  out.min_lease_ttl_seconds = settings.min_lease_ttl_seconds();
+  out.max_learners = settings.max_learners();
+  out.level = settings.level();
+  return true;
 }
 
 }  // namespace keelson::engine

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/status/status.h"
 #include "api/model/requests.h"
 
 namespace keelson::engine {
@@ -20,8 +21,8 @@ inline constexpr uint32_t kRenewalField = 20001;
 inline constexpr std::string_view kSettingsKey = "keelsonSettings";
 
 bool is_extension(const model::Command& command);
-// "" or, of a level that this version does not know, a sentence for the operator.
-std::string unsupported(const model::SettingsRequest& settings);
+// FailedPrecondition if this version does not support the feature level.
+absl::Status check_level(const model::SettingsRequest& settings);
 
 // encode() appends; decode() is false when the bytes are no such message.
 void encode(const model::LeaseKeepAliveRequest& request, std::string& out);

@@ -7,6 +7,7 @@
 #include "backends/auth_rows.h"
 #include "backends/engine/allocation.h"
 #include "backends/engine/extensions.h"
+#include "backends/engine/parse_row.h"
 #include "backends/engine/state_machine.h"
 
 namespace keelson::engine {
@@ -41,13 +42,13 @@ class Room {
     return false;
   }
   bool over() const { return over_; }
-  std::string refusal() const {
+  absl::Status refusal() const {
     // The rest has the overhead of what was taken.
     int64_t overhead =
         std::max<int64_t>(0, occupied_ - taken_.bytes) / std::max<int64_t>(1, taken_.rows);
     int64_t need = occupied_ + beyond_.bytes + beyond_.rows * overhead;
-    return "the saved state needs about " + mebibytes(need) + " of memory, the limit is " +
-           mebibytes(limit_);
+    return absl::ResourceExhaustedError("the saved state needs about " + mebibytes(need) +
+                                        " of memory, the limit is " + mebibytes(limit_));
   }
 
  private:
@@ -74,7 +75,7 @@ class RestoreRun {
   RestoreRun(StateMachine& machine, base::MonotonicTime now, int64_t max_bytes)
       : machine_(machine), now_(now), room_(max_bytes) {}
 
-  std::string run(backends::CheckpointReader& reader) {
+  absl::Status run(backends::CheckpointReader& reader) {
     machine_.index_ = reader.index();
     machine_.term_ = reader.term();
     auto tables = std::make_shared<Tables>();
@@ -93,10 +94,10 @@ class RestoreRun {
     machine_.compact_ = machine_.finished_compact_ = finished_;
     machine_.scheduled_compact_ = std::max(finished_, scheduled_);
     walk(reader, Bucket::kKey, [&](auto key, auto value) { return key_row(key, value); });
-    if (wrong_.empty()) attach_leases();
-    if (wrong_.empty()) room_.fits(machine_.working_bytes());
+    if (status_.ok()) attach_leases();
+    if (status_.ok()) room_.fits(machine_.working_bytes());
     if (room_.over()) return room_.refusal();
-    if (!wrong_.empty()) return wrong_;
+    if (!status_.ok()) return status_;
     machine_.events_.clear();
     machine_.current_ = std::max({machine_.log_.last_main(), finished_, scheduled_, Revision{1}});
     if (scheduled_ > finished_) machine_.schedule_compaction(scheduled_, false);
@@ -104,18 +105,18 @@ class RestoreRun {
     machine_.epochs_.drain();
     machine_.dirty_ = true;
     machine_.publish();
-    return "";
+    return absl::OkStatus();
   }
 
  private:
   template <class Row>
   void walk(backends::CheckpointReader& reader, Bucket bucket, Row row) {
-    if (!wrong_.empty()) return;
+    if (!status_.ok()) return;
     reader.rows(bucket, [&](std::string_view key, std::string_view value) {
       // What does not fit is only counted.
       if (!room_.take(key.size() + value.size(), machine_.working_bytes())) return true;
-      wrong_ = row(key, value);
-      return wrong_.empty();
+      status_ = row(key, value);
+      return status_.ok();
     });
   }
 
@@ -123,29 +124,30 @@ class RestoreRun {
     auto auth = std::make_shared<AuthState>();
     for (Bucket bucket : {Bucket::kAuth, Bucket::kAuthRoles, Bucket::kAuthUsers}) {
       walk(reader, bucket, [&](std::string_view key, std::string_view value) {
-        if (auth->restore_row(bucket, key, value)) return std::string();
-        return std::string(backends::bucket_name(bucket)) + " row does not parse";
+        if (auth->restore_row(bucket, key, value)) return absl::OkStatus();
+        return corrupt_row(bucket, "cannot parse the value");
       });
     }
     return auth;
   }
 
-  std::string meta_row(std::string_view key, std::string_view value) {
+  absl::Status meta_row(std::string_view key, std::string_view value) {
     if (key == backends::kUncheckedWritesKey) {
       unchecked_writes_ = value == backends::unchecked_writes_value(machine_.index_);
     }
     if (key == kSettingsKey) {
-      if (!decode(value, settings_.emplace())) return "settings row does not parse";
-      return unsupported(*settings_);
+      if (!decode(value, settings_.emplace()))
+        return corrupt_row(Bucket::kMeta, "cannot parse the settings");
+      return check_level(*settings_);
     }
-    if (key != "scheduledCompactRev" && key != "finishedCompactRev") return "";
+    if (key != "scheduledCompactRev" && key != "finishedCompactRev") return absl::OkStatus();
     Revision revision = parse_revision(value);
-    if (revision < 0) return "compaction revision does not parse";
+    if (revision < 0) return corrupt_row(Bucket::kMeta, "cannot parse the compaction revision");
     (key == "scheduledCompactRev" ? scheduled_ : finished_) = revision;
-    return "";
+    return absl::OkStatus();
   }
 
-  std::string lease_row(std::string_view key, std::string_view value) {
+  absl::Status lease_row(std::string_view key, std::string_view value) {
     LeaseId id = 0;
     LeaseTable::Row row;
     wire::Reader reader(value);
@@ -163,29 +165,32 @@ class RestoreRun {
     bool good = reader.ok() && key.size() == 8 &&
                 base::load_be64(key.data()) == static_cast<uint64_t>(id) && id != 0 &&
                 !machine_.leases_.contains(id);
-    if (!good) return "lease row does not parse";
+    if (!good) return corrupt_row(Bucket::kLease, "malformed or duplicate lease");
     machine_.leases_.grant(id, row, machine_.index_, now_);
-    return "";
+    return absl::OkStatus();
   }
 
-  std::string key_row(std::string_view key, std::string_view value) {
+  absl::Status key_row(std::string_view key, std::string_view value) {
     bool tombstone = key.size() == 18 && key[17] == 't';
     Revision main = parse_revision(key.substr(0, 17));
-    if (main < 0 || (key.size() != 17 && !tombstone)) return "revision key does not parse";
+    if (main < 0 || (key.size() != 17 && !tombstone))
+      return corrupt_row(Bucket::kKey, "cannot parse the revision");
     uint64_t sub = base::load_be64(key.data() + 9);
-    if (sub > UINT32_MAX - 1) return "revision with more than 2^32 changes";
-    if (main < main_ || (main == main_ && sub < next_sub_)) return "revisions out of order";
+    if (sub > UINT32_MAX - 1)
+      return corrupt_row(Bucket::kKey, "revision has more than 2^32 changes");
+    if (main < main_ || (main == main_ && sub < next_sub_))
+      return corrupt_row(Bucket::kKey, "revisions out of order");
     main_ = main;
     next_sub_ = sub + 1;
     model::KeyValue kv;
-    if (!model::decode(value, kv)) return "key row does not parse";
+    if (!model::decode(value, kv)) return corrupt_row(Bucket::kKey, "cannot parse the value");
     if (value.empty() && !tombstone) {
       Record* marker = Record::make_marker(main);
       marker->set_sub(static_cast<uint32_t>(sub));
       take(marker);
-      return "";
+      return absl::OkStatus();
     }
-    if (!tombstone && kv.version <= 0) return "key row without version";
+    if (!tombstone && kv.version <= 0) return corrupt_row(Bucket::kKey, "the key has no version");
     Record* record = tombstone
                          ? Record::make_tombstone(kv.key, main)
                          : Record::make({kv.key, kv.value, kv.create, main, kv.version, kv.lease});
@@ -193,12 +198,12 @@ class RestoreRun {
     // HashKV is over these bytes, so a row that we would write differently is refused.
     if (record->row() != value) {
       record->unref();
-      return "key row is not encoded as etcd encodes it";
+      return corrupt_row(Bucket::kKey, "the value is not in etcd's canonical encoding");
     }
     return index(record);
   }
 
-  std::string index(Record* record) {
+  absl::Status index(Record* record) {
     if (machine_.epochs_.waiting() > 0) machine_.epochs_.drain();  // nobody reads yet
     Cell* cell = machine_.cell_table_.find(record->key());
     Record* head = cell == nullptr ? nullptr : cell->newest();
@@ -218,7 +223,7 @@ class RestoreRun {
     if (lived != lives && record->mod() > machine_.compact_) {
       machine_.births_.append(record->mod(), *cell, lives);
     }
-    return "";
+    return absl::OkStatus();
   }
 
   void take(Record* record) {
@@ -243,7 +248,7 @@ class RestoreRun {
   StateMachine& machine_;
   base::MonotonicTime now_;
   Room room_;
-  std::string wrong_;
+  absl::Status status_;
   Revision scheduled_ = -1, finished_ = -1;
   std::optional<model::SettingsRequest> settings_;
   std::optional<bool> unchecked_writes_;
@@ -251,8 +256,8 @@ class RestoreRun {
   uint64_t next_sub_ = 0;
 };
 
-std::string StateMachine::restore(backends::CheckpointReader& rows, base::MonotonicTime now,
-                                  int64_t max_bytes) {
+absl::Status StateMachine::restore(backends::CheckpointReader& rows, base::MonotonicTime now,
+                                   int64_t max_bytes) {
   return RestoreRun(*this, now, max_bytes).run(rows);
 }
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
+#include "absl/status/status.h"
 #include "backends/engine/cell_table.h"
 #include "backends/engine/compaction_queue.h"
 #include "backends/engine/engine.h"
@@ -45,7 +46,7 @@ class StateMachine final : public TxnHost {
 
   // --- [writer] (see engine.h) ---
   Applied apply(const model::Command& command, Index index, Term term, base::MonotonicTime now);
-  const std::string& halted() const { return halted_; }
+  const absl::Status& halted() const { return halted_; }
   std::span<const model::RevisionEvents> unpublished_events() const;
   AuthStatus auth_status() const {
     return {tables_->auth->enabled(), tables_->unchecked_writes, tables_->auth->revision()};
@@ -56,8 +57,9 @@ class StateMachine final : public TxnHost {
   uint64_t rows_removed() const { return rows_removed_; }
   bool compaction_finished(Revision revision) const { return revision <= finished_compact_; }
   bool compaction_hash_pending() const { return compactions_.to_hash().has_value(); }
-  // Fills an empty state. "" or what is wrong with the rows.
-  std::string restore(backends::CheckpointReader& rows, base::MonotonicTime now, int64_t max_bytes);
+  // Fills an empty state. Errors as for Engine::restore().
+  absl::Status restore(backends::CheckpointReader& rows, base::MonotonicTime now,
+                       int64_t max_bytes);
   std::string check() const;
 
   // --- [reader] ---
@@ -162,7 +164,7 @@ class StateMachine final : public TxnHost {
   Index index_;
   Term term_;
   uint32_t sub_ = 0;  // of the next change of this command; above 0 once it has changed
-  std::string halted_;
+  absl::Status halted_;
   bool dirty_ = false;  // applied since the last publish
   std::vector<model::Event> events_;
   std::vector<Batch> batches_;

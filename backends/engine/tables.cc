@@ -3,31 +3,21 @@
 #include <algorithm>
 
 #include "api/base/bytes.h"
-#include "api/base/wire.h"
+#include "api/base/check.h"
+#include "api/proto/stored.pb.h"
+#include "backends/engine/parse_row.h"
 #include "backends/member_json.h"
 
 namespace keelson::engine {
 
-namespace wire = base::wire;
 using backends::Bucket;
 using model::Error;
 
-namespace {
-bool decode_alarm(std::string_view bytes, model::AlarmMember& out) {
-  wire::Reader reader(bytes);
-  while (reader.next()) {
-    if (reader.field() == 1) out.member = MemberId(reader.uint());
-    if (reader.field() == 2) out.type = static_cast<model::AlarmType>(reader.int32());
-  }
-  return reader.ok();
-}
-}  // namespace
-
 std::string encode_alarm(const model::AlarmMember& alarm) {
-  std::string out;
-  wire::append_uint(out, 1, alarm.member.value());
-  wire::append_int(out, 2, static_cast<int64_t>(alarm.type));
-  return out;
+  storedpb::Alarm row;
+  row.set_member_id(alarm.member.value());
+  row.set_type(static_cast<int32_t>(alarm.type));
+  return row.SerializeAsString();
 }
 
 Tables::Tables() : auth(std::make_shared<const AuthState>(AuthState::initial())) {}
@@ -91,13 +81,13 @@ Rows Tables::rows(Bucket bucket) const {
   return rows;
 }
 
-std::string Tables::take_row(Bucket bucket, std::string_view key, std::string_view value) {
+absl::Status Tables::take_row(Bucket bucket, std::string_view key, std::string_view value) {
   switch (bucket) {
     case Bucket::kAlarm: {
-      model::AlarmMember alarm;
-      if (!decode_alarm(key, alarm)) return "alarm row does not parse";
-      alarms.insert(alarm);
-      return "";
+      storedpb::Alarm row;
+      if (!parse_row(key, row)) return corrupt_row(bucket, "cannot parse the key");
+      alarms.insert({MemberId(row.member_id()), static_cast<model::AlarmType>(row.type())});
+      return absl::OkStatus();
     }
     case Bucket::kCluster:
       if (key == "clusterVersion") {
@@ -105,15 +95,16 @@ std::string Tables::take_row(Bucket bucket, std::string_view key, std::string_vi
       } else if (key == "downgrade") {
         downgrade = model::Downgrade{};
         if (!backends::downgrade_from_json(value, downgrade->enabled, downgrade->target)) {
-          return "downgrade row does not parse";
+          return corrupt_row(bucket, "cannot parse the downgrade status");
         }
       }
-      return "";
+      return absl::OkStatus();
     case Bucket::kMembers:
     case Bucket::kMembersRemoved:
       return take_member_row(bucket, key, value);
     default:
-      return "row of a bucket without table";
+      KEELSON_CHECK(false, "the bucket has no table");
+      return absl::OkStatus();
   }
 }
 

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/model/errors.h"
 #include "api/model/requests.h"
 #include "api/model/store.h"
@@ -41,8 +42,8 @@ struct Tables : backends::Roster {
 
   // All rows of one of the buckets that these tables hold, ascending.
   Rows rows(backends::Bucket bucket) const;
-  // Takes a row in. "" or what is wrong with it.
-  std::string take_row(backends::Bucket bucket, std::string_view key, std::string_view value);
+  // Loads a row of the alarm, cluster or member buckets. DataLoss if it is malformed.
+  absl::Status take_row(backends::Bucket bucket, std::string_view key, std::string_view value);
   // etcd's raft ConfState as JSON; "" without members.
   std::string conf_state() const;
 };

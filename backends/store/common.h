@@ -6,12 +6,12 @@
 #pragma once
 
 #include <atomic>
-#include <chrono>
 #include <cstdint>
 #include <memory>
 
 #include "api/base/clock.h"
 #include "api/base/ids.h"
+#include "api/base/request_timeout.h"
 #include "api/model/event_sink.h"
 #include "backends/log.h"
 #include "backends/store/apply/engine_slot.h"
@@ -35,10 +35,7 @@ struct Common {
                               .leaderless = leaderless,
                               .hash_key = options.hash_key});
   }
-  // etcd's: after that a request without an outcome fails.
-  base::Duration request_timeout() const {
-    return std::chrono::seconds(5) + 2 * options.election_timeout;
-  }
+  base::Duration request_timeout() const { return base::request_timeout(options.election_timeout); }
   MemberId self() const { return MemberId(member.load()); }
 
   const StoreOptions options;

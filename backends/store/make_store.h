@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
 #include "api/base/clock.h"
 #include "api/base/heap.h"
 #include "api/base/ids.h"
@@ -28,10 +29,9 @@
 
 namespace keelson::store {
 
-// Gives the whole state to `taker` as a database file. "" when all of it was given or the taker has
-// ended it, else what went wrong.
-using SnapshotWriter = std::function<std::string(const backends::CheckpointSource& source,
-                                                 backends::CheckpointTaker& taker)>;
+// Streams the whole state to `taker` as a database file. Also OK if the taker stopped early.
+using SnapshotWriter = std::function<absl::Status(const backends::CheckpointSource& source,
+                                                  backends::CheckpointTaker& taker)>;
 
 struct StoreOptions {
   std::string name;                      // --name, published to the other members
@@ -91,8 +91,8 @@ class RunningStore {
   virtual model::Cluster& cluster() = 0;  // likewise
   // Where committed changes go. REQUIRES: before start().
   virtual void set_event_sink(model::EventSink* sink) = 0;
-  // Recovers the log and starts to serve. "" or a sentence for the operator.
-  virtual std::string start() = 0;
+  // Recovers the log and starts to serve. An error is worded for the operator.
+  virtual absl::Status start() = 0;
   // Waits until the member has published itself (without a leader: until the log holds the
   // settings) and the cluster version is decided. False when
   // `timeout` passes first or the store was stopped.

@@ -33,13 +33,13 @@ ReplicatedStore::~ReplicatedStore() {
   stop();
 }
 
-std::string ReplicatedStore::start() {
-  std::string error = common_.parts.log.start(ear_);
-  if (error.empty()) error = loop_.recovery_error();
-  if (!error.empty()) {
+absl::Status ReplicatedStore::start() {
+  absl::Status recovered = common_.parts.log.start(ear_);
+  if (recovered.ok()) recovered = loop_.recovery_error();
+  if (!recovered.ok()) {
     common_.stopped = true;
     common_.parts.log.stop();
-    return error;
+    return recovered;
   }
   const auto [cluster, member] = common_.parts.log.identity();
   common_.cluster = cluster.value();
@@ -50,7 +50,7 @@ std::string ReplicatedStore::start() {
     reads_.start();
   }
   loop_.start();
-  return "";
+  return absl::OkStatus();
 }
 
 void ReplicatedStore::stop() {
@@ -81,10 +81,10 @@ void ReplicatedStore::propose(model::Command command, ReplyDone done) {
     return std::move(done)(model::Reply::failed(model::Error::kNotCapable));
   }
   if (common_.options.gate) {
-    std::string why = refusal_of(command, common_.options.gate);
-    if (!why.empty()) {
+    const absl::Status admitted = refusal_of(command, common_.options.gate);
+    if (!admitted.ok()) {
       model::Reply refused = model::Reply::failed(model::Error::kPluginFails);
-      refused.body = std::move(why);
+      refused.body = std::string(admitted.message());
       return std::move(done)(std::move(refused));
     }
   }

@@ -44,7 +44,7 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
   model::Store& store() override { return *this; }
   model::Cluster& cluster() override { return *this; }
   void set_event_sink(model::EventSink* sink) override { common_.sink = sink; }
-  std::string start() override;
+  absl::Status start() override;
   bool wait_ready(base::Duration timeout) override { return introduction_.wait(timeout); }
   base::Duration step() override { return loop_.step(); }
   void stop() override;

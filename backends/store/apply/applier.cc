@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string>
 #include <utility>
 
 #include "api/base/check.h"
 #include "api/base/seconds.h"
+#include "api/base/status.h"
 #include "backends/store/snapshot/key_release.h"
 
 namespace keelson::store {
@@ -20,25 +22,26 @@ constexpr base::Duration kTick = std::chrono::milliseconds(500);  // as etcd's l
 Applier::Applier(Common& common, const Moved& moved)
     : common_(common), moved_(moved), leader_watch_(common) {}
 
-std::string Applier::recover(std::vector<Work>& work) {
+absl::Status Applier::recover(std::vector<Work>& work) {
   apply_all(work);
-  return halted_.empty() ? over_memory() : halted_;
+  return halted_.ok() ? check_memory() : halted_;
 }
 
 // What the log's entries add to the checkpoint is bounded like the checkpoint itself. What their
 // compactions remove would go once the store runs; it goes at once where it matters.
-std::string Applier::over_memory() {
+absl::Status Applier::check_memory() {
   constexpr size_t kSlice = 4096;
   const int64_t limit = common_.options.memory_refuse_bytes;
   engine::Engine& engine = common_.slot.writer();
-  if (limit == 0 || engine.resident_bytes() <= limit) return "";
+  if (limit == 0 || engine.resident_bytes() <= limit) return absl::OkStatus();
   engine.forget_compaction_hashes();
   while (engine.work_slice(kSlice)) {
   }
   const int64_t occupied = engine.resident_bytes();
-  if (occupied <= limit) return "";
-  return "the saved state needs more than " + std::to_string(occupied >> 20) +
-         " MiB of memory, the limit is " + std::to_string(limit >> 20) + " MiB";
+  if (occupied <= limit) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      "the saved state needs more than " + std::to_string(occupied >> 20) +
+      " MiB of memory, the limit is " + std::to_string(limit >> 20) + " MiB");
 }
 
 void Applier::begin() {
@@ -62,7 +65,7 @@ base::Duration Applier::move(std::vector<Work>& work) {
   // Before anything is removed: was the store full when it was stopped?
   if (next_tick_ == base::MonotonicTime()) moved_.space.look();
   if (!work.empty()) apply_all(work);
-  if (!halted_.empty()) [[unlikely]] {
+  if (!halted_.ok()) [[unlikely]] {
     tell_halted(work);
     return kTick;
   }
@@ -80,7 +83,7 @@ base::Duration Applier::move(std::vector<Work>& work) {
 
 bool Applier::apply_small(std::vector<Work>& work) {
   apply_all(work);
-  KEELSON_CHECK(halted_.empty(), "a command on keys never ends the store");
+  KEELSON_CHECK(halted_.ok(), "a command on keys never ends the store");
   return slice();
 }
 
@@ -117,7 +120,7 @@ void Applier::apply_all(std::vector<Work>& batch) {
       unpublished = 0;
     }
     apply_one(work, now);
-    if (!halted_.empty()) [[unlikely]]
+    if (!halted_.ok()) [[unlikely]]
       break;
     ++unpublished;
   }
@@ -143,7 +146,7 @@ void Applier::apply_one(Work& work, base::MonotonicTime& now) {
       if (common_.leaderless) moved_.introduction.begin_anew();
       return moved_.leases.try_again();
     case Work::Kind::kHalt:
-      halted_ = std::move(*work.sentence);
+      halted_ = *work.error;
       return;
     case Work::Kind::kTurn:
       return;
@@ -155,7 +158,7 @@ void Applier::apply_entry(Work& work, base::MonotonicTime& now) {
   StoreMetrics& metrics = common_.metrics;
   engine::Engine& engine = common_.slot.writer();
   engine::Applied applied = engine.apply(command, work.index, work.term, now);
-  if (!engine.halted().empty()) [[unlikely]] {
+  if (!engine.halted().ok()) [[unlikely]] {
     halted_ = engine.halted();
     return;
   }
@@ -217,10 +220,10 @@ void Applier::tell_halted(std::vector<Work>& batch) {
   moved_.proposals.expire(now);
   moved_.reads.expire(now);
   if (std::exchange(halt_told_, true)) return;
-  KEELSON_LOG(common_.parts.logger, kError, "cannot go on with the log", {"error", halted_});
-  KEELSON_CHECK(common_.options.fatal,
-                "see the line before: the log cannot be followed any further");
-  common_.options.fatal(halted_);
+  const std::string error = base::error_text(halted_);
+  KEELSON_LOG(common_.parts.logger, kError, "cannot apply further log entries", {"error", error});
+  KEELSON_CHECK(common_.options.fatal, "cannot apply further log entries; see the previous error");
+  common_.options.fatal(error);
 }
 
 // Shows what was applied to readers, then to watchers, then answers.

@@ -7,9 +7,9 @@
 // layer of threads above.
 #pragma once
 
-#include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/clock.h"
 #include "backends/store/apply/turn.h"
 #include "backends/store/apply/work.h"
@@ -45,8 +45,8 @@ class Applier {
 
   // --- while the log recovers ---
 
-  // "" or a sentence: what came cannot be served.
-  std::string recover(std::vector<Work>& work) KEELSON_WITH_TURN;
+  // An error means that the recovered state cannot be served.
+  absl::Status recover(std::vector<Work>& work) KEELSON_WITH_TURN;
   // All of it has come; from here on watchers are told.
   void begin() KEELSON_WITH_TURN;
 
@@ -59,7 +59,7 @@ class Applier {
   // keys, not halted().
   bool apply_small(std::vector<Work>& work) KEELSON_WITH_TURN;
   // Something came after which nothing may be applied any more.
-  bool halted() const KEELSON_WITH_TURN { return !halted_.empty(); }
+  bool halted() const KEELSON_WITH_TURN { return !halted_.ok(); }
   bool introduced() const { return moved_.introduction.done(); }  // thread-safe
 
  private:
@@ -73,7 +73,7 @@ class Applier {
   void tick(base::MonotonicTime now) KEELSON_WITH_TURN;
   void watch_leader(base::MonotonicTime now) KEELSON_WITH_TURN;
   void tell_halted(std::vector<Work>& batch) KEELSON_WITH_TURN;
-  std::string over_memory() KEELSON_WITH_TURN;
+  absl::Status check_memory() KEELSON_WITH_TURN;
   void note_members() KEELSON_WITH_TURN;
 
   Common& common_;
@@ -85,7 +85,7 @@ class Applier {
   bool revoked_ KEELSON_OF_TURN = false;          // a lease, since the last publish
   bool members_changed_ KEELSON_OF_TURN = false;  // likewise
   base::MonotonicTime next_tick_ KEELSON_OF_TURN;
-  std::string halted_ KEELSON_OF_TURN;  // why nothing is applied any more
+  absl::Status halted_ KEELSON_OF_TURN;  // why nothing is applied any more
   bool halt_told_ KEELSON_OF_TURN = false;
 };
 

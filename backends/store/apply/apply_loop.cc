@@ -4,7 +4,7 @@
 
 namespace keelson::store {
 
-std::string ApplyLoop::recovery_error() {
+absl::Status ApplyLoop::recovery_error() {
   base::Lock lock(recovery_mutex_);
   return recovery_error_;
 }
@@ -35,7 +35,7 @@ void ApplyLoop::enqueue(std::vector<Work>& work) {
     base::Lock lock(recovery_mutex_);
     if (!running_) {
       const HasTurn nobody_else_runs;
-      if (recovery_error_.empty()) recovery_error_ = applier_.recover(work);
+      if (recovery_error_.ok()) recovery_error_ = applier_.recover(work);
       return;
     }
   }

@@ -8,9 +8,9 @@
 #include <atomic>
 #include <condition_variable>
 #include <memory>
-#include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/mutex.h"
 #include "api/base/threads.h"
 #include "backends/store/apply/applier.h"
@@ -23,9 +23,9 @@ class ApplyLoop {
  public:
   ApplyLoop(Common& common, Applier& applier) : common_(common), applier_(applier) {}
 
-  // Until start(), while the log recovers, work is applied where it comes. "" or a sentence: what
-  // came cannot be served.
-  std::string recovery_error();
+  // Until start(), while the log recovers, work is applied where it comes. An error means that
+  // the recovered state cannot be served.
+  absl::Status recovery_error();
   void start();
   void stop();  // once the log tells nothing any more
   // One round, in place of the thread; as Applier::move(). REQUIRES: StoreOptions::stepped.
@@ -52,7 +52,7 @@ class ApplyLoop {
 
   base::Mutex recovery_mutex_;
   std::atomic<bool> running_{false};
-  std::string recovery_error_ ABSL_GUARDED_BY(recovery_mutex_);
+  absl::Status recovery_error_ ABSL_GUARDED_BY(recovery_mutex_);
 
   base::Mutex queue_mutex_;
   std::condition_variable queue_wake_;

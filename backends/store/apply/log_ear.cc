@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/base/status.h"
 #include "backends/engine/command_codec.h"
 #include "backends/engine/extensions.h"
 #include "backends/store/snapshot/key_release.h"
@@ -37,8 +38,10 @@ Work LogEar::make_work(const backends::LogEntry& entry, PendingTable::Taker& tak
         break;
       }
       work.kind = Work::Kind::kHalt;
-      work.sentence = std::make_unique<std::string>("entry " + std::to_string(entry.index.value()) +
-                                                    " of the log holds " + engine::kUnknownCommand);
+      work.error =
+          std::make_unique<absl::Status>(absl::StatusCode::kFailedPrecondition,
+                                         "log entry " + std::to_string(entry.index.value()) +
+                                             " contains " + engine::kUnknownCommand);
       break;
     }
   }
@@ -94,17 +97,19 @@ void LogEar::on_install(backends::CheckpointReader& source, bool went_back) {
   work.kind = Work::Kind::kInstall;
   work.went_back = went_back;
   work.engine = common_.new_engine();
-  std::string error =
+  const absl::Status restored =
       work.engine->restore(source, common_.parts.clock.now(), common_.options.memory_refuse_bytes);
   // Half a state is nobody's: neither is it served, nor does it say anything about what was saved.
-  if (std::string failure = source.failure(); !failure.empty()) {
-    KEELSON_LOG(common_.parts.logger, kWarn, "cannot read the saved state", {"error", failure});
+  if (const absl::Status read = source.failure(); !read.ok()) {
+    KEELSON_LOG(common_.parts.logger, kWarn, "cannot read the saved state",
+                {"error", base::error_text(read)});
     return;
   }
-  if (!error.empty()) {
-    KEELSON_LOG(common_.parts.logger, kError, "cannot restore the saved state", {"error", error});
+  if (!restored.ok()) {
+    KEELSON_LOG(common_.parts.logger, kError, "cannot restore the saved state",
+                {"error", base::error_text(restored)});
     work.kind = Work::Kind::kHalt;
-    work.sentence = std::make_unique<std::string>(std::move(error));
+    work.error = std::make_unique<absl::Status>(restored);
   }
   proposals_.heard();
   newest_ = work.engine;

@@ -3,7 +3,6 @@
 
 #include <memory>
 #include <span>
-#include <string>
 #include <vector>
 
 #include "backends/log.h"
@@ -30,7 +29,7 @@ class LogEar final : public backends::LogListener {
                  backends::AppendFailure why) override;
   void on_leadership(const backends::Leadership& leadership) override;
   void on_install(backends::CheckpointReader& source, bool went_back) override;
-  std::string refusal() override { return loop_.recovery_error(); }
+  absl::Status refusal() override { return loop_.recovery_error(); }
   std::unique_ptr<backends::CheckpointSource> checkpoint() override;
 
  private:

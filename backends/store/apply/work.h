@@ -3,8 +3,8 @@
 
 #include <cstdint>
 #include <memory>
-#include <string>
 
+#include "absl/status/status.h"
 #include "api/base/done.h"
 #include "api/base/ids.h"
 #include "api/model/store.h"
@@ -32,7 +32,7 @@ struct Work {
   Pending pending;                         // kEntry; `done` is empty for foreign entries
   std::shared_ptr<engine::Engine> engine;  // kInstall
   backends::Leadership leadership;         // kLeadership
-  std::unique_ptr<std::string> sentence;   // kHalt: why
+  std::unique_ptr<absl::Status> error;     // kHalt: why
 };
 
 struct Answer {

@@ -148,14 +148,14 @@ void Membership::count_refused_promotion(Error error) {
                                       ? "membership: can only promote a learner member"
                                       : model::text_of(error);
   common_.parts.metrics
-      .counter("etcd_server_learner_promote_failures", "Promotions that were refused.",
+      .counter("etcd_server_learner_promote_failures", "Failed learner promotions.",
                {{"Reason", std::string(reason)}})
       .add();
 }
 
 void Membership::refuse(RequestPtr request, Error error) {
   if (request->change.kind == Kind::kPromote && !request->sent_on) count_refused_promotion(error);
-  KEELSON_LOG(common_.parts.logger, kWarn, "rejecting a change of the members",
+  KEELSON_LOG(common_.parts.logger, kWarn, "rejecting a membership change",
               {"change", name_of(request->change.kind)},
               {"member-id", base::hex_id(request->change.member.value())},
               {"error", model::text_of(error)});
@@ -171,7 +171,7 @@ void Membership::answer(RequestPtr request) {
     const model::MembershipChange& change = request->change;
     reply.added = {change.member, "", change.peer_urls, {}, change.kind == Kind::kAddLearner};
   }
-  KEELSON_LOG(common_.parts.logger, kInfo, "applied a change of the members",
+  KEELSON_LOG(common_.parts.logger, kInfo, "applied a membership change",
               {"change", name_of(request->change.kind)},
               {"member-id", base::hex_id(request->change.member.value())});
   std::move(request->done)(std::move(reply));

@@ -57,7 +57,7 @@ void register_figures(Common& common, const Proposals& proposals, model::Store& 
          [&common] { return common.leader != 0 ? 1.0 : 0.0; });
   figure("etcd_server_is_leader", "1 when this member is the leader.", false,
          [&common] { return common.leads ? 1.0 : 0.0; });
-  figure("etcd_server_proposals_pending", "Proposals without an outcome.", false,
+  figure("etcd_server_proposals_pending", "Pending proposals.", false,
          [&proposals] { return static_cast<double>(proposals.waiting()); });
   figure("etcd_server_proposals_committed_total", "Index of the last committed entry.", false,
          [&common] { return static_cast<double>(common.parts.log.status().committed.value()); });
@@ -69,26 +69,27 @@ void register_figures(Common& common, const Proposals& proposals, model::Store& 
          [&common] { return static_cast<double>(common.slot.read()->compact_revision()); });
   figure("etcd_debugging_mvcc_keys_total", "Live keys.", false,
          [&common] { return static_cast<double>(common.slot.read()->live_keys()); });
-  figure("etcd_mvcc_db_total_size_in_bytes", "Bytes of all kept revisions.", false,
+  figure("etcd_mvcc_db_total_size_in_bytes", "Size of all retained revisions.", false,
          [&store] { return static_cast<double>(store.status().db_size); });
-  figure("etcd_mvcc_db_total_size_in_use_in_bytes", "The same.", false,
+  figure("etcd_mvcc_db_total_size_in_use_in_bytes",
+         "Size of all retained revisions; equal to the total size.", false,
          [&store] { return static_cast<double>(store.status().db_size_in_use); });
-  figure("keelson_memory_data_bytes", "Memory that the data occupies.", false,
+  figure("keelson_memory_data_bytes", "Memory used by the data.", false,
          [&common] { return static_cast<double>(common.slot.read()->resident_bytes()); });
-  figure("keelson_file_bytes", "Size of the saved state where it is stored.", false,
+  figure("keelson_file_bytes", "Size of the data on disk or in the SQL database.", false,
          [&common] { return static_cast<double>(common.parts.log.status().db_size); });
   if (common.parts.log.kind() == backends::LogKind::kCluster) {
-    figure("keelson_checkpoint_age_seconds", "For how long member/snap/db has lacked a write.",
-           false, [&common] {
+    figure("keelson_checkpoint_age_seconds",
+           "Age of the oldest write that is not yet in member/snap/db.", false, [&common] {
              const auto since = common.parts.log.status().unsaved_since;
              return since ? base::seconds(common.parts.clock.now() - *since) : 0.0;
            });
   }
   figure("etcd_server_is_learner", "1 when this member is a learner.", false,
          [&common] { return common.learner ? 1.0 : 0.0; });
-  r.computed_family("etcd_network_known_peers", "Members known, this one among them; always 1.",
+  r.computed_family("etcd_network_known_peers", "1 for each known member, including this one.",
                     [&cluster] { return known_peers(cluster); });
-  r.computed_family("etcd_debugging_server_alarms", "Alarms that are raised: 1 by member and type.",
+  r.computed_family("etcd_debugging_server_alarms", "1 for each active alarm, by member and type.",
                     [&common] { return raised_alarms(common); });
 }
 

@@ -39,25 +39,25 @@ const char* text(bool success) {
 
 base::Histogram& request_seconds(base::Registry& registry, std::string_view type, bool success) {
   return registry.histogram("etcd_server_request_duration_seconds",
-                            "From a request's coming into the store to its outcome.",
-                            doubling(.001, 14),
+                            "Latency of requests in the store.", doubling(.001, 14),
                             {{"type", std::string(type)}, {"success", text(success)}});
 }
 
 base::Histogram& range_seconds(base::Registry& registry, bool success) {
-  return registry.histogram("etcd_server_range_duration_seconds", "Reading one range.",
+  return registry.histogram("etcd_server_range_duration_seconds", "Latency of range reads.",
                             doubling(.0001, 20), {{"success", text(success)}});
 }
 
 StoreMetrics::StoreMetrics(base::Registry& r)
     : proposals_failed(r.counter("etcd_server_proposals_failed_total", "Proposals that failed.")),
       leader_changes(r.counter("etcd_server_leader_changes_seen_total", "Leader changes seen.")),
-      promotions(r.counter("etcd_server_learner_promote_successes", "Learners promoted here.")),
-      slow_apply(r.counter("etcd_server_slow_apply_total", "Commands whose apply was slow.")),
+      promotions(
+          r.counter("etcd_server_learner_promote_successes", "Learners promoted by this member.")),
+      slow_apply(r.counter("etcd_server_slow_apply_total", "Requests that were slow to apply.")),
       slow_read_indexes(r.counter("etcd_server_slow_read_indexes_total",
-                                  "Read barriers that came late or not at all.")),
+                                  "ReadIndex requests that were slow or timed out.")),
       read_indexes_failed(
-          r.counter("etcd_server_read_indexes_failed_total", "Read barriers that failed.")),
+          r.counter("etcd_server_read_indexes_failed_total", "Failed ReadIndex requests.")),
       ranges(r.counter("etcd_mvcc_range_total", "Ranges read.")),
       puts(r.counter("etcd_mvcc_put_total", "Puts applied.")),
       deletes(r.counter("etcd_mvcc_delete_total", "Deletes applied.")),
@@ -76,22 +76,21 @@ StoreMetrics::StoreMetrics(base::Registry& r)
           r.gauge("etcd_debugging_mvcc_db_compaction_last", "Unix time of the last compaction.")),
       compaction_slice_ms(
           r.histogram("etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds",
-                      "One slice of a compaction, milliseconds.", doubling(1, 13))),
+                      "Duration of one compaction step in milliseconds.", doubling(1, 13))),
       compaction_total_ms(
           r.histogram("etcd_debugging_mvcc_db_compaction_total_duration_milliseconds",
-                      "A whole compaction, milliseconds.", doubling(100, 14))),
-      hash_seconds(r.histogram("etcd_mvcc_hash_duration_seconds", "Hashing the whole state.",
+                      "Duration of a whole compaction in milliseconds.", doubling(100, 14))),
+      hash_seconds(r.histogram("etcd_mvcc_hash_duration_seconds", "Time to hash the whole state.",
                                doubling(.01, 15))),
       hash_rev_seconds(r.histogram("etcd_mvcc_hash_rev_duration_seconds",
-                                   "Hashing the keys at a revision.", doubling(.01, 15))),
+                                   "Time to hash the keys at a revision.", doubling(.01, 15))),
       snapshot_seconds(r.histogram("etcd_disk_backend_snapshot_duration_seconds",
-                                   "Making a snapshot.", doubling(.01, 17))),
-      defrag_seconds(r.histogram("etcd_disk_backend_defrag_duration_seconds", "Defragmenting.",
-                                 doubling(.1, 13))),
-      defrag_inflight(
-          r.gauge("etcd_disk_defrag_inflight", "1 while the database is defragmented.")),
+                                   "Time to send a snapshot to a client.", doubling(.01, 17))),
+      defrag_seconds(r.histogram("etcd_disk_backend_defrag_duration_seconds",
+                                 "Duration of defragmentation.", doubling(.1, 13))),
+      defrag_inflight(r.gauge("etcd_disk_defrag_inflight", "1 while defragmentation is running.")),
       open_reads(r.gauge("etcd_mvcc_db_open_read_transactions",
-                         "Streams of ranges and snapshots that are being read.")) {
+                         "Open range streams and snapshot downloads.")) {
   for (size_t i = 0; i < ops_.size(); ++i) {
     if (kOps[i].empty()) continue;
     ops_[i] = add_op(r, kOps[i]);
@@ -102,7 +101,7 @@ StoreMetrics::StoreMetrics(base::Registry& r)
 StoreMetrics::Op StoreMetrics::add_op(base::Registry& registry, std::string_view op) {
   auto series = [&](bool success) {
     return &registry.histogram(
-        "etcd_server_apply_duration_seconds", "Applying one command.", doubling(.0001, 20),
+        "etcd_server_apply_duration_seconds", "Time to apply one request.", doubling(.0001, 20),
         {{"op", std::string(op)}, {"success", text(success)}, {"version", "v3"}});
   };
   return Op{series(true), series(false)};

@@ -53,8 +53,8 @@ void release_keys(Common& common) {
   std::shared_ptr<engine::Engine> placeholder = old.make_placeholder();
   {
     RowsWithoutKeys rows(old);
-    const std::string error = placeholder->restore(rows, common.parts.clock.now());
-    KEELSON_CHECK(error.empty(), "an engine can restore the rows that it writes");
+    const absl::Status restored = placeholder->restore(rows, common.parts.clock.now());
+    KEELSON_CHECK(restored.ok(), "an engine can restore the rows that it writes");
   }
   const bool revoke = memory_is_short(common, old);
   const std::shared_ptr<EngineLoan> loan = common.slot.lend();

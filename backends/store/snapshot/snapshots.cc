@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/base/seconds.h"
+#include "api/base/status.h"
 #include "backends/store/snapshot/pinned_state.h"
 
 namespace keelson::store {
@@ -101,17 +102,18 @@ void Snapshots::run(model::SnapshotReceiver& receiver) {
     return loan->get() == nullptr || in_the_way(*engine) ? Error::kSnapshotInTheWay : Error::kNone;
   };
   PacedTaker taker(receiver, common_.parts.clock, ended);
-  const std::string wrong = common_.options.write_snapshot(*source, taker);
+  const absl::Status written = common_.options.write_snapshot(*source, taker);
   source.reset();
   removal_.held_memory().close();
   common_.metrics.open_reads.add(-1);
   const base::Duration took = common_.parts.clock.now() - begun;
   common_.metrics.snapshot_seconds.observe(base::seconds(took));
-  const Error error = wrong.empty() ? taker.error() : Error::kSnapshotFailed;
+  const Error error = written.ok() ? taker.error() : Error::kSnapshotFailed;
   if (error != Error::kNone && error != Error::kCanceled && error != Error::kStopped) {
-    KEELSON_LOG(common_.parts.logger, kWarn, "a snapshot has ended early",
-                {"error", wrong.empty() ? std::string(model::text_of(error)) : wrong},
-                {"took", took});
+    KEELSON_LOG(
+        common_.parts.logger, kWarn, "failed to send a snapshot to a client",
+        {"error", written.ok() ? std::string(model::text_of(error)) : base::error_text(written)},
+        {"took", took});
   }
   receiver.end(error);
 }

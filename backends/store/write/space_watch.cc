@@ -155,7 +155,7 @@ void SpaceWatch::look() {
     return;
   }
   if (now.rows >= room_below || busy_.exchange(true)) return;
-  KEELSON_LOG(common_.parts.logger, kInfo, "there is room again, taking back the NOSPACE alarm",
+  KEELSON_LOG(common_.parts.logger, kInfo, "space is available again; clearing the NOSPACE alarm",
               {"size-bytes", now.rows}, {"resident-bytes", now.memory});
   propose(raised->member, model::AlarmAction::kDeactivate, [this](model::Reply) { busy_ = false; });
 }

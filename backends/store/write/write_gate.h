@@ -2,18 +2,18 @@
 #pragma once
 
 #include <functional>
-#include <string>
 #include <string_view>
 
+#include "absl/status/status.h"
 #include "api/model/requests.h"
 
 namespace keelson::store {
 
-// Why a new value of `key` is not taken, as its writer is told; "" if it is. Thread-safe.
-using WriteGate = std::function<std::string(std::string_view key)>;
+// OK if `key` may be written now; otherwise the message goes to the client. Thread-safe.
+using WriteGate = std::function<absl::Status(std::string_view key)>;
 
-// The same of a command: of the first key that is refused among those that it may put, in either
-// branch of a transaction. What only deletes is always taken.
-std::string refusal_of(const model::Command& command, const WriteGate& gate);
+// The gate's first error for any key that the command may put, in either branch of a transaction.
+// Deletes always pass.
+absl::Status refusal_of(const model::Command& command, const WriteGate& gate);
 
 }  // namespace keelson::store

@@ -12,6 +12,7 @@
 #include "backends/engine/command_codec.h"
 #include "backends/engine/range_cover.h"
 #include "tests/backends/engine/engine_support.h"
+#include "tests/support/status.h"
 
 namespace keelson::engine {
 namespace {
@@ -60,7 +61,7 @@ class Auth : public testing::Test {
     return apply_as(engine_, user, text);
   }
   SavedRows saved() const { return SavedRows(*engine_.checkpoint()); }
-  static void reload(Engine& engine, SavedRows rows) { ASSERT_EQ(engine.restore(rows, {}), ""); }
+  static void reload(Engine& engine, SavedRows rows) { ASSERT_OK(engine.restore(rows, {})); }
   void mark_unchecked(Index index) {
     SavedRows rows = saved();
     rows.of(Bucket::kMeta)
@@ -94,7 +95,39 @@ TEST_F(Auth, RowsAreEtcdsAndSurviveARestore) {
 TEST_F(Auth, ADamagedRowDoesNotDisableAuth) {
   SavedRows rows = saved();
   rows.of(Bucket::kAuth)[0].second = "\3";
-  EXPECT_EQ(engine_.restore(rows, {}), "auth row does not parse");
+  EXPECT_EQ(engine_.restore(rows, {}),
+            absl::DataLossError("corrupt row in bucket auth: cannot parse the value"));
+}
+
+// Protobuf alone would skip the field, and the write permission would become a read permission.
+TEST_F(Auth, AMistypedFieldInARowIsCorruption) {
+  SavedRows rows = saved();
+  rows.of(Bucket::kAuthRoles)[0].second = "\x0a\x01r\x12\x06\x0a\x01\x01\x12\x01w";
+  EXPECT_EQ(engine_.restore(rows, {}).code(), absl::StatusCode::kDataLoss);
+  rows = saved();
+  rows.of(Bucket::kAuthUsers)[0].second += "\x18\x01";
+  EXPECT_EQ(engine_.restore(rows, {}).code(), absl::StatusCode::kDataLoss);
+}
+
+// etcd 3.5 and 3.6 do not validate UTF-8, and no version validates the permission type.
+TEST_F(Auth, InvalidUtf8AndUnknownPermissionTypesAreStoredUnchanged) {
+  const google::protobuf::LogSilencer quiet;  // encoding these entries logs an error
+  for (const char* request : {
+           R"(auth_user_add{name:'\377' password:'\377'})",
+           R"(auth_user_change_password{name:'\377' hashedPassword:'eg=='})",
+           R"(auth_role_add{name:'\376'})",
+           R"(auth_role_grant_permission{name:'\376' perm{permType:7 key:'k'}})",
+           R"(auth_user_grant_role{user:'\377' role:'\376'})",
+       }) {
+    EXPECT_EQ(as("root", request), Error::kNone) << request;
+  }
+  reload(engine_, saved());
+  SavedRows rows = saved();
+  EXPECT_EQ(rows.of(Bucket::kAuthUsers).back().second,
+            std::string("\x0a\x01\xff\x12\x01z\x1a\x01\xfe\x22\x00", 11));
+  EXPECT_EQ(rows.of(Bucket::kAuthRoles).back().second, "\x0a\x01\xfe\x12\x05\x08\x07\x12\x01k");
+  EXPECT_EQ(as("root", R"(auth_role_revoke_permission{role:'\376' key:'k'})"), Error::kNone);
+  EXPECT_EQ(as("root", R"(auth_user_delete{name:'\377'})"), Error::kNone);
 }
 
 // Any of these entries stopped the member for good.
@@ -200,7 +233,8 @@ TEST(RangeCover, AnInvertedRangeDependsOnTheOrderOfGrants) {
 TEST(PasswordHash, IsDecodedAsByGo) {
   EXPECT_EQ(decode_password_hash("YWJj\r\nZGU="), "abcde");
   EXPECT_EQ(decode_password_hash("YR=="), "a");
-  for (const char* bad : {"YQ", "YQ=", "Y===", "YQ==YQ==", "YW I=", "===="}) {
+  for (const char* bad :
+       {"YQ", "YQ=", "Y===", "YQ==YQ==", "YW I=", "====", "YQ..", "YWJj====", "Y=Q=", "YQ  "}) {
     EXPECT_EQ(decode_password_hash(bad), std::nullopt) << bad;
   }
 }

@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "tests/backends/engine/engine_support.h"
+#include "tests/support/status.h"
 
 namespace keelson::engine {
 namespace {
@@ -62,7 +63,7 @@ TEST(Checkpoint, TheCompactionIsTheScheduledOneOfItsState) {
   d.settle();
   EXPECT_EQ(d.engine.checkpoint()->compacted(), 10);
   SavedRows rows(*d.engine.checkpoint());
-  ASSERT_EQ(d.engine.restore(rows, {}), "");
+  ASSERT_OK(d.engine.restore(rows, {}));
   EXPECT_EQ(d.engine.checkpoint()->compacted(), 10);
 }
 

@@ -8,6 +8,7 @@
 #include "backends/engine/lease_table.h"
 #include "tests/backends/engine/engine_support.h"
 #include "tests/support/seed.h"
+#include "tests/support/status.h"
 
 namespace keelson::engine {
 namespace {
@@ -166,11 +167,11 @@ TEST_F(Extensions, SettingsTakeThePlaceOfOptions) {
 
 TEST_F(Extensions, AHigherLevelHaltsBeforeItIsApplied) {
   d.put("a", "1");
-  EXPECT_EQ(d.engine.halted(), "");
+  EXPECT_OK(d.engine.halted());
   d.apply(model::SettingsRequest{2, 1, kSupportedLevel + 1});
-  EXPECT_EQ(d.engine.halted(),
-            "the log is at level 3, this version of keelson knows levels up to 2: a newer version "
-            "is needed");
+  EXPECT_EQ(d.engine.halted(), absl::FailedPreconditionError(
+                                   "the log is at feature level 3, but this version supports "
+                                   "levels up to 2; upgrade keelson to a newer version"));
   EXPECT_EQ(d.put("a", "2").revision, 2);
   EXPECT_EQ(d.engine.applied_index(), Index(1));
   EXPECT_FALSE(d.engine.settings());
@@ -194,7 +195,7 @@ TEST_F(Extensions, ACheckpointKeepsRenewalsAndSettings) {
   EXPECT_EQ(row->second, "\x08\x07\x10\x03\x18\x01");
 
   Driver again{leaderless()};
-  ASSERT_EQ(again.engine.restore(rows, at_seconds(5)), "");
+  ASSERT_OK(again.engine.restore(rows, at_seconds(5)));
   EXPECT_EQ(again.engine.settings(), settings);
   EXPECT_EQ(SavedRows(*again.engine.checkpoint()).buckets, rows.buckets);
   again.index = d.index;
@@ -204,16 +205,17 @@ TEST_F(Extensions, ACheckpointKeepsRenewalsAndSettings) {
 
   // With a leader the rows are etcd's alone.
   Engine native{EngineOptions{}};
-  ASSERT_EQ(native.restore(rows, {}), "");
+  ASSERT_OK(native.restore(rows, {}));
   EXPECT_FALSE(native.settings());
   SavedRows plain(*native.checkpoint());
   EXPECT_EQ(plain.of(Bucket::kLease)[0].second, "\x08\x05\x10\x3c");
   EXPECT_EQ(plain.of(Bucket::kMeta).size(), meta.size() - 1);
 
   row->second = "\x18\x03";
-  EXPECT_NE(again.engine.restore(rows, {}).find("level 3"), std::string::npos);
+  EXPECT_NE(error_message(again.engine.restore(rows, {})).find("level 3"), std::string::npos);
   row->second = "\x18";
-  EXPECT_EQ(again.engine.restore(rows, {}), "settings row does not parse");
+  EXPECT_EQ(again.engine.restore(rows, {}),
+            absl::DataLossError("corrupt row in bucket meta: cannot parse the settings"));
 }
 
 // However many renewals come while a checkpoint is written, each lease has one row more.

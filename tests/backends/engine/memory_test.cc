@@ -11,6 +11,7 @@
 #include "api/base/wire.h"
 #include "shim/os/allocator.h"
 #include "tests/backends/engine/engine_support.h"
+#include "tests/support/status.h"
 
 namespace keelson::engine {
 namespace {
@@ -98,7 +99,7 @@ TEST(Memory, ResidentBytesAreWhatTheAllocatorGaveOut) {
     int64_t before = allocated();
     auto engine = std::make_unique<Engine>(EngineOptions{});
     GeneratedRows rows(shape);
-    ASSERT_EQ(engine->restore(rows, {}), "");
+    ASSERT_OK(engine->restore(rows, {}));
     auto real = static_cast<double>(allocated() - before);
     auto said = static_cast<double>(engine->resident_bytes());
     EXPECT_GT(said / real, 0.97) << shape.name;
@@ -121,15 +122,15 @@ TEST(Memory, ARestoreBeyondTheLimitIsRefusedWithTheSizeOfTheWhole) {
   const RowShape shape{"", 100'000, 50'000, 40, 300, 0, 100};
   GeneratedRows rows(shape);
   Engine engine{EngineOptions{}};
-  ASSERT_EQ(engine.restore(rows, {}), "");
+  ASSERT_OK(engine.restore(rows, {}));
   const int64_t need = engine.resident_bytes();
   // The table of cells is there twice while it grows.
-  EXPECT_EQ(engine.restore(rows, {}, need + need / 50), "");
+  EXPECT_OK(engine.restore(rows, {}, need + need / 50));
   EXPECT_EQ(engine.resident_bytes(), need);
   // However early it is seen, the whole is named within an eighth: first versions, which come first
   // here, take more than later ones.
   for (int64_t limit : {need - 1, need - (1 << 20), need / 2, need / 10}) {
-    std::string refusal = engine.restore(rows, {}, limit);
+    std::string refusal = error_message(engine.restore(rows, {}, limit));
     EXPECT_NEAR(static_cast<double>(needed(refusal)), static_cast<double>(need >> 20),
                 static_cast<double>(need >> 20) / 8)
         << refusal;

@@ -8,6 +8,7 @@
 #include "tests/backends/engine/engine_support.h"
 #include "tests/backends/engine/reference.h"
 #include "tests/support/seed.h"
+#include "tests/support/status.h"
 
 namespace keelson::engine {
 namespace {
@@ -373,7 +374,7 @@ class RandomRun {
     SavedRows rows(*driver_.engine.checkpoint());
     uint32_t hash = driver_.engine.hash().hash;
     ASSERT_EQ(driver_.engine.live_row_bytes(), bytes_of(rows));  // removal perhaps under way
-    ASSERT_EQ(driver_.engine.restore(rows, driver_.now), "");
+    ASSERT_OK(driver_.engine.restore(rows, driver_.now));
     ASSERT_EQ(driver_.engine.live_row_bytes(), bytes_of(rows));
     ASSERT_EQ(driver_.engine.hash().hash, hash);
     ASSERT_EQ(driver_.engine.revision(), reference_.current());

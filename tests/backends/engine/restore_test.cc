@@ -4,6 +4,7 @@
 #include "api/base/bytes.h"
 #include "api/proto/kv.pb.h"
 #include "tests/backends/engine/engine_support.h"
+#include "tests/support/status.h"
 
 namespace keelson::engine {
 namespace {
@@ -30,12 +31,12 @@ SavedRows empty_rows() {
 TEST(Restore, TheRevisionIsTheHighestOfRowsAndCompactions) {
   SavedRows rows = empty_rows();
   Engine engine{EngineOptions{}};
-  ASSERT_EQ(engine.restore(rows, {}), "");
+  ASSERT_OK(engine.restore(rows, {}));
   EXPECT_EQ(engine.revision(), 1);
   EXPECT_EQ(engine.compact_revision(), -1);
   rows.of(Bucket::kMeta).emplace_back("finishedCompactRev", revision_key(40, 0, false));
   rows.of(Bucket::kKey).emplace_back(revision_key(30, 0, false), row("a", 30, 30, 1));
-  ASSERT_EQ(engine.restore(rows, {}), "");
+  ASSERT_OK(engine.restore(rows, {}));
   EXPECT_EQ(engine.revision(), 40);
   EXPECT_EQ(engine.compact_revision(), 40);
   EXPECT_TRUE(engine.compaction_finished(40));
@@ -52,7 +53,7 @@ TEST(Restore, AnInterruptedCompactionIsResumedWithoutAStoredHash) {
   keys.emplace_back(revision_key(5, 0, false), row("c", 5, 5, 1));
   rows.of(Bucket::kMeta).emplace_back("scheduledCompactRev", revision_key(5, 0, false));
   Driver d;
-  ASSERT_EQ(d.engine.restore(rows, {}), "");
+  ASSERT_OK(d.engine.restore(rows, {}));
   EXPECT_EQ(d.engine.compact_revision(), 5);
   EXPECT_FALSE(d.engine.compaction_finished(5));
   EXPECT_FALSE(d.engine.compaction_hash_pending());
@@ -70,7 +71,7 @@ TEST(Restore, ABumpedRevisionIsTakenWithItsMarker) {
   keys.emplace_back(revision_key(1'000'000'002, 0, false), "");
   rows.of(Bucket::kMeta).emplace_back("scheduledCompactRev", revision_key(1'000'000'002, 0, false));
   Driver d;
-  ASSERT_EQ(d.engine.restore(rows, {}), "");
+  ASSERT_OK(d.engine.restore(rows, {}));
   d.index = 100;
   EXPECT_EQ(d.engine.revision(), 1'000'000'002);
   d.settle();
@@ -92,7 +93,7 @@ TEST(Restore, ForeignAuthRowsAreCarriedAlong) {
   rows.of(Bucket::kAuthRoles) = {{"root", "\n\4root"}};
   rows.of(Bucket::kAuthUsers) = {{"alice", "\n\5alice\22\4hash"}, {"bob", "\n\3bob"}};
   Engine engine{EngineOptions{}};
-  ASSERT_EQ(engine.restore(rows, {}), "");
+  ASSERT_OK(engine.restore(rows, {}));
   EXPECT_EQ(SavedRows(*engine.checkpoint()).buckets, rows.buckets);
 }
 
@@ -106,7 +107,7 @@ TEST(Restore, KeysFindTheirLeasesAgain) {
   d.put("b", "1", 3);
   d.put("b", "2");
   SavedRows rows(*d.engine.checkpoint());
-  ASSERT_EQ(d.engine.restore(rows, at_seconds(100)), "");
+  ASSERT_OK(d.engine.restore(rows, at_seconds(100)));
   model::LeaseInfo info = d.engine.lease_info(3, true, at_seconds(110));
   EXPECT_EQ(info.keys, std::vector<std::string>{"a"});
   EXPECT_EQ(info.remaining_ttl, 50);
@@ -124,7 +125,7 @@ TEST(Restore, AKeyBelongsToItsLeaseAlsoWhenThatIsGrantedLater) {
   d.put("d", "1", 4);
   SavedRows rows(*d.engine.checkpoint());
   rows.of(Bucket::kLease).clear();
-  ASSERT_EQ(d.engine.restore(rows, at_seconds(100)), "");
+  ASSERT_OK(d.engine.restore(rows, at_seconds(100)));
   EXPECT_EQ(d.engine.check(), "");
   EXPECT_TRUE(d.engine.lease_ids().empty());
   d.put("b", "2");
@@ -137,7 +138,7 @@ TEST(Restore, AKeyBelongsToItsLeaseAlsoWhenThatIsGrantedLater) {
   EXPECT_EQ(d.engine.check(), "");
   SavedRows later(*d.engine.checkpoint());
   Driver other;
-  ASSERT_EQ(other.engine.restore(later, at_seconds(110)), "");
+  ASSERT_OK(other.engine.restore(later, at_seconds(110)));
   EXPECT_EQ(other.engine.lease_info(3, true, at_seconds(110)).keys, std::vector<std::string>{"a"});
   model::LeaseRevokeRequest revoke;
   revoke.id = 3;
@@ -155,10 +156,10 @@ TEST(Restore, LeasesHaveAtLeastTheShortestTimeOfThisStart) {
   d.apply(grant);
   SavedRows rows(*d.engine.checkpoint());
   Engine slower{EngineOptions{.min_lease_ttl_seconds = 15}};
-  ASSERT_EQ(slower.restore(rows, {}), "");
+  ASSERT_OK(slower.restore(rows, {}));
   EXPECT_EQ(slower.lease_info(3, false, {}).granted_ttl, 15);
   Engine equal{EngineOptions{.min_lease_ttl_seconds = 15, .leaderless = true}};
-  ASSERT_EQ(equal.restore(rows, {}), "");
+  ASSERT_OK(equal.restore(rows, {}));
   EXPECT_EQ(equal.lease_info(3, false, {}).granted_ttl, 2);
 }
 
@@ -167,7 +168,7 @@ TEST(Restore, ReplayedEntriesAreSkipped) {
   d.put("a", "1");
   d.put("a", "2");
   SavedRows rows(*d.engine.checkpoint());
-  ASSERT_EQ(d.engine.restore(rows, {}), "");
+  ASSERT_OK(d.engine.restore(rows, {}));
   d.index = 1;  // the log hands out entry 2 again
   EXPECT_EQ(d.put("a", "2").revision, 3);
   EXPECT_EQ(d.engine.revision(), 3);
@@ -202,7 +203,7 @@ TEST(Restore, BadRowsAreRefusedAndLeaveTheOldState) {
     d.put("kept", "v");
     SavedRows rows = empty_rows();
     rows.of(c.bucket).emplace_back(c.key, c.value);
-    EXPECT_NE(d.engine.restore(rows, {}), "")
+    EXPECT_EQ(d.engine.restore(rows, {}).code(), absl::StatusCode::kDataLoss)
         << backends::bucket_name(c.bucket) << " " << base::hex_bytes(c.key);
     EXPECT_EQ(d.engine.live_keys(), 1);
   }
@@ -211,7 +212,8 @@ TEST(Restore, BadRowsAreRefusedAndLeaveTheOldState) {
     rows.of(Bucket::kKey).emplace_back(revision_key(r, 0, false), row("a", r, r, 1));
   }
   Engine engine{EngineOptions{}};
-  EXPECT_EQ(engine.restore(rows, {}), "revisions out of order");
+  EXPECT_EQ(engine.restore(rows, {}),
+            absl::DataLossError("corrupt row in bucket key: revisions out of order"));
 }
 
 TEST(Restore, ACursorOfTheStateBeforeIsCompacted) {
@@ -224,7 +226,7 @@ TEST(Restore, ACursorOfTheStateBeforeIsCompacted) {
   ASSERT_EQ(d.engine.open_cursor(r, cursor), Error::kNone);
   EXPECT_EQ(cursor->next(3, 1000).keys, 3u);
   SavedRows rows(*d.engine.checkpoint());
-  ASSERT_EQ(d.engine.restore(rows, {}), "");
+  ASSERT_OK(d.engine.restore(rows, {}));
   EXPECT_EQ(cursor->next(3, 1000).error, Error::kCompacted);
 }
 

@@ -7,6 +7,7 @@
 
 #include "api/proto/rpc.pb.h"
 #include "tests/backends/engine/engine_support.h"
+#include "tests/support/status.h"
 
 namespace keelson::engine {
 namespace {
@@ -186,7 +187,7 @@ class Stress {
       SavedRows rows(*source);
       source.reset();
       Engine copy{EngineOptions{}};
-      ASSERT_EQ(copy.restore(rows, {}), "");
+      ASSERT_OK(copy.restore(rows, {}));
       ASSERT_EQ(copy.revision(), revision);
       ASSERT_EQ(copy.live_keys(), kPairs + kMoving);
       model::HashReply ours = engine().hash_kv(revision);

@@ -6,6 +6,7 @@
 #include "api/proto/rpc.pb.h"
 #include "backends/member_json.h"
 #include "tests/backends/engine/engine_support.h"
+#include "tests/support/status.h"
 
 namespace keelson::engine {
 namespace {
@@ -129,7 +130,7 @@ TEST_F(Membership, RowsAreEtcds) {
   EXPECT_EQ(meta[3].second, std::string("\0\0\0\0\0\0\0\2", 8));
   EXPECT_EQ(d.engine.cluster_version(), "3.7.0");
   Engine copy{EngineOptions{}};
-  ASSERT_EQ(copy.restore(rows, {}), "");
+  ASSERT_OK(copy.restore(rows, {}));
   EXPECT_EQ(copy.members(), d.engine.members());
   EXPECT_EQ(SavedRows(*copy.checkpoint()).buckets, rows.buckets);
 }

@@ -19,6 +19,7 @@
 #include "shim/os/system.h"
 #include "tests/support/manual_clock.h"
 #include "tests/support/quiet_logger.h"
+#include "tests/support/status.h"
 
 namespace keelson::store {
 
@@ -171,7 +172,7 @@ class Harness {
   ~Harness() { running->stop(); }
 
   void start() {
-    ASSERT_EQ(running->start(), "");
+    ASSERT_OK(running->start());
     ASSERT_TRUE(running->wait_ready(std::chrono::seconds(10)));
   }
   model::Store& store() { return running->store(); }

@@ -3,6 +3,7 @@
 
 #include "tests/backends/store/harness.h"
 #include "tests/support/hostile_log.h"
+#include "tests/support/status.h"
 
 namespace keelson::store {
 namespace {
@@ -15,7 +16,7 @@ class HeldStreamTest : public ::testing::Test {
  protected:
   HeldStreamTest() : log_({.seed = 1}), harness_(log_) {}
   void SetUp() override {
-    ASSERT_EQ(harness_.running->start(), "");
+    ASSERT_OK(harness_.running->start());
     Harness::eventually([&] {
       log_.settle();
       return harness_.running->wait_ready(milliseconds(1));

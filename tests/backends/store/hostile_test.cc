@@ -8,6 +8,7 @@
 #include "tests/backends/store/harness.h"
 #include "tests/support/hostile_log.h"
 #include "tests/support/seed.h"
+#include "tests/support/status.h"
 
 namespace keelson::store {
 namespace {
@@ -22,7 +23,7 @@ class HostileTest : public ::testing::Test {
  protected:
   // Brings a store up: it introduces itself through entries that only settle() commits.
   static void start(Harness& harness, HostileLog& log) {
-    ASSERT_EQ(harness.running->start(), "");
+    ASSERT_OK(harness.running->start());
     Harness::eventually([&] {
       log.settle();
       return harness.running->wait_ready(std::chrono::milliseconds(1));
@@ -248,14 +249,13 @@ TEST_F(HostileTest, InstalledCheckpointReplacesTheState) {
 class HostileRun {
  public:
   HostileRun(uint64_t seed, bool leaderless)
-      : seed_(seed),
-        leaderless_(leaderless),
+      : leaderless_(leaderless),
         random_(seed),
         log_({.seed = seed * 31 + 7, .leaderless = leaderless}),
         harness_(log_) {}
 
   void go(int steps) {
-    ASSERT_EQ(harness_.running->start(), "");
+    ASSERT_OK(harness_.running->start());
     for (int i = 0; i < steps; ++i) {
       for (uint64_t n = random_() % 4; n > 0; --n) act();
       log_.step();
@@ -436,7 +436,6 @@ class HostileRun {
     ASSERT_EQ(mine, expected);
   }
 
-  uint64_t seed_;
   const bool leaderless_;
   std::mt19937_64 random_;
   HostileLog log_;

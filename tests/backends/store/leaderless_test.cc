@@ -7,6 +7,7 @@
 #include "backends/engine/engine.h"
 #include "tests/backends/store/harness.h"
 #include "tests/backends/store/shared_log.h"
+#include "tests/support/status.h"
 
 namespace keelson::store {
 namespace {
@@ -38,9 +39,9 @@ class EngineRows final : public backends::CheckpointReader {
     source_->rows(bucket, visit);
     if (bucket == backends::Bucket::kKey && broken) visit("what is this", "");
   }
-  std::string failure() const override { return failed; }
+  absl::Status failure() const override { return failed; }
   bool broken = false;
-  std::string failed;
+  absl::Status failed;
 
  private:
   std::unique_ptr<backends::CheckpointSource> source_;
@@ -110,8 +111,8 @@ TEST_F(LeaderlessTest, TwoThatIntroduceThemselvesAtOnceAreEqual) {
   Member c(shared, 3, other);
   a.log.lag();
   c.log.lag();
-  ASSERT_EQ(a.harness.running->start(), "");
-  ASSERT_EQ(c.harness.running->start(), "");
+  ASSERT_OK(a.harness.running->start());
+  ASSERT_OK(c.harness.running->start());
   Harness::eventually([&] { return shared.count<model::SettingsRequest>() == 2; });
   EXPECT_FALSE(a.harness.running->wait_ready(milliseconds(1)));
   a.log.go_on();
@@ -270,7 +271,7 @@ TEST_F(LeaderlessTest, AHigherLevelEndsTheProcessWithASentence) {
   shared.append_command(command_of(model::SettingsRequest{2, 1, engine::kSupportedLevel + 1}));
   Awaited<model::Reply> late = a.harness.propose(put_command("k", "after"));
   Harness::eventually([&] { return a.told_fatal().size() == 1 && b.told_fatal().size() == 1; });
-  EXPECT_NE(a.told_fatal()[0].find("a newer version is needed"), std::string::npos);
+  EXPECT_NE(a.told_fatal()[0].find("upgrade keelson to a newer version"), std::string::npos);
   EXPECT_EQ(late.get().error, Error::kStopped);
   model::RangeRequest request;
   request.key = "k";
@@ -280,7 +281,7 @@ TEST_F(LeaderlessTest, AHigherLevelEndsTheProcessWithASentence) {
   EXPECT_EQ(response.kvs(0).value(), "before");
   // One that starts on such a log does not come up at all.
   Member c(shared, 3);
-  EXPECT_EQ(c.harness.running->start(), a.told_fatal()[0]);
+  EXPECT_EQ(error_message(c.harness.running->start()), a.told_fatal()[0]);
   EXPECT_TRUE(c.told_fatal().empty());
 }
 
@@ -288,18 +289,18 @@ TEST_F(LeaderlessTest, AnUnknownCommandEndsTheProcessWithASentence) {
   start();
   shared.append_bytes({"\xa2\x06\x02\x08\x01\xa2\xe2\x09\x00", 9});  // field 20004
   Harness::eventually([&] { return a.told_fatal().size() == 1; });
-  EXPECT_NE(a.told_fatal()[0].find("holds a command that this version"), std::string::npos);
+  EXPECT_NE(a.told_fatal()[0].find("contains a command that this version"), std::string::npos);
 }
 
 // On a log with a leader an extension is just that: etcd's members could not apply it.
 TEST(LogWithALeader, HoldsNoExtensions) {
   SharedLog log(false);
   Member member(log, 1);
-  ASSERT_EQ(member.harness.running->start(), "");
+  ASSERT_OK(member.harness.running->start());
   log.append_command(command_of(model::LeaseKeepAliveRequest{5}));
   Harness::eventually([&] { return member.told_fatal().size() == 1; });
   EXPECT_EQ(member.told_fatal()[0],
-            "entry 1 of the log holds a command that this version of keelson does not know");
+            "log entry 1 contains a command that this version of keelson does not support");
 }
 
 TEST_F(LeaderlessTest, AnInstalledStateIsFollowedByLiveStores) {
@@ -346,7 +347,7 @@ TEST_F(LeaderlessTest, WhatCannotBeInstalledEndsTheProcessWithASentence) {
   rows.broken = true;
   a.log.install(rows, true);
   Harness::eventually([&] { return a.told_fatal().size() == 1; });
-  EXPECT_EQ(a.told_fatal()[0], "revision key does not parse");
+  EXPECT_EQ(a.told_fatal()[0], "corrupt row in bucket key: cannot parse the revision");
 }
 
 // A database connection broke in the middle of a load, and what had come until then became the
@@ -357,7 +358,7 @@ TEST_F(LeaderlessTest, AStateThatCouldNotBeReadToItsEndIsNotInstalled) {
   engine::Engine other({.leaderless = true});
   other.publish();
   EngineRows rows(other);
-  rows.failed = "the line is dead";
+  rows.failed = absl::UnavailableError("connection lost");
   a.log.install(rows, true);
   EXPECT_NE(a.log.checkpoint(), nullptr) << "nothing is on its way";
   ASSERT_EQ(a.harness.put("l", "v").error, Error::kNone);

@@ -4,6 +4,7 @@
 #include "tests/backends/store/harness.h"
 #include "tests/support/hostile_log.h"
 #include "tests/support/members_log.h"
+#include "tests/support/status.h"
 
 namespace keelson::store {
 namespace {
@@ -24,7 +25,7 @@ class LeaseFailover : public ::testing::Test {
  protected:
   explicit LeaseFailover(seconds interval = seconds(0)) : harness_(log_, stepped(interval)) {}
   void SetUp() override {
-    ASSERT_EQ(harness_.running->start(), "");
+    ASSERT_OK(harness_.running->start());
     settle();
     harness_.propose(command_of(model::LeaseGrantRequest{1000, kLease}));
     settle();

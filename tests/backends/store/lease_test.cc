@@ -5,6 +5,7 @@
 #include "tests/backends/store/harness.h"
 #include "tests/support/hostile_log.h"
 #include "tests/support/members_log.h"
+#include "tests/support/status.h"
 
 namespace keelson::store {
 namespace {
@@ -16,7 +17,7 @@ class LeaseTest : public ::testing::Test {
  protected:
   // It introduces itself through entries that only settle() commits.
   void SetUp() override {
-    ASSERT_EQ(harness_.running->start(), "");
+    ASSERT_OK(harness_.running->start());
     Harness::eventually([&] {
       log_.settle();
       return harness_.running->wait_ready(std::chrono::milliseconds(1));

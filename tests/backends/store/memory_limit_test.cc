@@ -79,11 +79,11 @@ struct Incoming final : backends::CheckpointReader {
     if (bucket == backends::Bucket::kKey && while_loading) while_loading();
     source->rows(bucket, visit);
   }
-  std::string failure() const override { return error; }
+  absl::Status failure() const override { return error; }
 
   std::unique_ptr<backends::CheckpointSource> source;
   std::function<void()> while_loading;
-  std::string error;
+  absl::Status error;
 };
 
 // The old state stayed in memory while the new one was loaded.
@@ -101,7 +101,7 @@ class KeyRelease : public testing::Test {
   model::HistoryChunk history() { return store_.history({2, 100, {"k", ""}, false, 10, 10}); }
   void fail_a_load() {
     Incoming broken(writer_);
-    broken.error = "connection lost";
+    broken.error = absl::UnavailableError("connection lost");
     behind_.log.install_unlocked(broken);
   }
   void load() {

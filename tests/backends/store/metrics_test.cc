@@ -76,9 +76,8 @@ TEST_F(StoreMetricsTest, ReadsAreCountedByOutcome) {
 
 TEST_F(StoreMetricsTest, AStreamIsOneRangeAndOpenUntilItEnds) {
   harness_.start();
-  base::Gauge& open =
-      harness_.metrics.gauge("etcd_mvcc_db_open_read_transactions",
-                             "Streams of ranges and snapshots that are being read.");
+  base::Gauge& open = harness_.metrics.gauge("etcd_mvcc_db_open_read_transactions",
+                                             "Open range streams and snapshot downloads.");
   model::RangeRequest request{.key = "a", .range_end = "z"};
   for (bool whole : {true, false}) {
     harness_.put("a", "1");

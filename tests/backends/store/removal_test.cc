@@ -18,7 +18,7 @@ class SavingLog final : public backends::Log {
  public:
   explicit SavingLog(base::Threads& threads) : log_({}, threads) {}
   backends::LogKind kind() const override { return log_.kind(); }
-  std::string start(backends::LogListener& listener) override {
+  absl::Status start(backends::LogListener& listener) override {
     listener_ = &listener;
     return log_.start(listener);
   }

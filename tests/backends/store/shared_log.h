@@ -29,13 +29,13 @@ class SharedLog {
     backends::LogKind kind() const override {
       return shared_.leaderless_ ? backends::LogKind::kDatabase : backends::LogKind::kCluster;
     }
-    std::string start(backends::LogListener& listener) override {
+    absl::Status start(backends::LogListener& listener) override {
       std::scoped_lock lock(shared_.mutex_);
       listener_ = &listener;
       shared_.live_.push_back(this);
       hand_out();
       listener_->on_leadership({self_, true, Term(1)});
-      return "";
+      return absl::OkStatus();
     }
     backends::Identity identity() const override { return {ClusterId(0xc1), self_}; }
     void append(std::vector<backends::Proposal> proposals) override {
@@ -89,13 +89,13 @@ class SharedLog {
     void install(backends::CheckpointReader& rows, bool went_back) {
       std::scoped_lock lock(shared_.mutex_);
       listener_->on_install(rows, went_back);
-      if (rows.failure().empty()) next_ = rows.index().value();
+      if (rows.failure().ok()) next_ = rows.index().value();
     }
     // Like install(), but the store may call the log meanwhile. REQUIRES: this process lags.
     void install_unlocked(backends::CheckpointReader& rows) {
       listener_->on_install(rows, false);
       std::scoped_lock lock(shared_.mutex_);
-      if (rows.failure().empty()) next_ = rows.index().value();
+      if (rows.failure().ok()) next_ = rows.index().value();
     }
     std::unique_ptr<backends::CheckpointSource> checkpoint() { return listener_->checkpoint(); }
 

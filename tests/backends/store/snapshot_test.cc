@@ -85,7 +85,7 @@ class SnapshotTest : public ::testing::Test {
     options.write_snapshot = [size](const auto&, backends::CheckpointTaker& taker) {
       taker.begin(size);
       taker.take(std::string(size, '\0'));
-      return std::string();
+      return absl::OkStatus();
     };
     return options;
   }
@@ -102,10 +102,11 @@ TEST_F(SnapshotTest, TheStateIsTheSameAtASecondLook) {
   StoreOptions options = plain_options();
   Bytes first, second;
   options.write_snapshot = [&](const backends::CheckpointSource& source, auto&) {
-    std::string wrong = native::give_checkpoint(source, first);
+    absl::Status written = native::give_checkpoint(source, first);
     looked.set_value();
     changed.get_future().wait();
-    return wrong + native::give_checkpoint(source, second);
+    written.Update(native::give_checkpoint(source, second));
+    return written;
   };
   Harness harness(log_, options);
   harness.start();

@@ -176,7 +176,7 @@ TEST(Defragmentation, GivesUpOnRowsThatAreHeld) {
   options.write_snapshot = [&](const backends::CheckpointSource&, backends::CheckpointTaker&) {
     held = true;
     while (!release) std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    return std::string();
+    return absl::OkStatus();
   };
   Harness harness(log, options);
   harness.start();

@@ -8,6 +8,7 @@
 
 #include "backends/memory/memory_log.h"
 #include "tests/backends/store/harness.h"
+#include "tests/support/status.h"
 
 namespace keelson::store {
 namespace {
@@ -29,7 +30,7 @@ class Life {
  public:
   Life() {
     running_->set_event_sink(&sink_);
-    EXPECT_EQ(running_->start(), "");
+    EXPECT_OK(running_->start());
     step();
     EXPECT_TRUE(running_->wait_ready(base::Duration(0)));
   }

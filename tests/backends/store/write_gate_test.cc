@@ -5,12 +5,13 @@
 
 #include "backends/memory/memory_log.h"
 #include "tests/backends/store/harness.h"
+#include "tests/support/status.h"
 
 namespace keelson::store {
 namespace {
 
-std::string shut_for_b(std::string_view key) {
-  return key == "b" ? "b is not taken" : "";
+absl::Status shut_for_b(std::string_view key) {
+  return key == "b" ? absl::UnavailableError("b is not taken") : absl::OkStatus();
 }
 
 model::PutRequest gated_put(std::string_view key) {
@@ -28,7 +29,9 @@ model::TxnRequest gated_txn(std::vector<std::string_view> success,
 }
 
 TEST(WriteGate, LooksAtEveryPut) {
-  const auto told = [](model::Command command) { return refusal_of(command, shut_for_b); };
+  const auto told = [](model::Command command) {
+    return error_message(refusal_of(command, shut_for_b));
+  };
   const std::string why = "b is not taken";
   EXPECT_EQ(told(put_command("b", "value")), why);
   EXPECT_EQ(told(put_command("a", "value")), "");
@@ -41,7 +44,9 @@ TEST(WriteGate, LooksAtEveryPut) {
 }
 
 TEST(WriteGate, LetsDeletionsAndReadsPass) {
-  const auto told = [](model::Command command) { return refusal_of(command, shut_for_b); };
+  const auto told = [](model::Command command) {
+    return error_message(refusal_of(command, shut_for_b));
+  };
   EXPECT_EQ(told(command_of(model::DeleteRangeRequest{"b", "", false})), "");
   model::TxnRequest txn = gated_txn({"a"}, {});
   txn.compare.emplace_back().key = "b";
