@@ -1,1 +1,1 @@
-keelson_module(shim_rpc DEPS api_base api_model shim_watch shim_transport)
+keelson_module(shim_rpc DEPS api_base api_model api_proto shim_watch shim_transport)

@@ -13,8 +13,7 @@
 
 namespace keelson::rpc {
 
-// Appends field 1 of a response: ResponseHeader{cluster_id, member_id, revision, raft_term}. A
-// revision of 0 is left out, as in the replies of the Cluster service.
+// Appends field 1 of a response: ResponseHeader{cluster_id, member_id, revision, raft_term}.
 void append_header(std::string& out, const ServiceContext& context, Revision revision, Term term);
 
 // Sends header and body as the one message of a unary call, or the error. Any thread.

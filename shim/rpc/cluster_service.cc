@@ -1,12 +1,13 @@
 #include "shim/rpc/cluster_service.h"
 
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
-#include "api/base/utf8.h"
-#include "api/base/wire.h"
+#include "api/proto/rpc.pb.h"
 #include "shim/rpc/answer.h"
+#include "shim/rpc/typed_method.h"
 #include "shim/rpc/unary.h"
 
 namespace keelson::rpc {
@@ -15,106 +16,83 @@ namespace {
 using model::Error;
 using ChangeKind = model::MembershipChange::Kind;
 using transport::CallPtr;
-namespace wire = base::wire;
+namespace pb = etcdserverpb;
 
-// Member{ID 1, name 2, peerURLs 3, clientURLs 4, isLearner 5}.
-std::string encode(const model::Member& member) {
-  std::string out;
-  wire::append_uint(out, 1, member.id.value());
-  wire::append_bytes(out, 2, member.name);
-  for (const std::string& url : member.peer_urls) wire::append_message(out, 3, url);
-  for (const std::string& url : member.client_urls) wire::append_message(out, 4, url);
-  wire::append_bool(out, 5, member.is_learner);
-  return out;
+void copy_member(const model::Member& member, pb::Member& out) {
+  out.set_id(member.id.value());
+  out.set_name(member.name);
+  for (const std::string& url : member.peer_urls) out.add_peerurls(url);
+  for (const std::string& url : member.client_urls) out.add_clienturls(url);
+  out.set_islearner(member.is_learner);
 }
 
-// Every answer begins with a header, from which etcd leaves the revision out, and ends with the
-// whole list, as field 2 or, behind the member that was added, 3.
-void answer_members(ServiceContext& context, transport::Call& call,
-                    const model::MembersReply& reply, ChangeKind kind = ChangeKind::kUpdate) {
-  std::string out;
-  append_header(out, context, 0, reply.term);
-  const bool adds = kind == ChangeKind::kAdd || kind == ChangeKind::kAddLearner;
-  if (adds) wire::append_message(out, 2, encode(reply.added));
-  for (const model::Member& member : reply.members) {
-    wire::append_message(out, adds ? 3 : 2, encode(member));
-  }
-  answer_bytes(call, std::move(out));
+// Every response of this service lists all members. As in etcd, its header has no revision.
+template <class Response>
+Response members_response(const ServiceContext& context, Term term,
+                          const std::vector<model::Member>& members) {
+  auto response = make_response<Response>(context, 0, term);
+  for (const model::Member& member : members) copy_member(member, *response.add_members());
+  return response;
 }
 
-void answer_list(ServiceContext& context, transport::Call& call) {
-  model::MembersReply reply;
-  reply.term = context.store.status().term;
-  reply.members = context.cluster.members();
-  answer_members(context, call, reply);
-}
-
-// MemberListRequest{linearizable 1}.
-void member_list(ServiceContext& context, CallPtr call, std::string message) {
-  bool linearizable = false;
-  wire::Reader reader(message);
-  while (reader.next()) {
-    if (reader.field() == 1) linearizable = reader.boolean();
-  }
-  if (!reader.ok()) return fail(*call, Error::kMalformedRequest);
-  if (!linearizable) return answer_list(context, *call);
-  context.store.read_barrier([&context, call = std::move(call)](Error error) {
+void member_list(ServiceContext& context, CallPtr call, const pb::MemberListRequest& request) {
+  auto list = [&context, call = std::move(call)](Error error) {
     if (error != Error::kNone) return fail(*call, error);
-    answer_list(context, *call);
-  });
+    const Term term = context.store.status().term;
+    respond(*call,
+            members_response<pb::MemberListResponse>(context, term, context.cluster.members()));
+  };
+  if (!request.linearizable()) return list(Error::kNone);
+  context.store.read_barrier(std::move(list));
 }
 
-void change(ServiceContext& context, CallPtr call, model::MembershipChange change) {
-  for (const std::string& url : change.peer_urls) {
-    if (!base::is_utf8(url)) return fail(*call, Error::kRequestNotUtf8);
-  }
-  const ChangeKind kind = change.kind;
+template <class Response>
+void change_members(ServiceContext& context, CallPtr call, ChangeKind kind, MemberId member,
+                    const google::protobuf::RepeatedPtrField<std::string>& peer_urls = {}) {
+  model::MembershipChange change;
+  change.kind = kind;
+  change.member = member;
+  change.peer_urls.assign(peer_urls.begin(), peer_urls.end());
   context.cluster.change_members(
-      std::move(change), [&context, kind, call = std::move(call)](model::MembersReply reply) {
+      std::move(change), [&context, call = std::move(call)](const model::MembersReply& reply) {
         if (reply.error != Error::kNone) return fail(*call, reply.error);
-        answer_members(context, *call, reply, kind);
+        auto response = members_response<Response>(context, reply.term, reply.members);
+        if constexpr (std::is_same_v<Response, pb::MemberAddResponse>) {
+          copy_member(reply.added, *response.mutable_member());
+        }
+        respond(*call, response);
       });
 }
 
-// MemberAddRequest{peerURLs 1, isLearner 2}.
-void member_add(ServiceContext& context, CallPtr call, std::string message) {
-  model::MembershipChange out;
-  wire::Reader reader(message);
-  while (reader.next()) {
-    if (reader.field() == 1) out.peer_urls.emplace_back(reader.bytes());
-    if (reader.field() == 2)
-      out.kind = reader.boolean() ? ChangeKind::kAddLearner : ChangeKind::kAdd;
-  }
-  if (!reader.ok()) return fail(*call, Error::kMalformedRequest);
-  change(context, std::move(call), std::move(out));
+void member_add(ServiceContext& context, CallPtr call, const pb::MemberAddRequest& request) {
+  const ChangeKind kind = request.islearner() ? ChangeKind::kAddLearner : ChangeKind::kAdd;
+  change_members<pb::MemberAddResponse>(context, std::move(call), kind, MemberId(),
+                                        request.peerurls());
 }
 
-// MemberRemoveRequest, MemberUpdateRequest and MemberPromoteRequest{ID 1, peerURLs 2}, of which
-// only an update has the URLs.
-template <ChangeKind kKind>
-void member_change(ServiceContext& context, CallPtr call, std::string message) {
-  model::MembershipChange out;
-  out.kind = kKind;
-  wire::Reader reader(message);
-  while (reader.next()) {
-    if (reader.field() == 1) out.member = MemberId(reader.uint());
-    if (reader.field() == 2 && kKind == ChangeKind::kUpdate)
-      out.peer_urls.emplace_back(reader.bytes());
-  }
-  if (!reader.ok()) return fail(*call, Error::kMalformedRequest);
-  change(context, std::move(call), std::move(out));
+void member_remove(ServiceContext& context, CallPtr call, const pb::MemberRemoveRequest& request) {
+  change_members<pb::MemberRemoveResponse>(context, std::move(call), ChangeKind::kRemove,
+                                           MemberId(request.id()));
+}
+
+void member_update(ServiceContext& context, CallPtr call, const pb::MemberUpdateRequest& request) {
+  change_members<pb::MemberUpdateResponse>(context, std::move(call), ChangeKind::kUpdate,
+                                           MemberId(request.id()), request.peerurls());
+}
+
+void member_promote(ServiceContext& context, CallPtr call,
+                    const pb::MemberPromoteRequest& request) {
+  change_members<pb::MemberPromoteResponse>(context, std::move(call), ChangeKind::kPromote,
+                                            MemberId(request.id()));
 }
 }  // namespace
 
 void add_cluster_methods(transport::MethodTable& table, ServiceContext& context) {
-  add_unary(table, context, "/etcdserverpb.Cluster/MemberList", member_list);
-  add_unary(table, context, "/etcdserverpb.Cluster/MemberAdd", member_add);
-  add_unary(table, context, "/etcdserverpb.Cluster/MemberRemove",
-            member_change<ChangeKind::kRemove>);
-  add_unary(table, context, "/etcdserverpb.Cluster/MemberUpdate",
-            member_change<ChangeKind::kUpdate>);
-  add_unary(table, context, "/etcdserverpb.Cluster/MemberPromote",
-            member_change<ChangeKind::kPromote>);
+  add_unary(table, context, "/etcdserverpb.Cluster/MemberList", typed<member_list>);
+  add_unary(table, context, "/etcdserverpb.Cluster/MemberAdd", typed<member_add>);
+  add_unary(table, context, "/etcdserverpb.Cluster/MemberRemove", typed<member_remove>);
+  add_unary(table, context, "/etcdserverpb.Cluster/MemberUpdate", typed<member_update>);
+  add_unary(table, context, "/etcdserverpb.Cluster/MemberPromote", typed<member_promote>);
 }
 
 }  // namespace keelson::rpc

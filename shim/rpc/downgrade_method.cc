@@ -6,10 +6,10 @@
 #include <string>
 #include <utility>
 
-#include "api/base/utf8.h"
 #include "api/base/version.h"
-#include "api/base/wire.h"
+#include "api/proto/rpc.pb.h"
 #include "shim/rpc/answer.h"
+#include "shim/rpc/typed_method.h"
 #include "shim/rpc/unary.h"
 
 namespace keelson::rpc {
@@ -18,9 +18,7 @@ namespace {
 using base::Version;
 using model::Error;
 using transport::CallPtr;
-namespace wire = base::wire;
-
-enum Action : int32_t { kValidate = 0, kEnable = 1, kCancel = 2 };
+namespace pb = etcdserverpb;
 
 // "3.6" or "3.6.1", of which the last number does not count.
 std::optional<Version> read_target(std::string text) {
@@ -32,14 +30,13 @@ std::optional<Version> read_target(std::string text) {
   return base::parse_version(text);
 }
 
-// DowngradeResponse{header 1, version 2}: the cluster's, without its patch.
+// Responds with the cluster version as major.minor.
 void respond_downgrade(ServiceContext& context, transport::Call& call) {
   const model::StoreStatus status = context.store.status();
   const std::string version = context.cluster.cluster_version();
-  std::string out;
-  append_header(out, context, status.revision, status.term);
-  wire::append_bytes(out, 2, version.substr(0, version.rfind('.')));
-  answer_bytes(call, std::move(out));
+  auto response = make_response<pb::DowngradeResponse>(context, status.revision, status.term);
+  response.set_version(version.substr(0, version.rfind('.')));
+  respond(call, response);
 }
 
 // After a barrier.
@@ -73,35 +70,25 @@ void cancel(ServiceContext& context, CallPtr call) {
   });
 }
 
-// DowngradeRequest{action 1, version 2}.
-void downgrade(ServiceContext& context, CallPtr call, std::string message) {
-  int32_t action = 0;
-  bool text = true;
-  std::string version;
-  wire::Reader reader(message);
-  while (reader.next()) {
-    if (reader.field() == 1) action = reader.int32();
-    if (reader.field() != 2) continue;
-    version = reader.bytes();
-    text = text && base::is_utf8(version);
+void downgrade(ServiceContext& context, CallPtr call, const pb::DowngradeRequest& request) {
+  if (request.action() == pb::DowngradeRequest::CANCEL) return cancel(context, std::move(call));
+  const bool enable = request.action() == pb::DowngradeRequest::ENABLE;
+  if (!enable && request.action() != pb::DowngradeRequest::VALIDATE) {
+    return fail(*call, Error::kUnknownMethodAction);
   }
-  if (!reader.ok()) return fail(*call, Error::kMalformedRequest);
-  if (!text) return fail(*call, Error::kRequestNotUtf8);
-  if (action == kCancel) return cancel(context, std::move(call));
-  if (action != kValidate && action != kEnable) return fail(*call, Error::kUnknownMethodAction);
-  const std::optional<Version> target = read_target(std::move(version));
+  const std::optional<Version> target = read_target(request.version());
   if (!target) return fail(*call, Error::kWrongDowngradeVersionFormat);
-  context.store.read_barrier([&context, action, target, call = std::move(call)](Error error) {
+  context.store.read_barrier([&context, enable, target, call = std::move(call)](Error error) {
     if (error == Error::kNone) error = check_downgrade(context, *target);
     if (error != Error::kNone) return fail(*call, error);
-    if (action == kEnable) return propose_downgrade(context, call, target);
+    if (enable) return propose_downgrade(context, call, target);
     respond_downgrade(context, *call);
   });
 }
 }  // namespace
 
 void add_downgrade_method(transport::MethodTable& table, ServiceContext& context) {
-  add_unary(table, context, "/etcdserverpb.Maintenance/Downgrade", downgrade);
+  add_unary(table, context, "/etcdserverpb.Maintenance/Downgrade", typed<downgrade>);
 }
 
 }  // namespace keelson::rpc

@@ -4,10 +4,10 @@
 #include <string>
 #include <utility>
 
-#include "api/base/utf8.h"
-#include "api/base/wire.h"
+#include "api/proto/health.pb.h"
 #include "shim/rpc/answer.h"
 #include "shim/rpc/request_gate.h"
+#include "shim/rpc/typed_method.h"
 #include "shim/rpc/unary.h"
 
 namespace keelson::rpc {
@@ -15,45 +15,25 @@ namespace keelson::rpc {
 namespace {
 using model::Error;
 using transport::CallPtr;
-namespace wire = base::wire;
+namespace healthpb = ::grpc::health::v1;
 
-constexpr uint64_t kServing = 1, kServiceUnknown = 3;
-
-// HealthCheckResponse{status 1}.
-std::string response(uint64_t status) {
-  std::string out;
-  wire::append_uint(out, 1, status);
-  return out;
+// The only service is "", the server as a whole.
+healthpb::HealthCheckResponse health_of(const std::string& service) {
+  healthpb::HealthCheckResponse response;
+  response.set_status(service.empty() ? healthpb::HealthCheckResponse::SERVING
+                                      : healthpb::HealthCheckResponse::SERVICE_UNKNOWN);
+  return response;
 }
 
-// HealthCheckRequest{service 1}. The error of a field that is no text has its own words.
-Error decode(std::string_view message, std::string& service) {
-  wire::Reader reader(message);
-  bool text = true;
-  while (reader.next()) {
-    if (reader.field() != 1) continue;
-    service = std::string(reader.bytes());
-    text = text && base::is_utf8(service);
-  }
-  if (!reader.ok()) return Error::kMalformedRequest;
-  return text ? Error::kNone : Error::kRequestNotUtf8;
+void check_health(ServiceContext&, CallPtr call, const healthpb::HealthCheckRequest& request) {
+  if (!request.service().empty()) return fail(*call, Error::kHealthUnknownService);
+  respond(*call, health_of(""));
 }
 
-void check_health(ServiceContext&, CallPtr call, std::string message) {
-  std::string service;
-  if (Error error = decode(message, service); error != Error::kNone) return fail(*call, error);
-  if (!service.empty()) return fail(*call, Error::kHealthUnknownService);
-  answer_bytes(*call, response(kServing));
-}
-
-// HealthListResponse{statuses 1: map entry {key 1, value 2}}.
-void list_health(ServiceContext&, CallPtr call, std::string message) {
-  if (!well_formed(message)) return fail(*call, Error::kMalformedRequest);
-  std::string entry, out;
-  wire::append_message(entry, 1, "");
-  wire::append_message(entry, 2, response(kServing));
-  wire::append_message(out, 1, entry);
-  answer_bytes(*call, std::move(out));
+void list_health(ServiceContext&, CallPtr call, const healthpb::HealthListRequest&) {
+  healthpb::HealthListResponse response;
+  (*response.mutable_statuses())[""] = health_of("");
+  respond(*call, response);
 }
 
 // Tells the status once and then stays silent: it changes only when the server ends, and the stream
@@ -64,16 +44,9 @@ class Watch : public transport::StreamHandler {
   explicit Watch(CallPtr call) : call_(std::move(call)) {}
   void on_message(std::string message) override {
     if (std::exchange(asked_, true)) return;
-    std::string service;
-    switch (decode(message, service)) {
-      case Error::kNone:
-        break;
-      case Error::kRequestNotUtf8:
-        return fail(*call_, Error::kMessageNotUtf8);
-      default:
-        return fail(*call_, Error::kMalformedMessage);
-    }
-    call_->send(base::Payload(response(service.empty() ? kServing : kServiceUnknown)));
+    healthpb::HealthCheckRequest request;
+    if (!parse_request(*call_, MethodKind::kStreaming, message, request)) return;
+    call_->send(base::Payload(health_of(request.service()).SerializeAsString()));
   }
   void on_half_close() override {
     if (!asked_) fail(*call_, Error::kNoRequestMessage);
@@ -88,8 +61,8 @@ class Watch : public transport::StreamHandler {
 }  // namespace
 
 void add_health_methods(transport::MethodTable& table, ServiceContext& context) {
-  add_unary(table, context, "/grpc.health.v1.Health/Check", check_health);
-  add_unary(table, context, "/grpc.health.v1.Health/List", list_health);
+  add_unary(table, context, "/grpc.health.v1.Health/Check", typed<check_health>);
+  add_unary(table, context, "/grpc.health.v1.Health/List", typed<list_health>);
   transport::Method method;
   method.path = "/grpc.health.v1.Health/Watch";
   method.server_streaming = method.endless = true;

@@ -1,15 +1,15 @@
 #include "shim/rpc/maintenance_service.h"
 
-#include <memory>
 #include <string>
 #include <utility>
 
 #include "api/base/etcd_version.h"
-#include "api/base/wire.h"
-#include "api/model/kv_codec.h"
+#include "api/proto/rpc.pb.h"
 #include "shim/rpc/answer.h"
+#include "shim/rpc/caller.h"
 #include "shim/rpc/downgrade_method.h"
 #include "shim/rpc/snapshot_stream.h"
+#include "shim/rpc/typed_method.h"
 #include "shim/rpc/unary.h"
 
 namespace keelson::rpc {
@@ -17,46 +17,41 @@ namespace keelson::rpc {
 namespace {
 using model::Error;
 using transport::CallPtr;
-namespace wire = base::wire;
+namespace pb = etcdserverpb;
 
-// AlarmMember{memberID 1, alarm 2}.
-std::string encode(const model::AlarmMember& alarm) {
-  std::string out;
-  wire::append_uint(out, 1, alarm.member.value());
-  wire::append_int(out, 2, static_cast<int32_t>(alarm.type));
-  return out;
-}
-
-// AlarmResponse{header 1, alarms 2}: those of the asked type, all for NONE.
+// Lists the alarms of one type, or all for NONE.
 void list_alarms(ServiceContext& context, transport::Call& call, model::AlarmType type) {
-  model::StoreStatus status = context.store.status();
-  std::string out;
-  append_header(out, context, status.revision, status.term);
+  const model::StoreStatus status = context.store.status();
+  auto response = make_response<pb::AlarmResponse>(context, status.revision, status.term);
   for (const model::AlarmMember& alarm : status.alarms) {
     if (type != model::AlarmType::kNone && alarm.type != type) continue;
-    wire::append_message(out, 2, encode(alarm));
+    pb::AlarmMember& listed = *response.add_alarms();
+    listed.set_memberid(alarm.member.value());
+    listed.set_alarm(static_cast<pb::AlarmType>(alarm.type));
   }
-  answer_bytes(call, std::move(out));
+  respond(call, response);
 }
 
 // GET is answered after a barrier and writes nothing to the log. An unknown action, which ends an
 // etcd process, is an error here.
-void alarm(ServiceContext& context, CallPtr call, std::string message) {
-  model::AlarmRequest request;
-  if (!model::decode(message, request)) return fail(*call, Error::kMalformedRequest);
-  switch (request.action) {
-    case model::AlarmAction::kGet:
-      context.store.read_barrier([&context, call, type = request.alarm](Error error) {
-        if (error != Error::kNone) return fail(*call, error);
-        list_alarms(context, *call, type);
-      });
-      return;
-    case model::AlarmAction::kActivate:
-    case model::AlarmAction::kDeactivate:
-      propose<model::AlarmRequest, no_check>(context, std::move(call), std::move(message));
-      return;
+void alarm(ServiceContext& context, CallPtr call, const pb::AlarmRequest& request) {
+  if (!pb::AlarmRequest::AlarmAction_IsValid(request.action())) {
+    return fail(*call, Error::kUnknownAlarmAction);
   }
-  fail(*call, Error::kUnknownAlarmAction);
+  const auto type = static_cast<model::AlarmType>(request.alarm());
+  if (request.action() == pb::AlarmRequest::GET) {
+    return context.store.read_barrier([&context, call, type](Error error) {
+      if (error != Error::kNone) return fail(*call, error);
+      list_alarms(context, *call, type);
+    });
+  }
+  model::Command command;
+  command.body = model::AlarmRequest{static_cast<model::AlarmAction>(request.action()),
+                                     MemberId(request.memberid()), type};
+  command.caller = caller_of(*call);
+  context.store.propose(std::move(command), [&context, call](model::Reply reply) {
+    answer(*call, context, std::move(reply));
+  });
 }
 
 // etcd's text of an alarm in Status.errors.
@@ -68,99 +63,77 @@ std::string describe(const model::AlarmMember& alarm) {
   return out;
 }
 
-// DowngradeInfo{enabled 1, targetVersion 2}, which is always present.
-std::string encode(const model::Downgrade& downgrade) {
-  std::string out;
-  wire::append_bool(out, 1, downgrade.enabled);
-  if (downgrade.enabled) wire::append_bytes(out, 2, downgrade.target);
-  return out;
+void status(ServiceContext& context, CallPtr call, const pb::StatusRequest&) {
+  const model::StoreStatus now = context.store.status();
+  auto response = make_response<pb::StatusResponse>(context, now.revision, now.term);
+  response.set_version(std::string(base::kEtcdVersion));
+  response.set_storageversion(now.storage_version);
+  response.set_dbsize(now.db_size);
+  response.set_dbsizeinuse(now.db_size_in_use);
+  response.set_dbsizequota(context.quota_bytes);
+  response.set_leader(now.leader.value());
+  response.set_islearner(now.is_learner);
+  response.set_raftindex(now.committed.value());
+  response.set_raftterm(now.term.value());
+  response.set_raftappliedindex(now.applied.value());
+  if (now.leader == MemberId()) response.add_errors(std::string(text_of(Error::kNoLeader)));
+  for (const model::AlarmMember& member : now.alarms) {
+    if (const std::string text = describe(member); !text.empty()) response.add_errors(text);
+  }
+  for (const std::string& error : now.errors) response.add_errors(error);
+  const model::Downgrade state = context.cluster.downgrade();
+  pb::DowngradeInfo& info = *response.mutable_downgradeinfo();  // present even if empty
+  info.set_enabled(state.enabled);
+  if (state.enabled) info.set_targetversion(state.target);
+  respond(*call, response);
 }
 
-// StatusResponse, fields in number order.
-void status(ServiceContext& context, CallPtr call, std::string message) {
-  if (!well_formed(message)) return fail(*call, Error::kMalformedRequest);
-  model::StoreStatus now = context.store.status();
-  std::string out;
-  append_header(out, context, now.revision, now.term);
-  wire::append_bytes(out, 2, base::kEtcdVersion);
-  wire::append_int(out, 3, now.db_size);
-  wire::append_uint(out, 4, now.leader.value());
-  wire::append_uint(out, 5, now.committed.value());
-  wire::append_uint(out, 6, now.term.value());
-  wire::append_uint(out, 7, now.applied.value());
-  if (now.leader == MemberId()) wire::append_bytes(out, 8, text_of(Error::kNoLeader));
-  for (const model::AlarmMember& member : now.alarms) wire::append_bytes(out, 8, describe(member));
-  for (const std::string& error : now.errors) wire::append_bytes(out, 8, error);
-  wire::append_int(out, 9, now.db_size_in_use);
-  wire::append_bool(out, 10, now.is_learner);
-  wire::append_bytes(out, 11, now.storage_version);
-  wire::append_int(out, 12, context.quota_bytes);
-  wire::append_message(out, 13, encode(context.cluster.downgrade()));
-  answer_bytes(*call, std::move(out));
-}
-
-// The reply's header is absent, as etcd's is.
-void defragment(ServiceContext& context, CallPtr call, std::string message) {
-  if (!well_formed(message)) return fail(*call, Error::kMalformedRequest);
+// As in etcd, the response has no header.
+void defragment(ServiceContext& context, CallPtr call, const pb::DefragmentRequest&) {
   context.store.defragment([call = std::move(call)](Error error) {
     if (error != Error::kNone) return fail(*call, error);
-    answer_bytes(*call, "");
+    respond(*call, pb::DefragmentResponse());
   });
 }
 
-// MoveLeaderRequest{targetID 1}. The reply's header is absent, as etcd's is.
-void move_leader(ServiceContext& context, CallPtr call, std::string message) {
-  MemberId target;
-  wire::Reader reader(message);
-  while (reader.next()) {
-    if (reader.field() == 1) target = MemberId(reader.uint());
-  }
-  if (!reader.ok()) return fail(*call, Error::kMalformedRequest);
+// As in etcd, the response has no header.
+void move_leader(ServiceContext& context, CallPtr call, const pb::MoveLeaderRequest& request) {
+  const MemberId target(request.targetid());
   context.cluster.move_leadership(target, [call = std::move(call)](Error error) {
     if (error != Error::kNone) return fail(*call, error);
-    answer_bytes(*call, "");
+    respond(*call, pb::MoveLeaderResponse());
   });
 }
 
-// HashResponse{header 1, hash 2}.
-void hash(ServiceContext& context, CallPtr call, std::string message) {
-  if (!well_formed(message)) return fail(*call, Error::kMalformedRequest);
+void hash(ServiceContext& context, CallPtr call, const pb::HashRequest&) {
   context.store.hash([&context, call = std::move(call)](model::HashReply reply) {
     if (reply.error != Error::kNone) return fail(*call, reply.error);
-    std::string out;
-    append_header(out, context, reply.revision, reply.term);
-    wire::append_uint(out, 2, reply.hash);
-    answer_bytes(*call, std::move(out));
+    auto response = make_response<pb::HashResponse>(context, reply.revision, reply.term);
+    response.set_hash(reply.hash);
+    respond(*call, response);
   });
 }
 
-// HashKVRequest{revision 1}; HashKVResponse{header 1, hash 2, compact_revision 3, hash_revision 4}.
-void hash_kv(ServiceContext& context, CallPtr call, std::string message) {
-  Revision revision = 0;
-  wire::Reader reader(message);
-  while (reader.next()) {
-    if (reader.field() == 1) revision = reader.integer();
-  }
-  if (!reader.ok()) return fail(*call, Error::kMalformedRequest);
-  context.store.hash_kv(revision, [&context, call = std::move(call)](model::HashReply reply) {
-    if (reply.error != Error::kNone) return fail(*call, reply.error);
-    std::string out;
-    append_header(out, context, reply.revision, reply.term);
-    wire::append_uint(out, 2, reply.hash);
-    wire::append_int(out, 3, reply.compact_revision);
-    wire::append_int(out, 4, reply.hash_revision);
-    answer_bytes(*call, std::move(out));
-  });
+void hash_kv(ServiceContext& context, CallPtr call, const pb::HashKVRequest& request) {
+  context.store.hash_kv(
+      request.revision(), [&context, call = std::move(call)](model::HashReply reply) {
+        if (reply.error != Error::kNone) return fail(*call, reply.error);
+        auto response = make_response<pb::HashKVResponse>(context, reply.revision, reply.term);
+        response.set_hash(reply.hash);
+        response.set_compact_revision(reply.compact_revision);
+        response.set_hash_revision(reply.hash_revision);
+        respond(*call, response);
+      });
 }
 }  // namespace
 
 void add_maintenance_methods(transport::MethodTable& table, ServiceContext& context) {
-  add_unary(table, context, "/etcdserverpb.Maintenance/Alarm", alarm);
-  add_unary(table, context, "/etcdserverpb.Maintenance/Status", status);
-  add_unary(table, context, "/etcdserverpb.Maintenance/Defragment", defragment);
-  add_unary(table, context, "/etcdserverpb.Maintenance/Hash", hash);
-  add_unary(table, context, "/etcdserverpb.Maintenance/HashKV", hash_kv);
-  add_unary(table, context, "/etcdserverpb.Maintenance/MoveLeader", move_leader);
+  add_unary(table, context, "/etcdserverpb.Maintenance/Alarm", typed<alarm>);
+  add_unary(table, context, "/etcdserverpb.Maintenance/Status", typed<status>);
+  add_unary(table, context, "/etcdserverpb.Maintenance/Defragment", typed<defragment>);
+  add_unary(table, context, "/etcdserverpb.Maintenance/Hash", typed<hash>);
+  add_unary(table, context, "/etcdserverpb.Maintenance/HashKV", typed<hash_kv>);
+  add_unary(table, context, "/etcdserverpb.Maintenance/MoveLeader", typed<move_leader>);
   add_downgrade_method(table, context);
   add_snapshot_method(table, context);
 }

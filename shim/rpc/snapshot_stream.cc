@@ -10,17 +10,17 @@
 #include <string>
 #include <utility>
 
-#include "api/base/wire.h"
+#include "api/proto/rpc.pb.h"
 #include "shim/rpc/answer.h"
 #include "shim/rpc/paced_stream.h"
 #include "shim/rpc/request_gate.h"
-#include "shim/rpc/unary.h"
+#include "shim/rpc/typed_method.h"
 
 namespace keelson::rpc {
 
 namespace {
 using model::Error;
-namespace wire = base::wire;
+namespace pb = etcdserverpb;
 
 constexpr size_t kBlobBytes = 32 * 1024;
 constexpr size_t kSnapshotQueueLimit = 1024 * 1024;
@@ -55,7 +55,8 @@ class SnapshotStream final : public model::SnapshotReceiver,
       : context_(context), call_(std::move(call)), message_(std::move(message)), slot_(context) {}
 
   void start() {
-    if (!well_formed(message_)) return fail(*call_, Error::kMalformedMessage);
+    pb::SnapshotRequest request;
+    if (!parse_request(*call_, MethodKind::kStreaming, message_, request)) return;
     if (!slot_->taken()) return fail(*call_, Error::kTooManySnapshots);
     context_.store.snapshot(shared_from_this());
   }
@@ -66,9 +67,9 @@ class SnapshotStream final : public model::SnapshotReceiver,
   }
 
   void begin(uint64_t size) override {
-    version_ = context_.store.status().storage_version;
+    next_.set_version(context_.store.status().storage_version);
     digest_ = context_.digests.sha256();
-    remaining_ = size;
+    next_.set_remaining_bytes(size);
   }
   Room wait(base::Duration limit) override {
     std::unique_lock lock(mutex_);
@@ -80,37 +81,32 @@ class SnapshotStream final : public model::SnapshotReceiver,
   void take(std::string_view bytes) override {
     transport::AnswerBatch batch;
     while (!bytes.empty()) {
-      const std::string_view more = bytes.substr(0, kBlobBytes - blob_.size());
+      const std::string_view more = bytes.substr(0, kBlobBytes - next_.blob().size());
       bytes.remove_prefix(more.size());
-      blob_ += more;
-      if (blob_.size() == kBlobBytes) send_blob();
+      next_.mutable_blob()->append(more);
+      if (next_.blob().size() == kBlobBytes) send_blob();
     }
   }
   void end(Error error) override {
     slot_.reset();  // first: who sees the end may begin another
     if (error != Error::kNone) return fail(*call_, error);
-    if (!blob_.empty()) send_blob();
+    if (!next_.blob().empty()) send_blob();
     std::array<char, 32> sum = digest_->finish();
-    send({sum.data(), sum.size()});
+    next_.set_blob(sum.data(), sum.size());
+    send();
     call_->finish({});
   }
 
  private:
   // As etcd's, all are full but for the last.
   void send_blob() {
-    digest_->update(blob_);
-    remaining_ -= blob_.size();
-    send(blob_);
-    blob_.clear();
+    digest_->update(next_.blob());
+    next_.set_remaining_bytes(next_.remaining_bytes() - next_.blob().size());
+    send();
   }
-  // SnapshotResponse{remaining_bytes 2, blob 3, version 4}; etcd sends no header.
-  void send(std::string_view blob) {
-    base::Payload payload;
-    payload.head.reserve(blob.size() + 32);
-    wire::append_uint(payload.head, 2, remaining_);
-    wire::append_bytes(payload.head, 3, blob);
-    wire::append_bytes(payload.head, 4, version_);
-    call_->send(std::move(payload));
+  void send() {
+    call_->send(base::Payload(next_.SerializeAsString()));
+    next_.clear_blob();
   }
 
   ServiceContext& context_;
@@ -121,9 +117,7 @@ class SnapshotStream final : public model::SnapshotReceiver,
   // Of the snapshot's thread, once it has begun.
   std::optional<Slot> slot_;
   std::unique_ptr<base::Sha256> digest_;
-  std::string version_;
-  std::string blob_;  // the next one, not full yet
-  uint64_t remaining_ = 0;
+  pb::SnapshotResponse next_;  // its blob is being filled; as in etcd, it has no header
 };
 }  // namespace
 

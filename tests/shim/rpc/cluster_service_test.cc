@@ -9,10 +9,12 @@
 #include "shim/rpc/kv_service.h"
 #include "shim/rpc/lease_service.h"
 #include "shim/rpc/maintenance_service.h"
+#include "shim/rpc/typed_method.h"
 #include "tests/support/fake_call.h"
 #include "tests/support/manual_clock.h"
 #include "tests/support/members_log.h"
 #include "tests/support/quiet_logger.h"
+#include "tests/support/status.h"
 
 namespace keelson::rpc {
 namespace {
@@ -30,7 +32,7 @@ class Services {
     add_lease_methods(table_, context_);
     add_cluster_methods(table_, context_);
     add_maintenance_methods(table_, context_);
-    EXPECT_EQ(store_->start(), "");
+    EXPECT_OK(store_->start());
     EXPECT_TRUE(store_->wait_ready(std::chrono::seconds(10)));
   }
   ~Services() { store_->stop(); }
@@ -124,6 +126,16 @@ TEST(ClusterService, AMemberComesAndGoes) {
       "/etcdserverpb.Cluster/MemberRemove", remove);
   EXPECT_EQ(removed.members_size(), 1);
   EXPECT_EQ(removed.header().raft_term(), 2u);
+}
+
+TEST(ClusterService, AStoredNameWithInvalidUtf8IsSentUnchanged) {
+  const google::protobuf::LogSilencer quiet;
+  etcdserverpb::MemberListResponse response;
+  response.add_members()->set_name("\xff");
+  tests::FakeCall call;
+  respond(call, response);
+  EXPECT_EQ(call.wait().code, 0);
+  EXPECT_EQ(call.messages(), std::vector<std::string>{"\x12\x03\x12\x01\xff"});
 }
 
 TEST(ClusterService, ErrorsAreEtcds) {

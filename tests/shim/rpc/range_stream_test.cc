@@ -9,6 +9,7 @@
 #include "tests/support/hostile_log.h"
 #include "tests/support/manual_clock.h"
 #include "tests/support/quiet_logger.h"
+#include "tests/support/status.h"
 
 namespace keelson::rpc {
 namespace {
@@ -25,7 +26,7 @@ class RangeStreamTest : public ::testing::Test {
   }
   ~RangeStreamTest() override { store_->stop(); }
   void SetUp() override {
-    ASSERT_EQ(store_->start(), "");
+    ASSERT_OK(store_->start());
     settle_until([&] { return store_->wait_ready(milliseconds(1)); });
   }
   static store::StoreOptions options() {

@@ -260,7 +260,7 @@ store::SnapshotWriter giving(const std::string& bytes) {
   return [bytes](const backends::CheckpointSource&, backends::CheckpointTaker& taker) {
     taker.begin(bytes.size());
     taker.take(bytes);
-    return std::string();
+    return absl::OkStatus();
   };
 }
 
@@ -314,7 +314,7 @@ TEST(SnapshotTest, FewAreOpenAtOnce) {
   }
   auto refused = [&] { return open().call->wait(); };
   EXPECT_EQ(refused().code, 8);
-  EXPECT_EQ(refused().message, "keelson: too many snapshots are being read");
+  EXPECT_EQ(refused().message, "keelson: too many snapshot downloads in progress; retry later");
   // Read to its end, one makes room; so does one whose client has gone.
   while (!unread[0].call->finished()) {
     unread[0].call->drain();
@@ -336,14 +336,15 @@ TEST(SnapshotTest, FewAreOpenAtOnce) {
 
 // What went wrong was called a corrupt cluster.
 TEST(SnapshotTest, AFailureIsNoDamage) {
-  ServiceBench bench(
-      [](const auto&, backends::CheckpointTaker&) { return std::string("it did not work"); });
+  ServiceBench bench([](const auto&, backends::CheckpointTaker&) {
+    return absl::DataLossError("it did not work");
+  });
   ASSERT_TRUE(bench.started());
   auto stream = bench.open("/etcdserverpb.Maintenance/Snapshot");
   stream.handler->on_message("");
   const Status status = stream.call->wait();
   EXPECT_EQ(status.code, 13);
-  EXPECT_EQ(status.message, "keelson: the snapshot failed, the server's log says why");
+  EXPECT_EQ(status.message, "keelson: snapshot failed; see the server log");
 }
 
 }  // namespace
