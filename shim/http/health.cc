@@ -52,7 +52,7 @@ transport::HttpResponse while_starting(std::string_view path, const Query& query
   // The serializable form is the liveness probe of older kubeadm manifests.
   if (path == "/health")
     return health_response(query.first("serializable") == "true" ? "" : "STARTING");
-  return text(503, "the server is starting; its log says what it waits for\n");
+  return text(503, "the server is starting; see its log for progress\n");
 }
 
 Health::Health(model::Store& store, base::Logger& logger, base::Registry& metrics,
@@ -60,8 +60,8 @@ Health::Health(model::Store& store, base::Logger& logger, base::Registry& metric
     : store_(store),
       logger_(logger),
       encryption_fault_(std::move(encryption_fault)),
-      successes_(metrics.counter("etcd_server_health_success", "Successful /health answers.")),
-      failures_(metrics.counter("etcd_server_health_failures", "Failed /health answers.")) {
+      successes_(metrics.counter("etcd_server_health_success", "Successful /health checks.")),
+      failures_(metrics.counter("etcd_server_health_failures", "Failed /health checks.")) {
   Named serializable{"serializable_read", [](auto done) { done(""); }};
   Named linearizable{
       "linearizable_read", [this](auto done) {
@@ -181,10 +181,10 @@ void Health::finish(const Run& run) {
     lines += passed ? "[+]" + run.names[i] + " ok\n"
                     : "[-]" + run.names[i] + " failed: " + run.failures[i] + "\n";
   }
-  // No failure: the server goes on with the keys that it has.
+  // Only a warning: the server keeps serving with the keys that it has loaded.
   if (encryption_fault_ && run.type == "readyz" && !run.single) {
     const std::string fault = encryption_fault_();
-    if (!fault.empty()) lines += "[!]encryption_config not in force: " + fault + "\n";
+    if (!fault.empty()) lines += "[!]encryption_config warning: " + fault + "\n";
   }
   if (ok) {
     run.respond(text(200, (run.verbose ? lines : "") + "ok\n"));

@@ -62,9 +62,9 @@ class Router {
       : logger_(logger),
         metrics_(metrics),
         pages_(metrics.counter("promhttp_metric_handler_requests_total",
-                               "Metrics pages answered, by status.", {{"code", "200"}})),
+                               "Scrapes by HTTP status code.", {{"code", "200"}})),
         pages_now_(metrics.gauge("promhttp_metric_handler_requests_in_flight",
-                                 "Metrics pages under way, this one among them.")),
+                                 "Scrapes in flight, including this one.")),
         options_(std::move(options)) {}
 
   void on_ready(model::Store& store, model::Cluster& cluster) {

@@ -19,7 +19,7 @@ struct HttpOptions {
   std::vector<std::string> cors = {"*"};            // --cors: allowed origins
   std::vector<std::string> host_whitelist = {"*"};  // --host-whitelist, checked on plain HTTP only
   std::function<Vars()> vars;  // of the process, for /debug/vars; thread-safe, may be empty
-  // Why the encryption configuration's file is not in force, for /readyz?verbose; likewise.
+  // Encryption warnings (configuration not applied, KMS outage) for /readyz?verbose; likewise.
   std::function<std::string()> encryption_fault;
 };
 

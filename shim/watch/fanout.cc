@@ -31,14 +31,14 @@ Metrics::Metrics(base::Registry& registry)
                                     "Total number of pending events to be sent.")),
       events(registry.counter("etcd_debugging_mvcc_events_total",
                               "Total number of events sent by this member.")),
-      control_seconds(
-          send_loop(registry, "control_stream_duration_seconds", "Answering a watch request.")),
+      control_seconds(send_loop(registry, "control_stream_duration_seconds",
+                                "Time to respond to a watch request.")),
       message_seconds(
-          send_loop(registry, "watch_stream_duration_seconds", "Sending a message of events.")),
-      event_seconds(
-          send_loop(registry, "watch_stream_duration_per_event_seconds", "Sending an event.")),
+          send_loop(registry, "watch_stream_duration_seconds", "Time to send a batch of events.")),
+      event_seconds(send_loop(registry, "watch_stream_duration_per_event_seconds",
+                              "Time to send one event.")),
       tick_seconds(send_loop(registry, "progress_duration_seconds",
-                             "Telling a stream's watches of their progress.")) {}
+                             "Time to send a stream's progress notifications.")) {}
 
 Fanout::Fanout(const HubOptions& options, model::Store& store, model::Cluster& cluster,
                base::Random& random, base::Registry& metrics)

@@ -202,6 +202,16 @@ TEST_F(Http, WrongMethodsAndPaths) {
   EXPECT_EQ(ask("OPTIONS", "/anything").status, 200);
 }
 
+// A KMS outage was reported as a configuration that had not been applied.
+TEST_F(Http, AnEncryptionWarningDoesNotFailReadyz) {
+  HttpOptions options;
+  options.encryption_fault = [] { return "KMS plugin down"; };
+  const auto response = ask("GET", "/readyz?verbose", {}, options);
+  EXPECT_EQ(response.status, 200);
+  EXPECT_TRUE(response.body.ends_with("[!]encryption_config warning: KMS plugin down\nok\n"))
+      << response.body;
+}
+
 TEST_F(Http, DebugVarsAreLaidOutAsExpvarDoes) {
   HttpOptions options;
   options.vars = [] {

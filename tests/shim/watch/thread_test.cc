@@ -28,9 +28,10 @@ class CountingSink : public StreamSink {
   size_t queued_bytes() const override { return 0; }
   void finish(model::Error) override {}
 
-  bool wait(size_t events, size_t created, size_t progress) {
+  bool wait(size_t events, size_t created, size_t progress,
+            base::Duration timeout = std::chrono::seconds(20)) {
     std::unique_lock lock(mutex_);
-    return moved_.wait_for(lock, std::chrono::seconds(20), [&] {
+    return moved_.wait_for(lock, timeout, [&] {
       return events_ >= events && created_ >= created && progress_ >= progress;
     });
   }
@@ -75,9 +76,16 @@ TEST_F(HubTest, WithItsThread) {
 TEST_F(HubTest, StopsWhileIdleAndTwice) {
   os::SystemThreads threads;
   hub->start(threads);
+  const auto sink = std::make_shared<CountingSink>();
+  const StreamId id = hub->open_stream(sink, {});
+  hub->create(id, {.key = "a"});
+  ASSERT_TRUE(sink->wait(0, 1, 0));
   hub->stop();
   hub->stop();
-  hub->create(1, {.key = "a"});
+  hub->create(id, {.key = "b"});
+  EXPECT_FALSE(sink->wait(0, 2, 0, std::chrono::milliseconds(50))) << "the thread still runs";
+  hub->step();
+  EXPECT_TRUE(sink->wait(0, 2, 0)) << "the request stayed queued";
 }
 
 // A timer fires without any word from outside.
