@@ -18,7 +18,7 @@ class Collector final : public HttpReceiver {
       body.append(piece);
       return true;
     }
-    result_.error = "the answer is longer than " + std::to_string(most_) + " bytes";
+    result_.error = "the response is larger than " + std::to_string(most_) + " bytes";
     sender_->cancel();
     return false;
   }

@@ -46,11 +46,11 @@ std::vector<MemberHash> HashChecks::hashes_of_others(Revision revision) {
       .value_or(std::vector<MemberHash>());
 }
 
-std::string HashChecks::at_start(MemberId self) {
+absl::Status HashChecks::at_start(MemberId self) {
   KEELSON_LOG(parts_.logger, kInfo, "starting initial corruption check",
               {"local-member-id", name_of(self)}, {"timeout", parts_.patience});
   HashReply own;
-  if (!own_hash(0, own)) return name_of(self) + " failed to fetch hash";
+  if (!own_hash(0, own)) return absl::UnavailableError(name_of(self) + " failed to fetch hash");
   bool differs = false;
   for (const auto& [member, theirs] : hashes_of_others(own.hash_revision)) {
     std::string_view what = "found different hash values from remote peer";
@@ -76,10 +76,10 @@ std::string HashChecks::at_start(MemberId self) {
                 {"remote-peer-compact-revision", theirs.compact_revision},
                 {"remote-peer-hash", uint64_t{theirs.hash}});
   }
-  if (differs) return name_of(self) + " found data inconsistency with peers";
+  if (differs) return absl::DataLossError(name_of(self) + " found data inconsistency with peers");
   KEELSON_LOG(parts_.logger, kInfo, "initial corruption checking passed; no corruption",
               {"local-member-id", name_of(self)});
-  return "";
+  return absl::OkStatus();
 }
 
 void HashChecks::newest() {
@@ -143,10 +143,10 @@ bool HashChecks::same_everywhere(const HashReply& own, const std::vector<MemberH
   size_t checked = 0;
   for (const auto& [member, theirs] : others) {
     if (theirs.error != Error::kNone || theirs.compact_revision != own.compact_revision) {
-      KEELSON_LOG(parts_.logger, kWarn, "Skipped peer's hash", {"peer-id", name_of(member.id)},
-                  {"revision", own.hash_revision}, {"compact-revision", own.compact_revision},
-                  {"reason",
-                   theirs.error != Error::kNone ? "no response" : "it was compacted differently"});
+      KEELSON_LOG(
+          parts_.logger, kWarn, "Skipped peer's hash", {"peer-id", name_of(member.id)},
+          {"revision", own.hash_revision}, {"compact-revision", own.compact_revision},
+          {"reason", theirs.error != Error::kNone ? "no response" : "different compact revision"});
       continue;
     }
     ++checked;
@@ -193,7 +193,7 @@ void HashChecks::raise(MemberId member) {
       model::AlarmRequest{model::AlarmAction::kActivate, member, model::AlarmType::kCorrupt};
   const Error error = propose(parts_.store, parts_.waiter, parts_.patience, std::move(command));
   if (error == Error::kNone) return;
-  KEELSON_LOG(parts_.logger, kWarn, "cannot raise the alarm CORRUPT",
+  KEELSON_LOG(parts_.logger, kWarn, "failed to raise the CORRUPT alarm",
               {"member-id", name_of(member)}, {"error", model::text_of(error)});
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/clock.h"
 #include "api/base/done.h"
 #include "api/base/log.h"
@@ -35,9 +36,9 @@ class HashChecks {
  public:
   explicit HashChecks(HashCheckParts parts) : parts_(std::move(parts)) {}
 
-  // Before this member takes part again: "", or a sentence if another one that is compacted as far
-  // has other data at this one's revision. Who does not answer is not compared.
-  std::string at_start(MemberId self);
+  // The initial corruption check. DataLoss: a peer with the same compact revision has another hash
+  // at this member's revision. Peers that do not respond are skipped.
+  absl::Status at_start(MemberId self);
 
   // Both are for the leader, and do nothing elsewhere.
 

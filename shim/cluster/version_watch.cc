@@ -69,12 +69,13 @@ model::Command set_version(std::string version) {
   return out;
 }
 
-std::string too_old_for(const std::string& cluster_version) {
+absl::Status check_cluster_version(const std::string& cluster_version) {
   const std::optional<base::Version> cluster = base::parse_version(cluster_version);
   const base::Version own = *base::parse_version(base::kEtcdVersion);
-  if (!cluster || *cluster <= own) return "";
-  return "invalid downgrade; server version is lower than determined cluster version: this is " +
-         own.text() + ", the cluster has " + cluster->text();
+  if (!cluster || *cluster <= own) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "invalid downgrade; server version is lower than determined cluster version: the server is " +
+      own.text() + ", the cluster is " + cluster->text());
 }
 
 }  // namespace keelson::cluster

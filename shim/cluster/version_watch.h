@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/log.h"
 #include "api/model/cluster.h"
 #include "api/model/store.h"
@@ -45,7 +46,7 @@ class VersionWatch {
 
 model::Command set_version(std::string version);
 
-// "", or why a server of this version must not be in the cluster, in etcd's words.
-std::string too_old_for(const std::string& cluster_version);
+// Fails if the cluster version is newer than this server.
+absl::Status check_cluster_version(const std::string& cluster_version);
 
 }  // namespace keelson::cluster

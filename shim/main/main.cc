@@ -1,5 +1,6 @@
 // The process: configuration, logger, the seams of the operating system, then serve().
 #include <errno.h>
+#include <google/protobuf/stubs/logging.h>
 #include <unistd.h>
 
 #include <cstdio>
@@ -10,9 +11,9 @@
 #include <utility>
 
 #include "api/base/etcd_version.h"
+#include "api/base/status.h"
 #include "raft/wal/wal.h"
-#include "shim/cli/encryption.h"
-#include "shim/cli/migrate.h"
+#include "shim/cli/cli.h"
 #include "shim/config/config.h"
 #include "shim/config/mask.h"
 #include "shim/main/discover.h"
@@ -161,8 +162,8 @@ int run(const config::Config& config, base::Clock& clock, base::Logger& logger) 
     KEELSON_LOG(logger, kInfo, "received signal; shutting down",
                 {"signal", os::Signals::name_of(signal)});
   };
-  error = serve(std::move(options), runtime, lifecycle);
-  if (!error.empty()) return fail_start(error, logger);
+  const absl::Status status = serve(std::move(options), runtime, lifecycle);
+  if (!status.ok()) return fail_start(base::error_text(status), logger);
   return -signal;
 }
 
@@ -173,8 +174,7 @@ int start(int argc, char** argv) {
   os::raise_descriptor_limit();
   os::SystemClock clock;
   config::Outcome outcome = config::load(sources(argc, argv));
-  std::fputs(outcome.out.c_str(), stdout);
-  std::fputs(outcome.err.c_str(), stderr);
+  cli::print_outcome(outcome);
 
   std::unique_ptr<base::Logger> logger;
   os::make_logger({}, clock, logger);
@@ -196,15 +196,18 @@ int start(int argc, char** argv) {
   return result;
 }
 
+// Before the constructors of shared libraries, since gRPC's opens a descriptor.
+[[gnu::section(".preinit_array"),
+  gnu::used]] void (*const kFillStandardStreams)() = os::fill_standard_streams;
+
 }  // namespace
 
 }  // namespace keelson::main
 
 int main(int argc, char** argv) {
-  keelson::os::fill_standard_streams();
-  const std::string_view command = argc > 1 ? argv[1] : "";
-  if (command == "migrate") return keelson::main::migrate_command({argv + 2, argv + argc});
-  if (command == "encryption") return keelson::main::encryption_command({argv + 2, argv + argc});
+  // Protobuf would write a plain-text line into the log for every malformed request.
+  google::protobuf::SetLogHandler(nullptr);
+  if (const auto code = keelson::cli::run_subcommand({argv + 1, argv + argc})) return *code;
   int result = keelson::main::start(argc, argv);
   std::fflush(stdout);
   if (result < 0) keelson::os::Signals::die_by(-result);

@@ -10,7 +10,8 @@
 #include "backends/postgres/postgres_database.h"
 #include "backends/sql/sql_log.h"
 #include "backends/sqlite/sqlite_database.h"
-#include "shim/main/join.h"
+#include "shim/cluster/join.h"
+#include "shim/discovery/resolver.h"
 #include "shim/main/options.h"
 
 namespace keelson::main {
@@ -25,20 +26,20 @@ LogPtr make_memory(const ServeOptions& options, const Runtime& runtime) {
   return std::make_unique<memory::MemoryLog>(std::move(log_options), runtime.threads);
 }
 
-std::string make_native(const ServeOptions& options, const Runtime& runtime, crypt::Keeper& keeper,
-                        native::Connect connect, LogPtr& out) {
+absl::StatusOr<LogPtr> make_native(const ServeOptions& options, const Runtime& runtime,
+                                   crypt::Keeper& keeper, native::Connect connect) {
   native::NativeOptions log_options = native_options(options);
   log_options.seed = runtime.random.next();
   if (options.joins) {
-    const absl::StatusOr<backends::Identity> place = find_place(options, runtime);
-    if (!place.ok()) return base::error_text(place.status());
-    log_options.joins = *place;
+    discovery::Resolver resolver(runtime.logger);
+    const auto same_urls = [&](const auto& a, const auto& b) { return resolver.same_urls(a, b); };
+    KEELSON_ASSIGN_OR_RETURN(log_options.joins,
+                             cluster::join_existing(cluster_options(options), runtime, same_urls));
   }
-  out = std::make_unique<native::NativeLog>(
+  return std::make_unique<native::NativeLog>(
       std::move(log_options),
       native::NativeParts{runtime.files, runtime.digests, runtime.clock, runtime.threads,
                           runtime.logger, runtime.metrics, &keeper, std::move(connect)});
-  return "";
 }
 
 LogPtr make_sql(const ServeOptions& options, const Runtime& runtime, crypt::Keeper& keeper,
@@ -57,17 +58,15 @@ LogPtr make_sql(const ServeOptions& options, const Runtime& runtime, crypt::Keep
                     runtime.metrics, &keeper});
 }
 
-std::string make_sqlite(const ServeOptions& options, const Runtime& runtime, crypt::Keeper& keeper,
-                        LogPtr& out) {
-  std::unique_ptr<sqlite::SqliteDatabase> database;
-  std::string wrong =
-      sqlite::SqliteDatabase::open({options.sql.url}, runtime.files, runtime.digests, database);
-  if (!wrong.empty()) return wrong;
+absl::StatusOr<LogPtr> make_sqlite(const ServeOptions& options, const Runtime& runtime,
+                                   crypt::Keeper& keeper) {
+  KEELSON_ASSIGN_OR_RETURN(
+      std::unique_ptr<sqlite::SqliteDatabase> database,
+      sqlite::SqliteDatabase::open({options.sql.url}, runtime.files, runtime.digests));
   if (!database->warning().empty()) {
     KEELSON_LOG(runtime.logger, kWarn, database->warning(), {"path", options.sql.url});
   }
-  out = make_sql(options, runtime, keeper, std::move(database));
-  return "";
+  return make_sql(options, runtime, keeper, std::move(database));
 }
 
 LogPtr make_postgres(const ServeOptions& options, const Runtime& runtime, crypt::Keeper& keeper) {
@@ -78,18 +77,21 @@ LogPtr make_postgres(const ServeOptions& options, const Runtime& runtime, crypt:
 
 }  // namespace
 
-std::string make_log(const ServeOptions& options, const Runtime& runtime, crypt::Keeper& keeper,
-                     native::Connect connect, std::unique_ptr<backends::Log>& out) {
-  if (!options.encryption_file.empty() && options.backend == "memory")
-    return "--encryption-config has nothing to protect: --backend=memory stores nothing";
-  if (options.force_new_cluster && options.backend != "native")
-    return "--force-new-cluster is for --backend=native: others have no members to lose";
-  if (options.backend == "sqlite") return make_sqlite(options, runtime, keeper, out);
-  if (options.backend == "native")
-    return make_native(options, runtime, keeper, std::move(connect), out);
-  if (options.backend == "memory") out = make_memory(options, runtime);
-  if (options.backend == "postgres") out = make_postgres(options, runtime, keeper);
-  return out != nullptr ? "" : "unknown backend " + options.backend;
+absl::StatusOr<LogPtr> make_log(const ServeOptions& options, const Runtime& runtime,
+                                crypt::Keeper& keeper, native::Connect connect) {
+  if (!options.encryption_file.empty() && options.backend == "memory") {
+    return absl::InvalidArgumentError(
+        "--encryption-config cannot be used with --backend=memory, which stores nothing at rest");
+  }
+  if (options.force_new_cluster && options.backend != "native") {
+    return absl::InvalidArgumentError(
+        "--force-new-cluster requires --backend=native: other backends have no Raft membership");
+  }
+  if (options.backend == "native") return make_native(options, runtime, keeper, std::move(connect));
+  if (options.backend == "postgres") return make_postgres(options, runtime, keeper);
+  if (options.backend == "sqlite") return make_sqlite(options, runtime, keeper);
+  if (options.backend == "memory") return make_memory(options, runtime);
+  return absl::InvalidArgumentError("unknown backend " + options.backend);
 }
 
 }  // namespace keelson::main

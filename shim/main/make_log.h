@@ -2,8 +2,8 @@
 #pragma once
 
 #include <memory>
-#include <string>
 
+#include "absl/status/statusor.h"
 #include "backends/crypt/keys/key_manager.h"
 #include "backends/log.h"
 #include "backends/native/options.h"
@@ -11,8 +11,11 @@
 
 namespace keelson::main {
 
-// "" or a sentence for the operator. `keeper` outlives the log, as does what `connect` calls on.
-std::string make_log(const ServeOptions& options, const Runtime& runtime, crypt::Keeper& keeper,
-                     native::Connect connect, std::unique_ptr<backends::Log>& out);
+// `keeper` outlives the log, as does everything that `connect` refers to. Blocks while a member
+// joins an existing cluster.
+absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const ServeOptions& options,
+                                                        const Runtime& runtime,
+                                                        crypt::Keeper& keeper,
+                                                        native::Connect connect);
 
 }  // namespace keelson::main

@@ -11,7 +11,7 @@
 namespace keelson::main {
 
 store::MemberOptions member_options(const ServeOptions& options, const Runtime& runtime,
-                                    Peers* peers) {
+                                    cluster::PeerServer* peers) {
   store::MemberOptions out;
   out.strict = options.strict_reconfig_check;
   out.max_learners = options.max_learners;
@@ -36,13 +36,13 @@ store::MemberOptions member_options(const ServeOptions& options, const Runtime& 
   }
   if (peers == nullptr) return out;
   out.promote_there = [peers](const model::Member& leader, MemberId learner, auto done) {
-    peers->promote_there(leader, learner, std::move(done));
+    peers->promote(leader, learner, std::move(done));
   };
   out.ask_lease = [peers](const model::Member& leader, const auto& question, auto done) {
-    peers->ask_lease(leader, question, std::move(done));
+    peers->forward_lease(leader, question, std::move(done));
   };
   out.first_version = [peers](base::Done<std::string> done) {
-    peers->ask_versions([done = std::move(done)](const auto& versions) mutable {
+    peers->fetch_versions([done = std::move(done)](const auto& versions) mutable {
       std::move(done)(cluster::next_version(std::nullopt, {}, versions)->text());
     });
   };

@@ -2,13 +2,13 @@
 #pragma once
 
 #include "backends/store/membership/member_options.h"
-#include "shim/main/peers.h"
+#include "shim/cluster/peer_server.h"
 #include "shim/main/serve.h"
 
 namespace keelson::main {
 
 // `runtime` and `peers` (null: there can be no other members) outlive the store.
 store::MemberOptions member_options(const ServeOptions& options, const Runtime& runtime,
-                                    Peers* peers);
+                                    cluster::PeerServer* peers);
 
 }  // namespace keelson::main

@@ -49,15 +49,15 @@ std::string set_memory(const config::Config& config, const os::MemoryBound& memo
   for (const auto& [name, bytes] : {std::pair("--memory-limit-bytes=", limit),
                                     std::pair("--memory-start-limit-bytes=", refuse)}) {
     if (bytes <= memory.bytes) continue;
-    return name + std::to_string(bytes) + " is more than the " + std::to_string(memory.bytes) +
-           " bytes of memory there are (" + memory.source + ")";
+    return name + std::to_string(bytes) + " exceeds the " + std::to_string(memory.bytes) +
+           " bytes of available memory (" + memory.source + "); lower it";
   }
   if (refuse == 0) refuse = std::max(limit, memory.bytes / 100 * kStartPercent);
   if (limit == 0) limit = memory.bytes / 100 * kDataPercent;
   if (refuse < limit) {
     return "--memory-start-limit-bytes=" + std::to_string(refuse) +
            " is below the memory limit of " + std::to_string(limit) +
-           " bytes (--memory-limit-bytes): a full store could not be started again";
+           " bytes (--memory-limit-bytes): a full store could not restart; raise it";
   }
   out.memory_limit_bytes = static_cast<int64_t>(limit);
   out.memory_refuse_bytes = static_cast<int64_t>(refuse);
@@ -184,6 +184,7 @@ std::string serve_options(const config::Config& config, bool initialized,
   out.strict_reconfig_check = config.values.boolean("strict-reconfig-check");
   out.max_learners = config.values.number("max-learners");
   out.force_new_cluster = config.values.boolean("force-new-cluster");
+  out.snapshot_catchup_entries = config.values.number("snapshot-catchup-entries");
   out.progress_interval = config.watch_progress_interval;
   out.slow_apply = config.values.duration("warning-apply-duration");
   out.checks.data_at_start = initialized && config.gate("InitialCorruptCheck");
@@ -218,6 +219,21 @@ std::string serve_options(const config::Config& config, bool initialized,
   return error;
 }
 
+cluster::Options cluster_options(const ServeOptions& options) {
+  return {.name = options.name,
+          .peer_urls = options.peer_urls,
+          .initial_members = options.founders,
+          .initialized = options.initialized,
+          .max_learners = options.max_learners,
+          .election_timeout = options.election_timeout,
+          .checks = options.checks,
+          .transport = options.transport,
+          .peer_listeners = options.peer_listeners,
+          .listen_peer_urls = options.listen_peer_urls,
+          .peer_tls = options.peer_tls,
+          .peer_client_tls = options.peer_client_tls};
+}
+
 native::NativeOptions native_options(const ServeOptions& options) {
   native::NativeOptions out;
   out.data_dir = options.data_dir;
@@ -228,6 +244,7 @@ native::NativeOptions native_options(const ServeOptions& options) {
   out.max_learners = options.max_learners;
   out.force_new_cluster = options.force_new_cluster;
   out.founders = options.founders;
+  out.kept_entries = options.snapshot_catchup_entries;
   limit_buffers(options, out);
   out.heartbeat = options.heartbeat;
   out.election_timeout = options.election_timeout;

@@ -24,6 +24,8 @@ std::string serve_options(const config::Config& config, bool initialized,
 // must open when they are due; etcd keeps as many. `descriptors` is the limit of the process.
 void bound_connections(uint64_t descriptors, ServeOptions& out);
 
+cluster::Options cluster_options(const ServeOptions& options);
+
 // The process ends when the native log can write no more.
 native::NativeOptions native_options(const ServeOptions& options);
 

@@ -14,11 +14,11 @@ namespace {
 
 void add_process(base::Registry& registry) {
   auto as_double = [](uint64_t v) { return static_cast<double>(v); };
-  registry.computed("os_fd_limit", "Most open file descriptors.", false,
+  registry.computed("os_fd_limit", "Maximum number of open file descriptors.", false,
                     [=] { return as_double(os::descriptor_limit()); });
   registry.computed("os_fd_used", "Open file descriptors.", false,
                     [=] { return as_double(os::open_descriptors()); });
-  registry.computed("process_max_fds", "Most open file descriptors.", false,
+  registry.computed("process_max_fds", "Maximum number of open file descriptors.", false,
                     [=] { return as_double(os::descriptor_limit()); });
   registry.computed("process_open_fds", "Open file descriptors.", false,
                     [=] { return as_double(os::open_descriptors()); });
@@ -28,9 +28,9 @@ void add_process(base::Registry& registry) {
                     [=] { return as_double(os::process_figures().resident_bytes); });
   registry.computed("process_virtual_memory_bytes", "Virtual memory in bytes.", false,
                     [=] { return as_double(os::process_figures().virtual_bytes); });
-  registry.computed("process_virtual_memory_max_bytes", "Most virtual memory in bytes.", false,
+  registry.computed("process_virtual_memory_max_bytes", "Maximum virtual memory in bytes.", false,
                     [] { return os::virtual_memory_limit(); });
-  registry.computed("process_start_time_seconds", "Start of the process since the epoch.", false,
+  registry.computed("process_start_time_seconds", "Process start time in Unix seconds.", false,
                     [] { return os::process_figures().start_time_seconds; });
   registry.computed("process_network_receive_bytes_total", "Bytes received over the network.", true,
                     [=] { return as_double(os::process_figures().network_received_bytes); });
@@ -47,11 +47,12 @@ void add_process_metrics(const config::Config& config, const ServeOptions& optio
              {{"server_version", std::string(base::kEtcdVersion)}})
       .set(1);
   registry
-      .gauge("etcd_server_quota_backend_bytes", "Bytes of data from which on writes are refused.")
+      .gauge("etcd_server_quota_backend_bytes",
+             "Backend quota in bytes; writes are rejected above it.")
       .set(options.shown_quota_bytes());
   registry
       .gauge("keelson_memory_limit_bytes",
-             "Bytes of data in memory from which on writes are refused.")
+             "Memory limit for data in bytes; writes are rejected above it.")
       .set(options.memory_limit_bytes);
   for (const auto& [name, on] : config.gates) {
     for (const config::GateSpec& gate : config::gate_table()) {

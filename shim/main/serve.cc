@@ -11,15 +11,17 @@
 #include "backends/crypt/envelope/encrypted_snapshot.h"
 #include "backends/crypt/keys/control.h"
 #include "backends/native/checkpoint_file.h"
+#include "backends/native/founding.h"
 #include "backends/store/make_store.h"
-#include "shim/client/kms_calls.h"
+#include "shim/client/kms_connector.h"
+#include "shim/cluster/join.h"
+#include "shim/cluster/monitor.h"
+#include "shim/cluster/peer_server.h"
 #include "shim/main/buffer_limits.h"
-#include "shim/main/care.h"
-#include "shim/main/join.h"
 #include "shim/main/make_log.h"
 #include "shim/main/make_server.h"
 #include "shim/main/member_options.h"
-#include "shim/main/peers.h"
+#include "shim/main/options.h"
 #include "shim/main/process_metrics.h"
 #include "shim/os/allocator.h"
 #include "shim/rpc/cluster_service.h"
@@ -38,18 +40,19 @@ namespace keelson::main {
 namespace {
 constexpr base::Duration kReadyTimeout = std::chrono::seconds(60);
 
-// A snapshot of which what the keys protect leaves the process sealed.
-std::string give_sealed(crypt::Keeper& keeper, const backends::CheckpointSource& source,
-                        backends::CheckpointTaker& taker) {
+// Writes a snapshot in which the configured resources stay encrypted.
+absl::Status write_encrypted_snapshot(crypt::Keeper& keeper,
+                                      const backends::CheckpointSource& source,
+                                      backends::CheckpointTaker& taker) {
   std::shared_ptr<const crypt::Keys> keys;
   crypt::SeedBook book;
-  if (std::string wrong = keeper.share(keys, book); !wrong.empty()) return wrong;
+  KEELSON_RETURN_IF_ERROR(keeper.share(keys, book));
   if (!keys->protect()) return native::give_checkpoint(source, taker);
   return native::give_checkpoint(crypt::SealedSnapshot(source, keys, book), taker);
 }
 
 store::StoreOptions store_options(const ServeOptions& options, const Runtime& runtime,
-                                  crypt::Keeper& keeper, Peers* peers) {
+                                  crypt::Keeper& keeper, cluster::PeerServer* peers) {
   store::StoreOptions out;
   out.name = options.name;
   out.client_urls = options.client_urls;
@@ -72,12 +75,12 @@ store::StoreOptions store_options(const ServeOptions& options, const Runtime& ru
   }
   if (options.seal_snapshots) {
     out.write_snapshot = [&keeper](const auto& source, auto& taker) {
-      return give_sealed(keeper, source, taker);
+      return write_encrypted_snapshot(keeper, source, taker);
     };
   }
   // Nothing may be applied or answered any more, and the thread that says so cannot end the rest.
   out.fatal = [&logger = runtime.logger](const std::string& sentence) {
-    KEELSON_LOG(logger, kFatal, "cannot go on applying the log", {"error", sentence});
+    KEELSON_LOG(logger, kFatal, "failed to apply the log; exiting", {"error", sentence});
     _exit(1);
   };
   out.answer_batch = [](absl::FunctionRef<void()> answers) {
@@ -120,26 +123,25 @@ struct FrontEnd {
   std::unique_ptr<transport::Server> metrics;  // null without --listen-metrics-urls
 };
 
-std::string listen_all(transport::Server& server, const std::vector<transport::Listen>& listeners,
-                       const transport::TlsOptions& tls) {
+absl::Status listen_all(transport::Server& server, const std::vector<transport::Listen>& listeners,
+                        const transport::TlsOptions& tls) {
   for (const transport::Listen& listener : listeners) {
-    if (std::string wrong = server.listen(listener, tls); !wrong.empty()) return wrong;
+    KEELSON_RETURN_IF_ERROR(base::to_status(server.listen(listener, tls)));
   }
-  return "";
+  return absl::OkStatus();
 }
 
-// Addresses are taken before the log is: a taken port must not cost a recovery.
-std::string make_front_end(const ServeOptions& options, const Runtime& runtime, FrontEnd& out) {
+// Binds the addresses before the log is opened, so that a port in use does not cost a recovery.
+absl::Status make_front_end(const ServeOptions& options, const Runtime& runtime, FrontEnd& out) {
   static const transport::MethodTable kNoMethods;
   KEELSON_LOG(runtime.logger, kInfo, "configuring client listeners",
               {"listen-client-urls", options.listen_client_urls});
   transport::TlsOptions tls = options.tls;
-  std::string wrong =
-      transport::provide_self_signed(tls, runtime.files, runtime.clock, runtime.logger);
-  if (!wrong.empty()) return wrong;
+  KEELSON_RETURN_IF_ERROR(base::to_status(
+      transport::provide_self_signed(tls, runtime.files, runtime.clock, runtime.logger)));
   out.clients = make_client_server(options, runtime, out.methods, out.http.clients);
-  wrong = listen_all(*out.clients, options.client_listeners, tls);
-  if (!wrong.empty() || options.metrics_listeners.empty()) return wrong;
+  KEELSON_RETURN_IF_ERROR(listen_all(*out.clients, options.client_listeners, tls));
+  if (options.metrics_listeners.empty()) return absl::OkStatus();
   transport::ServerOptions one_thread = options.transport;
   one_thread.io_threads = 1;
   one_thread.max_connections = options.metrics_connections;
@@ -203,21 +205,26 @@ struct Backend {
 };
 
 // Clients of a cluster do not wait for an election when its leader ends in good order.
-void hand_over(backends::Log& log, base::Duration patience) {
+void transfer_leadership(backends::Log& log, base::Duration timeout) {
   const auto done = std::make_shared<std::promise<void>>();
   log.step_down([done](model::Error) { done->set_value(); });
-  (void)done->get_future().wait_for(patience);
+  (void)done->get_future().wait_for(timeout);
 }
 
-// From the recovered store to the end of service. "" or why nothing was served.
-std::string run_front_end(const ServeOptions& options, const Runtime& runtime,
-                          const Lifecycle& lifecycle, const Backend& backend, FrontEnd& front_end) {
+// Serves clients from the recovered store until shutdown.
+absl::Status run_front_end(const ServeOptions& options, const Runtime& runtime,
+                           const Lifecycle& lifecycle, const Backend& backend,
+                           FrontEnd& front_end) {
   store::RunningStore& store = backend.store;
   // etcd's own limit for a graceful end: that of a request.
-  const base::Duration patience = options.request_timeout();
+  const base::Duration timeout = base::request_timeout(options.election_timeout);
   while (!store.wait_ready(kReadyTimeout)) {
-    if (options.backend != "native") return "the member could not publish itself in time";
-    KEELSON_LOG(runtime.logger, kWarn, "waiting for a leader of the cluster");
+    if (options.backend != "native") {
+      return absl::DeadlineExceededError(
+          "timed out publishing the member attributes; check that the database accepts writes");
+    }
+    KEELSON_LOG(runtime.logger, kWarn,
+                "waiting for a leader; check that a quorum of members is running and reachable");
   }
   log_member(options, store, runtime.logger);
   add_member_metrics(store.cluster(), runtime.metrics);
@@ -228,22 +235,37 @@ std::string run_front_end(const ServeOptions& options, const Runtime& runtime,
   lifecycle.ready();
   lifecycle.wait_for_stop();
   log_closing("closing etcd server", options, runtime.logger);
-  hand_over(backend.log, patience);
-  front_end.drain(patience);
-  return "";
+  transfer_leadership(backend.log, timeout);
+  front_end.drain(timeout);
+  return absl::OkStatus();
+}
+
+// Recovers the store, with the cluster's checks before and after. `peers` may be null.
+absl::Status start_store(const ServeOptions& options, const Runtime& runtime,
+                         store::RunningStore& store, const cluster::PeerServer* peers) {
+  if (peers != nullptr && !options.initialized && !options.joins) {
+    const native::Metadata self = native::found(native_options(options), runtime.digests).metadata;
+    KEELSON_RETURN_IF_ERROR(cluster::await_bootstrap(cluster_options(options), runtime, *peers,
+                                                     {self.cluster, self.member}));
+  }
+  const absl::Status started = store.start();
+  // A failed corruption check explains more than the missing network that follows from it.
+  if (peers != nullptr) KEELSON_RETURN_IF_ERROR(peers->data_status());
+  KEELSON_RETURN_IF_ERROR(started);
+  return cluster::check_cluster_version(store.cluster().cluster_version());
 }
 
 // Starts the store behind a front end that serves probes already, and stops both.
-std::string run_store(const ServeOptions& options, const Runtime& runtime,
-                      const Lifecycle& lifecycle, crypt::Keeper& keeper, FrontEnd& front_end) {
-  std::unique_ptr<Peers> peers;
-  if (options.backend == "native") peers = std::make_unique<Peers>(options, runtime);
+absl::Status run_store(const ServeOptions& options, const Runtime& runtime,
+                       const Lifecycle& lifecycle, crypt::Keeper& keeper, FrontEnd& front_end) {
+  const cluster::Options member = cluster_options(options);
+  std::unique_ptr<cluster::PeerServer> peers;
+  if (options.backend == "native") peers = std::make_unique<cluster::PeerServer>(member, runtime);
   const auto connect = [&peers](const backends::Identity& identity, node::Inbound& inbound) {
     return peers->connect(identity, inbound);
   };
-  std::unique_ptr<backends::Log> log;
-  std::string wrong = make_log(options, runtime, keeper, connect, log);
-  if (!wrong.empty()) return wrong;
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<backends::Log> log,
+                           make_log(options, runtime, keeper, connect));
   auto store =
       store::make_store(store_options(options, runtime, keeper, peers.get()),
                         {*log, runtime.clock, runtime.threads, runtime.logger, runtime.metrics});
@@ -263,36 +285,41 @@ std::string run_store(const ServeOptions& options, const Runtime& runtime,
     front_end.clients.reset();
     front_end.metrics.reset();
   };
-  if (peers && !options.initialized && !options.joins) {
-    wrong = base::error_text(await_bootstrap(options, runtime, *peers));
-  }
-  if (wrong.empty()) wrong = store->start();
-  if (peers && !peers->refusal().empty()) wrong = peers->refusal();
-  if (wrong.empty()) wrong = cluster::too_old_for(store->cluster().cluster_version());
-  if (!wrong.empty()) return wrong;
+  KEELSON_RETURN_IF_ERROR(start_store(options, runtime, *store, peers.get()));
   KEELSON_LOG(runtime.logger, kInfo, "kvstore restored",
               {"current-rev", store->store().published_revision()});
   hub.start(runtime.threads);
   keeper.start(runtime.threads);
-  auto care = std::make_unique<Care>(options, runtime, *store, peers.get());
-  wrong = run_front_end(options, runtime, lifecycle, {*log, *store}, front_end);
-  care.reset();
+  auto monitor = std::make_unique<cluster::Monitor>(member, runtime, *store, peers.get());
+  absl::Status status = run_front_end(options, runtime, lifecycle, {*log, *store}, front_end);
+  monitor.reset();
   encryption.stop();
   hub.stop();
   store->stop();
   keeper.stop();
-  if (wrong.empty()) log_closing("closed etcd server", options, runtime.logger);
-  return wrong;
+  if (status.ok()) log_closing("closed etcd server", options, runtime.logger);
+  return status;
 }
-}  // namespace
 
-std::string serve(ServeOptions options, const Runtime& runtime, const Lifecycle& lifecycle) {
+void review_options(ServeOptions& options, base::Logger& logger) {
   if (options.memory_limit_bytes != 0 && options.quota_bytes > options.memory_limit_bytes) {
-    KEELSON_LOG(runtime.logger, kWarn, "the memory limit is reached before the backend quota",
+    KEELSON_LOG(logger, kWarn, "the backend quota exceeds the memory limit, which applies first",
                 {"quota-size-bytes", options.quota_bytes},
                 {"memory-limit-bytes", options.memory_limit_bytes});
   }
-  KmsCalls kms(runtime.clock);
+  cluster::CheckOptions& checks = options.checks;
+  if (options.backend != "native" &&
+      (checks.data_every.count() > 0 || checks.compactions_every.count() > 0)) {
+    KEELSON_LOG(logger, kWarn, "periodic corruption checks are disabled: this backend has no peers",
+                {"backend", options.backend});
+    checks.data_every = checks.compactions_every = base::Duration::zero();
+  }
+}
+}  // namespace
+
+absl::Status serve(ServeOptions options, const Runtime& runtime, const Lifecycle& lifecycle) {
+  review_options(options, runtime.logger);
+  client::KmsConnector kms;
   crypt::Keeper keeper(
       {.file = options.encryption_file, .storage_prefix = options.encryption_prefix},
       {runtime.files, runtime.digests, runtime.clock, runtime.logger, runtime.metrics, &kms});
@@ -300,12 +327,11 @@ std::string serve(ServeOptions options, const Runtime& runtime, const Lifecycle&
   http_options.encryption_fault = [&keeper] { return keeper.complaint(); };
   FrontEnd front_end;
   front_end.http = http::make_handlers(runtime.logger, runtime.metrics, std::move(http_options));
-  if (std::string error = make_front_end(options, runtime, front_end); !error.empty()) return error;
+  KEELSON_RETURN_IF_ERROR(make_front_end(options, runtime, front_end));
   // Everything after this may take minutes, and a liveness probe must not kill it.
   front_end.clients->start_http();
   if (front_end.metrics) front_end.metrics->start();
-  if (absl::Status status = lifecycle.discover(options); !status.ok())
-    return base::error_text(status);
+  KEELSON_RETURN_IF_ERROR(lifecycle.discover(options));
   return run_store(options, runtime, lifecycle, keeper, front_end);
 }
 

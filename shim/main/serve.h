@@ -9,14 +9,10 @@
 
 #include "absl/status/status.h"
 #include "api/base/clock.h"
-#include "api/base/digest.h"
-#include "api/base/file.h"
 #include "api/base/limits.h"
-#include "api/base/log.h"
-#include "api/base/metrics.h"
-#include "api/base/random.h"
-#include "api/base/threads.h"
+#include "api/base/runtime.h"
 #include "api/model/cluster.h"
+#include "shim/cluster/options.h"
 #include "shim/config/auto_compaction.h"
 #include "shim/http/router.h"
 #include "shim/transport/server.h"
@@ -30,14 +26,6 @@ struct SqlOptions {
   std::string url;
   std::string schema = "keelson";  // of PostgreSQL; a plain identifier
   bool listen = true;              // NOTIFY wakes readers; else they poll every 50 ms
-};
-
-// How often a member looks after its cluster; 0: never.
-struct CheckOptions {
-  bool data_at_start = false;           // --feature-gates=InitialCorruptCheck=true
-  base::Duration data_every{0};         // --corrupt-check-time
-  base::Duration compactions_every{0};  // --compact-hash-check-time, with its gate
-  base::Duration downgrade_every{0};    // --downgrade-check-time
 };
 
 // What the flags come to.
@@ -62,9 +50,10 @@ struct ServeOptions {
   bool strict_reconfig_check = true;
   size_t max_learners = 1;
   bool force_new_cluster = false;
+  uint64_t snapshot_catchup_entries = 5000;
   base::Duration progress_interval = std::chrono::minutes(10);
   base::Duration slow_apply = std::chrono::milliseconds(100);
-  CheckOptions checks;
+  cluster::CheckOptions checks;
   int64_t quota_bytes = 0;  // of kept revisions, NOSPACE above; 0: none
   config::AutoCompaction auto_compaction;
   int64_t memory_limit_bytes = 0;   // NOSPACE above; 0: none
@@ -85,22 +74,11 @@ struct ServeOptions {
   bool seal_snapshots = false;
   uint64_t force_disable_auth = 0;  // an auth revision; 0: none
 
-  // etcd's for one request, also to another member.
-  base::Duration request_timeout() const { return std::chrono::seconds(5) + 2 * election_timeout; }
   // What Status and the metrics name as the quota: without one, the memory limit.
   int64_t shown_quota_bytes() const { return quota_bytes != 0 ? quota_bytes : memory_limit_bytes; }
 };
 
-// The seams of the process; all outlive serve().
-struct Runtime {
-  base::Clock& clock;
-  base::Threads& threads;
-  base::Digests& digests;
-  base::FileSystem& files;
-  base::Random& random;
-  base::Logger& logger;
-  base::Registry& metrics;
-};
+using base::Runtime;
 
 // What the process does around serving, called on the main thread in this order.
 struct Lifecycle {
@@ -112,7 +90,7 @@ struct Lifecycle {
 };
 
 // Starts, serves until `wait_for_stop` returns, and closes in etcd's order. Called on the main
-// thread. Returns "" after a clean end, or the sentence that ended the start.
-std::string serve(ServeOptions options, const Runtime& runtime, const Lifecycle& lifecycle);
+// thread. Returns OK after a clean shutdown, or the reason why the server could not start.
+absl::Status serve(ServeOptions options, const Runtime& runtime, const Lifecycle& lifecycle);
 
 }  // namespace keelson::main

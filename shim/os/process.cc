@@ -2,10 +2,12 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/time.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <charconv>
 #include <fstream>
 #include <sstream>
@@ -81,6 +83,11 @@ void fill_standard_streams() {
     // open() gives the lowest free number, which is this one.
     if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", O_RDWR) != fd) _exit(1);
   }
+}
+
+absl::Status disable_core_dumps() {
+  if (prctl(PR_SET_DUMPABLE, 0) == 0) return absl::OkStatus();
+  return absl::ErrnoToStatus(errno, "cannot disable core dumps: prctl(PR_SET_DUMPABLE)");
 }
 
 std::vector<std::string> command_line() {

@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
+
 namespace keelson::os {
 
 // Bytes of memory that this process may use, and where the figure comes from.
@@ -29,6 +31,10 @@ void raise_descriptor_limit();
 // Opens /dev/null in the place of standard streams that are closed. Else the first files and
 // sockets would get their numbers, and log lines would be written into them. Called first of all.
 void fill_standard_streams();
+
+// Makes the process non-dumpable: no core dumps, and no ptrace or /proc/PID/mem without
+// CAP_SYS_PTRACE. Thread-safe and idempotent. Fails only if a sandbox forbids prctl().
+absl::Status disable_core_dumps();
 
 // The arguments that this process was started with, its own name first.
 std::vector<std::string> command_line();

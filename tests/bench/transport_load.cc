@@ -14,7 +14,7 @@
 #include <string>
 
 #include "api/base/bytes.h"
-#include "shim/transport/client/nv.h"
+#include "tests/bench/nv.h"
 
 namespace keelson::bench {
 

@@ -69,10 +69,11 @@ class HashChecksTest : public testing::Test {
 TEST_F(HashChecksTest, AMemberWithOtherDataDoesNotStart) {
   others({same, silent, [](HashReply& reply) { reply.error = Error::kFutureRev; },
           [](HashReply& reply) { changed(reply), reply.compact_revision = 3; }});
-  EXPECT_EQ(checks_.at_start(MemberId(1)), "");
+  EXPECT_EQ(checks_.at_start(MemberId(1)), absl::OkStatus());
   EXPECT_EQ(asked_, std::vector<Revision>{6});
   others({same, changed});
-  EXPECT_EQ(checks_.at_start(MemberId(1)), "1 found data inconsistency with peers");
+  EXPECT_EQ(checks_.at_start(MemberId(1)),
+            absl::DataLossError("1 found data inconsistency with peers"));
 }
 
 TEST_F(HashChecksTest, TheLeaderNamesWhoDiffers) {

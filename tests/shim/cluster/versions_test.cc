@@ -63,9 +63,9 @@ TEST(Versions, AMemberJoinsWhatItKnows) {
   EXPECT_FALSE(may_join(false, servers({std::nullopt})));
   EXPECT_TRUE(may_join(true, servers({k38})));
   EXPECT_FALSE(may_join(true, servers({k37})));
-  EXPECT_EQ(too_old_for("3.7.0"), "");
-  EXPECT_EQ(too_old_for(""), "");
-  EXPECT_NE(too_old_for("3.8.0"), "");
+  EXPECT_EQ(check_cluster_version("3.7.0"), absl::OkStatus());
+  EXPECT_EQ(check_cluster_version(""), absl::OkStatus());
+  EXPECT_NE(check_cluster_version("3.8.0"), absl::OkStatus());
 }
 
 TEST(Versions, AreAskedFor) {

@@ -65,7 +65,7 @@ TEST(Binary, ExitCodesOfTheCommandLine) {
        1,
        R"(open sink \"/nope/x\": open /nope/x: no such file)",
        ""},
-      {{"--memory-limit-bytes=18446744073709551615"}, {}, 1, "bytes of memory there are", ""},
+      {{"--memory-limit-bytes=18446744073709551615"}, {}, 1, "bytes of available memory", ""},
   };
   std::string folder = make_folder();
   for (const auto& c : cases) {

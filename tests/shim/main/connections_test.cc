@@ -11,8 +11,10 @@
 #include <thread>
 #include <vector>
 
-#include "shim/transport/client/client_socket.h"
+#include "backends/migrate/live/etcd_client.h"
+#include "shim/client/etcd_channel.h"
 #include "tests/shim/main/child.h"
+#include "tests/support/status.h"
 
 namespace keelson::main {
 namespace {
@@ -120,14 +122,14 @@ TEST(Connections, TheCertificateOfAutoTlsIsForTheServer) {
                        "--auto-tls", "--name=n"};
   Child child(options);
   ASSERT_NE(child.wait_line("serving client traffic securely"), "") << child.err();
-  transport::ClientTarget target;
+  client::Target target;
   target.port = std::to_string(port);
   target.tls = true;
-  target.ca_file = options.folder + "/n.etcd/fixtures/client/cert.pem";
-  std::unique_ptr<transport::ClientSocket> connection;
+  target.files.ca_file = options.folder + "/n.etcd/fixtures/client/cert.pem";
   for (const char* host : {"127.0.0.1", "localhost"}) {
     target.host = host;
-    EXPECT_EQ(transport::ClientSocket::open(target, std::chrono::seconds(20), connection), "");
+    int64_t revision = 0;
+    EXPECT_OK(migrate::live::EtcdClient(client::dial_to(target)).revision(revision));
   }
 }
 

@@ -34,7 +34,7 @@ void fill(const std::string& directory, bool checkpoint) {
   options.keep_database_current = checkpoint;
   native::NativeLog log(options, {*files, digests, clock, threads, logger, metrics});
   store::Harness harness(log);
-  ASSERT_EQ(harness.running->start(), "");
+  ASSERT_EQ(harness.running->start(), absl::OkStatus());
   ASSERT_TRUE(harness.running->wait_ready(std::chrono::seconds(10)));
   for (size_t i = 0; i < kKeys; ++i) {
     model::Reply reply = harness.put("k" + std::to_string(i), std::string(kValueBytes, 'v'));
@@ -90,7 +90,7 @@ TEST(MemoryStart, TheStartsLimitIsNotBelowTheDatas) {
                              "1000000 bytes (--memory-limit-bytes)"));
   ChildOptions beyond = start(make_folder(), INT64_MAX);
   EXPECT_EQ(run_child(beyond, &err), 1) << err;
-  EXPECT_THAT(err, HasSubstr("--memory-start-limit-bytes=9223372036854775807 is more than the "));
+  EXPECT_THAT(err, HasSubstr("--memory-start-limit-bytes=9223372036854775807 exceeds the "));
 }
 
 }  // namespace

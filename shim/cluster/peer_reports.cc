@@ -1,4 +1,4 @@
-#include "shim/main/peer_reports.h"
+#include "shim/cluster/peer_reports.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
@@ -12,7 +12,7 @@
 #include "raft/peer/questions.h"
 #include "shim/cluster/await.h"
 
-namespace keelson::main {
+namespace keelson::cluster {
 
 namespace {
 using State = native::PeerReport::State;
@@ -32,12 +32,13 @@ absl::StatusOr<native::PeerReport> parse_report(const base::HttpResult& result) 
   const std::optional<MemberId> cluster =
       peer::parse_id(peer::header(response.headers, "x-etcd-cluster-id"));
   const nlohmann::ordered_json list = nlohmann::ordered_json::parse(response.body, nullptr, false);
-  if (!cluster || !list.is_array()) return absl::UnavailableError("the response is no member list");
+  if (!cluster || !list.is_array())
+    return absl::UnavailableError("the response is not a member list");
   native::PeerReport out{State::kRunning, ClusterId(cluster->value()), {}};
   for (const auto& item : list) {
     model::Member& member = out.members.emplace_back();
     if (!backends::member_from_json(item.dump(), member))
-      return absl::UnavailableError("a member does not parse");
+      return absl::UnavailableError("the member list has a malformed entry");
     std::ranges::sort(member.peer_urls);
   }
   return out;
@@ -52,12 +53,11 @@ PeerReports fetch_peer_reports(base::HttpClient& client, const std::vector<model
   peer::Question request;
   request.path = "/members";
   request.patience = kTimeout;
-  const auto results =
-      cluster::Waiter().get<std::vector<base::HttpResult>>(4 * kTimeout, [&](auto done) {
-        auto each = cluster::gather<base::HttpResult>(urls.size(), std::move(done));
-        for (size_t i = 0; i < urls.size(); ++i)
-          peer::ask_one_of(client, {urls[i].second}, request, std::move(each[i]));
-      });
+  const auto results = Waiter().get<std::vector<base::HttpResult>>(4 * kTimeout, [&](auto done) {
+    auto each = gather<base::HttpResult>(urls.size(), std::move(done));
+    for (size_t i = 0; i < urls.size(); ++i)
+      peer::ask_one_of(client, {urls[i].second}, request, std::move(each[i]));
+  });
   PeerReports out{std::vector<native::PeerReport>(peers.size()), {}};
   for (size_t i = 0; i < urls.size(); ++i) {
     absl::StatusOr<native::PeerReport> report =
@@ -76,4 +76,4 @@ base::HttpResponse starting_response(bool has_data) {
   return {503, {{kStateHeader, has_data ? kRecovering : kEmpty}}, "this member is starting\n"};
 }
 
-}  // namespace keelson::main
+}  // namespace keelson::cluster

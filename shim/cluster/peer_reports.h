@@ -9,7 +9,7 @@
 #include "api/model/cluster.h"
 #include "backends/native/bootstrap_check.h"
 
-namespace keelson::main {
+namespace keelson::cluster {
 
 struct PeerReports {
   std::vector<native::PeerReport> reports;  // one for each peer, in their order
@@ -22,4 +22,4 @@ PeerReports fetch_peer_reports(base::HttpClient& client, const std::vector<model
 // The response to every peer request while this member starts. Thread-safe.
 base::HttpResponse starting_response(bool has_data);
 
-}  // namespace keelson::main
+}  // namespace keelson::cluster

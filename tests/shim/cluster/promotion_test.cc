@@ -1,5 +1,5 @@
 // A member that does not lead asks the one that does to promote a learner.
-#include "shim/main/promotion.h"
+#include "shim/cluster/promotion.h"
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 #include "tests/support/members_log.h"
 #include "tests/support/page_client.h"
 
-namespace keelson::main {
+namespace keelson::cluster {
 namespace {
 
 using model::Error;
@@ -21,7 +21,7 @@ class PromotionTest : public testing::Test {
   PromotionTest() : leader_(log_, options()) {}
   void SetUp() override {
     leader_.start();
-    client_.page = promotion_page(leader_.store(), leader_.running->cluster());
+    client_.page = promotion_handler(leader_.store(), leader_.running->cluster());
     Awaited<model::MembersReply> added;
     leader_.running->cluster().change_members(
         {ChangeKind::kAddLearner, {}, {"http://two:2380"}, "", {}}, added.done());
@@ -34,7 +34,7 @@ class PromotionTest : public testing::Test {
   }
   Error promote(uint64_t learner) {
     Awaited<Error> answer;
-    ask_for_promotion(client_, {MemberId(1), "m1", {"http://one:2380"}, {}, false},
+    forward_promotion(client_, {MemberId(1), "m1", {"http://one:2380"}, {}, false},
                       MemberId(learner), answer.done());
     return answer.get();
   }
@@ -91,4 +91,4 @@ TEST_F(PromotionTest, ThePageIsEtcds) {
 }
 
 }  // namespace
-}  // namespace keelson::main
+}  // namespace keelson::cluster

@@ -1,4 +1,4 @@
-#include "shim/main/promotion.h"
+#include "shim/cluster/promotion.h"
 
 #include <charconv>
 #include <string>
@@ -9,13 +9,13 @@
 #include "raft/peer/answers.h"
 #include "raft/peer/questions.h"
 
-namespace keelson::main {
+namespace keelson::cluster {
 
 namespace {
 using model::Error;
 
-constexpr std::string_view kPath = "/members/promote/";
-// etcd's words on this page, which are others than those that clients get.
+constexpr std::string_view kPromotePath = "/members/promote/";
+// etcd's texts between peers, which differ from those that clients get.
 constexpr char kNotFound[] = "membership: ID not found";
 constexpr char kNotLearner[] = "membership: can only promote a learner member";
 
@@ -26,7 +26,7 @@ bool read_id(std::string_view text, MemberId& out) {
   return !text.empty() && error == std::errc() && end == text.data() + text.size();
 }
 
-base::HttpResponse answer(const model::MembersReply& reply) {
+base::HttpResponse promotion_response(const model::MembersReply& reply) {
   switch (reply.error) {
     case Error::kNone:
       break;
@@ -47,7 +47,7 @@ base::HttpResponse answer(const model::MembersReply& reply) {
   return {200, {{"content-type", "application/json"}}, list + "]\n"};
 }
 
-Error read_answer(const base::HttpResult& result) {
+Error promotion_result(const base::HttpResult& result) {
   if (!result.error.empty()) return Error::kUnhealthy;
   switch (result.response.status) {
     case 200:
@@ -64,9 +64,9 @@ Error read_answer(const base::HttpResult& result) {
 }
 }  // namespace
 
-base::HttpHandler promotion_page(model::Store& store, model::Cluster& cluster) {
+base::HttpHandler promotion_handler(model::Store& store, model::Cluster& cluster) {
   return [&store, &cluster](const base::HttpRequest& request, auto respond) {
-    if (!request.path.starts_with(kPath)) {
+    if (!request.path.starts_with(kPromotePath)) {
       return respond(peer::text_answer(404, "404 page not found"));
     }
     if (request.method != "POST") {
@@ -74,19 +74,19 @@ base::HttpHandler promotion_page(model::Store& store, model::Cluster& cluster) {
       refusal.headers.emplace_back("allow", "POST");
       return respond(std::move(refusal));
     }
-    const std::string id = request.path.substr(kPath.size());
+    const std::string id = request.path.substr(kPromotePath.size());
     model::MembershipChange change;
     change.kind = model::MembershipChange::Kind::kPromote;
     if (!read_id(id, change.member)) {
       return respond(peer::text_answer(404, "member " + id + " not found in cluster"));
     }
     auto finish = [&cluster, respond](const model::MembersReply& reply) {
-      base::HttpResponse response = answer(reply);
+      base::HttpResponse response = promotion_response(reply);
       response.headers.emplace_back("x-etcd-cluster-id",
                                     base::hex_id(cluster.cluster_id().value()));
       respond(std::move(response));
     };
-    // Nobody is sent on from here: two members could take each other for the leader.
+    // Never forwarded again: two members could take each other for the leader.
     if (store.status().leader != cluster.local_id()) {
       return finish(model::MembersReply::failed(Error::kNotLeader));
     }
@@ -94,15 +94,15 @@ base::HttpHandler promotion_page(model::Store& store, model::Cluster& cluster) {
   };
 }
 
-void ask_for_promotion(base::HttpClient& client, const model::Member& leader, MemberId learner,
+void forward_promotion(base::HttpClient& client, const model::Member& leader, MemberId learner,
                        base::Done<Error> done) {
-  peer::Question question;
-  question.method = "POST";
-  question.path = std::string(kPath) + std::to_string(learner.value());
-  peer::ask_one_of(client, leader.peer_urls, std::move(question),
+  peer::Question request;
+  request.method = "POST";
+  request.path = std::string(kPromotePath) + std::to_string(learner.value());
+  peer::ask_one_of(client, leader.peer_urls, std::move(request),
                    [done = std::move(done)](const base::HttpResult& result) mutable {
-                     std::move(done)(read_answer(result));
+                     std::move(done)(promotion_result(result));
                    });
 }
 
-}  // namespace keelson::main
+}  // namespace keelson::cluster

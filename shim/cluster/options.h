@@ -1,0 +1,40 @@
+// The settings with which a member joins its cluster and talks to its peers. Plain data.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "api/base/clock.h"
+#include "api/base/request_timeout.h"
+#include "api/model/cluster.h"
+#include "shim/transport/server.h"
+
+namespace keelson::cluster {
+
+// The periodic checks of the cluster. An interval of 0 disables its check.
+struct CheckOptions {
+  bool data_at_start = false;           // --feature-gates=InitialCorruptCheck=true
+  base::Duration data_every{0};         // --corrupt-check-time
+  base::Duration compactions_every{0};  // --compact-hash-check-time, with its feature gate
+  base::Duration downgrade_every{0};    // --downgrade-check-time
+};
+
+struct Options {
+  std::string name;
+  std::vector<std::string> peer_urls;          // advertised
+  std::vector<model::Member> initial_members;  // from --initial-cluster or discovery
+  bool initialized = false;                    // the data directory has a WAL
+  size_t max_learners = 1;
+  base::Duration election_timeout{0};
+  CheckOptions checks;
+  transport::ServerOptions transport;
+  std::vector<transport::Listen> peer_listeners;
+  std::vector<std::string> listen_peer_urls;  // the same addresses, for the log
+  transport::TlsOptions peer_tls;             // incoming connections
+  transport::ClientTls peer_client_tls;       // outgoing connections
+
+  base::Duration request_timeout() const { return base::request_timeout(election_timeout); }
+};
+
+}  // namespace keelson::cluster
