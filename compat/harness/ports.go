@@ -24,14 +24,38 @@ var (
 //
 // A process that another test starts right now has a copy of the probing socket until it executes its program:
 // closed here, the port would still be taken for that moment. So none starts while the port is probed.
-func FreePort() (int, error) {
+func FreePort() (int, error) { return FreePorts(1) }
+
+// FreePorts gives the first of `count` consecutive such ports.
+func FreePorts(count int) (int, error) {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
-	listener, port, err := listenOnFreePort()
-	if err != nil {
-		return 0, err
+	for {
+		listener, first, err := listenOnFreePort()
+		if err != nil {
+			return 0, err
+		}
+		if err := listener.Close(); err != nil || reservePorts(first+1, first+count) {
+			return first, err
+		}
 	}
-	return port, listener.Close()
+}
+
+// reservePorts reports whether all ports in [from, to) were free.
+func reservePorts(from, to int) bool {
+	portLock.Lock()
+	defer portLock.Unlock()
+	for port := from; port < to; port++ {
+		if portsUsed[port] {
+			return false
+		}
+		portsUsed[port] = true
+		listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
+		if err != nil || listener.Close() != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // listenOnFreePort is for who listens in this process: the port is never let go in between.
