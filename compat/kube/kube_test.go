@@ -45,6 +45,12 @@ func scenario(t *testing.T, server release, short amount, options harness.Option
 
 func TestPlaintext(t *testing.T) {
 	scenario(t, newest, amount{custom: 5, each: 40, events: 60, kills: 3}, harness.Options{Kind: harness.Native})
+	// The previous kube-apiserver reads everything by Range. Building it takes too long for the short form.
+	if harness.Proving() {
+		t.Run(older.tool, func(t *testing.T) {
+			scenario(t, older, amount{custom: 1, each: 15, events: 10, kills: 1}, harness.Options{Kind: harness.Native})
+		})
+	}
 }
 
 func TestMain(m *testing.M) { harness.Main(m) }
@@ -66,11 +72,6 @@ func TestTLS(t *testing.T) {
 	}
 	files.ClientAuth = true
 	scenario(t, newest, amount{custom: 1, each: 15, events: 10, kills: 1}, harness.Options{Kind: harness.Native, TLS: files})
-}
-
-// TestOlder does the same with the kube-apiserver before, which reads everything by Range.
-func TestOlder(t *testing.T) {
-	scenario(t, older, amount{custom: 1, each: 15, events: 10, kills: 1}, harness.Options{Kind: harness.Native})
 }
 
 // TestMeasure does the workload of ./dev swap, tiny, and looks for what the table shows of each phase.

@@ -8,11 +8,13 @@ from collections.abc import Callable
 from pathlib import Path
 
 import counts
+import steps
 
 Say = Callable[[str], None]
 ROOT = Path(__file__).resolve().parents[2]
 FUZZ = ROOT / "build" / "fuzz"
 COVERAGE = ROOT / "build" / "coverage"
+BUILD = steps.compile_targets("fuzz", ["fuzz_all"])
 SECONDS = {"test": 5, "prove": 60}
 LEAST_COVERAGE = 80  # per cent of a file's lines
 
@@ -74,15 +76,6 @@ PARSERS = (
 )
 
 
-def _build(preset: str, say: Say) -> bool:
-    command = (f"cmake --preset {preset} >/dev/null && cmake --build build/{preset} "
-               f"-j {os.cpu_count()} --target fuzz_all | tail -n 30")
-    run = subprocess.run(["bash", "-o", "pipefail", "-c", command], cwd=ROOT, check=False)
-    if run.returncode != 0:
-        say(f"the preset {preset} does not build")
-    return run.returncode == 0
-
-
 def _targets(build: Path) -> list[Path]:
     return sorted(path for path in (build / "fuzz").glob("fuzz_*") if path.is_file())
 
@@ -100,9 +93,7 @@ def _run_target(target: Path, seconds: int) -> "subprocess.CompletedProcess[str]
 
 
 def run(mode: str, say: Say) -> counts.Result:
-    """(counts, failures) of a run in the mode `test` or `prove`."""
-    if not _build("fuzz", say):
-        return counts.Counts(failed=1), [("fuzz", "the fuzz targets do not build")]
+    """(counts, failures) of a run in the mode `test` or `prove`. Requires BUILD."""
     total, failures = counts.Counts(), list[tuple[str, str]]()
     shutil.rmtree(FUZZ / "seeds", ignore_errors=True)
     subprocess.run([str(FUZZ / "tests" / "fuzz" / "make_seeds"), str(FUZZ / "seeds")], check=True)
@@ -123,8 +114,7 @@ def run(mode: str, say: Say) -> counts.Result:
 
 def measure(say: Say) -> counts.Result:
     """Runs the seeds and the found inputs once more, in a build that counts lines."""
-    if not _build("coverage", say):
-        return counts.Counts(failed=1), [("coverage", "the coverage build does not build")]
+    steps.run(steps.compile_targets("coverage", ["fuzz_all"]))
     profiles = COVERAGE / "profiles"
     shutil.rmtree(profiles, ignore_errors=True)
     profiles.mkdir()

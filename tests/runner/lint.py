@@ -8,12 +8,15 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import counts
+import lint_cache
 import merged
+import steps
 
 ROOT = Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "build" / "lint"
 GO = ". compat/tools/go-env && cd compat && "
 FROM_ROOT = " | sed 's|^[^[:space:]]*[.]go:|compat/&|'"
+FILL_CACHES = steps.Step("running the linters", "python3 tests/runner/lint.py")
 MOST_IN_A_UNIT = 24  # sources that clang-tidy reads at once; more need memory and are shared out worse
 
 
@@ -54,9 +57,16 @@ def _read_sources(which: Callable[[str], bool], tool: Callable[[str, list[str]],
     """What a tool, told a unit and its flags, finds in the sources chosen and the headers they include."""
     units = merged.Units(ROOT, ROOT / "build" / "release", FOLDER / "units")
     groups = units.groups([name for name in units.sources if which(name)], MOST_IN_A_UNIT)
+
+    def check(members: list[str]) -> set[str]:
+        stamp = lint_cache.stamp(members, tool("", units.flags))
+        found = set[str]() if stamp.exists() else _read_unit(units, members, lambda unit: tool(unit, units.flags))
+        if not found:
+            stamp.touch()
+        return found
+
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        found = pool.map(lambda members: _read_unit(units, members, lambda unit: tool(unit, units.flags)), groups)
-        return "\n".join(sorted(set[str]().union(*found)))
+        return "\n".join(sorted(set[str]().union(*pool.map(check, groups))))
 
 
 def _clang_tidy() -> str:
@@ -109,3 +119,8 @@ def run() -> counts.Result:
     outputs = {name: linter() for name, linter in LINTERS.items()}
     failures = [(name, output) for name, output in outputs.items() if output]
     return counts.Counts(len(LINTERS) - len(failures), len(failures)), failures
+
+
+if __name__ == "__main__":  # FILL_CACHES: run() then repeats only the checks that found something
+    for cached in ("go vet", "staticcheck", "thread rules", "clang-tidy"):
+        LINTERS[cached]()

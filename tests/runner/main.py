@@ -11,6 +11,7 @@ from pathlib import Path
 import counts
 import fuzz
 import lint
+import steps
 import suites
 from suites import Suite
 
@@ -23,48 +24,19 @@ def say(text: str) -> None:
     print(text, flush=True)
 
 
-def run_bash(command: str) -> int:
-    return subprocess.run(["bash", "-o", "pipefail", "-c", command], cwd=ROOT, check=False).returncode
-
-
-def shell(command: str) -> None:
-    """Runs a bash command; ends the run when it fails, since nothing after it could be trusted."""
-    status = run_bash(command)
-    if status != 0:
-        say(f"failed ({status}): {command}")
-        say("0 passed, 1 failed, 0 skipped")
-        sys.exit(1)
-
-
 def go_command(arguments: Sequence[str]) -> list[str]:
     return ["bash", "-c", '. compat/tools/go-env && cd compat && exec "$@"', "go", *arguments]
 
 
 def build(preset: str, targets: list[str]) -> None:
-    """The named targets, each once."""
     if targets:
-        shell(f"cmake --preset {preset} -DKEELSON_TESTS=ON >/dev/null && "
-              f"cmake --build build/{preset} -j {os.cpu_count()} --target {' '.join(dict.fromkeys(targets))} | tail -n 3")
+        steps.run(steps.compile_targets(preset, targets, "-DKEELSON_TESTS=ON"))
 
 
-def build_tools(names: Sequence[str]) -> None:
-    if names:
-        shell("compat/tools/build " + " ".join(names))
-
-
-class Beside:
-    """Builds tools beside the suites that do not need them, in what time those leave the processors."""
-
-    def __init__(self, names: list[str]) -> None:
-        self.names = names
-        self.job = subprocess.Popen(["chrt", "--idle", "0", str(COMPAT / "tools" / "build"), *names], cwd=ROOT,
-                                    start_new_session=True) if names else None
-
-    def end(self) -> None:
-        """Whoever needs the tools goes on at full speed: what was compiled is in Go's cache."""
-        if self.job and self.job.poll() is None:
-            os.killpg(self.job.pid, signal.SIGTERM)
-            self.job.wait()
+def steps_of(suite: Suite, mode: str) -> list[steps.Step]:
+    """What a suite needs besides the release build."""
+    tools = suite.tools + (suite.prove_tools if mode == "prove" else ())
+    return [*map(steps.build_tool, tools), *{"fuzz": [fuzz.BUILD], "lint": [lint.FILL_CACHES]}.get(suite.kind, [])]
 
 
 def run_ctest(suite: Suite, mode: str) -> counts.Result:
@@ -114,10 +86,10 @@ def run_lint(suite: Suite, mode: str) -> counts.Result:
 
 def run_script(suite: Suite, mode: str) -> counts.Result:
     del mode  # a script has one form
-    run = subprocess.run([str(ROOT / suite.package)], cwd=ROOT, check=False, capture_output=True, text=True)
+    run = subprocess.run([str(ROOT / suite.package)], cwd=ROOT, check=False)
     if run.returncode == 0:
         return counts.Counts(passed=1), []
-    return counts.Counts(failed=1), [(suite.package, run.stdout + run.stderr)]
+    return counts.Counts(failed=1), [(suite.package, f"exit status {run.returncode}; its output is above")]
 
 
 RUNNERS = {"ctest": run_ctest, "go": run_go, "fuzz": run_fuzz, "lint": run_lint, "script": run_script}
@@ -130,21 +102,19 @@ def excerpt(output: str) -> str:
 
 
 def run_suites(mode: str, chosen: list[Suite]) -> int:
-    slow = [tool for tool in suites.SLOW_TOOLS if any(tool in suite.tools for suite in chosen)]
-    beside = Beside(slow)
+    build("release", [target for suite in chosen for target in suite.targets])
+    background = steps.Background(step for suite in chosen for step in steps_of(suite, mode))
     try:
-        build("release", [target for suite in chosen for target in suite.targets])
-        return run_each(mode, chosen, beside)
+        return run_each(mode, chosen, background)
     finally:
-        beside.end()
+        background.stop()
 
 
-def run_each(mode: str, chosen: list[Suite], beside: Beside) -> int:
+def run_each(mode: str, chosen: list[Suite], background: steps.Background) -> int:
     total, failed = counts.Counts(), []
-    for suite in chosen:
-        if set(suite.tools) & set(beside.names):
-            beside.end()
-        build_tools(suite.tools)
+    for number, suite in enumerate(chosen, 1):
+        say(f"starting suite {number} of {len(chosen)}: {suite.name}")
+        background.require(steps_of(suite, mode))
         started = time.monotonic()
         result, failures = RUNNERS[suite.kind](suite, mode)
         for name, output in failures:
@@ -165,7 +135,8 @@ def run_each(mode: str, chosen: list[Suite], beside: Beside) -> int:
 def measure(program: str, arguments: list[str], tools: Sequence[str]) -> int:
     """Runs one of the measuring programs below compat/ with what it needs built."""
     build("release", ["keelson"])
-    build_tools(tools)
+    for tool in tools:
+        steps.run(steps.build_tool(tool))
     env = dict(os.environ, KEELSON_BIN=str(BUILD / "keelson"), KEELSON_TOOLS=str(COMPAT / "bin"))
     return subprocess.run(go_command(["go", "run", "./" + program, *arguments]), cwd=ROOT, env=env,
                           check=False).returncode
@@ -192,4 +163,10 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    for ending in (signal.SIGTERM, signal.SIGHUP):  # as Ctrl-C, so that the background steps end too
+        signal.signal(ending, signal.default_int_handler)
+    try:
+        sys.exit(main())
+    except steps.StepError as error:  # no later result could be trusted
+        say(f"{error}\n0 passed, 1 failed, 0 skipped")
+        sys.exit(1)

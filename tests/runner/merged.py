@@ -16,6 +16,7 @@ _NAMES = re.compile(
     r"|^using (\w+) ="
     r"|^(?:TEST|TEST_F|TEST_P|INSTANTIATE_TEST_SUITE_P)\((\w+,\s*\w+)"
     r"|^(?!return|using|namespace|template)[A-Za-z_][\w:<>,*& ]*?[ *&](\w+)(?:\(| =|\[|\{|;)", re.MULTILINE)
+_UNITY_INCLUDE = re.compile(r'^#include "(.+)"', re.MULTILINE)
 
 
 def _flags(entry: dict[str, str]) -> tuple[str, list[str]]:
@@ -37,8 +38,10 @@ class Units:
         self.sources = list[str]()
         for entry in json.loads((build / "compile_commands.json").read_text()):
             path, flags = _flags(entry)
-            if not Path(path).is_relative_to(build):
-                self.sources.append(str(Path(path).relative_to(root)))
+            paths = _UNITY_INCLUDE.findall(Path(path).read_text()) if "/Unity/" in path else [path]
+            own = [str(Path(each).relative_to(root)) for each in paths if not Path(each).is_relative_to(build)]
+            if own:
+                self.sources += own
                 self.flags += [flag for flag in flags if flag not in self.flags]
         self.sources = sorted(set(self.sources))
         self._number = 0

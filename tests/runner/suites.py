@@ -10,6 +10,7 @@ class Suite:
     package: str = ""  # of a Go suite, below compat/; the path of a script; the one test of ctest that the suite is
     tools: tuple[str, ...] = ()  # what compat/tools/build must have built
     prove: dict[str, str] = field(default_factory=dict)  # environment of the full form
+    prove_tools: tuple[str, ...] = ()  # further tools of the full form
     timeout: int = 900  # seconds of the short form
     prove_timeout: int = 4 * 3600
     parallel: int = 0  # most tests of a Go package at once; 0: one per core
@@ -18,13 +19,9 @@ class Suite:
     prove_only: bool = False  # too long, or too much of the machine, for every change
 
 
-# These take a quarter of an hour each where nothing is cached. They are built beside the suites before them.
-SLOW_TOOLS = ("kube-apiserver", "kube-apiserver-1.36")
-
 SUITES = [
     Suite("unit", "ctest", prove={"KEELSON_PROVE": "1"}, targets=("all",)),
     Suite("sim", "ctest", "sim_test", prove={"KEELSON_SEEDS": "10000"}, targets=("sim_test",)),
-    Suite("lint", "lint", tools=("staticcheck",), targets=("api_proto_headers",)),
     Suite("harness", "go", "harness", ("etcd",)),
     Suite("conformance", "go", "conformance", ("etcd",), parallel=4,  # they mostly wait
           targets=("installed", "hostile_server", "grpc_server")),
@@ -43,11 +40,13 @@ SUITES = [
     Suite("memory", "go", "memory", (), {"KEELSON_PROVE": "1"}),
     Suite("watchmem", "go", "watchmem", (), {"KEELSON_PROVE": "1"}),
     Suite("released", "go", "released"),
-    Suite("package", "go", "packaging", ("etcd",)),
-    Suite("fuzz", "fuzz", targets=()),
+    Suite("package", "go", "packaging", (), {"KEELSON_PROVE": "1"}, prove_tools=("etcd",)),
     Suite("encryption", "go", "encryption", ("etcd", "etcdctl", "etcdutl", "kube-apiserver"), {"KEELSON_PROVE": "1"},
           parallel=6),
-    Suite("kube", "go", "kube", SLOW_TOOLS, {"KEELSON_PROVE": "1"}, parallel=4),
+    Suite("kube", "go", "kube", ("kube-apiserver",), {"KEELSON_PROVE": "1"}, parallel=4,
+          prove_tools=("kube-apiserver-1.36",)),
+    Suite("fuzz", "fuzz", targets=()),
+    Suite("lint", "lint", tools=("staticcheck",), targets=("api_proto_headers",)),
     Suite("upgrade", "go", "upgrade", timeout=3600, prove_only=True),  # builds the previous release first
     Suite("asan", "ctest", targets=(), preset="asan", prove_only=True),
     # Debian's gRPC is not instrumented: what it does is left out, and so are the tests that compare with it.

@@ -1,0 +1,36 @@
+"""Remembers the C++ units in which a linter found nothing, so that it checks only what has changed."""
+
+import functools
+import hashlib
+import re
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+FOLDER = ROOT / "build" / "lint" / "clean"
+# The package list stands for the linter's version and the system headers.
+COMMON_INPUTS = (ROOT / ".clang-tidy", Path("/var/lib/dpkg/status"))
+_INCLUDE = re.compile(rb'^\s*#\s*include "([^"]+)"', re.MULTILINE)
+
+
+@functools.cache
+def _scan(path: Path) -> tuple[bytes, list[Path]]:
+    """A file's digest, and the project's own and generated files that it includes."""
+    text = path.read_bytes()
+    roots = (path.parent, ROOT, ROOT / "build" / "release")
+    candidates = [root / name.decode() for name in _INCLUDE.findall(text) for root in roots]
+    return hashlib.sha256(text).digest(), [candidate for candidate in candidates if candidate.is_file()]
+
+
+def stamp(sources: list[str], command: list[str]) -> Path:
+    """The file that exists if `command` has passed on exactly this state of the sources."""
+    digest, seen = hashlib.sha256(repr((sources, command)).encode()), set[Path]()
+    pending = [*COMMON_INPUTS, *(ROOT / source for source in sources)]
+    while pending:
+        path = pending.pop()
+        if path not in seen:
+            seen.add(path)
+            content, includes = _scan(path)
+            digest.update(content)
+            pending += includes
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    return FOLDER / digest.hexdigest()
