@@ -36,12 +36,13 @@ var still = map[string]string{
 var fleeting = map[string]bool{"etcd_debugging_mvcc_pending_events_total": true, "etcd_disk_defrag_inflight": true}
 
 const (
-	noGo     = "there is no Go runtime"
-	noPeers  = "one member has no peers"
-	noBbolt  = "phases of bbolt's commit; a checkpoint is one file written from front to end"
-	noSnaps  = "one member neither writes .snap files nor is sent a database"
-	noProxy  = "there is no gRPC proxy"
-	noStore2 = "etcd's legacy v2 store is not there"
+	noGo        = "there is no Go runtime"
+	clusterOnly = "exported once there are peers, see TestPeerMetricsAreEtcds"
+	notExported = "not exported; etcd_network_peer_sent_failures_total and grpc_server_handled_total count failures"
+	noBbolt     = "phases of bbolt's commit; a checkpoint is one file written from front to end"
+	noSnaps     = "phases of etcd's snapshotter; etcd_network_snapshot_* measure the whole transfer"
+	noProxy     = "there is no gRPC proxy"
+	noStore2    = "etcd's legacy v2 store is not there"
 )
 
 // absent says why a family of etcd's is not on the page. A name that ends in * stands for all that begin
@@ -55,13 +56,13 @@ var absent = map[string]string{
 	"etcd_server_snapshot_apply_in_progress_total":                     noSnaps,
 	"etcd_debugging_store_*":                                           noStore2,
 	"etcd_grpc_proxy_*":                                                noProxy,
-	"etcd_network_active_peers":                                        noPeers,
-	"etcd_network_disconnected_peers_total":                            noPeers,
-	"etcd_network_server_stream_failures_total":                        noPeers,
-	"etcd_network_peer_*":                                              noPeers,
-	"etcd_network_snapshot_*":                                          noPeers,
-	"etcd_server_heartbeat_send_failures_total":                        noPeers,
-	"etcd_server_learner_promote_failures":                             noPeers,
+	"etcd_network_active_peers":                                        clusterOnly,
+	"etcd_network_disconnected_peers_total":                            clusterOnly,
+	"etcd_network_server_stream_failures_total":                        notExported,
+	"etcd_network_peer_*":                                              clusterOnly,
+	"etcd_network_snapshot_*":                                          clusterOnly,
+	"etcd_server_heartbeat_send_failures_total":                        notExported,
+	"etcd_server_learner_promote_failures":                             clusterOnly,
 	"etcd_server_go_version":                                           noGo,
 	"go_*":                                                             noGo,
 }
