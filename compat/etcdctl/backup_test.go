@@ -102,14 +102,14 @@ func TestAReceiverThatStopsReading(t *testing.T) {
 	// More than half of the memory that was free: without an end to it, writes would be refused.
 	for range 8 {
 		compact(write(20))
-		if s.server.AwaitLog("a snapshot has ended early", 200*time.Millisecond) == nil {
+		if s.server.AwaitLog("failed to send a snapshot to a client", 200*time.Millisecond) == nil {
 			break
 		}
 	}
 	for err = nil; err == nil; {
 		_, err = stopped.Recv()
 	}
-	if !strings.Contains(err.Error(), "it kept compacted revisions in memory, which ran short") {
+	if !strings.Contains(err.Error(), "it held compacted revisions in memory") {
 		t.Error(err)
 	}
 }

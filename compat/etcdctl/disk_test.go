@@ -46,12 +46,12 @@ func onDisk(t *testing.T, kind harness.Kind, system string, size int64) *side {
 			t.Fatal(err)
 		}
 		if output, err := exec.Command("mkfs."+system, "-q", "-F", "-m", "0", disk).CombinedOutput(); err != nil {
-			t.Skipf("%v: %s", err, output)
+			t.Fatalf("mkfs.%s: %v: %s", system, err, output)
 		}
 	}
 	before := []string{"unshare", "--mount", "sh", "-ec", mounts, data, disk, fmt.Sprintf("mode=700,size=%d", size)}
 	if output, err := exec.Command(before[0], append(before[1:], "true")...).CombinedOutput(); err != nil {
-		t.Skipf("no right to mount a disk: %v: %s", err, output)
+		t.Fatalf("cannot mount a disk; this test needs root: %v: %s", err, output)
 	}
 	s, err := newSide(harness.Start(t, harness.Options{Kind: kind, Dir: folder, Before: before}))
 	if err != nil {

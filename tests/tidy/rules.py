@@ -15,8 +15,8 @@ BANNED = [
     (r"\bsleep_for\(|\busleep\(", "a timer or a condition", ("shim/os/", "tests/")),
     (r"(?<![\w_])assert\(", "KEELSON_CHECK", ()),
     (r"\bstd::(?:cout|cerr|clog)\b|\b(?:stdout|stderr)\b|\bprintf\(|(?:std)?::(?:puts|putchar|perror)\(", "base::Logger",
-     ("shim/main/", "tests/", "api/base/check.cc")),
-    (r"\bgetenv\(", "shim/config", ("shim/config/", "shim/os/", "shim/main/", "tests/")),
+     ("shim/cli/", "shim/main/", "tests/", "api/base/check.cc")),
+    (r"\bgetenv\(", "shim/config", ("shim/cli/", "shim/config/", "shim/os/", "shim/main/", "tests/")),
     (r"\bstd::regex\b", "a hand-written parser: regex recursion can overflow", ("tests/",)),
 ]
 
@@ -128,7 +128,7 @@ def banned_calls(path, text):
 
 
 def leftovers(path, text):
-    words = r"\b(TODO|FIXME|XXX|GTEST_SKIP|DISABLED_|t\.Skip|pytest\.skip)\b"
+    words = r"\b(?:TODO|FIXME|XXX|GTEST_SKIP)\b|\bDISABLED_|\.Skip(?:f|Now)?\(|\b(?:pytest|mark|unittest)\.skip|\.skipTest\("
     return [f"{path}:{text.count(chr(10), 0, m.start()) + 1}: {m.group(0)}"
             for m in re.finditer(words, text)]
 

@@ -40,8 +40,10 @@ def large_classes(texts):
 
 
 def folder_map(page, folders, tracked):
-    """Folders with sources which the page's table lacks, and rows without a folder."""
-    listed = set(re.findall(r"^\| `([a-z/_0-9]+)`", page, re.MULTILINE))
+    """Folders with sources which the page's table lacks, and rows without a folder. A row names sub-folders as `x/`."""
+    listed = set()
+    for folder, text in re.findall(r"^\| `([a-z/_0-9]+)`(.*)", page, re.MULTILINE):
+        listed |= {folder, *(f"{folder}/{name}" for name in re.findall(r"`(\w+)/`", text))}
     return (folders - listed) | {f for f in listed if not any(t.startswith(f + "/") for t in tracked)}
 
 

@@ -4,11 +4,13 @@ import unittest
 
 import layers
 import parameters
+import references
 import rules
 import sources
 import structure
 
 GENERATED = ("compat/tools/",)
+ONLY_CALLED = ("api/proto/kms.proto",)  # services that Keelson does not serve
 
 
 def complaints(rule, names):
@@ -124,7 +126,10 @@ class Style(unittest.TestCase):
     def test_leftovers(self):
         names = [n for n in sources.tracked(".h", ".cc", ".go", ".py") if not n.startswith("tests/tidy/")]
         self.assertEqual([], complaints(rules.leftovers, names))
-        self.assertTrue(rules.leftovers("a.cc", "// TODO: later"))
+        for text in ("// TODO: later", "t.Skip()", 't.Skipf("%v", err)', "tb.SkipNow()", "TEST(A, DISABLED_Name)",
+                     "GTEST_SKIP();", "@unittest.skipIf(x)", "self.skipTest(x)"):
+            self.assertTrue(rules.leftovers("a.cc", text), text)
+        self.assertEqual([], rules.leftovers("a.go", "return filepath.SkipDir, self.skipped"))
 
     def test_purpose(self):
         headers = [n for n in cpp() if n.endswith(".h")]
@@ -153,6 +158,7 @@ class Structure(unittest.TestCase):
         page = sources.text("docs/ARCHITECTURE.md").split("## Layers")[0]
         folders = {n.rsplit("/", 1)[0] for n in product()}
         self.assertEqual(set(), structure.folder_map(page, folders, sources.tracked()))
+        self.assertEqual({"a/d"}, structure.folder_map("| `a` | `c/`, `d/` |", {"a/c"}, ["a/c/x.cc"]))
         row = "| `a/b` | what it holds |\n"
         self.assertEqual(set(), structure.folder_map(row, {"a/b"}, ["a/b/x.cc"]))
         self.assertEqual({"a/c"}, structure.folder_map(row, {"a/b", "a/c"}, ["a/b/x.cc", "a/c/y.cc"]))
@@ -165,7 +171,7 @@ class Structure(unittest.TestCase):
         self.assertEqual({"a/y.h"}, structure.unused_headers(texts, layers.INCLUDE))
 
     def test_matrix_lists_every_rpc(self):
-        protos = [sources.text(name) for name in sources.tracked(".proto")]
+        protos = [sources.text(name) for name in sources.tracked(".proto") if name not in ONLY_CALLED]
         self.assertEqual(set(), structure.matrix(protos, sources.text("compat/MATRIX.md")))
         proto = "package p;\nservice S {\n  rpc A(X) returns (Y);\n  rpc B(X) returns (Y);\n}\n"
         self.assertEqual({"p.S/B", "p.S/C"}, structure.matrix([proto], "| p.S/A | x |\n| p.S/C | x |\n"))
@@ -174,6 +180,20 @@ class Structure(unittest.TestCase):
         found = structure.suites(sources.text("tests/runner/suites.py"), sources.text("docs/testing.md"))
         self.assertEqual(set(), found)
         self.assertEqual({"b", "c"}, structure.suites('Suite("a"), Suite("b")', "| `a` | x |\n| `c` | x |\n"))
+
+
+class Docs(unittest.TestCase):
+    def test_references(self):
+        pages = {name: sources.text(name) for name in sources.tracked(".md")}
+        self.assertEqual([], references.broken_references(pages, sources.tracked()))
+        pages = {"docs/a.md": "# A `b`\n[x](#a-b) [x](../api) [x](a.md#c) [x](b.md) `api/x` `api/y.h`"}
+        self.assertEqual(["docs/a.md: a.md#c", "docs/a.md: b.md#", "docs/a.md: api/y.h"],
+                         references.broken_references(pages, ["docs/a.md", "api/x.h"]))
+
+    def test_troubleshooting_quotes_real_messages(self):
+        code = [sources.text(name) for name in product() + sources.tracked(".def")]
+        self.assertEqual([], references.unknown_messages(sources.text("docs/operating/troubleshooting.md"), code))
+        self.assertEqual(["gone"], references.unknown_messages("| `a b` | x |\n| `gone` | x |", ['"a "\n  "b"']))
 
 
 if __name__ == "__main__":
