@@ -20,7 +20,7 @@ import (
 
 const (
 	canary  = "canary-of-a-secret-"
-	settled = "all stored data are as the encryption configuration says"
+	settled = "all stored data matches the encryption configuration"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
@@ -289,7 +289,7 @@ func TestABadFileStaysOutOfForce(t *testing.T) {
 	r.restart("--encryption-config=" + r.config)
 	r.awaitSettled()
 	r.configure(NewKey("aesgcm", "key2"))
-	if err := r.server.AwaitLog("the one before stays in force", 20*time.Second); err != nil {
+	if err := r.server.AwaitLog("keeping the previous one", 20*time.Second); err != nil {
 		t.Fatal(err)
 	}
 	r.put("still", 10)

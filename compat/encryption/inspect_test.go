@@ -229,7 +229,7 @@ func TestInspectOpensWhatAnAPIServerSealed(t *testing.T) {
 			closed.Closed, closed.FirstClosed = 2, "/registry/secrets/default/one"
 			expect(closed, 1, "--keys="+write(t, "wrong.yaml", Configuration(second)))
 			code, out := keelson(t, "encryption", "inspect", from, "--keys="+write(t, "other.yaml", Configuration(second)))
-			if code != 1 || !strings.Contains(out, "2 not opened, the first is /registry/secrets/default/one") {
+			if code != 1 || !strings.Contains(out, "2 failed to decrypt; first key: /registry/secrets/default/one") {
 				t.Fatalf("exit code %d: %s", code, out)
 			}
 		})

@@ -17,7 +17,7 @@ import (
 	"keelson/compat/harness"
 )
 
-const pluginWaits = "the start waits for a KMS plugin"
+const pluginWaits = "waiting for KMS plugin before starting"
 
 // kmsRun is a server whose secrets a plugin protects.
 type kmsRun struct {
@@ -248,8 +248,8 @@ func TestKMSGarbageIsRefused(t *testing.T) {
 	r.up()
 	for why, behaviour := range map[string]kmsplugin.Behaviour{
 		"key_id is empty":           {NoKeyID: true},
-		"of which 1024 are allowed": {Bloated: true},
-		"the key key-1-of-another":  {Liar: true},
+		"exceeds the limit of 1024": {Bloated: true},
+		"key ID key-1-of-another":   {Liar: true},
 	} {
 		r.plugin.Behave(behaviour)
 		r.refused(why)

@@ -71,7 +71,7 @@ func TestProcessesThatShareADatabaseAgree(t *testing.T) {
 
 	a.configure(first)
 	a.restart("--encryption-config=" + a.config)
-	a.awaitLog("the process b shares the store and does not have it", 1)
+	a.awaitLog("instance b shares the store and does not have it", 1)
 	a.put("plain", 5)
 	b.expectAll(a)
 

@@ -150,7 +150,7 @@ absl::Status Keeper::load(std::string_view text, LoadMode mode) {
   // A full disk or a read-only database must not stop a server that can read its data.
   if (absl::IsUnavailable(status) && mode == LoadMode::kStart && use_stored_keyring(next).ok()) {
     const std::shared_ptr<const Keys> stored = keys();
-    if (stored->matches_config() && stored->settled()) status = absl::OkStatus();
+    if (stored->writes_as_configured() && stored->settled()) status = absl::OkStatus();
   }
   if (status.ok()) kms_.commit_load(next->configuration);
   return status;
@@ -192,7 +192,7 @@ absl::Status Keeper::use_stored_keyring(const std::shared_ptr<const KeyRing>& ne
   KEELSON_ASSIGN_OR_RETURN(const SeedBook keyring, store_->read());
   KEELSON_ASSIGN_OR_RETURN(Keys stored, unwrap_keyring(*next, *previous, keyring));
   // This happens when a database is restored from a backup taken before encryption was enabled.
-  if (!stored.matches_config() && !stored.same_rules(*previous) && !read_only())
+  if (!stored.writes_as_configured() && !stored.same_rules(*previous) && !read_only())
     return absl::FailedPreconditionError("the stored keyring differs from the configuration");
   activate(next, std::move(stored));
   return absl::OkStatus();
@@ -205,7 +205,7 @@ void Keeper::activate(std::shared_ptr<const KeyRing> next, Keys keys) {
   if (!keys.retained().empty() && keys.retained() != keys_->retained() && !read_only())
     KEELSON_LOG(deps_.logger, kWarn, retained_warning(keys));
   if (keys_->found_plaintext()) stale_ = reencrypt_ = true;
-  pending_.set(keys.settled() && keys.scrubbed() && keys.matches_config() ? 0 : 1);
+  pending_.set(keys.settled() && keys.scrubbed() && keys.writes_as_configured() ? 0 : 1);
   configured_ = std::move(next);
   keys_ = std::make_shared<const Keys>(std::move(keys));
 }

@@ -39,7 +39,7 @@ absl::StatusOr<KeyStatus> Keeper::key_status() {
   });
   if (!out.ok()) return out;
   const Keys& stored = *out->keys;
-  out->conforms = !unseen_edit && stored.matches_config() && stored.settled() &&
+  out->conforms = !unseen_edit && stored.writes_as_configured() && stored.settled() &&
                   stored.scrubbed() && out->tally.exposed == 0 && !keys()->found_plaintext();
   out->complaint = format_warning(kms_.probe());
   return out;

@@ -24,9 +24,10 @@ Keys::Keys(const KeyRing& configured, SeedBook keyring, std::vector<WriteRule> r
     if (each.seed != SeedId() && !configured.decides(each.prefix)) retained_.push_back(each.prefix);
   }
   rule_index_.all = writer("") != SeedId();
-  matches_config_ = std::ranges::all_of(configuration_.prefixes, [&](const PrefixEntry& each) {
-    return (configured.first(each) == nullptr) == (writer(each.prefix) == SeedId());
-  });
+  writes_as_configured_ =
+      std::ranges::all_of(configuration_.prefixes, [&](const PrefixEntry& each) {
+        return (configured.first(each) == nullptr) == (writer(each.prefix) == SeedId());
+      });
 }
 
 SeedBook Keys::portable_keyring() const {

@@ -41,7 +41,7 @@ class Keys {
   bool settled() const;
   bool scrubbed() const { return keyring_.scrubbed >= keyring_.erased; }
   // Whether each configured prefix is written as configured: encrypted or in plaintext.
-  bool matches_config() const { return matches_config_; }
+  bool writes_as_configured() const { return writes_as_configured_; }
   // Prefixes that stay encrypted although the configuration no longer lists them.
   const std::vector<std::string>& retained() const { return retained_; }
   // Empty if the keyring has no such seed.
@@ -88,7 +88,7 @@ class Keys {
   Configuration rule_index_;  // an index of rules_: one entry per rule, no providers
   Configuration configuration_;
   std::vector<std::string> retained_;
-  bool matches_config_ = true;
+  bool writes_as_configured_ = true;
   std::string rules_digest_, postponed_;
   DekSeeds seeds_;
   std::shared_ptr<std::atomic<bool>> found_plaintext_ = std::make_shared<std::atomic<bool>>(false);

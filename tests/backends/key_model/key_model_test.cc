@@ -100,7 +100,7 @@ class Model {
     } else if (dice < 55) {
       reload(host);
     } else if (dice < 67) {
-      trace_ += "rotate: " + host.instance->keeper().rotate();
+      trace_ += "rotate: " + error_message(host.instance->keeper().rotate());
     } else if (dice < 75) {
       trace_ += "checkpoint";
       host.instance->checkpoint();
@@ -172,7 +172,7 @@ class Model {
     crypt::FakeKms& plugin = store_.kms.at(random_.chance(50) ? "/x" : "/y");
     const uint64_t dice = random_.below(8);
     trace_ += "kms " + std::to_string(dice);
-    plugin.away = dice == 0;
+    plugin.unreachable = dice == 0;
     plugin.healthz = dice == 1 ? "sealed" : "ok";
     plugin.failing = dice == 2 ? "Encrypt" : dice == 3 ? "Decrypt" : "";
     plugin.garbles = dice == 4;
@@ -206,7 +206,7 @@ class Model {
   std::string check_reports(Host& host) {
     if (host.instance == nullptr || host.paused) return "";
     const std::string before = store_.keyring();
-    const auto status = host.instance->keeper().survey();
+    const auto status = host.instance->keeper().key_status();
     const bool verified = host.instance->keeper().verify().ok();
     if (store_.keyring() != before) return "status or verify changed the keyring";
     if (verified && !store_.restore(host.file.text()).empty()) return "verify passed wrongly";
@@ -232,7 +232,7 @@ class Model {
         if (!host.instance->put("secrets")) return "no write after the faults ended";
       }
     }
-    const auto status = hosts_[0].instance->keeper().survey();
+    const auto status = hosts_[0].instance->keeper().key_status();
     if (!status.ok() || !status->conforms || !status->complaint.empty() ||
         !hosts_[1].instance->keeper().verify().ok())
       return "the store does not converge: " + store_.keyring();

@@ -1,5 +1,5 @@
-// A shared SQL store with instances whose threads the test plays, one call at a time. The keeper,
-// the keyring table, the append, the checkpoint step and re-encryption are the product's.
+// A shared SQL store with instances whose threads the test plays, one call at a time. The key
+// manager, the keyring table, the append, the checkpoint step and re-encryption are the product's.
 #pragma once
 
 #include <memory>
@@ -18,6 +18,7 @@
 #include "tests/support/machine.h"
 #include "tests/support/manual_clock.h"
 #include "tests/support/sim_disk.h"
+#include "tests/support/status.h"
 #include "tests/support/temp_folder.h"
 
 namespace keelson::tests {
@@ -25,7 +26,7 @@ namespace keelson::tests {
 struct ModelStore {
   ModelStore() {
     KEELSON_CHECK(database.connect(false, session).ok() && disk.make_dir("/etc", 0700).ok() &&
-                      sql::prepare_schema(database, *session, *machine.random).empty(),
+                      sql::prepare_schema(database, *session, *machine.random).ok(),
                   "the store is created");
   }
 
@@ -51,21 +52,22 @@ struct ModelStore {
     crypt::Keeper keeper({.file = "/etc/restore"},
                          {disk, machine.digests, clock, machine.logger, metrics, &healthy});
     sql::Sealing sealing(&keeper, database, 0);
-    std::string error = keeper.open_to_read(sealing.seeds()), all;
+    std::string error = error_message(keeper.open_to_read(sealing.seeds())), all;
     if (!error.empty()) return error;
     sql::Loader rows(database, *session, {}, keeper.keys());
     rows.rows(backends::Bucket::kKey, [&](std::string_view, std::string_view row) {
       all += row;
       return true;
     });
-    error = rows.error().text;
+    error = error_message(rows.failure());
     (void)session->execute("SELECT instance, counter, commands FROM log", {},
                            [&](const sql::Row& row) {
                              sql::LogRow batch;
                              batch.id = {row.integer(0), row.integer(1)};
                              batch.commands = row.bytes(2);
                              std::string_view commands;
-                             if (error.empty()) error = sealing.open(batch, commands);
+                             if (error.empty())
+                               error = error_message(sealing.open(batch, commands));
                              all += commands;
                            });
     for (const std::string& value : acknowledged) {
@@ -93,7 +95,7 @@ class ModelInstance {
   ModelInstance(ModelStore& store, const std::string& file)
       : store_(store),
         id_(++store.last_id),
-        keeper_({.file = file, .kms_pause = base::Duration(1)},
+        keeper_({.file = file, .kms_retry_interval = base::Duration(1)},
                 {store.disk, store.machine.digests, store.clock, logger_, metrics_, &store.kms}),
         sealing_(&keeper_, store.database, id_),
         conforming_(store.database, sealing_, logger_) {}
@@ -103,7 +105,7 @@ class ModelInstance {
     store_.query("INSERT INTO instances VALUES (" + id + ", 'i" + id + "', '', '', 0, '" +
                  sealing_.seeds().standing() + "', 0, 1000000, " + id + ")");
     keeper_.stop();  // so that it fails where it would wait for a plugin
-    std::string error = sealing_.start();
+    std::string error = error_message(sealing_.start());
     (void)sealing_.adopt();
     return error;
   }
@@ -127,13 +129,14 @@ class ModelInstance {
     const std::string number = std::to_string(++store_.last_id);
     const std::string key = "/registry/" + resource + "/" + number;
     const std::string value = "<" + resource + " " + number + ">";
-    std::string request, command, commands, sealed;
+    std::string request, command, commands, ciphertext;
     base::wire::append_bytes(request, 1, key);
     base::wire::append_bytes(request, 2, value);
     base::wire::append_message(command, 4, request);
     sql::append_command(command, commands);
     sql::Position head;
-    if (!sealing_.append(*store_.session, {{id_, store_.last_id}, 1, commands}, sealed, head).ok())
+    if (!sealing_.append(*store_.session, {{id_, store_.last_id}, 1, commands}, ciphertext, head)
+             .ok())
       return false;
     store_.head = head;
     store_.state.put(key, value);

@@ -5,6 +5,7 @@
 
 #include "api/base/status.h"
 #include "tests/backends/key_model/model_store.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -34,8 +35,8 @@ class KeyScenario : public testing::Test {
   std::string restore(const std::string& providers) {
     return store.restore(encryption_file(providers));
   }
-  static crypt::Survey status(ModelInstance& instance) {
-    return instance.keeper().survey().value();
+  static crypt::KeyStatus status(ModelInstance& instance) {
+    return instance.keeper().key_status().value();
   }
   static std::string verify(ModelInstance& instance) {
     return base::error_text(instance.keeper().verify().status());
@@ -63,7 +64,7 @@ class KeyScenario : public testing::Test {
 TEST_F(KeyScenario, AnInstancePausedDuringARotationWritesWithTheNewSeed) {
   const auto a = start("a"), b = start("a", "/etc/b");
   b->set_live(false);
-  ASSERT_EQ(a->keeper().rotate(), "");
+  ASSERT_OK(a->keeper().rotate());
   a->reencrypt();
   ASSERT_TRUE(status(*a).conforms);
   ASSERT_TRUE(a->put("secrets"));
@@ -76,7 +77,7 @@ TEST_F(KeyScenario, AFileCanBeRolledBackEvenAfterARotation) {
   const auto a = start("a");
   ASSERT_TRUE(reload(*a, "ba"));
   EXPECT_THAT(primary(*a), HasSubstr("/b/"));
-  ASSERT_EQ(a->keeper().rotate(), "");
+  ASSERT_OK(a->keeper().rotate());
   a->reencrypt();
   EXPECT_TRUE(reload(*a, "a"));
   EXPECT_EQ(restore("a"), "");
@@ -97,7 +98,7 @@ TEST_F(KeyScenario, AnOutageOfTheDatabaseErasesNoKey) {
   const auto a = start("ab"), b = start("a", "/etc/b");
   ASSERT_TRUE(reload(*a, "b"));
   store.query("UPDATE instances SET heartbeat = 0");
-  EXPECT_EQ(a->keeper().refresh(), "");
+  EXPECT_OK(a->keeper().refresh());
   EXPECT_EQ(restore("a"), "");
 }
 
@@ -128,7 +129,7 @@ TEST_F(KeyScenario, AKeyThatCannotDecryptNeverReplacesOneThatCan) {
 TEST_F(KeyScenario, APluginCanMoveToAnotherSocket) {
   const auto a = start("X");
   store.kms.at("/y") = store.kms.at("/x");
-  store.kms.at("/x").away = true;
+  store.kms.at("/x").unreachable = true;
   EXPECT_TRUE(reload(*a, "Y"));
   EXPECT_EQ(verify(*a), "");
   EXPECT_THAT(store.keyring(), Not(HasSubstr("\"/x\"")));
@@ -141,14 +142,14 @@ TEST_F(KeyScenario, VerifyUsesNoCacheAndReadsTheLog) {
   EXPECT_THAT(verify(*a), HasSubstr("Decrypt"));
   store.kms.at("/x").failing = "";
   store.query("UPDATE log SET counter = counter + 100");
-  EXPECT_THAT(verify(*a), HasSubstr("batch 2 of the log"));
+  EXPECT_THAT(verify(*a), HasSubstr("log batch 2"));
 }
 
 TEST_F(KeyScenario, ARotationIgnoresTheWallClock) {
   const auto a = start("a");
   const crypt::SeedId before = a->keeper().keys()->writer("/registry/secrets/a");
   store.clock.advance(-std::chrono::minutes(30));
-  ASSERT_EQ(a->keeper().rotate(), "");
+  ASSERT_OK(a->keeper().rotate());
   EXPECT_FALSE(start("a", "/etc/b")->keeper().keys()->writes_with(before));
 }
 
@@ -184,7 +185,7 @@ TEST_F(KeyScenario, PlantedPlaintextIsRefusedUnlessIdentityIsListed) {
   plant_plaintext();
   EXPECT_FALSE(status(*a).conforms);
   EXPECT_THAT(verify(*a), HasSubstr("stored in plaintext"));
-  ASSERT_EQ(a->keeper().rotate(), "");
+  ASSERT_OK(a->keeper().rotate());
   a->reencrypt();
   EXPECT_THAT(restore("a"), HasSubstr("stored in plaintext"));
   ASSERT_TRUE(reload(*a, "a-"));
@@ -197,7 +198,7 @@ TEST_F(KeyScenario, PlaintextAdmittedAtALoadIsEncrypted) {
   plant_plaintext();
   sql::Loader loader(store.database, *store.session, {}, a->keeper().keys());
   loader.rows(backends::Bucket::kKey, [](std::string_view, std::string_view) { return true; });
-  ASSERT_EQ(loader.failure(), "");
+  ASSERT_OK(loader.failure());
   a->keeper().look();
   a->reencrypt();
   EXPECT_TRUE(status(*a).conforms);
@@ -235,7 +236,7 @@ TEST_F(KeyScenario, TheNewFormatWaitsForInstancesOfEarlierReleases) {
       "INSERT INTO instances VALUES (99, 'old', '', '', 0, '{\"reads\":[]}', 0, 1000000, 99)");
   const std::string legacy = store.query("SELECT book FROM seeds");
   const auto a = start("ba");
-  EXPECT_THAT(a->keeper().rotate(), HasSubstr("earlier release"));
+  EXPECT_THAT(error_message(a->keeper().rotate()), HasSubstr("earlier release"));
   EXPECT_EQ(store.query("SELECT book FROM seeds"), legacy);
   store.query("UPDATE instances SET heartbeat = 0 WHERE id = 99");
   ASSERT_TRUE(a->reload());
@@ -249,12 +250,12 @@ TEST_F(KeyScenario, PlaintextFromAResumedLegacyInstanceIsEncrypted) {
   const auto a = start("a");
   store.query(
       "INSERT INTO instances VALUES (99, 'old', '', '', 0, '{\"reads\":[]}', 0, 1000000, 99)");
-  ASSERT_EQ(a->keeper().refresh(), "");
+  ASSERT_OK(a->keeper().refresh());
   EXPECT_FALSE(status(*a).conforms);
   plant_plaintext();
   EXPECT_EQ(verify(*a), "");
   store.query("DELETE FROM instances WHERE id = 99");
-  ASSERT_EQ(a->keeper().refresh(), "");
+  ASSERT_OK(a->keeper().refresh());
   a->reencrypt();
   EXPECT_TRUE(status(*a).conforms);
   EXPECT_THAT(store.raw_data(), Not(HasSubstr("<secrets")));
