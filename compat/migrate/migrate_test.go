@@ -344,7 +344,7 @@ func TestRefusals(t *testing.T) {
 		code     int
 		says     string
 	}{
-		{"", "sqlite:x", 2, "--from is missing"},
+		{"", "sqlite:x", 2, "--from is required"},
 		{"nowhere", "sqlite:x", 2, "--from: must start with one of snapshot:"},
 		{"snapshot:" + snapshot, "etcd:http://" + nobody, 1, "--to=etcd: requires --live; otherwise migrate to snapshot:"},
 		{url, "snapshot:" + snapshot + "x", 1, "stop the servers on postgres:postgres://keelson:***@127.0.0.1"},
