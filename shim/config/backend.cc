@@ -21,11 +21,12 @@ std::string check_foreign(const Values& values, const std::string& backend) {
   if (backend == "postgres") return "";
   for (std::string_view flag : kPostgresOnly) {
     if (values.is_set(flag)) {
-      return "--" + std::string(flag) + " is for --backend=postgres; this is --backend=" + backend;
+      return "--" + std::string(flag) + " requires --backend=postgres, but the backend is " +
+             backend;
     }
   }
   if (values.is_set("backend-url") && !values.text("backend-url").empty() && backend != "sqlite") {
-    return "--backend-url is for --backend=postgres or sqlite; this is --backend=" + backend;
+    return "--backend-url requires --backend=postgres or sqlite, but the backend is " + backend;
   }
   return "";
 }
@@ -38,11 +39,11 @@ std::string check_schema(const std::string& name) {
                });
   if (!valid) {
     return "--backend-schema=" + quoted(name) +
-           " must be a name of 1 to 63 lower-case letters, digits and _, not beginning with a "
-           "digit";
+           " must consist of 1 to 63 lower-case letters, digits and underscores, and must not "
+           "start with a digit";
   }
   if (name.starts_with("pg_")) {
-    return "--backend-schema=" + quoted(name) + ": PostgreSQL keeps names that begin with pg_";
+    return "--backend-schema=" + quoted(name) + " is invalid: PostgreSQL reserves the prefix pg_";
   }
   return "";
 }
@@ -65,7 +66,7 @@ std::string read_sqlite(Config& config) {
   }
   constexpr std::string_view kPrefix = "sqlite://";
   constexpr std::string_view kForm =
-      "--backend-url of --backend=sqlite must be sqlite:///path/to/file";
+      "with --backend=sqlite, --backend-url must have the form sqlite:///path/to/file";
   if (!url.starts_with(kPrefix)) return std::string(kForm);
   std::string path = url.substr(kPrefix.size());
   if (path.find('?') != std::string::npos) return std::string(kForm) + ", without parameters";
@@ -86,25 +87,27 @@ std::string add_tls(const Values& values, std::map<std::string, std::string>& pa
   for (const auto& [flag, name] : kFiles) {
     if (values.text(flag).empty()) continue;
     if (parameters.contains(std::string(name))) {
-      return "--" + std::string(flag) + " and " + std::string(name) + " in --backend-url: give one";
+      return "--" + std::string(flag) + " and " + std::string(name) +
+             " in --backend-url conflict; set only one";
     }
     url = with_parameter(url, name, values.text(flag));
   }
   bool ca = !values.text("backend-ca-file").empty();
   bool cert = !values.text("backend-cert-file").empty();
   if (cert != !values.text("backend-key-file").empty()) {
-    return "--backend-cert-file and --backend-key-file need each other";
+    return "--backend-cert-file and --backend-key-file must be set together";
   }
   if (!ca && !cert) return "";
   const std::string& mode = parameters["sslmode"];
   if (mode == "disable" || mode == "allow" || mode == "prefer") {
     return "sslmode=" + mode +
-           " in --backend-url may send data in the clear; with --backend-ca-file or "
+           " in --backend-url may send data unencrypted; with --backend-ca-file or "
            "--backend-cert-file it must be require, verify-ca or verify-full";
   }
   if (!mode.empty()) return "";
   if (!ca && !parameters.contains("sslrootcert")) {
-    return "--backend-cert-file needs --backend-ca-file to know the database by, or an sslmode in "
+    return "--backend-cert-file requires --backend-ca-file to verify the database server, or an "
+           "explicit sslmode in "
            "--backend-url";
   }
   url = with_parameter(url, "sslmode", "verify-full");
@@ -115,16 +118,16 @@ std::string read_postgres(Config& config) {
   const Values& values = config.values;
   std::string url = values.text("backend-url");
   if (url.empty()) {
-    return "--backend=postgres needs --backend-url=postgres://user:password@host:port/database";
+    return "--backend=postgres requires --backend-url=postgres://user:password@host:port/database";
   }
   std::string scheme = scheme_of(url);
   if (!scheme.empty() && !is_postgres_uri(url)) {
-    return "--backend-url of --backend=postgres begins with " + scheme +
-           "://; it must begin with postgres://";
+    return "--backend-url starts with " + scheme +
+           "://, but --backend=postgres requires postgres://";
   }
   std::map<std::string, std::string> parameters;
   std::string error = read_conninfo(url, parameters);
-  if (!error.empty()) return "--backend-url cannot be read: " + error;
+  if (!error.empty()) return "cannot parse --backend-url: " + error;
   error = add_tls(values, parameters, url);
   if (!error.empty()) return error;
   config.sql.url = std::move(url);
@@ -135,9 +138,8 @@ std::string read_postgres(Config& config) {
   const uint64_t connections = values.number("backend-max-connections");
   if (connections < kLeastConnections || connections > kMostConnections) {
     return "--backend-max-connections=" + std::to_string(connections) +
-           " must be from 4 to 1000: the log, its reader, read barriers and checkpoints each need "
-           "a "
-           "connection of their own";
+           " must be between 4 and 1000: log writes, log reads, read barriers and checkpoints each "
+           "need a connection";
   }
   config.sql.listen = values.boolean("backend-listen");
   return "";

@@ -58,7 +58,8 @@ std::string check_bootstrap(
     const std::function<bool(const std::vector<std::string>& urls)>& is_own) {
   const bool joins = config.values.text("initial-cluster-state") == "existing";
   if (joins && config.backend != "native") {
-    return "--initial-cluster-state=existing is refused: members join only with --backend=native";
+    return "--initial-cluster-state=existing requires --backend=native; other backends do not form "
+           "Raft clusters";
   }
   std::map<std::string, std::vector<std::string>> members;
   std::string error = read_cluster(config.initial_cluster, members);
@@ -70,7 +71,7 @@ std::string check_bootstrap(
   }
   if (members.size() > 1 && config.backend != "native") {
     return "--initial-cluster with " + std::to_string(members.size()) +
-           " members is refused: only --backend=native has members of its own";
+           " members requires --backend=native; other backends do not form Raft clusters";
   }
   if (has_duplicates(members)) {
     return "initial cluster " + config.initial_cluster + " has duplicate url";

@@ -50,11 +50,11 @@ std::string read_discovery(const Values& values, Discovery& out) {
     return "--discovery-endpoints must not contain empty endpoints";
   }
   if (out.asked_for() && values.text("backend") != "native") {
-    return "--discovery-* is refused: only --backend=native has members of its own";
+    return "--discovery-* flags require --backend=native; other backends do not form Raft clusters";
   }
   if (out.asked_for() && values.text("initial-cluster-state") == "existing") {
-    return "--discovery-* is refused with --initial-cluster-state=existing: a cluster that is "
-           "there is joined by --initial-cluster";
+    return "--discovery-* flags cannot be used with --initial-cluster-state=existing; use "
+           "--initial-cluster to join an existing cluster";
   }
   return "";
 }

@@ -51,7 +51,9 @@ struct FlagSpec {
   std::string_view yaml;      // dotted path in the configuration file; "" when it has none
   Handling handling;
   FlagGroup group;
-  std::string_view help;          // for kRefused: what is not built
+  // Sentences; shell completions show only the first. For kWarned it starts with "No effect: ".
+  // For kRefused it is the clause that follows "--flag is not supported: ".
+  std::string_view help;
   std::string_view choices = {};  // of kChoice, separated by "|"
 };
 

@@ -35,7 +35,7 @@ std::string check_conflicts(const Values& values) {
   for (const auto& [theirs, ours] : kPairs) {
     if (values.is_set(theirs) && values.is_set(ours)) {
       return "--" + std::string(theirs) + " and --" + std::string(ours) +
-             " say the same, in kine's words and in Keelson's: give one";
+             " configure the same setting; set only one";
     }
   }
   return "";
@@ -45,7 +45,7 @@ std::string use_sqlite(std::string_view path, Values& values, std::vector<Note>&
   size_t query = path.find('?');
   if (query != std::string_view::npos) {
     notes.push_back({base::LogLevel::kWarn,
-                     "parameters of the endpoint have no effect",
+                     "ignoring SQLite parameters in --endpoint",
                      {{"parameters", masked(path.substr(query + 1))}}});
   }
   const std::string file = kine_file(path);
@@ -66,13 +66,14 @@ std::string refuse(std::string_view scheme) {
                                                                        {"https", "another etcd"},
                                                                        {"unix", "another etcd"},
                                                                        {"unixs", "another etcd"}};
-  constexpr std::string_view kHas = "; it stores in postgres:// and sqlite://";
+  constexpr std::string_view kHas = "; use postgres:// or sqlite://";
   for (const auto& [theirs, name] : kOthers) {
     if (scheme != theirs) continue;
-    return "--endpoint=" + std::string(scheme) + "://... is refused: Keelson does not store in " +
-           std::string(name) + std::string(kHas);
+    return "--endpoint=" + std::string(scheme) +
+           "://... is not supported: Keelson cannot store data in " + std::string(name) +
+           std::string(kHas);
   }
-  return "--endpoint is refused: it must be postgres://user:password@host:port/database, sqlite or "
+  return "--endpoint must be postgres://user:password@host:port/database, sqlite or "
          "sqlite://path";
 }
 
@@ -98,7 +99,8 @@ std::string move_certificates(Values& values) {
     if (!values.is_set(theirs)) continue;
     if (values.text("backend") != "postgres") {
       return "--" + std::string(theirs) +
-             " beside --endpoint is for the connection to a PostgreSQL; the files for clients are "
+             " applies to the database connection when --endpoint is set, and requires PostgreSQL; "
+             "to serve clients over TLS, use "
              "--server-cert-file and --server-key-file";
     }
     put(values, ours, values.text(theirs));
@@ -106,7 +108,7 @@ std::string move_certificates(Values& values) {
   }
   bool cert = !values.text("server-cert-file").empty();
   if (cert != !values.text("server-key-file").empty()) {
-    return "--server-cert-file and --server-key-file need each other";
+    return "--server-cert-file and --server-key-file must be set together";
   }
   if (!cert) return "";
   put(values, "cert-file", values.text("server-cert-file"));
@@ -154,7 +156,7 @@ std::string move_rest(Values& values) {
   if (connections > 0 && values.text("backend") == "postgres") {
     if (connections < 4) {
       return "--datastore-max-open-connections=" + std::to_string(connections) +
-             " is too few: Keelson needs 4";
+             " is too low: Keelson needs 4 connections";
     }
     put(values, "backend-max-connections", std::to_string(connections));
   }
@@ -191,7 +193,7 @@ std::string translate_kine(Values& values, std::vector<Note>& notes) {
   if (!values.is_set("endpoint")) {
     for (const FlagSpec& spec : flag_table()) {
       if (spec.group == FlagGroup::kKine && values.is_set(spec.name)) {
-        return "--" + std::string(spec.name) + " is a flag of kine and needs --endpoint";
+        return "--" + std::string(spec.name) + " is a kine flag and requires --endpoint";
       }
     }
     return "";
@@ -204,6 +206,11 @@ std::string translate_kine(Values& values, std::vector<Note>& notes) {
   return error;
 }
 
+std::string kine_env_name(const FlagSpec& spec) {
+  const bool shared = std::ranges::find(kShared, spec.name) != std::end(kShared);
+  return spec.group == FlagGroup::kKine || shared ? "KINE_" + env_name(spec.name).substr(5) : "";
+}
+
 std::string read_kine_environment(const Sources& sources, Values& values) {
   auto find = [&](const std::string& name) -> const std::string* {
     for (const auto& [key, value] : sources.environment) {
@@ -214,14 +221,12 @@ std::string read_kine_environment(const Sources& sources, Values& values) {
   if (!values.is_set("endpoint") && !find("KINE_ENDPOINT")) return "";
   auto table = flag_table();
   for (size_t i = 0; i < table.size(); ++i) {
-    bool shared =
-        std::find(std::begin(kShared), std::end(kShared), table[i].name) != std::end(kShared);
-    int flag = static_cast<int>(i);
-    if ((table[i].group != FlagGroup::kKine && !shared) || values.is_set(flag)) continue;
-    std::string key = "KINE_" + env_name(table[i].name).substr(5);
+    const int flag = static_cast<int>(i);
+    const std::string key = kine_env_name(table[i]);
+    if (key.empty() || values.is_set(flag)) continue;
     const std::string* value = find(key);
     std::string error = value ? values.set(flag, *value) : "";
-    if (!error.empty()) return "invalid value of " + key + ": " + error;
+    if (!error.empty()) return "invalid value for " + key + ": " + error;
   }
   return "";
 }

@@ -15,6 +15,9 @@ namespace keelson::config {
 // errors. Returns "" or a sentence for the operator that holds no password. Pure.
 std::string translate_kine(Values& values, std::vector<Note>& notes);
 
+// The KINE_* variable that sets the flag, or "" if kine has no such flag.
+std::string kine_env_name(const FlagSpec& spec);
+
 // Takes the KINE_* variables of flags that are not set, if --endpoint or KINE_ENDPOINT is there.
 std::string read_kine_environment(const Sources& sources, Values& values);
 

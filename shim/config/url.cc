@@ -108,7 +108,7 @@ std::string parse_url(std::string_view input, Url& out) {
   path = path.substr(0, path.find_first_of("?#"));
   if (out.scheme == "unix" || out.scheme == "unixs") {
     out.path = std::string(authority) + std::string(path);
-    return out.path.empty() ? "missing path of the socket: " + out.text : "";
+    return out.path.empty() ? "URL has no socket path: " + out.text : "";
   }
   if (out.scheme != "http" && out.scheme != "https") {
     return "URL scheme must be http, https, unix, or unixs: " + out.text;

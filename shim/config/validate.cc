@@ -124,7 +124,9 @@ std::string read_rotation(std::string text, LogConfig& log) {
     } else if (name == "\"localtime\"" && is_bool) {
       log.rotate_local_time = value == "true";
     } else if (name == "\"compress\"" && is_bool) {
-      if (value == "true") return "compression of rotated logs is not built";
+      if (value == "true")
+        return "compression of rotated logs is not supported; set compress to false in "
+               "--log-rotation-config-json";
     } else {
       return wrong;
     }
@@ -199,7 +201,7 @@ std::string check_refused(const Values& values) {
     int flag = static_cast<int>(i);
     if (table[i].handling != Handling::kRefused || values.is_default(flag)) continue;
     std::string name(table[i].name.starts_with("yaml:") ? table[i].yaml : table[i].name);
-    return "--" + name + " is refused: Keelson does not have " + std::string(table[i].help);
+    return "--" + name + " is not supported: " + std::string(table[i].help);
   }
   return "";
 }
@@ -214,7 +216,7 @@ std::string check_rest(const Values& values) {
   }
   if (values.number("io-threads") > 1024) return "--io-threads must be at most 1024";
   if (values.boolean("encryption-seal-snapshots") && values.text("encryption-config").empty())
-    return "--encryption-seal-snapshots needs --encryption-config, which says what is encrypted";
+    return "--encryption-seal-snapshots requires --encryption-config";
   return "";
 }
 

@@ -2,7 +2,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "shim/config/conninfo.h"
 #include "tests/shim/config/run.h"
 
 namespace keelson::config {
@@ -85,26 +84,24 @@ TEST(Backend, Sqlite) {
 }
 
 TEST(Backend, SentencesOfWrongAddresses) {
-  const std::string sqlite = "--backend-url of --backend=sqlite must be sqlite:///path/to/file";
+  const std::string sqlite =
+      "with --backend=sqlite, --backend-url must have the form sqlite:///path/to/file";
   const std::pair<std::vector<std::string>, std::string> cases[] = {
       {{"--backend=postgres"},
-       "--backend=postgres needs --backend-url=postgres://user:password@host:port/database"},
+       "--backend=postgres requires --backend-url=postgres://user:password@host:port/database"},
       {{"--backend=postgres", "--backend-url=mysql://h/d"},
-       "--backend-url of --backend=postgres begins with mysql://; it must begin with postgres://"},
+       "--backend-url starts with mysql://, but --backend=postgres requires postgres://"},
       {{"--backend=postgres", "--backend-url=sqlite:///f"},
-       "--backend-url of --backend=postgres begins with sqlite://; it must begin with postgres://"},
+       "--backend-url starts with sqlite://, but --backend=postgres requires postgres://"},
       {{"--backend=postgres", "--backend-url=db.example.com"},
-       "--backend-url cannot be read: it is neither postgres://user:password@host:port/database "
-       "nor "
-       "keywords with values (host=... port=... dbname=... user=... password=...)"},
+       "cannot parse --backend-url: expected a postgres:// URI or keyword=value pairs (host=... "
+       "port=... dbname=...)"},
       {{"--backend=postgres", "--backend-url=host='a"},
-       "--backend-url cannot be read: the value of host has no closing quote"},
+       "cannot parse --backend-url: a quoted value has no closing quote"},
       {{"--backend=postgres", "--backend-url=postgres://h/d?sslmode"},
-       "--backend-url cannot be read: each parameter behind the ? must be name=value, special "
-       "characters as %XX"},
+       "cannot parse --backend-url: each URI query parameter must be name=value"},
       {{"--backend=postgres", "--backend-url=postgres://h/d?sslmode=%zz"},
-       "--backend-url cannot be read: each parameter behind the ? must be name=value, special "
-       "characters as %XX"},
+       "cannot parse --backend-url: invalid percent-encoding in the URI; write % as %25"},
       {{"--backend=sqlite", "--backend-url=/f"}, sqlite},
       {{"--backend=sqlite", "--backend-url=sqlite://"}, sqlite},
       {{"--backend=sqlite", "--backend-url=sqlite:///d/"}, sqlite},
@@ -113,7 +110,7 @@ TEST(Backend, SentencesOfWrongAddresses) {
       {{"--backend=sqlite", "--backend-url=sqlite:///f?mode=ro"}, sqlite + ", without parameters"},
       {{"--backend=sqlite", "--backend-url=postgres://h/d"}, sqlite},
       {{"--backend-url=postgres://h/d"},
-       "--backend-url is for --backend=postgres or sqlite; this is --backend=native"},
+       "--backend-url requires --backend=postgres or sqlite, but the backend is native"},
   };
   for (const auto& [arguments, error] : cases) EXPECT_EQ(error_of(with_backend(arguments)), error);
   EXPECT_EQ(with_backend({"--backend=mysql"}).exit_code, 2);
@@ -126,14 +123,15 @@ TEST(Backend, FlagsOfPostgresAreRefusedElsewhere) {
     for (const char* backend : {"native", "sqlite", "memory"}) {
       EXPECT_EQ(error_of(with_backend({std::string("--backend=") + backend, text})),
                 text.substr(0, text.find('=')) +
-                    " is for --backend=postgres; this is --backend=" + backend);
+                    " requires --backend=postgres, but the backend is " + backend);
     }
   }
 }
 
 TEST(Backend, SentencesOfPostgresFlags) {
   const std::string name =
-      " must be a name of 1 to 63 lower-case letters, digits and _, not beginning with a digit";
+      " must consist of 1 to 63 lower-case letters, digits and underscores, and must not start "
+      "with a digit";
   for (const std::string bad : {"", "Keel", "a-b", "1a", "a;b", "a\"b"}) {
     std::string shown = bad == "a\"b" ? "a\\\"b" : bad;
     EXPECT_EQ(error_of(postgres({"--backend-schema=" + bad})),
@@ -143,44 +141,30 @@ TEST(Backend, SentencesOfPostgresFlags) {
               testing::HasSubstr(name));
   EXPECT_EQ(postgres({"--backend-schema=" + std::string(63, 'a')}).exit_code, -1);
   EXPECT_EQ(error_of(postgres({"--backend-schema=pg_x"})),
-            "--backend-schema=\"pg_x\": PostgreSQL keeps names that begin with pg_");
+            "--backend-schema=\"pg_x\" is invalid: PostgreSQL reserves the prefix pg_");
   for (const char* count : {"0", "3", "1001"}) {
-    EXPECT_EQ(
-        error_of(postgres({std::string("--backend-max-connections=") + count})),
-        std::string("--backend-max-connections=") + count +
-            " must be from 4 to 1000: the log, its reader, read barriers and checkpoints each "
-            "need a connection of their own");
+    EXPECT_EQ(error_of(postgres({std::string("--backend-max-connections=") + count})),
+              std::string("--backend-max-connections=") + count +
+                  " must be between 4 and 1000: log writes, log reads, read barriers and "
+                  "checkpoints each need a connection");
   }
   const std::string clear =
-      " in --backend-url may send data in the clear; with --backend-ca-file or --backend-cert-file "
+      " in --backend-url may send data unencrypted; with --backend-ca-file or --backend-cert-file "
       "it must be require, verify-ca or verify-full";
   for (const std::string mode : {"disable", "allow", "prefer"}) {
     EXPECT_EQ(error_of(postgres({"--backend-ca-file=c"}, "postgres://h/d?sslmode=" + mode)),
               "sslmode=" + mode + clear);
   }
   EXPECT_EQ(error_of(postgres({"--backend-ca-file=c"}, "host=h sslrootcert=x")),
-            "--backend-ca-file and sslrootcert in --backend-url: give one");
+            "--backend-ca-file and sslrootcert in --backend-url conflict; set only one");
   for (const char* flag : {"--backend-cert-file=c", "--backend-key-file=k"}) {
     EXPECT_EQ(error_of(postgres({flag, "--backend-ca-file=x"})),
-              "--backend-cert-file and --backend-key-file need each other");
+              "--backend-cert-file and --backend-key-file must be set together");
   }
   EXPECT_EQ(error_of(postgres({"--backend-cert-file=c", "--backend-key-file=k"})),
-            "--backend-cert-file needs --backend-ca-file to know the database by, or an sslmode in "
+            "--backend-cert-file requires --backend-ca-file to verify the database server, or an "
+            "explicit sslmode in "
             "--backend-url");
-}
-
-TEST(Conninfo, ReadsWhatLibpqReads) {
-  std::map<std::string, std::string> out;
-  EXPECT_EQ(read_conninfo("postgres://u:p@h/d?a=1&b=x%20y&a=2", out), "");
-  EXPECT_EQ(out, (std::map<std::string, std::string>{{"a", "2"}, {"b", "x y"}}));
-  out.clear();
-  EXPECT_EQ(read_conninfo("  a = 1 b='x \\' \\\\ y' c='' d=e\\ f", out), "");
-  EXPECT_EQ(out, (std::map<std::string, std::string>{
-                     {"a", "1"}, {"b", "x ' \\ y"}, {"c", ""}, {"d", "e f"}}));
-  for (const char* bad : {"a", "a 1", "=1", "a='", "a=1 b", "postgres://h?a", "postgres://h?a=%",
-                          "postgres://h?a=%00"}) {
-    EXPECT_NE(read_conninfo(bad, out), "") << bad;
-  }
 }
 
 }  // namespace

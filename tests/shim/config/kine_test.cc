@@ -45,8 +45,8 @@ TEST(Kine, Endpoints) {
       {"postgres://h/d", {"postgres", "postgres://h/d"}},
       {"postgresql://h/D?sslmode=require", {"postgres", "postgresql://h/d?sslmode=require"}},
       {"postgres://u:p@h:1", {"postgres", "postgres://u:p@h:1/kubernetes"}},
-      {"postgres://u:p@h:1/?a=b", {"postgres", "postgres://u:p@h:1/kubernetes?a=b"}},
-      {"postgres://u:p@h?a=b/c", {"postgres", "postgres://u:p@h/kubernetes?a=b/c"}},
+      {"postgres://u:p@h:1/?options=b", {"postgres", "postgres://u:p@h:1/kubernetes?options=b"}},
+      {"postgres://u:p@h?options=b/c", {"postgres", "postgres://u:p@h/kubernetes?options=b/c"}},
       {"postgres://", {"postgres", "postgres:///kubernetes"}},
       {"", {"sqlite", "default.etcd/keelson.sqlite"}},
       {"sqlite", {"sqlite", "default.etcd/keelson.sqlite"}},
@@ -66,7 +66,7 @@ TEST(Kine, Endpoints) {
     EXPECT_TRUE(outcome.config.listen_metrics.empty());
   }
   EXPECT_TRUE(has_note(with_kine({"--endpoint=sqlite://a?b=c"}),
-                       "parameters of the endpoint have no effect", "b=c"));
+                       "ignoring SQLite parameters in --endpoint", "b=c"));
 }
 
 TEST(Kine, OtherStoresAreRefusedByName) {
@@ -83,12 +83,12 @@ TEST(Kine, OtherStoresAreRefusedByName) {
   for (const auto& [scheme, name] : cases) {
     EXPECT_EQ(error_of(with_kine({"--endpoint=" + std::string(scheme) + "://x"})),
               "--endpoint=" + std::string(scheme) +
-                  "://... is refused: Keelson does not store in " + name +
-                  "; it stores in postgres:// and sqlite://");
+                  "://... is not supported: Keelson cannot store data in " + name +
+                  "; use postgres:// or sqlite://");
   }
   for (const char* bad : {"x", "db.example.com:5432", "foo://x", "/var/s.db"}) {
     EXPECT_EQ(error_of(with_kine({std::string("--endpoint=") + bad})),
-              "--endpoint is refused: it must be postgres://user:password@host:port/database, "
+              "--endpoint must be postgres://user:password@host:port/database, "
               "sqlite or sqlite://path");
   }
 }
@@ -123,28 +123,26 @@ TEST(Kine, ListenAddresses) {
 TEST(Kine, Conflicts) {
   const std::pair<std::vector<std::string>, const char*> cases[] = {
       {{"--endpoint=sqlite", "--backend=sqlite"},
-       "--endpoint and --backend say the same, in kine's words and in Keelson's: give one"},
+       "--endpoint and --backend configure the same setting; set only one"},
       {{"--endpoint=sqlite", "--backend-url=sqlite:///x"},
-       "--endpoint and --backend-url say the same, in kine's words and in Keelson's: give one"},
+       "--endpoint and --backend-url configure the same setting; set only one"},
       {{"--endpoint=sqlite", "--listen-address=:1", "--listen-client-urls=http://127.0.0.1:1"},
-       "--listen-address and --listen-client-urls say the same, in kine's words and in Keelson's: "
-       "give one"},
+       "--listen-address and --listen-client-urls configure the same setting; set only one"},
       {{"--endpoint=sqlite", "--cert-file=c"},
-       "--cert-file beside --endpoint is for the connection to a PostgreSQL; the files for clients "
-       "are --server-cert-file and --server-key-file"},
+       "--cert-file applies to the database connection when --endpoint is set, and requires "
+       "PostgreSQL; to serve clients over TLS, use --server-cert-file and --server-key-file"},
       {{"--endpoint=postgres://h", "--cert-file=c", "--backend-cert-file=d"},
-       "--cert-file and --backend-cert-file say the same, in kine's words and in Keelson's: give "
-       "one"},
+       "--cert-file and --backend-cert-file configure the same setting; set only one"},
       {{"--endpoint=sqlite", "--compact-interval=5m", "--auto-compaction-retention=1"},
-       "--compact-interval and --auto-compaction-retention say the same, in kine's words and in "
-       "Keelson's: give one"},
+       "--compact-interval and --auto-compaction-retention configure the same setting; set only "
+       "one"},
       {{"--endpoint=sqlite", "--server-cert-file=c"},
-       "--server-cert-file and --server-key-file need each other"},
+       "--server-cert-file and --server-key-file must be set together"},
       {{"--endpoint=postgres://h", "--datastore-max-open-connections=3"},
-       "--datastore-max-open-connections=3 is too few: Keelson needs 4"},
+       "--datastore-max-open-connections=3 is too low: Keelson needs 4 connections"},
       {{"--endpoint=postgres://h", "--skip-verify"},
-       "--skip-verify is refused: Keelson does not have a switch against verification: sslmode in "
-       "the URL says what is verified"},
+       "--skip-verify is not supported: use sslmode in the database URL to control certificate "
+       "verification"},
   };
   for (const auto& [arguments, error] : cases) EXPECT_EQ(error_of(with_kine(arguments)), error);
 }
@@ -156,7 +154,7 @@ TEST(Kine, ItsFlagsNeedAnEndpoint) {
     ++seen;
     std::string name = "--" + std::string(spec.name);
     EXPECT_EQ(error_of(with_kine({name + "=" + std::string(spec.fallback)})),
-              name + " is a flag of kine and needs --endpoint");
+              name + " is a kine flag and requires --endpoint");
   }
   EXPECT_EQ(seen, 23u);
 }
@@ -178,7 +176,7 @@ TEST(Kine, Variables) {
   EXPECT_EQ(outcome.config.tls.cert_file, "");
   EXPECT_TRUE(has_note(outcome, "unrecognized environment variable", "ETCD_DEBUG=true"));
   EXPECT_EQ(error_of(run({{}, {{"KINE_ENDPOINT", "sqlite"}, {"KINE_DEBUG", "x"}}, ""})),
-            "invalid value of KINE_DEBUG: parse error");
+            "invalid value for KINE_DEBUG: parse error");
 }
 
 }  // namespace

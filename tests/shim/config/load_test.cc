@@ -143,7 +143,7 @@ TEST(Load, ChecksInEtcdsWords) {
        "multiple discovery or bootstrap flags are set. Choose one of \"initial-cluster\", "
        "\"discovery-endpoints\" or \"discovery-srv\""},
       {{"--discovery-srv=example.com", "--backend=memory"},
-       "--discovery-* is refused: only --backend=native has members of its own"},
+       "--discovery-* flags require --backend=native; other backends do not form Raft clusters"},
       {{"--discovery-fallback=proxy"},
        "v2 proxy is deprecated, and --discovery-fallback can't be configured as \"proxy\""},
       {{"--compact-hash-check-time=0s"}, "--compact-hash-check-time must be >0 (set to 0s)"},
@@ -273,9 +273,9 @@ TEST(Load, SettingsArrive) {
 
 TEST(Load, SealedSnapshotsNeedKeys) {
   EXPECT_THAT(error_of(run({{"--encryption-seal-snapshots"}, {}, ""})),
-              HasSubstr("needs --encryption-config"));
+              HasSubstr("requires --encryption-config"));
   EXPECT_THAT(error_of(run({{}, {{"ETCD_ENCRYPTION_SEAL_SNAPSHOTS", "true"}}, ""})),
-              HasSubstr("needs --encryption-config"));
+              HasSubstr("requires --encryption-config"));
   const Outcome outcome = run({{"--encryption-seal-snapshots", "--encryption-config=/e"}, {}, ""});
   ASSERT_EQ(outcome.exit_code, -1);
   EXPECT_TRUE(outcome.config.seal_snapshots);
@@ -338,7 +338,7 @@ TEST(Bootstrap, OnlyTheNativeBackendHasMembersOfItsOwn) {
     std::vector<InitialMember> members;
     EXPECT_EQ(check_bootstrap(run({{flag}, {}, ""}).config, members), "") << flag;
     EXPECT_THAT(check_bootstrap(run({{flag, "--backend=memory"}, {}, ""}).config, members),
-                HasSubstr("only"))
+                HasSubstr("requires --backend=native"))
         << flag;
   }
 }
