@@ -10,15 +10,11 @@ func TestDiscoveryPage(t *testing.T) {
 	p.do("keelson --name=registry --backend=memory --listen-peer-urls=http://10.0.0.9:2380 " +
 		"--listen-client-urls=http://10.0.0.9:2379 --advertise-client-urls=http://10.0.0.9:2379")
 	p.do("export ETCDCTL_ENDPOINTS=http://10.0.0.1:2379,http://10.0.0.2:2379,http://10.0.0.3:2379") // as the section before has it
-	all := commands(t, "cluster.md", "Members that find each other")
+	all := commands(t, "cluster.md", "Discovery service")
 	p.do(all[0])
-	for _, machine := range []string{"1", "2", "3"} {
-		for _, command := range all[1:] {
-			p.do(command, "NAME=m1", "NAME=m"+machine, "IP=10.0.0.1", "IP=10.0.0."+machine)
-		}
-	}
+	p.onThreeMachines(all[1:])
 	p.run("etcdctl put before all")
-	p.follow("cluster.md", "Comparing the data")
-	p.follow("cluster.md", "Down to etcd 3.6")
+	p.follow("maintenance.md", "Corruption checks")
+	p.follow("from_etcd.md", "Downgrading to etcd 3.6")
 	p.run("until etcdctl endpoint status --cluster | grep -c ' 3.6.0,' | grep 3; do sleep 0.2; done")
 }

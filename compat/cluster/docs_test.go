@@ -8,13 +8,9 @@ import (
 // three follows the page to a cluster of three members, Keelson's or etcd's.
 func (p *pages) three(program string) {
 	p.t.Helper()
-	const heading = "Three members from nothing"
+	const heading = "Bootstrapping a cluster"
 	all := commands(p.t, "cluster.md", heading)
-	for _, machine := range []string{"1", "2", "3"} {
-		for _, command := range all[:2] {
-			p.do(command, "NAME=m1", "NAME=m"+machine, "IP=10.0.0.1", "IP=10.0.0."+machine, "keelson --", program+" --")
-		}
-	}
+	p.onThreeMachines(all[:2], "keelson --", program+" --")
 	for _, command := range all[2:] {
 		p.do(command)
 	}
@@ -27,8 +23,8 @@ func TestClusterPage(t *testing.T) {
 	p := openPages(t)
 	p.three("keelson")
 	p.kill("m2")
-	p.follow("cluster.md", "Replacing a lost member")
-	p.follow("cluster.md", "A standby in a second site")
+	p.follow("cluster.md", "Replacing a failed member")
+	p.follow("cluster.md", "Standby in a second site")
 	p.run("etcdctl put after loss")
 	p.run("until ETCDCTL_ENDPOINTS=http://$IP:2379 etcdctl get --consistency=s after | grep loss; do sleep 0.1; done")
 	for _, name := range []string{"m1", "m3", "m4"} {
@@ -36,7 +32,7 @@ func TestClusterPage(t *testing.T) {
 	}
 	must(t, p.servers["standby"].Stop(patience))
 	delete(p.servers, "standby")
-	p.follow("cluster.md", "When the quorum is lost")
+	p.follow("disaster_recovery.md", "Recovering from quorum loss")
 	p.run("export ETCDCTL_ENDPOINTS=http://$IP:2379; etcdctl get before | grep all; etcdctl get after | grep loss; etcdctl put a b")
 }
 
@@ -47,7 +43,7 @@ func TestInPlacePage(t *testing.T) {
 	p.three("etcd")
 	p.kill("m1")
 	p.run("until ETCDCTL_ENDPOINTS=http://10.0.0.2:2379 etcdctl put meanwhile yes; do sleep 0.1; done")
-	p.follow("from_etcd.md", "In place", "/var/lib/etcd", "/var/lib/keelson")
+	p.follow("from_etcd.md", "In-place migration", "/var/lib/etcd", "/var/lib/keelson")
 	p.run("until ETCDCTL_ENDPOINTS=http://10.0.0.1:2379 etcdctl get meanwhile | grep yes; do sleep 0.1; done")
 }
 
@@ -56,11 +52,11 @@ func TestMovePage(t *testing.T) {
 	t.Parallel()
 	p := openPages(t)
 	p.three("etcd")
-	p.follow("from_etcd.md", "By a new member")
+	p.follow("from_etcd.md", "Migration by member replacement")
 	p.gone("m1")
 	p.run("etcdctl get before | grep all")
 	// The way back: a new machine in the place of m4.
-	p.follow("from_etcd.md", "By a new member", "keelson --", "etcd --", "m4", "m5", "m1", "m4",
+	p.follow("from_etcd.md", "Migration by member replacement", "keelson --", "etcd --", "m4", "m5", "m1", "m4",
 		"10.0.0.4", "10.0.0.5", "10.0.0.1", "10.0.0.4")
 	p.gone("m4")
 	p.run("etcdctl get before | grep all")

@@ -15,7 +15,9 @@ import (
 
 var (
 	assigns = regexp.MustCompile(`^(export )?[A-Z_]+=`)
-	serves  = regexp.MustCompile(`^(keelson|etcd) --name`)
+	// A command with a variable of its own, which must run once and not be kept as an assignment.
+	prefixed = regexp.MustCompile(`^[A-Z_]+=\S+ etcdctl `)
+	serves   = regexp.MustCompile(`^(keelson|etcd) --name`)
 )
 
 // pages runs the commands of the documentation as they stand there. Its machines 10.0.0.N are 127.0.0.N, with free
@@ -26,6 +28,8 @@ type pages struct {
 	places  *strings.Replacer
 	known   []string // assignments so far
 	servers map[string]*harness.Daemon
+
+	bootstrapping bool // there may be no quorum yet, so commands do not wait for the servers
 }
 
 func openPages(t *testing.T) *pages {
@@ -39,14 +43,13 @@ func openPages(t *testing.T) *pages {
 		":2380", fmt.Sprintf(":%d", peer), "/var/lib/", p.folder+"/$NAME-")
 	keelson, err := harness.KeelsonBinary()
 	must(t, err)
-	etcd, err := harness.Tool("etcd")
-	must(t, err)
-	etcdctl, err := harness.Tool("etcdctl")
-	must(t, err)
-	for name, path := range map[string]string{"keelson": keelson, "etcd": etcd, "etcdctl": etcdctl} {
+	must(t, os.Symlink(keelson, filepath.Join(p.folder, "keelson")))
+	for _, name := range []string{"etcd", "etcdctl", "etcdutl"} {
+		path, err := harness.Tool(name)
+		must(t, err)
 		must(t, os.Symlink(path, filepath.Join(p.folder, name)))
 	}
-	p.known = []string{"export PATH=" + p.folder + ":$PATH"}
+	p.known = []string{"export PATH=" + p.folder + ":$PATH", "cd " + p.folder}
 	t.Cleanup(func() {
 		for name := range p.servers {
 			p.kill(name)
@@ -71,6 +74,9 @@ func commands(t *testing.T, page, heading string) []string {
 			out = append(out, strings.TrimSpace(command))
 		}
 	}
+	if len(out) == 0 {
+		t.Fatalf("%s has no commands under %q", page, heading)
+	}
 	return out
 }
 
@@ -82,11 +88,24 @@ func (p *pages) follow(page, heading string, exchanged ...string) {
 	}
 }
 
+// onThreeMachines runs commands that are written for m1 on m1, m2 and m3, then waits until all three serve.
+func (p *pages) onThreeMachines(commands []string, exchanged ...string) {
+	p.t.Helper()
+	p.bootstrapping = true
+	for _, n := range []string{"1", "2", "3"} {
+		for _, command := range commands {
+			p.do(strings.Replace(command, "NAME=m1 IP=10.0.0.1", "NAME=m"+n+" IP=10.0.0."+n, 1), exchanged...)
+		}
+	}
+	p.bootstrapping = false
+	p.awaitServers()
+}
+
 func (p *pages) do(command string, exchanged ...string) {
 	p.t.Helper()
 	command = strings.NewReplacer(exchanged...).Replace(command)
 	switch {
-	case assigns.MatchString(command):
+	case assigns.MatchString(command) && !prefixed.MatchString(command):
 		p.known = append(p.known, p.evaluated(p.places.Replace(command)))
 	case serves.MatchString(command):
 		p.serve(command)
@@ -118,7 +137,9 @@ func (p *pages) script(command string) []string {
 // run repeats what a cluster refuses until its members have heard each other for long enough.
 func (p *pages) run(command string) {
 	p.t.Helper()
-	p.awaitServers()
+	if !p.bootstrapping {
+		p.awaitServers()
+	}
 	script := p.script(p.places.Replace(command))
 	for end := time.Now().Add(patience); ; time.Sleep(time.Second) {
 		out, err := exec.Command("timeout", append([]string{"60"}, script...)...).CombinedOutput()

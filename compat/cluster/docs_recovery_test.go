@@ -1,0 +1,48 @@
+package cluster
+
+import "testing"
+
+// loseClusterAfterBackup takes a snapshot as docs/operating/backup.md says, writes once more and kills all members.
+func (p *pages) loseClusterAfterBackup() {
+	p.t.Helper()
+	p.three("keelson")
+	p.run("ETCDCTL_ENDPOINTS=http://10.0.0.1:2379 etcdctl get before | grep all") // m1 has applied the write
+	p.follow("backup.md", "Snapshots")
+	p.run("etcdctl put after backup")
+	for name := range p.servers {
+		p.kill(name)
+	}
+}
+
+// expectRestored checks that a member has the snapshot's data, a bumped revision and no history, and accepts writes.
+func (p *pages) expectRestored(ip string) {
+	p.t.Helper()
+	p.do("export ETCDCTL_ENDPOINTS=http://" + ip + ":2379")
+	p.run("etcdctl get before | grep all")
+	p.run(`etcdctl get after -w fields | grep '"Count" : 0'`)
+	p.run("etcdctl get before --rev=2 2>&1 | grep 'required revision has been compacted'")
+	p.run(`etcdctl put restored yes -w fields | grep -E '"Revision" : 1[0-9]{9}$'`)
+}
+
+// TestClusterRestorePage restores three members as docs/operating/disaster_recovery.md says.
+func TestClusterRestorePage(t *testing.T) {
+	t.Parallel()
+	p := openPages(t)
+	p.loseClusterAfterBackup()
+	p.onThreeMachines(commands(t, "disaster_recovery.md", "Restoring a cluster from a snapshot"))
+	p.follow("disaster_recovery.md", "Verifying a restore")
+	p.run("etcdctl member list | grep -c ', started,' | grep -x 3")
+	for _, ip := range []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"} {
+		p.expectRestored(ip)
+	}
+}
+
+// TestMemberRestorePage restores a cluster's snapshot as a single member.
+func TestMemberRestorePage(t *testing.T) {
+	t.Parallel()
+	p := openPages(t)
+	p.loseClusterAfterBackup()
+	p.follow("disaster_recovery.md", "Restoring a single member")
+	p.expectRestored("10.0.0.1")
+	p.run("etcdctl member list | wc -l | grep -x 1")
+}
