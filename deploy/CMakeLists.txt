@@ -1,18 +1,18 @@
 # What an installed Keelson consists of: `cmake --install` puts it under any prefix, CPack makes a Debian
 # package of it (`./dev package`). The tests are not needed for either.
-set(KEELSON_PACKAGE_RELEASE 1 CACHE STRING "Counts the packages of one version of Keelson")
+set(KEELSON_PACKAGE_RELEASE 1 CACHE STRING "Debian revision of the package")
 set(KEELSON_PACKAGE_CONTACT "Keelson maintainers <maintainers@keelson.invalid>" CACHE STRING
-    "Whom the package names as its maintainer")
+    "Maintainer of the package")
 
-# The man page and the completions come from the server's own tables of flags.
+# The man page, the completions and the flag reference are generated from the flag and command tables.
 set(texts ${CMAKE_CURRENT_BINARY_DIR}/texts)
 string(TIMESTAMP date "%Y-%m-%d" UTC)  # or SOURCE_DATE_EPOCH
 string(TIMESTAMP moment "%a, %d %b %Y 00:00:00 +0000" UTC)
 file(MAKE_DIRECTORY ${texts})
 add_executable(write_manual ${CMAKE_SOURCE_DIR}/shim/cli/manual/write_manual.cc)
 keelson_own_code(write_manual)
-target_link_libraries(write_manual PRIVATE shim_config)
-set(manual ${texts}/keelson.1 ${texts}/keelson ${texts}/_keelson ${texts}/keelson.fish)
+target_link_libraries(write_manual PRIVATE shim_cli)
+set(manual ${texts}/keelson.1 ${texts}/keelson ${texts}/_keelson ${texts}/keelson.fish ${texts}/flags.md)
 set(packed ${texts}/keelson.1.gz ${texts}/changelog.gz ${texts}/changelog.Debian.gz)
 configure_file(debian/changelog.in ${texts}/changelog.Debian @ONLY)
 add_custom_command(
@@ -20,8 +20,13 @@ add_custom_command(
   COMMAND write_manual ${texts} ${PROJECT_VERSION} ${date}
   COMMAND ${CMAKE_COMMAND} -E copy ${CMAKE_SOURCE_DIR}/CHANGELOG.md ${texts}/changelog
   COMMAND gzip -9nkf keelson.1 changelog changelog.Debian
-  WORKING_DIRECTORY ${texts} DEPENDS ${CMAKE_SOURCE_DIR}/CHANGELOG.md ${texts}/changelog.Debian VERBATIM)
+  WORKING_DIRECTORY ${texts}
+  DEPENDS write_manual ${CMAKE_SOURCE_DIR}/CHANGELOG.md ${texts}/changelog.Debian VERBATIM)
 add_custom_target(manual ALL DEPENDS ${manual} ${packed})
+# Updates the committed copy, which tests/shim/cli compares with the tables.
+add_custom_target(flag_reference
+  COMMAND ${CMAKE_COMMAND} -E copy_if_different ${texts}/flags.md ${CMAKE_SOURCE_DIR}/docs/operating/flags.md VERBATIM)
+add_dependencies(flag_reference manual)
 add_custom_target(installed DEPENDS keelson manual)  # all that `cmake --install` needs
 
 install(TARGETS keelson RUNTIME DESTINATION bin)

@@ -1,2 +1,3 @@
-keelson_module(shim_cli DEPS api_base backends_crypt backends_migrate shim_client shim_config shim_os
+keelson_module(shim_cli
+               DEPS api_base api_grpc backends_crypt backends_migrate backends_migrate_live shim_client shim_config shim_os
                LIBS nlohmann_json::nlohmann_json)

@@ -4,11 +4,11 @@
 
 #include "shim/config/text.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
 namespace {
 
-// As many columns as UTF-8 has characters.
+// Assumes one terminal column per UTF-8 code point.
 size_t width_of(std::string_view text) {
   return static_cast<size_t>(
       std::ranges::count_if(text, [](char each) { return (each & 0xc0) != 0x80; }));
@@ -16,7 +16,8 @@ size_t width_of(std::string_view text) {
 
 }  // namespace
 
-std::string aligned(const std::vector<std::vector<std::string>>& rows, size_t numbers) {
+std::string format_columns(const std::vector<std::vector<std::string>>& rows,
+                           size_t right_aligned) {
   std::vector<size_t> widths;
   for (const std::vector<std::string>& row : rows) {
     widths.resize(std::max(widths.size(), row.size()));
@@ -26,8 +27,8 @@ std::string aligned(const std::vector<std::vector<std::string>>& rows, size_t nu
   for (const std::vector<std::string>& row : rows) {
     std::string line;
     for (size_t i = 0; i < row.size(); ++i) {
-      const std::string room(widths[i] - width_of(row[i]), ' ');
-      line += (i == 0 ? "" : "  ") + (i == numbers ? room + row[i] : row[i] + room);
+      const std::string padding(widths[i] - width_of(row[i]), ' ');
+      line += (i == 0 ? "" : "  ") + (i == right_aligned ? padding + row[i] : row[i] + padding);
     }
     line.erase(line.find_last_not_of(' ') + 1);
     out += line + "\n";
@@ -35,9 +36,9 @@ std::string aligned(const std::vector<std::vector<std::string>>& rows, size_t nu
   return out;
 }
 
-std::string safe(std::string_view text) {
+std::string escaped(std::string_view text) {
   const std::string quoted = config::quoted(text);
   return quoted.substr(1, quoted.size() - 2);
 }
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

@@ -1,16 +1,16 @@
-// Tables for people.
+// Text tables for terminal output. Pure.
 #pragma once
 
 #include <string>
 #include <string_view>
 #include <vector>
 
-namespace keelson::main {
+namespace keelson::cli {
 
-// The rows as aligned columns, the column `numbers` to the right.
-std::string aligned(const std::vector<std::vector<std::string>>& rows, size_t numbers);
+// Aligns the column with index `right_aligned` to the right and all others to the left.
+std::string format_columns(const std::vector<std::vector<std::string>>& rows, size_t right_aligned);
 
-// A name that may hold anything, with its control characters escaped.
-std::string safe(std::string_view text);
+// Escapes control characters and invalid UTF-8, so that untrusted text is safe to print.
+std::string escaped(std::string_view text);
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

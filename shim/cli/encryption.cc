@@ -1,52 +1,69 @@
 #include "shim/cli/encryption.h"
 
-#include <cstdio>
+#include <grpcpp/channel.h>
 
-#include "shim/cli/encryption_calls.h"
-#include "shim/cli/inspect.h"
-#include "shim/cli/progress_line.h"
-#include "shim/cli/tool_flags.h"
-#include "shim/config/encryption_table.h"
-#include "shim/os/signals.h"
+#include <chrono>
 
-namespace keelson::main {
+#include "api/proto/encryption.grpc.pb.h"
+#include "shim/cli/encryption_report.h"
+#include "shim/cli/output.h"
+#include "shim/client/connection.h"
+
+namespace keelson::cli {
 
 namespace {
 
-// What config::encryption_command_table() describes.
-struct Command {
-  std::string_view name;
-  int (*run)(const std::vector<std::string>& arguments);
-};
-constexpr Command kCommands[] = {
-    {"status", status_command},
-    {"rotate", rotate_command},
-    {"verify", verify_command},
-    {"inspect", inspect_command},
-};
+// The server reads all stored data before it responds.
+constexpr base::Duration kEncryptionTimeout = std::chrono::minutes(10);
 
-std::string help() {
-  std::string out = "usage: keelson encryption COMMAND [FLAG...]\n\nCOMMAND is one of\n";
-  for (const config::EncryptionCommand& each : config::encryption_command_table())
-    append_row(out, each.name, 12, each.text);
-  return out + "\n`keelson encryption COMMAND --help` lists the flags.\n";
+template <typename Request, typename Response>
+absl::StatusOr<Response> call_server(const FlagValues& flags,
+                                     grpc::Status (Encryption::Stub::*method)(grpc::ClientContext*,
+                                                                              const Request&,
+                                                                              Response*)) {
+  const std::string endpoint = flags.text("endpoint");
+  const absl::StatusOr<client::Target> target =
+      client::parse_target(endpoint, {flags.text("cacert"), flags.text("cert"), flags.text("key")});
+  if (!target.ok()) return base::with_context("--endpoint " + endpoint, target.status());
+  KEELSON_ASSIGN_OR_RETURN(const auto connection,
+                           client::Connection::open(*target, kEncryptionTimeout));
+  Encryption::Stub stub(connection->channel());
+  Response response;
+  KEELSON_RETURN_IF_ERROR(connection->call(
+      [&](grpc::ClientContext* context) { return (stub.*method)(context, Request(), &response); }));
+  return response;
+}
+
+bool wants_json(const FlagValues& flags) {
+  return flags.text("write-out") == "json";
 }
 
 }  // namespace
 
-int encryption_command(const std::vector<std::string>& arguments) {
-  os::Signals::ignore_pipe();
-  const std::string first = arguments.empty() ? "" : arguments.front();
-  for (const Command& command : kCommands) {
-    if (command.name == first) return command.run({arguments.begin() + 1, arguments.end()});
-  }
-  if (first == "--help" || first == "-help" || first == "-h") {
-    std::fputs(help().c_str(), stdout);
-    return 0;
-  }
-  say("error: " + (first.empty() ? "a command is missing" : "there is no command " + first) +
-      "\n`keelson encryption --help` lists the commands");
-  return 2;
+absl::Status run_encryption_status(const FlagValues& flags) {
+  KEELSON_ASSIGN_OR_RETURN(const auto response, call_server(flags, &Encryption::Stub::Status));
+  print_result(wants_json(flags) ? status_json(response) : status_table(response));
+  return absl::OkStatus();
 }
 
-}  // namespace keelson::main
+absl::Status run_encryption_verify(const FlagValues& flags) {
+  KEELSON_ASSIGN_OR_RETURN(const auto response, call_server(flags, &Encryption::Stub::Verify));
+  int64_t values = 0;
+  for (const auto& seed : response.seeds()) values += seed.values();
+  const std::string count = std::to_string(values);
+  print_result(wants_json(flags) ? "{\"opened\":" + count + "}\n"
+                                 : "All " + count + " encrypted values can be decrypted.\n");
+  return absl::OkStatus();
+}
+
+absl::Status run_encryption_rotate(const FlagValues& flags) {
+  KEELSON_RETURN_IF_ERROR(call_server(flags, &Encryption::Stub::Rotate).status());
+  print_result(
+      wants_json(flags)
+          ? "{}\n"
+          : "Rotated the DEK seeds. Stored values are being re-encrypted in the background.\n"
+            "Run 'keelson encryption status' to check progress.\n");
+  return absl::OkStatus();
+}
+
+}  // namespace keelson::cli

@@ -1,13 +1,13 @@
-// `keelson encryption COMMAND`: what an operator asks about encryption at rest.
+// The handlers of the `keelson encryption` commands that call a running server; see
+// Command::handler.
 #pragma once
 
-#include <string>
-#include <vector>
+#include "shim/cli/flags.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
-// `arguments` are those behind the word "encryption". Returns the exit code, 2 for wrong usage.
-// Called on the main thread, before there are others.
-int encryption_command(const std::vector<std::string>& arguments);
+absl::Status run_encryption_status(const FlagValues& flags);
+absl::Status run_encryption_verify(const FlagValues& flags);
+absl::Status run_encryption_rotate(const FlagValues& flags);
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

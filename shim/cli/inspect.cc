@@ -1,66 +1,49 @@
 #include "shim/cli/inspect.h"
 
-#include <cstdio>
 #include <optional>
 
 #include "shim/cli/inspect_flags.h"
 #include "shim/cli/inspect_report.h"
+#include "shim/cli/output.h"
 #include "shim/cli/progress_line.h"
+#include "shim/cli/runtime.h"
 #include "shim/cli/store_access.h"
-#include "shim/cli/tool_parts.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
 namespace {
 
-std::string read_keys(const InspectFlags& flags, base::FileSystem& files,
-                      std::optional<crypt::Configuration>& out) {
-  if (flags.keys_file.empty()) return "";
+absl::Status read_keys(const InspectFlags& flags, base::FileSystem& files,
+                       crypt::Configuration& out) {
   crypt::Wiped text;
-  std::string wrong = crypt::read_text(files, flags.keys_file, text);
-  if (wrong.empty())
-    wrong = crypt::read_configuration(text.text, flags.storage_prefix, out.emplace());
-  return wrong.empty() ? "" : "--keys " + flags.keys_file + ": " + wrong;
-}
-
-int run(InspectFlags flags) {
-  ToolParts tool;
-  std::string wrong = tool.start();
-  std::optional<crypt::Configuration> keys;
-  if (wrong.empty()) wrong = read_keys(flags, tool.parts().files, keys);
-  std::unique_ptr<migrate::State> state;
-  if (wrong.empty()) {
-    give_access(flags.source, flags.client);
-    ProgressLine line(tool.parts().clock);
-    wrong = migrate::read_store(flags.source, tool.parts(), progress_on(line), state);
-    line.end();
-  }
-  if (!wrong.empty()) {
-    say("error: " + wrong);
-    return 1;
-  }
-  crypt::KubeSurvey survey(flags.storage_prefix, keys ? &*keys : nullptr);
-  state->each_value([&](std::string_view key, std::string_view value) { survey.add(key, value); });
-  const std::string report = flags.json ? inspect_json(survey, state->engine().revision())
-                                        : inspect_table(survey, keys.has_value());
-  std::fputs(report.c_str(), stdout);
-  return survey.closed() == 0 ? 0 : 1;
+  KEELSON_RETURN_IF_ERROR(crypt::read_text(files, flags.keys_file, text));
+  return crypt::read_configuration(text.text, flags.storage_prefix, out);
 }
 
 }  // namespace
 
-int inspect_command(const std::vector<std::string>& arguments) {
-  InspectFlags flags;
-  const std::string wrong = parse_inspect_flags(arguments, environment, flags);
-  if (!wrong.empty()) {
-    say("error: " + wrong + "\n`keelson encryption inspect --help` lists the flags");
-    return 2;
+absl::Status run_inspect(const FlagValues& values) {
+  KEELSON_ASSIGN_OR_RETURN(InspectFlags flags, parse_inspect_flags(values, process_environment));
+  Runtime runtime;
+  KEELSON_RETURN_IF_ERROR(runtime.start());
+  const migrate::Parts parts = runtime.parts();
+  std::optional<crypt::Configuration> keys;
+  if (!flags.keys_file.empty()) {
+    KEELSON_RETURN_IF_ERROR(base::with_context("--keys " + flags.keys_file,
+                                               read_keys(flags, parts.files, keys.emplace())));
   }
-  if (flags.help) {
-    std::fputs(inspect_help().c_str(), stdout);
-    return 0;
-  }
-  return run(std::move(flags));
+  configure_access(flags.source, flags.source_tls);
+  ProgressLine line(parts.clock);
+  const auto store = migrate::read_store(flags.source, parts, report_progress(line));
+  line.end();
+  if (!store.ok()) return store.status();
+  migrate::State& state = **store;
+  crypt::KubeSurvey survey(flags.storage_prefix, keys ? &*keys : nullptr);
+  state.each_value([&](std::string_view key, std::string_view value) { survey.add(key, value); });
+  print_result(flags.json ? inspect_json(survey, state.engine().revision())
+                          : inspect_table(survey, keys.has_value()));
+  // No message: the report already lists the failures.
+  return survey.closed() == 0 ? absl::OkStatus() : absl::FailedPreconditionError("");
 }
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

@@ -1,13 +1,11 @@
-// The subcommand `keelson encryption inspect`.
+// The handler of `keelson encryption inspect`; see Command::handler.
 #pragma once
 
-#include <string>
-#include <vector>
+#include "shim/cli/flags.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
-// Returns the exit code: 0 counted, and all that was tried opens; 1 not counted (a sentence stands
-// on stderr), or a value does not open; 2 wrong usage. Called on the main thread.
-int inspect_command(const std::vector<std::string>& arguments);
+// Fails if the store cannot be read or --keys does not decrypt a value.
+absl::Status run_inspect(const FlagValues& values);
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

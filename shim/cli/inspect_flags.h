@@ -1,27 +1,23 @@
-// The flags of `keelson encryption inspect`. Pure but for the environment that it is given.
+// Validates the flags of `keelson encryption inspect`. No I/O; all errors are usage errors.
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "backends/migrate/migrate.h"
-#include "shim/cli/tool_flags.h"
+#include "shim/cli/store_flags.h"
 #include "shim/client/client_target.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
 struct InspectFlags {
-  migrate::Options source;  // its `from`, and what goes with it
-  ClientFiles client;
-  std::string keys_file;                     // "": nothing is opened
-  std::string storage_prefix = "/registry";  // --etcd-prefix, without a slash at its end
+  migrate::Options source;
+  client::ClientFiles source_tls;
+  std::string keys_file;       // if empty, values are only counted
+  std::string storage_prefix;  // --etcd-prefix without a trailing slash
   bool json = false;
-  bool help = false;
 };
 
-// "" or what is wrong.
-std::string parse_inspect_flags(const std::vector<std::string>& arguments,
-                                const Environment& environment, InspectFlags& out);
-std::string inspect_help();
+absl::StatusOr<InspectFlags> parse_inspect_flags(const FlagValues& values,
+                                                 const Environment& environment);
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

@@ -5,55 +5,56 @@
 
 #include "shim/cli/columns.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
 namespace {
 
 using crypt::KubeSurvey;
 
 std::string provider_of(const KubeSurvey::Group& group) {
-  if (!group.seal) return "plain";
+  if (!group.seal) return "plaintext";
   if (group.seal->provider.empty()) return "unknown";
-  return safe(group.seal->provider) + " " + safe(group.seal->version);
+  return escaped(group.seal->provider) + " " + escaped(group.seal->version);
 }
 
 std::string key_of(const KubeSurvey::Group& group) {
   if (!group.seal) return "";
-  const std::string key = safe(group.seal->key);
-  return group.seal->key_id.empty() ? key : key + ", " + safe(group.seal->key_id);
+  const std::string key = escaped(group.seal->key);
+  return group.seal->key_id.empty() ? key : key + ", " + escaped(group.seal->key_id);
 }
 
 std::string name_of(const KubeSurvey::Group& group) {
-  return group.resource.empty() ? "(other keys)" : safe(group.resource);
+  return group.resource.empty() ? "(other keys)" : escaped(group.resource);
 }
 
-std::string opened_of(const KubeSurvey::Group& group, const KubeSurvey::Count& count) {
+std::string decrypted_of(const KubeSurvey::Group& group, const KubeSurvey::Count& count) {
   if (!group.seal) return "";
-  return count.opened + count.closed == 0 ? "not tried" : std::to_string(count.opened);
+  return count.opened + count.closed == 0 ? "not tested" : std::to_string(count.opened);
 }
 
-constexpr size_t kValues = 3;  // numbers, to the right
+constexpr size_t kValuesColumn = 3;
 
 }  // namespace
 
-std::string inspect_table(const KubeSurvey& survey, bool tried) {
-  std::vector<std::vector<std::string>> rows = {{"RESOURCE", "SEALED BY", "KEY", "VALUES"}};
-  if (tried) rows.front().emplace_back("OPENED");
+std::string inspect_table(const KubeSurvey& survey, bool has_keys) {
+  std::vector<std::vector<std::string>> rows = {{"RESOURCE", "PROVIDER", "KEY", "VALUES"}};
+  if (has_keys) rows.front().emplace_back("DECRYPTED");
   std::string notes;
   for (const auto& [group, count] : survey.counts()) {
     rows.push_back(
         {name_of(group), provider_of(group), key_of(group), std::to_string(count.values)});
-    if (tried) rows.back().push_back(opened_of(group, count));
+    if (has_keys) rows.back().push_back(decrypted_of(group, count));
     if (count.refused > 0) {
-      notes += name_of(group) + ", plain: kube-apiserver refuses these with this file, which " +
-               "has no identity for them\n";
+      notes += name_of(group) +
+               ", plaintext: kube-apiserver would reject these values because "
+               "the configuration has no identity provider for them\n";
     }
     if (count.closed == 0) continue;
     notes += name_of(group) + ", " + provider_of(group) + " " + key_of(group) + ": " +
-             std::to_string(count.closed) + " not opened, the first is " +
-             safe(count.first_closed) + "\n";
+             std::to_string(count.closed) +
+             " failed to decrypt; first key: " + escaped(count.first_closed) + "\n";
   }
-  return aligned(rows, kValues) + (notes.empty() ? "" : "\n" + notes);
+  return format_columns(rows, kValuesColumn) + (notes.empty() ? "" : "\n" + notes);
 }
 
 std::string inspect_json(const KubeSurvey& survey, Revision revision) {
@@ -75,4 +76,4 @@ std::string inspect_json(const KubeSurvey& survey, Revision revision) {
   return out.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

@@ -1,4 +1,4 @@
-// What `keelson encryption inspect` found, as text. Pure.
+// The output of `keelson encryption inspect`. Pure.
 #pragma once
 
 #include <string>
@@ -6,14 +6,14 @@
 #include "api/base/ids.h"
 #include "backends/crypt/kube/kube_scan.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
-// Aligned columns, and behind them a line for each group that kube-apiserver cannot read. `tried`:
-// there were keys to try. Control characters of names are escaped.
-std::string inspect_table(const crypt::KubeSurvey& survey, bool tried);
+// A table, followed by a line for each group that kube-apiserver could not read. `has_keys` adds
+// the decryption results. Control characters in names are escaped.
+std::string inspect_table(const crypt::KubeSurvey& survey, bool has_keys);
 // One line: {"revision":N,"values":[...]}, each with resource, provider, version, key, key_id and
-// count; where it was tried with opened, closed and first_closed. What is plain has the provider
-// "plain", and `refused` where kube-apiserver does not take it so.
+// count, plus opened, closed and first_closed if decryption was tested. Plaintext has the provider
+// "plain", and `refused` if kube-apiserver would reject it.
 std::string inspect_json(const crypt::KubeSurvey& survey, Revision revision);
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

@@ -1,55 +1,31 @@
 #include "shim/cli/migrate.h"
 
-#include <cstdio>
-
 #include "shim/cli/migrate_flags.h"
 #include "shim/cli/migrate_live.h"
+#include "shim/cli/output.h"
 #include "shim/cli/progress_line.h"
+#include "shim/cli/runtime.h"
 #include "shim/cli/store_access.h"
-#include "shim/cli/tool_parts.h"
-#include "shim/os/signals.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
-namespace {
-
-int run(migrate::Options options, const ClientFiles& client) {
-  ToolParts tool;
-  if (std::string wrong = tool.start(); !wrong.empty()) {
-    say("error: " + wrong);
-    return 1;
-  }
-  const migrate::Parts parts = tool.parts();
-  give_access(options, client);
+absl::Status run_migrate(const FlagValues& values) {
+  KEELSON_ASSIGN_OR_RETURN(MigrateFlags flags, parse_migrate_flags(values, process_environment));
+  if (flags.live) return migrate_live(flags);
+  Runtime runtime;
+  KEELSON_RETURN_IF_ERROR(runtime.start());
+  const migrate::Parts parts = runtime.parts();
+  configure_access(flags.options, flags.source_tls);
   ProgressLine line(parts.clock);
   migrate::Report report;
-  const std::string wrong = migrate::migrate(options, parts, progress_on(line), report);
+  absl::Status status = migrate::migrate(flags.options, parts, report_progress(line), report);
   line.end();
-  if (!wrong.empty()) {
-    say("error: " + wrong);
-    return 1;
-  }
-  for (const std::string& note : report.notes) say("note: " + note);
-  say("from " + shown(options.from) + ": " + describe(report.source));
-  say("to " + shown(options.to) + ": " + describe(report.destination) + ", read back and equal");
-  return 0;
+  if (!status.ok()) return status;
+  for (const std::string& note : report.notes) print_message("note: " + note);
+  print_message("from " + shown(flags.options.from) + ": " + describe(report.source));
+  print_message("to " + shown(flags.options.to) + ": " + describe(report.destination) +
+                ", verified against the source");
+  return absl::OkStatus();
 }
 
-}  // namespace
-
-int migrate_command(const std::vector<std::string>& arguments) {
-  os::Signals::ignore_pipe();
-  MigrateFlags flags;
-  const std::string wrong = parse_migrate_flags(arguments, environment, flags);
-  if (!wrong.empty()) {
-    say("error: " + wrong + "\n`keelson migrate --help` lists the flags");
-    return 2;
-  }
-  if (flags.help) {
-    std::fputs(migrate_help().c_str(), stdout);
-    return 0;
-  }
-  return flags.live ? migrate_live(flags) : run(std::move(flags.options), flags.client);
-}
-
-}  // namespace keelson::main
+}  // namespace keelson::cli

@@ -1,14 +1,11 @@
-// The subcommand `keelson migrate`: its flags, its progress, its exit code.
+// The handler of `keelson migrate`; see Command::handler.
 #pragma once
 
-#include <string>
-#include <vector>
+#include "shim/cli/flags.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
-// `arguments` are those behind the word "migrate". Returns the exit code: 0 done and verified, 1
-// not done (a sentence stands on stderr), 2 wrong usage. Called on the main thread, before there
-// are others.
-int migrate_command(const std::vector<std::string>& arguments);
+// Succeeds once the destination is complete and verified.
+absl::Status run_migrate(const FlagValues& values);
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

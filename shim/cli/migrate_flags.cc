@@ -2,100 +2,83 @@
 
 #include "api/base/utf8.h"
 #include "backends/sql/text.h"
-#include "shim/config/migrate_table.h"
+#include "shim/config/text.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
 namespace {
 
-std::string number(const std::string& text, int64_t& out) {
-  out = 0;
-  for (char c : text) {
-    if (c < '0' || c > '9' || out > INT64_MAX / 100) return "--bump-revision is no number: " + text;
-    out = out * 10 + (c - '0');
+absl::StatusOr<int64_t> parse_revision_bump(const std::string& text) {
+  if (text.empty() || text.find_first_not_of("0123456789") != std::string::npos) {
+    return usage_error("--bump-revision must be a non-negative integer, not " +
+                       config::quoted(text));
   }
-  return text.empty() ? "--bump-revision is no number" : "";
+  int64_t bump = 0;
+  for (const char digit : text) {
+    // Leaves room to add the source's revision without overflow.
+    if (bump > INT64_MAX / 100) return usage_error("--bump-revision is too large: " + text);
+    bump = bump * 10 + (digit - '0');
+  }
+  return bump;
 }
 
-// gRPC's messages, which tell them to every client, hold nothing else.
-std::string check_encoding(const ToolFlags& values) {
+// MemberList returns these values in Protobuf strings, which must be UTF-8.
+absl::Status check_encoding(const FlagValues& values) {
   for (const char* name : {"name", "initial-advertise-peer-urls"}) {
     if (!base::is_utf8(values.text(name))) {
-      return "--" + std::string(name) + " contains invalid UTF-8";
+      return usage_error("--" + std::string(name) + " contains invalid UTF-8");
     }
   }
-  return "";
+  return absl::OkStatus();
 }
 
-std::string check_live(const MigrateFlags& flags) {
+absl::Status check_live(const migrate::Options& options) {
   using migrate::Kind;
-  const auto [from, to] = std::pair(flags.options.from.kind, flags.options.to.kind);
-  const bool kine = from == Kind::kKineSqlite || from == Kind::kKinePostgres;
-  if (flags.options.while_in_use && (flags.live || !kine)) {
-    return "--while-in-use is for making a store from kine's table";
+  if (options.while_in_use) {
+    return usage_error("--while-in-use applies to the initial copy and cannot be used with --live");
   }
-  if (flags.live && ((from != Kind::kEtcd && !kine) || to != Kind::kEtcd)) {
-    return "--live goes from a running server, etcd:URL or kine's table, to another, etcd:URL; "
-           "make the destination without --live first and start its server";
+  if ((options.from.kind != Kind::kEtcd && !is_kine(options.from)) ||
+      options.to.kind != Kind::kEtcd) {
+    return usage_error(
+        "--live requires an etcd:URL or kine source and an etcd:URL destination; first create the "
+        "destination without --live, then start its server");
   }
-  if (flags.live && flags.options.from == flags.options.to) return "--from and --to are the same";
-  if (flags.live && flags.options.bump_revision > 0) return "--live keeps the revisions";
-  return "";
+  if (options.from == options.to) return usage_error("--from and --to are the same");
+  if (options.bump_revision > 0) {
+    return usage_error("--bump-revision cannot be used with --live, which preserves revisions");
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
 
-std::string parse_migrate_flags(const std::vector<std::string>& arguments,
-                                const Environment& environment, MigrateFlags& out) {
-  ToolFlags values;
-  std::string wrong = values.read(config::migrate_flag_table(), arguments);
-  if (!wrong.empty()) return wrong;
-  out.help = values.on("help");
-  if (out.help) return "";
+absl::StatusOr<MigrateFlags> parse_migrate_flags(const FlagValues& values,
+                                                 const Environment& environment) {
+  MigrateFlags out;
   migrate::Options& options = out.options;
-  wrong = read_source(values, environment, options, out.client);
-  if (wrong.empty()) wrong = read_endpoint(values, environment, "to", options.to);
-  if (wrong.empty()) wrong = number(values.text("bump-revision", "0"), options.bump_revision);
-  if (wrong.empty()) wrong = check_encoding(values);
-  if (!wrong.empty()) return wrong;
-  options.mark_compacted = values.on("mark-compacted");
-  options.disable_auth = values.on("disable-auth");
-  options.member.name = values.text("name", "default");
-  options.member.peer_urls =
-      sql::parted(values.text("initial-advertise-peer-urls", "http://localhost:2380"), ',');
-  options.member.cluster_token = values.text("initial-cluster-token", "etcd-cluster");
-  out.to_client = {values.text("to-cacert", out.client.ca_file),
-                   values.text("to-cert", out.client.cert_file),
-                   values.text("to-key", out.client.key_file)};
-  if (out.to_client.cert_file.empty() != out.to_client.key_file.empty()) {
-    return "--to-cert and --to-key come together";
+  KEELSON_ASSIGN_OR_RETURN(options, parse_source(values, environment));
+  KEELSON_ASSIGN_OR_RETURN(out.source_tls, parse_tls_files(values));
+  KEELSON_ASSIGN_OR_RETURN(options.to, parse_store(values, environment, "to"));
+  KEELSON_ASSIGN_OR_RETURN(options.bump_revision,
+                           parse_revision_bump(values.text("bump-revision")));
+  KEELSON_RETURN_IF_ERROR(check_encoding(values));
+  options.mark_compacted = values.boolean("mark-compacted");
+  options.disable_auth = values.boolean("disable-auth");
+  options.member.name = values.text("name");
+  options.member.peer_urls = sql::parted(values.text("initial-advertise-peer-urls"), ',');
+  options.member.cluster_token = values.text("initial-cluster-token");
+  out.destination_tls = {values.text_or_flag("to-cacert", "cacert"),
+                         values.text_or_flag("to-cert", "cert"),
+                         values.text_or_flag("to-key", "key")};
+  if (out.destination_tls.cert_file.empty() != out.destination_tls.key_file.empty()) {
+    return usage_error("--to-cert and --to-key must be set together");
   }
-  out.live = values.on("live");
-  if (std::string refused = check_live(out); !refused.empty()) return refused;
+  out.live = values.boolean("live");
+  if (out.live) KEELSON_RETURN_IF_ERROR(check_live(options));
   if (options.mark_compacted && options.bump_revision == 0) {
-    return "--mark-compacted needs --bump-revision";
+    return usage_error("--mark-compacted requires --bump-revision");
   }
-  return "";
-}
-
-std::string migrate_help() {
-  std::string out =
-      "usage: keelson migrate --from STORE --to STORE [FLAG...]\n\n"
-      "Moves a store that is at rest into an empty one: keys, values, revisions, versions, "
-      "leases.\n"
-      "What was written is read back and compared before it counts; a run that was killed is\n"
-      "started again.\n\n"
-      "STORE is one of\n";
-  for (const config::MigrateStore& store : config::migrate_store_table()) {
-    append_row(out, store.form, 21, store.text);
-  }
-  out +=
-      "\nWith --live what the source commits is made again at the destination, which was made "
-      "from\n"
-      "the source before, until SIGUSR1: then both are compared, and clients may move over.\n\n"
-      "A URL with a password is better put into KEELSON_MIGRATE_FROM or KEELSON_MIGRATE_TO.\n\n";
-  append_flags(out, config::migrate_flag_table());
   return out;
 }
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

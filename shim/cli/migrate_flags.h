@@ -1,27 +1,20 @@
-// The flags of `keelson migrate`. Pure but for the environment that it is given.
+// Validates the flags of `keelson migrate`. No I/O; all errors are usage errors.
 #pragma once
 
-#include <string>
-#include <vector>
-
 #include "backends/migrate/migrate.h"
-#include "shim/cli/tool_flags.h"
+#include "shim/cli/store_flags.h"
 #include "shim/client/client_target.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
 struct MigrateFlags {
   migrate::Options options;
   bool live = false;
-  ClientFiles client;     // of the source
-  ClientFiles to_client;  // of a live destination
-  bool help = false;
+  client::ClientFiles source_tls;
+  client::ClientFiles destination_tls;  // for --live
 };
 
-// "" or what is wrong. URLs may stand in KEELSON_MIGRATE_FROM and _TO, where no other user of the
-// machine reads their passwords.
-std::string parse_migrate_flags(const std::vector<std::string>& arguments,
-                                const Environment& environment, MigrateFlags& out);
-std::string migrate_help();
+absl::StatusOr<MigrateFlags> parse_migrate_flags(const FlagValues& values,
+                                                 const Environment& environment);
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

@@ -9,67 +9,72 @@
 #include "backends/migrate/kine/kine_origin.h"
 #include "backends/migrate/live/etcd_origin.h"
 #include "backends/migrate/live/follow.h"
+#include "shim/cli/output.h"
 #include "shim/cli/progress_line.h"
-#include "shim/cli/tool_parts.h"
-#include "shim/client/channel.h"
+#include "shim/cli/runtime.h"
+#include "shim/client/etcd_channel.h"
 #include "shim/os/signals.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
 namespace {
 
-// The operator's signals, and what the operator sees.
-class Person final : public follow::Operator {
+namespace live = migrate::live;
+
+// Turns signals into requests to the migration, and prints its progress.
+class Console final : public live::Operator {
  public:
-  Person(const base::Clock& clock, base::Threads& threads) : line_(clock) {
+  Console(const base::Clock& clock, base::Threads& threads) : line_(clock) {
     thread_ = threads.start("signals", [this] { listen(); });
   }
-  ~Person() override {
-    ending_ = true;
+  ~Console() override {
+    stopping_ = true;
     signals_.wake();
     thread_.reset();
   }
 
-  follow::Order order() override { return order_; }
+  live::Order order() override { return order_; }
   void not_yet(const std::string& why) override {
     line_.end();
-    say("not yet: " + why + ", then send SIGUSR1 again");
-    follow::Order cut_over = follow::Order::kCutOver;
-    order_.compare_exchange_strong(cut_over, follow::Order::kFollow);
+    print_message("cutover postponed: " + why + ", then send SIGUSR1 again");
+    live::Order cut_over = live::Order::kCutOver;
+    order_.compare_exchange_strong(cut_over, live::Order::kFollow);
   }
-  void rest(base::Duration at_most) override {
+  void rest(base::Duration timeout) override {
     std::unique_lock lock(mutex_);
-    wake_.wait_for(lock, at_most, [&] { return order_ == follow::Order::kStop; });
+    wake_.wait_for(lock, timeout, [&] { return order_ == live::Order::kStop; });
   }
-  void tell(const follow::Progress& progress) override {
+  void tell(const live::Progress& progress) override {
     if (progress.replayed > 0 && !following_) {
       following_ = true;
-      say("equal at revision " + std::to_string(progress.replayed) + "; following. Stop the " +
-          "source's clients, then send SIGUSR1 to this process to cut over");
+      print_message(
+          "source and destination are equal at revision " + std::to_string(progress.replayed) +
+          "; following. To cut over, stop the source's clients and send SIGUSR1 to this process");
     }
-    const bool new_trouble = !progress.trouble.empty() && !waiting_;
+    const bool new_error = !progress.trouble.empty() && !waiting_;
     waiting_ = !progress.trouble.empty();
-    if (!line_.due() && !new_trouble) return;
+    if (!line_.due() && !new_error) return;
     if (waiting_) return line_.show("waiting: " + progress.trouble);
-    line_.show("following: revision " + std::to_string(progress.replayed) + ", the source is at " +
-               std::to_string(progress.source) + ", " + std::to_string(progress.leases) +
-               " leases");
+    line_.show("following: destination at revision " + std::to_string(progress.replayed) +
+               ", source at " + std::to_string(progress.source) + ", " +
+               std::to_string(progress.leases) + " leases");
   }
   void end() { line_.end(); }
 
  private:
   void listen() {
-    while (!ending_) {
+    while (!stopping_) {
       const int signal = signals_.wait();
       if (signal == 0) continue;
-      obey(os::Signals::is_user(signal) ? follow::Order::kCutOver : follow::Order::kStop, signal);
+      handle_signal(os::Signals::is_user(signal) ? live::Order::kCutOver : live::Order::kStop,
+                    signal);
     }
   }
 
-  void obey(follow::Order order, int signal) {
+  void handle_signal(live::Order order, int signal) {
     std::lock_guard lock(mutex_);
-    // A server that does not answer may keep us from stopping; whoever asks twice means it.
-    if (order_ == follow::Order::kStop && order == follow::Order::kStop) {
+    // An unresponsive server can delay the stop, so a second signal exits immediately.
+    if (order_ == live::Order::kStop && order == live::Order::kStop) {
       os::Signals::die_by(signal);
     }
     order_ = order;
@@ -80,55 +85,59 @@ class Person final : public follow::Operator {
   ProgressLine line_;
   std::mutex mutex_;
   std::condition_variable wake_;
-  std::atomic<follow::Order> order_{follow::Order::kFollow};
-  std::atomic<bool> ending_{false};
+  std::atomic<live::Order> order_{live::Order::kFollow};
+  std::atomic<bool> stopping_{false};
   bool following_ = false, waiting_ = false;
-  std::unique_ptr<base::Thread> thread_;  // last: uses all above
+  std::unique_ptr<base::Thread> thread_;  // declared last because it uses the other members
 };
 
-std::string said(const follow::Report& report) {
+std::string summarize(const live::Report& report) {
   return "revision " + std::to_string(report.revision) + ", compacted at " +
          std::to_string(report.compacted) + ", " + std::to_string(report.leases) +
          (report.leases == 1 ? " lease" : " leases") + ", HashKV " + std::to_string(report.hash_kv);
 }
 
-int fail(const std::string& wrong, int code) {
-  say("error: " + wrong);
-  return code;
+absl::StatusOr<client::Target> target_of(const std::string& flag, const migrate::Endpoint& store,
+                                         const client::ClientFiles& tls) {
+  if (is_kine(store)) return client::Target();  // read through SQL, never dialed
+  absl::StatusOr<client::Target> target = client::parse_target(store.place, tls);
+  if (!target.ok()) return usage_error(flag + ": " + base::error_text(target.status()));
+  return target;
 }
 
 }  // namespace
 
-int migrate_live(const MigrateFlags& flags) {
+absl::Status migrate_live(const MigrateFlags& flags) {
   const migrate::Endpoint& source = flags.options.from;
-  transport::ClientTarget from, to;
-  std::string wrong = parse_target(flags.options.to.place, flags.to_client, to);
-  if (wrong.empty() && source.kind == migrate::Kind::kEtcd) {
-    wrong = parse_target(source.place, flags.client, from);
-  }
-  if (!wrong.empty()) return fail(wrong, 2);
-  ToolParts tool;
-  if (wrong = tool.start(); !wrong.empty()) return fail(wrong, 1);
-  const migrate::Parts parts = tool.parts();
-  Person person(parts.clock, parts.threads);
-  follow::Report report;
-  const follow::Options options{dial_to(to), shown(source), shown(flags.options.to),
-                                flags.options.disable_auth};
-  follow::EtcdOrigin etcd(dial_to(from), parts.threads);
-  migrate::KineOrigin kine(source, parts, [&](base::Duration time) { person.rest(time); });
-  follow::Origin* origin = &etcd;
-  if (source.kind != migrate::Kind::kEtcd) origin = &kine;
-  wrong = follow::follow(options, *origin, person, {parts.clock, parts.threads}, report);
-  person.end();
-  if (!wrong.empty()) return fail(wrong, 1);
+  KEELSON_ASSIGN_OR_RETURN(const auto to,
+                           target_of("--to", flags.options.to, flags.destination_tls));
+  KEELSON_ASSIGN_OR_RETURN(const auto from, target_of("--from", source, flags.source_tls));
+  Runtime runtime;
+  KEELSON_RETURN_IF_ERROR(runtime.start());
+  const migrate::Parts parts = runtime.parts();
+  // Blocks the signals, so it must exist before gRPC starts its threads.
+  Console console(parts.clock, parts.threads);
+  live::Report report;
+  const live::Options options{client::dial_to(to), shown(source), shown(flags.options.to),
+                              flags.options.disable_auth};
+  live::EtcdOrigin etcd(client::dial_to(from), parts.threads);
+  migrate::KineOrigin kine(source, parts, [&](base::Duration time) { console.rest(time); });
+  live::Origin* origin = &etcd;
+  if (is_kine(source)) origin = &kine;
+  absl::Status status =
+      live::follow(options, *origin, console, {parts.clock, parts.threads}, report);
+  console.end();
+  if (!status.ok()) return status;
   if (kine.filled() > 0) {
-    say("note: " + std::to_string(kine.filled()) + " of these revisions change nothing in kine; " +
-        "there the destination has a write to " + std::string(migrate::kFillerKey));
+    print_message("note: " + std::to_string(kine.filled()) +
+                  " revisions changed no key in kine; each was replayed as a write to " +
+                  std::string(migrate::kFillerKey));
   }
-  say("from " + options.from_name + ": " + said(report));
-  say("to " + options.to_name + ": equal; " + std::to_string(report.revision - report.began) +
-      " transactions were replayed. Its clients may start");
-  return 0;
+  print_message("from " + options.from_name + ": " + summarize(report));
+  print_message("to " + options.to_name + ": equal; replayed " +
+                std::to_string(report.revision - report.began) +
+                " transactions. Clients can now use the destination");
+  return absl::OkStatus();
 }
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

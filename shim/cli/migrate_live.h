@@ -1,12 +1,12 @@
-// `keelson migrate --live`: one running server into another, until the operator cuts over.
+// `keelson migrate --live`: replicates a running source until the operator cuts over.
 #pragma once
 
 #include "shim/cli/migrate_flags.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
-// REQUIRES: what parse_migrate_flags() lets pass. Returns the exit code, see migrate.h. SIGUSR1
-// cuts over, SIGINT and SIGTERM stop. Called on the main thread, before there are others.
-int migrate_live(const MigrateFlags& flags);
+// SIGUSR1 starts the cutover; SIGINT and SIGTERM cancel. REQUIRES: `flags` came from
+// parse_migrate_flags(), and no other thread exists yet, so that all inherit the signal mask.
+absl::Status migrate_live(const MigrateFlags& flags);
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

@@ -1,40 +1,34 @@
 #include "shim/cli/progress_line.h"
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <cstdio>
 
+#include "shim/cli/output.h"
 #include "shim/config/mask.h"
 
-namespace keelson::main {
-
-void say(const std::string& line) {
-  std::fputs((config::masked(line) + "\n").c_str(), stderr);
-}
+namespace keelson::cli {
 
 ProgressLine::ProgressLine(const base::Clock& clock)
     : clock_(clock),
-      terminal_(isatty(STDERR_FILENO) == 1),
-      every_(terminal_ ? std::chrono::milliseconds(200) : std::chrono::seconds(5)),
-      next_(clock.now() + every_) {}
+      terminal_(stderr_is_terminal()),
+      interval_(terminal_ ? std::chrono::milliseconds(200) : std::chrono::seconds(5)),
+      next_(clock.now() + interval_) {}
 
 bool ProgressLine::due() {
   const base::MonotonicTime now = clock_.now();
   if (now < next_) return false;
-  next_ = now + every_;
+  next_ = now + interval_;
   return true;
 }
 
 void ProgressLine::show(const std::string& line) {
   const std::string text = config::masked(line);
-  std::fputs((terminal_ ? "\r" + text + "\x1b[K" : text + "\n").c_str(), stderr);
+  print_to_stderr(terminal_ ? "\r" + text + "\x1b[K" : text + "\n");
   shown_ = true;
 }
 
-std::string ProgressLine::bar(uint64_t done, uint64_t of) const {
-  const uint64_t percent = std::min<uint64_t>(100, done * 100 / of);
-  std::string out = " " + std::to_string(percent) + " %";
+std::string ProgressLine::bar(uint64_t done, uint64_t total) const {
+  const uint64_t percent = std::min<uint64_t>(100, done * 100 / total);
+  std::string out = " " + std::to_string(percent) + "%";
   if (!terminal_) return out;
   std::string filled(percent / 4, '#');
   filled.resize(25, ' ');
@@ -42,8 +36,8 @@ std::string ProgressLine::bar(uint64_t done, uint64_t of) const {
 }
 
 void ProgressLine::end() {
-  if (terminal_ && shown_) std::fputs("\r\x1b[K", stderr);
+  if (terminal_ && shown_) print_to_stderr("\r\x1b[K");
   shown_ = false;
 }
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

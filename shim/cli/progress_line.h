@@ -1,35 +1,32 @@
-// What a tool of the command line says while it works: one line on stderr that is written over on a
-// terminal, else a line now and then. Passwords in URLs are masked.
+// Progress output on stderr: one line that is overwritten on a terminal, otherwise a new line every
+// five seconds. Passwords are masked.
 #pragma once
 
 #include <string>
 
 #include "api/base/clock.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
-// One thread.
+// Not thread-safe.
 class ProgressLine {
  public:
   explicit ProgressLine(const base::Clock& clock);
 
-  // Whether the next line may be shown. Cheap enough to ask often.
+  // Whether it is time for the next update.
   bool due();
   void show(const std::string& line);
-  // " 42 % [####      ]" of a terminal, " 42 %" elsewhere.
-  std::string bar(uint64_t done, uint64_t of) const;
-  // Takes the line back; call it before anything else is said.
+  // " 42% [####      ]" on a terminal, otherwise " 42%". REQUIRES: total > 0.
+  std::string bar(uint64_t done, uint64_t total) const;
+  // Erases the line. Call it before printing anything else.
   void end();
 
  private:
   const base::Clock& clock_;
   const bool terminal_;
-  const base::Duration every_;
+  const base::Duration interval_;
   base::MonotonicTime next_;
   bool shown_ = false;
 };
 
-// A whole line.
-void say(const std::string& line);
-
-}  // namespace keelson::main
+}  // namespace keelson::cli

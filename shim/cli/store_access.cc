@@ -1,17 +1,17 @@
 #include "shim/cli/store_access.h"
 
-#include "shim/cli/tool_parts.h"
+#include "shim/cli/runtime.h"
 #include "shim/client/fetch_snapshot.h"
 #include "shim/os/process.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
 namespace {
 
-constexpr uint64_t kMemoryPercent = 90;  // as at the start of a server
+constexpr uint64_t kMemoryPercent = 90;  // the default of the server's startup limit
 
-// Rows are cheaper than looks at the clock.
-constexpr uint64_t kRowsPerLook = 64;
+// Reading the clock costs more than processing a row.
+constexpr uint64_t kRowsPerClockRead = 64;
 
 void show(ProgressLine& line, const migrate::Progress& progress) {
   std::string text(name_of(progress.phase));
@@ -23,19 +23,19 @@ void show(ProgressLine& line, const migrate::Progress& progress) {
 
 }  // namespace
 
-void give_access(migrate::Options& options, const ClientFiles& client) {
-  options.access.fetch = [client](const std::string& endpoint, base::File& file) {
-    return fetch_snapshot(endpoint, client, file);
+void configure_access(migrate::Options& options, const client::ClientFiles& tls) {
+  options.access.fetch = [tls](const std::string& endpoint, base::File& file) {
+    return client::fetch_snapshot(endpoint, tls, file);
   };
-  if (std::string folder = environment("TMPDIR"); !folder.empty())
-    options.access.folder = std::move(folder);
+  if (std::string directory = process_environment("TMPDIR"); !directory.empty())
+    options.access.folder = std::move(directory);
   options.max_bytes = static_cast<int64_t>(os::memory_bound().bytes / 100 * kMemoryPercent);
 }
 
-migrate::ProgressFn progress_on(ProgressLine& line) {
+migrate::ProgressFn report_progress(ProgressLine& line) {
   return [&line, calls = uint64_t{0}](const migrate::Progress& progress) mutable {
-    if (++calls % kRowsPerLook == 0 && line.due()) show(line, progress);
+    if (++calls % kRowsPerClockRead == 0 && line.due()) show(line, progress);
   };
 }
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

@@ -1,17 +1,17 @@
-// What a tool of the command line needs of the process to read a store.
+// Connects backends/migrate to this process's network, memory limit and terminal.
 #pragma once
 
 #include "backends/migrate/migrate.h"
 #include "shim/cli/progress_line.h"
 #include "shim/client/client_target.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
-// Completes `options`: how a running server is asked, where its snapshot lies meanwhile ($TMPDIR),
-// how much memory there is.
-void give_access(migrate::Options& options, const ClientFiles& client);
+// Sets how a snapshot is downloaded, where it is stored temporarily ($TMPDIR), and the memory
+// limit.
+void configure_access(migrate::Options& options, const client::ClientFiles& tls);
 
 // Shows progress on `line`, which outlives it.
-migrate::ProgressFn progress_on(ProgressLine& line);
+migrate::ProgressFn report_progress(ProgressLine& line);
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

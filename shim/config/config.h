@@ -111,6 +111,8 @@ struct Sources {
 struct Outcome {
   int exit_code = -1;       // -1: go on with `config`
   std::string out, err;     // for stdout and stderr
+  bool show_help = false;   // the caller prints the help to stdout
+  bool show_usage = false;  // the caller prints the usage after `err`
   std::vector<Note> notes;  // for the log, in order
   Config config;
 };
@@ -128,10 +130,5 @@ std::string check_bootstrap(
 
 // "https" client addresses need a key and a certificate. "" or an error in etcd's words.
 std::string check_listeners(const Config& config);
-
-// Usage on one screen, every flag with its default, and the lines of --version.
-std::string short_usage();
-std::string help_text();
-std::string version_text(std::string_view keelson_version);
 
 }  // namespace keelson::config

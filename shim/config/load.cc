@@ -1,6 +1,7 @@
 // Precedence: a file alone if one is named; else flags, then ETCD_* variables, then defaults.
 #include <algorithm>
 
+#include "api/base/etcd_version.h"
 #include "shim/config/arguments.h"
 #include "shim/config/config.h"
 #include "shim/config/kine.h"
@@ -125,15 +126,18 @@ void note_ignored(Outcome& outcome) {
 bool read_arguments(const Sources& sources, Outcome& outcome) {
   ArgumentsResult parsed = parse_arguments(sources.arguments, outcome.config.values);
   if (parsed.help) {
-    outcome.out = help_text();
+    outcome.show_help = true;
     outcome.exit_code = 0;
   } else if (!parsed.error.empty()) {
-    outcome.err = parsed.error + "\n" + short_usage();
+    outcome.err = parsed.error + "\n";
+    outcome.show_usage = true;
     outcome.exit_code = 2;
   } else if (!parsed.positional.empty()) {
     fail(outcome, quoted(parsed.positional[0]) + " is not a valid flag");
   } else if (outcome.config.values.boolean("version")) {
-    outcome.out = version_text(KEELSON_VERSION);
+    outcome.out =
+        "Keelson Version: " KEELSON_VERSION "\netcd Version: " + std::string(base::kEtcdVersion) +
+        "\n";
     outcome.exit_code = 0;
   }
   return outcome.exit_code >= 0;

@@ -6,8 +6,10 @@
 
 #include "shim/cli/inspect_flags.h"
 #include "shim/cli/inspect_report.h"
+#include "shim/cli/manual.h"
+#include "tests/shim/cli/parse.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 namespace {
 
 using testing::HasSubstr;
@@ -15,8 +17,8 @@ using testing::Not;
 
 std::string parse_inspect_arguments(const std::vector<std::string>& arguments, InspectFlags& out,
                                     const std::string& variable = "") {
-  return parse_inspect_flags(
-      arguments,
+  return parse_arguments(
+      inspect_command(), parse_inspect_flags, arguments,
       [&](const std::string& name) { return name == "KEELSON_MIGRATE_FROM" ? variable : ""; }, out);
 }
 std::string inspect_error(const std::string& flag) {
@@ -30,7 +32,7 @@ TEST(InspectFlags, ASourceIsEnough) {
   EXPECT_EQ(flags.source.from, (migrate::Endpoint{migrate::Kind::kSnapshot, "/s"}));
   EXPECT_EQ(flags.keys_file, "");
   EXPECT_EQ(flags.storage_prefix, "/registry");
-  EXPECT_FALSE(flags.json || flags.help);
+  EXPECT_FALSE(flags.json);
   ASSERT_EQ(parse_inspect_arguments({}, flags, "postgres://u:secret@h/d"), "");
   EXPECT_EQ(flags.source.from.place, "postgres://u:secret@h/d");
 }
@@ -51,29 +53,28 @@ TEST(InspectFlags, EveryFlagIsTaken) {
   EXPECT_EQ(flags.source.wal_dir, "/w");
   EXPECT_TRUE(flags.source.skip_hash_check);
   EXPECT_EQ(flags.source.postgres_schema, "two");
-  EXPECT_EQ(flags.client.key_file, "/ck");
+  EXPECT_EQ(flags.source_tls.key_file, "/ck");
   ASSERT_EQ(parse_inspect_arguments({"--from=kine-sqlite:/f", "--while-in-use"}, flags), "");
   EXPECT_TRUE(flags.source.while_in_use);
 }
 
-TEST(InspectFlags, MistakesAreNamed) {
+TEST(InspectFlags, UsageErrorsNameTheFlag) {
   InspectFlags flags;
-  EXPECT_EQ(parse_inspect_arguments({}, flags), "--from is missing");
+  EXPECT_EQ(parse_inspect_arguments({}, flags), "--from is required");
   EXPECT_EQ(inspect_error("--to=native:/e"), "unknown flag --to");
-  EXPECT_EQ(inspect_error("--write-out=xml"), "--write-out is one of table|json");
-  EXPECT_EQ(inspect_error("-w=table|json"), "--write-out is one of table|json");
-  EXPECT_EQ(inspect_error("--keys="), "--keys names no file");
-  EXPECT_EQ(inspect_error("--keys"), "--keys needs a value");
-  EXPECT_EQ(inspect_error("--while-in-use"), "--while-in-use is for kine's table");
-  EXPECT_EQ(inspect_error("--cert=/c"), "--cert and --key come together");
+  EXPECT_EQ(inspect_error("--write-out=xml"), "--write-out must be one of table|json");
+  EXPECT_EQ(inspect_error("-w=table|json"), "--write-out must be one of table|json");
+  EXPECT_EQ(inspect_error("--keys="), "--keys requires a file");
+  EXPECT_EQ(inspect_error("--keys"), "--keys requires a value");
+  EXPECT_EQ(inspect_error("--while-in-use"),
+            "--while-in-use requires a kine-sqlite or kine-postgres source");
+  EXPECT_EQ(inspect_error("--cert=/c"), "--cert and --key must be set together");
 }
 
-TEST(InspectFlags, HelpNeedsNothingElse) {
-  InspectFlags flags;
-  ASSERT_EQ(parse_inspect_arguments({"-h"}, flags), "");
-  EXPECT_TRUE(flags.help);
-  EXPECT_THAT(inspect_help(), testing::AllOf(HasSubstr("kine-postgres:URL"), HasSubstr("--keys"),
-                                             Not(HasSubstr("--live"))));
+TEST(InspectFlags, HelpListsOnlyItsOwnFlags) {
+  EXPECT_THAT(command_help(command_table(), inspect_command()),
+              testing::AllOf(HasSubstr("kine-postgres:URL"), HasSubstr("--keys"),
+                             Not(HasSubstr("--live"))));
 }
 
 // Secrets whose sealed bytes are none: they are counted, and do not open.
@@ -97,13 +98,13 @@ TEST(InspectReport, ATableForPeople) {
   crypt::KubeSurvey survey("/registry", &configuration);
   fill_report(survey);
   EXPECT_EQ(inspect_table(survey, true),
-            "RESOURCE      SEALED BY     KEY       VALUES  OPENED\n"
-            "(other keys)  plain                        1\n"
-            "pods          plain                       12\n"
-            "secrets       kms v2        caf\xc3\xa9, id       1  not tried\n"
+            "RESOURCE      PROVIDER      KEY       VALUES  DECRYPTED\n"
+            "(other keys)  plaintext                    1\n"
+            "pods          plaintext                   12\n"
+            "secrets       kms v2        caf\xc3\xa9, id       1  not tested\n"
             "secrets       secretbox v1  k              1  0\n"
             "\n"
-            "secrets, secretbox v1 k: 1 not opened, the first is "
+            "secrets, secretbox v1 k: 1 failed to decrypt; first key: "
             "/registry/secrets/default/\\x1b[2J\n");
 }
 
@@ -120,7 +121,8 @@ TEST(InspectReport, PlainValuesNeedIdentity) {
     survey.add("/registry/pods/default/a", "plain");
     EXPECT_EQ(survey.closed(), 0);
     const std::string table = inspect_table(survey, true), json = inspect_json(survey, 1);
-    EXPECT_EQ(table.find("secrets, plain: kube-apiserver refuses") == std::string::npos, identity);
+    EXPECT_EQ(table.find("secrets, plaintext: kube-apiserver would reject") == std::string::npos,
+              identity);
     EXPECT_EQ(json.find("\"count\":1,\"refused\":1}") == std::string::npos, identity);
     EXPECT_THAT(table, Not(HasSubstr("pods, plain")));
   }
@@ -129,8 +131,8 @@ TEST(InspectReport, PlainValuesNeedIdentity) {
 TEST(InspectReport, WithoutKeysNothingIsSaidOfThem) {
   crypt::KubeSurvey survey("/registry", nullptr);
   fill_report(survey);
-  EXPECT_THAT(inspect_table(survey, false), Not(HasSubstr("OPENED")));
-  EXPECT_THAT(inspect_table(survey, false), Not(HasSubstr("not")));
+  EXPECT_THAT(inspect_table(survey, false), Not(HasSubstr("DECRYPTED")));
+  EXPECT_THAT(inspect_table(survey, false), Not(testing::ContainsRegex("not|failed")));
   EXPECT_THAT(inspect_json(survey, 9), Not(HasSubstr("opened")));
 }
 
@@ -148,4 +150,4 @@ TEST(InspectReport, JsonForPrograms) {
 }
 
 }  // namespace
-}  // namespace keelson::main
+}  // namespace keelson::cli

@@ -7,7 +7,10 @@
 
 #include <map>
 
-namespace keelson::main {
+#include "shim/cli/manual.h"
+#include "tests/shim/cli/parse.h"
+
+namespace keelson::cli {
 namespace {
 
 using testing::ElementsAre;
@@ -15,15 +18,15 @@ using testing::HasSubstr;
 using testing::StartsWith;
 
 struct Outcome {
-  std::string wrong;
+  std::string error;
   MigrateFlags flags;
 };
 
 Outcome parse(const std::vector<std::string>& arguments,
               const std::map<std::string, std::string>& environment = {}) {
   Outcome out;
-  out.wrong = parse_migrate_flags(
-      arguments,
+  out.error = parse_arguments(
+      migrate_command(), parse_migrate_flags, arguments,
       [&](const std::string& name) {
         auto at = environment.find(name);
         return at == environment.end() ? "" : at->second;
@@ -33,19 +36,18 @@ Outcome parse(const std::vector<std::string>& arguments,
 }
 
 // Behind a source and a destination that suit any other flag.
-std::string wrong_with(std::vector<std::string> more) {
+std::string error_with(std::vector<std::string> more) {
   std::vector<std::string> all = {"--from=snapshot:/s", "--to=native:/d"};
   all.insert(all.end(), more.begin(), more.end());
-  return parse(all).wrong;
+  return parse(all).error;
 }
 
 TEST(MigrateFlags, DefaultsAreThoseOfANewMember) {
   const Outcome outcome = parse({"--from=snapshot:/a/b.db", "--to", "native:/data"});
-  ASSERT_EQ(outcome.wrong, "");
+  ASSERT_EQ(outcome.error, "");
   const migrate::Options& options = outcome.flags.options;
   EXPECT_EQ(options.from, (migrate::Endpoint{migrate::Kind::kSnapshot, "/a/b.db"}));
   EXPECT_EQ(options.to, (migrate::Endpoint{migrate::Kind::kNative, "/data"}));
-  EXPECT_FALSE(outcome.flags.help);
   EXPECT_FALSE(options.skip_hash_check);
   EXPECT_FALSE(options.mark_compacted);
   EXPECT_EQ(options.bump_revision, 0);
@@ -53,7 +55,7 @@ TEST(MigrateFlags, DefaultsAreThoseOfANewMember) {
   EXPECT_EQ(options.member.name, "default");
   EXPECT_THAT(options.member.peer_urls, ElementsAre("http://localhost:2380"));
   EXPECT_EQ(options.member.cluster_token, "etcd-cluster");
-  EXPECT_EQ(outcome.flags.client.ca_file + outcome.flags.client.cert_file, "");
+  EXPECT_EQ(outcome.flags.source_tls.ca_file + outcome.flags.source_tls.cert_file, "");
 }
 
 TEST(MigrateFlags, EveryFlagIsTaken) {
@@ -62,7 +64,7 @@ TEST(MigrateFlags, EveryFlagIsTaken) {
              "1000000000", "--mark-compacted=true", "--backend-schema=two", "--name=m1",
              "--initial-advertise-peer-urls=http://a:1,http://b:2", "--initial-cluster-token", "tk",
              "--cacert=/ca", "--cert=/c", "--key=/k"});
-  ASSERT_EQ(outcome.wrong, "");
+  ASSERT_EQ(outcome.error, "");
   const migrate::Options& options = outcome.flags.options;
   EXPECT_EQ(options.from, (migrate::Endpoint{migrate::Kind::kEtcd, "https://h:2379"}));
   EXPECT_EQ(options.to, (migrate::Endpoint{migrate::Kind::kSqlite, "/f"}));
@@ -73,15 +75,15 @@ TEST(MigrateFlags, EveryFlagIsTaken) {
   EXPECT_EQ(options.member.name, "m1");
   EXPECT_THAT(options.member.peer_urls, ElementsAre("http://a:1", "http://b:2"));
   EXPECT_EQ(options.member.cluster_token, "tk");
-  EXPECT_EQ(outcome.flags.client.ca_file, "/ca");
-  EXPECT_EQ(outcome.flags.client.cert_file, "/c");
-  EXPECT_EQ(outcome.flags.client.key_file, "/k");
+  EXPECT_EQ(outcome.flags.source_tls.ca_file, "/ca");
+  EXPECT_EQ(outcome.flags.source_tls.cert_file, "/c");
+  EXPECT_EQ(outcome.flags.source_tls.key_file, "/k");
 }
 
 TEST(MigrateFlags, ASwitchCanBeTurnedOffAndTheLastOneCounts) {
   const Outcome outcome = parse({"--from=snapshot:/s", "--to=native:/d", "--skip-hash-check",
                                  "--skip-hash-check=false", "--name=a", "--name=b"});
-  ASSERT_EQ(outcome.wrong, "");
+  ASSERT_EQ(outcome.error, "");
   EXPECT_FALSE(outcome.flags.options.skip_hash_check);
   EXPECT_EQ(outcome.flags.options.member.name, "b");
 }
@@ -91,13 +93,13 @@ TEST(MigrateFlags, UrlsMayStandInTheEnvironment) {
       {"KEELSON_MIGRATE_FROM", "kine-postgres://u:secret@h/k"},
       {"KEELSON_MIGRATE_TO", "postgres://u:secret@h/d"}};
   Outcome outcome = parse({}, environment);
-  ASSERT_EQ(outcome.wrong, "");
+  ASSERT_EQ(outcome.error, "");
   EXPECT_EQ(outcome.flags.options.from,
             (migrate::Endpoint{migrate::Kind::kKinePostgres, "postgres://u:secret@h/k"}));
   EXPECT_EQ(outcome.flags.options.to,
             (migrate::Endpoint{migrate::Kind::kPostgres, "postgres://u:secret@h/d"}));
   outcome = parse({"--from=snapshot:/s"}, environment);
-  ASSERT_EQ(outcome.wrong, "");
+  ASSERT_EQ(outcome.error, "");
   EXPECT_EQ(outcome.flags.options.from.kind, migrate::Kind::kSnapshot) << "the flag comes first";
 }
 
@@ -114,69 +116,66 @@ TEST(MigrateFlags, AnEndpointOfKineLeadsWhereItLeadsKine) {
   };
   for (const auto& [given, place] : cases) {
     const Outcome outcome = parse({std::string("--from=") + given, "--to=native:/d"});
-    EXPECT_EQ(outcome.wrong, "") << given;
+    EXPECT_EQ(outcome.error, "") << given;
     EXPECT_EQ(outcome.flags.options.from.place, place);
   }
 }
 
 TEST(MigrateFlags, TheLogOfADataDirectoryMayLieElsewhere) {
   const Outcome outcome = parse({"--from=native:/a", "--to=snapshot:/s", "--wal-dir=/fast"});
-  ASSERT_EQ(outcome.wrong, "");
+  ASSERT_EQ(outcome.error, "");
   EXPECT_EQ(outcome.flags.options.wal_dir, "/fast");
-  EXPECT_EQ(wrong_with({"--wal-dir=/fast"}), "--wal-dir is for --from=native:DIR");
+  EXPECT_EQ(error_with({"--wal-dir=/fast"}), "--wal-dir requires --from=native:DIR");
 }
 
 TEST(MigrateFlags, ASealedSourceHasItsServersFlags) {
   Outcome outcome = parse({"--from=native:/a", "--to=snapshot:/s", "--encryption-config=/e"});
-  ASSERT_EQ(outcome.wrong, "");
+  ASSERT_EQ(outcome.error, "");
   EXPECT_EQ(outcome.flags.options.encryption.file, "/e");
   EXPECT_EQ(outcome.flags.options.encryption.storage_prefix, "/registry");
   outcome = parse({"--from=native:/a", "--to=snapshot:/s", "--encryption-prefix", "/kube/"});
-  ASSERT_EQ(outcome.wrong, "");
+  ASSERT_EQ(outcome.error, "");
   EXPECT_EQ(outcome.flags.options.encryption.file, "");
   EXPECT_EQ(outcome.flags.options.encryption.storage_prefix, "/kube");
 }
 
-TEST(MigrateFlags, MistakesAreNamed) {
-  EXPECT_EQ(parse({}).wrong, "--from is missing");
-  EXPECT_EQ(parse({"--from=snapshot:/s"}).wrong, "--to is missing");
-  EXPECT_EQ(parse({"--from=snapshot:", "--to=native:/d"}).wrong,
-            "--from: snapshot: names no place");
-  EXPECT_EQ(wrong_with({"more"}), "unexpected argument more");
-  EXPECT_EQ(wrong_with({"--nonsense=1"}), "unknown flag --nonsense");
-  EXPECT_EQ(wrong_with({"--"}), "unknown flag --");
-  EXPECT_EQ(wrong_with({"--name"}), "--name needs a value");
-  EXPECT_EQ(wrong_with({"--skip-hash-check=yes"}), "--skip-hash-check is true or false");
-  EXPECT_EQ(wrong_with({"--cert=/c"}), "--cert and --key come together");
-  EXPECT_EQ(wrong_with({"--key=/k"}), "--cert and --key come together");
-  EXPECT_EQ(wrong_with({"--mark-compacted"}), "--mark-compacted needs --bump-revision");
-  EXPECT_EQ(wrong_with({"--name=m\xfcller"}), "--name contains invalid UTF-8");
+TEST(MigrateFlags, UsageErrorsNameTheFlag) {
+  EXPECT_EQ(parse({}).error, "--from is required");
+  EXPECT_EQ(parse({"--from=snapshot:/s"}).error, "--to is required");
+  EXPECT_EQ(parse({"--from=snapshot:", "--to=native:/d"}).error,
+            "--from: missing path or address after snapshot:");
+  EXPECT_EQ(error_with({"more"}), "unexpected argument more");
+  EXPECT_EQ(error_with({"--nonsense=1"}), "unknown flag --nonsense");
+  EXPECT_EQ(error_with({"--"}), "unknown flag --");
+  EXPECT_EQ(error_with({"--name"}), "--name requires a value");
+  EXPECT_EQ(error_with({"--skip-hash-check=yes"}), "--skip-hash-check must be true or false");
+  EXPECT_EQ(error_with({"--cert=/c"}), "--cert and --key must be set together");
+  EXPECT_EQ(error_with({"--key=/k"}), "--cert and --key must be set together");
+  EXPECT_EQ(error_with({"--mark-compacted"}), "--mark-compacted requires --bump-revision");
+  EXPECT_EQ(error_with({"--name=m\xfcller"}), "--name contains invalid UTF-8");
 }
 
 TEST(MigrateFlags, ARevisionIsANumber) {
-  EXPECT_EQ(wrong_with({"--bump-revision="}), "--bump-revision is no number");
-  for (const std::string text : {"-1", "1x", " 1", "0x10", "99999999999999999999"}) {
-    EXPECT_EQ(wrong_with({"--bump-revision=" + text}), "--bump-revision is no number: " + text);
+  for (const std::string text : {"", "-1", "1x", " 1", "0x10"}) {
+    EXPECT_EQ(error_with({"--bump-revision=" + text}),
+              "--bump-revision must be a non-negative integer, not \"" + text + "\"");
   }
-  EXPECT_EQ(wrong_with({"--bump-revision=0"}), "");
+  EXPECT_EQ(error_with({"--bump-revision=99999999999999999999"}),
+            "--bump-revision is too large: 99999999999999999999");
+  EXPECT_EQ(error_with({"--bump-revision=0"}), "");
 }
 
 // A store's address may hold a password.
 TEST(MigrateFlags, NoComplaintRepeatsAnAddress) {
   for (const std::string place : {"postgre://u:secret@h/d", "mysql:secret", "secret"}) {
-    EXPECT_THAT(parse({"--from=" + place, "--to=native:/d"}).wrong,
+    EXPECT_THAT(parse({"--from=" + place, "--to=native:/d"}).error,
                 testing::AllOf(StartsWith("--from: "), testing::Not(HasSubstr("secret"))));
   }
 }
 
-TEST(MigrateFlags, HelpNeedsNothingElseAndNamesEveryKindOfStore) {
-  for (const char* flag : {"--help", "-h", "-help"}) {
-    const Outcome outcome = parse({flag});
-    EXPECT_EQ(outcome.wrong, "");
-    EXPECT_TRUE(outcome.flags.help);
-  }
-  const std::string help = migrate_help();
-  EXPECT_THAT(help, StartsWith("usage: keelson migrate --from STORE --to STORE"));
+TEST(MigrateFlags, HelpNamesEveryKindOfStore) {
+  const std::string help = command_help(command_table(), migrate_command());
+  EXPECT_THAT(help, StartsWith("Usage: keelson migrate --from STORE --to STORE"));
   for (const char* known :
        {"snapshot:", "native:", "sqlite:", "postgres:", "kine-sqlite:", "kine-postgres:", "etcd:",
         "KEELSON_MIGRATE_FROM", "--bump-revision N", "--mark-compacted", "--cacert FILE",
@@ -186,9 +185,9 @@ TEST(MigrateFlags, HelpNeedsNothingElseAndNamesEveryKindOfStore) {
   for (size_t at = 0, end = 0; at < help.size(); at = end + 1) {
     end = help.find('\n', at);
     ASSERT_NE(end, std::string::npos) << "it ends with a line";
-    EXPECT_LE(end - at, 120u) << help.substr(at, end - at);
+    EXPECT_LE(end - at, 80u) << help.substr(at, end - at);
   }
 }
 
 }  // namespace
-}  // namespace keelson::main
+}  // namespace keelson::cli

@@ -3,14 +3,16 @@
 #include <gtest/gtest.h>
 
 #include "shim/cli/migrate_flags.h"
+#include "tests/shim/cli/parse.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 namespace {
 
 std::string parse_released(const std::vector<std::string>& arguments) {
   MigrateFlags flags;
-  return parse_migrate_flags(
-      arguments, [](const std::string&) { return std::string(); }, flags);
+  return parse_arguments(
+      migrate_command(), parse_migrate_flags, arguments,
+      [](const std::string&) { return std::string(); }, flags);
 }
 
 TEST(ReleasedMigrate, Flags) {
@@ -55,4 +57,4 @@ TEST(ReleasedMigrate, Stores) {
 }
 
 }  // namespace
-}  // namespace keelson::main
+}  // namespace keelson::cli

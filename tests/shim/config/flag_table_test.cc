@@ -128,9 +128,8 @@ TEST(FlagTable, FlagsThatEtcdDoesNotKnowAreUnknown) {
                            "experimental-initial-corrupt-check", "yaml:allowed-cn"}) {
     Outcome outcome = run_flag({std::string("--") + name + "=x"});
     EXPECT_EQ(outcome.exit_code, 2);
-    EXPECT_TRUE(outcome.err.starts_with("flag provided but not defined: -" + std::string(name) +
-                                        "\nUsage:\n"))
-        << outcome.err;
+    EXPECT_EQ(outcome.err, "flag provided but not defined: -" + std::string(name) + "\n");
+    EXPECT_TRUE(outcome.show_usage);
   }
 }
 
@@ -155,7 +154,8 @@ TEST(FlagTable, EachFlagIsBuiltWarnedOrRefused) {
       EXPECT_EQ(outcome.exit_code, 1) << name;
       ASSERT_FALSE(outcome.notes.empty()) << name;
       EXPECT_EQ(outcome.notes.back().message, "failed to verify flags");
-      EXPECT_TRUE(outcome.notes.back().fields[0].second.starts_with("--" + name + " is refused: "))
+      EXPECT_TRUE(
+          outcome.notes.back().fields[0].second.starts_with("--" + name + " is not supported: "))
           << outcome.notes.back().fields[0].second;
       EXPECT_EQ(run_flag({mode, "--" + name + "=" + std::string(spec.fallback)}).exit_code, -1)
           << name;
@@ -165,7 +165,7 @@ TEST(FlagTable, EachFlagIsBuiltWarnedOrRefused) {
       EXPECT_EQ(warnings_about(outcome, name), 1u) << name;
     }
   }
-  EXPECT_GT(warned, 55u);
+  EXPECT_EQ(warned, 55u);
   EXPECT_EQ(refused, 2u);
 }
 
@@ -198,12 +198,11 @@ TEST(FlagTable, WhatMattersIsNotIgnored) {
   }
 }
 
-TEST(FlagTable, HelpNamesEveryFlag) {
-  Outcome outcome = run_flag({"--help"});
-  EXPECT_EQ(outcome.exit_code, 0);
+TEST(FlagTable, HelpSaysWhichFlagsHaveNoEffect) {
   for (const FlagSpec& spec : flag_table()) {
-    if (spec.name.starts_with("yaml:") || spec.type == FlagType::kIgnored) continue;
-    EXPECT_NE(outcome.out.find("  --" + std::string(spec.name)), std::string::npos) << spec.name;
+    EXPECT_EQ(spec.help.starts_with("No effect: "), spec.handling == Handling::kWarned)
+        << spec.name;
+    EXPECT_EQ(spec.help.ends_with('.'), spec.handling != Handling::kRefused) << spec.name;
   }
 }
 

@@ -1,30 +1,31 @@
-// The seams of the operating system for a tool of the command line.
+// The clock, files, threads and logger for commands that open a store.
 #pragma once
 
 #include <memory>
 #include <string>
 
+#include "api/base/status.h"
 #include "backends/migrate/parts.h"
-#include "shim/client/kms_calls.h"
+#include "shim/client/kms_connector.h"
 #include "shim/os/logger.h"
 #include "shim/os/posix_file.h"
 #include "shim/os/system.h"
 
-namespace keelson::main {
+namespace keelson::cli {
 
 // Warnings go to stderr. One per process.
-class ToolParts {
+class Runtime {
  public:
-  // "" or why there is no log.
-  std::string start();
-  // REQUIRES: start() returned "".
+  // Creates the logger.
+  absl::Status start();
+  // REQUIRES: start() succeeded.
   migrate::Parts parts() {
     return {*files_, digests_, clock_, threads_, *random_, *logger_, registry_, &kms_};
   }
 
  private:
   os::SystemClock clock_;
-  KmsCalls kms_{clock_};
+  client::KmsConnector kms_;
   os::SystemThreads threads_;
   os::OpenSslDigests digests_;
   std::unique_ptr<base::FileSystem> files_ = os::make_posix_file_system();
@@ -33,7 +34,7 @@ class ToolParts {
   std::unique_ptr<base::Logger> logger_;
 };
 
-// The value of a variable of the process, or "".
-std::string environment(const std::string& name);
+// The value of an environment variable, or "".
+std::string process_environment(const std::string& name);
 
-}  // namespace keelson::main
+}  // namespace keelson::cli

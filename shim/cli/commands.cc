@@ -1,0 +1,164 @@
+#include "shim/cli/commands.h"
+
+#include "shim/cli/encryption.h"
+#include "shim/cli/inspect.h"
+#include "shim/cli/migrate.h"
+
+namespace keelson::cli {
+
+namespace {
+
+constexpr Term kStores[] = {
+    {"snapshot:FILE", "An etcd snapshot file."},
+    {"native:DIR", "A Keelson or etcd data directory."},
+    {"sqlite:FILE", "Keelson's tables in an SQLite file."},
+    {"postgres:URL", "Keelson's tables in PostgreSQL."},
+    {"kine-sqlite:FILE", "kine's table in an SQLite file."},
+    {"kine-postgres:URL", "kine's table in PostgreSQL."},
+    {"etcd:URL", "A running etcd or Keelson server, read by taking a snapshot."},
+};
+
+constexpr Flag kFrom = {
+    "from", "STORE",
+    "Store to read. If its URL contains a password, set KEELSON_MIGRATE_FROM instead."};
+constexpr Flag kWhileInUse = {"while-in-use", "", "Read kine's table while kine is running."};
+constexpr Flag kWalDir = {"wal-dir", "DIR",
+                          "WAL directory of a native source whose server runs with --wal-dir."};
+constexpr Flag kEncryptionConfig = {
+    "encryption-config", "FILE",
+    "The source server's --encryption-config, if Keelson encrypted the source."};
+constexpr Flag kSkipHashCheck = {
+    "skip-hash-check", "",
+    "Accept a snapshot without an integrity hash, such as a copy of member/snap/db."};
+constexpr Flag kSchema = {"backend-schema", "NAME", "PostgreSQL schema of Keelson's tables.",
+                          "keelson"};
+constexpr Flag kCaCert = {"cacert", "FILE",
+                          "CA bundle for verifying an https server. Defaults to the system's CAs."};
+constexpr Flag kCert = {"cert", "FILE", "TLS client certificate."};
+constexpr Flag kKey = {"key", "FILE", "Private key for --cert."};
+constexpr Flag kWriteOut = {"write-out", "table|json", "Output format. Short form: -w.", "table"};
+
+constexpr Flag kMigrateFlags[] = {
+    kFrom,
+    {"to", "STORE",
+     "Store to create. It must be empty or not exist; with --live, it must be etcd:URL. If its URL "
+     "contains a password, set KEELSON_MIGRATE_TO instead."},
+    {"live", "", "Replicate a running source to a running server until SIGUSR1."},
+    kWhileInUse,
+    kWalDir,
+    kEncryptionConfig,
+    {"encryption-prefix", "PREFIX", "The source server's --encryption-prefix.", "/registry"},
+    kSkipHashCheck,
+    kSchema,
+    {"bump-revision", "N", "Increase the destination's revision by N.", "0"},
+    {"mark-compacted", "", "Mark all earlier revisions as compacted. Requires --bump-revision."},
+    {"disable-auth", "",
+     "Disable authentication in the destination, keeping users and roles. With --live, skip the "
+     "check that authentication matches."},
+    {"name", "NAME", "Member name for a native destination.", "default"},
+    {"initial-advertise-peer-urls", "URLS", "Peer URLs for a native destination.",
+     "http://localhost:2380"},
+    {"initial-cluster-token", "TOKEN", "Cluster token for a native destination.", "etcd-cluster"},
+    kCaCert,
+    kCert,
+    kKey,
+    {"to-cacert", "FILE", "CA bundle for the destination of --live. Defaults to --cacert."},
+    {"to-cert", "FILE", "Client certificate for the destination of --live. Defaults to --cert."},
+    {"to-key", "FILE", "Private key for --to-cert. Defaults to --key."},
+};
+
+constexpr Flag kEndpointFlags[] = {
+    {"endpoint", "URL",
+     "Client URL of the server. Connections that are not over loopback require --cert.",
+     "http://127.0.0.1:2379"},
+    kWriteOut,
+    kCaCert,
+    kCert,
+    kKey,
+};
+
+constexpr Flag kInspectFlags[] = {
+    kFrom,
+    {"keys", "FILE", "kube-apiserver's EncryptionConfiguration, to test decryption with."},
+    {"etcd-prefix", "PREFIX", "kube-apiserver's --etcd-prefix.", "/registry"},
+    kWriteOut,
+    kWhileInUse,
+    kWalDir,
+    kEncryptionConfig,
+    {"encryption-prefix", "PREFIX",
+     "The source server's --encryption-prefix. Defaults to --etcd-prefix."},
+    kSkipHashCheck,
+    kSchema,
+    kCaCert,
+    kCert,
+    kKey,
+};
+
+constexpr Command kCommands[] = {
+    {.path = "migrate",
+     .summary = "Copy a store between etcd, kine and Keelson's backends",
+     .usage = "--from STORE --to STORE [flags]",
+     .description =
+         "Copies keys, values, revisions, versions and leases into an empty store. The destination "
+         "becomes usable only after it has been read back and verified. If a run is interrupted, "
+         "repeat the command.\n"
+         "With --live, replays the source's transactions on a running server that was started from "
+         "an earlier copy. To cut over, stop the source's clients and send SIGUSR1. The command "
+         "then compares both stores, and exits with 0 if clients can switch to the destination.\n"
+         "STORE is one of:",
+     .terms = kStores,
+     .flags = kMigrateFlags,
+     .handler = run_migrate},
+    {.path = "encryption", .summary = "Manage encryption at rest", .usage = "COMMAND [flags]"},
+    {.path = "encryption status",
+     .summary = "Show which keys encrypt the data of a running server",
+     .description = "Counts the values in the last checkpoint by key, and reports whether "
+                    "re-encryption is pending.",
+     .flags = kEndpointFlags,
+     .handler = run_encryption_status},
+    {.path = "encryption rotate",
+     .summary = "Rotate the data encryption keys of a running server",
+     .description = "Creates new seeds for the data encryption keys (DEKs) and re-encrypts stored "
+                    "values in the background. In a native cluster, run it against every member.",
+     .flags = kEndpointFlags,
+     .handler = run_encryption_rotate},
+    {.path = "encryption verify",
+     .summary = "Check that a restarted server could decrypt all data",
+     .description = "The server rereads its encryption configuration and decrypts the checkpoint "
+                    "and the log with it. The exit code is 1 if that fails.",
+     .flags = kEndpointFlags,
+     .handler = run_encryption_verify},
+    {.path = "encryption inspect",
+     .summary = "Show which values kube-apiserver has encrypted, and with which keys",
+     .usage = "--from STORE [--keys FILE] [flags]",
+     .description = "Counts the values in a store by resource, provider and key. With --keys, also "
+                    "decrypts each value, and exits with 1 if any cannot be decrypted. Values "
+                    "encrypted through a KMS plugin are only counted.\n"
+                    "STORE is one of:",
+     .terms = kStores,
+     .flags = kInspectFlags,
+     .handler = run_inspect},
+};
+
+}  // namespace
+
+CommandTable command_table() {
+  return kCommands;
+}
+
+std::vector<Command> subcommands(CommandTable table, std::string_view path) {
+  std::vector<Command> out;
+  for (const Command& command : table) {
+    if (command.parent() == path) out.push_back(command);
+  }
+  return out;
+}
+
+const Command* find_command(CommandTable table, std::string_view parent, std::string_view name) {
+  for (const Command& command : table) {
+    if (command.parent() == parent && command.name() == name) return &command;
+  }
+  return nullptr;
+}
+
+}  // namespace keelson::cli

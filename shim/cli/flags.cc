@@ -1,0 +1,77 @@
+#include "shim/cli/flags.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/cord.h"
+#include "api/base/check.h"
+#include "shim/config/text.h"
+
+namespace keelson::cli {
+
+namespace {
+
+constexpr char kUsagePayload[] = "keelson/usage";
+
+absl::Status check_value(const Flag& flag, const std::string& value) {
+  const std::string name = "--" + std::string(flag.name);
+  if (flag.is_boolean() && value != "true" && value != "false") {
+    return usage_error(name + " must be true or false");
+  }
+  if (flag.has_choices() && std::ranges::count(config::split(flag.value, '|'), value) == 0) {
+    return usage_error(name + " must be one of " + std::string(flag.value));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<FlagValues> FlagValues::parse(std::span<const Flag> flags,
+                                             std::span<const std::string> arguments) {
+  FlagValues out;
+  out.flags_ = flags;
+  for (size_t i = 0; i < arguments.size(); ++i) {
+    const std::string& argument = arguments[i];
+    if (!argument.starts_with("-")) return usage_error("unexpected argument " + argument);
+    const size_t equals = argument.find('=');
+    const std::string name = argument.substr(0, equals);
+    const Flag* flag = out.find(name.substr(name.starts_with("--") ? 2 : 1));
+    if (flag == nullptr) return usage_error("unknown flag " + name);
+    std::string value = "true";
+    if (equals != std::string::npos) {
+      value = argument.substr(equals + 1);
+    } else if (!flag->is_boolean()) {
+      if (++i == arguments.size()) return usage_error(name + " requires a value");
+      value = arguments[i];
+    }
+    KEELSON_RETURN_IF_ERROR(check_value(*flag, value));
+    out.values_[flag->name] = std::move(value);
+  }
+  return out;
+}
+
+std::string FlagValues::text(std::string_view name) const {
+  if (is_set(name)) return values_.at(name);
+  const Flag* flag = find(name);
+  KEELSON_CHECK(flag != nullptr, "the command has this flag");
+  return std::string(flag->default_value);
+}
+
+const Flag* FlagValues::find(std::string_view name) const {
+  if (name == "h" || name == kHelpFlag.name) return &kHelpFlag;
+  if (name == "w") name = "write-out";
+  const auto found = std::ranges::find(flags_, name, &Flag::name);
+  return found == flags_.end() ? nullptr : &*found;
+}
+
+absl::Status usage_error(const std::string& message) {
+  absl::Status status = absl::InvalidArgumentError(message);
+  status.SetPayload(kUsagePayload, absl::Cord());
+  return status;
+}
+
+bool is_usage_error(const absl::Status& status) {
+  return status.GetPayload(kUsagePayload).has_value();
+}
+
+}  // namespace keelson::cli

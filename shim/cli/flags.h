@@ -1,0 +1,63 @@
+// The flags of a subcommand: their description, parser and usage errors. No I/O, no shared state.
+#pragma once
+
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "api/base/status.h"
+
+namespace keelson::cli {
+
+struct Flag {
+  std::string_view name;  // without dashes
+  // A placeholder such as NAME, choices such as "table|json", or "" for a boolean flag. Shells
+  // complete FILE and DIR as paths.
+  std::string_view value;
+  std::string_view help;  // sentences; shell completions show only the first
+  std::string_view default_value = {};
+
+  bool is_boolean() const { return value.empty(); }
+  bool has_choices() const { return value.find('|') != std::string_view::npos; }
+  // "--name VALUE".
+  std::string synopsis() const {
+    return "--" + std::string(name) + (is_boolean() ? "" : " ") + std::string(value);
+  }
+  // Whether the default is anything other than empty or false.
+  bool has_default() const { return !default_value.empty() && default_value != "false"; }
+};
+
+// Every command accepts it without listing it.
+inline constexpr Flag kHelpFlag = {"help", "", "Print help and exit. Short form: -h."};
+
+class FlagValues {
+ public:
+  // Accepts --flag=value and --flag value, with one or two dashes, -h for --help and -w for
+  // --write-out. The last occurrence wins. Fails with a usage error. `flags` outlives the result.
+  static absl::StatusOr<FlagValues> parse(std::span<const Flag> flags,
+                                          std::span<const std::string> arguments);
+
+  bool is_set(std::string_view name) const { return values_.contains(name); }
+  // The value given, or the default. REQUIRES: the command has this flag.
+  std::string text(std::string_view name) const;
+  // The same for a flag whose default is the value of `other`.
+  std::string text_or_flag(std::string_view name, std::string_view other) const {
+    return text(is_set(name) ? name : other);
+  }
+  bool boolean(std::string_view name) const { return text(name) == "true"; }
+
+ private:
+  const Flag* find(std::string_view name) const;
+
+  std::span<const Flag> flags_;
+  std::map<std::string_view, std::string> values_;
+};
+
+// An invalid command line, which exits with 2. The code InvalidArgument alone does not imply that:
+// an invalid input file has it too, and exits with 1.
+absl::Status usage_error(const std::string& message);
+bool is_usage_error(const absl::Status& status);
+
+}  // namespace keelson::cli

@@ -1,0 +1,15 @@
+// All output of the command line: results go to stdout, everything else to stderr. Thread-safe.
+#pragma once
+
+#include <string>
+
+namespace keelson::cli {
+
+void print_result(const std::string& text);
+// Writes a line to stderr, with passwords masked.
+void print_message(const std::string& line);
+// Writes `text` unchanged.
+void print_to_stderr(const std::string& text);
+bool stderr_is_terminal();
+
+}  // namespace keelson::cli

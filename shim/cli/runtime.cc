@@ -1,0 +1,20 @@
+#include "shim/cli/runtime.h"
+
+#include <cstdlib>
+
+namespace keelson::cli {
+
+absl::Status Runtime::start() {
+  os::LogOptions log;
+  log.level = base::LogLevel::kWarn;
+  log.console = true;
+  log.outputs = {"stderr"};
+  return base::to_status(os::make_logger(log, clock_, logger_));
+}
+
+std::string process_environment(const std::string& name) {
+  const char* value = std::getenv(name.c_str());
+  return value == nullptr ? "" : value;
+}
+
+}  // namespace keelson::cli

@@ -1,0 +1,31 @@
+// The flags that select a store, shared by `migrate` and `encryption inspect`. No I/O; all errors
+// are usage errors.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "backends/migrate/migrate.h"
+#include "shim/cli/flags.h"
+#include "shim/client/client_target.h"
+
+namespace keelson::cli {
+
+// Returns the value of an environment variable, or "".
+using Environment = std::function<std::string(const std::string& name)>;
+
+std::string without_trailing_slashes(std::string text);
+bool is_kine(const migrate::Endpoint& store);
+
+// Parses --from or --to (`name`), falling back to KEELSON_MIGRATE_FROM or KEELSON_MIGRATE_TO.
+absl::StatusOr<migrate::Endpoint> parse_store(const FlagValues& flags,
+                                              const Environment& environment,
+                                              std::string_view name);
+// Parses --from and the flags that control how it is read.
+absl::StatusOr<migrate::Options> parse_source(const FlagValues& flags,
+                                              const Environment& environment);
+// Parses --cacert, --cert and --key.
+absl::StatusOr<client::ClientFiles> parse_tls_files(const FlagValues& flags);
+
+}  // namespace keelson::cli
