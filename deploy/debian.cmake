@@ -2,11 +2,11 @@
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME keelson)
 set(CPACK_PACKAGE_CONTACT "${KEELSON_PACKAGE_CONTACT}")
-set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "storage server that speaks the etcd v3 API")
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "key-value store compatible with the etcd v3 API")
 set(CPACK_DEBIAN_PACKAGE_DESCRIPTION
-    "Keelson keeps the data of a kube-apiserver, or of any other client of etcd,
-in a directory, in PostgreSQL or in an SQLite file. It takes etcd's flags,
-variables and configuration file.")
+    "Keelson stores the data of kube-apiserver, or of any other etcd client, in a
+Raft cluster, in PostgreSQL or in SQLite, with optional encryption at rest.
+It accepts etcd's flags, environment variables and configuration file.")
 set(CPACK_DEBIAN_PACKAGE_RELEASE ${KEELSON_PACKAGE_RELEASE})
 set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
