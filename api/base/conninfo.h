@@ -1,4 +1,4 @@
-// Connection strings of libpq: keywords with values, as in "host='db' dbname='kine'".
+// Helpers for libpq connection strings, such as "host='db' dbname='kine'". Pure.
 #pragma once
 
 #include <string>
@@ -15,5 +15,9 @@ inline void append_setting(std::string& line, std::string_view name, std::string
   }
   line.push_back('\'');
 }
+
+// Explains why PQconninfoParse() rejected `conninfo`. libpq's own message must not be shown: it
+// quotes the offending text, which is often the password.
+std::string describe_conninfo_error(std::string_view conninfo, std::string_view libpq_message);
 
 }  // namespace keelson::base

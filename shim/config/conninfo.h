@@ -1,5 +1,4 @@
-// How libpq is told where a PostgreSQL is: a URI (postgres://...) or keywords with values. The
-// flags are checked without libpq, which reads the text itself once there is a backend. Pure.
+// PostgreSQL connection strings: a URI (postgres://...) or keyword=value pairs. Pure.
 #pragma once
 
 #include <map>
@@ -11,9 +10,8 @@ namespace keelson::config {
 // Whether `text` is a URI by libpq's prefixes.
 bool is_postgres_uri(std::string_view text);
 
-// The parameters that `text` names: those of a URI's query, or all of a connection string, decoded;
-// the last value of each counts. Returns "" or what is wrong, without any of the text's values,
-// which may be secret. The rest of a URI is left to libpq.
+// Parses `text` with libpq into the parameters that it sets, without defaults from the environment.
+// Returns "" or an error, which never contains a parameter's value.
 std::string read_conninfo(std::string_view text, std::map<std::string, std::string>& out);
 
 // `text` with one more parameter, whatever its form.
