@@ -51,6 +51,12 @@ class Connection {
   // All that the conninfo names, if there are several.
   std::vector<ServerInfo> servers() const;
 
+  // For libpqxx. The borrower must not close or reset it.
+  PGconn* handle() const { return handle_.get(); }
+  bool is_open() const { return PQstatus(handle_.get()) == CONNECTION_OK; }
+  // kLost with the cause, including the server's last message.
+  sql::SqlError lost() const;
+
  private:
   struct End {
     void operator()(PGconn* handle) const { PQfinish(handle); }
@@ -58,7 +64,6 @@ class Connection {
   explicit Connection(std::shared_ptr<Lines> lines) : lines_(std::move(lines)) {}
   static void hear(void* self, const PGresult* notice);
   sql::SqlError take(PGresult* answer, sql::RowFn row);
-  sql::SqlError lost() const;
 
   const std::shared_ptr<Lines> lines_;
   int line_ = -1;

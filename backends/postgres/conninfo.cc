@@ -34,15 +34,37 @@ std::string_view default_of(std::string_view name) {
   return {};
 }
 
+// An unescaped / or @ in a URI's password makes libpq take part of it for the port or the host.
+// Connecting would fail with an error that quotes that part.
+bool is_malformed_address(std::string_view keyword, std::string_view list) {
+  const std::string_view first = list.substr(0, list.find(','));
+  if (keyword == "port")
+    return first.find_first_not_of("0123456789+ \t\r\n") != std::string_view::npos;
+  // Unix sockets start with / or @.
+  return keyword == "host" && !first.starts_with('/') &&
+         first.find('@', 1) != std::string_view::npos;
+}
+
 }  // namespace
 
-std::string make_conninfo(const PostgresOptions& options) {
-  const Options parsed(PQconninfoParse(options.url.c_str(), nullptr), &PQconninfoFree);
-  if (parsed == nullptr) return options.url;
+absl::StatusOr<std::string> make_conninfo(const std::string& url) {
+  char* error = nullptr;
+  const Options parsed(PQconninfoParse(url.c_str(), &error), &PQconninfoFree);
+  const std::unique_ptr<char, decltype(&PQfreemem)> owned_error(error, &PQfreemem);
+  if (parsed == nullptr) {
+    return absl::InvalidArgumentError(
+        "invalid connection string: " +
+        base::describe_conninfo_error(url, error == nullptr ? "" : error));
+  }
   std::string line;
   for (const PQconninfoOption* option = parsed.get(); option->keyword != nullptr; ++option) {
     const std::string_view ours = default_of(option->keyword);
     if (option->val != nullptr) {
+      if (is_malformed_address(option->keyword, option->val)) {
+        return absl::InvalidArgumentError(
+            std::string("invalid connection string: malformed ") + option->keyword +
+            "; in a URI, percent-encode special characters in the user name and password");
+      }
       base::append_setting(line, option->keyword, option->val);
     } else if (!ours.empty()) {
       base::append_setting(line, option->keyword, ours);

@@ -6,14 +6,13 @@
 #include <string>
 #include <vector>
 
-#include "backends/postgres/postgres_database.h"
+#include "absl/status/statusor.h"
 
 namespace keelson::postgres {
 
-// The URL or line as a line of keywords and values, with limits on how long a dead server goes
-// unnoticed. What the operator wrote is kept, and so is a text that libpq cannot read: connecting
-// says what is wrong with it. Pure.
-std::string make_conninfo(const PostgresOptions& options);
+// Converts a URI or keyword=value string to keyword=value form, and adds the timeouts and
+// keepalives that it does not set. InvalidArgument, without the password, if it is malformed. Pure.
+absl::StatusOr<std::string> make_conninfo(const std::string& url);
 
 // One of several servers that a text names.
 struct ServerInfo {

@@ -1,6 +1,5 @@
 #include "backends/postgres/postgres_database.h"
 
-#include "backends/postgres/conninfo.h"
 #include "backends/postgres/postgres_session.h"
 #include "backends/postgres/primary.h"
 #include "backends/sql/text.h"
@@ -36,7 +35,7 @@ std::string quoted_text(std::string_view text) {
 
 PostgresDatabase::PostgresDatabase(PostgresOptions options)
     : options_(std::move(options)),
-      primary_(std::make_unique<Primary>(make_conninfo(options_))),
+      primary_(std::make_unique<Primary>(options_.url)),
       prefix_(quoted_name(options_.schema) + ".") {}
 
 PostgresDatabase::~PostgresDatabase() = default;

@@ -74,9 +74,8 @@ SqlError PostgresSession::prepare_session(const ServerFacts& facts, Primary& pri
                                           const std::shared_ptr<Lines>& lines) {
   if (where_.must_be_own && facts.pooled && shares_server(primary, lines)) {
     return {Failure::kRefused,
-            "a pooler of transactions stands before the database, which lets no NOTIFY through: "
-            "connect to the database itself or to a pooler of sessions, or give "
-            "--backend-listen=false"};
+            "the database is behind a transaction pooler, which does not support LISTEN/NOTIFY: "
+            "connect directly or through a session pooler, or set --backend-listen=false"};
   }
   where_.stateless = where_.stateless || facts.pooled;
   SqlError error;
@@ -167,7 +166,7 @@ SqlError PostgresSession::commit() {
   // Of one that failed it would say that it was rolled back, which is no error to the server.
   if (connection_->has_failed()) {
     (void)connection_->command("ROLLBACK");
-    return {Failure::kRefused, "a statement of the transaction had failed"};
+    return {Failure::kRefused, "the transaction was rolled back because a statement failed"};
   }
   return connection_->command("COMMIT");
 }
@@ -190,7 +189,7 @@ SqlError PostgresSession::append(const Append& batch, sql::Position& out) {
     if (SqlError stale = sql::check_fence(*this, statement, *batch.fence); !stale.ok())
       return stale;
   }
-  return {Failure::kConflict, "the batch was applied before"};
+  return {Failure::kConflict, "the batch was already applied"};
 }
 
 // The head's row lock would not do: an append that waits for it has already taken its snapshot, and

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/base/status.h"
 #include "backends/postgres/settings.h"
 
 namespace keelson::postgres {
@@ -46,6 +47,7 @@ void Primary::learn(std::vector<ServerInfo> servers, const std::string& found) {
 
 SqlError Primary::connect(const std::shared_ptr<Lines>& lines, std::unique_ptr<Connection>& out,
                           ServerFacts& facts) {
+  if (!conninfo_.ok()) return {Failure::kRefused, base::error_text(conninfo_.status())};
   std::vector<ServerInfo> servers = known();
   SqlError refusal{Failure::kLost, ""};
   auto refuse = [&](const std::string& reason) {
@@ -58,7 +60,7 @@ SqlError Primary::connect(const std::shared_ptr<Lines>& lines, std::unique_ptr<C
   std::string asked;
   if (servers.empty()) {
     // The first one that answers, and the names of all.
-    if (SqlError error = open(conninfo_, lines, out, facts); !error.ok()) return error;
+    if (SqlError error = open(*conninfo_, lines, out, facts); !error.ok()) return error;
     servers = out->servers();
     asked = out->server();
     if (!facts.recovering) {

@@ -5,10 +5,11 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <utility>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "backends/postgres/connection.h"
+#include "backends/postgres/conninfo.h"
 
 namespace keelson::postgres {
 
@@ -27,8 +28,8 @@ struct ServerFacts {
 // serves reads.
 class Primary {
  public:
-  explicit Primary(std::string conninfo) : conninfo_(std::move(conninfo)) {}
-  // kLost: no server answers. kRefused: those that do are standbys.
+  explicit Primary(const std::string& url) : conninfo_(make_conninfo(url)) {}
+  // kLost: no server answers. kRefused: those that do are standbys, or the URL is malformed.
   sql::SqlError connect(const std::shared_ptr<Lines>& lines, std::unique_ptr<Connection>& out,
                         ServerFacts& facts);
 
@@ -36,7 +37,7 @@ class Primary {
   std::vector<ServerInfo> known() const;
   void learn(std::vector<ServerInfo> servers, const std::string& found);
 
-  const std::string conninfo_;
+  const absl::StatusOr<std::string> conninfo_;
   mutable std::mutex mutex_;
   // Where there are several, once one was found: that one first, since others may take
   // connect_timeout to fail. Guarded by mutex_.

@@ -10,7 +10,7 @@ namespace keelson::sql {
 namespace wire = base::wire;
 
 namespace {
-constexpr uint32_t kCommand = 1, kSealed = 2;
+constexpr uint32_t kCommand = 1, kEncrypted = 2;
 }
 
 void append_command(std::string_view command, std::string& commands) {
@@ -28,15 +28,15 @@ bool split_commands(std::string_view commands, int64_t entries,
   return reader.ok() && static_cast<int64_t>(out.size()) == entries;
 }
 
-std::string sealed_commands(std::string_view envelope) {
+std::string encrypted_commands(std::string_view envelope) {
   std::string out;
-  wire::append_message(out, kSealed, envelope);
+  wire::append_message(out, kEncrypted, envelope);
   return out;
 }
 
 std::string_view envelope_of(std::string_view commands) {
   wire::Reader reader(commands);
-  return reader.next() && reader.field() == kSealed ? reader.bytes() : std::string_view();
+  return reader.next() && reader.field() == kEncrypted ? reader.bytes() : std::string_view();
 }
 
 crypt::Place place_of(const BatchId& id) {

@@ -30,8 +30,8 @@ void append_command(std::string_view command, std::string& commands);
 // The commands of a row, as views into it. False when it does not hold exactly `entries`.
 bool split_commands(std::string_view commands, int64_t entries, std::vector<std::string_view>& out);
 
-// Field 2 holds a value that was sealed whole, in place of all commands. "": there is none.
-std::string sealed_commands(std::string_view envelope);
+// Field 2 holds a value that was encrypted whole, in place of all commands. "": there is none.
+std::string encrypted_commands(std::string_view envelope);
 std::string_view envelope_of(std::string_view commands);
 // What the envelope of a batch is bound to.
 crypt::Place place_of(const BatchId& id);

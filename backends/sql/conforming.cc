@@ -12,17 +12,17 @@ namespace keelson::sql {
 
 namespace {
 
-// Values that one transaction writes anew; SQLite's one writer waits for it.
+// Bytes of values rewritten per transaction; SQLite's one writer waits for it.
 constexpr int64_t kReencryptBatchBytes = int64_t{1} << 20;
-constexpr base::Duration kBetweenSteps = std::chrono::seconds(1);
+constexpr base::Duration kCheckpointPollInterval = std::chrono::seconds(1);
 
 }  // namespace
 
-void Conforming::heard(bool agree, bool first) {
+void Conforming::observe_instances(bool agree, bool first) {
   agree_ = agree;
   first_ = first;
-  // One of them may have made new seeds.
-  if (!agree && sealing_.possible()) sealing_.keeper()->refresh_soon();
+  // Another instance may have added DEK seeds.
+  if (!agree && encryption_.configured()) encryption_.keeper()->refresh_soon();
 }
 
 SqlError Conforming::go_on(Session& session, base::MonotonicTime now, bool& more) {
@@ -34,9 +34,9 @@ SqlError Conforming::go_on(Session& session, base::MonotonicTime now, bool& more
       break;
     case Stage::kRows:
       more = true;
-      return rows(session);
+      return rewrite_rows(session);
     case Stage::kLog:
-      return look_at_log(session, now);
+      return check_log_truncated(session, now);
     case Stage::kWal:
       // While a reader holds the WAL, rewriting the file would only add a copy of it to the WAL.
       error = truncate_wal(session, more);
@@ -53,19 +53,19 @@ SqlError Conforming::go_on(Session& session, base::MonotonicTime now, bool& more
 
 // Whether there is anything to do now.
 bool Conforming::begin(Session& session, SqlError& error) {
-  crypt::Keeper* keeper = sealing_.keeper();
+  crypt::Keeper* keeper = encryption_.keeper();
   if (keeper == nullptr || !keeper->due()) {
     stage_ = Stage::kNone;
     return false;
   }
-  const std::shared_ptr<const crypt::Keys> now = sealing_.writing();
-  if (!agree_ || !now->same_rules(*keeper->keys())) return false;
+  const std::shared_ptr<const crypt::Keys> current = encryption_.writing();
+  if (!agree_ || !current->same_rules(*keeper->keys())) return false;
   if (!first_) {
-    keeper->refresh_soon();  // it may be done
+    keeper->refresh_soon();  // the other instance may have finished
     return false;
   }
-  if (stage_ != Stage::kNone && target_->same_rules(*now)) return true;
-  // Appends under way are waited for: everything behind them is sealed as it should be.
+  if (stage_ != Stage::kNone && target_->same_rules(*current)) return true;
+  // Waits for running appends; all later batches use the new keys.
   error = session.begin();
   if (error.ok()) error = session.execute(sql(statements::kLockHead));
   if (error.ok()) {
@@ -74,42 +74,43 @@ bool Conforming::begin(Session& session, SqlError& error) {
   }
   if (error.ok()) error = session.commit();
   if (!error.ok()) return false;
-  KEELSON_LOG(logger_, kInfo, "stored data are brought to conform to the encryption configuration");
-  target_ = now;
+  KEELSON_LOG(logger_, kInfo,
+              "re-encryption started: stored data is brought to conform to the configuration");
+  target_ = current;
   after_ = {-1, -1};
   stage_ = Stage::kRows;
   return true;
 }
 
-SqlError Conforming::rows(Session& session) {
-  std::vector<std::pair<RowRevision, std::string>> wrong;
-  int64_t held = 0;
+SqlError Conforming::rewrite_rows(Session& session) {
+  std::vector<std::pair<RowRevision, std::string>> outdated;
+  int64_t bytes = 0;
   bool any = false;
-  const std::array<Param, 2> behind = {after_.main, after_.sub};
+  const std::array<Param, 2> start = {after_.main, after_.sub};
   RowRevision last = after_;
-  SqlError error = session.execute(sql(statements::kSeedsOfRows), behind, [&](const Row& row) {
-    if (held >= kReencryptBatchBytes) return;
+  SqlError error = session.execute(sql(statements::kSeedsOfRows), start, [&](const Row& row) {
+    if (bytes >= kReencryptBatchBytes) return;
     any = true;
     last = {row.integer(0), row.integer(1)};
     if (row.null(3)) return;
     const crypt::SeedId seed = seed_for(*target_, row.integer(2) != 0, row.bytes(3));
     if (static_cast<int64_t>(seed.value()) == row.integer(4)) return;
-    wrong.emplace_back(last, row.bytes(3));
-    held += row.integer(5);
+    outdated.emplace_back(last, row.bytes(3));
+    bytes += row.integer(5);
   });
-  if (error.ok() && !wrong.empty()) {
+  if (error.ok() && !outdated.empty()) {
     bool taken = false;
     error = session.begin();
     if (error.ok()) error = session.lock(true, taken);
     if (error.ok()) error = check_keyring(database_, session, *target_);
-    for (const auto& [row, key] : wrong) {
+    for (const auto& [row, key] : outdated) {
       if (error.ok()) error = rewrite(session, row, key);
     }
     if (error.ok()) error = session.commit();
   }
   if (error.failure == Failure::kStaleKeyring) {
     restart();
-    sealing_.keeper()->refresh_soon();
+    encryption_.keeper()->refresh_soon();
   }
   if (!error.ok()) return error;
   after_ = last;
@@ -117,23 +118,23 @@ SqlError Conforming::rows(Session& session) {
   return {};
 }
 
-// A compaction may have taken the row meanwhile.
+// A compaction may have deleted the row in the meantime.
 SqlError Conforming::rewrite(Session& session, const RowRevision& row, const std::string& key) {
   const std::array<Param, 2> which = {row.main, row.sub};
   std::string value;
-  bool there = false, sealed = false;
+  bool exists = false, encrypted = false;
   SqlError error = session.execute(sql(statements::kValueOfRow), which, [&](const Row& columns) {
-    there = true;
+    exists = true;
     value = columns.bytes(0);
-    sealed = columns.integer(1) != 0;
+    encrypted = columns.integer(1) != 0;
   });
-  if (!error.ok() || !there) return error;
+  if (!error.ok() || !exists) return error;
   const crypt::Place place = place_of(row, key);
-  if (std::string opened; sealed) {
-    std::string wrong = open_value(*sealing_.keys(), place, value, opened);
-    if (!wrong.empty()) return {Failure::kRefused, std::move(wrong)};
-    value = std::move(opened);
-  } else if (const absl::Status status = sealing_.keys()->check_plaintext(key); !status.ok()) {
+  if (std::string decrypted; encrypted) {
+    const absl::Status status = decrypt_value(*encryption_.keys(), place, value, decrypted);
+    if (!status.ok()) return {Failure::kRefused, base::error_text(status)};
+    value = std::move(decrypted);
+  } else if (const absl::Status status = encryption_.keys()->check_plaintext(key); !status.ok()) {
     // Encrypting a planted value would make it look genuine.
     return {Failure::kRefused, base::error_text(status)};
   }
@@ -145,12 +146,12 @@ SqlError Conforming::rewrite(Session& session, const RowRevision& row, const std
   }
   const std::array<Param, 4> columns = {row.main, row.sub, Bytes{value},
                                         static_cast<int64_t>(seed.value())};
-  return session.execute(sql(statements::kSealRow), columns);
+  return session.execute(sql(statements::kRewriteRow), columns);
 }
 
-SqlError Conforming::look_at_log(Session& session, base::MonotonicTime now) {
+SqlError Conforming::check_log_truncated(Session& session, base::MonotonicTime now) {
   if (now < next_) return {};
-  next_ = now + kBetweenSteps;
+  next_ = now + kCheckpointPollInterval;
   int64_t first = 0;
   SqlError error = session.execute(sql(statements::kFirstOfLog), {},
                                    [&](const Row& row) { first = row.integer(0); });
@@ -160,10 +161,10 @@ SqlError Conforming::look_at_log(Session& session, base::MonotonicTime now) {
 
 SqlError Conforming::scrub(Session& session) {
   bool more = false;
-  std::string left;
-  SqlError error = session.scrub(more, left);
+  std::string warning;
+  SqlError error = session.scrub(more, warning);
   if (!error.ok() || more) return error;
-  if (!left.empty()) KEELSON_LOG(logger_, kWarn, left);
+  if (!warning.empty()) KEELSON_LOG(logger_, kWarn, warning);
   stage_ = Stage::kFinish;
   return {};
 }
@@ -192,9 +193,9 @@ SqlError Conforming::finish(Session& session) {
   });
   if (!error.ok()) return error;
   if (done) {
-    sealing_.keeper()->settle(*target_);
+    encryption_.keeper()->settle(*target_);
   } else {
-    sealing_.keeper()->refresh_soon();
+    encryption_.keeper()->refresh_soon();
   }
   restart();
   return scrub_erased_keys(session);
@@ -202,11 +203,11 @@ SqlError Conforming::finish(Session& session) {
 
 // The keyring is written with Session::erase_securely(), so only the WAL has its old versions.
 SqlError Conforming::scrub_erased_keys(Session& session) {
-  const std::shared_ptr<const crypt::Keys> keys = sealing_.keys();
+  const std::shared_ptr<const crypt::Keys> keys = encryption_.keys();
   if (keys->scrubbed() || !keys->settled()) return {};
   bool done = false;
   SqlError error = truncate_wal(session, done);
-  if (done) sealing_.keeper()->note_scrubbed(*keys);
+  if (done) encryption_.keeper()->note_scrubbed(*keys);
   return error;
 }
 

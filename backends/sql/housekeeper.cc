@@ -28,17 +28,17 @@ Housekeeper::Housekeeper(HousekeepingOptions options, HousekeepingParts parts)
     : options_(std::move(options)),
       parts_(parts),
       step_seconds_(parts.metrics.histogram("etcd_disk_backend_commit_duration_seconds",
-                                            "Time of saving a checkpoint.",
+                                            "Latency of saving a checkpoint.",
                                             base::Histogram::exponential(0.001, 2, 14))),
-      conforming_(parts.database, parts.sealing, parts.logger) {}
+      reencryption_(parts.database, parts.encryption, parts.logger) {}
 
 SqlError Housekeeper::put_row(Session& session, int64_t member) {
   const std::string peers = joined(options_.peer_urls, '\n'),
                     clients = joined(options_.client_urls, '\n'),
-                    standing = parts_.sealing.seeds().standing();
+                    key_status = parts_.encryption.seeds().standing();
   const std::array<Param, 7> row = {
       options_.instance, Text{options_.name}, Text{peers}, Text{clients}, kLevel, member,
-      Text{standing}};
+      Text{key_status}};
   return session.execute(parts_.database.expand(statements::kRegister), row);
 }
 
@@ -126,7 +126,8 @@ void Housekeeper::round() {
   if (!entered_ || (listener == nullptr && parts_.database.exclusive())) return;
   tried_ = true;
   if (session_ == nullptr) {
-    if (!parts_.database.connect(false, session_).ok()) {
+    if (const SqlError error = parts_.database.connect(false, session_); !error.ok()) {
+      log_failure("connect", error);
       session_.reset();
       return answer_reclaim(model::Error::kTimeout);
     }
@@ -139,27 +140,27 @@ void Housekeeper::round() {
     last_heartbeat_ = now;
   }
   if (listener == nullptr) return;
-  if (must_save(now) || step_due(now) || conforming_.wants_step(now)) {
+  if (must_save(now) || step_due(now) || reencryption_.wants_step(now)) {
     last_step_ = now;
     if (SqlError error = step(listener); !error.ok()) {
       // What it wrote in vain takes room until the database cleans up, on a full disk above all.
       next_step_ = now + kAfterFailedStep;
       return failed("checkpoint", error);
     }
-    if (SqlError error = cut(); !error.ok()) return failed("cut of the log", error);
+    if (SqlError error = cut(); !error.ok()) return failed("log truncation", error);
     saved_ = next_step_ <= now;  // else it is put off
   }
-  if (SqlError error = give_back(now); !error.ok()) return failed("return of space", error);
-  if (SqlError error = conform(now); !error.ok()) return failed("encryption of stored data", error);
+  if (SqlError error = give_back(now); !error.ok()) return failed("space reclamation", error);
+  if (SqlError error = reencrypt(now); !error.ok()) return failed("re-encryption", error);
   if (now >= next_size_) {
     next_size_ = now + kSizeEvery;
     measure(*session_);
   }
 }
 
-SqlError Housekeeper::conform(base::MonotonicTime now) {
+SqlError Housekeeper::reencrypt(base::MonotonicTime now) {
   bool more = false;
-  SqlError error = conforming_.go_on(*session_, now, more);
+  SqlError error = reencryption_.go_on(*session_, now, more);
   // Those who write have as much time in between.
   if (more) rest_ = std::min(parts_.clock.now() - now, kRest);
   return error;
@@ -172,15 +173,18 @@ void Housekeeper::measure(Session& session) {
   size_in_use_ = in_use;
 }
 
+void Housekeeper::log_failure(std::string_view what, const SqlError& error) {
+  if (!failures_.is_due(error.text, parts_.clock.now())) return;
+  KEELSON_LOG(parts_.logger, kWarn, "database maintenance failed", {"what", what},
+              {"error", error.text});
+}
+
 void Housekeeper::failed(std::string_view what, const SqlError& error) {
   const base::MonotonicTime now = parts_.clock.now();
-  if (failures_.is_due(error.text, now)) {
-    KEELSON_LOG(parts_.logger, kWarn, "housekeeping in the database failed", {"what", what},
-                {"error", error.text});
-  }
+  log_failure(what, error);
   session_->rollback();
   // The next connection may lead to a server that lacks the rows rewritten so far.
-  if (error.failure == Failure::kLost) conforming_.restart();
+  if (error.failure == Failure::kLost) reencryption_.restart();
   const bool no_writes = error.failure == Failure::kNoWrites;
   answer_reclaim(no_writes ? model::Error::kNoSpace : model::Error::kTimeout);
   if (no_writes) next_heartbeat_ = next_step_ = now + kAfterFailedStep;
@@ -196,9 +200,9 @@ void Housekeeper::allow_for_outage(base::MonotonicTime now) {
   const auto gap = std::chrono::duration_cast<std::chrono::milliseconds>(now - last_heartbeat_);
   if (gap > kLive / 2) {
     grace_until_ = now + kLive;
-    parts_.sealing.seeds().extend_liveness((gap + kLive).count());
+    parts_.encryption.seeds().extend_liveness((gap + kLive).count());
   } else if (now >= grace_until_) {
-    parts_.sealing.seeds().extend_liveness(0);
+    parts_.encryption.seeds().extend_liveness(0);
   }
 }
 
@@ -209,7 +213,7 @@ SqlError Housekeeper::heartbeat() {
                                      [&](const Row&) { known = true; });
   // Forgotten after a long pause; the log's thread finds out by itself whether it still can follow.
   if (error.ok() && !known) return enter(*session_);
-  if (error.ok()) error = parts_.sealing.seeds().tell(*session_);
+  if (error.ok()) error = parts_.encryption.seeds().sync_key_status(*session_);
   const Param forget = kForgetMilliseconds;
   if (error.ok()) {
     error = session_->execute(parts_.database.expand(statements::kForgetInstances), {&forget, 1});
@@ -222,7 +226,7 @@ SqlError Housekeeper::read_live(Session& session) {
   int64_t lowest = INT64_MAX;
   bool agree = true, first = true;
   std::string live_keys;
-  const std::string mark = parts_.sealing.writing()->mark();
+  const std::string mark = parts_.encryption.writing()->mark();
   const uint64_t joined = joined_.load();
   const Param age = kLiveMilliseconds;
   SqlError error =
@@ -234,13 +238,13 @@ SqlError Housekeeper::read_live(Session& session) {
         member.client_urls = parted(row.text(3), '\n');
         lowest = std::min(lowest, row.integer(4));
         if (members.empty()) first = row.integer(7) == options_.instance;
-        const Standing standing = decode_standing(row.null(6) ? "" : row.text(6));
+        const KeyStatus key_status = decode_key_status(row.null(6) ? "" : row.text(6));
         if (!row.null(6)) live_keys += row.text(6);
-        agree = agree && standing.writes == mark;
+        agree = agree && key_status.writes == mark;
         members.push_back(std::move(member));
       });
   if (!error.ok()) return error;
-  if (!parts_.database.exclusive()) conforming_.heard(agree, first);
+  if (!parts_.database.exclusive()) reencryption_.observe_instances(agree, first);
   // This one may not be able to write that it lives.
   const auto own = std::lower_bound(members.begin(), members.end(), member(),
                                     [](const auto& one, MemberId id) { return one.id < id; });
@@ -256,8 +260,8 @@ SqlError Housekeeper::read_live(Session& session) {
   std::scoped_lock lock(mutex_);
   members_ = std::move(members);
   // A key may be erased, or become usable, when an instance comes, goes or reloads its file.
-  if (live_keys != live_keys_ && parts_.sealing.possible() && !parts_.database.exclusive())
-    parts_.sealing.keeper()->refresh_soon();
+  if (live_keys != live_keys_ && parts_.encryption.configured() && !parts_.database.exclusive())
+    parts_.encryption.keeper()->refresh_soon();
   live_keys_ = std::move(live_keys);
   return {};
 }
@@ -281,9 +285,9 @@ SqlError Housekeeper::step(backends::LogListener* listener) {
   }
   StepOutcome outcome = StepOutcome::kNothing;
   SqlError error = move_checkpoint(parts_.database, *session_,
-                                   {*source, seen, *parts_.sealing.writing()}, outcome);
-  if (error.failure == Failure::kStaleKeyring && parts_.sealing.possible()) {
-    parts_.sealing.keeper()->refresh_soon();
+                                   {*source, seen, *parts_.encryption.writing()}, outcome);
+  if (error.failure == Failure::kStaleKeyring && parts_.encryption.configured()) {
+    parts_.encryption.keeper()->refresh_soon();
     next_step_ = started + kWhileBusy;
     return {};
   }

@@ -18,9 +18,9 @@
 #include "api/model/errors.h"
 #include "backends/log.h"
 #include "backends/sql/conforming.h"
+#include "backends/sql/encryption.h"
 #include "backends/sql/mailbox.h"
 #include "backends/sql/repeated.h"
-#include "backends/sql/sealing.h"
 #include "backends/sql/session.h"
 
 namespace keelson::sql {
@@ -42,7 +42,7 @@ struct HousekeepingOptions {
 struct HousekeepingParts {
   const Database& database;
   Mailbox& mailbox;
-  Sealing& sealing;
+  Sealing& encryption;
   base::Clock& clock;
   base::Logger& logger;
   base::Registry& metrics;
@@ -92,10 +92,11 @@ class Housekeeper {
   SqlError heartbeat();
   void allow_for_outage(base::MonotonicTime now);
   SqlError read_live(Session& session);
-  SqlError conform(base::MonotonicTime now);
+  SqlError reencrypt(base::MonotonicTime now);
   SqlError step(backends::LogListener* listener);
   SqlError cut();
   bool step_due(base::MonotonicTime now);
+  void log_failure(std::string_view what, const SqlError& error);
   void failed(std::string_view what, const SqlError& error);
 
   // --- reclaim.cc ---
@@ -107,7 +108,7 @@ class Housekeeper {
   const HousekeepingParts parts_;
   base::Histogram& step_seconds_;
   std::atomic<backends::LogListener*> listener_{nullptr};
-  Conforming conforming_;             // the thread's
+  Conforming reencryption_;           // the thread's
   std::unique_ptr<Session> session_;  // likewise
   bool tried_ = false;                // to connect; likewise
   Repeated failures_;                 // likewise

@@ -17,12 +17,12 @@ crypt::Place place_of(const RowRevision& revision, std::string_view key) {
           static_cast<uint64_t>(revision.sub), key};
 }
 
-std::string open_value(const crypt::Keys& keys, const crypt::Place& place, std::string_view sealed,
-                       std::string& out) {
-  const crypt::Keys::Opened result = keys.open(place, sealed, out);
-  if (result == crypt::Keys::Opened::kOpened) return "";
-  return crypt::Keys::why_not(result, sealed) + ", a value of revision " +
-         std::to_string(place.first) + " in the table kv";
+absl::Status decrypt_value(const crypt::Keys& keys, const crypt::Place& place,
+                           std::string_view encrypted, std::string& out) {
+  const crypt::Keys::Opened result = keys.open(place, encrypted, out);
+  if (result == crypt::Keys::Opened::kOpened) return absl::OkStatus();
+  return absl::DataLossError("cannot decrypt revision " + std::to_string(place.first) +
+                             " in table kv: " + crypt::Keys::why_not(result, encrypted));
 }
 
 void to_columns(std::string_view key, std::string_view value, std::span<Param> columns) {
@@ -44,19 +44,19 @@ crypt::SeedId seed_for(const crypt::Keys& keys, bool tombstone, std::string_view
   return tombstone ? crypt::SeedId() : keys.writer(key);
 }
 
-void seal_columns(const crypt::Keys& keys, std::span<Param> columns, std::string& sealed) {
+void encrypt_columns(const crypt::Keys& keys, std::span<Param> columns, std::string& encrypted) {
   const auto* key = std::get_if<Bytes>(&columns[3]);
   const bool tombstone = key == nullptr || std::get<int64_t>(columns[2]) != 0;
   const crypt::SeedId seed = seed_for(keys, tombstone, tombstone ? "" : key->view);
   columns[8] = static_cast<int64_t>(seed.value());
   if (seed == crypt::SeedId()) return;
   const RowRevision revision{std::get<int64_t>(columns[0]), std::get<int64_t>(columns[1])};
-  sealed.clear();
-  keys.seal(seed, place_of(revision, key->view), std::get<Bytes>(columns[6]).view, sealed);
-  columns[6] = Bytes{sealed};
+  encrypted.clear();
+  keys.seal(seed, place_of(revision, key->view), std::get<Bytes>(columns[6]).view, encrypted);
+  columns[6] = Bytes{encrypted};
 }
 
-void to_bucket_row(const Row& columns, std::string_view opened, std::string& key,
+void to_bucket_row(const Row& columns, std::string_view decrypted, std::string& key,
                    std::string& value) {
   char revision[17];
   base::store_be64(revision, static_cast<uint64_t>(columns.integer(0)));
@@ -72,7 +72,7 @@ void to_bucket_row(const Row& columns, std::string_view opened, std::string& key
   kv.create = columns.integer(4);
   if (!tombstone) kv.mod = columns.integer(0);
   kv.version = columns.integer(5);
-  kv.value = opened;
+  kv.value = decrypted;
   kv.lease = columns.integer(7);
   model::encode(kv, value);
 }

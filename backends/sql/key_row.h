@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/status/status.h"
 #include "backends/crypt/keys/keys.h"
 #include "backends/sql/session.h"
 
@@ -12,9 +13,8 @@ namespace keelson::sql {
 
 inline constexpr std::array<std::string_view, 8> kKeyColumns = {
     "main", "sub", "tombstone", "key", "create_revision", "version", "value", "lease"};
-// Those of tables that may hold sealed values: `seed` names what a value is sealed with; 0 and NULL
-// stand for plain text.
-inline constexpr std::array<std::string_view, 9> kSealedKeyColumns = {
+// The columns in kEncryptedVersion. `seed` is the ID of the DEK seed; 0 or NULL for plaintext.
+inline constexpr std::array<std::string_view, 9> kEncryptedKeyColumns = {
     "main", "sub", "tombstone", "key", "create_revision", "version", "value", "lease", "seed"};
 
 // Main and sub revision of a bucket key. REQUIRES: a key of the key bucket (17 or 18 bytes).
@@ -24,23 +24,23 @@ struct RowRevision {
   friend auto operator<=>(const RowRevision&, const RowRevision&) = default;
 };
 RowRevision revision_of(std::string_view bucket_key);
-// Where the value of a row is sealed for.
+// The location that a row's ciphertext is bound to.
 crypt::Place place_of(const RowRevision& revision, std::string_view key);
-// Opens the value of a row. "" or why not, for the operator.
-std::string open_value(const crypt::Keys& keys, const crypt::Place& place, std::string_view sealed,
-                       std::string& out);
+// Decrypts the value of a row. DataLoss if it is corrupt or its DEK seed is unknown.
+absl::Status decrypt_value(const crypt::Keys& keys, const crypt::Place& place,
+                           std::string_view encrypted, std::string& out);
 
 // Fills the columns but for `seed`; they are views into `key` and `value`, etcd's encoding of a
 // KeyValue. The columns hold all of it, so that to_bucket_row() gives the same bytes again.
 void to_columns(std::string_view key, std::string_view value, std::span<Param> columns);
-// What the value of a row is to be sealed with; 0: it stays plain.
+// The DEK seed to encrypt a row's value with; 0 for plaintext.
 crypt::SeedId seed_for(const crypt::Keys& keys, bool tombstone, std::string_view key);
-// Puts what `keys` make of the value in its place, which then lies in `sealed`, and fills `seed`.
-// REQUIRES: to_columns() filled the others.
-void seal_columns(const crypt::Keys& keys, std::span<Param> columns, std::string& sealed);
-// `columns` begin at the row's first; `opened` is what the column `value` holds, or held before it
-// was sealed.
-void to_bucket_row(const Row& columns, std::string_view opened, std::string& key,
+// Fills `seed` and, if the key is protected, replaces the value with a view of the ciphertext in
+// `encrypted`. REQUIRES: to_columns() filled the others.
+void encrypt_columns(const crypt::Keys& keys, std::span<Param> columns, std::string& encrypted);
+// `columns` begin at the row's first; `decrypted` is what the column `value` holds, or held before
+// it was encrypted.
+void to_bucket_row(const Row& columns, std::string_view decrypted, std::string& key,
                    std::string& value);
 
 }  // namespace keelson::sql

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "backends/sql/standing.h"
+#include "backends/sql/key_status.h"
 #include "backends/sql/statements.h"
 
 namespace keelson::sql {
@@ -31,7 +31,7 @@ SqlError check_keyring(const Database& database, Session& session, const crypt::
   SqlError error = check_fence(session, database.expand(statements::kFence), fence_of(keys));
   if (!error.ok() || keys.keyring().epoch > 0 || !keys.protect()) return error;
   bool equal = false;
-  error = session.execute(database.expand(statements::kSeeds), {}, [&](const Row& row) {
+  error = session.execute(database.expand(statements::kKeyring), {}, [&](const Row& row) {
     crypt::SeedBook stored;
     equal = crypt::decode(row.text(0), stored) && stored.epoch == 0 &&
             std::ranges::equal(stored.seeds, keys.keyring().seeds, {}, &crypt::WrappedSeed::id,
@@ -53,7 +53,7 @@ SqlError fence_legacy_instances(const Database& database, Session& session) {
   std::vector<Param> instances;
   SqlError error =
       session.execute(database.expand(statements::kInstanceKeys), {}, [&](const Row& row) {
-        if (decode_standing(row.null(1) ? "" : row.text(1)).keys.legacy)
+        if (decode_key_status(row.null(1) ? "" : row.text(1)).keys.legacy)
           instances.emplace_back(row.integer(0));
       });
   if (error.ok() && !instances.empty()) error = session.block_appends();

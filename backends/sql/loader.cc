@@ -15,6 +15,11 @@ namespace {
 constexpr int64_t kPortionBytes = int64_t{4} << 20;
 constexpr int64_t kPortionRows = 2000;
 
+SqlError incomplete(const std::string& detail) {
+  return {Failure::kRefused, "the database is incomplete: table " + detail +
+                                 "; if a dump is being restored, wait for it to finish"};
+}
+
 }  // namespace
 
 SqlError read_header(const Database& database, Session& session, CheckpointHeader& out) {
@@ -28,16 +33,12 @@ SqlError read_header(const Database& database, Session& session, CheckpointHeade
   });
 }
 
-SqlError not_whole(const std::string& what) {
-  return {Failure::kRefused, "the database's tables are not whole, the table " + what +
-                                 "; if a dump is being read back, wait for its end"};
-}
-
 SqlError check_whole(const Database& database, Session& session, const CheckpointHeader& header) {
   for (const std::string table : {"kv", "etcd_rows", "log"}) {
     bool there = false;
     SqlError error = session.has_keys(table, there);
-    if (!error.ok() || !there) return error.ok() ? not_whole(table + " has no primary key") : error;
+    if (!error.ok() || !there)
+      return error.ok() ? incomplete(table + " has no primary key") : error;
   }
   if (header.applied_index == 0) return {};  // all is in the log, whose chain tells
   bool meta = false;
@@ -50,49 +51,54 @@ SqlError check_whole(const Database& database, Session& session, const Checkpoin
           reached = std::max(reached, revision_of(row.bytes(1)).main);
         }
       });
-  if (error.ok() && !meta) return not_whole("etcd_rows lacks the bucket meta");
+  if (error.ok() && !meta) return incomplete("etcd_rows has no meta bucket");
   if (error.ok()) {
     error = session.execute(database.expand(statements::kLastRevision), {},
                             [&](const Row& row) { reached = std::max(reached, row.integer(0)); });
   }
   if (!error.ok() || reached >= header.revision) return error;
-  return not_whole("kv ends at revision " + std::to_string(reached) + ", the checkpoint at " +
-                   std::to_string(header.revision));
+  return incomplete("kv ends at revision " + std::to_string(reached) +
+                    ", but the checkpoint is at " + std::to_string(header.revision));
+}
+
+bool Loader::check(const SqlError& error) {
+  failure_.Update(base::with_context("cannot read the checkpoint tables", error.status()));
+  return failure_.ok();
 }
 
 void Loader::rows(backends::Bucket bucket, const backends::RowVisitor& visit) {
-  if (!error_.ok()) return;
+  if (!failure_.ok()) return;
   if (bucket == backends::Bucket::kKey) return key_rows(visit);
   bool on = true;
   const Param name = Text{backends::bucket_name(bucket)};
-  error_ = session_.execute(database_.expand(statements::kBucketRows), {&name, 1},
-                            [&](const Row& row) { on = on && visit(row.bytes(0), row.bytes(1)); });
+  check(session_.execute(database_.expand(statements::kBucketRows), {&name, 1},
+                         [&](const Row& row) { on = on && visit(row.bytes(0), row.bytes(1)); }));
 }
 
 // In portions, so that neither side holds the whole table as one answer. How many rows make one is
 // asked beforehand: they may have a few bytes each or megabytes.
 void Loader::key_rows(const backends::RowVisitor& visit) {
-  error_ = session_.execute(database_.expand(statements::kSchemaVersionOf), {},
-                            [&](const Row& row) { sealed_ = row.integer(0) == kSealedVersion; });
-  if (!error_.ok()) return;
+  check(session_.execute(database_.expand(statements::kSchemaVersionOf), {}, [&](const Row& row) {
+    encrypted_ = row.integer(0) == kEncryptedVersion;
+  }));
+  if (!failure_.ok()) return;
   const std::string sql =
-      database_.expand(sealed_ ? statements::kSealedKeyRows : statements::kKeyRows);
+      database_.expand(encrypted_ ? statements::kEncryptedKeyRows : statements::kKeyRows);
   RowRevision last{-1, -1};
   std::string key, value;
   bool on = true;
   std::vector<int64_t> portions;
   do {
     portions.clear();
-    if (error_ = cut(last, portions); !error_.ok()) return;
+    if (!check(cut(last, portions))) return;
     for (int64_t rows : portions) {
       const std::array<Param, 3> next = {last.main, last.sub, rows};
-      error_ = session_.execute(sql, next, [&](const Row& row) {
+      const SqlError error = session_.execute(sql, next, [&](const Row& row) {
         last = {row.integer(0), row.integer(1)};
         to_bucket_row(row, open(row), key, value);
-        on = on && damaged_.empty() && visit(key, value);
+        on = on && failure_.ok() && visit(key, value);
       });
-      if (error_.ok() && !damaged_.empty()) error_ = {Failure::kRefused, damaged_};
-      if (!error_.ok() || !on) return;
+      if (!check(error) || !on) return;
     }
   } while (!portions.empty());
 }
@@ -100,19 +106,18 @@ void Loader::key_rows(const backends::RowVisitor& visit) {
 std::string_view Loader::open(const Row& row) {
   constexpr int kTombstone = 2, kKey = 3, kValue = 6, kSeed = 8;
   const std::string_view value = row.bytes(kValue);
-  const int64_t seed = sealed_ && !row.null(kSeed) ? row.integer(kSeed) : 0;
+  const int64_t seed = encrypted_ && !row.null(kSeed) ? row.integer(kSeed) : 0;
   const bool has_value = !row.null(kKey) && row.integer(kTombstone) == 0;
   if (has_value && tally_ != nullptr) {
     tally_->add_row(*keys_, row.bytes(kKey), crypt::SeedId(static_cast<uint64_t>(seed)),
                     value.size() - (seed == 0 ? 0 : crypt::kEnvelopeBytes));
-  } else if (has_value && seed == 0 && damaged_.empty()) {
-    damaged_ = base::error_text(keys_->admit_plaintext(row.bytes(kKey)));
+  } else if (has_value && seed == 0 && failure_.ok()) {
+    failure_ = keys_->admit_plaintext(row.bytes(kKey));
   }
   if (seed == 0) return value;
   const crypt::Place place = place_of({row.integer(0), row.integer(1)}, row.bytes(kKey));
-  std::string wrong = open_value(*keys_, place, value, opened_);
-  if (damaged_.empty()) damaged_ = std::move(wrong);
-  return opened_;
+  failure_.Update(decrypt_value(*keys_, place, value, decrypted_));
+  return decrypted_;
 }
 
 // The rows behind `after`, or the next ones of many, as numbers of rows to ask for at once.

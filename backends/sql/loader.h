@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "backends/checkpoint.h"
 #include "backends/crypt/keys/keys.h"
 #include "backends/crypt/keys/scan_result.h"
@@ -32,11 +33,9 @@ SqlError read_header(const Database& database, Session& session, CheckpointHeade
 // been moved here, took a removal at the revision of a compaction along. REQUIRES: the transaction
 // that the header was read in.
 SqlError check_whole(const Database& database, Session& session, const CheckpointHeader& header);
-// The refusal of either; `what`: a table and what it lacks.
-SqlError not_whole(const std::string& what);
 
-// Rows out of one snapshot, opened where they are sealed. REQUIRES: `session` is in a transaction
-// that sees one state.
+// Rows out of one snapshot, decrypted where they are encrypted. REQUIRES: `session` is in a
+// transaction that sees one state.
 class Loader final : public backends::CheckpointReader {
  public:
   Loader(const Database& database, Session& session, const CheckpointHeader& header,
@@ -46,15 +45,13 @@ class Loader final : public backends::CheckpointReader {
   Index index() const override { return Index(header_.applied_index); }
   Term term() const override { return kTerm; }
   void rows(backends::Bucket bucket, const backends::RowVisitor& visit) override;
-  std::string failure() const override {
-    return error_.ok() ? "" : "the database failed while it was read: " + error_.text;
-  }
+  absl::Status failure() const override { return failure_; }
   // Counts what rows() gives of the bucket `key`, instead of rejecting plaintext there.
   void count_into(crypt::Tally* tally) { tally_ = tally; }
-  // The first failure of a read; rows given before it are not the whole state.
-  const SqlError& error() const { return error_; }
 
  private:
+  // Keeps the first error. Returns whether there has been none.
+  bool check(const SqlError& error);
   void key_rows(const backends::RowVisitor& visit);
   SqlError cut(const RowRevision& after, std::vector<int64_t>& portions);
   std::string_view open(const Row& row);
@@ -64,10 +61,9 @@ class Loader final : public backends::CheckpointReader {
   const CheckpointHeader header_;
   const std::shared_ptr<const crypt::Keys> keys_;
   crypt::Tally* tally_ = nullptr;
-  bool sealed_ = false;  // the tables may hold sealed values
-  std::string opened_;
-  std::string damaged_;  // why a value was not opened
-  SqlError error_;
+  bool encrypted_ = false;  // the tables may hold encrypted values
+  std::string decrypted_;
+  absl::Status failure_;
 };
 
 }  // namespace keelson::sql

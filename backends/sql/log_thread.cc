@@ -40,7 +40,7 @@ void SqlLog::run() {
 bool SqlLog::take_turn(bool look_now) {
   if (session_ == nullptr && !connect_again()) return false;
   if (doubtful_ && !settle()) return false;
-  if (sealing_.adopt()) tell_leadership(true);
+  if (encryption_.adopt()) tell_leadership(true);
   // An append may have waited for long for the database, and what is behind it as well.
   refuse_old(std::unique_lock(listener_mutex_));
   if (Batch batch = next_batch(); !batch.proposals.empty() && !commit(std::move(batch)))
@@ -75,14 +75,14 @@ bool SqlLog::commit(Batch batch) {
   row.id = batch.id;
   row.entries = static_cast<int64_t>(batch.proposals.size());
   const base::MonotonicTime started = parts_.clock.now();
-  std::string sealed;
-  SqlError error = sealing_.append(*session_,
-                                   {.id = batch.id,
-                                    .entries = row.entries,
-                                    .commands = batch.commands,
-                                    .notify = keeper_.shared(),
-                                    .reached = position_.seq},
-                                   sealed, row.after);
+  std::string encrypted;
+  SqlError error = encryption_.append(*session_,
+                                      {.id = batch.id,
+                                       .entries = row.entries,
+                                       .commands = batch.commands,
+                                       .notify = housekeeper_.shared(),
+                                       .reached = position_.seq},
+                                      encrypted, row.after);
   doubtful_ = std::move(batch);
   if (error.failure == Failure::kConflict) return tail() && !doubtful_;
   const bool refused = error.failure == Failure::kRefused || error.failure == Failure::kNoWrites ||
@@ -93,7 +93,7 @@ bool SqlLog::commit(Batch batch) {
     return false;
   }
   const base::MonotonicTime now = parts_.clock.now();
-  if (refusals_.end()) KEELSON_LOG(parts_.logger, kInfo, "the database takes writes again");
+  if (refusals_.end()) KEELSON_LOG(parts_.logger, kInfo, "the database accepts writes again");
   append_seconds_.observe(base::seconds(now - started));
   mailbox_.contact(now);
   // Others were there first, or the head went back: the rows tell, ours among them.
@@ -101,7 +101,8 @@ bool SqlLog::commit(Batch batch) {
     return (row.after.seq > position_.seq ? tail() : load_again(Load::kWentBack)) && !doubtful_;
   }
   row.first_index = row.after.next_index - static_cast<uint64_t>(row.entries);
-  if (deliver(row, sealed.empty() ? doubtful_->commands : sealed, &*doubtful_) != Reading::kThere) {
+  if (deliver(row, encrypted.empty() ? doubtful_->commands : encrypted, &*doubtful_) !=
+      Reading::kThere) {
     return load_again(Load::kWentBack) && !doubtful_;
   }
   doubtful_.reset();
@@ -111,7 +112,7 @@ bool SqlLog::commit(Batch batch) {
 // The database said no (a full disk, rights that were taken away): the batch is surely not in.
 bool SqlLog::refuse(const SqlError& error) {
   if (refusals_.is_due(error.text, parts_.clock.now())) {
-    KEELSON_LOG(parts_.logger, kError, "the database refuses writes", {"error", error.text});
+    KEELSON_LOG(parts_.logger, kError, "the database rejects writes", {"error", error.text});
   }
   {
     // It answers, so the log is not stuck.
@@ -190,7 +191,7 @@ bool SqlLog::bury() {
   SqlError error = session_->append({.id = doubtful_->id,
                                      .entries = 0,
                                      .commands = "",
-                                     .notify = keeper_.shared(),
+                                     .notify = housekeeper_.shared(),
                                      .reached = position_.seq},
                                     after);
   // The late packet was there first.
@@ -215,7 +216,7 @@ bool SqlLog::connect_again() {
   }
   session_ = std::move(session);
   if (!look()) return false;
-  KEELSON_LOG(parts_.logger, kInfo, "connected to the database again", {"seq", position_.seq});
+  KEELSON_LOG(parts_.logger, kInfo, "reconnected to the database", {"seq", position_.seq});
   connected_before_ = true;
   unreachable_.end();
   // Told after every gap: deadlines of leases begin anew.

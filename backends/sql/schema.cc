@@ -1,5 +1,7 @@
 #include "backends/sql/schema.h"
 
+#include "api/base/status.h"
+
 namespace keelson::sql {
 
 namespace {
@@ -10,37 +12,52 @@ class Preparation {
               int64_t first_version)
       : database_(database), session_(session), random_(random), first_version_(first_version) {}
 
-  SqlError run(std::string& refusal) {
-    bool taken = false, there = false;
-    if (SqlError error = session_.begin(); !error.ok()) return error;
-    if (SqlError error = session_.lock(true, taken); !error.ok()) return error;
-    if (SqlError error = session_.has_table("schema_version", there); !error.ok()) return error;
+  absl::Status run() {
+    bool exists = false;
     int64_t version = 0;
-    if (there) {
-      SqlError error = session_.execute(database_.expand(statements::kSchemaVersionOf), {},
-                                        [&](const Row& row) { version = row.integer(0); });
-      if (!error.ok()) return error;
-    } else if (SqlError error = run_all(database_.before_schema()); !error.ok()) {
-      return error;
-    }
+    KEELSON_RETURN_IF_ERROR(explain(lock_and_read(exists, version)));
     if (version == kBeingFilled) {
-      refusal = "a migration into these tables was not finished: start `keelson migrate` again";
-      return {};
+      return absl::FailedPreconditionError(
+          "a migration into this database was not finished: run `keelson migrate` again");
     }
-    if (version > kSealedVersion) {
-      refusal = "the database's tables have version " + std::to_string(version) +
-                ", this Keelson knows up to version " + std::to_string(kSealedVersion);
-      return {};
+    if (version > kEncryptedVersion) {
+      return absl::FailedPreconditionError("the database has schema version " +
+                                           std::to_string(version) +
+                                           ", but this release supports up to version " +
+                                           std::to_string(kEncryptedVersion) + "; upgrade Keelson");
     }
-    for (const Migration& migration : migrations()) {
-      if (migration.version <= version) continue;
-      if (SqlError error = run_all(migration.statements); !error.ok()) return error;
-    }
-    if (SqlError error = there ? set_version(version) : fill(); !error.ok()) return error;
-    return session_.commit();
+    return explain(upgrade(exists, version));
   }
 
  private:
+  static absl::Status explain(SqlError error) {
+    if (error.text.find("permission denied") != std::string::npos) {
+      error.text += "; the role must own the schema or have the CREATE privilege on the database";
+    }
+    if (error.failure == Failure::kNoWrites) error.text += "; the database is read-only or full";
+    return base::with_context("cannot create or upgrade the database schema", error.status());
+  }
+
+  SqlError lock_and_read(bool& exists, int64_t& version) {
+    bool taken = false;
+    SqlError error = session_.begin();
+    if (error.ok()) error = session_.lock(true, taken);
+    if (error.ok()) error = session_.has_table("schema_version", exists);
+    if (!error.ok() || !exists) return error;
+    return session_.execute(database_.expand(statements::kSchemaVersionOf), {},
+                            [&](const Row& row) { version = row.integer(0); });
+  }
+
+  SqlError upgrade(bool exists, int64_t version) {
+    SqlError error;
+    if (!exists) error = run_all(database_.before_schema());
+    for (const Migration& migration : migrations()) {
+      if (error.ok() && migration.version > version) error = run_all(migration.statements);
+    }
+    if (error.ok()) error = exists ? set_version(version) : fill();
+    return error.ok() ? session_.commit() : error;
+  }
+
   template <class Statements>
   SqlError run_all(const Statements& all) {
     for (std::string_view sql : all) {
@@ -75,27 +92,22 @@ class Preparation {
 
 }  // namespace
 
-std::string prepare_schema(const Database& database, Session& session, base::Random& random,
-                           int64_t first_version) {
-  std::string refusal;
-  SqlError error = Preparation(database, session, random, first_version).run(refusal);
+absl::Status prepare_schema(const Database& database, Session& session, base::Random& random,
+                            int64_t first_version) {
+  absl::Status status = Preparation(database, session, random, first_version).run();
   session.rollback();
-  if (error.text.find("permission denied") != std::string::npos) {
-    error.text += "; the role needs the right to create the schema, or to own it";
-  }
-  if (error.failure == Failure::kNoWrites) error.text += "; the database takes no writes now";
-  if (!error.ok()) return "cannot prepare the database's tables: " + error.text;
-  return refusal;
+  return status;
 }
 
-std::string refuse_kine(Session& session) {
+absl::Status refuse_kine(Session& session) {
   bool ours = false, kine = false;
   SqlError error = session.has_table("schema_version", ours);
   if (error.ok() && !ours) error = session.has_table_anywhere("kine", kine);
-  if (!error.ok()) return "cannot look at the database's tables: " + error.text;
-  if (!kine) return "";
-  return "the database holds kine's table and nothing of Keelson: take it over with `keelson "
-         "migrate` (see --help there), or begin empty in another database or file";
+  if (!error.ok()) return base::with_context("cannot list the database's tables", error.status());
+  if (!kine) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the database contains kine's table and no Keelson tables: import it with `keelson migrate` "
+      "(see its --help), or use another database or file to start empty");
 }
 
 }  // namespace keelson::sql

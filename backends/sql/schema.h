@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "absl/status/status.h"
 #include "api/base/random.h"
 #include "backends/sql/session.h"
 #include "backends/sql/statements.h"
@@ -15,13 +16,13 @@ namespace keelson::sql {
 inline constexpr int64_t kBeingFilled = 1'000'000'000;
 
 // Creates or migrates the tables under the lock that all processes share. Tables made here say
-// `first_version` from the moment that others see them. "" or a sentence for the operator: rights
-// that are missing, tables of a newer version.
-std::string prepare_schema(const Database& database, Session& session, base::Random& random,
-                           int64_t first_version = kSchemaVersion);
+// `first_version` from the moment that others see them. Fails if privileges are missing or the
+// schema version is too new.
+absl::Status prepare_schema(const Database& database, Session& session, base::Random& random,
+                            int64_t first_version = kSchemaVersion);
 
-// A sentence for the operator when the database holds kine's table and no tables of ours: an empty
+// FailedPrecondition if the database holds kine's table and no tables of ours: an empty
 // store in the place of kine's would look to Kubernetes like a cluster that lost everything.
-std::string refuse_kine(Session& session);
+absl::Status refuse_kine(Session& session);
 
 }  // namespace keelson::sql

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
 #include "api/base/clock.h"
 
 namespace keelson::sql {
@@ -40,10 +41,12 @@ enum class Failure : uint8_t {
   kStaleKeyring,  // the writer's keyring is outdated (keyring_fence.h); nothing happened
 };
 
-struct SqlError {
+struct [[nodiscard]] SqlError {
   Failure failure = Failure::kNone;
   std::string text;  // the database's words
   bool ok() const { return failure == Failure::kNone; }
+  // `text` under the matching code. Only kLost becomes kUnavailable.
+  absl::Status status() const;
 };
 
 // One row of an answer. Views are valid during the call that hands it out.
@@ -94,8 +97,8 @@ class Session {
     });
     if (!error.ok() || told) return error;
     return {Failure::kLost,
-            "the database server is in recovery, or the database's tables are not whole: a dump is "
-            "being read back"};
+            "the database server is in recovery, or the database is incomplete because a dump is "
+            "being restored"};
   }
   virtual SqlError begin(Isolation isolation = Isolation::kDefault) = 0;
   virtual SqlError commit() = 0;

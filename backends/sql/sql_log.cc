@@ -42,16 +42,16 @@ SqlLog::SqlLog(SqlOptions options, std::unique_ptr<Database> database, SqlParts 
       instance_(draw_instance(parts.random)),
       head_look_(*database_),
       tail_statement_(sql(statements::kTail)),
-      sealing_(parts.keeper, *database_, instance_),
+      encryption_(parts.keeper, *database_, instance_),
       barrier_(*database_, mailbox_, parts.clock),
-      keeper_(housekeeping(options_.housekeeping, instance_,
-                           [this](const std::string& why) { end(why); }),
-              {*database_, mailbox_, sealing_, parts.clock, parts.logger, parts.metrics}),
+      housekeeper_(housekeeping(options_.housekeeping, instance_,
+                                [this](const std::string& why) { end(why); }),
+                   {*database_, mailbox_, encryption_, parts.clock, parts.logger, parts.metrics}),
       append_seconds_(parts.metrics.histogram("etcd_disk_wal_fsync_duration_seconds",
-                                              "Time of making a batch durable in the database.",
+                                              "Latency of committing a log batch to the database.",
                                               base::Histogram::exponential(0.001, 2, 14))),
       reloads_(parts.metrics.counter("keelson_sql_reloads_total",
-                                     "Times that all state was loaded again.")) {}
+                                     "Number of full reloads from the database.")) {}
 
 SqlLog::~SqlLog() {
   stop();
@@ -71,14 +71,14 @@ backends::LogStatus SqlLog::status() {
   backends::LogStatus out;
   out.last = out.committed = Index(mailbox_.position().next_index - 1);
   out.term = kTerm;
-  if (reachable_) out.leader = keeper_.member();
-  out.db_size = keeper_.size();
-  out.db_size_in_use = keeper_.size_in_use();
+  if (reachable_) out.leader = housekeeper_.member();
+  out.db_size = housekeeper_.size();
+  out.db_size_in_use = housekeeper_.size_in_use();
   return out;
 }
 
 void SqlLog::reclaim(base::Done<model::Error> done) {
-  if (database_->exclusive()) return keeper_.reclaim(std::move(done));
+  if (database_->exclusive()) return housekeeper_.reclaim(std::move(done));
   std::move(done)(model::Error::kNone);
 }
 
@@ -86,7 +86,7 @@ void SqlLog::tell_leadership(bool reachable) {
   std::scoped_lock lock(listener_mutex_);
   if (!reachable && !reachable_) return;
   reachable_ = reachable;
-  listener_->on_leadership({reachable ? keeper_.member() : MemberId(), reachable, kTerm});
+  listener_->on_leadership({reachable ? housekeeper_.member() : MemberId(), reachable, kTerm});
 }
 
 // Who reads a whole state for the listener has it for as long as the database lets them wait. To
@@ -94,7 +94,7 @@ void SqlLog::tell_leadership(bool reachable) {
 void SqlLog::tell_out_of_reach() {
   std::unique_lock lock(listener_mutex_, std::try_to_lock);
   if (!lock.owns_lock() || !reachable_.exchange(false)) return;
-  KEELSON_LOG(parts_.logger, kWarn, "the database does not answer");
+  KEELSON_LOG(parts_.logger, kWarn, "the database is not responding");
   listener_->on_leadership({MemberId(), false, kTerm});
 }
 
@@ -124,7 +124,7 @@ void SqlLog::bear_silence(base::MonotonicTime now) {
   if (!next_interrupt_) {
     borne_ = options_.silence;
   } else if (now >= *next_interrupt_) {
-    KEELSON_LOG(parts_.logger, kWarn, "the database answers nothing; connecting anew");
+    KEELSON_LOG(parts_.logger, kWarn, "the database is still not responding; reconnecting");
     database_->interrupt();
     borne_ = std::min(2 * borne_, kLongestBorne);
   } else {
@@ -149,7 +149,8 @@ void SqlLog::see_off(std::unique_lock<std::mutex>& lock) {
       stop_wake_.wait_for(lock, kLastStep, [&] { return left_; })) {
     return;
   }
-  KEELSON_LOG(parts_.logger, kWarn, "the database does not answer; leaving it");
+  KEELSON_LOG(parts_.logger, kWarn,
+              "timed out waiting for the database during shutdown; closing connections");
   database_->sever();
 }
 
@@ -168,7 +169,7 @@ void SqlLog::listen() {
       good = session->wait_notified(kListenFor, instance_, notified).ok();
     }
     if (notified.appended) mailbox_.look();
-    if (notified.joined) keeper_.somebody_joined();
+    if (notified.joined) housekeeper_.somebody_joined();
     if (!good) session.reset();
     lock.lock();
     if (!good) stop_wake_.wait_for(lock, kListenFor, [&] { return stopping_; });
@@ -176,7 +177,7 @@ void SqlLog::listen() {
 }
 
 void SqlLog::end(const std::string& why) {
-  KEELSON_LOG(parts_.logger, kFatal, "cannot go on with the database", {"error", why});
+  KEELSON_LOG(parts_.logger, kFatal, "unrecoverable database error", {"error", why});
   if (!options_.fatal) std::_Exit(1);
   options_.fatal(why);
 }
@@ -186,7 +187,7 @@ void SqlLog::stop() {
     std::unique_lock lock(stop_mutex_);
     if (!std::exchange(running_, false)) {
       lock.unlock();
-      return keeper_.stop();
+      return housekeeper_.stop();
     }
     stopping_ = true;
     stop_wake_.notify_all();
@@ -200,7 +201,7 @@ void SqlLog::stop() {
     stop_wake_.notify_all();
   };
   note(served_);
-  keeper_.stop();
+  housekeeper_.stop();
   listen_thread_.reset();
   note(left_);
   watch_thread_.reset();

@@ -30,16 +30,17 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/digest.h"
 #include "api/base/random.h"
 #include "backends/log.h"
 #include "backends/sql/barrier.h"
 #include "backends/sql/batch.h"
+#include "backends/sql/encryption.h"
 #include "backends/sql/head.h"
 #include "backends/sql/housekeeper.h"
 #include "backends/sql/mailbox.h"
 #include "backends/sql/repeated.h"
-#include "backends/sql/sealing.h"
 #include "backends/sql/session.h"
 
 namespace keelson::sql {
@@ -78,16 +79,16 @@ class SqlLog final : public backends::Log {
   backends::LogKind kind() const override {
     return database_->exclusive() ? backends::LogKind::kFile : backends::LogKind::kDatabase;
   }
-  std::string start(backends::LogListener& listener) override;
-  backends::Identity identity() const override { return {cluster_id_, keeper_.member()}; }
+  absl::Status start(backends::LogListener& listener) override;
+  backends::Identity identity() const override { return {cluster_id_, housekeeper_.member()}; }
   void append(std::vector<backends::Proposal> proposals) override;
   void read_barrier(base::Done<backends::BarrierReply> done) override;
   void on_applied(Index index) override { applied_ = index.value(); }
-  uint64_t level() const override { return sealing_.level(); }
+  uint64_t level() const override { return encryption_.level(); }
   backends::LogStatus status() override;
   // Nothing to do for a shared database, which cleans up by itself.
   void reclaim(base::Done<model::Error> done) override;
-  std::vector<model::Member> live_members() override { return keeper_.members(); }
+  std::vector<model::Member> live_members() override { return housekeeper_.members(); }
   void stop() override;
 
  private:
@@ -128,8 +129,8 @@ class SqlLog final : public backends::Log {
   void lost(const SqlError& error);
 
   // --- tail.cc, on the log's thread, or the starting one ---
-  std::string load(Load reason);
-  std::string load_state(Load reason);
+  absl::Status load(Load reason);
+  absl::Status load_state(Load reason);
   SqlError read_level();
   bool look();
   bool tail();
@@ -137,7 +138,7 @@ class SqlLog final : public backends::Log {
   Reading catch_up();
   Reading read_rows();
   Reading deliver(const LogRow& row, std::string_view stored, const Batch* mine);
-  Reading on_unreadable(const LogRow& row, const std::string& reason);
+  Reading on_unreadable(const LogRow& row, const absl::Status& reason);
   void hand_out(const LogRow& row, std::string_view commands, const Batch* mine);
   bool load_again(Load reason);
 
@@ -151,9 +152,9 @@ class SqlLog final : public backends::Log {
   const HeadLook head_look_;
   const std::string tail_statement_;
   Mailbox mailbox_;
-  Sealing sealing_;
+  Sealing encryption_;
   Barrier barrier_;
-  Housekeeper keeper_;
+  Housekeeper housekeeper_;
   base::Histogram& append_seconds_;
   base::Counter& reloads_;
   backends::LogListener* listener_ = nullptr;

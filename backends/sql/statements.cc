@@ -43,7 +43,7 @@ constexpr std::string_view kEncryptionStatements[] = {
     "ALTER TABLE {s}kv ADD COLUMN seed {bigint}",
     "CREATE TABLE {s}seeds (one {bigint} PRIMARY KEY CHECK (one = 1), book {text} NOT NULL)",
 };
-constexpr Migration kSealing{kSealedVersion, kEncryptionStatements};
+constexpr Migration kEncryptionMigration{kEncryptedVersion, kEncryptionStatements};
 
 constexpr std::array kMigrations = {Migration{1, kVersion1}, Migration{2, kVersion2}};
 
@@ -52,8 +52,8 @@ constexpr std::array kMigrations = {Migration{1, kVersion1}, Migration{2, kVersi
 std::span<const Migration> migrations() {
   return kMigrations;
 }
-const Migration& sealing_migration() {
-  return kSealing;
+const Migration& encryption_migration() {
+  return kEncryptionMigration;
 }
 
 }  // namespace keelson::sql

@@ -14,10 +14,10 @@ struct Migration {
 };
 std::span<const Migration> migrations();
 inline constexpr int kSchemaVersion = 2;
-// What brings tables of that version to the next one, which they have from the first sealed value
-// on: versions of Keelson that cannot open one do not start on them.
-const Migration& sealing_migration();
-inline constexpr int kSealedVersion = 3;
+// What brings tables of that version to the next one, which they have from the first encrypted
+// value on: versions of Keelson that cannot open one do not start on them.
+const Migration& encryption_migration();
+inline constexpr int kEncryptedVersion = 3;
 
 // An instance counts as live so long after its last heartbeat, and is a member while it is.
 inline constexpr int64_t kLiveMilliseconds = 10'000;
@@ -62,8 +62,8 @@ inline constexpr std::string_view kNameBatches =
 inline constexpr std::string_view kKeyRows =
     "SELECT main, sub, tombstone, key, create_revision, version, value, lease FROM {s}kv "
     "WHERE (main, sub) > ($1, $2) ORDER BY main, sub LIMIT $3";
-// The same of tables with sealed values.
-inline constexpr std::string_view kSealedKeyRows =
+// The same of tables with encrypted values.
+inline constexpr std::string_view kEncryptedKeyRows =
     "SELECT main, sub, tombstone, key, create_revision, version, value, lease, seed FROM {s}kv "
     "WHERE (main, sub) > ($1, $2) ORDER BY main, sub LIMIT $3";
 // Of the same rows; neither database reads a value for its length.
@@ -122,10 +122,9 @@ inline constexpr std::string_view kForgetBatches =
     "DELETE FROM {s}applied_batches WHERE instance NOT IN (SELECT id FROM {s}instances) "
     "AND counter < 9223372036854775807";
 
-// Encryption keys: the wrapped seeds, what a process says of its keys, and the rows of kv that are
-// to be sealed otherwise.
-inline constexpr std::string_view kSeeds = "SELECT book FROM {s}seeds";
-inline constexpr std::string_view kPutSeeds =
+// Encryption: the keyring, its fence, the key status of instances, and re-encryption.
+inline constexpr std::string_view kKeyring = "SELECT book FROM {s}seeds";
+inline constexpr std::string_view kPutKeyring =
     "INSERT INTO {s}seeds (one, book) VALUES (1, $1) "
     "ON CONFLICT (one) DO UPDATE SET book = excluded.book";
 inline constexpr std::string_view kFence =
@@ -140,13 +139,14 @@ inline constexpr std::string_view kInstanceKeys = "SELECT id, key_ids FROM {s}in
 inline constexpr std::string_view kHeartbeatAge =
     "SELECT {now} - heartbeat FROM {s}instances WHERE id = $1";
 inline constexpr std::string_view kSeedsInUse = "SELECT DISTINCT seed FROM {s}kv WHERE seed <> 0";
-inline constexpr std::string_view kTellKeys = "UPDATE {s}instances SET key_ids = $2 WHERE id = $1";
+inline constexpr std::string_view kPutKeyStatus =
+    "UPDATE {s}instances SET key_ids = $2 WHERE id = $1";
 inline constexpr std::string_view kSeedsOfRows =
     "SELECT main, sub, tombstone, key, coalesce(seed, 0), length(value) FROM {s}kv "
     "WHERE (main, sub) > ($1, $2) ORDER BY main, sub LIMIT 2000";
 inline constexpr std::string_view kValueOfRow =
     "SELECT value, coalesce(seed, 0) FROM {s}kv WHERE main = $1 AND sub = $2";
-inline constexpr std::string_view kSealRow =
+inline constexpr std::string_view kRewriteRow =
     "UPDATE {s}kv SET value = $3, seed = $4 WHERE main = $1 AND sub = $2";
 inline constexpr std::string_view kHeadSeq = "SELECT max(seq) FROM {s}log_head";
 inline constexpr std::string_view kFirstOfLog = "SELECT coalesce(min(seq), 0) FROM {s}log";

@@ -137,15 +137,16 @@ class Step {
 
   SqlError insert(const std::vector<std::pair<std::string, std::string>>& portion) {
     size_t at = 0;
-    std::string sealed;
+    std::string encrypted;
     const auto next = [&](std::span<Param> columns) {
       if (at == portion.size()) return false;
       to_columns(portion[at].first, portion[at].second, columns);
-      if (columns.size() == kSealedKeyColumns.size()) seal_columns(input_.keys, columns, sealed);
+      if (columns.size() == kEncryptedKeyColumns.size())
+        encrypt_columns(input_.keys, columns, encrypted);
       ++at;
       return true;
     };
-    if (input_.keys.protect()) return session_.insert_rows("kv", kSealedKeyColumns, next);
+    if (input_.keys.protect()) return session_.insert_rows("kv", kEncryptedKeyColumns, next);
     return session_.insert_rows("kv", kKeyColumns, next);
   }
 

@@ -22,8 +22,8 @@ struct StepInput {
   const backends::CheckpointSource& source;
   // A position of this process's log at or behind the state's last entry.
   const Position& seen;
-  // Seal the values that they protect. Where they do, the tables have kSealedVersion. If they are
-  // outdated, the step fails with kStaleKeyring.
+  // The write keys. If they encrypt anything, the schema must have kEncryptedVersion. If they
+  // are outdated, the step fails with kStaleKeyring.
   const crypt::Keys& keys;
 };
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/base/status.h"
 #include "backends/engine/extensions.h"
 #include "backends/sql/loader.h"
 #include "backends/sql/member.h"
@@ -17,77 +18,78 @@ namespace {
 constexpr int kLoadsAtOnce = 5;
 }  // namespace
 
-std::string SqlLog::start(backends::LogListener& listener) {
+absl::Status SqlLog::start(backends::LogListener& listener) {
   listener_ = &listener;
-  if (SqlError error = database_->connect(false, session_); !error.ok()) return error.text;
-  if (std::string wrong = refuse_kine(*session_); !wrong.empty()) return wrong;
-  if (std::string wrong = prepare_schema(*database_, *session_, parts_.random); !wrong.empty()) {
-    return wrong;
-  }
+  if (SqlError error = database_->connect(false, session_); !error.ok()) return error.status();
+  KEELSON_RETURN_IF_ERROR(refuse_kine(*session_));
+  KEELSON_RETURN_IF_ERROR(prepare_schema(*database_, *session_, parts_.random));
   SqlError error = session_->execute(sql(statements::kIdentity), {}, [&](const Row& row) {
     cluster_id_ = ClusterId(static_cast<uint64_t>(row.integer(0)));
   });
-  if (!error.ok()) return error.text;
-  keeper_.wish(make_member_id(parts_.digests, cluster_id_, options_.housekeeping.name,
-                              options_.housekeeping.client_urls));
-  keeper_.start(parts_.threads);
-  if (std::string wrong = load(Load::kFirst); !wrong.empty()) return wrong;
-  if (!look()) return "the log changed while it was read; start again";
+  if (!error.ok()) return error.status();
+  housekeeper_.wish(make_member_id(parts_.digests, cluster_id_, options_.housekeeping.name,
+                                   options_.housekeeping.client_urls));
+  housekeeper_.start(parts_.threads);
+  KEELSON_RETURN_IF_ERROR(load(Load::kFirst));
+  if (!look()) {
+    return absl::UnavailableError(
+        "cannot read the log up to its head (see the previous message); restart the server");
+  }
   KEELSON_LOG(parts_.logger, kInfo, "opened the database", {"seq", position_.seq},
               {"index", position_.next_index - 1});
-  keeper_.measure(*session_);
+  housekeeper_.measure(*session_);
   running_ = connected_before_ = true;
-  (void)sealing_.adopt();  // the listener is told the level below
+  (void)encryption_.adopt();  // the listener is told the level below
   mailbox_.contact(parts_.clock.now());
   tell_leadership(true);
   log_thread_ = parts_.threads.start("sql-log", [this] { run(); });
-  keeper_.serve(listener);
+  housekeeper_.serve(listener);
   if (!database_->exclusive()) barrier_.start(parts_.threads);
   watch_thread_ = parts_.threads.start("sql-watch", [this] { watch_over(); });
   if (database_->notifies()) {
     listen_thread_ = parts_.threads.start("sql-listen", [this] { listen(); });
   }
-  return "";
+  return absl::OkStatus();
 }
 
 // The place of this process is taken first, so that nothing it needs is cut meanwhile.
-std::string SqlLog::load(Load reason) {
-  SqlError error = keeper_.enter(*session_);
+absl::Status SqlLog::load(Load reason) {
+  SqlError error = housekeeper_.enter(*session_);
   // Where nothing can be written nothing is cut either; the keeper enters when that has ended.
-  if (!error.ok() && error.failure != Failure::kNoWrites) return error.text;
+  if (!error.ok() && error.failure != Failure::kNoWrites) return error.status();
   // The keys come behind its row, by which the others see what it can read.
   if (reason != Load::kFirst) {
-    sealing_.refresh();
-  } else if (std::string wrong = sealing_.start(); !wrong.empty()) {
-    return wrong;
+    encryption_.refresh().IgnoreError();  // if a missing key matters, the load fails
+  } else {
+    KEELSON_RETURN_IF_ERROR(encryption_.start());
   }
   if (error = session_->begin(Isolation::kSnapshot); !error.ok()) {
     session_->rollback();
-    return error.text;
+    return error.status();
   }
   mailbox_.turn_load();
-  std::string wrong = load_state(reason);
+  absl::Status status = load_state(reason);
   mailbox_.turn_load();
   session_->rollback();
-  return wrong;
+  return status;
 }
 
-std::string SqlLog::load_state(Load reason) {
+absl::Status SqlLog::load_state(Load reason) {
   CheckpointHeader header;
   SqlError error = read_header(*database_, *session_, header);
   if (error.ok()) error = check_whole(*database_, *session_, header);
-  if (!error.ok()) return error.text;
+  if (!error.ok()) return error.status();
   // A first state that is empty needs no installation.
-  if (error = read_level(); !error.ok()) return error.text;
+  if (error = read_level(); !error.ok()) return error.status();
   if (header.applied_index != 0 || reason != Load::kFirst) {
-    Loader loader(*database_, *session_, header, sealing_.keys());
+    Loader loader(*database_, *session_, header, encryption_.keys());
     std::scoped_lock lock(listener_mutex_);
     listener_->on_install(loader, reason == Load::kWentBack);
-    if (!loader.error().ok()) return loader.error().text;
+    KEELSON_RETURN_IF_ERROR(loader.failure());
   }
   position_ = header.at;
   mailbox_.set_position(position_);
-  return "";
+  return absl::OkStatus();
 }
 
 SqlError SqlLog::read_level() {
@@ -97,7 +99,7 @@ SqlError SqlLog::read_level() {
       session_->execute(sql(statements::kBucketRows), {&bucket, 1}, [&](const Row& row) {
         if (row.bytes(0) == engine::kSettingsKey) settings = row.bytes(1);
       });
-  sealing_.look_at_settings(settings);
+  encryption_.observe_settings(settings);
   return error;
 }
 
@@ -109,12 +111,12 @@ bool SqlLog::load_again(Load reason) {
     if (unloaded_ != Load::kWentBack) unloaded_ = reason;
     KEELSON_LOG(parts_.logger, kWarn,
                 *unloaded_ == Load::kWentBack
-                    ? "the database has another history than this process; loading again"
-                    : "the log was cut before this process had read it; loading again",
+                    ? "the database history has diverged from this instance; reloading"
+                    : "the log was truncated before this instance read it; reloading",
                 {"seq", position_.seq});
     reloads_.add();
-    if (std::string wrong = load(*unloaded_); !wrong.empty()) {
-      lost({Failure::kLost, wrong});
+    if (const absl::Status status = load(*unloaded_); !status.ok()) {
+      lost({Failure::kLost, base::error_text(status)});
       return false;
     }
     unloaded_.reset();
@@ -131,7 +133,7 @@ bool SqlLog::load_again(Load reason) {
         return false;
     }
   }
-  lost({Failure::kLost, "the log does not continue what the tables hold, at every load again"});
+  lost({Failure::kLost, "the log does not follow the checkpoint, even after repeated reloads"});
   return false;
 }
 
@@ -207,19 +209,19 @@ SqlLog::Reading SqlLog::deliver(const LogRow& row, std::string_view stored, cons
   std::string_view commands;
   if (mine != nullptr) {
     commands = mine->commands;
-  } else if (const std::string error = sealing_.open(row, commands); !error.empty()) {
-    return on_unreadable(row, error);
+  } else if (const absl::Status status = encryption_.open(row, commands); !status.ok()) {
+    return on_unreadable(row, status);
   }
   position_ = row.after;
   mailbox_.set_position(position_);  // first, so that status() is not behind what is answered
   hand_out(row, commands, mine);
-  keeper_.appended(stored.size());
+  housekeeper_.appended(stored.size());
   return Reading::kThere;
 }
 
 // An instance that was paused after reading the row finds that a rotation has since removed both
 // the row and its seed. That is an ordinary gap.
-SqlLog::Reading SqlLog::on_unreadable(const LogRow& row, const std::string& reason) {
+SqlLog::Reading SqlLog::on_unreadable(const LogRow& row, const absl::Status& reason) {
   bool present = false;
   const Param seq = row.after.seq;
   const SqlError error =
@@ -227,7 +229,7 @@ SqlLog::Reading SqlLog::on_unreadable(const LogRow& row, const std::string& reas
   if (!error.ok()) {
     lost(error);
   } else if (present) {
-    end(reason);
+    end(base::error_text(reason));
   } else {
     return Reading::kGap;
   }
@@ -236,9 +238,9 @@ SqlLog::Reading SqlLog::on_unreadable(const LogRow& row, const std::string& reas
 
 void SqlLog::hand_out(const LogRow& row, std::string_view commands, const Batch* mine) {
   if (!split_commands(commands, row.entries, commands_)) {
-    return end("a row of the log does not hold what it says, seq " + std::to_string(row.after.seq));
+    return end("log batch " + std::to_string(row.after.seq) + " is corrupt: malformed commands");
   }
-  sealing_.look_at(commands_);
+  encryption_.observe_commands(commands_);
   KEELSON_CHECK(mine == nullptr || mine->proposals.size() == commands_.size(),
                 "a batch of this process is in the log as it was appended");
   entries_.clear();

@@ -2,6 +2,8 @@
 
 #include <cerrno>
 
+#include "api/base/status.h"
+
 namespace keelson::sqlite {
 
 using base::IoError;
@@ -30,6 +32,10 @@ IoError close_to_others(base::FileSystem& files, const std::string& path) {
   return {};
 }
 
+absl::Status in_use_error(const std::string& path) {
+  return absl::FailedPreconditionError("the database " + path + " is in use by another process");
+}
+
 }  // namespace
 
 IoError open_or_make(const std::string& path, base::FileSystem& files,
@@ -39,17 +45,18 @@ IoError open_or_make(const std::string& path, base::FileSystem& files,
   return error.ok() ? files.sync_dir(base::folder_of(path)) : error;
 }
 
-std::string refuse_names(const std::string& path, base::File& file) {
+absl::Status refuse_names(const std::string& path, base::File& file) {
   uint64_t names = 0;
-  if (IoError error = file.names(names); !error.ok()) return error.text();
-  if (names <= 1) return "";
-  return path + " has " + std::to_string(names) +
-         " names (hard links), and SQLite keeps a log beside each, which destroys the file. With "
-         "nothing running on it, make this name a file of its own: cp -p FILE FILE.new && mv "
-         "FILE.new FILE";
+  KEELSON_RETURN_IF_ERROR(file.names(names).status());
+  if (names <= 1) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      path + " has " + std::to_string(names) +
+      " hard links; SQLite keeps a separate WAL for each, which corrupts the database. Stop all "
+      "processes that use it and replace this link with a copy: cp -p FILE FILE.new && mv FILE.new "
+      "FILE");
 }
 
-std::string HeldFile::lock(const std::string& given, base::FileSystem& files) {
+absl::Status HeldFile::lock(const std::string& given, base::FileSystem& files) {
   const std::string beside = path_ + ".lock";
   IoError error = files.open(beside, base::OpenMode::kCreate, kOwnersAlone, lock_);
   if (error.ok()) error = lock_->lock_flock();
@@ -62,26 +69,27 @@ std::string HeldFile::lock(const std::string& given, base::FileSystem& files) {
     // A folder that holds nothing but a link may be closed to us, and then to the other one.
     if (error.code != EWOULDBLOCK) error = {};
   }
-  if (error.code == EWOULDBLOCK) return "another process has the database " + given;
-  return error.ok() ? "" : "cannot lock the database: " + error.text();
+  if (error.code == EWOULDBLOCK) return in_use_error(given);
+  return base::with_context("cannot lock the database", error.status());
 }
 
-std::string HeldFile::open(const std::string& path, base::FileSystem& files) {
+absl::Status HeldFile::open(const std::string& path, base::FileSystem& files) {
   IoError error = base::make_folders(files, base::folder_of(path));
-  if (!error.ok()) return "cannot make the folder of the database: " + error.text();
+  if (!error.ok())
+    return base::with_context("cannot create the database directory", error.status());
   error = files.resolve(path, path_);
-  if (!error.ok()) return "cannot find the database: " + error.text();
-  if (std::string wrong = lock(path, files); !wrong.empty()) return wrong;
+  if (!error.ok()) return base::with_context("cannot resolve the database path", error.status());
+  KEELSON_RETURN_IF_ERROR(lock(path, files));
   error = open_or_make(path_, files, file_);
-  if (!error.ok()) return "cannot open the database: " + error.text();
-  if (std::string wrong = refuse_names(path, *file_); !wrong.empty()) return wrong;
+  if (!error.ok()) return base::with_context("cannot open the database", error.status());
+  KEELSON_RETURN_IF_ERROR(refuse_names(path, *file_));
   // Where files cannot be locked so, the other lock has to do.
   error = file_->lock_byte(kHeldByte);
-  if (error.code == EWOULDBLOCK) return "another process has the database " + path;
+  if (error.code == EWOULDBLOCK) return in_use_error(path);
   if (error = close_to_others(files, path_); !error.ok()) {
     warning_ = "other users of this machine may be able to read the database: " + error.text();
   }
-  return "";
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::sqlite

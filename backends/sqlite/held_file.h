@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/status/status.h"
 #include "api/base/file.h"
 
 namespace keelson::sqlite {
@@ -14,9 +15,9 @@ namespace keelson::sqlite {
 class HeldFile {
  public:
   // Makes the file and the folders above it if they are missing. Other users of the machine cannot
-  // read it afterwards, nor what SQLite lays beside it, which gets the file's rights. "" or a
-  // sentence: another process has the file, by whatever name; it has a second name.
-  std::string open(const std::string& path, base::FileSystem& files);
+  // read it afterwards, nor what SQLite lays beside it, which gets the file's rights. Fails if
+  // another process uses the file under any path, or if the file has several hard links.
+  absl::Status open(const std::string& path, base::FileSystem& files);
 
   // Without links, for SQLite.
   const std::string& path() const { return path_; }
@@ -24,7 +25,7 @@ class HeldFile {
   const std::string& warning() const { return warning_; }
 
  private:
-  std::string lock(const std::string& given, base::FileSystem& files);
+  absl::Status lock(const std::string& given, base::FileSystem& files);
 
   std::string path_, warning_;
   std::unique_ptr<base::File> lock_, second_lock_, file_;
@@ -34,7 +35,7 @@ class HeldFile {
 // makes it for its owner alone; REQUIRES: this process has no connection to it, see above.
 base::IoError open_or_make(const std::string& path, base::FileSystem& files,
                            std::unique_ptr<base::File>& out);
-// "" or why a file that has several names must not be used.
-std::string refuse_names(const std::string& path, base::File& file);
+// FailedPrecondition if the file has several hard links.
+absl::Status refuse_names(const std::string& path, base::File& file);
 
 }  // namespace keelson::sqlite

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "api/base/status.h"
 #include "backends/sql/text.h"
 #include "backends/sqlite/sqlite_session.h"
 
@@ -9,13 +10,12 @@ namespace keelson::sqlite {
 
 using sql::SqlError;
 
-std::string SqliteDatabase::open(SqliteOptions options, base::FileSystem& files,
-                                 base::Digests& digests, std::unique_ptr<SqliteDatabase>& out) {
+absl::StatusOr<std::unique_ptr<SqliteDatabase>> SqliteDatabase::open(SqliteOptions options,
+                                                                     base::FileSystem& files,
+                                                                     base::Digests& digests) {
   std::unique_ptr<SqliteDatabase> database(new SqliteDatabase(std::move(options), digests));
-  std::string wrong = database->file_.open(database->options_.path, files);
-  if (!wrong.empty()) return wrong;
-  out = std::move(database);
-  return "";
+  KEELSON_RETURN_IF_ERROR(database->file_.open(database->options_.path, files));
+  return database;
 }
 
 SqlError SqliteDatabase::connect(bool, std::unique_ptr<sql::Session>& out) const {

@@ -6,6 +6,7 @@
 #include <mutex>
 #include <string>
 
+#include "absl/status/statusor.h"
 #include "api/base/digest.h"
 #include "api/base/file.h"
 #include "backends/sql/session.h"
@@ -19,9 +20,10 @@ struct SqliteOptions {
 
 class SqliteDatabase final : public sql::Database {
  public:
-  // "" or a sentence: another process has the file, a folder is missing. See HeldFile.
-  static std::string open(SqliteOptions options, base::FileSystem& files, base::Digests& digests,
-                          std::unique_ptr<SqliteDatabase>& out);
+  // Fails as HeldFile::open() does.
+  static absl::StatusOr<std::unique_ptr<SqliteDatabase>> open(SqliteOptions options,
+                                                              base::FileSystem& files,
+                                                              base::Digests& digests);
 
   sql::SqlError connect(bool listen, std::unique_ptr<sql::Session>& out) const override;
   bool exclusive() const override { return true; }

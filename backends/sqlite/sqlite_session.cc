@@ -15,6 +15,8 @@ using sql::SqlError;
 
 namespace {
 
+constexpr int64_t kMaxOnlineVacuumPages = 32 * 1024;
+
 class ColumnsOf final : public sql::Row {
  public:
   explicit ColumnsOf(sqlite3_stmt* statement) : statement_(statement) {}
@@ -300,12 +302,10 @@ SqlError SqliteSession::tidy() {
 // A file that was made without auto_vacuum, as the shell makes one from a dump. Writers wait, so
 // only a small one is written anew, of so many pages.
 SqlError SqliteSession::rewrite(int64_t pages) {
-  constexpr int64_t kMost = 32 * 1024;
-  if (pages > kMost) {
+  if (pages > kMaxOnlineVacuumPages) {
     return {Failure::kRefused,
-            "the file was made without auto_vacuum and is too large to be written anew while it is "
-            "in use: stop the server and run sqlite3 FILE 'PRAGMA auto_vacuum = INCREMENTAL; "
-            "VACUUM'"};
+            "the database was created without auto_vacuum and is too large to vacuum online: "
+            "stop the server and run sqlite3 FILE 'PRAGMA auto_vacuum = INCREMENTAL; VACUUM'"};
   }
   SqlError error = execute("PRAGMA auto_vacuum = INCREMENTAL");
   if (error.ok()) error = execute("VACUUM");
@@ -325,9 +325,9 @@ SqlError SqliteSession::scrub(bool& more, std::string& left) {
   SqlError error = pragma("page_count", pages);
   if (error.ok()) error = rewrite(pages);
   if (error.failure == Failure::kRefused) {
-    left =
-        "the database's file may have traces of removed plain text, and is too large to be "
-        "written anew while it is in use: stop the server and run sqlite3 FILE VACUUM";
+    const std::string cause = pages > kMaxOnlineVacuumPages ? "too large" : error.text;
+    left = "the database file may still contain deleted plaintext and cannot be vacuumed online (" +
+           cause + "): stop the server and run sqlite3 FILE VACUUM";
     error = {};
   }
   return error;

@@ -72,7 +72,7 @@ func workOnBoth(t *testing.T, c *cluster) {
 		}
 	}
 	for _, one := range c.instances {
-		for _, trouble := range []string{"prepared statement", "lost the connection", "housekeeping in the database failed"} {
+		for _, trouble := range []string{"prepared statement", "lost the connection", "database maintenance failed"} {
 			if log := one.Process.Log(); strings.Contains(log, trouble) {
 				t.Errorf("instance %d: %s\n%s", one.Index, trouble, one.Process.LogTail(2000))
 			}

@@ -126,7 +126,7 @@ func TestADatabaseThatTakesNoWrites(t *testing.T) {
 		if more := strings.Count(log, "\n") - lines; more > 10 {
 			t.Errorf("%s: %d lines in the log in 3 s\n%s", name, more, one.Process.LogTail(2000))
 		}
-		if !strings.Contains(log, "the database refuses writes") || !strings.Contains(log, "read-only transaction") {
+		if !strings.Contains(log, "the database rejects writes") || !strings.Contains(log, "read-only transaction") {
 			t.Errorf("%s: the log does not say why\n%s", name, one.Process.LogTail(2000))
 		}
 		exec(t, p, how.end...)

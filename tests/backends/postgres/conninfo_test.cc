@@ -14,9 +14,7 @@ namespace {
 using Parameters = std::map<std::string, std::string>;
 
 std::string conninfo(const std::string& url) {
-  PostgresOptions options;
-  options.url = url;
-  return make_conninfo(options);
+  return make_conninfo(url).value();
 }
 
 // What libpq makes of a text.
@@ -100,8 +98,26 @@ TEST(Conninfo, EachServerForItself) {
                      {"127.0.0.2:5432", {{"hostaddr", "127.0.0.2"}}}}));
 }
 
-TEST(Conninfo, WhatCannotBeReadIsLeftToTheConnection) {
-  EXPECT_EQ(conninfo("host=h my_parameter=30"), "host=h my_parameter=30");
+TEST(Conninfo, AnUnknownParameterIsNamed) {
+  EXPECT_EQ(make_conninfo("host=h my_parameter=30").status(),
+            absl::InvalidArgumentError(
+                "invalid connection string: unknown connection parameter \"my_parameter\""));
+}
+
+// libpq's errors quoted a password that was not escaped, as a bad token, a port or a host name.
+TEST(Conninfo, ErrorsDoNotContainThePassword) {
+  for (const char* url : {"postgres://u:hunter%@h/d", "postgres://u:hunter/x@h/d",
+                          "postgres://u:x@hunter@h/d", "password=x hunter"}) {
+    const absl::Status status = make_conninfo(url).status();
+    EXPECT_TRUE(absl::IsInvalidArgument(status)) << url;
+    EXPECT_EQ(status.ToString().find("hunter"), std::string::npos) << status;
+  }
+}
+
+TEST(Conninfo, UnixSocketsMayContainAnAtSign) {
+  for (const std::string host : {"/run/postgresql@15", "@abstract"}) {
+    EXPECT_EQ(read(conninfo("host=" + host)), with_limits({{"host", host}}));
+  }
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 
 #include "tests/backends/sql/flaky_database.h"
 #include "tests/backends/sql/sql_harness.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -35,7 +36,7 @@ TEST_P(InDoubtForLong, IsInTheLogOrRefusedForGood) {
   sql::SqlOptions options;
   options.patience = std::chrono::milliseconds(500);
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1), options);
-  ASSERT_EQ(process.log->start(process.recorder), "");
+  ASSERT_OK(process.log->start(process.recorder));
   (committed ? faults.behind : faults.before) = 100;
   faults.leave = true;
   process.propose(1, "in doubt");
@@ -67,7 +68,7 @@ TEST(InDoubt, TheAnswerToAnEmptyBatchIsLost) {
   sql::SqlOptions options;
   options.patience = std::chrono::milliseconds(500);
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1), options);
-  ASSERT_EQ(process.log->start(process.recorder), "");
+  ASSERT_OK(process.log->start(process.recorder));
   faults.before = 100;
   faults.leave = true;
   process.propose(1, "in doubt");
@@ -95,7 +96,7 @@ TEST(InDoubt, WhatTheTablesHoldIsTold) {
   auto file = machine.open(TempFolders::make("sql") + "/k.sqlite");
   Faults faults;
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1));
-  ASSERT_EQ(process.log->start(process.recorder), "");
+  ASSERT_OK(process.log->start(process.recorder));
   faults.behind = 100;
   faults.leave = true;
   process.propose(1, "in doubt");
@@ -127,7 +128,7 @@ TEST(InDoubt, ARefusalOfTheSecondSendingSaysNothingOfTheFirst) {
   auto file = machine.open(TempFolders::make("sql") + "/k.sqlite");
   Faults faults;
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1));
-  ASSERT_EQ(process.log->start(process.recorder), "");
+  ASSERT_OK(process.log->start(process.recorder));
   faults.before = 100;
   faults.leave = true;
   process.propose(1, "in doubt");

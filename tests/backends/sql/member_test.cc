@@ -9,6 +9,7 @@
 #include "backends/sql/statements.h"
 #include "tests/backends/sql/flaky_database.h"
 #include "tests/backends/sql/sql_harness.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -22,7 +23,7 @@ class Members : public testing::Test {
     options.housekeeping.client_urls = {"http://10.0.0.1:2379", "http://localhost:2379"};
     auto process = std::make_unique<Process>(
         machine_, std::make_unique<FlakyDatabase>(*file_, faults_, 1), options);
-    EXPECT_EQ(process->log->start(process->recorder), "");
+    EXPECT_OK(process->log->start(process->recorder));
     EXPECT_EQ(process->log->status().leader, process->log->identity().member);
     return process;
   }
@@ -111,7 +112,7 @@ TEST_F(Members, OnAFileOfItsOwnADeathIsKnownAtOnce) {
   for (int start = 0; start < 2; ++start) {
     {
       Process process(machine_, machine_.open(path_));
-      ASSERT_EQ(process.log->start(process.recorder), "");
+      ASSERT_OK(process.log->start(process.recorder));
       if (start == 0) first = process.log->identity().member;
       EXPECT_EQ(process.log->identity().member, first);
       process.log->stop();

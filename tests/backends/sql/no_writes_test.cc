@@ -5,6 +5,7 @@
 #include "tests/backends/sql/flaky_database.h"
 #include "tests/backends/sql/server_harness.h"
 #include "tests/backends/sql/sql_harness.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -13,7 +14,7 @@ TEST(NoWrites, AreRefusedWhileReadsGoOn) {
   Machine machine;
   SharedFile shared(machine);
   Server one(machine, shared, "one");
-  ASSERT_EQ(one.start(), "");
+  ASSERT_OK(one.start());
   ASSERT_EQ(one.put("a"), model::Error::kNone);
   const int64_t revision = one.running->store().published_revision();
   one.faults.no_writes = true;
@@ -34,12 +35,12 @@ TEST(NoWrites, AServerStartsAndServesReads) {
   SharedFile shared(machine);
   {
     Server one(machine, shared, "one");
-    ASSERT_EQ(one.start(), "");
+    ASSERT_OK(one.start());
     ASSERT_EQ(one.put("a"), model::Error::kNone);
   }
   Server two(machine, shared, "two");
   two.faults.no_writes = true;
-  ASSERT_EQ(two.start(), "");
+  ASSERT_OK(two.start());
   EXPECT_EQ(two.keys(/*serializable=*/false), 1);
   EXPECT_EQ(two.put("b"), model::Error::kNoLeader);
   // It cannot tell the others that it lives, but knows of itself.
@@ -60,7 +61,7 @@ TEST(NoWrites, LeasesBeginAnew) {
   auto file = machine.open(TempFolders::make("sql") + "/k.sqlite");
   Faults faults;
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1));
-  ASSERT_EQ(process.log->start(process.recorder), "");
+  ASSERT_OK(process.log->start(process.recorder));
   const int before = process.recorder.tellings_;
   faults.no_writes = true;
   process.propose(1, "a renewal");
@@ -78,7 +79,7 @@ TEST(NoWrites, ABatchInDoubtIsTold) {
   auto file = machine.open(TempFolders::make("sql") + "/k.sqlite");
   Faults faults;
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1));
-  ASSERT_EQ(process.log->start(process.recorder), "");
+  ASSERT_OK(process.log->start(process.recorder));
   faults.before = 100;
   faults.leave = true;
   process.propose(1, "in doubt");

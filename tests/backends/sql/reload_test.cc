@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/backends/sql/server_harness.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -9,7 +10,7 @@ namespace {
 class Reload : public testing::Test {
  protected:
   void SetUp() override {
-    ASSERT_EQ(a_.start(), "");
+    ASSERT_OK(a_.start());
     write(20);
   }
   void write(int count) {
@@ -41,7 +42,7 @@ class Reload : public testing::Test {
 // It saw that the head had moved, found no rows, and took that for the end: every linearizable
 // read on it timed out until somebody wrote again.
 TEST_F(Reload, ALogThatWasCutToItsHeadIsNoticed) {
-  ASSERT_EQ(b_.start(), "");
+  ASSERT_OK(b_.start());
   ASSERT_EQ(b_.keys(false), written_);
   b_.faults.unreachable = true;
   ASSERT_TRUE(eventually([&] { return b_.process->log->status().leader == MemberId(); }));
@@ -58,7 +59,7 @@ TEST_F(Reload, ALogThatWasCutToItsHeadDuringTheStart) {
   b_.faults.behind_load = [&] {
     if (!std::exchange(left, true)) leave_behind();
   };
-  ASSERT_EQ(b_.start(), "");
+  ASSERT_OK(b_.start());
   EXPECT_TRUE(left);
   EXPECT_EQ(b_.keys(true), written_);
   EXPECT_EQ(b_.keys(false), written_);
@@ -68,7 +69,7 @@ TEST_F(Reload, ALogThatWasCutToItsHeadDuringTheStart) {
 // afterwards: a process whose connection broke at the wrong moment answered that the store was
 // empty, to linearizable reads too when the half that it had held the right index.
 TEST_F(Reload, ThatFailsAtAnyReadLeavesWhatWasThere) {
-  ASSERT_EQ(b_.start(), "");
+  ASSERT_OK(b_.start());
   const int before = written_;
   ASSERT_EQ(b_.keys(false), before);
   b_.faults.unreachable = true;
@@ -95,7 +96,7 @@ TEST_F(Reload, ThatFailsAtAnyReadLeavesWhatWasThere) {
 TEST_F(Reload, ADumpThatIsBeingReadBackIsNotTakenForTheWhole) {
   std::atomic<int> loads{0};
   b_.faults.behind_load = [&] { ++loads; };
-  ASSERT_EQ(b_.start(), "");
+  ASSERT_OK(b_.start());
   const int64_t had = b_.keys(false);
   b_.faults.unreachable = true;
   ASSERT_TRUE(eventually([&] { return b_.process->log->status().leader == MemberId(); }));
@@ -107,7 +108,8 @@ TEST_F(Reload, ADumpThatIsBeingReadBackIsNotTakenForTheWhole) {
   ASSERT_TRUE(eventually([&] { return loads > before + 1; })) << "it is tried again";
   EXPECT_EQ(b_.keys(true), had);
   Server late(machine_, shared_, "late");
-  EXPECT_NE(late.start().find("if a dump is being read back, wait for its end"), std::string::npos);
+  EXPECT_NE(error_message(late.start()).find("if a dump is being restored, wait for it to finish"),
+            std::string::npos);
   shared_.run("INSERT INTO kv SELECT * FROM dump");
   EXPECT_EQ(b_.keys(false), written_);
 }
@@ -137,7 +139,7 @@ TEST_F(Reload, AProcessLivesWhileItLoads) {
     const int64_t before = heartbeat();
     beat = eventually([&] { return heartbeat() > before; });
   };
-  ASSERT_EQ(b_.start(), "");
+  ASSERT_OK(b_.start());
   EXPECT_TRUE(beat);
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "api/base/status.h"
 #include "api/proto/rpc.pb.h"
 #include "backends/store/make_store.h"
 #include "tests/backends/sql/flaky_database.h"
@@ -59,9 +60,10 @@ struct Server {
   }
   ~Server() { running->stop(); }
 
-  std::string start() {
-    if (std::string wrong = running->start(); !wrong.empty()) return wrong;
-    return running->wait_ready(std::chrono::seconds(10)) ? "" : "it does not become ready";
+  absl::Status start() {
+    KEELSON_RETURN_IF_ERROR(running->start());
+    if (running->wait_ready(std::chrono::seconds(10))) return absl::OkStatus();
+    return absl::DeadlineExceededError("the store did not become ready");
   }
   model::Error put(const std::string& key) {
     model::Command command;

@@ -15,6 +15,7 @@
 #include "tests/backends/sql/flaky_database.h"
 #include "tests/backends/sql/sql_harness.h"
 #include "tests/support/seed.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -27,7 +28,7 @@ TEST(SqlLog, TheClusterIsTheSameAtEveryStart) {
   ClusterId cluster;
   for (int start = 0; start < 2; ++start) {
     Process process(machine, machine.open(path));
-    ASSERT_EQ(process.log->start(process.recorder), "");
+    ASSERT_OK(process.log->start(process.recorder));
     EXPECT_EQ(process.log->status().leader, process.log->identity().member);
     if (start == 0) cluster = process.log->identity().cluster;
     EXPECT_EQ(process.log->identity().cluster, cluster);
@@ -43,7 +44,7 @@ TEST(SqlLog, AnyNumberOfBatchesIsReadAtTheStart) {
     auto database = machine.open(TempFolders::make("sql") + "/k.sqlite");
     std::unique_ptr<sql::Session> session;
     ASSERT_TRUE(database->connect(false, session).ok());
-    ASSERT_EQ(sql::prepare_schema(*database, *session, *machine.random), "");
+    ASSERT_OK(sql::prepare_schema(*database, *session, *machine.random));
     std::string commands;
     sql::append_command("c", commands);
     sql::Position after;
@@ -52,7 +53,7 @@ TEST(SqlLog, AnyNumberOfBatchesIsReadAtTheStart) {
     }
     session.reset();
     Process process(machine, std::move(database));
-    ASSERT_EQ(process.log->start(process.recorder), "");
+    ASSERT_OK(process.log->start(process.recorder));
     EXPECT_EQ(process.recorder.history().size(), static_cast<size_t>(batches));
     process.log->stop();
   }
@@ -63,7 +64,7 @@ TEST(SqlLog, TablesOfANewerVersionAreRefused) {
   const std::string path = TempFolders::make("sql") + "/k.sqlite";
   {
     Process process(machine, machine.open(path));
-    ASSERT_EQ(process.log->start(process.recorder), "");
+    ASSERT_OK(process.log->start(process.recorder));
     process.log->stop();
   }
   auto database = machine.open(path);
@@ -72,7 +73,7 @@ TEST(SqlLog, TablesOfANewerVersionAreRefused) {
   ASSERT_TRUE(session->execute("UPDATE schema_version SET version = 9").ok());
   session.reset();
   Process process(machine, std::move(database));
-  EXPECT_THAT(process.log->start(process.recorder), HasSubstr("version 9"));
+  EXPECT_THAT(error_message(process.log->start(process.recorder)), HasSubstr("version 9"));
 }
 
 // Batches in doubt: each proposal has one outcome, is in the log at most once, and all processes
@@ -86,7 +87,7 @@ TEST(SqlLog, NothingTwiceAndNothingLostWhenConnectionsAreCut) {
   for (uint64_t i = 0; i < 3; ++i) {
     processes.push_back(std::make_unique<Process>(
         machine, std::make_unique<FlakyDatabase>(*file, faults, seed + i)));
-    ASSERT_EQ(processes.back()->log->start(processes.back()->recorder), "");
+    ASSERT_OK(processes.back()->log->start(processes.back()->recorder));
   }
   faults.before = 15;
   faults.behind = 15;
@@ -121,8 +122,8 @@ TEST(SqlLog, AWriteOfOneProcessIsBehindTheBarrierOfAnother) {
   Faults faults;
   Process writer(machine, std::make_unique<FlakyDatabase>(*file, faults, 1));
   Process reader(machine, std::make_unique<FlakyDatabase>(*file, faults, 2));
-  ASSERT_EQ(writer.log->start(writer.recorder), "");
-  ASSERT_EQ(reader.log->start(reader.recorder), "");
+  ASSERT_OK(writer.log->start(writer.recorder));
+  ASSERT_OK(reader.log->start(reader.recorder));
   for (uint64_t i = 1; i <= 50; ++i) {
     writer.propose(i, "x");
     ASSERT_TRUE(writer.recorder.wait([&](Recorder& r) { return r.outcomes_.contains(i); }));
@@ -143,7 +144,7 @@ TEST(SqlLog, OutOfReachIsToldAndEverythingRecovers) {
   auto file = machine.open(TempFolders::make("sql") + "/k.sqlite");
   Faults faults;
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1));
-  ASSERT_EQ(process.log->start(process.recorder), "");
+  ASSERT_OK(process.log->start(process.recorder));
   faults.unreachable = true;
   process.propose(1, "while out of reach");
   ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return !r.leadership_.is_leader; }));
@@ -160,7 +161,7 @@ TEST(SqlLog, AProcessEndsWhileItsDatabaseIsFrozen) {
   auto file = machine.open(TempFolders::make("sql") + "/k.sqlite");
   Faults faults;
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1));
-  ASSERT_EQ(process.log->start(process.recorder), "");
+  ASSERT_OK(process.log->start(process.recorder));
   faults.frozen = true;
   process.propose(1, "in vain");
   ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return !r.leadership_.is_leader; }));
@@ -180,7 +181,7 @@ TEST(SqlLog, AFrozenServerIsLeftForAnother) {
   options.silence = std::chrono::seconds(1);
   options.patience = std::chrono::seconds(20);
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1), options);
-  ASSERT_EQ(process.log->start(process.recorder), "");
+  ASSERT_OK(process.log->start(process.recorder));
   faults.frozen = true;
   process.propose(1, "sent to the frozen one");
   EXPECT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.contains(1); }));
@@ -204,7 +205,7 @@ TEST(SqlLog, AProcessEndsWhileItsDatabaseIsFrozenInALoad) {
     reads.set_value();
   };
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1));
-  ASSERT_EQ(process.log->start(process.recorder), "");
+  ASSERT_OK(process.log->start(process.recorder));
   process.propose(1, "old");
   ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.contains(1); }));
   armed = true;
@@ -236,7 +237,7 @@ TEST(SqlLog, ProposalsThatGrewOldBehindAnAppendAreRefused) {
   sql::SqlOptions options;
   options.patience = std::chrono::seconds(1);
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1), options);
-  ASSERT_EQ(process.log->start(process.recorder), "");
+  ASSERT_OK(process.log->start(process.recorder));
   auto pass = [&](base::Duration time) {
     process.recorder.wait_for(time, [](Recorder&) { return false; });
   };
@@ -274,7 +275,7 @@ TEST_P(StuckAppend, DoesNotKeepWhatIsBehindIt) {
   sql::SqlOptions options;
   options.patience = std::chrono::seconds(1);
   Process process(machine, std::move(database), options);
-  ASSERT_EQ(process.log->start(process.recorder), "");
+  ASSERT_OK(process.log->start(process.recorder));
   std::unique_ptr<sql::Session> writer;
   ASSERT_TRUE(shared.connect(false, writer).ok());
   ASSERT_TRUE(writer->begin().ok());
@@ -299,7 +300,7 @@ TEST(SqlLog, ProposalsDoNotHurryTheNextConnection) {
   auto file = machine.open(TempFolders::make("sql") + "/k.sqlite");
   Faults faults;
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1));
-  ASSERT_EQ(process.log->start(process.recorder), "");
+  ASSERT_OK(process.log->start(process.recorder));
   faults.unreachable = true;
   ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return !r.leadership_.is_leader; }));
   const int before = faults.connects;
@@ -320,7 +321,7 @@ TEST(SqlLog, AHeadWithFewerEntriesIsOfAnotherHistory) {
   auto file = machine.open(TempFolders::make("sql") + "/k.sqlite");
   std::unique_ptr<sql::Session> session;
   ASSERT_TRUE(file->connect(false, session).ok());
-  ASSERT_EQ(sql::prepare_schema(*file, *session, *machine.random), "");
+  ASSERT_OK(sql::prepare_schema(*file, *session, *machine.random));
   ASSERT_TRUE(session->execute("UPDATE log_head SET seq = 5, next_index = 7").ok());
   const sql::HeadLook look(*file);
   for (uint64_t next : {6, 7, 8}) {
@@ -341,7 +342,7 @@ TEST(SqlLog, AServerInRecoveryTellsNothing) {
   auto file = machine.open(TempFolders::make("sql") + "/k.sqlite");
   std::unique_ptr<sql::Session> session;
   ASSERT_TRUE(file->connect(false, session).ok());
-  ASSERT_EQ(sql::prepare_schema(*file, *session, *machine.random), "");
+  ASSERT_OK(sql::prepare_schema(*file, *session, *machine.random));
   sql::Head head;
   sql::CheckpointHeader header;
   EXPECT_TRUE(sql::HeadLook(*file).look(*session, {}, head).ok());
@@ -358,7 +359,7 @@ TEST(SqlLog, ADatabaseThatWentBackIsNoticedAndFollowed) {
   auto file = machine.open(TempFolders::make("sql") + "/k.sqlite");
   Faults faults;
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1));
-  ASSERT_EQ(process.log->start(process.recorder), "");
+  ASSERT_OK(process.log->start(process.recorder));
   for (uint64_t i = 1; i <= 3; ++i) {
     process.propose(i, "old " + std::to_string(i));
     ASSERT_TRUE(process.recorder.wait([&](Recorder& r) { return r.outcomes_.contains(i); }));

@@ -17,6 +17,7 @@
 #include "tests/backends/sql/sql_harness.h"
 #include "tests/support/manual_clock.h"
 #include "tests/support/seed.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -30,8 +31,8 @@ class Steps : public testing::Test {
   void SetUp() override {
     file_ = machine_.open(TempFolders::make("sql") + "/k.sqlite");
     ASSERT_TRUE(file_->connect(false, session_).ok());
-    ASSERT_EQ(sql::prepare_schema(*file_, *session_, *machine_.random), "");
-    sealing_.emplace(nullptr, *file_, 1);
+    ASSERT_OK(sql::prepare_schema(*file_, *session_, *machine_.random));
+    encryption_.emplace(nullptr, *file_, 1);
   }
   // Brings the log to where the engine is.
   void log_what_was_applied() {
@@ -62,7 +63,7 @@ class Steps : public testing::Test {
       out.emplace_back(key, value);
       return true;
     });
-    EXPECT_TRUE(loader.error().ok()) << loader.error().text;
+    EXPECT_OK(loader.failure());
     EXPECT_EQ(loader.index(), Index(driver_.index));
     session_->rollback();
     return out;
@@ -97,7 +98,7 @@ class Steps : public testing::Test {
   std::string finished_;
   sql::Position seen_;
   const crypt::Keys keys_{};
-  std::optional<sql::Sealing> sealing_;
+  std::optional<sql::Sealing> encryption_;
 };
 
 // A compaction took a key and its removal from the state, of which the tables had the key alone. A
@@ -331,8 +332,8 @@ TEST_F(Steps, AStateFromBeforeALoadIsNotSavedBehindIt) {
   sql::HousekeepingOptions options;
   options.instance = 5;
   options.step_bytes = 1;
-  sql::Housekeeper keeper(std::move(options),
-                          {*file_, mailbox, *sealing_, machine_.clock, machine_.logger, metrics});
+  sql::Housekeeper keeper(std::move(options), {*file_, mailbox, *encryption_, machine_.clock,
+                                               machine_.logger, metrics});
   ASSERT_TRUE(keeper.enter(*session_).ok());
   keeper.appended(1);
   keeper.serve(lost);
@@ -370,7 +371,7 @@ TEST_F(Steps, OneThatFailsIsNotTriedAgainAtOnce) {
   options.instance = 5;
   options.step_bytes = 1;
   sql::Housekeeper keeper(std::move(options),
-                          {*file_, mailbox, *sealing_, clock, machine_.logger, metrics});
+                          {*file_, mailbox, *encryption_, clock, machine_.logger, metrics});
   ASSERT_TRUE(keeper.enter(*session_).ok());
   ASSERT_TRUE(session_->execute("ALTER TABLE kv RENAME TO kv_away").ok());
   keeper.appended(1);
@@ -396,7 +397,7 @@ TEST_F(Steps, TheLogOfOneProcessIsCutWithoutItsHeartbeat) {
   options.instance = 5;
   options.step_bytes = 1;
   sql::Housekeeper keeper(std::move(options),
-                          {*file_, mailbox, *sealing_, clock, machine_.logger, metrics});
+                          {*file_, mailbox, *encryption_, clock, machine_.logger, metrics});
   ASSERT_TRUE(keeper.enter(*session_).ok());
   keeper.appended(1);
   keeper.serve(giving);

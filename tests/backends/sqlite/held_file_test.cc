@@ -9,6 +9,7 @@
 #include <filesystem>
 
 #include "tests/support/machine.h"
+#include "tests/support/status.h"
 #include "tests/support/temp_folder.h"
 
 namespace keelson::tests {
@@ -21,8 +22,7 @@ class HeldFiles : public testing::Test {
   std::string path(const std::string& name) const { return folder_ + "/" + name; }
   // What a second server is told.
   std::string refused(const std::string& by) {
-    std::unique_ptr<sqlite::SqliteDatabase> second;
-    return sqlite::SqliteDatabase::open({by}, *machine_.files, machine_.digests, second);
+    return error_message(sqlite::SqliteDatabase::open({by}, *machine_.files, machine_.digests));
   }
   // With a table, and a connection that keeps SQLite's own files there.
   std::unique_ptr<sqlite::SqliteDatabase> open_filled(const std::string& name) {
@@ -51,7 +51,7 @@ TEST_F(HeldFiles, ASecondServerIsRefusedByEveryName) {
   const std::string relative = std::filesystem::relative(path("k.sqlite"));
   for (const std::string& name :
        {path("other/link"), path("other/folder/k.sqlite"), path("other/../k.sqlite"), relative}) {
-    EXPECT_EQ(refused(name), "another process has the database " + name);
+    EXPECT_EQ(refused(name), "the database " + name + " is in use by another process");
   }
   ASSERT_TRUE(session_->execute("INSERT INTO t VALUES (1)").ok()) << "the first one goes on";
 }
@@ -62,7 +62,7 @@ TEST_F(HeldFiles, AFileWithTwoNamesIsRefused) {
   session_.reset();
   ASSERT_EQ(::link(path("k.sqlite").c_str(), path("copy").c_str()), 0);
   for (const char* name : {"k.sqlite", "copy"}) {
-    EXPECT_THAT(refused(path(name)), HasSubstr(path(name) + " has 2 names (hard links)"));
+    EXPECT_THAT(refused(path(name)), HasSubstr(path(name) + " has 2 hard links"));
   }
   // As the sentence says.
   std::filesystem::copy_file(path("copy"), path("copy.new"));
@@ -77,7 +77,7 @@ TEST_F(HeldFiles, TheFileItselfIsHeld) {
   std::filesystem::create_directory(path("mount"));
   std::filesystem::rename(path("k.sqlite"), path("mount/k.sqlite"));
   EXPECT_EQ(refused(path("mount/k.sqlite")),
-            "another process has the database " + path("mount/k.sqlite"));
+            "the database " + path("mount/k.sqlite") + " is in use by another process");
 }
 
 // A server of an earlier version locks beside the name that it was given, be it a link.
@@ -88,7 +88,8 @@ TEST_F(HeldFiles, TheLockBesideALinkCountsToo) {
   std::unique_ptr<base::File> theirs;
   ASSERT_TRUE(machine_.files->open(path("link.lock"), base::OpenMode::kCreate, 0600, theirs).ok());
   ASSERT_TRUE(theirs->lock_flock().ok());
-  EXPECT_EQ(refused(path("link")), "another process has the database " + path("link"));
+  EXPECT_EQ(refused(path("link")),
+            "the database " + path("link") + " is in use by another process");
   theirs.reset();
   auto ours = machine_.open(path("link"));
   ASSERT_TRUE(machine_.files->open(path("link.lock"), base::OpenMode::kCreate, 0600, theirs).ok());

@@ -7,6 +7,7 @@
 #include "backends/sqlite/sqlite_session.h"
 #include "backends/store/make_store.h"
 #include "tests/backends/sql/sql_harness.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -130,7 +131,7 @@ class Alone {
   }
   ~Alone() { running_->stop(); }
 
-  std::string start() { return running_->start(); }
+  absl::Status start() { return running_->start(); }
   template <class Request>
   model::Error ask(const Request& request) {
     model::Command command;
@@ -165,7 +166,7 @@ TEST_F(Space, OfRemovedKeysIsGivenBackWhenAsked) {
   const std::string value(kMiB, 'v');
   {
     Alone server(machine_, path_);
-    ASSERT_EQ(server.start(), "");
+    ASSERT_OK(server.start());
     EXPECT_GT(server.status().db_size, 0);
     for (int i = 0; i < 40; ++i) {
       ASSERT_EQ(server.put("k" + std::to_string(i % 2), value), model::Error::kNone);
@@ -183,7 +184,7 @@ TEST_F(Space, OfRemovedKeysIsGivenBackWhenAsked) {
     EXPECT_LT(size_of(path_), 4 * kMiB);
   }
   Alone again(machine_, path_);
-  ASSERT_EQ(again.start(), "");
+  ASSERT_OK(again.start());
   EXPECT_GT(again.status().db_size, 2 * kMiB);
 }
 
@@ -210,7 +211,7 @@ TEST_F(Space, WhereThereIsNoneWritesAreRefused) {
   std::unique_ptr<sql::Session> others;
   ASSERT_TRUE(disk->connect(false, others).ok());
   Alone server(machine_, std::move(disk));
-  ASSERT_EQ(server.start(), "");
+  ASSERT_OK(server.start());
   const std::string value(kMiB, 'v');
   ASSERT_EQ(server.put("a", value), model::Error::kNone);
   run(*others, "CREATE TABLE others (value BLOB)");

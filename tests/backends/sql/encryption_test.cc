@@ -2,13 +2,14 @@
 // somebody has put one in the place of another.
 #include <gtest/gtest.h>
 
+#include "backends/sql/keyring_table.h"
 #include "backends/sql/loader.h"
 #include "backends/sql/schema.h"
-#include "backends/sql/seed_table.h"
 #include "backends/sql/step.h"
 #include "tests/backends/engine/engine_support.h"
 #include "tests/backends/sql/sql_harness.h"
 #include "tests/support/encryption_keys.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -16,19 +17,19 @@ namespace {
 using backends::Bucket;
 using engine::SavedRows;
 
-class SealedTables : public testing::Test {
+class EncryptedTables : public testing::Test {
  protected:
   void SetUp() override {
     file_ = machine_.open(TempFolders::make("sql") + "/k.sqlite");
     ASSERT_TRUE(file_->connect(false, session_).ok());
-    ASSERT_EQ(sql::prepare_schema(*file_, *session_, *machine_.random), "");
+    ASSERT_OK(sql::prepare_schema(*file_, *session_, *machine_.random));
     // The first seeds bring the tables to their next version.
     const auto settle = [&](crypt::SeedBook& book) {
       book = keys_->keyring();
       book.settled = "any";
-      return std::string();
+      return absl::OkStatus();
     };
-    ASSERT_EQ(sql::SeedTable(*file_, 1).update(settle), "");
+    ASSERT_OK(sql::SeedTable(*file_, 1).update(settle));
     driver_.put("/s/a", "very secret");
     driver_.put("/s/b", "more secret");
     driver_.put("/p/a", "for everybody");
@@ -54,7 +55,7 @@ class SealedTables : public testing::Test {
       return true;
     });
     session_->rollback();
-    return loader.error().text;
+    return error_message(loader.failure());
   }
   int64_t number(std::string_view statement) {
     int64_t out = -1;
@@ -72,68 +73,69 @@ class SealedTables : public testing::Test {
   crypt::Tally tally_;
 };
 
-TEST_F(SealedTables, AreReadWithTheKeysAlone) {
+TEST_F(EncryptedTables, AreReadWithTheKeysAlone) {
   EXPECT_EQ(number("SELECT count(*) FROM kv WHERE instr(value, 'secret') > 0"), 0);
   EXPECT_EQ(number("SELECT count(*) FROM kv WHERE seed <> 0"), 2);
   SavedRows::List rows, none;
   EXPECT_EQ(load(keys_, rows), "");
   EXPECT_EQ(rows, SavedRows(*driver_.engine.checkpoint()).of(Bucket::kKey));
-  EXPECT_EQ(tally_.by_seed[keys_->writer("/s/")], (crypt::Sealed{2, 22}));
-  EXPECT_EQ(tally_.by_seed[crypt::SeedId()], (crypt::Sealed{1, 13}));
+  EXPECT_EQ(tally_.by_seed[keys_->writer("/s/")], (crypt::ValueCount{2, 22}));
+  EXPECT_EQ(tally_.by_seed[crypt::SeedId()], (crypt::ValueCount{1, 13}));
   EXPECT_NE(load(keys_of("/s/", 'b'), none).find("which this store does not have"),
             std::string::npos);
 }
 
-TEST_F(SealedTables, AnExchangedValueIsRefused) {
+TEST_F(EncryptedTables, AnExchangedValueIsRefused) {
   const auto moved =
       "UPDATE kv SET value = (SELECT value FROM kv WHERE main = 3) WHERE main = 2 AND sub = 0";
   ASSERT_TRUE(session_->execute(moved).ok());
   SavedRows::List rows;
-  EXPECT_NE(load(keys_, rows).find("were moved from another place, a value of revision 2"),
-            std::string::npos);
+  EXPECT_NE(
+      load(keys_, rows).find("revision 2 in table kv: encrypted data is corrupt or was moved"),
+      std::string::npos);
   EXPECT_TRUE(rows.empty());
 }
 
 // A KMS plugin may take seconds to wrap a seed.
-TEST_F(SealedTables, WritesGoOnWhileSeedsAreChanged) {
+TEST_F(EncryptedTables, WritesGoOnWhileSeedsAreChanged) {
   sql::SeedTable table(*file_, 1), other(*file_, 2);
   const auto name = [](std::string text) {
-    return [text](crypt::SeedBook& book) { return book.settled += text, std::string(); };
+    return [text](crypt::SeedBook& book) { return book.settled += text, absl::OkStatus(); };
   };
   int calls = 0;
-  EXPECT_EQ(table.update([&](crypt::SeedBook& book) {
+  EXPECT_OK(table.update([&](crypt::SeedBook& book) {
     if (++calls == 1) {
-      EXPECT_EQ(other.update(name(", theirs")), "");
+      EXPECT_OK(other.update(name(", theirs")));
     }
     EXPECT_TRUE(session_->append({{1, 1 + calls}, 1, "c", false}, seen_).ok());
     return name(", own")(book);
-  }),
-            "");
+  }));
   EXPECT_EQ(calls, 2) << "on what the other one has stored";
-  EXPECT_EQ(table.update([](const crypt::SeedBook& book) { return book.settled; }),
-            "any, theirs, own");
+  EXPECT_EQ(
+      table.update([](const crypt::SeedBook& book) { return absl::AbortedError(book.settled); }),
+      absl::AbortedError("any, theirs, own"));
 }
 
 // A record must not be passed over because its key came too late, or never.
-TEST(SealedLog, AProcessThatCannotOpenABatchStops) {
+TEST(EncryptedLog, AProcessThatCannotOpenABatchStops) {
   Machine machine;
   std::unique_ptr<sql::Database> file = machine.open(TempFolders::make("sql") + "/k.sqlite");
   std::unique_ptr<sql::Session> session;
   ASSERT_TRUE(file->connect(false, session).ok());
-  ASSERT_EQ(sql::prepare_schema(*file, *session, *machine.random), "");
+  ASSERT_OK(sql::prepare_schema(*file, *session, *machine.random));
   std::string plain, envelope;
   sql::append_command("c", plain);
   const std::shared_ptr<const crypt::Keys> others = keys_of("");
   others->seal(others->writer(""), {crypt::Place::Kind::kBatch, 1, 2}, plain, envelope);
-  const std::string sealed = sql::sealed_commands(envelope);
+  const std::string sealed = sql::encrypted_commands(envelope);
   sql::Position seen;
   ASSERT_TRUE(session->append({{1, 1}, 1, plain, false}, seen).ok());
   ASSERT_TRUE(session->append({{1, 2}, 1, sealed, false}, seen).ok());
   session.reset();
   Process process(machine, std::move(file));
   (void)process.log->start(process.recorder);
-  EXPECT_NE(process.fatal.find("which this store does not have, batch 2 of the log"),
-            std::string::npos);
+  EXPECT_TRUE(process.fatal.starts_with("cannot read log batch 2: ")) << process.fatal;
+  EXPECT_NE(process.fatal.find("which this store does not have"), std::string::npos);
   process.log->stop();
   ASSERT_FALSE(process.recorder.history().empty());
   EXPECT_EQ(process.recorder.history().front(), "c");

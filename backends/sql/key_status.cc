@@ -1,4 +1,4 @@
-#include "backends/sql/standing.h"
+#include "backends/sql/key_status.h"
 
 #include <nlohmann/json.hpp>
 
@@ -15,20 +15,20 @@ std::string text_of(const Json& object, const char* name) {
 }  // namespace
 
 // Earlier releases read `writes` and `reads`.
-std::string encode(const Standing& standing) {
-  Json out = {{"writes", standing.writes},
+std::string encode(const KeyStatus& key_status) {
+  Json out = {{"writes", key_status.writes},
               {"reads", Json::array()},
-              {"intent", standing.keys.intent},
+              {"intent", key_status.keys.intent},
               {"keys", Json::array()}};
-  for (const crypt::ListedKey& key : standing.keys.keys) {
+  for (const crypt::ListedKey& key : key_status.keys.keys) {
     out["reads"].push_back(key.family);
     out["keys"].push_back({{"id", key.id}, {"family", key.family}, {"endpoint", key.endpoint}});
   }
   return out.dump(-1, ' ', true, Json::error_handler_t::replace);
 }
 
-Standing decode_standing(std::string_view text) {
-  Standing out;
+KeyStatus decode_key_status(std::string_view text) {
+  KeyStatus out;
   const Json json = Json::parse(text, nullptr, false);
   out.writes = text_of(json, "writes");
   out.keys.intent = text_of(json, "intent");

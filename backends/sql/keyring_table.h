@@ -1,0 +1,76 @@
+// The keyring in table `seeds`, and the key status that instances exchange through `instances`.
+#pragma once
+
+#include <atomic>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "api/base/mutex.h"
+#include "backends/crypt/keys/keyring_store.h"
+#include "backends/sql/key_status.h"
+#include "backends/sql/session.h"
+
+namespace keelson::sql {
+
+// Thread-safe. Each update opens its own connection and holds Session::lock() while it reads and
+// while it writes, but not during `change`. If the keyring or another instance's keys change in
+// between, `change` is called again.
+class SeedTable final : public crypt::SeedStore {
+ public:
+  // `database` must outlive it. `instance` is the ID of this instance's row.
+  SeedTable(const Database& database, int64_t instance)
+      : database_(database), instance_(instance) {}
+
+  // The first keyring upgrades the schema to kEncryptedVersion, which older releases reject.
+  absl::Status update(absl::FunctionRef<absl::Status(crypt::SeedBook& keyring)> change) override;
+  absl::StatusOr<crypt::SeedBook> read() override;
+  absl::Status count(std::shared_ptr<const crypt::Keys> keys, crypt::ScanDepth depth,
+                     crypt::Tally& out) override;
+  std::vector<crypt::InstanceKeys> peers() const override { return others_; }
+  void publish(const crypt::InstanceKeys& keys) override { published_ = keys; }
+
+  // After an outage of the database all heartbeats are old. Other instances then count as live for
+  // so many milliseconds longer, so that their keys are not erased before they can reconnect.
+  void extend_liveness(int64_t milliseconds) { extra_liveness_ms_ = milliseconds; }
+
+  // Records the crypt::Keys::mark() that this instance writes with from now on.
+  void writes_with(const std::string& mark);
+  // This instance's encoded KeyStatus.
+  std::string standing() const;
+  // Stores the key status if it has changed.
+  SqlError sync_key_status(Session& session);
+
+ private:
+  struct Stored {
+    bool exists = false;  // whether table `seeds` exists
+    crypt::SeedBook keyring;
+    std::vector<crypt::InstanceKeys> others;
+    friend bool operator==(const Stored&, const Stored&) = default;
+  };
+
+  std::string sql(std::string_view statement) const { return database_.expand(statement); }
+  absl::Status run_update(absl::FunctionRef<absl::Status(crypt::SeedBook& keyring)> change);
+  // Leaves the transaction open, and the lock held.
+  SqlError lock_and_read(Session& session, Stored& out);
+  SqlError read_keyring(Session& session, Stored& out);
+  absl::Status count_log(Session& session, const crypt::Keys& keys, int64_t after,
+                         crypt::Tally& out);
+  SqlError write(Session& session, const Stored& before, const crypt::SeedBook& keyring);
+  SqlError store_key_status(Session& session, const std::string& text);
+  SqlError put(Session& session, const crypt::SeedBook& keyring, bool exists);
+
+  const Database& database_;
+  const int64_t instance_;
+  base::Mutex update_mutex_;
+  std::vector<crypt::InstanceKeys> others_;       // of the running update
+  std::optional<crypt::InstanceKeys> published_;  // likewise
+  std::atomic<int64_t> extra_liveness_ms_{0};
+  mutable base::Mutex mutex_;
+  KeyStatus own_ ABSL_GUARDED_BY(mutex_);
+  std::string stored_status_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace keelson::sql
