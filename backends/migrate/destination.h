@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/status/status.h"
 #include "backends/checkpoint.h"
 #include "backends/migrate/endpoint.h"
 #include "backends/migrate/parts.h"
@@ -13,25 +14,24 @@
 
 namespace keelson::migrate {
 
-// One thread. Every method returns "" or a sentence for the operator; after one the destination is
-// only destroyed, which takes back what was written.
+// One thread. After an error the destination must be destroyed, which rolls back what was written.
 class Destination {
  public:
   virtual ~Destination() = default;
   // Looks whether the place is empty, before anything is read.
-  virtual std::string prepare() = 0;
+  virtual absl::Status prepare() = 0;
   virtual bool leaderless() const { return false; }
   // What the store can hold of `state`; all of it unless it says otherwise.
-  virtual std::string expect(const State& state, Fingerprint& out) {
+  virtual absl::Status expect(const State& state, Fingerprint& out) {
     out = state.fingerprint();
-    return "";
+    return absl::OkStatus();
   }
   // What the operator should know of it, "" if nothing.
   virtual std::string note() const { return ""; }
-  virtual std::string write(const State& state, const ProgressFn& progress) = 0;
+  virtual absl::Status write(const State& state, const ProgressFn& progress) = 0;
   // Fills an empty state from what write() left.
-  virtual std::string read_back(State& state) = 0;
-  virtual std::string finish() = 0;
+  virtual absl::Status read_back(State& state) = 0;
+  virtual absl::Status finish() = 0;
 };
 
 std::unique_ptr<Destination> make_snapshot_destination(const std::string& file, const Parts& parts);

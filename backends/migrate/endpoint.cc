@@ -22,7 +22,7 @@ std::string_view name_of(Kind kind) {
   return kKinds[static_cast<size_t>(kind)].first;
 }
 
-std::string parse(std::string_view text, Endpoint& out) {
+absl::Status parse(std::string_view text, Endpoint& out) {
   const size_t colon = text.find(':');
   std::string_view name = text.substr(0, colon);
   // The other scheme of PostgreSQL's URLs.
@@ -35,10 +35,12 @@ std::string parse(std::string_view text, Endpoint& out) {
     if (out.place.starts_with("//") && kind != Kind::kEtcd) {
       out.place = database ? "postgres:" + out.place : out.place.substr(2);
     }
-    return out.place.empty() ? std::string(known) + ": names no place" : "";
+    if (!out.place.empty()) return absl::OkStatus();
+    return absl::InvalidArgumentError("missing path or address after " + std::string(known) + ":");
   }
-  return "it begins with none of snapshot:, native:, sqlite:, postgres:, kine-sqlite:, "
-         "kine-postgres:, etcd:";
+  return absl::InvalidArgumentError(
+      "must start with one of snapshot:, native:, sqlite:, postgres:, kine-sqlite:, "
+      "kine-postgres:, etcd:");
 }
 
 std::string shown(const Endpoint& endpoint) {

@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "absl/status/status.h"
+
 namespace keelson::migrate {
 
 enum class Kind : uint8_t {
@@ -23,8 +25,8 @@ struct Endpoint {
   friend bool operator==(const Endpoint&, const Endpoint&) = default;
 };
 
-// "" or what is wrong with the text, without repeating it (it may hold a password).
-std::string parse(std::string_view text, Endpoint& out);
+// The error does not repeat `text`, which may contain a password.
+absl::Status parse(std::string_view text, Endpoint& out);
 
 std::string_view name_of(Kind kind);
 // The kind and the place. Whoever shows it masks passwords.

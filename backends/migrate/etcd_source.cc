@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "api/base/bytes.h"
+#include "api/base/status.h"
 #include "backends/migrate/source.h"
 
 namespace keelson::migrate {
@@ -19,28 +20,32 @@ class EtcdSource final : public Source {
         parts_(parts) {}
   ~EtcdSource() override { remove(); }
 
-  std::string open() override {
-    if (!access_.fetch) return "there is no way to ask " + endpoint_;
+  absl::Status open() override {
+    if (!access_.fetch) return absl::UnimplementedError("no client is available for " + endpoint_);
     std::unique_ptr<base::File> file;
-    base::IoError error = parts_.files.open(path_, base::OpenMode::kCreateNew, 0600, file);
-    if (!error.ok()) return error.text();
+    KEELSON_RETURN_IF_ERROR(
+        parts_.files.open(path_, base::OpenMode::kCreateNew, 0600, file).status());
     made_ = true;
-    if (std::string wrong = access_.fetch(endpoint_, *file); !wrong.empty()) {
-      return "no snapshot of " + endpoint_ + ": " + wrong;
-    }
+    KEELSON_RETURN_IF_ERROR(base::with_context("cannot fetch a snapshot from " + endpoint_,
+                                               access_.fetch(endpoint_, *file)));
     file.reset();
     snapshot_ = make_snapshot_source(path_, false, encryption_, parts_);
-    std::string wrong = snapshot_->open();
-    remove();  // it is open
-    // The file has a name that nobody knows.
-    if (wrong.starts_with(path_)) wrong.replace(0, path_.size(), "the snapshot of " + endpoint_);
-    return wrong;
+    const absl::Status status = snapshot_->open();
+    remove();  // the open descriptor keeps the data
+    return name_endpoint(status);
   }
-  std::string load(State& state) override { return snapshot_->load(state); }
+  absl::Status load(State& state) override { return name_endpoint(snapshot_->load(state)); }
 
  private:
+  // The name of the temporary file means nothing to the operator.
+  absl::Status name_endpoint(const absl::Status& status) const {
+    const std::string message(status.message());
+    if (!message.starts_with(path_)) return status;
+    return {status.code(), "the snapshot of " + endpoint_ + message.substr(path_.size())};
+  }
+
   void remove() {
-    if (std::exchange(made_, false)) (void)parts_.files.remove(path_);
+    if (std::exchange(made_, false)) warn_if_not_removed(parts_, parts_.files.remove(path_));
   }
 
   const std::string endpoint_;

@@ -53,12 +53,12 @@ std::unique_ptr<State> make_state(const Options& options, const ProgressFn& prog
 }
 
 // REQUIRES: the source is open.
-std::string load(const Options& options, const ProgressFn& progress, Source& source,
-                 std::unique_ptr<State>& out) {
-  out = make_state(options, progress, source.leaderless(), Phase::kRead);
-  std::string wrong = source.load(*out);
-  if (wrong.empty()) out->settle();
-  return wrong;
+absl::StatusOr<std::unique_ptr<State>> load_source(const Options& options,
+                                                   const ProgressFn& progress, Source& source) {
+  std::unique_ptr<State> state = make_state(options, progress, source.leaderless(), Phase::kRead);
+  KEELSON_RETURN_IF_ERROR(source.load(*state));
+  state->settle();
+  return state;
 }
 
 class Migration {
@@ -66,50 +66,50 @@ class Migration {
   Migration(const Options& options, const Parts& parts, const ProgressFn& progress, Report& report)
       : options_(options), parts_(parts), progress_(progress), report_(report) {}
 
-  std::string run() {
-    if (options_.from == options_.to) return "--from and --to are the same";
+  absl::Status run() {
+    if (options_.from == options_.to)
+      return absl::InvalidArgumentError("--from and --to are the same");
     source_ = make_source(options_, parts_);
     destination_ = make_destination(options_, parts_);
     if (destination_ == nullptr) {
-      return "--to cannot be etcd: without --live: move to a snapshot: and restore it with etcdutl "
-             "snapshot restore";
+      return absl::InvalidArgumentError(
+          "--to=etcd: requires --live; otherwise migrate to snapshot:FILE and restore it with "
+          "etcdutl snapshot restore");
     }
-    std::string wrong = source_->open();
-    if (wrong.empty()) wrong = destination_->prepare();
-    std::unique_ptr<State> state;
-    if (wrong.empty()) wrong = load(state);
-    if (wrong.empty()) wrong = destination_->expect(*state, report_.destination);
-    if (wrong.empty() && !destination_->note().empty()) {
-      report_.notes.push_back(destination_->note());
-    }
-    if (wrong.empty()) wrong = destination_->write(*state, progress_);
+    KEELSON_RETURN_IF_ERROR(source_->open());
+    KEELSON_RETURN_IF_ERROR(destination_->prepare());
+    KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<State> state, load());
+    KEELSON_RETURN_IF_ERROR(destination_->expect(*state, report_.destination));
+    if (!destination_->note().empty()) report_.notes.push_back(destination_->note());
+    KEELSON_RETURN_IF_ERROR(destination_->write(*state, progress_));
     state.reset();  // one state in memory at a time
-    if (wrong.empty()) wrong = verify();
-    return wrong.empty() ? destination_->finish() : wrong;
+    KEELSON_RETURN_IF_ERROR(verify());
+    return destination_->finish();
   }
 
  private:
-  std::string load(std::unique_ptr<State>& out) {
-    std::string wrong = migrate::load(options_, progress_, *source_, out);
+  absl::StatusOr<std::unique_ptr<State>> load() {
+    KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<State> out,
+                             load_source(options_, progress_, *source_));
     source_.reset();
-    if (wrong.empty()) wrong = base::error_text(carry_auth(*out));
-    if (!wrong.empty()) return wrong;
+    KEELSON_RETURN_IF_ERROR(carry_auth(*out));
     if (options_.bump_revision > 0) {
       std::unique_ptr<State> bumped = make_state(options_, progress_, true, Phase::kRead);
       const std::unique_ptr<backends::CheckpointSource> rows = out->rows();
       Bumped reader(*rows, options_.bump_revision, options_.mark_compacted);
-      if (wrong = bumped->install(reader); !wrong.empty()) return wrong;
+      KEELSON_RETURN_IF_ERROR(bumped->install(reader));
       bumped->settle();
       // `rows` holds the old one.
       std::swap(out, bumped);
     }
     report_.source = out->fingerprint();
     for (const model::AlarmMember& alarm : out->engine().alarms()) {
-      report_.notes.push_back(std::string("the alarm ") +
-                              (alarm.type == model::AlarmType::kNoSpace ? "NOSPACE" : "CORRUPT") +
-                              " comes along; `etcdctl alarm disarm` ends it");
+      report_.notes.push_back(
+          std::string("alarm ") +
+          (alarm.type == model::AlarmType::kNoSpace ? "NOSPACE" : "CORRUPT") +
+          " stays active in the destination; clear it with `etcdctl alarm disarm`");
     }
-    return "";
+    return out;
   }
 
   // The destination is open to everybody only if the source was, or if the operator says so.
@@ -134,15 +134,16 @@ class Migration {
     return absl::OkStatus();
   }
 
-  std::string verify() {
+  absl::Status verify() {
     std::unique_ptr<State> state =
         make_state(options_, progress_, destination_->leaderless(), Phase::kVerify);
-    if (std::string wrong = destination_->read_back(*state); !wrong.empty()) return wrong;
+    KEELSON_RETURN_IF_ERROR(destination_->read_back(*state));
     state->settle();
     const Fingerprint found = state->fingerprint();
-    if (found == report_.destination) return "";
-    return "what was written is not what was to be written, and is taken back: " + describe(found) +
-           " in place of " + describe(report_.destination);
+    if (found == report_.destination) return absl::OkStatus();
+    return absl::DataLossError(
+        "verification failed and the migration was rolled back: the destination has " +
+        describe(found) + "; expected " + describe(report_.destination));
   }
 
   const Options& options_;
@@ -155,16 +156,16 @@ class Migration {
 
 }  // namespace
 
-std::string migrate(const Options& options, const Parts& parts, const ProgressFn& progress,
-                    Report& out) {
+absl::Status migrate(const Options& options, const Parts& parts, const ProgressFn& progress,
+                     Report& out) {
   return Migration(options, parts, progress, out).run();
 }
 
-std::string read_store(const Options& options, const Parts& parts, const ProgressFn& progress,
-                       std::unique_ptr<State>& out) {
+absl::StatusOr<std::unique_ptr<State>> read_store(const Options& options, const Parts& parts,
+                                                  const ProgressFn& progress) {
   const std::unique_ptr<Source> source = make_source(options, parts);
-  std::string wrong = source->open();
-  return wrong.empty() ? load(options, progress, *source, out) : wrong;
+  KEELSON_RETURN_IF_ERROR(source->open());
+  return load_source(options, progress, *source);
 }
 
 }  // namespace keelson::migrate

@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "backends/crypt/keys/key_manager.h"
 #include "backends/migrate/endpoint.h"
 #include "backends/migrate/parts.h"
@@ -35,13 +37,13 @@ struct Report {
   std::vector<std::string> notes;  // sentences on what the operator should know
 };
 
-// Runs on the calling thread. "" when the destination is whole and equal to the source, else a
-// sentence for the operator, and the destination is as before.
-std::string migrate(const Options& options, const Parts& parts, const ProgressFn& progress,
-                    Report& out);
+// Runs on the calling thread. OK means that the destination is complete and equal to the source;
+// after an error it is unchanged. Messages may contain the endpoints: the caller masks passwords.
+absl::Status migrate(const Options& options, const Parts& parts, const ProgressFn& progress,
+                     Report& out);
 
-// Reads options.from and no more: `out` gets its state. "" or a sentence.
-std::string read_store(const Options& options, const Parts& parts, const ProgressFn& progress,
-                       std::unique_ptr<State>& out);
+// Reads options.from into memory.
+absl::StatusOr<std::unique_ptr<State>> read_store(const Options& options, const Parts& parts,
+                                                  const ProgressFn& progress);
 
 }  // namespace keelson::migrate

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "api/base/bytes.h"
+#include "api/base/status.h"
 #include "backends/member_json.h"
 #include "backends/migrate/destination.h"
 #include "backends/migrate/outgoing.h"
@@ -30,22 +31,24 @@ class NativeDestination final : public Destination {
         metadata_(native::seed_metadata(member_, parts.digests)),
         parts_(parts) {}
   ~NativeDestination() override {
-    if (!whole_ && written_) (void)remove_building();
+    if (!whole_ && written_) warn_if_not_removed(parts_, remove_building());
   }
 
-  std::string prepare() override {
-    if (!parts_.files.exists(folder_)) return "";
+  absl::Status prepare() override {
+    if (!parts_.files.exists(folder_)) return absl::OkStatus();
     std::vector<std::string> names;
     IoError error = parts_.files.list(folder_, names);
     // A new file system has the latter.
     std::erase_if(names, [](const std::string& n) { return n == kBuilding || n == "lost+found"; });
-    if (error.ok() && !names.empty()) return folder_ + " is not empty: it has " + names.front();
-    return error.text();
+    if (error.ok() && !names.empty()) {
+      return absl::AlreadyExistsError(folder_ + " is not empty: it contains " + names.front());
+    }
+    return error.status();
   }
 
-  std::string write(const State& state, const ProgressFn& progress) override {
+  absl::Status write(const State& state, const ProgressFn& progress) override {
     IoError error = make_building();
-    if (!error.ok()) return error.text();
+    if (!error.ok()) return error.status();
     written_ = true;
     const std::unique_ptr<backends::CheckpointSource> rows = state.rows();
     Outgoing outgoing(*rows, own());
@@ -58,17 +61,17 @@ class NativeDestination final : public Destination {
       error = native::write_checkpoint(outgoing, paced, size);
     }
     if (error.ok()) error = file->sync_all();
-    if (!error.ok()) return error.text();
+    if (!error.ok()) return error.status();
     return native::write_seed_log(parts_.files, building_ + "/wal", member_, metadata_);
   }
 
-  std::string read_back(State& state) override {
+  absl::Status read_back(State& state) override {
     const std::unique_ptr<Source> source = make_snapshot_source(database(), true, {}, parts_);
-    std::string wrong = source->open();
-    return wrong.empty() ? source->load(state) : wrong;
+    KEELSON_RETURN_IF_ERROR(source->open());
+    return source->load(state);
   }
 
-  std::string finish() override {
+  absl::Status finish() override {
     IoError error;
     for (const char* folder : {"/snap", "/wal", ""}) {
       if (error.ok()) error = parts_.files.sync_dir(building_ + folder);
@@ -76,7 +79,7 @@ class NativeDestination final : public Destination {
     if (error.ok()) error = parts_.files.rename(building_, folder_ + "/member");
     whole_ = error.ok();
     if (error.ok()) error = parts_.files.sync_dir(folder_);
-    return error.text();
+    return error.status();
   }
 
  private:

@@ -1,6 +1,7 @@
 // A data directory of Keelson whose server is stopped.
 #include <utility>
 
+#include "api/base/status.h"
 #include "backends/migrate/source.h"
 #include "backends/native/native_log.h"
 
@@ -8,26 +9,26 @@ namespace keelson::migrate {
 
 namespace {
 
-// Takes what the log hands out, up to the first thing that is wrong with it.
+// Applies the log to a state, up to the first error.
 class IntoState final : public backends::LogListener {
  public:
   explicit IntoState(State& state) : state_(state) {}
   void on_committed(std::span<const backends::LogEntry> entries) override {
     for (const backends::LogEntry& entry : entries) {
-      if (wrong_.empty()) wrong_ = state_.apply(entry);
+      if (status_.ok()) status_ = state_.apply(entry);
     }
   }
   void on_install(backends::CheckpointReader& rows, bool) override {
-    wrong_ = state_.install(rows);
+    if (status_.ok()) status_ = state_.install(rows);
   }
   void on_failed(std::span<const backends::ProposalId>, backends::AppendFailure) override {}
   void on_leadership(const backends::Leadership&) override {}
   std::unique_ptr<backends::CheckpointSource> checkpoint() override { return nullptr; }
-  const std::string& wrong() const { return wrong_; }
+  const absl::Status& status() const { return status_; }
 
  private:
   State& state_;
-  std::string wrong_;
+  absl::Status status_;
 };
 
 class NativeSource final : public Source {
@@ -40,7 +41,7 @@ class NativeSource final : public Source {
         keeper_(encryption, keeper_parts(parts)) {}
 
   // Everything is looked at when it is read.
-  std::string open() override {
+  absl::Status open() override {
     native::NativeOptions options;
     options.data_dir = folder_;
     options.wal_dir = wal_dir_;
@@ -48,14 +49,13 @@ class NativeSource final : public Source {
         std::move(options),
         native::NativeParts{parts_.files, parts_.digests, parts_.clock, parts_.threads,
                             parts_.logger, parts_.metrics, &keeper_});
-    return "";
+    return absl::OkStatus();
   }
 
-  std::string load(State& state) override {
+  absl::Status load(State& state) override {
     IntoState listener(state);
-    std::string wrong = log_->read(listener);
-    if (!wrong.empty()) return wrong;
-    return listener.wrong().empty() ? "" : folder_ + ": " + listener.wrong();
+    KEELSON_RETURN_IF_ERROR(log_->read(listener));
+    return base::with_context(folder_, listener.status());
   }
 
  private:

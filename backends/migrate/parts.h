@@ -39,10 +39,18 @@ struct Parts {
   base::Random& random;
   base::Logger& logger;
   base::Registry& metrics;
-  crypt::KmsLine* kms = nullptr;  // without it a store that a KMS plugin protects is not read
+  crypt::KmsConnection* kms = nullptr;  // without it a store that a KMS plugin protects is not read
 };
 inline crypt::KeeperParts keeper_parts(const Parts& parts) {
   return {parts.files, parts.digests, parts.clock, parts.logger, parts.metrics, parts.kms};
+}
+
+// A temporary file is a copy of the store, secrets included, so the operator must hear of one that
+// remains. `error` is the result of removing it.
+inline void warn_if_not_removed(const Parts& parts, const base::IoError& error) {
+  if (error.ok()) return;
+  KEELSON_LOG(parts.logger, kWarn, "cannot remove a temporary file; delete it manually",
+              {"error", error.text()});
 }
 
 }  // namespace keelson::migrate

@@ -1,6 +1,7 @@
 // A snapshot file that `etcdutl snapshot restore` takes.
 #include <utility>
 
+#include "api/base/status.h"
 #include "backends/migrate/destination.h"
 #include "backends/migrate/outgoing.h"
 #include "backends/migrate/snapshot_file.h"
@@ -19,14 +20,15 @@ class SnapshotDestination final : public Destination {
   SnapshotDestination(std::string path, const Parts& parts)
       : path_(std::move(path)), part_(path_ + ".part"), parts_(parts) {}
   ~SnapshotDestination() override {
-    if (written_) (void)parts_.files.remove(part_);
+    if (written_) warn_if_not_removed(parts_, parts_.files.remove(part_));
   }
 
-  std::string prepare() override {
-    return parts_.files.exists(path_) ? path_ + " is there already" : "";
+  absl::Status prepare() override {
+    if (parts_.files.exists(path_)) return absl::AlreadyExistsError(path_ + " already exists");
+    return absl::OkStatus();
   }
 
-  std::string write(const State& state, const ProgressFn& progress) override {
+  absl::Status write(const State& state, const ProgressFn& progress) override {
     const std::unique_ptr<backends::CheckpointSource> rows = state.rows();
     Outgoing::Own own;
     own.index = std::max(own.index, rows->index());
@@ -45,16 +47,16 @@ class SnapshotDestination final : public Destination {
     if (error.ok()) error = digest_of(*file, size, parts_.digests, digest);
     if (error.ok()) error = file->write_at(size, digest);
     if (error.ok()) error = file->sync_all();
-    return error.text();
+    return error.status();
   }
 
-  std::string read_back(State& state) override {
+  absl::Status read_back(State& state) override {
     const std::unique_ptr<Source> source = make_snapshot_source(part_, false, {}, parts_);
-    std::string wrong = source->open();
-    return wrong.empty() ? source->load(state) : wrong;
+    KEELSON_RETURN_IF_ERROR(source->open());
+    return source->load(state);
   }
 
-  std::string finish() override {
+  absl::Status finish() override {
     base::IoError error = parts_.files.rename(part_, path_);
     const size_t slash = path_.rfind('/');
     const std::string folder = slash == std::string::npos ? "." : path_.substr(0, slash + 1);
@@ -62,7 +64,7 @@ class SnapshotDestination final : public Destination {
       written_ = false;
       error = parts_.files.sync_dir(folder);
     }
-    return error.text();
+    return error.status();
   }
 
  private:

@@ -11,7 +11,8 @@ base::IoError digest_of(base::File& file, uint64_t size, base::Digests& digests,
   std::string chunk;
   for (uint64_t at = 0; at < size; at += chunk.size()) {
     base::IoError error = file.read_at(at, std::min(kChunk, size - at), chunk);
-    if (error.ok() && chunk.empty()) error = {EIO, "the file became shorter while it was read"};
+    if (error.ok() && chunk.empty())
+      error = {EIO, "the file was truncated while it was being read"};
     if (!error.ok()) return error;
     digest->update(chunk);
   }

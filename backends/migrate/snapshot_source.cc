@@ -2,6 +2,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "api/base/status.h"
 #include "backends/crypt/envelope/encrypted_snapshot.h"
 #include "backends/migrate/snapshot_file.h"
 #include "backends/migrate/source.h"
@@ -20,8 +21,8 @@ class SnapshotSource final : public Source {
         parts_(parts),
         keeper_(encryption, keeper_parts(parts)) {}
 
-  std::string open() override {
-    if (!parts_.files.exists(path_)) return "there is no file " + path_;
+  absl::Status open() override {
+    if (!parts_.files.exists(path_)) return absl::NotFoundError(path_ + " does not exist");
     std::unique_ptr<base::File> file;
     uint64_t size = 0;
     base::IoError error = parts_.files.open(path_, base::OpenMode::kRead, 0, file);
@@ -29,47 +30,43 @@ class SnapshotSource final : public Source {
     // be locked, no server runs.
     if (error.ok()) error = parts_.files.open(path_, base::OpenMode::kRead, 0, lock_);
     if (error.ok() && lock_->lock_shared().code == EWOULDBLOCK) {
-      return path_ + " is in use by another process";
+      return absl::FailedPreconditionError(path_ + " is in use by another process");
     }
     if (error.ok()) error = file->size(size);
-    if (!error.ok()) return error.text();
-    if (std::string wrong = check_digest(*file, size); !wrong.empty()) return wrong;
-    std::string wrong = native::CheckpointFile::open(std::move(file), rows_);
-    if (wrong.empty() && rows_->sealed()) wrong = unseal();
-    return wrong.empty() ? "" : path_ + ": " + wrong;
+    if (!error.ok()) return error.status();
+    KEELSON_RETURN_IF_ERROR(check_digest(*file, size));
+    return base::with_context(path_, open_rows(std::move(file)));
   }
 
-  std::string load(State& state) override {
-    crypt::OpeningReader opening(*rows_, keeper_.keys());
-    const bool sealed = rows_->sealed();
-    std::string wrong =
-        state.install(sealed ? static_cast<backends::CheckpointReader&>(opening) : *rows_);
-    if (!opening.failure().empty()) wrong = opening.failure();
-    if (!rows_->damage().empty()) wrong = rows_->damage();
-    return wrong.empty() ? "" : path_ + ": " + wrong;
+  absl::Status load(State& state) override {
+    crypt::OpeningReader decrypted(*rows_, keeper_.keys());
+    const absl::Status status = rows_->sealed() ? state.install(decrypted) : state.install(*rows_);
+    // A corrupt file is the cause of any other error.
+    return base::with_context(path_, rows_->failure().ok() ? status : rows_->failure());
   }
 
  private:
-  std::string unseal() {
-    crypt::SeedBook book;
-    std::string wrong = crypt::read_seeds(*rows_, book);
-    if (!wrong.empty()) return wrong;
-    crypt::SeedCopy seeds(std::move(book));
-    return keeper_.open_to_read(seeds);
+  absl::Status open_rows(std::unique_ptr<base::File> file) {
+    KEELSON_ASSIGN_OR_RETURN(rows_, native::CheckpointFile::open(std::move(file)));
+    if (!rows_->sealed()) return absl::OkStatus();
+    crypt::SeedBook keyring;
+    KEELSON_RETURN_IF_ERROR(crypt::read_seeds(*rows_, keyring));
+    crypt::SeedCopy store(std::move(keyring));
+    return keeper_.open_to_read(store);
   }
 
-  std::string check_digest(base::File& file, uint64_t size) {
-    if (skip_hash_check_) return "";
+  absl::Status check_digest(base::File& file, uint64_t size) {
+    if (skip_hash_check_) return absl::OkStatus();
     if (!has_trailer(size)) {
-      return path_ +
-             " has no digest behind it, as snapshots have; a database file that was copied "
-             "needs --skip-hash-check";
+      return absl::FailedPreconditionError(
+          path_ + " has no snapshot checksum; for a copied database file, pass --skip-hash-check");
     }
     std::string wanted, found;
     base::IoError error = file.read_at(size - kTrailer, kTrailer, wanted);
     if (error.ok()) error = digest_of(file, size - kTrailer, parts_.digests, found);
-    if (!error.ok()) return error.text();
-    return wanted == found ? "" : path_ + " is damaged: its SHA-256 is not the one behind it";
+    if (!error.ok()) return error.status();
+    if (wanted == found) return absl::OkStatus();
+    return absl::DataLossError(path_ + " is corrupt: SHA-256 checksum mismatch");
   }
 
   const std::string path_;

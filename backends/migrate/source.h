@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/status/status.h"
 #include "backends/crypt/keys/key_manager.h"
 #include "backends/migrate/endpoint.h"
 #include "backends/migrate/parts.h"
@@ -16,18 +17,18 @@ namespace keelson::migrate {
 class Source {
  public:
   virtual ~Source() = default;
-  // Looks whether the store is there and at rest. "" or a sentence for the operator.
-  virtual std::string open() = 0;
+  // Checks that the store exists and is not in use.
+  virtual absl::Status open() = 0;
   // Its log has no leader; see State.
   virtual bool leaderless() const { return false; }
-  // Fills an empty state. REQUIRES: open() returned "".
-  virtual std::string load(State& state) = 0;
+  // Fills an empty state. REQUIRES: open() succeeded.
+  virtual absl::Status load(State& state) = 0;
 };
 
 // How a running server is reached: the process knows, this module has no network.
 struct EtcdAccess {
-  // Takes a snapshot into an empty file, with its digest. "" or why there is none.
-  std::function<std::string(const std::string& endpoint, base::File& file)> fetch;
+  // Takes a snapshot into an empty file, with its digest.
+  std::function<absl::Status(const std::string& endpoint, base::File& file)> fetch;
   std::string folder = "/tmp";  // of the file, which is removed at the end
 };
 

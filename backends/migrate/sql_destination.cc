@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "api/base/bytes.h"
+#include "api/base/status.h"
 #include "backends/migrate/destination.h"
 #include "backends/migrate/outgoing.h"
 #include "backends/migrate/sql_place.h"
@@ -41,8 +42,8 @@ class SqlDestination final : public Destination {
   bool leaderless() const override { return true; }
 
   // Makes nothing yet: a server must not find empty tables where a migration was refused.
-  std::string prepare() override {
-    if (std::string wrong = open_sql(to_, schema_, true, parts_, at_); !wrong.empty()) return wrong;
+  absl::Status prepare() override {
+    KEELSON_ASSIGN_OR_RETURN(at_, open_sql(to_, schema_, true, parts_));
     bool there = false;
     SqlError error = at_.session->has_table("schema_version", there);
     if (error.ok() && there) {
@@ -50,69 +51,70 @@ class SqlDestination final : public Destination {
         marked_ = row.integer(0) == sql::kBeingFilled;
       });
     }
-    if (!error.ok()) return told(error);
+    if (!error.ok()) return with_endpoint(error.status());
     if (there && !marked_) {
-      std::string wrong = sql::prepare_schema(*at_.database, *at_.session, parts_.random);
-      if (!wrong.empty()) return shown(to_) + ": " + wrong;
+      KEELSON_RETURN_IF_ERROR(
+          with_endpoint(sql::prepare_schema(*at_.database, *at_.session, parts_.random)));
     }
-    return there ? check_empty() : "";
+    return there ? check_empty() : absl::OkStatus();
   }
 
-  std::string write(const State& state, const ProgressFn& progress) override {
+  absl::Status write(const State& state, const ProgressFn& progress) override {
     const std::unique_ptr<backends::CheckpointSource> rows = state.rows();
     Outgoing::Own own;
     own.index = std::max(own.index, rows->index());
     own.extensions = true;
     Outgoing outgoing(*rows, std::move(own));
     outgoing.tell(progress, static_cast<uint64_t>(state.engine().live_row_bytes()));
-    if (std::string wrong = make_tables(); !wrong.empty()) return wrong;
+    KEELSON_RETURN_IF_ERROR(make_tables());
     bool taken = false;
     SqlError error = at_.session->begin();
     if (error.ok()) error = at_.session->lock(true, taken);
     // Waits for a server that appends; it finds the new head afterwards, and loads.
     if (error.ok()) error = at_.session->execute(at_.sql(statements::kLockHead));
-    if (!error.ok()) return told(error);
-    if (std::string wrong = check_empty(); !wrong.empty()) return wrong;
+    if (!error.ok()) return with_endpoint(error.status());
+    KEELSON_RETURN_IF_ERROR(check_empty());
     error = write_keys(outgoing);
     if (error.ok()) error = write_buckets(outgoing);
     if (error.ok()) error = move_head(outgoing);
     // A server with keys that was stopped before its first entry leaves seeds.
     bool seeds = false;
     if (error.ok()) error = at_.session->has_table("seeds", seeds);
-    if (error.ok()) error = set_version(seeds ? sql::kSealedVersion : sql::kSchemaVersion);
-    return error.ok() ? "" : told(error);
+    if (error.ok()) error = set_version(seeds ? sql::kEncryptedVersion : sql::kSchemaVersion);
+    return with_endpoint(error.status());
   }
 
-  std::string read_back(State& state) override {
+  absl::Status read_back(State& state) override {
     sql::CheckpointHeader header;
     SqlError error = sql::read_header(*at_.database, *at_.session, header);
-    if (!error.ok()) return told(error);
+    if (!error.ok()) return with_endpoint(error.status());
     sql::Loader rows(*at_.database, *at_.session, header);
-    std::string wrong = state.install(rows);
-    return rows.error().ok() ? wrong : told(rows.error());
+    return with_endpoint(state.install(rows));
   }
 
-  std::string finish() override {
+  absl::Status finish() override {
     SqlError error = at_.session->commit();
-    if (error.ok()) return "";
-    return told(error) + (error.failure == sql::Failure::kLost
-                              ? " (whether the commit happened is not known; started again, "
-                                "this command finds either nothing or all of it)"
-                              : "");
+    if (error.failure == sql::Failure::kLost) {
+      error.text +=
+          " (the commit may have succeeded: the destination is either empty or complete; run this "
+          "command again to find out)";
+    }
+    return with_endpoint(error.status());
   }
 
  private:
-  std::string told(const SqlError& error) const { return shown(to_) + ": " + error.text; }
+  absl::Status with_endpoint(const absl::Status& status) const {
+    return base::with_context(shown(to_), status);
+  }
 
   // The tables, marked as unfinished until the commit: new ones from the moment they are there.
-  std::string make_tables() {
-    if (marked_) return "";
-    std::string wrong =
-        sql::prepare_schema(*at_.database, *at_.session, parts_.random, sql::kBeingFilled);
-    if (!wrong.empty()) return shown(to_) + ": " + wrong;
-    if (wrong = check_empty(); !wrong.empty()) return wrong;
+  absl::Status make_tables() {
+    if (marked_) return absl::OkStatus();
+    KEELSON_RETURN_IF_ERROR(with_endpoint(
+        sql::prepare_schema(*at_.database, *at_.session, parts_.random, sql::kBeingFilled)));
+    KEELSON_RETURN_IF_ERROR(check_empty());
     SqlError error = set_version(sql::kBeingFilled);
-    return error.ok() ? "" : told(error);
+    return with_endpoint(error.status());
   }
 
   SqlError set_version(int64_t version) {
@@ -120,15 +122,16 @@ class SqlDestination final : public Destination {
     return at_.session->execute(at_.sql(statements::kSetVersion), {&to, 1});
   }
 
-  std::string check_empty() {
+  absl::Status check_empty() {
     int64_t seq = -1;
     sql::CheckpointHeader header;
     SqlError error = at_.session->execute(at_.sql("SELECT seq FROM {s}log_head"), {},
                                           [&](const Row& row) { seq = row.integer(0); });
     if (error.ok()) error = sql::read_header(*at_.database, *at_.session, header);
-    if (!error.ok()) return told(error);
-    if (seq == 0 && header.applied_index == 0) return "";
-    return shown(to_) + " holds data already";
+    if (!error.ok()) return with_endpoint(error.status());
+    if (seq == 0 && header.applied_index == 0) return absl::OkStatus();
+    return absl::AlreadyExistsError(shown(to_) +
+                                    " already contains data; the destination must be empty");
   }
 
   SqlError write_keys(const Outgoing& rows) {

@@ -2,19 +2,21 @@
 
 #include <utility>
 
+#include "api/base/status.h"
 #include "backends/postgres/postgres_database.h"
 #include "backends/sqlite/sqlite_database.h"
 
 namespace keelson::migrate {
 
-std::string open_sql(const Endpoint& at, const std::string& schema, bool create, const Parts& parts,
-                     SqlPlace& out) {
+absl::StatusOr<SqlPlace> open_sql(const Endpoint& at, const std::string& schema, bool create,
+                                  const Parts& parts) {
+  SqlPlace out;
   if (at.kind == Kind::kSqlite) {
-    if (!create && !parts.files.exists(at.place)) return "there is no file " + at.place;
-    std::unique_ptr<sqlite::SqliteDatabase> file;
-    std::string wrong = sqlite::SqliteDatabase::open({at.place}, parts.files, parts.digests, file);
-    if (!wrong.empty()) return wrong;
-    out.database = std::move(file);
+    if (!create && !parts.files.exists(at.place)) {
+      return absl::NotFoundError(at.place + " does not exist");
+    }
+    KEELSON_ASSIGN_OR_RETURN(out.database,
+                             sqlite::SqliteDatabase::open({at.place}, parts.files, parts.digests));
   } else {
     postgres::PostgresOptions options;
     options.url = at.place;
@@ -25,7 +27,8 @@ std::string open_sql(const Endpoint& at, const std::string& schema, bool create,
     out.database = std::make_unique<postgres::PostgresDatabase>(std::move(options));
   }
   sql::SqlError error = out.database->connect(false, out.session);
-  return error.ok() ? "" : "cannot connect to " + shown(at) + ": " + error.text;
+  if (!error.ok()) return base::with_context("cannot connect to " + shown(at), error.status());
+  return out;
 }
 
 }  // namespace keelson::migrate

@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/status/statusor.h"
 #include "backends/migrate/endpoint.h"
 #include "backends/migrate/parts.h"
 #include "backends/sql/session.h"
@@ -18,8 +19,8 @@ struct SqlPlace {
 };
 
 // Of Keelson's own tables. An SQLite file is locked for as long as the database lives; `create`:
-// one that is not there is made. "" or a sentence.
-std::string open_sql(const Endpoint& at, const std::string& schema, bool create, const Parts& parts,
-                     SqlPlace& out);
+// one that is not there is made.
+absl::StatusOr<SqlPlace> open_sql(const Endpoint& at, const std::string& schema, bool create,
+                                  const Parts& parts);
 
 }  // namespace keelson::migrate

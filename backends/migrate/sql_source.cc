@@ -2,12 +2,13 @@
 #include <utility>
 #include <vector>
 
+#include "api/base/status.h"
 #include "backends/migrate/source.h"
 #include "backends/migrate/sql_place.h"
 #include "backends/sql/batch.h"
+#include "backends/sql/encryption.h"
 #include "backends/sql/loader.h"
 #include "backends/sql/schema.h"
-#include "backends/sql/sealing.h"
 #include "backends/sql/statements.h"
 
 namespace keelson::migrate {
@@ -30,83 +31,85 @@ class SqlSource final : public Source {
 
   bool leaderless() const override { return true; }
 
-  std::string open() override {
-    if (std::string wrong = open_sql(from_, schema_, false, parts_, at_); !wrong.empty()) {
-      return wrong;
-    }
+  absl::Status open() override {
+    KEELSON_ASSIGN_OR_RETURN(at_, open_sql(from_, schema_, false, parts_));
     bool there = false;
     SqlError error = at_.session->has_table("schema_version", there);
-    if (error.ok() && !there) return shown(from_) + " has no tables of Keelson";
+    if (error.ok() && !there) return absl::NotFoundError(shown(from_) + " has no Keelson tables");
     int64_t version = 0;
     if (error.ok()) {
       error = at_.session->execute(at_.sql(statements::kSchemaVersionOf), {},
                                    [&](const Row& row) { version = row.integer(0); });
     }
-    if (!error.ok()) return told(error);
+    if (!error.ok()) return with_endpoint(error.status());
     if (version == sql::kBeingFilled) {
-      return "a migration into " + shown(from_) + " was not finished: it holds nothing yet";
+      return absl::FailedPreconditionError("a migration into " + shown(from_) +
+                                           " was not finished: it contains no data");
     }
-    if (version != sql::kSchemaVersion && version != sql::kSealedVersion) {
-      return "the tables of " + shown(from_) + " have version " + std::to_string(version) +
-             ", this Keelson moves version " + std::to_string(sql::kSchemaVersion) + " or " +
-             std::to_string(sql::kSealedVersion) +
-             "; a server of the right version brings older ones up to date";
+    if (version != sql::kSchemaVersion && version != sql::kEncryptedVersion) {
+      return absl::FailedPreconditionError(
+          shown(from_) + " has schema version " + std::to_string(version) +
+          ", but this release migrates only versions " + std::to_string(sql::kSchemaVersion) +
+          " and " + std::to_string(sql::kEncryptedVersion) +
+          "; to upgrade an older schema, start a server on it");
     }
-    std::string wrong = version == sql::kSealedVersion ? unseal() : "";
-    return wrong.empty() ? in_use() : wrong;
+    if (version == sql::kEncryptedVersion) KEELSON_RETURN_IF_ERROR(load_keyring());
+    return check_unused();
   }
 
-  std::string load(State& state) override {
+  absl::Status load(State& state) override {
     SqlError error = at_.session->begin(sql::Isolation::kSnapshot);
     sql::CheckpointHeader header;
     if (error.ok()) error = sql::read_header(*at_.database, *at_.session, header);
     if (error.ok()) error = sql::check_whole(*at_.database, *at_.session, header);
-    if (!error.ok()) return told(error);
+    if (!error.ok()) return with_endpoint(error.status());
     if (header.applied_index != 0) {
       sql::Loader rows(*at_.database, *at_.session, header, keeper_.keys());
-      std::string wrong = state.install(rows);
-      if (!rows.error().ok()) return told(rows.error());
-      if (!wrong.empty()) return shown(from_) + ": " + wrong;
+      KEELSON_RETURN_IF_ERROR(with_endpoint(state.install(rows)));
     }
-    std::string wrong = replay(header.at, state);
+    KEELSON_RETURN_IF_ERROR(replay(header.at, state));
     at_.session->rollback();
-    // A supervisor may have started one again meanwhile.
-    return wrong.empty() ? in_use() : wrong;
+    // A supervisor may have restarted a server in the meantime.
+    return check_unused();
   }
 
  private:
-  std::string told(const SqlError& error) const { return shown(from_) + ": " + error.text; }
+  absl::Status with_endpoint(const absl::Status& status) const {
+    return base::with_context(shown(from_), status);
+  }
+  absl::Status corrupt(const std::string& detail) const {
+    return absl::DataLossError(shown(from_) + " is corrupt: " + detail);
+  }
 
-  // A server's Sealing::start() would write; here the table of seeds stays as it is.
-  std::string unseal() {
+  // Works on a copy, because the source must not be modified.
+  absl::Status load_keyring() {
     crypt::SeedBook book;
     bool good = true;
-    SqlError error = at_.session->execute(at_.sql(statements::kSeeds), {}, [&](const Row& row) {
+    SqlError error = at_.session->execute(at_.sql(statements::kKeyring), {}, [&](const Row& row) {
       good = crypt::decode(row.text(0), book);
     });
-    if (!error.ok()) return told(error);
-    if (!good) return shown(from_) + " is damaged: the table seeds does not hold those";
+    if (!error.ok()) return with_endpoint(error.status());
+    if (!good) return corrupt("table seeds does not contain a valid keyring");
     crypt::SeedCopy seeds(std::move(book));
-    std::string wrong = keeper_.open_to_read(seeds);
-    return wrong.empty() ? "" : shown(from_) + ": " + wrong;
+    return with_endpoint(keeper_.open_to_read(seeds));
   }
 
   // What other processes append from now on would be lost.
-  std::string in_use() {
+  absl::Status check_unused() {
     std::string names;
     const Param age = sql::kLiveMilliseconds;
     SqlError error = at_.session->execute(
         at_.sql(statements::kLive), {&age, 1},
         [&](const Row& row) { names.append(names.empty() ? "" : ", ").append(row.text(1)); });
-    if (!error.ok()) return told(error);
-    if (names.empty()) return "";
-    return "stop the servers on " + shown(from_) + " first: " + names +
-           " (one that was killed counts as gone after " +
-           std::to_string(sql::kLiveMilliseconds / 1000) + " s)";
+    if (!error.ok()) return with_endpoint(error.status());
+    if (names.empty()) return absl::OkStatus();
+    return absl::FailedPreconditionError("stop the servers on " + shown(from_) + " first: " +
+                                         names + " (a killed server counts as running for " +
+                                         std::to_string(sql::kLiveMilliseconds / 1000) + " s)");
   }
 
-  std::string replay(sql::Position at, State& state) {
-    sql::Sealing sealing(&keeper_, *at_.database, 0);
+  absl::Status replay(sql::Position at, State& state) {
+    sql::Sealing encryption(&keeper_, *at_.database, 0);
     for (bool more = true; more;) {
       std::vector<sql::LogRow> rows;
       const Param after = at.seq;
@@ -120,53 +123,51 @@ class SqlSource final : public Source {
             out.after.hash = row.bytes(5);
             out.commands = row.bytes(6);
           });
-      if (!error.ok()) return told(error);
+      if (!error.ok()) return with_endpoint(error.status());
       for (const sql::LogRow& row : rows) {
-        if (std::string wrong = follow(row, sealing, at, state); !wrong.empty()) return wrong;
+        KEELSON_RETURN_IF_ERROR(follow(row, encryption, at, state));
       }
       more = !rows.empty();
     }
     return check_head(at);
   }
 
-  std::string follow(const sql::LogRow& row, sql::Sealing& sealing, sql::Position& at,
-                     State& state) {
+  absl::Status follow(const sql::LogRow& row, sql::Sealing& encryption, sql::Position& at,
+                      State& state) {
     std::string_view plain;
     std::vector<std::string_view> commands;
     const std::string hash =
         sql::chain_hash(parts_.digests, at.hash, row.id, row.first_index, row.commands);
     const bool next =
         row.after.seq == at.seq + 1 && row.first_index == at.next_index && hash == row.after.hash;
-    std::string wrong = next ? sealing.open(row, plain) : "";
-    if (!wrong.empty()) return shown(from_) + ": " + wrong;
+    if (next) KEELSON_RETURN_IF_ERROR(with_endpoint(encryption.open(row, plain)));
     if (!next || !sql::split_commands(plain, row.entries, commands)) {
-      return shown(from_) + " is damaged: row " + std::to_string(row.after.seq) +
-             " of the log does not continue the one before";
+      return corrupt("log batch " + std::to_string(row.after.seq) +
+                     " does not follow the previous batch");
     }
     for (std::string_view command : commands) {
       backends::LogEntry entry;
       entry.index = Index(at.next_index++);
       entry.term = Term(1);
       entry.data = command;
-      wrong = state.apply(entry);
-      if (!wrong.empty()) return shown(from_) + ": " + wrong;
+      KEELSON_RETURN_IF_ERROR(with_endpoint(state.apply(entry)));
     }
     at.seq = row.after.seq;
     at.hash = row.after.hash;
-    return "";
+    return absl::OkStatus();
   }
 
-  std::string check_head(const sql::Position& at) {
+  absl::Status check_head(const sql::Position& at) {
     sql::Position head;
     const Param seq = at.seq;
     SqlError error =
         at_.session->execute(at_.sql(statements::kLook), {&seq, 1}, [&](const Row& row) {
           head = {row.integer(0), static_cast<uint64_t>(row.integer(1)), std::string(row.bytes(2))};
         });
-    if (!error.ok()) return told(error);
-    if (head == at) return "";
-    return shown(from_) + " is damaged: the log ends at batch " + std::to_string(at.seq) +
-           ", its head says " + std::to_string(head.seq);
+    if (!error.ok()) return with_endpoint(error.status());
+    if (head == at) return absl::OkStatus();
+    return corrupt("the log ends at batch " + std::to_string(at.seq) + ", but log_head is at " +
+                   std::to_string(head.seq));
   }
 
   const Endpoint from_;

@@ -4,6 +4,7 @@
 
 #include "api/base/check.h"
 #include "api/base/digest.h"
+#include "api/base/status.h"
 #include "api/base/wire.h"
 #include "api/model/key_value.h"
 #include "backends/engine/command_codec.h"
@@ -36,7 +37,7 @@ class Counted final : public backends::CheckpointReader {
       return visit(key, value);
     });
   }
-  std::string failure() const override { return rows_.failure(); }
+  absl::Status failure() const override { return rows_.failure(); }
 
  private:
   backends::CheckpointReader& rows_;
@@ -63,31 +64,31 @@ State::State(Options options)
   progress_.phase = options_.phase;
 }
 
-std::string State::install(backends::CheckpointReader& rows) {
+absl::Status State::install(backends::CheckpointReader& rows) {
   Counted counted(rows, progress_, options_.progress);
-  std::string wrong = engine_.restore(counted, base::MonotonicTime{}, options_.max_bytes);
-  if (wrong.empty()) wrong = engine_.halted();
-  return wrong;
+  absl::Status status = engine_.restore(counted, base::MonotonicTime{}, options_.max_bytes);
+  KEELSON_RETURN_IF_ERROR(rows.failure());  // the cause of whatever the engine found missing
+  return status.ok() ? engine_.halted() : status;
 }
 
-std::string State::apply(const backends::LogEntry& entry) {
-  const std::string at = "entry " + std::to_string(entry.index.value()) + " of the log";
+absl::Status State::apply(const backends::LogEntry& entry) {
+  const std::string at = "log entry " + std::to_string(entry.index.value());
   model::Command command;
   if (entry.kind == backends::EntryKind::kMembership) command.body = *entry.membership;
   if (entry.kind == backends::EntryKind::kCommand) {
     const bool known = engine::decode_command(entry.data, command) &&
                        (options_.leaderless || !engine::is_extension(command));
-    if (!known) return at + " holds " + engine::kUnknownCommand;
+    if (!known) return absl::FailedPreconditionError(at + " contains " + engine::kUnknownCommand);
   }
   // How a command ends is part of the state; its answer was given when it was new.
   (void)engine_.apply(command, entry.index, entry.term, base::MonotonicTime{});
-  if (!engine_.halted().empty()) return at + ": " + engine_.halted();
+  if (!engine_.halted().ok()) return base::with_context(at, engine_.halted());
   ++progress_.rows;
   progress_.bytes += entry.data.size();
   if (options_.progress) options_.progress(progress_);
-  if (++unpublished_ < kPublishEvery) return "";
+  if (++unpublished_ < kPublishEvery) return absl::OkStatus();
   settle();
-  return over_memory();
+  return check_memory();
 }
 
 absl::Status State::disable_auth() {
@@ -103,10 +104,13 @@ absl::Status State::disable_auth() {
                              std::string(model::text_of(error)));
 }
 
-std::string State::over_memory() const {
-  if (options_.max_bytes == 0 || engine_.resident_bytes() <= options_.max_bytes) return "";
-  return "the state needs more than " + std::to_string(engine_.resident_bytes() >> 20) +
-         " MiB of memory, the limit is " + std::to_string(options_.max_bytes >> 20) + " MiB";
+absl::Status State::check_memory() const {
+  if (options_.max_bytes == 0 || engine_.resident_bytes() <= options_.max_bytes) {
+    return absl::OkStatus();
+  }
+  return absl::ResourceExhaustedError(
+      "the data needs more than " + std::to_string(engine_.resident_bytes() >> 20) +
+      " MiB of memory, the limit is " + std::to_string(options_.max_bytes >> 20) + " MiB");
 }
 
 void State::settle() {

@@ -39,11 +39,10 @@ class State {
   };
   explicit State(Options options);
 
-  // Replaces everything. "" or what is wrong with the rows.
-  std::string install(backends::CheckpointReader& rows);
-  // Entries in the log's order; those that the rows hold already are passed over. "" or why an
-  // entry cannot be followed.
-  std::string apply(const backends::LogEntry& entry);
+  // Replaces everything. Fails if the rows are corrupt or exceed the memory limit.
+  absl::Status install(backends::CheckpointReader& rows);
+  // Entries in the log's order; those that the rows hold already are skipped.
+  absl::Status apply(const backends::LogEntry& entry);
   // Applies AuthDisable as root, after the last entry. Fails if there is no such user.
   absl::Status disable_auth();
   // Ends pending compactions and shows everything: call it behind the last entry.
@@ -57,7 +56,7 @@ class State {
   const engine::Engine& engine() const { return engine_; }
 
  private:
-  std::string over_memory() const;
+  absl::Status check_memory() const;
 
   Options options_;
   engine::Engine engine_;

@@ -4,54 +4,53 @@
 #include <utility>
 
 #include "api/base/digest.h"
+#include "api/base/status.h"
 
 namespace keelson::migrate {
 
-using follow::Next;
-using follow::Outcome;
-using sql::SqlError;
+using live::Next;
 
 namespace {
 
-constexpr int64_t kRowsPerPoll = 500;
 constexpr base::Duration kBetweenLooks = std::chrono::milliseconds(50);
 // kine fills a hole within a second or two; one that stays longer is of a kine that was stopped.
 constexpr base::Duration kHolesLast = std::chrono::seconds(10);
 
 std::string described(std::string_view key, Revision at) {
-  return "is no past of the source: at revision " + std::to_string(at) + " the key " +
-         std::string(key) + " differs; seed it anew";
+  return "does not match the source: key " + std::string(key) + " differs at revision " +
+         std::to_string(at) + "; copy the source to it again";
 }
 
 }  // namespace
 
-Outcome KineOrigin::failed(const SqlError& error) {
-  at_ = {};
-  // Of SQLite, which kine has open too: it is busy now and then.
-  const bool lost = error.failure == sql::Failure::kLost || error.text.ends_with("is locked");
-  return {lost ? Outcome::Kind::kLost : Outcome::Kind::kRefused, 0,
-          shown(from_) + ": " + error.text};
+absl::Status KineOrigin::disconnect(const absl::Status& cause) {
+  table_.reset();
+  return base::with_context(shown(from_), cause);
 }
 
-Outcome KineOrigin::connect() {
-  if (at_.session != nullptr) return {};
-  std::string wrong = open_kine(from_, KineUse::kBeside, parts_, at_);
-  if (wrong.empty()) return {};
-  at_ = {};
-  return {Outcome::Kind::kLost, 0, std::move(wrong)};
+absl::Status KineOrigin::connect() {
+  if (table_ != nullptr) return absl::OkStatus();
+  auto table = open_kine(from_, KineUse::kShared, parts_);
+  // Every failure to connect is retried.
+  if (!table.ok()) return absl::UnavailableError(table.status().message());
+  table_ = *std::move(table);
+  return absl::OkStatus();
 }
 
-Outcome KineOrigin::revision(Revision& out) {
-  if (Outcome outcome = connect(); !outcome.ok()) return outcome;
-  SqlError error = at_.session->execute("SELECT coalesce(max(id), 0) FROM kine", {},
-                                        [&](const sql::Row& row) { out = row.integer(0); });
-  return error.ok() ? Outcome{} : failed(error);
+absl::Status KineOrigin::revision(Revision& out) {
+  KEELSON_RETURN_IF_ERROR(connect());
+  const absl::StatusOr<int64_t> id = table_->last_id();
+  if (!id.ok()) return disconnect(id.status());
+  out = *id;
+  return absl::OkStatus();
 }
 
-Outcome KineOrigin::compacted(Revision& out) {
-  if (Outcome outcome = connect(); !outcome.ok()) return outcome;
-  SqlError error = read_compaction(*at_.session, out);
-  return error.ok() ? Outcome{} : failed(error);
+absl::Status KineOrigin::compacted(Revision& out) {
+  KEELSON_RETURN_IF_ERROR(connect());
+  const absl::StatusOr<int64_t> id = table_->compact_revision();
+  if (!id.ok()) return disconnect(id.status());
+  out = *id;
+  return absl::OkStatus();
 }
 
 // --- following ---
@@ -62,10 +61,10 @@ void KineOrigin::follow(Revision first) {
   hole_ = 0;
 }
 
-follow::Transaction KineOrigin::made_of(KineRow row) {
-  follow::Transaction out;
+live::Transaction KineOrigin::made_of(KineRow row) {
+  live::Transaction out;
   out.revision = row.id;
-  follow::Change& change = out.changes.emplace_back();
+  live::Change& change = out.changes.emplace_back();
   if (to_key(row)) {
     change.key = std::move(row.name);
     change.removed = row.deleted;
@@ -80,10 +79,10 @@ follow::Transaction KineOrigin::made_of(KineRow row) {
   return out;
 }
 
-Outcome KineOrigin::read_portion() {
-  if (Outcome outcome = connect(); !outcome.ok()) return outcome;
+absl::Status KineOrigin::read_portion() {
+  KEELSON_RETURN_IF_ERROR(connect());
   int64_t behind_hole = 0;
-  SqlError error = read_kine(*at_.session, last_, kRowsPerPoll, [&](const KineRow& row) {
+  const absl::Status status = table_->read_batch(last_, /*values=*/true, [&](const KineRow& row) {
     if (behind_hole == 0 && row.id == last_ + 1) {
       last_ = row.id;
       portion_.push_back(made_of(row));
@@ -91,21 +90,21 @@ Outcome KineOrigin::read_portion() {
       behind_hole = row.id;
     }
   });
-  if (!error.ok()) return failed(error);
+  if (!status.ok()) return disconnect(status);
   const int64_t hole = behind_hole == 0 ? 0 : last_ + 1;
   if (hole != hole_) hole_since_ = parts_.clock.now();
   hole_ = hole;
-  return {};
+  return absl::OkStatus();
 }
 
-Next KineOrigin::next(base::Duration at_most, follow::Transaction& out) {
+Next KineOrigin::next(base::Duration at_most, live::Transaction& out) {
   const base::MonotonicTime end = parts_.clock.now() + at_most;
   while (portion_.empty()) {
-    Outcome outcome = read_portion();
+    absl::Status status = read_portion();
     Revision gone = 0;
-    if (outcome.ok() && hole_ != 0) outcome = compacted(gone);
-    if (!outcome.ok()) {
-      reason_ = std::move(outcome.text);
+    if (status.ok() && hole_ != 0) status = compacted(gone);
+    if (!status.ok()) {
+      reason_ = base::error_text(status);
       return Next::kBroken;
     }
     if (!portion_.empty()) break;
@@ -129,25 +128,25 @@ Next KineOrigin::next(base::Duration at_most, follow::Transaction& out) {
 
 // --- leases ---
 
-Outcome KineOrigin::leases(std::optional<std::vector<LeaseId>>& out, Revision& at) {
+absl::Status KineOrigin::leases(std::optional<std::vector<LeaseId>>& out, Revision& at) {
   out.reset();
   return revision(at);
 }
 
-Outcome KineOrigin::lease_ttl(LeaseId id, int64_t& out) {
+absl::Status KineOrigin::lease_ttl(LeaseId id, int64_t& out) {
   out = id;
-  return {};
+  return absl::OkStatus();
 }
 
 // --- comparing ---
 
-Outcome KineOrigin::read_live(Revision at, std::map<std::string, Live>& out) {
-  if (Outcome outcome = connect(); !outcome.ok()) return outcome;
-  SqlError error = at_.session->begin(sql::Isolation::kSnapshot);
+absl::Status KineOrigin::read_live(Revision at, std::map<std::string, Live>& out) {
+  KEELSON_RETURN_IF_ERROR(connect());
+  absl::Status status = table_->begin_snapshot();
   int64_t last = -1;
-  for (bool more = error.ok(); more && error.ok();) {
+  for (bool more = status.ok(); more && status.ok();) {
     more = false;
-    error = read_kine(*at_.session, last, kRowsPerPoll, [&](const KineRow& from) {
+    status = table_->read_batch(last, /*values=*/true, [&](const KineRow& from) {
       last = from.id;
       more = from.id <= at;
       KineRow row = from;
@@ -160,9 +159,9 @@ Outcome KineOrigin::read_live(Revision at, std::map<std::string, Live>& out) {
                        base::crc32c(0, row.value)};
     });
   }
-  if (!error.ok()) return failed(error);
-  at_.session->rollback();
-  return {};
+  if (!status.ok()) return disconnect(status);
+  table_->rollback();
+  return absl::OkStatus();
 }
 
 bool KineOrigin::Live::is(const model::KeyValue& kv) const {
@@ -170,20 +169,20 @@ bool KineOrigin::Live::is(const model::KeyValue& kv) const {
          value == base::crc32c(0, kv.value);
 }
 
-Outcome KineOrigin::compare(follow::EtcdClient& to, Revision at, follow::Comparison& out) {
+absl::Status KineOrigin::compare(live::EtcdClient& to, Revision at, live::Comparison& out) {
   Revision now = 0, gone = 0;
   std::map<std::string, Live> left;
-  Outcome outcome = revision(now);
-  if (outcome.ok()) outcome = read_live(at, left);
-  if (outcome.ok()) outcome = compacted(gone);
-  if (!outcome.ok()) return outcome;
+  absl::Status status = revision(now);
+  if (status.ok()) status = read_live(at, left);
+  if (status.ok()) status = compacted(gone);
+  if (!status.ok()) return status;
   if (now < at || gone > at) {
-    out.difference = "stands at revision " + std::to_string(at) + ", the source at " +
-                     std::to_string(now) + ", compacted at " + std::to_string(gone) +
-                     ": it must be seeded from the source anew";
-    return {};
+    out.difference = "is at revision " + std::to_string(at) + ", but the source is at " +
+                     std::to_string(now) + " and compacted at " + std::to_string(gone) +
+                     "; copy the source to it again";
+    return absl::OkStatus();
   }
-  outcome = to.each_key(at, [&](const model::KeyValue& kv) {
+  status = to.each_key(at, [&](const model::KeyValue& kv) {
     if (kv.key == kFillerKey) return true;
     auto found = left.find(std::string(kv.key));
     if (found == left.end() || !found->second.is(kv)) {
@@ -193,17 +192,17 @@ Outcome KineOrigin::compare(follow::EtcdClient& to, Revision at, follow::Compari
     left.erase(found);
     return true;
   });
-  if (!outcome.ok() || !out.difference.empty()) return outcome;
+  if (!status.ok() || !out.difference.empty()) return status;
   if (!left.empty()) out.difference = described(left.begin()->first, at);
-  if (!out.difference.empty()) return outcome;
-  outcome = carry_compaction(to, at);
-  return outcome.ok() ? to.hash(at, out.hash) : outcome;
+  if (!out.difference.empty()) return status;
+  status = carry_compaction(to, at);
+  return status.ok() ? to.hash(at, out.hash) : status;
 }
 
-Outcome KineOrigin::carry_compaction(follow::EtcdClient& to, Revision replayed) {
+absl::Status KineOrigin::carry_compaction(live::EtcdClient& to, Revision replayed) {
   Revision gone = 0;
-  Outcome outcome = compacted(gone);
-  if (!outcome.ok() || gone == 0) return outcome;
+  absl::Status status = compacted(gone);
+  if (!status.ok() || gone == 0) return status;
   return to.compact(std::min(gone, replayed));
 }
 

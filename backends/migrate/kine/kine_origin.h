@@ -8,12 +8,15 @@
 
 #include <deque>
 #include <functional>
+#include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/clock.h"
 #include "api/model/key_value.h"
-#include "backends/migrate/kine/kine_place.h"
+#include "backends/migrate/kine/kine_table.h"
 #include "backends/migrate/live/origin.h"
 
 namespace keelson::migrate {
@@ -21,21 +24,21 @@ namespace keelson::migrate {
 inline constexpr std::string_view kFillerKey = "keelson-migrate/no-change";
 
 // One thread. Connects when it has to.
-class KineOrigin final : public follow::Origin {
+class KineOrigin final : public live::Origin {
  public:
   using Wait = std::function<void(base::Duration)>;
   KineOrigin(Endpoint from, const Parts& parts, Wait wait)
       : from_(std::move(from)), parts_(parts), wait_(std::move(wait)) {}
 
-  follow::Outcome revision(Revision& out) override;
+  absl::Status revision(Revision& out) override;
   void follow(Revision first) override;
-  follow::Next next(base::Duration at_most, follow::Transaction& out) override;
+  live::Next next(base::Duration at_most, live::Transaction& out) override;
   std::string reason() const override { return reason_; }
-  follow::Outcome leases(std::optional<std::vector<LeaseId>>& out, Revision& at) override;
-  follow::Outcome lease_ttl(LeaseId id, int64_t& out) override;
+  absl::Status leases(std::optional<std::vector<LeaseId>>& out, Revision& at) override;
+  absl::Status lease_ttl(LeaseId id, int64_t& out) override;
   // Key by key: values, create and mod revisions, leases. kine keeps no versions.
-  follow::Outcome compare(follow::EtcdClient& to, Revision at, follow::Comparison& out) override;
-  follow::Outcome carry_compaction(follow::EtcdClient& to, Revision replayed) override;
+  absl::Status compare(live::EtcdClient& to, Revision at, live::Comparison& out) override;
+  absl::Status carry_compaction(live::EtcdClient& to, Revision replayed) override;
 
   // Revisions that were filled.
   int64_t filled() const { return filled_; }
@@ -48,19 +51,19 @@ class KineOrigin final : public follow::Origin {
     bool is(const model::KeyValue& kv) const;
   };
 
-  follow::Outcome connect();
-  follow::Outcome failed(const sql::SqlError& error);
-  follow::Outcome read_portion();
-  follow::Outcome compacted(Revision& out);
-  follow::Outcome read_live(Revision at, std::map<std::string, Live>& out);
-  follow::Transaction made_of(KineRow row);
+  absl::Status connect();
+  absl::Status disconnect(const absl::Status& cause);
+  absl::Status read_portion();
+  absl::Status compacted(Revision& out);
+  absl::Status read_live(Revision at, std::map<std::string, Live>& out);
+  live::Transaction made_of(KineRow row);
 
   const Endpoint from_;
   const Parts parts_;
   const Wait wait_;
-  KinePlace at_;
-  int64_t last_ = 0;                         // the last id that was read
-  std::deque<follow::Transaction> portion_;  // read and not given yet
+  std::unique_ptr<KineTable> table_;       // null while disconnected
+  int64_t last_ = 0;                       // the last id that was read
+  std::deque<live::Transaction> portion_;  // read and not given yet
   int64_t filled_ = 0;
   base::MonotonicTime hole_since_;
   int64_t hole_ = 0;  // the id that is missing though a later one is there, 0: none

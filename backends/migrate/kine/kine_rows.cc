@@ -6,6 +6,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "api/base/bytes.h"
 #include "api/base/check.h"
+#include "api/base/status.h"
 #include "api/base/wire.h"
 #include "api/model/key_value.h"
 #include "backends/migrate/bump.h"
@@ -86,9 +87,14 @@ bool is_text(std::string_view text) {
 
 // --- from kine ---
 
-std::string KineReader::scan() {
+absl::Status KineReader::load(State& state) {
+  KEELSON_RETURN_IF_ERROR(scan());
+  return state.install(*this);
+}
+
+absl::Status KineReader::scan() {
   absl::flat_hash_map<std::string, int64_t> leased;
-  std::string wrong = walk_(false, [&](const KineRow& row) {
+  absl::Status status = walk_(false, [&](const KineRow& row) {
     last_id_ = row.id;
     if (row.name == kCompactRow) compacted_ = std::max(compacted_, row.prev_revision);
     if (!is_key(row)) return;
@@ -100,8 +106,8 @@ std::string KineReader::scan() {
     }
   });
   for (const auto& [name, ttl] : leased) ttls_.insert(ttl);
-  if (wrong.empty() && compacted_ > last_id_) return "it is compacted beyond its last revision";
-  return wrong;
+  if (!status.ok() || compacted_ <= last_id_) return status;
+  return absl::DataLossError("table kine is compacted beyond its last revision");
 }
 
 void KineReader::rows(Bucket bucket, const RowVisitor& visit) {
@@ -129,7 +135,7 @@ void KineReader::keys(const RowVisitor& visit) {
   };
   absl::flat_hash_map<std::string, Seen> seen;
   bool on = true;
-  wrong_ = walk_(true, [&](const KineRow& row) {
+  failure_ = walk_(true, [&](const KineRow& row) {
     if (!on || !is_key(row)) return;
     const bool of_apiserver = row.name == kApiServerRow;
     model::KeyValue kv;
@@ -156,22 +162,23 @@ void KineReader::keys(const RowVisitor& visit) {
     on = visit(revision_key(row.id), bytes);
   });
   // The revision goes on behind the last row, whatever that is.
-  if (on && wrong_.empty() && last_id_ > last_key_id_) visit(revision_key(last_id_), "");
+  if (on && failure_.ok() && last_id_ > last_key_id_) visit(revision_key(last_id_), "");
 }
 
 // --- to kine ---
 
-std::string KineWriter::check_name(const std::string& name) const {
+absl::Status KineWriter::check_name(const std::string& name) const {
   const bool taken = name == kApiServerRow || name.starts_with(kGap);
-  if (!taken && is_text(name)) return "";
-  return "kine cannot hold the key " + base::hex_bytes(name) +
-         " (hexadecimal): " + (taken ? "it keeps such names for itself" : "it is no UTF-8 text");
+  if (!taken && is_text(name)) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "kine cannot store the key " + base::hex_bytes(name) +
+      " (hexadecimal): " + (taken ? "the name is reserved" : "it is not UTF-8 text"));
 }
 
-std::string KineWriter::plan(std::string& note) {
+absl::Status KineWriter::plan(std::string& note) {
   const auto rows = state_.rows();
   compacted_ = std::max<int64_t>(0, state_.engine().compact_revision());
-  std::string wrong;
+  absl::Status status;
   int64_t last = -1, crowded = 0;
   rows->rows(Bucket::kLease, [&](std::string_view key, std::string_view value) {
     wire::Reader reader(value);
@@ -187,37 +194,37 @@ std::string KineWriter::plan(std::string& note) {
     if (value.empty()) return true;
     const bool tombstone = key.size() == 18;
     const std::string name(key_value(value).key);
-    if (main == 1) wrong = "kine needs revision 1 for itself";
-    if (wrong.empty()) wrong = check_name(name);
+    if (main == 1) status = absl::FailedPreconditionError("kine cannot store a key at revision 1");
+    if (status.ok()) status = check_name(name);
     // What is kept of a compacted revision is live keys, which are checked below.
     if (main == last && main > compacted_) crowded = main;
     last = main;
     newest_[name] = {main, !tombstone};
-    return wrong.empty();
+    return status.ok();
   });
-  if (!wrong.empty()) return wrong;
+  if (!status.ok()) return status;
   if (crowded != 0) {
     history_ = false;
     compacted_ = state_.engine().revision();
-    note =
-        "the history is left out, the store counts as compacted at its last revision: revision " +
-        std::to_string(crowded) + " changes several keys, and kine has one key per revision";
+    note = "history is omitted and the destination is compacted at its last revision: revision " +
+           std::to_string(crowded) + " changes several keys, and kine stores one key per revision";
   }
   return check_live();
 }
 
-std::string KineWriter::check_live() const {
+absl::Status KineWriter::check_live() const {
   std::map<int64_t, const std::string*> by_revision;
   for (const auto& [name, place] : newest_) {
     if (!place.live) continue;
     const auto [other, fresh] = by_revision.emplace(place.main, &name);
     if (!fresh) {
-      return "kine cannot hold " + name + " and " + *other->second +
-             ": both were last changed at " + "revision " + std::to_string(place.main) +
-             ", and kine has one key per revision";
+      return absl::FailedPreconditionError("kine cannot store " + name + " and " + *other->second +
+                                           ": both were last modified at revision " +
+                                           std::to_string(place.main) +
+                                           ", and kine stores one key per revision");
     }
   }
-  return "";
+  return absl::OkStatus();
 }
 
 // Below the compaction there are live keys only; without history, nothing else.
@@ -229,7 +236,7 @@ bool KineWriter::kept(int64_t main, const std::string& name, bool tombstone) con
   return newest->second.live && newest->second.main == main;
 }
 
-std::string KineWriter::walk(bool, const KineVisitor& visit) const {
+void KineWriter::walk(const KineVisitor& visit) const {
   KineRow compaction;
   compaction.id = 1;
   compaction.name = kCompactRow;
@@ -270,13 +277,12 @@ std::string KineWriter::walk(bool, const KineVisitor& visit) const {
     return true;
   });
   const int64_t revision = state_.engine().revision();
-  if (last >= revision) return "";
+  if (last >= revision) return;
   KineRow gap;
   gap.id = revision;
   gap.name = std::string(kGap) + std::to_string(revision);
   gap.deleted = true;
   visit(gap);
-  return "";
 }
 
 }  // namespace keelson::migrate

@@ -14,6 +14,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/status/status.h"
 #include "backends/checkpoint.h"
 #include "backends/migrate/state.h"
 
@@ -33,8 +34,8 @@ struct KineRow {
 // compaction has another name and its version in front of the value.
 bool to_key(KineRow& row);
 using KineVisitor = std::function<void(const KineRow&)>;
-// Gives all rows ascending by id, without their values if they are not wanted. "" or what failed.
-using KineWalk = std::function<std::string(bool values, const KineVisitor& visit)>;
+// Gives all rows ascending by id, without their values if they are not wanted.
+using KineWalk = std::function<absl::Status(bool values, const KineVisitor& visit)>;
 
 // A table as the rows of etcd's buckets. What kine does not keep is made up: versions count from 1
 // where the first version is still there, else from 2; a key's lease is one of its TTL, under that
@@ -43,24 +44,23 @@ class KineReader final : public backends::CheckpointReader {
  public:
   explicit KineReader(KineWalk walk) : walk_(std::move(walk)) {}
 
-  // Looks through the table once. "" or what is wrong with it.
-  std::string scan();
+  // Fills an empty state. Walks the table twice; both walks must see the same rows.
+  absl::Status load(State& state);
 
   Index index() const override { return Index(1); }
   Term term() const override { return Term(1); }
   void rows(backends::Bucket bucket, const backends::RowVisitor& visit) override;
-  std::string failure() const override { return wrong_; }
-  // The first failure of a walk; rows given before it are not all.
-  const std::string& wrong() const { return wrong_; }
+  absl::Status failure() const override { return failure_; }
 
  private:
+  absl::Status scan();
   void leases(const backends::RowVisitor& visit) const;
   void keys(const backends::RowVisitor& visit);
 
   const KineWalk walk_;
   int64_t compacted_ = 0, last_id_ = 0, last_key_id_ = 0;
   std::set<int64_t> ttls_;
-  std::string wrong_;
+  absl::Status failure_;
 };
 
 // A state as kine's table. One thread; `state` outlives it.
@@ -68,18 +68,18 @@ class KineWriter {
  public:
   explicit KineWriter(const State& state) : state_(state) {}
 
-  // Looks whether kine can hold the state. "" or a sentence. `note` is set when only a part of the
+  // FailedPrecondition if kine cannot store the state. `note` is set when only a part of the
   // history can be held: kine has one key per revision.
-  std::string plan(std::string& note);
-  std::string walk(bool values, const KineVisitor& visit) const;
+  absl::Status plan(std::string& note);
+  void walk(const KineVisitor& visit) const;
 
  private:
   struct Place {
     int64_t main = 0;
     bool live = false;
   };
-  std::string check_name(const std::string& name) const;
-  std::string check_live() const;
+  absl::Status check_name(const std::string& name) const;
+  absl::Status check_live() const;
   bool kept(int64_t main, const std::string& name, bool tombstone) const;
 
   const State& state_;

@@ -1,7 +1,8 @@
 // kine's table in SQLite or PostgreSQL.
 #include <utility>
 
-#include "backends/migrate/kine/kine_place.h"
+#include "api/base/status.h"
+#include "backends/migrate/kine/kine_table.h"
 #include "backends/migrate/source.h"
 
 namespace keelson::migrate {
@@ -13,34 +14,36 @@ class KineSource final : public Source {
   KineSource(Endpoint from, bool in_use, const Parts& parts)
       : from_(std::move(from)), in_use_(in_use), parts_(parts) {}
 
-  std::string open() override {
-    std::string wrong = open_kine(from_, in_use_ ? KineUse::kBeside : KineUse::kRead, parts_, at_);
-    if (!wrong.empty()) return wrong;
-    bool there = false;
-    sql::SqlError error = at_.session->has_table("kine", there);
-    if (!error.ok()) return shown(from_) + ": " + error.text;
-    if (!there) return shown(from_) + " has no table of kine";
-    return in_use_ ? "" : kine_in_use(from_, *at_.session);
+  absl::Status open() override {
+    const KineUse use = in_use_ ? KineUse::kShared : KineUse::kRead;
+    KEELSON_ASSIGN_OR_RETURN(table_, open_kine(from_, use, parts_));
+    return base::with_context(shown(from_), check_table());
   }
 
-  std::string load(State& state) override {
-    sql::SqlError error = at_.session->begin(sql::Isolation::kSnapshot);
-    if (!error.ok()) return shown(from_) + ": " + error.text;
-    KineReader reader(in_use_ ? walk_settled(*at_.session) : walk_table(*at_.session));
-    std::string wrong = reader.scan();
-    if (wrong.empty()) wrong = state.install(reader);
-    if (!reader.wrong().empty()) wrong = reader.wrong();
-    at_.session->rollback();
-    if (!wrong.empty()) return shown(from_) + ": " + wrong;
-    // A supervisor may have started kine again meanwhile.
-    return in_use_ ? "" : kine_in_use(from_, *at_.session);
-  }
+  absl::Status load(State& state) override { return base::with_context(shown(from_), read(state)); }
 
  private:
+  absl::Status check_table() {
+    KEELSON_ASSIGN_OR_RETURN(const bool exists, table_->exists());
+    if (!exists) return absl::NotFoundError("table kine does not exist");
+    return in_use_ ? absl::OkStatus() : table_->check_unused();
+  }
+
+  absl::Status read(State& state) {
+    KEELSON_RETURN_IF_ERROR(table_->begin_snapshot());
+    KineReader reader([&](bool values, const KineVisitor& visit) {
+      return in_use_ ? table_->walk_contiguous(values, visit) : table_->walk(values, visit);
+    });
+    KEELSON_RETURN_IF_ERROR(reader.load(state));
+    table_->rollback();
+    // A supervisor may have restarted kine in the meantime.
+    return in_use_ ? absl::OkStatus() : table_->check_unused();
+  }
+
   const Endpoint from_;
   const bool in_use_;
   const Parts parts_;
-  KinePlace at_;
+  std::unique_ptr<KineTable> table_;
 };
 
 }  // namespace

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/support/status.h"
+
 namespace keelson::tests {
 namespace {
 
@@ -32,7 +34,7 @@ TEST(Endpoints, KindsAndPlaces) {
   };
   for (const auto& each : cases) {
     Endpoint found;
-    EXPECT_EQ(migrate::parse(each.text, found), "") << each.text;
+    EXPECT_OK(migrate::parse(each.text, found)) << each.text;
     EXPECT_EQ(found, (Endpoint{each.kind, each.place})) << each.text;
   }
 }
@@ -40,14 +42,16 @@ TEST(Endpoints, KindsAndPlaces) {
 TEST(Endpoints, WhatIsNone) {
   Endpoint found;
   const std::string none =
-      "it begins with none of snapshot:, native:, sqlite:, postgres:, kine-sqlite:, "
+      "must start with one of snapshot:, native:, sqlite:, postgres:, kine-sqlite:, "
       "kine-postgres:, "
       "etcd:";
   for (const char* text : {"", "a", "/a/b", "mysql://u:secret@db", "http://a:2379"}) {
-    EXPECT_EQ(migrate::parse(text, found), none) << text;
+    EXPECT_EQ(migrate::parse(text, found), absl::InvalidArgumentError(none)) << text;
   }
-  EXPECT_EQ(migrate::parse("sqlite:", found), "sqlite: names no place");
-  EXPECT_EQ(migrate::parse("native://", found), "native: names no place");
+  EXPECT_EQ(migrate::parse("sqlite:", found),
+            absl::InvalidArgumentError("missing path or address after sqlite:"));
+  EXPECT_EQ(migrate::parse("native://", found),
+            absl::InvalidArgumentError("missing path or address after native:"));
 }
 
 TEST(Endpoints, AreShownWithTheirKind) {

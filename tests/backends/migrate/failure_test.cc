@@ -6,6 +6,7 @@
 #include "tests/backends/migrate/migrate_harness.h"
 #include "tests/support/seed.h"
 #include "tests/support/sim_disk.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -44,10 +45,10 @@ class Failures : public testing::Test {
   std::string migrate_on(base::FileSystem& disk, const std::string& from, const std::string& to,
                          migrate::Report& report) {
     migrate::Options options;
-    EXPECT_EQ(migrate::parse(from, options.from), "");
-    EXPECT_EQ(migrate::parse(to, options.to), "");
+    EXPECT_OK(migrate::parse(from, options.from));
+    EXPECT_OK(migrate::parse(to, options.to));
     options.member = {"m1", {"http://localhost:2380"}, "t"};
-    return migrate::migrate(options, shop_.parts(disk), {}, report);
+    return error_message(migrate::migrate(options, shop_.parts(disk), {}, report));
   }
   uint64_t size_of(const std::string& name) {
     std::unique_ptr<base::File> file;
@@ -63,11 +64,10 @@ class Failures : public testing::Test {
 };
 
 TEST_F(Failures, SourcesThatAreNotThere) {
-  EXPECT_EQ(shop_.migrate("snapshot:x", "snapshot:y"), "there is no file " + full("x"));
-  EXPECT_EQ(shop_.migrate("sqlite:x", "snapshot:y"), "there is no file " + full("x"));
-  EXPECT_EQ(shop_.migrate("kine-sqlite:x", "snapshot:y"), "there is no file " + full("x"));
-  EXPECT_EQ(shop_.migrate("native:x", "snapshot:y"),
-            "there is no data directory of a server at " + full("x"));
+  EXPECT_EQ(shop_.migrate("snapshot:x", "snapshot:y"), full("x") + " does not exist");
+  EXPECT_EQ(shop_.migrate("sqlite:x", "snapshot:y"), full("x") + " does not exist");
+  EXPECT_EQ(shop_.migrate("kine-sqlite:x", "snapshot:y"), full("x") + " does not exist");
+  EXPECT_EQ(shop_.migrate("native:x", "snapshot:y"), "there is no data directory at " + full("x"));
   EXPECT_EQ(shop_.migrate("snapshot:a", "snapshot:a"), "--from and --to are the same");
   for (const char* name : {"x", "y", "y.part"}) EXPECT_FALSE(shop_.files->exists(full(name)));
 }
@@ -78,18 +78,20 @@ TEST_F(Failures, SourcesOfAnotherKind) {
                                                          ": file is not a database");
   ASSERT_EQ(shop_.migrate("snapshot:a", "kine-sqlite:k"), "");
   EXPECT_EQ(shop_.migrate("sqlite:k", "snapshot:y"),
-            "sqlite:" + full("k") + " has no tables of Keelson");
+            "sqlite:" + full("k") + " has no Keelson tables");
   ASSERT_EQ(shop_.migrate("snapshot:a", "sqlite:s"), "");
   EXPECT_EQ(shop_.migrate("kine-sqlite:s", "snapshot:y"),
-            "kine-sqlite:" + full("s") + " has no table of kine");
+            "kine-sqlite:" + full("s") + ": table kine does not exist");
 }
 
 TEST_F(Failures, DestinationsThatHoldData) {
   ASSERT_EQ(shop_.migrate("snapshot:a", "sqlite:s"), "");
   ASSERT_EQ(shop_.migrate("snapshot:a", "native:n"), "");
-  EXPECT_EQ(shop_.migrate("snapshot:a", "sqlite:s"), "sqlite:" + full("s") + " holds data already");
-  EXPECT_EQ(shop_.migrate("sqlite:s", "snapshot:a"), full("a") + " is there already");
-  EXPECT_EQ(shop_.migrate("snapshot:a", "native:n"), full("n") + " is not empty: it has member");
+  EXPECT_EQ(shop_.migrate("snapshot:a", "sqlite:s"),
+            "sqlite:" + full("s") + " already contains data; the destination must be empty");
+  EXPECT_EQ(shop_.migrate("sqlite:s", "snapshot:a"), full("a") + " already exists");
+  EXPECT_EQ(shop_.migrate("snapshot:a", "native:n"),
+            full("n") + " is not empty: it contains member");
   EXPECT_EQ(look_at(shop_, "sqlite:s"), wanted_) << "it stays what it was";
   ASSERT_TRUE(shop_.files->make_dir(full("empty"), 0700).ok());
   EXPECT_EQ(shop_.migrate("snapshot:a", "native:empty"), "");
@@ -101,13 +103,13 @@ TEST_F(Failures, StoresInUse) {
   {
     auto held = shop_.open(full("s"));
     EXPECT_EQ(shop_.migrate("sqlite:s", "snapshot:y"),
-              "another process has the database " + full("s"));
+              "the database " + full("s") + " is in use by another process");
     native::NativeOptions options;
     options.data_dir = full("n");
     native::NativeLog log(std::move(options), {*shop_.files, shop_.digests, shop_.clock,
                                                shop_.threads, shop_.logger, shop_.metrics});
     Nobody listener;
-    ASSERT_EQ(log.start(listener), "");
+    ASSERT_OK(log.start(listener));
     EXPECT_EQ(shop_.migrate("native:n", "snapshot:y"),
               "data directory " + full("n") + " is in use by another process");
     log.stop();
@@ -137,7 +139,7 @@ TEST_F(Failures, DamagedSnapshots) {
     ASSERT_TRUE(file->read_at(at, 1, byte).ok());
     overwrite("a", at, std::string(1, static_cast<char>(byte[0] ^ 1)));
     EXPECT_EQ(shop_.migrate("snapshot:a", "sqlite:s"),
-              full("a") + " is damaged: its SHA-256 is not the one behind it");
+              full("a") + " is corrupt: SHA-256 checksum mismatch");
     overwrite("a", at, byte);
   }
   EXPECT_FALSE(shop_.files->exists(full("s")))
@@ -145,10 +147,9 @@ TEST_F(Failures, DamagedSnapshots) {
   std::unique_ptr<base::File> file;
   ASSERT_TRUE(shop_.files->open(full("a"), base::OpenMode::kReadWrite, 0, file).ok());
   ASSERT_TRUE(file->truncate(size - 32).ok());
-  EXPECT_EQ(shop_.migrate("snapshot:a", "sqlite:s"),
-            full("a") +
-                " has no digest behind it, as snapshots have; a database file that was "
-                "copied needs --skip-hash-check");
+  EXPECT_EQ(
+      shop_.migrate("snapshot:a", "sqlite:s"),
+      full("a") + " has no snapshot checksum; for a copied database file, pass --skip-hash-check");
   migrate::Options options;
   options.skip_hash_check = true;
   EXPECT_EQ(shop_.migrate("snapshot:a", "sqlite:s", options), "");
@@ -169,7 +170,7 @@ TEST_F(Failures, DamagedTables) {
       ASSERT_TRUE(keeper.session().execute(damage).ok());
     }
     const std::string wrong = shop_.migrate("sqlite:t", "snapshot:y");
-    EXPECT_TRUE(wrong.starts_with("sqlite:" + full("t") + " is damaged: ")) << damage << wrong;
+    EXPECT_TRUE(wrong.starts_with("sqlite:" + full("t") + " is corrupt: ")) << damage << wrong;
     ASSERT_TRUE(shop_.files->remove(full("t")).ok());
   }
   {
@@ -178,7 +179,9 @@ TEST_F(Failures, DamagedTables) {
     ASSERT_TRUE(keeper.session().execute("UPDATE schema_version SET version = 99").ok());
   }
   const std::string wrong = shop_.migrate("sqlite:t", "snapshot:y");
-  EXPECT_NE(wrong.find("have version 99, this Keelson moves version "), std::string::npos) << wrong;
+  EXPECT_NE(wrong.find("has schema version 99, but this release migrates only versions "),
+            std::string::npos)
+      << wrong;
 }
 
 // Half a dump was moved as if it were the whole, and compared equal to itself.
@@ -190,7 +193,7 @@ TEST_F(Failures, TablesThatLackWhatTheCheckpointSays) {
       ASSERT_TRUE(keeper.session().execute("DELETE FROM " + table).ok());
     }
     const std::string wrong = shop_.migrate("sqlite:t", "snapshot:y");
-    EXPECT_NE(wrong.find("the database's tables are not whole"), std::string::npos) << wrong;
+    EXPECT_NE(wrong.find("the database is incomplete"), std::string::npos) << wrong;
     ASSERT_TRUE(shop_.files->remove(full("t")).ok());
   }
 }
@@ -208,7 +211,7 @@ TEST_F(Failures, AServerThatStartsMeanwhileIsNoticed) {
   options.from = shop_.at("sqlite:s");
   options.to = shop_.at("snapshot:y");
   bool started = false;
-  const std::string wrong = migrate::migrate(
+  const absl::Status status = migrate::migrate(
       options, shop_.parts(),
       [&](const migrate::Progress&) {
         if (std::exchange(started, true)) return;
@@ -218,8 +221,9 @@ TEST_F(Failures, AServerThatStartsMeanwhileIsNoticed) {
         EXPECT_TRUE(error.ok()) << error.text;
       },
       shop_.report);
-  EXPECT_EQ(wrong, "stop the servers on sqlite:" + full("s") +
-                       " first: again (one that was killed counts as gone after 10 s)");
+  EXPECT_EQ(error_message(status),
+            "stop the servers on sqlite:" + full("s") +
+                " first: again (a killed server counts as running for 10 s)");
   EXPECT_FALSE(shop_.files->exists(full("y")));
 }
 
@@ -260,18 +264,18 @@ TEST_F(Failures, TablesThatAreHalfMadeAreNoStore) {
     auto file = shop_.open(full("s"));
     std::unique_ptr<sql::Session> session;
     ASSERT_TRUE(file->connect(false, session).ok());
-    ASSERT_EQ(sql::prepare_schema(*file, *session, *shop_.random, sql::kBeingFilled), "");
-    EXPECT_EQ(sql::prepare_schema(*file, *session, *shop_.random),
-              "a migration into these tables was not finished: start `keelson migrate` again");
+    ASSERT_OK(sql::prepare_schema(*file, *session, *shop_.random, sql::kBeingFilled));
+    EXPECT_EQ(error_message(sql::prepare_schema(*file, *session, *shop_.random)),
+              "a migration into this database was not finished: run `keelson migrate` again");
   }
   EXPECT_EQ(shop_.migrate("sqlite:s", "snapshot:y"),
-            "a migration into sqlite:" + full("s") + " was not finished: it holds nothing yet");
+            "a migration into sqlite:" + full("s") + " was not finished: it contains no data");
   EXPECT_EQ(shop_.migrate("snapshot:a", "sqlite:s"), "");
   EXPECT_EQ(look_at(shop_, "sqlite:s"), wanted_);
   auto file = shop_.open(full("s"));
   std::unique_ptr<sql::Session> session;
   ASSERT_TRUE(file->connect(false, session).ok());
-  EXPECT_EQ(sql::prepare_schema(*file, *session, *shop_.random), "");
+  EXPECT_OK(sql::prepare_schema(*file, *session, *shop_.random));
 }
 
 TEST_F(Failures, ARefusalLeavesNoTables) {
@@ -285,7 +289,7 @@ TEST_F(Failures, ARefusalLeavesNoTables) {
   options.max_bytes = 20'000;
   EXPECT_NE(shop_.migrate("snapshot:b", "sqlite:s", options), "");
   EXPECT_EQ(shop_.migrate("sqlite:s", "snapshot:y"),
-            "sqlite:" + full("s") + " has no tables of Keelson");
+            "sqlite:" + full("s") + " has no Keelson tables");
 }
 
 TEST_F(Failures, AStateThatDoesNotFitIsRefused) {

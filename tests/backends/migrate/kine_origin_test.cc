@@ -4,11 +4,12 @@
 #include "backends/sqlite/sqlite_session.h"
 #include "tests/backends/migrate/migrate_harness.h"
 #include "tests/support/manual_clock.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
 
-using follow::Next;
+using migrate::live::Next;
 
 class KineOrigins : public testing::Test {
  protected:
@@ -35,7 +36,7 @@ class KineOrigins : public testing::Test {
   // The revisions that are there, each with its first key.
   std::string given() {
     std::string out;
-    follow::Transaction next;
+    migrate::live::Transaction next;
     last_ = Next::kTransaction;
     while ((last_ = origin_.next(std::chrono::seconds(1), next)) == Next::kTransaction) {
       out += std::to_string(next.revision) + (next.changes[0].removed ? " -" : " ") +
@@ -119,15 +120,18 @@ TEST_F(KineOrigins, LargeValuesComeFewAtOnce) {
     add(id, "/" + std::to_string(id), "x");
     if (id < 6) run("UPDATE kine SET value = zeroblob(3000000) WHERE id = " + std::to_string(id));
   }
+  const auto table =
+      migrate::open_kine(shop_.at("kine-sqlite:k"), migrate::KineUse::kShared, parts_);
+  ASSERT_OK(table);
   std::string rows;
   for (int64_t last = 1, before = 0; last != before;) {
     before = last;
-    const sql::SqlError error =
-        migrate::read_kine(*session_, before, 500, [&](const migrate::KineRow& row) {
+    const absl::Status status =
+        (*table)->read_batch(before, true, [&](const migrate::KineRow& row) {
           last = row.id;
           rows += std::to_string(row.id) + " ";
         });
-    ASSERT_TRUE(error.ok()) << error.text;
+    ASSERT_OK(status);
     rows += "| ";
   }
   EXPECT_EQ(rows, "2 | 3 | 4 | 5 6 7 8 9 | | ");
@@ -137,13 +141,13 @@ TEST_F(KineOrigins, LargeValuesComeFewAtOnce) {
 TEST_F(KineOrigins, AFileThatIsGoneIsWorthAnotherAttempt) {
   migrate::KineOrigin gone(shop_.at("kine-sqlite:none"), parts_, [](base::Duration) {});
   Revision revision = 0;
-  const follow::Outcome outcome = gone.revision(revision);
-  EXPECT_TRUE(outcome.transient());
-  EXPECT_NE(outcome.text.find("there is no file"), std::string::npos);
+  const absl::Status status = gone.revision(revision);
+  EXPECT_TRUE(migrate::live::is_transient(status));
+  EXPECT_NE(error_message(status).find("does not exist"), std::string::npos);
   gone.follow(1);
-  follow::Transaction next;
+  migrate::live::Transaction next;
   EXPECT_EQ(gone.next(base::Duration(0), next), Next::kBroken);
-  EXPECT_EQ(gone.reason(), outcome.text);
+  EXPECT_EQ(gone.reason(), error_message(status));
 }
 
 }  // namespace

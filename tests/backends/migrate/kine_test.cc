@@ -9,6 +9,7 @@
 #include "backends/sqlite/sqlite_session.h"
 #include "tests/backends/migrate/migrate_harness.h"
 #include "tests/support/seed.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -34,12 +35,11 @@ struct Table {
   std::string load(migrate::State& state) const {
     KineReader reader([this](bool, const migrate::KineVisitor& visit) {
       for (const KineRow& row : rows) visit(row);
-      return std::string();
+      return absl::OkStatus();
     });
-    std::string wrong = reader.scan();
-    if (wrong.empty()) wrong = state.install(reader);
+    const absl::Status status = reader.load(state);
     state.settle();
-    return wrong;
+    return error_message(status);
   }
 };
 
@@ -118,7 +118,7 @@ TEST(KineRows, DamageIsTold) {
   beyond.add(1, "compact_rev_key", 0, 9, "");
   beyond.add(2, "/a", 0, 0, "1");
   migrate::State state({});
-  EXPECT_EQ(beyond.load(state), "it is compacted beyond its last revision");
+  EXPECT_EQ(beyond.load(state), "table kine is compacted beyond its last revision");
 }
 
 class Kine : public testing::Test {
@@ -148,9 +148,9 @@ class Kine : public testing::Test {
     std::unique_ptr<base::File> file;
     std::unique_ptr<native::CheckpointFile> rows;
     EXPECT_TRUE(shop_.files->open(shop_.path(copy), base::OpenMode::kRead, 0, file).ok());
-    EXPECT_EQ(native::CheckpointFile::open(std::move(file), rows), "");
+    rows = native::CheckpointFile::open(std::move(file)).value();
     engine::Engine engine({});
-    EXPECT_EQ(engine.restore(*rows, {}), "");
+    EXPECT_OK(engine.restore(*rows, {}));
     return plain(engine);
   }
   Workshop shop_;
@@ -205,10 +205,9 @@ TEST_F(Kine, WhatItCannotHoldIsRefused) {
     size_t size;
     const char* why;
   } cases[] = {
-      {"\xff", 1, "kine cannot hold the key ff (hexadecimal): it is no UTF-8 text"},
-      {"a\0b", 3, "kine cannot hold the key 610062 (hexadecimal): it is no UTF-8 text"},
-      {"gap-7", 5,
-       "kine cannot hold the key 6761702d37 (hexadecimal): it keeps such names for itself"},
+      {"\xff", 1, "kine cannot store the key ff (hexadecimal): it is not UTF-8 text"},
+      {"a\0b", 3, "kine cannot store the key 610062 (hexadecimal): it is not UTF-8 text"},
+      {"gap-7", 5, "kine cannot store the key 6761702d37 (hexadecimal): the name is reserved"},
   };
   for (const auto& each : cases) {
     engine::Driver driver;
@@ -225,12 +224,14 @@ TEST_F(Kine, WhatItCannotHoldIsRefused) {
   txn.success.emplace_back(two);
   driver.apply(std::move(txn));
   save_snapshot(shop_, driver.engine, "a");
-  EXPECT_EQ(shop_.migrate("snapshot:a", "kine-sqlite:k"),
-            "kine cannot hold two and one: both were last changed at revision 2, and kine has one "
-            "key per revision");
-  EXPECT_EQ(shop_.migrate("snapshot:a", "kine-sqlite:k"),
-            "kine cannot hold two and one: both were last changed at revision 2, and kine has one "
-            "key per revision")
+  EXPECT_EQ(
+      shop_.migrate("snapshot:a", "kine-sqlite:k"),
+      "kine cannot store two and one: both were last modified at revision 2, and kine stores one "
+      "key per revision");
+  EXPECT_EQ(
+      shop_.migrate("snapshot:a", "kine-sqlite:k"),
+      "kine cannot store two and one: both were last modified at revision 2, and kine stores one "
+      "key per revision")
       << "what was refused left nothing behind";
 }
 
@@ -272,7 +273,7 @@ TEST_F(Kine, ANewFileIsItsOwnersAndHasOneName) {
   EXPECT_EQ(bits, 0600u);
   std::filesystem::create_hard_link(shop_.path("k"), shop_.path("other"));
   EXPECT_THAT(shop_.migrate("snapshot:a", "kine-sqlite:other"),
-              testing::HasSubstr("other has 2 names (hard links)"));
+              testing::HasSubstr("other has 2 hard links"));
 }
 
 // A container that was given kine's file and not the folder read what was there before the log.
@@ -294,7 +295,7 @@ TEST_F(Kine, AFileInUseIsReadByTheNameThatKineHas) {
                   .ok());
   ASSERT_TRUE(kine->execute("UPDATE kine SET value = '2' WHERE name = 'a'").ok());
   EXPECT_THAT(shop_.migrate("kine-sqlite:mounted", "snapshot:c", options),
-              testing::HasSubstr("mounted is in use by another name"));
+              testing::HasSubstr("mounted is in use under another path"));
   EXPECT_EQ(shop_.migrate("kine-sqlite:k", "snapshot:c", options), "");
 }
 
@@ -313,7 +314,8 @@ TEST_F(Kine, AFileThatSomebodyHasOpenIsRefused) {
   }
   EXPECT_EQ(shop_.migrate("kine-sqlite:k", "snapshot:b"), "");
   EXPECT_EQ(shop_.migrate("snapshot:b", "kine-sqlite:k"),
-            "kine-sqlite:" + shop_.path("k") + " holds data already: its table kine is not empty");
+            "kine-sqlite:" + shop_.path("k") +
+                ": table kine already contains data; the destination must be empty");
 }
 
 }  // namespace

@@ -20,6 +20,7 @@
 #include "backends/sql/step.h"
 #include "tests/backends/engine/engine_support.h"
 #include "tests/support/machine.h"
+#include "tests/support/status.h"
 #include "tests/support/temp_folder.h"
 
 namespace keelson::tests {
@@ -39,7 +40,7 @@ struct Workshop : Machine {
   migrate::Endpoint at(const std::string& text) const {
     const size_t colon = text.find(':');
     migrate::Endpoint out;
-    EXPECT_EQ(migrate::parse(text.substr(0, colon + 1) + path(text.substr(colon + 1)), out), "");
+    EXPECT_OK(migrate::parse(text.substr(0, colon + 1) + path(text.substr(colon + 1)), out));
     return out;
   }
   std::string migrate(const std::string& from, const std::string& to) {
@@ -51,7 +52,7 @@ struct Workshop : Machine {
     options.to = at(to);
     options.member = {"m1", {"http://localhost:2380"}, "etcd-cluster"};
     report = {};
-    return migrate::migrate(options, parts(), {}, report);
+    return error_message(migrate::migrate(options, parts(), {}, report));
   }
   migrate::Report report;
 };
@@ -161,7 +162,7 @@ class SqliteKeeper {
  public:
   SqliteKeeper(Workshop& shop, const std::string& name) : file_(shop.open(shop.path(name))) {
     EXPECT_TRUE(file_->connect(false, session_).ok());
-    EXPECT_EQ(sql::prepare_schema(*file_, *session_, *shop.random), "");
+    EXPECT_OK(sql::prepare_schema(*file_, *session_, *shop.random));
   }
   void keep(const Life& life, size_t at_once, bool checkpoint) {
     while (kept_ < life.log.size()) {

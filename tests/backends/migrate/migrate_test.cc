@@ -9,6 +9,7 @@
 #include "backends/native/native_log.h"
 #include "tests/backends/migrate/migrate_harness.h"
 #include "tests/support/seed.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -25,7 +26,7 @@ class Follower final : public backends::LogListener {
   void on_leadership(const backends::Leadership&) override {}
   void on_install(backends::CheckpointReader& rows, bool) override {
     engine::Engine engine({});
-    EXPECT_EQ(engine.restore(rows, {}), "");
+    EXPECT_OK(engine.restore(rows, {}));
     for (const model::Member& member : engine.members()) members.push_back(member.name);
   }
   std::unique_ptr<backends::CheckpointSource> checkpoint() override { return nullptr; }
@@ -102,7 +103,7 @@ TEST_F(Migrate, ALogThatLiesElsewhereIsRead) {
   ASSERT_EQ(shop_.migrate("snapshot:a", "native:n"), "");
   ASSERT_TRUE(shop_.files->rename(shop_.path("n/member/wal"), shop_.path("fast")).ok());
   EXPECT_THAT(shop_.migrate("native:n", "snapshot:b"),
-              testing::HasSubstr("name the folder that --wal-dir named before"));
+              testing::HasSubstr("set --wal-dir to the directory that contains the log"));
   migrate::Options options;
   options.wal_dir = shop_.path("fast");
   ASSERT_EQ(shop_.migrate("native:n", "snapshot:b", options), "");
@@ -122,7 +123,7 @@ TEST_F(Migrate, AMadeDirectoryStartsAndGoesOn) {
     native::NativeLog log(std::move(options), {*shop_.files, shop_.digests, shop_.clock,
                                                shop_.threads, shop_.logger, shop_.metrics});
     Follower follower;
-    ASSERT_EQ(log.start(follower), "");
+    ASSERT_OK(log.start(follower));
     std::string bytes;
     model::PutRequest put;
     put.key = "later";

@@ -9,6 +9,7 @@
 #include "backends/native/native_log.h"
 #include "tests/backends/migrate/migrate_harness.h"
 #include "tests/support/seed.h"
+#include "tests/support/status.h"
 
 namespace keelson::tests {
 namespace {
@@ -24,13 +25,13 @@ class Applying final : public backends::LogListener {
   void on_committed(std::span<const backends::LogEntry> entries) override {
     std::lock_guard lock(mutex_);
     for (const backends::LogEntry& entry : entries) {
-      EXPECT_EQ(state_.apply(entry), "");
+      EXPECT_OK(state_.apply(entry));
       if (entry.proposal != 0) last_.set_value();
     }
   }
   void on_install(backends::CheckpointReader& rows, bool) override {
     std::lock_guard lock(mutex_);
-    EXPECT_EQ(state_.install(rows), "");
+    EXPECT_OK(state_.install(rows));
   }
   void on_failed(std::span<const backends::ProposalId>, backends::AppendFailure) override {}
   void on_leadership(const backends::Leadership&) override {}
@@ -110,7 +111,7 @@ void serve_secrets(Workshop& shop, crypt::Keeper& keeper, const std::string& nam
   native::NativeLog log(std::move(options), {*shop.files, shop.digests, shop.clock, shop.threads,
                                              shop.logger, shop.metrics, &keeper});
   Applying state;
-  ASSERT_EQ(log.start(state), "");
+  ASSERT_OK(log.start(state));
   state.put(log, "/s/a", kCanary);
   std::promise<model::Error> saved;
   log.reclaim([&](model::Error error) { saved.set_value(error); });
@@ -123,8 +124,8 @@ void serve_secrets(Workshop& shop, crypt::Keeper& keeper, const std::string& nam
 std::vector<std::pair<std::string, std::string>> values_of(Workshop& shop, const std::string& place,
                                                            migrate::Options options = {}) {
   options.from = shop.at(place);
-  std::unique_ptr<migrate::State> state;
-  EXPECT_EQ(migrate::read_store(options, shop.parts(), {}, state), "");
+  const std::unique_ptr<migrate::State> state =
+      migrate::read_store(options, shop.parts(), {}).value();
   std::vector<std::pair<std::string, std::string>> out;
   if (state != nullptr)
     state->each_value([&](auto key, auto value) { out.emplace_back(key, value); });
@@ -172,13 +173,13 @@ TEST_F(Sealed, ASnapshotOpensByTheConfigurationAlone) {
 
   crypt::SeedFile seeds(*shop_.files, shop_.path("n/member/seeds.json"));
   const auto keeper = this->keeper("enc");
-  ASSERT_EQ(keeper->open_to_read(seeds), "");
+  ASSERT_OK(keeper->open_to_read(seeds));
   std::shared_ptr<const crypt::Keys> keys;
   crypt::SeedBook book;
-  ASSERT_EQ(keeper->share(keys, book), "");
+  ASSERT_OK(keeper->share(keys, book));
   std::unique_ptr<migrate::State> state;
   right.from = shop_.at("native:n");
-  ASSERT_EQ(migrate::read_store(right, shop_.parts(), {}, state), "");
+  state = migrate::read_store(right, shop_.parts(), {}).value();
   const std::unique_ptr<backends::CheckpointSource> rows = state->rows();
   std::unique_ptr<base::File> file;
   uint64_t size = 0;
