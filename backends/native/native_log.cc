@@ -20,7 +20,7 @@ core::Config raft_config(const NativeOptions& options, MemberId self) {
   core::Config out;
   out.self = self;
   out.append_bytes = options.append_bytes;
-  out.mistake = options.mistake;
+  out.injected_bug = options.injected_bug;
   out.election_ticks =
       static_cast<uint32_t>(std::max<int64_t>(2, options.election_timeout / options.heartbeat));
   return out;
@@ -66,7 +66,7 @@ NativeLog::~NativeLog() {
 absl::Status NativeLog::start(backends::LogListener& listener) {
   KEELSON_CHECK(listener_ == nullptr, "a log is started or read once");
   listener_ = &listener;
-  const BootstrapPlan plan = found(options_, parts_.digests);
+  const BootstrapPlan plan = plan_bootstrap(options_, parts_.digests);
   std::vector<wal::HeldSegment> held;
   KEELSON_RETURN_IF_ERROR(directory_.open(encode(plan.metadata)));
   KEELSON_RETURN_IF_ERROR(directory_.lock(wal::Wal::Use::kWrite, held));
@@ -143,7 +143,7 @@ void NativeLog::make_checkpointer(const Recovery& recovery) {
 // A member that is its own quorum leads when this returns.
 absl::Status NativeLog::begin(const Recovery& recovery, const BootstrapPlan& plan) {
   change_id_ = backends::first_request_id(metadata_.member, parts_.clock.wall());
-  core::Restored restored;
+  core::RestoredState restored;
   const bool bootstraps = recovery.empty() && should_bootstrap(plan);
   const uint64_t catchup_entries =
       options_.kept_entries == 0 ? kDefaultCatchupEntries : options_.kept_entries;
@@ -166,12 +166,12 @@ absl::Status NativeLog::begin(const Recovery& recovery, const BootstrapPlan& pla
   options.kept_entries = catchup_entries;
   options.kept_bytes = options_.kept_bytes;
   options.raft.flow.bytes = options_.inflight_bytes;
-  options.patience = base::request_timeout(options_.election_timeout);
+  options.request_timeout = base::request_timeout(options_.election_timeout);
   node_ = std::make_unique<node::Node>(
       options, std::move(restored),
-      node::NodeParts{*storage_, *this, network_.get(), parts_.clock, random_});
+      node::NodeDependencies{*storage_, *this, network_.get(), parts_.clock, random_});
   if (members_.sole_voter(metadata_.member)) node_->campaign();
-  node::Work nothing;
+  node::Inputs nothing;
   turn(nothing);
   return storage_->failure();
 }
@@ -184,13 +184,13 @@ bool NativeLog::should_bootstrap(const BootstrapPlan& plan) const {
          now.cluster == metadata_.cluster;
 }
 
-absl::Status NativeLog::bootstrap(const BootstrapPlan& plan, core::Restored& out) {
+absl::Status NativeLog::bootstrap(const BootstrapPlan& plan, core::RestoredState& out) {
   out.state = {Term(1), MemberId(), Index()};
   return force_commit(bootstrap_entries(plan), out);
 }
 
 // Removes the other members with configuration changes, and discards uncommitted entries.
-absl::Status NativeLog::force_new_cluster(core::Restored& out) {
+absl::Status NativeLog::force_new_cluster(core::RestoredState& out) {
   std::vector<core::Entry> entries = force_new_cluster_entries(
       members_.roster(), metadata_.member, {out.applied.next(), out.state.term});
   if (entries.empty()) return absl::OkStatus();
@@ -202,12 +202,12 @@ absl::Status NativeLog::force_new_cluster(core::Restored& out) {
 }
 
 // Replaces the entries after `out.applied` and commits the new ones without a quorum.
-absl::Status NativeLog::force_commit(std::vector<core::Entry> entries, core::Restored& out) {
+absl::Status NativeLog::force_commit(std::vector<core::Entry> entries, core::RestoredState& out) {
   KEELSON_CHECK(!entries.empty() && node_ == nullptr, "only the start commits without a quorum");
   std::vector<node::Committed> committed;
   for (const core::Entry& entry : entries) {
     core::ConfChange change;
-    if (!accepts(entry, change))
+    if (!accept_conf_change(entry, change))
       return absl::InvalidArgumentError("two members of --initial-cluster have the same peer URL");
     committed.push_back({&entry, 0});
   }
@@ -285,7 +285,7 @@ void NativeLog::stop() {
   }
   network_.reset();
   storage_->flush_hard_state(true);
-  node_->end();
+  node_->stop();
   if (options_.keep_database_current) save_last_checkpoint();
 }
 
@@ -301,7 +301,7 @@ void NativeLog::save_last_checkpoint() {
 void NativeLog::run() {
   std::optional<base::Duration> at_most;
   do {
-    const std::optional<base::MonotonicTime> at = node_->wake_at();
+    const std::optional<base::MonotonicTime> at = node_->next_wakeup();
     at_most.reset();
     if (at) at_most = std::max(base::Duration::zero(), *at - parts_.clock.now());
   } while (wait_and_turn(at_most));
@@ -322,16 +322,16 @@ std::optional<base::MonotonicTime> NativeLog::step() {
   KEELSON_CHECK(options_.stepped && node_ != nullptr, "step() needs a started log without threads");
   (void)wait_and_turn(base::Duration::zero());
   checkpointer_->step();
-  return inbox_.empty() ? node_->wake_at() : parts_.clock.now();
+  return inbox_.empty() ? node_->next_wakeup() : parts_.clock.now();
 }
 
-void NativeLog::turn(node::Work& work) {
-  node_->turn(work);
+void NativeLog::turn(node::Inputs& work) {
+  node_->process(work);
   storage_->sync_late();
   last_.store(node_->raft().log().last().index.value(), std::memory_order_relaxed);
   note_alone();
   check_deadlines();
-  if (!node_->alone()) storage_->flush_hard_state(false);
+  if (!node_->is_only_member()) storage_->flush_hard_state(false);
   if (storage_->failed()) return;
   report_disk_space();
   if (saved_ && storage_->record_checkpoint(*saved_)) {
@@ -358,7 +358,7 @@ void NativeLog::report_disk_space() {
 
 // What others have acknowledged is committed here by now, and reads have to see it.
 void NativeLog::note_alone() {
-  const bool alone = node_->alone();
+  const bool alone = node_->is_only_member();
   if (alone == (alone_since_.load(std::memory_order_relaxed) != UINT64_MAX)) return;
   alone_since_ = alone ? commit_.load() : UINT64_MAX;
 }
@@ -369,7 +369,7 @@ void NativeLog::propose(backends::ProposalId id, const model::MembershipChange& 
   // Without a voter no member could go on, now or after a restart.
   const bool last =
       change.kind == model::MembershipChange::Kind::kRemove && members_.sole_voter(change.member);
-  if (last || (!own && network_ == nullptr)) return on_lost({{id}, {}});
+  if (last || (!own && network_ == nullptr)) return on_proposals_failed({{id}, {}});
   core::ConfChange out = encode_change(change);
   out.id = change_id_++;
   node::Proposal proposal{id, core::EntryType::kConfChange, {}, {}};
@@ -386,10 +386,10 @@ void NativeLog::end_segment() {
   node_->propose({});
 }
 
-bool NativeLog::accepts(const core::Entry& entry, core::ConfChange& change) {
+bool NativeLog::accept_conf_change(const core::Entry& entry, core::ConfChange& change) {
   MemberChange& taken = changes_.emplace_back();
   if (const absl::Status status = members_.apply(entry, taken); !status.ok()) {
-    on_end(base::error_text(status));
+    on_fatal_error(base::error_text(status));
     return false;
   }
   change = taken.raw;
@@ -417,7 +417,7 @@ void NativeLog::on_committed(std::span<const node::Committed> entries) {
   changes_.clear();
 }
 
-void NativeLog::on_lost(const node::Lost& proposals) {
+void NativeLog::on_proposals_failed(const node::FailedProposals& proposals) {
   if (!proposals.refused.empty()) {
     listener_->on_failed(proposals.refused, backends::AppendFailure::kRefused);
   }
@@ -441,7 +441,7 @@ void NativeLog::on_leadership(MemberId leader, Term term) {
   listener_->on_leadership({leader, leads, term});
 }
 
-void NativeLog::on_end(const std::string& why) {
+void NativeLog::on_fatal_error(const std::string& why) {
   if (why.empty()) return;  // WalStorage has reported the failure
   KEELSON_LOG(parts_.logger, kFatal, "stopping this member after a fatal error", {"error", why});
   if (!options_.fatal) std::_Exit(1);

@@ -1,7 +1,7 @@
 // The native Log: Raft on etcd's data directory. A single member is a one-node Raft cluster.
 //
 //   directory.h       paths and file locks
-//   founding.h        cluster bootstrap
+//   bootstrap.h       cluster bootstrap
 //   recovery.h        loading the checkpoint and the WAL at startup
 //   wal_storage.h     Raft's stable storage
 //   checkpointer.h    writing checkpoints and removing old WAL segments
@@ -25,9 +25,9 @@
 #include "api/base/random.h"
 #include "api/base/threads.h"
 #include "backends/log.h"
+#include "backends/native/bootstrap.h"
 #include "backends/native/checkpointer.h"
 #include "backends/native/directory.h"
-#include "backends/native/founding.h"
 #include "backends/native/log_encryption.h"
 #include "backends/native/log_members.h"
 #include "backends/native/log_metrics.h"
@@ -40,7 +40,7 @@
 
 namespace keelson::native {
 
-class NativeLog final : public backends::Log, private node::Owner {
+class NativeLog final : public backends::Log, private node::Application {
  public:
   NativeLog(NativeOptions options, NativeParts parts);
   ~NativeLog() override;
@@ -78,35 +78,35 @@ class NativeLog final : public backends::Log, private node::Owner {
   absl::Status load_state(Recovery& recovery, backends::LogListener& listener);
   absl::Status begin(const Recovery& recovery, const BootstrapPlan& plan);
   bool should_bootstrap(const BootstrapPlan& plan) const;
-  absl::Status bootstrap(const BootstrapPlan& plan, core::Restored& out);
-  absl::Status force_new_cluster(core::Restored& out);
-  absl::Status force_commit(std::vector<core::Entry> entries, core::Restored& out);
+  absl::Status bootstrap(const BootstrapPlan& plan, core::RestoredState& out);
+  absl::Status force_new_cluster(core::RestoredState& out);
+  absl::Status force_commit(std::vector<core::Entry> entries, core::RestoredState& out);
   void make_checkpointer(const Recovery& recovery);
   void save_last_checkpoint();
 
   // --- the log thread ---
   void run();
   bool wait_and_turn(std::optional<base::Duration> at_most);  // false: stopped
-  void turn(node::Work& work);
+  void turn(node::Inputs& work);
   void propose(backends::ProposalId id, const model::MembershipChange& change);
   void end_segment();
   void note_alone();
   void report_disk_space();
   backends::MembersView members_view();
 
-  bool accepts(const core::Entry& entry, core::ConfChange& change) override;
+  bool accept_conf_change(const core::Entry& entry, core::ConfChange& change) override;
   void on_committed(std::span<const node::Committed> entries) override;
-  void on_lost(const node::Lost& proposals) override;
+  void on_proposals_failed(const node::FailedProposals& proposals) override;
   void on_leadership(MemberId leader, Term term) override;
   Index applied() override;
-  void on_end(const std::string& why) override;
+  void on_fatal_error(const std::string& why) override;
   void transfer(MemberId to, base::Done<model::Error> done);
 
   // --- native_log_peers.cc, on the log thread except for connect() ---
   absl::Status connect();
   void update_peer(MemberId member);
   void update_all_peers();
-  void on_snapshot_wanted(core::Message message) override;
+  void on_snapshot_needed(core::Message message) override;
   void on_snapshot_sent(MemberId member, bool succeeded);
   bool install(const core::Snapshot& snapshot, const core::HardState& state) override;
   absl::Status load_snapshot(const core::Snapshot& snapshot);
@@ -128,7 +128,7 @@ class NativeLog final : public backends::Log, private node::Owner {
   std::vector<wal::HeldSegment> held_;  // of read()
 
   node::Inbox inbox_;
-  node::Work work_;  // scratch
+  node::Inputs work_;  // scratch
   PeerReceiver receiver_;
   std::unique_ptr<node::Network> network_;  // null: there are no other members
   // The log thread's, once that runs.

@@ -53,12 +53,12 @@ Index NativeLog::applied() {
   return out;
 }
 
-void NativeLog::on_snapshot_wanted(core::Message message) {
+void NativeLog::on_snapshot_needed(core::Message message) {
   KEELSON_CHECK(network_ != nullptr, "a member with peers has a network");
   const MemberId to = message.to;
   std::shared_ptr<const backends::CheckpointSource> source = listener_->checkpoint();
   if (source == nullptr || source->index() < node_->raft().log().before().index) {
-    return node_->snapshot_sent(to, Index());  // Raft asks again
+    return node_->report_snapshot(to, Index());  // Raft asks again
   }
   KEELSON_LOG(parts_.logger, kInfo, "sending a snapshot to a member",
               {"to", base::hex_id(to.value())}, {"index", source->index().value()});
@@ -75,15 +75,15 @@ void NativeLog::on_snapshot_sent(MemberId member, bool succeeded) {
   } else {
     sending_.erase(found);
   }
-  node_->snapshot_sent(member, succeeded ? index : Index());
+  node_->report_snapshot(member, succeeded ? index : Index());
 }
 
 void NativeLog::transfer(MemberId to, base::Done<model::Error> done) {
-  node_->transfer(to, [done = std::move(done)](node::Transferred result) mutable {
-    std::move(done)(result == node::Transferred::kDone        ? model::Error::kNone
-                    : result == node::Transferred::kNotLeader ? model::Error::kNotLeader
-                    : result == node::Transferred::kNoVoter   ? model::Error::kBadLeaderTransferee
-                                                              : model::Error::kTimeout);
+  node_->transfer_leadership(to, [done = std::move(done)](node::TransferResult result) mutable {
+    std::move(done)(result == node::TransferResult::kDone        ? model::Error::kNone
+                    : result == node::TransferResult::kNotLeader ? model::Error::kNotLeader
+                    : result == node::TransferResult::kNotVoter ? model::Error::kBadLeaderTransferee
+                                                                : model::Error::kTimeout);
   });
 }
 
@@ -100,7 +100,7 @@ void NativeLog::check_deadlines() {
   std::erase_if(sending_, [&](const auto& each) { return each.second.until < now; });
   if (!removed_ || now - *removed_ < kRemovalGracePeriod) return;
   removed_.reset();
-  on_end("the member has been permanently removed from the cluster");
+  on_fatal_error("the member has been permanently removed from the cluster");
 }
 
 bool NativeLog::install(const core::Snapshot& snapshot, const core::HardState& state) {
@@ -108,7 +108,7 @@ bool NativeLog::install(const core::Snapshot& snapshot, const core::HardState& s
   const wal::SnapshotRecord record{snapshot.index, snapshot.term, true, snapshot.members};
   if (!storage_->restart_after(record, state).ok()) return false;  // already reported as fatal
   if (const absl::Status status = load_snapshot(snapshot); !status.ok()) {
-    on_end("cannot install the leader's snapshot: " + base::error_text(status));
+    on_fatal_error("cannot install the leader's snapshot: " + base::error_text(status));
     return false;
   }
   saved_.reset();
@@ -139,7 +139,7 @@ backends::MembersView NativeLog::members_view() {
       continue;
     }
     if (network_ != nullptr) {
-      if (const auto since = network_->heard_since(id)) out.heard_since[id] = *since;
+      if (const auto since = network_->active_since(id)) out.heard_since[id] = *since;
     }
     if (const core::Progress* progress = raft.progress(id)) out.matches[id] = progress->match();
   }

@@ -18,7 +18,7 @@
 #include "api/model/cluster.h"
 #include "backends/crypt/keys/key_manager.h"
 #include "backends/log.h"
-#include "raft/core/mistake.h"
+#include "raft/core/injected_bug.h"
 #include "raft/node/network.h"
 
 namespace keelson::native {
@@ -34,7 +34,7 @@ struct NativeOptions {
   size_t max_learners = 1;
   // The initial cluster, including this member; IDs are ignored. It must be the same on all
   // members. Empty: a single-member cluster.
-  std::vector<model::Member> founders;
+  std::vector<model::Member> initial_members;
   // Set to join an existing cluster, to which this member has already been added.
   std::optional<backends::Identity> joins;
   // Removes all other members at startup, for disaster recovery.
@@ -61,7 +61,7 @@ struct NativeOptions {
   bool stepped = false;
   // Acknowledges before the sync: loses data, and exists to show that the tests notice.
   bool acknowledge_before_sync = false;
-  core::Mistake mistake = core::Mistake::kNone;  // likewise
+  core::InjectedBug injected_bug = core::InjectedBug::kNone;  // likewise
   // Called on the log thread after a failed write or sync of the WAL. Empty: the process ends. If
   // it returns, as in tests, nothing is committed or acknowledged any more.
   std::function<void(const std::string&)> fatal;

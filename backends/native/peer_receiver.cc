@@ -10,7 +10,7 @@ void PeerReceiver::on_message(core::Message message) {
   deliver(std::move(message));
 }
 
-std::unique_ptr<node::SnapshotIntake> PeerReceiver::on_snapshot(core::Message message) {
+std::unique_ptr<node::IncomingSnapshot> PeerReceiver::on_snapshot(core::Message message) {
   if (!message.snapshot) return nullptr;
   return std::make_unique<ReceivedSnapshot>(
       parts_, std::move(message), [this](core::Message received) { deliver(std::move(received)); });
@@ -22,7 +22,7 @@ void PeerReceiver::deliver(core::Message message) {
 
 void PeerReceiver::on_unreachable(MemberId member) {
   if (closed_) return;
-  inbox_.run([this, member] { callbacks_.node().unreachable(member); });
+  inbox_.run([this, member] { callbacks_.node().report_unreachable(member); });
 }
 
 void PeerReceiver::on_snapshot_sent(MemberId member, bool succeeded) {

@@ -25,7 +25,7 @@ class PeerReceiver final : public node::Inbound {
       : parts_(parts), inbox_(inbox), callbacks_(std::move(callbacks)) {}
 
   void on_message(core::Message message) override;
-  std::unique_ptr<node::SnapshotIntake> on_snapshot(core::Message message) override;
+  std::unique_ptr<node::IncomingSnapshot> on_snapshot(core::Message message) override;
   void on_unreachable(MemberId member) override;
   void on_snapshot_sent(MemberId member, bool succeeded) override;
   void on_removed() override;

@@ -25,7 +25,7 @@ struct ReceivingParts {
 };
 
 // One thread at a time.
-class ReceivedSnapshot final : public node::SnapshotIntake {
+class ReceivedSnapshot final : public node::IncomingSnapshot {
  public:
   // `on_stored` gets the message once the file is durable as Directory::received().
   ReceivedSnapshot(const ReceivingParts& parts, core::Message message,

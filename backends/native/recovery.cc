@@ -281,7 +281,7 @@ uint64_t Recovery::bytes_after_checkpoint() const {
 }
 
 absl::Status Recovery::restore(const LogMembers& members, uint64_t catchup_entries,
-                               core::Restored& out) const {
+                               core::RestoredState& out) const {
   KEELSON_CHECK(delivered_, "Raft continues after the delivered entries");
   const std::vector<wal::EntryPlace>& places = log_.entries;
   size_t begin = position(last_delivered_);

@@ -60,7 +60,7 @@ class Recovery {
   // Raft's initial state. It has the undelivered entries and, if there are peers, up to
   // `catchup_entries` earlier ones. REQUIRES: deliver().
   absl::Status restore(const LogMembers& members, uint64_t catchup_entries,
-                       core::Restored& out) const;
+                       core::RestoredState& out) const;
 
   // Completes a snapshot installation that a crash interrupted. REQUIRES: deliver().
   absl::Status finish(Directory& directory);

@@ -27,7 +27,7 @@ WalStorage::WalStorage(std::unique_ptr<wal::Wal> files, const core::HardState& s
 
 // On a full disk, the preallocated segment still has space. The reservation covers a snapshot
 // record too.
-bool WalStorage::has_room(size_t entries, uint64_t bytes) {
+bool WalStorage::has_space(size_t entries, uint64_t bytes) {
   if (failed()) return false;
   const uint64_t wanted = bytes + entries * kEntryOverhead + 2 * kRecordOverhead;
   IoError error = files_->reserve(wanted);
@@ -103,7 +103,7 @@ void WalStorage::sync_late() {
 bool WalStorage::record_checkpoint(const wal::SnapshotRecord& record) {
   // Without the record the next start reads more of the log than it needs to; nothing is lost.
   if (failed()) return true;
-  if (!has_room(0, 0)) return failed();
+  if (!has_space(0, 0)) return failed();
   // The state in the log may lag behind what is committed.
   if (!write({}) || !require(files_->append_snapshot(record)) || !sync()) return true;
   files_->release(record.index, parts_.encryption.reencrypting());
@@ -121,7 +121,7 @@ absl::Status WalStorage::restart_after(const wal::SnapshotRecord& record,
 
 bool WalStorage::begin_segment() {
   sync_late();
-  return has_room(0, 0) && require(files_->begin_segment());
+  return has_space(0, 0) && require(files_->begin_segment());
 }
 
 uint64_t WalStorage::take_written() {

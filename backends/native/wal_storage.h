@@ -10,7 +10,7 @@
 #include "backends/native/log_encryption.h"
 #include "backends/native/log_metrics.h"
 #include "backends/native/options.h"
-#include "raft/node/disk.h"
+#include "raft/node/storage.h"
 #include "raft/wal/wal.h"
 
 namespace keelson::native {
@@ -23,13 +23,13 @@ struct WalStorageParts {
 };
 
 // Log thread only, except for the methods of files() that allow another thread.
-class WalStorage final : public node::Disk {
+class WalStorage final : public node::Storage {
  public:
   // The objects in `parts` outlive it. `state` is the WAL's last hard state.
   WalStorage(std::unique_ptr<wal::Wal> files, const core::HardState& state,
              const WalStorageParts& parts);
 
-  bool has_room(size_t entries, uint64_t bytes) override;
+  bool has_space(size_t entries, uint64_t bytes) override;
   // Writes the entries and then the hard state in one write, so a readable state never precedes its
   // entries. A state without entries or `sync` is deferred to the next write.
   bool save(std::span<core::Entry> entries, const core::HardState& state, bool sync) override;

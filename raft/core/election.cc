@@ -94,9 +94,9 @@ void Raft::handle_vote_request(const Message& message) {
   const Position last = log_.last();
   const bool up_to_date = message.log_term > last.term ||
                           (message.log_term == last.term && message.index >= last.index) ||
-                          KEELSON_INJECTED(has_bug(Mistake::kVoteForShorterLog));
-  Message response =
-      make_message(pre_vote ? MessageType::kPreVoteReply : MessageType::kVoteReply, message.from);
+                          KEELSON_INJECTED(has_bug(InjectedBug::kVoteForShorterLog));
+  Message response = make_message(
+      pre_vote ? MessageType::kPreVoteResponse : MessageType::kVoteResponse, message.from);
   response.reject = !can_vote || !up_to_date;
   if (!response.reject) response.term = message.term;
   if (!response.reject && !pre_vote) {
@@ -108,7 +108,7 @@ void Raft::handle_vote_request(const Message& message) {
 
 void Raft::handle_vote_response(const Message& message) {
   const Role expected_role =
-      message.type == MessageType::kPreVoteReply ? Role::kPreCandidate : Role::kCandidate;
+      message.type == MessageType::kPreVoteResponse ? Role::kPreCandidate : Role::kCandidate;
   if (role() == expected_role && members_.is_voter(message.from))
     record_vote(message.from, !message.reject);
 }

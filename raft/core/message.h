@@ -17,17 +17,17 @@ enum class MessageType : uint8_t {
   kNone = 0,  // an unknown type, or one that a peer must not send
   kPropose = 2,
   kAppend = 3,
-  kAppendReply = 4,
+  kAppendResponse = 4,
   kVote = 5,
-  kVoteReply = 6,
+  kVoteResponse = 6,
   kSnapshot = 7,
   kHeartbeat = 8,
-  kHeartbeatReply = 9,
+  kHeartbeatResponse = 9,
   kTimeoutNow = 14,
-  kRead = 15,
-  kReadReply = 16,
+  kReadIndex = 15,
+  kReadIndexResponse = 16,
   kPreVote = 17,
-  kPreVoteReply = 18,
+  kPreVoteResponse = 18,
 };
 
 // Describes the store after applying entry `index`. The data is sent alongside the message.

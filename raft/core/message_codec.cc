@@ -30,12 +30,12 @@ enum Field : uint32_t {
 // only if nonzero.
 struct AlwaysWritten {
   explicit AlwaysWritten(const Message& m) {
-    const bool rejection = m.type == MessageType::kAppendReply && m.reject;
-    term = m.type != MessageType::kPropose && m.type != MessageType::kRead;
+    const bool rejection = m.type == MessageType::kAppendResponse && m.reject;
+    term = m.type != MessageType::kPropose && m.type != MessageType::kReadIndex;
     commit = m.type == MessageType::kAppend || m.type == MessageType::kHeartbeat;
     log_term = rejection || m.type == MessageType::kAppend || m.type == MessageType::kVote ||
                m.type == MessageType::kPreVote;
-    index = log_term || m.type == MessageType::kReadReply;
+    index = log_term || m.type == MessageType::kReadIndexResponse;
     reject_hint = rejection;
   }
   bool term, log_term, index, commit, reject_hint;

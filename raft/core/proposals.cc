@@ -51,7 +51,7 @@ ProposeResult Raft::propose(std::vector<Entry> entries) {
     // Thesis 4.1: two concurrent changes could create disjoint quorums. A joint configuration
     // (kConfChangeV2) would crash every etcd member.
     const bool none_pending = leader->pending_conf_index <= applied_ ||
-                              KEELSON_INJECTED(has_bug(Mistake::kChangesOverlap));
+                              KEELSON_INJECTED(has_bug(InjectedBug::kChangesOverlap));
     if (none_pending && entry.type == EntryType::kConfChange) {
       leader->pending_conf_index = index;
     } else {
@@ -72,7 +72,7 @@ bool Raft::read_index(uint64_t id) {
     begin_read(*leader, {config_.self, read_index_entry(id)});
     return true;
   }
-  Message request = make_message(MessageType::kRead, leader_);
+  Message request = make_message(MessageType::kReadIndex, leader_);
   request.entries.push_back(read_index_entry(id));
   send(std::move(request));
   return true;
@@ -87,10 +87,10 @@ void Raft::handle_read_index(Message& message) {
 // Thesis 6.4: the commit index is a valid read index only after an entry of this term has committed
 // and a quorum has confirmed that this member was still leader when the read arrived.
 void Raft::begin_read(Leader& leader, ReadIndexRequest read) {
-  if (commit_ < leader.term_start && !KEELSON_INJECTED(has_bug(Mistake::kReadBeforeOwnEntry))) {
+  if (commit_ < leader.term_start && !KEELSON_INJECTED(has_bug(InjectedBug::kReadBeforeOwnEntry))) {
     leader.deferred_reads.push_back(std::move(read));
   } else if (members_.sole_voter(config_.self) ||
-             KEELSON_INJECTED(has_bug(Mistake::kReadUnconfirmed))) {
+             KEELSON_INJECTED(has_bug(InjectedBug::kReadUnconfirmed))) {
     respond_to_read({std::move(read), commit_});
   } else {
     leader.reads.add(std::move(read), commit_);
@@ -107,7 +107,7 @@ void Raft::respond_to_read(ConfirmedRead read) {
     output_.reads.push_back({base::load_be64(read.read.request.data.data()), read.index});
     return;
   }
-  Message response = make_message(MessageType::kReadReply, read.read.from);
+  Message response = make_message(MessageType::kReadIndexResponse, read.read.from);
   response.index = read.index;
   response.entries.push_back(std::move(read.read.request));
   send(std::move(response));

@@ -31,8 +31,8 @@ bool well_formed(const Message& message) {
       return message.snapshot && message.snapshot->index > Index() &&
              message.snapshot->index.value() <= kMaxTermOrIndex &&
              message.snapshot->term <= message.term && !message.snapshot->members.voters.empty();
-    case MessageType::kRead:
-    case MessageType::kReadReply:
+    case MessageType::kReadIndex:
+    case MessageType::kReadIndexResponse:
       return message.entries.size() == 1;
     default:
       return true;
@@ -40,13 +40,13 @@ bool well_formed(const Message& message) {
 }
 
 bool is_response(MessageType type) {
-  return type == MessageType::kAppendReply || type == MessageType::kVoteReply ||
-         type == MessageType::kHeartbeatReply || type == MessageType::kReadReply ||
-         type == MessageType::kPreVoteReply;
+  return type == MessageType::kAppendResponse || type == MessageType::kVoteResponse ||
+         type == MessageType::kHeartbeatResponse || type == MessageType::kReadIndexResponse ||
+         type == MessageType::kPreVoteResponse;
 }
 }  // namespace
 
-Raft::Raft(const Config& config, Restored restored, base::Random& random)
+Raft::Raft(const Config& config, RestoredState restored, base::Random& random)
     : config_(config),
       random_(random),
       term_(restored.state.term),
@@ -91,7 +91,7 @@ void Raft::step(Message message) {
   // A removed member may have a higher term, which must not disrupt the cluster.
   if (is_response(message.type) && !members_.contains(message.from)) return;
   if (message.type == MessageType::kPropose) return handle_proposal(message);
-  if (message.type == MessageType::kRead) return handle_read_index(message);
+  if (message.type == MessageType::kReadIndex) return handle_read_index(message);
   if (message.term < term_) return handle_lower_term(message);
   if (message.term > term_ && !handle_higher_term(message)) return;
   dispatch(message);
@@ -106,7 +106,7 @@ bool Raft::handle_higher_term(const Message& message) {
     if (in_lease && message.context != kTransferContext) return false;
   }
   // Thesis 9.6: neither requesting nor being granted a pre-vote changes the term.
-  if (pre_vote || (message.type == MessageType::kPreVoteReply && !message.reject)) return true;
+  if (pre_vote || (message.type == MessageType::kPreVoteResponse && !message.reject)) return true;
   become_follower(message.term, MemberId());
   return true;
 }
@@ -117,9 +117,9 @@ void Raft::handle_lower_term(const Message& message) {
   Message response;
   response.to = message.from;
   if (message.type == MessageType::kAppend || message.type == MessageType::kHeartbeat) {
-    response.type = MessageType::kAppendReply;
+    response.type = MessageType::kAppendResponse;
   } else if (message.type == MessageType::kPreVote) {
-    response.type = MessageType::kPreVoteReply;
+    response.type = MessageType::kPreVoteResponse;
     response.reject = true;
   } else {
     return;
@@ -133,8 +133,8 @@ void Raft::dispatch(Message& message) {
     case MessageType::kVote:
     case MessageType::kPreVote:
       return handle_vote_request(message);
-    case MessageType::kVoteReply:
-    case MessageType::kPreVoteReply:
+    case MessageType::kVoteResponse:
+    case MessageType::kPreVoteResponse:
       return handle_vote_response(message);
     case MessageType::kAppend:
       if (accept_leader(message.from)) handle_append(message);
@@ -145,17 +145,17 @@ void Raft::dispatch(Message& message) {
     case MessageType::kSnapshot:
       if (accept_leader(message.from)) handle_snapshot(message);
       return;
-    case MessageType::kAppendReply:
+    case MessageType::kAppendResponse:
       return handle_append_response(message);
-    case MessageType::kHeartbeatReply:
+    case MessageType::kHeartbeatResponse:
       return handle_heartbeat_response(message);
-    case MessageType::kReadReply:
+    case MessageType::kReadIndexResponse:
       return handle_read_index_response(message);
     case MessageType::kTimeoutNow:
       return handle_timeout_now(message);
     case MessageType::kNone:
     case MessageType::kPropose:
-    case MessageType::kRead:
+    case MessageType::kReadIndex:
       return;
   }
 }
@@ -163,7 +163,7 @@ void Raft::dispatch(Message& message) {
 void Raft::send(Message message) {
   message.from = config_.self;
   const bool forwarded =
-      message.type == MessageType::kPropose || message.type == MessageType::kRead;
+      message.type == MessageType::kPropose || message.type == MessageType::kReadIndex;
   if (!forwarded && message.term == Term()) message.term = term_;
   output_.messages.push_back(std::move(message));
 }
@@ -231,7 +231,7 @@ Output Raft::output() {
   HardState state{term_, vote_, commit_};
   // A sole voter commits entries by saving them, so the same write can record their commit.
   if (role() == Role::kLeader && members_.sole_voter(config_.self)) state.commit = last.index;
-  if (KEELSON_INJECTED(has_bug(Mistake::kVoteForgotten))) state.vote = MemberId();
+  if (KEELSON_INJECTED(has_bug(InjectedBug::kVoteForgotten))) state.vote = MemberId();
   out.sync = !out.entries.empty() || out.snapshot || state.term != prev_hard_state_.term ||
              state.vote != prev_hard_state_.vote;
   if (state != prev_hard_state_) out.state = prev_hard_state_ = state;
@@ -242,7 +242,7 @@ Output Raft::output() {
   applying_ = std::max(applying_, max_appliable_index());
   out.committed_to = applying_;
   // An injected bug is for the test's checkers to find.
-  if (!KEELSON_INJECTED(config_.mistake != Mistake::kNone)) {
+  if (!KEELSON_INJECTED(config_.injected_bug != InjectedBug::kNone)) {
     const char* violation = violated_invariant(*this);
     KEELSON_CHECK(violation == nullptr, violation);
   }

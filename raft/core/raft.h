@@ -23,10 +23,10 @@
 
 #include "api/base/ids.h"
 #include "api/base/random.h"
+#include "raft/core/injected_bug.h"
 #include "raft/core/log.h"
 #include "raft/core/members.h"
 #include "raft/core/message.h"
-#include "raft/core/mistake.h"
 #include "raft/core/output.h"
 #include "raft/core/progress.h"
 #include "raft/core/reads.h"
@@ -41,11 +41,11 @@ struct Config {
   bool pre_vote = true;
   uint64_t append_bytes = uint64_t{1} << 20;  // data per append; a single entry may exceed it
   InFlightLimits flow;
-  Mistake mistake = Mistake::kNone;
+  InjectedBug injected_bug = InjectedBug::kNone;
 };
 
 // The state at startup: read from disk or, in a new cluster, identical on all members.
-struct Restored {
+struct RestoredState {
   HardState state;
   Members members;             // as of `applied`
   Position before;             // the position that precedes `entries`
@@ -67,7 +67,7 @@ struct ProposeResult {
 class Raft {
  public:
   // `random` randomizes the election timeouts and must outlive this object.
-  Raft(const Config& config, Restored restored, base::Random& random);
+  Raft(const Config& config, RestoredState restored, base::Random& random);
 
   // --- Inputs ---
 
@@ -146,7 +146,7 @@ class Raft {
   void send_after_save(Message message);
   void fail(std::string fatal_error);
   // Use only inside KEELSON_INJECTED().
-  bool has_bug(Mistake bug) const { return config_.mistake == bug; }
+  bool has_bug(InjectedBug bug) const { return config_.injected_bug == bug; }
 
   // --- election.cc ---
   void become_follower(Term term, MemberId leader);

@@ -76,11 +76,11 @@ bool Raft::maybe_send_append(MemberId to, Progress& peer) {
 // counts like any other. Only entries of the current term commit by counting replicas (3.6.2).
 void Raft::maybe_commit(Leader& leader) {
   const Index own_match =
-      KEELSON_INJECTED(has_bug(Mistake::kUnsavedCounted)) ? log_.last().index : saved_;
+      KEELSON_INJECTED(has_bug(InjectedBug::kUnsavedCounted)) ? log_.last().index : saved_;
   const Index quorum_index = members_.quorum_value<Index>(
       [&](MemberId id) { return id == config_.self ? own_match : leader.peers.at(id).match(); });
   if (quorum_index <= commit_) return;
-  if (log_.term(quorum_index) != term_ && !KEELSON_INJECTED(has_bug(Mistake::kOldTermCounted)))
+  if (log_.term(quorum_index) != term_ && !KEELSON_INJECTED(has_bug(InjectedBug::kOldTermCounted)))
     return;
   const bool first_in_term = commit_ < leader.term_start && quorum_index >= leader.term_start;
   commit_to(quorum_index);
@@ -94,14 +94,14 @@ void Raft::commit_to(Index index) {
 }
 
 void Raft::handle_append(Message& message) {
-  Message response = make_message(MessageType::kAppendReply, message.from);
+  Message response = make_message(MessageType::kAppendResponse, message.from);
   const Index prev = message.index;
   if (deferred_snapshot_) return;  // the snapshot must be installed first
   if (prev <= commit_ && log_.term(prev).value_or(message.log_term) != message.log_term) {
     return fail("committed entry " + std::to_string(prev.value()) +
                 " conflicts with the leader's log: the members' histories have diverged");
   }
-  if (prev < commit_ && !KEELSON_INJECTED(has_bug(Mistake::kNewerEntriesCut))) {
+  if (prev < commit_ && !KEELSON_INJECTED(has_bug(InjectedBug::kNewerEntriesCut))) {
     response.index = commit_;  // all logs match up to the commit index
   } else if (!log_.matches({prev, message.log_term})) {
     const Position hint = log_.find_conflict_by_term(prev, message.log_term);
@@ -112,7 +112,7 @@ void Raft::handle_append(Message& message) {
   } else {
     const Index last = Index(prev.value() + message.entries.size());
     append_from_leader(message);
-    commit_to(KEELSON_INJECTED(has_bug(Mistake::kCommitUnchecked))
+    commit_to(KEELSON_INJECTED(has_bug(InjectedBug::kCommitUnchecked))
                   ? std::min(message.commit, log_.last().index)
                   : std::min(message.commit, last));
     response.index = last;
@@ -123,7 +123,7 @@ void Raft::handle_append(Message& message) {
 // Thesis 3.5: a conflicting entry is removed with all that follow it. A matching entry causes no
 // truncation, because the message may be a delayed one.
 void Raft::append_from_leader(Message& message) {
-  if (KEELSON_INJECTED(has_bug(Mistake::kNewerEntriesCut))) truncate_after(message.index);
+  if (KEELSON_INJECTED(has_bug(InjectedBug::kNewerEntriesCut))) truncate_after(message.index);
   for (Entry& entry : message.entries) {
     if (log_.matches({entry.index, entry.term})) continue;
     truncate_after(Index(entry.index.value() - 1));
@@ -142,7 +142,8 @@ void Raft::truncate_after(Index last) {
 
 // Merges consecutive acknowledgements within an output, since the highest index implies the rest.
 void Raft::send_append_response(Message response) {
-  if (KEELSON_INJECTED(has_bug(Mistake::kUnsavedAcknowledged))) return send(std::move(response));
+  if (KEELSON_INJECTED(has_bug(InjectedBug::kUnsavedAcknowledged)))
+    return send(std::move(response));
   Message* prev =
       output_.messages_after_save.empty() ? nullptr : &output_.messages_after_save.back();
   const bool can_merge = prev != nullptr && prev->type == response.type &&
@@ -172,7 +173,7 @@ void Raft::handle_heartbeat(const Message& message) {
     return fail(lost_entries_error(message.commit, log_.last().index));
   }
   commit_to(message.commit);
-  Message response = make_message(MessageType::kHeartbeatReply, message.from);
+  Message response = make_message(MessageType::kHeartbeatResponse, message.from);
   response.context = message.context;
   send(std::move(response));
 }

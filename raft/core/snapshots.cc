@@ -10,7 +10,7 @@ namespace keelson::core {
 // Thesis 5.1. The snapshot's data has already been received.
 void Raft::handle_snapshot(Message& message) {
   const Snapshot& snapshot = *message.snapshot;
-  Message response = make_message(MessageType::kAppendReply, message.from);
+  Message response = make_message(MessageType::kAppendResponse, message.from);
   const Members members(snapshot.members);
   const Position position{snapshot.index, snapshot.term};
   if (snapshot.index <= commit_ || log_.matches(position)) {
@@ -26,7 +26,7 @@ void Raft::handle_snapshot(Message& message) {
     conf_changes_.clear();
     log_ = Log(position);
     commit_ = applied_ = saving_ = applying_ = snapshot.index;
-    if (!KEELSON_INJECTED(has_bug(Mistake::kMembersNotRestored))) members_ = members;
+    if (!KEELSON_INJECTED(has_bug(InjectedBug::kMembersNotRestored))) members_ = members;
     output_.snapshot = std::move(message.snapshot);
   }
   response.index = commit_;

@@ -20,7 +20,7 @@ void Inbox::put(Add add) {
 }
 
 void Inbox::propose(std::vector<Proposal> proposals) {
-  put([&](Work& inputs) {
+  put([&](Inputs& inputs) {
     if (inputs.proposals.empty()) {
       inputs.proposals = std::move(proposals);
     } else {
@@ -31,17 +31,17 @@ void Inbox::propose(std::vector<Proposal> proposals) {
 
 void Inbox::receive(core::Message message) {
   // Peers keep sending after close(), so accepting their messages would prevent shutdown.
-  put([&](Work& inputs) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  put([&](Inputs& inputs) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (!closed_) inputs.messages.push_back(std::move(message));
   });
 }
 
 void Inbox::read(ReadDone done) {
-  put([&](Work& inputs) { inputs.reads.push_back(std::move(done)); });
+  put([&](Inputs& inputs) { inputs.reads.push_back(std::move(done)); });
 }
 
 void Inbox::run(Task task) {
-  put([&](Work& inputs) { inputs.tasks.push_back(std::move(task)); });
+  put([&](Inputs& inputs) { inputs.tasks.push_back(std::move(task)); });
 }
 
 void Inbox::close() {
@@ -58,7 +58,7 @@ bool Inbox::empty() {
   return inputs_.empty();
 }
 
-bool Inbox::wait(Work& inputs, std::optional<base::Duration> timeout) {
+bool Inbox::wait(Inputs& inputs, std::optional<base::Duration> timeout) {
   KEELSON_CHECK(inputs.empty(), "the previous inputs must be consumed first");
   base::Lock lock(mutex_);
   const auto ready = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {

@@ -24,7 +24,7 @@ struct Proposal {
 
 using Task = absl::AnyInvocable<void() &&>;  // runs on the node's thread
 
-struct Work {
+struct Inputs {
   std::vector<core::Message> messages;  // from peers
   std::vector<Task> tasks;
   std::vector<Proposal> proposals;
@@ -48,7 +48,7 @@ class Inbox {
 
   // Blocks until there is input or `timeout` expires, then moves everything queued to `inputs`.
   // REQUIRES: `inputs` is empty.
-  bool wait(Work& inputs, std::optional<base::Duration> timeout);
+  bool wait(Inputs& inputs, std::optional<base::Duration> timeout);
 
  private:
   template <class Add>
@@ -56,7 +56,7 @@ class Inbox {
 
   base::Mutex mutex_;
   std::condition_variable wake_;
-  Work inputs_ ABSL_GUARDED_BY(mutex_);
+  Inputs inputs_ ABSL_GUARDED_BY(mutex_);
   bool waiting_ ABSL_GUARDED_BY(mutex_) = false;  // wait() needs a notification
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
 };

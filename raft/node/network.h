@@ -34,10 +34,10 @@ struct OutgoingSnapshot {
 };
 
 // Stores a snapshot that a peer is sending. Called by one thread at a time.
-class SnapshotIntake {
+class IncomingSnapshot {
  public:
   // Discards the partial snapshot unless finish() was called.
-  virtual ~SnapshotIntake() = default;
+  virtual ~IncomingSnapshot() = default;
   virtual bool write(std::string_view chunk) = 0;  // false if it cannot be stored
   // Marks the snapshot complete. `done` runs once it is durable and the node has the message, or
   // with an error, possibly after this object is destroyed.
@@ -52,7 +52,7 @@ class Inbound {
   // member.
   virtual void on_message(core::Message message) = 0;
   // Returns null to reject the snapshot.
-  virtual std::unique_ptr<SnapshotIntake> on_snapshot(core::Message message) = 0;
+  virtual std::unique_ptr<IncomingSnapshot> on_snapshot(core::Message message) = 0;
   // Messages to `member` may have been lost.
   virtual void on_unreachable(MemberId member) = 0;
   // Reports whether `member` received the whole snapshot.
@@ -78,7 +78,7 @@ class Network {
   virtual void send_snapshot(OutgoingSnapshot snapshot) = 0;
 
   // The time since which `member` has been continuously connected, or nullopt if it is inactive.
-  virtual std::optional<base::MonotonicTime> heard_since(MemberId member) = 0;
+  virtual std::optional<base::MonotonicTime> active_since(MemberId member) = 0;
 };
 
 }  // namespace keelson::node

@@ -15,35 +15,35 @@ constexpr uint64_t kMaxBatchBytes = uint64_t{4} << 20;
 constexpr base::MonotonicTime kForever{base::Duration::max()};
 }  // namespace
 
-Node::Node(const NodeOptions& options, core::Restored restored, NodeParts deps)
+Node::Node(const NodeOptions& options, core::RestoredState restored, NodeDependencies deps)
     : options_(options),
       deps_(deps),
       state_(restored.state),
       raft_(options.raft, std::move(restored), deps.random),
       now_(deps.clock.now()),
       last_tick_(now_),
-      reads_(deps.random.next(), options.raft.mistake) {
+      reads_(deps.random.next(), options.raft.injected_bug) {
   KEELSON_CHECK(options.raft.self != MemberId(), "a node needs a member ID");
   KEELSON_CHECK(options.tick > base::Duration::zero(), "the heartbeat interval must be positive");
 }
 
 bool Node::suspended() const {
   return disk_full() && !raft_.members().sole_voter(raft_.config().self) &&
-         !KEELSON_INJECTED(options_.raft.mistake == core::Mistake::kFullDiskIgnored);
+         !KEELSON_INJECTED(options_.raft.injected_bug == core::InjectedBug::kFullDiskIgnored);
 }
 
-bool Node::alone() const {
+bool Node::is_only_member() const {
   const core::Members& members = raft_.members();
   return raft_.role() == core::Role::kLeader && members.learners().empty() &&
          members.sole_voter(raft_.config().self);
 }
 
-std::optional<base::MonotonicTime> Node::wake_at() const {
-  if (failed_ || (alone() && !disk_full())) return std::nullopt;
+std::optional<base::MonotonicTime> Node::next_wakeup() const {
+  if (failed_ || (is_only_member() && !disk_full())) return std::nullopt;
   return last_tick_ + options_.tick;
 }
 
-void Node::turn(Work& inputs) {
+void Node::process(Inputs& inputs) {
   now_ = deps_.clock.now();
   // Messages go first, so that a queued heartbeat resets the election timer before it expires.
   step_messages(inputs.messages);
@@ -63,7 +63,7 @@ void Node::turn(Work& inputs) {
   expire_requests();
 }
 
-void Node::end() {
+void Node::stop() {
   failed_ = true;
   for (const QueuedBatch& queued : std::exchange(queued_, {})) {
     for (const Proposal& proposal : *queued.batch) failed_proposals_.unknown.push_back(proposal.id);
@@ -71,7 +71,8 @@ void Node::end() {
   proposals_.abandon_all(failed_proposals_);
   notify_failed_proposals();
   reads_.expire(kForever);
-  for (Transfer& each : std::exchange(transfers_, {})) std::move(each.done)(Transferred::kTooLate);
+  for (Transfer& each : std::exchange(transfers_, {}))
+    std::move(each.done)(TransferResult::kTimeout);
 }
 
 // --- Inputs ---
@@ -107,16 +108,16 @@ void Node::tick() {
   const base::Duration since = now_ - last_tick_;
   if (failed_ || since < options_.tick) return;
   last_tick_ = since < 2 * options_.tick ? last_tick_ + options_.tick : now_;
-  if (needed_bytes_ && now_ >= full_until_ && deps_.storage.has_room(1, *needed_bytes_)) {
+  if (needed_bytes_ && now_ >= full_until_ && deps_.storage.has_space(1, *needed_bytes_)) {
     needed_bytes_.reset();
   }
   // A tick may start an election, whose winner appends an entry.
-  if (!alone() && reserve_space(1, 0)) raft_.tick();
+  if (!is_only_member() && reserve_space(1, 0)) raft_.tick();
 }
 
 bool Node::reserve_space(size_t entries, uint64_t bytes) {
   if (suspended()) return false;
-  if (!deps_.storage.has_room(unsaved_entries_ + entries, unsaved_bytes_ + bytes)) {
+  if (!deps_.storage.has_space(unsaved_entries_ + entries, unsaved_bytes_ + bytes)) {
     mark_disk_full(bytes);
     return false;
   }
@@ -208,10 +209,10 @@ bool Node::try_propose(const Batch& batch) {
   return true;
 }
 
-void Node::transfer(MemberId to, base::Done<Transferred> done) {
-  if (raft_.role() != core::Role::kLeader) return std::move(done)(Transferred::kNotLeader);
-  if (to == raft_.config().self) return std::move(done)(Transferred::kDone);
-  if (!raft_.transfer_leadership(to)) return std::move(done)(Transferred::kNoVoter);
+void Node::transfer_leadership(MemberId to, base::Done<TransferResult> done) {
+  if (raft_.role() != core::Role::kLeader) return std::move(done)(TransferResult::kNotLeader);
+  if (to == raft_.config().self) return std::move(done)(TransferResult::kDone);
+  if (!raft_.transfer_leadership(to)) return std::move(done)(TransferResult::kNotVoter);
   transfers_.push_back({to, now_, std::move(done)});
 }
 
@@ -267,7 +268,7 @@ void Node::send(std::vector<core::Message> messages) {
   if (messages.empty()) return;
   for (core::Message& message : messages) {
     if (message.type == core::MessageType::kSnapshot) {
-      deps_.application.on_snapshot_wanted(std::exchange(message, {}));
+      deps_.application.on_snapshot_needed(std::exchange(message, {}));
     }
   }
   std::erase_if(messages, [](const core::Message& message) {
@@ -296,7 +297,7 @@ void Node::deliver_committed(Index from, Index to) {
 
 void Node::apply_conf_change(const core::Entry& entry) {
   core::ConfChange change;
-  const bool accepted = deps_.application.accepts(entry, change);
+  const bool accepted = deps_.application.accept_conf_change(entry, change);
   raft_.apply_conf_change(accepted ? &change : nullptr);
 }
 
@@ -306,7 +307,7 @@ void Node::notify_failed_proposals() {
   if (failed_proposals_.empty()) return;
   std::erase(failed_proposals_.refused, 0);
   std::erase(failed_proposals_.unknown, 0);
-  deps_.application.on_lost(std::exchange(failed_proposals_, {}));
+  deps_.application.on_proposals_failed(std::exchange(failed_proposals_, {}));
 }
 
 void Node::notify_leadership() {
@@ -323,14 +324,14 @@ void Node::notify_leadership() {
 void Node::complete_transfers() {
   std::erase_if(transfers_, [this](Transfer& each) {
     const bool done = raft_.leader() == each.to;
-    if (done) std::move(each.done)(Transferred::kDone);
+    if (done) std::move(each.done)(TransferResult::kDone);
     return done;
   });
 }
 
 void Node::expire_requests() {
-  if (now_.since_start < options_.patience) return;
-  const base::MonotonicTime cutoff{now_.since_start - options_.patience};
+  if (now_.since_start < options_.request_timeout) return;
+  const base::MonotonicTime cutoff{now_.since_start - options_.request_timeout};
   reads_.expire(cutoff);
   proposals_.expire(cutoff, failed_proposals_);
   while (!queued_.empty() && queued_.front().since < cutoff) {
@@ -340,7 +341,7 @@ void Node::expire_requests() {
   }
   std::erase_if(transfers_, [&](Transfer& each) {
     const bool expired = each.since < cutoff;
-    if (expired) std::move(each.done)(Transferred::kTooLate);
+    if (expired) std::move(each.done)(TransferResult::kTimeout);
     return expired;
   });
   notify_failed_proposals();
@@ -351,7 +352,7 @@ void Node::expire_requests() {
 void Node::compact_log() {
   const core::Log& log = raft_.log();
   const Index applied = std::min(raft_.applied_index(), deps_.application.applied());
-  const uint64_t kept = alone() ? 0 : options_.kept_entries;
+  const uint64_t kept = is_only_member() ? 0 : options_.kept_entries;
   size_t entries = log.size();
   uint64_t bytes = log.bytes();
   Index last = log.before().index;
@@ -366,7 +367,7 @@ void Node::compact_log() {
 void Node::fail(const std::string& reason) {
   failed_ = true;
   proposals_.abandon_all(failed_proposals_);
-  deps_.application.on_end(reason);
+  deps_.application.on_fatal_error(reason);
 }
 
 }  // namespace keelson::node

@@ -18,11 +18,11 @@
 #include "api/base/clock.h"
 #include "api/base/random.h"
 #include "raft/core/raft.h"
-#include "raft/node/disk.h"
 #include "raft/node/inbox.h"
 #include "raft/node/network.h"
 #include "raft/node/proposal_tracker.h"
 #include "raft/node/read_index_queue.h"
+#include "raft/node/storage.h"
 
 namespace keelson::node {
 
@@ -32,34 +32,34 @@ struct Committed {
 };
 
 // The state machine's side of a node. Called on the node's thread; must not block for long.
-class Owner {
+class Application {
  public:
-  virtual ~Owner() = default;
+  virtual ~Application() = default;
   // Called before a configuration change is delivered. Returns true and sets `change` to accept it.
   // All members must make the same decision.
-  virtual bool accepts(const core::Entry& entry, core::ConfChange& change) = 0;
+  virtual bool accept_conf_change(const core::Entry& entry, core::ConfChange& change) = 0;
   // Delivers consecutive committed entries.
   virtual void on_committed(std::span<const Committed> entries) = 0;
-  virtual void on_lost(const Lost& proposals) = 0;
+  virtual void on_proposals_failed(const FailedProposals& proposals) = 0;
   // `leader` is 0 while unknown. This member is reported as leader only after all entries of
   // earlier terms have been delivered.
   virtual void on_leadership(MemberId leader, Term term) = 0;
   // The applied index: a snapshot can replace the entries up to it.
   virtual Index applied() = 0;
   // `message.to` needs a snapshot. Report the result with Node::report_snapshot().
-  virtual void on_snapshot_wanted(core::Message message) = 0;
+  virtual void on_snapshot_needed(core::Message message) = 0;
   // Replaces the store's state with the data received for `snapshot`, and the saved HardState with
   // `state`. Both are durable on return. Returns false if the disk has failed.
   virtual bool install(const core::Snapshot& snapshot, const core::HardState& state) = 0;
   // The node has stopped. `reason` is for the operator; it is empty if Storage has reported it.
-  virtual void on_end(const std::string& reason) = 0;
+  virtual void on_fatal_error(const std::string& reason) = 0;
 };
 
 struct NodeOptions {
   core::Config raft;
   base::Duration tick = std::chrono::milliseconds(100);
   // Requests fail after this time. As in etcd, it is 5 s plus two election timeouts.
-  base::Duration patience = std::chrono::seconds(7);
+  base::Duration request_timeout = std::chrono::seconds(7);
   // Limits on the applied entries that are kept so that slow followers can catch up.
   uint64_t kept_entries = 5000;
   uint64_t kept_bytes = uint64_t{64} << 20;
@@ -68,35 +68,35 @@ struct NodeOptions {
 };
 
 // All must outlive the node.
-struct NodeParts {
-  Disk& storage;
-  Owner& application;
+struct NodeDependencies {
+  Storage& storage;
+  Application& application;
   Network* network;  // null if there are no other members
   base::Clock& clock;
   base::Random& random;
 };
 
-enum class Transferred : uint8_t { kDone, kNotLeader, kNoVoter, kTooLate };
+enum class TransferResult : uint8_t { kDone, kNotLeader, kNotVoter, kTimeout };
 
 // Use from one thread at a time.
 class Node {
  public:
-  Node(const NodeOptions& options, core::Restored restored, NodeParts deps);
+  Node(const NodeOptions& options, core::RestoredState restored, NodeDependencies deps);
 
   // Handles `inputs`, any tick that is due, and all resulting output. Leaves `inputs` empty.
-  void turn(Work& inputs);
+  void process(Inputs& inputs);
   // When to call process() even without input, or nullopt if there is no need.
-  std::optional<base::MonotonicTime> wake_at() const;
+  std::optional<base::MonotonicTime> next_wakeup() const;
   // Stops for good. Pending proposals are reported as having an unknown outcome.
-  void end();
+  void stop();
 
   // --- Call these from a Task, or before the first process() ---
 
   // Starts an election now.
   void campaign() { raft_.campaign(); }
-  void transfer(MemberId to, base::Done<Transferred> done);
-  void unreachable(MemberId member) { raft_.report_unreachable(member); }
-  void snapshot_sent(MemberId member, Index index) { raft_.report_snapshot(member, index); }
+  void transfer_leadership(MemberId to, base::Done<TransferResult> done);
+  void report_unreachable(MemberId member) { raft_.report_unreachable(member); }
+  void report_snapshot(MemberId member, Index index) { raft_.report_snapshot(member, index); }
   void propose(Proposal proposal);
   // The leader's snapshot did not fit. Its size is unknown, so the disk counts as full for ten
   // election timeouts, and then the leader may send it again.
@@ -104,7 +104,7 @@ class Node {
 
   const core::Raft& raft() const { return raft_; }
   // Whether this is the leader and the only member, so no other can have committed anything.
-  bool alone() const;
+  bool is_only_member() const;
   bool disk_full() const { return needed_bytes_.has_value(); }
   bool suspended() const;
 
@@ -117,7 +117,7 @@ class Node {
   struct Transfer {
     MemberId to;
     base::MonotonicTime since;
-    base::Done<Transferred> done;
+    base::Done<TransferResult> done;
   };
 
   void step_messages(std::vector<core::Message>& messages);
@@ -143,7 +143,7 @@ class Node {
   void fail(const std::string& reason);
 
   const NodeOptions options_;
-  const NodeParts deps_;
+  const NodeDependencies deps_;
   core::HardState state_;  // the latest from Raft's output
   core::Raft raft_;
   bool failed_ = false;
@@ -155,7 +155,7 @@ class Node {
   ProposalTracker proposals_;
   ReadIndexQueue reads_;
   std::vector<Transfer> transfers_;
-  Lost failed_proposals_;             // not yet reported
+  FailedProposals failed_proposals_;  // not yet reported
   std::vector<Committed> committed_;  // scratch
   size_t unsaved_entries_ = 0;        // accepted since the last drain_output()
   uint64_t unsaved_bytes_ = 0;

@@ -26,13 +26,13 @@ void ProposalTracker::forwarded(core::Entry entry, ProposalId id, base::Monotoni
 // If a different entry commits at its index, the proposal can never commit. If a snapshot skipped
 // the index, the outcome is unknown.
 ProposalId ProposalTracker::resolve(const Appended& proposal, const core::Entry& entry,
-                                    Lost& failed) {
+                                    FailedProposals& failed) {
   if (proposal.index == entry.index && proposal.term == entry.term) return proposal.id;
   (proposal.index == entry.index ? failed.refused : failed.unknown).push_back(proposal.id);
   return 0;
 }
 
-ProposalId ProposalTracker::committed(const core::Entry& entry, Lost& failed) {
+ProposalId ProposalTracker::committed(const core::Entry& entry, FailedProposals& failed) {
   ProposalId id = 0;
   while (!appended_.empty() && appended_.front().index <= entry.index) {
     id = std::max(id, resolve(appended_.front(), entry, failed));
@@ -50,7 +50,7 @@ ProposalId ProposalTracker::committed(const core::Entry& entry, Lost& failed) {
   return id;
 }
 
-void ProposalTracker::expire(base::MonotonicTime cutoff, Lost& failed) {
+void ProposalTracker::expire(base::MonotonicTime cutoff, FailedProposals& failed) {
   std::erase_if(forwarded_, [&](const auto& each) {
     const bool expired = each.second.sent_at < cutoff;
     if (expired) failed.unknown.push_back(each.second.id);
@@ -58,7 +58,7 @@ void ProposalTracker::expire(base::MonotonicTime cutoff, Lost& failed) {
   });
 }
 
-void ProposalTracker::abandon_all(Lost& failed) {
+void ProposalTracker::abandon_all(FailedProposals& failed) {
   for (const Appended& proposal : std::exchange(appended_, {}))
     failed.unknown.push_back(proposal.id);
   for (const auto& [index, proposal] : std::exchange(earlier_, {}))

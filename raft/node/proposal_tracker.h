@@ -20,7 +20,7 @@ namespace keelson::node {
 
 using ProposalId = uint64_t;  // chosen by the proposer; 0 if no caller is waiting
 
-struct Lost {
+struct FailedProposals {
   std::vector<ProposalId> refused;  // will never be committed
   std::vector<ProposalId> unknown;  // may have been committed, or may still be
   bool empty() const { return refused.empty() && unknown.empty(); }
@@ -35,11 +35,11 @@ class ProposalTracker {
 
   // Returns the proposal that produced a committed entry, or 0. REQUIRES: entries arrive in order,
   // with gaps only where a snapshot was installed.
-  ProposalId committed(const core::Entry& entry, Lost& failed);
+  ProposalId committed(const core::Entry& entry, FailedProposals& failed);
   // Reports proposals that were forwarded before `cutoff` as unknown.
-  void expire(base::MonotonicTime cutoff, Lost& failed);
+  void expire(base::MonotonicTime cutoff, FailedProposals& failed);
   // Reports all pending proposals as unknown.
-  void abandon_all(Lost& failed);
+  void abandon_all(FailedProposals& failed);
 
  private:
   struct Appended {
@@ -52,7 +52,8 @@ class ProposalTracker {
     ProposalId id;
     base::MonotonicTime sent_at;
   };
-  static ProposalId resolve(const Appended& proposal, const core::Entry& entry, Lost& failed);
+  static ProposalId resolve(const Appended& proposal, const core::Entry& entry,
+                            FailedProposals& failed);
 
   std::deque<Appended> appended_;                                   // in one term, by index
   std::multimap<Index, Appended> earlier_;                          // appended in earlier terms

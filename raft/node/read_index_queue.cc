@@ -36,7 +36,7 @@ void ReadIndexQueue::handle_response(const core::ReadState& state) {
   std::vector<PendingRead> confirmed;
   std::erase_if(in_flight_, [&](PendingRead& read) {
     if (age > id_ - read.request_id &&
-        !KEELSON_INJECTED(bug_ == core::Mistake::kReadKeptAcrossTerms))
+        !KEELSON_INJECTED(bug_ == core::InjectedBug::kReadKeptAcrossTerms))
       return false;
     confirmed.push_back(std::move(read));
     return true;

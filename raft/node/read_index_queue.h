@@ -23,7 +23,7 @@ class ReadIndexQueue {
  public:
   // Request IDs count up from `first_id`. Choose it so that they cannot collide with IDs from
   // before a restart, which delayed messages may still carry.
-  ReadIndexQueue(uint64_t first_id, core::Mistake bug) : bug_(bug), id_(first_id) {}
+  ReadIndexQueue(uint64_t first_id, core::InjectedBug bug) : bug_(bug), id_(first_id) {}
 
   void add(ReadDone done, base::MonotonicTime now) { waiting_.push_back({std::move(done), now}); }
   bool empty() const { return waiting_.empty() && in_flight_.empty(); }
@@ -40,7 +40,7 @@ class ReadIndexQueue {
     base::MonotonicTime since;
     uint64_t request_id = 0;  // the first request that covers this read
   };
-  const core::Mistake bug_;
+  const core::InjectedBug bug_;
   std::vector<PendingRead> in_flight_, waiting_;
   uint64_t id_;  // of the latest request
   base::MonotonicTime sent_at_;

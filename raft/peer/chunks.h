@@ -13,7 +13,7 @@
 namespace keelson::peer {
 
 // Not thread-safe.
-class Pieces {
+class Chunks {
  public:
   // The buffer for appending small items. The reference is valid until share().
   std::string& bytes() {

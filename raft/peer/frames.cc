@@ -37,8 +37,8 @@ bool is_link_heartbeat(const core::Message& message) {
 
 class MessageWriter final : public FrameWriter {
  public:
-  void add(const core::Message& message, Pieces& out) override { add_framed(message, out.bytes()); }
-  void add_heartbeat(Pieces& out) override { out.bytes().append(kLinkHeartbeat); }
+  void add(const core::Message& message, Chunks& out) override { add_framed(message, out.bytes()); }
+  void add_heartbeat(Chunks& out) override { out.bytes().append(kLinkHeartbeat); }
 };
 
 class MessageReader final : public FrameReader {
@@ -72,7 +72,7 @@ struct Position {
 
 class AppendWriter final : public FrameWriter {
  public:
-  void add(const core::Message& message, Pieces& out) override {
+  void add(const core::Message& message, Chunks& out) override {
     KEELSON_CHECK(message.type == core::MessageType::kAppend, "this stream carries only appends");
     const bool continues = message.index == last_.index && message.log_term == last_.term &&
                            message.log_term == message.term;
@@ -88,10 +88,10 @@ class AppendWriter final : public FrameWriter {
     append_uint64(message.commit.value(), out.bytes());
     last_.index = Index(last_.index.value() + message.entries.size());
   }
-  void add_heartbeat(Pieces& out) override { out.bytes().push_back(kHeartbeat); }
+  void add_heartbeat(Chunks& out) override { out.bytes().push_back(kHeartbeat); }
 
  private:
-  static void add_entry(const core::Entry& entry, Pieces& out) {
+  static void add_entry(const core::Entry& entry, Chunks& out) {
     KEELSON_CHECK(!entry.sealed, "entries encrypted for the local disk are never sent");
     char head[core::kMaxEntryHead];
     const auto size = static_cast<size_t>(core::encode_entry_head(entry, head) - head);

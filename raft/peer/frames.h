@@ -32,9 +32,9 @@ class FrameWriter {
  public:
   virtual ~FrameWriter() = default;
   // REQUIRES: a kAppends stream is given only kAppend messages.
-  virtual void add(const core::Message& message, Pieces& out) = 0;
+  virtual void add(const core::Message& message, Chunks& out) = 0;
   // Adds a link heartbeat. The reader closes a stream that is silent for 5 s.
-  virtual void add_heartbeat(Pieces& out) = 0;
+  virtual void add_heartbeat(Chunks& out) = 0;
 };
 std::unique_ptr<FrameWriter> make_writer(StreamKind kind);
 

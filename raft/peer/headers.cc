@@ -53,7 +53,7 @@ std::string_view header(const base::Metadata& headers, std::string_view name) {
   return found == headers.end() ? std::string_view() : found->second;
 }
 
-std::string refusal(const base::Metadata& headers, ClusterId cluster) {
+std::string compatibility_error(const base::Metadata& headers, ClusterId cluster) {
   const std::optional<base::Version> peer_version = version_header(headers, "x-server-version");
   const std::optional<base::Version> peer_minimum =
       version_header(headers, "x-min-cluster-version");

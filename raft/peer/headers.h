@@ -27,7 +27,7 @@ std::vector<std::string> split_urls(std::string_view text);
 std::string_view header(const base::Metadata& headers, std::string_view name);
 // Checks the sender's versions and cluster ID. Returns etcd's text for the 412 response, or "" if
 // they are compatible.
-std::string refusal(const base::Metadata& headers, ClusterId cluster);
+std::string compatibility_error(const base::Metadata& headers, ClusterId cluster);
 
 // Parses a member ID, which peers send in hexadecimal without leading zeros.
 std::optional<MemberId> parse_id(std::string_view text);

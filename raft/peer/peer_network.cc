@@ -144,9 +144,9 @@ void PeerNetwork::send_snapshot(node::OutgoingSnapshot snapshot) {
   peer->send_snapshot(std::move(snapshot));
 }
 
-std::optional<base::MonotonicTime> PeerNetwork::heard_since(MemberId member) {
+std::optional<base::MonotonicTime> PeerNetwork::active_since(MemberId member) {
   const std::shared_ptr<Peer> peer = impl_->peers().find(member);
-  return peer == nullptr ? std::nullopt : peer->heard_since();
+  return peer == nullptr ? std::nullopt : peer->active_since();
 }
 
 }  // namespace keelson::peer

@@ -60,7 +60,7 @@ class PeerNetwork final : public node::Network {
   void remove_member(MemberId member) override;
   void send(std::vector<core::Message> messages) override;
   void send_snapshot(node::OutgoingSnapshot snapshot) override;
-  std::optional<base::MonotonicTime> heard_since(MemberId member) override;
+  std::optional<base::MonotonicTime> active_since(MemberId member) override;
 
  private:
   class Impl;

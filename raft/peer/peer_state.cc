@@ -77,7 +77,7 @@ void PeerState::deactivate(std::string_view action, std::string_view reason) {
       {"error", "failed to " + std::string(action) + " (" + std::string(reason) + ")"});
 }
 
-std::optional<base::MonotonicTime> PeerState::heard_since() const {
+std::optional<base::MonotonicTime> PeerState::active_since() const {
   const base::Lock lock(mutex_);
   return active_since_;
 }

@@ -64,7 +64,7 @@ class PeerState {
   // Marks the peer inactive because `action`, such as "dial stream message", failed.
   void deactivate(std::string_view action, std::string_view reason);
   // When the peer became active; nullopt if the last attempt failed or none was made.
-  std::optional<base::MonotonicTime> heard_since() const;
+  std::optional<base::MonotonicTime> active_since() const;
 
   const Context& context;
   const MemberId id;

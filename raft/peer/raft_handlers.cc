@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "api/base/bytes.h"
-#include "raft/peer/answers.h"
 #include "raft/peer/frames.h"
+#include "raft/peer/responses.h"
 
 namespace keelson::peer {
 namespace {
@@ -85,13 +85,13 @@ base::HttpStreamHandler RaftHandlers::route(const base::HttpRequest& head) {
 bool RaftHandlers::reject_if_invalid(const base::HttpRequest& head, std::string_view method,
                                      base::HttpAnswer& responder) {
   if (head.method != method) {
-    base::HttpResponse response = text_answer(405, "Method Not Allowed");
+    base::HttpResponse response = text_response(405, "Method Not Allowed");
     response.headers.emplace_back("allow", method);
     responder.respond(std::move(response));
     responder.finish();
     return true;
   }
-  const std::string error = refusal(head.headers, context_.identity.cluster);
+  const std::string error = compatibility_error(head.headers, context_.identity.cluster);
   if (error.empty()) return false;
   KEELSON_LOG(context_.logger, kWarn, "rejected a request from an incompatible peer",
               {"error", error}, {"remote-peer-id", header(head.headers, "x-server-from")},

@@ -5,8 +5,8 @@
 
 #include "api/base/bytes.h"
 #include "api/base/status.h"
-#include "raft/peer/answers.h"
 #include "raft/peer/frames.h"
+#include "raft/peer/responses.h"
 
 namespace keelson::peer {
 namespace {
@@ -71,7 +71,7 @@ class SnapshotReceiver::Transfer {
 
  private:
   absl::Status save() {
-    const std::unique_ptr<node::SnapshotIntake> snapshot =
+    const std::unique_ptr<node::IncomingSnapshot> snapshot =
         context_.filter.node().on_snapshot(std::move(message_));
     if (snapshot == nullptr)
       return absl::FailedPreconditionError("this member rejected the snapshot");

@@ -79,13 +79,13 @@ StreamWriter::SendResult StreamWriter::send(const core::Message& message) {
                 {"remote-peer-id", base::hex_id(peer_->id.value())},
                 {"remote-peer-name", stream_name(kind_)});
   if (full_) return SendResult::kFull;
-  Pieces chunks;
+  Chunks chunks;
   frames_->add(message, chunks);
   write(std::move(chunks));
   return SendResult::kQueued;
 }
 
-void StreamWriter::write(Pieces chunks) {
+void StreamWriter::write(Chunks chunks) {
   size_t bytes = 0;
   for (base::Payload& chunk : chunks.take()) {
     bytes += chunk.size();
@@ -99,7 +99,7 @@ base::MonotonicTime StreamWriter::tick(base::MonotonicTime now) {
   const base::Lock lock(mutex_);
   if (responder_ == nullptr) return kNever;
   if (now < next_heartbeat_) return next_heartbeat_;
-  Pieces chunks;
+  Chunks chunks;
   frames_->add_heartbeat(chunks);
   write(std::move(chunks));
   return next_heartbeat_ = now + kLinkHeartbeatInterval;

@@ -31,7 +31,7 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
  private:
   class Receiver;
   void detach(const base::HttpAnswer& responder, std::string_view error);
-  void write(Pieces chunks) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void write(Chunks chunks) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const std::shared_ptr<PeerState> peer_;
   const StreamKind kind_;

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "api/base/bytes.h"
-#include "raft/peer/answers.h"
 #include "raft/peer/headers.h"
-#include "raft/peer/questions.h"
+#include "raft/peer/request.h"
+#include "raft/peer/responses.h"
 #include "shim/cluster/await.h"
 
 namespace keelson::cluster {
@@ -82,22 +82,22 @@ base::HttpHandler hash_page(model::Store& store, model::Cluster& cluster,
   return [&store, &cluster, others = std::move(others)](base::HttpRequest request, auto respond) {
     if (request.path != kPath) return others(std::move(request), std::move(respond));
     if (request.method != "GET") {
-      base::HttpResponse refusal = peer::text_answer(405, "Method Not Allowed");
+      base::HttpResponse refusal = peer::text_response(405, "Method Not Allowed");
       refusal.headers.emplace_back("allow", "GET");
       return respond(std::move(refusal));
     }
     const std::string id = base::hex_id(cluster.cluster_id().value());
     const std::string_view theirs = peer::header(request.headers, kCluster);
     if (!theirs.empty() && theirs != id) {
-      return respond(peer::text_answer(412, "cluster ID mismatch"));
+      return respond(peer::text_response(412, "cluster ID mismatch"));
     }
     Revision revision = 0;
     if (!read_request(request.body, revision)) {
-      return respond(peer::text_answer(400, "error unmarshalling request"));
+      return respond(peer::text_response(400, "error unmarshalling request"));
     }
     store.hash_kv(revision, [id, respond = std::move(respond)](const model::HashReply& reply) {
       if (reply.error != Error::kNone) {
-        return respond(peer::text_answer(400, page_text(reply.error)));
+        return respond(peer::text_response(400, page_text(reply.error)));
       }
       respond({200, {{"content-type", "application/json"}, {kCluster, id}}, encode(reply)});
     });
@@ -108,13 +108,13 @@ void ask_for_hashes(base::HttpClient& client, const std::vector<model::Member>& 
                     const HashQuestion& question, base::Done<std::vector<MemberHash>> done) {
   std::vector<base::Done<MemberHash>> each = gather<MemberHash>(members.size(), std::move(done));
   for (size_t i = 0; i < members.size(); ++i) {
-    peer::Question out;
+    peer::Request out;
     out.path = kPath;
     out.headers = {{"content-type", "application/json"},
                    {kCluster, base::hex_id(question.cluster.value())}};
     out.body = "{\"revision\":" + std::to_string(question.revision) + "}";
-    out.patience = question.patience;
-    peer::ask_one_of(
+    out.timeout = question.patience;
+    peer::request_with_failover(
         client, members[i].peer_urls, std::move(out),
         [member = members[i], answer = std::move(each[i])](const base::HttpResult& result) mutable {
           std::move(answer)({std::move(member), read_answer(result)});

@@ -11,7 +11,7 @@
 #include "api/base/status.h"
 #include "backends/native/old_etcd.h"
 #include "raft/peer/headers.h"
-#include "raft/peer/questions.h"
+#include "raft/peer/request.h"
 #include "shim/cluster/await.h"
 #include "shim/cluster/peer_reports.h"
 #include "shim/cluster/startup_client.h"
@@ -75,10 +75,10 @@ class InitialPeers {
     for (const model::Member& member : running_in(cluster)) {
       urls.insert(urls.end(), member.peer_urls.begin(), member.peer_urls.end());
     }
-    peer::Question request;
+    peer::Request request;
     request.path = "/downgrade/enabled";
     const auto result = waiter_.get<base::HttpResult>(kDowngradeTimeout, [&](auto done) {
-      peer::ask_one_of(startup_.client(), urls, request, std::move(done));
+      peer::request_with_failover(startup_.client(), urls, request, std::move(done));
     });
     return result && result->response.status == 200 && result->response.body == "true";
   }

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "api/proto/lease.pb.h"
-#include "raft/peer/answers.h"
-#include "raft/peer/questions.h"
+#include "raft/peer/request.h"
+#include "raft/peer/responses.h"
 
 namespace keelson::cluster {
 
@@ -79,9 +79,9 @@ bool decode_lease(const std::string& body, bool renewed, model::LeaseInfo& out) 
 
 base::HttpResponse lease_response(const model::LeaseReply& reply, bool renewed) {
   if (reply.error != Error::kNone) {
-    return peer::text_answer(renewed ? 400 : 500, model::text_of(reply.error));
+    return peer::text_response(renewed ? 400 : 500, model::text_of(reply.error));
   }
-  if (reply.lease.remaining_ttl < 0) return peer::text_answer(404, "lease not found");
+  if (reply.lease.remaining_ttl < 0) return peer::text_response(404, "lease not found");
   return {200, {{"content-type", "application/protobuf"}}, encode_lease(reply.lease, renewed)};
 }
 
@@ -109,12 +109,12 @@ base::HttpHandler lease_handler(model::Store& store, model::Cluster& cluster,
     if (!call.renew && request.path != kTimeToLivePath) {
       return others(std::move(request), std::move(respond));
     }
-    if (request.method != "POST") return respond(peer::text_answer(405, "Method Not Allowed"));
+    if (request.method != "POST") return respond(peer::text_response(405, "Method Not Allowed"));
     if (request.body.size() > kMaxLeaseRequestBytes) {
-      return respond(peer::text_answer(413, "error reading body"));
+      return respond(peer::text_response(413, "error reading body"));
     }
     if (!decode_lease_request(request.body, call)) {
-      return respond(peer::text_answer(400, "error unmarshalling request"));
+      return respond(peer::text_response(400, "error unmarshalling request"));
     }
     auto done = [renewed = call.renew, respond](const model::LeaseReply& reply) {
       respond(lease_response(reply, renewed));
@@ -133,16 +133,17 @@ base::HttpHandler lease_handler(model::Store& store, model::Cluster& cluster,
 void forward_lease_request(base::HttpClient& client, const model::Member& leader,
                            const store::LeaseQuestion& request,
                            base::Done<model::LeaseReply> done) {
-  peer::Question out;
+  peer::Request out;
   out.method = "POST";
   out.path = request.renew ? kRenewPath : kTimeToLivePath;
   out.headers = {{"content-type", "application/protobuf"}};
   out.body = encode_lease_request(request);
   if (request.keys) out.max_response_bytes = kMaxKeysBytes;
-  peer::ask_one_of(client, leader.peer_urls, std::move(out),
-                   [request, done = std::move(done)](const base::HttpResult& result) mutable {
-                     std::move(done)(lease_result(result, request));
-                   });
+  peer::request_with_failover(
+      client, leader.peer_urls, std::move(out),
+      [request, done = std::move(done)](const base::HttpResult& result) mutable {
+        std::move(done)(lease_result(result, request));
+      });
 }
 
 }  // namespace keelson::cluster

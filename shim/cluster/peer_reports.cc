@@ -9,7 +9,7 @@
 #include "api/base/status.h"
 #include "backends/member_json.h"
 #include "raft/peer/headers.h"
-#include "raft/peer/questions.h"
+#include "raft/peer/request.h"
 #include "shim/cluster/await.h"
 
 namespace keelson::cluster {
@@ -50,13 +50,13 @@ PeerReports fetch_peer_reports(base::HttpClient& client, const std::vector<model
   for (size_t i = 0; i < peers.size(); ++i) {
     for (const std::string& url : peers[i].peer_urls) urls.emplace_back(i, url);
   }
-  peer::Question request;
+  peer::Request request;
   request.path = "/members";
-  request.patience = kTimeout;
+  request.timeout = kTimeout;
   const auto results = Waiter().get<std::vector<base::HttpResult>>(4 * kTimeout, [&](auto done) {
     auto each = gather<base::HttpResult>(urls.size(), std::move(done));
     for (size_t i = 0; i < urls.size(); ++i)
-      peer::ask_one_of(client, {urls[i].second}, request, std::move(each[i]));
+      peer::request_with_failover(client, {urls[i].second}, request, std::move(each[i]));
   });
   PeerReports out{std::vector<native::PeerReport>(peers.size()), {}};
   for (size_t i = 0; i < urls.size(); ++i) {

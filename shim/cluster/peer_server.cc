@@ -6,7 +6,7 @@
 #include "api/base/status.h"
 #include "backends/member_json.h"
 #include "raft/peer/headers.h"
-#include "raft/peer/pages.h"
+#include "raft/peer/info_handler.h"
 #include "shim/cluster/hash_checks.h"
 #include "shim/cluster/lease_forwarding.h"
 #include "shim/cluster/peer_reports.h"
@@ -57,8 +57,8 @@ class PeerServer::Link final : public node::Network {
   void send_snapshot(node::OutgoingSnapshot snapshot) override {
     network_.send_snapshot(std::move(snapshot));
   }
-  std::optional<base::MonotonicTime> heard_since(MemberId member) override {
-    return network_.heard_since(member);
+  std::optional<base::MonotonicTime> active_since(MemberId member) override {
+    return network_.active_since(member);
   }
 
  private:
@@ -107,7 +107,7 @@ std::unique_ptr<node::Network> PeerServer::connect(const backends::Identity& ide
   if (listen_status_.ok()) {
     base::HttpHandler others = promotion_handler(*store_, *cluster_);
     others = hash_page(*store_, *cluster_, lease_handler(*store_, *cluster_, others));
-    handler_ = peer::pages({identity.cluster, *this, runtime_.clock}, std::move(others));
+    handler_ = peer::info_handler({identity.cluster, *this, runtime_.clock}, std::move(others));
     auto link = std::make_unique<Link>(*this, identity);
     listen_status_ = link->start(inbound);
     if (listen_status_.ok()) {

@@ -6,8 +6,8 @@
 
 #include "api/base/bytes.h"
 #include "backends/member_json.h"
-#include "raft/peer/answers.h"
-#include "raft/peer/questions.h"
+#include "raft/peer/request.h"
+#include "raft/peer/responses.h"
 
 namespace keelson::cluster {
 
@@ -31,11 +31,11 @@ base::HttpResponse promotion_response(const model::MembersReply& reply) {
     case Error::kNone:
       break;
     case Error::kMemberNotFound:
-      return peer::text_answer(404, kNotFound);
+      return peer::text_response(404, kNotFound);
     case Error::kMemberNotLearner:
-      return peer::text_answer(412, kNotLearner);
+      return peer::text_response(412, kNotLearner);
     case Error::kLearnerNotReady:
-      return peer::text_answer(412, std::string(model::text_of(reply.error)));
+      return peer::text_response(412, std::string(model::text_of(reply.error)));
     default:
       return {
           500, {{"content-type", "application/json"}}, R"({"message":"Internal Server Error"})"};
@@ -67,10 +67,10 @@ Error promotion_result(const base::HttpResult& result) {
 base::HttpHandler promotion_handler(model::Store& store, model::Cluster& cluster) {
   return [&store, &cluster](const base::HttpRequest& request, auto respond) {
     if (!request.path.starts_with(kPromotePath)) {
-      return respond(peer::text_answer(404, "404 page not found"));
+      return respond(peer::text_response(404, "404 page not found"));
     }
     if (request.method != "POST") {
-      base::HttpResponse refusal = peer::text_answer(405, "Method Not Allowed");
+      base::HttpResponse refusal = peer::text_response(405, "Method Not Allowed");
       refusal.headers.emplace_back("allow", "POST");
       return respond(std::move(refusal));
     }
@@ -78,7 +78,7 @@ base::HttpHandler promotion_handler(model::Store& store, model::Cluster& cluster
     model::MembershipChange change;
     change.kind = model::MembershipChange::Kind::kPromote;
     if (!read_id(id, change.member)) {
-      return respond(peer::text_answer(404, "member " + id + " not found in cluster"));
+      return respond(peer::text_response(404, "member " + id + " not found in cluster"));
     }
     auto finish = [&cluster, respond](const model::MembersReply& reply) {
       base::HttpResponse response = promotion_response(reply);
@@ -96,13 +96,13 @@ base::HttpHandler promotion_handler(model::Store& store, model::Cluster& cluster
 
 void forward_promotion(base::HttpClient& client, const model::Member& leader, MemberId learner,
                        base::Done<Error> done) {
-  peer::Question request;
+  peer::Request request;
   request.method = "POST";
   request.path = std::string(kPromotePath) + std::to_string(learner.value());
-  peer::ask_one_of(client, leader.peer_urls, std::move(request),
-                   [done = std::move(done)](const base::HttpResult& result) mutable {
-                     std::move(done)(promotion_result(result));
-                   });
+  peer::request_with_failover(client, leader.peer_urls, std::move(request),
+                              [done = std::move(done)](const base::HttpResult& result) mutable {
+                                std::move(done)(promotion_result(result));
+                              });
 }
 
 }  // namespace keelson::cluster

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "api/base/etcd_version.h"
-#include "raft/peer/questions.h"
+#include "raft/peer/request.h"
 #include "shim/cluster/await.h"
 
 namespace keelson::cluster {
@@ -56,10 +56,10 @@ void ask_for_versions(base::HttpClient& client, const std::vector<model::Member>
   std::vector<base::Done<MemberVersion>> each =
       gather<MemberVersion>(members.size(), std::move(done));
   for (size_t i = 0; i < members.size(); ++i) {
-    peer::Question question;
+    peer::Request question;
     question.path = "/version";
-    question.patience = patience;
-    peer::ask_one_of(
+    question.timeout = patience;
+    peer::request_with_failover(
         client, members[i].peer_urls, std::move(question),
         [id = members[i].id, answer = std::move(each[i])](const base::HttpResult& result) mutable {
           std::move(answer)(read_answer(id, result));

@@ -19,7 +19,7 @@ absl::Status discover(config::Config config, base::Digests& digests, base::Logge
   KEELSON_ASSIGN_OR_RETURN(const discovery::Bootstrap found,
                            discovery::bootstrap(std::move(config), self, logger));
   for (const config::InitialMember& member : found.members) {
-    out.founders.push_back({{}, member.name, member.peer_urls, {}, false});
+    out.initial_members.push_back({{}, member.name, member.peer_urls, {}, false});
   }
   out.joins = found.joins;
   out.peer_urls = found.peer_urls;

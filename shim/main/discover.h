@@ -9,9 +9,10 @@
 
 namespace keelson::main {
 
-// Sets `founders`, `joins` and what discovery implies in `out`, which serve_options() has filled.
-// At a first start it blocks until discovery is complete and this member's names resolve. Fails
-// if discovery does, or if the initial cluster does not have this member with its own addresses.
+// Sets `initial_members`, `joins` and what discovery implies in `out`, which serve_options() has
+// filled. At a first start it blocks until discovery is complete and this member's names resolve.
+// Fails if discovery does, or if the initial cluster does not have this member with its own
+// addresses.
 absl::Status discover(config::Config config, base::Digests& digests, base::Logger& logger,
                       ServeOptions& out);
 

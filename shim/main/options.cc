@@ -222,7 +222,7 @@ std::string serve_options(const config::Config& config, bool initialized,
 cluster::Options cluster_options(const ServeOptions& options) {
   return {.name = options.name,
           .peer_urls = options.peer_urls,
-          .initial_members = options.founders,
+          .initial_members = options.initial_members,
           .initialized = options.initialized,
           .max_learners = options.max_learners,
           .election_timeout = options.election_timeout,
@@ -243,7 +243,7 @@ native::NativeOptions native_options(const ServeOptions& options) {
   out.cluster_token = options.cluster_token;
   out.max_learners = options.max_learners;
   out.force_new_cluster = options.force_new_cluster;
-  out.founders = options.founders;
+  out.initial_members = options.initial_members;
   out.kept_entries = options.snapshot_catchup_entries;
   limit_buffers(options, out);
   out.heartbeat = options.heartbeat;

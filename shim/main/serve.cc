@@ -10,8 +10,8 @@
 #include "api/base/status.h"
 #include "backends/crypt/envelope/encrypted_snapshot.h"
 #include "backends/crypt/keys/control.h"
+#include "backends/native/bootstrap.h"
 #include "backends/native/checkpoint_file.h"
-#include "backends/native/founding.h"
 #include "backends/store/make_store.h"
 #include "shim/client/kms_connector.h"
 #include "shim/cluster/join.h"
@@ -244,7 +244,8 @@ absl::Status run_front_end(const ServeOptions& options, const Runtime& runtime,
 absl::Status start_store(const ServeOptions& options, const Runtime& runtime,
                          store::RunningStore& store, const cluster::PeerServer* peers) {
   if (peers != nullptr && !options.initialized && !options.joins) {
-    const native::Metadata self = native::found(native_options(options), runtime.digests).metadata;
+    const native::Metadata self =
+        native::plan_bootstrap(native_options(options), runtime.digests).metadata;
     KEELSON_RETURN_IF_ERROR(cluster::await_bootstrap(cluster_options(options), runtime, *peers,
                                                      {self.cluster, self.member}));
   }

@@ -39,7 +39,7 @@ struct ServeOptions {
   std::vector<std::string> client_urls;                            // advertised
   std::string cluster_token = "etcd-cluster";
   // Of --initial-cluster, for a member without data. It makes that cluster, or joins it.
-  std::vector<model::Member> founders;
+  std::vector<model::Member> initial_members;
   bool joins = false;
   bool initialized = false;  // the data directory has a write-ahead log
   base::Limits limits;

@@ -20,8 +20,8 @@ double cpu_nanoseconds() {
   return static_cast<double>(t.tv_sec) * 1e9 + static_cast<double>(t.tv_nsec);
 }
 
-Restored lone_member() {
-  Restored out;
+RestoredState lone_member() {
+  RestoredState out;
   out.members = Members({{1}, {}, {}, {}});
   return out;
 }

@@ -50,7 +50,8 @@ void read_headers(std::string_view text) {
   for (const std::string& url : peer::split_urls(text)) (void)peer::parse_url(url);
   const base::Metadata headers = {{"x-server-version", std::string(text)},
                                   {"x-min-cluster-version", std::string(text)}};
-  KEELSON_CHECK(!peer::refusal(headers, ClusterId(1)).empty(), "there is no cluster id");
+  KEELSON_CHECK(!peer::compatibility_error(headers, ClusterId(1)).empty(),
+                "there is no cluster id");
 }
 
 }  // namespace

@@ -13,7 +13,7 @@
 namespace keelson::sim {
 namespace {
 
-using core::Mistake;
+using core::InjectedBug;
 
 struct Case {
   const char* name;
@@ -54,19 +54,19 @@ TEST_P(InjectedBugTest, IsCaughtByAChecker) {
 INSTANTIATE_TEST_SUITE_P(
     All, InjectedBugTest,
     testing::Values(
-        Case{"VoteForgotten", {Mistake::kVoteForgotten}},
-        Case{"OldTermCounted", {Mistake::kOldTermCounted}},
-        Case{"ReadKeptAcrossTerms", {Mistake::kReadKeptAcrossTerms}},
-        Case{"ChangesOverlap", {Mistake::kChangesOverlap}},
-        Case{"VoteForShorterLog", {Mistake::kVoteForShorterLog}},
-        Case{"UnsavedAcknowledged", {Mistake::kUnsavedAcknowledged}},
-        Case{"NewerEntriesCut", {Mistake::kNewerEntriesCut}},
-        Case{"ReadUnconfirmed", {Mistake::kReadUnconfirmed}},
-        Case{"ReadBeforeOwnEntry", {Mistake::kReadBeforeOwnEntry}},
-        Case{"MembersNotRestored", {Mistake::kMembersNotRestored}},
+        Case{"VoteForgotten", {InjectedBug::kVoteForgotten}},
+        Case{"OldTermCounted", {InjectedBug::kOldTermCounted}},
+        Case{"ReadKeptAcrossTerms", {InjectedBug::kReadKeptAcrossTerms}},
+        Case{"ChangesOverlap", {InjectedBug::kChangesOverlap}},
+        Case{"VoteForShorterLog", {InjectedBug::kVoteForShorterLog}},
+        Case{"UnsavedAcknowledged", {InjectedBug::kUnsavedAcknowledged}},
+        Case{"NewerEntriesCut", {InjectedBug::kNewerEntriesCut}},
+        Case{"ReadUnconfirmed", {InjectedBug::kReadUnconfirmed}},
+        Case{"ReadBeforeOwnEntry", {InjectedBug::kReadBeforeOwnEntry}},
+        Case{"MembersNotRestored", {InjectedBug::kMembersNotRestored}},
         Case{"AcknowledgedBeforeTheSync", {.forgetful = true}},
         Case{"ProgressAheadOfEvents", {.progress_ahead = true}},
-        Case{"FullDiskIgnored", {Mistake::kFullDiskIgnored}, full_disk_story},
+        Case{"FullDiskIgnored", {InjectedBug::kFullDiskIgnored}, full_disk_story},
         Case{"WipedMemberVotes", {.no_bootstrap_check = true}, wiped_member_story},
         Case{"QuorumGivenAway", {.no_reconfiguration_check = true}, risky_reconfiguration_story}),
     [](const auto& each) { return each.param.name; });

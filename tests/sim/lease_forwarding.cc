@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "raft/peer/questions.h"
+#include "raft/peer/request.h"
 #include "shim/cluster/lease_forwarding.h"
 #include "tests/support/page_client.h"
 
@@ -30,7 +30,7 @@ void serve(Common& common, Machine& leader, const base::HttpRequest& request, Re
 
 void post(Common& common, Machine& sender, MemberId to, const base::HttpRequest& request,
           const Respond& respond) {
-  common.time.after(peer::Question().patience, [&sender, respond] {
+  common.time.after(peer::Request().timeout, [&sender, respond] {
     sender.arrive([respond] { respond({504, {}, "timeout"}); });
   });
   common.network.deliver(

@@ -93,14 +93,14 @@ struct Machine::Process {
   std::unique_ptr<Shown> shown;
 };
 
-Machine::Machine(Common& common, int number, std::vector<model::Member> founders,
+Machine::Machine(Common& common, int number, std::vector<model::Member> initial_members,
                  std::optional<backends::Identity> joins, uint64_t seed)
     : clock(common.time, std::chrono::hours(seed % 1000 + 1),
             static_cast<int64_t>(seed / 1000 % 2000) - 1000),
       disk(seed),
       common_(common),
       number_(number),
-      founders_(std::move(founders)),
+      founders_(std::move(initial_members)),
       joins_(joins),
       random_(seed + 1),
       id_(joins ? joins->member : MemberId()) {
@@ -120,7 +120,7 @@ std::unique_ptr<Machine::Process> Machine::make_process() {
   options.data_dir = "/data";
   options.name = "m" + std::to_string(number_);
   options.peer_urls = {"http://m" + std::to_string(number_) + ":2380"};
-  options.founders = founders_;
+  options.initial_members = founders_;
   options.joins = joins_;
   options.segment_bytes = 48 << 10;
   options.checkpoint_bytes = 64 << 10;
@@ -128,7 +128,7 @@ std::unique_ptr<Machine::Process> Machine::make_process() {
   options.append_bytes = 500;
   options.seed = random_.next();
   options.stepped = true;
-  options.mistake = common_.bugs.mistake;
+  options.injected_bug = common_.bugs.injected_bug;
   options.acknowledge_before_sync = common_.bugs.forgetful;
   options.fatal = [this](const std::string& why) { dead_ = why; };
   native::NativeParts parts{disk, digests_, clock, out->threads, out->logger, out->metrics};

@@ -24,7 +24,7 @@ namespace keelson::sim {
 
 // Injected bugs, each of which a checker has to catch.
 struct InjectedBugs {
-  core::Mistake mistake = core::Mistake::kNone;
+  core::InjectedBug injected_bug = core::InjectedBug::kNone;
   bool forgetful = false;          // acknowledges before the sync
   bool progress_ahead = false;     // in the watch hub
   bool stale_lease_reads = false;  // TimeToLive skips its barrier
@@ -50,8 +50,8 @@ enum class End : uint8_t {
 
 class Machine {
  public:
-  // `founders`: of a new cluster; none: it joins one as `joins` says.
-  Machine(Common& common, int number, std::vector<model::Member> founders,
+  // `initial_members`: of a new cluster; none: it joins one as `joins` says.
+  Machine(Common& common, int number, std::vector<model::Member> initial_members,
           std::optional<backends::Identity> joins, uint64_t seed);
   ~Machine();
 

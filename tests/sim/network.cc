@@ -30,7 +30,7 @@ class Network::Side final : public node::Network {
     bodies.insert(body);
     all_.carry(*this, {self, std::move(snapshot.message), body});
   }
-  std::optional<base::MonotonicTime> heard_since(MemberId member) override {
+  std::optional<base::MonotonicTime> active_since(MemberId member) override {
     const auto found = connected_since.find(member);
     return found == connected_since.end() ? std::nullopt : std::optional(found->second);
   }
@@ -47,7 +47,7 @@ class Network::Side final : public node::Network {
  private:
   // Clients notice an early acknowledgement only if the power fails in that very moment.
   void check_acknowledgement(const core::Message& message) {
-    if (message.type != core::MessageType::kAppendReply || message.reject) return;
+    if (message.type != core::MessageType::kAppendResponse || message.reject) return;
     const core::Raft& raft = machine.log().raft();
     if (message.term == raft.term() && message.index > raft.saved_index()) {
       all_.trace_.fault("a member acknowledges entries that it has not saved");
@@ -60,11 +60,11 @@ class Network::Side final : public node::Network {
 namespace {
 class Into final : public node::BodySink {
  public:
-  explicit Into(node::SnapshotIntake& intake) : intake_(intake) {}
+  explicit Into(node::IncomingSnapshot& intake) : intake_(intake) {}
   bool write(std::string_view piece) override { return intake_.write(piece); }
 
  private:
-  node::SnapshotIntake& intake_;
+  node::IncomingSnapshot& intake_;
 };
 }  // namespace
 
@@ -188,7 +188,7 @@ void Network::arrive_snapshot(Parcel parcel) {
   Side* side = reached(parcel.from, parcel.message.to);
   if (side == nullptr || random_.chance(weather.lost)) return tell(false);
   const auto take = [this, side, tell, parcel = std::move(parcel)]() mutable {
-    std::unique_ptr<node::SnapshotIntake> intake =
+    std::unique_ptr<node::IncomingSnapshot> intake =
         side->inbound.on_snapshot(std::move(parcel.message));
     Into into(*intake);
     bool whole = false;

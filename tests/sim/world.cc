@@ -13,13 +13,13 @@ World::World(uint64_t seed, size_t members, const InjectedBugs& bugs, bool aloud
       network(time, trace, random.next()),
       raft_rules(trace),
       common{time, trace, truth, network, raft_rules, bugs} {
-  std::vector<model::Member> founders;
+  std::vector<model::Member> initial_members;
   for (size_t i = 1; i <= members; ++i) {
     const std::string name = "m" + std::to_string(i);
-    founders.push_back({{}, name, {"http://" + name + ":2380"}, {}, false});
+    initial_members.push_back({{}, name, {"http://" + name + ":2380"}, {}, false});
   }
   for (size_t i = 1; i <= members; ++i) {
-    machines.push_back(std::make_unique<Machine>(common, static_cast<int>(i), founders,
+    machines.push_back(std::make_unique<Machine>(common, static_cast<int>(i), initial_members,
                                                  std::nullopt, random.next()));
   }
   for (auto& machine : machines) machine->start();

@@ -64,7 +64,7 @@ class LocalNetwork {
     void send_snapshot(node::OutgoingSnapshot snapshot) override {
       all_.under_way_.push_back({self_, std::move(snapshot.message), std::move(snapshot.write)});
     }
-    std::optional<base::MonotonicTime> heard_since(MemberId member) override {
+    std::optional<base::MonotonicTime> active_since(MemberId member) override {
       if (!all_.reaches(member, self_)) return std::nullopt;
       return base::MonotonicTime();  // ever since
     }
@@ -76,11 +76,11 @@ class LocalNetwork {
   };
   class Into final : public node::BodySink {
    public:
-    explicit Into(node::SnapshotIntake& intake) : intake_(intake) {}
+    explicit Into(node::IncomingSnapshot& intake) : intake_(intake) {}
     bool write(std::string_view piece) override { return intake_.write(piece); }
 
    private:
-    node::SnapshotIntake& intake_;
+    node::IncomingSnapshot& intake_;
   };
 
   bool reaches(MemberId from, MemberId to) const {
@@ -97,7 +97,7 @@ class LocalNetwork {
     if (lost_snapshots_ > 0) {
       --lost_snapshots_;
     } else if (arrives) {
-      std::unique_ptr<node::SnapshotIntake> intake =
+      std::unique_ptr<node::IncomingSnapshot> intake =
           inbound_[to]->on_snapshot(std::move(parcel.message));
       Into into(*intake);
       if (parcel.body(into))

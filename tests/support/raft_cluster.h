@@ -26,7 +26,7 @@ namespace keelson::tests {
 class RaftCluster {
  public:
   struct Options {
-    core::Mistake mistake = core::Mistake::kNone;
+    core::InjectedBug injected_bug = core::InjectedBug::kNone;
     std::function<void(const std::string&)> trace = {};  // gets a line for each step
   };
   struct Counts {

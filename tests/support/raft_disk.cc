@@ -52,8 +52,8 @@ void RaftDisk::compact(Index index) {
   }
 }
 
-core::Restored RaftDisk::restored(const core::Members& members) const {
-  core::Restored out;
+core::RestoredState RaftDisk::restored(const core::Members& members) const {
+  core::RestoredState out;
   out.state = state;
   out.state.commit = std::max(state.commit, store);
   out.members = members;

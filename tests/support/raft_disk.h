@@ -32,7 +32,7 @@ struct RaftDisk {
   void compact(Index index);
 
   // What Raft starts from. `members`: those of the entry `store`.
-  core::Restored restored(const core::Members& members) const;
+  core::RestoredState restored(const core::Members& members) const;
 
  private:
   void append(const core::Entry& entry);

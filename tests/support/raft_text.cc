@@ -44,15 +44,15 @@ std::string fields(const core::Message& message) {
       return entries(message);
     case MessageType::kAppend:
       return " after " + text(at) + entries(message) + " commit " + number(message.commit);
-    case MessageType::kAppendReply:
+    case MessageType::kAppendResponse:
       if (!message.reject) return " has " + number(message.index);
       return " refuses " + number(message.index) + ", maybe " +
              text(core::Position{message.reject_hint, message.log_term});
     case MessageType::kVote:
     case MessageType::kPreVote:
       return " last " + text(at) + context(message);
-    case MessageType::kVoteReply:
-    case MessageType::kPreVoteReply:
+    case MessageType::kVoteResponse:
+    case MessageType::kPreVoteResponse:
       return message.reject ? " no" : " yes";
     case MessageType::kSnapshot:
       if (!message.snapshot) return "";
@@ -60,11 +60,11 @@ std::string fields(const core::Message& message) {
              text(message.snapshot->members);
     case MessageType::kHeartbeat:
       return " commit " + number(message.commit) + context(message);
-    case MessageType::kHeartbeatReply:
+    case MessageType::kHeartbeatResponse:
       return context(message);
-    case MessageType::kRead:
+    case MessageType::kReadIndex:
       return read_id(message);
-    case MessageType::kReadReply:
+    case MessageType::kReadIndexResponse:
       return read_id(message) + " at " + number(message.index);
     case MessageType::kTimeoutNow:
     case MessageType::kNone:

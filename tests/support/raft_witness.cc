@@ -117,7 +117,7 @@ void RaftWitness::sends(const core::Message& message) {
   if (found == disks_.end() || found->second->state.term > message.term) return;
   const RaftDisk& disk = *found->second;
   const bool asks = message.type == MessageType::kVote;
-  if (asks || (message.type == MessageType::kVoteReply && !message.reject)) {
+  if (asks || (message.type == MessageType::kVoteResponse && !message.reject)) {
     const MemberId vote = asks ? message.from : message.to;
     if (disk.state.term != message.term || disk.state.vote != vote) {
       complain(message.from, "I13: a vote leaves before it is on disk");
@@ -126,7 +126,7 @@ void RaftWitness::sends(const core::Message& message) {
       complain(message.from, "I13: it asks for votes with entries that are not on disk");
     }
   }
-  if (message.type == MessageType::kAppendReply && !message.reject &&
+  if (message.type == MessageType::kAppendResponse && !message.reject &&
       message.index > disk.last().index) {
     complain(message.from, "I13: it acknowledges what is not on disk");
   }

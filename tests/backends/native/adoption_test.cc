@@ -97,7 +97,7 @@ class Adoption : public testing::Test {
     return out;
   }
   std::vector<MemberId> recovered_voters() {
-    core::Restored restored;
+    core::RestoredState restored;
     EXPECT_OK(recover(restored));
     return restored.members.voters();
   }
@@ -163,7 +163,7 @@ class Adoption : public testing::Test {
   }
 
   // What a start reads, without a network to the other members.
-  absl::Status recover(core::Restored& out) {
+  absl::Status recover(core::RestoredState& out) {
     os::OpenSslDigests digests;
     os::SystemThreads threads;
     ManualClock clock;
@@ -197,7 +197,7 @@ TEST_F(Adoption, ALoneMemberHasCommittedWhatItsLogHolds) {
 
 TEST_F(Adoption, OneOfSeveralKeepsItsTailUncommitted) {
   write_log({kSelf, kOther}, 3, {Term(4), kOther, Index(3)});
-  core::Restored restored;
+  core::RestoredState restored;
   ASSERT_OK(recover(restored));
   EXPECT_EQ(listener_.history().size(), 3u);
   EXPECT_EQ(restored.state, (HardState{Term(4), kOther, Index(3)}));
@@ -220,7 +220,7 @@ TEST_F(Adoption, TheDatabaseMayBeBehindTheLogAndAheadOfItsCommit) {
 TEST_F(Adoption, OneOfSeveralMayHaveADatabaseAheadOfItsLog) {
   write_log({kSelf, kOther}, 1, {Term(1), kOther, Index(3)});
   write_database(HistorySource(history(5), roster({kSelf, kOther})));
-  core::Restored restored;
+  core::RestoredState restored;
   ASSERT_OK(recover(restored));
   EXPECT_EQ(restored.before, (core::Position{Index(5), Term(1)}));
   EXPECT_EQ(restored.state, (HardState{Term(1), kOther, Index(5)}));

@@ -28,7 +28,7 @@ class NativeCluster : public testing::Test {
     std::unique_ptr<native::NativeLog> log;
   };
 
-  native::NativeOptions options(int number, int founders) {
+  native::NativeOptions options(int number, int initial_members) {
     native::NativeOptions out = Life::small();
     out.name = "m" + std::to_string(number);
     out.peer_urls = url(number);
@@ -36,8 +36,8 @@ class NativeCluster : public testing::Test {
     out.stepped = true;
     out.checkpoint_bytes = checkpoint_bytes_;
     out.kept_entries = catchup_entries_;
-    for (int i = 1; i <= founders; ++i) {
-      out.founders.push_back({{}, "m" + std::to_string(i), url(i), {}, false});
+    for (int i = 1; i <= initial_members; ++i) {
+      out.initial_members.push_back({{}, "m" + std::to_string(i), url(i), {}, false});
     }
     out.fatal = [this](const std::string& why) { ends_.push_back(why); };
     return out;

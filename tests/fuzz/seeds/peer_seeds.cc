@@ -15,8 +15,9 @@ using Type = core::MessageType;
 // One of each type, with all that it may have.
 std::vector<Message> messages() {
   std::vector<Message> out;
-  for (const Type type : {Type::kPropose, Type::kAppend, Type::kAppendReply, Type::kVote,
-                          Type::kSnapshot, Type::kHeartbeat, Type::kRead, Type::kReadReply}) {
+  for (const Type type :
+       {Type::kPropose, Type::kAppend, Type::kAppendResponse, Type::kVote, Type::kSnapshot,
+        Type::kHeartbeat, Type::kReadIndex, Type::kReadIndexResponse}) {
     Message& one = out.emplace_back();
     one.type = type;
     one.to = MemberId(2);
@@ -24,7 +25,7 @@ std::vector<Message> messages() {
     one.term = one.log_term = Term(3);
     one.index = Index(300);
     one.commit = Index(200);
-    one.reject = type == Type::kAppendReply;
+    one.reject = type == Type::kAppendResponse;
     one.context = "12345678";
     one.entries.push_back({Term(3), Index(301), core::EntryType::kNormal, "data"});
     one.entries.push_back({Term(3), Index(302), core::EntryType::kConfChange, "{}"});
@@ -37,7 +38,7 @@ std::vector<Message> messages() {
 // Two appends that follow each other, the second one in the short form.
 std::string append_stream() {
   const auto writer = peer::make_writer(peer::StreamKind::kAppends);
-  peer::Pieces pieces;
+  peer::Chunks pieces;
   Message append = messages()[1];
   writer->add(append, pieces);
   append.index = Index(302);

@@ -19,7 +19,7 @@ using testing::HasSubstr;
 constexpr MemberId kSelf{1}, kOther{2}, kThird{3};
 
 // A member of three, whose log has entries of these terms behind the three that added the members.
-Restored restored(const std::vector<uint64_t>& terms, Index commit = Index(3)) {
+RestoredState restored(const std::vector<uint64_t>& terms, Index commit = Index(3)) {
   tests::RaftDisk disk = tests::bootstrapped_disk(3);
   disk.store = Index(3);
   for (uint64_t term : terms) {
@@ -41,7 +41,7 @@ Entry entry(uint64_t term, uint64_t index) {
 
 class RaftTest : public testing::Test {
  protected:
-  Raft start(Restored from) {
+  Raft start(RestoredState from) {
     Config config;
     config.self = kSelf;
     return {config, std::move(from), random_};
@@ -62,7 +62,7 @@ Message append(Term term, Position before, Index commit) {
 }
 
 TEST_F(RaftTest, ALaterChangeOfMembersProvesTheEarlierOne) {
-  Restored from = restored({2});
+  RestoredState from = restored({2});
   for (const char* what : {"learner", "add"}) {
     Entry change = tests::change_entry(what, MemberId(4));
     change.term = Term(2);
@@ -76,7 +76,7 @@ TEST_F(RaftTest, ALaterChangeOfMembersProvesTheEarlierOne) {
 }
 
 TEST_F(RaftTest, AnEntryProvesItsTerm) {
-  Restored from = restored({2, 5});
+  RestoredState from = restored({2, 5});
   from.state.term = Term(2);
   from.state.vote = kOther;
   const Raft raft = start(std::move(from));
@@ -152,10 +152,10 @@ TEST_F(RaftTest, IgnoresWhatMakesNoSense) {
   bad.snapshot = Snapshot{Index(9), Term(2), {}, ""};
   EXPECT_TRUE(unmoved(bad)) << "a cluster without voters";
   bad = good;
-  bad.type = MessageType::kRead;
+  bad.type = MessageType::kReadIndex;
   EXPECT_TRUE(unmoved(bad)) << "a read without an id";
   bad = good;
-  bad.type = MessageType::kAppendReply;
+  bad.type = MessageType::kAppendResponse;
   bad.from = MemberId(9);
   bad.term = Term(8);
   EXPECT_TRUE(unmoved(bad)) << "an answer of no member, in a later term";

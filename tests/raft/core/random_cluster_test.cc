@@ -81,28 +81,27 @@ TEST(RandomCluster, IsTheSameForTheSameSeed) {
   EXPECT_NE(once.digest, other.digest);
 }
 
-class InjectedBugTest : public testing::TestWithParam<core::Mistake> {};
+class InjectedBugTest : public testing::TestWithParam<core::InjectedBug> {};
 
 TEST_P(InjectedBugTest, IsNoticed) {
   const uint64_t first = run_seed();
   for (uint64_t seed = first; seed < first + 1000; ++seed) {
-    if (!live(seed, {.mistake = GetParam()}).complaint.empty()) return;
+    if (!live(seed, {.injected_bug = GetParam()}).complaint.empty()) return;
   }
   FAIL() << "1000 clusters with the injected bug break no invariant";
 }
 
-using core::Mistake;
+using core::InjectedBug;
 // kReadKeptAcrossTerms and kFullDiskIgnored are in raft/node; tests/sim covers them.
-INSTANTIATE_TEST_SUITE_P(All, InjectedBugTest,
-                         testing::Values(Mistake::kVoteForgotten, Mistake::kVoteForShorterLog,
-                                         Mistake::kOldTermCounted, Mistake::kUnsavedCounted,
-                                         Mistake::kUnsavedAcknowledged, Mistake::kCommitUnchecked,
-                                         Mistake::kNewerEntriesCut, Mistake::kReadUnconfirmed,
-                                         Mistake::kReadBeforeOwnEntry, Mistake::kChangesOverlap,
-                                         Mistake::kMembersNotRestored),
-                         [](const auto& bug) {
-                           return "number" + std::to_string(static_cast<int>(bug.param));
-                         });
+INSTANTIATE_TEST_SUITE_P(
+    All, InjectedBugTest,
+    testing::Values(InjectedBug::kVoteForgotten, InjectedBug::kVoteForShorterLog,
+                    InjectedBug::kOldTermCounted, InjectedBug::kUnsavedCounted,
+                    InjectedBug::kUnsavedAcknowledged, InjectedBug::kCommitUnchecked,
+                    InjectedBug::kNewerEntriesCut, InjectedBug::kReadUnconfirmed,
+                    InjectedBug::kReadBeforeOwnEntry, InjectedBug::kChangesOverlap,
+                    InjectedBug::kMembersNotRestored),
+    [](const auto& bug) { return "number" + std::to_string(static_cast<int>(bug.param)); });
 
 }  // namespace
 }  // namespace keelson::tests

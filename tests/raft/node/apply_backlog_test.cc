@@ -11,18 +11,18 @@
 namespace keelson::node {
 namespace {
 
-struct SlowApplication final : Owner, Disk {
-  bool accepts(const core::Entry&, core::ConfChange&) override { return false; }
+struct SlowApplication final : Application, Storage {
+  bool accept_conf_change(const core::Entry&, core::ConfChange&) override { return false; }
   void on_committed(std::span<const Committed> entries) override {
     queued = entries.back().entry->index;
   }
-  void on_lost(const Lost&) override {}
+  void on_proposals_failed(const FailedProposals&) override {}
   void on_leadership(MemberId, Term) override {}
   Index applied() override { return done; }
-  void on_snapshot_wanted(core::Message) override {}
+  void on_snapshot_needed(core::Message) override {}
   bool install(const core::Snapshot&, const core::HardState&) override { return false; }
-  void on_end(const std::string& why) override { ADD_FAILURE() << why; }
-  bool has_room(size_t, uint64_t) override { return true; }
+  void on_fatal_error(const std::string& why) override { ADD_FAILURE() << why; }
+  bool has_space(size_t, uint64_t) override { return true; }
   bool save(std::span<core::Entry>, const core::HardState&, bool) override { return true; }
 
   Index queued, done;
@@ -36,7 +36,7 @@ TEST(ApplyBacklog, PausesAppendsUntilItIsApplied) {
   options.kept_bytes = 10 * data.size();
   core::ConfState members;
   members.voters = {1, 2, 3};
-  core::Restored restored;
+  core::RestoredState restored;
   restored.members = core::Members(members);
   SlowApplication application;
   tests::ManualClock clock;
@@ -44,7 +44,7 @@ TEST(ApplyBacklog, PausesAppendsUntilItIsApplied) {
   Node node(options, restored, {application, application, nullptr, clock, random});
   const auto append = [&](uint64_t first, uint64_t last, uint64_t commit) {
     for (uint64_t index = first; index <= last; ++index) {
-      Work inputs;
+      Inputs inputs;
       core::Message& message = inputs.messages.emplace_back();
       message.type = core::MessageType::kAppend;
       message.from = MemberId(1);
@@ -54,7 +54,7 @@ TEST(ApplyBacklog, PausesAppendsUntilItIsApplied) {
       message.index = Index(index - 1);
       message.commit = Index(commit);
       message.entries.push_back({Term(1), Index(index), core::EntryType::kNormal, data});
-      node.turn(inputs);
+      node.process(inputs);
     }
   };
   append(1, 50, 50);

@@ -40,7 +40,7 @@ class ReadIndexQueueTest : public testing::Test {
     return out;
   }
 
-  static core::Restored restored() {
+  static core::RestoredState restored() {
     tests::RaftDisk disk = tests::bootstrapped_disk(3);
     disk.store = Index(3);
     disk.state.commit = Index(3);
@@ -63,7 +63,7 @@ class ReadIndexQueueTest : public testing::Test {
   tests::SeededRandom random_{1};
   core::Raft raft_;
   ReadIndexQueue reads_{~uint64_t{0},
-                        core::Mistake::kNone};  // IDs wrap around at the first request
+                        core::InjectedBug::kNone};  // IDs wrap around at the first request
   base::MonotonicTime now_;
   std::vector<std::string> completed_;
 };

@@ -16,14 +16,14 @@ using Type = core::MessageType;
 
 constexpr MemberId kSelf(2), kOther(1);
 
-std::string flatten(Pieces chunks) {
+std::string flatten(Chunks chunks) {
   std::string out;
   for (const base::Payload& chunk : chunks.take()) out += chunk.flatten();
   return out;
 }
 
 std::string written(FrameWriter& writer, const Message& message) {
-  Pieces chunks;
+  Chunks chunks;
   writer.add(message, chunks);
   return flatten(std::move(chunks));
 }
@@ -65,7 +65,7 @@ TEST(AppendFrames, SaysOnlyWhatIsNew) {
 TEST(Frames, Heartbeats) {
   for (const auto& [kind, bytes] : {std::pair(StreamKind::kAppends, "00"),
                                     std::pair(StreamKind::kMessages, "00000000000000020808")}) {
-    Pieces chunks;
+    Chunks chunks;
     make_writer(kind)->add_heartbeat(chunks);
     const std::string heartbeat = flatten(std::move(chunks));
     EXPECT_EQ(base::hex_bytes(heartbeat), bytes);

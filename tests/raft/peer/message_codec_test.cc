@@ -62,7 +62,7 @@ Message refused(Message out) {
 
 std::vector<Case> appends() {
   const Message append = message(Type::kAppend, 1, 2, 5);
-  const Message reply = message(Type::kAppendReply, 2, 1, 5);
+  const Message reply = message(Type::kAppendResponse, 2, 1, 5);
   return {
       {"Append", with_entries(at(append, 4, 7), {entry(5, 8, "ab"), entry(5, 9, "")}),
        "0803100218012005280430073a0810051808220261623a04100518094000"},
@@ -77,7 +77,7 @@ std::vector<Case> appends() {
 
 std::vector<Case> votes() {
   const Message vote = at(message(Type::kVote, 2, 1, 6), 5, 9);
-  const Message reply = message(Type::kVoteReply, 1, 2, 6);
+  const Message reply = message(Type::kVoteResponse, 1, 2, 6);
   return {
       {"PreVote", at(message(Type::kPreVote, 2, 1, 6), 5, 9), "081110011802200628053009"},
       {"VoteOfATransfer", with_context(vote, kTransferContext),
@@ -98,17 +98,17 @@ std::vector<Case> others() {
   return {
       {"Heartbeat", message(Type::kHeartbeat, 1, 2, 5), "08081002180120054000"},
       {"HeartbeatOfARead", beat, "0808100218012005400962080100000000000000"},
-      {"HeartbeatReply", with_context(message(Type::kHeartbeatReply, 2, 1, 5), count),
+      {"HeartbeatReply", with_context(message(Type::kHeartbeatResponse, 2, 1, 5), count),
        "080910011802200562080100000000000000"},
       {"Proposal", with_entries(message(Type::kPropose, 2, 1, 0), {entry(0, 0, "put")}),
        "0802100118023a052203707574"},
       {"ProposalOfAChange",
        with_entries(message(Type::kPropose, 2, 1, 0), {entry(0, 0, "cc", EntryType::kConfChange)}),
        "0802100118023a06080122026363"},
-      {"Read", with_entries(message(Type::kRead, 2, 1, 0), {entry(0, 0, kRead)}),
+      {"Read", with_entries(message(Type::kReadIndex, 2, 1, 0), {entry(0, 0, kRead)}),
        "080f100118023a0a22080000000000000007"},
       {"ReadReply",
-       with_entries(at(message(Type::kReadReply, 1, 2, 5), 0, 9), {entry(0, 0, kRead)}),
+       with_entries(at(message(Type::kReadIndexResponse, 1, 2, 5), 0, 9), {entry(0, 0, kRead)}),
        "081010021801200530093a0a22080000000000000007"},
       {"Snapshot", snapshot, "08071002180120054a160a027b7d12100a09080108ac02100228001096011805"},
   };

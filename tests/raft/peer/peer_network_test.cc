@@ -37,7 +37,7 @@ TEST(PeerNetwork, KeepsTheOrderOfAStream) {
     append.entries.push_back({Term(1), Index(i), core::EntryType::kNormal,
                               std::string_view(*owner).substr(0, i % owner->size()), false, owner});
     a.network().send({std::move(append), message(Type::kHeartbeat, a, b, i)});
-    b.network().send({message(Type::kAppendReply, b, a, i)});
+    b.network().send({message(Type::kAppendResponse, b, a, i)});
   }
   ASSERT_TRUE(b.node.wait_messages(2 * kCount) && a.node.wait_messages(kCount));
   uint64_t appends = 0, heartbeats = 0, replies = 0;
@@ -84,7 +84,7 @@ TEST(PeerNetwork, FollowsAMemberToAnotherUrl) {
   b.know(a);
   a.network().set_member(b.id(), {closed.url()});
   std::this_thread::sleep_for(std::chrono::milliseconds(300));
-  EXPECT_FALSE(a.network().heard_since(b.id()));
+  EXPECT_FALSE(a.network().active_since(b.id()));
   a.know(b);
   EXPECT_TRUE(a.hears(b));
 }
@@ -100,7 +100,7 @@ TEST(PeerNetwork, ARemovedMemberIsToldSo) {
   b.network().send({message(Type::kHeartbeat, b, a, 1)});
   a.know(b);
   std::this_thread::sleep_for(std::chrono::milliseconds(200));
-  EXPECT_FALSE(a.network().heard_since(b.id()));
+  EXPECT_FALSE(a.network().active_since(b.id()));
   EXPECT_TRUE(a.node.wait([&] { return a.node.messages.empty(); }));
 }
 
@@ -111,7 +111,7 @@ TEST(PeerNetwork, AnswersWhoItDoesNotKnow) {
   leader.know(joiner);
   leader.network().send({message(Type::kHeartbeat, leader, joiner, 1)});
   ASSERT_TRUE(joiner.node.wait_messages(1));
-  joiner.network().send({message(Type::kHeartbeatReply, joiner, leader, 2)});
+  joiner.network().send({message(Type::kHeartbeatResponse, joiner, leader, 2)});
   EXPECT_TRUE(leader.node.wait_messages(1));
   joiner.know(leader);
   EXPECT_TRUE(joiner.hears(leader));
@@ -124,7 +124,7 @@ TEST(PeerNetwork, MembersOfAnotherClusterDoNotMeet) {
   a.network().send({message(Type::kHeartbeat, a, b, 1)});
   ASSERT_TRUE(a.node.wait([&] { return !a.node.unreachable.empty(); }));
   EXPECT_TRUE(b.node.messages.empty());
-  EXPECT_FALSE(a.network().heard_since(b.id()));
+  EXPECT_FALSE(a.network().active_since(b.id()));
 }
 
 }  // namespace

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/time/time.h"
-#include "raft/peer/pages.h"
+#include "raft/peer/info_handler.h"
 #include "tests/raft/peer/wired_member.h"
 #include "tests/support/manual_clock.h"
 #include "tests/support/page_client.h"
@@ -101,7 +101,7 @@ TEST(ProbingEndpoint, FormatsTheTimeAsGoDoes) {
     base::HttpRequest request;
     request.path = "/raft/probing";
     std::string body;
-    pages({ClusterId(1), view, clock}, nullptr)(
+    info_handler({ClusterId(1), view, clock}, nullptr)(
         request, [&](const base::HttpResponse& response) { body = response.body; });
     return body;
   };

@@ -147,7 +147,7 @@ class Member final : public node::Inbound {
   }
 
   // Counts the database file.
-  class Intake final : public node::SnapshotIntake {
+  class Intake final : public node::IncomingSnapshot {
    public:
     Intake(Member& member, core::Message message) : member_(member), message_(std::move(message)) {}
     bool write(std::string_view chunk) override {
@@ -170,7 +170,7 @@ class Member final : public node::Inbound {
   void on_message(core::Message message) override {
     tasks_.add([this, message = std::move(message)] { raft_.step(message); });
   }
-  std::unique_ptr<node::SnapshotIntake> on_snapshot(core::Message message) override {
+  std::unique_ptr<node::IncomingSnapshot> on_snapshot(core::Message message) override {
     return std::make_unique<Intake>(*this, std::move(message));
   }
   void on_unreachable(MemberId member) override {

@@ -45,7 +45,7 @@ TEST_F(Snapshots, Arrive) {
   EXPECT_TRUE(got.file == file);
   EXPECT_EQ(got.message.snapshot->index, Index(150));
   EXPECT_EQ(got.message.snapshot->members.voters, std::vector<uint64_t>{1});
-  EXPECT_TRUE(a_.network().heard_since(b_.id()));
+  EXPECT_TRUE(a_.network().active_since(b_.id()));
   const auto shows = [](const TestMember& member, const std::string& line) {
     return member.metrics.text().find("\netcd_network_" + line + "\n") != std::string::npos;
   };

@@ -58,7 +58,7 @@ class TestNode final : public node::Inbound {
   void on_message(core::Message message) override {
     change([&] { messages.push_back(std::move(message)); });
   }
-  std::unique_ptr<node::SnapshotIntake> on_snapshot(core::Message message) override;
+  std::unique_ptr<node::IncomingSnapshot> on_snapshot(core::Message message) override;
   void on_unreachable(MemberId member) override {
     change([&] { unreachable.push_back(member); });
   }
@@ -73,7 +73,7 @@ class TestNode final : public node::Inbound {
   std::condition_variable changed_;
 };
 
-class TestNode::Intake final : public node::SnapshotIntake {
+class TestNode::Intake final : public node::IncomingSnapshot {
  public:
   Intake(TestNode& node, std::shared_ptr<Snapshot> snapshot)
       : node_(node), snapshot_(std::move(snapshot)) {}
@@ -94,7 +94,7 @@ class TestNode::Intake final : public node::SnapshotIntake {
   const std::shared_ptr<Snapshot> snapshot_;
 };
 
-inline std::unique_ptr<node::SnapshotIntake> TestNode::on_snapshot(core::Message message) {
+inline std::unique_ptr<node::IncomingSnapshot> TestNode::on_snapshot(core::Message message) {
   auto snapshot = std::make_shared<Snapshot>();
   snapshot->message = std::move(message);
   change([&] { snapshots.push_back(snapshot); });
@@ -113,7 +113,7 @@ class TestMember : public WiredMember {
   // Waits up to 20 s until `other` is heard, or is not.
   bool hears(const TestMember& other, bool heard = true) {
     for (int i = 0; i < 2000; ++i) {
-      if (network().heard_since(other.id()).has_value() == heard) return true;
+      if (network().active_since(other.id()).has_value() == heard) return true;
       std::this_thread::sleep_for(std::chrono::milliseconds(10));
     }
     return false;

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "api/base/metrics.h"
-#include "raft/peer/pages.h"
+#include "raft/peer/info_handler.h"
 #include "raft/peer/peer_network.h"
 #include "shim/os/system.h"
 #include "shim/transport/server.h"
@@ -38,8 +38,8 @@ class WiredMember {
       : id_(identity.self), tls_(std::move(tls)) {
     server_ = transport::Server::make(
         {.io_threads = 1},
-        {methods_, pages({identity.cluster, view, clock}, nullptr), threads, clock, logger, metrics,
-         [this](const base::HttpRequest& head) { return routes_(head); }});
+        {methods_, info_handler({identity.cluster, view, clock}, nullptr), threads, clock, logger,
+         metrics, [this](const base::HttpRequest& head) { return routes_(head); }});
     transport::Listen listen;
     listen.host = "127.0.0.1";
     listen.port = port;

@@ -11,8 +11,8 @@
 namespace keelson::main {
 namespace {
 
-std::vector<std::string> founders(const std::string& cluster, const std::string& state,
-                                  bool initialized) {
+std::vector<std::string> initial_members(const std::string& cluster, const std::string& state,
+                                         bool initialized) {
   const config::Outcome outcome =
       config::run({{"--name=a", "--listen-peer-urls=http://127.0.0.1:1",
                     "--initial-advertise-peer-urls=http://127.0.0.1:1",
@@ -27,7 +27,7 @@ std::vector<std::string> founders(const std::string& cluster, const std::string&
   tests::QuietLogger logger;
   EXPECT_EQ(discover(outcome.config, digests, logger, options), absl::OkStatus());
   std::vector<std::string> out;
-  for (const model::Member& member : options.founders) out.push_back(member.name);
+  for (const model::Member& member : options.initial_members) out.push_back(member.name);
   return out;
 }
 
@@ -35,16 +35,16 @@ std::vector<std::string> founders(const std::string& cluster, const std::string&
 // either, since it was told the members only once.
 TEST(Options, TheFirstMembersAreKnownAtLaterStarts) {
   const std::string two = "a=http://127.0.0.1:1,b=http://127.0.0.1:2";
-  EXPECT_EQ(founders(two, "new", false), (std::vector<std::string>{"a", "b"}));
-  EXPECT_EQ(founders(two, "new", true), (std::vector<std::string>{"a", "b"}));
+  EXPECT_EQ(initial_members(two, "new", false), (std::vector<std::string>{"a", "b"}));
+  EXPECT_EQ(initial_members(two, "new", true), (std::vector<std::string>{"a", "b"}));
   // Then the log counts alone: members may have come and gone since.
-  EXPECT_TRUE(founders("c=http://127.0.0.1:3", "new", true).empty());
-  EXPECT_TRUE(founders(two, "existing", true).empty());
+  EXPECT_TRUE(initial_members("c=http://127.0.0.1:3", "new", true).empty());
+  EXPECT_TRUE(initial_members(two, "existing", true).empty());
 }
 
 // The resolver reads 127.1 as 127.0.0.1 without asking a name server.
 TEST(Options, TheInitialClusterMayHaveAnotherNameOfTheAdvertisedAddress) {
-  EXPECT_EQ(founders("a=http://127.1:1", "new", false), std::vector<std::string>{"a"});
+  EXPECT_EQ(initial_members("a=http://127.1:1", "new", false), std::vector<std::string>{"a"});
 }
 
 }  // namespace

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "raft/core/mistake.h"
+#include "raft/core/injected_bug.h"
 #include "tests/support/raft_cluster.h"
 #include "tests/support/seed.h"
 
@@ -11,8 +11,8 @@ namespace keelson::tests {
 namespace {
 
 // A digest of the messages in a simulated cluster under random faults.
-uint64_t digest_with(core::Mistake bug, uint64_t seed) {
-  RaftCluster cluster(seed, {.mistake = bug});
+uint64_t digest_with(core::InjectedBug bug, uint64_t seed) {
+  RaftCluster cluster(seed, {.injected_bug = bug});
   EXPECT_EQ(cluster.suffer(600), "");
   return cluster.digest();
 }
@@ -20,9 +20,9 @@ uint64_t digest_with(core::Mistake bug, uint64_t seed) {
 TEST(ShippedRaft, IgnoresInjectedBugs) {
   const uint64_t first = run_seed();
   for (uint64_t seed = first; seed < first + 2; ++seed) {
-    const uint64_t expected = digest_with(core::Mistake::kNone, seed);
-    for (int bug = 1; bug <= static_cast<int>(core::Mistake::kMembersNotRestored); ++bug) {
-      EXPECT_EQ(digest_with(static_cast<core::Mistake>(bug), seed), expected) << "bug " << bug;
+    const uint64_t expected = digest_with(core::InjectedBug::kNone, seed);
+    for (int bug = 1; bug <= static_cast<int>(core::InjectedBug::kMembersNotRestored); ++bug) {
+      EXPECT_EQ(digest_with(static_cast<core::InjectedBug>(bug), seed), expected) << "bug " << bug;
     }
   }
 }

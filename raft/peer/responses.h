@@ -10,7 +10,7 @@
 namespace keelson::peer {
 
 // A plain-text response that ends with a newline, as all errors do.
-base::HttpResponse text_answer(int status, std::string_view text);
+base::HttpResponse text_response(int status, std::string_view text);
 // Sends a complete response to a request under /raft. `text` is empty for status 204.
 void send_response(base::HttpAnswer& responder, ClusterId cluster, int status,
                    std::string_view text = "");

@@ -6,7 +6,7 @@
 
 namespace keelson::core {
 
-enum class Mistake : uint8_t {
+enum class InjectedBug : uint8_t {
   kNone,
   kFullDiskIgnored,      // a member whose disk is full keeps its role
   kVoteForgotten,        // a vote is not saved

@@ -18,6 +18,6 @@ struct InfoDependencies {
 
 // `fallback` serves all other paths, such as /leases, /leases/internal, /members/promote/ID and
 // /members/hashkv. If it is null, they return 404.
-base::HttpHandler pages(InfoDependencies deps, base::HttpHandler fallback);
+base::HttpHandler info_handler(InfoDependencies deps, base::HttpHandler fallback);
 
 }  // namespace keelson::peer

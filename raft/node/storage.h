@@ -9,12 +9,12 @@
 namespace keelson::node {
 
 // Called on the node's thread.
-class Disk {
+class Storage {
  public:
-  virtual ~Disk() = default;
+  virtual ~Storage() = default;
   // Whether `entries` more entries with `bytes` of data, and a HardState, are certain to fit. The
   // node checks before it accepts input, so a proposal refused for lack of space is in no log.
-  virtual bool has_room(size_t entries, uint64_t bytes) = 0;
+  virtual bool has_space(size_t entries, uint64_t bytes) = 0;
   // Appends `entries`, replacing any from the same index on, and then `state`. With `sync` they are
   // durable on return; otherwise a crash may lose them. May modify `entries`. Returns false if the
   // disk has failed, which is permanent.

@@ -18,7 +18,7 @@ struct BootstrapPlan {
 };
 
 // Derives the IDs from the initial cluster, or takes them from NativeOptions::joins.
-BootstrapPlan found(const NativeOptions& options, base::Digests& digests);
+BootstrapPlan plan_bootstrap(const NativeOptions& options, base::Digests& digests);
 
 // The configuration changes that start the log, committed without an election as in etcd. They are
 // byte-identical on all members.

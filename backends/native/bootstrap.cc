@@ -1,4 +1,4 @@
-#include "backends/native/founding.h"
+#include "backends/native/bootstrap.h"
 
 #include <algorithm>
 #include <memory>
@@ -9,7 +9,7 @@
 
 namespace keelson::native {
 
-BootstrapPlan found(const NativeOptions& options, base::Digests& digests) {
+BootstrapPlan plan_bootstrap(const NativeOptions& options, base::Digests& digests) {
   BootstrapPlan out;
   out.metadata.ours = true;
   if (options.joins) {

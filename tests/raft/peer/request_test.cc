@@ -1,5 +1,5 @@
 // Requests that fail over between peer URLs.
-#include "raft/peer/questions.h"
+#include "raft/peer/request.h"
 
 #include <gtest/gtest.h>
 
@@ -13,10 +13,10 @@ namespace {
 
 base::HttpResult ask(TestMember& from, std::vector<std::string> urls, const std::string& path) {
   std::promise<base::HttpResult> result;
-  Question request;
+  Request request;
   request.path = path;
-  ask_one_of(from.client(), std::move(urls), request,
-             [&](base::HttpResult got) { result.set_value(std::move(got)); });
+  request_with_failover(from.client(), std::move(urls), request,
+                        [&](base::HttpResult got) { result.set_value(std::move(got)); });
   return result.get_future().get();
 }
 

@@ -1,4 +1,4 @@
-#include "raft/peer/pages.h"
+#include "raft/peer/info_handler.h"
 
 #include <string>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "absl/time/time.h"
 #include "api/base/bytes.h"
 #include "api/base/etcd_version.h"
-#include "raft/peer/answers.h"
+#include "raft/peer/responses.h"
 
 namespace keelson::peer {
 namespace {
@@ -46,7 +46,7 @@ class InfoEndpoints {
       (this->*endpoint)(respond);
       return true;
     }
-    base::HttpResponse response = text_answer(405, "Method Not Allowed");
+    base::HttpResponse response = text_response(405, "Method Not Allowed");
     response.headers.emplace_back("allow", "GET");
     respond(std::move(response));
     return true;
@@ -65,7 +65,7 @@ class InfoEndpoints {
     deps_.view.downgrade([self = *this, respond = std::move(respond)](const Downgrade& state) {
       if (!state.error.empty())
         return respond(
-            self.with_cluster_id(text_answer(500, "failed linearized read: " + state.error)));
+            self.with_cluster_id(text_response(500, "failed linearized read: " + state.error)));
       respond(self.with_cluster_id({200,
                                     {{"content-type", "text/plain; charset=utf-8"}},
                                     state.enabled ? "true" : "false"}));
@@ -81,12 +81,12 @@ class InfoEndpoints {
 
 }  // namespace
 
-base::HttpHandler pages(InfoDependencies deps, base::HttpHandler fallback) {
+base::HttpHandler info_handler(InfoDependencies deps, base::HttpHandler fallback) {
   return [endpoints = InfoEndpoints(deps), fallback = std::move(fallback)](
              base::HttpRequest request, Respond respond) {
     if (endpoints.handle(request, respond)) return;
     if (fallback) return fallback(std::move(request), std::move(respond));
-    respond(text_answer(404, "404 page not found"));
+    respond(text_response(404, "404 page not found"));
   };
 }
 

@@ -1,4 +1,4 @@
-#include "raft/peer/questions.h"
+#include "raft/peer/request.h"
 
 #include <memory>
 #include <optional>
@@ -12,7 +12,7 @@ namespace {
 // Kept alive by the request in flight.
 class FailoverCall : public std::enable_shared_from_this<FailoverCall> {
  public:
-  FailoverCall(base::HttpClient& client, std::vector<std::string> urls, Question request,
+  FailoverCall(base::HttpClient& client, std::vector<std::string> urls, Request request,
                base::Done<base::HttpResult> done)
       : client_(client),
         urls_(std::move(urls)),
@@ -30,8 +30,8 @@ class FailoverCall : public std::enable_shared_from_this<FailoverCall> {
     call.request.path = request_.path;
     call.request.headers = request_.headers;
     call.request.body = request_.body;
-    call.connect_within = request_.patience;
-    call.patience = {request_.patience, request_.patience};
+    call.connect_within = request_.timeout;
+    call.patience = {request_.timeout, request_.timeout};
     base::ask(client_, std::move(call), request_.max_response_bytes,
               [self = shared_from_this()](base::HttpResult result) {
                 if (!result.error.empty() || result.response.status >= 500)
@@ -43,15 +43,15 @@ class FailoverCall : public std::enable_shared_from_this<FailoverCall> {
  private:
   base::HttpClient& client_;
   const std::vector<std::string> urls_;
-  const Question request_;
+  const Request request_;
   base::Done<base::HttpResult> done_;
   size_t next_ = 0;
 };
 
 }  // namespace
 
-void ask_one_of(base::HttpClient& client, std::vector<std::string> peer_urls, Question request,
-                base::Done<base::HttpResult> done) {
+void request_with_failover(base::HttpClient& client, std::vector<std::string> peer_urls,
+                           Request request, base::Done<base::HttpResult> done) {
   std::make_shared<FailoverCall>(client, std::move(peer_urls), std::move(request), std::move(done))
       ->try_next_url({"peer has no URL", {}});
 }

@@ -1,4 +1,4 @@
-#include "raft/peer/answers.h"
+#include "raft/peer/responses.h"
 
 #include <utility>
 
@@ -7,7 +7,7 @@
 
 namespace keelson::peer {
 
-base::HttpResponse text_answer(int status, std::string_view text) {
+base::HttpResponse text_response(int status, std::string_view text) {
   return {status,
           {{"content-type", "text/plain; charset=utf-8"}, {"x-content-type-options", "nosniff"}},
           std::string(text) + "\n"};
@@ -16,7 +16,7 @@ base::HttpResponse text_answer(int status, std::string_view text) {
 void send_response(base::HttpAnswer& responder, ClusterId cluster, int status,
                    std::string_view text) {
   base::HttpResponse response =
-      text.empty() ? base::HttpResponse{status, {}, ""} : text_answer(status, text);
+      text.empty() ? base::HttpResponse{status, {}, ""} : text_response(status, text);
   response.headers.emplace_back("x-etcd-cluster-id", base::hex_id(cluster.value()));
   // Without this header, etcd ignores why a stream was rejected, even for "removed member".
   response.headers.emplace_back("x-server-version", base::kEtcdVersion);
