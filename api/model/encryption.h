@@ -17,9 +17,9 @@ struct EncryptionReport {
   // by a key encryption key (KEK) from the configuration.
   struct Seed {
     uint64_t id = 0;
-    std::string key;      // the ID of its primary KEK
-    int64_t made_ms = 0;  // since the Unix epoch
-    bool writes = false;  // new values are encrypted with it
+    std::string key;         // the ID of its primary KEK
+    int64_t created_ms = 0;  // since the Unix epoch
+    bool writes = false;     // new values are encrypted with it
     int64_t values = 0, bytes = 0;
   };
   std::vector<Seed> seeds;
@@ -28,8 +28,8 @@ struct EncryptionReport {
   // The last checkpoint's revision. The counts cover all uncompacted revisions up to it.
   Revision revision = 0;
   // All stored data, including the log, matches the configuration.
-  bool conforms = false;
-  std::string complaint;  // why the configuration is not fully applied, and any KMS outage
+  bool matches_config = false;
+  std::string warning;  // why the configuration is not fully applied, and any KMS outage
 };
 
 // Thread-safe. `done` runs on a background thread, or before the call returns if the request is

@@ -11,7 +11,7 @@ namespace {
 
 class EtcdSource final : public Source {
  public:
-  EtcdSource(std::string endpoint, EtcdAccess access, crypt::KeeperOptions encryption,
+  EtcdSource(std::string endpoint, EtcdAccess access, crypt::KeyManagerOptions encryption,
              const Parts& parts)
       : endpoint_(std::move(endpoint)),
         access_(std::move(access)),
@@ -50,7 +50,7 @@ class EtcdSource final : public Source {
 
   const std::string endpoint_;
   const EtcdAccess access_;
-  const crypt::KeeperOptions encryption_;
+  const crypt::KeyManagerOptions encryption_;
   const std::string path_;
   const Parts parts_;
   bool made_ = false;
@@ -60,7 +60,7 @@ class EtcdSource final : public Source {
 }  // namespace
 
 std::unique_ptr<Source> make_etcd_source(const std::string& endpoint, const EtcdAccess& access,
-                                         const crypt::KeeperOptions& encryption,
+                                         const crypt::KeyManagerOptions& encryption,
                                          const Parts& parts) {
   return std::make_unique<EtcdSource>(endpoint, access, encryption, parts);
 }

@@ -33,12 +33,12 @@ class IntoState final : public backends::LogListener {
 
 class NativeSource final : public Source {
  public:
-  NativeSource(std::string folder, std::string wal_dir, const crypt::KeeperOptions& encryption,
+  NativeSource(std::string folder, std::string wal_dir, const crypt::KeyManagerOptions& encryption,
                const Parts& parts)
       : folder_(std::move(folder)),
         wal_dir_(std::move(wal_dir)),
         parts_(parts),
-        keeper_(encryption, keeper_parts(parts)) {}
+        key_manager_(encryption, key_manager_deps(parts)) {}
 
   // Everything is looked at when it is read.
   absl::Status open() override {
@@ -48,7 +48,7 @@ class NativeSource final : public Source {
     log_ = std::make_unique<native::NativeLog>(
         std::move(options),
         native::NativeParts{parts_.files, parts_.digests, parts_.clock, parts_.threads,
-                            parts_.logger, parts_.metrics, &keeper_});
+                            parts_.logger, parts_.metrics, &key_manager_});
     return absl::OkStatus();
   }
 
@@ -61,14 +61,14 @@ class NativeSource final : public Source {
  private:
   const std::string folder_, wal_dir_;
   const Parts parts_;
-  crypt::Keeper keeper_;
+  crypt::KeyManager key_manager_;
   std::unique_ptr<native::NativeLog> log_;
 };
 
 }  // namespace
 
 std::unique_ptr<Source> make_native_source(const std::string& folder, const std::string& wal_dir,
-                                           const crypt::KeeperOptions& encryption,
+                                           const crypt::KeyManagerOptions& encryption,
                                            const Parts& parts) {
   return std::make_unique<NativeSource>(folder, wal_dir, encryption, parts);
 }

@@ -41,7 +41,7 @@ struct Parts {
   base::Registry& metrics;
   crypt::KmsConnection* kms = nullptr;  // without it a store that a KMS plugin protects is not read
 };
-inline crypt::KeeperParts keeper_parts(const Parts& parts) {
+inline crypt::KeyManagerDeps key_manager_deps(const Parts& parts) {
   return {parts.files, parts.digests, parts.clock, parts.logger, parts.metrics, parts.kms};
 }
 

@@ -14,12 +14,12 @@ namespace {
 
 class SnapshotSource final : public Source {
  public:
-  SnapshotSource(std::string path, bool skip_hash_check, const crypt::KeeperOptions& encryption,
+  SnapshotSource(std::string path, bool skip_hash_check, const crypt::KeyManagerOptions& encryption,
                  const Parts& parts)
       : path_(std::move(path)),
         skip_hash_check_(skip_hash_check),
         parts_(parts),
-        keeper_(encryption, keeper_parts(parts)) {}
+        key_manager_(encryption, key_manager_deps(parts)) {}
 
   absl::Status open() override {
     if (!parts_.files.exists(path_)) return absl::NotFoundError(path_ + " does not exist");
@@ -39,7 +39,7 @@ class SnapshotSource final : public Source {
   }
 
   absl::Status load(State& state) override {
-    crypt::OpeningReader decrypted(*rows_, keeper_.keys());
+    crypt::DecryptingReader decrypted(*rows_, key_manager_.keys());
     const absl::Status status = rows_->sealed() ? state.install(decrypted) : state.install(*rows_);
     // A corrupt file is the cause of any other error.
     return base::with_context(path_, rows_->failure().ok() ? status : rows_->failure());
@@ -49,10 +49,10 @@ class SnapshotSource final : public Source {
   absl::Status open_rows(std::unique_ptr<base::File> file) {
     KEELSON_ASSIGN_OR_RETURN(rows_, native::CheckpointFile::open(std::move(file)));
     if (!rows_->sealed()) return absl::OkStatus();
-    crypt::SeedBook keyring;
-    KEELSON_RETURN_IF_ERROR(crypt::read_seeds(*rows_, keyring));
-    crypt::SeedCopy store(std::move(keyring));
-    return keeper_.open_to_read(store);
+    crypt::Keyring keyring;
+    KEELSON_RETURN_IF_ERROR(crypt::read_keyring(*rows_, keyring));
+    crypt::MemoryKeyringStore store(std::move(keyring));
+    return key_manager_.open_read_only(store);
   }
 
   absl::Status check_digest(base::File& file, uint64_t size) {
@@ -72,7 +72,7 @@ class SnapshotSource final : public Source {
   const std::string path_;
   const bool skip_hash_check_;
   const Parts parts_;
-  crypt::Keeper keeper_;
+  crypt::KeyManager key_manager_;
   std::unique_ptr<base::File> lock_;
   std::unique_ptr<native::CheckpointFile> rows_;
 };
@@ -80,7 +80,7 @@ class SnapshotSource final : public Source {
 }  // namespace
 
 std::unique_ptr<Source> make_snapshot_source(const std::string& file, bool skip_hash_check,
-                                             const crypt::KeeperOptions& encryption,
+                                             const crypt::KeyManagerOptions& encryption,
                                              const Parts& parts) {
   return std::make_unique<SnapshotSource>(file, skip_hash_check, encryption, parts);
 }

@@ -34,17 +34,18 @@ struct EtcdAccess {
 
 // `encryption` names the configuration that opens what is sealed.
 std::unique_ptr<Source> make_snapshot_source(const std::string& file, bool skip_hash_check,
-                                             const crypt::KeeperOptions& encryption,
+                                             const crypt::KeyManagerOptions& encryption,
                                              const Parts& parts);
 std::unique_ptr<Source> make_etcd_source(const std::string& endpoint, const EtcdAccess& access,
-                                         const crypt::KeeperOptions& encryption,
+                                         const crypt::KeyManagerOptions& encryption,
                                          const Parts& parts);
 // `wal_dir` is where its write-ahead log lies, "" if that is in the folder itself.
 std::unique_ptr<Source> make_native_source(const std::string& folder, const std::string& wal_dir,
-                                           const crypt::KeeperOptions& encryption,
+                                           const crypt::KeyManagerOptions& encryption,
                                            const Parts& parts);
 std::unique_ptr<Source> make_sql_source(const Endpoint& from, const std::string& schema,
-                                        const crypt::KeeperOptions& encryption, const Parts& parts);
+                                        const crypt::KeyManagerOptions& encryption,
+                                        const Parts& parts);
 std::unique_ptr<Source> make_kine_source(const Endpoint& from, bool in_use, const Parts& parts);
 
 }  // namespace keelson::migrate

@@ -22,12 +22,12 @@ namespace {
 
 class SqlSource final : public Source {
  public:
-  SqlSource(Endpoint from, std::string schema, const crypt::KeeperOptions& encryption,
+  SqlSource(Endpoint from, std::string schema, const crypt::KeyManagerOptions& encryption,
             const Parts& parts)
       : from_(std::move(from)),
         schema_(std::move(schema)),
         parts_(parts),
-        keeper_(encryption, keeper_parts(parts)) {}
+        key_manager_(encryption, key_manager_deps(parts)) {}
 
   bool leaderless() const override { return true; }
 
@@ -64,7 +64,7 @@ class SqlSource final : public Source {
     if (error.ok()) error = sql::check_whole(*at_.database, *at_.session, header);
     if (!error.ok()) return with_endpoint(error.status());
     if (header.applied_index != 0) {
-      sql::Loader rows(*at_.database, *at_.session, header, keeper_.keys());
+      sql::Loader rows(*at_.database, *at_.session, header, key_manager_.keys());
       KEELSON_RETURN_IF_ERROR(with_endpoint(state.install(rows)));
     }
     KEELSON_RETURN_IF_ERROR(replay(header.at, state));
@@ -83,15 +83,15 @@ class SqlSource final : public Source {
 
   // Works on a copy, because the source must not be modified.
   absl::Status load_keyring() {
-    crypt::SeedBook book;
+    crypt::Keyring keyring;
     bool good = true;
     SqlError error = at_.session->execute(at_.sql(statements::kKeyring), {}, [&](const Row& row) {
-      good = crypt::decode(row.text(0), book);
+      good = crypt::decode(row.text(0), keyring);
     });
     if (!error.ok()) return with_endpoint(error.status());
     if (!good) return corrupt("table seeds does not contain a valid keyring");
-    crypt::SeedCopy seeds(std::move(book));
-    return with_endpoint(keeper_.open_to_read(seeds));
+    crypt::MemoryKeyringStore seeds(std::move(keyring));
+    return with_endpoint(key_manager_.open_read_only(seeds));
   }
 
   // What other processes append from now on would be lost.
@@ -109,7 +109,7 @@ class SqlSource final : public Source {
   }
 
   absl::Status replay(sql::Position at, State& state) {
-    sql::Sealing encryption(&keeper_, *at_.database, 0);
+    sql::Encryption encryption(&key_manager_, *at_.database, 0);
     for (bool more = true; more;) {
       std::vector<sql::LogRow> rows;
       const Param after = at.seq;
@@ -132,7 +132,7 @@ class SqlSource final : public Source {
     return check_head(at);
   }
 
-  absl::Status follow(const sql::LogRow& row, sql::Sealing& encryption, sql::Position& at,
+  absl::Status follow(const sql::LogRow& row, sql::Encryption& encryption, sql::Position& at,
                       State& state) {
     std::string_view plain;
     std::vector<std::string_view> commands;
@@ -174,13 +174,13 @@ class SqlSource final : public Source {
   const std::string schema_;
   const Parts parts_;
   SqlPlace at_;
-  crypt::Keeper keeper_;
+  crypt::KeyManager key_manager_;
 };
 
 }  // namespace
 
 std::unique_ptr<Source> make_sql_source(const Endpoint& from, const std::string& schema,
-                                        const crypt::KeeperOptions& encryption,
+                                        const crypt::KeyManagerOptions& encryption,
                                         const Parts& parts) {
   return std::make_unique<SqlSource>(from, schema, encryption, parts);
 }

@@ -133,7 +133,7 @@ absl::Status CheckpointFile::read_meta() {
   if (lacks_index) return absl::DataLossError("the database file has no consistent index");
   has_storage_version_ = !version.empty() && version != "3.5.0";
   add_unchecked_writes_ = !has_unchecked_writes && written_without_enforcing_auth();
-  sealed_ = version == crypt::kSealedStorage;
+  sealed_ = version == crypt::kEncryptedStorageVersion;
   if (!version.empty() && !sealed_ && version != base::kStorageVersion && version != "3.6.0" &&
       version != "3.5.0") {
     return absl::FailedPreconditionError("the database file has storage version " + version +

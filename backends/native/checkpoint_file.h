@@ -49,7 +49,7 @@ class CheckpointFile : public backends::CheckpointReader {
   // Corruption found during the walk ends it and is reported by failure().
   void rows(backends::Bucket bucket, const backends::RowVisitor& visit) override;
   absl::Status failure() const override { return failure_; }
-  // Whether rows may be sealed, to be read through a crypt::OpeningReader.
+  // Whether rows may be sealed, to be read through a crypt::DecryptingReader.
   bool sealed() const { return sealed_; }
   // Whether etcd 3.6 or later, or Keelson, has marked the file with its layout.
   bool has_storage_version() const { return has_storage_version_; }

@@ -358,9 +358,9 @@ IoError Checkpointer::write(const backends::CheckpointSource& source,
   if (!error.ok()) return error;
   PacedFile paced(*file, kSyncEvery, room_to_leave());
   const std::shared_ptr<const crypt::Keys> keys = parts_.encryption.keys();
-  const crypt::SealingSource encrypted(source, keys);
+  const crypt::EncryptingSource encrypted(source, keys);
   error = write_checkpoint(
-      keys->protect() ? static_cast<const backends::CheckpointSource&>(encrypted) : source, paced,
+      keys->encrypts() ? static_cast<const backends::CheckpointSource&>(encrypted) : source, paced,
       size);
   return error.ok() ? file->sync_all() : error;
 }

@@ -14,15 +14,16 @@ namespace {
 
 constexpr size_t kMaxRetainedBuffer = size_t{8} << 20;
 
-crypt::Place place_of(Index index, Term term) {
-  return {crypt::Place::Kind::kLogEntry, index.value(), term.value()};
+crypt::DataContext context_of(Index index, Term term) {
+  return {crypt::DataContext::Kind::kLogEntry, index.value(), term.value()};
 }
 
 absl::Status decrypt_entry(const crypt::Keys& keys, const wal::EntryPlace& place,
                            std::string_view envelope, std::string& out) {
-  const crypt::Keys::Opened result = keys.open(place_of(place.index, place.term), envelope, out);
-  if (result == crypt::Keys::Opened::kOpened) return absl::OkStatus();
-  return absl::DataLossError(crypt::Keys::why_not(result, envelope) + ", entry " +
+  const crypt::Keys::DecryptResult result =
+      keys.decrypt(context_of(place.index, place.term), envelope, out);
+  if (result == crypt::Keys::DecryptResult::kOk) return absl::OkStatus();
+  return absl::DataLossError(crypt::Keys::describe(result, envelope) + ", entry " +
                              std::to_string(place.index.value()) + " of the write-ahead log");
 }
 
@@ -40,10 +41,10 @@ absl::StatusOr<std::unique_ptr<CheckpointFile>> open_database(base::FileSystem& 
 }  // namespace
 
 // `etcdutl snapshot restore` creates a directory with nothing but the database file.
-absl::Status DirectoryKeyring::read_initial(crypt::SeedBook& out) {
+absl::Status DirectoryKeyring::read_initial(crypt::Keyring& out) {
   KEELSON_ASSIGN_OR_RETURN(const auto checkpoint, open_database(files_, directory_.database()));
   if (checkpoint == nullptr || !checkpoint->sealed()) return absl::OkStatus();
-  const absl::Status status = crypt::read_seeds(*checkpoint, out);
+  const absl::Status status = crypt::read_keyring(*checkpoint, out);
   if (status.ok()) return absl::OkStatus();
   return absl::FailedPreconditionError(
       directory_.database() + " is encrypted and holds no keyring that can be used (" +
@@ -53,8 +54,8 @@ absl::Status DirectoryKeyring::read_initial(crypt::SeedBook& out) {
 
 // The log is written and truncated meanwhile, which can look like corruption. Real corruption shows
 // at the same place twice.
-absl::Status DirectoryKeyring::count(std::shared_ptr<const crypt::Keys> keys,
-                                     crypt::ScanDepth depth, crypt::Tally& out) {
+absl::Status DirectoryKeyring::scan(std::shared_ptr<const crypt::Keys> keys, crypt::ScanDepth depth,
+                                    crypt::ScanResult& out) {
   constexpr int kAttempts = 10;
   absl::Status previous;
   for (int attempt = 1;; ++attempt) {
@@ -69,11 +70,11 @@ absl::Status DirectoryKeyring::count(std::shared_ptr<const crypt::Keys> keys,
 }
 
 absl::Status DirectoryKeyring::count_rows(const std::shared_ptr<const crypt::Keys>& keys,
-                                          Index& index, crypt::Tally& out) {
+                                          Index& index, crypt::ScanResult& out) {
   KEELSON_ASSIGN_OR_RETURN(const auto checkpoint, open_database(files_, directory_.database()));
   if (checkpoint == nullptr) return absl::OkStatus();
   index = checkpoint->index();
-  crypt::OpeningReader rows(*checkpoint, keys);
+  crypt::DecryptingReader rows(*checkpoint, keys);
   rows.count_into(&out);
   rows.rows(backends::Bucket::kKey, [&](std::string_view key, std::string_view) {
     out.revision = static_cast<Revision>(base::load_be64(key.data()));
@@ -83,7 +84,7 @@ absl::Status DirectoryKeyring::count_rows(const std::shared_ptr<const crypt::Key
 }
 
 absl::Status DirectoryKeyring::count_entries(const crypt::Keys& keys, Index after,
-                                             crypt::Tally& out) {
+                                             crypt::ScanResult& out) {
   wal::Recovered log;
   KEELSON_RETURN_IF_ERROR(wal::recover(files_, directory_.log(), after, log));
   std::string decrypted;
@@ -110,8 +111,8 @@ base::IoError DirectoryKeyring::remove_broken_segments() {
 
 absl::Status LogEncryption::start(bool read_only) {
   if (key_manager_ != nullptr)
-    return read_only ? key_manager_->open_to_read(keyring_) : key_manager_->open(keyring_);
-  return keyring_.update([](const crypt::SeedBook& keyring) {
+    return read_only ? key_manager_->open_read_only(keyring_) : key_manager_->open(keyring_);
+  return keyring_.update([](const crypt::Keyring& keyring) {
     if (keyring.seeds.empty()) return absl::OkStatus();
     return absl::FailedPreconditionError(
         "the stored data is encrypted: set --encryption-config to read it");
@@ -126,7 +127,7 @@ std::shared_ptr<const crypt::Keys> LogEncryption::keys() const {
 void LogEncryption::encrypt(std::span<core::Entry> entries) {
   if (!configured()) return;  // avoids taking a lock for every batch
   const std::shared_ptr<const crypt::Keys> keys = key_manager_->keys();
-  if (!keys->protect()) return;
+  if (!keys->encrypts()) return;
   size_t capacity = 0;
   for (const core::Entry& entry : entries) capacity += entry.data.size() + crypt::kEnvelopeBytes;
   envelopes_.clear();
@@ -134,10 +135,10 @@ void LogEncryption::encrypt(std::span<core::Entry> entries) {
   envelopes_.reserve(capacity);  // a reallocation would invalidate the views
   for (core::Entry& entry : entries) {
     if (entry.type != core::EntryType::kNormal) continue;
-    const crypt::SeedId seed = keys->writer_of_command(entry.data);
+    const crypt::SeedId seed = keys->seed_for_command(entry.data);
     if (seed == crypt::SeedId()) continue;
     const size_t at = envelopes_.size();
-    keys->seal(seed, place_of(entry.index, entry.term), entry.data, envelopes_);
+    keys->encrypt(seed, context_of(entry.index, entry.term), entry.data, envelopes_);
     entry.data = std::string_view(envelopes_).substr(at);
     entry.sealed = true;
   }
@@ -151,7 +152,7 @@ absl::Status LogEncryption::decrypt(const wal::EntryPlace& place, std::string_vi
 absl::Status LogEncryption::check_plaintext(const wal::EntryPlace& place,
                                             std::string_view data) const {
   if (!configured() || place.type != core::EntryType::kNormal) return absl::OkStatus();
-  return keys()->admit_plain_command(data);
+  return keys()->admit_plaintext_command(data);
 }
 
 // The database file has a copy of the keyring, so it is rewritten when a key has been erased.
@@ -166,7 +167,7 @@ LogEncryption::Step LogEncryption::scrub() {
 
 absl::StatusOr<LogEncryption::Step> LogEncryption::next_step(Index applied, Index oldest) {
   if (key_manager_ == nullptr) return Step::kNone;
-  if (target_ == nullptr && !key_manager_->due()) return scrub();
+  if (target_ == nullptr && !key_manager_->reencryption_pending()) return scrub();
   scrubbing_.reset();
   const std::shared_ptr<const crypt::Keys> now = key_manager_->keys();
   if (target_ == nullptr || !target_->same_rules(*now)) {
@@ -181,8 +182,8 @@ absl::StatusOr<LogEncryption::Step> LogEncryption::next_step(Index applied, Inde
   if (applied < segment_start) return Step::kWait;
   if (!checkpoint_saved_) return Step::kCheckpoint;
   if (oldest < segment_start) return Step::kWait;
-  if (target_->protect()) KEELSON_RETURN_IF_ERROR(keyring_.remove_broken_segments().status());
-  key_manager_->settle(*target_);
+  if (target_->encrypts()) KEELSON_RETURN_IF_ERROR(keyring_.remove_broken_segments().status());
+  key_manager_->finish_reencryption(*target_);
   // The checkpoint never had the seeds that were retired just now.
   const std::shared_ptr<const crypt::Keys> after = key_manager_->keys();
   if (!after->scrubbed() && after->keyring().seeds == target_->portable_keyring().seeds)

@@ -24,20 +24,20 @@
 namespace keelson::native {
 
 // The keyring, and the files that it protects. `directory` outlives it; only its paths are used.
-class DirectoryKeyring final : public crypt::SeedFile {
+class DirectoryKeyring final : public crypt::KeyringFile {
  public:
   DirectoryKeyring(base::FileSystem& files, const Directory& directory)
-      : SeedFile(files, directory.keyring_file()), files_(files), directory_(directory) {}
-  absl::Status count(std::shared_ptr<const crypt::Keys> keys, crypt::ScanDepth depth,
-                     crypt::Tally& out) override;
+      : KeyringFile(files, directory.keyring_file()), files_(files), directory_(directory) {}
+  absl::Status scan(std::shared_ptr<const crypt::Keys> keys, crypt::ScanDepth depth,
+                    crypt::ScanResult& out) override;
   // Removes the copies of torn segments, which re-encryption does not reach.
   base::IoError remove_broken_segments();
 
  private:
-  absl::Status read_initial(crypt::SeedBook& out) override;
+  absl::Status read_initial(crypt::Keyring& out) override;
   absl::Status count_rows(const std::shared_ptr<const crypt::Keys>& keys, Index& index,
-                          crypt::Tally& out);
-  absl::Status count_entries(const crypt::Keys& keys, Index after, crypt::Tally& out);
+                          crypt::ScanResult& out);
+  absl::Status count_entries(const crypt::Keys& keys, Index after, crypt::ScanResult& out);
 
   base::FileSystem& files_;
   const Directory& directory_;
@@ -46,7 +46,7 @@ class DirectoryKeyring final : public crypt::SeedFile {
 class LogEncryption {
  public:
   // Without a key manager (null), nothing is encrypted or decrypted.
-  LogEncryption(crypt::Keeper* key_manager, base::FileSystem& files, const Directory& directory)
+  LogEncryption(crypt::KeyManager* key_manager, base::FileSystem& files, const Directory& directory)
       : key_manager_(key_manager), keyring_(files, directory) {}
 
   // Loads the keyring, on the starting thread, before anything is decrypted. With `read_only` the
@@ -82,7 +82,7 @@ class LogEncryption {
  private:
   Step scrub();
 
-  crypt::Keeper* const key_manager_;
+  crypt::KeyManager* const key_manager_;
   DirectoryKeyring keyring_;
   std::string envelopes_;  // log thread only
   // Checkpoint thread only, except for the atomics.

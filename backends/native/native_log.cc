@@ -46,7 +46,7 @@ NativeLog::NativeLog(NativeOptions options, NativeParts parts)
       parts_(parts),
       metrics_(parts.metrics),
       directory_(options_, parts_),
-      encryption_(parts.keeper, parts.files, directory_),
+      encryption_(parts.key_manager, parts.files, directory_),
       receiver_({parts_, directory_, encryption_,
                  [this] { inbox_.run([this] { node_->no_space_for_snapshot(); }); }},
                 inbox_,

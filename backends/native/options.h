@@ -79,8 +79,8 @@ struct NativeParts {
   base::Threads& threads;
   base::Logger& logger;
   base::Registry& metrics;
-  crypt::Keeper* keeper = nullptr;  // null: nothing is encrypted
-  Connect connect = nullptr;        // null: there are no other members, nor can any be added
+  crypt::KeyManager* key_manager = nullptr;  // null: nothing is encrypted
+  Connect connect = nullptr;  // null: there are no other members, nor can any be added
 };
 
 }  // namespace keelson::native

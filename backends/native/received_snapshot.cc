@@ -64,7 +64,7 @@ std::string ReceivedSnapshot::encrypted_path() const {
 IoError ReceivedSnapshot::begin() {
   IoError error = parts_.system.files.open(path(), base::OpenMode::kCreate, 0600, file_);
   if (!error.ok()) return error;
-  if (keys_->protect()) file_ = std::make_unique<crypt::PassingFile>(std::move(file_));
+  if (keys_->encrypts()) file_ = std::make_unique<crypt::EncryptedTempFile>(std::move(file_));
   paced_ = std::make_unique<PacedFile>(*file_, kSyncEvery, room_to_leave());
   return {};
 }
@@ -107,7 +107,7 @@ void ReceivedSnapshot::finish(base::Done<absl::Status> done) {
 
 absl::Status ReceivedSnapshot::store() {
   base::FileSystem& files = parts_.system.files;
-  const bool encrypts = keys_->protect();
+  const bool encrypts = keys_->encrypts();
   absl::Status status = prepare_file();
   if (status.ok()) {
     const std::string target = parts_.directory.received(message_.snapshot->index);
@@ -122,9 +122,9 @@ absl::Status ReceivedSnapshot::store() {
 
 // Leaves a validated, synced database file under its temporary name.
 absl::Status ReceivedSnapshot::prepare_file() {
-  const bool encrypts = keys_->protect();
+  const bool encrypts = keys_->encrypts();
   const IoError error =
-      encrypts ? static_cast<crypt::PassingFile&>(*file_).finish() : file_->sync_all();
+      encrypts ? static_cast<crypt::EncryptedTempFile&>(*file_).finish() : file_->sync_all();
   KEELSON_RETURN_IF_ERROR(error.status());
   KEELSON_ASSIGN_OR_RETURN(const auto plain, CheckpointFile::open(std::move(file_)));
   KEELSON_RETURN_IF_ERROR(validate(*plain));
@@ -160,7 +160,7 @@ absl::Status ReceivedSnapshot::write_encrypted(CheckpointFile& plain) const {
   const ReaderSource rows(plain);
   uint64_t size = 0;
   PacedFile paced(*file, kSyncEvery, room_to_leave());
-  error = write_checkpoint(crypt::SealingSource(rows, keys_), paced, size);
+  error = write_checkpoint(crypt::EncryptingSource(rows, keys_), paced, size);
   if (error.ok()) error = file->sync_all();
   if (error.code == ENOSPC) parts_.on_disk_full();
   return error.ok() ? plain.failure() : error.status();

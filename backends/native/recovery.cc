@@ -213,8 +213,8 @@ absl::Status Recovery::check_anonymous_writes() const {
 absl::Status install(CheckpointFile& checkpoint, const LogEncryption& encryption,
                      backends::LogListener& listener, LogMembers& members) {
   KEELSON_RETURN_IF_ERROR(members.load(checkpoint));
-  crypt::OpeningReader decrypting(checkpoint, encryption.keys());
-  const bool sealed = checkpoint.sealed() || encryption.keys()->protect();
+  crypt::DecryptingReader decrypting(checkpoint, encryption.keys());
+  const bool sealed = checkpoint.sealed() || encryption.keys()->encrypts();
   listener.on_install(sealed ? static_cast<backends::CheckpointReader&>(decrypting) : checkpoint,
                       false);
   KEELSON_RETURN_IF_ERROR(checkpoint.failure());

@@ -39,8 +39,8 @@ std::string_view envelope_of(std::string_view commands) {
   return reader.next() && reader.field() == kEncrypted ? reader.bytes() : std::string_view();
 }
 
-crypt::Place place_of(const BatchId& id) {
-  return {crypt::Place::Kind::kBatch, static_cast<uint64_t>(id.instance),
+crypt::DataContext context_of(const BatchId& id) {
+  return {crypt::DataContext::Kind::kBatch, static_cast<uint64_t>(id.instance),
           static_cast<uint64_t>(id.counter)};
 }
 

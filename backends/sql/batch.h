@@ -34,7 +34,7 @@ bool split_commands(std::string_view commands, int64_t entries, std::vector<std:
 std::string encrypted_commands(std::string_view envelope);
 std::string_view envelope_of(std::string_view commands);
 // What the envelope of a batch is bound to.
-crypt::Place place_of(const BatchId& id);
+crypt::DataContext context_of(const BatchId& id);
 
 // SHA-256 over the hash before, instance, counter and first index (8 bytes each, big-endian) and
 // the commands. Two databases with the same hash at the same seq have the same history.

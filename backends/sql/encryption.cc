@@ -16,53 +16,53 @@ namespace {
 
 // "" if no command names a protected key.
 std::string encrypt_batch(const Keys& keys, const BatchId& id, std::string_view commands) {
-  if (!keys.protect()) return "";
+  if (!keys.encrypts()) return "";
   crypt::SeedId seed;
   base::wire::Reader reader(commands);
-  while (seed == crypt::SeedId() && reader.next()) seed = keys.writer_of_command(reader.bytes());
+  while (seed == crypt::SeedId() && reader.next()) seed = keys.seed_for_command(reader.bytes());
   if (seed == crypt::SeedId()) return "";
   std::string envelope;
-  keys.seal(seed, place_of(id), commands, envelope);
+  keys.encrypt(seed, context_of(id), commands, envelope);
   return encrypted_commands(envelope);
 }
 
 }  // namespace
 
-absl::Status Sealing::start() {
-  if (keeper_ != nullptr) return keeper_->open(keyring_table_);
-  return keyring_table_.update([](const crypt::SeedBook& keyring) {
+absl::Status Encryption::start() {
+  if (key_manager_ != nullptr) return key_manager_->open(keyring_table_);
+  return keyring_table_.update([](const crypt::Keyring& keyring) {
     if (keyring.seeds.empty()) return absl::OkStatus();
     return absl::FailedPreconditionError(
         "the stored data is encrypted; start the server with --encryption-config");
   });
 }
 
-std::shared_ptr<const Keys> Sealing::keys() const {
-  return keeper_ == nullptr ? writing() : keeper_->keys();
+std::shared_ptr<const Keys> Encryption::keys() const {
+  return key_manager_ == nullptr ? writing() : key_manager_->keys();
 }
 
-std::shared_ptr<const Keys> Sealing::writing() const {
+std::shared_ptr<const Keys> Encryption::writing() const {
   base::Lock lock(mutex_);
   return writing_;
 }
 
-void Sealing::update_write_keys() {
-  std::shared_ptr<const Keys> current = keeper_->keys();
+void Encryption::update_write_keys() {
+  std::shared_ptr<const Keys> current = key_manager_->keys();
   base::Lock lock(mutex_);
   if (current == writing_) return;
-  keyring_table_.writes_with(current->mark());
+  keyring_table_.writes_with(current->rules_digest());
   writing_ = std::move(current);
 }
 
-bool Sealing::adopt() {
+bool Encryption::adopt() {
   if (!configured()) return false;
   update_write_keys();
-  return level_ < engine::kSealedLevel && writing()->protect() &&
+  return level_ < engine::kSealedLevel && writing()->encrypts() &&
          level_wanted_.exchange(engine::kSealedLevel) != engine::kSealedLevel;
 }
 
-SqlError Sealing::append(Session& session, Session::Append batch, std::string& encrypted,
-                         Position& out) {
+SqlError Encryption::append(Session& session, Session::Append batch, std::string& encrypted,
+                            Position& out) {
   constexpr int kAttempts = 4;
   const std::string_view plain = batch.commands;
   for (int attempt = 1;; ++attempt) {
@@ -73,7 +73,7 @@ SqlError Sealing::append(Session& session, Session::Append batch, std::string& e
     SqlError error = append_once(session, batch, *used, out);
     if (error.failure != Failure::kStaleKeyring || !configured() || attempt == kAttempts)
       return error;
-    const absl::Status refreshed = keeper_->keys() == used ? refresh() : absl::OkStatus();
+    const absl::Status refreshed = key_manager_->keys() == used ? refresh() : absl::OkStatus();
     update_write_keys();
     if (writing() != used) continue;
     if (!refreshed.ok()) error.text += ": " + base::error_text(refreshed);
@@ -83,9 +83,9 @@ SqlError Sealing::append(Session& session, Session::Append batch, std::string& e
 
 // Earlier releases change a legacy keyring without updating the fence. They take the head's lock
 // between adding a seed and removing the old one, so the keyring itself is read under that lock.
-SqlError Sealing::append_once(Session& session, const Session::Append& batch, const Keys& keys,
-                              Position& out) {
-  if (keys.keyring().epoch > 0 || !keys.protect()) return session.append(batch, out);
+SqlError Encryption::append_once(Session& session, const Session::Append& batch, const Keys& keys,
+                                 Position& out) {
+  if (keys.keyring().epoch > 0 || !keys.encrypts()) return session.append(batch, out);
   SqlError error = session.begin();
   if (error.ok()) error = session.append(batch, out);
   if (error.ok()) error = check_keyring(database_, session, keys);
@@ -95,7 +95,7 @@ SqlError Sealing::append_once(Session& session, const Session::Append& batch, co
 }
 
 // Another instance may have written the row under a newer keyring.
-absl::Status Sealing::open(const LogRow& row, std::string_view& commands) {
+absl::Status Encryption::open(const LogRow& row, std::string_view& commands) {
   if (try_open(row, commands).ok()) return absl::OkStatus();
   std::string context = "cannot read log batch " + std::to_string(row.after.seq);
   if (const absl::Status status = refresh(); !status.ok()) {
@@ -104,33 +104,33 @@ absl::Status Sealing::open(const LogRow& row, std::string_view& commands) {
   return base::with_context(context, try_open(row, commands));
 }
 
-absl::Status Sealing::try_open(const LogRow& row, std::string_view& commands) {
+absl::Status Encryption::try_open(const LogRow& row, std::string_view& commands) {
   const std::string_view envelope = envelope_of(row.commands);
   const std::shared_ptr<const Keys> current = keys();
   if (!envelope.empty()) {
-    const Keys::Opened result = current->open(place_of(row.id), envelope, decrypted_);
+    const Keys::DecryptResult result = current->decrypt(context_of(row.id), envelope, decrypted_);
     commands = decrypted_;
-    if (result == Keys::Opened::kOpened) return absl::OkStatus();
-    return absl::DataLossError(Keys::why_not(result, envelope));
+    if (result == Keys::DecryptResult::kOk) return absl::OkStatus();
+    return absl::DataLossError(Keys::describe(result, envelope));
   }
   commands = row.commands;
   absl::Status status;
   base::wire::Reader reader(commands);
-  while (current->protect() && status.ok() && reader.next())
-    status = current->admit_plain_command(reader.bytes());
+  while (current->encrypts() && status.ok() && reader.next())
+    status = current->admit_plaintext_command(reader.bytes());
   return status;
 }
 
-absl::Status Sealing::refresh() {
-  return configured() ? keeper_->refresh() : absl::OkStatus();
+absl::Status Encryption::refresh() {
+  return configured() ? key_manager_->refresh() : absl::OkStatus();
 }
 
-void Sealing::observe_settings(std::string_view row) {
+void Encryption::observe_settings(std::string_view row) {
   model::SettingsRequest settings;
   level_ = engine::decode(row, settings) ? settings.level : 0;
 }
 
-void Sealing::observe_commands(std::span<const std::string_view> commands) {
+void Encryption::observe_commands(std::span<const std::string_view> commands) {
   if (level_ >= engine::kSealedLevel || !configured()) return;
   for (std::string_view command : commands) {
     base::wire::Reader reader(command);

@@ -21,17 +21,17 @@
 
 namespace keelson::sql {
 
-class Sealing {
+class Encryption {
  public:
   // Without a key manager nothing is encrypted or decrypted. The arguments must outlive it.
-  Sealing(crypt::Keeper* keeper, const Database& database, int64_t instance)
-      : keeper_(keeper), database_(database), keyring_table_(database, instance) {}
+  Encryption(crypt::KeyManager* key_manager, const Database& database, int64_t instance)
+      : key_manager_(key_manager), database_(database), keyring_table_(database, instance) {}
 
   // Loads the keyring. Call it on the starting thread, after this instance has registered in
   // `instances` and before any data is read.
   absl::Status start();
   // Whether there is an encryption configuration.
-  bool configured() const { return keeper_ != nullptr && keeper_->configured(); }
+  bool configured() const { return key_manager_ != nullptr && key_manager_->configured(); }
 
   // --- any thread ---
 
@@ -41,8 +41,8 @@ class Sealing {
   std::shared_ptr<const crypt::Keys> writing() const;
   // The level that the log's entries need, see backends::Log::level().
   uint64_t level() const { return level_wanted_; }
-  crypt::Keeper* keeper() { return keeper_; }
-  SeedTable& seeds() { return keyring_table_; }
+  crypt::KeyManager* key_manager() { return key_manager_; }
+  KeyringTable& keyring_table() { return keyring_table_; }
 
   // --- the log's thread, or the starting one ---
 
@@ -68,9 +68,9 @@ class Sealing {
                        Position& out);
   absl::Status try_open(const LogRow& row, std::string_view& commands);
 
-  crypt::Keeper* const keeper_;
+  crypt::KeyManager* const key_manager_;
   const Database& database_;
-  SeedTable keyring_table_;
+  KeyringTable keyring_table_;
   std::atomic<uint64_t> level_wanted_{0};
   uint64_t level_ = 0;
   std::string decrypted_;

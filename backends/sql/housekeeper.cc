@@ -35,7 +35,7 @@ Housekeeper::Housekeeper(HousekeepingOptions options, HousekeepingParts parts)
 SqlError Housekeeper::put_row(Session& session, int64_t member) {
   const std::string peers = joined(options_.peer_urls, '\n'),
                     clients = joined(options_.client_urls, '\n'),
-                    key_status = parts_.encryption.seeds().standing();
+                    key_status = parts_.encryption.keyring_table().encoded_key_status();
   const std::array<Param, 7> row = {
       options_.instance, Text{options_.name}, Text{peers}, Text{clients}, kLevel, member,
       Text{key_status}};
@@ -140,7 +140,7 @@ void Housekeeper::round() {
     last_heartbeat_ = now;
   }
   if (listener == nullptr) return;
-  if (must_save(now) || step_due(now) || reencryption_.wants_step(now)) {
+  if (must_save(now) || step_due(now) || reencryption_.needs_checkpoint(now)) {
     last_step_ = now;
     if (SqlError error = step(listener); !error.ok()) {
       // What it wrote in vain takes room until the database cleans up, on a full disk above all.
@@ -160,7 +160,7 @@ void Housekeeper::round() {
 
 SqlError Housekeeper::reencrypt(base::MonotonicTime now) {
   bool more = false;
-  SqlError error = reencryption_.go_on(*session_, now, more);
+  SqlError error = reencryption_.advance(*session_, now, more);
   // Those who write have as much time in between.
   if (more) rest_ = std::min(parts_.clock.now() - now, kRest);
   return error;
@@ -200,9 +200,9 @@ void Housekeeper::allow_for_outage(base::MonotonicTime now) {
   const auto gap = std::chrono::duration_cast<std::chrono::milliseconds>(now - last_heartbeat_);
   if (gap > kLive / 2) {
     grace_until_ = now + kLive;
-    parts_.encryption.seeds().extend_liveness((gap + kLive).count());
+    parts_.encryption.keyring_table().extend_liveness((gap + kLive).count());
   } else if (now >= grace_until_) {
-    parts_.encryption.seeds().extend_liveness(0);
+    parts_.encryption.keyring_table().extend_liveness(0);
   }
 }
 
@@ -213,7 +213,7 @@ SqlError Housekeeper::heartbeat() {
                                      [&](const Row&) { known = true; });
   // Forgotten after a long pause; the log's thread finds out by itself whether it still can follow.
   if (error.ok() && !known) return enter(*session_);
-  if (error.ok()) error = parts_.encryption.seeds().sync_key_status(*session_);
+  if (error.ok()) error = parts_.encryption.keyring_table().sync_key_status(*session_);
   const Param forget = kForgetMilliseconds;
   if (error.ok()) {
     error = session_->execute(parts_.database.expand(statements::kForgetInstances), {&forget, 1});
@@ -226,7 +226,7 @@ SqlError Housekeeper::read_live(Session& session) {
   int64_t lowest = INT64_MAX;
   bool agree = true, first = true;
   std::string live_keys;
-  const std::string mark = parts_.encryption.writing()->mark();
+  const std::string mark = parts_.encryption.writing()->rules_digest();
   const uint64_t joined = joined_.load();
   const Param age = kLiveMilliseconds;
   SqlError error =
@@ -261,7 +261,7 @@ SqlError Housekeeper::read_live(Session& session) {
   members_ = std::move(members);
   // A key may be erased, or become usable, when an instance comes, goes or reloads its file.
   if (live_keys != live_keys_ && parts_.encryption.configured() && !parts_.database.exclusive())
-    parts_.encryption.keeper()->refresh_soon();
+    parts_.encryption.key_manager()->refresh_soon();
   live_keys_ = std::move(live_keys);
   return {};
 }
@@ -287,7 +287,7 @@ SqlError Housekeeper::step(backends::LogListener* listener) {
   SqlError error = move_checkpoint(parts_.database, *session_,
                                    {*source, seen, *parts_.encryption.writing()}, outcome);
   if (error.failure == Failure::kStaleKeyring && parts_.encryption.configured()) {
-    parts_.encryption.keeper()->refresh_soon();
+    parts_.encryption.key_manager()->refresh_soon();
     next_step_ = started + kWhileBusy;
     return {};
   }

@@ -17,9 +17,9 @@
 #include "api/model/cluster.h"
 #include "api/model/errors.h"
 #include "backends/log.h"
-#include "backends/sql/conforming.h"
 #include "backends/sql/encryption.h"
 #include "backends/sql/mailbox.h"
+#include "backends/sql/reencryption.h"
 #include "backends/sql/repeated.h"
 #include "backends/sql/session.h"
 
@@ -42,7 +42,7 @@ struct HousekeepingOptions {
 struct HousekeepingParts {
   const Database& database;
   Mailbox& mailbox;
-  Sealing& encryption;
+  Encryption& encryption;
   base::Clock& clock;
   base::Logger& logger;
   base::Registry& metrics;
@@ -108,7 +108,7 @@ class Housekeeper {
   const HousekeepingParts parts_;
   base::Histogram& step_seconds_;
   std::atomic<backends::LogListener*> listener_{nullptr};
-  Conforming reencryption_;           // the thread's
+  Reencryption reencryption_;         // the thread's
   std::unique_ptr<Session> session_;  // likewise
   bool tried_ = false;                // to connect; likewise
   Repeated failures_;                 // likewise

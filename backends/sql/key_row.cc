@@ -12,17 +12,17 @@ RowRevision revision_of(std::string_view bucket_key) {
           static_cast<int64_t>(base::load_be64(bucket_key.data() + 9))};
 }
 
-crypt::Place place_of(const RowRevision& revision, std::string_view key) {
-  return {crypt::Place::Kind::kRow, static_cast<uint64_t>(revision.main),
+crypt::DataContext context_of(const RowRevision& revision, std::string_view key) {
+  return {crypt::DataContext::Kind::kRow, static_cast<uint64_t>(revision.main),
           static_cast<uint64_t>(revision.sub), key};
 }
 
-absl::Status decrypt_value(const crypt::Keys& keys, const crypt::Place& place,
+absl::Status decrypt_value(const crypt::Keys& keys, const crypt::DataContext& context,
                            std::string_view encrypted, std::string& out) {
-  const crypt::Keys::Opened result = keys.open(place, encrypted, out);
-  if (result == crypt::Keys::Opened::kOpened) return absl::OkStatus();
-  return absl::DataLossError("cannot decrypt revision " + std::to_string(place.first) +
-                             " in table kv: " + crypt::Keys::why_not(result, encrypted));
+  const crypt::Keys::DecryptResult result = keys.decrypt(context, encrypted, out);
+  if (result == crypt::Keys::DecryptResult::kOk) return absl::OkStatus();
+  return absl::DataLossError("cannot decrypt revision " + std::to_string(context.first) +
+                             " in table kv: " + crypt::Keys::describe(result, encrypted));
 }
 
 void to_columns(std::string_view key, std::string_view value, std::span<Param> columns) {
@@ -41,7 +41,7 @@ void to_columns(std::string_view key, std::string_view value, std::span<Param> c
 }
 
 crypt::SeedId seed_for(const crypt::Keys& keys, bool tombstone, std::string_view key) {
-  return tombstone ? crypt::SeedId() : keys.writer(key);
+  return tombstone ? crypt::SeedId() : keys.seed_for(key);
 }
 
 void encrypt_columns(const crypt::Keys& keys, std::span<Param> columns, std::string& encrypted) {
@@ -52,7 +52,7 @@ void encrypt_columns(const crypt::Keys& keys, std::span<Param> columns, std::str
   if (seed == crypt::SeedId()) return;
   const RowRevision revision{std::get<int64_t>(columns[0]), std::get<int64_t>(columns[1])};
   encrypted.clear();
-  keys.seal(seed, place_of(revision, key->view), std::get<Bytes>(columns[6]).view, encrypted);
+  keys.encrypt(seed, context_of(revision, key->view), std::get<Bytes>(columns[6]).view, encrypted);
   columns[6] = Bytes{encrypted};
 }
 

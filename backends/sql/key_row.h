@@ -25,9 +25,9 @@ struct RowRevision {
 };
 RowRevision revision_of(std::string_view bucket_key);
 // The location that a row's ciphertext is bound to.
-crypt::Place place_of(const RowRevision& revision, std::string_view key);
+crypt::DataContext context_of(const RowRevision& revision, std::string_view key);
 // Decrypts the value of a row. DataLoss if it is corrupt or its DEK seed is unknown.
-absl::Status decrypt_value(const crypt::Keys& keys, const crypt::Place& place,
+absl::Status decrypt_value(const crypt::Keys& keys, const crypt::DataContext& context,
                            std::string_view encrypted, std::string& out);
 
 // Fills the columns but for `seed`; they are views into `key` and `value`, etcd's encoding of a

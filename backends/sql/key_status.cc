@@ -20,7 +20,7 @@ std::string encode(const KeyStatus& key_status) {
               {"reads", Json::array()},
               {"intent", key_status.keys.intent},
               {"keys", Json::array()}};
-  for (const crypt::ListedKey& key : key_status.keys.keys) {
+  for (const crypt::ListedKek& key : key_status.keys.keys) {
     out["reads"].push_back(key.family);
     out["keys"].push_back({{"id", key.id}, {"family", key.family}, {"endpoint", key.endpoint}});
   }

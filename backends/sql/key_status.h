@@ -9,7 +9,7 @@
 namespace keelson::sql {
 
 struct KeyStatus {
-  std::string writes;        // crypt::Keys::mark() of its writes; "" for plaintext
+  std::string writes;        // crypt::Keys::rules_digest() of its writes; "" for plaintext
   crypt::InstanceKeys keys;  // without the name, which has its own column
 };
 

@@ -17,7 +17,7 @@ SqlError stale() {
 }  // namespace
 
 std::string_view fence_of(const crypt::Keys& keys) {
-  return keys.keyring().epoch > 0 ? std::string_view(keys.mark()) : "";
+  return keys.keyring().epoch > 0 ? std::string_view(keys.rules_digest()) : "";
 }
 
 SqlError check_fence(Session& session, std::string_view statement, std::string_view fence) {
@@ -29,10 +29,10 @@ SqlError check_fence(Session& session, std::string_view statement, std::string_v
 
 SqlError check_keyring(const Database& database, Session& session, const crypt::Keys& keys) {
   SqlError error = check_fence(session, database.expand(statements::kFence), fence_of(keys));
-  if (!error.ok() || keys.keyring().epoch > 0 || !keys.protect()) return error;
+  if (!error.ok() || keys.keyring().epoch > 0 || !keys.encrypts()) return error;
   bool equal = false;
   error = session.execute(database.expand(statements::kKeyring), {}, [&](const Row& row) {
-    crypt::SeedBook stored;
+    crypt::Keyring stored;
     equal = crypt::decode(row.text(0), stored) && stored.epoch == 0 &&
             std::ranges::equal(stored.seeds, keys.keyring().seeds, {}, &crypt::WrappedSeed::id,
                                &crypt::WrappedSeed::id);
@@ -40,8 +40,8 @@ SqlError check_keyring(const Database& database, Session& session, const crypt::
   return !error.ok() || equal ? error : stale();
 }
 
-SqlError update_fence(const Database& database, Session& session, const crypt::SeedBook& keyring) {
-  const std::string mark = crypt::mark_of(keyring.rules, keyring.epoch);
+SqlError update_fence(const Database& database, Session& session, const crypt::Keyring& keyring) {
+  const std::string mark = crypt::digest_rules(keyring.rules, keyring.epoch);
   SqlError error = check_fence(session, database.expand(statements::kFence), mark);
   if (error.failure != Failure::kStaleKeyring) return error;
   error = session.block_appends();

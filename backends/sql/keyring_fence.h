@@ -24,7 +24,7 @@ SqlError check_fence(Session& session, std::string_view statement, std::string_v
 SqlError check_keyring(const Database& database, Session& session, const crypt::Keys& keys);
 
 // Makes the row match `keyring`; writes nothing if it does. REQUIRES: Session::lock() is held.
-SqlError update_fence(const Database& database, Session& session, const crypt::SeedBook& keyring);
+SqlError update_fence(const Database& database, Session& session, const crypt::Keyring& keyring);
 
 // Earlier releases do not read the row. Marks all future batches of their registered instances as
 // applied, which makes those appends fail. REQUIRES: an open transaction; none of them is live.

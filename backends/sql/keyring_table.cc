@@ -13,7 +13,7 @@
 
 namespace keelson::sql {
 
-using crypt::SeedBook;
+using crypt::Keyring;
 
 namespace {
 
@@ -23,7 +23,7 @@ absl::Status update_status(const SqlError& error) {
 
 }  // namespace
 
-absl::Status SeedTable::update(absl::FunctionRef<absl::Status(SeedBook& keyring)> change) {
+absl::Status KeyringTable::update(absl::FunctionRef<absl::Status(Keyring& keyring)> change) {
   base::Lock lock(update_mutex_);
   published_.reset();
   absl::Status status = run_update(change);
@@ -36,13 +36,13 @@ absl::Status SeedTable::update(absl::FunctionRef<absl::Status(SeedBook& keyring)
 
 // A KMS plugin may take seconds, too long to hold the lock. So `change` works on a copy, and its
 // result counts only if the stored state is still the same afterwards.
-absl::Status SeedTable::run_update(absl::FunctionRef<absl::Status(SeedBook& keyring)> change) {
+absl::Status KeyringTable::run_update(absl::FunctionRef<absl::Status(Keyring& keyring)> change) {
   std::unique_ptr<Session> session;
   KEELSON_RETURN_IF_ERROR(update_status(database_.connect(false, session)));
   const absl::Cleanup rollback = [&] { session->rollback(); };
   std::optional<Stored> before;
   Stored current;
-  SeedBook keyring;
+  Keyring keyring;
   absl::Status changed;
   for (;;) {
     KEELSON_RETURN_IF_ERROR(update_status(lock_and_read(*session, current)));
@@ -56,7 +56,7 @@ absl::Status SeedTable::run_update(absl::FunctionRef<absl::Status(SeedBook& keyr
   return changed.ok() ? update_status(write(*session, current, keyring)) : changed;
 }
 
-absl::StatusOr<SeedBook> SeedTable::read() {
+absl::StatusOr<Keyring> KeyringTable::read() {
   std::unique_ptr<Session> session;
   Stored stored;
   SqlError error = database_.connect(false, session);
@@ -65,7 +65,7 @@ absl::StatusOr<SeedBook> SeedTable::read() {
   return std::move(stored.keyring);
 }
 
-SqlError SeedTable::read_keyring(Session& session, Stored& out) {
+SqlError KeyringTable::read_keyring(Session& session, Stored& out) {
   SqlError error = session.has_table("seeds", out.exists);
   if (!error.ok() || !out.exists) return error;
   bool valid = true;
@@ -75,7 +75,7 @@ SqlError SeedTable::read_keyring(Session& session, Stored& out) {
   return {Failure::kRefused, "the table seeds is corrupt, or was written by a newer release"};
 }
 
-SqlError SeedTable::lock_and_read(Session& session, Stored& out) {
+SqlError KeyringTable::lock_and_read(Session& session, Stored& out) {
   out = {};
   bool taken = false;
   SqlError error = session.begin();
@@ -96,7 +96,7 @@ SqlError SeedTable::lock_and_read(Session& session, Stored& out) {
   });
 }
 
-SqlError SeedTable::write(Session& session, const Stored& before, const SeedBook& keyring) {
+SqlError KeyringTable::write(Session& session, const Stored& before, const Keyring& keyring) {
   const bool same = keyring == before.keyring;
   SqlError error;
   if (!same) error = put(session, keyring, before.exists);
@@ -114,7 +114,7 @@ SqlError SeedTable::write(Session& session, const Stored& before, const SeedBook
   return error.ok() ? session.commit() : error;
 }
 
-SqlError SeedTable::put(Session& session, const SeedBook& keyring, bool exists) {
+SqlError KeyringTable::put(Session& session, const Keyring& keyring, bool exists) {
   if (!exists) {
     for (std::string_view statement : encryption_migration().statements) {
       if (SqlError error = session.execute(sql(statement)); !error.ok()) return error;
@@ -128,8 +128,8 @@ SqlError SeedTable::put(Session& session, const SeedBook& keyring, bool exists) 
   return error.ok() ? session.execute(sql(statements::kPutKeyring), {&value, 1}) : error;
 }
 
-absl::Status SeedTable::count(std::shared_ptr<const crypt::Keys> keys, crypt::ScanDepth depth,
-                              crypt::Tally& out) {
+absl::Status KeyringTable::scan(std::shared_ptr<const crypt::Keys> keys, crypt::ScanDepth depth,
+                                crypt::ScanResult& out) {
   out = {};
   std::unique_ptr<Session> session;
   CheckpointHeader header;
@@ -148,8 +148,8 @@ absl::Status SeedTable::count(std::shared_ptr<const crypt::Keys> keys, crypt::Sc
   return status;
 }
 
-absl::Status SeedTable::count_log(Session& session, const crypt::Keys& keys, int64_t after,
-                                  crypt::Tally& out) {
+absl::Status KeyringTable::count_log(Session& session, const crypt::Keys& keys, int64_t after,
+                                     crypt::ScanResult& out) {
   absl::Status status;
   std::string decrypted;
   std::vector<std::string_view> commands;
@@ -160,9 +160,9 @@ absl::Status SeedTable::count_log(Session& session, const crypt::Keys& keys, int
     const std::string_view envelope = envelope_of(plain);
     if (!envelope.empty()) {
       const auto result =
-          keys.open(place_of({row.integer(1), row.integer(2)}), envelope, decrypted);
-      if (result != crypt::Keys::Opened::kOpened)
-        status = absl::DataLossError(crypt::Keys::why_not(result, envelope));
+          keys.decrypt(context_of({row.integer(1), row.integer(2)}), envelope, decrypted);
+      if (result != crypt::Keys::DecryptResult::kOk)
+        status = absl::DataLossError(crypt::Keys::describe(result, envelope));
       plain = decrypted;
     }
     if (status.ok() && !split_commands(plain, row.integer(4), commands))
@@ -177,23 +177,23 @@ absl::Status SeedTable::count_log(Session& session, const crypt::Keys& keys, int
   return base::with_context("cannot read log batch " + std::to_string(after), status);
 }
 
-void SeedTable::writes_with(const std::string& mark) {
+void KeyringTable::writes_with(const std::string& mark) {
   base::Lock lock(mutex_);
   own_.writes = mark;
 }
 
-std::string SeedTable::standing() const {
+std::string KeyringTable::encoded_key_status() const {
   base::Lock lock(mutex_);
   return encode(own_);
 }
 
-SqlError SeedTable::store_key_status(Session& session, const std::string& text) {
+SqlError KeyringTable::store_key_status(Session& session, const std::string& text) {
   const std::array<Param, 2> row = {instance_, Text{text}};
   return session.execute(sql(statements::kPutKeyStatus), row);
 }
 
-SqlError SeedTable::sync_key_status(Session& session) {
-  std::string current = standing();
+SqlError KeyringTable::sync_key_status(Session& session) {
+  std::string current = encoded_key_status();
   {
     base::Lock lock(mutex_);
     if (current == stored_status_) return {};

@@ -18,17 +18,17 @@ namespace keelson::sql {
 // Thread-safe. Each update opens its own connection and holds Session::lock() while it reads and
 // while it writes, but not during `change`. If the keyring or another instance's keys change in
 // between, `change` is called again.
-class SeedTable final : public crypt::SeedStore {
+class KeyringTable final : public crypt::KeyringStore {
  public:
   // `database` must outlive it. `instance` is the ID of this instance's row.
-  SeedTable(const Database& database, int64_t instance)
+  KeyringTable(const Database& database, int64_t instance)
       : database_(database), instance_(instance) {}
 
   // The first keyring upgrades the schema to kEncryptedVersion, which older releases reject.
-  absl::Status update(absl::FunctionRef<absl::Status(crypt::SeedBook& keyring)> change) override;
-  absl::StatusOr<crypt::SeedBook> read() override;
-  absl::Status count(std::shared_ptr<const crypt::Keys> keys, crypt::ScanDepth depth,
-                     crypt::Tally& out) override;
+  absl::Status update(absl::FunctionRef<absl::Status(crypt::Keyring& keyring)> change) override;
+  absl::StatusOr<crypt::Keyring> read() override;
+  absl::Status scan(std::shared_ptr<const crypt::Keys> keys, crypt::ScanDepth depth,
+                    crypt::ScanResult& out) override;
   std::vector<crypt::InstanceKeys> peers() const override { return others_; }
   void publish(const crypt::InstanceKeys& keys) override { published_ = keys; }
 
@@ -36,31 +36,31 @@ class SeedTable final : public crypt::SeedStore {
   // so many milliseconds longer, so that their keys are not erased before they can reconnect.
   void extend_liveness(int64_t milliseconds) { extra_liveness_ms_ = milliseconds; }
 
-  // Records the crypt::Keys::mark() that this instance writes with from now on.
+  // Records the crypt::Keys::rules_digest() that this instance writes with from now on.
   void writes_with(const std::string& mark);
   // This instance's encoded KeyStatus.
-  std::string standing() const;
+  std::string encoded_key_status() const;
   // Stores the key status if it has changed.
   SqlError sync_key_status(Session& session);
 
  private:
   struct Stored {
     bool exists = false;  // whether table `seeds` exists
-    crypt::SeedBook keyring;
+    crypt::Keyring keyring;
     std::vector<crypt::InstanceKeys> others;
     friend bool operator==(const Stored&, const Stored&) = default;
   };
 
   std::string sql(std::string_view statement) const { return database_.expand(statement); }
-  absl::Status run_update(absl::FunctionRef<absl::Status(crypt::SeedBook& keyring)> change);
+  absl::Status run_update(absl::FunctionRef<absl::Status(crypt::Keyring& keyring)> change);
   // Leaves the transaction open, and the lock held.
   SqlError lock_and_read(Session& session, Stored& out);
   SqlError read_keyring(Session& session, Stored& out);
   absl::Status count_log(Session& session, const crypt::Keys& keys, int64_t after,
-                         crypt::Tally& out);
-  SqlError write(Session& session, const Stored& before, const crypt::SeedBook& keyring);
+                         crypt::ScanResult& out);
+  SqlError write(Session& session, const Stored& before, const crypt::Keyring& keyring);
   SqlError store_key_status(Session& session, const std::string& text);
-  SqlError put(Session& session, const crypt::SeedBook& keyring, bool exists);
+  SqlError put(Session& session, const crypt::Keyring& keyring, bool exists);
 
   const Database& database_;
   const int64_t instance_;

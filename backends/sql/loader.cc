@@ -108,15 +108,15 @@ std::string_view Loader::open(const Row& row) {
   const std::string_view value = row.bytes(kValue);
   const int64_t seed = encrypted_ && !row.null(kSeed) ? row.integer(kSeed) : 0;
   const bool has_value = !row.null(kKey) && row.integer(kTombstone) == 0;
-  if (has_value && tally_ != nullptr) {
-    tally_->add_row(*keys_, row.bytes(kKey), crypt::SeedId(static_cast<uint64_t>(seed)),
-                    value.size() - (seed == 0 ? 0 : crypt::kEnvelopeBytes));
+  if (has_value && scan_result_ != nullptr) {
+    scan_result_->add_row(*keys_, row.bytes(kKey), crypt::SeedId(static_cast<uint64_t>(seed)),
+                          value.size() - (seed == 0 ? 0 : crypt::kEnvelopeBytes));
   } else if (has_value && seed == 0 && failure_.ok()) {
     failure_ = keys_->admit_plaintext(row.bytes(kKey));
   }
   if (seed == 0) return value;
-  const crypt::Place place = place_of({row.integer(0), row.integer(1)}, row.bytes(kKey));
-  failure_.Update(decrypt_value(*keys_, place, value, decrypted_));
+  const crypt::DataContext context = context_of({row.integer(0), row.integer(1)}, row.bytes(kKey));
+  failure_.Update(decrypt_value(*keys_, context, value, decrypted_));
   return decrypted_;
 }
 

@@ -47,7 +47,7 @@ class Loader final : public backends::CheckpointReader {
   void rows(backends::Bucket bucket, const backends::RowVisitor& visit) override;
   absl::Status failure() const override { return failure_; }
   // Counts what rows() gives of the bucket `key`, instead of rejecting plaintext there.
-  void count_into(crypt::Tally* tally) { tally_ = tally; }
+  void count_into(crypt::ScanResult* scan_result) { scan_result_ = scan_result; }
 
  private:
   // Keeps the first error. Returns whether there has been none.
@@ -60,7 +60,7 @@ class Loader final : public backends::CheckpointReader {
   Session& session_;
   const CheckpointHeader header_;
   const std::shared_ptr<const crypt::Keys> keys_;
-  crypt::Tally* tally_ = nullptr;
+  crypt::ScanResult* scan_result_ = nullptr;
   bool encrypted_ = false;  // the tables may hold encrypted values
   std::string decrypted_;
   absl::Status failure_;

@@ -42,7 +42,7 @@ SqlLog::SqlLog(SqlOptions options, std::unique_ptr<Database> database, SqlParts 
       instance_(draw_instance(parts.random)),
       head_look_(*database_),
       tail_statement_(sql(statements::kTail)),
-      encryption_(parts.keeper, *database_, instance_),
+      encryption_(parts.key_manager, *database_, instance_),
       barrier_(*database_, mailbox_, parts.clock),
       housekeeper_(housekeeping(options_.housekeeping, instance_,
                                 [this](const std::string& why) { end(why); }),

@@ -68,7 +68,7 @@ struct SqlParts {
   base::Random& random;  // used by the constructor and start() only
   base::Logger& logger;
   base::Registry& metrics;
-  crypt::Keeper* keeper = nullptr;  // null: nothing is encrypted
+  crypt::KeyManager* key_manager = nullptr;  // null: nothing is encrypted
 };
 
 class SqlLog final : public backends::Log {
@@ -152,7 +152,7 @@ class SqlLog final : public backends::Log {
   const HeadLook head_look_;
   const std::string tail_statement_;
   Mailbox mailbox_;
-  Sealing encryption_;
+  Encryption encryption_;
   Barrier barrier_;
   Housekeeper housekeeper_;
   base::Histogram& append_seconds_;

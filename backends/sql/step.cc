@@ -146,7 +146,7 @@ class Step {
       ++at;
       return true;
     };
-    if (input_.keys.protect()) return session_.insert_rows("kv", kEncryptedKeyColumns, next);
+    if (input_.keys.encrypts()) return session_.insert_rows("kv", kEncryptedKeyColumns, next);
     return session_.insert_rows("kv", kKeyColumns, next);
   }
 

@@ -16,7 +16,7 @@ namespace {
 absl::Status read_keys(const InspectFlags& flags, base::FileSystem& files,
                        crypt::Configuration& out) {
   crypt::Wiped text;
-  KEELSON_RETURN_IF_ERROR(crypt::read_text(files, flags.keys_file, text));
+  KEELSON_RETURN_IF_ERROR(crypt::read_configuration_file(files, flags.keys_file, text));
   return crypt::read_configuration(text.text, flags.storage_prefix, out);
 }
 
@@ -38,12 +38,12 @@ absl::Status run_inspect(const FlagValues& values) {
   line.end();
   if (!store.ok()) return store.status();
   migrate::State& state = **store;
-  crypt::KubeSurvey survey(flags.storage_prefix, keys ? &*keys : nullptr);
-  state.each_value([&](std::string_view key, std::string_view value) { survey.add(key, value); });
-  print_result(flags.json ? inspect_json(survey, state.engine().revision())
-                          : inspect_table(survey, keys.has_value()));
+  crypt::KubeScan scan(flags.storage_prefix, keys ? &*keys : nullptr);
+  state.each_value([&](std::string_view key, std::string_view value) { scan.add(key, value); });
+  print_result(flags.json ? inspect_json(scan, state.engine().revision())
+                          : inspect_table(scan, keys.has_value()));
   // No message: the report already lists the failures.
-  return survey.closed() == 0 ? absl::OkStatus() : absl::FailedPreconditionError("");
+  return scan.failed() == 0 ? absl::OkStatus() : absl::FailedPreconditionError("");
 }
 
 }  // namespace keelson::cli

@@ -9,68 +9,68 @@ namespace keelson::cli {
 
 namespace {
 
-using crypt::KubeSurvey;
+using crypt::KubeScan;
 
-std::string provider_of(const KubeSurvey::Group& group) {
-  if (!group.seal) return "plaintext";
-  if (group.seal->provider.empty()) return "unknown";
-  return escaped(group.seal->provider) + " " + escaped(group.seal->version);
+std::string provider_of(const KubeScan::Group& group) {
+  if (!group.header) return "plaintext";
+  if (group.header->provider.empty()) return "unknown";
+  return escaped(group.header->provider) + " " + escaped(group.header->version);
 }
 
-std::string key_of(const KubeSurvey::Group& group) {
-  if (!group.seal) return "";
-  const std::string key = escaped(group.seal->key);
-  return group.seal->key_id.empty() ? key : key + ", " + escaped(group.seal->key_id);
+std::string key_of(const KubeScan::Group& group) {
+  if (!group.header) return "";
+  const std::string key = escaped(group.header->key);
+  return group.header->key_id.empty() ? key : key + ", " + escaped(group.header->key_id);
 }
 
-std::string name_of(const KubeSurvey::Group& group) {
+std::string name_of(const KubeScan::Group& group) {
   return group.resource.empty() ? "(other keys)" : escaped(group.resource);
 }
 
-std::string decrypted_of(const KubeSurvey::Group& group, const KubeSurvey::Count& count) {
-  if (!group.seal) return "";
-  return count.opened + count.closed == 0 ? "not tested" : std::to_string(count.opened);
+std::string decrypted_of(const KubeScan::Group& group, const KubeScan::Count& count) {
+  if (!group.header) return "";
+  return count.decrypted + count.failed == 0 ? "not tested" : std::to_string(count.decrypted);
 }
 
 constexpr size_t kValuesColumn = 3;
 
 }  // namespace
 
-std::string inspect_table(const KubeSurvey& survey, bool has_keys) {
+std::string inspect_table(const KubeScan& scan, bool has_keys) {
   std::vector<std::vector<std::string>> rows = {{"RESOURCE", "PROVIDER", "KEY", "VALUES"}};
   if (has_keys) rows.front().emplace_back("DECRYPTED");
   std::string notes;
-  for (const auto& [group, count] : survey.counts()) {
+  for (const auto& [group, count] : scan.counts()) {
     rows.push_back(
         {name_of(group), provider_of(group), key_of(group), std::to_string(count.values)});
     if (has_keys) rows.back().push_back(decrypted_of(group, count));
-    if (count.refused > 0) {
+    if (count.rejected > 0) {
       notes += name_of(group) +
                ", plaintext: kube-apiserver would reject these values because "
                "the configuration has no identity provider for them\n";
     }
-    if (count.closed == 0) continue;
+    if (count.failed == 0) continue;
     notes += name_of(group) + ", " + provider_of(group) + " " + key_of(group) + ": " +
-             std::to_string(count.closed) +
-             " failed to decrypt; first key: " + escaped(count.first_closed) + "\n";
+             std::to_string(count.failed) +
+             " failed to decrypt; first key: " + escaped(count.first_failed) + "\n";
   }
   return format_columns(rows, kValuesColumn) + (notes.empty() ? "" : "\n" + notes);
 }
 
-std::string inspect_json(const KubeSurvey& survey, Revision revision) {
+std::string inspect_json(const KubeScan& scan, Revision revision) {
   using Json = nlohmann::ordered_json;
   Json out = {{"revision", revision}, {"values", Json::array()}};
-  for (const auto& [group, count] : survey.counts()) {
-    const crypt::KubeSeal seal = group.seal.value_or(crypt::KubeSeal{"plain", "", "", ""});
-    Json row = {{"resource", group.resource}, {"provider", seal.provider},
-                {"version", seal.version},    {"key", seal.key},
-                {"key_id", seal.key_id},      {"count", count.values}};
-    if (count.opened + count.closed > 0) {
-      row["opened"] = count.opened;
-      row["closed"] = count.closed;
-      row["first_closed"] = count.first_closed;
+  for (const auto& [group, count] : scan.counts()) {
+    const crypt::KubeHeader header = group.header.value_or(crypt::KubeHeader{"plain", "", "", ""});
+    Json row = {{"resource", group.resource}, {"provider", header.provider},
+                {"version", header.version},  {"key", header.key},
+                {"key_id", header.key_id},    {"count", count.values}};
+    if (count.decrypted + count.failed > 0) {
+      row["opened"] = count.decrypted;
+      row["closed"] = count.failed;
+      row["first_closed"] = count.first_failed;
     }
-    if (count.refused > 0) row["refused"] = count.refused;
+    if (count.rejected > 0) row["refused"] = count.rejected;
     out["values"].push_back(std::move(row));
   }
   return out.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";

@@ -27,7 +27,7 @@ LogPtr make_memory(const ServeOptions& options, const Runtime& runtime) {
 }
 
 absl::StatusOr<LogPtr> make_native(const ServeOptions& options, const Runtime& runtime,
-                                   crypt::Keeper& keeper, native::Connect connect) {
+                                   crypt::KeyManager& key_manager, native::Connect connect) {
   native::NativeOptions log_options = native_options(options);
   log_options.seed = runtime.random.next();
   if (options.joins) {
@@ -39,10 +39,10 @@ absl::StatusOr<LogPtr> make_native(const ServeOptions& options, const Runtime& r
   return std::make_unique<native::NativeLog>(
       std::move(log_options),
       native::NativeParts{runtime.files, runtime.digests, runtime.clock, runtime.threads,
-                          runtime.logger, runtime.metrics, &keeper, std::move(connect)});
+                          runtime.logger, runtime.metrics, &key_manager, std::move(connect)});
 }
 
-LogPtr make_sql(const ServeOptions& options, const Runtime& runtime, crypt::Keeper& keeper,
+LogPtr make_sql(const ServeOptions& options, const Runtime& runtime, crypt::KeyManager& key_manager,
                 std::unique_ptr<sql::Database> database) {
   sql::SqlOptions log_options;
   log_options.housekeeping.name = options.name;
@@ -55,30 +55,31 @@ LogPtr make_sql(const ServeOptions& options, const Runtime& runtime, crypt::Keep
   return std::make_unique<sql::SqlLog>(
       std::move(log_options), std::move(database),
       sql::SqlParts{runtime.digests, runtime.clock, runtime.threads, runtime.random, runtime.logger,
-                    runtime.metrics, &keeper});
+                    runtime.metrics, &key_manager});
 }
 
 absl::StatusOr<LogPtr> make_sqlite(const ServeOptions& options, const Runtime& runtime,
-                                   crypt::Keeper& keeper) {
+                                   crypt::KeyManager& key_manager) {
   KEELSON_ASSIGN_OR_RETURN(
       std::unique_ptr<sqlite::SqliteDatabase> database,
       sqlite::SqliteDatabase::open({options.sql.url}, runtime.files, runtime.digests));
   if (!database->warning().empty()) {
     KEELSON_LOG(runtime.logger, kWarn, database->warning(), {"path", options.sql.url});
   }
-  return make_sql(options, runtime, keeper, std::move(database));
+  return make_sql(options, runtime, key_manager, std::move(database));
 }
 
-LogPtr make_postgres(const ServeOptions& options, const Runtime& runtime, crypt::Keeper& keeper) {
+LogPtr make_postgres(const ServeOptions& options, const Runtime& runtime,
+                     crypt::KeyManager& key_manager) {
   postgres::PostgresOptions database{options.sql.url, options.sql.schema, options.sql.listen};
-  return make_sql(options, runtime, keeper,
+  return make_sql(options, runtime, key_manager,
                   std::make_unique<postgres::PostgresDatabase>(std::move(database)));
 }
 
 }  // namespace
 
 absl::StatusOr<LogPtr> make_log(const ServeOptions& options, const Runtime& runtime,
-                                crypt::Keeper& keeper, native::Connect connect) {
+                                crypt::KeyManager& key_manager, native::Connect connect) {
   if (!options.encryption_file.empty() && options.backend == "memory") {
     return absl::InvalidArgumentError(
         "--encryption-config cannot be used with --backend=memory, which stores nothing at rest");
@@ -87,9 +88,10 @@ absl::StatusOr<LogPtr> make_log(const ServeOptions& options, const Runtime& runt
     return absl::InvalidArgumentError(
         "--force-new-cluster requires --backend=native: other backends have no Raft membership");
   }
-  if (options.backend == "native") return make_native(options, runtime, keeper, std::move(connect));
-  if (options.backend == "postgres") return make_postgres(options, runtime, keeper);
-  if (options.backend == "sqlite") return make_sqlite(options, runtime, keeper);
+  if (options.backend == "native")
+    return make_native(options, runtime, key_manager, std::move(connect));
+  if (options.backend == "postgres") return make_postgres(options, runtime, key_manager);
+  if (options.backend == "sqlite") return make_sqlite(options, runtime, key_manager);
   if (options.backend == "memory") return make_memory(options, runtime);
   return absl::InvalidArgumentError("unknown backend " + options.backend);
 }

@@ -11,11 +11,11 @@
 
 namespace keelson::main {
 
-// `keeper` outlives the log, as does everything that `connect` refers to. Blocks while a member
-// joins an existing cluster.
+// `key_manager` outlives the log, as does everything that `connect` refers to. Blocks while a
+// member joins an existing cluster.
 absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const ServeOptions& options,
                                                         const Runtime& runtime,
-                                                        crypt::Keeper& keeper,
+                                                        crypt::KeyManager& key_manager,
                                                         native::Connect connect);
 
 }  // namespace keelson::main

@@ -41,18 +41,18 @@ namespace {
 constexpr base::Duration kReadyTimeout = std::chrono::seconds(60);
 
 // Writes a snapshot in which the configured resources stay encrypted.
-absl::Status write_encrypted_snapshot(crypt::Keeper& keeper,
+absl::Status write_encrypted_snapshot(crypt::KeyManager& key_manager,
                                       const backends::CheckpointSource& source,
                                       backends::CheckpointTaker& taker) {
   std::shared_ptr<const crypt::Keys> keys;
-  crypt::SeedBook book;
-  KEELSON_RETURN_IF_ERROR(keeper.share(keys, book));
-  if (!keys->protect()) return native::give_checkpoint(source, taker);
-  return native::give_checkpoint(crypt::SealedSnapshot(source, keys, book), taker);
+  crypt::Keyring keyring;
+  KEELSON_RETURN_IF_ERROR(key_manager.export_keys(keys, keyring));
+  if (!keys->encrypts()) return native::give_checkpoint(source, taker);
+  return native::give_checkpoint(crypt::EncryptedSnapshot(source, keys, keyring), taker);
 }
 
 store::StoreOptions store_options(const ServeOptions& options, const Runtime& runtime,
-                                  crypt::Keeper& keeper, cluster::PeerServer* peers) {
+                                  crypt::KeyManager& key_manager, cluster::PeerServer* peers) {
   store::StoreOptions out;
   out.name = options.name;
   out.client_urls = options.client_urls;
@@ -70,12 +70,12 @@ store::StoreOptions store_options(const ServeOptions& options, const Runtime& ru
   out.slow_apply = options.slow_apply;
   for (uint8_t& byte : out.hash_key) byte = static_cast<uint8_t>(runtime.random.next());
   out.write_snapshot = native::give_checkpoint;
-  if (keeper.configured()) {
-    out.gate = [&keeper](std::string_view key) { return keeper.refusal(key); };
+  if (key_manager.configured()) {
+    out.gate = [&key_manager](std::string_view key) { return key_manager.check_writable(key); };
   }
   if (options.seal_snapshots) {
-    out.write_snapshot = [&keeper](const auto& source, auto& taker) {
-      return write_encrypted_snapshot(keeper, source, taker);
+    out.write_snapshot = [&key_manager](const auto& source, auto& taker) {
+      return write_encrypted_snapshot(key_manager, source, taker);
     };
   }
   // Nothing may be applied or answered any more, and the thread that says so cannot end the rest.
@@ -258,7 +258,8 @@ absl::Status start_store(const ServeOptions& options, const Runtime& runtime,
 
 // Starts the store behind a front end that serves probes already, and stops both.
 absl::Status run_store(const ServeOptions& options, const Runtime& runtime,
-                       const Lifecycle& lifecycle, crypt::Keeper& keeper, FrontEnd& front_end) {
+                       const Lifecycle& lifecycle, crypt::KeyManager& key_manager,
+                       FrontEnd& front_end) {
   const cluster::Options member = cluster_options(options);
   std::unique_ptr<cluster::PeerServer> peers;
   if (options.backend == "native") peers = std::make_unique<cluster::PeerServer>(member, runtime);
@@ -266,9 +267,9 @@ absl::Status run_store(const ServeOptions& options, const Runtime& runtime,
     return peers->connect(identity, inbound);
   };
   KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<backends::Log> log,
-                           make_log(options, runtime, keeper, connect));
+                           make_log(options, runtime, key_manager, connect));
   auto store =
-      store::make_store(store_options(options, runtime, keeper, peers.get()),
+      store::make_store(store_options(options, runtime, key_manager, peers.get()),
                         {*log, runtime.clock, runtime.threads, runtime.logger, runtime.metrics});
   if (peers) peers->set_store(*store);
   auto scope = rpc::make_turn_scope();
@@ -279,7 +280,7 @@ absl::Status run_store(const ServeOptions& options, const Runtime& runtime,
   rpc::ServiceContext context{
       store->store(), store->cluster(), options.limits,  runtime.clock,
       runtime.logger, runtime.metrics,  runtime.digests, options.shown_quota_bytes()};
-  crypt::Control encryption(keeper, runtime.threads);
+  crypt::Control encryption(key_manager, runtime.threads);
   add_methods(front_end.methods, context, hub, encryption);
   // Handlers and metrics refer to everything above, so the servers end first.
   const absl::Cleanup close_front_end = [&front_end] {
@@ -290,14 +291,14 @@ absl::Status run_store(const ServeOptions& options, const Runtime& runtime,
   KEELSON_LOG(runtime.logger, kInfo, "kvstore restored",
               {"current-rev", store->store().published_revision()});
   hub.start(runtime.threads);
-  keeper.start(runtime.threads);
+  key_manager.start(runtime.threads);
   auto monitor = std::make_unique<cluster::Monitor>(member, runtime, *store, peers.get());
   absl::Status status = run_front_end(options, runtime, lifecycle, {*log, *store}, front_end);
   monitor.reset();
   encryption.stop();
   hub.stop();
   store->stop();
-  keeper.stop();
+  key_manager.stop();
   if (status.ok()) log_closing("closed etcd server", options, runtime.logger);
   return status;
 }
@@ -321,11 +322,11 @@ void review_options(ServeOptions& options, base::Logger& logger) {
 absl::Status serve(ServeOptions options, const Runtime& runtime, const Lifecycle& lifecycle) {
   review_options(options, runtime.logger);
   client::KmsConnector kms;
-  crypt::Keeper keeper(
+  crypt::KeyManager key_manager(
       {.file = options.encryption_file, .storage_prefix = options.encryption_prefix},
       {runtime.files, runtime.digests, runtime.clock, runtime.logger, runtime.metrics, &kms});
   http::HttpOptions http_options = options.http;
-  http_options.encryption_fault = [&keeper] { return keeper.complaint(); };
+  http_options.encryption_fault = [&key_manager] { return key_manager.warning(); };
   FrontEnd front_end;
   front_end.http = http::make_handlers(runtime.logger, runtime.metrics, std::move(http_options));
   KEELSON_RETURN_IF_ERROR(make_front_end(options, runtime, front_end));
@@ -333,7 +334,7 @@ absl::Status serve(ServeOptions options, const Runtime& runtime, const Lifecycle
   front_end.clients->start_http();
   if (front_end.metrics) front_end.metrics->start();
   KEELSON_RETURN_IF_ERROR(lifecycle.discover(options));
-  return run_store(options, runtime, lifecycle, keeper, front_end);
+  return run_store(options, runtime, lifecycle, key_manager, front_end);
 }
 
 }  // namespace keelson::main

@@ -28,7 +28,7 @@ EncryptionStatusResponse to_response(const EncryptionReport& report) {
     EncryptionStatusResponse::Seed& out = *response.add_seeds();
     out.set_id(seed.id);
     out.set_key_name(seed.key);
-    out.set_created_ms(seed.made_ms);
+    out.set_created_ms(seed.created_ms);
     out.set_active(seed.writes);
     out.set_values(seed.values);
     out.set_value_bytes(seed.bytes);
@@ -36,8 +36,8 @@ EncryptionStatusResponse to_response(const EncryptionReport& report) {
   response.set_plaintext_values(report.plain_values);
   response.set_plaintext_bytes(report.plain_bytes);
   response.set_revision(report.revision);
-  response.set_matches_config(report.conforms);
-  response.set_warning(report.complaint);
+  response.set_matches_config(report.matches_config);
+  response.set_warning(report.warning);
   response.set_exposed_values(report.exposed_values);
   return response;
 }

@@ -11,13 +11,14 @@ namespace keelson::main {
 
 absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const ServeOptions& options,
                                                         const Runtime& runtime,
-                                                        crypt::Keeper& keeper, native::Connect) {
+                                                        crypt::KeyManager& key_manager,
+                                                        native::Connect) {
   native::NativeOptions log_options = native_options(options);
   log_options.acknowledge_before_sync = true;
   return std::make_unique<native::NativeLog>(
       std::move(log_options),
       native::NativeParts{runtime.files, runtime.digests, runtime.clock, runtime.threads,
-                          runtime.logger, runtime.metrics, &keeper});
+                          runtime.logger, runtime.metrics, &key_manager});
 }
 
 }  // namespace keelson::main

@@ -39,7 +39,7 @@ void configuration(std::string_view text) {
 
 // What is taken is written again as something that is taken, and equal.
 void keyring(std::string_view text) {
-  SeedBook first, second;
+  Keyring first, second;
   if (!decode(text, first)) return;
   if (!decode(encode(first), second) || !(first == second)) __builtin_trap();
 }
@@ -53,12 +53,12 @@ void value(std::string_view bytes) {
       provider.kind = kind;
       provider.keys = {{"key1", Secret(std::string(32, 'k'))}};
     }
-    out.protect("/registry/secrets/", {0, 1, 2});
+    out.add_prefix("/registry/secrets/", {0, 1, 2});
     return out;
   }();
-  std::optional<KubeSeal> seal = parse_kube_header(bytes);
+  std::optional<KubeHeader> header = parse_kube_header(bytes);
   std::string out;
-  if (seal) (void)decrypt_kube_value(keys, kKey, bytes, *seal, out);
+  if (header) (void)decrypt_kube_value(keys, kKey, bytes, *header, out);
 }
 
 }  // namespace

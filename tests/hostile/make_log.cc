@@ -22,7 +22,7 @@ uint64_t seed_from_environment() {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const ServeOptions& options,
-                                                        const Runtime& runtime, crypt::Keeper&,
+                                                        const Runtime& runtime, crypt::KeyManager&,
                                                         native::Connect) {
   std::filesystem::create_directories(options.data_dir);
   tests::DrivenOptions driven;

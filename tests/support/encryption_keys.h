@@ -11,21 +11,21 @@
 namespace keelson::tests {
 
 // One aesgcm key; `letter` is its name, and its secret as often as it takes.
-inline crypt::KeyRing ring_of(const std::string& prefix, char letter) {
-  crypt::KeyRing ring;
-  crypt::Provider& provider = ring.configuration.providers.emplace_back();
+inline crypt::ConfiguredKeys configured_keys_of(const std::string& prefix, char letter) {
+  crypt::ConfiguredKeys configured;
+  crypt::Provider& provider = configured.configuration.providers.emplace_back();
   provider.kind = crypt::ProviderKind::kAesGcm;
   provider.keys = {{std::string(1, letter), crypt::Secret(std::string(32, letter))}};
-  ring.configuration.protect(prefix, {0});
-  ring.keys = {{crypt::make_local_key(provider.kind, provider.keys[0])}};
-  return ring;
+  configured.configuration.add_prefix(prefix, {0});
+  configured.keys = {{crypt::make_local_kek(provider.kind, provider.keys[0])}};
+  return configured;
 }
 
 // The same with a seed of its own.
 inline std::shared_ptr<const crypt::Keys> keys_of(const std::string& prefix, char letter = 'a') {
-  crypt::SeedBook keyring;
+  crypt::Keyring keyring;
   return std::make_shared<crypt::Keys>(
-      crypt::reconcile(ring_of(prefix, letter), {}, {}, keyring).value());
+      crypt::reconcile(configured_keys_of(prefix, letter), {}, {}, keyring).value());
 }
 
 }  // namespace keelson::tests

@@ -16,7 +16,7 @@ std::string_view name_of(ProviderKind kind) {
   return kNames[static_cast<int>(kind)];
 }
 
-void Configuration::protect(std::string_view prefix, const std::vector<size_t>& indexes) {
+void Configuration::add_prefix(std::string_view prefix, const std::vector<size_t>& indexes) {
   auto at = std::lower_bound(
       prefixes.begin(), prefixes.end(), prefix,
       [](const PrefixEntry& each, std::string_view wanted) { return each.prefix < wanted; });
@@ -48,7 +48,7 @@ const PrefixEntry* Configuration::find(std::string_view key) const {
   return at == PrefixEntry::kNone ? nullptr : &prefixes[at];
 }
 
-absl::Status read_text(base::FileSystem& files, const std::string& path, Wiped& out) {
+absl::Status read_configuration_file(base::FileSystem& files, const std::string& path, Wiped& out) {
   std::unique_ptr<base::File> file;
   base::IoError error = files.open(path, base::OpenMode::kRead, 0, file);
   if (error.ok()) error = file->read_at(0, kMaxFileBytes + 1, out.text);

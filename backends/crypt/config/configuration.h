@@ -53,7 +53,7 @@ struct Configuration {
   bool all = false;
 
   // Inserts `prefix` if it is new, and appends the providers at `indexes` to its list.
-  void protect(std::string_view prefix, const std::vector<size_t>& indexes);
+  void add_prefix(std::string_view prefix, const std::vector<size_t>& indexes);
   // The entry that applies to `key`; nullptr if there is none, which means plaintext.
   const PrefixEntry* find(std::string_view key) const;
 };
@@ -64,6 +64,6 @@ struct Configuration {
 absl::Status read_configuration(std::string_view text, std::string_view storage_prefix,
                                 Configuration& out);
 // Reads a configuration file of at most 1 MiB.
-absl::Status read_text(base::FileSystem& files, const std::string& path, Wiped& out);
+absl::Status read_configuration_file(base::FileSystem& files, const std::string& path, Wiped& out);
 
 }  // namespace keelson::crypt

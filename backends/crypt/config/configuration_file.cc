@@ -194,7 +194,7 @@ class Reader {
       providers.push_back(out_.providers.size());
       out_.providers.push_back(read_provider(each));
     }
-    for (const std::string& prefix : prefixes) out_.protect(prefix, providers);
+    for (const std::string& prefix : prefixes) out_.add_prefix(prefix, providers);
     for (const std::string& prefix : inferred) inferred_.emplace_back(prefix, providers);
     out_.all = out_.all || (all && encrypts(providers));
   }
@@ -206,14 +206,14 @@ class Reader {
   // An inferred path may hold another resource, so it can add encryption but never remove it.
   void add_inferred_prefixes() {
     for (const auto& [prefix, providers] : inferred_) {
-      if (encrypts(providers)) out_.protect(prefix, providers);
+      if (encrypts(providers)) out_.add_prefix(prefix, providers);
     }
     for (const auto& [prefix, providers] : inferred_) {
       if (const PrefixEntry* covering = out_.find(prefix)) {
         const std::vector<size_t> first = covering->providers;  // add_prefix() invalidates it
-        if (encrypts(first)) out_.protect(prefix, first);
+        if (encrypts(first)) out_.add_prefix(prefix, first);
       }
-      out_.protect(prefix, providers);
+      out_.add_prefix(prefix, providers);
     }
   }
 

@@ -44,22 +44,23 @@ bool split_row(std::string_view message, uint32_t number, SplitRow& out) {
 }
 
 // A row's key is the main revision (8 bytes), '_', the sub revision (8 bytes) and an optional 't'.
-Place row_context(std::string_view row, std::string_view key) {
-  return {Place::Kind::kRow, base::load_be64(row.data()), base::load_be64(row.data() + 9), key};
+DataContext row_context(std::string_view row, std::string_view key) {
+  return {DataContext::Kind::kRow, base::load_be64(row.data()), base::load_be64(row.data() + 9),
+          key};
 }
 
 }  // namespace
 
-backends::RowVisitor SealingSource::encrypting(const backends::RowVisitor& visit) const {
+backends::RowVisitor EncryptingSource::encrypting(const backends::RowVisitor& visit) const {
   return [this, &visit, envelope = std::string(), out = std::string()](
              std::string_view row, std::string_view message) mutable {
     SplitRow split;
     const bool has_value =
         row.size() >= kRowKeyBytes && split_row(message, kValueField, split) && split.found;
-    const SeedId seed = has_value ? keys_->writer(split.key) : SeedId();
+    const SeedId seed = has_value ? keys_->seed_for(split.key) : SeedId();
     if (seed == SeedId()) return visit(row, message);
     envelope.clear();
-    keys_->seal(seed, row_context(row, split.key), split.field, envelope);
+    keys_->encrypt(seed, row_context(row, split.key), split.field, envelope);
     out.assign(split.before);
     wire::append_message(out, kEnvelopeField, envelope);
     out.append(split.after);
@@ -67,28 +68,29 @@ backends::RowVisitor SealingSource::encrypting(const backends::RowVisitor& visit
   };
 }
 
-void SealingSource::rows(Bucket bucket, const backends::RowVisitor& visit) const {
+void EncryptingSource::rows(Bucket bucket, const backends::RowVisitor& visit) const {
   if (bucket == Bucket::kKey) return source_.rows(bucket, encrypting(visit));
-  if (bucket != Bucket::kMeta || !keys_->protect()) return source_.rows(bucket, visit);
+  if (bucket != Bucket::kMeta || !keys_->encrypts()) return source_.rows(bucket, visit);
   bool keyring_visited = false, more = true;  // rows ascend by key
   source_.rows(bucket, [&](std::string_view key, std::string_view value) {
     if (!keyring_visited && key >= kKeyringRow) {
       keyring_visited = true;
       more = visit(kKeyringRow, keyring_);
     }
-    if (more && key != kKeyringRow) more = visit(key, key == kVersionRow ? kSealedStorage : value);
+    if (more && key != kKeyringRow)
+      more = visit(key, key == kVersionRow ? kEncryptedStorageVersion : value);
     return more;
   });
   if (!keyring_visited && more) visit(kKeyringRow, keyring_);
 }
 
-void SealingSource::key_rows_after(Revision after, const backends::RowVisitor& visit) const {
+void EncryptingSource::key_rows_after(Revision after, const backends::RowVisitor& visit) const {
   source_.key_rows_after(after, encrypting(visit));
 }
 
-void OpeningReader::rows(Bucket bucket, const backends::RowVisitor& visit) {
+void DecryptingReader::rows(Bucket bucket, const backends::RowVisitor& visit) {
   reader_.rows(bucket, [&](std::string_view key, std::string_view value) {
-    if (bucket == Bucket::kMeta && key == kVersionRow && value == kSealedStorage)
+    if (bucket == Bucket::kMeta && key == kVersionRow && value == kEncryptedStorageVersion)
       return visit(key, base::kStorageVersion);
     if (bucket == Bucket::kMeta && key == kKeyringRow) return true;
     if (bucket != Bucket::kKey) return visit(key, value);
@@ -100,11 +102,11 @@ void OpeningReader::rows(Bucket bucket, const backends::RowVisitor& visit) {
   });
 }
 
-bool OpeningReader::admit_row(std::string_view message) {
+bool DecryptingReader::admit_row(std::string_view message) {
   SplitRow split;
   if (!split_row(message, kValueField, split) || !split.found) return true;
-  if (tally_ != nullptr) {
-    tally_->add_row(*keys_, split.key, SeedId(), split.field.size());
+  if (scan_result_ != nullptr) {
+    scan_result_->add_row(*keys_, split.key, SeedId(), split.field.size());
     return true;
   }
   const absl::Status status = keys_->admit_plaintext(split.key);
@@ -112,16 +114,18 @@ bool OpeningReader::admit_row(std::string_view message) {
   return status.ok();
 }
 
-bool OpeningReader::decrypt_row(std::string_view row, const SplitRow& split, std::string& out) {
+bool DecryptingReader::decrypt_row(std::string_view row, const SplitRow& split, std::string& out) {
   std::string value;
-  const Keys::Opened result = keys_->open(row_context(row, split.key), split.field, value);
-  if (result != Keys::Opened::kOpened) {
+  const Keys::DecryptResult result =
+      keys_->decrypt(row_context(row, split.key), split.field, value);
+  if (result != Keys::DecryptResult::kOk) {
     status_ = absl::DataLossError("cannot decrypt a value of revision " +
                                   std::to_string(base::load_be64(row.data())) + ": " +
-                                  Keys::why_not(result, split.field));
+                                  Keys::describe(result, split.field));
     return false;
   }
-  if (tally_ != nullptr) tally_->add_row(*keys_, split.key, seed_of(split.field), value.size());
+  if (scan_result_ != nullptr)
+    scan_result_->add_row(*keys_, split.key, seed_of(split.field), value.size());
   out.assign(split.before);
   wire::append_message(out, kValueField, value);
   out.append(split.after);

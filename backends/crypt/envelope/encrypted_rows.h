@@ -16,18 +16,18 @@
 namespace keelson::crypt {
 
 // Replaces etcd's storage version.
-inline constexpr std::string_view kSealedStorage = "99.0.0";
+inline constexpr std::string_view kEncryptedStorageVersion = "99.0.0";
 // A row of the bucket `meta`: an encoded keyring.
 inline constexpr std::string_view kKeyringRow = "keelsonSeeds";
 
 // `source` must outlive this object.
-class SealingSource final : public backends::CheckpointSource {
+class EncryptingSource final : public backends::CheckpointSource {
  public:
-  SealingSource(const backends::CheckpointSource& source, std::shared_ptr<const Keys> keys)
+  EncryptingSource(const backends::CheckpointSource& source, std::shared_ptr<const Keys> keys)
       : source_(source), keys_(std::move(keys)), keyring_(encode(keys_->portable_keyring())) {}
   // REQUIRES: `keyring` has the seeds that `keys` write with.
-  SealingSource(const backends::CheckpointSource& source, std::shared_ptr<const Keys> keys,
-                const SeedBook& keyring)
+  EncryptingSource(const backends::CheckpointSource& source, std::shared_ptr<const Keys> keys,
+                   const Keyring& keyring)
       : source_(source), keys_(std::move(keys)), keyring_(encode(keyring)) {}
 
   Index index() const override { return source_.index(); }
@@ -48,9 +48,9 @@ class SealingSource final : public backends::CheckpointSource {
 struct SplitRow;  // defined in encrypted_rows.cc
 
 // `reader` must outlive this object.
-class OpeningReader final : public backends::CheckpointReader {
+class DecryptingReader final : public backends::CheckpointReader {
  public:
-  OpeningReader(backends::CheckpointReader& reader, std::shared_ptr<const Keys> keys)
+  DecryptingReader(backends::CheckpointReader& reader, std::shared_ptr<const Keys> keys)
       : reader_(reader), keys_(std::move(keys)) {}
 
   Index index() const override { return reader_.index(); }
@@ -61,7 +61,7 @@ class OpeningReader final : public backends::CheckpointReader {
   absl::Status failure() const override { return status_.ok() ? reader_.failure() : status_; }
   // Counts the bucket `key` instead of rejecting plaintext in it. `scan_result` must outlive the
   // reader.
-  void count_into(Tally* tally) { tally_ = tally; }
+  void count_into(ScanResult* scan_result) { scan_result_ = scan_result; }
 
  private:
   bool admit_row(std::string_view message);
@@ -69,7 +69,7 @@ class OpeningReader final : public backends::CheckpointReader {
 
   backends::CheckpointReader& reader_;
   const std::shared_ptr<const Keys> keys_;
-  Tally* tally_ = nullptr;
+  ScanResult* scan_result_ = nullptr;
   std::string decrypted_;
   absl::Status status_;
 };

@@ -6,7 +6,7 @@ namespace keelson::crypt {
 
 using backends::Bucket;
 
-absl::Status read_seeds(backends::CheckpointReader& rows, SeedBook& out) {
+absl::Status read_keyring(backends::CheckpointReader& rows, Keyring& out) {
   bool found = false, valid = false;
   rows.rows(Bucket::kMeta, [&](std::string_view key, std::string_view value) {
     found = key == kKeyringRow;

@@ -11,9 +11,9 @@
 namespace keelson::crypt {
 
 // Takes its keys and keyring from KeyManager::export_keys().
-using SealedSnapshot = SealingSource;
+using EncryptedSnapshot = EncryptingSource;
 
 // Reads a snapshot's keyring. NotFound if it has none, DataLoss if it is corrupt.
-absl::Status read_seeds(backends::CheckpointReader& rows, SeedBook& out);
+absl::Status read_keyring(backends::CheckpointReader& rows, Keyring& out);
 
 }  // namespace keelson::crypt

@@ -23,14 +23,14 @@ std::string chunk_context(uint64_t index) {
 }
 }  // namespace
 
-PassingFile::PassingFile(std::unique_ptr<base::File> file)
+EncryptedTempFile::EncryptedTempFile(std::unique_ptr<base::File> file)
     : file_(std::move(file)), key_(Secret::random(32)) {}
 
-IoError PassingFile::unsupported() {
+IoError EncryptedTempFile::unsupported() {
   return {ENOTSUP, "resize an encrypted temporary file"};
 }
 
-IoError PassingFile::write_at(uint64_t offset, std::string_view bytes) {
+IoError EncryptedTempFile::write_at(uint64_t offset, std::string_view bytes) {
   KEELSON_CHECK(offset == size_, "an encrypted temporary file is written sequentially");
   while (!bytes.empty()) {
     const size_t count = std::min(bytes.size(), kChunkBytes - chunk_.size());
@@ -43,7 +43,7 @@ IoError PassingFile::write_at(uint64_t offset, std::string_view bytes) {
   return {};
 }
 
-IoError PassingFile::flush() {
+IoError EncryptedTempFile::flush() {
   const uint64_t index = (size_ - chunk_.size()) / kChunkBytes;
   std::string ciphertext;
   seal_gcm(key_.view(), chunk_context(index), chunk_, ciphertext);
@@ -52,11 +52,11 @@ IoError PassingFile::flush() {
   return file_->write_at(index * kEncryptedChunkBytes, ciphertext);
 }
 
-IoError PassingFile::finish() {
+IoError EncryptedTempFile::finish() {
   return chunk_.empty() ? IoError{} : flush();
 }
 
-IoError PassingFile::load(uint64_t index) {
+IoError EncryptedTempFile::load(uint64_t index) {
   if (index == loaded_) return {};
   std::string ciphertext;
   if (IoError error =
@@ -72,7 +72,7 @@ IoError PassingFile::load(uint64_t index) {
   return {};
 }
 
-IoError PassingFile::read_at(uint64_t offset, size_t size, std::string& out) {
+IoError EncryptedTempFile::read_at(uint64_t offset, size_t size, std::string& out) {
   out.clear();
   const uint64_t end = std::min(size_, offset + size);
   while (offset < end) {
@@ -85,7 +85,7 @@ IoError PassingFile::read_at(uint64_t offset, size_t size, std::string& out) {
   return {};
 }
 
-IoError PassingFile::size(uint64_t& out) {
+IoError EncryptedTempFile::size(uint64_t& out) {
   out = size_;
   return {};
 }

@@ -13,11 +13,11 @@
 namespace keelson::crypt {
 
 // Stored in chunks of 64 KiB, each encrypted with AES-GCM and bound to its index. Not thread-safe.
-class PassingFile final : public base::File {
+class EncryptedTempFile final : public base::File {
  public:
   // REQUIRES: `file` is empty.
-  explicit PassingFile(std::unique_ptr<base::File> file);
-  ~PassingFile() override { wipe(chunk_); }
+  explicit EncryptedTempFile(std::unique_ptr<base::File> file);
+  ~EncryptedTempFile() override { wipe(chunk_); }
 
   // Appends. REQUIRES: offset == size().
   base::IoError write_at(uint64_t offset, std::string_view bytes) override;

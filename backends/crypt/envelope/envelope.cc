@@ -10,7 +10,7 @@ constexpr char kFormat = 1;
 constexpr size_t kInfoBytes = 32, kHeaderBytes = 1 + 8;
 
 // The additional authenticated data: the envelope's header and the value's location.
-std::string make_aad(std::string_view header, const Place& context) {
+std::string make_aad(std::string_view header, const DataContext& context) {
   char numbers[17];
   numbers[0] = static_cast<char>(context.kind);
   base::store_be64(numbers + 1, context.first);
@@ -22,7 +22,7 @@ std::string make_aad(std::string_view header, const Place& context) {
 
 }  // namespace
 
-void encrypt_envelope(SeedId id, const Secret& seed, const Place& context,
+void encrypt_envelope(SeedId id, const Secret& seed, const DataContext& context,
                       std::string_view plaintext, std::string& out) {
   char prefix[kHeaderBytes + kInfoBytes + kGcmNonceBytes] = {kFormat};
   base::store_be64(prefix + 1, id.value());
@@ -42,7 +42,7 @@ SeedId seed_of(std::string_view envelope) {
   return SeedId(base::load_be64(envelope.data() + 1));
 }
 
-bool decrypt_envelope(const Secret& seed, const Place& context, std::string_view envelope,
+bool decrypt_envelope(const Secret& seed, const DataContext& context, std::string_view envelope,
                       std::string& out) {
   out.clear();
   if (seed_of(envelope) == SeedId()) return false;

@@ -25,7 +25,7 @@ namespace keelson::crypt {
 using SeedId = base::StrongId<struct SeedIdTag, uint64_t>;
 
 // The location of a value, used as additional authenticated data.
-struct Place {
+struct DataContext {
   enum class Kind : uint8_t {
     kRow = 1,       // a row of the bucket `key`: main and sub revision, and the key
     kLogEntry = 2,  // a WAL entry: index and term
@@ -39,12 +39,12 @@ struct Place {
 inline constexpr size_t kEnvelopeBytes = 1 + 8 + 32 + 12 + 16;  // overhead per value
 
 // Appends the envelope to `out`. `seed` has 32 bytes.
-void encrypt_envelope(SeedId id, const Secret& seed, const Place& context,
+void encrypt_envelope(SeedId id, const Secret& seed, const DataContext& context,
                       std::string_view plaintext, std::string& out);
 // The seed that decrypts `envelope`; 0 if it is not in this format.
 SeedId seed_of(std::string_view envelope);
 // Replaces `out`. Returns false unless `envelope` is authentic for this seed and context.
-bool decrypt_envelope(const Secret& seed, const Place& context, std::string_view envelope,
+bool decrypt_envelope(const Secret& seed, const DataContext& context, std::string_view envelope,
                       std::string& out);
 
 }  // namespace keelson::crypt

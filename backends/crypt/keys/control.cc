@@ -15,22 +15,22 @@ int64_t count_of(const CountsBySeed& counts, SeedId seed, int64_t ValueCount::*f
 
 ReportOrError make_report(const absl::StatusOr<KeyStatus>& key_status) {
   if (!key_status.ok()) return key_status.status();
-  const Tally& tally = key_status->tally;
+  const ScanResult& scan_result = key_status->scan_result;
   model::EncryptionReport report;
   for (const WrappedSeed& seed : key_status->keys->keyring().seeds) {
     report.seeds.push_back({.id = seed.id.value(),
                             .key = seed.key(),
-                            .made_ms = seed.made_ms,
+                            .created_ms = seed.created_ms,
                             .writes = key_status->keys->writes_with(seed.id),
-                            .values = count_of(tally.by_seed, seed.id, &ValueCount::values),
-                            .bytes = count_of(tally.by_seed, seed.id, &ValueCount::bytes)});
+                            .values = count_of(scan_result.by_seed, seed.id, &ValueCount::values),
+                            .bytes = count_of(scan_result.by_seed, seed.id, &ValueCount::bytes)});
   }
-  report.plain_values = count_of(tally.by_seed, SeedId(), &ValueCount::values);
-  report.plain_bytes = count_of(tally.by_seed, SeedId(), &ValueCount::bytes);
-  report.revision = tally.revision;
-  report.exposed_values = tally.exposed;
-  report.conforms = key_status->conforms;
-  report.complaint = key_status->complaint;
+  report.plain_values = count_of(scan_result.by_seed, SeedId(), &ValueCount::values);
+  report.plain_bytes = count_of(scan_result.by_seed, SeedId(), &ValueCount::bytes);
+  report.revision = scan_result.revision;
+  report.exposed_values = scan_result.exposed;
+  report.matches_config = key_status->matches_config;
+  report.warning = key_status->warning;
   return report;
 }
 
@@ -58,15 +58,16 @@ void Control::run_async(base::Done<Response> done, std::function<Response()> wor
 }
 
 void Control::report(base::Done<ReportOrError> done) {
-  run_async<ReportOrError>(std::move(done), [this] { return make_report(keeper_.key_status()); });
+  run_async<ReportOrError>(std::move(done),
+                           [this] { return make_report(key_manager_.key_status()); });
 }
 
 void Control::verify(base::Done<ReportOrError> done) {
-  run_async<ReportOrError>(std::move(done), [this] { return make_report(keeper_.verify()); });
+  run_async<ReportOrError>(std::move(done), [this] { return make_report(key_manager_.verify()); });
 }
 
 void Control::rotate(base::Done<absl::Status> done) {
-  run_async<absl::Status>(std::move(done), [this] { return keeper_.rotate(); });
+  run_async<absl::Status>(std::move(done), [this] { return key_manager_.rotate(); });
 }
 
 void Control::stop() {

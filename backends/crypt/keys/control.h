@@ -14,7 +14,8 @@ namespace keelson::crypt {
 class Control final : public model::Encryption {
  public:
   // Both must outlive this object.
-  Control(Keeper& keeper, base::Threads& threads) : keeper_(keeper), threads_(threads) {}
+  Control(KeyManager& key_manager, base::Threads& threads)
+      : key_manager_(key_manager), threads_(threads) {}
 
   // One request runs at a time; others fail with Unavailable.
   void report(base::Done<absl::StatusOr<model::EncryptionReport>> done) override;
@@ -27,7 +28,7 @@ class Control final : public model::Encryption {
   template <class Response>
   void run_async(base::Done<Response> done, std::function<Response()> work);
 
-  Keeper& keeper_;
+  KeyManager& key_manager_;
   base::Threads& threads_;
   base::Mutex mutex_;
   bool busy_ ABSL_GUARDED_BY(mutex_) = false;

@@ -22,7 +22,7 @@ Secret Kek::unpack_seed(SeedId seed_id, std::string_view plaintext) {
   return Secret(plaintext.substr(kSeedIdBytes));
 }
 
-std::vector<Kek*> KeyRing::all() const {
+std::vector<Kek*> ConfiguredKeys::all() const {
   std::vector<Kek*> out;
   for (const std::vector<std::shared_ptr<Kek>>& provider_keks : keys) {
     for (const std::shared_ptr<Kek>& key : provider_keks) out.push_back(key.get());
@@ -30,7 +30,7 @@ std::vector<Kek*> KeyRing::all() const {
   return out;
 }
 
-std::vector<Kek*> KeyRing::keks_for(const PrefixEntry& entry) const {
+std::vector<Kek*> ConfiguredKeys::keks_for(const PrefixEntry& entry) const {
   std::vector<Kek*> out;
   for (const size_t provider : entry.providers) {
     for (const std::shared_ptr<Kek>& key : keys[provider]) out.push_back(key.get());
@@ -38,17 +38,17 @@ std::vector<Kek*> KeyRing::keks_for(const PrefixEntry& entry) const {
   return out;
 }
 
-Kek* KeyRing::first(const PrefixEntry& entry) const {
+Kek* ConfiguredKeys::first(const PrefixEntry& entry) const {
   const std::vector<std::shared_ptr<Kek>>& provider_keks = keys[entry.providers.front()];
   return provider_keks.empty() ? nullptr : provider_keks.front().get();
 }
 
-bool KeyRing::decides(std::string_view prefix) const {
+bool ConfiguredKeys::decides(std::string_view prefix) const {
   const PrefixEntry* entry = configuration.find(prefix);
   return entry != nullptr && (entry->prefix == prefix || !keks_for(*entry).empty());
 }
 
-InstanceKeys KeyRing::summary() const {
+InstanceKeys ConfiguredKeys::summary() const {
   InstanceKeys out;
   for (const Kek* key : all()) out.keys.push_back(key->listed());
   std::string text;

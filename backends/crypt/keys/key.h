@@ -13,9 +13,9 @@
 namespace keelson::crypt {
 
 // A KEK as described to the other instances that share the store. Reveals no secret.
-struct ListedKey {
+struct ListedKek {
   std::string id, family, endpoint;  // see the methods of Kek
-  friend bool operator==(const ListedKey&, const ListedKey&) = default;
+  friend bool operator==(const ListedKek&, const ListedKek&) = default;
 };
 
 // The configuration that an instance has accepted.
@@ -23,7 +23,7 @@ struct InstanceKeys {
   std::string name;
   bool legacy = false;  // it runs a release that knows only legacy keyrings
   std::string intent;   // a digest of its prefixes and their first providers
-  std::vector<ListedKey> keys;
+  std::vector<ListedKek> keys;
   friend bool operator==(const InstanceKeys&, const InstanceKeys&) = default;
 };
 
@@ -40,7 +40,7 @@ class Kek {
   virtual std::string family() const { return id(); }
   // The socket of a KMS plugin. The same ID at a different endpoint is a different KEK.
   virtual std::string endpoint() const { return ""; }
-  ListedKey listed() const { return {id(), family(), endpoint()}; }
+  ListedKek listed() const { return {id(), family(), endpoint()}; }
   // The copy is bound to `seed_id`. Nothing is cached. Errors are FailedPrecondition or DataLoss,
   // never Unavailable, which KeyManager reserves for failures of the keyring store.
   virtual absl::StatusOr<WrappedCopy> wrap(SeedId seed_id, const Secret& seed) = 0;
@@ -57,7 +57,7 @@ class Kek {
 using KeksByProvider = std::vector<std::vector<std::shared_ptr<Kek>>>;
 
 // A parsed configuration file and its KEKs.
-struct KeyRing {
+struct ConfiguredKeys {
   Configuration configuration;
   KeksByProvider keys;
 
@@ -73,6 +73,6 @@ struct KeyRing {
 
 // The KEK for a key of an aesgcm, aescbc or secretbox provider. AES-CBC is not authenticated, so an
 // HMAC-SHA256 is appended to its output.
-std::shared_ptr<Kek> make_local_key(ProviderKind kind, const Provider::Key& key);
+std::shared_ptr<Kek> make_local_kek(ProviderKind kind, const Provider::Key& key);
 
 }  // namespace keelson::crypt

@@ -17,7 +17,7 @@ KeksByProvider make_local_keks(const Configuration& configuration) {
   for (const Provider& provider : configuration.providers) {
     std::vector<std::shared_ptr<Kek>>& keys = out.emplace_back();
     for (const Provider::Key& key : provider.keys)
-      keys.push_back(make_local_key(provider.kind, key));
+      keys.push_back(make_local_kek(provider.kind, key));
   }
   return out;
 }
@@ -31,22 +31,22 @@ std::string retained_warning(const Keys& keys) {
 
 // A legacy keyring does not record which prefixes are encrypted, so the data is scanned unless it
 // was written with this configuration. The log's recovery reports unreadable data.
-std::set<std::string> find_unlisted(const KeyRing& configured, const Keys& previous,
-                                    const SeedBook& keyring, SeedStore& store) {
+std::set<std::string> find_unlisted(const ConfiguredKeys& configured, const Keys& previous,
+                                    const Keyring& keyring, KeyringStore& store) {
   if (keyring.epoch > 0 || keyring.seeds.empty() ||
       std::ranges::any_of(store.peers(), &InstanceKeys::legacy))
     return {};
   absl::StatusOr<Keys> keys = unwrap_keyring(configured, previous, keyring);
-  if (!keys.ok() || keys->settled()) return {};
-  Tally tally;
-  store.count(std::make_shared<const Keys>(*std::move(keys)), ScanDepth::kWithLog, tally)
+  if (!keys.ok() || keys->reencrypted()) return {};
+  ScanResult scan_result;
+  store.scan(std::make_shared<const Keys>(*std::move(keys)), ScanDepth::kWithLog, scan_result)
       .IgnoreError();
-  return tally.unlisted;
+  return scan_result.unlisted;
 }
 
 }  // namespace
 
-Keeper::Keeper(KeeperOptions options, KeeperParts deps)
+KeyManager::KeyManager(KeyManagerOptions options, KeyManagerDeps deps)
     : options_(std::move(options)),
       deps_(deps),
       refused_(deps.metrics.gauge("keelson_encryption_config_refused",
@@ -58,21 +58,21 @@ Keeper::Keeper(KeeperOptions options, KeeperParts deps)
       kms_(deps.kms, options_.kms_retry_interval, deps.clock, deps.logger, deps.metrics),
       keys_(std::make_shared<const Keys>()) {}
 
-std::shared_ptr<const Keys> Keeper::keys() const {
+std::shared_ptr<const Keys> KeyManager::keys() const {
   base::Lock lock(mutex_);
   return keys_;
 }
 
-std::shared_ptr<const KeyRing> Keeper::configured_keys() const {
+std::shared_ptr<const ConfiguredKeys> KeyManager::configured_keys() const {
   base::Lock lock(mutex_);
   return configured_;
 }
 
-std::string Keeper::complaint() const {
+std::string KeyManager::warning() const {
   return format_warning(kms_.health());
 }
 
-std::string Keeper::format_warning(const absl::Status& kms_health) const {
+std::string KeyManager::format_warning(const absl::Status& kms_health) const {
   base::Lock lock(mutex_);
   std::string out = poll_status_.ok()
                         ? keys_->postponed()
@@ -83,7 +83,7 @@ std::string Keeper::format_warning(const absl::Status& kms_health) const {
   return out;
 }
 
-absl::Status Keeper::open(SeedStore& store) {
+absl::Status KeyManager::open(KeyringStore& store) {
   store_ = &store;
   if (configured()) {
     absl::Status status = load_at_startup();
@@ -91,7 +91,7 @@ absl::Status Keeper::open(SeedStore& store) {
     warn_if_world_readable();
     return base::with_context("encryption configuration " + options_.file, status);
   }
-  return store.update([](const SeedBook& keyring) {
+  return store.update([](const Keyring& keyring) {
     if (keyring.seeds.empty()) return absl::OkStatus();
     return absl::FailedPreconditionError(
         "the stored data is encrypted: set --encryption-config to a file that lists key " +
@@ -99,9 +99,9 @@ absl::Status Keeper::open(SeedStore& store) {
   });
 }
 
-absl::Status Keeper::load_at_startup() {
+absl::Status KeyManager::load_at_startup() {
   Wiped text;
-  KEELSON_RETURN_IF_ERROR(read_text(deps_.files, options_.file, text));
+  KEELSON_RETURN_IF_ERROR(read_configuration_file(deps_.files, options_.file, text));
   absl::Status status = load(text.text, read_only() ? LoadMode::kRestore : LoadMode::kStart);
   base::Lock lock(mutex_);
   if (file_hash_.empty()) log_configuration_warnings(text.text, deps_.logger);
@@ -109,9 +109,9 @@ absl::Status Keeper::load_at_startup() {
   return status;
 }
 
-absl::Status Keeper::open_to_read(SeedStore& store) {
-  KEELSON_ASSIGN_OR_RETURN(const SeedBook stored, store.read());
-  KEELSON_RETURN_IF_ERROR(copy_.update([&](SeedBook& copy) {
+absl::Status KeyManager::open_read_only(KeyringStore& store) {
+  KEELSON_ASSIGN_OR_RETURN(const Keyring stored, store.read());
+  KEELSON_RETURN_IF_ERROR(copy_.update([&](Keyring& copy) {
     copy = stored;
     return absl::OkStatus();
   }));
@@ -119,7 +119,7 @@ absl::Status Keeper::open_to_read(SeedStore& store) {
 }
 
 // The keyring is read again, because another instance may have added or erased copies.
-absl::Status Keeper::share(std::shared_ptr<const Keys>& keys, SeedBook& keyring) {
+absl::Status KeyManager::export_keys(std::shared_ptr<const Keys>& keys, Keyring& keyring) {
   base::Lock change_lock(change_mutex_);
   absl::Status status = use_stored_keyring(configured_keys());
   keys = this->keys();
@@ -127,21 +127,21 @@ absl::Status Keeper::share(std::shared_ptr<const Keys>& keys, SeedBook& keyring)
   return status;
 }
 
-std::string Keeper::hash(std::string_view text) const {
+std::string KeyManager::hash(std::string_view text) const {
   std::unique_ptr<base::Sha256> sum = deps_.digests.sha256();
   sum->update(text);
   const std::array<char, 32> out = sum->finish();
   return {out.data(), out.size()};
 }
 
-absl::Status Keeper::parse(std::string_view text, KeyRing& out) const {
+absl::Status KeyManager::parse(std::string_view text, ConfiguredKeys& out) const {
   KEELSON_RETURN_IF_ERROR(read_configuration(text, options_.storage_prefix, out.configuration));
   out.keys = make_local_keks(out.configuration);
   return absl::OkStatus();
 }
 
-absl::Status Keeper::load(std::string_view text, LoadMode mode) {
-  auto next = std::make_shared<KeyRing>();
+absl::Status KeyManager::load(std::string_view text, LoadMode mode) {
+  auto next = std::make_shared<ConfiguredKeys>();
   KEELSON_RETURN_IF_ERROR(parse(text, *next));
   KEELSON_RETURN_IF_ERROR(kms_.begin_load(*next, mode));
   base::Lock change_lock(change_mutex_);
@@ -150,24 +150,25 @@ absl::Status Keeper::load(std::string_view text, LoadMode mode) {
   // A full disk or a read-only database must not stop a server that can read its data.
   if (absl::IsUnavailable(status) && mode == LoadMode::kStart && use_stored_keyring(next).ok()) {
     const std::shared_ptr<const Keys> stored = keys();
-    if (stored->writes_as_configured() && stored->settled()) status = absl::OkStatus();
+    if (stored->writes_as_configured() && stored->reencrypted()) status = absl::OkStatus();
   }
   if (status.ok()) kms_.commit_load(next->configuration);
   return status;
 }
 
-int64_t Keeper::now_ms() const {
+int64_t KeyManager::now_ms() const {
   const base::Duration now = deps_.clock.wall().since_epoch;
   return std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
 }
 
 // A seed is stored before any value is encrypted with it. Returns Unavailable if the store failed.
-absl::Status Keeper::apply(const std::shared_ptr<const KeyRing>& next, ReconcileOptions options) {
+absl::Status KeyManager::apply(const std::shared_ptr<const ConfiguredKeys>& next,
+                               ReconcileOptions options) {
   const std::shared_ptr<const Keys> previous = keys();
   options.now_ms = now_ms();
   options.reencrypt = reencrypt_ || previous->found_plaintext();
   absl::StatusOr<Keys> result = Keys();
-  const absl::Status stored = store_->update([&](SeedBook& keyring) {
+  const absl::Status stored = store_->update([&](Keyring& keyring) {
     options.peers = store_->peers();
     options.unlisted = find_unlisted(*next, *previous, keyring, *store_);
     result = reconcile(*next, *previous, options, keyring);
@@ -187,9 +188,9 @@ absl::Status Keeper::apply(const std::shared_ptr<const KeyRing>& next, Reconcile
   return absl::OkStatus();
 }
 
-absl::Status Keeper::use_stored_keyring(const std::shared_ptr<const KeyRing>& next) {
+absl::Status KeyManager::use_stored_keyring(const std::shared_ptr<const ConfiguredKeys>& next) {
   const std::shared_ptr<const Keys> previous = keys();
-  KEELSON_ASSIGN_OR_RETURN(const SeedBook keyring, store_->read());
+  KEELSON_ASSIGN_OR_RETURN(const Keyring keyring, store_->read());
   KEELSON_ASSIGN_OR_RETURN(Keys stored, unwrap_keyring(*next, *previous, keyring));
   // This happens when a database is restored from a backup taken before encryption was enabled.
   if (!stored.writes_as_configured() && !stored.same_rules(*previous) && !read_only())
@@ -198,19 +199,19 @@ absl::Status Keeper::use_stored_keyring(const std::shared_ptr<const KeyRing>& ne
   return absl::OkStatus();
 }
 
-void Keeper::activate(std::shared_ptr<const KeyRing> next, Keys keys) {
+void KeyManager::activate(std::shared_ptr<const ConfiguredKeys> next, Keys keys) {
   base::Lock lock(mutex_);
   if (!keys.postponed().empty() && keys.postponed() != keys_->postponed())
     KEELSON_LOG(deps_.logger, kWarn, keys.postponed());
   if (!keys.retained().empty() && keys.retained() != keys_->retained() && !read_only())
     KEELSON_LOG(deps_.logger, kWarn, retained_warning(keys));
   if (keys_->found_plaintext()) stale_ = reencrypt_ = true;
-  pending_.set(keys.settled() && keys.scrubbed() && keys.writes_as_configured() ? 0 : 1);
+  pending_.set(keys.reencrypted() && keys.scrubbed() && keys.writes_as_configured() ? 0 : 1);
   configured_ = std::move(next);
   keys_ = std::make_shared<const Keys>(std::move(keys));
 }
 
-absl::Status Keeper::refresh() {
+absl::Status KeyManager::refresh() {
   if (!configured() || store_ == nullptr || read_only()) return absl::OkStatus();
   base::Lock change_lock(change_mutex_);
   absl::Status status = apply(configured_keys(), {});
@@ -219,22 +220,22 @@ absl::Status Keeper::refresh() {
   return status;
 }
 
-absl::Status Keeper::rotate() {
+absl::Status KeyManager::rotate() {
   if (!configured())
     return absl::FailedPreconditionError("the server was started without --encryption-config");
   base::Lock change_lock(change_mutex_);
   return apply(configured_keys(), {.rotate = true});
 }
 
-bool Keeper::due() const {
-  return !keys()->settled();
+bool KeyManager::reencryption_pending() const {
+  return !keys()->reencrypted();
 }
 
-bool Keeper::amend(const Keys& keys, absl::FunctionRef<void(SeedBook&)> change) {
+bool KeyManager::amend(const Keys& keys, absl::FunctionRef<void(Keyring&)> change) {
   base::Lock change_lock(change_mutex_);
   absl::StatusOr<Keys> result;
   bool current = false;
-  const absl::Status stored = store_->update([&](SeedBook& keyring) {
+  const absl::Status stored = store_->update([&](Keyring& keyring) {
     result = unwrap_keyring(*configured_keys(), *this->keys(), keyring);
     current = result.ok() && result->same_rules(keys) && this->keys()->same_rules(keys);
     if (current) {
@@ -255,9 +256,9 @@ bool Keeper::amend(const Keys& keys, absl::FunctionRef<void(SeedBook&)> change) 
   return true;
 }
 
-void Keeper::settle(const Keys& keys) {
-  const bool stored = amend(keys, [&](SeedBook& keyring) {
-    keyring.settled = keys.mark();
+void KeyManager::finish_reencryption(const Keys& keys) {
+  const bool stored = amend(keys, [&](Keyring& keyring) {
+    keyring.settled = keys.rules_digest();
     for (WriteRule& rule : keyring.rules) rule.complete = rule.seed != SeedId();
     // Re-encryption rewrites the store's files, which also removes copies erased before it began.
     keyring.scrubbed = std::max(keyring.scrubbed, keys.keyring().erased);
@@ -270,23 +271,23 @@ void Keeper::settle(const Keys& keys) {
     KEELSON_LOG(deps_.logger, kInfo, "all stored data matches the encryption configuration");
 }
 
-void Keeper::note_scrubbed(const Keys& keys) {
-  (void)amend(keys, [&](SeedBook& keyring) {
+void KeyManager::note_scrubbed(const Keys& keys) {
+  (void)amend(keys, [&](Keyring& keyring) {
     keyring.scrubbed = std::max(keyring.scrubbed, keys.keyring().erased);
   });
 }
 
 // Otherwise a name that was misspelt once would keep the store encrypted for ever.
-void Keeper::release_vacant_prefixes() {
+void KeyManager::release_vacant_prefixes() {
   const std::shared_ptr<const Keys> now = keys();
   if (now->retained().empty()) occupied_.clear();
   if (now->retained() == occupied_ || !now->postponed().empty()) return;
-  Tally tally;
-  if (!store_->count(now, ScanDepth::kWithLog, tally).ok()) return;
+  ScanResult scan_result;
+  if (!store_->scan(now, ScanDepth::kWithLog, scan_result).ok()) return;
   ReconcileOptions options;
   occupied_.clear();
   for (const std::string& prefix : now->retained()) {
-    if (tally.occupied.contains(prefix)) {
+    if (scan_result.occupied.contains(prefix)) {
       occupied_.push_back(prefix);
     } else {
       options.vacant.insert(prefix);
@@ -297,7 +298,7 @@ void Keeper::release_vacant_prefixes() {
     apply(configured_keys(), std::move(options)).IgnoreError();  // poll() retries
 }
 
-void Keeper::warn_if_world_readable() {
+void KeyManager::warn_if_world_readable() {
   constexpr uint32_t kOthersRead = 04;
   uint32_t bits = 0;
   if (!deps_.files.permissions(options_.file, bits).ok() || (bits & kOthersRead) == 0) return;
@@ -307,9 +308,9 @@ void Keeper::warn_if_world_readable() {
               {"path", options_.file});
 }
 
-absl::Status Keeper::reload(bool force) {
+absl::Status KeyManager::reload(bool force) {
   Wiped text;
-  KEELSON_RETURN_IF_ERROR(read_text(deps_.files, options_.file, text));
+  KEELSON_RETURN_IF_ERROR(read_configuration_file(deps_.files, options_.file, text));
   std::string digest = hash(text.text);
   base::Lock lock(mutex_);
   const bool changed = digest != file_hash_;
@@ -328,7 +329,7 @@ absl::Status Keeper::reload(bool force) {
   return load_status_;
 }
 
-void Keeper::look() {
+void KeyManager::poll() {
   const bool kms_needs_reload = kms_.poll();
   // Cleared before load(), which sets it if the store fails: the next poll then retries the file.
   const bool was_stale = stale_.exchange(false);
@@ -350,22 +351,23 @@ void Keeper::look() {
   poll_status_ = std::move(status);
 }
 
-void Keeper::start(base::Threads& threads) {
+void KeyManager::start(base::Threads& threads) {
   if (!options_.file.empty()) thread_ = threads.start("keys", [this] { run(); });
 }
 
-void Keeper::run() {
+void KeyManager::run() {
   base::Lock lock(mutex_);
   while (!stopping_) {
     const auto stopping = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stopping_; };
-    if (lock.wait_for(wake_, std::min(options_.look, kms_.time_until_poll()), stopping)) return;
+    if (lock.wait_for(wake_, std::min(options_.poll_interval, kms_.time_until_poll()), stopping))
+      return;
     lock.unlock();
-    look();
+    poll();
     lock.lock();
   }
 }
 
-void Keeper::stop() {
+void KeyManager::stop() {
   {
     base::Lock lock(mutex_);
     stopping_ = true;

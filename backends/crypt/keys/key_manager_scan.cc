@@ -8,56 +8,58 @@
 namespace keelson::crypt {
 
 // A concurrent rotation can add a seed that the scan does not know. The scan is then retried.
-absl::StatusOr<KeyStatus> Keeper::scan(ScanDepth depth, UnwrapFn unwrap) {
+absl::StatusOr<KeyStatus> KeyManager::scan(ScanDepth depth, UnwrapFn unwrap) {
   constexpr int kAttempts = 5;
   if (store_ == nullptr) return KeyStatus();  // the memory backend
-  absl::StatusOr<SeedBook> keyring = store_->read();
+  absl::StatusOr<Keyring> keyring = store_->read();
   for (int attempt = 1; keyring.ok(); ++attempt) {
     KEELSON_ASSIGN_OR_RETURN(Keys unwrapped, unwrap(*keyring));
     KeyStatus out;
     out.keys = std::make_shared<const Keys>(std::move(unwrapped));
-    absl::Status status = store_->count(out.keys, depth, out.tally);
-    if (status.ok() && depth == ScanDepth::kWithLog) status = out.tally.rejected;
+    absl::Status status = store_->scan(out.keys, depth, out.scan_result);
+    if (status.ok() && depth == ScanDepth::kWithLog) status = out.scan_result.rejected;
     if (status.ok()) return out;
-    absl::StatusOr<SeedBook> now = store_->read();
+    absl::StatusOr<Keyring> now = store_->read();
     if (attempt == kAttempts || !now.ok() || *now == *keyring) return status;
     keyring = std::move(now);
   }
   return keyring.status();
 }
 
-absl::StatusOr<KeyStatus> Keeper::key_status() {
+absl::StatusOr<KeyStatus> KeyManager::key_status() {
   Wiped text;
-  const bool readable = configured() && read_text(deps_.files, options_.file, text).ok();
+  const bool readable =
+      configured() && read_configuration_file(deps_.files, options_.file, text).ok();
   const std::string digest = hash(text.text);
   base::Lock lock(mutex_);
   const bool unseen_edit = readable && digest != file_hash_;
-  const std::shared_ptr<const KeyRing> in_use = configured_;
+  const std::shared_ptr<const ConfiguredKeys> in_use = configured_;
   lock.unlock();
-  absl::StatusOr<KeyStatus> out = scan(ScanDepth::kCheckpoint, [&](const SeedBook& keyring) {
+  absl::StatusOr<KeyStatus> out = scan(ScanDepth::kCheckpoint, [&](const Keyring& keyring) {
     return unwrap_keyring(*in_use, *keys(), keyring);
   });
   if (!out.ok()) return out;
   const Keys& stored = *out->keys;
-  out->conforms = !unseen_edit && stored.writes_as_configured() && stored.settled() &&
-                  stored.scrubbed() && out->tally.exposed == 0 && !keys()->found_plaintext();
-  out->complaint = format_warning(kms_.probe());
+  out->matches_config = !unseen_edit && stored.writes_as_configured() && stored.reencrypted() &&
+                        stored.scrubbed() && out->scan_result.exposed == 0 &&
+                        !keys()->found_plaintext();
+  out->warning = format_warning(kms_.probe());
   return out;
 }
 
 // Runs the startup code on a copy of the keyring, without the seeds that are already unwrapped.
-absl::StatusOr<KeyStatus> Keeper::verify() {
-  KeyRing fresh;
+absl::StatusOr<KeyStatus> KeyManager::verify() {
+  ConfiguredKeys fresh;
   if (configured()) {
     Wiped text;
-    absl::Status status = read_text(deps_.files, options_.file, text);
+    absl::Status status = read_configuration_file(deps_.files, options_.file, text);
     if (status.ok()) status = parse(text.text, fresh);
     if (status.ok()) status = kms_.add_unmonitored_keks(fresh);
     if (!status.ok())
       return base::with_context("encryption configuration " + options_.file, status);
   }
-  return scan(ScanDepth::kWithLog, [&](const SeedBook& stored) {
-    SeedBook copy = stored;
+  return scan(ScanDepth::kWithLog, [&](const Keyring& stored) {
+    Keyring copy = stored;
     return reconcile(fresh, Keys(), {}, copy);
   });
 }

@@ -53,7 +53,7 @@ bool decode_seed(const Json& object, WrappedSeed& out) {
       !created->is_number_integer())
     return false;
   out.id = SeedId(id);
-  out.made_ms = created->get<int64_t>();
+  out.created_ms = created->get<int64_t>();
   return decode_copy(object, out.copies.emplace_back()) &&
          (!object.contains("copies") || append_list(object, "copies", decode_copy, out.copies));
 }
@@ -70,7 +70,7 @@ bool decode_rule(const Json& object, WriteRule& out) {
   return true;
 }
 
-bool rules_are_valid(const SeedBook& keyring) {
+bool rules_are_valid(const Keyring& keyring) {
   const WriteRule* previous = nullptr;
   for (const WriteRule& rule : keyring.rules) {
     if (previous != nullptr && previous->prefix >= rule.prefix) return false;
@@ -99,7 +99,7 @@ const WriteRule* find_rule(const std::vector<WriteRule>& rules, std::string_view
 }
 
 // At epoch 0 it equals the digest that instances of earlier releases compute.
-std::string mark_of(const std::vector<WriteRule>& rules, uint64_t epoch) {
+std::string digest_rules(const std::vector<WriteRule>& rules, uint64_t epoch) {
   std::string text = epoch == 0 ? "" : std::to_string(epoch) + '\n';
   bool encrypts = false;
   for (const WriteRule& rule : rules) {
@@ -109,14 +109,14 @@ std::string mark_of(const std::vector<WriteRule>& rules, uint64_t epoch) {
   return encrypts ? base::hex_id(base::fnv1a64(text)) : "";
 }
 
-bool drop_unused_seeds(const std::vector<WriteRule>& rules, SeedBook& keyring) {
+bool drop_unused_seeds(const std::vector<WriteRule>& rules, Keyring& keyring) {
   const auto unused = [&](const WrappedSeed& seed) {
     return std::ranges::find(rules, seed.id, &WriteRule::seed) == rules.end();
   };
   return std::erase_if(keyring.seeds, unused) > 0;
 }
 
-std::string encode(const SeedBook& keyring, bool shared) {
+std::string encode(const Keyring& keyring, bool shared) {
   Json out = {{"format", shared && keyring.epoch > 0 ? kSharedFormat : kCompatibleFormat},
               {"settled", keyring.settled},
               {"seeds", Json::array()}};
@@ -124,7 +124,7 @@ std::string encode(const SeedBook& keyring, bool shared) {
     KEELSON_CHECK(!seed.copies.empty(), "a stored seed has a wrapped copy");
     Json object = {{"id", std::to_string(seed.id.value())}};
     encode_copy(seed.copies.front(), object);
-    object["made_ms"] = seed.made_ms;
+    object["made_ms"] = seed.created_ms;
     for (size_t i = 1; i < seed.copies.size(); ++i)
       encode_copy(seed.copies[i], object["copies"].emplace_back());
     out["seeds"].push_back(std::move(object));
@@ -143,7 +143,7 @@ std::string encode(const SeedBook& keyring, bool shared) {
   return out.dump(1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
-bool decode(std::string_view text, SeedBook& out) {
+bool decode(std::string_view text, Keyring& out) {
   out = {};
   const Json file = Json::parse(text, nullptr, false);
   const auto format = file.find("format");

@@ -23,7 +23,7 @@ struct WrappedCopy {
 struct WrappedSeed {
   SeedId id;
   std::vector<WrappedCopy> copies;  // never empty; the first belongs to the primary KEK
-  int64_t made_ms = 0;              // since the Unix epoch
+  int64_t created_ms = 0;           // since the Unix epoch
 
   const std::string& key() const { return copies.front().key; }
   friend bool operator==(const WrappedSeed&, const WrappedSeed&) = default;
@@ -41,7 +41,7 @@ struct WriteRule {
 // The value of Keyring::settled from a change of the rules until re-encryption has finished.
 inline constexpr std::string_view kReencryptionPending = "pending";
 
-struct SeedBook {
+struct Keyring {
   std::vector<WrappedSeed> seeds;
   // digest_rules() of the rules that all stored data follows; "" if nothing is encrypted.
   std::string settled;
@@ -51,20 +51,20 @@ struct SeedBook {
   // How often copies were removed, and how many of those removals have reached all the store's
   // files.
   uint64_t erased = 0, scrubbed = 0;
-  friend bool operator==(const SeedBook&, const SeedBook&) = default;
+  friend bool operator==(const Keyring&, const Keyring&) = default;
 };
 
 // nullptr if no prefix matches. Linear; Keys has the index for the write path.
 const WriteRule* find_rule(const std::vector<WriteRule>& rules, std::string_view key);
 // A digest of the rules and their epoch; "" if they encrypt nothing.
-std::string mark_of(const std::vector<WriteRule>& rules, uint64_t epoch);
+std::string digest_rules(const std::vector<WriteRule>& rules, uint64_t epoch);
 // Removes the seeds that none of `rules` uses. False if there were none.
-bool drop_unused_seeds(const std::vector<WriteRule>& rules, SeedBook& keyring);
+bool drop_unused_seeds(const std::vector<WriteRule>& rules, Keyring& keyring);
 
 // Returns JSON. Releases that know only legacy keyrings can read it, unless it is `shared` and has
 // rules: they would ignore the rules while other instances rely on them.
-std::string encode(const SeedBook& keyring, bool shared = false);
+std::string encode(const Keyring& keyring, bool shared = false);
 // Returns false if `text` is not a valid keyring. Safe for arbitrary input.
-bool decode(std::string_view text, SeedBook& out);
+bool decode(std::string_view text, Keyring& out);
 
 }  // namespace keelson::crypt

@@ -7,38 +7,38 @@ namespace keelson::crypt {
 using base::IoError;
 using base::OpenMode;
 
-absl::StatusOr<SeedBook> SeedCopy::read() {
+absl::StatusOr<Keyring> MemoryKeyringStore::read() {
   base::Lock lock(mutex_);
   return keyring_;
 }
 
-absl::Status SeedCopy::update(absl::FunctionRef<absl::Status(SeedBook& keyring)> change) {
+absl::Status MemoryKeyringStore::update(absl::FunctionRef<absl::Status(Keyring& keyring)> change) {
   base::Lock lock(mutex_);
-  SeedBook keyring = keyring_;
+  Keyring keyring = keyring_;
   KEELSON_RETURN_IF_ERROR(change(keyring));
   keyring_ = std::move(keyring);
   return absl::OkStatus();
 }
 
-absl::Status SeedFile::update(absl::FunctionRef<absl::Status(SeedBook& keyring)> change) {
+absl::Status KeyringFile::update(absl::FunctionRef<absl::Status(Keyring& keyring)> change) {
   base::Lock lock(mutex_);
-  SeedBook keyring;
+  Keyring keyring;
   KEELSON_RETURN_IF_ERROR(load(keyring));
-  const SeedBook before = keyring;
+  const Keyring before = keyring;
   KEELSON_RETURN_IF_ERROR(change(keyring));
   const bool durable = !unsynced_ && (keyring.seeds.empty() || files_.exists(path_));
   return keyring == before && durable ? absl::OkStatus() : write(keyring);
 }
 
-absl::StatusOr<SeedBook> SeedFile::read() {
+absl::StatusOr<Keyring> KeyringFile::read() {
   base::Lock lock(mutex_);
   if (unsynced_) return absl::UnavailableError(path_ + " could not be synced");
-  SeedBook keyring;
+  Keyring keyring;
   KEELSON_RETURN_IF_ERROR(load(keyring));
   return keyring;
 }
 
-absl::Status SeedFile::load(SeedBook& out) {
+absl::Status KeyringFile::load(Keyring& out) {
   out = {};
   if (!files_.exists(path_)) return read_initial(out);
   std::unique_ptr<base::File> file;
@@ -52,7 +52,7 @@ absl::Status SeedFile::load(SeedBook& out) {
   return absl::DataLossError("keyring " + path_ + " is corrupt, or was written by a newer release");
 }
 
-absl::Status SeedFile::write(const SeedBook& keyring) {
+absl::Status KeyringFile::write(const Keyring& keyring) {
   const std::string temp_path = path_ + ".tmp";
   std::unique_ptr<base::File> file;
   IoError error = files_.open(temp_path, OpenMode::kCreate, 0600, file);

@@ -16,20 +16,20 @@
 namespace keelson::crypt {
 
 // Thread-safe. Error messages are written for the operator.
-class SeedStore {
+class KeyringStore {
  public:
-  virtual ~SeedStore() = default;
+  virtual ~KeyringStore() = default;
   // Atomically reads the keyring (empty if nothing was ever encrypted), applies `change`, and
   // stores the result durably if it differs. If `change` fails, nothing is stored and its error is
   // returned. `change` may take seconds and may be called again with a newer keyring; only the last
   // call counts.
-  virtual absl::Status update(absl::FunctionRef<absl::Status(SeedBook& keyring)> change) = 0;
+  virtual absl::Status update(absl::FunctionRef<absl::Status(Keyring& keyring)> change) = 0;
 
   // Returns the stored keyring. Writes nothing.
-  virtual absl::StatusOr<SeedBook> read() = 0;
+  virtual absl::StatusOr<Keyring> read() = 0;
 
   // Decrypts and counts the stored data. A value that cannot be decrypted is an error.
-  virtual absl::Status count(std::shared_ptr<const Keys> keys, ScanDepth, Tally& out) {
+  virtual absl::Status scan(std::shared_ptr<const Keys> keys, ScanDepth, ScanResult& out) {
     (void)keys;
     out = {};
     return absl::OkStatus();
@@ -42,29 +42,29 @@ class SeedStore {
 };
 
 // An in-memory keyring, for reading an encrypted store without changing it.
-class SeedCopy final : public SeedStore {
+class MemoryKeyringStore final : public KeyringStore {
  public:
-  explicit SeedCopy(SeedBook keyring = {}) : keyring_(std::move(keyring)) {}
-  absl::Status update(absl::FunctionRef<absl::Status(SeedBook& keyring)> change) override;
-  absl::StatusOr<SeedBook> read() override;
+  explicit MemoryKeyringStore(Keyring keyring = {}) : keyring_(std::move(keyring)) {}
+  absl::Status update(absl::FunctionRef<absl::Status(Keyring& keyring)> change) override;
+  absl::StatusOr<Keyring> read() override;
 
  private:
   base::Mutex mutex_;
-  SeedBook keyring_ ABSL_GUARDED_BY(mutex_);
+  Keyring keyring_ ABSL_GUARDED_BY(mutex_);
 };
 
 // A keyring in a file that is replaced atomically. See docs/formats/data_directory.md.
-class SeedFile : public SeedStore {
+class KeyringFile : public KeyringStore {
  public:
-  SeedFile(base::FileSystem& files, std::string path) : files_(files), path_(std::move(path)) {}
-  absl::Status update(absl::FunctionRef<absl::Status(SeedBook& keyring)> change) override;
-  absl::StatusOr<SeedBook> read() override;
+  KeyringFile(base::FileSystem& files, std::string path) : files_(files), path_(std::move(path)) {}
+  absl::Status update(absl::FunctionRef<absl::Status(Keyring& keyring)> change) override;
+  absl::StatusOr<Keyring> read() override;
 
  private:
   // Supplies the keyring while the file does not exist. The first update() stores it.
-  virtual absl::Status read_initial(SeedBook&) { return absl::OkStatus(); }
-  absl::Status load(SeedBook& out);
-  absl::Status write(const SeedBook& keyring);
+  virtual absl::Status read_initial(Keyring&) { return absl::OkStatus(); }
+  absl::Status load(Keyring& out);
+  absl::Status write(const Keyring& keyring);
 
   base::FileSystem& files_;
   const std::string path_;

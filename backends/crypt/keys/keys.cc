@@ -10,33 +10,33 @@
 
 namespace keelson::crypt {
 
-Keys::Keys(const KeyRing& configured, SeedBook keyring, std::vector<WriteRule> rules,
+Keys::Keys(const ConfiguredKeys& configured, Keyring keyring, std::vector<WriteRule> rules,
            DekSeeds seeds, std::string postponed)
     : keyring_(std::move(keyring)),
       rules_(std::move(rules)),
       configuration_(configured.configuration),
-      rules_digest_(mark_of(rules_, keyring_.epoch)),
+      rules_digest_(digest_rules(rules_, keyring_.epoch)),
       postponed_(std::move(postponed)),
       seeds_(std::move(seeds)) {
   for (const WriteRule& each : rules_) {
-    rule_index_.protect(each.prefix, {});
+    rule_index_.add_prefix(each.prefix, {});
     KEELSON_CHECK(rule_index_.prefixes.back().prefix == each.prefix, "rules are sorted");
     if (each.seed != SeedId() && !configured.decides(each.prefix)) retained_.push_back(each.prefix);
   }
-  rule_index_.all = writer("") != SeedId();
+  rule_index_.all = seed_for("") != SeedId();
   writes_as_configured_ =
       std::ranges::all_of(configuration_.prefixes, [&](const PrefixEntry& each) {
-        return (configured.first(each) == nullptr) == (writer(each.prefix) == SeedId());
+        return (configured.first(each) == nullptr) == (seed_for(each.prefix) == SeedId());
       });
 }
 
-SeedBook Keys::portable_keyring() const {
-  SeedBook out = keyring_;
+Keyring Keys::portable_keyring() const {
+  Keyring out = keyring_;
   drop_unused_seeds(rules_, out);
   return out;
 }
 
-bool Keys::settled() const {
+bool Keys::reencrypted() const {
   const auto in_use = [&](const WrappedSeed& seed) { return writes_with(seed.id); };
   return keyring_.settled == rules_digest_ && std::ranges::all_of(keyring_.seeds, in_use);
 }
@@ -52,16 +52,16 @@ const WriteRule* Keys::rule(std::string_view key) const {
   return &rules_[static_cast<size_t>(entry - rule_index_.prefixes.data())];
 }
 
-SeedId Keys::writer(std::string_view key) const {
+SeedId Keys::seed_for(std::string_view key) const {
   const WriteRule* found = rule(key);
   return found == nullptr ? SeedId() : found->seed;
 }
 
-SeedId Keys::writer_of_command(std::string_view command) const {
-  if (rule_index_.all) return writer("");
+SeedId Keys::seed_for_command(std::string_view command) const {
+  if (rule_index_.all) return seed_for("");
   SeedId out;
   each_key(command, [&](std::string_view key) {
-    out = writer(key);
+    out = seed_for(key);
     return out == SeedId();
   });
   return out;
@@ -71,23 +71,25 @@ bool Keys::writes_with(SeedId seed) const {
   return std::ranges::find(rules_, seed, &WriteRule::seed) != rules_.end();
 }
 
-void Keys::seal(SeedId seed, const Place& context, std::string_view plaintext,
-                std::string& out) const {
+void Keys::encrypt(SeedId seed, const DataContext& context, std::string_view plaintext,
+                   std::string& out) const {
   const auto at = seeds_.find(seed);
   KEELSON_CHECK(at != seeds_.end(), "the keyring has the seed of every rule");
   encrypt_envelope(seed, at->second, context, plaintext, out);
 }
 
-Keys::Opened Keys::open(const Place& context, std::string_view envelope, std::string& out) const {
+Keys::DecryptResult Keys::decrypt(const DataContext& context, std::string_view envelope,
+                                  std::string& out) const {
   const SeedId id = seed_of(envelope);
-  if (id == SeedId()) return Opened::kDamaged;
+  if (id == SeedId()) return DecryptResult::kCorrupt;
   const auto at = seeds_.find(id);
-  if (at == seeds_.end()) return Opened::kUnknown;
-  return decrypt_envelope(at->second, context, envelope, out) ? Opened::kOpened : Opened::kDamaged;
+  if (at == seeds_.end()) return DecryptResult::kUnknownSeed;
+  return decrypt_envelope(at->second, context, envelope, out) ? DecryptResult::kOk
+                                                              : DecryptResult::kCorrupt;
 }
 
-std::string Keys::why_not(Opened result, std::string_view envelope) {
-  if (result == Opened::kDamaged)
+std::string Keys::describe(DecryptResult result, std::string_view envelope) {
+  if (result == DecryptResult::kCorrupt)
     return "encrypted data is corrupt or was moved from another location";
   return "data is encrypted with DEK seed " + std::to_string(seed_of(envelope).value()) +
          ", which this store does not have";
@@ -116,9 +118,9 @@ absl::Status Keys::admit_plaintext(std::string_view key) const {
   return status;
 }
 
-absl::Status Keys::admit_plain_command(std::string_view command) const {
+absl::Status Keys::admit_plaintext_command(std::string_view command) const {
   absl::Status status;
-  if (!protect()) return status;
+  if (!encrypts()) return status;
   each_key(command, [&](std::string_view key) {
     status = admit_plaintext(key);
     return status.ok();

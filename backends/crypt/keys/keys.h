@@ -26,19 +26,19 @@ class Keys {
   // Neither encrypts nor decrypts anything.
   Keys() = default;
   // `rules` are those of `keyring`, or derived from `configured` for a legacy keyring.
-  Keys(const KeyRing& configured, SeedBook keyring, std::vector<WriteRule> rules, DekSeeds seeds,
-       std::string postponed);
+  Keys(const ConfiguredKeys& configured, Keyring keyring, std::vector<WriteRule> rules,
+       DekSeeds seeds, std::string postponed);
 
-  const SeedBook& keyring() const { return keyring_; }
+  const Keyring& keyring() const { return keyring_; }
   // The keyring without the seeds that no rule uses. It suffices for a file written with these
   // keys.
-  SeedBook portable_keyring() const;
+  Keyring portable_keyring() const;
   // Whether both have the same rules, and the rules never changed in between.
   bool same_rules(const Keys& other) const {
     return rules_digest_ == other.rules_digest_ && keyring_.epoch == other.keyring_.epoch;
   }
   // Whether re-encryption has finished, and whether erased copies have left the store's files.
-  bool settled() const;
+  bool reencrypted() const;
   bool scrubbed() const { return keyring_.scrubbed >= keyring_.erased; }
   // Whether each configured prefix is written as configured: encrypted or in plaintext.
   bool writes_as_configured() const { return writes_as_configured_; }
@@ -55,35 +55,37 @@ class Keys {
   // The same check for data that is being loaded. Plaintext that `identity` admits sets
   // found_plaintext(), and the key manager then schedules re-encryption.
   absl::Status admit_plaintext(std::string_view key) const;
-  absl::Status admit_plain_command(std::string_view command) const;
+  absl::Status admit_plaintext_command(std::string_view command) const;
   bool found_plaintext() const { return *found_plaintext_; }
 
   // Whether any new values are encrypted.
-  bool protect() const { return !rules_digest_.empty(); }
+  bool encrypts() const { return !rules_digest_.empty(); }
   // Identifies which seed encrypts which prefix; "" if nothing is encrypted.
-  const std::string& mark() const { return rules_digest_; }
+  const std::string& rules_digest() const { return rules_digest_; }
   // For the operator: why part of the configuration is not applied yet; "" if all of it is.
   const std::string& postponed() const { return postponed_; }
   // The seed for a new value of `key`; SeedId() means plaintext.
-  SeedId writer(std::string_view key) const;
+  SeedId seed_for(std::string_view key) const;
   // The seed for a log command. The whole command is encrypted if any of its keys requires it.
-  SeedId writer_of_command(std::string_view command) const;
+  SeedId seed_for_command(std::string_view command) const;
 
   bool writes_with(SeedId seed) const;
 
   // Appends the envelope to `out`. REQUIRES: seed_for() returned `seed`.
-  void seal(SeedId seed, const Place& context, std::string_view plaintext, std::string& out) const;
-  enum class [[nodiscard]] Opened : uint8_t{
-      kOpened,
-      kUnknown,  // encrypted under a newer keyring, or by a different store
-      kDamaged,  // modified, or encrypted for a different context
+  void encrypt(SeedId seed, const DataContext& context, std::string_view plaintext,
+               std::string& out) const;
+  enum class [[nodiscard]] DecryptResult : uint8_t{
+      kOk,
+      kUnknownSeed,  // encrypted under a newer keyring, or by a different store
+      kCorrupt,      // modified, or encrypted for a different context
   };
-  Opened open(const Place& context, std::string_view envelope, std::string& out) const;
+  DecryptResult decrypt(const DataContext& context, std::string_view envelope,
+                        std::string& out) const;
   // Describes a failure of decrypt() for the operator. The caller adds the location.
-  static std::string why_not(Opened result, std::string_view envelope);
+  static std::string describe(DecryptResult result, std::string_view envelope);
 
  private:
-  SeedBook keyring_;
+  Keyring keyring_;
   std::vector<WriteRule> rules_;
   Configuration rule_index_;  // an index of rules_: one entry per rule, no providers
   Configuration configuration_;

@@ -74,7 +74,7 @@ class LocalKek final : public Kek {
 
 }  // namespace
 
-std::shared_ptr<Kek> make_local_key(ProviderKind kind, const Provider::Key& key) {
+std::shared_ptr<Kek> make_local_kek(ProviderKind kind, const Provider::Key& key) {
   return std::make_shared<LocalKek>(kind, key);
 }
 

@@ -29,11 +29,11 @@ bool has_copy(const std::vector<Kek*>& keys, const WrappedSeed& seed) {
 
 // The rules that earlier releases derive from the file: the newest seed of the first KEK, or else
 // of any listed KEK.
-std::vector<WriteRule> legacy_rules(const KeyRing& configured, const SeedBook& keyring) {
+std::vector<WriteRule> legacy_rules(const ConfiguredKeys& configured, const Keyring& keyring) {
   const auto newest = [&](const std::vector<Kek*>& keys) {
     const WrappedSeed* found = nullptr;
     for (const WrappedSeed& seed : keyring.seeds) {
-      if (has_copy(keys, seed) && (found == nullptr || seed.made_ms >= found->made_ms))
+      if (has_copy(keys, seed) && (found == nullptr || seed.created_ms >= found->created_ms))
         found = &seed;
     }
     return found == nullptr ? SeedId() : found->id;
@@ -52,7 +52,7 @@ std::vector<WriteRule> legacy_rules(const KeyRing& configured, const SeedBook& k
 
 class Reconciler {
  public:
-  Reconciler(const KeyRing& configured, const ReconcileOptions& options, SeedBook& keyring)
+  Reconciler(const ConfiguredKeys& configured, const ReconcileOptions& options, Keyring& keyring)
       : configured_(configured),
         options_(options),
         keyring_(keyring),
@@ -119,7 +119,7 @@ class Reconciler {
 
   // Fails unless every live instance lists `key`.
   absl::Status check_peers_have(const Kek& key) const {
-    const auto matches = [&](const ListedKey& each) {
+    const auto matches = [&](const ListedKek& each) {
       return each.family == key.family() && each.endpoint == key.endpoint();
     };
     for (const InstanceKeys& peer : options_.peers) {
@@ -293,9 +293,9 @@ class Reconciler {
     if (postponed_.empty()) postponed_ = std::move(reason);
   }
 
-  const KeyRing& configured_;
+  const ConfiguredKeys& configured_;
   const ReconcileOptions& options_;
-  SeedBook& keyring_;
+  Keyring& keyring_;
   SeedCopies copies_;
   DekSeeds secrets_;
   std::vector<SeedId> unverified_;  // taken from memory; the new file has yet to decrypt them
@@ -307,13 +307,13 @@ class Reconciler {
 
 }  // namespace
 
-absl::StatusOr<Keys> reconcile(const KeyRing& configured, const Keys& previous,
-                               const ReconcileOptions& options, SeedBook& keyring) {
+absl::StatusOr<Keys> reconcile(const ConfiguredKeys& configured, const Keys& previous,
+                               const ReconcileOptions& options, Keyring& keyring) {
   return Reconciler(configured, options, keyring).run(previous);
 }
 
-absl::StatusOr<Keys> unwrap_keyring(const KeyRing& configured, const Keys& previous,
-                                    const SeedBook& keyring) {
+absl::StatusOr<Keys> unwrap_keyring(const ConfiguredKeys& configured, const Keys& previous,
+                                    const Keyring& keyring) {
   DekSeeds secrets;
   for (const WrappedSeed& seed : keyring.seeds) {
     absl::StatusOr<Secret> secret = previous.secret(seed.id);

@@ -37,11 +37,11 @@ struct ReconcileOptions {
 // Changes `keyring`, which must be stored durably before the result is used, and discarded after an
 // error. `previous` supplies the seeds that are already unwrapped. A change that has to wait is not
 // an error: see Keys::postponed().
-absl::StatusOr<Keys> reconcile(const KeyRing& configured, const Keys& previous,
-                               const ReconcileOptions& options, SeedBook& keyring);
+absl::StatusOr<Keys> reconcile(const ConfiguredKeys& configured, const Keys& previous,
+                               const ReconcileOptions& options, Keyring& keyring);
 
 // Unwraps `keyring` without changing it. Calls only Decrypt, for the seeds that `previous` lacks.
-absl::StatusOr<Keys> unwrap_keyring(const KeyRing& configured, const Keys& previous,
-                                    const SeedBook& keyring);
+absl::StatusOr<Keys> unwrap_keyring(const ConfiguredKeys& configured, const Keys& previous,
+                                    const Keyring& keyring);
 
 }  // namespace keelson::crypt

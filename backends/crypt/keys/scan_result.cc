@@ -15,7 +15,7 @@ std::string_view resource_prefix(std::string_view key) {
   return key.substr(0, (second == std::string_view::npos ? first : second) + 1);
 }
 
-void classify_key(const Keys& keys, std::string_view key, bool encrypted, Tally& result) {
+void classify_key(const Keys& keys, std::string_view key, bool encrypted, ScanResult& result) {
   const WriteRule* rule = keys.rule(key);
   if (rule != nullptr && rule->seed != SeedId()) {
     result.occupied.insert(rule->prefix);
@@ -32,22 +32,23 @@ void classify_key(const Keys& keys, std::string_view key, bool encrypted, Tally&
 
 }  // namespace
 
-void Tally::add_row(const Keys& keys, std::string_view key, SeedId seed, size_t bytes) {
+void ScanResult::add_row(const Keys& keys, std::string_view key, SeedId seed, size_t bytes) {
   ValueCount& count = by_seed[seed];
   ++count.values;
   count.bytes += static_cast<int64_t>(bytes);
   classify_key(keys, key, seed != SeedId(), *this);
 }
 
-void Tally::add_record(const Keys& keys, std::span<const std::string_view> commands, SeedId seed) {
+void ScanResult::add_record(const Keys& keys, std::span<const std::string_view> commands,
+                            SeedId seed) {
   int64_t encrypted_commands = 0;
   for (std::string_view command : commands)
-    encrypted_commands += keys.writer_of_command(command) != SeedId() ? 1 : 0;
+    encrypted_commands += keys.seed_for_command(command) != SeedId() ? 1 : 0;
   if (seed != SeedId()) by_seed[seed].values += encrypted_commands;
   for (std::string_view command : commands) {
     each_key(command, [&](std::string_view key) {
       // Other keys are encrypted only because they share a record with a protected one.
-      if (encrypted_commands == 0 || keys.writer(key) != SeedId())
+      if (encrypted_commands == 0 || keys.seed_for(key) != SeedId())
         classify_key(keys, key, seed != SeedId(), *this);
       return true;
     });

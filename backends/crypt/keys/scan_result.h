@@ -23,7 +23,7 @@ using CountsBySeed = absl::flat_hash_map<SeedId, ValueCount>;
 
 enum class ScanDepth : uint8_t { kCheckpoint, kWithLog };
 
-struct Tally {
+struct ScanResult {
   CountsBySeed by_seed;
   Revision revision = 0;           // the highest revision scanned
   int64_t exposed = 0;             // plaintext values that the rules say to encrypt

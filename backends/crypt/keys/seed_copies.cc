@@ -18,30 +18,30 @@ std::string family_of(const std::string& id) {
 }
 
 // Status is called only on first providers, so other plugins' key IDs may be unknown.
-bool has_key_id(const ListedKey& key) {
+bool has_key_id(const ListedKek& key) {
   return key.id + "*" != key.family;
 }
 
-bool is_for(const ListedKey& key, const WrappedCopy& copy) {
+bool is_for(const ListedKek& key, const WrappedCopy& copy) {
   return key.family == family_of(copy.key) && key.endpoint == copy.endpoint;
 }
 
-bool is_current(const ListedKey& key, const WrappedCopy& copy) {
+bool is_current(const ListedKek& key, const WrappedCopy& copy) {
   return is_for(key, copy) && (!has_key_id(key) || key.id == copy.key);
 }
 
 // A plugin may have been renamed, or its socket moved. Only Decrypt can tell.
-bool may_unwrap(const ListedKey& key, const WrappedCopy& copy) {
+bool may_unwrap(const ListedKek& key, const WrappedCopy& copy) {
   return key.family == family_of(copy.key) ||
          (!key.endpoint.empty() && key.endpoint == copy.endpoint);
 }
 
-bool has_current(const ListedKey& key, const WrappedSeed& seed) {
+bool has_current(const ListedKek& key, const WrappedSeed& seed) {
   return std::ranges::any_of(seed.copies, [&](const auto& copy) { return is_current(key, copy); });
 }
 
 bool needs(const InstanceKeys& instance, const WrappedSeed& seed, const WrappedCopy& copy) {
-  return std::ranges::any_of(instance.keys, [&](const ListedKey& key) {
+  return std::ranges::any_of(instance.keys, [&](const ListedKek& key) {
     return has_current(key, seed) ? is_current(key, copy) : may_unwrap(key, copy);
   });
 }
@@ -55,7 +55,7 @@ absl::Status verify_copy(Kek& key, SeedId id, const WrappedCopy& copy, const Sec
 
 // Reuses a copy that was stored under a different name or endpoint, which avoids calling Encrypt.
 void relabel(Kek& key, const Secret& secret, WrappedSeed& seed) {
-  const ListedKey listed = key.listed();
+  const ListedKek listed = key.listed();
   if (std::ranges::any_of(seed.copies, [&](const auto& copy) { return is_for(listed, copy); }))
     return;
   const auto found = std::ranges::find_if(seed.copies, [&](const WrappedCopy& copy) {
@@ -74,7 +74,7 @@ bool owns(const Kek& key, const WrappedCopy& copy) {
   return is_for(key.listed(), copy);
 }
 
-absl::StatusOr<Secret> unwrap_any(const KeyRing& configured, const WrappedSeed& seed) {
+absl::StatusOr<Secret> unwrap_any(const ConfiguredKeys& configured, const WrappedSeed& seed) {
   std::vector<Kek*> keys = configured.all();
   std::stable_partition(keys.begin(), keys.end(),
                         [](const Kek* key) { return key->endpoint().empty(); });

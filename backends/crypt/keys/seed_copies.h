@@ -17,13 +17,13 @@ bool owns(const Kek& key, const WrappedCopy& copy);
 
 // Decrypts any copy with a configured KEK. Local KEKs are tried first, so that an unreachable
 // plugin causes no avoidable delay. The error names the missing or failing KEKs.
-absl::StatusOr<Secret> unwrap_any(const KeyRing& configured, const WrappedSeed& seed);
+absl::StatusOr<Secret> unwrap_any(const ConfiguredKeys& configured, const WrappedSeed& seed);
 
 // Lives for one update of the keyring, during which a KEK that failed to wrap is not retried.
 class SeedCopies {
  public:
   // Both must outlive this object. `peers` are the other live instances.
-  SeedCopies(const KeyRing& configured, const std::vector<InstanceKeys>& peers)
+  SeedCopies(const ConfiguredKeys& configured, const std::vector<InstanceKeys>& peers)
       : configured_(configured), peers_(peers) {}
 
   // Makes sure that `seed`, whose plaintext is `secret`, has a current copy for `key`.
@@ -34,7 +34,7 @@ class SeedCopies {
   absl::StatusOr<bool> prune(WrappedSeed& seed) const;
 
  private:
-  const KeyRing& configured_;
+  const ConfiguredKeys& configured_;
   const std::vector<InstanceKeys>& peers_;
   std::map<const Kek*, absl::Status> failed_;
 };

@@ -39,7 +39,7 @@ absl::StatusOr<KmsClient> KmsMonitor::make_client(const Provider& provider) cons
                                        ": this process has no KMS support");
 }
 
-absl::Status KmsMonitor::begin_load(KeyRing& configured, LoadMode mode) {
+absl::Status KmsMonitor::begin_load(ConfiguredKeys& configured, LoadMode mode) {
   load_ = std::make_shared<KmsLoad>();
   loading_.clear();
   last_attempt_ = clock_.now();
@@ -67,7 +67,7 @@ absl::Status KmsMonitor::begin_load(KeyRing& configured, LoadMode mode) {
   return absl::OkStatus();
 }
 
-absl::Status KmsMonitor::add_unmonitored_keks(KeyRing& configured) const {
+absl::Status KmsMonitor::add_unmonitored_keks(ConfiguredKeys& configured) const {
   for (size_t index = 0; index < configured.keys.size(); ++index) {
     const Provider& provider = configured.configuration.providers[index];
     if (provider.kind != ProviderKind::kKms) continue;

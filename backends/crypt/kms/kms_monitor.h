@@ -42,9 +42,9 @@ class KmsMonitor {
              base::Logger& logger, base::Registry& metrics);
 
   // Adds the plugins' KEKs to `configured`, and calls Status on each first provider.
-  absl::Status begin_load(KeyRing& configured, LoadMode mode);
+  absl::Status begin_load(ConfiguredKeys& configured, LoadMode mode);
   // Adds the plugins' KEKs as a startup would, without affecting the monitor.
-  absl::Status add_unmonitored_keks(KeyRing& configured) const;
+  absl::Status add_unmonitored_keks(ConfiguredKeys& configured) const;
   // Called when the load has succeeded and `configuration` is active.
   void commit_load(const Configuration& configuration);
 

@@ -7,21 +7,21 @@
 
 namespace keelson::crypt {
 
-void KubeSurvey::add(std::string_view key, std::string_view value) {
+void KubeScan::add(std::string_view key, std::string_view value) {
   Group group{resource_of(key, storage_prefix_), parse_kube_header(value)};
-  const bool refused = !group.seal && keys_ != nullptr && !accepts_plaintext(*keys_, key);
+  const bool rejected = !group.header && keys_ != nullptr && !accepts_plaintext(*keys_, key);
   KubeDecryptResult result = KubeDecryptResult::kNotTried;
-  if (group.seal && keys_ != nullptr) {
+  if (group.header && keys_ != nullptr) {
     Wiped text;
-    result = decrypt_kube_value(*keys_, key, value, *group.seal, text.text);
+    result = decrypt_kube_value(*keys_, key, value, *group.header, text.text);
   }
   Count& count = counts_[std::move(group)];
   ++count.values;
-  count.refused += refused;
-  if (result == KubeDecryptResult::kDecrypted) ++count.opened;
+  count.rejected += rejected;
+  if (result == KubeDecryptResult::kDecrypted) ++count.decrypted;
   if (result != KubeDecryptResult::kFailed) return;
-  ++closed_;
-  if (count.closed++ == 0) count.first_closed = key;
+  ++failed_;
+  if (count.failed++ == 0) count.first_failed = key;
 }
 
 }  // namespace keelson::crypt

@@ -37,20 +37,20 @@ bool decrypt_with(ProviderKind kind, const Secret& secret, std::string_view aad,
 
 }  // namespace
 
-std::optional<KubeSeal> parse_kube_header(std::string_view value) {
+std::optional<KubeHeader> parse_kube_header(std::string_view value) {
   if (!value.starts_with(kKubePrefix)) return std::nullopt;
   std::string_view rest = value.substr(kKubePrefix.size());
-  KubeSeal out;
+  KubeHeader out;
   if (!take_name(rest, out.provider) || !take_name(rest, out.version) || !take_name(rest, out.key))
-    return KubeSeal();
+    return KubeHeader();
   if (out.provider == "kms" && out.version == "v2") out.key_id = key_id_of(rest);
   return out;
 }
 
 KubeDecryptResult decrypt_kube_value(const Configuration& configuration, std::string_view key,
-                                     std::string_view value, KubeSeal& seal, std::string& out) {
+                                     std::string_view value, KubeHeader& header, std::string& out) {
   out.clear();
-  if (seal.provider == name_of(ProviderKind::kKms)) return KubeDecryptResult::kNotTried;
+  if (header.provider == name_of(ProviderKind::kKms)) return KubeDecryptResult::kNotTried;
   const PrefixEntry* entry = configuration.find(key);
   if (entry == nullptr) return KubeDecryptResult::kFailed;
   for (const size_t each : entry->providers) {
@@ -61,7 +61,7 @@ KubeDecryptResult decrypt_kube_value(const Configuration& configuration, std::st
       if (!value.starts_with(prefix) ||
           !decrypt_with(provider.kind, candidate.secret, key, value.substr(prefix.size()), out))
         continue;
-      seal.key = candidate.name;
+      header.key = candidate.name;
       return KubeDecryptResult::kDecrypted;
     }
   }

@@ -14,15 +14,15 @@ namespace keelson::crypt {
 
 // The names come from the value, so they may contain any bytes. Each ends at the first colon,
 // although a real key name may contain colons.
-struct KubeSeal {
+struct KubeHeader {
   std::string provider, version;  // "aesgcm", "v1"; both "" if the header is malformed
   std::string key;                // the key name; for kms, the provider name
   std::string key_id;             // for kms v2, the ID of the plugin's KEK
-  friend auto operator<=>(const KubeSeal&, const KubeSeal&) = default;
+  friend auto operator<=>(const KubeHeader&, const KubeHeader&) = default;
 };
 
 // Returns nullopt for a plaintext value.
-std::optional<KubeSeal> parse_kube_header(std::string_view value);
+std::optional<KubeHeader> parse_kube_header(std::string_view value);
 
 enum class KubeDecryptResult : uint8_t {
   kDecrypted,
@@ -34,7 +34,7 @@ enum class KubeDecryptResult : uint8_t {
 // with the keys whose name matches the value. On success, `out` is the plaintext, which the caller
 // wipes, and `header` has the full key name. REQUIRES: `header` is from parse_kube_header(value).
 KubeDecryptResult decrypt_kube_value(const Configuration& configuration, std::string_view key,
-                                     std::string_view value, KubeSeal& seal, std::string& out);
+                                     std::string_view value, KubeHeader& header, std::string& out);
 
 // Whether kube-apiserver accepts a plaintext value of `key`. It does not if the resource has
 // providers and `identity` is not among them.

@@ -89,43 +89,43 @@ State some_rows() {
 TEST(EncryptedRows, RoundTrip) {
   const State state = some_rows();
   const std::shared_ptr<const Keys> keys = some_keys();
-  const SealingSource encrypting(state, keys);
+  const EncryptingSource encrypting(state, keys);
   State ciphertext = walked(encrypting);
   for (const auto& [key, value] : ciphertext.buckets[Bucket::kKey])
     EXPECT_EQ(value.find("very secret"), std::string::npos);
   EXPECT_EQ(ciphertext.buckets[Bucket::kKey][row_key(3, 0)],
             key_value("/registry/pods/a", "a pod"));
   EXPECT_EQ(ciphertext.buckets[Bucket::kMeta]["storageVersion"], "99.0.0");
-  OpeningReader decrypting(ciphertext, keys);
-  Tally tally;
-  decrypting.count_into(&tally);
+  DecryptingReader decrypting(ciphertext, keys);
+  ScanResult scan_result;
+  decrypting.count_into(&scan_result);
   EXPECT_EQ(walked(decrypting).buckets, state.buckets);
   EXPECT_OK(decrypting.failure());
-  CountsBySeed& counted = tally.by_seed;
-  EXPECT_EQ(counted[keys->writer("/registry/secrets/a")], (ValueCount{1, 11}));
+  CountsBySeed& counted = scan_result.by_seed;
+  EXPECT_EQ(counted[keys->seed_for("/registry/secrets/a")], (ValueCount{1, 11}));
   EXPECT_EQ(counted[SeedId()], (ValueCount{1, 5}));
 }
 
 TEST(EncryptedRows, AnExchangedValueIsFound) {
   const State state = some_rows();
   const std::shared_ptr<const Keys> keys = some_keys();
-  const SealingSource encrypting(state, keys);
+  const EncryptingSource encrypting(state, keys);
   State ciphertext = walked(encrypting);
   Rows& rows = ciphertext.buckets[Bucket::kKey];
   rows[row_key(6, 0)] = rows[row_key(2, 0)];
-  OpeningReader decrypting(ciphertext, keys);
+  DecryptingReader decrypting(ciphertext, keys);
   EXPECT_EQ(walked(decrypting).buckets[Bucket::kKey].size(), 5u);
   EXPECT_NE(error_message(decrypting.failure()).find("revision 6"), std::string::npos)
       << decrypting.failure();
 }
 
-TEST(SealedSnapshot, TheSeedsLieInOrderAmongTheRowsOfMeta) {
+TEST(EncryptedSnapshot, TheSeedsLieInOrderAmongTheRowsOfMeta) {
   State state = some_rows();
   const std::shared_ptr<const Keys> keys = some_keys();
-  const SeedBook keyring{{{SeedId(7), {{"aesgcm/a/1", "wrapped"}}, 5}}, "mark"};
+  const Keyring keyring{{{SeedId(7), {{"aesgcm/a/1", "wrapped"}}, 5}}, "mark"};
   for (const char* last : {"", "a", "zz"}) {
     if (*last != 0) state.buckets[Bucket::kMeta] = {{last, "1"}};
-    const SealedSnapshot snapshot(state, keys, keyring);
+    const EncryptedSnapshot snapshot(state, keys, keyring);
     std::vector<std::string> order;
     snapshot.rows(Bucket::kMeta, [&](std::string_view key, std::string_view) {
       order.emplace_back(key);
@@ -134,17 +134,17 @@ TEST(SealedSnapshot, TheSeedsLieInOrderAmongTheRowsOfMeta) {
     EXPECT_TRUE(std::is_sorted(order.begin(), order.end()));
     EXPECT_EQ(order.size(), state.buckets[Bucket::kMeta].size() + 1);
     State walk = walked(snapshot);
-    SeedBook found;
-    EXPECT_OK(read_seeds(walk, found));
+    Keyring found;
+    EXPECT_OK(read_keyring(walk, found));
     EXPECT_EQ(found, keyring);
     int given = 0;
     snapshot.rows(Bucket::kMeta, [&](std::string_view, std::string_view) { return ++given < 1; });
     EXPECT_EQ(given, 1);
   }
-  SeedBook found;
-  EXPECT_NE(error_message(read_seeds(state, found)).find("native:DIR"), std::string::npos);
+  Keyring found;
+  EXPECT_NE(error_message(read_keyring(state, found)).find("native:DIR"), std::string::npos);
   state.buckets[Bucket::kMeta] = {{std::string(kKeyringRow), "{}"}};
-  EXPECT_NE(error_message(read_seeds(state, found)).find("does not hold"), std::string::npos);
+  EXPECT_NE(error_message(read_keyring(state, found)).find("does not hold"), std::string::npos);
 }
 
 std::vector<std::string> keys_in(std::string_view command) {

@@ -11,7 +11,7 @@
 namespace keelson::crypt {
 namespace {
 
-const Place kHere{Place::Kind::kRow, 7, 1, "/registry/secrets/default/a"};
+const DataContext kHere{DataContext::Kind::kRow, 7, 1, "/registry/secrets/default/a"};
 
 TEST(Envelope, RoundTrip) {
   const Secret seed = Secret::random(32);
@@ -31,12 +31,12 @@ TEST(Envelope, FailsInAnotherContext) {
   const Secret seed = Secret::random(32);
   std::string ciphertext, out;
   encrypt_envelope(SeedId(5), seed, kHere, "secret", ciphertext);
-  Place kind = kHere, older = kHere, other = kHere, key = kHere;
-  kind.kind = Place::Kind::kLogEntry;
+  DataContext kind = kHere, older = kHere, other = kHere, key = kHere;
+  kind.kind = DataContext::Kind::kLogEntry;
   older.first = 6;
   other.second = 0;
   key.key = "/registry/secrets/default/b";
-  for (const Place& context : {kind, older, other, key})
+  for (const DataContext& context : {kind, older, other, key})
     EXPECT_FALSE(decrypt_envelope(seed, context, ciphertext, out));
   EXPECT_FALSE(decrypt_envelope(Secret::random(32), kHere, ciphertext, out));
   EXPECT_TRUE(decrypt_envelope(seed, kHere, ciphertext, out));

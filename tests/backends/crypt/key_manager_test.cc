@@ -38,9 +38,9 @@ class KeyManagerTest : public testing::Test {
     ASSERT_TRUE(disk.open("/etc/enc.yaml", base::OpenMode::kCreate, 0600, file).ok());
     ASSERT_TRUE(file->write_at(0, text).ok());
   }
-  std::unique_ptr<Keeper> keeper(const std::string& file = "/etc/enc.yaml") {
-    return std::make_unique<Keeper>(KeeperOptions{.file = file},
-                                    KeeperParts{disk, digests, clock, logger, metrics});
+  std::unique_ptr<KeyManager> key_manager(const std::string& file = "/etc/enc.yaml") {
+    return std::make_unique<KeyManager>(KeyManagerOptions{.file = file},
+                                        KeyManagerDeps{disk, digests, clock, logger, metrics});
   }
 
   tests::SimDisk disk{1};
@@ -48,65 +48,65 @@ class KeyManagerTest : public testing::Test {
   tests::ManualClock clock;
   tests::QuietLogger logger;
   base::Registry metrics;
-  SeedFile seeds{disk, "/data/seeds.json"};
+  KeyringFile seeds{disk, "/data/seeds.json"};
 };
 
 constexpr std::string_view kKey = "/registry/secrets/a";
 
 TEST_F(KeyManagerTest, AChangedFileIsApplied) {
   write(configuration({"a"}));
-  auto keeper = this->keeper();
-  ASSERT_OK(keeper->open(seeds));
-  const SeedId before = keeper->keys()->writer(kKey);
-  keeper->look();
-  EXPECT_EQ(keeper->keys()->writer(kKey), before);
+  auto key_manager = this->key_manager();
+  ASSERT_OK(key_manager->open(seeds));
+  const SeedId before = key_manager->keys()->seed_for(kKey);
+  key_manager->poll();
+  EXPECT_EQ(key_manager->keys()->seed_for(kKey), before);
   write(configuration({"b", "a"}));
-  keeper->look();
-  EXPECT_EQ(keeper->keys()->writer(kKey), before) << "another key, the same seed";
-  EXPECT_EQ(keeper->complaint(), "");
-  ASSERT_OK(keeper->rotate());
-  EXPECT_NE(keeper->keys()->writer(kKey), before);
-  EXPECT_TRUE(keeper->due());
-  keeper->settle(*keeper->keys());
-  EXPECT_FALSE(keeper->due());
+  key_manager->poll();
+  EXPECT_EQ(key_manager->keys()->seed_for(kKey), before) << "another key, the same seed";
+  EXPECT_EQ(key_manager->warning(), "");
+  ASSERT_OK(key_manager->rotate());
+  EXPECT_NE(key_manager->keys()->seed_for(kKey), before);
+  EXPECT_TRUE(key_manager->reencryption_pending());
+  key_manager->finish_reencryption(*key_manager->keys());
+  EXPECT_FALSE(key_manager->reencryption_pending());
   // The next start needs the new key alone.
   write(configuration({"b"}));
-  auto next = this->keeper();
+  auto next = this->key_manager();
   ASSERT_OK(next->open(seeds));
-  EXPECT_FALSE(next->due());
+  EXPECT_FALSE(next->reencryption_pending());
 }
 
 TEST_F(KeyManagerTest, ABadFileChangesNothing) {
   write(configuration({"a"}));
-  auto keeper = this->keeper();
-  ASSERT_OK(keeper->open(seeds));
-  const std::shared_ptr<const Keys> before = keeper->keys();
+  auto key_manager = this->key_manager();
+  ASSERT_OK(key_manager->open(seeds));
+  const std::shared_ptr<const Keys> before = key_manager->keys();
   for (const std::string& bad : {std::string("kind: Pod\n"), configuration({"b"}), std::string()}) {
     write(bad);
-    keeper->look();
-    EXPECT_NE(keeper->complaint(), "") << bad;
-    EXPECT_EQ(keeper->keys(), before);
+    key_manager->poll();
+    EXPECT_NE(key_manager->warning(), "") << bad;
+    EXPECT_EQ(key_manager->keys(), before);
   }
   ASSERT_TRUE(disk.remove("/etc/enc.yaml").ok());
-  keeper->look();
-  EXPECT_THAT(keeper->complaint(), HasSubstr("/etc/enc.yaml"));
+  key_manager->poll();
+  EXPECT_THAT(key_manager->warning(), HasSubstr("/etc/enc.yaml"));
   write(configuration({"a"}));
-  keeper->look();
-  EXPECT_EQ(keeper->complaint(), "");
+  key_manager->poll();
+  EXPECT_EQ(key_manager->warning(), "");
 }
 
 TEST_F(KeyManagerTest, OpeningReadOnlyChangesNothing) {
   write(configuration({"a"}));
-  auto keeper = this->keeper();
-  ASSERT_OK(keeper->open(seeds));
+  auto key_manager = this->key_manager();
+  ASSERT_OK(key_manager->open(seeds));
   const std::string before = disk.contents("/data/seeds.json");
   std::string ciphertext, opened;
-  const Place context{Place::Kind::kRow, 1, 0, kKey};
-  keeper->keys()->seal(keeper->keys()->writer(kKey), context, "text", ciphertext);
+  const DataContext context{DataContext::Kind::kRow, 1, 0, kKey};
+  key_manager->keys()->encrypt(key_manager->keys()->seed_for(kKey), context, "text", ciphertext);
   write(configuration({"b", "a"}));
-  auto reader = this->keeper();
-  ASSERT_OK(reader->open_to_read(seeds));
-  EXPECT_EQ(reader->keys()->open(context, ciphertext, opened), Keys::Opened::kOpened);
+  auto reader = this->key_manager();
+  ASSERT_OK(reader->open_read_only(seeds));
+  EXPECT_EQ(reader->keys()->decrypt(context, ciphertext, opened), Keys::DecryptResult::kOk);
   EXPECT_EQ(opened, "text");
   EXPECT_EQ(disk.contents("/data/seeds.json"), before);
 }
@@ -114,21 +114,21 @@ TEST_F(KeyManagerTest, OpeningReadOnlyChangesNothing) {
 // A snapshot includes only the seeds that its values need.
 TEST_F(KeyManagerTest, KeysAreExportedWithTheirSeeds) {
   write(configuration({"a"}));
-  auto keeper = this->keeper();
-  ASSERT_OK(keeper->open(seeds));
+  auto key_manager = this->key_manager();
+  ASSERT_OK(key_manager->open(seeds));
   write(configuration({"b", "a"}));
-  keeper->look();
+  key_manager->poll();
   std::shared_ptr<const Keys> keys;
-  SeedBook keyring;
-  ASSERT_OK(keeper->share(keys, keyring));
-  EXPECT_EQ(keys, keeper->keys());
+  Keyring keyring;
+  ASSERT_OK(key_manager->export_keys(keys, keyring));
+  EXPECT_EQ(keys, key_manager->keys());
   ASSERT_EQ(keyring.seeds.size(), 1u);
-  EXPECT_EQ(keyring.seeds[0].id, keys->writer(kKey));
+  EXPECT_EQ(keyring.seeds[0].id, keys->seed_for(kKey));
   write(configuration({"b"}));
-  SeedCopy copy(keyring);
-  auto other = this->keeper();
-  ASSERT_OK(other->open_to_read(copy));
-  EXPECT_EQ(other->keys()->writer(kKey), keys->writer(kKey));
+  MemoryKeyringStore copy(keyring);
+  auto other = this->key_manager();
+  ASSERT_OK(other->open_read_only(copy));
+  EXPECT_EQ(other->keys()->seed_for(kKey), keys->seed_for(kKey));
 }
 
 // A provider that cannot encrypt must not leave plain text behind.
@@ -137,20 +137,20 @@ TEST_F(KeyManagerTest, KmsIsRefusedWhereNoPluginCanBeCalled) {
       "apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\nresources:\n"
       "- resources: [secrets]\n  providers:\n"
       "  - kms: {apiVersion: v2, name: vault, endpoint: 'unix:///run/vault.sock'}\n");
-  EXPECT_THAT(error_message(keeper()->open(seeds)), HasSubstr("KMS plugin vault"));
+  EXPECT_THAT(error_message(key_manager()->open(seeds)), HasSubstr("KMS plugin vault"));
 }
 
 TEST_F(KeyManagerTest, EncryptedDataIsNotServedWithoutTheFile) {
   write(configuration({"a"}));
-  ASSERT_OK(keeper()->open(seeds));
-  EXPECT_THAT(error_message(keeper("")->open(seeds)), HasSubstr("--encryption-config"));
-  EXPECT_THAT(error_message(keeper("/etc/none")->open(seeds)), HasSubstr("/etc/none"));
+  ASSERT_OK(key_manager()->open(seeds));
+  EXPECT_THAT(error_message(key_manager("")->open(seeds)), HasSubstr("--encryption-config"));
+  EXPECT_THAT(error_message(key_manager("/etc/none")->open(seeds)), HasSubstr("/etc/none"));
 }
 
 TEST_F(KeyManagerTest, ASeedThatCannotBeStoredIsNotUsed) {
   write(configuration({"a"}));
   disk.die_after(1);
-  EXPECT_FALSE(keeper()->open(seeds).ok());
+  EXPECT_FALSE(key_manager()->open(seeds).ok());
 }
 
 }  // namespace

@@ -26,7 +26,7 @@ constexpr std::string_view kLocal =
     "  - aesgcm: {keys: [{name: a, secret: MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE=}]}\n";
 constexpr std::string_view kKmsProtectedKey = "/registry/secrets/a",
                            kOther = "/registry/configmaps/a";
-const Place kKmsContext{Place::Kind::kRow, 7, 0, kKmsProtectedKey};
+const DataContext kKmsContext{DataContext::Kind::kRow, 7, 0, kKmsProtectedKey};
 
 class KmsTest : public testing::Test {
  protected:
@@ -46,29 +46,31 @@ class KmsTest : public testing::Test {
     ASSERT_TRUE(disk.open("/etc/enc.yaml", base::OpenMode::kCreate, 0600, file).ok());
     ASSERT_TRUE(file->write_at(0, text).ok());
   }
-  std::unique_ptr<Keeper> keeper() {
+  std::unique_ptr<KeyManager> key_manager() {
     registries.emplace_back();
-    return std::make_unique<Keeper>(
-        KeeperOptions{.file = "/etc/enc.yaml", .kms_retry_interval = std::chrono::milliseconds(1)},
-        KeeperParts{disk, digests, clock, logger, registries.back(), &kms});
+    return std::make_unique<KeyManager>(
+        KeyManagerOptions{.file = "/etc/enc.yaml",
+                          .kms_retry_interval = std::chrono::milliseconds(1)},
+        KeyManagerDeps{disk, digests, clock, logger, registries.back(), &kms});
   }
   // A server that has encrypted a value.
-  std::unique_ptr<Keeper> running() {
-    auto out = keeper();
+  std::unique_ptr<KeyManager> running() {
+    auto out = key_manager();
     EXPECT_OK(out->open(seeds));
     if (ciphertext.empty())
-      out->keys()->seal(out->keys()->writer(kKmsProtectedKey), kKmsContext, "secret", ciphertext);
+      out->keys()->encrypt(out->keys()->seed_for(kKmsProtectedKey), kKmsContext, "secret",
+                           ciphertext);
     return out;
   }
-  void expect_decrypts(const Keeper& keeper) {
+  void expect_decrypts(const KeyManager& key_manager) {
     std::string out;
-    EXPECT_EQ(keeper.keys()->open(kKmsContext, ciphertext, out), Keys::Opened::kOpened);
+    EXPECT_EQ(key_manager.keys()->decrypt(kKmsContext, ciphertext, out), Keys::DecryptResult::kOk);
     EXPECT_EQ(out, "secret");
   }
   std::vector<WrappedSeed> wrapped() { return seeds.read().value().seeds; }
-  void pass(base::Duration time, Keeper& keeper) {
+  void pass(base::Duration time, KeyManager& key_manager) {
     clock.advance(time);
-    keeper.look();
+    key_manager.poll();
   }
 
   tests::SimDisk disk{1};
@@ -77,7 +79,7 @@ class KmsTest : public testing::Test {
   tests::QuietLogger logger;
   std::deque<base::Registry> registries;  // of each server
   FakeKms kms;
-  SeedFile seeds{disk, "/data/seeds.json"};
+  KeyringFile seeds{disk, "/data/seeds.json"};
   std::string ciphertext;
 };
 
@@ -92,15 +94,15 @@ TEST_F(KmsTest, ASeedIsWrappedOnceAndOpenedAtTheNextStart) {
 }
 
 TEST_F(KmsTest, KekRotationRewrapsSeedsAndRewritesNoValue) {
-  auto keeper = running();
-  keeper->settle(*keeper->keys());
-  const SeedId before = keeper->keys()->writer(kKmsProtectedKey);
+  auto key_manager = running();
+  key_manager->finish_reencryption(*key_manager->keys());
+  const SeedId before = key_manager->keys()->seed_for(kKmsProtectedKey);
   kms.key_id = "key-2";
-  pass(seconds(59), *keeper);
+  pass(seconds(59), *key_manager);
   EXPECT_EQ(kms.calls["Encrypt"], 1) << "asked once a minute";
-  pass(seconds(1), *keeper);
-  EXPECT_EQ(keeper->keys()->writer(kKmsProtectedKey), before);
-  EXPECT_FALSE(keeper->due());
+  pass(seconds(1), *key_manager);
+  EXPECT_EQ(key_manager->keys()->seed_for(kKmsProtectedKey), before);
+  EXPECT_FALSE(key_manager->reencryption_pending());
   EXPECT_THAT(logger.messages(), Contains(HasSubstr("rotated its key")));
   kms.lost["key-1"];
   expect_decrypts(*running());
@@ -108,14 +110,14 @@ TEST_F(KmsTest, KekRotationRewrapsSeedsAndRewritesNoValue) {
 
 // The old KEK may already be lost, so a seed that is in memory is not unwrapped again.
 TEST_F(KmsTest, AKeyThatIsLostIsExchangedWhileTheServerRuns) {
-  auto keeper = running();
+  auto key_manager = running();
   kms.lost["key-1"];
   EXPECT_THAT(
-      error_message(this->keeper()->open(seeds)),
+      error_message(this->key_manager()->open(seeds)),
       AllOf(HasSubstr("kms/vault/key-1"), HasSubstr("plugin vault"), HasSubstr("no such key")));
   write({kLocal, kKms});
-  keeper->look();
-  EXPECT_EQ(keeper->complaint(), "");
+  key_manager->poll();
+  EXPECT_EQ(key_manager->warning(), "");
   write({kLocal});
   kms.unreachable = true;
   expect_decrypts(*running());
@@ -139,7 +141,7 @@ TEST_F(KmsTest, AnotherKeyOfTheSameNameIsRefused) {
   running();
   // Like a different KMS with the same key ID: Decrypt returns different bytes.
   const std::vector<WrappedSeed> before = wrapped();
-  ASSERT_OK(seeds.update([](SeedBook& keyring) {
+  ASSERT_OK(seeds.update([](Keyring& keyring) {
     for (WrappedSeed& seed : keyring.seeds) {
       v2::EncryptResponse inside;
       if (!seed.key().starts_with("kms/")) continue;
@@ -150,13 +152,13 @@ TEST_F(KmsTest, AnotherKeyOfTheSameNameIsRefused) {
     return absl::OkStatus();
   }));
   EXPECT_NE(wrapped(), before);
-  EXPECT_THAT(error_message(keeper()->open(seeds)),
+  EXPECT_THAT(error_message(key_manager()->open(seeds)),
               AllOf(HasSubstr("kms/vault/key-1"), HasSubstr("plugin vault")));
 }
 
 TEST_F(KmsTest, InvalidResponsesFailStartup) {
   const auto start = [&] {
-    std::string error = error_message(keeper()->open(seeds));
+    std::string error = error_message(key_manager()->open(seeds));
     EXPECT_THAT(error, HasSubstr("KMS plugin vault"));
     EXPECT_TRUE(wrapped().empty());
     return error;
@@ -192,11 +194,11 @@ TEST_F(KmsTest, TwoServersFollowAChangeOfTheKey) {
   const std::vector<WrappedSeed> after = wrapped();
   EXPECT_THAT(after, Contains(testing::Property(&WrappedSeed::key, "kms/vault/key-2")));
   EXPECT_OK(second->refresh());
-  second->look();
-  EXPECT_EQ(second->complaint(), "");
+  second->poll();
+  EXPECT_EQ(second->warning(), "");
   EXPECT_OK(first->refresh());
-  first->look();
-  EXPECT_EQ(second->keys()->writer(kKmsProtectedKey), first->keys()->writer(kKmsProtectedKey));
+  first->poll();
+  EXPECT_EQ(second->keys()->seed_for(kKmsProtectedKey), first->keys()->seed_for(kKmsProtectedKey));
   for (const WrappedSeed& seed : wrapped())
     EXPECT_THAT(seed.key(), testing::Not(HasSubstr("key-1"))) << "nobody wraps back";
   expect_decrypts(*second);
@@ -215,25 +217,26 @@ TEST_F(KmsTest, ANameWithASlashIsItsOwn) {
 }
 
 TEST_F(KmsTest, WritesContinueForThreeMinutes) {
-  auto keeper = running();
-  pass(minutes(1), *keeper);
+  auto key_manager = running();
+  pass(minutes(1), *key_manager);
   kms.unreachable = true;
   clock.advance(minutes(1));
-  keeper->look();
+  key_manager->poll();
   EXPECT_THAT(registries.back().text(), HasSubstr("keelson_encryption_kms_failing 1"));
   clock.advance(minutes(2) - base::Duration(1));
-  EXPECT_OK(keeper->refusal(kKmsProtectedKey));
+  EXPECT_OK(key_manager->check_writable(kKmsProtectedKey));
   clock.advance(base::Duration(1));
-  EXPECT_THAT(error_message(keeper->refusal(kKmsProtectedKey)), HasSubstr("KMS plugin vault"));
-  EXPECT_OK(keeper->refusal(kOther)) << "another key protects it";
-  EXPECT_OK(keeper->refusal("/registry/pods/a"));
-  expect_decrypts(*keeper);
-  EXPECT_THAT(keeper->complaint(), HasSubstr("connection refused"));
-  EXPECT_THAT(keeper->key_status().value().complaint, HasSubstr("connection refused"));
+  EXPECT_THAT(error_message(key_manager->check_writable(kKmsProtectedKey)),
+              HasSubstr("KMS plugin vault"));
+  EXPECT_OK(key_manager->check_writable(kOther)) << "another key protects it";
+  EXPECT_OK(key_manager->check_writable("/registry/pods/a"));
+  expect_decrypts(*key_manager);
+  EXPECT_THAT(key_manager->warning(), HasSubstr("connection refused"));
+  EXPECT_THAT(key_manager->key_status().value().warning, HasSubstr("connection refused"));
   EXPECT_THAT(registries.back().text(), HasSubstr("keelson_encryption_config_refused 0"));
   kms.unreachable = false;
-  pass(seconds(2), *keeper);
-  EXPECT_OK(keeper->refusal(kKmsProtectedKey));
+  pass(seconds(2), *key_manager);
+  EXPECT_OK(key_manager->check_writable(kKmsProtectedKey));
   EXPECT_THAT(logger.messages(), Contains(HasSubstr("healthy again")));
   EXPECT_THAT(registries.back().text(), HasSubstr("keelson_encryption_kms_failing 0"));
 }
@@ -241,14 +244,14 @@ TEST_F(KmsTest, WritesContinueForThreeMinutes) {
 TEST_F(KmsTest, ASecondaryPluginBlocksNothing) {
   write({kLocal, kKms});
   kms.unreachable = true;
-  auto keeper = running();
+  auto key_manager = running();
   clock.advance(minutes(10));
-  keeper->look();
-  EXPECT_OK(keeper->refusal(kKmsProtectedKey));
-  EXPECT_THAT(keeper->complaint(), HasSubstr("KMS plugin vault")) << "it has no copy yet";
+  key_manager->poll();
+  EXPECT_OK(key_manager->check_writable(kKmsProtectedKey));
+  EXPECT_THAT(key_manager->warning(), HasSubstr("KMS plugin vault")) << "it has no copy yet";
   kms.unreachable = false;
-  keeper->look();
-  EXPECT_EQ(keeper->complaint(), "");
+  key_manager->poll();
+  EXPECT_EQ(key_manager->warning(), "");
   EXPECT_EQ(wrapped().at(0).copies.size(), 2u);
 }
 
@@ -264,8 +267,8 @@ TEST_F(KmsTest, ARestoreOnlyDecrypts) {
   running();
   kms.key_id = "key-2";
   kms.calls.clear();
-  const auto reader = keeper();
-  ASSERT_OK(reader->open_to_read(seeds));
+  const auto reader = key_manager();
+  ASSERT_OK(reader->open_read_only(seeds));
   expect_decrypts(*reader);
   EXPECT_THAT(kms.calls, testing::ElementsAre(testing::Pair("Decrypt", 1)));
 }
@@ -275,34 +278,34 @@ TEST_F(KmsTest, AnAbsentPluginIsNotWaitedForIfAnotherKeyWorks) {
   running();
   kms.unreachable = true;
   kms.calls.clear();
-  ASSERT_OK(keeper()->open_to_read(seeds));
+  ASSERT_OK(key_manager()->open_read_only(seeds));
   EXPECT_TRUE(kms.calls.empty());
   const auto server = running();
   expect_decrypts(*server);
-  EXPECT_THAT(server->complaint(), HasSubstr("connection refused"));
+  EXPECT_THAT(server->warning(), HasSubstr("connection refused"));
   kms.unreachable = false;
   pass(seconds(2), *server);
-  EXPECT_EQ(server->complaint(), "");
+  EXPECT_EQ(server->warning(), "");
 }
 
 TEST_F(KmsTest, AReloadThatAPluginFailsIsTriedAgain) {
   write({kLocal});
-  auto keeper = running();
-  const std::shared_ptr<const Keys> before = keeper->keys();
+  auto key_manager = running();
+  const std::shared_ptr<const Keys> before = key_manager->keys();
   write({kKms, kLocal});
   kms.failing = "Encrypt";
-  keeper->look();
-  EXPECT_THAT(keeper->complaint(),
+  key_manager->poll();
+  EXPECT_THAT(key_manager->warning(),
               AllOf(HasSubstr("KMS plugin vault"), HasSubstr("injected failure")));
   EXPECT_THAT(registries.back().text(), HasSubstr("keelson_encryption_config_refused 1"));
-  EXPECT_EQ(keeper->keys(), before);
+  EXPECT_EQ(key_manager->keys(), before);
   kms.failing = "";
-  pass(seconds(9), *keeper);
-  EXPECT_EQ(keeper->keys(), before);
-  pass(seconds(1), *keeper);
-  EXPECT_EQ(keeper->complaint(), "");
-  EXPECT_NE(keeper->keys()->writer(kKmsProtectedKey), before->writer(kKmsProtectedKey));
-  expect_decrypts(*keeper);
+  pass(seconds(9), *key_manager);
+  EXPECT_EQ(key_manager->keys(), before);
+  pass(seconds(1), *key_manager);
+  EXPECT_EQ(key_manager->warning(), "");
+  EXPECT_NE(key_manager->keys()->seed_for(kKmsProtectedKey), before->seed_for(kKmsProtectedKey));
+  expect_decrypts(*key_manager);
 }
 
 }  // namespace

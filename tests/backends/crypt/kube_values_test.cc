@@ -18,7 +18,7 @@ constexpr std::string_view kPath = "/registry/secrets/default/s1";
 constexpr std::string_view kPlain = "6b38730068656c6c6f2d696e7465726f70";
 
 struct Known {
-  KubeSeal seal;
+  KubeHeader header;
   const char* value;
 };
 const Known kKnown[] = {
@@ -79,15 +79,15 @@ Configuration configured(std::string providers) {
 
 KubeDecryptResult try_decrypt(const Configuration& configuration, std::string_view key,
                               const Known& known, std::string& out) {
-  KubeSeal seal = known.seal;
-  return decrypt_kube_value(configuration, key, value_of(known), seal, out);
+  KubeHeader header = known.header;
+  return decrypt_kube_value(configuration, key, value_of(known), header, out);
 }
 
 TEST(KubeValues, WhatKubernetesWroteTellsItsKey) {
   for (const Known& known : kKnown) {
-    const std::optional<KubeSeal> seal = parse_kube_header(value_of(known));
-    ASSERT_TRUE(seal.has_value());
-    EXPECT_EQ(*seal, known.seal) << known.seal.provider;
+    const std::optional<KubeHeader> header = parse_kube_header(value_of(known));
+    ASSERT_TRUE(header.has_value());
+    EXPECT_EQ(*header, known.header) << known.header.provider;
   }
   for (const char* plain : {"", "k8s", "k8s:en", "{\"kind\":\"Secret\"}", "xk8s:enc:aesgcm:v1:a:"})
     EXPECT_FALSE(parse_kube_header(plain).has_value()) << plain;
@@ -97,12 +97,12 @@ TEST(KubeValues, ATruncatedValueStillCountsAsEncrypted) {
   for (const Known& known : kKnown) {
     const std::string value = value_of(known);
     for (size_t size = 8; size < value.size(); ++size) {
-      const std::optional<KubeSeal> seal = parse_kube_header(value.substr(0, size));
-      ASSERT_TRUE(seal.has_value()) << size;
-      EXPECT_TRUE(seal->provider.empty() || seal->key == known.seal.key) << size;
+      const std::optional<KubeHeader> header = parse_kube_header(value.substr(0, size));
+      ASSERT_TRUE(header.has_value()) << size;
+      EXPECT_TRUE(header->provider.empty() || header->key == known.header.key) << size;
     }
   }
-  EXPECT_EQ(parse_kube_header("k8s:enc:a:b:" + std::string(5000, 'x') + ":"), KubeSeal());
+  EXPECT_EQ(parse_kube_header("k8s:enc:a:b:" + std::string(5000, 'x') + ":"), KubeHeader());
 }
 
 TEST(KubeValues, DecryptsWhatKubernetesWrote) {
@@ -114,11 +114,11 @@ TEST(KubeValues, DecryptsWhatKubernetesWrote) {
   for (const Known& known : kKnown) {
     std::string out;
     const KubeDecryptResult result = try_decrypt(all, kPath, known, out);
-    if (known.seal.provider == "kms") {
+    if (known.header.provider == "kms") {
       EXPECT_EQ(result, KubeDecryptResult::kNotTried);
       continue;
     }
-    EXPECT_EQ(result, KubeDecryptResult::kDecrypted) << known.seal.provider;
+    EXPECT_EQ(result, KubeDecryptResult::kDecrypted) << known.header.provider;
     EXPECT_EQ(absl::BytesToHexString(out), kPlain);
   }
 }
@@ -150,37 +150,37 @@ TEST(KubeValues, NoOtherKeyNameOrResourceOpens) {
 TEST(KubeValues, AKeysNameMayHaveColons) {
   std::string value = value_of(kKnown[2]);
   value.replace(value.find("key1"), 4, "a:b");
-  KubeSeal seal = *parse_kube_header(value);
-  EXPECT_EQ(seal.key, "a");
+  KubeHeader header = *parse_kube_header(value);
+  EXPECT_EQ(header.key, "a");
   std::string out;
   const Configuration configuration =
       configured("  - secretbox: {keys: [{name: 'a:b', secret: $K}]}\n");
-  EXPECT_EQ(decrypt_kube_value(configuration, kPath, value, seal, out),
+  EXPECT_EQ(decrypt_kube_value(configuration, kPath, value, header, out),
             KubeDecryptResult::kDecrypted);
-  EXPECT_EQ(seal.key, "a:b");
+  EXPECT_EQ(header.key, "a:b");
 }
 
-TEST(KubeSurvey, CountsAndNamesTheFirstThatDoesNotOpen) {
+TEST(KubeScan, CountsAndNamesTheFirstThatDoesNotOpen) {
   const Configuration keys = configured("  - aesgcm: {keys: [{name: key1, secret: $K}]}\n");
-  KubeSurvey survey("/registry", &keys);
-  survey.add("/registry/pods/default/a", "a pod");
-  survey.add("/registry/secrets/default/plain", "a secret");
-  for (const Known& known : kKnown) survey.add(kPath, value_of(known));
-  survey.add("/registry/secrets/default/s2", value_of(kKnown[0]));
-  survey.add("/registry/secrets/default/s3", value_of(kKnown[0]));
-  const auto& counts = survey.counts();
-  EXPECT_EQ(survey.closed(), 4);
+  KubeScan scan("/registry", &keys);
+  scan.add("/registry/pods/default/a", "a pod");
+  scan.add("/registry/secrets/default/plain", "a secret");
+  for (const Known& known : kKnown) scan.add(kPath, value_of(known));
+  scan.add("/registry/secrets/default/s2", value_of(kKnown[0]));
+  scan.add("/registry/secrets/default/s3", value_of(kKnown[0]));
+  const auto& counts = scan.counts();
+  EXPECT_EQ(scan.failed(), 4);
   ASSERT_EQ(counts.size(), 7u);
-  EXPECT_EQ(counts.begin()->first, (KubeSurvey::Group{"pods", std::nullopt}));
+  EXPECT_EQ(counts.begin()->first, (KubeScan::Group{"pods", std::nullopt}));
   EXPECT_EQ(counts.at({"secrets", std::nullopt}).values, 1);
-  const KubeSurvey::Count& gcm = counts.at({"secrets", kKnown[0].seal});
+  const KubeScan::Count& gcm = counts.at({"secrets", kKnown[0].header});
   EXPECT_EQ(gcm.values, 3);
-  EXPECT_EQ(gcm.opened, 1);
-  EXPECT_EQ(gcm.closed, 2);
-  EXPECT_EQ(gcm.first_closed, "/registry/secrets/default/s2");
-  const KubeSurvey::Count& kms = counts.at({"secrets", kKnown[4].seal});
+  EXPECT_EQ(gcm.decrypted, 1);
+  EXPECT_EQ(gcm.failed, 2);
+  EXPECT_EQ(gcm.first_failed, "/registry/secrets/default/s2");
+  const KubeScan::Count& kms = counts.at({"secrets", kKnown[4].header});
   EXPECT_EQ(kms.values, 2);
-  EXPECT_EQ(kms.opened + kms.closed, 0);
+  EXPECT_EQ(kms.decrypted + kms.failed, 0);
 }
 
 TEST(Resources, KeysTellWhatTheyHold) {

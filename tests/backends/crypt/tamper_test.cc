@@ -16,21 +16,22 @@ namespace {
 constexpr int kTries = 10'000;
 
 struct Value {
-  Place context;
+  DataContext context;
   std::string ciphertext;
 };
 
 class Tamper : public testing::Test {
  protected:
   Tamper() {
-    const auto kinds = {Place::Kind::kRow, Place::Kind::kLogEntry, Place::Kind::kBatch};
+    const auto kinds = {DataContext::Kind::kRow, DataContext::Kind::kLogEntry,
+                        DataContext::Kind::kBatch};
     for (uint64_t i = 0; i < 50; ++i) {
-      for (const Place::Kind kind : kinds) {
-        const bool row = kind == Place::Kind::kRow;
+      for (const DataContext::Kind kind : kinds) {
+        const bool row = kind == DataContext::Kind::kRow;
         Value& value = values_.emplace_back();
         value.context = {kind, i / 2, i % 2, row ? kKeys[i % 3] : std::string_view()};
-        keys_->seal(keys_->writer(kKeys[0]), value.context, "secret " + std::to_string(i),
-                    value.ciphertext);
+        keys_->encrypt(keys_->seed_for(kKeys[0]), value.context, "secret " + std::to_string(i),
+                       value.ciphertext);
       }
     }
   }
@@ -49,9 +50,9 @@ TEST_F(Tamper, FlippedBitsAreRefused) {
     Value value = any();
     const size_t bit = below(value.ciphertext.size() * 8);
     value.ciphertext[bit / 8] = static_cast<char>(value.ciphertext[bit / 8] ^ 1 << bit % 8);
-    const Keys::Opened result = keys_->open(value.context, value.ciphertext, out);
-    ASSERT_NE(result, Keys::Opened::kOpened) << bit;
-    EXPECT_NE(Keys::why_not(result, value.ciphertext), "");
+    const Keys::DecryptResult result = keys_->decrypt(value.context, value.ciphertext, out);
+    ASSERT_NE(result, Keys::DecryptResult::kOk) << bit;
+    EXPECT_NE(Keys::describe(result, value.ciphertext), "");
   }
 }
 
@@ -60,8 +61,9 @@ TEST_F(Tamper, ValuesOfOtherPlacesAreRefused) {
   for (int i = 0; i < kTries; ++i) {
     const size_t here = below(values_.size()), there = below(values_.size());
     const bool same = here == there;
-    const Keys::Opened result = keys_->open(values_[here].context, values_[there].ciphertext, out);
-    ASSERT_EQ(result, same ? Keys::Opened::kOpened : Keys::Opened::kDamaged);
+    const Keys::DecryptResult result =
+        keys_->decrypt(values_[here].context, values_[there].ciphertext, out);
+    ASSERT_EQ(result, same ? Keys::DecryptResult::kOk : Keys::DecryptResult::kCorrupt);
   }
 }
 
@@ -73,7 +75,7 @@ TEST_F(Tamper, SplicedValuesAreRefused) {
     const size_t cut = below(std::min(one.ciphertext.size(), other.ciphertext.size()));
     const std::string spliced = one.ciphertext.substr(0, cut) + other.ciphertext.substr(cut);
     if (spliced == one.ciphertext) continue;
-    ASSERT_NE(keys_->open(one.context, spliced, out), Keys::Opened::kOpened) << cut;
+    ASSERT_NE(keys_->decrypt(one.context, spliced, out), Keys::DecryptResult::kOk) << cut;
   }
 }
 

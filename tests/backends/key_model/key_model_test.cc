@@ -100,7 +100,7 @@ class Model {
     } else if (dice < 55) {
       reload(host);
     } else if (dice < 67) {
-      trace_ += "rotate: " + error_message(host.instance->keeper().rotate());
+      trace_ += "rotate: " + error_message(host.instance->key_manager().rotate());
     } else if (dice < 75) {
       trace_ += "checkpoint";
       host.instance->checkpoint();
@@ -117,7 +117,7 @@ class Model {
   void reload(Host& host) {
     store_.clock.advance(std::chrono::minutes(1));
     if (host.instance->reload()) accept(host);
-    trace_ += "reload: " + host.instance->keeper().complaint();
+    trace_ += "reload: " + host.instance->key_manager().warning();
   }
 
   void start(Host& host) {
@@ -206,13 +206,13 @@ class Model {
   std::string check_reports(Host& host) {
     if (host.instance == nullptr || host.paused) return "";
     const std::string before = store_.keyring();
-    const auto status = host.instance->keeper().key_status();
-    const bool verified = host.instance->keeper().verify().ok();
+    const auto status = host.instance->key_manager().key_status();
+    const bool verified = host.instance->key_manager().verify().ok();
     if (store_.keyring() != before) return "status or verify changed the keyring";
     if (verified && !store_.restore(host.file.text()).empty()) return "verify passed wrongly";
     const bool exposed = store_.raw_data().find("<secrets") != std::string::npos;
-    const bool conforms = status.ok() && status->conforms;
-    return conforms && exposed && host.accepted.encrypts() ? "status hides plaintext" : "";
+    const bool matches_config = status.ok() && status->matches_config;
+    return matches_config && exposed && host.accepted.encrypts() ? "status hides plaintext" : "";
   }
 
   // Both instances move to the new key `n` by the documented procedure.
@@ -232,9 +232,9 @@ class Model {
         if (!host.instance->put("secrets")) return "no write after the faults ended";
       }
     }
-    const auto status = hosts_[0].instance->keeper().key_status();
-    if (!status.ok() || !status->conforms || !status->complaint.empty() ||
-        !hosts_[1].instance->keeper().verify().ok())
+    const auto status = hosts_[0].instance->key_manager().key_status();
+    if (!status.ok() || !status->matches_config || !status->warning.empty() ||
+        !hosts_[1].instance->key_manager().verify().ok())
       return "the store does not converge: " + store_.keyring();
     if (store_.keyring().find("copies") != std::string::npos) return "an old key was not erased";
     return store_.restore(encryption_file("n"));

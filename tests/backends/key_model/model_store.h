@@ -8,7 +8,7 @@
 
 #include "api/base/check.h"
 #include "api/base/wire.h"
-#include "backends/sql/conforming.h"
+#include "backends/sql/reencryption.h"
 #include "backends/sql/schema.h"
 #include "backends/sql/step.h"
 #include "tests/backends/crypt/fake_kms.h"
@@ -41,7 +41,7 @@ struct ModelStore {
   std::string raw_data() const {
     return query("SELECT value FROM kv UNION ALL SELECT commands FROM log");
   }
-  std::string keyring() { return crypt::encode(sql::SeedTable(database, 0).read().value()); }
+  std::string keyring() { return crypt::encode(sql::KeyringTable(database, 0).read().value()); }
 
   // Reads the store from scratch with the configuration `text` and healthy plugins. "" if every
   // acknowledged value is there.
@@ -49,12 +49,12 @@ struct ModelStore {
     write_file(disk, "/etc/restore", text);
     base::Registry metrics;
     crypt::FakeKmsEndpoints healthy;
-    crypt::Keeper keeper({.file = "/etc/restore"},
-                         {disk, machine.digests, clock, machine.logger, metrics, &healthy});
-    sql::Sealing sealing(&keeper, database, 0);
-    std::string error = error_message(keeper.open_to_read(sealing.seeds())), all;
+    crypt::KeyManager key_manager({.file = "/etc/restore"}, {disk, machine.digests, clock,
+                                                             machine.logger, metrics, &healthy});
+    sql::Encryption encryption(&key_manager, database, 0);
+    std::string error = error_message(key_manager.open_read_only(encryption.keyring_table())), all;
     if (!error.empty()) return error;
-    sql::Loader rows(database, *session, {}, keeper.keys());
+    sql::Loader rows(database, *session, {}, key_manager.keys());
     rows.rows(backends::Bucket::kKey, [&](std::string_view, std::string_view row) {
       all += row;
       return true;
@@ -67,7 +67,7 @@ struct ModelStore {
                              batch.commands = row.bytes(2);
                              std::string_view commands;
                              if (error.empty())
-                               error = error_message(sealing.open(batch, commands));
+                               error = error_message(encryption.open(batch, commands));
                              all += commands;
                            });
     for (const std::string& value : acknowledged) {
@@ -95,18 +95,19 @@ class ModelInstance {
   ModelInstance(ModelStore& store, const std::string& file)
       : store_(store),
         id_(++store.last_id),
-        keeper_({.file = file, .kms_retry_interval = base::Duration(1)},
-                {store.disk, store.machine.digests, store.clock, logger_, metrics_, &store.kms}),
-        sealing_(&keeper_, store.database, id_),
-        conforming_(store.database, sealing_, logger_) {}
+        key_manager_(
+            {.file = file, .kms_retry_interval = base::Duration(1)},
+            {store.disk, store.machine.digests, store.clock, logger_, metrics_, &store.kms}),
+        encryption_(&key_manager_, store.database, id_),
+        reencryption_(store.database, encryption_, logger_) {}
 
   std::string start() {
     const std::string id = std::to_string(id_);
     store_.query("INSERT INTO instances VALUES (" + id + ", 'i" + id + "', '', '', 0, '" +
-                 sealing_.seeds().standing() + "', 0, 1000000, " + id + ")");
-    keeper_.stop();  // so that it fails where it would wait for a plugin
-    std::string error = error_message(sealing_.start());
-    (void)sealing_.adopt();
+                 encryption_.keyring_table().encoded_key_status() + "', 0, 1000000, " + id + ")");
+    key_manager_.stop();  // so that it fails where it would wait for a plugin
+    std::string error = error_message(encryption_.start());
+    (void)encryption_.adopt();
     return error;
   }
 
@@ -118,9 +119,9 @@ class ModelInstance {
   // Returns whether the file was accepted.
   bool reload() {
     set_live(true);
-    keeper_.refresh_soon();
-    keeper_.look();
-    (void)sealing_.adopt();
+    key_manager_.refresh_soon();
+    key_manager_.poll();
+    (void)encryption_.adopt();
     return metrics_.text().find("keelson_encryption_config_refused 0") != std::string::npos;
   }
 
@@ -135,7 +136,7 @@ class ModelInstance {
     base::wire::append_message(command, 4, request);
     sql::append_command(command, commands);
     sql::Position head;
-    if (!sealing_.append(*store_.session, {{id_, store_.last_id}, 1, commands}, ciphertext, head)
+    if (!encryption_.append(*store_.session, {{id_, store_.last_id}, 1, commands}, ciphertext, head)
              .ok())
       return false;
     store_.head = head;
@@ -148,32 +149,32 @@ class ModelInstance {
     sql::StepOutcome outcome = sql::StepOutcome::kNothing;
     const auto source = store_.state.engine.checkpoint();
     (void)sql::move_checkpoint(store_.database, *store_.session,
-                               {*source, store_.head, *sealing_.writing()}, outcome);
+                               {*source, store_.head, *encryption_.writing()}, outcome);
     store_.query("DELETE FROM log WHERE seq <= (SELECT applied_seq FROM checkpoint)");
   }
 
   // Unlike a server it never waits for other instances, so safety rests on the fence alone.
   void reencrypt(uint64_t rounds = 12) {
     for (; rounds > 0; --rounds) {
-      (void)sealing_.adopt();
+      (void)encryption_.adopt();
       store_.clock.advance(std::chrono::seconds(1));
-      if (conforming_.wants_step(store_.clock.now())) checkpoint();
+      if (reencryption_.needs_checkpoint(store_.clock.now())) checkpoint();
       bool more = false;
-      (void)conforming_.go_on(*store_.session, store_.clock.now(), more);
+      (void)reencryption_.advance(*store_.session, store_.clock.now(), more);
       store_.session->rollback();
     }
   }
 
-  crypt::Keeper& keeper() { return keeper_; }
+  crypt::KeyManager& key_manager() { return key_manager_; }
 
  private:
   ModelStore& store_;
   const int64_t id_;
   QuietLogger logger_;
   base::Registry metrics_;
-  crypt::Keeper keeper_;
-  sql::Sealing sealing_;
-  sql::Conforming conforming_;
+  crypt::KeyManager key_manager_;
+  sql::Encryption encryption_;
+  sql::Reencryption reencryption_;
 };
 
 }  // namespace keelson::tests

@@ -36,10 +36,10 @@ class KeyScenario : public testing::Test {
     return store.restore(encryption_file(providers));
   }
   static crypt::KeyStatus status(ModelInstance& instance) {
-    return instance.keeper().key_status().value();
+    return instance.key_manager().key_status().value();
   }
   static std::string verify(ModelInstance& instance) {
-    return base::error_text(instance.keeper().verify().status());
+    return base::error_text(instance.key_manager().verify().status());
   }
   static std::string primary(ModelInstance& instance) {
     return status(instance).keys->keyring().seeds.at(0).key();
@@ -50,9 +50,9 @@ class KeyScenario : public testing::Test {
   }
   // Leaves the keyring as earlier releases write it, and no instance.
   void downgrade() {
-    crypt::SeedBook keyring;
+    crypt::Keyring keyring;
     ASSERT_TRUE(crypt::decode(store.keyring(), keyring));
-    const crypt::SeedBook legacy{keyring.seeds, crypt::mark_of(keyring.rules, 0)};
+    const crypt::Keyring legacy{keyring.seeds, crypt::digest_rules(keyring.rules, 0)};
     store.query("UPDATE seeds SET book = '" + crypt::encode(legacy) + "'");
     store.query("DELETE FROM etcd_rows WHERE bucket = 'keyring'");
     store.query("DELETE FROM instances");
@@ -64,9 +64,9 @@ class KeyScenario : public testing::Test {
 TEST_F(KeyScenario, AnInstancePausedDuringARotationWritesWithTheNewSeed) {
   const auto a = start("a"), b = start("a", "/etc/b");
   b->set_live(false);
-  ASSERT_OK(a->keeper().rotate());
+  ASSERT_OK(a->key_manager().rotate());
   a->reencrypt();
-  ASSERT_TRUE(status(*a).conforms);
+  ASSERT_TRUE(status(*a).matches_config);
   ASSERT_TRUE(a->put("secrets"));
   b->checkpoint();
   EXPECT_TRUE(b->put("secrets"));
@@ -77,7 +77,7 @@ TEST_F(KeyScenario, AFileCanBeRolledBackEvenAfterARotation) {
   const auto a = start("a");
   ASSERT_TRUE(reload(*a, "ba"));
   EXPECT_THAT(primary(*a), HasSubstr("/b/"));
-  ASSERT_OK(a->keeper().rotate());
+  ASSERT_OK(a->key_manager().rotate());
   a->reencrypt();
   EXPECT_TRUE(reload(*a, "a"));
   EXPECT_EQ(restore("a"), "");
@@ -98,7 +98,7 @@ TEST_F(KeyScenario, AnOutageOfTheDatabaseErasesNoKey) {
   const auto a = start("ab"), b = start("a", "/etc/b");
   ASSERT_TRUE(reload(*a, "b"));
   store.query("UPDATE instances SET heartbeat = 0");
-  EXPECT_OK(a->keeper().refresh());
+  EXPECT_OK(a->key_manager().refresh());
   EXPECT_EQ(restore("a"), "");
 }
 
@@ -117,7 +117,7 @@ TEST_F(KeyScenario, AKeyThatCannotDecryptNeverReplacesOneThatCan) {
   store.kms.at("/x").failing = "Decrypt";
   reload(*a, "Xa");
   EXPECT_THAT(primary(*a), HasSubstr("/a/"));
-  EXPECT_THAT(status(*a).complaint, HasSubstr("Decrypt"));
+  EXPECT_THAT(status(*a).warning, HasSubstr("Decrypt"));
   store.kms.at("/x").failing = "";
   a->reload();
   EXPECT_EQ(primary(*a), "kms/vault/key-1");
@@ -137,7 +137,7 @@ TEST_F(KeyScenario, APluginCanMoveToAnotherSocket) {
 
 TEST_F(KeyScenario, VerifyUsesNoCacheAndReadsTheLog) {
   const auto a = start("X");
-  EXPECT_EQ(a->keeper().verify().value().tally.by_seed.begin()->second.values, 2);
+  EXPECT_EQ(a->key_manager().verify().value().scan_result.by_seed.begin()->second.values, 2);
   store.kms.at("/x").failing = "Decrypt";
   EXPECT_THAT(verify(*a), HasSubstr("Decrypt"));
   store.kms.at("/x").failing = "";
@@ -147,10 +147,10 @@ TEST_F(KeyScenario, VerifyUsesNoCacheAndReadsTheLog) {
 
 TEST_F(KeyScenario, ARotationIgnoresTheWallClock) {
   const auto a = start("a");
-  const crypt::SeedId before = a->keeper().keys()->writer("/registry/secrets/a");
+  const crypt::SeedId before = a->key_manager().keys()->seed_for("/registry/secrets/a");
   store.clock.advance(-std::chrono::minutes(30));
-  ASSERT_OK(a->keeper().rotate());
-  EXPECT_FALSE(start("a", "/etc/b")->keeper().keys()->writes_with(before));
+  ASSERT_OK(a->key_manager().rotate());
+  EXPECT_FALSE(start("a", "/etc/b")->key_manager().keys()->writes_with(before));
 }
 
 TEST_F(KeyScenario, WhatAnAbortedDecryptionLeftIsEncryptedAgain) {
@@ -158,10 +158,10 @@ TEST_F(KeyScenario, WhatAnAbortedDecryptionLeftIsEncryptedAgain) {
   ASSERT_TRUE(reload(*a, "-a"));
   a->reencrypt(1);
   ASSERT_TRUE(reload(*a, "a"));
-  EXPECT_EQ(status(*a).tally.exposed, 1);
-  EXPECT_FALSE(status(*a).conforms);
+  EXPECT_EQ(status(*a).scan_result.exposed, 1);
+  EXPECT_FALSE(status(*a).matches_config);
   a->reencrypt();
-  EXPECT_TRUE(status(*a).conforms);
+  EXPECT_TRUE(status(*a).matches_config);
   EXPECT_THAT(store.raw_data(), Not(HasSubstr("<secrets")));
 }
 
@@ -173,7 +173,7 @@ TEST_F(KeyScenario, OnlyIdentityFirstDecrypts) {
     ASSERT_TRUE(a->put("secrets"));
     a->reencrypt();
     EXPECT_THAT(store.raw_data(), Not(HasSubstr("<secrets")));
-    EXPECT_THAT(status(*a).complaint, HasSubstr("/registry/secrets/"));
+    EXPECT_THAT(status(*a).warning, HasSubstr("/registry/secrets/"));
   }
   ASSERT_TRUE(reload(*a, "-a"));
   a->reencrypt();
@@ -183,9 +183,9 @@ TEST_F(KeyScenario, OnlyIdentityFirstDecrypts) {
 TEST_F(KeyScenario, PlantedPlaintextIsRefusedUnlessIdentityIsListed) {
   const auto a = start("a");
   plant_plaintext();
-  EXPECT_FALSE(status(*a).conforms);
+  EXPECT_FALSE(status(*a).matches_config);
   EXPECT_THAT(verify(*a), HasSubstr("stored in plaintext"));
-  ASSERT_OK(a->keeper().rotate());
+  ASSERT_OK(a->key_manager().rotate());
   a->reencrypt();
   EXPECT_THAT(restore("a"), HasSubstr("stored in plaintext"));
   ASSERT_TRUE(reload(*a, "a-"));
@@ -196,12 +196,12 @@ TEST_F(KeyScenario, PlantedPlaintextIsRefusedUnlessIdentityIsListed) {
 TEST_F(KeyScenario, PlaintextAdmittedAtALoadIsEncrypted) {
   const auto a = start("a-");
   plant_plaintext();
-  sql::Loader loader(store.database, *store.session, {}, a->keeper().keys());
+  sql::Loader loader(store.database, *store.session, {}, a->key_manager().keys());
   loader.rows(backends::Bucket::kKey, [](std::string_view, std::string_view) { return true; });
   ASSERT_OK(loader.failure());
-  a->keeper().look();
+  a->key_manager().poll();
   a->reencrypt();
-  EXPECT_TRUE(status(*a).conforms);
+  EXPECT_TRUE(status(*a).matches_config);
   EXPECT_EQ(restore("a"), "");
 }
 
@@ -212,9 +212,9 @@ TEST_F(KeyScenario, AnUpgradeEncryptsLeftoverPlaintext) {
   ModelInstance a(store, "/etc/a");
   ASSERT_EQ(a.start(), "");
   EXPECT_EQ(restore("a"), "");
-  EXPECT_EQ(status(a).tally.exposed, 1);
+  EXPECT_EQ(status(a).scan_result.exposed, 1);
   a.reencrypt();
-  EXPECT_TRUE(status(a).conforms);
+  EXPECT_TRUE(status(a).matches_config);
   EXPECT_THAT(store.raw_data(), Not(HasSubstr("<secrets")));
 }
 
@@ -225,7 +225,7 @@ TEST_F(KeyScenario, AnUpgradeWithAMisspeltFileDecryptsNothing) {
   ModelInstance a(store, "/etc/a");
   ASSERT_EQ(a.start(), "");
   a.reencrypt();
-  EXPECT_TRUE(status(a).conforms);
+  EXPECT_TRUE(status(a).matches_config);
   EXPECT_THAT(store.raw_data(), Not(HasSubstr("<secrets")));
 }
 
@@ -236,7 +236,7 @@ TEST_F(KeyScenario, TheNewFormatWaitsForInstancesOfEarlierReleases) {
       "INSERT INTO instances VALUES (99, 'old', '', '', 0, '{\"reads\":[]}', 0, 1000000, 99)");
   const std::string legacy = store.query("SELECT book FROM seeds");
   const auto a = start("ba");
-  EXPECT_THAT(error_message(a->keeper().rotate()), HasSubstr("earlier release"));
+  EXPECT_THAT(error_message(a->key_manager().rotate()), HasSubstr("earlier release"));
   EXPECT_EQ(store.query("SELECT book FROM seeds"), legacy);
   store.query("UPDATE instances SET heartbeat = 0 WHERE id = 99");
   ASSERT_TRUE(a->reload());
@@ -250,14 +250,14 @@ TEST_F(KeyScenario, PlaintextFromAResumedLegacyInstanceIsEncrypted) {
   const auto a = start("a");
   store.query(
       "INSERT INTO instances VALUES (99, 'old', '', '', 0, '{\"reads\":[]}', 0, 1000000, 99)");
-  ASSERT_OK(a->keeper().refresh());
-  EXPECT_FALSE(status(*a).conforms);
+  ASSERT_OK(a->key_manager().refresh());
+  EXPECT_FALSE(status(*a).matches_config);
   plant_plaintext();
   EXPECT_EQ(verify(*a), "");
   store.query("DELETE FROM instances WHERE id = 99");
-  ASSERT_OK(a->keeper().refresh());
+  ASSERT_OK(a->key_manager().refresh());
   a->reencrypt();
-  EXPECT_TRUE(status(*a).conforms);
+  EXPECT_TRUE(status(*a).matches_config);
   EXPECT_THAT(store.raw_data(), Not(HasSubstr("<secrets")));
   plant_plaintext();
   EXPECT_THAT(verify(*a), HasSubstr("stored in plaintext"));

@@ -82,9 +82,9 @@ class Sealed : public testing::Test {
           "- prefixes: [/s/]\n  providers:\n  - secretbox: {keys: [{name: key, secret: " +
               absl::Base64Escape(std::string(32, key)) + "}]}\n");
   }
-  std::unique_ptr<crypt::Keeper> keeper(const std::string& name) {
-    return std::make_unique<crypt::Keeper>(crypt::KeeperOptions{.file = shop_.path(name)},
-                                           migrate::keeper_parts(shop_.parts()));
+  std::unique_ptr<crypt::KeyManager> key_manager(const std::string& name) {
+    return std::make_unique<crypt::KeyManager>(crypt::KeyManagerOptions{.file = shop_.path(name)},
+                                               migrate::key_manager_deps(shop_.parts()));
   }
   migrate::Options with(const std::string& name) {
     migrate::Options out;
@@ -103,13 +103,13 @@ class Sealed : public testing::Test {
 };
 
 // A directory that a server has written: one secret in its database file, one in its log.
-void serve_secrets(Workshop& shop, crypt::Keeper& keeper, const std::string& name) {
+void serve_secrets(Workshop& shop, crypt::KeyManager& key_manager, const std::string& name) {
   native::NativeOptions options;
   options.data_dir = shop.path(name);
   options.peer_urls = {"http://localhost:2380"};
   options.segment_bytes = 1 << 20;
   native::NativeLog log(std::move(options), {*shop.files, shop.digests, shop.clock, shop.threads,
-                                             shop.logger, shop.metrics, &keeper});
+                                             shop.logger, shop.metrics, &key_manager});
   Applying state;
   ASSERT_OK(log.start(state));
   state.put(log, "/s/a", kCanary);
@@ -135,7 +135,7 @@ std::vector<std::pair<std::string, std::string>> values_of(Workshop& shop, const
 TEST_F(Sealed, ADataDirectoryIsReadWithItsKeysAndStaysAsItIs) {
   configure("enc", 'a');
   configure("other", 'b');
-  serve_secrets(shop_, *keeper("enc"), "n");
+  serve_secrets(shop_, *key_manager("enc"), "n");
   const auto files = [&] {
     return read("n/member/seeds.json") + all_files("n/member/wal") + all_files("n/member/snap");
   };
@@ -165,18 +165,18 @@ TEST_F(Sealed, ASnapshotOpensByTheConfigurationAlone) {
   life.steps(200);
   save_snapshot(shop_, life.driver.engine, "plain");
   ASSERT_EQ(shop_.migrate("snapshot:plain", "native:n"), "");
-  serve_secrets(shop_, *keeper("enc"), "n");
+  serve_secrets(shop_, *key_manager("enc"), "n");
   migrate::Options right = with("enc");
   ASSERT_EQ(shop_.migrate("native:n", "snapshot:open", right), "");
   const migrate::Fingerprint wanted = shop_.report.source;
   ASSERT_THAT(read("open"), HasSubstr(kCanary));
 
-  crypt::SeedFile seeds(*shop_.files, shop_.path("n/member/seeds.json"));
-  const auto keeper = this->keeper("enc");
-  ASSERT_OK(keeper->open_to_read(seeds));
+  crypt::KeyringFile seeds(*shop_.files, shop_.path("n/member/seeds.json"));
+  const auto key_manager = this->key_manager("enc");
+  ASSERT_OK(key_manager->open_read_only(seeds));
   std::shared_ptr<const crypt::Keys> keys;
-  crypt::SeedBook book;
-  ASSERT_OK(keeper->share(keys, book));
+  crypt::Keyring keyring;
+  ASSERT_OK(key_manager->export_keys(keys, keyring));
   std::unique_ptr<migrate::State> state;
   right.from = shop_.at("native:n");
   state = migrate::read_store(right, shop_.parts(), {}).value();
@@ -185,7 +185,8 @@ TEST_F(Sealed, ASnapshotOpensByTheConfigurationAlone) {
   uint64_t size = 0;
   std::string digest;
   ASSERT_TRUE(shop_.files->open(shop_.path("sealed"), base::OpenMode::kCreate, 0600, file).ok());
-  ASSERT_TRUE(native::write_checkpoint(crypt::SealedSnapshot(*rows, keys, book), *file, size).ok());
+  ASSERT_TRUE(
+      native::write_checkpoint(crypt::EncryptedSnapshot(*rows, keys, keyring), *file, size).ok());
   ASSERT_TRUE(migrate::digest_of(*file, size, shop_.digests, digest).ok());
   ASSERT_TRUE(file->write_at(size, digest).ok());
 
@@ -201,7 +202,7 @@ TEST_F(Sealed, ASnapshotOpensByTheConfigurationAlone) {
 // A copy of member/snap/db was useless without the seeds.json beside it.
 TEST_F(Sealed, ADatabaseFileHasItsSeeds) {
   configure("enc", 'a');
-  serve_secrets(shop_, *keeper("enc"), "n");
+  serve_secrets(shop_, *key_manager("enc"), "n");
   migrate::Options options = with("enc");
   options.skip_hash_check = true;
   EXPECT_EQ(shop_.migrate("snapshot:n/member/snap/db", "snapshot:copy", options), "");

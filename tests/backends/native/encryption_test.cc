@@ -43,10 +43,10 @@ class LogEncryptionTest : public testing::Test {
     return std::string("  - aesgcm: {keys: [{name: ") + name +
            ", secret: " + absl::Base64Escape(std::string(32, name)) + "}]}\n";
   }
-  std::unique_ptr<crypt::Keeper> keeper(const std::string& file = "/etc/enc.yaml") {
-    return std::make_unique<crypt::Keeper>(
-        crypt::KeeperOptions{.file = file},
-        crypt::KeeperParts{disk, digests, clock, logger, metrics});
+  std::unique_ptr<crypt::KeyManager> key_manager(const std::string& file = "/etc/enc.yaml") {
+    return std::make_unique<crypt::KeyManager>(
+        crypt::KeyManagerOptions{.file = file},
+        crypt::KeyManagerDeps{disk, digests, clock, logger, metrics});
   }
   static void write(Life& life, uint64_t first, std::string_view key) {
     for (uint64_t id = first; id < first + 10; ++id) {
@@ -67,12 +67,12 @@ class LogEncryptionTest : public testing::Test {
     return out;
   }
   // Waits for re-encryption, applying entries as the store would.
-  static bool wait_for_reencryption(Life& life, crypt::Keeper& keeper) {
-    for (int i = 0; i < 500 && keeper.due(); ++i) {
+  static bool wait_for_reencryption(Life& life, crypt::KeyManager& key_manager) {
+    for (int i = 0; i < 500 && key_manager.reencryption_pending(); ++i) {
       life.log().on_applied(life.log().status().last);
       std::this_thread::sleep_for(std::chrono::milliseconds(20));
     }
-    return !keeper.due();
+    return !key_manager.reencryption_pending();
   }
 
   SimDisk disk{1};
@@ -86,8 +86,8 @@ TEST_F(LogEncryptionTest, EncryptsEntriesOfProtectedKeys) {
   configure(key('a'));
   History written;
   {
-    const auto keeper = this->keeper();
-    Life life(disk, Life::small(), keeper.get());
+    const auto key_manager = this->key_manager();
+    Life life(disk, Life::small(), key_manager.get());
     ASSERT_OK(life.start());
     write(life, 1, "/registry/secrets/a");
     EXPECT_THAT(log_files(), Not(HasSubstr(kCanary)));
@@ -96,13 +96,13 @@ TEST_F(LogEncryptionTest, EncryptsEntriesOfProtectedKeys) {
     written = life.listener.history();
   }
   {
-    const auto keeper = this->keeper();
-    Life life(disk, Life::small(), keeper.get());
+    const auto key_manager = this->key_manager();
+    Life life(disk, Life::small(), key_manager.get());
     ASSERT_OK(life.start());
     const History now = life.listener.history();
     for (const auto& [index, kept] : written) EXPECT_EQ(now.at(index), kept);
   }
-  const auto none = keeper("");
+  const auto none = key_manager("");
   EXPECT_THAT(error_message(Life(disk, Life::small(), none.get()).start()),
               HasSubstr("--encryption-config"));
   EXPECT_THAT(error_message(Life(disk).start()), HasSubstr("is encrypted"));
@@ -116,10 +116,10 @@ TEST_F(LogEncryptionTest, EncryptsExistingData) {
   }
   ASSERT_THAT(log_files(), HasSubstr(kCanary));
   configure(key('a'));
-  const auto keeper = this->keeper();
-  Life life(disk, Life::small(), keeper.get());
+  const auto key_manager = this->key_manager();
+  Life life(disk, Life::small(), key_manager.get());
   ASSERT_OK(life.start());
-  ASSERT_TRUE(wait_for_reencryption(life, *keeper));
+  ASSERT_TRUE(wait_for_reencryption(life, *key_manager));
   EXPECT_THAT(log_files(), Not(HasSubstr(kCanary)));
   EXPECT_FALSE(life.fatal());
 }
@@ -127,35 +127,35 @@ TEST_F(LogEncryptionTest, EncryptsExistingData) {
 TEST_F(LogEncryptionTest, NeedsNoKeyAfterDecryption) {
   configure(key('a'));
   {
-    const auto keeper = this->keeper();
-    Life life(disk, Life::small(), keeper.get());
+    const auto key_manager = this->key_manager();
+    Life life(disk, Life::small(), key_manager.get());
     ASSERT_OK(life.start());
     write(life, 1, "/registry/secrets/a");
-    ASSERT_TRUE(wait_for_reencryption(life, *keeper));
+    ASSERT_TRUE(wait_for_reencryption(life, *key_manager));
     configure("  - identity: {}\n" + key('a'));
-    keeper->look();
-    ASSERT_TRUE(keeper->due());
-    ASSERT_TRUE(wait_for_reencryption(life, *keeper));
+    key_manager->poll();
+    ASSERT_TRUE(key_manager->reencryption_pending());
+    ASSERT_TRUE(wait_for_reencryption(life, *key_manager));
   }
   EXPECT_OK(Life(disk).start());
 }
 
 TEST_F(LogEncryptionTest, AFileEditedOnAFullDiskIsAppliedOnceThereIsSpace) {
   configure(key('a'));
-  const auto keeper = this->keeper();
-  Life life(disk, Life::small(), keeper.get());
+  const auto key_manager = this->key_manager();
+  Life life(disk, Life::small(), key_manager.get());
   ASSERT_OK(life.start());
   life.log().stop();
   configure(key('b') + key('a'));
   uint64_t room = 0;
   ASSERT_TRUE(disk.free_bytes("/", room).ok());
   disk.set_capacity(UINT64_MAX - room);
-  keeper->look();
-  ASSERT_THAT(keeper->complaint(), HasSubstr("seeds.json"));
+  key_manager->poll();
+  ASSERT_THAT(key_manager->warning(), HasSubstr("seeds.json"));
   disk.set_capacity(UINT64_MAX);
-  keeper->look();
-  EXPECT_EQ(keeper->complaint(), "");
-  EXPECT_THAT(keeper->keys()->keyring().seeds.at(0).key(), HasSubstr("aesgcm/b/"));
+  key_manager->poll();
+  EXPECT_EQ(key_manager->warning(), "");
+  EXPECT_THAT(key_manager->keys()->keyring().seeds.at(0).key(), HasSubstr("aesgcm/b/"));
 }
 
 TEST_F(LogEncryptionTest, ASnapshotIsRefusedIfTheKeysChangeDuringItsTransfer) {
@@ -168,12 +168,12 @@ TEST_F(LogEncryptionTest, ASnapshotIsRefusedIfTheKeysChangeDuringItsTransfer) {
     ASSERT_EQ(saved.get_future().get(), model::Error::kNone);
   }
   configure(key('a') + key('b'));
-  const auto keeper = this->keeper();
+  const auto key_manager = this->key_manager();
   os::SystemThreads threads;
   const native::NativeOptions options = Life::small();
   const native::NativeParts parts{disk, digests, clock, threads, logger, metrics};
   const native::Directory directory(options, parts);
-  native::LogEncryption encryption(keeper.get(), disk, directory);
+  native::LogEncryption encryption(key_manager.get(), disk, directory);
   ASSERT_OK(encryption.start(false));
   std::unique_ptr<base::File> file;
   ASSERT_TRUE(disk.open(directory.database(), base::OpenMode::kRead, 0, file).ok());
@@ -191,11 +191,11 @@ TEST_F(LogEncryptionTest, ASnapshotIsRefusedIfTheKeysChangeDuringItsTransfer) {
     EXPECT_EQ(disk.exists(directory.received((*checkpoint)->index())), result.ok());
     return result;
   };
-  EXPECT_THAT(error_message(receive([&] { EXPECT_OK(keeper->rotate()); })),
+  EXPECT_THAT(error_message(receive([&] { EXPECT_OK(key_manager->rotate()); })),
               HasSubstr("keys changed"));
   configure(key('a'));
-  EXPECT_THAT(error_message(receive([&] { keeper->look(); })), HasSubstr("keys changed"));
-  EXPECT_OK(receive([&] { keeper->settle(*keeper->keys()); }));
+  EXPECT_THAT(error_message(receive([&] { key_manager->poll(); })), HasSubstr("keys changed"));
+  EXPECT_OK(receive([&] { key_manager->finish_reencryption(*key_manager->keys()); }));
 }
 
 }  // namespace

@@ -190,9 +190,9 @@ class HistoryListener : public backends::LogListener {
 class Life {
  public:
   explicit Life(base::FileSystem& disk, native::NativeOptions options = small(),
-                crypt::Keeper* keeper = nullptr)
-      : log_(watched(std::move(options)),
-             native::NativeParts{disk, digests_, clock_, threads_, logger_, metrics_, keeper}) {}
+                crypt::KeyManager* key_manager = nullptr)
+      : log_(watched(std::move(options)), native::NativeParts{disk, digests_, clock_, threads_,
+                                                              logger_, metrics_, key_manager}) {}
 
   // Small enough that a short run cuts segments and writes checkpoints.
   static native::NativeOptions small() {

@@ -24,12 +24,12 @@ class EncryptedTables : public testing::Test {
     ASSERT_TRUE(file_->connect(false, session_).ok());
     ASSERT_OK(sql::prepare_schema(*file_, *session_, *machine_.random));
     // The first seeds bring the tables to their next version.
-    const auto settle = [&](crypt::SeedBook& book) {
-      book = keys_->keyring();
-      book.settled = "any";
+    const auto settle = [&](crypt::Keyring& keyring) {
+      keyring = keys_->keyring();
+      keyring.settled = "any";
       return absl::OkStatus();
     };
-    ASSERT_OK(sql::SeedTable(*file_, 1).update(settle));
+    ASSERT_OK(sql::KeyringTable(*file_, 1).update(settle));
     driver_.put("/s/a", "very secret");
     driver_.put("/s/b", "more secret");
     driver_.put("/p/a", "for everybody");
@@ -49,7 +49,7 @@ class EncryptedTables : public testing::Test {
     EXPECT_TRUE(session_->begin(sql::Isolation::kSnapshot).ok());
     EXPECT_TRUE(sql::read_header(*file_, *session_, header).ok());
     sql::Loader loader(*file_, *session_, header, std::move(keys));
-    loader.count_into(&tally_);
+    loader.count_into(&scan_result_);
     loader.rows(Bucket::kKey, [&](std::string_view key, std::string_view value) {
       out.emplace_back(key, value);
       return true;
@@ -70,7 +70,7 @@ class EncryptedTables : public testing::Test {
   engine::Driver driver_;
   sql::Position seen_;
   const std::shared_ptr<const crypt::Keys> keys_ = keys_of("/s/");
-  crypt::Tally tally_;
+  crypt::ScanResult scan_result_;
 };
 
 TEST_F(EncryptedTables, AreReadWithTheKeysAlone) {
@@ -79,8 +79,8 @@ TEST_F(EncryptedTables, AreReadWithTheKeysAlone) {
   SavedRows::List rows, none;
   EXPECT_EQ(load(keys_, rows), "");
   EXPECT_EQ(rows, SavedRows(*driver_.engine.checkpoint()).of(Bucket::kKey));
-  EXPECT_EQ(tally_.by_seed[keys_->writer("/s/")], (crypt::ValueCount{2, 22}));
-  EXPECT_EQ(tally_.by_seed[crypt::SeedId()], (crypt::ValueCount{1, 13}));
+  EXPECT_EQ(scan_result_.by_seed[keys_->seed_for("/s/")], (crypt::ValueCount{2, 22}));
+  EXPECT_EQ(scan_result_.by_seed[crypt::SeedId()], (crypt::ValueCount{1, 13}));
   EXPECT_NE(load(keys_of("/s/", 'b'), none).find("which this store does not have"),
             std::string::npos);
 }
@@ -98,22 +98,22 @@ TEST_F(EncryptedTables, AnExchangedValueIsRefused) {
 
 // A KMS plugin may take seconds to wrap a seed.
 TEST_F(EncryptedTables, WritesGoOnWhileSeedsAreChanged) {
-  sql::SeedTable table(*file_, 1), other(*file_, 2);
+  sql::KeyringTable table(*file_, 1), other(*file_, 2);
   const auto name = [](std::string text) {
-    return [text](crypt::SeedBook& book) { return book.settled += text, absl::OkStatus(); };
+    return [text](crypt::Keyring& keyring) { return keyring.settled += text, absl::OkStatus(); };
   };
   int calls = 0;
-  EXPECT_OK(table.update([&](crypt::SeedBook& book) {
+  EXPECT_OK(table.update([&](crypt::Keyring& keyring) {
     if (++calls == 1) {
       EXPECT_OK(other.update(name(", theirs")));
     }
     EXPECT_TRUE(session_->append({{1, 1 + calls}, 1, "c", false}, seen_).ok());
-    return name(", own")(book);
+    return name(", own")(keyring);
   }));
   EXPECT_EQ(calls, 2) << "on what the other one has stored";
-  EXPECT_EQ(
-      table.update([](const crypt::SeedBook& book) { return absl::AbortedError(book.settled); }),
-      absl::AbortedError("any, theirs, own"));
+  EXPECT_EQ(table.update(
+                [](const crypt::Keyring& keyring) { return absl::AbortedError(keyring.settled); }),
+            absl::AbortedError("any, theirs, own"));
 }
 
 // A record must not be passed over because its key came too late, or never.
@@ -126,7 +126,7 @@ TEST(EncryptedLog, AProcessThatCannotOpenABatchStops) {
   std::string plain, envelope;
   sql::append_command("c", plain);
   const std::shared_ptr<const crypt::Keys> others = keys_of("");
-  others->seal(others->writer(""), {crypt::Place::Kind::kBatch, 1, 2}, plain, envelope);
+  others->encrypt(others->seed_for(""), {crypt::DataContext::Kind::kBatch, 1, 2}, plain, envelope);
   const std::string sealed = sql::encrypted_commands(envelope);
   sql::Position seen;
   ASSERT_TRUE(session->append({{1, 1}, 1, plain, false}, seen).ok());

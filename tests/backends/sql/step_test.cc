@@ -98,7 +98,7 @@ class Steps : public testing::Test {
   std::string finished_;
   sql::Position seen_;
   const crypt::Keys keys_{};
-  std::optional<sql::Sealing> encryption_;
+  std::optional<sql::Encryption> encryption_;
 };
 
 // A compaction took a key and its removal from the state, of which the tables had the key alone. A
@@ -332,14 +332,14 @@ TEST_F(Steps, AStateFromBeforeALoadIsNotSavedBehindIt) {
   sql::HousekeepingOptions options;
   options.instance = 5;
   options.step_bytes = 1;
-  sql::Housekeeper keeper(std::move(options), {*file_, mailbox, *encryption_, machine_.clock,
-                                               machine_.logger, metrics});
-  ASSERT_TRUE(keeper.enter(*session_).ok());
-  keeper.appended(1);
-  keeper.serve(lost);
-  keeper.start(machine_.threads);
+  sql::Housekeeper housekeeper(std::move(options), {*file_, mailbox, *encryption_, machine_.clock,
+                                                    machine_.logger, metrics});
+  ASSERT_TRUE(housekeeper.enter(*session_).ok());
+  housekeeper.appended(1);
+  housekeeper.serve(lost);
+  housekeeper.start(machine_.threads);
   EXPECT_TRUE(eventually([&] { return lost.asked >= 2; })) << "it is tried again";
-  keeper.stop();
+  housekeeper.stop();
   EXPECT_EQ(loaded_index(), 0u);
 }
 
@@ -370,20 +370,20 @@ TEST_F(Steps, OneThatFailsIsNotTriedAgainAtOnce) {
   sql::HousekeepingOptions options;
   options.instance = 5;
   options.step_bytes = 1;
-  sql::Housekeeper keeper(std::move(options),
-                          {*file_, mailbox, *encryption_, clock, machine_.logger, metrics});
-  ASSERT_TRUE(keeper.enter(*session_).ok());
+  sql::Housekeeper housekeeper(std::move(options),
+                               {*file_, mailbox, *encryption_, clock, machine_.logger, metrics});
+  ASSERT_TRUE(housekeeper.enter(*session_).ok());
   ASSERT_TRUE(session_->execute("ALTER TABLE kv RENAME TO kv_away").ok());
-  keeper.appended(1);
-  keeper.serve(giving);
-  keeper.start(machine_.threads);
+  housekeeper.appended(1);
+  housekeeper.serve(giving);
+  housekeeper.start(machine_.threads);
   ASSERT_TRUE(eventually([&] { return giving.asked > 0; }));
   std::this_thread::sleep_for(std::chrono::milliseconds(700));
   EXPECT_EQ(giving.asked, 1);
   ASSERT_TRUE(session_->execute("ALTER TABLE kv_away RENAME TO kv").ok());
   clock.advance(std::chrono::seconds(5));
   EXPECT_TRUE(eventually([&] { return loaded_index() == driver_.index; }));
-  keeper.stop();
+  housekeeper.stop();
 }
 
 // The log was kept back to the position that the last heartbeat had told, on a file of one process
@@ -396,18 +396,18 @@ TEST_F(Steps, TheLogOfOneProcessIsCutWithoutItsHeartbeat) {
   sql::HousekeepingOptions options;
   options.instance = 5;
   options.step_bytes = 1;
-  sql::Housekeeper keeper(std::move(options),
-                          {*file_, mailbox, *encryption_, clock, machine_.logger, metrics});
-  ASSERT_TRUE(keeper.enter(*session_).ok());
-  keeper.appended(1);
-  keeper.serve(giving);
-  keeper.start(machine_.threads);
+  sql::Housekeeper housekeeper(std::move(options),
+                               {*file_, mailbox, *encryption_, clock, machine_.logger, metrics});
+  ASSERT_TRUE(housekeeper.enter(*session_).ok());
+  housekeeper.appended(1);
+  housekeeper.serve(giving);
+  housekeeper.start(machine_.threads);
   ASSERT_TRUE(eventually([&] { return giving.asked > 0; })) << "so there was the heartbeat";
 
   for (int i = 0; i < 3; ++i) driver_.put("key" + std::to_string(i), "v");
   log_what_was_applied();
   mailbox.set_position(seen_);
-  keeper.appended(1);
+  housekeeper.appended(1);
   EXPECT_TRUE(eventually([&] {
     int64_t rows = -1;
     const sql::SqlError error =
@@ -415,7 +415,7 @@ TEST_F(Steps, TheLogOfOneProcessIsCutWithoutItsHeartbeat) {
                           [&](const sql::Row& row) { rows = row.integer(0); });
     return error.ok() && rows == 0 && loaded_index() == driver_.index;
   }));
-  keeper.stop();
+  housekeeper.stop();
 }
 
 }  // namespace

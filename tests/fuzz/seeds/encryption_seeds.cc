@@ -12,7 +12,7 @@ void encryption_seeds(const Sink& sink) {
   };
   give_file(configurations, "fuzz_encryption", std::string(KEELSON_SEED_FILES) + "/encryption.txt");
 
-  crypt::SeedBook keyring;
+  crypt::Keyring keyring;
   sink("fuzz_encryption", "1" + encode(keyring));
   keyring.seeds.push_back(
       {crypt::SeedId(12), {{"aesgcm/key1/5d0c1a2b", "wrapped"}}, 1'700'000'000'000});

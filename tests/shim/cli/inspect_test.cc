@@ -83,21 +83,21 @@ crypt::Configuration keys() {
   crypt::Provider& provider = out.providers.emplace_back();
   provider.kind = crypt::ProviderKind::kSecretbox;
   provider.keys = {{"k", crypt::Secret(std::string(32, 'k'))}};
-  out.protect("/registry/secrets/", {0});
+  out.add_prefix("/registry/secrets/", {0});
   return out;
 }
-void fill_report(crypt::KubeSurvey& survey) {
-  for (int i = 0; i < 12; ++i) survey.add("/registry/pods/default/" + std::to_string(i), "{}");
-  survey.add("/registry/secrets/default/\x1b[2J", "k8s:enc:secretbox:v1:k:none");
-  survey.add("/registry/secrets/default/b", "k8s:enc:kms:v2:caf\xc3\xa9:\x12\x02id");
-  survey.add("lonely", "");
+void fill_report(crypt::KubeScan& scan) {
+  for (int i = 0; i < 12; ++i) scan.add("/registry/pods/default/" + std::to_string(i), "{}");
+  scan.add("/registry/secrets/default/\x1b[2J", "k8s:enc:secretbox:v1:k:none");
+  scan.add("/registry/secrets/default/b", "k8s:enc:kms:v2:caf\xc3\xa9:\x12\x02id");
+  scan.add("lonely", "");
 }
 
 TEST(InspectReport, ATableForPeople) {
   const crypt::Configuration configuration = keys();
-  crypt::KubeSurvey survey("/registry", &configuration);
-  fill_report(survey);
-  EXPECT_EQ(inspect_table(survey, true),
+  crypt::KubeScan scan("/registry", &configuration);
+  fill_report(scan);
+  EXPECT_EQ(inspect_table(scan, true),
             "RESOURCE      PROVIDER      KEY       VALUES  DECRYPTED\n"
             "(other keys)  plaintext                    1\n"
             "pods          plaintext                   12\n"
@@ -114,13 +114,13 @@ TEST(InspectReport, PlainValuesNeedIdentity) {
   for (const bool identity : {false, true}) {
     if (identity) {
       configuration.providers.emplace_back();
-      configuration.protect("/registry/secrets/", {1});
+      configuration.add_prefix("/registry/secrets/", {1});
     }
-    crypt::KubeSurvey survey("/registry", &configuration);
-    survey.add("/registry/secrets/default/a", "plain");
-    survey.add("/registry/pods/default/a", "plain");
-    EXPECT_EQ(survey.closed(), 0);
-    const std::string table = inspect_table(survey, true), json = inspect_json(survey, 1);
+    crypt::KubeScan scan("/registry", &configuration);
+    scan.add("/registry/secrets/default/a", "plain");
+    scan.add("/registry/pods/default/a", "plain");
+    EXPECT_EQ(scan.failed(), 0);
+    const std::string table = inspect_table(scan, true), json = inspect_json(scan, 1);
     EXPECT_EQ(table.find("secrets, plaintext: kube-apiserver would reject") == std::string::npos,
               identity);
     EXPECT_EQ(json.find("\"count\":1,\"refused\":1}") == std::string::npos, identity);
@@ -129,19 +129,19 @@ TEST(InspectReport, PlainValuesNeedIdentity) {
 }
 
 TEST(InspectReport, WithoutKeysNothingIsSaidOfThem) {
-  crypt::KubeSurvey survey("/registry", nullptr);
-  fill_report(survey);
-  EXPECT_THAT(inspect_table(survey, false), Not(HasSubstr("DECRYPTED")));
-  EXPECT_THAT(inspect_table(survey, false), Not(testing::ContainsRegex("not|failed")));
-  EXPECT_THAT(inspect_json(survey, 9), Not(HasSubstr("opened")));
+  crypt::KubeScan scan("/registry", nullptr);
+  fill_report(scan);
+  EXPECT_THAT(inspect_table(scan, false), Not(HasSubstr("DECRYPTED")));
+  EXPECT_THAT(inspect_table(scan, false), Not(testing::ContainsRegex("not|failed")));
+  EXPECT_THAT(inspect_json(scan, 9), Not(HasSubstr("opened")));
 }
 
 TEST(InspectReport, JsonForPrograms) {
   const crypt::Configuration configuration = keys();
-  crypt::KubeSurvey survey("/registry", &configuration);
-  survey.add("/registry/secrets/default/a", "plain");
-  survey.add("/registry/secrets/default/\xff", "k8s:enc:secretbox:v1:k:none");
-  EXPECT_EQ(inspect_json(survey, 9),
+  crypt::KubeScan scan("/registry", &configuration);
+  scan.add("/registry/secrets/default/a", "plain");
+  scan.add("/registry/secrets/default/\xff", "k8s:enc:secretbox:v1:k:none");
+  EXPECT_EQ(inspect_json(scan, 9),
             "{\"revision\":9,\"values\":[{\"resource\":\"secrets\",\"provider\":\"plain\","
             "\"version\":\"\",\"key\":\"\",\"key_id\":\"\",\"count\":1,\"refused\":1},"
             "{\"resource\":\"secrets\",\"provider\":\"secretbox\",\"version\":\"v1\",\"key\":\"k\","

@@ -19,9 +19,9 @@
 namespace keelson::sql {
 
 // Runs on the housekeeper's thread, except for observe_instances(). The arguments must outlive it.
-class Conforming {
+class Reencryption {
  public:
-  Conforming(const Database& database, Sealing& encryption, base::Logger& logger)
+  Reencryption(const Database& database, Encryption& encryption, base::Logger& logger)
       : database_(database), encryption_(encryption), logger_(logger) {}
 
   // `agree`: all live instances write with the same keys. `first`: this instance has the lowest
@@ -29,9 +29,11 @@ class Conforming {
   void observe_instances(bool agree, bool first);
 
   // Whether it is waiting for a checkpoint and a log truncation.
-  bool wants_step(base::MonotonicTime now) const { return stage_ == Stage::kLog && now >= next_; }
+  bool needs_checkpoint(base::MonotonicTime now) const {
+    return stage_ == Stage::kLog && now >= next_;
+  }
   // Does one batch of work. Sets `more` if the next one can start at once.
-  SqlError go_on(Session& session, base::MonotonicTime now, bool& more);
+  SqlError advance(Session& session, base::MonotonicTime now, bool& more);
   // Forgets the progress so far.
   void restart() { stage_ = Stage::kNone; }
 
@@ -49,7 +51,7 @@ class Conforming {
   SqlError scrub_erased_keys(Session& session);
 
   const Database& database_;
-  Sealing& encryption_;
+  Encryption& encryption_;
   base::Logger& logger_;
   std::atomic<bool> agree_{true}, first_{true};
   Stage stage_ = Stage::kNone;

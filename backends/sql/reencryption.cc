@@ -1,4 +1,4 @@
-#include "backends/sql/conforming.h"
+#include "backends/sql/reencryption.h"
 
 #include <array>
 #include <utility>
@@ -18,14 +18,14 @@ constexpr base::Duration kCheckpointPollInterval = std::chrono::seconds(1);
 
 }  // namespace
 
-void Conforming::observe_instances(bool agree, bool first) {
+void Reencryption::observe_instances(bool agree, bool first) {
   agree_ = agree;
   first_ = first;
   // Another instance may have added DEK seeds.
-  if (!agree && encryption_.configured()) encryption_.keeper()->refresh_soon();
+  if (!agree && encryption_.configured()) encryption_.key_manager()->refresh_soon();
 }
 
-SqlError Conforming::go_on(Session& session, base::MonotonicTime now, bool& more) {
+SqlError Reencryption::advance(Session& session, base::MonotonicTime now, bool& more) {
   more = false;
   SqlError error;
   if (!begin(session, error)) return error.ok() ? scrub_erased_keys(session) : error;
@@ -52,16 +52,16 @@ SqlError Conforming::go_on(Session& session, base::MonotonicTime now, bool& more
 }
 
 // Whether there is anything to do now.
-bool Conforming::begin(Session& session, SqlError& error) {
-  crypt::Keeper* keeper = encryption_.keeper();
-  if (keeper == nullptr || !keeper->due()) {
+bool Reencryption::begin(Session& session, SqlError& error) {
+  crypt::KeyManager* key_manager = encryption_.key_manager();
+  if (key_manager == nullptr || !key_manager->reencryption_pending()) {
     stage_ = Stage::kNone;
     return false;
   }
   const std::shared_ptr<const crypt::Keys> current = encryption_.writing();
-  if (!agree_ || !current->same_rules(*keeper->keys())) return false;
+  if (!agree_ || !current->same_rules(*key_manager->keys())) return false;
   if (!first_) {
-    keeper->refresh_soon();  // the other instance may have finished
+    key_manager->refresh_soon();  // the other instance may have finished
     return false;
   }
   if (stage_ != Stage::kNone && target_->same_rules(*current)) return true;
@@ -82,7 +82,7 @@ bool Conforming::begin(Session& session, SqlError& error) {
   return true;
 }
 
-SqlError Conforming::rewrite_rows(Session& session) {
+SqlError Reencryption::rewrite_rows(Session& session) {
   std::vector<std::pair<RowRevision, std::string>> outdated;
   int64_t bytes = 0;
   bool any = false;
@@ -110,7 +110,7 @@ SqlError Conforming::rewrite_rows(Session& session) {
   }
   if (error.failure == Failure::kStaleKeyring) {
     restart();
-    encryption_.keeper()->refresh_soon();
+    encryption_.key_manager()->refresh_soon();
   }
   if (!error.ok()) return error;
   after_ = last;
@@ -119,7 +119,7 @@ SqlError Conforming::rewrite_rows(Session& session) {
 }
 
 // A compaction may have deleted the row in the meantime.
-SqlError Conforming::rewrite(Session& session, const RowRevision& row, const std::string& key) {
+SqlError Reencryption::rewrite(Session& session, const RowRevision& row, const std::string& key) {
   const std::array<Param, 2> which = {row.main, row.sub};
   std::string value;
   bool exists = false, encrypted = false;
@@ -129,19 +129,19 @@ SqlError Conforming::rewrite(Session& session, const RowRevision& row, const std
     encrypted = columns.integer(1) != 0;
   });
   if (!error.ok() || !exists) return error;
-  const crypt::Place place = place_of(row, key);
+  const crypt::DataContext context = context_of(row, key);
   if (std::string decrypted; encrypted) {
-    const absl::Status status = decrypt_value(*encryption_.keys(), place, value, decrypted);
+    const absl::Status status = decrypt_value(*encryption_.keys(), context, value, decrypted);
     if (!status.ok()) return {Failure::kRefused, base::error_text(status)};
     value = std::move(decrypted);
   } else if (const absl::Status status = encryption_.keys()->check_plaintext(key); !status.ok()) {
     // Encrypting a planted value would make it look genuine.
     return {Failure::kRefused, base::error_text(status)};
   }
-  const crypt::SeedId seed = target_->writer(key);
+  const crypt::SeedId seed = target_->seed_for(key);
   if (seed != crypt::SeedId()) {
     std::string envelope;
-    target_->seal(seed, place, value, envelope);
+    target_->encrypt(seed, context, value, envelope);
     value = std::move(envelope);
   }
   const std::array<Param, 4> columns = {row.main, row.sub, Bytes{value},
@@ -149,7 +149,7 @@ SqlError Conforming::rewrite(Session& session, const RowRevision& row, const std
   return session.execute(sql(statements::kRewriteRow), columns);
 }
 
-SqlError Conforming::check_log_truncated(Session& session, base::MonotonicTime now) {
+SqlError Reencryption::check_log_truncated(Session& session, base::MonotonicTime now) {
   if (now < next_) return {};
   next_ = now + kCheckpointPollInterval;
   int64_t first = 0;
@@ -159,7 +159,7 @@ SqlError Conforming::check_log_truncated(Session& session, base::MonotonicTime n
   return error;
 }
 
-SqlError Conforming::scrub(Session& session) {
+SqlError Reencryption::scrub(Session& session) {
   bool more = false;
   std::string warning;
   SqlError error = session.scrub(more, warning);
@@ -169,7 +169,7 @@ SqlError Conforming::scrub(Session& session) {
   return {};
 }
 
-SqlError Conforming::truncate_wal(Session& session, bool& done) {
+SqlError Reencryption::truncate_wal(Session& session, bool& done) {
   constexpr int64_t kWarnEvery = 150;  // about 30 s
   bool blocked = false;
   SqlError error = session.truncate_wal(blocked);
@@ -184,7 +184,7 @@ SqlError Conforming::truncate_wal(Session& session, bool& done) {
 }
 
 // Removing a seed cannot be undone, so the table has the last word on whether it is unused.
-SqlError Conforming::finish(Session& session) {
+SqlError Reencryption::finish(Session& session) {
   bool done = false;
   SqlError error = truncate_wal(session, done);
   if (!done) return error;
@@ -193,21 +193,21 @@ SqlError Conforming::finish(Session& session) {
   });
   if (!error.ok()) return error;
   if (done) {
-    encryption_.keeper()->settle(*target_);
+    encryption_.key_manager()->finish_reencryption(*target_);
   } else {
-    encryption_.keeper()->refresh_soon();
+    encryption_.key_manager()->refresh_soon();
   }
   restart();
   return scrub_erased_keys(session);
 }
 
 // The keyring is written with Session::erase_securely(), so only the WAL has its old versions.
-SqlError Conforming::scrub_erased_keys(Session& session) {
+SqlError Reencryption::scrub_erased_keys(Session& session) {
   const std::shared_ptr<const crypt::Keys> keys = encryption_.keys();
-  if (keys->scrubbed() || !keys->settled()) return {};
+  if (keys->scrubbed() || !keys->reencrypted()) return {};
   bool done = false;
   SqlError error = truncate_wal(session, done);
-  if (done) encryption_.keeper()->note_scrubbed(*keys);
+  if (done) encryption_.key_manager()->note_scrubbed(*keys);
   return error;
 }
 
