@@ -16,6 +16,11 @@ function(keelson_own_code target)
   endforeach()
 endfunction()
 
+# keelson_cold_code(TARGET) is for code off the hot path, which compiles faster at -O1.
+function(keelson_cold_code target)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+endfunction()
+
 # keelson_module(NAME [FOLDERS folder...] [DEPS module...] [LIBS external-target...])
 #   Declares the folder of the calling CMakeLists.txt as a module: a static library of its *.cc files
 #   and those of the sub-folders in FOLDERS. DEPS are other modules and must match the layer table in

@@ -1,9 +1,11 @@
 # The wire contract as generated C++: messages in api_proto, gRPC stubs in api_grpc.
 file(GLOB protos CONFIGURE_DEPENDS *.proto)
 set(called rpc encryption kms)  # the files with services that Keelson calls
+set(test_only etcdserver membership raft raft_internal record v3election v3lock)  # in api_proto_all
 find_program(KEELSON_GRPC_PLUGIN grpc_cpp_plugin REQUIRED)
 
 set(messages)
+set(test_messages)
 set(stubs)
 set(headers)
 foreach(proto ${protos})
@@ -21,7 +23,11 @@ foreach(proto ${protos})
     COMMAND protobuf::protoc -I${CMAKE_SOURCE_DIR} ${generators} api/proto/${name}.proto
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
     DEPENDS ${protos} VERBATIM)
-  list(APPEND messages ${base}.pb.cc)
+  if(name IN_LIST test_only)
+    list(APPEND test_messages ${base}.pb.cc)
+  else()
+    list(APPEND messages ${base}.pb.cc)
+  endif()
   list(APPEND headers ${base}.pb.h)
 endforeach()
 add_custom_target(api_proto_headers DEPENDS ${headers})  # all that a linter needs built
@@ -29,6 +35,11 @@ add_custom_target(api_proto_headers DEPENDS ${headers})  # all that a linter nee
 add_library(api_proto STATIC ${messages})
 target_include_directories(api_proto SYSTEM PUBLIC ${CMAKE_BINARY_DIR})
 target_link_libraries(api_proto PUBLIC protobuf::libprotobuf)
+keelson_cold_code(api_proto)
+
+add_library(api_proto_all STATIC EXCLUDE_FROM_ALL ${test_messages})
+target_link_libraries(api_proto_all PUBLIC api_proto)
+keelson_cold_code(api_proto_all)
 
 add_library(api_grpc STATIC ${stubs})
 target_link_libraries(api_grpc PUBLIC api_proto PkgConfig::grpcpp)

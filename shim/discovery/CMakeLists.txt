@@ -2,3 +2,4 @@
 keelson_module(shim_discovery
                DEPS api_base api_proto raft_peer backends_migrate_live shim_client shim_cluster shim_config
                LIBS resolv)
+keelson_cold_code(shim_discovery)

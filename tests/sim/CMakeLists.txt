@@ -2,6 +2,6 @@ add_library(sim STATIC availability.cc call.cc directory_faults.cc disasters.cc 
             lease_forwarding.cc lease_rules.cc life.cc machine.cc membership.cc network.cc raft_rules.cc truth.cc watch_client.cc
             world.cc)
 keelson_own_code(sim)
-target_link_libraries(sim PUBLIC backends_native backends_store shim_cluster shim_watch shim_os support_sim_disk api_proto)
+target_link_libraries(sim PUBLIC backends_native backends_store shim_cluster shim_watch shim_os support_sim_disk api_proto_all)
 keelson_test(sim_test TIMEOUT 14400 DEPS sim raft_core_with_bugs raft_node_with_bugs backends_native_with_bugs
              shim_watch_with_bugs)

@@ -1,7 +1,7 @@
 add_library(engine_test_support STATIC reference.cc reference_txn.cc engine_support.cc)
 keelson_own_code(engine_test_support)
-target_link_libraries(engine_test_support PUBLIC backends_engine api_proto absl::btree)
-keelson_test(engine_test DEPS engine_test_support backends_engine api_proto shim_os Threads::Threads)
+target_link_libraries(engine_test_support PUBLIC backends_engine api_proto_all absl::btree)
+keelson_test(engine_test DEPS engine_test_support backends_engine api_proto_all shim_os Threads::Threads)
 
 # Pauses are told from the thread's CPU time, among which the kernel counts what it does for others
 # meanwhile, so these run alone. A sanitizer's time says nothing of them.

@@ -1,1 +1,1 @@
-keelson_test(shim_cluster_test DEPS shim_cluster shim_os backends_store api_proto)
+keelson_test(shim_cluster_test DEPS shim_cluster shim_os backends_store api_proto_all)
