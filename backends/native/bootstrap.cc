@@ -18,7 +18,7 @@ BootstrapPlan plan_bootstrap(const NativeOptions& options, base::Digests& digest
     out.metadata.joined = true;
     return out;
   }
-  out.members = options.founders;
+  out.members = options.initial_members;
   if (out.members.empty()) out.members.push_back({{}, options.name, options.peer_urls, {}, false});
   for (model::Member& member : out.members) {
     std::ranges::sort(member.peer_urls);

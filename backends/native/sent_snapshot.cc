@@ -10,7 +10,7 @@
 namespace keelson::native {
 
 namespace {
-// Streams the database file writer the request body.
+// Streams the database file into the request body.
 class BodyWriter final : public backends::CheckpointTaker {
  public:
   explicit BodyWriter(node::BodySink& sink) : sink_(sink) {}
