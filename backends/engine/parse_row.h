@@ -12,14 +12,14 @@ class Message;
 
 namespace keelson::engine {
 
-// False if `bytes` is malformed by Protobuf's rules. For requests, whose unknown fields etcd copies
-// from the client into the log.
+// False if `bytes` is malformed. For requests: it ignores unknown fields, which etcd copies from
+// the client into the log.
 [[nodiscard]] bool parse_message(std::string_view bytes, google::protobuf::Message& out);
 
 // Whether a top-level field had the wrong wire type, which Protobuf treats as an unknown field.
 bool has_mistyped_field(const google::protobuf::Message& message);
 
-// Like parse_message(), but also false for a mistyped field: in a row that means corruption.
+// False if `bytes` is malformed or has a mistyped field, which in a row means corruption.
 [[nodiscard]] bool parse_row(std::string_view bytes, google::protobuf::Message& out);
 
 // The DataLoss error for a row of `bucket`.

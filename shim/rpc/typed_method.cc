@@ -12,20 +12,36 @@ namespace keelson::rpc {
 
 namespace {
 
-// Whether the first defect in `bytes` is invalid UTF-8: etcd reports that separately, but C++
-// Protobuf does not say why parsing failed. Requests have string fields only at the top level.
-bool has_invalid_utf8(std::string_view bytes, const google::protobuf::Descriptor& type) {
+enum class Defect { kNone, kMalformed, kInvalidUtf8 };
+
+// Copies the fields that `type` declares, because Protobuf would hold the others in about 30 times
+// their size. Returns the first defect: etcd reports invalid UTF-8 separately, but Protobuf does
+// not say why parsing failed. Requests have no nested, packed or fixed-width fields.
+Defect copy_known_fields(std::string_view bytes, const google::protobuf::Descriptor& type,
+                         std::string& out) {
   using google::protobuf::FieldDescriptor;
   model::MessageFields fields(bytes);
   while (fields.next()) {
-    const FieldDescriptor* field = type.FindFieldByNumber(static_cast<int>(fields.tag() >> 3));
-    const bool is_string = field != nullptr && field->type() == FieldDescriptor::TYPE_STRING &&
-                           (fields.tag() & 7) == base::wire::kBytes;
-    std::string_view text;
-    if (!(is_string ? fields.read(text) : fields.skip(0))) return false;
-    if (!base::is_utf8(text)) return true;
+    const uint32_t number = fields.tag() >> 3;
+    const FieldDescriptor* field = type.FindFieldByNumber(static_cast<int>(number));
+    const bool delimited = field != nullptr && !FieldDescriptor::IsTypePackable(field->type());
+    const uint32_t wire_type = delimited ? base::wire::kBytes : base::wire::kVarint;
+    if (field == nullptr || (fields.tag() & 7) != wire_type) {
+      if (!fields.skip(0)) return Defect::kMalformed;
+    } else if (delimited) {
+      std::string_view value;
+      if (!fields.read(value)) return Defect::kMalformed;
+      if (field->type() == FieldDescriptor::TYPE_STRING && !base::is_utf8(value)) {
+        return Defect::kInvalidUtf8;
+      }
+      base::wire::append_message(out, number, value);
+    } else {
+      int64_t value = 0;
+      if (!fields.read(value)) return Defect::kMalformed;
+      base::wire::append_uint_present(out, number, static_cast<uint64_t>(value));
+    }
   }
-  return false;
+  return fields.ok() ? Defect::kNone : Defect::kMalformed;
 }
 
 }  // namespace
@@ -33,12 +49,14 @@ bool has_invalid_utf8(std::string_view bytes, const google::protobuf::Descriptor
 bool parse_request(transport::Call& call, MethodKind kind, std::string_view bytes,
                    google::protobuf::Message& request) {
   const bool unary = kind == MethodKind::kUnary;
-  if (has_invalid_utf8(bytes, *request.GetDescriptor())) {
+  std::string known;
+  const Defect defect = copy_known_fields(bytes, *request.GetDescriptor(), known);
+  if (defect == Defect::kInvalidUtf8) {
     fail(call, unary ? model::Error::kRequestNotUtf8 : model::Error::kMessageNotUtf8);
     return false;
   }
-  if (!std::in_range<int>(bytes.size()) ||
-      !request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
+  if (defect == Defect::kMalformed || !std::in_range<int>(known.size()) ||
+      !request.ParseFromString(known)) {
     fail(call, unary ? model::Error::kMalformedRequest : model::Error::kMalformedMessage);
     return false;
   }

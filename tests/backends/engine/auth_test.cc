@@ -230,6 +230,23 @@ TEST(RangeCover, AnInvertedRangeDependsOnTheOrderOfGrants) {
   EXPECT_FALSE(covers(std::vector{b, d}, {"d", "a"}));
 }
 
+// Go accepts these fields, so etcd commits them. Rejecting the entry would stop the member.
+TEST(AuthArguments, UnknownFieldsAreIgnored) {
+  const std::string padded_length("\x7a\x80\x80\x80\x80\x80\x00", 7), group = "\x7b\x7c";
+  for (const std::string& unknown : {padded_length, group}) {
+    const std::string permission = "\x08\x02\x12\x01k" + unknown;
+    const std::string message =
+        unknown + "\x0a\x01r\x12" + static_cast<char>(permission.size()) + permission;
+    const model::AuthRequest request{model::AuthRequest::Kind::kRoleGrantPermission, message};
+    AuthArguments arguments;
+    ASSERT_TRUE(decode(request, arguments));
+    EXPECT_EQ(arguments.name, "r");
+    const Permission decoded = arguments.permission.value_or(Permission());
+    EXPECT_EQ(decoded.key, "k");
+    EXPECT_EQ(decoded.access, Access::kReadWrite);
+  }
+}
+
 TEST(PasswordHash, IsDecodedAsByGo) {
   EXPECT_EQ(decode_password_hash("YWJj\r\nZGU="), "abcde");
   EXPECT_EQ(decode_password_hash("YR=="), "a");

@@ -138,6 +138,15 @@ TEST(ClusterService, AStoredNameWithInvalidUtf8IsSentUnchanged) {
   EXPECT_EQ(call.messages(), std::vector<std::string>{"\x12\x03\x12\x01\xff"});
 }
 
+TEST(ClusterService, UnknownAndMistypedFieldsAreNotRetained) {
+  const std::string known = "\x08\x07\x12\x01u\x12\x01v";
+  const std::string unknown = "\x78\x01\x7a\x01x\x7b\x7c", mistyped = "\x0a\x01x\x10\x01";
+  tests::FakeCall call;
+  etcdserverpb::MemberUpdateRequest request;
+  ASSERT_TRUE(parse_request(call, MethodKind::kUnary, unknown + known + mistyped, request));
+  EXPECT_EQ(request.SerializeAsString(), known);
+}
+
 TEST(ClusterService, ErrorsAreEtcds) {
   Services services(false);
   Status status = services.status(kAdd, etcdserverpb::MemberAddRequest());
