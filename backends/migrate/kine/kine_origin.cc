@@ -58,7 +58,7 @@ absl::Status KineOrigin::compacted(Revision& out) {
 void KineOrigin::follow(Revision first) {
   portion_.clear();
   last_ = first - 1;
-  hole_ = 0;
+  hole_ = hole_end_ = 0;
 }
 
 live::Transaction KineOrigin::made_of(KineRow row) {
@@ -91,9 +91,10 @@ absl::Status KineOrigin::read_portion() {
     }
   });
   if (!status.ok()) return disconnect(status);
-  const int64_t hole = behind_hole == 0 ? 0 : last_ + 1;
-  if (hole != hole_) hole_since_ = parts_.clock.now();
-  hole_ = hole;
+  hole_ = behind_hole == 0 ? 0 : last_ + 1;
+  // All missing IDs were allocated before the row that follows them, so they share one timeout.
+  if (behind_hole != hole_end_) hole_since_ = parts_.clock.now();
+  hole_end_ = behind_hole;
   return absl::OkStatus();
 }
 

@@ -66,7 +66,8 @@ class KineOrigin final : public live::Origin {
   std::deque<live::Transaction> portion_;  // read and not given yet
   int64_t filled_ = 0;
   base::MonotonicTime hole_since_;
-  int64_t hole_ = 0;  // the id that is missing though a later one is there, 0: none
+  int64_t hole_ = 0;      // the id that is missing though a later one is there, 0: none
+  int64_t hole_end_ = 0;  // the first existing ID after hole_
   std::string reason_;
 };
 

@@ -92,6 +92,17 @@ TEST_F(KineOrigins, OneThatNeverComesIsFilled) {
   EXPECT_EQ(given(), "3 keelson-migrate/no-change; 4 /c; ");
 }
 
+// After a crash PostgreSQL skips up to 32 IDs. Replication stalled for 10 s on each of them.
+TEST_F(KineOrigins, ConsecutiveMissingRowsShareOneTimeout) {
+  add(4, "/a", "x");
+  EXPECT_EQ(given(), "");
+  clock_.advance(std::chrono::seconds(10));
+  add(6, "/c", "x");
+  EXPECT_EQ(given(), "2 keelson-migrate/no-change; 3 keelson-migrate/no-change; 4 /a; ");
+  add(5, "/b", "x");
+  EXPECT_EQ(given(), "5 /b; 6 /c; ") << "a later gap has its own timeout";
+}
+
 TEST_F(KineOrigins, WhatIsCompactedAwayIsNoGap) {
   add(5, "/a", "x");
   run("UPDATE kine SET prev_revision = 4 WHERE name = 'compact_rev_key'");
