@@ -44,7 +44,12 @@ absl::Status parse(std::string_view text, Endpoint& out) {
 }
 
 std::string shown(const Endpoint& endpoint) {
-  return std::string(name_of(endpoint.kind)) + ":" + endpoint.place;
+  const std::string kind(name_of(endpoint.kind));
+  // The kind doubles as the URL's scheme, as in parse().
+  if (kind.ends_with("postgres") && endpoint.place.starts_with("postgres://")) {
+    return kind + endpoint.place.substr(endpoint.place.find(':'));
+  }
+  return kind + ":" + endpoint.place;
 }
 
 }  // namespace keelson::migrate

@@ -24,7 +24,7 @@ struct Options {
   std::string postgres_schema = "keelson";  // of Keelson's tables, at both ends
   native::SeedMember member;                // of a new data directory
   EtcdAccess access;                        // to a running server
-  crypt::KeyManagerOptions encryption;      // of a sealed source; what is not sealed needs none
+  crypt::KeyManagerOptions encryption;      // needed only for an encrypted source
   int64_t bump_revision = 0;
   bool mark_compacted = false;
   bool disable_auth = false;  // in the destination; users and roles are kept

@@ -32,7 +32,7 @@ struct EtcdAccess {
   std::string folder = "/tmp";  // of the file, which is removed at the end
 };
 
-// `encryption` names the configuration that opens what is sealed.
+// `encryption` names the configuration that decrypts an encrypted source.
 std::unique_ptr<Source> make_snapshot_source(const std::string& file, bool skip_hash_check,
                                              const crypt::KeyManagerOptions& encryption,
                                              const Parts& parts);

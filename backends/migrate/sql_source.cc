@@ -103,9 +103,10 @@ class SqlSource final : public Source {
         [&](const Row& row) { names.append(names.empty() ? "" : ", ").append(row.text(1)); });
     if (!error.ok()) return with_endpoint(error.status());
     if (names.empty()) return absl::OkStatus();
-    return absl::FailedPreconditionError("stop the servers on " + shown(from_) + " first: " +
-                                         names + " (a killed server counts as running for " +
-                                         std::to_string(sql::kLiveMilliseconds / 1000) + " s)");
+    return absl::FailedPreconditionError(
+        "stop the servers on " + shown(from_) + " first: " + names +
+        "; if they were killed, or this is a copy of their database, wait " +
+        std::to_string(sql::kLiveMilliseconds / 1000) + " s and retry");
   }
 
   absl::Status replay(sql::Position at, State& state) {

@@ -347,7 +347,7 @@ func TestRefusals(t *testing.T) {
 		{"", "sqlite:x", 2, "--from is required"},
 		{"nowhere", "sqlite:x", 2, "--from: must start with one of snapshot:"},
 		{"snapshot:" + snapshot, "etcd:http://" + nobody, 1, "--to=etcd: requires --live; otherwise migrate to snapshot:"},
-		{url, "snapshot:" + snapshot + "x", 1, "stop the servers on postgres:postgres://keelson:***@127.0.0.1"},
+		{url, "snapshot:" + snapshot + "x", 1, "stop the servers on postgres://keelson:***@127.0.0.1"},
 		{"snapshot:" + snapshot, url, 1, "already contains data"},
 		{"snapshot:" + snapshot, "postgres://u:s3cret@" + nobody + "/none", 1, "cannot connect to postgres:"},
 		{"kine-" + newDatabase(t), "snapshot:" + snapshot + "x", 1, "table kine does not exist"},

@@ -56,7 +56,9 @@ TEST(Endpoints, WhatIsNone) {
 
 TEST(Endpoints, AreShownWithTheirKind) {
   EXPECT_EQ(migrate::shown({Kind::kSqlite, "/k"}), "sqlite:/k");
-  EXPECT_EQ(migrate::shown({Kind::kKinePostgres, "postgres://db"}), "kine-postgres:postgres://db");
+  EXPECT_EQ(migrate::shown({Kind::kKinePostgres, "postgres://db"}), "kine-postgres://db");
+  EXPECT_EQ(migrate::shown({Kind::kPostgres, "postgres://db"}), "postgres://db");
+  EXPECT_EQ(migrate::shown({Kind::kPostgres, "host=db"}), "postgres:host=db");
 }
 
 }  // namespace

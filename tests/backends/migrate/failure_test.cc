@@ -221,9 +221,9 @@ TEST_F(Failures, AServerThatStartsMeanwhileIsNoticed) {
         EXPECT_TRUE(error.ok()) << error.text;
       },
       shop_.report);
-  EXPECT_EQ(error_message(status),
-            "stop the servers on sqlite:" + full("s") +
-                " first: again (a killed server counts as running for 10 s)");
+  EXPECT_EQ(error_message(status), "stop the servers on sqlite:" + full("s") +
+                                       " first: again; if they were killed, or this is a copy of "
+                                       "their database, wait 10 s and retry");
   EXPECT_FALSE(shop_.files->exists(full("y")));
 }
 
