@@ -28,12 +28,12 @@ size_t skip_spaces(std::string_view text, size_t at) {
 }
 
 // The end of a value that begins at `at`, by the rules of libpq's connection strings and of URLs.
-size_t value_end(std::string_view text, size_t at) {
+size_t value_end(std::string_view text, size_t at, bool in_query) {
   if (at < text.size() && text[at] == '\'') {
     for (++at; at < text.size() && text[at] != '\''; ++at) at += text[at] == '\\' ? 1 : 0;
     return std::min(at + 1, text.size());
   }
-  while (at < text.size() && text[at] != '&' &&
+  while (at < text.size() && !(in_query && text[at] == '&') &&
          std::isspace(static_cast<unsigned char>(text[at])) == 0) {
     at += text[at] == '\\' ? 2 : 1;
   }
@@ -52,10 +52,14 @@ std::string without_named_passwords(std::string_view text) {
   std::string out;
   size_t done = 0;
   for (size_t at = 0; (at = folded.find(kName, at)) != std::string::npos;) {
+    // Outside a URL's query, & is an ordinary character of a password.
+    const size_t before = folded.find_last_not_of("abcdefghijklmnopqrstuvwxyz_", at);
+    const bool in_query =
+        before != std::string::npos && (text[before] == '?' || text[before] == '&');
     at = skip_spaces(text, at + kName.size());
     if (at == text.size() || text[at] != '=') continue;
     at = skip_spaces(text, at + 1);
-    size_t end = value_end(text, at);
+    size_t end = value_end(text, at, in_query);
     out.append(text.substr(done, at - done)).append(end > at ? kMask : "");
     at = done = end;
   }
