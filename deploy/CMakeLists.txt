@@ -34,13 +34,12 @@ install(FILES ${texts}/keelson.1.gz DESTINATION share/man/man1)
 install(FILES ${texts}/keelson DESTINATION share/bash-completion/completions)
 install(FILES ${texts}/keelson.fish DESTINATION share/fish/vendor_completions.d)
 install(FILES debian/copyright ${texts}/changelog.gz ${texts}/changelog.Debian.gz DESTINATION share/doc/keelson)
-install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs/operating/ DESTINATION share/doc/keelson FILES_MATCHING PATTERN "*.md"
-        PATTERN swap.md EXCLUDE)  # which is about ./dev
 # Some places, and what the files of the service say about each other's, depend on the prefix, which only
 # the installation knows.
 install(CODE "set(keelson_texts \"${texts}\")
 set(keelson_service \"${CMAKE_CURRENT_SOURCE_DIR}/systemd\")
 set(keelson_made \"${CMAKE_CURRENT_BINARY_DIR}/service\")")
 install(SCRIPT install_by_prefix.cmake)
+install(SCRIPT install_docs.cmake)
 
 include(debian.cmake)
