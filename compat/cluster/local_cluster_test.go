@@ -50,6 +50,13 @@ func withLocalCluster(t *testing.T, arguments []string, use func(client *clientv
 	if endpoints == "" || len(pids) != 3 {
 		t.Fatalf("endpoints %q, processes %v", endpoints, pids)
 	}
+	// Ctrl-C signals the script's process group. If it stopped all members at once, the leader
+	// would wait for a leadership transfer to time out.
+	for _, pid := range pids {
+		if group, err := syscall.Getpgid(pid); err != nil || group != pid {
+			t.Errorf("process %d is in process group %d: %v", pid, group, err)
+		}
+	}
 	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(endpoints, ","), Logger: zap.NewNop()})
 	must(t, err)
 	use(client, pids)
@@ -75,6 +82,7 @@ func TestLocalCluster(t *testing.T) {
 	}
 	refused("--members=three", "between 1 and 9")
 	refused("--backend=sqlite", "requires --backend=native")
+	refused("--data-dir=", "needs a value")
 	refused("--name=a", "cannot be the same for every member")
 	refused("--no-such-flag", "flag provided but not defined")
 
