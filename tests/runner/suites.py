@@ -43,7 +43,7 @@ SUITES = [
     Suite("package", "go", "packaging", (), {"KEELSON_PROVE": "1"}, prove_tools=("etcd",)),
     Suite("encryption", "go", "encryption", ("etcd", "etcdctl", "etcdutl", "kube-apiserver"), {"KEELSON_PROVE": "1"},
           parallel=6),
-    Suite("kube", "go", "kube", ("kube-apiserver",), {"KEELSON_PROVE": "1"}, parallel=4,
+    Suite("kube", "go", "kube", ("etcd", "kube-apiserver"), {"KEELSON_PROVE": "1"}, parallel=4,
           prove_tools=("kube-apiserver-1.36",)),
     Suite("fuzz", "fuzz", targets=()),
     Suite("lint", "lint", tools=("staticcheck",), targets=("api_proto_headers",)),
