@@ -29,7 +29,7 @@ SUITES = [
     Suite("etcdctl", "go", "etcdctl", ("etcd", "etcdctl", "etcdutl"), {"KEELSON_PROVE": "1"}),
     Suite("metrics", "go", "metrics", ("etcd",)),
     Suite("interop", "go", "interop", (), {"KEELSON_PROVE": "1"}, targets=("interop_server",)),
-    Suite("kill", "go", "kill", (), {"KEELSON_PROVE": "1"}),
+    Suite("kill", "go", "kill", ("etcd",), {"KEELSON_PROVE": "1"}),
     Suite("sql", "go", "sql", (), {"KEELSON_PROVE": "1"}, parallel=4),
     Suite("migrate", "go", "migrate", ("etcd", "etcdctl", "etcdutl", "kine"), {"KEELSON_PROVE": "1"}),
     Suite("adopt", "go", "adopt", ("etcd", "etcd-3.6"), {"KEELSON_PROVE": "1"}, parallel=6),
