@@ -80,8 +80,6 @@ grpc::ChannelArguments tcp_arguments(const Target& target) {
 // Returns a gRPC target that lists the host's addresses, which gRPC tries in order. It thus never
 // sees the user's text, and uses neither c-ares nor service configs from the DNS.
 absl::StatusOr<std::string> resolve(const Target& target) {
-  if (target.host.empty() || target.address().find('/') != std::string::npos)
-    return absl::InvalidArgumentError("expected host:port, http://host:port or https://host:port");
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;

@@ -4,6 +4,7 @@
 #include <openssl/pem.h>
 
 #include <functional>
+#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -30,15 +31,47 @@ std::string write_pem(const std::function<void(BIO*)>& write) {
 
 // gRPC needs a root certificate even when it verifies nothing, and the system may have none. This
 // one has expired, and its key is discarded.
-std::string placeholder_root() {
-  const Owned<EVP_PKEY> key(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"), EVP_PKEY_free);
-  const Owned<X509> root(X509_new(), X509_free);
-  ASN1_TIME_set(X509_getm_notBefore(root.get()), 0);
-  ASN1_TIME_set(X509_getm_notAfter(root.get()), 0);
-  KEELSON_CHECK(X509_set_pubkey(root.get(), key.get()) == 1 &&
-                    X509_sign(root.get(), key.get(), EVP_sha256()) > 0,
-                "OpenSSL signs a certificate");
-  return write_pem([&](BIO* out) { PEM_write_bio_X509(out, root.get()); });
+X509* placeholder_root() {
+  static X509* const root = [] {
+    const Owned<EVP_PKEY> key(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"), EVP_PKEY_free);
+    X509* made = X509_new();
+    ASN1_TIME_set(X509_getm_notBefore(made), 0);
+    ASN1_TIME_set(X509_getm_notAfter(made), 0);
+    KEELSON_CHECK(
+        X509_set_pubkey(made, key.get()) == 1 && X509_sign(made, key.get(), EVP_sha256()) > 0,
+        "OpenSSL signs a certificate");
+    return made;
+  }();
+  return root;
+}
+
+// Only the contexts that gRPC builds from these credentials have the placeholder as their root.
+bool is_grpc_session(const SSL* ssl) {
+  X509_STORE* store = SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl));
+  X509_STORE_lock(store);
+  const X509* first =
+      X509_OBJECT_get0_X509(sk_X509_OBJECT_value(X509_STORE_get0_objects(store), 0));
+  const bool found =
+      first != nullptr && ASN1_STRING_cmp(X509_get0_pubkey_bitstr(first),
+                                          X509_get0_pubkey_bitstr(placeholder_root())) == 0;
+  X509_STORE_unlock(store);
+  return found;
+}
+
+// gRPC offers only P-256 and AES-GCM, which on TLS 1.2 also rules out P-384 certificates on either
+// side, and it does not expose its sessions. OpenSSL calls this at the end of every SSL_new().
+void offer_default_algorithms(void* session, void*, CRYPTO_EX_DATA*, int, long, void*) {
+  auto* ssl = static_cast<SSL*>(session);
+  if (!is_grpc_session(ssl)) return;
+  if (SSL_set1_groups_list(ssl, "P-256:X25519:P-384:P-521:X448") != 1)
+    SSL_set1_groups_list(ssl, "P-256:P-384:P-521");  // a FIPS provider may have no others
+  const Owned<SSL_CTX> defaults(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);  // by openssl.cnf
+  const STACK_OF(SSL_CIPHER)* suites = SSL_CTX_get_ciphers(defaults.get());
+  std::string names;
+  for (int i = 0; i < sk_SSL_CIPHER_num(suites); ++i)
+    names.append(SSL_CIPHER_get_name(sk_SSL_CIPHER_value(suites, i))).append(":");
+  SSL_set_cipher_list(ssl, names.c_str());
+  ERR_clear_error();
 }
 
 // The client's key and chain. Like OpenSSL, this completes a lone certificate from the CA file.
@@ -92,6 +125,11 @@ absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>> tls_credentials(const 
       transport::make_client_context({files.ca_file, files.cert_file, files.key_file}, error);
   if (context == nullptr) return absl::InvalidArgumentError(error);
 
+  const std::string root = write_pem([](BIO* out) { PEM_write_bio_X509(out, placeholder_root()); });
+  static std::once_flag once;
+  std::call_once(
+      once, [] { SSL_get_ex_new_index(0, nullptr, offer_default_algorithms, nullptr, nullptr); });
+
   tls::TlsChannelCredentialsOptions options;
   std::vector<tls::IdentityKeyCertPair> identities;
   if (!files.cert_file.empty()) {
@@ -104,7 +142,7 @@ absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>> tls_credentials(const 
     options.watch_identity_key_cert_pairs();
   }
   options.set_certificate_provider(
-      std::make_shared<tls::StaticDataCertificateProvider>(placeholder_root(), identities));
+      std::make_shared<tls::StaticDataCertificateProvider>(root, identities));
   options.watch_root_certs();
   options.set_verify_server_certs(false);
   options.set_check_call_host(false);

@@ -155,9 +155,10 @@ TEST_F(ConnectionTest, AcceptsEtcdEndpointsButNoGrpcSchemes) {
   const std::string port = ":" + std::to_string(server_->port());
   for (const char* host : {"localhost", "http://127.0.0.1", "http://[::ffff:127.0.0.1]"})
     EXPECT_OK(echo(*parse_target(host + port + "/", {}))) << host;
-  EXPECT_THAT(echo(*parse_target("dns:///localhost" + port, {})),
-              FailsWith(Code::kInvalidArgument, "expected host:port"));
-  for (const char* bad : {"", "host", "host:", ":1", "https://host"})
+  for (const char* bad : {"dns:///localhost:1", "htps://host:1", "unix:///run/etcd.sock"})
+    EXPECT_THAT(parse_target(bad, {}).status(), FailsWith(Code::kInvalidArgument, "URL scheme"))
+        << bad;
+  for (const char* bad : {"", "host", "host:", ":1", "[]:1", "https://host", "http://host:1/v3"})
     EXPECT_EQ(error_message(parse_target(bad, {})), "the address is not host:port") << bad;
 }
 

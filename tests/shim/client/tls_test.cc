@@ -1,6 +1,7 @@
 // Which servers the gRPC client trusts, and how it explains TLS failures.
 #include <cstdlib>
 
+#include "shim/transport/tls/client_tls.h"
 #include "tests/shim/client/raw_calls.h"
 #include "tests/shim/transport/certificates.h"
 
@@ -114,6 +115,32 @@ TEST_F(ClientTlsTest, CompletesTheClientChainFromTheCaFile) {
   middle_.append_issuer(root_);
   target_.files = {middle_.cert_file, user.cert_file, user.key_file};
   EXPECT_EQ(call(server_), "");
+}
+
+TEST_F(ClientTlsTest, Tls12WorksWithOtherCurvesAndCipherSuites) {
+  options_.max_version = "TLS1.2";
+  options_.trusted_ca_file = root_.cert_file;
+  const std::pair<const char*, const char*> cases[] = {
+      {"P-384", "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"},
+      {"P-521", "TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA"},
+      {"P-256", "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256"}};
+  for (const auto& [curve, suite] : cases) {
+    transport::CertificateSpec spec{"leaf", {"localhost"}, false, 4};
+    spec.curve = curve;
+    const Certificate leaf(path_, "leaf", spec, &root_);
+    target_.files = {root_.cert_file, leaf.cert_file, leaf.key_file};
+    options_.cipher_suites = {suite};
+    EXPECT_EQ(call(leaf), "") << curve << " " << suite;
+  }
+}
+
+TEST_F(ClientTlsTest, LeavesOtherTlsSessionsAlone) {
+  ASSERT_EQ(call(server_), "");
+  std::string error;
+  const transport::SslContext context = transport::make_client_context({root_.cert_file}, error);
+  ASSERT_EQ(SSL_CTX_set_cipher_list(context.get(), "ECDHE-RSA-AES256-GCM-SHA384"), 1);
+  const std::unique_ptr<SSL, decltype(&SSL_free)> ssl(SSL_new(context.get()), &SSL_free);
+  EXPECT_EQ(SSL_get_ciphers(ssl.get()), SSL_CTX_get_ciphers(context.get()));
 }
 
 TEST_F(ClientTlsTest, NamesAnUnusableFile) {

@@ -11,7 +11,7 @@
 namespace keelson::transport {
 
 struct Certificate::Parts {
-  EVP_PKEY* key = EVP_EC_gen("P-256");
+  EVP_PKEY* key = nullptr;
   X509* cert = X509_new();
   ~Parts() {
     X509_free(cert);
@@ -51,6 +51,7 @@ Certificate::Certificate(const std::filesystem::path& folder, const std::string&
     : cert_file(folder / (name + ".pem")),
       key_file(folder / (name + "-key.pem")),
       parts_(std::make_unique<Parts>()) {
+  parts_->key = EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", spec.curve.c_str());
   X509* cert = parts_->cert;
   X509* by = issuer != nullptr ? issuer->parts_->cert : cert;
   X509_set_version(cert, 2);

@@ -16,6 +16,7 @@ struct CertificateSpec {
   std::vector<std::string> more_common_names = {};      // behind the first
   std::string key_usage = {}, extended_key_usage = {};  // as in openssl.cnf; "" without
   std::vector<std::string> addresses = {};              // beside the names
+  std::string curve = "P-256";
 };
 
 // A key pair with its certificate, signed by an issuer or by itself; written as PEM files.
