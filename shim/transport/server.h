@@ -30,6 +30,7 @@ struct TlsOptions {
   std::vector<std::string> allowed_common_names, allowed_hostnames;
   // A client whose certificate is for addresses or hosts has to come from one of them.
   bool check_origin = false;
+  bool peer_endpoint = false;  // selects etcd's log message for a failed handshake
 };
 
 // Of connections that go out.

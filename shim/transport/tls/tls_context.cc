@@ -238,8 +238,10 @@ std::unique_ptr<TlsSession> TlsContext::accept() {
 }
 
 void TlsContext::log_failure(const std::string& peer, const std::string& error) const {
-  KEELSON_LOG(logger_, kWarn, "rejected connection on client endpoint", {"remote-addr", peer},
-              {"error", error});
+  KEELSON_LOG(logger_, kWarn,
+              options_.peer_endpoint ? "rejected connection on peer endpoint"
+                                     : "rejected connection on client endpoint",
+              {"remote-addr", peer}, {"error", error});
 }
 
 }  // namespace keelson::transport

@@ -17,6 +17,7 @@ class Origin : public ::testing::Test {
     options.key_file = server_.key_file;
     options.trusted_ca_file = ca_.cert_file;
     options.check_origin = check;
+    options.peer_endpoint = peer_endpoint_;
     running_ = std::make_unique<TestServer>();
     ASSERT_EQ(running_->listen(true, options), "");
     running_->start();
@@ -35,6 +36,7 @@ class Origin : public ::testing::Test {
   const Certificate ca_{folder_.path(), "ca", {"the ca", {}, true}};
   const Certificate server_{folder_.path(), "server", {"server", {"localhost"}, false, 2}, &ca_};
   long serial_ = 10;
+  bool peer_endpoint_ = false;
   std::unique_ptr<TestServer> running_;
 };
 
@@ -50,6 +52,14 @@ TEST_F(Origin, OthersAreHungUpOn) {
   EXPECT_EQ(answer({"*.localhost"}), "");
   EXPECT_EQ(running_->logger().messages(),
             std::vector<std::string>(2, "rejected connection on client endpoint"));
+}
+
+TEST_F(Origin, APeerListenerLogsEtcdsMessageForPeers) {
+  peer_endpoint_ = true;
+  serve(true);
+  EXPECT_EQ(answer({}, {"10.1.2.3"}), "");
+  EXPECT_EQ(running_->logger().messages(),
+            std::vector<std::string>{"rejected connection on peer endpoint"});
 }
 
 TEST_F(Origin, NobodyIsAskedWhereThatDoesNotCount) {
