@@ -120,6 +120,10 @@ class ServerVerifier final : public tls::ExternalCertificateVerifier {
 
 absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>> tls_credentials(const Target& target) {
   const ClientFiles& files = target.files;
+  if (!files.cert_file.empty() && files.key_file.empty()) {
+    return absl::InvalidArgumentError("no key file was given for the certificate " +
+                                      files.cert_file);
+  }
   std::string error;
   transport::SslContext context =
       transport::make_client_context({files.ca_file, files.cert_file, files.key_file}, error);

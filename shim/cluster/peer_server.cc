@@ -90,6 +90,7 @@ PeerServer::~PeerServer() = default;
 
 absl::Status PeerServer::listen() {
   transport::TlsOptions tls = options_.peer_tls;
+  tls.peer_endpoint = true;
   KEELSON_RETURN_IF_ERROR(base::to_status(
       transport::provide_self_signed(tls, runtime_.files, runtime_.clock, runtime_.logger)));
   for (const transport::Listen& listener : options_.peer_listeners) {

@@ -148,6 +148,7 @@ TEST_F(ClientTlsTest, NamesAnUnusableFile) {
   const std::pair<ClientFiles, std::string> cases[] = {
       {{missing, "", ""}, missing},
       {{root_.key_file, "", ""}, root_.key_file},
+      {{root_.cert_file, server_.cert_file, ""}, "no key file"},
       {{root_.cert_file, missing, server_.key_file}, missing},
       {{root_.cert_file, server_.cert_file, missing}, missing},
       {{root_.cert_file, server_.cert_file, root_.key_file}, "key values mismatch"}};
