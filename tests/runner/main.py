@@ -114,9 +114,13 @@ def run_each(mode: str, chosen: list[Suite], background: steps.Background) -> in
     total, failed = counts.Counts(), []
     for number, suite in enumerate(chosen, 1):
         say(f"starting suite {number} of {len(chosen)}: {suite.name}")
-        background.require(steps_of(suite, mode))
         started = time.monotonic()
-        result, failures = RUNNERS[suite.kind](suite, mode)
+        try:
+            background.require(steps_of(suite, mode))
+            started = time.monotonic()
+            result, failures = RUNNERS[suite.kind](suite, mode)
+        except steps.StepError as error:
+            result, failures = counts.Counts(failed=1), [("build", str(error))]
         for name, output in failures:
             say(f"---- {suite.name}: {name}\n{excerpt(output)}")
         if result.passed + result.failed == 0:
@@ -167,6 +171,6 @@ if __name__ == "__main__":
         signal.signal(ending, signal.default_int_handler)
     try:
         sys.exit(main())
-    except steps.StepError as error:  # no later result could be trusted
+    except steps.StepError as error:  # of the release build, without which nothing can run
         say(f"{error}\n0 passed, 1 failed, 0 skipped")
         sys.exit(1)

@@ -9,16 +9,15 @@
 namespace keelson::fuzz {
 namespace {
 
-using core::Message;
 using Type = core::MessageType;
 
 // One of each type, with all that it may have.
-std::vector<Message> messages() {
-  std::vector<Message> out;
+std::vector<core::Message> messages() {
+  std::vector<core::Message> out;
   for (const Type type :
        {Type::kPropose, Type::kAppend, Type::kAppendResponse, Type::kVote, Type::kSnapshot,
         Type::kHeartbeat, Type::kReadIndex, Type::kReadIndexResponse}) {
-    Message& one = out.emplace_back();
+    core::Message& one = out.emplace_back();
     one.type = type;
     one.to = MemberId(2);
     one.from = MemberId(1);
@@ -39,7 +38,7 @@ std::vector<Message> messages() {
 std::string append_stream() {
   const auto writer = peer::make_writer(peer::StreamKind::kAppends);
   peer::Chunks pieces;
-  Message append = messages()[1];
+  core::Message append = messages()[1];
   writer->add(append, pieces);
   append.index = Index(302);
   writer->add(append, pieces);
@@ -53,7 +52,7 @@ std::string append_stream() {
 
 void peer_seeds(const Sink& sink) {
   std::string stream(1, '\1');
-  for (const Message& message : messages()) {
+  for (const core::Message& message : messages()) {
     std::string one(1, '\0');
     core::encode(message, one);
     sink("fuzz_peer", one);
