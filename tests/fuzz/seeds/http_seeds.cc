@@ -118,7 +118,7 @@ Headers grpc_head(const std::string& path, Headers more = {}) {
 
 // In large reads; short ones also in reads of 16 bytes with a drain, an end of all calls or a pause
 // in the middle.
-void give(const Sink& sink, const std::string& bytes) {
+void give_http(const Sink& sink, const std::string& bytes) {
   sink("fuzz_http2", '\6' + bytes);
   if (bytes.size() > 500) return;
   for (char event : {0, 8, 16, 32}) sink("fuzz_http2", static_cast<char>(2 + event) + bytes);
@@ -127,7 +127,7 @@ void give(const Sink& sink, const std::string& bytes) {
 void one(const Sink& sink, const Headers& headers, const std::string& body, bool trailers = false) {
   Client client;
   client.request(headers, body, trailers);
-  give(sink, client.bytes());
+  give_http(sink, client.bytes());
 }
 
 void grpc_calls(const Sink& sink) {
@@ -218,16 +218,16 @@ void control_frames(const Sink& sink) {
   client.request(grpc_head("/t.T/U"), framed("y"));
   bytes += client.bytes();
   nghttp2_submit_goaway(client.session(), 0, 0, NGHTTP2_NO_ERROR, nullptr, 0);
-  give(sink, bytes + client.bytes());
+  give_http(sink, bytes + client.bytes());
   // Acknowledgements, an empty DATA frame, one for a stream that is none, an unknown frame.
   const std::string settings_ack = "\0\0\0\4\1\0\0\0\0"s;
   const std::string ping_ack = "\0\0\10\6\1\0\0\0\0\1\2\3\4\5\6\7\10"s;
   const std::string empty_data = "\0\0\0\0\0\0\0\0\1"s, foreign = "\0\0\1\0\0\0\0\0\11x"s;
   const std::string unknown = "\0\0\1\177\0\0\0\0\0x"s;
-  give(sink, bytes.substr(0, 60) + settings_ack + ping_ack + unknown);
+  give_http(sink, bytes.substr(0, 60) + settings_ack + ping_ack + unknown);
   Client second;
   second.request(grpc_head("/t.T/S"), "");
-  give(sink, second.bytes() + empty_data + foreign);
+  give_http(sink, second.bytes() + empty_data + foreign);
 }
 
 void http1(const Sink& sink) {
@@ -267,8 +267,8 @@ void http1(const Sink& sink) {
       "GET /" + std::string(70000, 'a'),
   };
   for (const std::string& text : texts) {
-    give(sink, text);
-    if (text.starts_with("POST /x")) give(sink, "POST /y" + text.substr(7));
+    give_http(sink, text);
+    if (text.starts_with("POST /x")) give_http(sink, "POST /y" + text.substr(7));
   }
 }
 
