@@ -16,6 +16,12 @@ function(keelson_own_code target)
   endforeach()
 endfunction()
 
+# keelson_hot_code(TARGET) is for code that runs for every request. GCC limits how much inlining may
+# grow a large translation unit, which in a unity build cost 5 % more CPU per write.
+function(keelson_hot_code target)
+  target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=300>)
+endfunction()
+
 # keelson_cold_code(TARGET) is for code off the hot path, which compiles faster at -O1.
 function(keelson_cold_code target)
   target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)

@@ -16,7 +16,9 @@ function(keelson_server name)
   add_executable(${name} ${CMAKE_SOURCE_DIR}/shim/main/main.cc ${ARGN})
   keelson_own_code(${name})
   target_compile_definitions(${name} PRIVATE KEELSON_VERSION="${PROJECT_VERSION}")
-  target_link_libraries(${name} PRIVATE shim_main)
+  # The linker keeps the first copy of each template, so the optimised hot path precedes cold code.
+  target_link_libraries(${name} PRIVATE backends_engine backends_store shim_transport shim_rpc shim_watch raft_node
+                                        raft_core raft_peer raft_wal backends_native backends_sql shim_main)
   # Whole servers are not tested under sanitizers, for which the archive's own file is not left out.
   if(KEELSON_SANITIZE)
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
