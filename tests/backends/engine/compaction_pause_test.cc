@@ -5,10 +5,9 @@
 #include <time.h>
 
 #include <algorithm>
-#include <chrono>
-#include <cstdio>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "shim/os/allocator.h"
 #include "tests/backends/engine/engine_support.h"
@@ -26,21 +25,23 @@ double cpu_us() {
   return static_cast<double>(t.tv_sec) * 1e6 + static_cast<double>(t.tv_nsec) / 1e3;
 }
 
+// The least time that each step took in any run. All runs make the same steps, so a step with too
+// much work is long every time, whereas the kernel and the host delay different ones.
 struct Pauses {
-  size_t count = 0, long_ones = 0;
-  double worst_us = 0, total_us = 0;
+  std::vector<double> least_us;
+  size_t next = 0;  // the step of the current run
 
   template <class Work>
   auto time(Work work) {
-    double start = cpu_us();
+    const double start = cpu_us();
     auto result = work();
-    double took = cpu_us() - start;
-    ++count;
-    long_ones += took > kLongUs;
-    worst_us = std::max(worst_us, took);
-    total_us += took;
+    const double took = cpu_us() - start;
+    if (next == least_us.size()) least_us.push_back(took);
+    least_us[next] = std::min(least_us[next], took);
+    ++next;
     return result;
   }
+  double longest_us() const { return std::ranges::max(least_us); }
 };
 
 struct Shape {
@@ -51,8 +52,7 @@ struct Shape {
 
 class CompactionPause : public testing::TestWithParam<Shape> {};
 
-// Returns how many steps took more than a millisecond.
-size_t compact_it_all(const Shape& shape) {
+void compact_it_all(const Shape& shape, Pauses& pauses) {
   Driver d;
   std::string value(shape.value_bytes, 'v');
   // Scattered over the index; 7919 shares no factor with the numbers of keys.
@@ -63,39 +63,33 @@ size_t compact_it_all(const Shape& shape) {
   for (int i = 0; i < shape.deleted; ++i) d.erase(key(i));
   const Revision revision = d.engine.revision();
 
-  Pauses commands, slices;
-  commands.time([&] { return d.compact(revision); });
+  pauses.next = 0;
+  pauses.time([&] { return d.compact(revision); });
   d.engine.compute_compaction_hash();
+  size_t slices = 0;
   for (bool more = true; more;) {
-    more = slices.time([&] { return d.engine.work_slice(kSliceEntries); });
+    more = pauses.time([&] { return d.engine.work_slice(kSliceEntries); });
     // Applies go on in between.
-    if (slices.count % 8 == 0) commands.time([&] { return d.put("other", value); });
+    if (++slices % 8 == 0) pauses.time([&] { return d.put("other", value); });
   }
   // What the last slices left is freed by the commands after them.
-  for (int i = 0; i < 1000; ++i) commands.time([&] { return d.put("other", value); });
-  std::printf(
-      "%-20s %5zu slices, %zu over 1 ms, worst %4.0f us, all %4.0f ms; %5zu commands, "
-      "%zu over 1 ms, worst %4.0f us\n",
-      shape.name, slices.count, slices.long_ones, slices.worst_us, slices.total_us / 1e3,
-      commands.count, commands.long_ones, commands.worst_us);
+  for (int i = 0; i < 1000; ++i) pauses.time([&] { return d.put("other", value); });
   EXPECT_TRUE(d.engine.compaction_finished(revision));
-  EXPECT_GT(slices.count, kRevisions / kSliceEntries);
+  EXPECT_GT(slices, kRevisions / kSliceEntries);
   EXPECT_EQ(d.engine.live_keys(), shape.keys - shape.deleted + 1);
   EXPECT_EQ(d.engine.check(), "");
-  return slices.long_ones + commands.long_ones;
 }
 
 // With the server's allocator settings: no slice may pay for what earlier slices have freed.
 TEST_P(CompactionPause, StaysBelowAMillisecond) {
   os::tune_allocator();
-  // A host that takes the processor away looks the same, for seconds on end, but not each time.
-  constexpr int kTries = 8;
-  size_t long_ones = 1;
-  for (int i = 0; i < kTries && long_ones > 0; ++i) {
-    if (i > 0) std::this_thread::sleep_for(std::chrono::seconds(2));
-    std::thread([&] { long_ones = compact_it_all(GetParam()); }).join();
+  constexpr int kMaxRuns = 8;
+  Pauses pauses;
+  for (int run = 0; run < kMaxRuns; ++run) {
+    std::thread([&] { compact_it_all(GetParam(), pauses); }).join();
+    if (pauses.longest_us() <= kLongUs) break;
   }
-  EXPECT_EQ(long_ones, 0u);
+  EXPECT_LE(pauses.longest_us(), kLongUs) << GetParam().name;
 }
 
 INSTANTIATE_TEST_SUITE_P(Of600000Revisions, CompactionPause,
