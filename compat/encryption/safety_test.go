@@ -36,7 +36,14 @@ func TestAPausedInstanceWritesWithTheNewSeed(t *testing.T) {
 	b.connect()
 	b.put("early", 1)
 	b.server.Signal(syscall.SIGSTOP)
-	a.ask("rotate")
+	// If b was paused before it announced its keys, a rotation is refused until its heartbeat expires.
+	eventually(t, time.Minute, "the rotation is accepted", func() bool {
+		code, out := keelson(t, "encryption", "rotate", "--endpoint="+a.server.ClientURL)
+		if code != 0 && !strings.Contains(out, "instance b shares the store") {
+			t.Fatalf("keelson encryption rotate: %d: %s", code, out)
+		}
+		return code == 0
+	})
 	waitFor(t, a, key)
 	b.server.Signal(syscall.SIGCONT)
 	const late = "/registry/secrets/default/late"
