@@ -287,7 +287,7 @@ func (l *load) finish() {
 			l.t.Fatalf("%v was acknowledged at revision %d and is not in the history", a.change, a.revision)
 		}
 	}
-	for revision := range l.history.revisions {
+	for revision := range l.history.seen() + 1 {
 		if l.history.has(revision, change{key: "held", deleted: true}) {
 			l.t.Errorf("the lease that was kept alive ended at revision %d", revision)
 		}
