@@ -9,6 +9,7 @@
 #include "shim/config/auto_compaction.h"
 #include "shim/config/backend.h"
 #include "shim/config/mask.h"
+#include "shim/config/ranges.h"
 #include "shim/config/text.h"
 
 namespace keelson::config {
@@ -407,6 +408,7 @@ std::string validate(bool from_file, Config& config, std::vector<Note>& notes) {
   std::string error = read_log(values, config.log);
   if (!error.empty()) return error;
   parse_log_level(values.text("log-level"), config.log.level);
+  adjust_to_ranges(config.values, notes);
   fill(config);
   if (from_file && config.tls.self_signed_years == 0) config.tls.self_signed_years = 1;
   // In a file etcd lets the default stand; on the command line it does not.

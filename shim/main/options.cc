@@ -134,6 +134,21 @@ void set_transport(const config::Config& config, ServeOptions& out) {
   set_peer_tls(config, out);
 }
 
+void set_services(const config::Values& values, ServeOptions& out) {
+  out.auth_token = values.text("auth-token");
+  out.auth_token_ttl = std::chrono::seconds(values.integer("auth-token-ttl"));
+  out.bcrypt_cost = static_cast<int>(values.number("bcrypt-cost"));
+  out.client_cert_auth = values.boolean("client-cert-auth");
+  out.enable_gateway = values.boolean("enable-grpc-gateway");
+  out.slow_request = values.duration("warning-unary-request-duration");
+  out.tracing.enabled = values.boolean("enable-distributed-tracing");
+  out.tracing.address = values.text("distributed-tracing-address");
+  out.tracing.service_name = values.text("distributed-tracing-service-name");
+  out.tracing.instance_id = values.text("distributed-tracing-instance-id");
+  out.tracing.sampling_rate_per_million =
+      static_cast<int>(values.integer("distributed-tracing-sampling-rate"));
+}
+
 }  // namespace
 
 os::LogOptions log_options(const config::LogConfig& config) {
@@ -199,6 +214,7 @@ std::string serve_options(const config::Config& config, bool initialized,
   out.listen_metrics_urls = config::texts_of(config.listen_metrics);
   out.listen_peer_urls = config::texts_of(config.listen_peer);
   set_transport(config, out);
+  set_services(config.values, out);
   std::string error = config::check_listeners(config);
   if (error.empty()) error = set_memory(config, memory, out);
   bool http_apart = !config.listen_client_http.empty();

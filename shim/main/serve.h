@@ -28,6 +28,14 @@ struct SqlOptions {
   bool listen = true;              // NOTIFY wakes readers; else they poll every 50 ms
 };
 
+struct TracingOptions {
+  bool enabled = false;
+  std::string address = "localhost:4317";  // of the OTLP collector
+  std::string service_name = "etcd";
+  std::string instance_id;
+  int sampling_rate_per_million = 0;  // from 0 to 1000000
+};
+
 // What the flags come to.
 struct ServeOptions {
   std::string backend = "native";  // native | postgres | sqlite | memory
@@ -72,7 +80,14 @@ struct ServeOptions {
   std::string encryption_file;  // "": nothing is encrypted
   std::string encryption_prefix = "/registry";
   bool seal_snapshots = false;
-  uint64_t force_disable_auth = 0;  // an auth revision; 0: none
+  uint64_t force_disable_auth = 0;                          // an auth revision; 0: none
+  std::string auth_token = "simple";                        // as given; shim/auth parses it
+  base::Duration auth_token_ttl = std::chrono::minutes(5);  // positive
+  int bcrypt_cost = 10;                                     // from 4 to 31
+  bool client_cert_auth = false;  // the CN of a client certificate names a user
+  bool enable_gateway = true;
+  TracingOptions tracing;
+  base::Duration slow_request = std::chrono::milliseconds(300);
 
   // What Status and the metrics name as the quota: without one, the memory limit.
   int64_t shown_quota_bytes() const { return quota_bytes != 0 ? quota_bytes : memory_limit_bytes; }
