@@ -23,6 +23,7 @@ type TLS struct {
 	// ClientAuth makes the server demand a certificate of the authority.
 	ClientAuth bool
 	pool       *x509.CertPool
+	ca         *authority
 }
 
 type authority struct {
@@ -40,7 +41,7 @@ func NewTLS(folder string) (*TLS, error) {
 		CAFile:     filepath.Join(folder, "ca.pem"),
 		ServerCert: filepath.Join(folder, "server.pem"), ServerKey: filepath.Join(folder, "server.key"),
 		ClientCert: filepath.Join(folder, "client.pem"), ClientKey: filepath.Join(folder, "client.key"),
-		pool: x509.NewCertPool(),
+		pool: x509.NewCertPool(), ca: ca,
 	}
 	out.pool.AddCert(ca.cert)
 	if err := writePEM(out.CAFile, "CERTIFICATE", ca.cert.Raw); err != nil {
@@ -55,11 +56,39 @@ func NewTLS(folder string) (*TLS, error) {
 	if err := ca.issue(server, out.ServerCert, out.ServerKey); err != nil {
 		return nil, err
 	}
-	client := &x509.Certificate{
-		Subject:     pkix.Name{CommonName: "client"},
+	return out, ca.issue(clientTemplate("client"), out.ClientCert, out.ClientKey)
+}
+
+func clientTemplate(commonName string) *x509.Certificate {
+	return &x509.Certificate{
+		Subject:     pkix.Name{CommonName: commonName},
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
-	return out, ca.issue(client, out.ClientCert, out.ClientKey)
+}
+
+// ForUser returns a copy whose client certificate has this common name.
+func (t *TLS) ForUser(commonName string) (*TLS, error) {
+	user := *t
+	base := filepath.Join(filepath.Dir(t.CAFile), "user-"+rand.Text())
+	user.ClientCert, user.ClientKey = base+".pem", base+".key"
+	return &user, t.ca.issue(clientTemplate(commonName), user.ClientCert, user.ClientKey)
+}
+
+// WriteCRL writes a revocation list in DER that revokes the client certificate.
+func (t *TLS) WriteCRL(path string) error {
+	pair, err := tls.LoadX509KeyPair(t.ClientCert, t.ClientKey)
+	if err != nil {
+		return err
+	}
+	cert := pair.Leaf
+	der, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
+		Number: big.NewInt(1), ThisUpdate: cert.NotBefore, NextUpdate: cert.NotAfter,
+		RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: cert.SerialNumber, RevocationTime: cert.NotBefore}},
+	}, t.ca.cert, t.ca.key)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path, der, 0o600)
 }
 
 // PeerFlags make the members of a cluster prove to each other who they are.
