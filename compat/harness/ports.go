@@ -13,6 +13,9 @@ import (
 const (
 	firstPort = 12000
 	lastPort  = 32000
+	// etcd's own tests use these fixed ports, and may run at the same time.
+	firstEtcdTestPort = 20000
+	lastEtcdTestPort  = 20099
 )
 
 var (
@@ -41,12 +44,17 @@ func FreePorts(count int) (int, error) {
 	}
 }
 
+// portTaken requires portLock.
+func portTaken(port int) bool {
+	return portsUsed[port] || firstEtcdTestPort <= port && port <= lastEtcdTestPort
+}
+
 // reservePorts reports whether all ports in [from, to) were free.
 func reservePorts(from, to int) bool {
 	portLock.Lock()
 	defer portLock.Unlock()
 	for port := from; port < to; port++ {
-		if portsUsed[port] {
+		if portTaken(port) {
 			return false
 		}
 		portsUsed[port] = true
@@ -64,7 +72,7 @@ func listenOnFreePort() (net.Listener, int, error) {
 	defer portLock.Unlock()
 	for range 1000 {
 		port := firstPort + rand.IntN(lastPort-firstPort)
-		if portsUsed[port] {
+		if portTaken(port) {
 			continue
 		}
 		listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))

@@ -1,0 +1,96 @@
+package etcdtests
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"keelson/compat/harness"
+	"keelson/compat/upstream/suite"
+)
+
+// names lists tests of either package. In the name of a top-level test, "*" matches any text.
+type names []string
+
+func (n names) has(test string) bool {
+	return slices.ContainsFunc(n, func(pattern string) bool {
+		matched, _ := path.Match(pattern, test)
+		return matched
+	})
+}
+
+// exception explains why some tests or subtests are not run.
+type exception struct {
+	backends []harness.Kind
+	outcome  suite.Outcome
+	// checkOnEtcd runs the tests on etcd all the same, to confirm that they do not pass there.
+	checkOnEtcd bool
+	reason      string
+	tests       names
+}
+
+var (
+	withoutRaft = []harness.Kind{harness.SQLite, harness.Postgres, harness.Memory}
+	onKeelson   = append([]harness.Kind{harness.Native}, withoutRaft...)
+	everywhere  = append([]harness.Kind{harness.Etcd}, onKeelson...)
+)
+
+// exceptions lists every test that need not pass, apart from those that needsRaft detects. The first match counts.
+var exceptions = []exception{{
+	backends: everywhere, outcome: suite.Exception, checkOnEtcd: true,
+	reason: "skipped on etcd too: not implemented upstream",
+	tests:  names{"TestDowngradeWith*Auth", "TestMoveLeaderWith*Auth", "TestSnapshotWith*Auth"},
+}, {
+	backends: everywhere, outcome: suite.Exception, checkOnEtcd: true,
+	reason: "skipped on etcd too: needs a build with Go failpoints",
+	tests: names{"TestDefragNoSpace", "TestFailoverOnDefrag", "TestIssue20271", "TestLeaseRevokeDuringRenew",
+		"TestLeaseRevoke_ClientSwitchToOtherMember", "TestLeaseRevoke_IgnoreOldLeader", "TestRecoverSnapshotBackend",
+		"TestReproduce17780", "TestReproduce19406", "TestResumeCompactionOnTombstone",
+		"TestSnapDBDirSyncErrorRecovery", "TestSnapDBReceiveCrashWindow"},
+}, {
+	backends: everywhere, outcome: suite.Exception, checkOnEtcd: true,
+	reason: "fails on etcd too: reads etcd.conf.yml.sample, which is not in the Go module",
+	tests:  names{"TestEtcdExampleConfig"},
+}, {
+	backends: everywhere, outcome: suite.Exception,
+	reason: "not run on etcd either: needs a route to the internet to find the host's address",
+	tests:  names{"TestEtcdPeerLocalAddr"},
+}, {
+	backends: onKeelson, outcome: suite.Exception,
+	reason: "etcd's internals: expects the metrics of the Go runtime, bbolt, the v2 store and the gRPC proxy",
+	tests:  names{"TestNoMetricsMissing"},
+}, {
+	backends: onKeelson, outcome: suite.Exception,
+	reason: "etcd's internals: kills a member, then edits its newest keys in the bbolt file; Keelson has them in the WAL",
+	tests:  names{"TestHTTPLivezReadyzHandler/corrupt"},
+}, {
+	backends: onKeelson, outcome: suite.Exception,
+	reason: "etcd's internals: expects a restart to resume a paused bbolt compaction; Keelson finishes it before it stops",
+	tests:  names{"TestCompactHashCheckDetectCorruptionInterrupt*"},
+}}
+
+var (
+	// slow tests start first and have a longer timeout. --quick omits them.
+	slow = names{"TestAuthority", "TestMemberAdd", "TestMemberRemove", "TestVerifyHashKV*", "TestDowngradeUpgrade*",
+		"TestDowngradeCancellationAfter*", "TestRuntimeReconfig*", "TestForceNewCluster", "TestHTTP*Handler",
+		"TestClusterUpgradeAfterPromotingMembers", "TestCtlV3MemberAddAsLearnerWithOneMemberDown", "TestMixVersions*"}
+	// runAlone tests measure latency, or keep the machine busy under a deadline. --quick omits them.
+	runAlone = names{"TestKVGet", "TestKVGetStream", "TestWatchDelay*", "TestCurlV3_MaxStreams*_Large",
+		"TestEtcdHealthyWithTinySnapshotCatchupEntries", "TestCtlV3AuthCertCNWithWithConcurrentOperation"}
+	// needsNamespace tests listen on all interfaces, or give a member the address of another host.
+	needsNamespace = names{"TestEtcdMultiPeer", "TestEtcdPeer*Auth", "TestEtcdTLSVersion",
+		"TestCtlV3MemberAddAsLearnerWithOneMemberDown"}
+)
+
+// findException returns a top-level test's exception, if any, and the subtests that it is limited to.
+func findException(test string, backend harness.Kind) (*exception, []string) {
+	for _, e := range exceptions {
+		subtests := slices.DeleteFunc(slices.Clone(e.tests), func(name string) bool {
+			return !strings.HasPrefix(name, test+"/")
+		})
+		if slices.Contains(e.backends, backend) && (e.tests.has(test) || len(subtests) > 0) {
+			return &e, subtests
+		}
+	}
+	return nil, nil
+}
