@@ -15,6 +15,7 @@ struct HttpTarget {
   std::string host;  // a name or an IP address, without brackets
   uint16_t port = 0;
   bool tls = false;
+  bool unix_socket = false;  // connect to the socket file "host:port" in the working directory
 };
 
 struct HttpAsk {

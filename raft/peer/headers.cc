@@ -88,4 +88,13 @@ std::optional<base::HttpTarget> parse_url(std::string_view url) {
   return out;
 }
 
+std::optional<base::HttpTarget> parse_dial_url(std::string_view url) {
+  constexpr std::string_view kUnix = "unix";
+  if (!url.starts_with(kUnix)) return parse_url(url);
+  std::optional<base::HttpTarget> target =
+      parse_url("http" + std::string(url.substr(kUnix.size())));
+  if (target) target->unix_socket = true;
+  return target;
+}
+
 }  // namespace keelson::peer

@@ -34,5 +34,7 @@ std::optional<MemberId> parse_id(std::string_view text);
 
 // Parses a peer URL such as "https://10.0.0.7:2380". Returns nullopt if it is invalid.
 std::optional<base::HttpTarget> parse_url(std::string_view url);
+// Also accepts etcd's URLs for Unix sockets, "unix://host:port" and "unixs://host:port".
+std::optional<base::HttpTarget> parse_dial_url(std::string_view url);
 
 }  // namespace keelson::peer

@@ -22,7 +22,7 @@ class FailoverCall : public std::enable_shared_from_this<FailoverCall> {
   void try_next_url(base::HttpResult last) {
     if (next_ == urls_.size()) return std::move(done_)(std::move(last));
     const std::string& url = urls_[next_++];
-    const std::optional<base::HttpTarget> target = parse_url(url);
+    const std::optional<base::HttpTarget> target = parse_dial_url(url);
     if (!target) return try_next_url({"\"" + url + "\" is not a valid peer URL", {}});
     base::HttpAsk call;
     call.target = *target;

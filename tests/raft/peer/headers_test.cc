@@ -19,6 +19,17 @@ TEST(Headers, PeerUrls) {
     EXPECT_FALSE(parse_url(text)) << text;
 }
 
+TEST(Headers, UnixPeerUrls) {
+  const auto target = parse_dial_url("unixs://m1:2380");
+  ASSERT_TRUE(target);
+  EXPECT_EQ(target->host, "m1");
+  EXPECT_TRUE(target->tls && target->unix_socket);
+  EXPECT_FALSE(parse_dial_url("unix://m1:2380")->tls);
+  EXPECT_FALSE(parse_dial_url("http://m1:2380")->unix_socket);
+  for (const char* text : {"unix", "unix://m1", "unixx://m1:2380", "unix:///run/m1:2380"})
+    EXPECT_FALSE(parse_dial_url(text)) << text;
+}
+
 TEST(Headers, Ids) {
   EXPECT_EQ(parse_id("8e9e05c52164694d"), MemberId(0x8e9e05c52164694d));
   for (const char* text : {"", "x", "0x1", "1 ", "-1", "18e9e05c52164694d"})
