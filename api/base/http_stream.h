@@ -60,6 +60,10 @@ class HttpReceiver {
   // HttpSender::queued_bytes() fell to the low-water mark (64 KiB) after send() had brought it to
   // the high-water mark (1 MiB).
   virtual void on_writable() {}
+  // The server begins a graceful shutdown. An exchange that has no end of its own should end now.
+  virtual void on_drain() {}
+  // The grace period is over. True: the receiver ends the response. False: the transport aborts it.
+  virtual bool on_stop() { return false; }
   // Last call. `error` is "" if the answer has gone from end to end, else it says what happened:
   // the other end is gone, broke the rules or kept this one waiting, or cancel() was called.
   virtual void on_end(std::string_view error) = 0;
@@ -69,9 +73,16 @@ class HttpReceiver {
 class HttpAnswer : public HttpSender {
  public:
   // The head, once, before the first piece; it goes out without waiting for one. `head.body` is the
-  // first piece. Length and framing are the transport's.
+  // first piece. Length and framing are the transport's. Status 101, to an HTTP/1.1 request without
+  // a body, switches protocols: send() and on_data() then carry the connection's raw bytes.
   virtual void respond(HttpResponse head) = 0;
   virtual void set_patience(HttpPatience patience) = 0;  // without it there is no limit
+  // Makes each piece one chunk of HTTP/1.1, for clients that take a chunk for a message.
+  // REQUIRES: the I/O thread, before respond().
+  virtual void use_chunk_per_piece() = 0;
+  // Whether queued_bytes() is at most the low-water mark. If not, on_writable() follows when it is.
+  // REQUIRES: the I/O thread.
+  virtual bool poll_writable() = 0;
 };
 
 // Takes a request whose head is in; `head.body` is empty. Runs on the io thread and must not block.

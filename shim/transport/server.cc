@@ -78,7 +78,7 @@ class RealServer final : public Server {
                                                 std::string& error) override {
     std::shared_ptr<ClientTlsContext> tls = ClientTlsContext::make(options.tls, error);
     if (tls == nullptr) return nullptr;
-    return std::make_unique<LoopHttpClient>(loops_, *names_, tls, options.idle_timeout);
+    return std::make_unique<LoopHttpClient>(loops_, *names_, tls, options);
   }
 
   void start() override {

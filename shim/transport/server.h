@@ -47,6 +47,7 @@ struct HttpClientOptions {
   ClientTls tls;
   // A connection that nobody has used for so long is closed.
   base::Duration idle_timeout = std::chrono::seconds(90);
+  std::string local_address = {};  // the source IP address; "": the kernel chooses
 };
 
 // One address to listen on. The scheme decides: a `tls` listener never answers plaintext unless the
@@ -68,7 +69,9 @@ struct ServerOptions {
   base::Duration keepalive_min_time = std::chrono::seconds(5);  // fastest client PING with streams
   base::Duration keepalive_interval = std::chrono::hours(2);    // our PINGs; 0 off
   base::Duration keepalive_timeout = std::chrono::seconds(20);
-  // For a handshake or a first request that has begun, as long as grpc-go gives it.
+  // As in etcd. On a listener for TLS alone, it counts from when the connection is accepted.
+  base::Duration tls_handshake_timeout = std::chrono::seconds(10);
+  // For an HTTP/2 handshake or a first request that has begun, as long as grpc-go gives it.
   base::Duration handshake_timeout = std::chrono::minutes(2);
   // Between two requests of HTTP/1.1. Load balancers keep connections for as long as they are told.
   base::Duration idle_http_timeout = std::chrono::hours(24);
@@ -80,6 +83,8 @@ struct ServerOptions {
   size_t max_unsent_each = 256ull << 20, max_unsent_bytes = 2ull << 30;
   // Shows grpc_server_handling_seconds, for one more look at the clock per call.
   bool timed_calls = false;
+  // Called on the I/O threads with each HTTP/2 header field received, credentials too. May be null.
+  void (*trace_header)(std::string_view name, std::string_view value) = nullptr;
 };
 
 // Everything must outlive the server.

@@ -101,6 +101,8 @@ class StreamHandler {
   virtual bool wants_pause() { return false; }
 };
 
+class SlowCallObserver;
+
 struct Method {
   std::string path;  // "/etcdserverpb.KV/Range"
   bool client_streaming = false;
@@ -109,12 +111,14 @@ struct Method {
   // Exactly one of `unary` and `open` is set. `unary` serves methods of one message each way: it
   // runs on the io thread with the whole message and must not block; it answers through the call,
   // now or later. `open` serves methods that stream in either direction; it runs when the request's
-  // headers are in.
+  // headers are in. A unary method uses it too if it must learn that its client has gone.
   std::function<void(CallPtr, std::string message)> unary;
   // Of unary methods: may the answer to this request be larger than any one value? Such calls wait
   // while their client leaves much unread. Null: never.
   bool (*may_list)(std::string_view message) = nullptr;
   std::function<std::unique_ptr<StreamHandler>(CallPtr)> open;
+  // Notified of slow calls of `unary` (grpc/call_timer.h); may be null.
+  std::shared_ptr<const SlowCallObserver> slow_calls = nullptr;
 };
 
 // Methods by path, filled by main before serving, read-only afterwards.

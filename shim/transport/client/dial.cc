@@ -3,6 +3,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -32,6 +33,21 @@ void prepare_outbound(int descriptor) {
   setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof interval);
   setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes);
   setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+}
+
+// Empty if the path is too long.
+std::vector<SocketAddress> unix_socket_address(const std::string& path) {
+  SocketAddress address{.size = sizeof(sockaddr_un)};
+  auto* local = reinterpret_cast<sockaddr_un*>(&address.bytes);
+  if (path.size() >= sizeof local->sun_path) return {};
+  local->sun_family = AF_UNIX;
+  path.copy(local->sun_path, path.size());
+  return {address};
+}
+
+std::string url_of(const base::HttpTarget& target) {
+  return std::string(target.unix_socket ? "unix" : "http") + (target.tls ? "s://" : "://") +
+         authority_of(target);
 }
 
 }  // namespace
@@ -77,7 +93,7 @@ Dial::Dial(std::shared_ptr<ClientPool> pool, base::HttpAsk ask, size_t body_byte
     : pool_(std::move(pool)),
       ask_(std::move(ask)),
       body_bytes_(body_bytes),
-      key_((ask_.target.tls ? "https://" : "http://") + authority_of(ask_.target)),
+      key_(url_of(ask_.target)),
       stream_(std::move(stream)),
       late_(&Dial::on_late, this) {}
 
@@ -96,6 +112,9 @@ void Dial::start() {
   if (Http1Client* resting = pool_->take(key_)) return on_connected(*resting);
   connect_by_ = pool_->loop().now() + ask_.connect_within;
   pool_->loop().timers().set(late_, connect_by_);
+  if (ask_.target.unix_socket) {
+    return on_found(unix_socket_address(authority_of(ask_.target)), "the socket path is too long");
+  }
   pool_->names().find(
       ask_.target.host, ask_.target.port,
       [self = shared_from_this()](const std::vector<SocketAddress>& addresses,
@@ -125,7 +144,10 @@ bool Dial::try_address(const SocketAddress& address) {
     return false;
   }
   prepare_outbound(fd);
-  if (::connect(fd, at, address.size) != 0 && errno != EINPROGRESS) {
+  const SocketAddress& local = pool_->local_address();
+  const bool bound = local.bytes.ss_family != at->sa_family ||
+                     ::bind(fd, reinterpret_cast<const sockaddr*>(&local.bytes), local.size) == 0;
+  if (!bound || (::connect(fd, at, address.size) != 0 && errno != EINPROGRESS)) {
     error_ = std::generic_category().message(errno);
     ::close(fd);
     return false;

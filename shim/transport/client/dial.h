@@ -9,6 +9,7 @@
 #include "api/base/http_client.h"
 #include "shim/transport/http/http_stream.h"
 #include "shim/transport/io/names.h"
+#include "shim/transport/server.h"
 #include "shim/transport/tls/client_tls.h"
 
 namespace keelson::transport {
@@ -21,12 +22,18 @@ std::string authority_of(const base::HttpTarget& target);
 // The connections of one client on one loop that wait for another request. On the loop's thread.
 class ClientPool {
  public:
-  ClientPool(IoLoop& loop, Names& names, std::shared_ptr<ClientTlsContext> tls, base::Duration most)
-      : loop_(loop), names_(names), tls_(std::move(tls)), most_rest_(most) {}
+  ClientPool(IoLoop& loop, Names& names, std::shared_ptr<ClientTlsContext> tls,
+             const HttpClientOptions& options)
+      : loop_(loop),
+        names_(names),
+        tls_(std::move(tls)),
+        most_rest_(options.idle_timeout),
+        local_address_(numeric_address(options.local_address)) {}
 
   IoLoop& loop() { return loop_; }  // any thread
   Names& names() { return names_; }
   ClientTlsContext& tls() { return *tls_; }
+  const SocketAddress& local_address() const { return local_address_; }
 
   // The one used last, or null.
   Http1Client* take(const std::string& key);
@@ -41,6 +48,7 @@ class ClientPool {
   Names& names_;
   const std::shared_ptr<ClientTlsContext> tls_;
   const base::Duration most_rest_;
+  const SocketAddress local_address_;
   absl::flat_hash_map<std::string, std::vector<Http1Client*>> resting_;
   bool closed_ = false;
 };

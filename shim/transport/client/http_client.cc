@@ -10,9 +10,9 @@ namespace keelson::transport {
 
 LoopHttpClient::LoopHttpClient(const std::vector<std::unique_ptr<IoLoop>>& loops, Names& names,
                                const std::shared_ptr<ClientTlsContext>& tls,
-                               base::Duration idle_timeout) {
+                               const HttpClientOptions& options) {
   for (const auto& loop : loops)
-    pools_.push_back(std::make_shared<ClientPool>(*loop, names, tls, idle_timeout));
+    pools_.push_back(std::make_shared<ClientPool>(*loop, names, tls, options));
 }
 
 LoopHttpClient::~LoopHttpClient() {

@@ -13,7 +13,7 @@ namespace keelson::transport {
 class LoopHttpClient final : public base::HttpClient {
  public:
   LoopHttpClient(const std::vector<std::unique_ptr<IoLoop>>& loops, Names& names,
-                 const std::shared_ptr<ClientTlsContext>& tls, base::Duration idle_timeout);
+                 const std::shared_ptr<ClientTlsContext>& tls, const HttpClientOptions& options);
   ~LoopHttpClient() override;
   void open(base::HttpAsk ask, const MakeReceiver& make) override;
 

@@ -9,11 +9,11 @@ void BodyQueue::add(base::Payload piece) {
   const size_t size = piece.size();
   if (size == 0) return;
   bytes_ += size;
-  pieces_.push_back(std::move(piece));
+  pieces_.push_back({std::move(piece), size});
 }
 
 std::string_view BodyQueue::front() const {
-  const base::Payload& piece = pieces_.front();
+  const base::Payload& piece = pieces_.front().payload;
   return (part_ == 0 ? std::string_view(piece.head) : piece.tail[part_ - 1].bytes).substr(at_);
 }
 
@@ -24,11 +24,13 @@ void BodyQueue::write(size_t count, Gather& out) {
     out.append_stable(part);
     count -= part.size();
     at_ += part.size();
+    piece_written_ += part.size();
     if (!front().empty()) return;
     at_ = 0;
-    if (part_++ < pieces_.front().tail.size()) continue;
-    part_ = 0;
-    out.keep(std::move(pieces_.front()));
+    ++part_;
+    if (piece_written_ < piece_size()) continue;
+    part_ = piece_written_ = 0;
+    out.keep(std::move(pieces_.front().payload));
     pieces_.pop_front();
   }
 }

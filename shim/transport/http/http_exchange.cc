@@ -36,7 +36,6 @@ void HttpExchange::deliver() {
 }
 
 size_t max_body_bytes(const ServerOptions& options) {
-  // The JSON gateway carries bytes in base64.
   return 2 * options.max_message_bytes + 64 * 1024;
 }
 
@@ -67,6 +66,8 @@ std::string_view reason_phrase(int status) {
   switch (status) {
     case 100:
       return "Continue";
+    case 101:
+      return "Switching Protocols";
     case 200:
       return "OK";
     case 201:

@@ -42,6 +42,12 @@ void HttpStream::set_patience(base::HttpPatience patience) {
   ask([&](Asked& asked) { asked.patience = patience; });
 }
 
+bool HttpStream::poll_writable() {
+  if (queued_bytes() <= kLowWater) return true;
+  above_.store(true, std::memory_order_relaxed);
+  return false;
+}
+
 void HttpStream::send(base::Payload piece) {
   ask([&](Asked& asked) {
     if (said_all_) return;
@@ -81,7 +87,7 @@ void HttpStream::take(Asked asked) {
   const bool output = asked.head || !asked.pieces.empty() || asked.finish;
   if (asked.head && !head_) {
     head_ = std::move(asked.head);
-    bodiless_ = bodiless_ || has_no_body(head_->status);
+    bodiless_ = bodiless_ || (has_no_body(head_->status) && head_->status != 101);
   }
   for (base::Payload& piece : asked.pieces) {
     if (bodiless_)

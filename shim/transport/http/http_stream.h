@@ -44,6 +44,8 @@ class HttpStream final : public base::HttpAnswer,
 
   void respond(base::HttpResponse head) override;
   void set_patience(base::HttpPatience patience) override;
+  void use_chunk_per_piece() override { chunk_per_piece_ = true; }
+  bool poll_writable() override;
   void send(base::Payload piece) override;
   void finish() override;
   void cancel() override;
@@ -63,6 +65,8 @@ class HttpStream final : public base::HttpAnswer,
   void on_head(base::HttpResponse head);
   void on_data(std::string_view piece);
   void on_whole();
+  void on_drain() { receiver_->on_drain(); }
+  bool on_stop() { return receiver_->on_stop(); }
   bool paused() const { return paused_; }
   // The peer is to say something from now on: its patience counts.
   void await();
@@ -78,6 +82,7 @@ class HttpStream final : public base::HttpAnswer,
   const BodyQueue& body() const { return body_; }
   bool finished() const { return finished_; }
   void write(size_t count, Gather& out);
+  bool chunk_per_piece() const { return chunk_per_piece_; }
 
  private:
   // What senders have asked for since the last delivery.
@@ -118,6 +123,7 @@ class HttpStream final : public base::HttpAnswer,
   Timer silence_, stuck_;
   bool finished_ = false, cancelled_ = false, paused_ = false, awaited_ = false, bodiless_ = false;
   bool whole_ = false, whole_due_ = false, writable_due_ = false, ended_ = false;
+  bool chunk_per_piece_ = false;
   std::string error_;
 };
 

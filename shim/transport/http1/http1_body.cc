@@ -95,16 +95,20 @@ bool Http1Body::on_chunk_size(std::string_view line, size_t held, uint64_t most)
 bool write_http1_body(HttpStream& stream, bool chunked, Gather& out) {
   while (stream.body().size() > 0) {
     if (out.full()) return false;
-    const size_t n = std::min(stream.body().size(), Gather::kBatchBytes);
-    if (chunked) {
+    const BodyQueue& body = stream.body();
+    const bool by_piece = stream.chunk_per_piece();
+    const size_t chunk = by_piece ? body.piece_size() : std::min(body.size(), Gather::kBatchBytes);
+    const size_t written = by_piece ? body.piece_written() : 0;
+    const size_t n = std::min(chunk - written, Gather::kBatchBytes);
+    if (chunked && written == 0) {
       char head[20];
-      char* end = std::to_chars(head, head + 16, n, 16).ptr;
+      char* end = std::to_chars(head, head + 16, chunk, 16).ptr;
       *end++ = '\r';
       *end++ = '\n';
       out.append(head, static_cast<size_t>(end - head));
     }
     stream.write(n, out);
-    if (chunked) out.append("\r\n", 2);
+    if (chunked && written + n == chunk) out.append("\r\n", 2);
   }
   if (!stream.finished()) return false;
   if (chunked) out.append("0\r\n\r\n", 5);

@@ -155,7 +155,9 @@ void Http1Session::begin_head(HttpResponse& response) {
 }
 
 void Http1Session::end_head() {
-  if (last_)
+  if (upgraded_)
+    http1::append_field("connection", "Upgrade", head_);
+  else if (last_)
     http1::append_field("connection", "close", head_);
   else if (parser_.asks_to_keep_alive())
     http1::append_field("connection", "keep-alive", head_);
@@ -181,17 +183,19 @@ bool Http1Session::produce(Gather& out) {
 }
 
 void Http1Session::after_flush() {
+  if (upgraded_ && stream_ != nullptr) return feed_stream();  // bytes that preceded the upgrade
   if (busy_ || !head_.empty() || last_) return;
   advance();
 }
 
 void Http1Session::drain() {
   last_ = true;
+  if (stream_ != nullptr) stream_->on_drain();
   if (!busy_) connection_.mark_dirty();
 }
 
 void Http1Session::end_calls(const Status& status) {
-  if (!busy_) return;
+  if (!busy_ || (stream_ != nullptr && stream_->on_stop())) return;
   if (stream_ != nullptr) return fail_stream(503, status.message);
   last_ = true;
   exchange_->let_go();

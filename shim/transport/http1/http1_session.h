@@ -69,7 +69,8 @@ class Http1Session final : public Protocol, public HttpStream::Carrier {
 
   std::shared_ptr<HttpStream> stream_;  // busy_ while there is one
   bool request_in_ = false, head_out_ = false;
-  bool chunked_ = false;  // the answer
+  bool chunked_ = false;   // the answer
+  bool upgraded_ = false;  // after status 101, the stream carries raw bytes
 };
 
 std::unique_ptr<Protocol> make_http1_session(Connection& connection,

@@ -29,7 +29,9 @@ bool Http1Session::begin_stream(bool whole) {
 }
 
 void Http1Session::feed_stream() {
-  if (request_in_ || stream_->paused()) return;
+  if (stream_->paused()) return;
+  if (upgraded_ && !in_.empty()) stream_->on_data(std::exchange(in_, {}));
+  if (request_in_) return;
   std::string_view rest = in_;
   const Http1Parser::Step step = parser_.next(rest);
   in_.erase(0, in_.size() - rest.size());
@@ -71,10 +73,12 @@ void Http1Session::end_stream(std::string_view error) {
 
 void Http1Session::write_stream_head(Gather& out) {
   HttpResponse& response = *stream_->head();
-  const bool whole = stream_->finished();
-  chunked_ = stream_->has_body() && !whole && parser_.http11();
+  upgraded_ = response.status == 101;
+  const bool whole = stream_->finished() && !upgraded_ && !stream_->chunk_per_piece();
+  chunked_ = stream_->has_body() && !whole && !upgraded_ && parser_.http11();
   // The end of the connection is that of the body, or the client is to send no more of its own.
-  if (whole ? !request_in_ : stream_->has_body() && !chunked_) last_ = true;
+  if (!whole && stream_->has_body() && !chunked_) last_ = true;
+  if (stream_->finished() && !request_in_) last_ = true;
   begin_head(response);
   if (chunked_)
     http1::append_field("transfer-encoding", "chunked", head_);

@@ -208,8 +208,10 @@ void H2Session::on_continuation(const h2::FrameHead& head, std::string_view payl
 void H2Session::on_block(std::string_view block) {
   const int32_t id = std::exchange(block_id_, 0);
   head_.reset();
-  const auto add = [this](std::string_view name, std::string_view value) {
+  const auto trace = shared().options.trace_header;
+  const auto add = [this, trace](std::string_view name, std::string_view value) {
     head_.add(name, value);
+    if (trace != nullptr && !head_.too_large()) trace(name, value);
   };
   if (!fields_.decode(block, add)) return give_up(h2::kCompressionError);
   on_head(id, (block_flags_ & h2::kEndStream) != 0);

@@ -52,8 +52,12 @@ void H2HttpStream::on_closed() {
   if (stream_ != nullptr) stream_->end(answered_ ? "" : "client disconnected");
 }
 
+void H2HttpStream::on_drain() {
+  if (stream_ != nullptr) stream_->on_drain();
+}
+
 void H2HttpStream::end_call(const Status&) {
-  if (stream_ != nullptr) stream_->cancel();
+  if (stream_ != nullptr && !stream_->on_stop()) stream_->cancel();
 }
 
 void H2HttpStream::on_output() {

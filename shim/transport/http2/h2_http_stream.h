@@ -22,6 +22,7 @@ class H2HttpStream final : public H2Stream, public HttpStream::Carrier {
   void on_closed() override;
   Left produce(H2Writer& out) override;
   void go_on() override;
+  void on_drain() override;
   void end_call(const Status&) override;
 
   void on_output() override;

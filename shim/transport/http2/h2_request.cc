@@ -99,9 +99,7 @@ std::shared_ptr<const CallInfo> H2Session::call_info(std::string& error) {
 
 void H2Session::on_http_request(int32_t id) {
   HttpRequest request;
-  std::string error;
-  if (!head_.metadata(request.headers, error)) request.headers.clear();
-  request.headers.emplace_back("host", head_.authority);
+  request.headers = head_.http_headers();
   request.method = head_.method;
   split_target(head_.path, request);
   request.peer = connection_.peer();

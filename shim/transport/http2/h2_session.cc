@@ -197,6 +197,7 @@ void H2Session::drain() {
   send_goaway(INT32_MAX, h2::kNoError, {});
   writer_.control({0, h2::kPing, 0, 0}, kGoawayPing);
   for (const auto& [id, stream] : streams_) {
+    stream->on_drain();
     if (stream->endless()) stream->end_call(server_stopped());
   }
 }

@@ -37,6 +37,7 @@ class H2Stream {
   virtual void after_flush() {}
   virtual void go_on() {}  // of a stream that AnswerRoom::admit() made wait
   virtual void end_call(const Status&) {}
+  virtual void on_drain() {}                      // the server begins a graceful shutdown
   virtual bool endless() const { return false; }  // Method::endless
 
   H2Session* session = nullptr;

@@ -170,6 +170,17 @@ bool RequestHead::valid_fields() const {
   return true;
 }
 
+Metadata RequestHead::http_headers() const {
+  Metadata out;
+  for (std::string_view rest = raw_; !rest.empty();) {
+    const auto [name, value] = next_field(rest);
+    out.emplace_back(name, value);
+  }
+  if (has_timeout) out.emplace_back("grpc-timeout", timeout);
+  out.emplace_back("host", authority);
+  return out;
+}
+
 bool RequestHead::metadata(Metadata& out, std::string& error) const {
   out.reserve(out.size() + fields_);
   std::string_view rest = raw_;

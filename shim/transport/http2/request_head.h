@@ -42,6 +42,8 @@ class RequestHead {
   // The headers but pseudo-headers and those that steer the transport. Binary values are decoded;
   // false when one cannot be, with grpc-go's text in `error`.
   bool metadata(Metadata& out, std::string& error) const;
+  // The headers of a plain HTTP request, as HTTP/1.1 would give them.
+  Metadata http_headers() const;
   // What a call keeps of the list takes about so many bytes.
   size_t cost() const { return path.size() + authority.size() + raw_.size() + 64 * fields_; }
   // The same list, undecoded, equal bytes for equal lists: the key under which CallInfo is shared.

@@ -55,6 +55,7 @@ Connection::~Connection() {
 
 void Connection::start() {
   loop_.watch(fd_, this, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET);
+  if (phase_ == Phase::kTls) begin_setup();
 }
 
 void Connection::on_setup_timeout(void* self) {
@@ -98,7 +99,10 @@ std::string Connection::why() const {
 
 void Connection::begin_setup() {
   if (established_ || setup_timer_.armed()) return;
-  loop_.timers().set(setup_timer_, loop_.now() + loop_.shared().options.handshake_timeout);
+  const ServerOptions& options = loop_.shared().options;
+  const base::Duration timeout =
+      phase_ == Phase::kTls ? options.tls_handshake_timeout : options.handshake_timeout;
+  loop_.timers().set(setup_timer_, loop_.now() + timeout);
 }
 
 void Connection::established() {

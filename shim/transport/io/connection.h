@@ -65,6 +65,7 @@ class Connection final : public EventTarget {
   bool choose_protocol(std::string_view bytes);
   // A handshake or a first request has begun and must come to its end in time. Before and between
   // them a connection may be silent: clients and load balancers keep some open ahead of need.
+  // On a listener for TLS alone, the handshake begins with the connection.
   void begin_setup();
   // Holds the connection until it is known whether the client comes from where its certificate
   // says.

@@ -28,6 +28,11 @@ std::string look_up(const std::string& host, uint16_t port, int flags,
 
 }  // namespace
 
+SocketAddress numeric_address(const std::string& ip) {
+  std::vector<SocketAddress> found;
+  return look_up(ip, 0, AI_NUMERICHOST, found).empty() ? found.front() : SocketAddress();
+}
+
 void Names::find(const std::string& host, uint16_t port, Found found) {
   std::vector<SocketAddress> addresses;
   if (look_up(host, port, AI_NUMERICHOST, addresses).empty()) return found(addresses, "");

@@ -21,6 +21,9 @@ struct SocketAddress {
   socklen_t size = 0;
 };
 
+// `ip` with port 0. The family is AF_UNSPEC if it is not an IP address. Never blocks.
+SocketAddress numeric_address(const std::string& ip);
+
 // Thread-safe. A host that is slow to be found, for want of its name server, holds up no other.
 class Names {
  public:

@@ -46,6 +46,13 @@ bool AllowedNames::allow(const X509* leaf) const {
                                           [leaf](auto& host) { return is_for_host(leaf, host); });
 }
 
+std::string verification_error_text(long error) {
+  if (error != kNameNotAllowed) return X509_verify_cert_error_string(error);
+  // etcd's text comes first, which it uses for a server's certificate too.
+  return "client certificate authentication failed: the certificate has none of the allowed common "
+         "names or host names";
+}
+
 bool chain_is_for_clients(const STACK_OF(X509) * chain) {
   return chain_is_for(chain, XKU_SSL_CLIENT);
 }

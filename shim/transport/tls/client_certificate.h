@@ -25,4 +25,11 @@ struct AllowedNames {
 bool chain_is_for_clients(const STACK_OF(X509) * chain);
 bool chain_is_for_servers(const STACK_OF(X509) * chain);
 
+// The verification error for a certificate that AllowedNames rejects. As with etcd, the other end
+// receives the alert "bad certificate".
+inline constexpr int kNameNotAllowed = X509_V_ERR_CERT_REJECTED;
+
+// Describes an X509_V_ERR_* code.
+std::string verification_error_text(long error);
+
 }  // namespace keelson::transport

@@ -26,7 +26,7 @@ int verify(int ok, X509_STORE_CTX* store) {
       static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
   const auto* allowed = static_cast<AllowedNames*>(SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl)));
   if (allowed->allow(X509_STORE_CTX_get_current_cert(store))) return 1;
-  X509_STORE_CTX_set_error(store, X509_V_ERR_APPLICATION_VERIFICATION);
+  X509_STORE_CTX_set_error(store, kNameNotAllowed);
   return 0;
 }
 
@@ -111,7 +111,7 @@ std::string verify_server_chain(SSL_CTX* context, std::string_view pem, const st
   ERR_clear_error();
   if (trusted) return "";
   const int error = X509_STORE_CTX_get_error(store);
-  return X509_verify_cert_error_string(error == X509_V_OK ? X509_V_ERR_UNSPECIFIED : error);
+  return verification_error_text(error == X509_V_OK ? X509_V_ERR_UNSPECIFIED : error);
 }
 
 std::shared_ptr<ClientTlsContext> ClientTlsContext::make(const ClientTls& options,

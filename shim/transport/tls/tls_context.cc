@@ -99,7 +99,7 @@ int TlsContext::Loaded::verify(int ok, X509_STORE_CTX* store) {
     return 0;
   }
   if (self->allowed.allow(X509_STORE_CTX_get_current_cert(store))) return 1;
-  X509_STORE_CTX_set_error(store, X509_V_ERR_APPLICATION_VERIFICATION);
+  X509_STORE_CTX_set_error(store, kNameNotAllowed);
   return 0;
 }
 

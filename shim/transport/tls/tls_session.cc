@@ -95,7 +95,7 @@ bool TlsSession::handshake(std::string& out) {
   if (reason == SSL_ERROR_WANT_READ || reason == SSL_ERROR_WANT_WRITE) return true;
   const long verified = SSL_get_verify_result(ssl_);
   if (verified != X509_V_OK)
-    error_ = X509_verify_cert_error_string(verified);
+    error_ = verification_error_text(verified);
   else
     note_error();
   closed_ = true;
@@ -106,6 +106,12 @@ bool TlsSession::handshake(std::string& out) {
 void TlsSession::note_error() {
   const char* text = ERR_reason_error_string(ERR_peek_last_error());
   error_ = text != nullptr ? text : "connection closed";
+  // OpenSSL's "sslv3 alert bad certificate" does not say which end objected. Go's text does.
+  constexpr std::string_view kAlert = " alert ";
+  const size_t alert = error_.find(kAlert);
+  if (alert != std::string::npos && ERR_GET_REASON(ERR_peek_last_error()) >= SSL_AD_REASON_OFFSET) {
+    error_.replace(0, alert + kAlert.size(), "remote error: tls: ");
+  }
 }
 
 void TlsSession::finish_handshake() {

@@ -41,12 +41,10 @@ TEST_F(Connections, MayBeSilentBeforeTheirFirstRequest) {
   options.handshake_timeout = milliseconds(60);
   TestServer server(options);
   ASSERT_EQ(server.listen(), "");
-  ASSERT_EQ(server.listen(true, tls()), "");
   server.start();
   H2Client plain(server.port(0), false);
-  RawClient http(server.port(0)), secure(server.port(1));
+  RawClient http(server.port(0));
   EXPECT_FALSE(closed(http, milliseconds(300)));
-  EXPECT_FALSE(closed(secure, milliseconds(1)));
   plain.raw().write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
   plain.send(NGHTTP2_SETTINGS, 0, 0, "");
   plain.unary(1, "/test.Test/Echo", "at last");
@@ -57,7 +55,7 @@ TEST_F(Connections, MayBeSilentBeforeTheirFirstRequest) {
 
 TEST_F(Connections, WhatHasBegunMustComeToItsEnd) {
   ServerOptions options;
-  options.handshake_timeout = milliseconds(60);
+  options.tls_handshake_timeout = options.handshake_timeout = milliseconds(60);
   TestServer server(options);
   ASSERT_EQ(server.listen(), "");
   ASSERT_EQ(server.listen(true, tls()), "");
@@ -70,6 +68,8 @@ TEST_F(Connections, WhatHasBegunMustComeToItsEnd) {
   RawClient hello(server.port(1));
   hello.write("\x16\x03\x01");
   EXPECT_TRUE(closed(hello));
+  RawClient silent(server.port(1));
+  EXPECT_TRUE(closed(silent));
 }
 
 // At the bound the connection that has been idle for longest makes room; one with a call under way

@@ -116,6 +116,14 @@ TEST_F(HttpClientTest, SmallRequestsShareAConnection) {
   }
 }
 
+TEST_F(HttpClientTest, ConnectsFromTheLocalAddress) {
+  client_ = make_client(*server_, {.tls = {}, .local_address = "127.0.0.2"});
+  const auto end = open(*client_, ask_for(server_->port(), "GET", "/stream/open"));
+  server_->streams().end(0)->sender->finish();
+  ASSERT_TRUE(end->wait_end());
+  EXPECT_TRUE(end->head.headers.at(0).second.starts_with("127.0.0.2:"));
+}
+
 TEST_F(HttpClientTest, TheHeadIsAsAsked) {
   base::HttpAsk ask = ask_for(server_->port(), "GET", "/host");
   ask.request.query = "a=b";
@@ -408,7 +416,7 @@ TEST_F(HttpClientTlsTest, BothSidesProveWhoTheyAre) {
   tls.server_name = "other.example";
   refused(ask_peer(tls), "hostname mismatch");
   refused(ask_peer({mine_.cert_file, mine_.cert_file, mine_.key_file}), "certificate");
-  refused(ask_peer({ca_.cert_file}), "certificate required");
+  refused(ask_peer({ca_.cert_file}), "remote error: tls: certificate required");
   ClientTls trusting{"", mine_.cert_file, mine_.key_file};
   trusting.verify = false;
   EXPECT_EQ(ask_peer(trusting, "127.0.0.1").error, "");
@@ -416,12 +424,12 @@ TEST_F(HttpClientTlsTest, BothSidesProveWhoTheyAre) {
   tls.allowed_common_names = {"other", "server"};
   EXPECT_EQ(ask_peer(tls).error, "");
   tls.allowed_common_names = {"peer.example"};
-  refused(ask_peer(tls), "application verification failure");
+  refused(ask_peer(tls), "none of the allowed common names or host names");
   tls.allowed_common_names.clear();
   tls.allowed_hostnames = {"peer.example"};
   EXPECT_EQ(ask_peer(tls).error, "");
   tls.allowed_hostnames = {"server"};
-  refused(ask_peer(tls), "application verification failure");
+  refused(ask_peer(tls), "none of the allowed common names or host names");
   std::string error;
   EXPECT_EQ(server_->server().http_client({{"/no/such/file"}}, error), nullptr);
   EXPECT_TRUE(error.starts_with("cannot read /no/such/file: ")) << error;
