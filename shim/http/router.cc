@@ -56,6 +56,12 @@ std::string host_only(const std::string& host) {
   return out;
 }
 
+std::string collapse_slashes(std::string path) {
+  const auto both_slashes = [](char a, char b) { return a == '/' && b == '/'; };
+  path.erase(std::unique(path.begin(), path.end(), both_slashes), path.end());
+  return path;
+}
+
 class Router {
  public:
   Router(base::Logger& logger, base::Registry& metrics, HttpOptions options)
@@ -83,14 +89,28 @@ class Router {
     }
     Respond with_cors = [this, origin = header(request, "origin"),
                          respond = std::move(respond)](HttpResponse response) {
-      add_cors(origin, response);
+      add_cors(origin, response.headers);
       respond(std::move(response));
     };
     if (request.method == "OPTIONS") {
       with_cors({200, {}, ""});
       return;
     }
+    if (is_for_gateway(collapse_slashes(request.path)))
+      return with_cors(gateway_rejection(request));
     route(request, std::move(with_cors));
+  }
+
+  base::HttpStreamHandler route_stream(const HttpRequest& head) const {
+    if (!ready_ || !is_for_gateway(head.path) || head.path.find("//") != std::string::npos ||
+        head.method == "OPTIONS" || !host_allowed(head) || has_ignored_common_name(head)) {
+      return nullptr;
+    }
+    return [this](HttpRequest request, std::shared_ptr<base::HttpAnswer> response) {
+      base::Metadata cors;
+      add_cors(header(request, "origin"), cors);
+      return options_.gateway(std::move(request), std::move(cors), std::move(response));
+    };
   }
 
   void serve_metrics(const HttpRequest& request, Respond respond) {
@@ -100,13 +120,39 @@ class Router {
   }
 
  private:
+  bool is_for_gateway(std::string_view path) const {
+    return options_.gateway && (path.starts_with("/v3/") || path.starts_with("/v3beta/"));
+  }
+
+  // The gateway never takes a certificate's CN as the user. Like etcd, it says so rather than
+  // ignore it.
+  bool has_ignored_common_name(const HttpRequest& request) const {
+    return options_.client_cert_auth && !request.peer.common_name.empty() &&
+           store_->auth_required();
+  }
+
+  HttpResponse gateway_rejection(const HttpRequest& request) const {
+    // An endpoint that was configured with a trailing slash gives such paths.
+    if (std::string path = collapse_slashes(request.path); path != request.path) {
+      return {307, {{"location", std::move(path)}}, ""};
+    }
+    if (ready_ && has_ignored_common_name(request)) {
+      return plain(400,
+                   "CommonName of client sending a request against gateway will be ignored and not "
+                   "used as expected\n");
+    }
+    return {503,
+            {{"content-type", "application/json"}},
+            R"({"code":14,"message":"the server is starting; see its log for progress"})"};
+  }
+
   bool host_allowed(const HttpRequest& request) const {
     if (request.peer.tls || options_.host_whitelist.empty()) return true;
     if (contains(options_.host_whitelist, "*")) return true;
     return contains(options_.host_whitelist, host_only(header(request, "host")));
   }
 
-  void add_cors(const std::string& origin, HttpResponse& response) const {
+  void add_cors(const std::string& origin, base::Metadata& headers) const {
     std::string allowed;
     if (options_.cors.empty() || contains(options_.cors, "*")) {
       allowed = "*";
@@ -115,11 +161,9 @@ class Router {
     } else {
       return;
     }
-    response.headers.emplace_back("access-control-allow-methods",
-                                  "POST, GET, OPTIONS, PUT, DELETE");
-    response.headers.emplace_back("access-control-allow-origin", allowed);
-    response.headers.emplace_back("access-control-allow-headers",
-                                  "accept, content-type, authorization");
+    headers.emplace_back("access-control-allow-methods", "POST, GET, OPTIONS, PUT, DELETE");
+    headers.emplace_back("access-control-allow-origin", allowed);
+    headers.emplace_back("access-control-allow-headers", "accept, content-type, authorization");
   }
 
   void route(const HttpRequest& request, Respond respond) {
@@ -210,7 +254,8 @@ Handlers make_handlers(base::Logger& logger, base::Registry& metrics, HttpOption
       [router](const HttpRequest& request, Respond respond) {
         router->serve_metrics(request, std::move(respond));
       },
-      [router](model::Store& store, model::Cluster& cluster) { router->on_ready(store, cluster); }};
+      [router](model::Store& store, model::Cluster& cluster) { router->on_ready(store, cluster); },
+      [router](const HttpRequest& head) { return router->route_stream(head); }};
 }
 
 }  // namespace keelson::http

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "api/base/http_stream.h"
 #include "api/base/log.h"
 #include "api/base/metrics.h"
 #include "api/model/cluster.h"
@@ -15,18 +16,23 @@
 
 namespace keelson::http {
 
+// Serves a request below /v3/ or /v3beta/, and adds `response_headers` to its response.
+using GatewayHandler = std::function<std::unique_ptr<base::HttpReceiver>(
+    base::HttpRequest, base::Metadata response_headers, std::shared_ptr<base::HttpAnswer>)>;
+
 struct HttpOptions {
   std::vector<std::string> cors = {"*"};            // --cors: allowed origins
   std::vector<std::string> host_whitelist = {"*"};  // --host-whitelist, checked on plain HTTP only
   std::function<Vars()> vars;  // of the process, for /debug/vars; thread-safe, may be empty
   // Encryption warnings (configuration not applied, KMS outage) for /readyz?verbose; likewise.
   std::function<std::string()> encryption_fault;
+  GatewayHandler gateway = {};    // called only after on_ready; empty: its paths get 404
+  bool client_cert_auth = false;  // --client-cert-auth
 };
 
 struct Handlers {
-  // Of the client listeners: /health, /livez, /readyz, /version, /metrics, /debug/vars. The JSON
-  // gateway is not built: /v3/ answers 404, as etcd does with --enable-grpc-gateway=false. So does
-  // /debug/pprof/, as in an etcd without --enable-pprof.
+  // Of the client listeners: /health, /livez, /readyz, /version, /metrics, /debug/vars.
+  // /debug/pprof/ gets 404, as in an etcd without --enable-pprof.
   transport::HttpHandler clients;
   // Of the --listen-metrics-urls listeners: /metrics, /health, /livez and /readyz with their single
   // checks, for any host, without CORS.
@@ -34,6 +40,8 @@ struct Handlers {
   // Ends the start, during which /metrics and the liveness probes succeed and all else answers 503.
   // Called once; both outlive the last request.
   std::function<void(model::Store&, model::Cluster&)> on_ready;
+  // Passes the client listeners' requests to the gateway. `clients` responds to the rejected ones.
+  base::HttpStreamRoutes client_streams;
 };
 
 // All references outlive the handlers.
