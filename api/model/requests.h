@@ -156,6 +156,7 @@ struct MembershipChange {
   std::vector<std::string> peer_urls;
   std::string name;
   std::vector<std::string> client_urls;
+  std::string token = {};  // the client's, to forward a promotion to the leader; not in the log
 };
 
 // One command of the log. `body` holds views into `storage` (or into memory that outlives the

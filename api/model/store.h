@@ -22,6 +22,9 @@
 
 namespace keelson::model {
 
+class AuthRules;  // auth.h
+class SimpleTokens;
+
 struct Reply {
   Error error = Error::kNone;
   Revision revision = 0;  // for the response header
@@ -144,9 +147,14 @@ class Store {
  public:
   virtual ~Store() = default;
 
+  // --- auth; the defaults are those of a store without users ---
   // Whether clients must authenticate. Cheap: the RPC layer asks for every request. The store
-  // itself checks only reads and writes of keys, which may have waited while auth was enabled.
+  // checks the caller of each range, put, delete, transaction, lease revoke and auth change.
   virtual bool auth_required() const { return false; }
+  virtual uint64_t auth_revision() const { return 1; }                       // cheap too
+  virtual std::shared_ptr<const AuthRules> auth_rules() { return nullptr; }  // as published
+  // kNone if the caller may access every key of the lease, or there is no such lease.
+  virtual Error check_lease(const Caller&, Access, LeaseId) { return Error::kNone; }
 
   // --- reads ---
   // `request` views must stay valid until `done` was called. Field checks (empty key, sort options)

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "api/base/check.h"
+#include "backends/engine/permission_check.h"
 #include "backends/engine/state_machine.h"
 
 namespace keelson::engine {
@@ -12,68 +13,6 @@ namespace keelson::engine {
 using model::Error;
 
 namespace {
-
-// A visitor of commands and of the operations of a transaction. Returns the first error.
-class PermissionCheck {
- public:
-  PermissionCheck(const AuthState& auth, const LeaseTable& leases, const model::Caller& caller)
-      : auth_(auth), leases_(leases), caller_(caller) {}
-
-  Error operator()(const model::RangeRequest& request) const { return read(request.range()); }
-
-  Error operator()(const model::PutRequest& request) const {
-    const model::KeyRange key{request.key, {}};
-    Error error = write(key);
-    if (error == Error::kNone) error = use_lease(request.lease);
-    return error == Error::kNone && request.prev_kv ? read(key) : error;
-  }
-
-  Error operator()(const model::DeleteRangeRequest& request) const {
-    const Error error = write(request.range());
-    return error == Error::kNone && request.prev_kv ? read(request.range()) : error;
-  }
-
-  // Both branches count, whichever is taken.
-  Error operator()(const model::TxnRequest& txn) const {
-    for (const model::Compare& compare : txn.compare) {
-      if (const Error error = read(compare.range()); error != Error::kNone) return error;
-    }
-    for (const auto* branch : {&txn.success, &txn.failure}) {
-      for (const model::RequestOp& op : *branch) {
-        if (const Error error = std::visit(*this, op); error != Error::kNone) return error;
-      }
-    }
-    return Error::kNone;
-  }
-  Error operator()(const std::unique_ptr<model::TxnRequest>& txn) const { return (*this)(*txn); }
-
-  Error operator()(const model::LeaseRevokeRequest& request) const { return use_lease(request.id); }
-
-  // etcd checks compactions, lease grants, alarms and membership only before it proposes them.
-  template <class Other>
-  Error operator()(const Other&) const {
-    return Error::kNone;
-  }
-
- private:
-  Error read(const model::KeyRange& range) const {
-    return auth_.check_range(caller_, Access::kRead, range);
-  }
-  Error write(const model::KeyRange& range) const {
-    return auth_.check_range(caller_, Access::kWrite, range);
-  }
-  Error use_lease(LeaseId id) const {
-    if (!leases_.contains(id) || auth_.check_admin(caller_) == Error::kNone) return Error::kNone;
-    for (const std::string& key : leases_.keys(id)) {
-      if (const Error error = write({key, {}}); error != Error::kNone) return error;
-    }
-    return Error::kNone;
-  }
-
-  const AuthState& auth_;
-  const LeaseTable& leases_;
-  const model::Caller& caller_;
-};
 
 // Only a member that authenticates its clients proposes these.
 bool shows_auth_in_use(const model::Command& command) {

@@ -18,6 +18,9 @@ Permission to_permission(const authpb::Permission& message) {
 
 // Each overload copies the fields that a request has besides the name.
 void copy_arguments(const storedpb::NamedRequest&, AuthArguments&) {}
+void copy_arguments(const storedpb::LoginRequest& request, AuthArguments& out) {
+  out.token_prefix = request.simple_token();
+}
 void copy_arguments(const storedpb::UserAddRequest& request, AuthArguments& out) {
   out.options = request.options();
   out.hashed_password = request.hashed_password();
@@ -94,6 +97,8 @@ bool decode(std::string_view row, Role& out) {
 bool decode(const model::AuthRequest& request, AuthArguments& out) {
   using enum model::AuthRequest::Kind;
   switch (request.kind) {
+    case kAuthenticate:
+      return decode_arguments<storedpb::LoginRequest>(request.message, out);
     case kUserAdd:
       return decode_arguments<storedpb::UserAddRequest>(request.message, out);
     case kUserChangePassword:

@@ -8,22 +8,18 @@
 #include <string_view>
 #include <vector>
 
-#include "api/model/key_range.h"
+#include "api/model/auth.h"
 #include "api/model/requests.h"
+#include "backends/engine/range_cover.h"
 
 namespace keelson::engine {
 
-// Other numbers are stored as they are and permit nothing.
-enum class Access : int32_t { kRead = 0, kWrite = 1, kReadWrite = 2 };
-
-struct Permission {
-  Access access = Access::kRead;
-  std::string key, range_end;
-  model::KeyRange range() const { return {key, range_end}; }
-};
+using model::Access;
+using model::Permission;
 
 struct Role {
   std::vector<Permission> permissions;  // ascending by key
+  RangeSet readable, writable;          // derived from `permissions` by AuthState
 };
 
 struct User {
@@ -39,6 +35,7 @@ struct AuthArguments {
   std::string role;             // that is granted to or revoked from the user
   std::string hashed_password;  // base64
   std::string options;          // encoded UserAddOptions
+  std::string token_prefix;     // of a login; empty if the proposer issues JWTs
   std::optional<Permission> permission;
 };
 

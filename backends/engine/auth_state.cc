@@ -1,9 +1,11 @@
 #include "backends/engine/auth_state.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "backends/auth_rows.h"
@@ -23,6 +25,30 @@ template <class Map>
 auto* lookup(Map& map, std::string_view name) {
   const auto found = map.find(name);
   return found == map.end() ? nullptr : &found->second;
+}
+
+template <class Map>
+std::vector<std::string> names_in(const Map& map) {
+  std::vector<std::string> names;
+  for (const auto& entry : map) names.push_back(entry.first);
+  return names;
+}
+
+std::vector<model::KeyRange> granted_ranges(const Role& role, Access access) {
+  std::vector<model::KeyRange> granted;
+  for (const Permission& permission : role.permissions) {
+    // Old versions of etcd stored permissions with an empty key, which match nothing.
+    if (permission.key.empty()) continue;
+    if (permission.access == access || permission.access == Access::kReadWrite) {
+      granted.push_back(permission.range());
+    }
+  }
+  return granted;
+}
+
+void index_permissions(Role& role) {
+  role.readable = RangeSet(granted_ranges(role, Access::kRead));
+  role.writable = RangeSet(granted_ranges(role, Access::kWrite));
 }
 
 bool has_role(const User& user, std::string_view role) {
@@ -62,20 +88,47 @@ Error AuthState::check_range(const model::Caller& caller, Access access,
   if (caller.auth_revision < revision()) return Error::kAuthOldRevision;
   const User* user = lookup(users_, caller.user);
   if (user == nullptr) return Error::kPermissionDenied;
-  if (has_role(*user, kRootRole)) return Error::kNone;
-  std::vector<model::KeyRange> granted;
-  for (const std::string& name : user->roles) {
-    const Role* role = lookup(roles_, name);
-    if (role == nullptr) continue;
-    for (const Permission& permission : role->permissions) {
-      // Old versions of etcd stored permissions with an empty key, which match nothing.
-      if (permission.key.empty()) continue;
-      if (permission.access == access || permission.access == Access::kReadWrite) {
-        granted.push_back(permission.range());
+  return permits(*user, access, range) ? Error::kNone : Error::kPermissionDenied;
+}
+
+bool AuthState::permits(const User& user, Access access, const model::KeyRange& range) const {
+  if (has_role(user, kRootRole)) return true;
+  if (range.empty()) [[unlikely]] {
+    std::vector<model::KeyRange> granted;
+    for (const std::string& name : user.roles) {
+      if (const Role* role = lookup(roles_, name)) {
+        std::ranges::copy(granted_ranges(*role, access), std::back_inserter(granted));
       }
     }
+    return covers_inverted(granted, range);
   }
-  return covers(granted, range) ? Error::kNone : Error::kPermissionDenied;
+  absl::InlinedVector<const RangeSet*, 16> granted;
+  for (const std::string& name : user.roles) {
+    if (const Role* role = lookup(roles_, name)) {
+      granted.push_back(access == Access::kRead ? &role->readable : &role->writable);
+    }
+  }
+  return covers(granted, range);
+}
+
+std::optional<model::UserInfo> AuthState::find_user(std::string_view name) const {
+  const User* user = lookup(users_, name);
+  if (user == nullptr) return std::nullopt;
+  return model::UserInfo{user->roles, user->password_hash, user->has_no_password()};
+}
+
+std::optional<std::vector<Permission>> AuthState::find_role(std::string_view name) const {
+  const Role* role = lookup(roles_, name);
+  if (role == nullptr) return std::nullopt;
+  return role->permissions;
+}
+
+std::vector<std::string> AuthState::user_names() const {
+  return names_in(users_);
+}
+
+std::vector<std::string> AuthState::role_names() const {
+  return names_in(roles_);
 }
 
 Error AuthState::check_login(std::string_view name) const {
@@ -205,6 +258,7 @@ Error AuthState::grant_permission(const AuthArguments& arguments) {
         std::ranges::upper_bound(role->permissions, permission.key, {}, &Permission::key);
     role->permissions.insert(place, permission);
   }
+  index_permissions(*role);
   return commit();
 }
 
@@ -214,7 +268,9 @@ Error AuthState::revoke_permission(const AuthArguments& arguments) {
   if (role == nullptr) return Error::kRoleNotFound;
   const model::KeyRange range = arguments.permission->range();
   const auto matches = [&](const Permission& each) { return each.range() == range; };
-  return std::erase_if(role->permissions, matches) == 0 ? Error::kPermissionNotGranted : commit();
+  if (std::erase_if(role->permissions, matches) == 0) return Error::kPermissionNotGranted;
+  index_permissions(*role);
+  return commit();
 }
 
 Rows AuthState::rows(Bucket bucket) const {
@@ -237,7 +293,12 @@ Rows AuthState::rows(Bucket bucket) const {
 
 bool AuthState::restore_row(Bucket bucket, std::string_view key, std::string_view value) {
   if (bucket == Bucket::kAuthUsers) return decode(value, users_[std::string(key)]);
-  if (bucket == Bucket::kAuthRoles) return decode(value, roles_[std::string(key)]);
+  if (bucket == Bucket::kAuthRoles) {
+    Role& role = roles_[std::string(key)];
+    if (!decode(value, role)) return false;
+    index_permissions(role);
+    return true;
+  }
   KEELSON_CHECK(bucket == Bucket::kAuth, "not an auth bucket");
   if (key == backends::kAuthRevisionKey && value.size() == 8) {
     revision_ = std::max<uint64_t>(1, base::load_be64(value.data()));

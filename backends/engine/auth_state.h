@@ -10,7 +10,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "api/model/auth.h"
 #include "api/model/errors.h"
 #include "api/model/requests.h"
 #include "backends/checkpoint.h"
@@ -20,19 +22,21 @@ namespace keelson::engine {
 
 using Rows = std::map<std::string, std::string, std::less<>>;
 
-class AuthState {
+class AuthState final : public model::AuthRules {
  public:
   // The state of a new store. A default-constructed one has no rows and is filled by restore_row().
   static AuthState initial();
 
-  bool enabled() const { return enabled_.value_or(false); }
-  uint64_t revision() const { return revision_.value_or(1); }
-
-  // kNone if auth is disabled or the caller has the root role, else etcd's error.
-  model::Error check_admin(const model::Caller& caller) const;
-  // kNone if auth is disabled or the caller may read or write all of `range`, else etcd's error.
+  bool enabled() const override { return enabled_.value_or(false); }
+  uint64_t revision() const override { return revision_.value_or(1); }
+  model::Error check_admin(const model::Caller& caller) const override;
   model::Error check_range(const model::Caller& caller, Access access,
-                           const model::KeyRange& range) const;
+                           const model::KeyRange& range) const override;
+  std::optional<model::UserInfo> find_user(std::string_view name) const override;
+  std::optional<std::vector<Permission>> find_role(std::string_view name) const override;
+  std::vector<std::string> user_names() const override;
+  std::vector<std::string> role_names() const override;
+
   // The part of Authenticate that is decided at apply; the proposer has checked the password.
   model::Error check_login(std::string_view name) const;
 
@@ -46,6 +50,7 @@ class AuthState {
                                  std::string_view value);
 
  private:
+  bool permits(const User& user, Access access, const model::KeyRange& range) const;
   model::Error enable();
   model::Error disable();
   model::Error add_user(const AuthArguments& arguments);

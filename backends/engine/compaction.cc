@@ -41,7 +41,7 @@ void StateMachine::schedule_compaction(Revision revision, bool hash) {
 }
 
 bool StateMachine::work_slice(size_t max_entries) {
-  bool more = reclaim(max_entries) == max_entries;
+  bool more = reclaim_slice(max_entries);
   if (dirty_) return more;
   std::unique_lock removing(removal_mutex_, std::try_to_lock);
   if (!removing) return true;  // a pin is being taken

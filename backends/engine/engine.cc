@@ -4,6 +4,7 @@
 #include "api/base/status.h"
 #include "api/base/version.h"
 #include "backends/engine/cursor.h"
+#include "backends/engine/permission_check.h"
 #include "backends/engine/state_machine.h"
 
 namespace keelson::engine {
@@ -41,6 +42,11 @@ Result keys_released() {
   result.error = kKeysReleased;
   return result;
 }
+
+// REQUIRES: pinned while the result is used.
+PermissionCheck published_check(const StateMachine& machine, const model::Caller& caller) {
+  return {*machine.view().tables->auth, machine.leases(), caller};
+}
 }  // namespace
 
 Engine::Engine(EngineOptions options)
@@ -66,6 +72,9 @@ Revision Engine::publish() {
 }
 bool Engine::work_slice(size_t max_entries) {
   return state_->machine->work_slice(max_entries);
+}
+bool Engine::reclaim_slice(size_t max_entries) {
+  return state_->machine->reclaim_slice(max_entries);
 }
 bool Engine::relocate_slice(Relocation& pass, base::Heap& heap) {
   return state_->machine->relocate_slice(pass, heap);
@@ -209,6 +218,28 @@ model::LeaseInfo Engine::lease_info(LeaseId id, bool keys, base::MonotonicTime n
 }
 std::vector<LeaseId> Engine::lease_ids() const {
   return state_->machine->leases().ids();
+}
+
+std::shared_ptr<const model::AuthRules> Engine::applied_auth_rules() const {
+  return state_->machine->auth();
+}
+std::shared_ptr<const model::AuthRules> Engine::auth_rules() const {
+  Epochs::Pin pin = state_->machine->pin();
+  return state_->machine->view().tables->auth;
+}
+Error Engine::authorize(const model::Caller& caller, const model::RangeRequest& request) const {
+  Epochs::Pin pin = state_->machine->pin();
+  return published_check(*state_->machine, caller)(request);
+}
+Error Engine::authorize(const model::Caller& caller, const model::TxnRequest& txn) const {
+  Epochs::Pin pin = state_->machine->pin();
+  return published_check(*state_->machine, caller)(txn);
+}
+Error Engine::authorize(const model::Caller& caller, Access access, LeaseId lease) const {
+  // A placeholder's leases have no keys, so they would permit everybody.
+  if (is_placeholder() && auth_rules()->check_admin(caller) != Error::kNone) return kKeysReleased;
+  Epochs::Pin pin = state_->machine->pin();
+  return published_check(*state_->machine, caller).lease_keys(lease, access);
 }
 
 std::vector<model::AlarmMember> Engine::alarms() const {

@@ -116,6 +116,7 @@ class Engine {
   const absl::Status& halted() const;
   // As of the last applied entry, published or not.
   AuthStatus auth_status() const;
+  std::shared_ptr<const model::AuthRules> applied_auth_rules() const;
 
   // Events since the last publish(), one element per revision. The span stays valid over that
   // publish() and until the next apply() or restore(): the store hands them on once they are
@@ -129,6 +130,7 @@ class Engine {
   // compaction hash pins rows, removal waits and this returns false for it.
   // Call it between publishes: with changes applied but not published it only reclaims.
   bool work_slice(size_t max_entries);
+  bool reclaim_slice(size_t max_entries);  // the same without compaction
   // Copies a bounded number of records out of sparse slabs of `heap`; no reader can tell. False if
   // it must be called again later: rows are pinned, or changes are not published yet.
   bool relocate_slice(Relocation& pass, base::Heap& heap);
@@ -205,6 +207,12 @@ class Engine {
   bool lease_exists(LeaseId id) const;
   model::LeaseInfo lease_info(LeaseId id, bool keys, base::MonotonicTime now) const;
   std::vector<LeaseId> lease_ids() const;
+
+  std::shared_ptr<const model::AuthRules> auth_rules() const;
+  // kNone if auth is disabled or the caller is permitted, else etcd's error.
+  model::Error authorize(const model::Caller& caller, const model::RangeRequest& request) const;
+  model::Error authorize(const model::Caller& caller, const model::TxnRequest& txn) const;
+  model::Error authorize(const model::Caller& caller, model::Access access, LeaseId lease) const;
 
   std::vector<model::AlarmMember> alarms() const;
   std::vector<model::Member> members() const;

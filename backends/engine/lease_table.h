@@ -88,6 +88,17 @@ class LeaseTable {
   // REQUIRES: pinned, for the keys are read from their records.
   model::LeaseInfo info(LeaseId id, bool keys, base::MonotonicTime now) const;
   std::vector<LeaseId> ids() const;
+  // Visits the lease's keys in any order, under the mutex, until `visit` returns false.
+  // REQUIRES: pinned, or the writer.
+  template <class Visit>
+  void visit_keys(LeaseId id, Visit visit) const {
+    std::lock_guard lock(mutex_);
+    const auto lease = leases_.find(key_of(id));
+    if (lease == leases_.end()) return;
+    for (const Cell* cell : lease->second.keys) {
+      if (!visit(cell->key())) return;
+    }
+  }
 
   // Holds all versions of rows that an index sees until release(). `read_published` gives the
   // published index; it runs under the mutex, so that no row of it is dropped in between.

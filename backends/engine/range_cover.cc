@@ -24,17 +24,6 @@ bool before(const KeyRange& a, const KeyRange& b) {
   return a.key != b.key ? a.key < b.key : end_of(a) < end_of(b);
 }
 
-bool covers_interval(std::span<const KeyRange> granted, const KeyRange& requested) {
-  std::vector<KeyRange> sorted(granted.begin(), granted.end());
-  std::sort(sorted.begin(), sorted.end(), before);
-  End covered(false, requested.key);
-  for (const KeyRange& range : sorted) {
-    if (covered.first || range.key > covered.second) break;
-    covered = std::max(covered, end_of(range));
-  }
-  return covered >= end_of(requested);
-}
-
 // For a range whose end is at or below its key, etcd's verdict depends on the shape of the
 // red-black tree that holds the permissions. The range holds no key, but the verdict decides a
 // whole transaction, so we build the same tree.
@@ -85,6 +74,8 @@ bool finds_key(const Subtree& tree, const KeyRange& requested) {
          (finds_key(tree->child[0], requested) || finds_key(tree->child[1], requested));
 }
 
+}  // namespace
+
 bool covers_inverted(std::span<const KeyRange> granted, const KeyRange& requested) {
   Subtree tree;
   for (const KeyRange& range : granted) {
@@ -94,13 +85,42 @@ bool covers_inverted(std::span<const KeyRange> granted, const KeyRange& requeste
   return finds_key(tree, requested);
 }
 
-}  // namespace
+RangeSet::RangeSet(std::vector<KeyRange> ranges) {
+  std::ranges::sort(ranges, {}, &KeyRange::key);
+  for (const KeyRange& range : ranges) {
+    if (range.empty()) continue;
+    std::string end = end_of(range).second;
+    if (intervals_.empty() || intervals_.back().end < range.key) {
+      intervals_.push_back({std::string(range.key), std::move(end)});
+    } else if (end.empty() || end > intervals_.back().end) {
+      intervals_.back().end = std::move(end);
+    }
+    if (range.open_ended()) break;
+  }
+}
 
-bool covers(std::span<const KeyRange> granted, const KeyRange& requested) {
-  if (requested.empty()) return covers_inverted(granted, requested);
-  if (!requested.single()) return covers_interval(granted, requested);
-  return std::ranges::any_of(granted,
-                             [&](const KeyRange& range) { return range.contains(requested.key); });
+const RangeSet::Interval* RangeSet::find(std::string_view key) const {
+  const auto after =
+      std::partition_point(intervals_.begin(), intervals_.end(),
+                           [key](const Interval& interval) { return interval.begin <= key; });
+  if (after == intervals_.begin()) return nullptr;
+  const Interval& interval = *(after - 1);
+  return interval.end.empty() || key < interval.end ? &interval : nullptr;
+}
+
+bool covers(std::span<const RangeSet* const> granted, const KeyRange& requested) {
+  std::string_view next = requested.key;  // the first key that is not known to be covered
+  for (bool advanced = true; std::exchange(advanced, false);) {
+    for (const RangeSet* set : granted) {
+      const RangeSet::Interval* interval = set->find(next);
+      if (interval == nullptr) continue;
+      if (requested.single() || interval->end.empty()) return true;
+      if (!requested.open_ended() && interval->end >= requested.end) return true;
+      next = interval->end;
+      advanced = true;
+    }
+  }
+  return false;
 }
 
 }  // namespace keelson::engine

@@ -51,8 +51,10 @@ class StateMachine final : public TxnHost {
   AuthStatus auth_status() const {
     return {tables_->auth->enabled(), tables_->unchecked_writes, tables_->auth->revision()};
   }
+  const std::shared_ptr<const AuthState>& auth() const { return tables_->auth; }
   Revision publish();
   bool work_slice(size_t max_entries);
+  bool reclaim_slice(size_t max_entries) { return reclaim(max_entries) == max_entries; }
   bool relocate_slice(Relocation& pass, base::Heap& heap);
   uint64_t rows_removed() const { return rows_removed_; }
   bool compaction_finished(Revision revision) const { return revision <= finished_compact_; }

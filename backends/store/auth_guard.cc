@@ -37,9 +37,12 @@ bool AuthGuard::disabling() const {
 }
 
 void AuthGuard::on_change(const engine::AuthStatus& status) {
-  log_due_ = log_due_ || status.enabled || status_.enabled;
+  log_due_ = log_due_ || status.enabled != status_.enabled;
   status_ = status;
   enabled_revision_ = status.enabled ? status.revision : 0;
+  log_due_ = log_due_ || disabling();
+  common_.auth_revision = status.revision;
+  common_.unchecked_writes = status.unchecked_writes;
   // With unchecked writes all members apply anonymous requests, so a rolling upgrade keeps serving.
   common_.auth_required = status.enabled && !(disabling() && status.unchecked_writes);
 }
@@ -61,14 +64,7 @@ void AuthGuard::log_state() {
                 {"auth-revision", status_.revision},
                 {"serving-anonymous-clients", status_.unchecked_writes});
   } else {
-    KEELSON_LOG(logger, kWarn,
-                "authentication is enabled and this version cannot log clients in, so it rejects "
-                "their requests",
-                {"auth-revision", status_.revision},
-                {"to-disable",
-                 "run `etcdctl auth disable` at an etcd member, or if there is none start every "
-                 "member with --force-disable-auth=" +
-                     std::to_string(status_.revision)});
+    KEELSON_LOG(logger, kInfo, "enabled authentication", {"auth-revision", status_.revision});
   }
 }
 

@@ -47,7 +47,9 @@ struct Common {
 
   std::atomic<uint64_t> cluster{0}, member{0};  // 0: not known yet
   std::atomic<bool> stopped{false};
-  std::atomic<bool> auth_required{false};  // set by AuthGuard
+  // Set by AuthGuard, before readers can see the state that they describe.
+  std::atomic<bool> auth_required{false}, unchecked_writes{false};
+  std::atomic<uint64_t> auth_revision{1};
 
   // Leadership as the log told it last: who leads, 0 while nobody does, and whether it is this
   // process.

@@ -45,6 +45,10 @@ struct StoreOptions {
   // is raised; 0: no quota. Processes that share a log may have different ones.
   int64_t quota_bytes = 0;
   Retention retention;  // of automatic compaction
+  // Compaction pauses for `compaction_sleep` after removing about this many rows; 0: never.
+  uint64_t compaction_batch_limit = 0;
+  base::Duration compaction_sleep{0};
+  bool prioritize_revokes = false;  // see PendingLimits
   // The same for resident bytes of the data. 0: no limit. Main sets 70 % of what the machine or
   // cgroup has.
   int64_t memory_limit_bytes = 0;
@@ -65,7 +69,8 @@ struct StoreOptions {
   MemberOptions members;
   // --force-disable-auth: the auth revision at which auth is to be disabled; 0: none.
   uint64_t force_disable_auth = 0;
-  WriteGate gate;  // of clients' writes; empty: all are taken
+  model::SimpleTokens* simple_tokens = nullptr;  // must outlive the store; null: none are kept
+  WriteGate gate;                                // of clients' writes; empty: all are taken
   // Runs no thread: whoever holds the store calls RunningStore::step(), and what would have a
   // thread of its own (hashes, long reads, snapshots) is done where it is asked for. For
   // simulations.

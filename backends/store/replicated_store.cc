@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "backends/store/metrics/figures.h"
+#include "backends/store/read/authorize.h"
 
 namespace keelson::store {
 
@@ -80,6 +81,12 @@ void ReplicatedStore::propose(model::Command command, ReplyDone done) {
   if (common_.leaderless && std::holds_alternative<model::MembershipChange>(command.body)) {
     return std::move(done)(model::Reply::failed(model::Error::kNotCapable));
   }
+  // Apply does not check a revoke while writes are unchecked (backends/auth_rows.h).
+  const auto* revoke = std::get_if<model::LeaseRevokeRequest>(&command.body);
+  if (revoke != nullptr && common_.unchecked_writes) {
+    const model::Error denied = check_lease(command.caller, model::Access::kWrite, revoke->id);
+    if (denied != model::Error::kNone) return std::move(done)(model::Reply::failed(denied));
+  }
   if (common_.options.gate) {
     const absl::Status admitted = refusal_of(command, common_.options.gate);
     if (!admitted.ok()) {
@@ -99,6 +106,14 @@ void ReplicatedStore::propose(model::Command command, ReplyDone done) {
     }
   }
   proposals_.submit(std::move(command), std::move(done));
+}
+
+std::shared_ptr<const model::AuthRules> ReplicatedStore::auth_rules() {
+  return common_.slot.read()->auth_rules();
+}
+model::Error ReplicatedStore::check_lease(const model::Caller& caller, model::Access access,
+                                          LeaseId id) {
+  return authorize(common_, *common_.slot.read(), &caller, access, id);
 }
 
 void ReplicatedStore::range(const model::RangeRequest& request, ReplyDone done) {

@@ -54,6 +54,9 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
 
   // model::Store
   bool auth_required() const override { return common_.auth_required; }
+  uint64_t auth_revision() const override { return common_.auth_revision; }
+  std::shared_ptr<const model::AuthRules> auth_rules() override;
+  model::Error check_lease(const model::Caller& caller, model::Access access, LeaseId id) override;
   void range(const model::RangeRequest& request, ReplyDone done) override;
   bool range_now(const model::RangeRequest& request, model::Reply& reply) override;
   void range_stream(const model::RangeRequest& request, base::Done<CursorReply> done) override;

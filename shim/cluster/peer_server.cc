@@ -27,7 +27,8 @@ class PeerServer::Link final : public node::Network {
   Link(PeerServer& peers, const backends::Identity& identity)
       : peers_(peers),
         network_({{identity.member, identity.cluster, peers.options_.peer_urls},
-                  std::chrono::seconds(1) + peers.options_.election_timeout},
+                  std::chrono::seconds(1) + peers.options_.election_timeout,
+                  peers.options_.io_timeouts},
                  {peers.runtime_.threads, peers.runtime_.clock, peers.runtime_.logger,
                   peers.runtime_.metrics}) {}
   ~Link() override {
@@ -40,7 +41,8 @@ class PeerServer::Link final : public node::Network {
 
   absl::Status start(node::Inbound& inbound) {
     std::string error;
-    client_ = peers_.server_->http_client({peers_.options_.peer_client_tls, kIdleTimeout}, error);
+    client_ = peers_.server_->http_client(
+        {peers_.options_.peer_client_tls, kIdleTimeout, peers_.options_.local_address}, error);
     if (client_ == nullptr) return absl::FailedPreconditionError(error);
     peers_.routes_ = network_.routes();
     network_.start(*client_, inbound);
@@ -106,7 +108,7 @@ std::unique_ptr<node::Network> PeerServer::connect(const backends::Identity& ide
   if (options_.checks.data_at_start) data_status_ = compare_data(identity);
   if (!data_status_.ok()) return nullptr;
   if (listen_status_.ok()) {
-    base::HttpHandler others = promotion_handler(*store_, *cluster_);
+    base::HttpHandler others = promotion_handler(*store_, *cluster_, require_root_);
     others = hash_page(*store_, *cluster_, lease_handler(*store_, *cluster_, others));
     handler_ = peer::info_handler({identity.cluster, *this, runtime_.clock}, std::move(others));
     auto link = std::make_unique<Link>(*this, identity);
@@ -123,10 +125,10 @@ std::unique_ptr<node::Network> PeerServer::connect(const backends::Identity& ide
   return nullptr;
 }
 
-void PeerServer::promote(const model::Member& leader, MemberId learner,
+void PeerServer::promote(const model::Member& leader, const model::MembershipChange& promotion,
                          base::Done<model::Error> done) {
   const bool sent = with_client([&](base::HttpClient& client) {
-    forward_promotion(client, leader, learner, std::move(done));
+    forward_promotion(client, leader, promotion, std::move(done));
   });
   if (!sent) std::move(done)(model::Error::kNotLeader);
 }

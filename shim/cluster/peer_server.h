@@ -7,6 +7,7 @@
 #include <atomic>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -20,6 +21,7 @@
 #include "raft/peer/peer_network.h"
 #include "shim/cluster/hash_calls.h"
 #include "shim/cluster/options.h"
+#include "shim/cluster/promotion.h"
 #include "shim/cluster/versions.h"
 #include "shim/transport/server.h"
 
@@ -32,7 +34,8 @@ class PeerServer final : private peer::ClusterView {
   ~PeerServer() override;
 
   // REQUIRES: called before the log starts.
-  void set_store(store::RunningStore& store) {
+  void set_store(store::RunningStore& store, RequireRoot require_root = {}) {
+    require_root_ = std::move(require_root);
     store_ = &store.store();
     cluster_ = &store.cluster();
   }
@@ -49,7 +52,8 @@ class PeerServer final : private peer::ClusterView {
   // The ID under which a peer last dialled this member before connect(); 0 if none did.
   MemberId dialled_as() const { return MemberId(dialled_as_); }
   // Forward a request to the leader, for store::MemberOptions.
-  void promote(const model::Member& leader, MemberId learner, base::Done<model::Error> done);
+  void promote(const model::Member& leader, const model::MembershipChange& promotion,
+               base::Done<model::Error> done);
   void forward_lease(const model::Member& leader, const store::LeaseQuestion& request,
                      base::Done<model::LeaseReply> done);
   // From all other members.
@@ -74,6 +78,7 @@ class PeerServer final : private peer::ClusterView {
   const base::Runtime& runtime_;
   model::Store* store_ = nullptr;
   model::Cluster* cluster_ = nullptr;
+  RequireRoot require_root_;
   const transport::MethodTable methods_;  // none
   base::HttpHandler handler_;
   base::HttpStreamRoutes routes_;

@@ -6,6 +6,7 @@
 
 #include "api/base/bytes.h"
 #include "backends/member_json.h"
+#include "raft/peer/headers.h"
 #include "raft/peer/request.h"
 #include "raft/peer/responses.h"
 
@@ -64,8 +65,10 @@ Error promotion_result(const base::HttpResult& result) {
 }
 }  // namespace
 
-base::HttpHandler promotion_handler(model::Store& store, model::Cluster& cluster) {
-  return [&store, &cluster](const base::HttpRequest& request, auto respond) {
+base::HttpHandler promotion_handler(model::Store& store, model::Cluster& cluster,
+                                    RequireRoot require_root) {
+  return [&store, &cluster, check = std::move(require_root)](const base::HttpRequest& request,
+                                                             auto respond) {
     if (!request.path.starts_with(kPromotePath)) {
       return respond(peer::text_response(404, "404 page not found"));
     }
@@ -90,15 +93,22 @@ base::HttpHandler promotion_handler(model::Store& store, model::Cluster& cluster
     if (store.status().leader != cluster.local_id()) {
       return finish(model::MembersReply::failed(Error::kNotLeader));
     }
-    cluster.change_members(std::move(change), std::move(finish));
+    auto promote = [&cluster, change, finish](Error denied) {
+      if (denied != Error::kNone) return finish(model::MembersReply::failed(denied));
+      cluster.change_members(change, finish);
+    };
+    if (!store.auth_required()) return promote(Error::kNone);
+    if (!check) return promote(Error::kPermissionDenied);
+    check(std::string(peer::header(request.headers, "authorization")), std::move(promote));
   };
 }
 
-void forward_promotion(base::HttpClient& client, const model::Member& leader, MemberId learner,
-                       base::Done<Error> done) {
+void forward_promotion(base::HttpClient& client, const model::Member& leader,
+                       const model::MembershipChange& promotion, base::Done<Error> done) {
   peer::Request request;
   request.method = "POST";
-  request.path = std::string(kPromotePath) + std::to_string(learner.value());
+  request.path = std::string(kPromotePath) + std::to_string(promotion.member.value());
+  if (!promotion.token.empty()) request.headers.emplace_back("authorization", promotion.token);
   peer::request_with_failover(client, leader.peer_urls, std::move(request),
                               [done = std::move(done)](const base::HttpResult& result) mutable {
                                 std::move(done)(promotion_result(result));

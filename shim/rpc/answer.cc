@@ -72,11 +72,4 @@ void fail(transport::Call& call, model::Error error) {
   call.finish({model::code_of(error), std::string(model::text_of(error))});
 }
 
-transport::Status unimplemented(std::string_view path) {
-  size_t slash = path.rfind('/');
-  std::string method(path.substr(slash + 1));
-  std::string service(path.substr(1, slash - 1));
-  return {model::Code::kUnimplemented, "unknown method " + method + " for service " + service};
-}
-
 }  // namespace keelson::rpc

@@ -25,7 +25,4 @@ void answer_bytes(transport::Call& call, std::string message);
 // Ends the call with the error's code and text.
 void fail(transport::Call& call, model::Error error);
 
-// The message of a call to a method that is not built, worded as grpc-go words an unknown method.
-transport::Status unimplemented(std::string_view path);
-
 }  // namespace keelson::rpc

@@ -7,6 +7,7 @@
 
 #include "api/proto/rpc.pb.h"
 #include "shim/rpc/answer.h"
+#include "shim/rpc/caller.h"
 #include "shim/rpc/typed_method.h"
 #include "shim/rpc/unary.h"
 
@@ -52,6 +53,7 @@ void change_members(ServiceContext& context, CallPtr call, ChangeKind kind, Memb
   model::MembershipChange change;
   change.kind = kind;
   change.member = member;
+  if (kind == ChangeKind::kPromote) change.token = credentials_of(*call).token.value_or("");
   change.peer_urls.assign(peer_urls.begin(), peer_urls.end());
   context.cluster.change_members(
       std::move(change), [&context, call = std::move(call)](const model::MembersReply& reply) {

@@ -4,14 +4,20 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <string>
 
 #include "api/base/clock.h"
 #include "api/base/digest.h"
+#include "api/base/etcd_version.h"
 #include "api/base/limits.h"
 #include "api/base/log.h"
 #include "api/base/metrics.h"
 #include "api/model/cluster.h"
 #include "api/model/store.h"
+
+namespace keelson::auth {
+class Authenticator;
+}
 
 namespace keelson::rpc {
 
@@ -24,8 +30,11 @@ struct ServiceContext {
   base::Registry& metrics;
   base::Digests& digests;   // of snapshots
   int64_t quota_bytes = 0;  // what Status tells
+  // Null: no credentials are valid, and the Auth service cannot be added.
+  auth::Authenticator* authenticator = nullptr;
   // Snapshots that clients are reading.
   std::shared_ptr<std::atomic<int>> open_snapshots = std::make_shared<std::atomic<int>>(0);
+  std::string status_version{base::kEtcdVersion};  // --emulated-etcd-version
 };
 
 }  // namespace keelson::rpc

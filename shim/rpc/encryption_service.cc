@@ -8,8 +8,8 @@
 #include "api/base/status.h"
 #include "api/proto/encryption.pb.h"
 #include "shim/rpc/answer.h"
-#include "shim/rpc/request_gate.h"
 #include "shim/rpc/typed_method.h"
+#include "shim/rpc/unary.h"
 
 namespace keelson::rpc {
 
@@ -55,27 +55,23 @@ bool is_local(std::string_view address) {
          address.starts_with('@');
 }
 
-// Not add_unary(): a learner has its own encrypted files, so it serves these methods too.
 template <class Request>
-void add_admin_method(transport::MethodTable& table, ServiceContext& context, std::string path,
+void add_admin_method(transport::MethodTable& table, ServiceContext& context, MethodPath path,
                       std::function<void(CallPtr)> run) {
-  transport::Method method;
-  method.path = std::move(path);
-  method.unary = [gate = RequestGate(context, RequestGate::Kind::kUnary), run = std::move(run)](
-                     CallPtr call, const std::string& message) {
-    if (const model::Error error = gate.admit(*call); error != model::Error::kNone)
-      return fail(*call, error);
+  auto handler = [run = std::move(run)](ServiceContext&, CallPtr call, const std::string& message,
+                                        const auth::Identity& identity) {
     Request request;
     if (!parse_request(*call, MethodKind::kUnary, message, request)) return;
     const base::Peer& peer = call->peer();
-    if (peer.common_name.empty() && !is_local(peer.address)) {
+    // A user has passed the gate as root; without auth, the connection must be a trusted one.
+    if (identity.user.empty() && peer.common_name.empty() && !is_local(peer.address)) {
       return call->finish({model::Code::kPermissionDenied,
                            "keelson: encryption requests require a client certificate or a "
                            "connection over loopback or a Unix socket"});
     }
     run(std::move(call));
   };
-  table.add(std::move(method));
+  add_unary(table, context, path, std::move(handler));
 }
 
 }  // namespace

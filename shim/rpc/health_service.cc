@@ -63,10 +63,8 @@ class Watch : public transport::StreamHandler {
 void add_health_methods(transport::MethodTable& table, ServiceContext& context) {
   add_unary(table, context, "/grpc.health.v1.Health/Check", typed<check_health>);
   add_unary(table, context, "/grpc.health.v1.Health/List", typed<list_health>);
-  transport::Method method;
-  method.path = "/grpc.health.v1.Health/Watch";
-  method.server_streaming = method.endless = true;
-  add_stream(table, context, std::move(method),
+  constexpr StreamMethod kMethod{.path = "/grpc.health.v1.Health/Watch", .endless = true};
+  add_stream(table, context, kMethod,
              [](CallPtr call) { return std::make_unique<Watch>(std::move(call)); });
 }
 

@@ -21,15 +21,18 @@ using transport::CallPtr;
 // A Range that waits for a barrier, and what it points to.
 struct WaitingRange {
   std::string message;
+  auth::Identity identity;
   model::Caller caller;
   model::RangeRequest request;
 };
 
-void range_later(ServiceContext& context, CallPtr call, std::string message) {
+void range_later(ServiceContext& context, CallPtr call, std::string message,
+                 const auth::Identity& identity) {
   auto waiting = std::make_unique<WaitingRange>();
   waiting->message = std::move(message);
   model::decode(waiting->message, waiting->request);
-  waiting->caller = caller_of(*call);
+  waiting->identity = identity;
+  waiting->caller = waiting->identity.caller(&call->peer());
   waiting->request.caller = &waiting->caller;
   const model::RangeRequest& request = waiting->request;
   context.store.range(
@@ -38,15 +41,17 @@ void range_later(ServiceContext& context, CallPtr call, std::string message) {
       });
 }
 
-void range(ServiceContext& context, CallPtr call, std::string message) {
+void range(ServiceContext& context, CallPtr call, std::string message,
+           const auth::Identity& identity) {
   model::RangeRequest request;
   if (!model::decode(message, request)) return fail(*call, Error::kMalformedRequest);
   if (Error error = check(request); error != Error::kNone) return fail(*call, error);
-  const model::Caller caller = caller_of(*call);
+  if (identity.error != Error::kNone) return fail(*call, identity.error);
+  const model::Caller caller = identity.caller(&call->peer());
   request.caller = &caller;
   model::Reply reply;
   if (!context.store.range_now(request, reply))
-    return range_later(context, std::move(call), std::move(message));
+    return range_later(context, std::move(call), std::move(message), identity);
   answer(*call, context, std::move(reply));
 }
 

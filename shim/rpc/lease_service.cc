@@ -4,10 +4,12 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "api/base/wire.h"
-#include "shim/rpc/access.h"
+#include "api/model/auth.h"
 #include "shim/rpc/answer.h"
+#include "shim/rpc/caller.h"
 #include "shim/rpc/request_gate.h"
 #include "shim/rpc/unary.h"
 
@@ -33,17 +35,40 @@ bool decode(std::string_view message, LeaseQuestion& out) {
   return reader.ok();
 }
 
+// Checks the keys that the leader returned, which this member may not have seen yet. The store
+// cannot do that, because it also serves the requests that other members forward without a user.
+Error authorize_keys(ServiceContext& context, const transport::Call& call,
+                     const std::vector<std::string>& keys) {
+  if (!context.store.auth_required()) return Error::kNone;
+  const auto rules = context.store.auth_rules();
+  const auth::Identity identity = identify(context, call);
+  if (identity.error != Error::kNone) return identity.error;
+  if (rules->check_admin(identity.caller()) == Error::kNone) return Error::kNone;
+  for (const std::string& key : keys) {
+    const Error error = rules->check_range(identity.caller(), model::Access::kRead, {key, {}});
+    if (error != Error::kNone) return error;
+  }
+  return Error::kNone;
+}
+
+Error authorize_renewal(ServiceContext& context, const transport::Call& call, LeaseId id) {
+  if (!context.store.auth_required()) return Error::kNone;
+  const auth::Identity identity = identify(context, call);
+  if (identity.error != Error::kNone) return identity.error;
+  return context.store.check_lease(identity.caller(), model::Access::kWrite, id);
+}
+
 // LeaseTimeToLiveResponse{header 1, ID 2, TTL 3, grantedTTL 4, keys 5}; a lease that does not exist
 // has TTL -1 and no error.
-void time_to_live(ServiceContext& context, CallPtr call, std::string message) {
+void time_to_live(ServiceContext& context, CallPtr call, std::string message,
+                  const auth::Identity&) {
   LeaseQuestion question;
   if (!decode(message, question)) return fail(*call, Error::kMalformedRequest);
   context.store.lease_time_to_live(
       question.id, question.keys,
       [&context, call = std::move(call), id = question.id](model::LeaseReply reply) {
-        // Auth may have been enabled while the call waited. The store cannot check that, because it
-        // also serves the authenticated calls that etcd members forward.
-        if (reply.error == Error::kNone) reply.error = authenticate(context.store, *call);
+        if (reply.error == Error::kNone)
+          reply.error = authorize_keys(context, *call, reply.lease.keys);
         if (reply.error != Error::kNone) return fail(*call, reply.error);
         std::string out;
         append_header(out, context, reply.revision, reply.term);
@@ -56,12 +81,15 @@ void time_to_live(ServiceContext& context, CallPtr call, std::string message) {
 }
 
 // LeaseLeasesResponse{header 1, leases 2: LeaseStatus{ID 1}}.
-void list(ServiceContext& context, CallPtr call, std::string message) {
+void list(ServiceContext& context, CallPtr call, std::string message,
+          const auth::Identity& identity) {
   if (!well_formed(message)) return fail(*call, Error::kMalformedRequest);
   model::StoreStatus status = context.store.status();
   std::string out, lease;
   append_header(out, context, status.revision, status.term);
   for (LeaseId id : context.store.leases()) {
+    const Error denied = context.store.check_lease(identity.caller(), model::Access::kRead, id);
+    if (denied != Error::kNone) return fail(*call, denied);
     lease.clear();
     wire::append_int(lease, 1, id);
     wire::append_message(out, 2, lease);
@@ -98,6 +126,8 @@ class KeepAlive : public transport::StreamHandler {
   void on_message(std::string message) override {
     LeaseQuestion question;
     if (!decode(message, question)) return fail(renewals_->call(), Error::kMalformedMessage);
+    const Error denied = authorize_renewal(context_, renewals_->call(), question.id);
+    if (denied != Error::kNone) return fail(renewals_->call(), denied);
     renewals_->begin();
     context_.store.lease_keep_alive(question.id, [&context = context_, renewals = renewals_,
                                                   id = question.id](model::LeaseReply reply) {
@@ -134,10 +164,9 @@ void add_lease_methods(transport::MethodTable& table, ServiceContext& context) {
             propose<model::LeaseRevokeRequest, no_check>);
   add_unary(table, context, "/etcdserverpb.Lease/LeaseTimeToLive", time_to_live);
   add_unary(table, context, "/etcdserverpb.Lease/LeaseLeases", list);
-  transport::Method method;
-  method.path = "/etcdserverpb.Lease/LeaseKeepAlive";
-  method.client_streaming = method.server_streaming = method.endless = true;
-  add_stream(table, context, std::move(method), [&context](CallPtr call) {
+  constexpr StreamMethod kMethod{
+      .path = "/etcdserverpb.Lease/LeaseKeepAlive", .client_streaming = true, .endless = true};
+  add_stream(table, context, kMethod, [&context](CallPtr call) {
     return std::make_unique<KeepAlive>(context, std::move(call));
   });
 }

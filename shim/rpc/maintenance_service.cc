@@ -3,7 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "api/base/etcd_version.h"
 #include "api/proto/rpc.pb.h"
 #include "shim/rpc/answer.h"
 #include "shim/rpc/caller.h"
@@ -34,7 +33,12 @@ void list_alarms(ServiceContext& context, transport::Call& call, model::AlarmTyp
 
 // GET is answered after a barrier and writes nothing to the log. An unknown action, which ends an
 // etcd process, is an error here.
-void alarm(ServiceContext& context, CallPtr call, const pb::AlarmRequest& request) {
+void alarm(ServiceContext& context, CallPtr call, const pb::AlarmRequest& request,
+           const auth::Identity& identity) {
+  if (request.action() != pb::AlarmRequest::GET) {
+    const Error denied = identify(context, *call, auth::Requirement::kRoot).error;
+    if (denied != Error::kNone) return fail(*call, denied);
+  }
   if (!pb::AlarmRequest::AlarmAction_IsValid(request.action())) {
     return fail(*call, Error::kUnknownAlarmAction);
   }
@@ -48,7 +52,7 @@ void alarm(ServiceContext& context, CallPtr call, const pb::AlarmRequest& reques
   model::Command command;
   command.body = model::AlarmRequest{static_cast<model::AlarmAction>(request.action()),
                                      MemberId(request.memberid()), type};
-  command.caller = caller_of(*call);
+  init_command(command, *call, identity, "");
   context.store.propose(std::move(command), [&context, call](model::Reply reply) {
     answer(*call, context, std::move(reply));
   });
@@ -66,7 +70,7 @@ std::string describe(const model::AlarmMember& alarm) {
 void status(ServiceContext& context, CallPtr call, const pb::StatusRequest&) {
   const model::StoreStatus now = context.store.status();
   auto response = make_response<pb::StatusResponse>(context, now.revision, now.term);
-  response.set_version(std::string(base::kEtcdVersion));
+  response.set_version(context.status_version);
   response.set_storageversion(now.storage_version);
   response.set_dbsize(now.db_size);
   response.set_dbsizeinuse(now.db_size_in_use);

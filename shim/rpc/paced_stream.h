@@ -42,15 +42,12 @@ class PacedHandler : public transport::StreamHandler {
 
 // Registers a method of one request and a stream of answers.
 template <class Stream>
-void add_paced_stream(transport::MethodTable& table, ServiceContext& context, std::string path,
+void add_paced_stream(transport::MethodTable& table, ServiceContext& context, MethodPath path,
                       RequestGate::Kind kind = RequestGate::Kind::kStream) {
-  transport::Method method;
-  method.path = std::move(path);
-  method.server_streaming = true;
   auto open = [&context](transport::CallPtr call) {
     return std::make_unique<PacedHandler<Stream>>(context, std::move(call));
   };
-  add_stream(table, context, std::move(method), std::move(open), kind);
+  add_stream(table, context, {.path = path, .kind = kind}, std::move(open));
 }
 
 }  // namespace keelson::rpc

@@ -29,12 +29,14 @@ class RangeStream : public std::enable_shared_from_this<RangeStream> {
   RangeStream(ServiceContext& context, transport::CallPtr call, std::string message)
       : context_(context),
         call_(std::move(call)),
-        caller_(caller_of(*call_)),
+        identity_(identify(context, *call_)),
+        caller_(identity_.caller(&call_->peer())),
         message_(std::move(message)) {}
 
   void start() {
     if (!model::decode(message_, request_)) return fail(*call_, Error::kMalformedMessage);
     if (Error error = check_stream(request_); error != Error::kNone) return fail(*call_, error);
+    if (identity_.error != Error::kNone) return fail(*call_, identity_.error);
     request_.caller = &caller_;
     // Who asks for a leader is not given what a member without one remembers: it waits.
     if (lacks_leader()) request_.serializable = false;
@@ -93,6 +95,7 @@ class RangeStream : public std::enable_shared_from_this<RangeStream> {
 
   ServiceContext& context_;
   transport::CallPtr call_;
+  const auth::Identity identity_;
   const model::Caller caller_;
   std::string message_;
   model::RangeRequest request_;  // points to the two before it

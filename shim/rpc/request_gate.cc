@@ -5,7 +5,10 @@
 
 #include "api/base/utf8.h"
 #include "api/model/kv_codec.h"
+#include "shim/auth/authenticator.h"
 #include "shim/rpc/answer.h"
+#include "shim/rpc/caller.h"
+#include "shim/rpc/gated_stream.h"
 
 namespace keelson::rpc {
 
@@ -19,34 +22,21 @@ class Refused : public transport::StreamHandler {
   void on_end() override {}
 };
 
-// Checks each message, because auth may be enabled while the stream is open.
-class AuthenticatedStream : public transport::StreamHandler {
- public:
-  AuthenticatedStream(const model::Store& store, transport::CallPtr call,
-                      std::unique_ptr<transport::StreamHandler> handler)
-      : store_(store), call_(std::move(call)), handler_(std::move(handler)) {}
+bool checks_credentials(AccessRule rule) {
+  return rule != AccessRule::kPublic && rule != AccessRule::kDelegated;
+}
 
-  void on_message(std::string message) override {
-    const model::Error error = authenticate(store_, *call_);
-    if (error != model::Error::kNone) return fail(*call_, error);
-    handler_->on_message(std::move(message));
-  }
-  void on_half_close() override { handler_->on_half_close(); }
-  void on_writable() override { handler_->on_writable(); }
-  void on_end() override { handler_->on_end(); }
-  bool wants_pause() override { return handler_->wants_pause(); }
-
- private:
-  const model::Store& store_;
-  const transport::CallPtr call_;
-  const std::unique_ptr<transport::StreamHandler> handler_;
-};
+auth::Requirement requirement_of(AccessRule rule) {
+  if (rule == AccessRule::kOptional) return auth::Requirement::kNothing;
+  return rule == AccessRule::kRoot ? auth::Requirement::kRoot : auth::Requirement::kUser;
+}
 
 }  // namespace
 
 bool answered_by_learners(std::string_view path, std::string_view message) {
   if (path == "/etcdserverpb.Maintenance/Status") return true;
   if (path == "/etcdserverpb.Maintenance/Snapshot") return true;
+  if (path.starts_with("/keelson.Encryption/")) return true;  // a learner has encrypted files too
   model::RangeRequest range;
   return path == "/etcdserverpb.KV/Range" && model::decode(message, range) && range.serializable;
 }
@@ -69,33 +59,51 @@ model::Error RequestGate::admit(const transport::Call& call) const {
   counters_[index]->add();
   const bool needs_leader = !waits_for_leader_ && call.header("hasleader") == "true";
   if (needs_leader && context_.store.status().leader == MemberId()) return model::Error::kNoLeader;
-  if (access_ != AccessRule::kAuthenticated) return model::Error::kNone;
-  return authenticate(context_.store, call);
+  return model::Error::kNone;
 }
 
-void add_stream(transport::MethodTable& table, ServiceContext& context, transport::Method method,
-                OpenFunction open, RequestGate::Kind kind) {
-  const AccessRule access = access_rule(method.path);
-  if (access == AccessRule::kAuthenticated) {
-    open = [&context, inner = std::move(open)](const transport::CallPtr& call) {
-      return std::make_unique<AuthenticatedStream>(context.store, call, inner(call));
-    };
-  }
-  method.open = [&context, gate = RequestGate(context, kind, access), path = method.path,
-                 open = std::move(open)](transport::CallPtr call) {
+auth::Identity RequestGate::identify(const transport::Call& call) const {
+  if (!checks_credentials(access_)) return {};
+  return rpc::identify(context_, call, requirement_of(access_));
+}
+
+void RequestGate::resolve(const transport::CallPtr& call, size_t bytes,
+                          absl::AnyInvocable<void(const auth::Identity&) &&> proceed) const {
+  auto decide = [call, rule = access_,
+                 proceed = std::move(proceed)](const auth::Identity& identity) mutable {
+    const model::Error error = identity.error;
+    const bool handler_reports =
+        rule == AccessRule::kKeys &&
+        (error == model::Error::kUserEmpty || error == model::Error::kInvalidAuthToken);
+    if (error != model::Error::kNone && !handler_reports) return fail(*call, error);
+    std::move(proceed)(identity);
+  };
+  if (context_.authenticator == nullptr) return decide(identify(*call));
+  context_.authenticator->resolve(credentials_of(*call), requirement_of(access_), bytes,
+                                  std::move(decide));
+}
+
+void add_stream(transport::MethodTable& table, ServiceContext& context, const StreamMethod& stream,
+                OpenFunction open) {
+  transport::Method method;
+  method.path = stream.path.text();
+  method.client_streaming = stream.client_streaming;
+  method.server_streaming = stream.server_streaming;
+  method.endless = stream.endless;
+  method.open = [&context, gate = RequestGate(context, stream.kind, stream.path.rule()),
+                 path = stream.path, open = std::move(open)](
+                    const transport::CallPtr& call) -> std::unique_ptr<transport::StreamHandler> {
     model::Error error = gate.admit(*call);
-    if (context.cluster.is_learner() && !answered_by_learners(path, "")) {
+    if (context.cluster.is_learner() && !answered_by_learners(path.text(), "")) {
       error = model::Error::kNotSupportedForLearner;
     }
-    if (error == model::Error::kNone) return open(std::move(call));
-    fail(*call, error);
-    return refused_stream();
+    if (error != model::Error::kNone) {
+      fail(*call, error);
+      return std::make_unique<Refused>();
+    }
+    return checks_credentials(path.rule()) ? gated_stream(gate, call, open(call)) : open(call);
   };
   table.add(std::move(method));
-}
-
-std::unique_ptr<transport::StreamHandler> refused_stream() {
-  return std::make_unique<Refused>();
 }
 
 }  // namespace keelson::rpc

@@ -7,8 +7,10 @@
 #include <string>
 #include <string_view>
 
+#include "absl/functional/any_invocable.h"
 #include "api/base/metrics.h"
 #include "api/model/errors.h"
+#include "shim/auth/identity.h"
 #include "shim/rpc/access.h"
 #include "shim/rpc/context.h"
 #include "shim/transport/service.h"
@@ -21,17 +23,24 @@ bool answered_by_learners(std::string_view path, std::string_view message);
 
 // Counts the request by its client's version (metadata client-api-version), refuses a version that
 // is no text, and, when metadata says hasleader=true, refuses while no leader is known, unless the
-// method waits for one. While auth is enabled it rejects unauthenticated calls (access.h).
+// method waits for one. It also applies the method's row of the permission table.
 // Thread-safe.
 class RequestGate {
  public:
   enum class Kind { kUnary, kStream, kWaitingStream };
 
   // REQUIRES: start-up, as the counters are registered here.
-  RequestGate(ServiceContext& context, Kind kind, AccessRule access = AccessRule::kAuthenticated);
+  RequestGate(ServiceContext& context, Kind kind, AccessRule access);
 
   // kNone: the call may go on.
   model::Error admit(const transport::Call& call) const;
+
+  // The caller as far as it is known without waiting. Unless it is accepted(), call resolve().
+  auth::Identity identify(const transport::Call& call) const;
+  // Ends the call if the rule rejects it; otherwise calls `proceed`, possibly on another thread.
+  // `bytes` is the memory that `proceed` holds.
+  void resolve(const transport::CallPtr& call, size_t bytes,
+               absl::AnyInvocable<void(const auth::Identity&) &&> proceed) const;
 
  private:
   // The versions that clients of etcd 3 send. Any other counts as unknown: a client must not be
@@ -47,11 +56,18 @@ class RequestGate {
 
 using OpenFunction = std::function<std::unique_ptr<transport::StreamHandler>(transport::CallPtr)>;
 
-// Registers a streaming method of etcd's behind a gate.
-void add_stream(transport::MethodTable& table, ServiceContext& context, transport::Method method,
-                OpenFunction open, RequestGate::Kind kind = RequestGate::Kind::kStream);
+// The flags are those of transport::Method.
+struct StreamMethod {
+  MethodPath path;
+  bool client_streaming = false;
+  bool server_streaming = true;
+  bool endless = false;
+  RequestGate::Kind kind = RequestGate::Kind::kStream;
+};
 
-// For a call that is finished already: takes whatever still comes.
-std::unique_ptr<transport::StreamHandler> refused_stream();
+// Registers a streaming method behind a gate. Access is checked for each message, as in etcd, so
+// `open` must not send anything. See gated_stream.h for the threads that call the handler.
+void add_stream(transport::MethodTable& table, ServiceContext& context, const StreamMethod& stream,
+                OpenFunction open);
 
 }  // namespace keelson::rpc

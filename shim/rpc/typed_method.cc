@@ -16,7 +16,7 @@ enum class Defect { kNone, kMalformed, kInvalidUtf8 };
 
 // Copies the fields that `type` declares, because Protobuf would hold the others in about 30 times
 // their size. Returns the first defect: etcd reports invalid UTF-8 separately, but Protobuf does
-// not say why parsing failed. Requests have no nested, packed or fixed-width fields.
+// not say why parsing failed. Requests have no recursive, packed or fixed-width fields.
 Defect copy_known_fields(std::string_view bytes, const google::protobuf::Descriptor& type,
                          std::string& out) {
   using google::protobuf::FieldDescriptor;
@@ -33,6 +33,12 @@ Defect copy_known_fields(std::string_view bytes, const google::protobuf::Descrip
       if (!fields.read(value)) return Defect::kMalformed;
       if (field->type() == FieldDescriptor::TYPE_STRING && !base::is_utf8(value)) {
         return Defect::kInvalidUtf8;
+      }
+      std::string nested;
+      if (field->type() == FieldDescriptor::TYPE_MESSAGE) {
+        const Defect defect = copy_known_fields(value, *field->message_type(), nested);
+        if (defect != Defect::kNone) return defect;
+        value = nested;
       }
       base::wire::append_message(out, number, value);
     } else {

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "api/base/ids.h"
+#include "shim/auth/identity.h"
 #include "shim/rpc/context.h"
 #include "shim/transport/service.h"
 
@@ -41,15 +42,22 @@ Response make_response(const ServiceContext& context, Revision revision, Term te
 }
 
 // Never defined: deduces a handler's request type.
-template <class Request>
-Request request_of(void (*handler)(ServiceContext&, transport::CallPtr, const Request&));
+template <class Request, class... Identity>
+Request request_of(void (*handler)(ServiceContext&, transport::CallPtr, const Request&,
+                                   Identity...));
 
 // Adapts a handler of a parsed request to add_unary(). The request lives until the handler returns.
+// A handler may take the caller's identity as its fourth parameter.
 template <auto kHandler>
-void typed(ServiceContext& context, transport::CallPtr call, std::string message) {
+void typed(ServiceContext& context, transport::CallPtr call, const std::string& message,
+           const auth::Identity& identity) {
   decltype(request_of(kHandler)) request;
   if (!parse_request(*call, MethodKind::kUnary, message, request)) return;
-  kHandler(context, std::move(call), request);
+  if constexpr (requires { kHandler(context, call, request, identity); }) {
+    kHandler(context, std::move(call), request, identity);
+  } else {
+    kHandler(context, std::move(call), request);
+  }
 }
 
 }  // namespace keelson::rpc

@@ -1,12 +1,14 @@
 // What the unary methods of all services share.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "api/model/kv_codec.h"
+#include "shim/rpc/access.h"
 #include "shim/rpc/answer.h"
 #include "shim/rpc/caller.h"
 #include "shim/rpc/context.h"
@@ -14,10 +16,12 @@
 
 namespace keelson::rpc {
 
-using UnaryFunction = void (*)(ServiceContext&, transport::CallPtr, std::string message);
+// Runs on an I/O thread or the `auth` thread. The identity has passed the method's AccessRule.
+using UnaryFunction = std::function<void(ServiceContext&, transport::CallPtr&&,
+                                         std::string&& message, const auth::Identity&)>;
 
 // Registers `run` for a method of one message in and one out. `lists`: as Method::may_list.
-void add_unary(transport::MethodTable& table, ServiceContext& context, std::string path,
+void add_unary(transport::MethodTable& table, ServiceContext& context, MethodPath path,
                UnaryFunction run, bool (*lists)(std::string_view message) = nullptr);
 
 // Whether a message without fields of its own is a protobuf message at all.
@@ -26,17 +30,18 @@ bool well_formed(std::string_view message);
 // The way of every command: the message becomes the command's storage and its views the body;
 // `check` looks at the request's own fields; the store's reply is the answer.
 template <class Request, model::Error (*Check)(const Request&, const ServiceContext&)>
-void propose(ServiceContext& context, transport::CallPtr call, std::string message) {
+void propose(ServiceContext& context, transport::CallPtr call, std::string message,
+             const auth::Identity& identity) {
   model::Command command;
-  command.storage = std::make_unique<std::string>(std::move(message));
+  const std::string_view stored = init_command(command, *call, identity, std::move(message));
   Request& request = command.body.emplace<Request>();
-  if (!model::decode(*command.storage, request)) {
+  if (!model::decode(stored, request)) {
     return fail(*call, model::Error::kMalformedRequest);
   }
   if (model::Error error = Check(request, context); error != model::Error::kNone) {
     return fail(*call, error);
   }
-  command.caller = caller_of(*call);
+  if (identity.error != model::Error::kNone) return fail(*call, identity.error);
   context.store.propose(std::move(command), [&context, call = std::move(call)](model::Reply reply) {
     answer(*call, context, std::move(reply));
   });

@@ -6,8 +6,9 @@
 #include <utility>
 
 #include "api/base/wire.h"
+#include "api/model/auth.h"
 #include "api/model/errors.h"
-#include "shim/rpc/access.h"
+#include "shim/rpc/caller.h"
 #include "shim/rpc/request_gate.h"
 
 namespace keelson::rpc {
@@ -98,6 +99,17 @@ bool is_valid_watch_request(std::string_view bytes) {
   return reader.ok();
 }
 
+model::Error authorize_watch(ServiceContext& context, const transport::Call& call,
+                             const watch::WatchSpec& spec) {
+  if (!context.store.auth_required()) return model::Error::kNone;
+  // The rules come first, so that a simple token's revision is not older than theirs.
+  const auto rules = context.store.auth_rules();
+  const auth::Identity identity = identify(context, call);
+  if (identity.error != model::Error::kNone) return identity.error;
+  const std::string_view key = spec.key.empty() ? std::string_view("\0", 1) : spec.key;
+  return rules->check_range(identity.caller(), model::Access::kRead, {key, spec.end});
+}
+
 // The hub's way to the client. The io thread counts the creates that it hands to the hub.
 class CallSink : public watch::StreamSink {
  public:
@@ -118,11 +130,14 @@ class CallSink : public watch::StreamSink {
   std::atomic<size_t> waiting_{0};
 };
 
-// The client's way to the hub. Lives on the io thread.
+// The client's way to the hub.
 class WatchHandler : public transport::StreamHandler {
  public:
-  WatchHandler(transport::CallPtr call, const model::Store& store, watch::Hub& hub)
-      : call_(std::move(call)), store_(store), hub_(hub), sink_(std::make_shared<CallSink>(call_)) {
+  WatchHandler(transport::CallPtr call, ServiceContext& context, watch::Hub& hub)
+      : call_(std::move(call)),
+        context_(context),
+        hub_(hub),
+        sink_(std::make_shared<CallSink>(call_)) {
     watch::StreamOptions options;
     options.needs_leader = call_->header("hasleader") == "true";
     stream_ = hub_.open_stream(sink_, options);
@@ -137,7 +152,7 @@ class WatchHandler : public transport::StreamHandler {
       case WatchRequest::Kind::kNone:
         break;  // etcd only logs it
       case WatchRequest::Kind::kCreate:
-        request.create.denied = authenticate(store_, *call_);
+        request.create.denied = authorize_watch(context_, *call_, request.create);
         sink_->posts_create();
         hub_.create(stream_, std::move(request.create));
         break;
@@ -159,7 +174,7 @@ class WatchHandler : public transport::StreamHandler {
 
  private:
   transport::CallPtr call_;
-  const model::Store& store_;
+  ServiceContext& context_;
   watch::Hub& hub_;
   const std::shared_ptr<CallSink> sink_;
   watch::StreamId stream_;
@@ -196,11 +211,10 @@ bool decode(std::string_view bytes, WatchRequest& out) {
 }
 
 void add_watch_methods(transport::MethodTable& methods, ServiceContext& context, watch::Hub& hub) {
-  transport::Method method;
-  method.path = "/etcdserverpb.Watch/Watch";
-  method.client_streaming = method.server_streaming = method.endless = true;
-  add_stream(methods, context, std::move(method), [&context, &hub](transport::CallPtr call) {
-    return std::make_unique<WatchHandler>(std::move(call), context.store, hub);
+  constexpr StreamMethod kMethod{
+      .path = "/etcdserverpb.Watch/Watch", .client_streaming = true, .endless = true};
+  add_stream(methods, context, kMethod, [&context, &hub](transport::CallPtr call) {
+    return std::make_unique<WatchHandler>(std::move(call), context, hub);
   });
 }
 

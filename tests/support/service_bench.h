@@ -7,13 +7,15 @@
 
 #include "backends/memory/memory_log.h"
 #include "backends/store/make_store.h"
+#include "shim/auth/authenticator.h"
+#include "shim/os/posix_file.h"
 #include "shim/os/system.h"
+#include "shim/rpc/auth_service.h"
 #include "shim/rpc/cluster_service.h"
 #include "shim/rpc/health_service.h"
 #include "shim/rpc/kv_service.h"
 #include "shim/rpc/lease_service.h"
 #include "shim/rpc/maintenance_service.h"
-#include "shim/rpc/unbuilt_methods.h"
 #include "tests/support/fake_call.h"
 #include "tests/support/manual_clock.h"
 #include "tests/support/quiet_logger.h"
@@ -35,10 +37,15 @@ class ServiceBench {
     rpc::add_cluster_methods(table_, context_);
     rpc::add_maintenance_methods(table_, context_);
     rpc::add_health_methods(table_, context_);
-    rpc::add_unbuilt_methods(table_);
+    authenticator_.set_store(store_->store());
+    context_.authenticator = &authenticator_;
+    rpc::add_auth_methods(table_, context_);
     started_ = store_->start().ok() && store_->wait_ready(std::chrono::seconds(10));
   }
-  ~ServiceBench() { store_->stop(); }
+  ~ServiceBench() {
+    authenticator_.stop();
+    store_->stop();
+  }
 
   bool started() const { return started_; }
   const std::vector<transport::Method>& methods() const { return table_.methods(); }
@@ -83,6 +90,12 @@ class ServiceBench {
   os::OpenSslDigests digests_;
   QuietLogger logger_;
   base::Registry metrics_;
+  const std::unique_ptr<base::FileSystem> files_ = os::make_posix_file_system();
+  base::SeededRandom random_{1};
+  // The invalid token type makes AuthEnable fail, so that a fuzzer cannot lock itself out.
+  auth::Authenticator authenticator_{
+      {.auth_token = "invalid", .bcrypt_cost = 4},
+      {clock_, threads_, digests_, *files_, random_, logger_, metrics_}};
   memory::MemoryLog log_;
   std::unique_ptr<store::RunningStore> store_;
   rpc::ServiceContext context_;

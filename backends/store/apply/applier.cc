@@ -8,6 +8,8 @@
 #include "api/base/check.h"
 #include "api/base/seconds.h"
 #include "api/base/status.h"
+#include "api/model/auth.h"
+#include "backends/store/apply/auth_effects.h"
 #include "backends/store/snapshot/key_release.h"
 
 namespace keelson::store {
@@ -78,7 +80,9 @@ base::Duration Applier::move(std::vector<Work>& work) {
     tick(now);
     next_tick_ = std::min(now + kTick, moved_.compaction_timer.next());
   }
-  return more ? base::Duration(0) : std::clamp(next_tick_ - now, base::Duration(0), kTick);
+  const base::MonotonicTime next =
+      std::min(next_tick_, moved_.removal.paused_until().value_or(next_tick_));
+  return more ? base::Duration(0) : std::clamp(next - now, base::Duration(0), kTick);
 }
 
 bool Applier::apply_small(std::vector<Work>& work) {
@@ -157,7 +161,10 @@ void Applier::apply_entry(Work& work, base::MonotonicTime& now) {
   const model::Command& command = work.pending.command;
   StoreMetrics& metrics = common_.metrics;
   engine::Engine& engine = common_.slot.writer();
-  engine::Applied applied = engine.apply(command, work.index, work.term, now);
+  const bool new_auth_entry =
+      std::holds_alternative<model::AuthRequest>(command.body) && begun_ && work.index > applied_;
+  engine::Applied applied = new_auth_entry ? apply_auth_entry(common_, work, now)
+                                           : engine.apply(command, work.index, work.term, now);
   if (!engine.halted().ok()) [[unlikely]] {
     halted_ = engine.halted();
     return;
@@ -193,6 +200,8 @@ void Applier::apply_entry(Work& work, base::MonotonicTime& now) {
 }
 
 void Applier::install(Work& work) {
+  // The entries that the snapshot skips may have revoked any token.
+  if (model::SimpleTokens* tokens = common_.options.simple_tokens) tokens->revoke_all();
   moved_.auth.update(work.engine->auth_status());
   common_.slot.replace(std::move(work.engine));
   engine::Engine& engine = common_.slot.writer();

@@ -36,7 +36,8 @@ struct MemberOptions {
   std::function<MemberId(const std::vector<std::string>& peer_urls, int64_t seconds)> make_id;
   // Asks the leader to promote a learner, for only the leader knows how far that is. kNotLeader: it
   // leads no more. Empty: whoever asks another member than the leader is told so.
-  std::function<void(const model::Member& leader, MemberId learner, base::Done<model::Error>)>
+  std::function<void(const model::Member& leader, const model::MembershipChange&,
+                     base::Done<model::Error>)>
       promote_there;
   // Gives the version that a new cluster gets by what its members run, before the log has stopped
   // at the latest; asked by the first leader. Empty: this process's.

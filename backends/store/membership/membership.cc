@@ -62,9 +62,12 @@ Error Membership::read(model::MembershipChange& change) const {
   if (common_.stopped) return Error::kStopped;
   const MemberOptions& options = common_.options.members;
   if (adds(change) || change.kind == Kind::kUpdate) {
-    if (change.peer_urls.empty()) return Error::kMemberBadURLs;
+    const bool unknown =
+        !adds(change) && find(common_.slot.read()->members(), change.member) == nullptr;
+    const Error invalid = unknown ? Error::kMemberNotFound : Error::kMemberBadURLs;
+    if (change.peer_urls.empty()) return invalid;
     for (std::string& url : change.peer_urls) {
-      if (options.read_url && !options.read_url(url)) return Error::kMemberBadURLs;
+      if (options.read_url && !options.read_url(url)) return invalid;
     }
   }
   if (common_.leaderless) return Error::kMembersAreProcesses;
@@ -102,9 +105,13 @@ void Membership::promote_there(RequestPtr request) {
   if (leader == nullptr) return refuse(std::move(request), Error::kNoLeader);
   const auto& ask = common_.options.members.promote_there;
   if (!ask || leader->id == common_.self()) return refuse(std::move(request), Error::kNotLeader);
-  const MemberId learner = request->change.member;
+  const model::MembershipChange change = request->change;
+  // The leader needs the client's token; a certificate cannot be forwarded.
+  if (common_.auth_required && change.token.empty()) {
+    return refuse(std::move(request), Error::kNotLeader);
+  }
   request->sent_on = true;
-  ask(*leader, learner, [this, request = std::move(request)](Error error) mutable {
+  ask(*leader, change, [this, request = std::move(request)](Error error) mutable {
     if (error != Error::kNone) return refuse(std::move(request), error);
     // The answer has the members as they are after it.
     reads_.barrier(

@@ -67,6 +67,8 @@ void register_figures(Common& common, const Proposals& proposals, model::Store& 
          [&common] { return static_cast<double>(common.slot.read()->revision()); });
   figure("etcd_debugging_mvcc_compact_revision", "Compacted revision.", false,
          [&common] { return static_cast<double>(common.slot.read()->compact_revision()); });
+  figure("etcd_debugging_auth_revision", "Current revision of the auth store.", false,
+         [&common] { return static_cast<double>(common.auth_revision); });
   figure("etcd_debugging_mvcc_keys_total", "Live keys.", false,
          [&common] { return static_cast<double>(common.slot.read()->live_keys()); });
   figure("etcd_mvcc_db_total_size_in_bytes", "Size of all retained revisions.", false,

@@ -3,17 +3,21 @@
 #include <utility>
 #include <variant>
 
+#include "backends/store/read/authorize.h"
+
 namespace keelson::store {
 namespace {
 
-template <class Evaluate>
-model::Reply reply_of(Common& common, Evaluate&& evaluate) {
+template <class Request, class Evaluate>
+model::Reply reply_of(Common& common, const model::Caller* caller, const Request& request,
+                      Evaluate&& evaluate) {
   EngineSlot::Reading engine = common.slot.read();
   Term term = engine->applied_term();
-  engine::Applied result = evaluate(*engine);
-  // Auth may have been enabled since the request was admitted, during its read barrier above all.
-  if (common.auth_required) [[unlikely]]
-    return model::Reply::failed(model::Error::kUserEmpty);
+  engine::Applied result;
+  const model::Error denied =
+      authorized_read(common, *engine, caller, request, [&] { result = evaluate(*engine); });
+  if (denied != model::Error::kNone) [[unlikely]]
+    return model::Reply::failed(denied);
   return model::Reply{.error = result.error,
                       .revision = result.revision,
                       .term = term,
@@ -100,16 +104,17 @@ void Reads::expire(base::MonotonicTime now) {
 
 model::Reply Reads::evaluate(const model::RangeRequest& request, ReadTimer::Read read) {
   common_.metrics.ranges.add();
-  model::Reply reply =
-      reply_of(common_, [&](engine::Engine& engine) { return engine.range(request); });
+  model::Reply reply = reply_of(common_, request.caller, request,
+                                [&](engine::Engine& engine) { return engine.range(request); });
   timer_.range_done(read, reply.error == model::Error::kNone);
   return reply;
 }
 
-model::Reply Reads::evaluate(const model::TxnRequest& txn, ReadTimer::Read read) {
+model::Reply Reads::evaluate(const model::Command& command, ReadTimer::Read read) {
+  const auto& txn = std::get<model::TxnRequest>(command.body);
   common_.metrics.ranges.add(txn.success.size());
-  model::Reply reply =
-      reply_of(common_, [&](engine::Engine& engine) { return engine.read_txn(txn); });
+  model::Reply reply = reply_of(common_, &command.caller, txn,
+                                [&](engine::Engine& engine) { return engine.read_txn(txn); });
   timer_.txn_done(read, reply.error == model::Error::kNone);
   return reply;
 }
@@ -187,7 +192,7 @@ void Reads::txn(model::Command command, base::Done<model::Reply> done) {
   ReadTimer::Read read = timer_.ask(false);
   const auto& txn = std::get<model::TxnRequest>(command.body);
   if (serializable(txn.success) && serializable(txn.failure)) {
-    model::Reply reply = evaluate(txn, read);
+    model::Reply reply = evaluate(command, read);
     if (reply.error != engine::kKeysReleased) return std::move(done)(std::move(reply));
   }
   after_barrier(
@@ -197,7 +202,7 @@ void Reads::txn(model::Command command, base::Done<model::Reply> done) {
           timer_.txn_refused(read);
           return std::move(done)(model::Reply::failed(error));
         }
-        std::move(done)(evaluate(std::get<model::TxnRequest>(command.body), read));
+        std::move(done)(evaluate(command, read));
       },
       true);
 }
@@ -211,8 +216,11 @@ void Reads::range_stream(const model::RangeRequest& request,
     std::shared_ptr<EngineLoan> loan = common_.slot.lend();
     const std::shared_ptr<engine::Engine> engine = loan->get();
     std::unique_ptr<model::RangeCursor> cursor;
-    error = engine == nullptr ? engine::kKeysReleased : engine->open_cursor(request, cursor);
-    if (common_.auth_required) error = model::Error::kUserEmpty;  // as in reply_of()
+    const auto read = [&] { error = engine->open_cursor(request, cursor); };
+    const model::Error denied =
+        engine == nullptr ? engine::kKeysReleased
+                          : authorized_read(common_, *engine, request.caller, request, read);
+    if (denied != model::Error::kNone) error = denied;
     if (error != model::Error::kNone) {
       timer_.stream_done(base::Duration(0), false);
       return std::move(done)(model::Store::CursorReply{error, nullptr});

@@ -42,7 +42,7 @@ class Reads {
 
  private:
   model::Reply evaluate(const model::RangeRequest& request, ReadTimer::Read read);
-  model::Reply evaluate(const model::TxnRequest& txn, ReadTimer::Read read);
+  model::Reply evaluate(const model::Command& command, ReadTimer::Read read);  // a transaction
   void after_barrier(auto done, bool heavy);
   void after_held_barrier(base::MonotonicTime asked, base::Done<model::Error> done);
 

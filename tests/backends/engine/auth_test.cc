@@ -3,15 +3,18 @@
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
+#include "api/base/random.h"
 #include "api/proto/raft_internal.pb.h"
 #include "backends/auth_rows.h"
 #include "backends/engine/auth_messages.h"
 #include "backends/engine/command_codec.h"
 #include "backends/engine/range_cover.h"
 #include "tests/backends/engine/engine_support.h"
+#include "tests/support/seed.h"
 #include "tests/support/status.h"
 
 namespace keelson::engine {
@@ -216,7 +219,8 @@ TEST_F(Auth, AnSqlLogIsCheckedFromItsFirstAuthEntry) {
 
 TEST(RangeCover, AdjacentRangesAddUp) {
   const std::string_view open("\0", 1), after_c("c\0", 2);
-  const std::vector<model::KeyRange> granted = {{after_c, "e"}, {"a", "c"}, {"c", ""}, {"x", open}};
+  const RangeSet first({{after_c, "e"}, {"a", "c"}}), second({{"c", ""}, {"x", open}});
+  const std::vector granted = {&first, &second};
   EXPECT_TRUE(covers(granted, {"b", "e"}));
   EXPECT_TRUE(covers(granted, {"y", open}));
   EXPECT_FALSE(covers(granted, {"e", ""}));
@@ -224,10 +228,37 @@ TEST(RangeCover, AdjacentRangesAddUp) {
   EXPECT_FALSE(covers(granted, {"a", open}));
 }
 
+TEST(RangeCover, AgreesWithACheckOfEveryKey) {
+  base::SeededRandom random(tests::run_seed());
+  // Each bound and its successor, so that every gap between two ranges holds a probe.
+  std::vector<std::string> bounds, probes;
+  for (const std::string letter : {"a", "b", "c", "d"}) {
+    bounds.insert(bounds.end(), {letter, letter + '\0'});
+    probes.insert(probes.end(), {letter, letter + '\0', letter + '\0' + '\0'});
+  }
+  const size_t keys = bounds.size();
+  bounds.insert(bounds.end(), {"", "", std::string(1, '\0')});
+  const auto draw = [&] {
+    return model::KeyRange{bounds[random.below(keys)], bounds[random.below(bounds.size())]};
+  };
+  for (int round = 0; round < 5000; ++round) {
+    std::vector<model::KeyRange> all(5);
+    std::ranges::generate(all, draw);
+    const RangeSet first({all[0], all[1], all[2]}), second({all[3], all[4]});
+    const model::KeyRange requested = draw();
+    if (requested.empty()) continue;
+    const bool expected = std::ranges::all_of(probes, [&](const std::string& key) {
+      return !requested.contains(key) ||
+             std::ranges::any_of(all, [&](const auto& range) { return range.contains(key); });
+    });
+    ASSERT_EQ(covers(std::vector{&first, &second}, requested), expected) << "round " << round;
+  }
+}
+
 TEST(RangeCover, AnInvertedRangeDependsOnTheOrderOfGrants) {
   const model::KeyRange b{"b", ""}, d{"d", ""};
-  EXPECT_TRUE(covers(std::vector{d, b}, {"d", "a"}));
-  EXPECT_FALSE(covers(std::vector{b, d}, {"d", "a"}));
+  EXPECT_TRUE(covers_inverted(std::vector{d, b}, {"d", "a"}));
+  EXPECT_FALSE(covers_inverted(std::vector{b, d}, {"d", "a"}));
 }
 
 // Go accepts these fields, so etcd commits them. Rejecting the entry would stop the member.

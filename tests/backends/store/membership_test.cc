@@ -136,9 +136,10 @@ TEST(Membership, APromotionIsForwardedToTheLeader) {
   StoreOptions options = member_options();
   std::vector<uint64_t> asked;
   Error answer = Error::kLearnerNotReady;
-  options.members.promote_there = [&](const model::Member& leader, MemberId learner,
+  options.members.promote_there = [&](const model::Member& leader,
+                                      const model::MembershipChange& promotion,
                                       base::Done<Error> done) {
-    asked = {leader.id.value(), learner.value()};
+    asked = {leader.id.value(), promotion.member.value()};
     std::move(done)(answer);
   };
   Harness harness(log, std::move(options));

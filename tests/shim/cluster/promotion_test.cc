@@ -21,7 +21,11 @@ class PromotionTest : public testing::Test {
   PromotionTest() : leader_(log_, options()) {}
   void SetUp() override {
     leader_.start();
-    client_.page = promotion_handler(leader_.store(), leader_.running->cluster());
+    client_.page = promotion_handler(
+        leader_.store(), leader_.running->cluster(),
+        [](const std::string& token, base::Done<Error> done) {
+          std::move(done)(token == "valid" ? Error::kNone : Error::kInvalidAuthToken);
+        });
     Awaited<model::MembersReply> added;
     leader_.running->cluster().change_members(
         {ChangeKind::kAddLearner, {}, {"http://two:2380"}, "", {}}, added.done());
@@ -32,10 +36,10 @@ class PromotionTest : public testing::Test {
     out.members.make_id = [](const auto&, int64_t) { return MemberId(2); };
     return out;
   }
-  Error promote(uint64_t learner) {
+  Error promote(uint64_t learner, const std::string& token = "") {
     Awaited<Error> answer;
     forward_promotion(client_, {MemberId(1), "m1", {"http://one:2380"}, {}, false},
-                      MemberId(learner), answer.done());
+                      {ChangeKind::kPromote, MemberId(learner), {}, "", {}, token}, answer.done());
     return answer.get();
   }
   base::HttpResponse ask(const std::string& method, const std::string& path) {
@@ -88,6 +92,18 @@ TEST_F(PromotionTest, ThePageIsEtcds) {
             (std::pair<std::string, std::string>("x-etcd-cluster-id", "c1")));
   EXPECT_EQ(ask("POST", "/members/promote/2").body,
             "membership: can only promote a learner member\n");
+}
+
+TEST_F(PromotionTest, NeedsTheClientsTokenWhileAuthIsEnabled) {
+  using AuthKind = model::AuthRequest::Kind;
+  for (const model::AuthRequest& request : {model::AuthRequest{AuthKind::kUserAdd, "\n\4root"},
+                                            {AuthKind::kUserGrantRole, "\n\4root\22\4root"},
+                                            {AuthKind::kEnable, ""}}) {
+    ASSERT_EQ(leader_.propose(store::command_of(request)).get().error, Error::kNone);
+  }
+  EXPECT_EQ(promote(7), Error::kUnhealthy);
+  EXPECT_EQ(promote(7, "invalid"), Error::kUnhealthy);
+  EXPECT_EQ(promote(7, "valid"), Error::kMemberNotFound);
 }
 
 }  // namespace

@@ -1,0 +1,159 @@
+#include "shim/auth/authenticator.h"
+
+#include <array>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "api/base/bytes.h"
+#include "api/base/status.h"
+#include "api/model/auth.h"
+#include "shim/auth/token_provider.h"
+
+namespace keelson::auth {
+namespace {
+
+using model::Error;
+
+// bcrypt can take this many cores from the requests of clients that have logged in.
+constexpr size_t kPasswordThreads = 4;
+
+std::string_view without_scheme(std::string_view token) {
+  constexpr std::string_view kScheme = "Bearer ";
+  return token.starts_with(kScheme) ? token.substr(kScheme.size()) : token;
+}
+
+// What etcd logs in place of a token.
+std::string fingerprint(std::string_view token, base::Digests& digests) {
+  const std::unique_ptr<base::Sha256> digest = digests.sha256();
+  digest->update(token);
+  const std::array<char, 32> sum = digest->finish();
+  return base::hex_bytes({sum.data(), 6});
+}
+
+}  // namespace
+
+struct Authenticator::Lookup {
+  Credentials credentials;
+  Requirement requirement;
+  WorkQueue::Reservation reservation;
+  base::Done<Identity> done;
+
+  std::string_view token() const { return without_scheme(credentials.token.value_or("")); }
+  void fail(Error error) { std::move(done)({.error = error}); }
+};
+
+Authenticator::Authenticator(Options options, const base::Runtime& runtime)
+    : options_(std::move(options)),
+      runtime_(runtime),
+      lookups_(runtime.threads, "auth", 1),
+      passwords_(runtime.threads, "bcrypt", kPasswordThreads) {
+  const absl::Status loaded = load_provider();
+  if (loaded.ok()) return;
+  invalid_options_ = true;
+  KEELSON_LOG(runtime_.logger, kError,
+              "invalid --auth-token; logins and tokens are rejected until it is corrected",
+              {"error", base::error_text(loaded)});
+}
+
+Authenticator::~Authenticator() = default;
+
+absl::Status Authenticator::load_provider() {
+  KEELSON_ASSIGN_OR_RETURN(const TokenOptions tokens,
+                           load_token_options(options_.auth_token, runtime_.files));
+  if (!tokens.unknown.empty()) {
+    KEELSON_LOG(runtime_.logger, kWarn, "unknown JWT options", {"keys", tokens.unknown});
+  }
+  if (tokens.type == TokenOptions::Type::kSimple) {
+    provider_ = make_simple_provider(options_.auth_token_ttl, runtime_.clock);
+  } else if (tokens.type == TokenOptions::Type::kJwt) {
+    KEELSON_ASSIGN_OR_RETURN(provider_, make_jwt_provider(tokens, runtime_.clock));
+  }
+  return absl::OkStatus();
+}
+
+model::SimpleTokens* Authenticator::simple_tokens() {
+  return provider_ ? provider_->simple_tokens() : nullptr;
+}
+
+void Authenticator::stop() {
+  lookups_.stop();
+  passwords_.stop();
+}
+
+Identity Authenticator::identify(const Credentials& credentials, Requirement requirement) {
+  Identity identity;
+  const std::string_view token = without_scheme(credentials.token.value_or(""));
+  if (!store_->auth_required()) {
+    identity.ahead = !token.empty() && provider_ && provider_->is_ahead(token, *store_);
+    return identity;
+  }
+  if (credentials.token) {
+    // The revision is read first: a change that revokes the token meanwhile also outdates it.
+    if (!provider_ || !provider_->find(token, store_->auth_revision(), identity)) {
+      identity.error = Error::kInvalidAuthToken;
+      return identity;
+    }
+  } else if (options_.client_cert_auth && !credentials.common_name.empty()) {
+    identity.user = credentials.common_name;
+    identity.auth_revision = model::kAnyAuthRevision;
+  }
+  if (requirement != Requirement::kNothing && identity.user.empty()) {
+    identity.error = Error::kUserEmpty;
+  } else if (requirement == Requirement::kRoot) {
+    identity.error = store_->auth_rules()->check_admin(identity.caller());
+  }
+  return identity;
+}
+
+void Authenticator::resolve(const Credentials& credentials, Requirement requirement, size_t bytes,
+                            base::Done<Identity> done) {
+  bytes += credentials.token.value_or("").size();
+  auto lookup = std::make_unique<Lookup>(
+      Lookup{credentials, requirement, lookups_.reserve(bytes), std::move(done)});
+  if (!lookup->reservation) return lookup->fail(Error::kRequestTooManyRequests);
+  lookups_.post([this, lookup = std::move(lookup)](Error stopped) mutable {
+    if (stopped != Error::kNone) return lookup->fail(stopped);
+    if (provider_) provider_->verify(lookup->token());
+    Identity identity = identify(lookup->credentials, lookup->requirement);
+    if (identity.accepted()) return std::move(lookup->done)(std::move(identity));
+    catch_up(std::move(lookup));
+  });
+}
+
+// Another member may have acknowledged a login, a grant or AuthDisable that is not applied here.
+void Authenticator::catch_up(std::unique_ptr<Lookup> lookup) {
+  if (store_->status().leader == MemberId()) return finish(*lookup, Error::kNoLeader);
+  store_->read_barrier([this, lookup = std::move(lookup)](Error error) mutable {
+    // The request's handler must not run on the store's threads.
+    lookups_.post([this, error, lookup = std::move(lookup)](Error stopped) {
+      if (stopped != Error::kNone) return lookup->fail(stopped);
+      finish(*lookup, error);
+    });
+  });
+}
+
+void Authenticator::finish(Lookup& lookup, Error barrier_error) {
+  Identity identity = identify(lookup.credentials, lookup.requirement);
+  if (identity.error == Error::kInvalidAuthToken) {
+    // The token may be valid: the client should try another member, not log in again.
+    if (barrier_error != Error::kNone && provider_ &&
+        provider_->is_ahead(lookup.token(), *store_)) {
+      return lookup.fail(barrier_error);
+    }
+    KEELSON_LOG(runtime_.logger, kWarn, "invalid auth token",
+                {"token-fingerprint", fingerprint(lookup.token(), runtime_.digests)});
+  }
+  std::move(lookup.done)(std::move(identity));
+}
+
+void Authenticator::require_root(std::string token, base::Done<Error> done) {
+  auto owned = std::make_unique<std::string>(std::move(token));
+  const Credentials credentials{*owned, {}};
+  resolve(credentials, Requirement::kRoot, 0,
+          [keep = std::move(owned), done = std::move(done)](const Identity& identity) mutable {
+            std::move(done)(identity.error);
+          });
+}
+
+}  // namespace keelson::auth

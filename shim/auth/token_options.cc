@@ -1,0 +1,63 @@
+#include "shim/auth/token_options.h"
+
+#include <memory>
+#include <optional>
+#include <set>
+
+#include "absl/strings/str_split.h"
+#include "api/base/duration_text.h"
+#include "api/base/status.h"
+
+namespace keelson::auth {
+namespace {
+
+absl::Status read_key_file(base::FileSystem& files, const std::string& path, std::string& out) {
+  constexpr size_t kMaxBytes = 1 << 20;
+  std::unique_ptr<base::File> file;
+  KEELSON_RETURN_IF_ERROR(files.open(path, base::OpenMode::kRead, 0, file).status());
+  KEELSON_RETURN_IF_ERROR(file->read_at(0, kMaxBytes + 1, out).status());
+  if (out.size() > kMaxBytes) return absl::InvalidArgumentError(path + " is larger than 1 MiB");
+  return absl::OkStatus();
+}
+
+absl::Status set_jwt_option(const std::string& name, const std::string& value,
+                            base::FileSystem& files, TokenOptions& out) {
+  if (name == "pub-key") return read_key_file(files, value, out.public_key);
+  if (name == "priv-key") return read_key_file(files, value, out.private_key);
+  if (name == "sign-method") {
+    out.sign_method = value;
+  } else if (name == "ttl") {
+    const std::optional<base::Duration> ttl = base::parse_duration(value);
+    if (!ttl) return absl::InvalidArgumentError("expected a duration such as 10m, got " + value);
+    out.ttl = *ttl;
+  } else {
+    out.unknown.push_back(name);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<TokenOptions> load_token_options(const std::string& flag, base::FileSystem& files) {
+  const std::vector<std::string> parts = absl::StrSplit(flag, ',');
+  TokenOptions out;
+  if (parts[0] == "simple") {
+    out.type = TokenOptions::Type::kSimple;
+  } else if (parts[0] == "jwt") {
+    out.type = TokenOptions::Type::kJwt;
+  } else if (!parts[0].empty()) {
+    return absl::InvalidArgumentError("unknown token type; use simple or jwt");
+  }
+  std::set<std::string> seen;
+  for (size_t i = 1; i < parts.size(); ++i) {
+    const std::vector<std::string> pair = absl::StrSplit(parts[i], '=');
+    const std::string& name = pair[0];
+    if (pair.size() != 2) return absl::InvalidArgumentError(name + ": expected NAME=VALUE");
+    if (!seen.insert(name).second) return absl::InvalidArgumentError(name + " is given twice");
+    if (out.type != TokenOptions::Type::kJwt || pair[1].empty()) continue;
+    KEELSON_RETURN_IF_ERROR(base::with_context(name, set_jwt_option(name, pair[1], files, out)));
+  }
+  return out;
+}
+
+}  // namespace keelson::auth
