@@ -3,6 +3,8 @@
 #include <array>
 #include <utility>
 
+#include "api/base/passwords.h"
+
 namespace keelson::migrate {
 
 namespace {
@@ -47,9 +49,9 @@ std::string shown(const Endpoint& endpoint) {
   const std::string kind(name_of(endpoint.kind));
   // The kind doubles as the URL's scheme, as in parse().
   if (kind.ends_with("postgres") && endpoint.place.starts_with("postgres://")) {
-    return kind + endpoint.place.substr(endpoint.place.find(':'));
+    return kind + base::mask_passwords(endpoint.place.substr(endpoint.place.find(':')));
   }
-  return kind + ":" + endpoint.place;
+  return kind + ":" + base::mask_passwords(endpoint.place);
 }
 
 }  // namespace keelson::migrate

@@ -29,7 +29,7 @@ struct Endpoint {
 absl::Status parse(std::string_view text, Endpoint& out);
 
 std::string_view name_of(Kind kind);
-// The kind and the place. Whoever shows it masks passwords.
+// The kind and the place, with passwords masked.
 std::string shown(const Endpoint& endpoint);
 
 }  // namespace keelson::migrate

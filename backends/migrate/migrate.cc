@@ -115,21 +115,25 @@ class Migration {
   // The destination is open to everybody only if the source was, or if the operator says so.
   absl::Status carry_auth(State& state) {
     const engine::AuthStatus auth = state.engine().auth_status();
+    const bool to_kine =
+        options_.to.kind == Kind::kKineSqlite || options_.to.kind == Kind::kKinePostgres;
+    if (to_kine && auth.revision > 1) {
+      report_.notes.emplace_back("users and roles are not copied, because kine has none");
+    }
     if (!auth.enabled) return absl::OkStatus();
     if (options_.disable_auth) {
       report_.notes.emplace_back(
           "authentication is enabled in the source and disabled in the destination");
       return state.disable_auth();
     }
-    if (options_.to.kind == Kind::kKineSqlite || options_.to.kind == Kind::kKinePostgres) {
+    if (to_kine) {
       return absl::FailedPreconditionError(
           "authentication is enabled in the source, and kine has no users or roles: pass "
           "--disable-auth to create a store without access control");
     }
     report_.notes.push_back(
-        "authentication stays enabled in the destination. This version of Keelson cannot log "
-        "clients in and will reject their requests; to serve without access control, migrate with "
-        "--disable-auth or start the server with --force-disable-auth=" +
+        "authentication stays enabled in the destination, with the same users, passwords and "
+        "roles, at auth revision " +
         std::to_string(auth.revision));
     return absl::OkStatus();
   }

@@ -2,6 +2,7 @@
 
 #include <span>
 
+#include "shim/cli/client_flags.h"
 #include "shim/cli/manual.h"
 #include "shim/cli/output.h"
 #include "shim/os/signals.h"
@@ -13,6 +14,7 @@ namespace {
 int exit_code(const Command& command, const absl::Status& status) {
   if (status.ok()) return 0;
   if (!status.message().empty()) print_message("error: " + base::error_text(status));
+  if (const std::string hint = credentials_hint(status); !hint.empty()) print_message(hint);
   if (!is_usage_error(status)) return 1;
   print_message("Run '" + command.title() + " --help' for usage.");
   return 2;

@@ -33,9 +33,23 @@ constexpr Flag kSkipHashCheck = {
 constexpr Flag kSchema = {"backend-schema", "NAME", "PostgreSQL schema of Keelson's tables.",
                           "keelson"};
 constexpr Flag kCaCert = {"cacert", "FILE",
-                          "CA bundle for verifying an https server. Defaults to the system's CAs."};
-constexpr Flag kCert = {"cert", "FILE", "TLS client certificate."};
-constexpr Flag kKey = {"key", "FILE", "Private key for --cert."};
+                          "CA bundle for verifying an https server. Defaults to ETCDCTL_CACERT, "
+                          "then to the system's CAs."};
+constexpr Flag kCert = {"cert", "FILE", "TLS client certificate. Defaults to ETCDCTL_CERT."};
+constexpr Flag kKey = {"key", "FILE", "Private key for --cert. Defaults to ETCDCTL_KEY."};
+
+constexpr Flag secret_flag(std::string_view name, std::string_view value, std::string_view help) {
+  return {.name = name, .value = value, .help = help, .secret = true};
+}
+constexpr Flag kUser = secret_flag("user", "USER",
+                                   "User with the root role, as NAME or NAME:PASSWORD. Prompts for "
+                                   "a missing password. Defaults to ETCDCTL_USER.");
+constexpr Flag kPassword =
+    secret_flag("password", "PASSWORD",
+                "Password for --user, which is then only a name. Defaults to ETCDCTL_PASSWORD.");
+constexpr Flag kJwt =
+    secret_flag("auth-jwt-token", "TOKEN",
+                "Token to send instead of logging in. Defaults to ETCDCTL_AUTH_JWT_TOKEN.");
 constexpr Flag kWriteOut = {"write-out", "table|json", "Output format. Short form: -w.", "table"};
 
 constexpr Flag kMigrateFlags[] = {
@@ -53,8 +67,8 @@ constexpr Flag kMigrateFlags[] = {
     {"bump-revision", "N", "Increase the destination's revision by N.", "0"},
     {"mark-compacted", "", "Mark all earlier revisions as compacted. Requires --bump-revision."},
     {"disable-auth", "",
-     "Disable authentication in the destination, keeping users and roles. With --live, skip the "
-     "check that authentication matches."},
+     "Disable authentication in the destination, keeping users and roles. With --live, never "
+     "enable it there."},
     {"name", "NAME", "Member name for a native destination.", "default"},
     {"initial-advertise-peer-urls", "URLS", "Peer URLs for a native destination.",
      "http://localhost:2380"},
@@ -62,9 +76,20 @@ constexpr Flag kMigrateFlags[] = {
     kCaCert,
     kCert,
     kKey,
+    kUser,
+    kPassword,
+    kJwt,
     {"to-cacert", "FILE", "CA bundle for the destination of --live. Defaults to --cacert."},
     {"to-cert", "FILE", "Client certificate for the destination of --live. Defaults to --cert."},
     {"to-key", "FILE", "Private key for --to-cert. Defaults to --key."},
+    secret_flag("to-user", "USER",
+                "User for the destination of --live. Defaults to KEELSON_MIGRATE_TO_USER, then to "
+                "the source's credentials."),
+    secret_flag("to-password", "PASSWORD",
+                "Password for the destination of --live. Defaults to KEELSON_MIGRATE_TO_PASSWORD."),
+    secret_flag(
+        "to-auth-jwt-token", "TOKEN",
+        "Token for the destination of --live. Defaults to KEELSON_MIGRATE_TO_AUTH_JWT_TOKEN."),
 };
 
 constexpr Flag kEndpointFlags[] = {
@@ -75,6 +100,9 @@ constexpr Flag kEndpointFlags[] = {
     kCaCert,
     kCert,
     kKey,
+    kUser,
+    kPassword,
+    kJwt,
 };
 
 constexpr Flag kInspectFlags[] = {
@@ -92,6 +120,9 @@ constexpr Flag kInspectFlags[] = {
     kCaCert,
     kCert,
     kKey,
+    kUser,
+    kPassword,
+    kJwt,
 };
 
 constexpr Command kCommands[] = {
@@ -99,9 +130,9 @@ constexpr Command kCommands[] = {
      .summary = "Copy a store between etcd, kine and Keelson's backends",
      .usage = "--from STORE --to STORE [flags]",
      .description =
-         "Copies keys, values, revisions, versions and leases into an empty store. The destination "
-         "becomes usable only after it has been read back and verified. If a run is interrupted, "
-         "repeat the command.\n"
+         "Copies keys, values, revisions, versions, leases, users and roles into an empty store. "
+         "The destination becomes usable only after it has been read back and verified. If a run "
+         "is interrupted, repeat the command.\n"
          "With --live, replays the source's transactions on a running server that was started from "
          "an earlier copy. To cut over, stop the source's clients and send SIGUSR1. The command "
          "then compares both stores, and exits with 0 if clients can switch to the destination.\n"

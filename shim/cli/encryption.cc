@@ -7,6 +7,8 @@
 #include "api/proto/encryption.grpc.pb.h"
 #include "shim/cli/encryption_report.h"
 #include "shim/cli/output.h"
+#include "shim/cli/password_prompt.h"
+#include "shim/cli/runtime.h"
 #include "shim/client/connection.h"
 
 namespace keelson::cli {
@@ -22,8 +24,10 @@ absl::StatusOr<Response> call_server(const FlagValues& flags,
                                                                               const Request&,
                                                                               Response*)) {
   const std::string endpoint = flags.text("endpoint");
-  const absl::StatusOr<client::Target> target =
-      client::parse_target(endpoint, {flags.text("cacert"), flags.text("cert"), flags.text("key")});
+  KEELSON_ASSIGN_OR_RETURN(ClientFlags client_flags,
+                           parse_client_flags(flags, process_environment, true));
+  KEELSON_RETURN_IF_ERROR(prompt_for_password(client_flags));
+  const absl::StatusOr<client::Target> target = client_flags.target(endpoint);
   if (!target.ok()) return base::with_context("--endpoint " + endpoint, target.status());
   KEELSON_ASSIGN_OR_RETURN(const auto connection,
                            client::Connection::open(*target, kEncryptionTimeout));

@@ -30,13 +30,20 @@ absl::StatusOr<FlagValues> FlagValues::parse(std::span<const Flag> flags,
                                              std::span<const std::string> arguments) {
   FlagValues out;
   out.flags_ = flags;
+  const Flag* previous = nullptr;
   for (size_t i = 0; i < arguments.size(); ++i) {
     const std::string& argument = arguments[i];
-    if (!argument.starts_with("-")) return usage_error("unexpected argument " + argument);
+    // A stray word after credentials is probably a password, or a part of one.
+    const auto shown = [&](const std::string& text) {
+      return previous != nullptr && previous->secret ? "after --" + std::string(previous->name)
+                                                     : text;
+    };
+    if (!argument.starts_with("-")) return usage_error("unexpected argument " + shown(argument));
     const size_t equals = argument.find('=');
     const std::string name = argument.substr(0, equals);
     const Flag* flag = out.find(name.substr(name.starts_with("--") ? 2 : 1));
-    if (flag == nullptr) return usage_error("unknown flag " + name);
+    if (flag == nullptr) return usage_error("unknown flag " + shown(name));
+    previous = flag;
     std::string value = "true";
     if (equals != std::string::npos) {
       value = argument.substr(equals + 1);

@@ -18,6 +18,7 @@ struct Flag {
   std::string_view value;
   std::string_view help;  // sentences; shell completions show only the first
   std::string_view default_value = {};
+  bool secret = false;  // the value may contain a password or token
 
   bool is_boolean() const { return value.empty(); }
   bool has_choices() const { return value.find('|') != std::string_view::npos; }
@@ -42,10 +43,6 @@ class FlagValues {
   bool is_set(std::string_view name) const { return values_.contains(name); }
   // The value given, or the default. REQUIRES: the command has this flag.
   std::string text(std::string_view name) const;
-  // The same for a flag whose default is the value of `other`.
-  std::string text_or_flag(std::string_view name, std::string_view other) const {
-    return text(is_set(name) ? name : other);
-  }
   bool boolean(std::string_view name) const { return text(name) == "true"; }
 
  private:

@@ -5,6 +5,7 @@
 #include "shim/cli/inspect_flags.h"
 #include "shim/cli/inspect_report.h"
 #include "shim/cli/output.h"
+#include "shim/cli/password_prompt.h"
 #include "shim/cli/progress_line.h"
 #include "shim/cli/runtime.h"
 #include "shim/cli/store_access.h"
@@ -24,6 +25,7 @@ absl::Status read_keys(const InspectFlags& flags, base::FileSystem& files,
 
 absl::Status run_inspect(const FlagValues& values) {
   KEELSON_ASSIGN_OR_RETURN(InspectFlags flags, parse_inspect_flags(values, process_environment));
+  KEELSON_RETURN_IF_ERROR(prompt_for_password(flags.source_client));
   Runtime runtime;
   KEELSON_RETURN_IF_ERROR(runtime.start());
   const migrate::Parts parts = runtime.parts();
@@ -32,7 +34,7 @@ absl::Status run_inspect(const FlagValues& values) {
     KEELSON_RETURN_IF_ERROR(base::with_context("--keys " + flags.keys_file,
                                                read_keys(flags, parts.files, keys.emplace())));
   }
-  configure_access(flags.source, flags.source_tls);
+  configure_access(flags.source, flags.source_client);
   ProgressLine line(parts.clock);
   const auto store = migrate::read_store(flags.source, parts, report_progress(line));
   line.end();

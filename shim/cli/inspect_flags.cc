@@ -6,7 +6,10 @@ absl::StatusOr<InspectFlags> parse_inspect_flags(const FlagValues& values,
                                                  const Environment& environment) {
   InspectFlags out;
   KEELSON_ASSIGN_OR_RETURN(out.source, parse_source(values, environment));
-  KEELSON_ASSIGN_OR_RETURN(out.source_tls, parse_tls_files(values));
+  const bool calls_server = out.source.from.kind == migrate::Kind::kEtcd;
+  KEELSON_ASSIGN_OR_RETURN(out.source_client,
+                           parse_client_flags(values, environment, calls_server));
+  KEELSON_RETURN_IF_ERROR(check_key_pair(values, out.source_client.tls));
   out.keys_file = values.text("keys");
   if (values.is_set("keys") && out.keys_file.empty()) return usage_error("--keys requires a file");
   out.storage_prefix = without_trailing_slashes(values.text("etcd-prefix"));

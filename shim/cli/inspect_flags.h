@@ -4,14 +4,14 @@
 #include <string>
 
 #include "backends/migrate/migrate.h"
+#include "shim/cli/client_flags.h"
 #include "shim/cli/store_flags.h"
-#include "shim/client/client_target.h"
 
 namespace keelson::cli {
 
 struct InspectFlags {
   migrate::Options source;
-  client::ClientFiles source_tls;
+  ClientFlags source_client;
   std::string keys_file;       // if empty, values are only counted
   std::string storage_prefix;  // --etcd-prefix without a trailing slash
   bool json = false;

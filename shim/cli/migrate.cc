@@ -3,6 +3,7 @@
 #include "shim/cli/migrate_flags.h"
 #include "shim/cli/migrate_live.h"
 #include "shim/cli/output.h"
+#include "shim/cli/password_prompt.h"
 #include "shim/cli/progress_line.h"
 #include "shim/cli/runtime.h"
 #include "shim/cli/store_access.h"
@@ -11,11 +12,12 @@ namespace keelson::cli {
 
 absl::Status run_migrate(const FlagValues& values) {
   KEELSON_ASSIGN_OR_RETURN(MigrateFlags flags, parse_migrate_flags(values, process_environment));
+  KEELSON_RETURN_IF_ERROR(prompt_for_password(flags.source_client));
   if (flags.live) return migrate_live(flags);
   Runtime runtime;
   KEELSON_RETURN_IF_ERROR(runtime.start());
   const migrate::Parts parts = runtime.parts();
-  configure_access(flags.options, flags.source_tls);
+  configure_access(flags.options, flags.source_client);
   ProgressLine line(parts.clock);
   migrate::Report report;
   absl::Status status = migrate::migrate(flags.options, parts, report_progress(line), report);

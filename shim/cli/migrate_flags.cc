@@ -57,7 +57,11 @@ absl::StatusOr<MigrateFlags> parse_migrate_flags(const FlagValues& values,
   MigrateFlags out;
   migrate::Options& options = out.options;
   KEELSON_ASSIGN_OR_RETURN(options, parse_source(values, environment));
-  KEELSON_ASSIGN_OR_RETURN(out.source_tls, parse_tls_files(values));
+  out.live = values.boolean("live");
+  const bool calls_server = out.live || options.from.kind == migrate::Kind::kEtcd;
+  KEELSON_ASSIGN_OR_RETURN(out.source_client,
+                           parse_client_flags(values, environment, calls_server));
+  KEELSON_RETURN_IF_ERROR(check_key_pair(values, out.source_client.tls));
   KEELSON_ASSIGN_OR_RETURN(options.to, parse_store(values, environment, "to"));
   KEELSON_ASSIGN_OR_RETURN(options.bump_revision,
                            parse_revision_bump(values.text("bump-revision")));
@@ -67,13 +71,10 @@ absl::StatusOr<MigrateFlags> parse_migrate_flags(const FlagValues& values,
   options.member.name = values.text("name");
   options.member.peer_urls = sql::parted(values.text("initial-advertise-peer-urls"), ',');
   options.member.cluster_token = values.text("initial-cluster-token");
-  out.destination_tls = {values.text_or_flag("to-cacert", "cacert"),
-                         values.text_or_flag("to-cert", "cert"),
-                         values.text_or_flag("to-key", "key")};
-  if (out.destination_tls.cert_file.empty() != out.destination_tls.key_file.empty()) {
-    return usage_error("--to-cert and --to-key must be set together");
-  }
-  out.live = values.boolean("live");
+  KEELSON_ASSIGN_OR_RETURN(out.destination_client,
+                           parse_destination_flags(values, environment, out.source_client));
+  const client::Credentials& own = out.destination_client.credentials;
+  out.same_credentials = own.user.empty() && own.token.empty() && !values.is_set("to-user");
   if (out.live) KEELSON_RETURN_IF_ERROR(check_live(options));
   if (options.mark_compacted && options.bump_revision == 0) {
     return usage_error("--mark-compacted requires --bump-revision");

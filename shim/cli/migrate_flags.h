@@ -2,16 +2,17 @@
 #pragma once
 
 #include "backends/migrate/migrate.h"
+#include "shim/cli/client_flags.h"
 #include "shim/cli/store_flags.h"
-#include "shim/client/client_target.h"
 
 namespace keelson::cli {
 
 struct MigrateFlags {
   migrate::Options options;
   bool live = false;
-  client::ClientFiles source_tls;
-  client::ClientFiles destination_tls;  // for --live
+  ClientFlags source_client;
+  ClientFlags destination_client;  // for --live
+  bool same_credentials = false;   // the destination takes the source's, once they are complete
 };
 
 absl::StatusOr<MigrateFlags> parse_migrate_flags(const FlagValues& values,

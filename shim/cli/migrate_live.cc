@@ -6,12 +6,15 @@
 #include <memory>
 #include <mutex>
 
+#include "backends/migrate/fetch_auth.h"
 #include "backends/migrate/kine/kine_origin.h"
 #include "backends/migrate/live/etcd_origin.h"
 #include "backends/migrate/live/follow.h"
 #include "shim/cli/output.h"
+#include "shim/cli/password_prompt.h"
 #include "shim/cli/progress_line.h"
 #include "shim/cli/runtime.h"
+#include "shim/cli/store_access.h"
 #include "shim/client/etcd_channel.h"
 #include "shim/os/signals.h"
 
@@ -98,28 +101,55 @@ std::string summarize(const live::Report& report) {
 }
 
 absl::StatusOr<client::Target> target_of(const std::string& flag, const migrate::Endpoint& store,
-                                         const client::ClientFiles& tls) {
+                                         const ClientFlags& flags) {
   if (is_kine(store)) return client::Target();  // read through SQL, never dialed
-  absl::StatusOr<client::Target> target = client::parse_target(store.place, tls);
+  absl::StatusOr<client::Target> target = flags.target(store.place);
   if (!target.ok()) return usage_error(flag + ": " + base::error_text(target.status()));
   return target;
+}
+
+absl::StatusOr<ClientFlags> destination_client(const MigrateFlags& flags) {
+  const client::Credentials& source = flags.source_client.credentials;
+  ClientFlags out = flags.destination_client;
+  KEELSON_RETURN_IF_ERROR(prompt_for_password(out, "Password for the destination: "));
+  if (flags.same_credentials) {
+    out.credentials = source;
+  } else if (out.credentials.user == source.user) {
+    out.credentials.fallback_password = source.password;  // valid once it has been replicated
+  }
+  return out;
+}
+
+live::ReadAuth auth_reader(const migrate::Endpoint& server, const ClientFlags& flags,
+                           const migrate::Parts& parts) {
+  return [server, access = snapshot_access(flags), parts] {
+    return migrate::fetch_auth(server.place, access, parts);
+  };
 }
 
 }  // namespace
 
 absl::Status migrate_live(const MigrateFlags& flags) {
   const migrate::Endpoint& source = flags.options.from;
-  KEELSON_ASSIGN_OR_RETURN(const auto to,
-                           target_of("--to", flags.options.to, flags.destination_tls));
-  KEELSON_ASSIGN_OR_RETURN(const auto from, target_of("--from", source, flags.source_tls));
+  KEELSON_ASSIGN_OR_RETURN(const ClientFlags destination, destination_client(flags));
+  KEELSON_ASSIGN_OR_RETURN(const auto to, target_of("--to", flags.options.to, destination));
+  KEELSON_ASSIGN_OR_RETURN(const auto from, target_of("--from", source, flags.source_client));
   Runtime runtime;
   KEELSON_RETURN_IF_ERROR(runtime.start());
   const migrate::Parts parts = runtime.parts();
   // Blocks the signals, so it must exist before gRPC starts its threads.
   Console console(parts.clock, parts.threads);
   live::Report report;
-  const live::Options options{client::dial_to(to), shown(source), shown(flags.options.to),
-                              flags.options.disable_auth};
+  const live::AuthOptions auth{
+      .read_source = auth_reader(source, flags.source_client, parts),
+      .read_destination = auth_reader(flags.options.to, destination, parts),
+      .keep_disabled = flags.options.disable_auth,
+      .destination_user = to.credentials.can_log_in() ? to.credentials.user : "",
+      .note = [&](const std::string& note) {
+        console.end();
+        print_message("note: " + note);
+      }};
+  const live::Options options{client::dial_to(to), shown(source), shown(flags.options.to), auth};
   live::EtcdOrigin etcd(client::dial_to(from), parts.threads);
   migrate::KineOrigin kine(source, parts, [&](base::Duration time) { console.rest(time); });
   live::Origin* origin = &etcd;

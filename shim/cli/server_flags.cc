@@ -16,6 +16,7 @@ constexpr std::string_view kGroupTitles[] = {"Member",
                                              "Maintenance and tuning",
                                              "Backends, memory and encryption",
                                              "kine compatibility",
+                                             "Flags of etcd 3.5 and 3.6",
                                              "Other"};
 static_assert(std::size(kGroupTitles) == static_cast<size_t>(config::FlagGroup::kOther) + 1);
 

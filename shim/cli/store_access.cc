@@ -23,12 +23,19 @@ void show(ProgressLine& line, const migrate::Progress& progress) {
 
 }  // namespace
 
-void configure_access(migrate::Options& options, const client::ClientFiles& tls) {
-  options.access.fetch = [tls](const std::string& endpoint, base::File& file) {
-    return client::fetch_snapshot(endpoint, tls, file);
+migrate::EtcdAccess snapshot_access(const ClientFlags& flags) {
+  migrate::EtcdAccess access;
+  access.fetch = [flags](const std::string& endpoint, base::File& file) -> absl::Status {
+    KEELSON_ASSIGN_OR_RETURN(const client::Target target, flags.target(endpoint));
+    return client::fetch_snapshot(target, file);
   };
   if (std::string directory = process_environment("TMPDIR"); !directory.empty())
-    options.access.folder = std::move(directory);
+    access.folder = std::move(directory);
+  return access;
+}
+
+void configure_access(migrate::Options& options, const ClientFlags& flags) {
+  options.access = snapshot_access(flags);
   options.max_bytes = static_cast<int64_t>(os::memory_bound().bytes / 100 * kMemoryPercent);
 }
 

@@ -2,14 +2,15 @@
 #pragma once
 
 #include "backends/migrate/migrate.h"
+#include "shim/cli/client_flags.h"
 #include "shim/cli/progress_line.h"
-#include "shim/client/client_target.h"
 
 namespace keelson::cli {
 
-// Sets how a snapshot is downloaded, where it is stored temporarily ($TMPDIR), and the memory
-// limit.
-void configure_access(migrate::Options& options, const client::ClientFiles& tls);
+// How a snapshot is downloaded, and where it is stored temporarily ($TMPDIR).
+migrate::EtcdAccess snapshot_access(const ClientFlags& flags);
+// Sets that and the memory limit.
+void configure_access(migrate::Options& options, const ClientFlags& flags);
 
 // Shows progress on `line`, which outlives it.
 migrate::ProgressFn report_progress(ProgressLine& line);

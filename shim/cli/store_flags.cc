@@ -52,12 +52,4 @@ absl::StatusOr<migrate::Options> parse_source(const FlagValues& flags,
   return out;
 }
 
-absl::StatusOr<client::ClientFiles> parse_tls_files(const FlagValues& flags) {
-  client::ClientFiles files = {flags.text("cacert"), flags.text("cert"), flags.text("key")};
-  if (files.cert_file.empty() != files.key_file.empty()) {
-    return usage_error("--cert and --key must be set together");
-  }
-  return files;
-}
-
 }  // namespace keelson::cli

@@ -2,18 +2,14 @@
 // are usage errors.
 #pragma once
 
-#include <functional>
 #include <string>
 #include <string_view>
 
 #include "backends/migrate/migrate.h"
+#include "shim/cli/client_flags.h"
 #include "shim/cli/flags.h"
-#include "shim/client/client_target.h"
 
 namespace keelson::cli {
-
-// Returns the value of an environment variable, or "".
-using Environment = std::function<std::string(const std::string& name)>;
 
 std::string without_trailing_slashes(std::string text);
 bool is_kine(const migrate::Endpoint& store);
@@ -25,7 +21,5 @@ absl::StatusOr<migrate::Endpoint> parse_store(const FlagValues& flags,
 // Parses --from and the flags that control how it is read.
 absl::StatusOr<migrate::Options> parse_source(const FlagValues& flags,
                                               const Environment& environment);
-// Parses --cacert, --cert and --key.
-absl::StatusOr<client::ClientFiles> parse_tls_files(const FlagValues& flags);
 
 }  // namespace keelson::cli

@@ -1,5 +1,6 @@
 #include "shim/client/call_status.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -69,6 +70,12 @@ absl::Status call_status(const grpc::Status& status, const Target& target, base:
   return {code,
           prefix + (message.empty() ? "invalid response, or an error without a message" : message) +
               " (gRPC status " + absl::StatusCodeToString(code) + ")"};
+}
+
+bool is_etcd_error(const absl::Status& status, std::initializer_list<model::Error> errors) {
+  return !status.ok() && std::ranges::any_of(errors, [&](model::Error error) {
+    return absl::StrContains(status.message(), std::string(model::text_of(error)));
+  });
 }
 
 }  // namespace keelson::client

@@ -4,8 +4,11 @@
 
 #include <grpcpp/support/status.h>
 
+#include <initializer_list>
+
 #include "absl/status/status.h"
 #include "api/base/clock.h"
+#include "api/model/errors.h"
 #include "shim/client/client_target.h"
 
 namespace keelson::client {
@@ -13,5 +16,8 @@ namespace keelson::client {
 // The message names the target. The code is kept, except that a reset stream or a malformed
 // response becomes Unavailable.
 absl::Status call_status(const grpc::Status& status, const Target& target, base::Duration timeout);
+
+// Whether `status`, with any context added, is one of these errors of an etcd server.
+bool is_etcd_error(const absl::Status& status, std::initializer_list<model::Error> errors);
 
 }  // namespace keelson::client

@@ -15,6 +15,15 @@ struct ClientFiles {
   std::string ca_file, cert_file, key_file;
 };
 
+// As in etcd's client, a token takes precedence, and a user without a password is ignored.
+struct Credentials {
+  std::string user = {}, password = {};
+  std::string token = {};              // sent as it is, and never renewed
+  std::string fallback_password = {};  // tried if the server rejects `password`
+
+  bool can_log_in() const { return token.empty() && !user.empty() && !password.empty(); }
+};
+
 struct Target {
   std::string host, port;
   // Replaces host and port: a path, or "@" and the name of an abstract socket. Plaintext only.
@@ -23,7 +32,7 @@ struct Target {
   ClientFiles files;
   std::string server_name;  // expected in the server's certificate; "" means the host
   bool verify = true;       // false accepts any certificate
-  std::string token;        // etcd's auth token, sent with every call
+  Credentials credentials;
   // For each address of the host, including the TLS and HTTP/2 handshakes.
   base::Duration connect_timeout = std::chrono::seconds(10);
 

@@ -1,5 +1,6 @@
 #include "shim/client/connection.h"
 
+#include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 
 #include <algorithm>
@@ -7,22 +8,45 @@
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/proto/rpc.grpc.pb.h"
 #include "shim/client/call_status.h"
 #include "shim/client/make_channel.h"
 #include "shim/client/stream.h"
 
 namespace keelson::client {
 
+namespace {
+
+// Each change of users or roles outdates a JWT, possibly before its first use.
+constexpr int kMaxTokenAttempts = 8;
+
+// gRPC aborts the process on any other metadata.
+absl::Status check_token(const std::string& token) {
+  if (std::ranges::all_of(token, [](char c) { return c >= ' ' && c <= '~'; }))
+    return absl::OkStatus();
+  return absl::InvalidArgumentError("the auth token is not printable ASCII");
+}
+
+bool needs_new_token(const absl::Status& status, bool sent_token) {
+  using enum model::Error;
+  if (is_etcd_error(status, {kInvalidAuthToken, kAuthOldRevision, kUserEmpty})) return true;
+  // Auth was enabled after the login, and the server took the certificate's CN for the user.
+  return !sent_token && is_etcd_error(status, {kPermissionDenied, kUserNotFound});
+}
+
+}  // namespace
+
 Connection::Connection(Target target, base::Duration timeout,
                        std::shared_ptr<grpc::Channel> channel)
-    : target_(std::move(target)), timeout_(timeout), channel_(std::move(channel)) {}
+    : target_(std::move(target)),
+      timeout_(timeout),
+      channel_(std::move(channel)),
+      token_(target_.credentials.token) {}
 
 absl::StatusOr<std::unique_ptr<Connection>> Connection::open(const Target& target,
                                                              base::Duration timeout) {
   const std::string context = "cannot connect to " + target.address();
-  // gRPC aborts the process on any other metadata.
-  if (!std::ranges::all_of(target.token, [](char c) { return c >= ' ' && c <= '~'; }))
-    return absl::InvalidArgumentError(context + ": the auth token is not printable ASCII");
+  KEELSON_RETURN_IF_ERROR(base::with_context(context, check_token(target.credentials.token)));
   absl::StatusOr<std::shared_ptr<grpc::Channel>> made = make_channel(target);
   if (!made.ok()) return base::with_context(context, made.status());
   return std::unique_ptr<Connection>(new Connection(target, timeout, *std::move(made)));
@@ -36,11 +60,51 @@ absl::Status Connection::call(const Rpc& rpc) {
 }
 
 absl::Status Connection::call_without_deadline(const Rpc& rpc) {
+  if (!target_.credentials.can_log_in()) return call_once(rpc);
+  absl::Status status;
+  for (int attempt = 0; attempt < kMaxTokenAttempts; ++attempt) {
+    if (!logged_in_) KEELSON_RETURN_IF_ERROR(log_in());
+    if (attempt > 1 && token_.empty()) return status;  // the server issues no token
+    status = call_once(rpc);
+    if (!needs_new_token(status, !token_.empty())) return status;
+    logged_in_ = false;
+  }
+  return absl::UnavailableError(status.message());
+}
+
+absl::Status Connection::log_in() {
+  const Credentials& credentials = target_.credentials;
+  token_.clear();
+  absl::Status status = authenticate(credentials.password);
+  if (is_etcd_error(status, {model::Error::kAuthFailed}) &&
+      !credentials.fallback_password.empty()) {
+    status = authenticate(credentials.fallback_password);
+  }
+  logged_in_ = status.ok() || absl::IsUnimplemented(status) ||
+               is_etcd_error(status, {model::Error::kAuthNotEnabled});
+  return logged_in_ ? absl::OkStatus() : status;
+}
+
+absl::Status Connection::authenticate(const std::string& password) {
+  etcdserverpb::AuthenticateRequest request;
+  request.set_name(target_.credentials.user);
+  request.set_password(password);
+  etcdserverpb::AuthenticateResponse response;
+  KEELSON_RETURN_IF_ERROR(call_once([&](grpc::ClientContext* context) {
+    context->set_deadline(deadline_after(timeout_));
+    return etcdserverpb::Auth::Stub(channel_).Authenticate(context, request, &response);
+  }));
+  KEELSON_RETURN_IF_ERROR(base::with_context(target_.address(), check_token(response.token())));
+  token_ = response.token();
+  return absl::OkStatus();
+}
+
+absl::Status Connection::call_once(const Rpc& rpc) {
   const auto cancelled = [this] {
     return absl::UnavailableError(target_.address() + ": call cancelled by shutdown");
   };
   grpc::ClientContext context;
-  if (!target_.token.empty()) context.AddMetadata("token", target_.token);
+  if (!token_.empty()) context.AddMetadata("token", token_);
   {
     base::Lock lock(mutex_);
     if (shut_) return cancelled();

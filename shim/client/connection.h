@@ -1,4 +1,4 @@
-// A gRPC C++ channel to one server, with timeouts, cancellation and readable errors:
+// A gRPC C++ channel to one server, with login, timeouts, cancellation and readable errors:
 //
 //   KEELSON_ASSIGN_OR_RETURN(const auto connection, Connection::open(target, timeout));
 //   return connection->call([&](grpc::ClientContext* context) {
@@ -10,6 +10,7 @@
 
 #include <functional>
 #include <memory>
+#include <string>
 
 #include "api/base/clock.h"
 #include "api/base/mutex.h"
@@ -38,9 +39,12 @@ class Connection {
   const std::shared_ptr<grpc::Channel>& channel() const { return channel_; }
   base::Duration timeout() const { return timeout_; }
 
-  // Runs a blocking call with timeout() as its deadline, and never retries it. Returns the server's
-  // code, Unavailable if the connection failed or was shut, DeadlineExceeded, or ResourceExhausted
-  // for a response above 64 MiB.
+  // Runs a blocking call with timeout() as its deadline. Returns the server's code, Unavailable if
+  // the connection failed or was shut, DeadlineExceeded, or ResourceExhausted for a response above
+  // 64 MiB.
+  //
+  // With a user and password, logs in before the first call. If the server rejects the token, logs
+  // in again and repeats `rpc`, which has had no effect. No other failure is retried.
   absl::Status call(const Rpc& rpc);
   // For streams, which limit each pause instead (shim/client/stream.h).
   absl::Status call_without_deadline(const Rpc& rpc);
@@ -51,9 +55,15 @@ class Connection {
  private:
   Connection(Target target, base::Duration timeout, std::shared_ptr<grpc::Channel> channel);
 
+  absl::Status call_once(const Rpc& rpc);
+  absl::Status log_in();
+  absl::Status authenticate(const std::string& password);
+
   const Target target_;
   const base::Duration timeout_;
   const std::shared_ptr<grpc::Channel> channel_;
+  std::string token_;  // empty also after a login at a server that has auth disabled
+  bool logged_in_ = false;
   base::Mutex mutex_;
   grpc::ClientContext* in_flight_ ABSL_GUARDED_BY(mutex_) = nullptr;
   bool shut_ ABSL_GUARDED_BY(mutex_) = false;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "api/proto/rpc.grpc.pb.h"
+#include "shim/client/auth_change.h"
 #include "shim/client/connection.h"
 #include "shim/client/stream.h"
 
@@ -55,6 +56,9 @@ class EtcdChannel final : public live::Channel {
   absl::Status call(const pb::AuthStatusRequest& in, pb::AuthStatusResponse& out) override {
     return connection_->call([&](auto* context) { return auth_.AuthStatus(context, in, &out); });
   }
+  absl::Status change_auth(const live::AuthChange& change) override {
+    return send_auth_change(*connection_, change);
+  }
 
   absl::Status watch(const pb::WatchRequest& request,
                      const live::OnResponse<pb::WatchResponse>& on_response) override {
@@ -85,29 +89,11 @@ class EtcdChannel final : public live::Channel {
   pb::Auth::Stub auth_{connection_->channel()};
 };
 
-absl::StatusOr<std::string> authenticate(const Target& target, const Login& login,
-                                         base::Duration timeout) {
-  KEELSON_ASSIGN_OR_RETURN(const auto connection, Connection::open(target, timeout));
-  pb::AuthenticateRequest request;
-  request.set_name(login.user);
-  request.set_password(login.password);
-  pb::AuthenticateResponse response;
-  KEELSON_RETURN_IF_ERROR(connection->call([&](grpc::ClientContext* context) {
-    return pb::Auth::Stub(connection->channel()).Authenticate(context, request, &response);
-  }));
-  return response.token();
-}
-
 }  // namespace
 
-live::Dial dial_to(const Target& target, const Login& login) {
-  return [target, login](base::Duration timeout) -> absl::StatusOr<std::unique_ptr<live::Channel>> {
-    Target authenticated = target;
-    // Like etcd's client, ignore a user without a password.
-    if (!login.user.empty() && !login.password.empty()) {
-      KEELSON_ASSIGN_OR_RETURN(authenticated.token, authenticate(target, login, timeout));
-    }
-    KEELSON_ASSIGN_OR_RETURN(auto connection, Connection::open(authenticated, timeout));
+live::Dial dial_to(const Target& target) {
+  return [target](base::Duration timeout) -> absl::StatusOr<std::unique_ptr<live::Channel>> {
+    KEELSON_ASSIGN_OR_RETURN(auto connection, Connection::open(target, timeout));
     return std::make_unique<EtcdChannel>(std::move(connection));
   };
 }

@@ -10,11 +10,9 @@
 
 namespace keelson::client {
 
-absl::Status fetch_snapshot(const std::string& endpoint, const ClientFiles& files,
-                            base::File& file) {
+absl::Status fetch_snapshot(const Target& target, base::File& file) {
   // A server may have to write the whole snapshot before it sends the first byte.
   const base::Duration timeout = std::chrono::minutes(5);
-  KEELSON_ASSIGN_OR_RETURN(const Target target, parse_target(endpoint, files));
   KEELSON_ASSIGN_OR_RETURN(const auto connection, Connection::open(target, timeout));
   uint64_t size = 0;
   base::IoError error;

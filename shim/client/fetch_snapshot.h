@@ -1,8 +1,6 @@
 // Downloads the snapshot of a running server with Maintenance.Snapshot.
 #pragma once
 
-#include <string>
-
 #include "absl/status/status.h"
 #include "api/base/file.h"
 #include "shim/client/client_target.h"
@@ -11,7 +9,6 @@ namespace keelson::client {
 
 // Writes the database, followed by its SHA-256, into the empty `file`. Blocks; gives up when the
 // server sends nothing for five minutes.
-absl::Status fetch_snapshot(const std::string& endpoint, const ClientFiles& files,
-                            base::File& file);
+absl::Status fetch_snapshot(const Target& target, base::File& file);
 
 }  // namespace keelson::client

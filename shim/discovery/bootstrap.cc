@@ -24,8 +24,9 @@ absl::StatusOr<migrate::live::Dial> make_dial(const config::Discovery& options,
   target->server_name = options.server_name;
   target->verify = options.verify;
   target->connect_timeout = options.dial_timeout;
-  target->token = options.auth_token;
-  return client::dial_to(*target, {options.user, options.password});
+  target->credentials = {options.user, options.password};
+  if (!target->credentials.can_log_in()) target->credentials.token = options.auth_token;
+  return client::dial_to(*target);
 }
 
 absl::Status by_registry(config::Config& config, const LocalMember& self, base::Logger& logger) {

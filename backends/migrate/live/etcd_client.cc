@@ -90,6 +90,10 @@ absl::Status EtcdClient::auth_status(AuthStatus& out) {
   return absl::IsUnimplemented(status) ? absl::OkStatus() : status;
 }
 
+absl::Status EtcdClient::change_auth(const AuthChange& change) {
+  return with_channel([&](Channel& channel) { return channel.change_auth(change); });
+}
+
 absl::Status EtcdClient::barrier() {
   constexpr LeaseId kBarrier = 0x6b65656c736f6e;  // "keelson"
   constexpr int64_t kTtl = 60;

@@ -11,6 +11,7 @@
 
 #include "api/base/ids.h"
 #include "api/model/key_value.h"
+#include "backends/migrate/live/auth_plan.h"
 #include "backends/migrate/live/server.h"
 
 namespace keelson::migrate::live {
@@ -18,11 +19,6 @@ namespace keelson::migrate::live {
 struct Hash {
   uint32_t hash = 0;
   Revision compacted = 0;  // 0: never
-};
-
-struct AuthStatus {
-  bool enabled = false;
-  uint64_t revision = 0;
 };
 
 struct LeaseState {
@@ -51,6 +47,7 @@ class EtcdClient {
   absl::Status hash(Revision at, Hash& out);
   // A server without the Auth service counts as one with auth disabled.
   absl::Status auth_status(AuthStatus& out);
+  absl::Status change_auth(const AuthChange& change);
   // Whether `at` can still be read.
   absl::Status readable(Revision at, bool& out);
   // Keys in [first, end).

@@ -30,7 +30,8 @@ class Follower {
         report_(report),
         to_(options.to),
         keeper_(options.to, seams.clock),
-        leases_(from_, to_, keeper_, seams.clock) {
+        leases_(from_, to_, keeper_, seams.clock),
+        auth_(options.auth, from_, to_, seams.clock) {
     keeper_.start(seams.threads);
   }
 
@@ -98,36 +99,25 @@ class Follower {
     while (!ended_ && !good(to_.revision(at), options_.to_name)) {
     }
     if (ended_ || !compare(at)) return;
+    // Only now: a server that is no copy of the source must keep its users.
+    while (!ended_ && !replicate_auth(&AuthReplicator::synchronize)) {
+    }
+    if (ended_) return;
     report_.began = at;
     replay_.emplace(to_, leases_, at);
     next_compaction_ = clock_.now() + kBetweenCompactions;
     tell();
   }
 
-  // Auth changes are not replayed, and HashKV does not cover them. False ends the migration.
-  bool compare_auth() {
-    if (options_.disable_auth) return true;
-    AuthStatus source, destination;
-    while (!ended_ && !good(from_.auth_status(source), options_.from_name)) {
-    }
-    if (!source.enabled) return !ended_;
-    while (!ended_ && !good(to_.auth_status(destination), options_.to_name)) {
-    }
-    if (ended_) return false;
-    if (!destination.enabled) {
-      fail("authentication is enabled at " + options_.from_name + " but not at " +
-           options_.to_name + ": pass --disable-auth to move to a server without access control");
-    } else if (destination.revision != source.revision) {
-      fail("users or roles have changed, which --live does not replay: the auth revision is " +
-           std::to_string(source.revision) + " at " + options_.from_name + " and " +
-           std::to_string(destination.revision) + " at " + options_.to_name +
-           "; copy the source to the destination again");
-    }
-    return !ended_;
+  // False: try again. A change at the source delays the cutover as a write does.
+  bool replicate_auth(absl::Status (AuthReplicator::*step)()) {
+    const AuthStatus before = auth_.source_status();
+    const bool replicated = good((auth_.*step)(), "replicating users and roles");
+    if (auth_.source_status() != before && replay_) moved_on(replay_->at() >= goal_);
+    return replicated;
   }
 
   bool compare(Revision at) {
-    if (!compare_auth()) return false;
     for (;;) {
       Comparison found;
       if (good(from_.compare(to_, at, found), "comparing source and destination")) {
@@ -162,13 +152,16 @@ class Follower {
   void replay() {
     if (!good(replay_->apply(*transaction_), options_.to_name)) return;
     transaction_.reset();
-    moved_on();
+    moved_on(replay_->at() > goal_);
   }
 
   void duties() {
     if (clock_.now() < next_duties_) return;
     next_duties_ = clock_.now() + kBetweenDuties;
-    if (!good(leases_.work(replay_->at()), "synchronizing leases")) return;
+    // No key is replayed while the destination may lack the source's access control.
+    while (!ended_ && !replicate_auth(&AuthReplicator::poll)) {
+    }
+    if (ended_ || !good(leases_.work(replay_->at()), "synchronizing leases")) return;
     if (clock_.now() >= next_compaction_) {
       next_compaction_ = clock_.now() + kBetweenCompactions;
       (void)good(from_.carry_compaction(to_, replay_->at()), "compacting the destination");
@@ -200,13 +193,15 @@ class Follower {
     const base::MonotonicTime now = clock_.now();
     if (now - last_replay_ < kAtRest) return;
     const Revision at = replay_->at();
+    const AuthStatus auth = auth_.source_status();
     Revision source = 0;
     if (!good(leases_.look(at), "synchronizing leases") || !compare(at) ||
+        !replicate_auth(&AuthReplicator::synchronize) ||
         !good(replay_->confirm(), options_.to_name) ||
         !good(from_.revision(source), options_.from_name)) {
       return;
     }
-    if (source != at) return;  // it comes
+    if (source != at || auth != auth_.source_status()) return;  // it comes
     report_.revision = at;
     report_.compacted = hash_.compacted;
     report_.hash_kv = hash_.hash;
@@ -215,9 +210,9 @@ class Follower {
   }
 
   // The source went on behind the revision at which it was to be left.
-  void moved_on() {
+  void moved_on(bool past_goal) {
     last_replay_ = clock_.now();
-    if (goal_ == 0 || replay_->at() <= goal_) goal_reached_ = last_replay_;
+    if (goal_ == 0 || !past_goal) goal_reached_ = last_replay_;
     if (goal_ == 0 || last_replay_ - goal_reached_ < kRestWithin) return;
     person_.not_yet(options_.from_name + " is still receiving writes: revision " +
                     std::to_string(replay_->at()) + "; stop its clients first");
@@ -232,6 +227,7 @@ class Follower {
   EtcdClient to_;
   Keeper keeper_;
   Leases leases_;
+  AuthReplicator auth_;
   std::optional<Replay> replay_;  // once the destination is known to hold a past of the source
   bool following_ = false;
   std::optional<Transaction> transaction_;  // the next one

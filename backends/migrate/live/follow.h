@@ -13,6 +13,7 @@
 #include "api/base/clock.h"
 #include "api/base/ids.h"
 #include "api/base/threads.h"
+#include "backends/migrate/live/auth_replicator.h"
 #include "backends/migrate/live/origin.h"
 #include "backends/migrate/live/server.h"
 
@@ -47,7 +48,7 @@ class Operator {
 struct Options {
   Dial to;
   std::string from_name, to_name;  // in sentences
-  bool disable_auth = false;       // the destination need not have the source's access control
+  AuthOptions auth;
 };
 
 struct Seams {

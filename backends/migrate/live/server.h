@@ -40,6 +40,8 @@ namespace keelson::migrate::live {
 
 namespace pb = ::etcdserverpb;
 
+struct AuthChange;
+
 // Whether a retry may succeed: Unavailable (no connection, no leader), DeadlineExceeded, or etcd's
 // "too many requests". A write that failed in this way may still have been applied.
 bool is_transient(const absl::Status& status);
@@ -64,6 +66,7 @@ class Channel {
   virtual absl::Status call(const pb::LeaseLeasesRequest&, pb::LeaseLeasesResponse&) = 0;
   virtual absl::Status call(const pb::HashKVRequest&, pb::HashKVResponse&) = 0;
   virtual absl::Status call(const pb::AuthStatusRequest&, pb::AuthStatusResponse&) = 0;
+  virtual absl::Status change_auth(const AuthChange&) = 0;
 
   // These send the requests, half-close the stream, and read until it ends.
   virtual absl::Status watch(const pb::WatchRequest&, const OnResponse<pb::WatchResponse>&) = 0;

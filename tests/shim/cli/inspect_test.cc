@@ -53,7 +53,7 @@ TEST(InspectFlags, EveryFlagIsTaken) {
   EXPECT_EQ(flags.source.wal_dir, "/w");
   EXPECT_TRUE(flags.source.skip_hash_check);
   EXPECT_EQ(flags.source.postgres_schema, "two");
-  EXPECT_EQ(flags.source_tls.key_file, "/ck");
+  EXPECT_EQ(flags.source_client.tls.key_file, "/ck");
   ASSERT_EQ(parse_inspect_arguments({"--from=kine-sqlite:/f", "--while-in-use"}, flags), "");
   EXPECT_TRUE(flags.source.while_in_use);
 }

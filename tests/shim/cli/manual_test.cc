@@ -95,15 +95,15 @@ TEST(Manual, EveryShellIsOfferedWhatHasAnEffect) {
   }
   EXPECT_TRUE(offered.contains("data-dir") && offered.contains("to-cacert") &&
               offered.contains("etcd-prefix"));
-  EXPECT_FALSE(offered.contains("snapshot-count") || offered.contains("discovery"));
+  EXPECT_FALSE(offered.contains("enable-pprof") || offered.contains("discovery"));
   const std::string fish = fish_completion(command_table());
   for (const std::string& name : offered) {
     EXPECT_TRUE(flags_in(bash_completion(command_table())).contains(name)) << name;
     EXPECT_TRUE(flags_in(zsh_completion(command_table())).contains(name)) << name;
     EXPECT_THAT(fish, HasSubstr(" -l " + name + " "));
   }
-  EXPECT_FALSE(flags_in(bash_completion(command_table())).contains("snapshot-count"));
-  EXPECT_THAT(fish, Not(HasSubstr("snapshot-count")));
+  EXPECT_FALSE(flags_in(bash_completion(command_table())).contains("enable-pprof"));
+  EXPECT_THAT(fish, Not(HasSubstr("enable-pprof")));
 }
 
 TEST(Manual, ValuesAreCompletedByWhatAFlagTakes) {

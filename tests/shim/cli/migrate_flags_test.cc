@@ -55,7 +55,8 @@ TEST(MigrateFlags, DefaultsAreThoseOfANewMember) {
   EXPECT_EQ(options.member.name, "default");
   EXPECT_THAT(options.member.peer_urls, ElementsAre("http://localhost:2380"));
   EXPECT_EQ(options.member.cluster_token, "etcd-cluster");
-  EXPECT_EQ(outcome.flags.source_tls.ca_file + outcome.flags.source_tls.cert_file, "");
+  EXPECT_EQ(outcome.flags.source_client.tls.ca_file + outcome.flags.source_client.tls.cert_file,
+            "");
 }
 
 TEST(MigrateFlags, EveryFlagIsTaken) {
@@ -75,9 +76,9 @@ TEST(MigrateFlags, EveryFlagIsTaken) {
   EXPECT_EQ(options.member.name, "m1");
   EXPECT_THAT(options.member.peer_urls, ElementsAre("http://a:1", "http://b:2"));
   EXPECT_EQ(options.member.cluster_token, "tk");
-  EXPECT_EQ(outcome.flags.source_tls.ca_file, "/ca");
-  EXPECT_EQ(outcome.flags.source_tls.cert_file, "/c");
-  EXPECT_EQ(outcome.flags.source_tls.key_file, "/k");
+  EXPECT_EQ(outcome.flags.source_client.tls.ca_file, "/ca");
+  EXPECT_EQ(outcome.flags.source_client.tls.cert_file, "/c");
+  EXPECT_EQ(outcome.flags.source_client.tls.key_file, "/k");
 }
 
 TEST(MigrateFlags, ASwitchCanBeTurnedOffAndTheLastOneCounts) {
@@ -171,6 +172,35 @@ TEST(MigrateFlags, NoComplaintRepeatsAnAddress) {
     EXPECT_THAT(parse({"--from=" + place, "--to=native:/d"}).error,
                 testing::AllOf(StartsWith("--from: "), testing::Not(HasSubstr("secret"))));
   }
+}
+
+TEST(MigrateFlags, NoErrorRepeatsAMisplacedPassword) {
+  EXPECT_EQ(error_with({"--user", "root", "secret"}), "unexpected argument after --user");
+  EXPECT_EQ(error_with({"--password=", "-secret"}), "unknown flag after --password");
+}
+
+TEST(MigrateFlags, EtcdctlVariablesAreDefaultsAndOnlyForServers) {
+  const std::map<std::string, std::string> environment = {
+      {"ETCDCTL_CACERT", "/ca"}, {"ETCDCTL_CERT", "/c"}, {"ETCDCTL_USER", "root"}};
+  Outcome outcome = parse({"--from=snapshot:/s", "--to=native:/d"}, environment);
+  EXPECT_EQ(outcome.error, "");
+  EXPECT_FALSE(outcome.flags.source_client.prompt);
+  outcome = parse({"--from=etcd:a:1", "--to=etcd:b:1", "--live", "--cacert=/own", "--key=/k"},
+                  environment);
+  EXPECT_TRUE(outcome.flags.source_client.prompt && outcome.flags.same_credentials);
+  EXPECT_EQ(outcome.flags.destination_client.tls.ca_file, "/own");
+  EXPECT_EQ(outcome.flags.destination_client.tls.cert_file, "/c");
+}
+
+TEST(MigrateFlags, TheDestinationCanHaveOtherCredentialsOrNone) {
+  std::vector<std::string> arguments = {"--from=etcd:a:1", "--to=etcd:b:1", "--live", "--user=a:b"};
+  const MigrateFlags flags = parse(arguments, {{"KEELSON_MIGRATE_TO_USER", "c:d:e"}}).flags;
+  EXPECT_FALSE(flags.same_credentials);
+  EXPECT_EQ(flags.destination_client.credentials.user, "c");
+  EXPECT_EQ(flags.destination_client.credentials.password, "d:e");
+  EXPECT_TRUE(parse(arguments).flags.same_credentials);
+  arguments.emplace_back("--to-user=");
+  EXPECT_FALSE(parse(arguments).flags.same_credentials);
 }
 
 TEST(MigrateFlags, HelpNamesEveryKindOfStore) {

@@ -164,7 +164,7 @@ TEST_F(ConnectionTest, AcceptsEtcdEndpointsButNoGrpcSchemes) {
 
 TEST_F(ConnectionTest, RejectsATokenThatCannotBeSent) {
   Target target = loopback(server_->port());
-  target.token = "secret\n";
+  target.credentials.token = "secret\n";
   EXPECT_THAT(echo(target), FailsWith(Code::kInvalidArgument, "token is not printable ASCII"));
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/proto/rpc.pb.h"
+#include "backends/migrate/live/auth_plan.h"
 #include "backends/migrate/live/server.h"
 
 namespace keelson::migrate::live {
@@ -48,6 +49,7 @@ class FakeChannel final : public Channel {
   absl::Status call(const pb::AuthStatusRequest& in, pb::AuthStatusResponse& out) override {
     return forward(in, out);
   }
+  absl::Status change_auth(const AuthChange& in) override { return forward(in); }
   absl::Status watch(const pb::WatchRequest& in,
                      const OnResponse<pb::WatchResponse>& out) override {
     return forward(in, out);
@@ -59,10 +61,10 @@ class FakeChannel final : public Channel {
   void shut() override {}
 
  private:
-  template <class In, class Out>
-  absl::Status forward(const In& in, Out& out) {
-    if constexpr (requires { server_.serve(in, out); }) {
-      return server_.serve(in, out);
+  template <class In, class... Out>
+  absl::Status forward(const In& in, Out&... out) {
+    if constexpr (requires { server_.serve(in, out...); }) {
+      return server_.serve(in, out...);
     } else {
       ADD_FAILURE() << "unexpected request: " << testing::PrintToString(in);
       return absl::UnimplementedError("unexpected request");

@@ -13,6 +13,7 @@
 
 #include "backends/migrate/live/etcd_client.h"
 #include "backends/migrate/live/origin.h"
+#include "tests/backends/migrate/live/fake_auth.h"
 #include "tests/backends/migrate/live/fake_channel.h"
 #include "tests/support/status.h"
 
@@ -30,7 +31,7 @@ class FakeServer {
   std::vector<std::string> calls;  // the methods, in order
   std::deque<Fate> fates;          // of the next calls
   absl::Status refusal;            // of the next transaction, unless it is ok
-  AuthStatus auth;
+  AuthData auth{{false, 1}, {}, {}};
 
   Dial dial() { return dial_fake(*this); }
 
@@ -52,8 +53,14 @@ class FakeServer {
   }
   absl::Status serve(const pb::AuthStatusRequest&, pb::AuthStatusResponse& out) {
     return run("AuthStatus", [&] {
-      out.set_enabled(auth.enabled);
-      out.set_authrevision(auth.revision);
+      out.set_enabled(auth.status.enabled);
+      out.set_authrevision(auth.status.revision);
+      return absl::OkStatus();
+    });
+  }
+  absl::Status serve(const AuthChange& change) {
+    return run("AuthChange", [&] {
+      apply_change(change, auth);
       return absl::OkStatus();
     });
   }
@@ -125,10 +132,11 @@ class FakeOrigin final : public Origin {
  public:
   std::set<LeaseId> leases_there;
   Revision at = 10;
+  std::string difference;  // that compare() reports
 
-  AuthStatus auth;
+  AuthData auth{{false, 1}, {}, {}};
   absl::Status auth_status(AuthStatus& out) override {
-    out = auth;
+    out = auth.status;
     return {};
   }
   absl::Status revision(Revision& out) override {
@@ -147,7 +155,10 @@ class FakeOrigin final : public Origin {
     out = leases_there.contains(id) ? 30 : 0;
     return {};
   }
-  absl::Status compare(EtcdClient&, Revision, Comparison&) override { return {}; }
+  absl::Status compare(EtcdClient&, Revision, Comparison& out) override {
+    out.difference = difference;
+    return {};
+  }
   absl::Status carry_compaction(EtcdClient&, Revision) override { return {}; }
 };
 

@@ -21,13 +21,13 @@ class Impatient final : public Operator {
     clock_.advance(std::chrono::milliseconds(300));
     return following ? Order::kCutOver : Order::kFollow;
   }
-  void not_yet(const std::string&) override {}
+  void not_yet(const std::string&) override { postponed = true; }
   void tell(const Progress& progress) override {
     if (progress.replayed > 0 && !std::exchange(following, true)) then();
   }
   void rest(base::Duration) override {}
 
-  bool following = false;
+  bool following = false, postponed = false;
   std::function<void()> then = [] {};
 
  private:
@@ -36,11 +36,23 @@ class Impatient final : public Operator {
 
 class FollowTest : public testing::Test {
  protected:
-  std::string run(bool disable_auth = false) {
-    return error_message(follow({server_.dial(), "old", "new", disable_auth}, source_, person_,
+  std::string run() {
+    return error_message(follow({server_.dial(), "old", "new", auth_}, source_, person_,
                                 {clock_, threads_}, report_));
   }
+  AuthData snapshot(const AuthData& of) {
+    ++snapshots_;
+    return of;
+  }
+  void add_user(const std::string& name) {
+    apply_change({AuthChange::Kind::kAddUser, name}, source_.auth);
+  }
 
+  int snapshots_ = 0;
+  std::string notes_;
+  AuthOptions auth_{.read_source = [this] { return snapshot(source_.auth); },
+                    .read_destination = [this] { return snapshot(server_.auth); },
+                    .note = [this](const std::string& note) { notes_ += note; }};
   FakeOrigin source_;
   FakeServer server_;
   tests::ManualClock clock_;
@@ -52,6 +64,7 @@ class FollowTest : public testing::Test {
 TEST_F(FollowTest, EndsWhenBothAreEqual) {
   EXPECT_EQ(run(), "");
   EXPECT_EQ(report_.revision, 10);
+  EXPECT_EQ(snapshots_, 0);
 }
 
 // Both were compared at the last revision that was replayed. What came behind it at the destination
@@ -64,22 +77,86 @@ TEST_F(FollowTest, ADestinationThatWentOnByItselfIsNotEqual) {
             "a lease expired there");
 }
 
-TEST_F(FollowTest, RefusesAnOpenDestinationUnlessTold) {
-  source_.auth = {true, 7};
-  EXPECT_THAT(run(), testing::HasSubstr("authentication is enabled at old but not at new"));
-  EXPECT_FALSE(person_.following);
-  EXPECT_EQ(run(true), "");
+TEST_F(FollowTest, ProtectsAnOpenDestinationBeforeReplayingUnlessTold) {
+  source_.auth = only_root(true);
+  auth_.keep_disabled = true;
+  EXPECT_EQ(run(), "");
+  EXPECT_TRUE(server_.auth.users == source_.auth.users && !server_.auth.status.enabled);
+  auth_.keep_disabled = person_.following = false;
+  person_.then = [&] { EXPECT_TRUE(server_.auth.status.enabled); };
+  EXPECT_EQ(run(), "");
+  EXPECT_THAT(notes_, testing::HasSubstr("enabled authentication at the destination"));
 }
 
-TEST_F(FollowTest, NoticesAuthEnabledDuringTheMigration) {
-  person_.then = [&] { source_.auth = {true, 7}; };
-  EXPECT_THAT(run(), testing::HasSubstr("authentication is enabled at old but not at new"));
+TEST_F(FollowTest, RefusesADestinationWithoutTheAuthServiceUnlessTold) {
+  source_.auth = only_root(true);
+  server_.auth = {};
+  EXPECT_THAT(run(), testing::HasSubstr("has no Auth service"));
+  auth_.keep_disabled = true;
+  EXPECT_EQ(run(), "");
 }
 
-TEST_F(FollowTest, NoticesPermissionsChangedDuringTheMigration) {
-  source_.auth = server_.auth = {true, 7};
-  person_.then = [&] { ++source_.auth.revision; };
-  EXPECT_THAT(run(), testing::HasSubstr("the auth revision is 8 at old and 7 at new"));
+TEST_F(FollowTest, EqualAuthRevisionsDoNotProveEqualPasswords) {
+  source_.auth = server_.auth = only_root(true);
+  source_.auth.users["root"].password_hash = "new";
+  EXPECT_EQ(run(), "");
+  EXPECT_EQ(server_.auth.users["root"].password_hash, "new");
+  EXPECT_EQ(snapshots_, 3) << "one of each server, and one to verify; none at the cutover";
+}
+
+TEST_F(FollowTest, TheCutoverReplicatesADeferredChangeDespiteALostResponse) {
+  source_.auth = server_.auth = only_root(true);
+  auth_.read_source = [&] {
+    clock_.advance(std::chrono::minutes(1));
+    if (person_.following) server_.fates = {Fate::kLostAfter};
+    return source_.auth;
+  };
+  person_.then = [&] { add_user("ann"); };
+  EXPECT_EQ(run(), "");
+  EXPECT_TRUE(server_.auth.users == source_.auth.users);
+}
+
+TEST_F(FollowTest, ContinuingAuthChangesPostponeTheCutover) {
+  source_.auth = server_.auth = only_root(true);
+  auth_.read_source = [&] {
+    AuthData copy = snapshot(source_.auth);
+    if (!person_.postponed && snapshots_ < 100) add_user(std::to_string(snapshots_));
+    return copy;
+  };
+  EXPECT_EQ(run(), "");
+  EXPECT_TRUE(person_.postponed && server_.auth.users == source_.auth.users);
+}
+
+TEST_F(FollowTest, DisablesAuthOnlyAfterSeeingTheSourceDoSo) {
+  source_.auth = only_root(false);
+  add_user("ann");
+  server_.auth = only_root(true);
+  EXPECT_EQ(run(), "");
+  EXPECT_EQ(server_.auth.status, only_root(true).status);
+  EXPECT_THAT(notes_, testing::HasSubstr("keeps its own users"));
+  source_.auth.status.enabled = true;
+  person_.following = false;
+  person_.then = [&] { apply_change({AuthChange::Kind::kDisable}, source_.auth); };
+  EXPECT_EQ(run(), "");
+  EXPECT_FALSE(server_.auth.status.enabled);
+}
+
+TEST_F(FollowTest, EnablesAuthAgainIfSomebodyDisablesItAtTheDestination) {
+  source_.auth = server_.auth = only_root(true);
+  person_.then = [&] { apply_change({AuthChange::Kind::kDisable}, server_.auth); };
+  EXPECT_EQ(run(), "");
+  EXPECT_TRUE(server_.auth.status.enabled);
+}
+
+TEST_F(FollowTest, DeletesNeitherItsOwnUserNorThoseOfAnUnrelatedServer) {
+  source_.auth = server_.auth = only_root(true);
+  server_.auth.users["admin"] = {"hash", false, {"root"}};
+  source_.difference = "differs";
+  EXPECT_EQ(run(), "new differs");
+  source_.difference.clear();
+  auth_.destination_user = "admin";
+  EXPECT_THAT(run(), testing::HasSubstr("--to-user is not one of them"));
+  EXPECT_TRUE(server_.auth.users.contains("admin"));
 }
 
 }  // namespace
