@@ -88,10 +88,18 @@ void Exchange::pump() {
     handler_paused_ = handler_paused_ && handler_->wants_pause();
   }
   read_requests();
-  if (transport_paused_ && wants_input()) {
-    transport_paused_ = false;
-    client_.http->read_on();
-  }
+  resume_input();
+}
+
+void Exchange::on_writable() {
+  resume_input();  // first, or a busy watch would keep its WebSocket from ever being read
+  pump();
+}
+
+void Exchange::resume_input() {
+  if (!transport_paused_ || !wants_input()) return;
+  transport_paused_ = false;
+  client_.http->read_on();
 }
 
 bool Exchange::on_data(std::string_view piece) {

@@ -49,7 +49,7 @@ class Exchange final : public base::HttpReceiver {
 
   bool on_data(std::string_view piece) override;
   void on_whole() override;
-  void on_writable() override { pump(); }
+  void on_writable() override;
   void on_drain() override;
   bool on_stop() override;
   void on_end(std::string_view error) override;
@@ -64,6 +64,7 @@ class Exchange final : public base::HttpReceiver {
   void pump();
 
   bool wants_input();
+  void resume_input();
   void read_requests();
   void on_json(std::string_view json);
   void on_malformed(const absl::Status& error);

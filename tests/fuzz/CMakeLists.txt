@@ -2,7 +2,7 @@
 file(GLOB targets CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_*.cc)
 add_custom_target(fuzz_all)
 set(libraries backends_bbolt backends_crypt backends_native backends_memory backends_store shim_transport shim_rpc
-              shim_config shim_os raft_peer raft_wal api_proto_all)
+              shim_config shim_gateway shim_os raft_peer raft_wal api_proto_all)
 foreach(source ${targets})
   get_filename_component(name ${source} NAME_WE)
   add_executable(${name} ${source})

@@ -28,5 +28,6 @@ int main(int argc, char** argv) {
   keelson::fuzz::flag_seeds(sink);
   keelson::fuzz::peer_seeds(sink);
   keelson::fuzz::encryption_seeds(sink);
+  keelson::fuzz::gateway_seeds(sink);
   return good ? 0 : 1;
 }

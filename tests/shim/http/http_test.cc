@@ -365,5 +365,19 @@ TEST(HttpQuery, DecodesAndKeepsBrokenEscapes) {
   EXPECT_FALSE(query.has("e"));
 }
 
+TEST_F(Http, TheGatewayIsUnavailableUntilTheServerIsReady) {
+  HttpOptions options;
+  options.gateway = [](const auto&...) { return nullptr; };
+  const Handlers handlers = make_handlers(logger_, metrics_, options);
+  const transport::HttpRequest request{"POST", "/v3/kv/range", "", {}, "", {}};
+  EXPECT_FALSE(handlers.client_streams(request));
+  const transport::HttpResponse response = ask_of(handlers.clients, "POST", request.path);
+  EXPECT_EQ(response.status, 503);
+  EXPECT_TRUE(response.body.starts_with(R"({"code":14,)"));
+  handlers.on_ready(store_, cluster_);
+  EXPECT_TRUE(handlers.client_streams(request));
+  EXPECT_EQ(ask_of(handlers.metrics, "POST", request.path).status, 404);
+}
+
 }  // namespace
 }  // namespace keelson::http
