@@ -186,6 +186,7 @@ void GrpcCall::enqueue(base::Payload payload) {
 void GrpcCall::count_handled(int code) {
   if (std::exchange(counted_, true)) return;
   entry_.count_handled(code);
+  call_timer_.stop(info_->peer, out_.empty() ? nullptr : &out_.front().payload);
   if (entry_.seconds == nullptr) [[likely]]
     return;
   const base::Duration took = session->shared().clock.now() - begun_;
@@ -313,6 +314,7 @@ void GrpcCall::run_unary() {
     session->answers().begin_list();
   }
   hold(0);
+  call_timer_.start(*entry_.method, request_, begun_);
   entry_.method->unary(shared_from_this(), std::move(request_));
 }
 

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/container/inlined_vector.h"
+#include "shim/transport/grpc/call_timer.h"
 #include "shim/transport/grpc/deframe.h"
 #include "shim/transport/grpc/method_index.h"
 #include "shim/transport/http2/h2_stream.h"
@@ -122,6 +123,7 @@ class GrpcCall final : public Call,
   bool may_list_ = false, counted_list_ = false, large_reply_ = false;
   bool done_ = false, counted_ = false;
   bool writable_due_ = false, ended_ = false;
+  CallTimer call_timer_;
 };
 
 }  // namespace keelson::transport
