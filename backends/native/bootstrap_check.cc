@@ -4,6 +4,7 @@
 #include <string>
 
 #include "api/base/bytes.h"
+#include "api/base/status.h"
 
 namespace keelson::native {
 
@@ -37,11 +38,9 @@ absl::Status check_never_started(MemberId self, std::span<const std::string> pee
   return absl::OkStatus();
 }
 
-// The flags of a cluster that has grown give other IDs than it has, so the URLs count too.
 absl::Status check_bootstrap(const backends::Identity& self, std::span<const std::string> peer_urls,
                              std::span<const PeerReport> peers) {
-  if (absl::Status status = check_never_started(self.member, peer_urls, peers); !status.ok())
-    return status;
+  KEELSON_RETURN_IF_ERROR(check_never_started(self.member, {}, peers));
   size_t responded = 1;  // this member
   for (const PeerReport& peer : peers) {
     const bool same_cluster =
@@ -52,6 +51,14 @@ absl::Status check_bootstrap(const backends::Identity& self, std::span<const std
                                   "and start it with --initial-cluster-state=existing");
     }
     if (same_cluster || peer.state == State::kEmpty) ++responded;
+  }
+  // Another cluster has a member at this URL. Either that cluster has grown, so that its flags give
+  // other IDs, or the operator is replacing it member by member. Neither may bootstrap while it
+  // runs.
+  if (const absl::Status taken = check_never_started(self.member, peer_urls, peers); !taken.ok()) {
+    return absl::UnavailableError(
+        base::error_text(taken) +
+        ". To replace the cluster with an empty one, stop its remaining members");
   }
   if (std::ranges::count(peers, State::kRecovering, &PeerReport::state) > 0) {
     return absl::UnavailableError("a peer is still loading its data");

@@ -39,9 +39,9 @@ absl::Status check_never_started(MemberId self, std::span<const std::string> pee
                                  std::span<const PeerReport> peers);
 
 // For a member of a new cluster; `peers` has one report for each other initial member.
-// FailedPrecondition: as above, or `self` was removed. Unavailable: ask again, because a peer is
-// recovering or too few have responded to make a quorum, without which nothing could be served
-// anyway.
+// FailedPrecondition: `self` has run before or was removed. Unavailable: ask again, because another
+// cluster has a member at one of `peer_urls`, a peer is recovering, or too few have responded to
+// make a quorum, without which nothing could be served anyway.
 absl::Status check_bootstrap(const backends::Identity& self, std::span<const std::string> peer_urls,
                              std::span<const PeerReport> peers);
 

@@ -17,6 +17,16 @@ struct LogMetrics {
                                      "Bytes written to the write-ahead log.")),
         checkpoint_seconds(histogram(registry, "etcd_disk_backend_commit_duration_seconds",
                                      "Time taken to save a checkpoint.")),
+        snapshot_sync_seconds(histogram(registry, "etcd_snap_db_fsync_duration_seconds",
+                                        "Latency of the final sync of a received snapshot.")),
+        snapshot_save_seconds(registry.histogram("etcd_snap_db_save_total_duration_seconds",
+                                                 "Time taken to receive and save a snapshot.",
+                                                 base::Histogram::exponential(0.1, 2, 10))),
+        installing_snapshot(registry.gauge("etcd_server_snapshot_apply_in_progress_total",
+                                           "1 while this member installs a received snapshot.")),
+        late_heartbeats(registry.counter(
+            "etcd_server_heartbeat_send_failures_total",
+            "Heartbeats that the leader sent late, usually because of a slow disk.")),
         disk_full(
             registry.gauge("keelson_disk_full", "1 while this member is out of disk space.")) {}
 
@@ -24,6 +34,10 @@ struct LogMetrics {
   base::Histogram& write_seconds;
   base::Gauge& written_bytes;  // etcd's type for it
   base::Histogram& checkpoint_seconds;
+  base::Histogram& snapshot_sync_seconds;
+  base::Histogram& snapshot_save_seconds;
+  base::Gauge& installing_snapshot;
+  base::Counter& late_heartbeats;
   base::Gauge& disk_full;
 
  private:

@@ -110,6 +110,9 @@ class NativeLog final : public backends::Log, private node::Application {
   void on_snapshot_sent(MemberId member, bool succeeded);
   bool install(const core::Snapshot& snapshot, const core::HardState& state) override;
   absl::Status load_snapshot(const core::Snapshot& snapshot);
+  MemberId electable_successor() const;
+  void finish_step_down(model::Error error);
+  void report_late_heartbeat();
   void check_deadlines();
 
   // A snapshot that a follower is receiving or loading. The entries after it must be retained.
@@ -142,6 +145,8 @@ class NativeLog final : public backends::Log, private node::Application {
   uint64_t change_id_ = 0;
   std::map<MemberId, SnapshotInFlight> sending_;
   std::optional<base::MonotonicTime> removed_;  // when this member learned of its removal
+  std::vector<base::Done<model::Error>> stepping_down_;
+  std::optional<base::MonotonicTime> heartbeat_due_;  // while this member leads others
 
   std::atomic<uint64_t> last_{0}, commit_{0}, term_{0}, leader_{0}, applied_{0};
   // This member is the only one, and everything that others may have acknowledged lies before this

@@ -1,8 +1,10 @@
 // NativeLog's dealings with peers: the peer set, snapshots and leadership transfer.
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "api/base/status.h"
@@ -89,12 +91,55 @@ void NativeLog::transfer(MemberId to, base::Done<model::Error> done) {
 
 void NativeLog::step_down(base::Done<model::Error> done) {
   inbox_.run([this, done = std::move(done)]() mutable {
-    const MemberId next = core::successor(node_->raft());
-    transfer(next == MemberId() ? metadata_.member : next, std::move(done));
+    stepping_down_.push_back(std::move(done));
+    const MemberId next = electable_successor();
+    transfer(next == MemberId() ? metadata_.member : next,
+             [this](model::Error error) { finish_step_down(error); });
   });
 }
 
+// The most up-to-date connected voter, or 0 if too few voters are connected to elect one.
+MemberId NativeLog::electable_successor() const {
+  const core::Raft& raft = node_->raft();
+  std::tuple<bool, Index, MemberId> best;
+  size_t votes = raft.members().is_voter(metadata_.member) ? 1 : 0;
+  for (MemberId id : raft.members().voters()) {
+    if (id == metadata_.member || network_ == nullptr || !network_->active_since(id)) continue;
+    ++votes;
+    const core::Progress* peer = raft.progress(id);  // null once this member no longer leads
+    best = std::max(best, peer != nullptr ? std::tuple(peer->recently_active(), peer->match(), id)
+                                          : std::tuple(false, Index(), id));
+  }
+  return votes >= raft.members().quorum() ? std::get<MemberId>(best) : MemberId();
+}
+
+void NativeLog::finish_step_down(model::Error error) {
+  for (auto& done : std::exchange(stepping_down_, {})) std::move(done)(error);
+}
+
+// A leader sends heartbeats on every tick. As in etcd, they are late after two intervals.
+void NativeLog::report_late_heartbeat() {
+  const size_t members = members_.roster().members.size();
+  const bool leads_others = members > 1 && node_->raft().role() == core::Role::kLeader;
+  const auto previous =
+      std::exchange(heartbeat_due_, leads_others ? node_->next_wakeup() : std::nullopt);
+  if (!previous || !heartbeat_due_) return;
+  const base::Duration gap = *heartbeat_due_ - *previous, expected = 2 * options_.heartbeat;
+  if (gap <= expected) return;
+  metrics_.late_heartbeats.add(members - 1);
+  KEELSON_LOG(parts_.logger, kWarn,
+              "leader failed to send out heartbeat on time; took too long, leader is overloaded "
+              "likely from slow disk",
+              {"heartbeat-interval", options_.heartbeat}, {"expected-duration", expected},
+              {"exceeded-duration", gap - expected});
+}
+
 void NativeLog::check_deadlines() {
+  report_late_heartbeat();
+  // When a whole cluster stops, the quorum may go away during the transfer.
+  if (!stepping_down_.empty() && electable_successor() == MemberId()) {
+    finish_step_down(model::Error::kNoLeader);
+  }
   if (!removed_ && sending_.empty()) return;
   const base::MonotonicTime now = parts_.clock.now();
   std::erase_if(sending_, [&](const auto& each) { return each.second.until < now; });
@@ -119,6 +164,8 @@ bool NativeLog::install(const core::Snapshot& snapshot, const core::HardState& s
 }
 
 absl::Status NativeLog::load_snapshot(const core::Snapshot& snapshot) {
+  metrics_.installing_snapshot.set(1);
+  const absl::Cleanup installed = [this] { metrics_.installing_snapshot.set(0); };
   KEELSON_ASSIGN_OR_RETURN(const auto checkpoint, checkpointer_->adopt(snapshot.index));
   KEELSON_RETURN_IF_ERROR(reconcile_voters(snapshot.members, *checkpoint, parts_.logger));
   return native::install(*checkpoint, encryption_, *listener_, members_);

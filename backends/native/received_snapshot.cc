@@ -6,6 +6,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/digest.h"
+#include "api/base/seconds.h"
 #include "api/base/status.h"
 #include "backends/crypt/envelope/encrypted_rows.h"
 #include "backends/crypt/envelope/encrypted_temp_file.h"
@@ -40,6 +41,8 @@ class ReaderSource final : public backends::CheckpointSource {
 ReceivedSnapshot::ReceivedSnapshot(const ReceivingParts& parts, core::Message message,
                                    std::function<void(core::Message)> on_stored)
     : parts_(parts),
+      metrics_(parts.system.metrics),
+      started_(parts.system.clock.now()),
       message_(std::move(message)),
       on_stored_(std::move(on_stored)),
       keys_(parts.encryption.keys()) {
@@ -100,6 +103,7 @@ void ReceivedSnapshot::finish(base::Done<absl::Status> done) {
   } else {
     KEELSON_LOG(parts_.system.logger, kInfo, "received a snapshot",
                 {"index", message_.snapshot->index.value()}, {"bytes", size_});
+    metrics_.snapshot_save_seconds.observe(base::seconds(parts_.system.clock.now() - started_));
     on_stored_(std::move(message_));
   }
   std::move(done)(status_);
@@ -124,7 +128,7 @@ absl::Status ReceivedSnapshot::store() {
 absl::Status ReceivedSnapshot::prepare_file() {
   const bool encrypts = keys_->encrypts();
   const IoError error =
-      encrypts ? static_cast<crypt::EncryptedTempFile&>(*file_).finish() : file_->sync_all();
+      encrypts ? static_cast<crypt::EncryptedTempFile&>(*file_).finish() : sync(*file_);
   KEELSON_RETURN_IF_ERROR(error.status());
   KEELSON_ASSIGN_OR_RETURN(const auto plain, CheckpointFile::open(std::move(file_)));
   KEELSON_RETURN_IF_ERROR(validate(*plain));
@@ -161,9 +165,16 @@ absl::Status ReceivedSnapshot::write_encrypted(CheckpointFile& plain) const {
   uint64_t size = 0;
   PacedFile paced(*file, kSyncEvery, room_to_leave());
   error = write_checkpoint(crypt::EncryptingSource(rows, keys_), paced, size);
-  if (error.ok()) error = file->sync_all();
+  if (error.ok()) error = sync(*file);
   if (error.code == ENOSPC) parts_.on_disk_full();
   return error.ok() ? plain.failure() : error.status();
+}
+
+IoError ReceivedSnapshot::sync(base::File& file) const {
+  const base::MonotonicTime started = parts_.system.clock.now();
+  IoError error = file.sync_all();
+  metrics_.snapshot_sync_seconds.observe(base::seconds(parts_.system.clock.now() - started));
+  return error;
 }
 
 void ReceivedSnapshot::remove_temp_file(const std::string& temp_path) const {

@@ -12,6 +12,7 @@
 #include "backends/native/checkpoint_file.h"
 #include "backends/native/directory.h"
 #include "backends/native/log_encryption.h"
+#include "backends/native/log_metrics.h"
 #include "backends/native/paced_file.h"
 #include "raft/node/network.h"
 
@@ -43,12 +44,15 @@ class ReceivedSnapshot final : public node::IncomingSnapshot {
   absl::Status prepare_file();
   absl::Status validate(CheckpointFile& checkpoint) const;
   absl::Status write_encrypted(CheckpointFile& plain) const;
+  base::IoError sync(base::File& file) const;
   void remove_temp_file(const std::string& temp_path) const;
   RoomToLeave room_to_leave() const;
   std::string path() const;            // the file as received
   std::string encrypted_path() const;  // the rewritten file
 
   const ReceivingParts parts_;
+  const LogMetrics metrics_;
+  const base::MonotonicTime started_;
   core::Message message_;
   const std::function<void(core::Message)> on_stored_;
   const std::shared_ptr<const crypt::Keys> keys_;

@@ -126,16 +126,19 @@ absl::Status Recovery::check_member(const backends::Roster& roster) const {
                                        ": check --data-dir and --wal-dir");
 }
 
-// The WAL must contain every entry after the database file, from the same history.
+// The WAL must contain every entry after the database file, from the same history. Where etcd has
+// the same check, the error begins with etcd's text, which recovery guides quote.
 absl::Status Recovery::check_history(const backends::Roster& roster) {
   const std::vector<wal::EntryPlace>& entries = log_.entries;
   const std::string at = " (index " + number(at_) + ")";
   // A record of a later checkpoint than the file: the file was lost, or replaced by an older one.
   for (const wal::SnapshotRecord& snapshot : log_.snapshots) {
     if (snapshot.index > at_ && snapshot.index <= log_.state.commit) {
-      return absl::DataLossError("the database file member/snap/db is missing or older" + at +
-                                 " than the write-ahead log's snapshot record (index " +
-                                 number(snapshot.index) + ")");
+      return absl::DataLossError(
+          "failed to find database snapshot file (snap: snapshot file doesn't exist): "
+          "member/snap/db is missing or older" +
+          at + " than the write-ahead log's snapshot record (index " + number(snapshot.index) +
+          ")");
     }
   }
   if (!entries.empty() && entries.front().index > at_.next()) {
@@ -149,8 +152,10 @@ absl::Status Recovery::check_history(const backends::Roster& roster) {
   }
   if (log_.last < at_) {
     if (metadata_.ours || roster.members.size() < 2) {
-      return absl::DataLossError("the write-ahead log ends at index " + number(log_.last) +
-                                 ", before the database file" + at);
+      return absl::DataLossError(
+          "adjusted commit index is ahead of the last WAL entry: the write-ahead log ends at "
+          "index " +
+          number(log_.last) + ", before the database file" + at);
     }
     restart_after_checkpoint(roster);
     return absl::OkStatus();

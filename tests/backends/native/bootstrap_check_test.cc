@@ -36,11 +36,13 @@ TEST(BootstrapCheck, OnePeerThatHasSeenTheMemberIsEnoughToRefuse) {
   }
 }
 
-TEST(BootstrapCheck, RefusesThePlaceOfAStartedMemberInAClusterThatHasGrown) {
+TEST(BootstrapCheck, WaitsWhileAnotherClusterHasAStartedMemberAtItsUrl) {
   const std::vector<std::string> urls{"http://m:2380"};
   const std::vector<PeerReport> peers{peer_in(State::kEmpty),
                                       listing(MemberId(2), true, ClusterId(8))};
-  EXPECT_EQ(check_bootstrap(kNewMember, urls, peers), lost_data_error(MemberId(2)));
+  const absl::Status status = check_bootstrap(kNewMember, urls, peers);
+  EXPECT_TRUE(absl::IsUnavailable(status));
+  EXPECT_THAT(status.ToString(), testing::HasSubstr("member 2 has already been bootstrapped"));
   EXPECT_EQ(verdict({{}, listing(kNewMember.member, true, ClusterId(8))}),
             lost_data_error(kNewMember.member));
 }

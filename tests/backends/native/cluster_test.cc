@@ -158,6 +158,49 @@ TEST_F(NativeCluster, EveryMemberTakesProposalsAndAllHaveThem) {
   EXPECT_THAT(ends_, testing::IsEmpty());
 }
 
+// Just after a quorum check no follower counted as active, and the leader left without a successor.
+TEST_F(NativeCluster, StepDownTransfersLeadershipAtEveryTick) {
+  start_all(3);
+  for (int ticks = 0; ticks <= 12; ++ticks) {
+    ASSERT_TRUE(run_until([&] { return leader() != 0; }));
+    const int before = leader();
+    const base::Duration tick = options(before, 3).heartbeat;
+    run_until([] { return false; }, ticks * tick);
+    clock_.advance(tick);
+    std::optional<Error> result;
+    members_[before]->log->step_down([&](Error error) { result = error; });
+    ASSERT_TRUE(run_until([&] { return result.has_value(); }));
+    EXPECT_EQ(result, Error::kNone);
+    EXPECT_NE(leader(), before) << ticks;
+  }
+}
+
+// The last members of a stopping cluster waited 7 s for an election that nobody could win.
+TEST_F(NativeCluster, StepDownDoesNotWaitWithoutAQuorum) {
+  start_all(5);
+  ASSERT_TRUE(run_until([&] { return leader() != 0; }));
+  const int last = leader();
+  const auto finished = std::make_shared<int>(0);
+  members_[last]->log->step_down([finished](Error) { ++*finished; });
+  (void)members_[last]->log->step();
+  for (int i = 0; i < 3; ++i) network_.cut_off(id((last + i) % 5 + 1), true);
+  EXPECT_TRUE(run_until([&] { return *finished == 1; }, std::chrono::milliseconds(200)));
+  members_[last]->log->step_down([finished](Error) { ++*finished; });
+  (void)members_[last]->log->step();
+  EXPECT_EQ(*finished, 2);
+}
+
+TEST_F(NativeCluster, OnlyAStalledLeaderCountsLateHeartbeats) {
+  start_all(3);
+  const native::LogMetrics metrics(metrics_);
+  run_until([] { return false; }, std::chrono::seconds(10));
+  ASSERT_NE(leader(), 0);
+  EXPECT_EQ(metrics.late_heartbeats.value(), 0u);
+  clock_.advance(3 * options(1, 3).heartbeat);
+  run_until([] { return false; }, std::chrono::seconds(1));
+  EXPECT_EQ(metrics.late_heartbeats.value(), 2u);
+}
+
 TEST_F(NativeCluster, ReadsKnowWhatOthersHaveAcknowledged) {
   start_all(3);
   ASSERT_TRUE(run_until([&] { return leader() != 0; }));
