@@ -14,14 +14,14 @@ const (
 )
 
 // TestCoverage holds tests/conformance/coverage.tsv against the scripts: each row has cases that exist
-// and show what they should (the needle), or belongs to RPCs that MATRIX.md calls unbuilt, or says why
-// one member alone cannot show it.
+// and show what they should (the needle), or names a Go test of another suite, or says why one member
+// alone cannot show it.
 func TestCoverage(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(folder(), "coverage.tsv"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	scripts, states := parseAll(t), matrix(t)
+	scripts := parseAll(t)
 	seen := map[string]bool{}
 	errors, proven := 0, 0
 	for _, line := range strings.Split(strings.TrimSpace(string(text)), "\n")[1:] {
@@ -34,9 +34,10 @@ func TestCoverage(t *testing.T) {
 		if strings.HasPrefix(cells[0], "error.") {
 			errors++
 		}
-		if method, ok := strings.CutPrefix(cells[1], "unbuilt:"); ok {
-			if states["/"+method] != "UNIMPLEMENTED" {
-				t.Errorf("%s: %s is %q now; the row needs a case", cells[0], method, states["/"+method])
+		if file, ok := strings.CutPrefix(cells[1], "go:"); ok {
+			source, err := os.ReadFile(filepath.Join("..", file))
+			if err != nil || !strings.Contains(string(source), "func "+cells[2]+"(") {
+				t.Errorf("%s: compat/%s has no %s", cells[0], file, cells[2])
 			}
 			continue
 		}

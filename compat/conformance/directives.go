@@ -12,7 +12,7 @@ import (
 
 // directives are a command's "> ..." lines:
 //
-//	save NAME path.to.field   keeps a number of the answer as $NAME, and hides it in later output
+//	save NAME path.to.field   keeps a field of the answer as $NAME, and hides it in later output
 //	mask FIELD...             prints a field as * when it is not zero
 //	near FIELD WANT BELOW     prints ~WANT for a number in [WANT - BELOW, WANT]
 //	ties FIELD                orders runs of kvs with equal FIELD by key (etcd leaves them unordered)

@@ -3,8 +3,11 @@ package conformance
 import (
 	"bufio"
 	"context"
+	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +18,8 @@ import (
 
 	"keelson/compat/harness"
 )
+
+var rpcName = regexp.MustCompile(`^ [\w.]+\.[A-Z]\w+/\w+ $`)
 
 // matrix reads compat/MATRIX.md: the state of every RPC.
 func matrix(t *testing.T) map[string]string {
@@ -27,7 +32,7 @@ func matrix(t *testing.T) map[string]string {
 	states := map[string]string{}
 	for lines := bufio.NewScanner(file); lines.Scan(); {
 		cells := strings.Split(lines.Text(), "|")
-		if len(cells) < 4 || !strings.Contains(cells[1], "/") {
+		if len(cells) < 4 || !rpcName.MatchString(cells[1]) {
 			continue
 		}
 		states["/"+strings.TrimSpace(cells[1])] = strings.TrimSpace(cells[2])
@@ -38,33 +43,28 @@ func matrix(t *testing.T) map[string]string {
 	return states
 }
 
-// TestMatrix holds MATRIX.md against the running server: what it calls UNIMPLEMENTED answers so, by
-// name, and what it calls built never does.
+// TestMatrix checks that MATRIX.md lists every RPC as built, and that no backend returns UNIMPLEMENTED for one.
 func TestMatrix(t *testing.T) {
 	if *rewrite {
 		return
 	}
-	server := harness.Start(t, harness.Options{Kind: harness.Memory})
-	conn := harness.MustDial(t, server)
-	for path, state := range matrix(t) {
-		t.Run(strings.TrimPrefix(path, "/"), func(t *testing.T) {
-			err := firstAnswer(conn, path)
-			got := status.Convert(err)
-			service, name, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-			switch state {
-			case "built":
-				if got.Code() == codes.Unimplemented {
-					t.Fatalf("is built, but answers %v", err)
+	states := matrix(t)
+	for path, state := range states {
+		if state != "built" {
+			t.Errorf("MATRIX.md lists %s as %q", path, state)
+		}
+	}
+	for _, kind := range []harness.Kind{harness.Native, harness.Memory, harness.SQLite, harness.Postgres} {
+		t.Run(string(kind), func(t *testing.T) {
+			t.Parallel()
+			conn := harness.MustDial(t, harness.Start(t, harness.Options{Kind: kind}))
+			for _, path := range slices.Sorted(maps.Keys(states)) {
+				if err := firstAnswer(conn, path); status.Code(err) == codes.Unimplemented {
+					t.Errorf("%s: %v", path, err)
 				}
-			case "UNIMPLEMENTED":
-				if got.Code() != codes.Unimplemented {
-					t.Fatalf("is not built, but answers %v", err)
-				}
-				if !strings.Contains(got.Message(), name) || !strings.Contains(got.Message(), service) {
-					t.Fatalf("does not name the method: %v", err)
-				}
-			default:
-				t.Fatalf("unknown state %q", state)
+			}
+			if err := firstAnswer(conn, "/grpc.health.v1.Health/Check"); err != nil {
+				t.Errorf("after an empty request to every RPC: %v", err)
 			}
 		})
 	}

@@ -128,6 +128,9 @@ func (p *printer) value(f protoreflect.FieldDescriptor, v protoreflect.Value) st
 		}
 		return strconv.FormatInt(v.Int(), 10)
 	case protoreflect.Uint64Kind, protoreflect.Uint32Kind:
+		if f.Name() == "authRevision" { // can equal a small member ID
+			return v.String()
+		}
 		return p.unsigned(v.Uint())
 	default:
 		return v.String()

@@ -88,7 +88,14 @@ func (s *session) close() {
 
 // run executes a command and returns its normalised output; a mistake in the script is an error.
 func (s *session) run(c *Command) (string, error) {
-	d, err := parseDirectives(c.Directives)
+	lines := make([]string, len(c.Directives))
+	for i, line := range c.Directives {
+		var err error
+		if lines[i], err = expand(line, s.variables); err != nil {
+			return "", err
+		}
+	}
+	d, err := parseDirectives(lines)
 	if err != nil {
 		return "", err
 	}
