@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
 )
 
 // answer is what one server said, made comparable.
@@ -28,20 +29,23 @@ type answer struct {
 const callTimeout = 20 * time.Second
 
 // ask sends a request and normalises the answer.
-func ask(conn *grpc.ClientConn, step Step) answer {
-	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+func ask(s *side, step Step) answer {
+	ctx, cancel := context.WithTimeout(s.as(step.User), callTimeout)
 	defer cancel()
 	var m proto.Message
 	var err error
 	if step.Stream {
-		m, err = collect(ctx, conn, step.Request.(*pb.RangeRequest))
+		m, err = collect(ctx, s.conn, step.Request.(*pb.RangeRequest))
 	} else {
 		path, empty := methodOf(step.Request)
-		m, err = empty, conn.Invoke(ctx, path, step.Request, empty)
+		m, err = empty, s.conn.Invoke(ctx, path, step.Request, empty)
 	}
 	if err != nil {
 		st := status.Convert(err)
 		return answer{err: fmt.Sprintf("%s: %s", st.Code(), st.Message())}
+	}
+	if login, ok := m.(*pb.AuthenticateResponse); ok {
+		s.tokens[step.Request.(*pb.AuthenticateRequest).Name], login.Token = login.Token, ""
 	}
 	out := answer{message: m}
 	if h, ok := m.(interface{ GetHeader() *pb.ResponseHeader }); ok {
@@ -51,28 +55,20 @@ func ask(conn *grpc.ClientConn, step Step) answer {
 	return out
 }
 
+// methodOf returns the path of the unary RPC that takes this request, and an empty response.
 func methodOf(request proto.Message) (string, proto.Message) {
-	switch request.(type) {
-	case *pb.RangeRequest:
-		return "/etcdserverpb.KV/Range", &pb.RangeResponse{}
-	case *pb.PutRequest:
-		return "/etcdserverpb.KV/Put", &pb.PutResponse{}
-	case *pb.DeleteRangeRequest:
-		return "/etcdserverpb.KV/DeleteRange", &pb.DeleteRangeResponse{}
-	case *pb.TxnRequest:
-		return "/etcdserverpb.KV/Txn", &pb.TxnResponse{}
-	case *pb.CompactionRequest:
-		return "/etcdserverpb.KV/Compact", &pb.CompactionResponse{}
-	case *pb.LeaseGrantRequest:
-		return "/etcdserverpb.Lease/LeaseGrant", &pb.LeaseGrantResponse{}
-	case *pb.LeaseRevokeRequest:
-		return "/etcdserverpb.Lease/LeaseRevoke", &pb.LeaseRevokeResponse{}
-	case *pb.LeaseTimeToLiveRequest:
-		return "/etcdserverpb.Lease/LeaseTimeToLive", &pb.LeaseTimeToLiveResponse{}
-	case *pb.LeaseLeasesRequest:
-		return "/etcdserverpb.Lease/LeaseLeases", &pb.LeaseLeasesResponse{}
-	case *pb.HashKVRequest:
-		return "/etcdserverpb.Maintenance/HashKV", &pb.HashKVResponse{}
+	input := request.ProtoReflect().Descriptor()
+	services := input.ParentFile().Services()
+	for i := range services.Len() {
+		for j := range services.Get(i).Methods().Len() {
+			method := services.Get(i).Methods().Get(j)
+			if method.Input() != input || method.IsStreamingServer() {
+				continue
+			}
+			if output, err := protoregistry.GlobalTypes.FindMessageByName(method.Output().FullName()); err == nil {
+				return fmt.Sprintf("/%s/%s", method.Parent().FullName(), method.Name()), output.New().Interface()
+			}
+		}
 	}
 	panic(fmt.Sprintf("no method for %T", request))
 }

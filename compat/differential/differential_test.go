@@ -68,15 +68,49 @@ func TestMemory(t *testing.T) { run(t, harness.Memory, max(1, operations(t)/4), 
 // TestItself compares etcd with etcd: what it reports would be a fault of this test.
 func TestItself(t *testing.T) { run(t, harness.Etcd, min(1500, max(1, operations(t)/10)), 200) }
 
+// TestAuth also changes users, roles and permissions, and sends each request as one of the users.
+func TestAuth(t *testing.T) {
+	t.Parallel()
+	ops := operations(t)
+	for _, kind := range harness.Turn(t, seed(), harness.Native, harness.SQLite, harness.Postgres) {
+		t.Run(string(kind), func(t *testing.T) {
+			compare(t, kind, ops, seed(), &generator{restarts: max(600, ops/60), auth: true, queued: authSetup()})
+		})
+	}
+}
+
+// TestAuthOutcomes uses a fixed seed to check that the generated users are both permitted and rejected.
+func TestAuthOutcomes(t *testing.T) {
+	t.Parallel()
+	w := compare(t, harness.Memory, 1500, 7, &generator{auth: true, queued: authSetup()})
+	for outcome, least := range map[string]int{
+		"": 100,
+		"PermissionDenied: etcdserver: permission denied": 50,
+		"InvalidArgument: etcdserver: user name is empty": 5,
+		"Unauthenticated: etcdserver: invalid auth token": 5,
+	} {
+		if w.outcomes[outcome] < least {
+			t.Errorf("%d requests ended with %q, want at least %d", w.outcomes[outcome], outcome, least)
+		}
+	}
+}
+
 func run(t *testing.T, kind harness.Kind, ops, restarts int) {
-	chosen := seed()
+	w := compare(t, kind, ops, seed(), &generator{restarts: restarts})
+	if w.gen.revision < int64(ops)/10 {
+		t.Errorf("only %d revisions by %d operations: too few have an effect", w.gen.revision, ops)
+	}
+}
+
+// compare seeds the generator and applies its operations to etcd and to a server of this kind.
+func compare(t *testing.T, kind harness.Kind, ops int, chosen uint64, gen *generator) *world {
 	t.Logf("seed %d, %d operations (again: -run %s -seed %d -ops %d)", chosen, ops, t.Name(), chosen, ops)
+	flags := []string{"--bcrypt-cost=4", "--auth-token-ttl=86400"}
 	// etcd's speed is not the subject: without fdatasync it keeps its data over a kill all the same.
-	etcd := harness.Start(t, harness.Options{Kind: harness.Etcd, Flags: []string{"--unsafe-no-fsync"}})
-	keelson := harness.Start(t, harness.Options{Kind: kind})
-	w, err := newWorld(etcd, keelson, &generator{
-		random: rand.New(rand.NewPCG(chosen, 1)), restarts: restarts,
-	})
+	etcd := harness.Start(t, harness.Options{Kind: harness.Etcd, Flags: append(flags, "--unsafe-no-fsync")})
+	keelson := harness.Start(t, harness.Options{Kind: kind, Flags: flags})
+	gen.random = rand.New(rand.NewPCG(chosen, 1))
+	w, err := newWorld(etcd, keelson, gen)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,9 +123,7 @@ func run(t *testing.T, kind harness.Kind, ops, restarts int) {
 	}
 	t.Logf("revision %d, compacted at %d, %d events, %v",
 		w.gen.revision, w.gen.compacted, len(w.history), counts)
-	if w.gen.revision < int64(ops)/10 {
-		t.Errorf("only %d revisions by %d operations: too few have an effect", w.gen.revision, ops)
-	}
+	return w
 }
 
 // lockstep applies `ops` operations; it stops at the first difference, that of the last operation.
@@ -158,6 +190,9 @@ func (s Step) kind() string {
 
 func (s Step) String() string {
 	text := s.kind()
+	if s.User != "" {
+		text += " as " + s.User
+	}
 	if s.Watch != nil {
 		text += fmt.Sprintf(" on stream %d: %s", s.On, prototext.MarshalOptions{}.Format(s.Watch))
 	} else if s.Request != nil {

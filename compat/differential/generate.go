@@ -14,7 +14,8 @@ import (
 // Step is one operation: a request, or a control (exactly one of the fields is set).
 type Step struct {
 	Request proto.Message
-	Stream  bool // a RangeRequest by RangeStream
+	User    string // sends Request; empty for no token
+	Stream  bool   // a RangeRequest by RangeStream
 	Watch   *pb.WatchRequest
 	On      int  // the stream that Watch goes to
 	Restart bool // SIGTERM
@@ -28,7 +29,9 @@ type generator struct {
 	random    *rand.Rand
 	revision  int64 // current
 	compacted int64
-	restarts  int // one restart in so many operations; 0 for none
+	restarts  int    // one restart in so many operations; 0 for none
+	auth      bool   // also change users and roles, and send requests as those users
+	queued    []Step // precede the random operations, with auth
 }
 
 const (
@@ -41,6 +44,13 @@ func (g *generator) chance(percent int) bool { return g.random.IntN(100) < perce
 
 // next gives the next operation.
 func (g *generator) next() Step {
+	if g.auth {
+		return g.nextWithAuth()
+	}
+	return g.operation()
+}
+
+func (g *generator) operation() Step {
 	if g.restarts > 0 && g.random.IntN(g.restarts) == 0 {
 		return Step{Restart: g.chance(50), Kill: true}.only()
 	}

@@ -28,8 +28,8 @@ type watcher struct {
 	ended   bool
 }
 
-func openWatcher(conn *grpc.ClientConn) (*watcher, error) {
-	ctx, cancel := context.WithCancel(context.Background())
+func openWatcher(ctx context.Context, conn *grpc.ClientConn) (*watcher, error) {
+	ctx, cancel := context.WithCancel(ctx)
 	client, err := pb.NewWatchClient(conn).Watch(ctx)
 	if err != nil {
 		cancel()

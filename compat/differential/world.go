@@ -21,6 +21,7 @@ type side struct {
 	server   *harness.Server
 	conn     *grpc.ClientConn
 	watchers []*watcher
+	tokens   map[string]string // by user
 }
 
 // world is both servers in lockstep; sides[0] is etcd.
@@ -37,6 +38,9 @@ type world struct {
 	// pending tells that a compaction may still remove rows, which HashKV would race with.
 	pending bool
 	began   time.Time // when the newest watch was made
+
+	authEnabled bool
+	outcomes    map[string]int // of requests by users other than root while auth is enabled, by error
 }
 
 // etcd looks at watches that start in the past every 100 ms; one whose start is compacted before that
@@ -44,7 +48,7 @@ type world struct {
 const catchUp = 300 * time.Millisecond
 
 func newWorld(etcd, keelson *harness.Server, gen *generator) (*world, error) {
-	w := &world{sides: [2]*side{{server: etcd}, {server: keelson}}, gen: gen}
+	w := &world{sides: [2]*side{{server: etcd}, {server: keelson}}, gen: gen, outcomes: map[string]int{}}
 	w.gen.revision, w.gen.compacted = 1, -1
 	return w, w.connect()
 }
@@ -56,9 +60,14 @@ func (w *world) connect() error {
 		if err != nil {
 			return err
 		}
-		s.conn, s.watchers = conn, nil
-		for range streams {
-			one, err := openWatcher(conn)
+		s.conn, s.watchers, s.tokens = conn, nil, map[string]string{}
+	}
+	if err := w.login(names...); err != nil {
+		return err
+	}
+	for _, s := range w.sides {
+		for _, user := range names[:streams] {
+			one, err := openWatcher(s.as(user), s.conn)
 			if err != nil {
 				return err
 			}
@@ -71,7 +80,7 @@ func (w *world) connect() error {
 		w.zombies = append(w.zombies, map[int64]bool{})
 	}
 	var err error
-	if w.all, err = openWatcher(w.sides[0].conn); err != nil {
+	if w.all, err = openWatcher(w.sides[0].as("root"), w.sides[0].conn); err != nil {
 		return err
 	}
 	err = w.all.client.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
@@ -119,17 +128,23 @@ func (w *world) apply(step Step) error {
 		time.Sleep(100 * time.Millisecond)
 		w.pending = false
 	}
-	got := w.both(func(s *side) answer { return ask(s.conn, step) })
+	got := w.both(func(s *side) answer { return ask(s, step) })
 	if got[0].err != got[1].err || (got[0].message != nil) != (got[1].message != nil) ||
 		(got[0].message != nil && !proto.Equal(got[0].message, got[1].message)) {
 		return differ(got[0].String(), got[1].String())
 	}
 	w.gen.revision = max(w.gen.revision, got[0].revision)
-	if compacting && got[0].err == "" {
+	if w.authEnabled && step.User != "root" {
+		w.outcomes[got[0].err]++
+	}
+	if got[0].err != "" {
+		return nil
+	}
+	if compacting {
 		w.gen.compacted = compaction.Revision
 		w.pending = !compaction.Physical
 	}
-	return nil
+	return w.renewCredentials(step)
 }
 
 // revived tells whether a key was deleted and put again within a revision, which a from-key delete
