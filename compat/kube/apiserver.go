@@ -98,12 +98,11 @@ func (a *apiServer) start() error {
 		"--max-requests-inflight=2000", "--max-mutating-requests-inflight=2000",
 		fmt.Sprintf("--event-ttl=%s", eventTTL),
 	}
-	arguments = append(arguments, a.release.flags...)
 	if files := a.stores[0].TLS; files != nil {
 		arguments = append(arguments, "--etcd-cafile="+files.CAFile, "--etcd-certfile="+files.ClientCert,
 			"--etcd-keyfile="+files.ClientKey)
 	}
-	a.daemon, err = harness.StartDaemon(arguments, a.logFile)
+	a.daemon, err = harness.StartDaemon(append(arguments, a.release.flags...), a.logFile)
 	return err
 }
 
