@@ -1,0 +1,70 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"syscall"
+
+	"keelson/compat/harness"
+	"keelson/compat/upstream/suite"
+)
+
+// buildServer builds the backend's server, unless the environment provides it.
+func buildServer(ctx context.Context, backend harness.Kind) error {
+	// The suites start programs in other directories.
+	for _, variable := range []string{"KEELSON_BIN", "KEELSON_TOOLS"} {
+		if err := makeAbsolute(variable); err != nil {
+			return err
+		}
+	}
+	switch {
+	case backend == suite.External:
+		return nil
+	case backend == harness.Etcd || backend == harness.Kine:
+		return buildTools(ctx, string(backend))
+	case os.Getenv("KEELSON_BIN") != "":
+		_, err := harness.KeelsonBinary()
+		return err
+	default:
+		// The lock keeps two runs from building in one directory.
+		dir := filepath.Join(harness.Root(), "build", "release")
+		return runBuild(ctx, "flock", dir+"/", "cmake", "--build", dir, "-j", strconv.Itoa(runtime.NumCPU()),
+			"--target", "installed")
+	}
+}
+
+func makeAbsolute(variable string) error {
+	if os.Getenv(variable) == "" {
+		return nil
+	}
+	path, err := filepath.Abs(os.Getenv(variable))
+	if err != nil {
+		return err
+	}
+	return os.Setenv(variable, path)
+}
+
+// buildTools builds the tools that are missing or outdated, unless KEELSON_TOOLS names another directory.
+func buildTools(ctx context.Context, names ...string) error {
+	compat := filepath.Join(harness.Root(), "compat")
+	if dir := os.Getenv("KEELSON_TOOLS"); len(names) == 0 || dir != "" && dir != filepath.Join(compat, "bin") {
+		return nil
+	}
+	return runBuild(ctx, filepath.Join(compat, "tools", "build"), names...)
+}
+
+func runBuild(ctx context.Context, program string, arguments ...string) error {
+	command := exec.CommandContext(ctx, program, arguments...)
+	command.Stdout, command.Stderr = os.Stderr, os.Stderr
+	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	command.Cancel = func() error { return syscall.Kill(-command.Process.Pid, syscall.SIGTERM) }
+	if err := command.Run(); err != nil {
+		return fmt.Errorf("%s failed: %w", command, err)
+	}
+	return nil
+}

@@ -1,0 +1,93 @@
+package kubernetes
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/client/pkg/v3/transport"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+
+	"keelson/compat/upstream/suite"
+)
+
+const (
+	requestTimeout = 30 * time.Second
+	deletePageSize = 100
+)
+
+// withExternalStore calls `run` with a unique key prefix in an existing store. It then deletes the keys under
+// that prefix, even if ctx was cancelled.
+func withExternalStore(ctx context.Context, store Store, report suite.Reporter, run storeFunc) error {
+	store.Prefix = path.Join(store.Prefix, strings.ToLower(rand.Text()))
+	prefix := store.Prefix + "/"
+	client, err := connect(ctx, store)
+	if err != nil {
+		return fmt.Errorf("cannot read %s at %s: %w; check --endpoints, the TLS flags and --key-prefix",
+			prefix, strings.Join(store.Endpoints, ","), err)
+	}
+	defer client.Close()
+	report.Logf("using the key prefix %s", prefix)
+	runErr := run(ctx, store)
+	report.Logf("deleting the keys under %s", prefix)
+	for more := true; more && err == nil; {
+		more, err = deletePage(client, prefix)
+	}
+	if err != nil {
+		err = fmt.Errorf("cannot delete this run's keys: %w; run `etcdctl del --prefix %s`", err, prefix)
+	}
+	return errors.Join(runErr, err)
+}
+
+// connect returns a client once a read under the store's prefix has succeeded.
+func connect(ctx context.Context, store Store) (client *clientv3.Client, err error) {
+	config := clientv3.Config{Endpoints: store.Endpoints, Logger: zap.NewNop()}
+	if store.usesTLS() {
+		files := transport.TLSInfo{TrustedCAFile: store.CAFile, CertFile: store.CertFile, KeyFile: store.KeyFile}
+		if config.TLS, err = files.ClientConfig(); err != nil {
+			return nil, err
+		}
+	}
+	if client, err = clientv3.New(config); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	// client.Get would retry, and report a timeout instead of the connection's error.
+	_, err = etcdserverpb.NewKVClient(client.ActiveConnection()).Range(ctx,
+		&etcdserverpb.RangeRequest{Key: []byte(store.Prefix + "/health")}, grpc.WaitForReady(false))
+	if err != nil {
+		_ = client.Close()
+		return nil, err
+	}
+	return client, nil
+}
+
+// deletePage deletes some keys under the prefix and reports whether it found any. It deletes them one by one, as
+// kube-apiserver does, because stores such as kine have no range deletion.
+func deletePage(client *clientv3.Client, prefix string) (bool, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*requestTimeout)
+	defer cancel()
+	page, err := client.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithLimit(deletePageSize))
+	if err != nil {
+		return false, err
+	}
+	for _, kv := range page.Kvs {
+		key := string(kv.Key)
+		if !strings.HasPrefix(key, prefix) { // the store is under test, so do not trust its range
+			return false, fmt.Errorf("the store listed %q, which is outside the prefix", key)
+		}
+		unchanged := clientv3.Compare(clientv3.ModRevision(key), "=", kv.ModRevision)
+		if _, err := client.Txn(ctx).If(unchanged).Then(clientv3.OpDelete(key)).Else(clientv3.OpGet(key)).Commit(); err != nil {
+			return false, err
+		}
+	}
+	return len(page.Kvs) > 0, nil
+}

@@ -1,0 +1,110 @@
+package kubernetes
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"keelson/compat/upstream/suite"
+)
+
+// runSpecs sends a preliminary result as each spec ends, and the final results when Ginkgo has written its report.
+func runSpecs(ctx context.Context, j job) error {
+	const reportFile = "report.json"
+	log, err := os.Create(j.logFile("specs"))
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	progress := httptest.NewServer(http.HandlerFunc(forwardProgress))
+	command := exec.CommandContext(ctx, j.Tools["ginkgo"], fmt.Sprintf("--procs=%d", j.Parallel),
+		"--focus="+focus(j.Specs), "--timeout=2h", "--no-color", "--silence-skips", "-v",
+		"--output-dir="+j.WorkDir, "--json-report="+reportFile, j.Tools["kube-e2e.test"], "--",
+		"--kubeconfig="+j.path(kubeconfigFile), "--provider=skeleton", "--dump-logs-on-failure=false",
+		"--progress-report-url="+progress.URL)
+	command.Stdout, command.Stderr = log, log
+	runErr := command.Run()
+	progress.Close() // waits for its handlers, so that no preliminary result follows a final one
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	var results []suite.Result
+	content, err := os.ReadFile(j.path(reportFile))
+	if err == nil {
+		results, err = parseReport(content, j.Specs)
+	}
+	for _, result := range results {
+		send(event{Result: &result})
+		if result.Outcome == suite.Failed {
+			runErr = nil // this explains Ginkgo's exit status
+		}
+	}
+	if err := errors.Join(runErr, err); err != nil {
+		return fmt.Errorf("ginkgo failed: %w; see %s", err, log.Name())
+	}
+	return nil
+}
+
+// forwardProgress receives the updates for --progress-report-url. They have no details and may be lost.
+func forwardProgress(w http.ResponseWriter, request *http.Request) {
+	var update struct{ Msg string }
+	if err := json.NewDecoder(request.Body).Decode(&update); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	switch state, name, _ := strings.Cut(update.Msg, " "); state {
+	case "PASSED":
+		send(event{Result: &suite.Result{Name: specName(name), Outcome: suite.Passed}})
+	case "FAILED":
+		send(event{Result: &suite.Result{Name: specName(name), Outcome: suite.Failed, Reason: "see specs.log"}})
+	}
+}
+
+// specReport holds the fields of Ginkgo's SpecReport that results need.
+type specReport struct {
+	ContainerHierarchyTexts    []string
+	LeafNodeType, LeafNodeText string
+	State                      string
+	RunTime                    time.Duration
+	CapturedGinkgoWriterOutput string
+	Failure                    struct{ Message string }
+}
+
+// parseReport returns the results of the selected specs, and an error if the suite's setup or teardown failed.
+// A skipped spec counts as failed.
+func parseReport(content []byte, selected []string) (results []suite.Result, err error) {
+	var reports []struct{ SpecReports []specReport }
+	if err := json.Unmarshal(content, &reports); err != nil {
+		return nil, fmt.Errorf("invalid report: %w", err)
+	}
+	for _, report := range reports {
+		for _, spec := range report.SpecReports {
+			result := spec.result()
+			if slices.Contains(selected, result.Name) {
+				results = append(results, result)
+			} else if spec.LeafNodeType != "It" && result.Outcome == suite.Failed && err == nil {
+				err = fmt.Errorf("%s %s", spec.LeafNodeType, result.Reason)
+			}
+		}
+	}
+	return results, err
+}
+
+func (s specReport) result() suite.Result {
+	result := suite.Result{Name: specName(append(s.ContainerHierarchyTexts, s.LeafNodeText)...),
+		Outcome: suite.Passed, Duration: s.RunTime}
+	if s.State != "passed" {
+		result.Outcome = suite.Failed
+		result.Reason = fmt.Sprintf("%s: %.300s", s.State, strings.Join(strings.Fields(s.Failure.Message), " "))
+		result.Output = s.Failure.Message + "\n\n" + s.CapturedGinkgoWriterOutput
+	}
+	return result
+}

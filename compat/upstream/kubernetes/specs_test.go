@@ -1,0 +1,56 @@
+package kubernetes
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"keelson/compat/upstream/suite"
+)
+
+func TestFocusMatchesExactlyTheSelection(t *testing.T) {
+	all, quick := selectSpecs(suite.Config{}), selectSpecs(suite.Config{Quick: true})
+	if len(all) != 221 || len(quick) != 192 {
+		t.Errorf("%d specs, %d quick ones: update docs/conformance.md and this test", len(all), len(quick))
+	}
+	pattern := regexp.MustCompile(focus(quick))
+	for _, name := range all {
+		text := "Kubernetes e2e suite " + name
+		if pattern.MatchString(text) != slices.Contains(quick, name) || pattern.MatchString(text+" [Other]") {
+			t.Errorf("the focus is not exact for %q", name)
+		}
+	}
+	if names := selectSpecs(suite.Config{Pattern: regexp.MustCompile(compactionSpec)}); len(names) != 1 {
+		t.Errorf("expected one compaction spec, got %q", names)
+	}
+}
+
+func TestParseReport(t *testing.T) {
+	results, err := parseReport([]byte(`[{"SpecReports": [
+		{"LeafNodeType": "It", "ContainerHierarchyTexts": ["group "], "LeafNodeText": "a", "State": "passed", "RunTime": 1000},
+		{"LeafNodeType": "It", "LeafNodeText": "b", "State": "skipped", "Failure": {"Message": "needs\n2 nodes"}},
+		{"LeafNodeType": "It", "LeafNodeText": "not selected", "State": "skipped"},
+		{"LeafNodeType": "AfterSuite", "State": "failed", "Failure": {"Message": "timeout"}}]}]`), []string{"group a", "b"})
+	want := []suite.Result{
+		{Name: "group a", Outcome: suite.Passed, Duration: time.Microsecond},
+		{Name: "b", Outcome: suite.Failed, Reason: "skipped: needs 2 nodes", Output: "needs\n2 nodes\n\n"},
+	}
+	if !slices.Equal(results, want) || err == nil || err.Error() != "AfterSuite failed: timeout" {
+		t.Errorf("got %+v, %v", results, err)
+	}
+	if _, err := parseReport([]byte(`[{"SpecRep`), nil); err == nil {
+		t.Error("a truncated report was accepted")
+	}
+}
+
+func TestNarrowStage(t *testing.T) {
+	stage, err := narrowStage("  selector:\n    matchExpressions:\n    - key: old\n", `.a == "b"`)
+	if err != nil || !strings.HasSuffix(stage, `{key: ".a == \"b\"", operator: In, values: ['true']}`+"\n    - key: old\n") {
+		t.Errorf("got %v and\n%s", err, stage)
+	}
+	if _, err := narrowStage("selector: {}\n", ".a"); err == nil {
+		t.Error("a stage with an unknown layout was accepted")
+	}
+}

@@ -1,0 +1,104 @@
+package kubernetes
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"keelson/compat/harness"
+	"keelson/compat/upstream/suite"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+type testReporter struct{ *testing.T }
+
+func (testReporter) Plan(suite.Plan)     {}
+func (testReporter) Result(suite.Result) {}
+
+func TestInterruptedRunDeletesOnlyItsOwnKeys(t *testing.T) {
+	certs, err := harness.NewTLS(t.TempDir())
+	must(t, err)
+	certs.ClientAuth = true
+	server := harness.Start(t, harness.Options{Kind: harness.Memory, TLS: certs})
+	client, err := server.Client()
+	must(t, err)
+	defer client.Close()
+	external := Store{Endpoints: []string{server.Address()}, CAFile: certs.CAFile, CertFile: certs.ClientCert, KeyFile: certs.ClientKey}
+	must(t, external.Normalize())
+
+	var others []string // sorted
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	err = withExternalStore(ctx, external, testReporter{t}, func(ctx context.Context, store Store) error {
+		if !slices.Contains(store.apiServerFlags(), "--etcd-compaction-interval=0") {
+			t.Errorf("compaction is on by default: %q", store.apiServerFlags())
+		}
+		others = []string{DefaultPrefix + "/0-another-run/a", store.Prefix + "0", "/registry/a"}
+		keys := slices.Clone(others)
+		for i := range deletePageSize + 1 {
+			keys = append(keys, fmt.Sprintf("%s/%d", store.Prefix, i))
+		}
+		for _, key := range keys {
+			_, err := client.Put(ctx, key, "value")
+			must(t, err)
+		}
+		interrupt()
+		return ctx.Err()
+	})
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want the run's error", err)
+	}
+	response, err := client.Get(t.Context(), "", clientv3.WithPrefix())
+	must(t, err)
+	var remaining []string
+	for _, kv := range response.Kvs {
+		remaining = append(remaining, string(kv.Key))
+	}
+	if !slices.Equal(remaining, others) {
+		t.Errorf("the store has %q, want %q", remaining, others)
+	}
+}
+
+func TestTunnelReachesOnlyTheStore(t *testing.T) {
+	store, other := httptest.NewServer(http.NotFoundHandler()), httptest.NewServer(http.NotFoundHandler())
+	defer store.Close()
+	defer other.Close()
+	socket := filepath.Join(t.TempDir(), tunnelSocket)
+	tunnel, err := startTunnel(socket, []string{store.Listener.Addr().String()})
+	must(t, err)
+	defer tunnel.Close()
+
+	expect := func(connection net.Conn, request string, status int) {
+		_, err := fmt.Fprintf(connection, "%s HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n", request)
+		must(t, err)
+		response, err := http.ReadResponse(bufio.NewReader(connection), nil)
+		must(t, err)
+		if response.StatusCode != status {
+			t.Fatalf("%s: got %s, want %d", request, response.Status, status)
+		}
+	}
+	for server, status := range map[*httptest.Server]int{store: http.StatusOK, other: http.StatusForbidden} {
+		connection, err := net.Dial("unix", socket)
+		must(t, err)
+		expect(connection, "CONNECT "+server.Listener.Addr().String(), status)
+		if server == store {
+			expect(connection, "GET /", http.StatusNotFound)
+		}
+		must(t, connection.Close())
+	}
+}

@@ -1,0 +1,110 @@
+// Command upstream is `./dev conformance`. It runs the test suites of Kubernetes and etcd against a store:
+// see docs/conformance.md.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"keelson/compat/harness"
+	"keelson/compat/upstream/kubernetes"
+	"keelson/compat/upstream/suite"
+)
+
+const (
+	exitFailed      = 1
+	exitUsage       = 2
+	exitInterrupted = 130
+)
+
+func main() {
+	if len(os.Args) == 2 && os.Args[1] == kubernetes.WorkerArgument {
+		os.Exit(kubernetes.WorkerMain())
+	}
+	options, err := parseOptions(os.Args[1:], os.Stdout)
+	if errors.Is(err, flag.ErrHelp) {
+		return
+	}
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "conformance: %v\nSee ./dev conformance --help.\n", err)
+		os.Exit(exitUsage)
+	}
+	// A closed standard output must not end the program before it has cleaned up.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	ctx, restoreSignals := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	// A later signal skips the cleanup. The delay is for wrappers, such as timeout(1), that send two at once.
+	context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, restoreSignals) })
+	if err := run(ctx, options); err != nil {
+		fmt.Fprintln(os.Stderr, "conformance:", err)
+		if ctx.Err() != nil {
+			os.Exit(exitInterrupted)
+		}
+		os.Exit(exitFailed)
+	}
+}
+
+func run(ctx context.Context, options options) error {
+	output, err := createOutputDir(options.output, options.config.Backend)
+	if err != nil {
+		return fmt.Errorf("cannot use the output directory: %w", err)
+	}
+	fmt.Println("Results and logs:", output)
+	for _, note := range options.notes {
+		fmt.Println(note)
+	}
+	if err := buildServer(ctx, options.config.Backend); err != nil {
+		return err
+	}
+	var reports []*report
+	for _, s := range options.suites {
+		config := options.config
+		config.LogDir = filepath.Join(output, s.Name())
+		r := newReport(s.Name(), config.Backend, os.Stdout)
+		r.finish(runSuite(ctx, s, config, r))
+		reports = append(reports, r)
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	text := summary(reports)
+	fmt.Printf("\n%s\nResults and logs: %s\n", text, output)
+	return errors.Join(context.Cause(ctx), verdict(reports, options.suitesNamed),
+		os.WriteFile(filepath.Join(output, "summary.md"), []byte(text), 0o644),
+		writeJUnit(filepath.Join(output, "junit.xml"), reports))
+}
+
+func runSuite(ctx context.Context, s suite.Suite, config suite.Config, r *report) (err error) {
+	defer r.startHeartbeat()()
+	if err := buildTools(ctx, s.Tools(config.Backend)...); err != nil {
+		return err
+	}
+	if err := os.Mkdir(config.LogDir, 0o755); err != nil {
+		return err
+	}
+	if config.WorkDir, err = os.MkdirTemp("", "conformance-"); err != nil {
+		return err
+	}
+	return errors.Join(s.Run(ctx, config, r), os.RemoveAll(config.WorkDir))
+}
+
+// createOutputDir returns the absolute path of an empty directory: `path`, or by default a new one under build/.
+func createOutputDir(path string, backend harness.Kind) (string, error) {
+	if path == "" {
+		name := fmt.Sprintf("%s-%s-%d", backend, time.Now().Format("20060102-150405"), os.Getpid())
+		path = filepath.Join(harness.Root(), "build", "conformance", name)
+	}
+	if entries, _ := os.ReadDir(path); len(entries) > 0 {
+		return "", fmt.Errorf("%s is not empty; remove it or choose another --output", path)
+	}
+	if err := os.MkdirAll(path, 0o755); err != nil {
+		return "", err
+	}
+	return filepath.Abs(path)
+}
