@@ -33,7 +33,7 @@ void VersionWatch::agree() {
   // The first version belongs to the start (store::MemberOptions::first_version).
   if (!leads(parts_.store, parts_.cluster) || now.empty()) return;
   const std::optional<base::Version> next =
-      next_version(base::parse_version(now), downgrade, versions());
+      next_version(base::parse_version(now), downgrade, versions(), parts_.upgrade);
   if (!next) return;
   const std::string text = next->text();
   KEELSON_LOG(parts_.logger, kInfo, "updating cluster version using v3 API", {"from", now},

@@ -25,6 +25,7 @@ struct VersionWatchParts {
   Waiter& waiter;
   base::Logger& logger;
   base::Duration patience;  // of one question or proposal
+  bool upgrade = false;     // see next_version()
 };
 
 // Blocks; one thread. Both do nothing while this member does not lead.

@@ -69,7 +69,7 @@ void ask_for_versions(base::HttpClient& client, const std::vector<model::Member>
 
 std::optional<Version> next_version(std::optional<Version> cluster,
                                     const model::Downgrade& downgrade,
-                                    const std::vector<MemberVersion>& versions) {
+                                    const std::vector<MemberVersion>& versions, bool upgrade) {
   const std::optional<Version> least = lowest(versions);
   if (!cluster) return least.value_or(kOldest);
   if (!least) return std::nullopt;
@@ -79,7 +79,7 @@ std::optional<Version> next_version(std::optional<Version> cluster,
     return possible ? target : std::nullopt;
   }
   const bool cancelled = !downgrade.target.empty();
-  if (*cluster == kKept && !cancelled) return std::nullopt;
+  if (*cluster == kKept && !cancelled && !upgrade) return std::nullopt;
   const bool higher = cluster->major == least->major && *cluster < *least;
   return higher ? least : std::nullopt;
 }

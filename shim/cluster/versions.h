@@ -33,10 +33,12 @@ void ask_for_versions(base::HttpClient& client, const std::vector<model::Member>
 // own. Without one it gets the lowest of all members, or 3.0 when one does not answer; later it
 // follows them up, and down only to the target of a downgrade. At 3.6 it stays: that is what an
 // etcd 3.6 has left, which could not take over again. It goes to 3.7 under an etcd 3.7 leader, or
-// after a cancelled downgrade, which is one that is disabled but still has a target.
+// after a cancelled downgrade, which is one that is disabled but still has a target, or with
+// `upgrade`.
 std::optional<base::Version> next_version(std::optional<base::Version> cluster,
                                           const model::Downgrade& downgrade,
-                                          const std::vector<MemberVersion>& versions);
+                                          const std::vector<MemberVersion>& versions,
+                                          bool upgrade = false);
 
 // Whether every member runs the target of a downgrade.
 bool all_run(const base::Version& target, const std::vector<MemberVersion>& versions);

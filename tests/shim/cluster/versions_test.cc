@@ -36,6 +36,13 @@ TEST(Versions, Etcd36CanTakeOverAgain) {
   EXPECT_EQ(next_version(k36, {}, servers({k37, k37, k37})), std::nullopt);
 }
 
+TEST(Versions, AnUpgradeNeedsAllMembersAndYieldsToADowngrade) {
+  EXPECT_EQ(next_version(k36, {}, servers({k37, k37}), true), k37);
+  EXPECT_EQ(next_version(k36, {}, servers({k37, k36}), true), std::nullopt);
+  EXPECT_EQ(next_version(k36, {}, servers({k37, std::nullopt}), true), std::nullopt);
+  EXPECT_EQ(next_version(k36, {true, "3.6.0"}, servers({k37, k37}), true), std::nullopt);
+}
+
 // The cluster stayed at 3.6 after `downgrade cancel`.
 TEST(Versions, ACancelledDowngradeRestoresTheVersion) {
   const model::Downgrade cancelled{false, "3.6.0"};
