@@ -3,6 +3,7 @@
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/io/coded_stream.h>
 
+#include <algorithm>
 #include <vector>
 
 #include "absl/strings/escaping.h"
@@ -48,9 +49,9 @@ std::string message_text(const google::protobuf::Descriptor& type, std::string_v
     const bool delimited = (tag & 7) == base::wire::kBytes;
     uint64_t number = 0;
     if ((!delimited && (tag & 7) != base::wire::kVarint) || !input.ReadVarint64(&number)) break;
-    const std::string_view content =
-        bytes.substr(static_cast<size_t>(input.CurrentPosition()), delimited ? number : 0);
-    input.Skip(static_cast<int>(content.size()));
+    const uint64_t available = bytes.size() - static_cast<size_t>(input.CurrentPosition());
+    std::string content;
+    if (delimited) input.ReadString(&content, static_cast<int>(std::min(number, available)));
     if (const FieldDescriptor* field = type.FindFieldByNumber(static_cast<int>(tag >> 3))) {
       fields.push_back(field_text(*field, number, content));
     }
