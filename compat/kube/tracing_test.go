@@ -40,7 +40,7 @@ func TestTraceContinuesIntoKeelson(t *testing.T) {
 		})[0]
 	}
 	want := []string{`"etcd" txn`, `"etcd" etcdserverpb.KV/Txn`, `"apiserver" etcdserverpb.KV/Txn`}
-	if len(path) < len(want) || !slices.Equal(path[:len(want)], want) || span.Tags["url.path"] != `"/api/v1/namespaces"` {
-		t.Errorf("the trace leads through %q to the root %s %v", path, span.Name, span.Tags)
+	if len(path) < len(want) || !slices.Equal(path[:len(want)], want) || !slices.Contains(path, `"apiserver" POST /api/v1/namespaces`) {
+		t.Errorf("the trace leads through %q", path)
 	}
 }
