@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "api/base/conninfo.h"
 
@@ -45,7 +46,33 @@ bool is_malformed_address(std::string_view keyword, std::string_view list) {
          first.find('@', 1) != std::string_view::npos;
 }
 
+bool has_ambiguous_password(std::string_view url) {
+  if (!url.starts_with("postgres://") && !url.starts_with("postgresql://")) return false;
+  url.remove_prefix(url.find("://") + 3);
+  const size_t last_at = url.rfind('@');
+  return last_at != std::string_view::npos && url.find(':') < last_at &&
+         url.find_first_of("@/") < last_at;
+}
+
 }  // namespace
+
+std::string redact_connect_error(const std::string& url, std::string error) {
+  if (!has_ambiguous_password(url)) return error;
+  const Options parsed(PQconninfoParse(url.c_str(), nullptr), &PQconninfoFree);
+  if (parsed == nullptr) return error;
+  std::vector<std::pair<std::string, std::string>> replacements;
+  for (const PQconninfoOption* option = parsed.get(); option->keyword != nullptr; ++option) {
+    if (option->val == nullptr) continue;
+    std::vector<std::string> parts = absl::StrSplit(option->val, ',', absl::SkipEmpty());
+    if (parts.size() > 1) parts.emplace_back(option->val);
+    for (const std::string& part : parts) {
+      replacements.emplace_back('"' + part, "\"***");
+      replacements.emplace_back("port " + part, "port ***");
+    }
+  }
+  return absl::StrReplaceAll(error, replacements) +
+         " (in a URI, write @ as %40 and / as %2F in the user name and password)";
+}
 
 absl::StatusOr<std::string> make_conninfo(const std::string& url) {
   char* error = nullptr;

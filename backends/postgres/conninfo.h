@@ -14,6 +14,10 @@ namespace keelson::postgres {
 // keepalives that it does not set. InvalidArgument, without the password, if it is malformed. Pure.
 absl::StatusOr<std::string> make_conninfo(const std::string& url);
 
+// With an unescaped @ or / in a URI's password, libpq takes the rest of it for other parameters,
+// which connection errors quote. If `url` can be read that way, returns `error` without them.
+std::string redact_connect_error(const std::string& url, std::string error);
+
 // One of several servers that a text names.
 struct ServerInfo {
   std::string name;  // host:port, as Connection::server() has it

@@ -48,6 +48,13 @@ void Primary::learn(std::vector<ServerInfo> servers, const std::string& found) {
 SqlError Primary::connect(const std::shared_ptr<Lines>& lines, std::unique_ptr<Connection>& out,
                           ServerFacts& facts) {
   if (!conninfo_.ok()) return {Failure::kRefused, base::error_text(conninfo_.status())};
+  SqlError error = find(lines, out, facts);
+  if (!error.ok()) error.text = redact_connect_error(url_, std::move(error.text));
+  return error;
+}
+
+SqlError Primary::find(const std::shared_ptr<Lines>& lines, std::unique_ptr<Connection>& out,
+                       ServerFacts& facts) {
   std::vector<ServerInfo> servers = known();
   SqlError refusal{Failure::kLost, ""};
   auto refuse = [&](const std::string& reason) {

@@ -28,15 +28,18 @@ struct ServerFacts {
 // serves reads.
 class Primary {
  public:
-  explicit Primary(const std::string& url) : conninfo_(make_conninfo(url)) {}
+  explicit Primary(const std::string& url) : url_(url), conninfo_(make_conninfo(url)) {}
   // kLost: no server answers. kRefused: those that do are standbys, or the URL is malformed.
   sql::SqlError connect(const std::shared_ptr<Lines>& lines, std::unique_ptr<Connection>& out,
                         ServerFacts& facts);
 
  private:
+  sql::SqlError find(const std::shared_ptr<Lines>& lines, std::unique_ptr<Connection>& out,
+                     ServerFacts& facts);
   std::vector<ServerInfo> known() const;
   void learn(std::vector<ServerInfo> servers, const std::string& found);
 
+  const std::string url_;
   const absl::StatusOr<std::string> conninfo_;
   mutable std::mutex mutex_;
   // Where there are several, once one was found: that one first, since others may take

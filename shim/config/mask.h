@@ -7,9 +7,7 @@
 
 namespace keelson::config {
 
-// `text` with every password replaced by "***": what stands between the first colon and the last @
-// behind "://", and the value behind "password=" (sslpassword too), in quotes or up to a space or,
-// in a URL's query, "&". The rest of a password with such an unescaped separator stays visible.
+// See base::mask_passwords().
 std::string masked(std::string_view text);
 
 // The value of a flag or variable called `name`: hidden whole where the name tells of a secret.
