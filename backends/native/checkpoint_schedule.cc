@@ -13,6 +13,7 @@ constexpr base::Duration kLeaderlessDelay = seconds(2);
 // The file that a start finds is of unknown age. The delay lets the member catch up first.
 constexpr base::Duration kStartDelay = seconds(5);
 constexpr base::Duration kRetryDelay = seconds(30);
+constexpr uint64_t kCheapFileBytes = uint64_t{1} << 20;
 }  // namespace
 
 base::Duration CheckpointSchedule::max_age(uint64_t file_bytes) {
@@ -26,6 +27,8 @@ bool CheckpointSchedule::due(base::MonotonicTime now, const Observation& state) 
   track(stale_since_, state.stale);
   track(leaderless_since_, !state.has_leader);
   if (!state.stale || now < retry_at_) return false;
+  const bool cheap = state.file_bytes <= std::max(kCheapFileBytes, state.unsaved_bytes);
+  if (snapshot_count_ != 0 && state.unsaved_entries >= snapshot_count_ && cheap) return true;
   if (leaderless_since_ && now - *leaderless_since_ >= kLeaderlessDelay) return true;
   return now - *stale_since_ >= (saved_ ? max_age(state.file_bytes) : kStartDelay);
 }

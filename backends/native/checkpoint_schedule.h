@@ -17,7 +17,13 @@ class CheckpointSchedule {
     bool stale = false;  // entries were applied that the file lacks
     bool has_leader = false;
     uint64_t file_bytes = 0;
+    uint64_t unsaved_entries = 0, unsaved_bytes = 0;  // of the log after the file
   };
+
+  CheckpointSchedule() = default;
+  // A checkpoint is also due after `snapshot_count` entries (0: never), if that is cheap: the file
+  // is at most 1 MiB, or no larger than the log after it.
+  explicit CheckpointSchedule(uint64_t snapshot_count) : snapshot_count_(snapshot_count) {}
 
   // The longest that a write stays out of a file of this size. The whole file is rewritten, so a
   // larger one waits longer: 30 s plus 2 s per MiB, at most 5 minutes.
@@ -32,6 +38,7 @@ class CheckpointSchedule {
   std::optional<base::MonotonicTime> stale_since() const { return stale_since_; }
 
  private:
+  uint64_t snapshot_count_ = 0;
   std::optional<base::MonotonicTime> stale_since_, leaderless_since_;
   base::MonotonicTime retry_at_;
   bool saved_ = false;  // by this process

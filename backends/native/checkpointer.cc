@@ -37,6 +37,7 @@ constexpr base::Duration kApplyTimeout = std::chrono::seconds(5);
 Checkpointer::Checkpointer(CheckpointParts parts, Index saved_index, uint64_t saved_bytes,
                            uint64_t behind)
     : parts_(std::move(parts)),
+      schedule_(parts_.options.snapshot_count),
       saved_index_(saved_index.value()),
       saved_bytes_(saved_bytes),
       behind_(behind) {}
@@ -243,8 +244,10 @@ IoError Checkpointer::save() {
 void Checkpointer::save_if_old() {
   if (!parts_.options.keep_database_current) return;
   const base::MonotonicTime now = parts_.system.clock.now();
-  const bool stale = unsaved_since().has_value();
-  const bool too_old = schedule_.due(now, {stale, parts_.has_leader(), saved_bytes_});
+  const uint64_t applied = parts_.applied().value();
+  const uint64_t unsaved = applied - std::min<uint64_t>(applied, saved_index_);
+  const bool too_old =
+      schedule_.due(now, {unsaved > 0, parts_.has_leader(), saved_bytes_, unsaved, behind_});
   current_at_ = schedule_.stale_since().value_or(now);
   if (too_old) (void)save();
 }
@@ -314,8 +317,8 @@ IoError Checkpointer::replace_database() {
 
 // The next checkpoint retries after a failure.
 void Checkpointer::remove_old_snapshots(Index saved) {
-  absl::Status status =
-      remove_snap_files(parts_.system.files, parts_.directory.snapshots(), parts_.files.oldest());
+  absl::Status status = remove_snap_files(parts_.system.files, parts_.directory.snapshots(),
+                                          parts_.files.oldest(), parts_.options.max_snapshots);
   status.Update(parts_.directory.remove_received(saved));
   if (status.ok()) return;
   KEELSON_LOG(parts_.system.logger, kWarn, "failed to remove an old snapshot file",

@@ -32,6 +32,8 @@ wal::WalOptions Directory::wal_options() const {
   wal::WalOptions out;
   out.dir = log_;
   out.segment_bytes = options_.segment_bytes;
+  out.min_segments = options_.max_wals == 0 ? SIZE_MAX : options_.max_wals;
+  out.unsafe_no_fsync = options_.unsafe_no_fsync;
   return out;
 }
 

@@ -22,7 +22,6 @@ using Json = nlohmann::ordered_json;
 using base::IoError;
 
 constexpr std::string_view kSuffix = ".snap";
-constexpr size_t kKeptSnapFiles = 5;  // as in etcd
 
 // etcd's v2 store, a tree of named values. etcd also saves events and statistics in it, but does
 // not require them.
@@ -143,13 +142,13 @@ absl::Status maybe_write_snap_file(base::FileSystem& files, const std::string& d
   return write_snap_file(files, directory, snapshot).status();
 }
 
-absl::Status remove_snap_files(base::FileSystem& files, const std::string& directory,
-                               Index oldest) {
+absl::Status remove_snap_files(base::FileSystem& files, const std::string& directory, Index oldest,
+                               size_t max_files) {
   std::vector<std::string> names;
   absl::Status status = files.list(directory, names).status();
   std::erase_if(names, [](const std::string& name) { return index_in(name) == Index(); });
   for (size_t i = 0; i < names.size(); ++i) {
-    const bool surplus = i + kKeptSnapFiles < names.size();
+    const bool surplus = max_files != 0 && names.size() - i > max_files;
     if (surplus || index_in(names[i]) < oldest) {
       status.Update(files.remove(directory + "/" + names[i]).status());
     }

@@ -34,8 +34,9 @@ base::IoError maybe_write_snap_file(base::FileSystem& files, const std::string& 
 absl::Status maybe_write_snap_file(base::FileSystem& files, const std::string& directory,
                                    backends::CheckpointReader& checkpoint);
 
-// Removes the .snap files older than the WAL's first index `oldest`, and all but the newest five.
-// Continues after an error and returns the first one.
-absl::Status remove_snap_files(base::FileSystem& files, const std::string& directory, Index oldest);
+// Removes the .snap files older than the WAL's first index `oldest`, and all but the newest
+// `max_files` (0: no limit). Continues after an error and returns the first one.
+absl::Status remove_snap_files(base::FileSystem& files, const std::string& directory, Index oldest,
+                               size_t max_files = 5);
 
 }  // namespace keelson::native

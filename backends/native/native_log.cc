@@ -19,6 +19,7 @@ namespace {
 core::Config raft_config(const NativeOptions& options, MemberId self) {
   core::Config out;
   out.self = self;
+  out.pre_vote = options.pre_vote;
   out.append_bytes = options.append_bytes;
   out.injected_bug = options.injected_bug;
   out.election_ticks =
@@ -162,6 +163,7 @@ absl::Status NativeLog::begin(const Recovery& recovery, const BootstrapPlan& pla
   node::NodeOptions options;
   options.raft = raft_config(options_, metadata_.member);
   options.tick = options_.heartbeat;
+  options.initial_tick_advance = options_.initial_tick_advance;
   options.resume_bytes = options_.segment_bytes / 16;
   options.kept_entries = catchup_entries;
   options.kept_bytes = options_.kept_bytes;

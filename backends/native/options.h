@@ -41,6 +41,11 @@ struct NativeOptions {
   bool force_new_cluster = false;
   base::Duration heartbeat = std::chrono::milliseconds(100);
   base::Duration election_timeout = std::chrono::seconds(1);  // the same on all members
+  bool pre_vote = true;
+  bool initial_tick_advance = false;
+  bool unsafe_no_fsync = false;            // appends to the WAL are not synced
+  size_t max_wals = 5, max_snapshots = 5;  // files to retain; 0: no limit
+  uint64_t snapshot_count = 0;             // see CheckpointSchedule
   // A checkpoint is written when the WAL since the last one exceeds the larger of this and the last
   // file's size.
   uint64_t checkpoint_bytes = uint64_t{64} << 20;

@@ -94,6 +94,7 @@ bool Barrier::look(backends::BarrierReply& reply) {
       return false;
     }
   }
+  session_->renew_if_expired();
   const Position mine = mailbox_.position();
   Head head;
   if (SqlError error = head_look_.look(*session_, mine, head); !error.ok()) {

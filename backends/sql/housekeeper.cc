@@ -132,6 +132,7 @@ void Housekeeper::round() {
       return answer_reclaim(model::Error::kTimeout);
     }
   }
+  session_->renew_if_expired();
   const base::MonotonicTime now = parts_.clock.now();
   if (now >= next_heartbeat_ || joined_.load() != counted_.load()) {
     next_heartbeat_ = now + kHeartbeatEvery;

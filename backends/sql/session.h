@@ -77,10 +77,15 @@ struct BatchId {
 
 enum class Isolation : uint8_t { kDefault, kSnapshot /* reads one state, writes nothing */ };
 
-// One connection. One thread at a time. After kLost it is only destroyed.
+// One connection. One thread at a time. After kLost it is only destroyed. A new method
+// must also be forwarded in timed_database.cc.
 class Session {
  public:
   virtual ~Session() = default;
+
+  // Replaces the connection if it has reached its maximum lifetime. True if it did: notifications
+  // may have been lost, and the server may be another. REQUIRES: no open transaction.
+  virtual bool renew_if_expired() { return false; }
 
   // One statement; in the open transaction, or in one of its own.
   virtual SqlError execute(std::string_view sql, std::span<const Param> params, RowFn row) = 0;

@@ -165,6 +165,8 @@ void SqlLog::listen() {
       good = database_->connect(true, session).ok();
       // What was notified of before this connection listened is not told again.
       notified.appended = good;
+    } else if (session->renew_if_expired()) {
+      notified.appended = true;
     } else {
       good = session->wait_notified(kListenFor, instance_, notified).ok();
     }

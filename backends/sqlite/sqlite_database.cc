@@ -19,7 +19,10 @@ absl::StatusOr<std::unique_ptr<SqliteDatabase>> SqliteDatabase::open(SqliteOptio
 }
 
 SqlError SqliteDatabase::connect(bool, std::unique_ptr<sql::Session>& out) const {
-  return SqliteSession::open(file_.path(), {writer_, digests_, *this}, out);
+  SqlError error = SqliteSession::open(file_.path(), {writer_, digests_, *this}, out);
+  // Unlike OFF, NORMAL cannot corrupt the file.
+  if (error.ok() && options_.unsafe_no_fsync) error = out->execute("PRAGMA synchronous = NORMAL");
+  return error;
 }
 
 std::string SqliteDatabase::expand(std::string_view text) const {

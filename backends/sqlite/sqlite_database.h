@@ -15,7 +15,8 @@
 namespace keelson::sqlite {
 
 struct SqliteOptions {
-  std::string path;  // of the database; FILE.lock beside it keeps other processes out
+  std::string path;              // of the database; FILE.lock beside it keeps other processes out
+  bool unsafe_no_fsync = false;  // a power failure may lose the last commits
 };
 
 class SqliteDatabase final : public sql::Database {

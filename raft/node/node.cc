@@ -112,7 +112,23 @@ void Node::tick() {
     needed_bytes_.reset();
   }
   // A tick may start an election, whose winner appends an entry.
-  if (!is_only_member() && reserve_space(1, 0)) raft_.tick();
+  if (is_only_member() || !reserve_space(1, 0)) return;
+  raft_.tick();
+  if (advance_pending_) advance_initial_ticks();
+}
+
+void Node::advance_initial_ticks() {
+  advance_pending_ = deps_.network != nullptr && raft_.role() == core::Role::kFollower &&
+                     raft_.leader() == MemberId();
+  if (!advance_pending_) return;
+  size_t connected = 0;
+  for (const MemberId voter : raft_.members().voters()) {
+    if (voter == raft_.config().self || deps_.network->active_since(voter)) ++connected;
+  }
+  if (connected < raft_.members().quorum()) return;
+  advance_pending_ = false;
+  // As in etcd, two ticks are left out, so that an existing leader's heartbeat can arrive.
+  for (uint32_t i = 2; i < options_.raft.election_ticks; ++i) raft_.tick();
 }
 
 bool Node::reserve_space(size_t entries, uint64_t bytes) {

@@ -65,6 +65,8 @@ struct NodeOptions {
   uint64_t kept_bytes = uint64_t{64} << 20;
   // A disk counts as full until this much fits again, so that a few free bytes cause no flapping.
   uint64_t resume_bytes = uint64_t{4} << 20;
+  // Shortens the first election timeout, once a quorum is connected and no leader is known.
+  bool initial_tick_advance = false;
 };
 
 // All must outlive the node.
@@ -122,6 +124,7 @@ class Node {
 
   void step_messages(std::vector<core::Message>& messages);
   void tick();
+  void advance_initial_ticks();
   void propose_in_batches(std::vector<Proposal>& proposals);
   void propose_or_queue(Batch batch);
   bool try_propose(const Batch& batch);
@@ -147,6 +150,7 @@ class Node {
   core::HardState state_;  // the latest from Raft's output
   core::Raft raft_;
   bool failed_ = false;
+  bool advance_pending_ = options_.initial_tick_advance;
   std::optional<uint64_t> needed_bytes_;  // set while the disk is full
   base::MonotonicTime full_until_;        // the disk counts as full at least until then
 

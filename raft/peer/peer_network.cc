@@ -25,6 +25,7 @@ class PeerNetwork::Impl {
         filter_(options.identity.self),
         context_{std::move(options.identity),
                  options.dial_timeout,
+                 options.io_timeouts,
                  deps.clock,
                  deps.logger,
                  deps.metrics,

@@ -31,6 +31,8 @@ struct PeerOptions {
   Identity identity;
   // The time allowed to establish a connection. etcd uses one second plus the election timeout.
   base::Duration dial_timeout = std::chrono::seconds(2);
+  // Of each read and write. Idle peers send a heartbeat only every 5/3 s.
+  base::HttpPatience io_timeouts{std::chrono::seconds(5), std::chrono::seconds(5)};
 };
 
 // All must outlive the network.

@@ -16,7 +16,7 @@ void PeerState::set_urls(std::vector<std::string> urls) {
   std::sort(urls.begin(), urls.end());  // the order that etcd uses
   std::vector<Address> addresses;
   for (std::string& url : urls) {
-    const std::optional<base::HttpTarget> target = parse_url(url);
+    const std::optional<base::HttpTarget> target = parse_dial_url(url);
     if (target)
       addresses.push_back({*target, std::move(url)});
     else
@@ -49,7 +49,7 @@ base::HttpAsk PeerState::make_request(const Address& address, std::string method
   out.request.path = std::move(path);
   out.request.headers = identity_headers(context.identity);
   out.connect_within = context.dial_timeout;
-  out.patience = {kConnectionTimeout, kConnectionTimeout};
+  out.patience = context.io_timeouts;
   return out;
 }
 

@@ -17,7 +17,7 @@
 
 namespace keelson::peer {
 
-// etcd's values. A connection that is silent for kConnectionTimeout is considered dead, so each
+// etcd's values. A peer may close a connection that is silent for kConnectionTimeout, so each
 // stream sends three heartbeats in that time.
 inline constexpr base::Duration kConnectionTimeout = std::chrono::seconds(5);
 inline constexpr base::Duration kLinkHeartbeatInterval = kConnectionTimeout / 3;
@@ -28,6 +28,7 @@ inline constexpr base::Duration kRedialInterval = std::chrono::milliseconds(100)
 struct Context {
   const Identity identity;
   const base::Duration dial_timeout;  // covers DNS, connecting and the TLS handshake
+  const base::HttpPatience io_timeouts;
   const base::Clock& clock;
   base::Logger& logger;
   base::Registry& registry;

@@ -28,7 +28,7 @@ class MessageReceiver final : public base::HttpReceiver {
   MessageReceiver(const Context& context, std::shared_ptr<base::HttpAnswer> responder,
                   std::shared_ptr<std::atomic<size_t>> total_bytes)
       : context_(context), responder_(std::move(responder)), total_bytes_(std::move(total_bytes)) {
-    responder_->set_patience({kConnectionTimeout, kConnectionTimeout});
+    responder_->set_patience(context.io_timeouts);
   }
   bool on_data(std::string_view chunk) override {
     if (rejected_) return true;

@@ -121,7 +121,7 @@ class SnapshotReceiver::Receiver final : public base::HttpReceiver {
  public:
   Receiver(SnapshotReceiver& owner, std::shared_ptr<base::HttpAnswer> responder)
       : owner_(owner), responder_(std::move(responder)) {
-    responder_->set_patience({kConnectionTimeout, kConnectionTimeout});
+    responder_->set_patience(owner.context_.io_timeouts);
   }
 
   bool on_data(std::string_view chunk) override {

@@ -34,7 +34,7 @@ std::unique_ptr<base::HttpReceiver> StreamWriter::attach(
     std::shared_ptr<base::HttpAnswer> responder) {
   const Context& context = peer_->context;
   auto receiver = std::make_unique<Receiver>(shared_from_this(), responder);
-  responder->set_patience({base::Duration(0), kConnectionTimeout});
+  responder->set_patience({base::Duration(0), context.io_timeouts.write});
   responder->respond({200,
                       {{"x-server-version", std::string(base::kEtcdVersion)},
                        {"x-etcd-cluster-id", base::hex_id(context.identity.cluster.value())}},

@@ -268,7 +268,9 @@ IoError Wal::write_buffer() {
 }
 
 IoError Wal::sync() {
-  if (IoError error = held_.back().file->sync_data(); !error.ok()) return error;
+  if (!options_.unsafe_no_fsync) {
+    if (IoError error = held_.back().file->sync_data(); !error.ok()) return error;
+  }
   return offset_ >= cut_at_ ? cut() : IoError{};
 }
 
@@ -348,6 +350,11 @@ void Wal::release(Index index, bool all) {
     held_.erase(held_.begin());
   }
   oldest_held_ = held_.front().name.first;
+  // A long retention must not use up descriptors, or pin the space of files that are archived.
+  constexpr size_t kOpenSegments = 5;
+  for (size_t i = 0; i + kOpenSegments < held_.size() && held_[i + 1].name.first <= index; ++i) {
+    held_[i].file.reset();
+  }
 }
 
 // The oldest first, and none behind one that cannot be removed, so that no gap is ever left; the
@@ -359,13 +366,14 @@ IoError Wal::remove_released(bool& more) {
     std::lock_guard lock(side_mutex_);
     if (released_.empty()) return {};
     const std::string oldest_path = path(released_.front().name.text());
-    if (IoError error = files_.remove(oldest_path); !error.ok()) return error;
+    if (IoError error = files_.remove(oldest_path); !error.ok() && error.code != ENOENT)
+      return error;
     oldest = std::move(released_.front());
     released_.pop_front();
     more = !released_.empty();
     oldest_ = (more ? released_.front().name.first : oldest_held_).value();
   }
-  base::close_in_steps(std::move(oldest.file));
+  if (oldest.file != nullptr) base::close_in_steps(std::move(oldest.file));
   return more ? IoError{} : files_.sync_dir(options_.dir);
 }
 

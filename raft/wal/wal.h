@@ -25,13 +25,14 @@ namespace keelson::wal {
 struct WalOptions {
   std::string dir;  // without a slash at its end
   uint64_t segment_bytes = 64'000'000;
-  size_t min_segments = 5;  // kept on release, for tools and slow followers
+  size_t min_segments = 5;       // kept on release, for tools and slow followers; at least 1
+  bool unsafe_no_fsync = false;  // sync() makes nothing durable
 };
 
 // An open segment under etcd's lock.
 struct HeldSegment {
   SegmentName name;
-  std::unique_ptr<base::File> file;
+  std::unique_ptr<base::File> file;  // null once Wal::release() has closed it
 };
 
 class Wal {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "api/base/clock.h"
+#include "api/base/http_stream.h"
 #include "api/base/request_timeout.h"
 #include "api/model/cluster.h"
 #include "shim/transport/server.h"
@@ -33,6 +34,8 @@ struct Options {
   std::vector<std::string> listen_peer_urls;  // the same addresses, for the log
   transport::TlsOptions peer_tls;             // incoming connections
   transport::ClientTls peer_client_tls;       // outgoing connections
+  std::string local_address = {};             // their source IP address; "": the kernel chooses
+  base::HttpPatience io_timeouts{std::chrono::seconds(5), std::chrono::seconds(5)};
 
   base::Duration request_timeout() const { return base::request_timeout(election_timeout); }
 };

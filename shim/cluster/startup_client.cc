@@ -15,7 +15,8 @@ StartupClient::StartupClient(const Options& options, const base::Runtime& runtim
       one_thread,
       {methods_, nothing, runtime.threads, runtime.clock, runtime.logger, runtime.metrics});
   std::string error;
-  client_ = transport_->http_client({options.peer_client_tls}, error);
+  client_ = transport_->http_client(
+      {.tls = options.peer_client_tls, .local_address = options.local_address}, error);
   status_ = base::to_status(error);
   if (client_ != nullptr) transport_->start();
 }

@@ -117,8 +117,9 @@ std::string check_listeners(const Config& config) {
   }
   for (const Url& url : config.listen_metrics) {
     if (url.tls() && config.tls.cert_file.empty() && config.tls.key_file.empty()) {
-      return "TLS key/cert (--cert-file, --key-file) must be provided for metrics url " + url.text +
-             " with HTTPS scheme";
+      return "client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure "
+             "url " +
+             url.text;
     }
   }
   return "";

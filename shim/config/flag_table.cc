@@ -1,6 +1,9 @@
 #include "shim/config/flag_table.h"
 
 #include <cctype>
+#include <vector>
+
+#include "shim/config/removed_flags.h"
 
 namespace keelson::config {
 
@@ -18,7 +21,7 @@ constexpr FlagSpec kFlags[] = {
     {"backend-batch-limit", kInt, "0", "backend-batch-limit", kWarned, kMember,
      "No effect: the database file is written as a whole, at checkpoints."},
     {"backend-bbolt-freelist-type", kString, "", "backend-bbolt-freelist-type", kWarned, kMember,
-     "No effect: Keelson does not manage a bbolt freelist."},
+     "No effect: the database file is written as a whole, so it has no free pages."},
     {"data-dir", kString, "", "data-dir", kBuilt, kMember,
      "Data directory. If empty, NAME.etcd is used, where NAME is the value of --name."},
     {"election-timeout", kUint, "1000", "election-timeout", kBuilt, kMember,
@@ -28,8 +31,10 @@ constexpr FlagSpec kFlags[] = {
      "Serve the API as JSON over HTTP, under /v3/."},
     {"feature-gates", kGates, "", "feature-gates", kBuilt, kMember,
      "Feature gates to enable or disable. InitialCorruptCheck, CompactHashCheck, LeaseCheckpoint, "
-     "LeaseCheckpointPersist, AllAlpha and AllBeta are supported. The other gates of etcd only "
-     "appear in the metrics."},
+     "LeaseCheckpointPersist, PriorityRequest, SetMemberLocalAddr, AllAlpha and AllBeta are "
+     "supported. Three gates have nothing to control: FastLeaseKeepAlive (a renewal always sees "
+     "all acknowledged writes), StopGRPCServiceOnDefrag (defragmentation blocks no requests) and "
+     "TxnModeWriteWithSharedBuffer (there is no bbolt read buffer)."},
     {"grpc-keepalive-interval", kDuration, "2h0m0s", "grpc-keepalive-interval", kBuilt, kMember,
      "Interval between keepalive pings on an idle client connection. 0 disables them."},
     {"grpc-keepalive-min-time", kDuration, "5s", "grpc-keepalive-min-time", kBuilt, kMember,
@@ -38,8 +43,10 @@ constexpr FlagSpec kFlags[] = {
      "Time to wait for the response to a keepalive ping before closing the connection."},
     {"heartbeat-interval", kUint, "100", "heartbeat-interval", kBuilt, kMember,
      "Raft heartbeat interval in milliseconds."},
-    {"initial-election-tick-advance", kBool, "true", "initial-election-tick-advance", kWarned,
-     kMember, "No effect: election timing at startup is not configurable."},
+    {"initial-election-tick-advance", kBool, "true", "initial-election-tick-advance", kBuilt,
+     kMember,
+     "Shorten the first election timeout after startup, once a quorum is connected (native "
+     "backend). Used only if set explicitly."},
     {"listen-client-http-urls", kUrls, "", "listen-client-http-urls", kBuilt, kMember,
      "URLs to listen on for HTTP requests only. If set, --listen-client-urls serves gRPC only."},
     {"listen-client-urls", kUrls, "http://localhost:2379", "listen-client-urls", kBuilt, kMember,
@@ -52,28 +59,35 @@ constexpr FlagSpec kFlags[] = {
      "Maximum number of concurrent HTTP/2 streams per connection. 0 means no limit."},
     {"max-request-bytes", kUint, "1572864", "max-request-bytes", kBuilt, kMember,
      "Maximum size of a write request in bytes."},
-    {"max-snapshots", kUint, "5", "max-snapshots", kWarned, kMember,
-     "No effect: obsolete snapshot files are deleted automatically."},
+    {"max-snapshots", kUint, "5", "max-snapshots", kBuilt, kMember,
+     "Maximum number of .snap files to retain (native backend). They are written only while the "
+     "cluster version is below 3.7, and are also deleted with their WAL segments. 0 means no "
+     "limit."},
     {"max-txn-ops", kUint, "128", "max-txn-ops", kBuilt, kMember,
      "Maximum number of entries in each of a transaction's compare, success and failure lists."},
-    {"max-wals", kUint, "5", "max-wals", kWarned, kMember,
-     "No effect: obsolete WAL segments are deleted automatically."},
-    {"memory-mlock", kBool, "false", "memory-mlock", kWarned, kMember,
-     "No effect: the data is not locked into RAM."},
+    {"max-wals", kUint, "5", "max-wals", kBuilt, kMember,
+     "Number of WAL segments to retain (native backend). Segments after the last checkpoint are "
+     "always kept, and re-encryption deletes all older ones. 0 means no limit."},
+    {"memory-mlock", kBool, "false", "memory-mlock", kBuilt, kMember,
+     "Lock the server's memory into RAM, so that it is never swapped out. Freed memory is then "
+     "reused, but not returned to the kernel. Without CAP_IPC_LOCK or an unlimited RLIMIT_MEMLOCK, "
+     "the server logs a warning and locks nothing."},
     {"name", kString, "default", "name", kBuilt, kMember, "Name of this member."},
     {"quota-backend-bytes", kInt64, "0", "quota-backend-bytes", kBuilt, kMember,
      "Storage quota in bytes for all uncompacted revisions. Exceeding it raises the NOSPACE alarm. "
      "If 0 or negative, only --memory-limit-bytes applies."},
-    {"raft-read-timeout", kDuration, "5s", "", kWarned, kMember,
-     "No effect: peer connection timeouts are not configurable."},
-    {"raft-write-timeout", kDuration, "5s", "", kWarned, kMember,
-     "No effect: peer connection timeouts are not configurable."},
+    {"raft-read-timeout", kDuration, "5s", "", kBuilt, kMember,
+     "Close a peer connection that sends nothing for this long. The minimum is 5s."},
+    {"raft-write-timeout", kDuration, "5s", "", kBuilt, kMember,
+     "Close a peer connection that accepts no data for this long. The minimum is 5s."},
     {"snapshot-catchup-entries", kUint64, "5000", "snapshot-catchup-entries", kBuilt, kMember,
      "Number of Raft log entries kept in memory for slow followers (native backend). Their total "
      "size is limited too. A follower that needs older entries receives a snapshot. 0 means the "
      "default."},
-    {"snapshot-count", kUint64, "10000", "snapshot-count", kWarned, kMember,
-     "No effect: checkpoints are not triggered by the number of log entries."},
+    {"snapshot-count", kUint64, "10000", "snapshot-count", kBuilt, kMember,
+     "Write a checkpoint after this many log entries (native backend). A database file above 1 MiB "
+     "also waits until the log has grown by its size, because it is rewritten as a whole. Used "
+     "only if set explicitly. Checkpoints by log size and age are always written."},
     {"socket-reuse-address", kBool, "false", "socket-options.reuse-address", kBuilt, kMember,
      "Set SO_REUSEADDR on listeners. As in etcd, the option is set even without this flag."},
     {"socket-reuse-port", kBool, "false", "socket-options.reuse-port", kBuilt, kMember,
@@ -135,8 +149,8 @@ constexpr FlagSpec kFlags[] = {
      "not set, the cluster consists of this member only."},
     {"initial-cluster-token", kString, "etcd-cluster", "initial-cluster-token", kBuilt, kCluster,
      "Token that makes the cluster ID and member IDs unique at bootstrap."},
-    {"pre-vote", kBool, "true", "pre-vote", kWarned, kCluster,
-     "No effect: Raft pre-vote is always enabled."},
+    {"pre-vote", kBool, "true", "pre-vote", kBuilt, kCluster,
+     "Use Raft's pre-vote phase, which keeps a rejoining member from forcing an election."},
     {"strict-reconfig-check", kBool, "true", "strict-reconfig-check", kBuilt, kCluster,
      "Reject membership changes that could cause a loss of quorum."},
     {"initial-cluster-state", kChoice, "new", "initial-cluster-state", kBuilt, kCluster,
@@ -149,9 +163,13 @@ constexpr FlagSpec kFlags[] = {
      "Deprecated. As in etcd, write-only applies regardless of the value.",
      "write-only|write-only-skip-check|write-only-drop-data|gone"},
     {"yaml:discovery-max-request-bytes", kInt, "0", "discovery-config.client.max-request-bytes",
-     kWarned, kCluster, "No effect: discovery message sizes are not configurable."},
+     kWarned, kCluster,
+     "No effect: discovery exchanges only member names and URLs, far below any message size "
+     "limit."},
     {"yaml:discovery-max-recv-bytes", kInt, "0", "discovery-config.client.max-recv-bytes", kWarned,
-     kCluster, "No effect: discovery message sizes are not configurable."},
+     kCluster,
+     "No effect: discovery exchanges only member names and URLs, far below any message size "
+     "limit."},
     {"yaml:discovery-secure.server-name", kString, "", "discovery-config.client.secure.server-name",
      kBuilt, kCluster, "Server name expected in the certificates of the discovery endpoints."},
     {"yaml:discovery-auth.token", kString, "", "discovery-config.client.auth.token", kBuilt,
@@ -169,11 +187,13 @@ constexpr FlagSpec kFlags[] = {
      kSecurity,
      "Require client certificates signed by a CA in --trusted-ca-file (mutual TLS, mTLS)."},
     {"client-cert-file", kString, "", "client-transport-security.client-cert-file", kWarned,
-     kSecurity, "No effect: the server does not connect to its own client URLs."},
+     kSecurity,
+     "No effect: the JSON gateway calls the services directly, so it needs no client certificate."},
     {"client-crl-file", kString, "", "", kBuilt, kSecurity,
      "Certificate revocation list (CRL) for clients: one list in DER, or one or more in PEM."},
     {"client-key-file", kString, "", "client-transport-security.client-key-file", kWarned,
-     kSecurity, "No effect: the server does not connect to its own client URLs."},
+     kSecurity,
+     "No effect: the JSON gateway calls the services directly, so it needs no client certificate."},
     {"cors", kOrigins, "*", "cors", kBuilt, kSecurity,
      "Origins allowed to make cross-origin (CORS) requests. * allows all."},
     {"host-whitelist", kNames, "*", "host-whitelist", kBuilt, kSecurity,
@@ -252,10 +272,12 @@ constexpr FlagSpec kFlags[] = {
     {"compact-hash-check-time", kDuration, "1m0s", "compact-hash-check-time", kBuilt, kTuning,
      "Interval at which the leader compares the members' compaction hashes. Requires the "
      "CompactHashCheck feature gate."},
-    {"compaction-batch-limit", kInt, "0", "compaction-batch-limit", kWarned, kTuning,
-     "No effect: the pace of compaction is not configurable."},
-    {"compaction-sleep-interval", kDuration, "0s", "compaction-sleep-interval", kWarned, kTuning,
-     "No effect: the pace of compaction is not configurable."},
+    {"compaction-batch-limit", kInt, "0", "compaction-batch-limit", kBuilt, kTuning,
+     "Number of revisions that compaction removes between pauses. 0 means 1000 if "
+     "--compaction-sleep-interval is set; otherwise compaction runs in short steps between writes, "
+     "without pauses."},
+    {"compaction-sleep-interval", kDuration, "0s", "compaction-sleep-interval", kBuilt, kTuning,
+     "Pause between compaction batches. 0 means 10ms if --compaction-batch-limit is set."},
     {"corrupt-check-time", kDuration, "0s", "corrupt-check-time", kBuilt, kTuning,
      "Interval at which the leader compares the members' data to detect corruption. 0 disables the "
      "check."},
@@ -278,8 +300,10 @@ constexpr FlagSpec kFlags[] = {
      "disaster recovery after a permanent loss of quorum (native backend)."},
     {"max-learners", kInt, "1", "max-learners", kBuilt, kTuning,
      "Maximum number of learners (non-voting members). Use the same value on all members."},
-    {"unsafe-no-fsync", kBool, "false", "unsafe-no-fsync", kWarned, kTuning,
-     "No effect: writes are always synced before they are acknowledged."},
+    {"unsafe-no-fsync", kBool, "false", "unsafe-no-fsync", kBuilt, kTuning,
+     "Acknowledge writes without syncing them (native and sqlite backends). Unsafe: a power "
+     "failure or kernel crash loses acknowledged writes and can leave a native data directory "
+     "unusable."},
     {"warning-apply-duration", kDuration, "100ms", "warning-apply-duration", kBuilt, kTuning,
      "Log a warning if applying a request takes longer than this."},
     {"watch-progress-notify-interval", kDuration, "0s", "watch-progress-notify-interval", kBuilt,
@@ -347,32 +371,37 @@ constexpr FlagSpec kFlags[] = {
     {"skip-verify", kBool, "false", "", kRefused, kKine,
      "use sslmode in the database URL to control certificate verification"},
     {"datastore-max-idle-connections", kInt, "20", "", kWarned, kKine,
-     "No effect: Keelson uses a fixed set of connections."},
-    {"datastore-connection-max-lifetime", kDuration, "0s", "", kWarned, kKine,
-     "No effect: Keelson uses a fixed set of connections."},
+     "No effect: there is no pool of idle connections; each belongs to one thread."},
+    {"datastore-connection-max-lifetime", kDuration, "0s", "", kBuilt, kKine,
+     "Replace a PostgreSQL connection of this age before its next use. The new connection opens "
+     "before the old one closes. 0 means no limit."},
     {"datastore-connection-max-idle-time", kDuration, "2m0s", "", kWarned, kKine,
-     "No effect: Keelson uses a fixed set of connections."},
-    {"datastore-poll-interval", kDuration, "1s", "", kWarned, kKine,
-     "No effect: see --backend-listen."},
-    {"slow-sql-threshold", kDuration, "1s", "", kWarned, kKine,
-     "No effect: there is no slow query log."},
-    {"slow-sql-warning-threshold", kDuration, "5s", "", kWarned, kKine,
-     "No effect: there is no slow query log."},
+     "No effect: there is no pool of idle connections; each belongs to one thread."},
+    {"datastore-poll-interval", kDuration, "1s", "", kBuilt, kKine,
+     "Interval at which PostgreSQL is polled for other instances' writes. The maximum is 1s, "
+     "because polls also check the connection. Used only if set explicitly."},
+    {"slow-sql-threshold", kDuration, "1s", "", kBuilt, kKine,
+     "Log SQL statements that take at least this long, without their parameters. 0 disables the "
+     "log."},
+    {"slow-sql-warning-threshold", kDuration, "5s", "", kBuilt, kKine,
+     "Log a slow SQL statement as a warning if it takes at least this long."},
     {"metrics-enable-profiling", kBool, "false", "", kWarned, kKine,
      "No effect: pprof is specific to Go programs."},
-    {"emulated-etcd-version", kString, "3.6.11", "", kWarned, kKine,
-     "No effect: --version shows the etcd version that Keelson reports."},
+    {"emulated-etcd-version", kString, "3.6.11", "", kBuilt, kKine,
+     "Version that the Status RPC reports. Used only if set explicitly."},
     {"compact-interval", kDuration, "0s", "", kBuilt, kKine,
      "Same as --auto-compaction-retention."},
-    {"compact-interval-jitter", kInt, "0", "", kWarned, kKine,
-     "No effect: specific to kine's compaction."},
+    {"compact-interval-jitter", kInt, "0", "", kBuilt, kKine,
+     "Change the compaction interval at startup by a random amount of up to this percentage."},
     {"compact-timeout", kDuration, "5s", "", kWarned, kKine,
-     "No effect: specific to kine's compaction."},
-    {"compact-min-retain", kInt64, "1000", "", kWarned, kKine,
-     "No effect: specific to kine's compaction."},
-    {"compact-batch-size", kInt64, "1000", "", kWarned, kKine,
-     "No effect: specific to kine's compaction."},
-    {"poll-batch-size", kInt64, "500", "", kWarned, kKine, "No effect: see --backend-listen."},
+     "No effect: compaction runs in memory, so there is no SQL transaction to time out."},
+    {"compact-min-retain", kInt64, "1000", "", kBuilt, kKine,
+     "Minimum number of revisions that automatic compaction retains. Compact requests are not "
+     "affected. Used only if set explicitly."},
+    {"compact-batch-size", kInt64, "1000", "", kBuilt, kKine,
+     "Same as --compaction-batch-limit, which takes precedence. Used only if set explicitly."},
+    {"poll-batch-size", kInt64, "500", "", kWarned, kKine,
+     "No effect: watches are served from memory, not by polling a table of revisions."},
     {"config-file", kString, "", "", kBuilt, kOther,
      "YAML configuration file. If set, all other flags and their environment variables are "
      "ignored."},
@@ -402,8 +431,8 @@ constexpr GateSpec kGateTable[] = {
     {"InitialCorruptCheck", false, "ALPHA", true},
     {"LeaseCheckpoint", false, "ALPHA", true},
     {"LeaseCheckpointPersist", false, "ALPHA", true},
-    {"PriorityRequest", false, "ALPHA"},
-    {"SetMemberLocalAddr", false, "ALPHA"},
+    {"PriorityRequest", false, "ALPHA", true},
+    {"SetMemberLocalAddr", false, "ALPHA", true},
     {"StopGRPCServiceOnDefrag", false, "ALPHA"},
     {"TxnModeWriteWithSharedBuffer", true, "BETA"},
 };
@@ -411,7 +440,13 @@ constexpr GateSpec kGateTable[] = {
 }  // namespace
 
 std::span<const FlagSpec> flag_table() {
-  return kFlags;
+  // Never destroyed, because other threads may still read it during exit.
+  static const auto* const kAll = [] {
+    auto* all = new std::vector<FlagSpec>(std::begin(kFlags), std::end(kFlags));
+    all->insert(all->end(), removed_flags().begin(), removed_flags().end());
+    return all;
+  }();
+  return *kAll;
 }
 
 std::span<const GateSpec> gate_table() {
@@ -419,8 +454,9 @@ std::span<const GateSpec> gate_table() {
 }
 
 int find_flag(std::string_view name) {
-  for (size_t i = 0; i < std::size(kFlags); ++i) {
-    if (kFlags[i].name == name) return static_cast<int>(i);
+  const auto table = flag_table();
+  for (size_t i = 0; i < table.size(); ++i) {
+    if (table[i].name == name) return static_cast<int>(i);
   }
   return -1;
 }

@@ -29,6 +29,7 @@ enum class Handling {
   kBuilt,    // has its effect
   kWarned,   // accepted with one warning, no effect
   kRefused,  // a value other than the default ends the start
+  kRenamed,  // sets the flag or feature gate that `help` names, with a warning
 };
 
 enum class FlagGroup {
@@ -40,7 +41,8 @@ enum class FlagGroup {
   kMetrics,
   kTuning,
   kKeelson,
-  kKine,  // of kine, beside --endpoint; its variables are KINE_*
+  kKine,     // of kine, beside --endpoint; its variables are KINE_*
+  kRemoved,  // see removed_flags.h
   kOther
 };
 

@@ -162,6 +162,9 @@ std::string move_rest(Values& values) {
   }
   if (values.text("log-format") == "plain") put(values, "log-format", "console");
   if (values.boolean("debug")) put(values, "log-level", "debug");
+  if (values.is_set("compact-batch-size") && !values.is_set("compaction-batch-limit")) {
+    put(values, "compaction-batch-limit", values.text("compact-batch-size"));
+  }
   if (values.duration("compact-interval") > base::Duration(0)) {
     put(values, "auto-compaction-retention", values.text("compact-interval"));
   }

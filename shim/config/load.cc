@@ -1,11 +1,14 @@
 // Precedence: a file alone if one is named; else flags, then ETCD_* variables, then defaults.
 #include <algorithm>
+#include <optional>
 
 #include "api/base/etcd_version.h"
+#include "api/base/status.h"
 #include "shim/config/arguments.h"
 #include "shim/config/config.h"
 #include "shim/config/kine.h"
 #include "shim/config/mask.h"
+#include "shim/config/removed_flags.h"
 #include "shim/config/text.h"
 #include "shim/config/validate.h"
 #include "shim/config/yaml_file.h"
@@ -31,9 +34,9 @@ const std::string* find_variable(const Sources& sources, std::string_view name) 
 
 // etcd takes values from the environment flag by flag in the order of their names, keeps the last
 // error, and then looks for variables that a flag shadows or that nobody knows.
-std::string read_environment(const Sources& sources, Outcome& outcome) {
+std::string read_environment(const Sources& sources, std::span<const FlagSpec> table,
+                             Outcome& outcome) {
   Values& values = outcome.config.values;
-  auto table = flag_table();
   std::vector<int> order;
   for (size_t i = 0; i < table.size(); ++i) {
     if (table[i].name.starts_with("yaml:") || table[i].group == FlagGroup::kKine) continue;
@@ -86,12 +89,13 @@ std::string read_environment(const Sources& sources, Outcome& outcome) {
 }
 
 // Keeps what the flags said about the file and nothing else.
-std::string read_config_file(const Sources& sources, const std::string& path, Outcome& outcome) {
+std::string read_config_file(const Sources& sources, const std::string& path,
+                             std::span<const FlagSpec> table, Outcome& outcome) {
   outcome.config.values = Values();
   std::string contents;
   std::string error = sources.read_file(path, contents);
   std::vector<std::string> unknown;
-  if (error.empty()) error = read_yaml(contents, outcome.config.values, unknown);
+  if (error.empty()) error = read_yaml(contents, outcome.config.values, unknown, table);
   if (!error.empty()) return error;
   outcome.notes.push_back(
       {LogLevel::kInfo,
@@ -106,7 +110,28 @@ std::string read_config_file(const Sources& sources, const std::string& path, Ou
   return "";
 }
 
-void note_ignored(Outcome& outcome) {
+void note_special_flags(Outcome& outcome) {
+  const Config& config = outcome.config;
+  if (config.values.boolean("unsafe-no-fsync")) {
+    const bool applies = config.backend == "native" || config.backend == "sqlite";
+    outcome.notes.push_back(
+        {LogLevel::kWarn,
+         applies ? "UNSAFE: --unsafe-no-fsync is set; a power failure or kernel crash WILL LOSE "
+                   "acknowledged writes. Do not use it in production"
+                 : "--unsafe-no-fsync has no effect: this backend writes no files",
+         {{"backend", config.backend}}});
+  }
+  if (config.values.number("bootstrap-defrag-threshold-megabytes") != 0) {
+    outcome.notes.push_back({LogLevel::kInfo,
+                             "Skipping defragmentation",
+                             {{"reason", "checkpoints reclaim free space"}}});
+  }
+  if (config.gate("SetMemberLocalAddr") && first_routable_ip(config.advertise_peer).empty()) {
+    outcome.notes.push_back(
+        {LogLevel::kWarn,
+         "unable to set a member local address due to lack of suitable local addresses",
+         {}});
+  }
   if (outcome.config.values.is_set("max-snapshots")) {
     outcome.notes.push_back(
         {LogLevel::kWarn,
@@ -122,6 +147,13 @@ void note_ignored(Outcome& outcome) {
   }
 }
 
+std::string describe_positional(const std::string& argument) {
+  if (argument != "grpc-proxy" && argument != "gateway")
+    return quoted(argument) + " is not a valid flag";
+  return "Keelson has no " + argument + " command; run 'etcd " + argument +
+         " start' with Keelson's client URLs as --endpoints";
+}
+
 // True when there is nothing more to do: help, version or a bad command line.
 bool read_arguments(const Sources& sources, Outcome& outcome) {
   ArgumentsResult parsed = parse_arguments(sources.arguments, outcome.config.values);
@@ -133,7 +165,8 @@ bool read_arguments(const Sources& sources, Outcome& outcome) {
     outcome.show_usage = true;
     outcome.exit_code = 2;
   } else if (!parsed.positional.empty()) {
-    fail(outcome, quoted(parsed.positional[0]) + " is not a valid flag");
+    const size_t first = sources.arguments.size() - parsed.positional.size();
+    fail(outcome, describe_positional(masked(sources.arguments)[first]));
   } else if (outcome.config.values.boolean("version")) {
     outcome.out =
         "Keelson Version: " KEELSON_VERSION "\netcd Version: " + std::string(base::kEtcdVersion) +
@@ -143,9 +176,8 @@ bool read_arguments(const Sources& sources, Outcome& outcome) {
   return outcome.exit_code >= 0;
 }
 
-}  // namespace
-
-Outcome load(const Sources& sources) {
+// Variables and keys of the file are read only for the flags in `table`.
+Outcome load_flags(const Sources& sources, std::span<const FlagSpec> table) {
   Outcome outcome;
   if (read_arguments(sources, outcome)) return outcome;
   std::string path = outcome.config.values.text("config-file");
@@ -156,14 +188,12 @@ Outcome load(const Sources& sources) {
                              "cannot set special environment variable",
                              {{"key", "ETCD_VERSION"}, {"value", *value}}});
   }
-  std::string error =
-      path.empty() ? read_environment(sources, outcome) : read_config_file(sources, path, outcome);
+  std::string error = path.empty() ? read_environment(sources, table, outcome)
+                                   : read_config_file(sources, path, table, outcome);
   if (outcome.exit_code >= 0) return outcome;
-  if (!error.empty()) {
-    fail(outcome, error);
-    return outcome;
-  }
-  error = path.empty() ? read_kine_environment(sources, outcome.config.values) : "";
+  if (error.empty())
+    error = base::error_text(translate_renamed(outcome.config.values, outcome.notes));
+  if (error.empty() && path.empty()) error = read_kine_environment(sources, outcome.config.values);
   if (error.empty()) error = translate_kine(outcome.config.values, outcome.notes);
   if (!error.empty()) {
     fail(outcome, error);
@@ -180,9 +210,33 @@ Outcome load(const Sources& sources) {
   if (!error.empty()) {
     fail(outcome, error);
   } else {
-    note_ignored(outcome);
+    note_special_flags(outcome);
   }
   return outcome;
+}
+
+}  // namespace
+
+Outcome load(const Sources& sources) {
+  Sources cached = sources;  // the file may be a pipe, which can be read only once
+  std::optional<std::string> read_error;
+  std::string file;
+  cached.read_file = [&](const std::string& path, std::string& contents) {
+    if (!read_error) read_error = sources.read_file(path, file);
+    contents = file;
+    return *read_error;
+  };
+  Outcome outcome = load_flags(cached, flag_table());
+  if (outcome.exit_code != 1) return outcome;
+  // etcd 3.7 and earlier releases of Keelson ignore the variables and keys of removed flags, so
+  // these must not prevent a start.
+  Outcome lenient = load_flags(cached, current_flags());
+  if (lenient.exit_code >= 0) return lenient;
+  lenient.notes.push_back({LogLevel::kWarn,
+                           "ignoring all variables and keys of flags that etcd 3.7 removed, "
+                           "because one is invalid or conflicts with another setting",
+                           outcome.notes.back().fields});
+  return lenient;
 }
 
 }  // namespace keelson::config

@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "api/base/duration_text.h"
+
 namespace keelson::config {
 
 namespace {
@@ -17,6 +19,21 @@ struct IntegerRange {
 constexpr IntegerRange kIntegerRanges[] = {
     {"auth-token-ttl", 1, INT32_MAX},  // so that deadlines in nanoseconds cannot overflow
     {"distributed-tracing-sampling-rate", 0, 1'000'000},
+    {"compaction-batch-limit", 0, INT64_MAX},
+    {"compact-interval-jitter", 0, 100},
+    {"compact-min-retain", 0, INT64_MAX},
+};
+
+struct DurationRange {
+  std::string_view flag;
+  base::Duration min, max;
+};
+
+constexpr DurationRange kDurationRanges[] = {
+    {"raft-read-timeout", std::chrono::seconds(5), std::chrono::hours(24)},
+    {"raft-write-timeout", std::chrono::seconds(5), std::chrono::hours(24)},
+    {"compaction-sleep-interval", {}, std::chrono::hours(24)},
+    {"datastore-poll-interval", std::chrono::milliseconds(1), std::chrono::seconds(1)},
 };
 
 void replace_value(std::string_view flag, const std::string& value, Values& values,
@@ -30,6 +47,7 @@ void replace_value(std::string_view flag, const std::string& value, Values& valu
 }  // namespace
 
 void adjust_to_ranges(Values& values, std::vector<Note>& notes) {
+  if (values.number("snapshot-count") == 0) values.clear("snapshot-count");
   if (values.number("auth-token-ttl") == 0) values.clear("auth-token-ttl");
   if (values.duration("warning-unary-request-duration").count() == 0) {
     values.clear("warning-unary-request-duration");
@@ -45,6 +63,10 @@ void adjust_to_ranges(Values& values, std::vector<Note>& notes) {
     if (parse_signed(values.text(flag), given) == ParseStatus::kRange) given = INT64_MAX;
     const int64_t used = std::clamp(given, min, max);
     if (used != given) replace_value(flag, std::to_string(used), values, notes);
+  }
+  for (const auto& [flag, min, max] : kDurationRanges) {
+    const base::Duration given = values.duration(flag), used = std::clamp(given, min, max);
+    if (used != given) replace_value(flag, base::duration_text(used), values, notes);
   }
 }
 

@@ -139,6 +139,16 @@ bool is_ip(const std::string& host) {
          inet_pton(AF_INET6, host.substr(0, host.find('%')).c_str(), address) == 1;
 }
 
+std::string first_routable_ip(const std::vector<Url>& urls) {
+  for (const Url& url : urls) {
+    const std::string& host = url.host;
+    const bool local =
+        host.starts_with("127.") || host == "0.0.0.0" || host == "::1" || host == "::";
+    if (is_ip(host) && !local) return host;
+  }
+  return "";
+}
+
 std::vector<std::string> texts_of(const std::vector<Url>& urls) {
   std::vector<std::string> out;
   for (const Url& url : urls) out.push_back(url.text);

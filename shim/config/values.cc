@@ -78,7 +78,7 @@ std::string check(const FlagSpec& spec, std::string_view text, std::string& out)
     case FlagType::kChoice: {
       std::vector<std::string_view> choices = split(spec.choices, '|');
       bool known = std::find(choices.begin(), choices.end(), text) != choices.end();
-      return known ? "" : "invalid value";
+      return known ? "" : "invalid value " + quoted(text);
     }
     case FlagType::kGates: {
       std::vector<std::pair<std::string, bool>> gates;
@@ -198,6 +198,7 @@ std::string Values::set(int flag, std::string_view text) {
   std::string normal;
   std::string error = check(flag_table()[i], text, normal);
   if (!error.empty()) return error;
+  if (flag_table()[i].type == FlagType::kGates && set_[i]) normal.insert(0, text_[i] + ",");
   text_[i] = std::move(normal);
   set_[i] = true;
   return "";

@@ -196,15 +196,14 @@ void find_unknown(const YAML::Node& map, const std::string& prefix,
   }
 }
 
-std::string read_document(const YAML::Node& root, Values& values,
-                          std::vector<std::string>& unknown) {
+std::string read_document(const YAML::Node& root, Values& values, std::vector<std::string>& unknown,
+                          std::span<const FlagSpec> table) {
   Kind kind = kind_of(root);
   if (kind == Kind::kNull) return "";
   if (kind != Kind::kObject) {
     return "error unmarshaling JSON: while decoding JSON: json: cannot unmarshal " +
            std::string(kind_name(kind)) + " into Go value of type embed.configYAML";
   }
-  auto table = flag_table();
   for (size_t i = 0; i < table.size(); ++i) {
     if (table[i].yaml.empty()) continue;
     YAML::Node node;
@@ -226,10 +225,11 @@ std::string read_document(const YAML::Node& root, Values& values,
 
 }  // namespace
 
-std::string read_yaml(const std::string& text, Values& values, std::vector<std::string>& unknown) {
+std::string read_yaml(const std::string& text, Values& values, std::vector<std::string>& unknown,
+                      std::span<const FlagSpec> table) {
   // The library reports by exceptions; they end here.
   try {
-    return read_document(YAML::Load(text), values, unknown);
+    return read_document(YAML::Load(text), values, unknown, table);
   } catch (const YAML::Exception& error) {
     return "error converting YAML to JSON: yaml: " + std::string(error.what());
   }

@@ -52,6 +52,11 @@ LogPtr make_sql(const ServeOptions& options, const Runtime& runtime, crypt::KeyM
   log_options.fatal = [](const std::string&) { _exit(1); };
   // Steps of SQLite hold up its one writer, so they are small.
   if (database->exclusive()) log_options.housekeeping.step_bytes = uint64_t{4} << 20;
+  if (options.sql.poll_interval.count() > 0 && !database->exclusive()) {
+    log_options.poll = log_options.poll_beside_notifications = options.sql.poll_interval;
+  }
+  database =
+      sql::with_timing(std::move(database), options.sql.timing, runtime.clock, runtime.logger);
   return std::make_unique<sql::SqlLog>(
       std::move(log_options), std::move(database),
       sql::SqlParts{runtime.digests, runtime.clock, runtime.threads, runtime.random, runtime.logger,
@@ -60,9 +65,9 @@ LogPtr make_sql(const ServeOptions& options, const Runtime& runtime, crypt::KeyM
 
 absl::StatusOr<LogPtr> make_sqlite(const ServeOptions& options, const Runtime& runtime,
                                    crypt::KeyManager& key_manager) {
-  KEELSON_ASSIGN_OR_RETURN(
-      std::unique_ptr<sqlite::SqliteDatabase> database,
-      sqlite::SqliteDatabase::open({options.sql.url}, runtime.files, runtime.digests));
+  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<sqlite::SqliteDatabase> database,
+                           sqlite::SqliteDatabase::open({options.sql.url, options.unsafe_no_fsync},
+                                                        runtime.files, runtime.digests));
   if (!database->warning().empty()) {
     KEELSON_LOG(runtime.logger, kWarn, database->warning(), {"path", options.sql.url});
   }

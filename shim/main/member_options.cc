@@ -35,8 +35,8 @@ store::MemberOptions member_options(const ServeOptions& options, const Runtime& 
     }
   }
   if (peers == nullptr) return out;
-  out.promote_there = [peers](const model::Member& leader, MemberId learner, auto done) {
-    peers->promote(leader, learner, std::move(done));
+  out.promote_there = [peers](const model::Member& leader, const auto& change, auto done) {
+    peers->promote(leader, change, std::move(done));
   };
   out.ask_lease = [peers](const model::Member& leader, const auto& question, auto done) {
     peers->forward_lease(leader, question, std::move(done));

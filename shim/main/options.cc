@@ -149,6 +149,47 @@ void set_services(const config::Values& values, ServeOptions& out) {
       static_cast<int>(values.integer("distributed-tracing-sampling-rate"));
 }
 
+void set_raft(const config::Config& config, RaftOptions& out) {
+  const config::Values& values = config.values;
+  out.pre_vote = values.boolean("pre-vote");
+  out.initial_tick_advance = values.is_set("initial-election-tick-advance") &&
+                             values.boolean("initial-election-tick-advance");
+  if (values.is_set("snapshot-count")) out.snapshot_count = values.number("snapshot-count");
+  out.max_wals = values.number("max-wals");
+  out.max_snapshots = values.number("max-snapshots");
+  out.io_timeouts = {values.duration("raft-read-timeout"), values.duration("raft-write-timeout")};
+  if (config.gate("SetMemberLocalAddr"))
+    out.local_address = config::first_routable_ip(config.advertise_peer);
+}
+
+void set_kine(const config::Values& values, ServeOptions& out) {
+  out.sql.timing = {values.duration("slow-sql-threshold"),
+                    values.duration("slow-sql-warning-threshold"),
+                    values.duration("datastore-connection-max-lifetime")};
+  out.compaction.jitter_percent = values.integer("compact-interval-jitter");
+  if (values.is_set("datastore-poll-interval"))
+    out.sql.poll_interval = values.duration("datastore-poll-interval");
+  if (values.is_set("compact-min-retain"))
+    out.compaction.min_retain = values.integer("compact-min-retain");
+  if (values.is_set("emulated-etcd-version"))
+    out.status_version = values.text("emulated-etcd-version");
+}
+
+void set_tuning(const config::Config& config, ServeOptions& out) {
+  const config::Values& values = config.values;
+  set_raft(config, out.raft);
+  if (values.is_set("endpoint")) set_kine(values, out);
+  out.unsafe_no_fsync = values.boolean("unsafe-no-fsync");
+  out.lock_memory = values.boolean("memory-mlock");
+  out.prioritize_revokes = config.gate("PriorityRequest");
+  const uint64_t limit = values.number("compaction-batch-limit");
+  const base::Duration pause = values.duration("compaction-sleep-interval");
+  if (limit == 0 && pause.count() == 0) return;
+  // The flag that is not set takes etcd's default.
+  out.compaction.batch_limit = limit != 0 ? limit : 1000;
+  out.compaction.sleep = pause.count() != 0 ? pause : std::chrono::milliseconds(10);
+}
+
 }  // namespace
 
 os::LogOptions log_options(const config::LogConfig& config) {
@@ -215,6 +256,7 @@ std::string serve_options(const config::Config& config, bool initialized,
   out.listen_peer_urls = config::texts_of(config.listen_peer);
   set_transport(config, out);
   set_services(config.values, out);
+  set_tuning(config, out);
   std::string error = config::check_listeners(config);
   if (error.empty()) error = set_memory(config, memory, out);
   bool http_apart = !config.listen_client_http.empty();
@@ -247,7 +289,24 @@ cluster::Options cluster_options(const ServeOptions& options) {
           .peer_listeners = options.peer_listeners,
           .listen_peer_urls = options.listen_peer_urls,
           .peer_tls = options.peer_tls,
-          .peer_client_tls = options.peer_client_tls};
+          .peer_client_tls = options.peer_client_tls,
+          .local_address = options.raft.local_address,
+          .io_timeouts = options.raft.io_timeouts};
+}
+
+void tune_store(const ServeOptions& options, base::Random& random, store::StoreOptions& out) {
+  const CompactionOptions& compaction = options.compaction;
+  base::Duration period = options.auto_compaction.period;
+  const base::Duration jitter =
+      std::min(period / 100 * compaction.jitter_percent, base::Duration::max() - period);
+  if (jitter.count() > 0) {
+    const base::Duration offset(random.below(static_cast<uint64_t>(jitter.count())));
+    period += random.below(2) == 0 ? offset : -offset;
+  }
+  out.retention = {period, options.auto_compaction.revisions, compaction.min_retain};
+  out.compaction_batch_limit = compaction.batch_limit;
+  out.compaction_sleep = compaction.sleep;
+  out.prioritize_revokes = options.prioritize_revokes;
 }
 
 native::NativeOptions native_options(const ServeOptions& options) {
@@ -262,6 +321,12 @@ native::NativeOptions native_options(const ServeOptions& options) {
   out.initial_members = options.initial_members;
   out.kept_entries = options.snapshot_catchup_entries;
   limit_buffers(options, out);
+  out.pre_vote = options.raft.pre_vote;
+  out.initial_tick_advance = options.raft.initial_tick_advance;
+  out.snapshot_count = options.raft.snapshot_count;
+  out.max_wals = options.raft.max_wals;
+  out.max_snapshots = options.raft.max_snapshots;
+  out.unsafe_no_fsync = options.unsafe_no_fsync;
   out.heartbeat = options.heartbeat;
   out.election_timeout = options.election_timeout;
   // What the disk holds after a failed write or sync is unknown, so nothing may be acknowledged any

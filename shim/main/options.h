@@ -5,6 +5,7 @@
 #include <string>
 
 #include "backends/native/native_log.h"
+#include "backends/store/make_store.h"
 #include "shim/config/config.h"
 #include "shim/main/serve.h"
 #include "shim/os/logger.h"
@@ -25,6 +26,9 @@ std::string serve_options(const config::Config& config, bool initialized,
 void bound_connections(uint64_t descriptors, ServeOptions& out);
 
 cluster::Options cluster_options(const ServeOptions& options);
+
+// Sets the options of compaction and of the proposal queue. `random` supplies the jitter.
+void tune_store(const ServeOptions& options, base::Random& random, store::StoreOptions& out);
 
 // The process ends when the native log can write no more.
 native::NativeOptions native_options(const ServeOptions& options);

@@ -9,9 +9,11 @@
 
 #include "absl/status/status.h"
 #include "api/base/clock.h"
+#include "api/base/etcd_version.h"
 #include "api/base/limits.h"
 #include "api/base/runtime.h"
 #include "api/model/cluster.h"
+#include "backends/sql/timed_database.h"
 #include "shim/cluster/options.h"
 #include "shim/config/auto_compaction.h"
 #include "shim/http/router.h"
@@ -26,6 +28,8 @@ struct SqlOptions {
   std::string url;
   std::string schema = "keelson";  // of PostgreSQL; a plain identifier
   bool listen = true;              // NOTIFY wakes readers; else they poll every 50 ms
+  sql::TimingOptions timing = {};
+  base::Duration poll_interval{0};  // 0: the default of the log
 };
 
 struct TracingOptions {
@@ -34,6 +38,23 @@ struct TracingOptions {
   std::string service_name = "etcd";
   std::string instance_id;
   int sampling_rate_per_million = 0;  // from 0 to 1000000
+};
+
+// See native::NativeOptions and cluster::Options.
+struct RaftOptions {
+  bool pre_vote = true;
+  bool initial_tick_advance = false;
+  uint64_t snapshot_count = 0;
+  size_t max_wals = 5, max_snapshots = 5;
+  base::HttpPatience io_timeouts{std::chrono::seconds(5), std::chrono::seconds(5)};
+  std::string local_address;
+};
+
+struct CompactionOptions {
+  uint64_t batch_limit = 0;  // 0: no pauses
+  base::Duration sleep{0};
+  int64_t min_retain = 0;      // revisions, in automatic compaction
+  int64_t jitter_percent = 0;  // of its period
 };
 
 // What the flags come to.
@@ -88,6 +109,12 @@ struct ServeOptions {
   bool enable_gateway = true;
   TracingOptions tracing;
   base::Duration slow_request = std::chrono::milliseconds(300);
+  RaftOptions raft;
+  CompactionOptions compaction;
+  bool unsafe_no_fsync = false;
+  bool lock_memory = false;
+  bool prioritize_revokes = false;  // --feature-gates=PriorityRequest=true
+  std::string status_version{base::kEtcdVersion};
 
   // What Status and the metrics name as the quota: without one, the memory limit.
   int64_t shown_quota_bytes() const { return quota_bytes != 0 ? quota_bytes : memory_limit_bytes; }

@@ -28,14 +28,15 @@ AutoCompactor::AutoCompactor(Retention retention, bool shared)
 }
 
 Revision AutoCompactor::target(Revision current) const {
-  return retention_.revisions > 0 ? current - retention_.revisions : noted_.front();
+  return std::min(retention_.revisions > 0 ? current - retention_.revisions : noted_.front(),
+                  current - retention_.min_revisions);
 }
 
 void AutoCompactor::note(Revision current) {
   if (most_noted_ == 0) return;
   noted_.push_back(current);
   if (noted_.size() <= most_noted_) return;
-  last_target_ = noted_.front();
+  last_target_ = target(current);
   noted_.pop_front();
 }
 

@@ -15,10 +15,11 @@
 
 namespace keelson::store {
 
-// The history that is kept. At most one of the two is above 0; both 0: all of it.
+// The history that is kept. At most one of the first two is above 0; both 0: all of it.
 struct Retention {
   base::Duration period{0};
   int64_t revisions = 0;
+  int64_t min_revisions = 0;  // kept in either mode
 };
 
 // One thread at a time.

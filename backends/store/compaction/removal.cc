@@ -1,5 +1,6 @@
 #include "backends/store/compaction/removal.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -46,14 +47,34 @@ bool Removal::note(Revision compacted) {
   return true;
 }
 
-bool Removal::slice() {
+bool Removal::paced_work(base::MonotonicTime now) {
   // Entries of the revision log looked at between two batches: some tens of microseconds.
   constexpr size_t kEntries = 128;
   engine::Engine& engine = common_.slot.writer();
+  const uint64_t limit = common_.options.compaction_batch_limit;
+  if (limit == 0) return engine.work_slice(kEntries);
+  if (paused_until_ && now < *paused_until_) return engine.reclaim_slice(kEntries);
+  paused_until_.reset();
+  if (!engine.removal_due()) {
+    batch_rows_ = 0;
+    return engine.work_slice(kEntries);
+  }
+  const uint64_t removed_before = engine.rows_removed();
+  const bool more = engine.work_slice(std::min<uint64_t>(kEntries, limit - batch_rows_));
+  batch_rows_ += engine.rows_removed() - removed_before;
+  if (batch_rows_ >= limit) {
+    batch_rows_ = 0;
+    paused_until_ = now + common_.options.compaction_sleep;
+  }
+  return more;
+}
+
+bool Removal::slice() {
+  engine::Engine& engine = common_.slot.writer();
   const base::MonotonicTime begun = common_.parts.clock.now();
   const uint64_t removed_before = engine.rows_removed();
-  const bool more = engine.work_slice(kEntries);
-  if (started_) measure(begun, removed_before);
+  const bool more = paced_work(begun);
+  if (started_ && (more || !paused_until_)) measure(begun, removed_before);
   // A client may take hours for a snapshot, and what only those still read counts as removed for a
   // physical compaction. A defragmentation is to free it, and waits for as long as it may.
   const bool held = held_memory_.any() && engine.removal_due();

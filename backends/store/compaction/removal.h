@@ -48,11 +48,16 @@ class Removal {
   bool note(Revision compacted) KEELSON_WITH_TURN;
   // One slice. True when there is more to do at once.
   bool slice() KEELSON_WITH_TURN;
+  // The end of the pause between two batches, if there is one. slice() is due then.
+  std::optional<base::MonotonicTime> paused_until() const KEELSON_WITH_TURN {
+    return paused_until_;
+  }
   // Those whose patience is over.
   void expire(base::MonotonicTime now) KEELSON_WITH_TURN;
 
  private:
   bool removed() { return common_.stopped || !common_.slot.read()->removal_due(); }
+  bool paced_work(base::MonotonicTime now) KEELSON_WITH_TURN;
   void measure(base::MonotonicTime begun, uint64_t removed_before) KEELSON_WITH_TURN;
 
   Common& common_;
@@ -63,6 +68,8 @@ class Removal {
   RemovalWaiters waiters_;
   HeapCompactor heap_compactor_;
 
+  uint64_t batch_rows_ KEELSON_OF_TURN = 0;  // removed since the last pause
+  std::optional<base::MonotonicTime> paused_until_ KEELSON_OF_TURN;
   Revision compacted_ KEELSON_OF_TURN = -1;
   std::optional<base::MonotonicTime> started_
       KEELSON_OF_TURN;  // while rows of the last compaction are removed

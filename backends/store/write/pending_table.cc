@@ -1,12 +1,16 @@
 #include "backends/store/write/pending_table.h"
 
 #include <utility>
+#include <variant>
 
 namespace keelson::store {
 
 backends::ProposalId PendingTable::add(Pending& entry) {
+  const bool priority = limits_.prioritize_revokes &&
+                        std::holds_alternative<model::LeaseRevokeRequest>(entry.command.body);
+  const size_t factor = priority ? 2 : 1;
   base::Lock lock(mutex_);
-  if (count_ >= limits_.count || bytes_ + entry.bytes > limits_.bytes) return 0;
+  if (count_ >= factor * limits_.count || bytes_ + entry.bytes > factor * limits_.bytes) return 0;
   ++count_;
   bytes_ += entry.bytes;
   slots_.emplace_back(std::move(entry));

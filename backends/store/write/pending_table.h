@@ -25,6 +25,8 @@ struct Pending {
 struct PendingLimits {
   size_t count = 0;
   size_t bytes = 0;
+  // Lease revocations may use twice the limits, so that leases still expire under overload.
+  bool prioritize_revokes = false;
 };
 
 // Thread-safe; the mutex is only ever held for a few moves. Ids count up from 1 and leave in about

@@ -20,7 +20,8 @@ void refuse(base::Done<model::Reply>& done, model::Error error) {
 
 Proposals::Proposals(Common& common)
     : common_(common),
-      pending_({common.options.limits.max_queued_proposals, common.options.max_queued_bytes}) {}
+      pending_({common.options.limits.max_queued_proposals, common.options.max_queued_bytes,
+                common.options.prioritize_revokes}) {}
 
 Propose Proposals::proposer() {
   return [this](model::Command command, base::Done<model::Reply> done) {

@@ -403,6 +403,12 @@ TEST_F(Adoption, ACheckpointOfAnOlderClusterHasItsSnapFile) {
       continue;
     }
     EXPECT_EQ(names, std::vector<std::string>{"0000000000000001-0000000000000004.snap"});
+    const WithRow older(history(3), roster({kSelf}), Bucket::kCluster, "clusterVersion", version);
+    ASSERT_TRUE(native::maybe_write_snap_file(disk_, folder, older).ok());
+    for (const size_t max_files : {0u, 2u, 1u}) {
+      EXPECT_OK(native::remove_snap_files(disk_, folder, Index(1), max_files));
+      EXPECT_EQ(disk_.exists(folder + "/0000000000000001-0000000000000003.snap"), max_files != 1);
+    }
     EXPECT_OK(native::remove_snap_files(disk_, folder, Index(4)));
     EXPECT_TRUE(disk_.exists(folder + "/" + names.front())) << "the log goes on behind it";
     EXPECT_OK(native::remove_snap_files(disk_, folder, Index(5)));

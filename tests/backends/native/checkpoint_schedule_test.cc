@@ -31,6 +31,17 @@ TEST(CheckpointSchedule, HurriesWithoutALeaderAndAfterAStart) {
   EXPECT_EQ(first_due({}, {true, true, 1 << 30}), 5);
 }
 
+TEST(CheckpointSchedule, SnapshotCountNeverRewritesALargeFileForASmallLog) {
+  const auto due = [](uint64_t entries, uint64_t file_mib, uint64_t log_mib) {
+    return native::CheckpointSchedule(100).due(
+        {}, {true, true, file_mib << 20, entries, log_mib << 20});
+  };
+  EXPECT_FALSE(due(99, 1, 0));
+  EXPECT_TRUE(due(100, 1, 0));
+  EXPECT_FALSE(due(100'000, 20, 19));
+  EXPECT_TRUE(due(100, 20, 20));
+}
+
 TEST(CheckpointSchedule, LeavesACurrentFileAlone) {
   EXPECT_EQ(first_due({}, {false, false, 0}), -1);
 }

@@ -90,6 +90,27 @@ TEST_F(HostileTest, UnansweredProposalTimesOutAndIsStillAppliedLater) {
   EXPECT_EQ(response.kvs(0).value(), "late");
 }
 
+TEST_F(HostileTest, PrioritizedRevokesGetTwiceTheQueue) {
+  HostileLog log({.seed = 3});
+  StoreOptions options = plain_options();
+  options.limits.max_queued_proposals = 10;
+  options.prioritize_revokes = true;
+  Harness harness(log, options);
+  start(harness, log);
+  const auto revoke = [&] {
+    model::Command command;
+    command.body = model::LeaseRevokeRequest{LeaseId(7)};
+    return harness.propose(std::move(command));
+  };
+  std::vector<Awaited<model::Reply>> replies;
+  for (int i = 0; i < 10; ++i) replies.push_back(revoke());
+  EXPECT_EQ(harness.put("k", "v").error, Error::kRequestTooManyRequests);
+  for (int i = 0; i < 10; ++i) replies.push_back(revoke());
+  EXPECT_EQ(revoke().get().error, Error::kRequestTooManyRequests);
+  log.commit_queue();
+  for (auto& reply : replies) EXPECT_EQ(reply.get().error, Error::kLeaseNotFound);
+}
+
 TEST_F(HostileTest, TooManyProposalsAreRefused) {
   HostileLog log({.seed = 3});
   StoreOptions options = plain_options();

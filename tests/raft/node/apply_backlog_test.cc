@@ -1,32 +1,15 @@
 // A follower that applies more slowly than the leader appends.
 #include <gtest/gtest.h>
 
-#include <span>
 #include <string>
 
 #include "api/base/random.h"
 #include "raft/node/node.h"
+#include "tests/raft/node/slow_application.h"
 #include "tests/support/manual_clock.h"
 
 namespace keelson::node {
 namespace {
-
-struct SlowApplication final : Application, Storage {
-  bool accept_conf_change(const core::Entry&, core::ConfChange&) override { return false; }
-  void on_committed(std::span<const Committed> entries) override {
-    queued = entries.back().entry->index;
-  }
-  void on_proposals_failed(const FailedProposals&) override {}
-  void on_leadership(MemberId, Term) override {}
-  Index applied() override { return done; }
-  void on_snapshot_needed(core::Message) override {}
-  bool install(const core::Snapshot&, const core::HardState&) override { return false; }
-  void on_fatal_error(const std::string& why) override { ADD_FAILURE() << why; }
-  bool has_space(size_t, uint64_t) override { return true; }
-  bool save(std::span<core::Entry>, const core::HardState&, bool) override { return true; }
-
-  Index queued, done;
-};
 
 // The queue of committed entries grew until the process was killed.
 TEST(ApplyBacklog, PausesAppendsUntilItIsApplied) {

@@ -50,6 +50,7 @@ class ProberTest : public testing::Test {
   MessageFilter filter_{MemberId(1)};
   const Context context_{{MemberId(1), ClusterId(1), {}},
                          std::chrono::seconds(1),
+                         {},
                          clock_,
                          logger_,
                          metrics_,

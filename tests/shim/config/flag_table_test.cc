@@ -99,7 +99,8 @@ TEST(FlagTable, HasNothingElseButOurOwn) {
   std::set<std::string_view> unique;
   for (const FlagSpec& spec : flag_table()) {
     EXPECT_TRUE(unique.insert(spec.name).second) << spec.name;
-    if (spec.group == FlagGroup::kKine) continue;  // see kine_test.cc
+    if (spec.group == FlagGroup::kKine) continue;     // see kine_test.cc
+    if (spec.group == FlagGroup::kRemoved) continue;  // see removed_flags_test.cc
     if (spec.name.starts_with("yaml:")) {
       EXPECT_TRUE(keys.contains(std::string(spec.yaml))) << spec.yaml;
     } else {
@@ -122,10 +123,8 @@ TEST(FlagTable, GatesAreEtcds) {
   EXPECT_EQ(seen, gate_table().size());
 }
 
-// Flags that etcd's help names but its parser does not know.
 TEST(FlagTable, FlagsThatEtcdDoesNotKnowAreUnknown) {
-  for (const char* name : {"discovery", "discovery-proxy", "enable-v2", "proxy", "bogus",
-                           "experimental-initial-corrupt-check", "yaml:allowed-cn"}) {
+  for (const char* name : {"bogus", "experimental-name", "yaml:allowed-cn"}) {
     Outcome outcome = run_flag({std::string("--") + name + "=x"});
     EXPECT_EQ(outcome.exit_code, 2);
     EXPECT_EQ(outcome.err, "flag provided but not defined: -" + std::string(name) + "\n");
@@ -146,6 +145,7 @@ TEST(FlagTable, EachFlagIsBuiltWarnedOrRefused) {
   size_t warned = 0, refused = 0;
   for (const FlagSpec& spec : flag_table()) {
     if (spec.name.starts_with("yaml:") || spec.handling == Handling::kBuilt) continue;
+    if (spec.handling == Handling::kRenamed) continue;
     std::string name(spec.name);
     std::string mode = spec.group == FlagGroup::kKine ? "--endpoint=sqlite" : "--name=x";
     Outcome outcome = run_flag({mode, "--" + name + "=" + other_value(spec)});
@@ -165,8 +165,8 @@ TEST(FlagTable, EachFlagIsBuiltWarnedOrRefused) {
       EXPECT_EQ(warnings_about(outcome, name), 1u) << name;
     }
   }
-  EXPECT_EQ(warned, 55u);
-  EXPECT_EQ(refused, 2u);
+  EXPECT_EQ(warned, 35u);
+  EXPECT_EQ(refused, 3u);
 }
 
 // What weakens security or durability, or moves data or membership, must never be taken silently.

@@ -37,7 +37,8 @@ TEST(Kine, ACommandLineOfKamaji) {
   EXPECT_EQ(config.log.level, base::LogLevel::kDebug);
   EXPECT_EQ(config.watch_progress_interval, std::chrono::seconds(5));
   EXPECT_EQ(config.auto_compaction.period, std::chrono::minutes(5));
-  EXPECT_TRUE(has_note(outcome, "flag is accepted but has no effect", "datastore-poll-interval"));
+  EXPECT_TRUE(
+      has_note(outcome, "flag is accepted but has no effect", "datastore-max-idle-connections"));
 }
 
 TEST(Kine, Endpoints) {

@@ -176,7 +176,7 @@ TEST(Arguments, Errors) {
       {{"--grpc-keepalive-interval=5"},
        "invalid value \"5\" for flag -grpc-keepalive-interval: parse error"},
       {{"--initial-cluster-state=foo"},
-       "invalid value \"foo\" for flag -initial-cluster-state: invalid value"},
+       "invalid value \"foo\" for flag -initial-cluster-state: invalid value \"foo\""},
       {{"--feature-gates=Foo=true"},
        "invalid value \"Foo=true\" for flag -feature-gates: unrecognized feature gate: Foo"},
       {{"--max-concurrent-streams=4294967296"},

@@ -277,10 +277,10 @@ TEST(Binary, StrayFilesAreLeftAloneAndNamed) {
 }
 
 TEST(Binary, AFlagWithoutEffectIsWarnedAboutOnce) {
-  Child child({with({"--backend=memory", "--snapshot-count=7"}), {}, make_folder()});
+  Child child({with({"--backend=memory", "--backend-batch-limit=7"}), {}, make_folder()});
   ASSERT_NE(child.wait_line("ready to serve client requests"), "") << child.err();
   const std::string warning =
-      R"("msg":"flag is accepted but has no effect","flag":"snapshot-count","value":"7"})";
+      R"("msg":"flag is accepted but has no effect","flag":"backend-batch-limit","value":"7"})";
   size_t at = child.err().find(warning);
   ASSERT_NE(at, std::string::npos) << child.err();
   EXPECT_EQ(child.err().find(warning, at + 1), std::string::npos);

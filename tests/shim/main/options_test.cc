@@ -42,6 +42,39 @@ TEST(Options, TheFirstMembersAreKnownAtLaterStarts) {
   EXPECT_TRUE(initial_members(two, "existing", true).empty());
 }
 
+ServeOptions options_from_flags(const std::vector<std::string>& flags) {
+  const config::Outcome outcome = config::run({flags, {}, {}});
+  EXPECT_EQ(outcome.exit_code, -1);
+  ServeOptions options;
+  EXPECT_EQ(serve_options(outcome.config, false, {uint64_t{8} << 30, "machine"}, options), "");
+  return options;
+}
+
+// The tests of each module show the effects.
+TEST(Options, TuningFlagsReachTheirModules) {
+  const ServeOptions options = options_from_flags(
+      {"--initial-election-tick-advance", "--max-snapshots=2", "--raft-write-timeout=9s",
+       "--feature-gates=SetMemberLocalAddr=true,PriorityRequest=true",
+       "--initial-advertise-peer-urls=http://127.0.0.1:1,http://192.0.2.1:1"});
+  EXPECT_TRUE(native_options(options).initial_tick_advance);
+  EXPECT_EQ(native_options(options).max_snapshots, 2u);
+  EXPECT_EQ(cluster_options(options).io_timeouts.write, std::chrono::seconds(9));
+  EXPECT_EQ(cluster_options(options).local_address, "192.0.2.1");
+  base::SeededRandom random(1);
+  store::StoreOptions tuned;
+  tune_store(options, random, tuned);
+  EXPECT_TRUE(tuned.prioritize_revokes);
+}
+
+TEST(Options, SomeFlagsApplyOnlyIfSet) {
+  const ServeOptions options = options_from_flags({"--endpoint=sqlite"});
+  EXPECT_FALSE(options.raft.initial_tick_advance);
+  EXPECT_EQ(options.raft.snapshot_count, 0u);
+  EXPECT_EQ(options.compaction.batch_limit, 0u);
+  EXPECT_EQ(options.compaction.min_retain, 0);
+  EXPECT_EQ(options.status_version, base::kEtcdVersion);
+}
+
 // The resolver reads 127.1 as 127.0.0.1 without asking a name server.
 TEST(Options, TheInitialClusterMayHaveAnotherNameOfTheAdvertisedAddress) {
   EXPECT_EQ(initial_members("a=http://127.1:1", "new", false), std::vector<std::string>{"a"});

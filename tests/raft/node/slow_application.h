@@ -1,0 +1,30 @@
+// An application that applies only as far as the test sets `done`, and a storage that never fails.
+#pragma once
+
+#include <gtest/gtest.h>
+
+#include <span>
+#include <string>
+
+#include "raft/node/node.h"
+
+namespace keelson::node {
+
+struct SlowApplication final : Application, Storage {
+  bool accept_conf_change(const core::Entry&, core::ConfChange&) override { return false; }
+  void on_committed(std::span<const Committed> entries) override {
+    queued = entries.back().entry->index;
+  }
+  void on_proposals_failed(const FailedProposals&) override {}
+  void on_leadership(MemberId, Term) override {}
+  Index applied() override { return done; }
+  void on_snapshot_needed(core::Message) override {}
+  bool install(const core::Snapshot&, const core::HardState&) override { return false; }
+  void on_fatal_error(const std::string& why) override { ADD_FAILURE() << why; }
+  bool has_space(size_t, uint64_t) override { return true; }
+  bool save(std::span<core::Entry>, const core::HardState&, bool) override { return true; }
+
+  Index queued, done;
+};
+
+}  // namespace keelson::node
