@@ -1,9 +1,29 @@
 #include "shim/rpc/unary.h"
 
+#include <algorithm>
+#include <variant>
+
 #include "api/base/wire.h"
 #include "shim/rpc/request_gate.h"
 
 namespace keelson::rpc {
+
+namespace {
+bool names_no_key(const model::TxnRequest& txn) {
+  const auto empty = [](const model::RequestOp& op) {
+    const auto* nested = std::get_if<std::unique_ptr<model::TxnRequest>>(&op);
+    return nested != nullptr && names_no_key(**nested);
+  };
+  return txn.compare.empty() && std::ranges::all_of(txn.success, empty) &&
+         std::ranges::all_of(txn.failure, empty);
+}
+}  // namespace
+
+model::Error credential_error(const auth::Identity& identity, const model::Command& command) {
+  if (identity.error != model::Error::kUserEmpty) return identity.error;
+  const auto* txn = std::get_if<model::TxnRequest>(&command.body);
+  return txn != nullptr && names_no_key(*txn) ? model::Error::kNone : identity.error;
+}
 
 bool well_formed(std::string_view message) {
   base::wire::Reader reader(message);

@@ -27,6 +27,9 @@ void add_unary(transport::MethodTable& table, ServiceContext& context, MethodPat
 // Whether a message without fields of its own is a protobuf message at all.
 bool well_formed(std::string_view message);
 
+// Identity::error, except that etcd needs no user for a transaction that names no key.
+model::Error credential_error(const auth::Identity& identity, const model::Command& command);
+
 // The way of every command: the message becomes the command's storage and its views the body;
 // `check` looks at the request's own fields; the store's reply is the answer.
 template <class Request, model::Error (*Check)(const Request&, const ServiceContext&)>
@@ -41,7 +44,9 @@ void propose(ServiceContext& context, transport::CallPtr call, std::string messa
   if (model::Error error = Check(request, context); error != model::Error::kNone) {
     return fail(*call, error);
   }
-  if (identity.error != model::Error::kNone) return fail(*call, identity.error);
+  if (model::Error error = credential_error(identity, command); error != model::Error::kNone) {
+    return fail(*call, error);
+  }
   context.store.propose(std::move(command), [&context, call = std::move(call)](model::Reply reply) {
     answer(*call, context, std::move(reply));
   });

@@ -13,7 +13,7 @@ model::Error authorize(const Common& common, const engine::Engine& engine,
                        const model::Caller* caller, const Request&... request) {
   if (!common.auth_required) [[likely]]
     return model::Error::kNone;
-  if (caller == nullptr || caller->user.empty()) return model::Error::kUserEmpty;
+  if (caller == nullptr) return model::Error::kUserEmpty;
   const model::Error error = engine.authorize(*caller, request...);
   if (error != model::Error::kAuthOldRevision || caller->simple_token.empty()) return error;
   // The auth state changed while the request waited. etcd looks the token up only after the wait.
@@ -30,9 +30,10 @@ model::Error authorized_read(const Common& common, const engine::Engine& engine,
                              const model::Caller* caller, const Request& request, Read read) {
   const model::Error denied = authorize(common, engine, caller, request);
   if (denied != model::Error::kNone) return denied;
-  // As in etcd, a JWT for a revision that the store has not reached reads nothing.
-  if (caller != nullptr && caller->auth_revision > common.auth_revision &&
-      caller->auth_revision != model::kAnyAuthRevision) {
+  // As in etcd, a JWT reads only at its own auth revision, even if the request names no key.
+  const bool jwt = caller != nullptr && caller->auth_revision != 0 &&
+                   caller->auth_revision != model::kAnyAuthRevision && caller->simple_token.empty();
+  if (jwt && common.auth_required && caller->auth_revision != common.auth_revision) {
     return model::Error::kAuthOldRevision;
   }
   read();
