@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "api/proto/rpc.pb.h"
+#include "backends/engine/engine.h"
 #include "shim/auth/authenticator.h"
 #include "shim/os/posix_file.h"
 #include "shim/rpc/auth_service.h"
@@ -233,6 +234,48 @@ TEST(Members, NeitherReplayNorEnablingAgainRevivesASimpleToken) {
   EXPECT_EQ(cluster.first.get(with_token(token)), "");
   cluster.enable_and_login();
   EXPECT_EQ(cluster.first.get(with_token(token)), kInvalidToken);
+}
+
+// A store from etcd with auth enabled, in which only root may write the key of lease 7. An SQL log
+// loads it with unchecked writes (backends/auth_rows.h).
+class MigratedRows final : public backends::CheckpointReader {
+ public:
+  explicit MigratedRows(Index last) {
+    using Kind = model::AuthRequest::Kind;
+    apply(store::command_of(model::LeaseGrantRequest{.ttl = 60, .id = 7}));
+    apply(store::put_command("k", "v", 7));
+    apply(store::command_of(model::AuthRequest{Kind::kUserAdd, "\n\4root"}));
+    apply(store::command_of(model::AuthRequest{Kind::kUserGrantRole, "\n\4root\22\4root"}));
+    apply(store::command_of(model::AuthRequest{Kind::kEnable, ""}));
+    while (index() < last) apply({});
+  }
+  Index index() const override { return engine_.applied_index(); }
+  Term term() const override { return Term(1); }
+  void rows(backends::Bucket bucket, const backends::RowVisitor& visit) override {
+    engine_.checkpoint()->rows(bucket, visit);
+  }
+
+ private:
+  void apply(const model::Command& command) {
+    engine_.apply(command, Index(index().value() + 1), term(), {});
+    engine_.publish();
+  }
+  engine::Engine engine_{engine::EngineOptions()};
+};
+
+TEST(Members, ASnapshotDropsTokensAndUncheckedWritesGiveNoAccess) {
+  TwoMembers cluster;
+  const std::string token = cluster.enable_and_login();
+  TestMember& member = cluster.first;
+  MigratedRows rows(member.log.status().last);
+  member.log.install(rows, true);
+  member.as_root("Lease/LeaseGrant", "TTL:60");  // applied after the snapshot
+  ASSERT_EQ(member.harness.put("unchecked", "v").error, model::Error::kNone);
+  EXPECT_EQ(member.get(with_token(token)), kInvalidToken);
+  EXPECT_EQ(member.start(with_certificate(""), "KV/Put", "key:'k'")->wait().message, kNoUser);
+  EXPECT_EQ(member.start(with_certificate("ann"), "Lease/LeaseRevoke", "ID:7")->wait().message,
+            "etcdserver: permission denied");
+  member.as_root("Lease/LeaseRevoke", "ID:7");
 }
 
 // An etcd member that issues JWTs logs its logins with an empty token prefix.

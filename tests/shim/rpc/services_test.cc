@@ -81,9 +81,9 @@ TEST_F(ServicesTest, ErrorsCarryCodeAndText) {
   status = status_of("/etcdserverpb.Lease/LeaseRevoke", revoke.SerializeAsString());
   EXPECT_EQ(status.code, 5);
   EXPECT_EQ(status.message, "etcdserver: requested lease not found");
-  status = status_of("/v3lockpb.Lock/Lock", "");
-  EXPECT_EQ(status.code, 12);
-  EXPECT_EQ(status.message, "unknown method Lock for service v3lockpb.Lock");
+  status = status_of("/etcdserverpb.Auth/Authenticate", "");
+  EXPECT_EQ(status.code, 9);
+  EXPECT_EQ(status.message, "etcdserver: authentication is not enabled");
 }
 
 TEST_F(ServicesTest, Leases) {
