@@ -240,6 +240,7 @@ func (c client) post(route, command string) result {
 	body, err := protojson.Marshal(message)
 	must(c.t, err)
 	request := c.httpRequest("POST", "/v3/"+route, body)
+	request.Header.Set("Accept", "*/*") // see TestGatewayIgnoresServerCertificate
 	request.Close = method.IsStreamingServer()
 	response, err := c.http.Do(request)
 	must(c.t, err)

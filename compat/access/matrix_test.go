@@ -66,7 +66,7 @@ type cell struct{ name, outcome string }
 // TestPermissionMatrix checks every cell twice: against the rights that the row needs, and against etcd's response.
 func TestPermissionMatrix(t *testing.T) {
 	forEachTokenType(t, func(t *testing.T, tokens tokenType) {
-		compareWithEtcd(t, tokens.flag(t, time.Hour), callers(tokens))
+		compareWithEtcd(t, tokens, time.Hour, callers(tokens))
 	})
 }
 
@@ -79,14 +79,18 @@ func TestPermissionMatrixWithExpiredToken(t *testing.T) {
 		return f.expired
 	}}
 	forEachTokenType(t, func(t *testing.T, tokens tokenType) {
-		compareWithEtcd(t, tokens.flag(t, time.Second), []caller{expired})
+		compareWithEtcd(t, tokens, time.Second, []caller{expired})
 	})
 }
 
-func compareWithEtcd(t *testing.T, flag string, columns []caller) {
+func compareWithEtcd(t *testing.T, tokens tokenType, ttl time.Duration, columns []caller) {
+	flag, kinds := tokens.flag(t, ttl), backends
+	if tokens == "jwt" { // unlike a simple token, a JWT does not pass through the backend
+		kinds = harness.Turn(t, harness.Seed(t), backends...)
+	}
 	want := runMatrix(newFixture(t, harness.Etcd, flag), columns)
 	t.Logf("%d cells", len(want))
-	forEach(t, backends, func(t *testing.T, kind harness.Kind) {
+	forEach(t, kinds, func(t *testing.T, kind harness.Kind) {
 		differences := 0
 		for i, got := range runMatrix(newFixture(t, kind, flag), columns) {
 			if got == want[i] {

@@ -40,7 +40,7 @@ func resetPassword(user string) string {
 	return fmt.Sprintf("Auth.UserChangePassword name:%q password:%q", user, passwordOf(user))
 }
 
-// expectSharedTokens uses a token of each server on all of them, without waiting in between.
+// expectSharedTokens uses a token of each server on all of them.
 func expectSharedTokens(t *testing.T, tokens tokenType, servers []*harness.Server) {
 	var clients []client
 	for _, server := range servers {
@@ -50,7 +50,7 @@ func expectSharedTokens(t *testing.T, tokens tokenType, servers []*harness.Serve
 	for _, issuer := range clients {
 		token := issuer.login("owner").token
 		for _, c := range clients {
-			c.expect(userEmpty, getKey)
+			c.expect(userEmpty, getKey) // also makes etcd catch up: it waits only for the entry before the login
 			c = c.withToken(token)
 			c.run(getKey, putKey, "Lease.LeaseKeepAlive ID:1", "Lease.LeaseTimeToLive ID:1 keys:true", watchKey)
 			c.expect(denied, getSecret, putSecret, "Lease.LeaseKeepAlive ID:2", "Lease.LeaseTimeToLive ID:2 keys:true")
@@ -198,6 +198,18 @@ func TestSourcesOfCredentials(t *testing.T) {
 		f.admin.run("Auth.AuthDisable", "Auth.AuthEnable")
 		f.anonymous.withToken(token).expect(invalidToken, getKey)
 	})
+}
+
+// etcd's gateway calls one of the gRPC listeners with the server's certificate. If a request has neither a token nor
+// an Accept header, etcd takes that certificate's common name as the user.
+func TestGatewayIgnoresServerCertificate(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, harness.Memory)
+	f.admin.run(addUser("server", "root")...)
+	for _, c := range []client{f.anonymous, f.certificate("")} {
+		request := c.httpRequest("POST", "/v3/auth/user/list", []byte("{}"))
+		expectText(t, c.expectStatus(http.StatusBadRequest, request), "user name is empty")
+	}
 }
 
 // Each request on an open stream is checked against the current permissions.
