@@ -1,4 +1,5 @@
-add_library(sim STATIC availability.cc call.cc directory_faults.cc disasters.cc faults.cc kv_client.cc lease_client.cc
+add_library(sim STATIC auth_checker.cc auth_client.cc auth_model.cc
+            availability.cc call.cc directory_faults.cc disasters.cc faults.cc kv_client.cc lease_client.cc
             lease_forwarding.cc lease_rules.cc life.cc machine.cc membership.cc network.cc raft_rules.cc truth.cc watch_client.cc
             world.cc)
 keelson_own_code(sim)

@@ -101,7 +101,9 @@ std::string read(const Truth& truth, const Call& call, const model::Reply& reply
 
 void put_to(model::Store& store, const Call& call, base::Done<model::Reply> done) {
   model::Command command;
+  command.caller = call.caller;
   model::RangeRequest range;
+  range.caller = &call.caller;
   switch (call.kind) {
     case CallKind::kPut:
       command.body = model::PutRequest{call.key, call.value};

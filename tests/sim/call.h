@@ -16,6 +16,7 @@ namespace keelson::sim {
 struct Call {
   enum class Kind : uint8_t { kPut, kDelete, kSwap, kPair, kGet, kList, kCompact };
   Kind kind = Kind::kGet;
+  model::Caller caller;
   std::string key, other, value;
   Revision at = 0;  // kGet: an old revision; kSwap: that `key` must have; kCompact: up to there
   bool serializable = false;

@@ -122,7 +122,7 @@ Story story_of(uint64_t seed) {
     case 17:
       return risky_reconfiguration_story();
     default:
-      return {};
+      return {.auth = seed % 3 == 0};
   }
 }
 

@@ -16,7 +16,7 @@ Story stale_directory_story();
 // While a member is unreachable, an operator asks for changes that would cost the quorum.
 Story risky_reconfiguration_story();
 
-// One of the above for every fifth seed, otherwise arbitrary faults.
+// One of the above for every fifth seed, otherwise arbitrary faults, a third with auth.
 Story story_of(uint64_t seed);
 
 }  // namespace keelson::sim

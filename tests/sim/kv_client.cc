@@ -41,6 +41,7 @@ KvClient::CallRef KvClient::make() {
   using Kind = Call::Kind;
   auto out = std::make_shared<Call>();
   Call& call = *out;
+  call.caller = world_.caller;
   call.key = key();
   call.floor = world_.truth.latest();
   const uint64_t what = random_.below(100);

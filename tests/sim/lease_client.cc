@@ -35,6 +35,7 @@ void LeaseClient::next() {
 void LeaseClient::propose(model::Command command, base::Done<model::Reply> done) {
   Machine* machine = world_.any_up(random_);
   if (machine == nullptr) return;
+  command.caller = world_.caller;
   // A busy leader applies an entry after a follower has acknowledged it.
   if (Machine* leader = random_.chance(30) ? world_.leader() : nullptr) {
     leader->apply_stalled_until = world_.time.now() + milliseconds(random_.between(1, 20));

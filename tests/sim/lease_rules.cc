@@ -21,7 +21,7 @@ base::Duration by_any_clock(int64_t ttl) {
 }  // namespace
 
 LeaseRules::LeaseRules(World& world) : world_(world) {
-  world.truth.on_command = [this](std::string_view data) { on_command(data); };
+  world.truth.on_command.emplace_back([this](Index, std::string_view data) { on_command(data); });
 }
 
 void LeaseRules::promised(LeaseId id, base::Duration started, int64_t ttl) {
@@ -41,7 +41,7 @@ void LeaseRules::check(const Request& request, const model::LeaseReply& reply) {
   }
   const int64_t ttl = reply.lease.remaining_ttl;
   if (ttl < 0) {
-    if (!leases_[request.id].revoked) fault(request.id, "exists and was reported missing");
+    if (!leases_[request.id].may_be_revoked) fault(request.id, "exists and was reported missing");
   } else if (request.before.revoked) {
     fault(request.id, "was revoked and then reported alive");
   } else if (request.renew) {
@@ -56,17 +56,19 @@ void LeaseRules::on_command(std::string_view data) {
   if (!engine::decode_command(data, command)) return world_.trace.fault("an unknown command");
   if (const auto* grant = std::get_if<model::LeaseGrantRequest>(&command.body)) {
     // IDs derive from the wall clock, which jumps, so one may be used again.
-    if (leases_[grant->id].revoked) leases_.erase(grant->id);
+    if (leases_[grant->id].may_be_revoked) leases_.erase(grant->id);
   }
   const auto* revoke = std::get_if<model::LeaseRevokeRequest>(&command.body);
   if (revoke == nullptr) return;
   Lease& lease = leases_[revoke->id];
   const base::Duration left = lease.promised_until - world_.time.now();
-  if (!lease.revoked && !lease.released && left.count() > 0) {
+  if (!lease.may_be_revoked && !lease.released && left.count() > 0) {
     fault(revoke->id,
           "has ended, and was promised for " + std::to_string(left / milliseconds(1)) + " ms more");
   }
-  lease.revoked = true;
+  lease.may_be_revoked = true;
+  // An expiry that AuthEnable overtook is denied if the lease has keys; the leader repeats it.
+  if (!world_.auth_enabled || !command.caller.user.empty()) lease.revoked = true;
 }
 
 void LeaseRules::fault(LeaseId id, const std::string& what) {

@@ -21,7 +21,7 @@ class LeaseRules {
   struct Lease {
     base::Duration promised_until{0};
     bool released = false;  // its client has asked to revoke it, which voids the promise
-    bool revoked = false;
+    bool may_be_revoked = false, revoked = false;
   };
   // A keep-alive or TimeToLive call, with the state of its lease when it started.
   struct Request {

@@ -1,7 +1,9 @@
 #include "tests/sim/life.h"
 
 #include <deque>
+#include <optional>
 
+#include "tests/sim/auth_client.h"
 #include "tests/sim/availability.h"
 #include "tests/sim/kv_client.h"
 #include "tests/sim/lease_client.h"
@@ -37,6 +39,10 @@ class Run {
     for (size_t i = 0; i < kClients; ++i) clients_.emplace_back(world_, world_.random.next());
     for (size_t i = 0; i < kWatches; ++i) watches_.emplace_back(world_, world_.random.next());
     for (size_t i = 0; i < kLeases; ++i) leases_.emplace_back(world_, rules_, world_.random.next());
+    if (story.auth) {
+      world_.caller = {.user = model::kRootUser, .auth_revision = model::kAnyAuthRevision};
+      auth_.emplace(world_, world_.random.next());
+    }
   }
 
   // A process that ends answers its clients, who are still there.
@@ -59,6 +65,10 @@ class Run {
     }
     for (const WatchClient& watch : watches_) out.events += watch.events();
     for (const auto& machine : world_.machines) out.lost += machine->lost() ? 1 : 0;
+    if (auth_) {
+      out.permitted = auth_->checker().permitted();
+      out.denied = auth_->checker().denied();
+    }
     out.crashed = world_.trace.crashed();
     return out;
   }
@@ -68,6 +78,7 @@ class Run {
     for (KvClient& client : clients_) client.begin();
     for (WatchClient& watch : watches_) watch.begin();
     for (LeaseClient& lease : leases_) lease.begin();
+    if (auth_) auth_->begin();
     faults_.begin();
     // A third of the clusters have their members replaced.
     if (changes_members_) membership_.begin();
@@ -82,6 +93,7 @@ class Run {
     for (KvClient& client : clients_) client.stop();
     for (WatchClient& watch : watches_) watch.settle();
     for (LeaseClient& lease : leases_) lease.stop();
+    if (auth_) auth_->stop();
     std::string owed;
     for (base::Duration rest = seconds(2); rest < kRest; rest += seconds(1)) {
       if (!world_.run_until(storm_ + kCalm + rest)) return "";
@@ -111,6 +123,7 @@ class Run {
   std::deque<KvClient> clients_;
   std::deque<WatchClient> watches_;
   std::deque<LeaseClient> leases_;
+  std::optional<AuthClient> auth_;
 };
 }  // namespace
 

@@ -14,6 +14,7 @@ struct Outcome {
   uint64_t digest = 0;
   uint64_t operations = 0, answers = 0, events = 0, faults = 0, snapshots = 0, lost = 0;
   bool crashed = false;  // `fault` is the exit of a server, and no finding of a checker
+  uint64_t permitted = 0, denied = 0;  // see AuthChecker
 };
 
 struct Story {
@@ -24,6 +25,7 @@ struct Story {
   bool changes_members = false;
   bool replaces_lost = false;    // and changes no other members
   bool stays_available = false;  // see availability.h
+  bool auth = false;             // see auth_client.h
   base::Duration length = std::chrono::seconds(60);
 };
 

@@ -136,6 +136,7 @@ std::unique_ptr<Machine::Process> Machine::make_process() {
     return common_.network.connect(*this, identity.member, inbound);
   };
   out->log = std::make_unique<WatchedLog>(std::move(options), parts, common_.truth);
+  out->log->auth_bug = common_.bugs.auth;
   store::StoreOptions with = store_options(number_);
   configure_leases(common_, *this, with.members);
   with.fatal = [this](const std::string& why) { dead_ = why; };

@@ -30,6 +30,7 @@ struct InjectedBugs {
   bool stale_lease_reads = false;  // TimeToLive skips its barrier
   bool no_bootstrap_check = false;
   bool no_reconfiguration_check = false;
+  AuthBug auth = AuthBug::kNone;
 };
 
 // What all machines share.

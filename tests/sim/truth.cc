@@ -56,8 +56,8 @@ void Truth::committed(std::span<const backends::LogEntry> entries) {
                    std::to_string(known->second.term.value()) + " was committed, and now one of " +
                    std::to_string(told.term.value()));
     }
-    if (is_new && on_command && entry.kind == backends::EntryKind::kCommand) {
-      on_command(entry.data);
+    if (is_new && entry.kind == backends::EntryKind::kCommand) {
+      for (const auto& listener : on_command) listener(entry.index, entry.data);
     }
   }
 }

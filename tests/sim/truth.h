@@ -63,7 +63,7 @@ class Truth {
   std::vector<const Change*> live_all(const std::string& prefix, Revision revision) const;
 
   // Called for every command when it is first committed.
-  std::function<void(std::string_view data)> on_command;
+  std::vector<std::function<void(Index index, std::string_view data)>> on_command;
 
  private:
   struct Entry {

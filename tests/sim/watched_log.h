@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "backends/native/native_log.h"
+#include "tests/sim/auth_bugs.h"
 #include "tests/sim/truth.h"
 
 namespace keelson::sim {
@@ -53,12 +54,16 @@ class WatchedLog final : public backends::Log, private backends::LogListener {
   bool asked() const { return asked_; }
   bool leads() const { return leads_; }
   const core::Raft& raft() const { return log_.raft(); }
+  // Null while the store is busy.
+  std::unique_ptr<backends::CheckpointSource> published_state() { return checkpoint(); }
 
   bool skip_barriers = false;  // injected bug: barriers pass at once
+  AuthBug auth_bug = AuthBug::kNone;
 
  private:
   void on_committed(std::span<const backends::LogEntry> entries) override {
     truth_.committed(entries);
+    if (auth_bug == AuthBug::kOnlyProposerChecks) return deliver_puts_as_root(entries, *store_);
     store_->on_committed(entries);
   }
   void on_failed(std::span<const backends::ProposalId> proposals,
@@ -71,7 +76,8 @@ class WatchedLog final : public backends::Log, private backends::LogListener {
     store_->on_leadership(leadership);
   }
   void on_install(backends::CheckpointReader& source, bool went_back) override {
-    store_->on_install(source, went_back);
+    WithoutRoles damaged(source);
+    store_->on_install(auth_bug == AuthBug::kRolesNotRestored ? damaged : source, went_back);
   }
   std::unique_ptr<backends::CheckpointSource> checkpoint() override { return store_->checkpoint(); }
 

@@ -34,6 +34,8 @@ struct World {
   Network network;
   RaftRules raft_rules;
   Common common;
+  model::Caller caller;       // of clients that must not be denied: root in a story with auth
+  bool auth_enabled = false;  // after the last committed entry
   std::vector<std::unique_ptr<Machine>> machines;
 };
 
