@@ -1,5 +1,5 @@
-// Package auth checks that access control never disappears silently: in a cluster with etcd, after a
-// migration, and in stores of a release that did not enforce it.
+// Package auth checks that users, roles and the enabled state travel with a store: in a cluster with etcd, through
+// snapshots and migrations, and from a release that did not enforce them. It also tests the CLI's credentials.
 package auth
 
 import (
@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -19,11 +20,12 @@ import (
 func TestMain(m *testing.M) { harness.Main(m) }
 
 const (
-	password  = "secret"
-	userEmpty = "rpc error: code = InvalidArgument desc = etcdserver: user name is empty"
+	password   = "s3cr:et"
+	fastHashes = "--bcrypt-cost=4"
+	userEmpty  = "rpc error: code = InvalidArgument desc = etcdserver: user name is empty"
 )
 
-var etcdOptions = harness.Options{Kind: harness.Etcd, Flags: []string{"--bcrypt-cost=4", "--unsafe-no-fsync"}}
+var etcdOptions = harness.Options{Kind: harness.Etcd, Flags: []string{fastHashes, "--unsafe-no-fsync"}}
 
 // client uses the generated stubs, so nothing is retried and nobody logs in behind the test's back.
 type client struct {
@@ -71,8 +73,10 @@ func expectText(t *testing.T, got any, want string) {
 }
 
 // login returns a context with the user's token, or an anonymous one if the user cannot log in.
-func (c *client) login(user string) context.Context {
-	response, err := c.Authenticate(c.anonymous, &pb.AuthenticateRequest{Name: user, Password: password})
+func (c *client) login(user string) context.Context { return c.loginWith(user, password) }
+
+func (c *client) loginWith(user, secret string) context.Context {
+	response, err := c.Authenticate(c.anonymous, &pb.AuthenticateRequest{Name: user, Password: secret})
 	if err != nil {
 		return c.anonymous
 	}
@@ -83,6 +87,41 @@ func (c *client) login(user string) context.Context {
 func (c *client) addRoot() {
 	must(c.t, errorOf(c.UserAdd(c.anonymous, &pb.AuthUserAddRequest{Name: "root", Password: password})))
 	must(c.t, errorOf(c.UserGrantRole(c.anonymous, &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"})))
+}
+
+// addTenant adds a user with a role of the same name, which may read and write the key of that name.
+func (c *client) addTenant(ctx context.Context, name string) {
+	c.t.Helper()
+	must(c.t, errorOf(c.UserAdd(ctx, &pb.AuthUserAddRequest{Name: name, Password: password})))
+	must(c.t, errorOf(c.RoleAdd(ctx, &pb.AuthRoleAddRequest{Name: name})))
+	c.grant(ctx, name, authpb.Permission_READWRITE)
+	must(c.t, errorOf(c.UserGrantRole(ctx, &pb.AuthUserGrantRoleRequest{User: name, Role: name})))
+}
+
+func (c *client) grant(ctx context.Context, tenant string, access authpb.Permission_Type) {
+	c.t.Helper()
+	permission := &authpb.Permission{PermType: access, Key: []byte(tenant)}
+	must(c.t, errorOf(c.RoleGrantPermission(ctx, &pb.AuthRoleGrantPermissionRequest{Name: tenant, Perm: permission})))
+}
+
+// expectConfined checks that the tenant's password works, for its own key only. It changes no key.
+func (c *client) expectConfined(tenant, secret string) {
+	c.t.Helper()
+	ctx := c.loginWith(tenant, secret)
+	must(c.t, errorOf(c.Range(ctx, &pb.RangeRequest{Key: []byte(tenant)})))
+	expectText(c.t, c.put(ctx, "denied"), "permission denied")
+	expectText(c.t, errorOf(c.Authenticate(c.anonymous, &pb.AuthenticateRequest{Name: tenant})), "authentication failed")
+	c.expectRejected()
+}
+
+// contents returns the users, roles and HashKV.
+func (c *client) contents(root context.Context) string {
+	c.t.Helper()
+	listing, err := harness.AuthListing(root, c)
+	must(c.t, err)
+	hash, err := c.HashKV(root, &pb.HashKVRequest{})
+	must(c.t, err)
+	return fmt.Sprintln(listing, "HashKV", hash.Hash)
 }
 
 // enable returns root's context.
@@ -136,7 +175,7 @@ func prepare(t *testing.T, options harness.Options) *harness.Server {
 func restart(t *testing.T, server *harness.Server, flags ...string) *client {
 	t.Helper()
 	server.Kill()
-	server.Flags = flags
+	server.Flags = append([]string{fastHashes}, flags...)
 	must(t, server.Start())
 	return dial(t, server)
 }

@@ -8,20 +8,127 @@ import (
 	"syscall"
 	"testing"
 
+	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"keelson/compat/harness"
 )
 
-// A client certificate lets a live migration read a source that has auth enabled.
-func TestLiveMigrationToAnOpenServerNeedsTheFlag(t *testing.T) {
+// liveMigration is a running `keelson migrate --live`.
+type liveMigration struct {
+	*harness.Daemon
+	t   *testing.T
+	log string
+}
+
+func startLive(t *testing.T, from, to *harness.Server, flags ...string) liveMigration {
+	log := filepath.Join(t.TempDir(), "log")
+	arguments := command(t, "migrate", "--live", "--from=etcd:"+from.ClientURL, "--to=etcd:"+to.ClientURL).Args
+	daemon, err := harness.StartDaemon(append(arguments, flags...), log)
+	must(t, err)
+	t.Cleanup(daemon.Kill)
+	return liveMigration{daemon, t, log}
+}
+
+func (m liveMigration) await(want string) {
+	m.t.Helper()
+	eventually(m.t, func() error {
+		text, err := os.ReadFile(m.log)
+		expectNoSecret(m.t, string(text))
+		if !strings.Contains(string(text), want) {
+			return errors.Join(errors.New("no "+want+" in: "+string(text)), err)
+		}
+		return nil
+	})
+}
+
+func (m liveMigration) cutOver() {
+	m.t.Helper()
+	m.await("; following.")
+	must(m.t, syscall.Kill(m.Pid(), syscall.SIGUSR1))
+	m.await(": equal; ")
+}
+
+// jwtFlag makes a server issue JWTs, which every change of users or roles outdates.
+func jwtFlag(t *testing.T) string {
+	key := filepath.Join(t.TempDir(), "key")
+	must(t, os.WriteFile(key, []byte(strings.Repeat("k", 32)), 0o600))
+	return "--auth-token=jwt,sign-method=HS256,priv-key=" + key
+}
+
+func TestLiveMigrationCarriesAuthChanges(t *testing.T) {
+	t.Parallel()
+	for from, to := range map[harness.Kind]harness.Kind{harness.Etcd: harness.Postgres, harness.Postgres: harness.SQLite,
+		harness.SQLite: harness.Native, harness.Native: harness.Etcd} {
+		t.Run(string(from+" to "+to), func(t *testing.T) {
+			t.Parallel()
+			source := prepare(t, harness.Options{Kind: from})
+			old := restart(t, source, jwtFlag(t))
+			must(t, source.AwaitSettled())
+			old.addRoot()
+			root := old.enable()
+			for _, name := range users {
+				old.addTenant(root, name)
+			}
+			destination := migrateTo(t, "etcd:"+source.ClientURL, to, "authentication stays enabled", asRoot)
+			c := restart(t, destination, jwtFlag(t))
+
+			migration := startLive(t, source, destination, asRoot)
+			migration.await("; following.")
+			old.addTenant(root, "dee")
+			must(t, old.put(old.login("dee"), "dee"))
+			eventually(t, func() error { return errorOf(c.Range(c.login("dee"), &pb.RangeRequest{Key: []byte("dee")})) })
+			migration.Kill()
+
+			old.grant(root, "ann", authpb.Permission_READ)
+			must(t, errorOf(old.UserDelete(root, &pb.AuthUserDeleteRequest{Name: "bob"})))
+			must(t, errorOf(old.RoleDelete(root, &pb.AuthRoleDeleteRequest{Role: "bob"})))
+			must(t, errorOf(old.UserRevokeRole(root, &pb.AuthUserRevokeRoleRequest{Name: "cy", Role: "cy"})))
+			must(t, errorOf(old.UserAdd(root, &pb.AuthUserAddRequest{Name: "cn", Options: &authpb.UserAddOptions{NoPassword: true}})))
+			migration = startLive(t, source, destination, asRoot)
+			migration.await("; following.")
+			must(t, errorOf(old.UserChangePassword(root, &pb.AuthUserChangePasswordRequest{Name: "ann", Password: "new"})))
+			must(t, old.put(old.login("root"), "last"))
+			migration.cutOver()
+
+			expectText(t, c.contents(c.login("root")), old.contents(old.login("root")))
+			c.expectConfined("ann", "new")
+			c.expectConfined("dee", password)
+			expectText(t, errorOf(c.Authenticate(c.anonymous, &pb.AuthenticateRequest{Name: "cn"})), "no password user")
+		})
+	}
+}
+
+func TestLiveMigrationFollowsEnablingAndANewRootPassword(t *testing.T) {
+	t.Parallel()
+	source, destination := harness.Start(t, etcdOptions), prepare(t, harness.Options{Kind: harness.Memory})
+	old, c := dial(t, source), restart(t, destination)
+	migration := startLive(t, source, destination, asRoot)
+	migration.await("; following.")
+	old.addRoot()
+	root := old.enable()
+	must(t, old.put(root, "k"))
+	migration.await("enabled authentication at the destination")
+	c.expectRejected()
+
+	const changed = password + "2"
+	must(t, errorOf(old.UserChangePassword(root, &pb.AuthUserChangePasswordRequest{Name: "root", Password: changed})))
+	migration.await("Check --user")
+	<-migration.Exited()
+	expectText(t, migration.Ending(), "exit status 1")
+	startLive(t, source, destination, "--user=root:"+changed, "--to-password="+password).cutOver()
+	must(t, c.hasKeys(c.loginWith("root", changed), "k"))
+	c.expectRejected()
+}
+
+func TestLiveMigrationWithACertificateToAnOpenServer(t *testing.T) {
 	t.Parallel()
 	certificates, err := harness.NewTLS(t.TempDir())
 	must(t, err)
 	certificates.ClientAuth = true
 	options := etcdOptions
 	options.TLS = certificates
-	source, destination := harness.Start(t, options), harness.Start(t, harness.Options{Kind: harness.Memory})
+	source, destination := harness.Start(t, options), harness.Start(t, harness.Options{Kind: harness.Memory, Flags: []string{fastHashes}})
 	c := dial(t, source)
 	c.addRoot()
 	const commonName = "client"
@@ -29,30 +136,9 @@ func TestLiveMigrationToAnOpenServerNeedsTheFlag(t *testing.T) {
 	must(t, errorOf(c.UserGrantRole(c.anonymous, &pb.AuthUserGrantRoleRequest{User: commonName, Role: "root"})))
 	must(t, c.put(c.enable(), "k"))
 
-	start := func(flags ...string) (*harness.Daemon, func(string)) {
-		log := filepath.Join(t.TempDir(), "log")
-		daemon, err := harness.StartDaemon(append([]string{destination.Binary, "migrate", "--live",
-			"--from=etcd:" + source.ClientURL, "--to=etcd:" + destination.ClientURL, "--cacert=" + certificates.CAFile,
-			"--cert=" + certificates.ClientCert, "--key=" + certificates.ClientKey, "--to-cacert=", "--to-cert=", "--to-key="}, flags...), log)
-		must(t, err)
-		t.Cleanup(daemon.Kill)
-		return daemon, func(want string) {
-			eventually(t, func() error {
-				if text, err := os.ReadFile(log); err != nil || !strings.Contains(string(text), want) {
-					return errors.Join(errors.New("no "+want+" in: "+string(text)), err)
-				}
-				return nil
-			})
-		}
-	}
-	_, await := start()
-	await("pass --disable-auth")
-	c = dial(t, destination)
-	must(t, c.hasKeys(c.anonymous, ""))
-
-	daemon, await := start("--disable-auth")
-	await("; following.")
-	must(t, syscall.Kill(daemon.Pid(), syscall.SIGUSR1))
-	await(": equal; ")
-	must(t, c.hasKeys(c.anonymous, "k"))
+	startLive(t, source, destination, "--disable-auth", "--cacert="+certificates.CAFile, "--cert="+certificates.ClientCert,
+		"--key="+certificates.ClientKey, "--to-cacert=", "--to-cert=", "--to-key=").cutOver()
+	moved := dial(t, destination)
+	must(t, moved.hasKeys(moved.anonymous, "k"))
+	expectText(t, moved.contents(moved.enable()), c.contents(c.anonymous))
 }

@@ -24,7 +24,7 @@ import (
 
 // startMixed starts a cluster of one etcd and one Keelson, with a root user and auth disabled.
 func startMixed(t *testing.T) (etcd, keelson *harness.Server) {
-	etcd, keelson = prepare(t, etcdOptions), prepare(t, harness.Options{Kind: harness.Native, Name: "keelson"})
+	etcd, keelson = prepare(t, etcdOptions), prepare(t, harness.Options{Kind: harness.Native, Name: "keelson", Flags: []string{fastHashes}})
 	started := make(chan error)
 	for _, member := range []*harness.Server{etcd, keelson} {
 		member.Flags = append(slices.Clone(member.Flags), "--initial-cluster=default="+etcd.PeerURL+",keelson="+keelson.PeerURL)
@@ -61,12 +61,13 @@ func disableAndCompare(t *testing.T, etcd, keelson *client) {
 func TestRandomCommandsLeaveMembersEqual(t *testing.T) {
 	t.Parallel()
 	etcd, keelson := startMixed(t)
-	w, ours := workload{dial(t, etcd), rand.New(rand.NewPCG(harness.Seed(t), 0))}, dial(t, keelson)
+	theirs, ours, random := dial(t, etcd), dial(t, keelson), rand.New(rand.NewPCG(harness.Seed(t), 0))
 	rounds, outcomes := 6, map[codes.Code]int{}
 	if harness.Proving() {
 		rounds = 60
 	}
 	for round := range rounds {
+		w := workload{[]*client{theirs, ours}[round%2], random}
 		root := w.enable()
 		for range 60 {
 			outcomes[status.Code(w.changeAuth(root))]++
@@ -88,12 +89,26 @@ func TestRandomCommandsLeaveMembersEqual(t *testing.T) {
 			ours = restart(t, keelson)
 			ours.expectRejected()
 		}
-		disableAndCompare(t, w.client, ours)
+		disableAndCompare(t, theirs, ours)
 	}
 	t.Log(outcomes)
 	if outcomes[codes.OK] == 0 || outcomes[codes.PermissionDenied] == 0 {
 		t.Fatal("the workload must have permitted and denied requests")
 	}
+}
+
+func TestTokensWorkOnBothKindsOfMember(t *testing.T) {
+	t.Parallel()
+	etcd, keelson := startMixed(t)
+	theirs, ours := dial(t, etcd), dial(t, keelson)
+	ours.enable()
+	for name, pair := range map[string][2]*client{"ann": {theirs, ours}, "bob": {ours, theirs}} {
+		here, there := pair[0], pair[1]
+		here.addTenant(there.login("root"), name)
+		there.expectConfined(name, password)
+		must(t, there.put(here.login(name), name))
+	}
+	disableAndCompare(t, theirs, ours)
 }
 
 // call sends one request to a method of any kind, and returns the error of the first response.

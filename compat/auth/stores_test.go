@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,18 +24,25 @@ func protectedEtcd(t *testing.T) *harness.Server {
 }
 
 func migrate(t *testing.T, from, to string, flags ...string) (string, error) {
-	binary, err := harness.KeelsonBinary()
-	must(t, err)
-	out, err := exec.Command(binary, append([]string{"migrate", "--from=" + from, "--to=" + to}, flags...)...).CombinedOutput()
-	return string(out), err
+	return run(t, command(t, append([]string{"migrate", "--from=" + from, "--to=" + to}, flags...)...))
+}
+
+// storeOf returns the server's storage as an argument of `keelson migrate`.
+func storeOf(server *harness.Server) string {
+	switch server.Kind {
+	case harness.Postgres:
+		return server.Database
+	case harness.SQLite:
+		return "sqlite:" + filepath.Join(server.DataDir, "keelson.sqlite")
+	default:
+		return "native:" + server.DataDir
+	}
 }
 
 // migrateTo returns a server, not started yet, on a copy of the store.
 func migrateTo(t *testing.T, from string, kind harness.Kind, note string, flags ...string) *harness.Server {
 	server := prepare(t, harness.Options{Kind: kind})
-	to := map[harness.Kind]string{harness.Native: "native:" + server.DataDir, harness.Postgres: server.Database,
-		harness.SQLite: "sqlite:" + filepath.Join(server.DataDir, "keelson.sqlite")}[kind]
-	out, err := migrate(t, from, to, flags...)
+	out, err := migrate(t, from, storeOf(server), append(flags, "--initial-advertise-peer-urls="+server.PeerURL)...)
 	expectText(t, out, note)
 	must(t, err)
 	return server
@@ -43,7 +51,7 @@ func migrateTo(t *testing.T, from string, kind harness.Kind, note string, flags 
 // forceDisable follows the manual, on a store with auth enabled at revision 3.
 func forceDisable(t *testing.T, server *harness.Server, keys string) {
 	restart(t, server).expectRejected()
-	expectText(t, server.Log(), "--force-disable-auth=3")
+	expectText(t, server.Log(), `"auth-revision":3`)
 	must(t, server.Stop())
 	restart(t, server, "--force-disable-auth=2").expectRejected()
 	must(t, server.Stop())
@@ -71,7 +79,79 @@ func TestMigrateKeepsAuthUnlessTold(t *testing.T) {
 		out, err := migrate(t, from, to)
 		expectText(t, out, "kine has no users")
 		expectText(t, err, "exit status 1")
-		must(t, errorOf(migrate(t, from, to, "--disable-auth")))
+		out, err = migrate(t, from, to, "--disable-auth")
+		expectText(t, out, "users and roles are not copied")
+		must(t, err)
+	})
+}
+
+// travel moves a store from etcd through servers of these kinds. Each adds a user, whom all later ones must accept.
+func travel(t *testing.T, kinds []harness.Kind, move func(from *harness.Server, to harness.Kind) *harness.Server) {
+	server := harness.Start(t, etcdOptions)
+	must(t, server.AwaitSettled())
+	c := dial(t, server)
+	c.addRoot()
+	root := c.enable()
+	var tenants []string
+	for i, kind := range kinds {
+		tenants = append(tenants, fmt.Sprint(server.Kind, i))
+		c.addTenant(root, tenants[i])
+		must(t, c.put(c.login(tenants[i]), tenants[i]))
+		want := c.contents(root)
+		server = move(server, kind)
+		c = restart(t, server)
+		c.expectRejected()
+		for _, tenant := range tenants {
+			c.expectConfined(tenant, password)
+		}
+		root = c.login("root")
+		expectText(t, c.contents(root), want)
+	}
+}
+
+func TestUsersSurviveAdoptionInBothDirections(t *testing.T) {
+	t.Parallel()
+	etcd, err := harness.Tool("etcd")
+	must(t, err)
+	travel(t, []harness.Kind{harness.Native, harness.Etcd}, func(server *harness.Server, to harness.Kind) *harness.Server {
+		server.Kill() // the newest user may be only in the WAL
+		server.Kind, server.Binary = to, map[harness.Kind]string{harness.Etcd: etcd, harness.Native: command(t).Path}[to]
+		return server
+	})
+}
+
+func TestUsersSurviveMigrationThroughEveryBackend(t *testing.T) {
+	t.Parallel()
+	kinds := []harness.Kind{harness.SQLite, harness.Postgres, harness.Native, harness.Etcd}
+	travel(t, kinds, func(from *harness.Server, to harness.Kind) *harness.Server {
+		must(t, from.Stop())
+		return migrateTo(t, storeOf(from), to, "authentication stays enabled")
+	})
+}
+
+func runTool(t *testing.T, name string, arguments ...string) {
+	t.Helper()
+	tool, err := harness.Tool(name)
+	must(t, err)
+	if out, err := exec.Command(tool, arguments...).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v: %s", name, err, out)
+	}
+}
+
+func TestUsersSurviveSnapshotsInBothDirections(t *testing.T) {
+	t.Parallel()
+	kinds := []harness.Kind{harness.Native, harness.Etcd, harness.Postgres, harness.SQLite, harness.Etcd}
+	travel(t, kinds, func(from *harness.Server, to harness.Kind) *harness.Server {
+		file := filepath.Join(t.TempDir(), "snapshot")
+		runTool(t, "etcdctl", "--endpoints="+from.ClientURL, "--dial-timeout=1m", asRoot, "snapshot", "save", file)
+		from.Kill()
+		if to == harness.Postgres || to == harness.SQLite {
+			return migrateTo(t, "snapshot:"+file, to, "authentication stays enabled")
+		}
+		server := prepare(t, harness.Options{Kind: to})
+		runTool(t, "etcdutl", "snapshot", "restore", file, "--data-dir="+server.DataDir,
+			"--initial-cluster=default="+server.PeerURL, "--initial-advertise-peer-urls="+server.PeerURL)
+		return server
 	})
 }
 
@@ -116,9 +196,9 @@ func TestAnonymousWritesAreNotDroppedAfterEtcdutl(t *testing.T) {
 			must(t, os.Mkdir(server.DataDir, 0o700))
 			must(t, exec.Command("tar", "--extract", "--xz", "--no-same-owner", "--directory="+server.DataDir,
 				"--file=testdata/native.tar.xz").Run())
-			command := exec.Command(etcdutl, arguments...)
-			command.Dir = server.DataDir
-			must(t, command.Run())
+			tool := exec.Command(etcdutl, arguments...)
+			tool.Dir = server.DataDir
+			must(t, tool.Run())
 			for range 2 {
 				if server.Start() == nil {
 					t.Fatal("the server started")

@@ -8,7 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// workload sends random requests, valid or not, to an etcd member.
+// workload sends random requests, valid or not, to one member.
 type workload struct {
 	*client
 	*rand.Rand

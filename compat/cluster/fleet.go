@@ -32,6 +32,7 @@ type fleet struct {
 	members []*member
 	flags   []string
 	made    int
+	user    string         // that the members' clients log in as; "" while auth is disabled
 	lines   *harness.Lines // that carry what the members say to each other; nil: they speak directly, in plaintext
 }
 
@@ -193,7 +194,19 @@ func (f *fleet) add(kind harness.Kind) *member {
 		_, err := by.client.MemberPromote(ctx, m.id)
 		return err
 	}))
+	f.logIn()
 	return m
+}
+
+// logIn replaces the members' clients. Their new tokens are valid on all members, also on an etcd that joined by a snapshot.
+func (f *fleet) logIn() {
+	if f.user == "" {
+		return
+	}
+	for _, m := range f.members {
+		_ = m.client.Close()
+		m.client = connect(f.t, []string{m.ClientURL}, f.user)
+	}
 }
 
 // lead hands the leadership to a member.

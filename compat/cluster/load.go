@@ -31,6 +31,7 @@ type acknowledged struct {
 type load struct {
 	t       *testing.T
 	client  *clientv3.Client
+	admin   *clientv3.Client // for requests that need the root role
 	history *history
 	cancel  context.CancelFunc
 	workers sync.WaitGroup
@@ -47,17 +48,32 @@ type load struct {
 	last string // error, for the report
 }
 
+func passwordOf(user string) string { return "password of " + user }
+
+// connect returns a client that is closed when the test ends. It is anonymous if user is empty.
+func connect(t *testing.T, endpoints []string, user string) (client *clientv3.Client) {
+	t.Helper()
+	must(t, eventually(recovery, func(context.Context) (err error) {
+		client, err = clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop(),
+			DialKeepAliveTime: 2 * time.Second, DialKeepAliveTimeout: 2 * time.Second, Username: user, Password: passwordOf(user)})
+		return err
+	}))
+	t.Cleanup(func() { _ = client.Close() })
+	return client
+}
+
 func startLoad(t *testing.T, endpoints []string) *load {
 	t.Helper()
-	client, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop(),
-		DialKeepAliveTime: 2 * time.Second, DialKeepAliveTimeout: 2 * time.Second})
-	must(t, err)
+	client := connect(t, endpoints, "")
+	return startLoadWith(t, client, client)
+}
+
+func startLoadWith(t *testing.T, client, admin *clientv3.Client) *load {
 	ctx, cancel := context.WithCancel(context.Background())
-	l := &load{t: t, client: client, history: newHistory(), cancel: cancel}
+	l := &load{t: t, client: client, admin: admin, history: newHistory(), cancel: cancel}
 	t.Cleanup(func() {
 		cancel()
 		l.workers.Wait()
-		_ = client.Close()
 	})
 	l.workers.Go(func() { l.history.follow(ctx, client) })
 	for i := range writers {
@@ -223,7 +239,7 @@ func (l *load) compact(ctx context.Context) error {
 	l.compacting.Lock()
 	defer l.compacting.Unlock()
 	if revision := l.history.seen() - 200; revision > 1 {
-		_, err := l.client.Compact(ctx, revision)
+		_, err := l.admin.Compact(ctx, revision)
 		if err != nil && err.Error() != "etcdserver: mvcc: required revision has been compacted" {
 			return err
 		}

@@ -1,3 +1,4 @@
+// Plans between random states, applied to a fake server.
 #include "backends/migrate/live/auth_plan.h"
 
 #include <gtest/gtest.h>
