@@ -65,6 +65,8 @@ void Exchange::on_deadline() {
   // The error would wait behind a response that the client does not read.
   if (printer_) return abort(base::grpc::kDeadlineExceeded);
   fail({base::grpc::kDeadlineExceeded, "context deadline exceeded"});
+  // Such a response may have been queued just now, so look again unless the call ends.
+  loop_.timers().set(deadline_timer_, loop_.now() + std::chrono::seconds(1));
 }
 
 void Exchange::on_drain() {

@@ -1,3 +1,4 @@
+// Request bodies for fuzz_gateway, plain and in WebSocket frames.
 #include <string>
 #include <string_view>
 #include <utility>
