@@ -5,8 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
+	"io"
 	"os"
 	"os/exec"
 	"slices"
@@ -24,15 +23,15 @@ func runSpecs(ctx context.Context, j job) error {
 		return err
 	}
 	defer log.Close()
-	progress := httptest.NewServer(http.HandlerFunc(forwardProgress))
+	sendResult := func(result suite.Result) { send(event{Result: &result}) }
+	output := io.MultiWriter(log, &progressParser{specs: j.Specs, report: sendResult})
 	command := exec.CommandContext(ctx, j.Tools["ginkgo"], fmt.Sprintf("--procs=%d", j.Parallel),
 		"--focus="+focus(j.Specs), "--timeout=2h", "--no-color", "--silence-skips", "-v",
 		"--output-dir="+j.WorkDir, "--json-report="+reportFile, j.Tools["kube-e2e.test"], "--",
-		"--kubeconfig="+j.path(kubeconfigFile), "--provider=skeleton", "--dump-logs-on-failure=false",
-		"--progress-report-url="+progress.URL)
-	command.Stdout, command.Stderr = log, log
+		"--kubeconfig="+j.path(kubeconfigFile), "--provider=skeleton", "--dump-logs-on-failure=false")
+	command.Stdout, command.Stderr = output, output
+	command.WaitDelay = 10 * time.Second // the children of a killed Ginkgo may keep its output open
 	runErr := command.Run()
-	progress.Close() // waits for its handlers, so that no preliminary result follows a final one
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -42,7 +41,7 @@ func runSpecs(ctx context.Context, j job) error {
 		results, err = parseReport(content, j.Specs)
 	}
 	for _, result := range results {
-		send(event{Result: &result})
+		sendResult(result)
 		if result.Outcome == suite.Failed {
 			runErr = nil // this explains Ginkgo's exit status
 		}
@@ -51,21 +50,6 @@ func runSpecs(ctx context.Context, j job) error {
 		return fmt.Errorf("ginkgo failed: %w; see %s", err, log.Name())
 	}
 	return nil
-}
-
-// forwardProgress receives the updates for --progress-report-url. They have no details and may be lost.
-func forwardProgress(w http.ResponseWriter, request *http.Request) {
-	var update struct{ Msg string }
-	if err := json.NewDecoder(request.Body).Decode(&update); err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
-	}
-	switch state, name, _ := strings.Cut(update.Msg, " "); state {
-	case "PASSED":
-		send(event{Result: &suite.Result{Name: specName(name), Outcome: suite.Passed}})
-	case "FAILED":
-		send(event{Result: &suite.Result{Name: specName(name), Outcome: suite.Failed, Reason: "see specs.log"}})
-	}
 }
 
 // specReport holds the fields of Ginkgo's SpecReport that results need.

@@ -54,3 +54,29 @@ func TestNarrowStage(t *testing.T) {
 		t.Error("a stage with an unknown layout was accepted")
 	}
 }
+
+func TestProgressParser(t *testing.T) {
+	const output = `• [FAILED] [3.142 seconds]
+[sig-a] group [It] parallel [Conformance] [sig-a, Conformance]
+------------------------------
+[ReportAfterSuite] PASSED [0.250 seconds]
+------------------------------
+[sig-a] serial [Conformance] [sig-a, Conformance]
+  STEP: waiting
+• [0.5 seconds]
+------------------------------
+`
+	want := []suite.Result{
+		{Name: "[sig-a] group parallel [Conformance]", Outcome: suite.Failed, Reason: "failed: see specs.log"},
+		{Name: "[sig-a] serial [Conformance]", Outcome: suite.Passed},
+	}
+	var got []suite.Result
+	parser := progressParser{specs: []string{want[0].Name, want[1].Name}, report: func(r suite.Result) { got = append(got, r) }}
+	for chunk := range slices.Chunk([]byte(output), 7) {
+		_, err := parser.Write(chunk)
+		must(t, err)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %+v", got)
+	}
+}
