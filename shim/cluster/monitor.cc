@@ -33,7 +33,7 @@ Monitor::Monitor(const Options& options, const base::Runtime& runtime, store::Ru
       hashes_({store.store(), store.cluster(), fetch_hashes(peers), waiter_, runtime.logger,
                options.request_timeout()}),
       versions_({store.store(), store.cluster(), fetch_versions(peers, store.cluster()), waiter_,
-                 runtime.logger, options.request_timeout()}),
+                 runtime.logger, options.request_timeout(), options.checks.upgrade_version}),
       rounds_({{VersionWatch::kEvery, [this] { check_version(); }},
                {options.checks.downgrade_every, [this] { versions_.end_downgrade(); }},
                {options.checks.data_every, [this] { hashes_.newest(); }},

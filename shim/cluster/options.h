@@ -19,6 +19,7 @@ struct CheckOptions {
   base::Duration data_every{0};         // --corrupt-check-time
   base::Duration compactions_every{0};  // --compact-hash-check-time, with its feature gate
   base::Duration downgrade_every{0};    // --downgrade-check-time
+  bool upgrade_version = false;         // --upgrade-cluster-version
 };
 
 struct Options {

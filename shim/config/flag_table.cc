@@ -341,6 +341,9 @@ constexpr FlagSpec kFlags[] = {
      "machine's or cgroup's memory, and at least --memory-limit-bytes."},
     {"io-threads", kUint, "0", "io-threads", kBuilt, kKeelson,
      "Number of network I/O threads. 0 means one per CPU core."},
+    {"upgrade-cluster-version", kBool, "false", "upgrade-cluster-version", kBuilt, kKeelson,
+     "Raise cluster version 3.6 to 3.7 once all members support it, as etcd does. A rollback to "
+     "etcd 3.6 then needs `etcdctl downgrade`."},
     {"force-disable-auth", kUint64, "0", "force-disable-auth", kBuilt, kKeelson,
      "Disable authentication if it is enabled at this auth revision. Set it on all members."},
     {"encryption-config", kString, "", "encryption-config", kBuilt, kKeelson,

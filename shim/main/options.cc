@@ -249,6 +249,7 @@ std::string serve_options(const config::Config& config, bool initialized,
     out.checks.compactions_every = config.values.duration("compact-hash-check-time");
   }
   out.checks.downgrade_every = config.values.duration("downgrade-check-time");
+  out.checks.upgrade_version = config.values.boolean("upgrade-cluster-version");
   out.http.cors = config.cors;
   out.http.host_whitelist = config.host_whitelist;
   out.listen_client_urls = config::texts_of(config.listen_client);

@@ -86,11 +86,22 @@ TEST(FlagTable, HoldsEveryFlagOfEtcdWithItsDefaultVariableAndKey) {
 }
 
 TEST(FlagTable, HasNothingElseButOurOwn) {
-  std::set<std::string> known{
-      "backend",           "memory-limit-bytes", "memory-start-limit-bytes",  "io-threads",
-      "encryption-config", "encryption-prefix",  "encryption-seal-snapshots", "backend-url",
-      "backend-schema",    "backend-ca-file",    "backend-max-connections",   "backend-cert-file",
-      "backend-listen",    "backend-key-file",   "force-disable-auth"};
+  std::set<std::string> known{"backend",
+                              "memory-limit-bytes",
+                              "memory-start-limit-bytes",
+                              "io-threads",
+                              "encryption-config",
+                              "encryption-prefix",
+                              "encryption-seal-snapshots",
+                              "backend-url",
+                              "backend-schema",
+                              "backend-ca-file",
+                              "backend-max-connections",
+                              "backend-cert-file",
+                              "backend-listen",
+                              "backend-key-file",
+                              "force-disable-auth",
+                              "upgrade-cluster-version"};
   std::set<std::string> keys;
   for (const Row& row : etcd_rows()) {
     if (is_flag(row)) known.insert(row.name);
