@@ -65,8 +65,8 @@ func TestBehindEtcdProxies(t *testing.T) {
 	for _, command := range proxyCommands {
 		for _, kind := range []harness.Kind{harness.Etcd, harness.Native, harness.SQLite, harness.Postgres, harness.Memory} {
 			t.Run(command+"/"+string(kind), func(t *testing.T) {
-				address := startProxy(t, command, harness.Start(t, harness.Options{Kind: kind, Flags: []string{"--bcrypt-cost=4"}}))
-				anonymous, ctx := login(t, address, "", ""), bounded(t)
+				server := harness.Start(t, harness.Options{Kind: kind, Flags: []string{"--bcrypt-cost=4"}})
+				anonymous, ctx := login(t, startProxy(t, command, server), "", ""), bounded(t)
 				useServices(t, anonymous, "public")
 				must(anonymous.UserAdd(ctx, "root", "secret"))(t)
 				must(anonymous.UserGrantRole(ctx, "root", "root"))(t)
@@ -74,7 +74,8 @@ func TestBehindEtcdProxies(t *testing.T) {
 				if _, err := anonymous.Put(ctx, "private", ""); !errors.Is(err, rpctypes.ErrUserEmpty) {
 					t.Fatalf("anonymous put: %v", err)
 				}
-				useServices(t, login(t, address, "root", "secret"), "private")
+				// The first gRPC proxy would reuse its anonymous watch stream.
+				useServices(t, login(t, startProxy(t, command, server), "root", "secret"), "private")
 			})
 		}
 	}

@@ -366,8 +366,9 @@ IoError Wal::remove_released(bool& more) {
     std::lock_guard lock(side_mutex_);
     if (released_.empty()) return {};
     const std::string oldest_path = path(released_.front().name.text());
-    if (IoError error = files_.remove(oldest_path); !error.ok() && error.code != ENOENT)
-      return error;
+    IoError error = files_.remove(oldest_path);
+    const bool archived = error.code == ENOENT && released_.front().file == nullptr;
+    if (!error.ok() && !archived) return error;
     oldest = std::move(released_.front());
     released_.pop_front();
     more = !released_.empty();

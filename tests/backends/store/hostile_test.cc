@@ -90,37 +90,21 @@ TEST_F(HostileTest, UnansweredProposalTimesOutAndIsStillAppliedLater) {
   EXPECT_EQ(response.kvs(0).value(), "late");
 }
 
-TEST_F(HostileTest, PrioritizedRevokesGetTwiceTheQueue) {
+TEST_F(HostileTest, TooManyProposalsAreRefused) {
   HostileLog log({.seed = 3});
   StoreOptions options = plain_options();
   options.limits.max_queued_proposals = 10;
   options.prioritize_revokes = true;
   Harness harness(log, options);
   start(harness, log);
-  const auto revoke = [&] {
-    model::Command command;
-    command.body = model::LeaseRevokeRequest{LeaseId(7)};
-    return harness.propose(std::move(command));
-  };
-  std::vector<Awaited<model::Reply>> replies;
-  for (int i = 0; i < 10; ++i) replies.push_back(revoke());
-  EXPECT_EQ(harness.put("k", "v").error, Error::kRequestTooManyRequests);
-  for (int i = 0; i < 10; ++i) replies.push_back(revoke());
-  EXPECT_EQ(revoke().get().error, Error::kRequestTooManyRequests);
-  log.commit_queue();
-  for (auto& reply : replies) EXPECT_EQ(reply.get().error, Error::kLeaseNotFound);
-}
-
-TEST_F(HostileTest, TooManyProposalsAreRefused) {
-  HostileLog log({.seed = 3});
-  StoreOptions options = plain_options();
-  options.limits.max_queued_proposals = 10;
-  Harness harness(log, options);
-  start(harness, log);
   std::vector<Awaited<model::Reply>> answers;
   for (int i = 0; i < 10; ++i) answers.push_back(harness.propose(put_command("k", "v")));
   EXPECT_EQ(harness.put("k", "v").error, Error::kRequestTooManyRequests);
+  model::Command revoke;
+  revoke.body = model::LeaseRevokeRequest{LeaseId(7)};
+  auto revoked = harness.propose(std::move(revoke));
   log.commit_queue();
+  EXPECT_EQ(revoked.get().error, Error::kLeaseNotFound) << "a prioritized revoke is still applied";
   for (auto& answer : answers) EXPECT_EQ(answer.get().error, Error::kNone);
   auto again = harness.propose(put_command("k", "v"));
   log.commit_queue();

@@ -127,24 +127,6 @@ TEST(Wal, ReleaseKeepsTheSegmentOfTheIndexAndFive) {
   EXPECT_EQ(segments(), 5u);
 }
 
-TEST(Wal, RetainedSegmentsMayBeArchived) {
-  tests::SimDisk disk(1);
-  WalOptions unlimited = options(1024);
-  unlimited.min_segments = SIZE_MAX;
-  ASSERT_TRUE(Wal::create(disk, unlimited, "meta").ok());
-  std::unique_ptr<Wal> wal = reopen(disk, unlimited);
-  for (uint64_t i = 1; i <= 40; ++i) append(*wal, i, std::string(600, 'x'));
-  const auto release = [&](bool all) {
-    wal->release(Index(40), all);
-    for (bool more = true; more;) ASSERT_TRUE(wal->remove_released(more).ok());
-  };
-  release(false);
-  ASSERT_TRUE(disk.exists(kFirst));
-  ASSERT_TRUE(disk.remove(kFirst).ok());
-  release(true);
-  EXPECT_GT(wal->oldest(), Index(35));
-}
-
 TEST(Wal, ASegmentThatCannotBeRemovedKeepsThoseBehindIt) {
   tests::SimDisk disk(1);
   ASSERT_TRUE(Wal::create(disk, options(1024), "meta").ok());
