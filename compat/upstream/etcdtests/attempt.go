@@ -101,7 +101,7 @@ func (t *test) record(run execution) (failed []string) {
 			failed = append(failed, name)
 		}
 	}
-	// A failure outside every case, such as a leaked goroutine, may have its cause in any of them.
+	// A failure outside every case, such as in the clean-up of their parent, may have its cause in any of them.
 	if run.err == nil || len(failed) > 0 || refused {
 		t.passed = append(t.passed, passed...)
 	}

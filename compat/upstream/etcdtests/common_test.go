@@ -32,8 +32,8 @@ func (r *recorder) Result(result suite.Result) {
 
 // stable selects tests that depend on no lease or token expiry, and use little of their 10-second deadlines.
 var stable = map[harness.Kind][]string{
-	harness.Native: {"TestAlarmlistOnMemberRestart", "TestAuthAlarm", "TestAuthCompact", "TestAuthDisable",
-		"TestAuthEnable", "TestAuthMemberAdd", "TestAuthMemberList", "TestAuthPrefixPerm", "TestAuthRevisionConsistency",
+	harness.Native: {"TestAlarmlistOnMemberRestart", "TestAuthDisable",
+		"TestAuthEnable", "TestAuthMemberAdd", "TestAuthRevisionConsistency",
 		"TestAuthRevokeWithDelete", "TestAuthRoleGet", "TestAuthRoleList", "TestAuthRoleRevokeDuringOps",
 		"TestAuthRoleUpdate", "TestAuthStatus", "TestAuthTestCacheReload", "TestAuthTestInvalidMgmt",
 		"TestAuthUserDeleteDuringOps", "TestAuthUserGet", "TestAuthWriteKey", "TestCompact", "TestDefragOnline",

@@ -56,6 +56,45 @@ var exceptions = []exception{{
 	reason: "not run on etcd either: needs a route to the internet to find the host's address",
 	tests:  names{"TestEtcdPeerLocalAddr"},
 }, {
+	backends: withoutRaft, outcome: suite.NotApplicable,
+	reason: "shares a Raft cluster or a data directory with etcd 3.6",
+	tests: names{"TestDowngradeUpgrade*", "TestDowngradeCancellation*", "TestMixVersions*", "TestReleaseUpgrade*",
+		"TestClusterUpgradeAfterPromotingMembers", "TestV2DeprecationSnapshot*"},
+}, {
+	backends: withoutRaft, outcome: suite.NotApplicable,
+	reason: "works on the files of etcd's data directory",
+	tests: names{"TestBreakConsistentIndexNewerThanSnapshot", "TestCompactHashCheck*", "TestCtlV3DefragOffline",
+		"TestEtctlutlMigrate", "TestHTTPLivezReadyzHandler/corrupt", "TestIssue6361", "TestRestoreCompactionRevBump"},
+}, {
+	backends: withoutRaft, outcome: suite.NotApplicable,
+	reason: "needs a peer listener or cluster discovery",
+	tests:  names{"TestConnectionRejectMessage/reject_peer_connection", "Test*UsingV3Discovery*"},
+}, {
+	backends: withoutRaft, outcome: suite.NotApplicable,
+	reason: "needs a Raft cluster or a membership change",
+	tests: names{"TestMemberAdd", "TestMemberRemove", "TestKVGetNoQuorum", "TestCurlV3ClusterOperations",
+		"TestCurlV3MaintenanceMoveleader"},
+}, {
+	backends: withoutRaft, outcome: suite.NotApplicable,
+	reason: "expects the cluster and member IDs that etcd derives from the peer URLs",
+	tests:  names{"TestCtlV3GetFormat"},
+}, {
+	backends: []harness.Kind{harness.Memory}, outcome: suite.NotApplicable,
+	reason: "expects data to survive a restart",
+	tests: names{"TestAuthRevisionConsistency", "TestAuthTestCacheReload", "TestCtlV3LinearizableRead",
+		"TestCtlV3SerializableRead"},
+}, {
+	backends: []harness.Kind{harness.Postgres}, outcome: suite.NotApplicable,
+	reason: "expects several instances to name the same leader",
+	tests: names{"TestWaitLeader_MemberStop", "TestWaitLeader/PeerTLS_and_ClientTLS",
+		"TestWaitLeader/PeerAutoTLS_and_ClientAutoTLS", "TestLeaseGrantTimeToLiveExpired/PeerTLS_and_ClientTLS",
+		"TestLeaseGrantTimeToLiveExpired/PeerAutoTLS_and_ClientAutoTLS", "TestLeaseGrantKeepAliveOnce/PeerTLS_and_ClientTLS",
+		"TestLeaseGrantKeepAliveOnce/PeerAutoTLS_and_ClientAutoTLS"},
+}, {
+	backends: onKeelson, outcome: suite.Exception,
+	reason: "etcd's internals: reads the v2 store's .snap files, which Keelson writes only at cluster version 3.6",
+	tests:  names{"TestDowngradeUpgrade*WithSnapshot", "TestV2DeprecationSnapshotMatches"},
+}, {
 	backends: onKeelson, outcome: suite.Exception,
 	reason: "etcd's internals: expects the metrics of the Go runtime, bbolt, the v2 store and the gRPC proxy",
 	tests:  names{"TestNoMetricsMissing"},
@@ -75,7 +114,7 @@ var (
 		"TestDowngradeCancellationAfter*", "TestRuntimeReconfig*", "TestForceNewCluster", "TestHTTP*Handler",
 		"TestClusterUpgradeAfterPromotingMembers", "TestCtlV3MemberAddAsLearnerWithOneMemberDown", "TestMixVersions*"}
 	// runAlone tests measure latency, or keep the machine busy under a deadline. --quick omits them.
-	runAlone = names{"TestKVGet", "TestKVGetStream", "TestWatchDelay*", "TestCurlV3_MaxStreams*_Large",
+	runAlone = names{"TestKVGet", "TestKVGetStream", "TestWatchDelay*", "TestCurlV3_MaxStreams*_Large", "TestCtlV3AuthFromKeyPerm",
 		"TestEtcdHealthyWithTinySnapshotCatchupEntries", "TestCtlV3AuthCertCNWithWithConcurrentOperation"}
 	// needsNamespace tests listen on all interfaces, or give a member the address of another host.
 	needsNamespace = names{"TestEtcdMultiPeer", "TestEtcdPeer*Auth", "TestEtcdTLSVersion",

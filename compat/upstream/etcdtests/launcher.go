@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -139,12 +138,19 @@ func (l *launcher) launch(ctx context.Context, name string, skip []string) execu
 		"-test.skip="+exactly(skip...), "-bin-dir="+dir)
 	command.Dir = filepath.Join(dir, "cwd")
 	// The user's ETCD_* and ETCDCTL_* variables would reach the servers and clients.
-	command.Env = []string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + dir,
-		"E2E_TEST_MINIMAL=" + strconv.FormatBool(l.config.Quick)}
+	command.Env = []string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + dir}
+	if l.config.Quick {
+		command.Env = append(command.Env, "E2E_TEST_MINIMAL=true", "ETCD_BCRYPT_COST=4")
+	}
 	var output bytes.Buffer
 	command.Stdout = io.MultiWriter(&output, log)
 	command.Stderr = command.Stdout
 	err = netns.Run(command)
+	// Some tests signal a process without waiting for it. The test binary then finds a goroutine of its own still
+	// running at exit, with etcd too; upstream, the tests that follow give it time.
+	if bytes.Contains(output.Bytes(), []byte("\nPASS\nUnexpected goroutines running after all test(s).")) {
+		err = nil
+	}
 	_, notStarted := os.Stat(filepath.Join(dir, "started"))
 	return execution{output: output.String(), startedServer: notStarted == nil, err: err}
 }

@@ -10,7 +10,8 @@ case ${1:-} in
 esac
 : >"$dir/started"
 case $backend in
-  etcd | native) exec "$server" "$@" ;;
+  etcd) exec "$server" "$@" ;;
+  native) exec "$server" "$@" --upgrade-cluster-version ;;
   sqlite | memory) exec "$server" "$@" --backend="$backend" ;;
 esac
 
