@@ -29,9 +29,10 @@ type generator struct {
 	random    *rand.Rand
 	revision  int64 // current
 	compacted int64
-	restarts  int    // one restart in so many operations; 0 for none
-	auth      bool   // also change users and roles, and send requests as those users
-	queued    []Step // precede the random operations, with auth
+	restarts  int            // one restart in so many operations; 0 for none
+	auth      bool           // also change users and roles, and send requests as those users
+	queued    []Step         // precede the random operations, with auth
+	grants    map[string]int // by role: an upper bound on its number of permissions
 }
 
 const (

@@ -1,6 +1,8 @@
 package differential
 
 import (
+	"cmp"
+
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
@@ -8,6 +10,9 @@ import (
 
 // usualPassword is always root's, so that the test cannot lock itself out.
 const usualPassword = "usual"
+
+// In a role with more permissions, etcd orders those with the same key by an unstable sort.
+const maxPermissions = 12
 
 // names are those of both users and roles. Watch stream i belongs to user i.
 var names = []string{"root", "a", "b", "c"}
@@ -86,7 +91,8 @@ func (g *generator) userRequest(user string) proto.Message {
 	case n < 45:
 		return &pb.AuthUserRevokeRoleRequest{Name: user, Role: g.name()}
 	case n < 49:
-		return &pb.AuthUserGetRequest{Name: user}
+		// etcd takes the empty name as an anonymous caller's own, and so fails with another error than Keelson.
+		return &pb.AuthUserGetRequest{Name: cmp.Or(user, "unknown")}
 	default:
 		return &pb.AuthUserListRequest{}
 	}
@@ -97,7 +103,7 @@ func (g *generator) roleRequest(role string) proto.Message {
 	switch n := g.random.IntN(40); {
 	case n < 5:
 		return &pb.AuthRoleAddRequest{Name: role}
-	case n < 6:
+	case n < 6 || n < 20 && g.grants[role] >= maxPermissions:
 		return &pb.AuthRoleDeleteRequest{Role: role}
 	case n < 20:
 		return &pb.AuthRoleGrantPermissionRequest{Name: role,

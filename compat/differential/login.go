@@ -25,9 +25,15 @@ func (w *world) login(users ...string) error {
 	return nil
 }
 
-// renewCredentials follows a successful request.
-func (w *world) renewCredentials(step Step) error {
+// trackAuth records the effect of a successful request, and renews the credentials that the test relies on.
+func (w *world) trackAuth(step Step) error {
 	switch request := step.Request.(type) {
+	case *pb.AuthRoleGrantPermissionRequest:
+		w.gen.grants[request.Name]++
+	case *pb.AuthRoleRevokePermissionRequest:
+		w.gen.grants[request.Role]--
+	case *pb.AuthRoleDeleteRequest:
+		delete(w.gen.grants, request.Role)
 	case *pb.AuthDisableRequest:
 		w.authEnabled = false
 	case *pb.AuthUserChangePasswordRequest:

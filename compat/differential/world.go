@@ -49,7 +49,7 @@ const catchUp = 300 * time.Millisecond
 
 func newWorld(etcd, keelson *harness.Server, gen *generator) (*world, error) {
 	w := &world{sides: [2]*side{{server: etcd}, {server: keelson}}, gen: gen, outcomes: map[string]int{}}
-	w.gen.revision, w.gen.compacted = 1, -1
+	w.gen.revision, w.gen.compacted, w.gen.grants = 1, -1, map[string]int{}
 	return w, w.connect()
 }
 
@@ -144,7 +144,7 @@ func (w *world) apply(step Step) error {
 		w.gen.compacted = compaction.Revision
 		w.pending = !compaction.Physical
 	}
-	return w.renewCredentials(step)
+	return w.trackAuth(step)
 }
 
 // revived tells whether a key was deleted and put again within a revision, which a from-key delete
