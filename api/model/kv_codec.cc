@@ -35,7 +35,7 @@ bool walk(std::string_view input, Take take) {
 
 // Each merge() adds the fields of `input` to `out`: what decoding a message twice into one object
 // does in protobuf.
-bool merge(std::string_view input, RangeRequest& out, int depth) {
+bool merge(std::string_view input, RangeRequest& out, int /*depth*/) {
   return walk(input, [&](MessageFields& fields) {
     switch (fields.tag()) {
       case bytes(1):
@@ -65,12 +65,12 @@ bool merge(std::string_view input, RangeRequest& out, int depth) {
       case number(13):
         return fields.read(out.max_create_revision);
       default:
-        return fields.skip(depth);
+        return fields.skip();
     }
   });
 }
 
-bool merge(std::string_view input, PutRequest& out, int depth) {
+bool merge(std::string_view input, PutRequest& out, int /*depth*/) {
   return walk(input, [&](MessageFields& fields) {
     switch (fields.tag()) {
       case bytes(1):
@@ -86,12 +86,12 @@ bool merge(std::string_view input, PutRequest& out, int depth) {
       case number(6):
         return fields.read(out.ignore_lease);
       default:
-        return fields.skip(depth);
+        return fields.skip();
     }
   });
 }
 
-bool merge(std::string_view input, DeleteRangeRequest& out, int depth) {
+bool merge(std::string_view input, DeleteRangeRequest& out, int /*depth*/) {
   return walk(input, [&](MessageFields& fields) {
     switch (fields.tag()) {
       case bytes(1):
@@ -101,12 +101,12 @@ bool merge(std::string_view input, DeleteRangeRequest& out, int depth) {
       case number(3):
         return fields.read(out.prev_kv);
       default:
-        return fields.skip(depth);
+        return fields.skip();
     }
   });
 }
 
-bool merge(std::string_view input, Compare& out, int depth) {
+bool merge(std::string_view input, Compare& out, int /*depth*/) {
   uint32_t member = 0;  // of the union, the last one given
   bool good = walk(input, [&](MessageFields& fields) {
     switch (fields.tag()) {
@@ -128,7 +128,7 @@ bool merge(std::string_view input, Compare& out, int depth) {
       case bytes(64):
         return fields.read(out.range_end);
       default:
-        return fields.skip(depth);
+        return fields.skip();
     }
   });
   // Only the member of the target counts, and it may have come before the target.
@@ -164,7 +164,7 @@ bool merge(std::string_view input, RequestOp& out, int depth) {
         return fields.read(body) && descend(body, *txn, depth + 1);
       }
       default:
-        return fields.skip(depth);
+        return fields.skip();
     }
   });
 }
@@ -180,12 +180,12 @@ bool merge(std::string_view input, TxnRequest& out, int depth) {
       case bytes(3):
         return fields.read(body) && descend(body, out.failure.emplace_back(), depth + 1);
       default:
-        return fields.skip(depth);
+        return fields.skip();
     }
   });
 }
 
-bool merge(std::string_view input, LeaseCheckpointRequest::Checkpoint& out, int depth) {
+bool merge(std::string_view input, LeaseCheckpointRequest::Checkpoint& out, int /*depth*/) {
   return walk(input, [&](MessageFields& fields) {
     switch (fields.tag()) {
       case number(1):
@@ -193,7 +193,7 @@ bool merge(std::string_view input, LeaseCheckpointRequest::Checkpoint& out, int 
       case number(2):
         return fields.read(out.remaining_ttl);
       default:
-        return fields.skip(depth);
+        return fields.skip();
     }
   });
 }
@@ -234,7 +234,7 @@ bool decode(std::string_view input, CompactionRequest& out) {
       case number(2):
         return fields.read(out.physical);
       default:
-        return fields.skip(0);
+        return fields.skip();
     }
   });
 }
@@ -248,7 +248,7 @@ bool decode(std::string_view input, LeaseGrantRequest& out) {
       case number(2):
         return fields.read(out.id);
       default:
-        return fields.skip(0);
+        return fields.skip();
     }
   });
 }
@@ -256,7 +256,7 @@ bool decode(std::string_view input, LeaseGrantRequest& out) {
 bool decode(std::string_view input, LeaseRevokeRequest& out) {
   out = {};
   return walk(input, [&](MessageFields& fields) {
-    return fields.tag() == number(1) ? fields.read(out.id) : fields.skip(0);
+    return fields.tag() == number(1) ? fields.read(out.id) : fields.skip();
   });
 }
 
@@ -266,7 +266,7 @@ bool decode(std::string_view input, LeaseCheckpointRequest& out) {
     std::string_view body;
     return fields.tag() == bytes(1)
                ? fields.read(body) && descend(body, out.checkpoints.emplace_back(), 1)
-               : fields.skip(0);
+               : fields.skip();
   });
 }
 
@@ -285,7 +285,7 @@ bool decode(std::string_view input, AlarmRequest& out) {
       case number(3):
         return fields.read_enum(out.alarm);
       default:
-        return fields.skip(0);
+        return fields.skip();
     }
   });
 }

@@ -1,23 +1,26 @@
-// The fields of one protobuf message, taken the way protobuf C++ takes them; for kv_codec and other
-// decoders by hand of messages that clients send. Pure, no allocation.
+// The fields of one protobuf message, for kv_codec and other hand-written decoders of messages that
+// clients send. Pure.
 #pragma once
 
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
 #include "api/base/wire.h"
 
 namespace keelson::model {
 
-// Sub-messages (and groups) below the top message that are taken. etcd bounds nested transactions
+// Sub-messages below the top message that are taken. etcd bounds nested transactions
 // by the operations they leave each other: with the default --max-txn-ops of 128 the 129th is the
 // last, 256 messages deep. Go's parsers take 10,000 levels and those of protobuf C++ 100. Whatever
 // walks a transaction recurses this deep, on stacks of megabytes and with small frames.
 inline constexpr int kMaxMessageDepth = 300;
 
 // Walks the fields of one message by tag, so that a known field with a foreign wire type falls into
-// the unknown ones, as protobuf has it. Limits of varints, tags and lengths are those of protobuf
-// C++. Unlike base::wire::Reader it skips groups: a client may send any unknown field.
+// the unknown ones, as protobuf has it. Unlike base::wire::Reader it skips groups.
+//
+// etcd copies a client's unknown fields into the log, so whatever Go's parser accepts must be
+// accepted here: zero-padded tags and lengths, deeply nested groups, large field numbers in groups.
 class MessageFields {
  public:
   explicit MessageFields(std::string_view input) : at_(input.data()), end_(at_ + input.size()) {}
@@ -27,7 +30,7 @@ class MessageFields {
     if (at_ == end_) return false;
     uint64_t value = 0;
     // Field number 0 is never valid.
-    ok_ = varint(value, 5) && static_cast<uint32_t>(value) >> 3 != 0;
+    ok_ = short_varint(value) && static_cast<uint32_t>(value) >> 3 != 0;
     tag_ = static_cast<uint32_t>(value);
     return ok_;
   }
@@ -36,13 +39,13 @@ class MessageFields {
 
   bool read(int64_t& out) {
     uint64_t value = 0;
-    if (!varint(value, 10)) return fail();
+    if (!varint(value)) return fail();
     out = static_cast<int64_t>(value);
     return true;
   }
   bool read(bool& out) {
     uint64_t value = 0;
-    if (!varint(value, 10)) return fail();
+    if (!varint(value)) return fail();
     out = value != 0;
     return true;
   }
@@ -55,18 +58,18 @@ class MessageFields {
   }
   bool read(std::string_view& out) {
     uint64_t length = 0;
-    if (!varint(length, 5) || length > static_cast<size_t>(end_ - at_)) return fail();
+    if (!short_varint(length) || length > static_cast<size_t>(end_ - at_)) return fail();
     out = std::string_view(at_, length);
     at_ += length;
     return true;
   }
 
-  // Skips the value of the current field. `depth` counts groups together with messages.
-  bool skip(int depth) {
+  // Skips the value of the current field.
+  bool skip() {
     switch (tag_ & 7) {
       case base::wire::kVarint: {
         uint64_t ignored = 0;
-        return varint(ignored, 10) || fail();
+        return varint(ignored) || fail();
       }
       case base::wire::kFixed64:
         return advance(8);
@@ -77,7 +80,7 @@ class MessageFields {
         return read(ignored);
       }
       case kStartGroup:
-        return skip_group(depth + 1);
+        return skip_group();
       default:
         return fail();
     }
@@ -85,6 +88,7 @@ class MessageFields {
 
  private:
   static constexpr uint32_t kStartGroup = 3, kEndGroup = 4;
+  static constexpr size_t kMaxGroupDepth = 10'001;  // Go's limit
 
   bool fail() { return ok_ = false; }
   bool advance(size_t size) {
@@ -92,22 +96,35 @@ class MessageFields {
     at_ += size;
     return true;
   }
-  bool skip_group(int depth) {
-    if (depth > kMaxMessageDepth) return fail();
-    uint32_t last = (tag_ & ~7u) | kEndGroup;
-    while (next()) {
-      if (tag_ == last) return true;
-      if (!skip(depth)) return fail();
+  bool skip_group() {
+    std::vector<uint32_t> open = {tag_ >> 3};
+    while (!open.empty()) {
+      uint64_t tag = 0;
+      if (!short_varint(tag) || tag >> 3 == 0) return fail();
+      tag_ = static_cast<uint32_t>(tag);
+      if ((tag_ & 7) == kStartGroup) {
+        if (open.size() == kMaxGroupDepth) return fail();
+        open.push_back(tag_ >> 3);
+      } else if ((tag_ & 7) == kEndGroup && tag_ >> 3 == open.back()) {
+        open.pop_back();
+      } else if (!skip()) {
+        return false;
+      }
     }
-    return fail();
+    return true;
   }
-  bool varint(uint64_t& out, int max_bytes) {
+  // A varint of at most five significant bytes.
+  bool short_varint(uint64_t& out) {
+    const char* begin = at_;
+    return varint(out) && (at_ - begin <= 5 || (out >> 35 == 0 && at_[-1] == 0));
+  }
+  bool varint(uint64_t& out) {
     if (at_ != end_ && static_cast<uint8_t>(*at_) < 0x80) [[likely]] {
       out = static_cast<uint8_t>(*at_++);
       return true;
     }
     uint64_t value = 0;
-    for (int i = 0; i < max_bytes && at_ != end_; ++i) {
+    for (int i = 0; i < 10 && at_ != end_; ++i) {
       uint8_t byte = static_cast<uint8_t>(*at_++);
       value |= static_cast<uint64_t>(byte & 0x7f) << (7 * i);
       if (byte < 0x80) {

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "api/base/wire.h"
+#include "api/model/known_fields.h"
 
 namespace keelson::engine {
 
@@ -18,36 +18,12 @@ bool parse_all_fields(std::string_view bytes, google::protobuf::Message& out) {
          out.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
 }
 
-// etcd commits unknown fields that C++ Protobuf rejects, such as one with a length padded beyond
-// five bytes. Input that the reader cannot walk (it has a group, or is malformed) is returned as it
-// is. REQUIRES: `type` is not recursive and has no packed or fixed-width fields.
-std::string without_unknown_fields(std::string_view bytes,
-                                   const google::protobuf::Descriptor& type) {
-  using google::protobuf::FieldDescriptor;
-  std::string out;
-  base::wire::Reader reader(bytes);
-  while (reader.next()) {
-    const FieldDescriptor* field = type.FindFieldByNumber(static_cast<int>(reader.field()));
-    if (field == nullptr) continue;
-    if (reader.type() == base::wire::kVarint) {
-      base::wire::append_uint_present(out, reader.field(), reader.uint());
-    }
-    if (reader.type() != base::wire::kBytes) continue;
-    if (const google::protobuf::Descriptor* nested = field->message_type()) {
-      base::wire::append_message(out, reader.field(),
-                                 without_unknown_fields(reader.bytes(), *nested));
-    } else {
-      base::wire::append_message(out, reader.field(), reader.bytes());
-    }
-  }
-  if (!reader.ok()) return std::string(bytes);
-  return out;
-}
-
 }  // namespace
 
 bool parse_message(std::string_view bytes, google::protobuf::Message& out) {
-  return parse_all_fields(without_unknown_fields(bytes, *out.GetDescriptor()), out);
+  std::string known;
+  return model::copy_known_fields(bytes, *out.GetDescriptor(), known) == model::Defect::kNone &&
+         parse_all_fields(known, out);
 }
 
 bool has_mistyped_field(const google::protobuf::Message& message) {

@@ -97,6 +97,16 @@ bool parse(const std::string& bytes, google::protobuf::Message& out) {
   return out.ParseFromCodedStream(&input) && input.ConsumedEntireMessage();
 }
 
+// Go's parser and ours accept a tag or length that is padded beyond five bytes; C++'s does not.
+bool has_padded_varint(std::string_view bytes) {
+  int continued = 0;
+  for (const char byte : bytes) {
+    if (byte == 0 && continued >= 5) return true;
+    continued = (byte & 0x80) != 0 ? continued + 1 : 0;
+  }
+  return false;
+}
+
 class KvCodec : public ::testing::Test {
  protected:
   KvCodec() { random_.seed(tests::run_seed()); }
@@ -107,7 +117,9 @@ class KvCodec : public ::testing::Test {
     Theirs theirs;
     Mine mine;
     bool valid = parse(bytes, theirs);
-    ASSERT_EQ(decode(bytes, mine), valid) << base::hex_bytes(bytes);
+    const bool decoded = decode(bytes, mine);
+    if (!valid && has_padded_varint(bytes)) return;
+    ASSERT_EQ(decoded, valid) << base::hex_bytes(bytes);
     if (!valid) return;
     ASSERT_TRUE(same(mine, theirs)) << base::hex_bytes(bytes) << "\n" << theirs.DebugString();
     // What is encoded again reads the same, has the promised size and is stable.
@@ -225,6 +237,25 @@ TEST_F(KvCodec, KnownCases) {
   // Compare's union before and after its target, and another member than the target's.
   txn(std::string("\x0a\x04\x30\x07\x10\x02", 6));
   txn(std::string("\x0a\x06\x10\x02\x30\x07\x20\x09", 8));
+}
+
+// etcd commits these unknown fields, and a member that cannot decode an entry stops.
+TEST_F(KvCodec, SkipsTheUnknownFieldsThatGoAccepts) {
+  using std::string_literals::operator""s;
+  const auto groups = [](size_t depth) {
+    return std::string(depth, '\x7b') + std::string(depth, '\x7c');
+  };
+  for (const std::string& unknown : {"\x7a\x80\x80\x80\x80\x80\x00"s,          // padded length
+                                     "\x7b\x88\x80\x80\x80\x80\x00\x01\x7c"s,  // padded tag
+                                     "\x7b\x80\x80\x80\x80\x10\x01\x7c"s,      // field number 2^29
+                                     groups(10'001)}) {
+    const std::string bytes = unknown + "\x0a\x01y";
+    PutRequest put;
+    EXPECT_TRUE(decode(bytes, put)) << base::hex_bytes(unknown);
+    EXPECT_EQ(put.key, "y");
+  }
+  PutRequest put;
+  EXPECT_FALSE(decode(groups(10'002), put));
 }
 
 // Transactions nested 50 to 127 deep were refused as malformed, at protobuf's limit for C++, while
