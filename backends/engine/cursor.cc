@@ -10,7 +10,8 @@ Cursor::Cursor(const std::unique_ptr<StateMachine>& machine, const model::RangeR
       next_key_(request.key),
       end_(request.range_end),
       columns_(columns_of(request)),
-      count_only_(request.count_only) {
+      count_only_(request.count_only),
+      sort_target_(request.sort_target) {
   left_ = request.limit > 0 ? static_cast<uint64_t>(request.limit)
                             : std::numeric_limits<uint64_t>::max();
 }
@@ -20,7 +21,22 @@ model::Error Cursor::open(Revision asked) {
   const View& view = machine_->view();
   header_ = view.state.revision;
   model::Error error = resolve_revision(view.state, asked, revision_);
-  if (error == model::Error::kNone) count_ = count_at(view.state, {next_key_, end_}, revision_);
+  if (error != model::Error::kNone) return error;
+  count_ = count_at(view.state, {next_key_, end_}, revision_);
+  return count_only_ || sort_target_ == model::SortTarget::kKey ? error : sort_keys(view.state);
+}
+
+model::Error Cursor::sort_keys(const Snapshot& state) {
+  model::RangeRequest request;
+  request.key = next_key_;
+  request.range_end = end_;
+  request.revision = revision_;
+  request.sort_target = sort_target_;
+  if (left_ < static_cast<uint64_t>(count_)) request.limit = static_cast<int64_t>(left_);
+  RangeResult result;
+  const model::Error error = evaluate(state, request, result);
+  sorted_keys_.reserve(result.records.size());
+  for (const model::Record* record : result.records) sorted_keys_.emplace_back(record->key());
   return error;
 }
 
@@ -33,11 +49,15 @@ model::RangeCursor::Chunk Cursor::next(size_t max_keys, size_t max_bytes) {
     chunk.error = model::Error::kCompacted;
     return chunk;
   }
-  // One key more than is given tells whether this is the last chunk.
   uint64_t want =
       count_only_ ? 0 : std::min<uint64_t>({std::max<size_t>(1, max_keys), left_, kMaxKeys});
   absl::InlinedVector<const model::Record*, 4> records;
-  if (want > 0) {
+  if (sort_target_ != model::SortTarget::kKey) {
+    for (size_t i = returned_; i < sorted_keys_.size() && records.size() < want; ++i) {
+      records.push_back(find_live(view.state, sorted_keys_[i], revision_));
+    }
+  } else if (want > 0) {
+    // One key more than is given tells whether this is the last chunk.
     collect(view.state, {next_key_, end_}, revision_, want + 1, records);
   }
   size_t given = 0;
@@ -49,7 +69,9 @@ model::RangeCursor::Chunk Cursor::next(size_t max_keys, size_t max_bytes) {
   for (size_t i = 0; i < given; ++i) append(*records[i], columns_, chunk.kvs);
   chunk.keys = given;
   left_ -= given;
-  bool more = records.size() > given;
+  returned_ += given;
+  const bool more =
+      sorted_keys_.empty() ? records.size() > given : returned_ < static_cast<uint64_t>(count_);
   chunk.last = count_only_ || !more || left_ == 0;
   if (chunk.last) {
     chunk.revision = header_;

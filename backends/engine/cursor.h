@@ -1,9 +1,11 @@
 // A range read in chunks. Between chunks it holds a revision and the next key, nothing else; each
-// chunk pins the state published then and reads at that revision.
+// chunk pins the state published then and reads at that revision. A range that is not sorted by key
+// holds all its keys instead.
 #pragma once
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "api/model/store.h"
 #include "backends/engine/state_machine.h"
@@ -22,11 +24,17 @@ class Cursor final : public model::RangeCursor {
  private:
   static constexpr uint64_t kMaxKeys = 1 << 20;  // of one chunk
 
+  // Fills sorted_keys_ in the order in which Range returns them.
+  model::Error sort_keys(const Snapshot& state);
+
   const std::unique_ptr<StateMachine>& machine_;
   const StateMachine* opened_on_;
   std::string next_key_, end_;
   Columns columns_;
   bool count_only_;
+  model::SortTarget sort_target_;
+  std::vector<std::string> sorted_keys_;  // unless sorted by key
+  size_t returned_ = 0;                   // keys in the chunks so far
   uint64_t left_;
   Revision revision_ = 0;  // read at
   Revision header_ = 0;    // current when opened

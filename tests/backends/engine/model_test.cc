@@ -304,7 +304,6 @@ class RandomRun {
   void do_cursor() {
     model::RangeRequest r = range_request();
     r.sort_order = model::SortOrder::kNone;
-    r.sort_target = model::SortTarget::kKey;
     r.min_mod_revision = r.max_mod_revision = 0;
     r.min_create_revision = r.max_create_revision = 0;
     etcdserverpb::RangeResponse want;
