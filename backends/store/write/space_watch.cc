@@ -11,6 +11,7 @@ namespace {
 // etcd's estimates of what its database needs beside key and value, and for a lease.
 constexpr int64_t kPutOverhead = 256, kLeaseCost = 64;
 constexpr int64_t kAnyRows = std::numeric_limits<int64_t>::max(), kNoRows = -1;
+constexpr base::Duration kKeepObsoleteAlarm = std::chrono::seconds(10);
 
 int64_t cost_of(const model::PutRequest& put) {
   return kPutOverhead + static_cast<int64_t>(put.key.size() + put.value.size());
@@ -74,8 +75,10 @@ bool SpaceWatch::nearly_full(const Occupied& now) const {
          (memory_ != 0 && now.memory >= nearly(memory_));
 }
 
-bool SpaceWatch::admits(const model::Command& command) const {
+bool SpaceWatch::admits(const model::Command& command) {
   if (quota_ == 0 && memory_ == 0) return true;
+  if (obsolete_ && space_cost(command) > 0) [[unlikely]]
+    clear(common_.self());
   const Occupied now = occupied();
   const bool memory = memory_ == 0 || now.memory < memory_;
   if (memory && quota_ == 0) [[likely]]
@@ -138,6 +141,22 @@ void SpaceWatch::enforce_limits() {
 void SpaceWatch::look() {
   backing_off_ = false;
   if (common_.slot.writer().is_placeholder()) return;  // its size says nothing about free space
+  const std::optional<MemberId> member = obsolete_alarm();
+  if (!member || busy_) {
+    obsolete_ = false;
+    return;
+  }
+  backends::Log& log = common_.parts.log;
+  const bool alone = log.sole_writer() || (common_.leaderless && log.live_members().size() == 1);
+  if (member == common_.self() && alone) {
+    const base::MonotonicTime now = common_.parts.clock.now();
+    if (!obsolete_.exchange(true)) keep_until_ = now + kKeepObsoleteAlarm;
+    if (now < keep_until_) return;
+  }
+  clear(*member);
+}
+
+std::optional<MemberId> SpaceWatch::obsolete_alarm() {
   int64_t room_below = room_below_;
   const Occupied now = occupied();
   const std::vector<model::AlarmMember> alarms = common_.slot.read()->alarms();
@@ -147,17 +166,25 @@ void SpaceWatch::look() {
       });
   if (raised == alarms.end()) {
     if (!busy_) room_below_.compare_exchange_strong(room_below, 0);
-    return;
+    return std::nullopt;
   }
   if (nearly_full(now)) {
     // Raised before a restart, or by a process that is gone.
     if (room_below == 0) room_below_.compare_exchange_strong(room_below, kAnyRows);
-    return;
+    return std::nullopt;
   }
-  if (now.rows >= room_below || busy_.exchange(true)) return;
+  if (now.rows >= room_below) return std::nullopt;
+  return raised->member;
+}
+
+void SpaceWatch::clear(MemberId member) {
+  busy_ = true;
+  const Occupied now = occupied();
   KEELSON_LOG(common_.parts.logger, kInfo, "space is available again; clearing the NOSPACE alarm",
               {"size-bytes", now.rows}, {"resident-bytes", now.memory});
-  propose(raised->member, model::AlarmAction::kDeactivate, [this](model::Reply) { busy_ = false; });
+  propose(member, model::AlarmAction::kDeactivate, [this](model::Reply) { busy_ = false; });
+  // Only now, so that no concurrent write overtakes the proposal. A second one changes nothing.
+  obsolete_ = false;
 }
 
 void SpaceWatch::propose(MemberId member, model::AlarmAction action,

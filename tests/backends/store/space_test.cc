@@ -111,7 +111,7 @@ TEST_F(QuotaTest, RefusesWhatWouldExceedItAndRaisesTheAlarm) {
 TEST_F(QuotaTest, TheAlarmGoesOnceThereIsRoom) {
   fill(10'000);
   EXPECT_EQ(compact(), Error::kNone);
-  EXPECT_EQ(harness_.put("k", "x").error, Error::kNone) << "the alarm went before the answer came";
+  EXPECT_EQ(harness_.put("k", "x").error, Error::kNone) << "the write clears the alarm";
   Harness::eventually([&] { return !raised(); });
   fill(10'000);
   EXPECT_EQ(compact(false), Error::kNone);
@@ -119,6 +119,16 @@ TEST_F(QuotaTest, TheAlarmGoesOnceThereIsRoom) {
   EXPECT_LT(size(), 32 << 10);
   EXPECT_EQ(harness_.put("k", "x").error, Error::kNone);
   EXPECT_EQ(disarm(), Error::kNone) << "also when nothing is raised";
+}
+
+TEST_F(QuotaTest, WithoutWritesTheAlarmWaitsTenSecondsToBeDisarmed) {
+  fill(10'000);
+  EXPECT_EQ(compact(), Error::kNone);
+  pass();
+  EXPECT_TRUE(raised());
+  harness_.clock.advance(seconds(7));
+  pass();
+  Harness::eventually([&] { return !raised(); });
 }
 
 // One large request must not let the alarm go up and down as often as it is tried.
