@@ -83,6 +83,9 @@ func loseAndRecoverFollower(t *testing.T, kind harness.Kind) map[string]string {
 	awaitSeries(t, follower, "etcd_network_snapshot_receive_success"+from, positive)
 	awaitSeries(t, follower, "etcd_network_snapshot_receive_total_duration_seconds_count"+from, positive)
 	awaitSeries(t, follower, "etcd_network_snapshot_receive_inflights_total"+from, zero)
+	awaitSeries(t, follower, "etcd_snap_db_fsync_duration_seconds_count", positive)
+	awaitSeries(t, follower, "etcd_snap_db_save_total_duration_seconds_count", positive)
+	awaitSeries(t, follower, "etcd_server_snapshot_apply_in_progress_total", zero)
 	awaitSeries(t, leader, "etcd_network_peer_round_trip_time_seconds_count"+to, positive)
 
 	shapes := map[string]string{}

@@ -4,30 +4,34 @@ import "strings"
 
 // still says why a family keeps its value on a healthy server of one member.
 var still = map[string]string{
-	"etcd_cluster_version":                       "a label; 1",
-	"etcd_server_version":                        "a label; 1",
-	"etcd_server_id":                             "a label; 1",
-	"etcd_server_feature_enabled":                "set at start, see TestFeatureGates",
-	"etcd_server_quota_backend_bytes":            "set at start",
-	"etcd_server_has_leader":                     "one member always leads",
-	"etcd_server_is_leader":                      "one member always leads",
-	"etcd_server_is_learner":                     "one member is a voter",
-	"etcd_server_learner_promote_successes":      "one member promotes nobody",
-	"etcd_server_leader_changes_seen_total":      "one member elects itself before it serves",
-	"etcd_server_proposals_failed_total":         "the log of one member fails only with its process",
-	"etcd_server_read_indexes_failed_total":      "the barrier of one member cannot fail",
-	"etcd_server_slow_read_indexes_total":        "the barrier of one member does not wait",
-	"etcd_network_known_peers":                   "one member knows itself",
-	"keelson_encryption_pending":                 "nothing is encrypted; compat/encryption looks at it",
-	"keelson_encryption_config_refused":          "no configuration is at fault; compat/encryption has one that is",
-	"keelson_encryption_kms_failing":             "no plugin is configured; tests/backends/crypt has one that fails",
-	"keelson_disk_full":                          "the disk has space; compat/cluster fills one",
-	"keelson_memory_limit_bytes":                 "set at start",
-	"os_fd_limit":                                "set at start",
-	"process_max_fds":                            "set at start",
-	"process_virtual_memory_max_bytes":           "set at start",
-	"process_start_time_seconds":                 "set at start",
-	"promhttp_metric_handler_requests_in_flight": "the page that shows it is the one under way",
+	"etcd_cluster_version":                         "a label; 1",
+	"etcd_server_version":                          "a label; 1",
+	"etcd_server_id":                               "a label; 1",
+	"etcd_server_feature_enabled":                  "set at start, see TestFeatureGates",
+	"etcd_server_quota_backend_bytes":              "set at start",
+	"etcd_server_has_leader":                       "one member always leads",
+	"etcd_server_is_leader":                        "one member always leads",
+	"etcd_server_is_learner":                       "one member is a voter",
+	"etcd_server_learner_promote_successes":        "one member promotes nobody",
+	"etcd_server_leader_changes_seen_total":        "one member elects itself before it serves",
+	"etcd_server_proposals_failed_total":           "the log of one member fails only with its process",
+	"etcd_server_read_indexes_failed_total":        "the barrier of one member cannot fail",
+	"etcd_server_slow_read_indexes_total":          "the barrier of one member does not wait",
+	"etcd_server_heartbeat_send_failures_total":    "one member sends no heartbeats; see compat/operations",
+	"etcd_server_snapshot_apply_in_progress_total": "one member receives no snapshot",
+	"etcd_snap_db_fsync_duration_seconds":          "one member receives no snapshot",
+	"etcd_snap_db_save_total_duration_seconds":     "one member receives no snapshot",
+	"etcd_network_known_peers":                     "one member knows itself",
+	"keelson_encryption_pending":                   "nothing is encrypted; compat/encryption looks at it",
+	"keelson_encryption_config_refused":            "no configuration is at fault; compat/encryption has one that is",
+	"keelson_encryption_kms_failing":               "no plugin is configured; tests/backends/crypt has one that fails",
+	"keelson_disk_full":                            "the disk has space; compat/cluster fills one",
+	"keelson_memory_limit_bytes":                   "set at start",
+	"os_fd_limit":                                  "set at start",
+	"process_max_fds":                              "set at start",
+	"process_virtual_memory_max_bytes":             "set at start",
+	"process_start_time_seconds":                   "set at start",
+	"promhttp_metric_handler_requests_in_flight":   "the page that shows it is the one under way",
 }
 
 // fleeting families may be seen moved or not: the hub's backlog is back at zero within a turn, most often
@@ -40,7 +44,7 @@ const (
 	clusterOnly = "exported once there are peers, see TestPeerMetricsAreEtcds"
 	notExported = "not exported; etcd_network_peer_sent_failures_total and grpc_server_handled_total count failures"
 	noBbolt     = "phases of bbolt's commit; a checkpoint is one file written from front to end"
-	noSnaps     = "phases of etcd's snapshotter; etcd_network_snapshot_* measure the whole transfer"
+	noSnaps     = ".snap files are written only for etcd 3.6, as part of a checkpoint"
 	noProxy     = "there is no gRPC proxy"
 	noStore2    = "etcd's legacy v2 store is not there"
 )
@@ -52,8 +56,7 @@ var absent = map[string]string{
 	"etcd_debugging_disk_backend_commit_*":                             noBbolt,
 	"etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds": "index and rows are compacted in the same slices: ..._db_compaction_pause_duration_milliseconds",
 	"etcd_debugging_snap_save_*":                                       noSnaps,
-	"etcd_snap_*":                                                      noSnaps,
-	"etcd_server_snapshot_apply_in_progress_total":                     noSnaps,
+	"etcd_snap_fsync_duration_seconds":                                 noSnaps,
 	"etcd_debugging_store_*":                                           noStore2,
 	"etcd_grpc_proxy_*":                                                noProxy,
 	"etcd_network_active_peers":                                        clusterOnly,
@@ -61,7 +64,6 @@ var absent = map[string]string{
 	"etcd_network_server_stream_failures_total":                        notExported,
 	"etcd_network_peer_*":                                              clusterOnly,
 	"etcd_network_snapshot_*":                                          clusterOnly,
-	"etcd_server_heartbeat_send_failures_total":                        notExported,
 	"etcd_server_learner_promote_failures":                             clusterOnly,
 	"etcd_server_go_version":                                           noGo,
 	"go_*":                                                             noGo,

@@ -1,5 +1,3 @@
-pkg_check_modules(libjwt REQUIRED IMPORTED_TARGET GLOBAL libjwt)
-pkg_check_modules(libxcrypt REQUIRED IMPORTED_TARGET GLOBAL libxcrypt)
 keelson_module(shim_auth DEPS api_base api_model api_proto
                LIBS absl::flat_hash_map absl::strings OpenSSL::Crypto PkgConfig::libjwt
                     PkgConfig::libxcrypt nlohmann_json::nlohmann_json)

@@ -1,17 +1,20 @@
 #include "shim/main/make_server.h"
 
 #include "shim/main/buffer_limits.h"
+#include "shim/main/http2_debug.h"
 
 namespace keelson::main {
 
 std::unique_ptr<transport::Server> make_client_server(const ServeOptions& options,
                                                       const Runtime& runtime,
                                                       const transport::MethodTable& methods,
-                                                      const transport::HttpHandler& http) {
+                                                      const http::Handlers& handlers) {
   transport::ServerOptions server = options.transport;
   limit_buffers(options, server);
+  if (http2_debug_enabled()) server.trace_header = print_header_field;
   return transport::Server::make(
-      server, {methods, http, runtime.threads, runtime.clock, runtime.logger, runtime.metrics});
+      server, {methods, handlers.clients, runtime.threads, runtime.clock, runtime.logger,
+               runtime.metrics, handlers.client_streams});
 }
 
 }  // namespace keelson::main

@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "shim/http/router.h"
 #include "shim/main/serve.h"
 #include "shim/transport/server.h"
 
@@ -12,6 +13,6 @@ namespace keelson::main {
 std::unique_ptr<transport::Server> make_client_server(const ServeOptions& options,
                                                       const Runtime& runtime,
                                                       const transport::MethodTable& methods,
-                                                      const transport::HttpHandler& http);
+                                                      const http::Handlers& handlers);
 
 }  // namespace keelson::main

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <functional>
 #include <future>
 #include <utility>
 
@@ -13,10 +14,13 @@
 #include "backends/native/bootstrap.h"
 #include "backends/native/checkpoint_file.h"
 #include "backends/store/make_store.h"
+#include "shim/auth/authenticator.h"
 #include "shim/client/kms_connector.h"
 #include "shim/cluster/join.h"
 #include "shim/cluster/monitor.h"
 #include "shim/cluster/peer_server.h"
+#include "shim/concurrency/services.h"
+#include "shim/gateway/gateway.h"
 #include "shim/main/buffer_limits.h"
 #include "shim/main/make_log.h"
 #include "shim/main/make_server.h"
@@ -24,14 +28,18 @@
 #include "shim/main/options.h"
 #include "shim/main/process_metrics.h"
 #include "shim/os/allocator.h"
+#include "shim/os/memory_lock.h"
+#include "shim/rpc/auth_service.h"
 #include "shim/rpc/cluster_service.h"
 #include "shim/rpc/encryption_service.h"
 #include "shim/rpc/health_service.h"
 #include "shim/rpc/kv_service.h"
 #include "shim/rpc/lease_service.h"
 #include "shim/rpc/maintenance_service.h"
-#include "shim/rpc/unbuilt_methods.h"
+#include "shim/rpc/reflection_service.h"
 #include "shim/rpc/watch_service.h"
+#include "shim/tracing/slow_requests.h"
+#include "shim/tracing/tracing.h"
 #include "shim/transport/tls/self_signed.h"
 #include "shim/watch/hub.h"
 
@@ -52,7 +60,8 @@ absl::Status write_encrypted_snapshot(crypt::KeyManager& key_manager,
 }
 
 store::StoreOptions store_options(const ServeOptions& options, const Runtime& runtime,
-                                  crypt::KeyManager& key_manager, cluster::PeerServer* peers) {
+                                  crypt::KeyManager& key_manager, cluster::PeerServer* peers,
+                                  auth::Authenticator& authenticator) {
   store::StoreOptions out;
   out.name = options.name;
   out.client_urls = options.client_urls;
@@ -61,11 +70,12 @@ store::StoreOptions store_options(const ServeOptions& options, const Runtime& ru
   out.min_lease_ttl_seconds = options.min_lease_ttl_seconds;
   out.members = member_options(options, runtime, peers);
   out.quota_bytes = options.quota_bytes;
-  out.retention = {options.auto_compaction.period, options.auto_compaction.revisions};
+  tune_store(options, runtime.random, out);
   out.memory_limit_bytes = options.memory_limit_bytes;
   out.memory_refuse_bytes = options.memory_refuse_bytes;
   out.heap = &os::process_heap();
   limit_buffers(options, out);
+  out.simple_tokens = authenticator.simple_tokens();
   out.force_disable_auth = options.force_disable_auth;
   out.slow_apply = options.slow_apply;
   for (uint8_t& byte : out.hash_key) byte = static_cast<uint8_t>(runtime.random.next());
@@ -107,7 +117,21 @@ void add_methods(transport::MethodTable& table, rpc::ServiceContext& context, wa
   rpc::add_maintenance_methods(table, context);
   rpc::add_health_methods(table, context);
   rpc::add_encryption_methods(table, context, encryption);
-  rpc::add_unbuilt_methods(table);
+  rpc::add_auth_methods(table, context);
+}
+
+// Adds what applies to all methods, so it comes after the last service.
+void complete_methods(transport::MethodTable& table, rpc::ServiceContext& context,
+                      const ServeOptions& options, const Runtime& runtime) {
+  rpc::add_reflection_methods(table, context);
+  table = tracing::with_slow_request_log(table, options.slow_request, runtime);
+  const TracingOptions& flags = options.tracing;
+  if (!flags.enabled) return;
+  const std::string url = options.client_urls.empty() ? "" : options.client_urls.front();
+  table = tracing::with_tracing(
+      table,
+      {flags.address, flags.service_name, flags.instance_id, flags.sampling_rate_per_million, url},
+      runtime);
 }
 
 // The servers of the process, which share one set of services.
@@ -139,7 +163,7 @@ absl::Status make_front_end(const ServeOptions& options, const Runtime& runtime,
   transport::TlsOptions tls = options.tls;
   KEELSON_RETURN_IF_ERROR(base::to_status(
       transport::provide_self_signed(tls, runtime.files, runtime.clock, runtime.logger)));
-  out.clients = make_client_server(options, runtime, out.methods, out.http.clients);
+  out.clients = make_client_server(options, runtime, out.methods, out.http);
   KEELSON_RETURN_IF_ERROR(listen_all(*out.clients, options.client_listeners, tls));
   if (options.metrics_listeners.empty()) return absl::OkStatus();
   transport::ServerOptions one_thread = options.transport;
@@ -202,6 +226,7 @@ void log_closing(const char* message, const ServeOptions& options, base::Logger&
 struct Backend {
   backends::Log& log;
   store::RunningStore& store;
+  concurrency::Services& locks;
 };
 
 // Clients of a cluster do not wait for an election when its leader ends in good order.
@@ -235,6 +260,7 @@ absl::Status run_front_end(const ServeOptions& options, const Runtime& runtime,
   lifecycle.ready();
   lifecycle.wait_for_stop();
   log_closing("closing etcd server", options, runtime.logger);
+  backend.locks.stop();
   transfer_leadership(backend.log, timeout);
   front_end.drain(timeout);
   return absl::OkStatus();
@@ -261,6 +287,9 @@ absl::Status run_store(const ServeOptions& options, const Runtime& runtime,
                        const Lifecycle& lifecycle, crypt::KeyManager& key_manager,
                        FrontEnd& front_end) {
   const cluster::Options member = cluster_options(options);
+  auth::Authenticator authenticator(
+      {options.auth_token, options.auth_token_ttl, options.bcrypt_cost, options.client_cert_auth},
+      runtime);
   std::unique_ptr<cluster::PeerServer> peers;
   if (options.backend == "native") peers = std::make_unique<cluster::PeerServer>(member, runtime);
   const auto connect = [&peers](const backends::Identity& identity, node::Inbound& inbound) {
@@ -269,9 +298,11 @@ absl::Status run_store(const ServeOptions& options, const Runtime& runtime,
   KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<backends::Log> log,
                            make_log(options, runtime, key_manager, connect));
   auto store =
-      store::make_store(store_options(options, runtime, key_manager, peers.get()),
+      store::make_store(store_options(options, runtime, key_manager, peers.get(), authenticator),
                         {*log, runtime.clock, runtime.threads, runtime.logger, runtime.metrics});
-  if (peers) peers->set_store(*store);
+  authenticator.set_store(store->store());
+  if (peers)
+    peers->set_store(*store, std::bind_front(&auth::Authenticator::require_root, &authenticator));
   auto scope = rpc::make_turn_scope();
   watch::Hub hub({store->store(), store->cluster(), runtime.clock, runtime.random, runtime.metrics,
                   scope.get()},
@@ -280,10 +311,15 @@ absl::Status run_store(const ServeOptions& options, const Runtime& runtime,
   rpc::ServiceContext context{
       store->store(), store->cluster(), options.limits,  runtime.clock,
       runtime.logger, runtime.metrics,  runtime.digests, options.shown_quota_bytes()};
+  context.authenticator = &authenticator;
+  context.status_version = options.status_version;
   crypt::Control encryption(key_manager, runtime.threads);
   add_methods(front_end.methods, context, hub, encryption);
+  concurrency::Services locks(front_end.methods, context, hub, runtime.threads);
+  complete_methods(front_end.methods, context, options, runtime);
   // Handlers and metrics refer to everything above, so the servers end first.
-  const absl::Cleanup close_front_end = [&front_end] {
+  const absl::Cleanup close_front_end = [&] {
+    authenticator.stop();
     front_end.clients.reset();
     front_end.metrics.reset();
   };
@@ -293,14 +329,33 @@ absl::Status run_store(const ServeOptions& options, const Runtime& runtime,
   hub.start(runtime.threads);
   key_manager.start(runtime.threads);
   auto monitor = std::make_unique<cluster::Monitor>(member, runtime, *store, peers.get());
-  absl::Status status = run_front_end(options, runtime, lifecycle, {*log, *store}, front_end);
+  absl::Status status =
+      run_front_end(options, runtime, lifecycle, {*log, *store, locks}, front_end);
   monitor.reset();
+  authenticator.stop();
   encryption.stop();
   hub.stop();
   store->stop();
   key_manager.stop();
   if (status.ok()) log_closing("closed etcd server", options, runtime.logger);
   return status;
+}
+
+void check_directory_permissions(const std::string& directory, const Runtime& runtime) {
+  uint32_t mode = 0;
+  if (directory.empty() || !runtime.files.permissions(directory, mode).ok()) return;
+  if ((mode & 0077) == 0) return;
+  KEELSON_LOG(runtime.logger, kWarn, "check file permission",
+              {"error", "other users have access to the directory \"" + directory +
+                            "\"; run chmod 700 on it"});
+}
+
+// A failure is not fatal, because earlier releases started with the flag whatever the limit.
+void lock_memory(base::Logger& logger) {
+  const absl::Status status = os::lock_all_memory();
+  if (status.ok()) return;
+  KEELSON_LOG(logger, kWarn, "cannot lock memory; grant CAP_IPC_LOCK or set LimitMEMLOCK=infinity",
+              {"error", base::error_text(status)});
 }
 
 void review_options(ServeOptions& options, base::Logger& logger) {
@@ -321,6 +376,9 @@ void review_options(ServeOptions& options, base::Logger& logger) {
 
 absl::Status serve(ServeOptions options, const Runtime& runtime, const Lifecycle& lifecycle) {
   review_options(options, runtime.logger);
+  if (options.lock_memory) lock_memory(runtime.logger);
+  check_directory_permissions(options.data_dir, runtime);
+  check_directory_permissions(options.wal_dir, runtime);
   client::KmsConnector kms;
   crypt::KeyManager key_manager(
       {.file = options.encryption_file, .storage_prefix = options.encryption_prefix},
@@ -328,6 +386,11 @@ absl::Status serve(ServeOptions options, const Runtime& runtime, const Lifecycle
   http::HttpOptions http_options = options.http;
   http_options.encryption_fault = [&key_manager] { return key_manager.warning(); };
   FrontEnd front_end;
+  http_options.client_cert_auth = options.client_cert_auth;
+  if (options.enable_gateway) {
+    http_options.gateway =
+        gateway::make_handler(front_end.methods, runtime.metrics, runtime.digests);
+  }
   front_end.http = http::make_handlers(runtime.logger, runtime.metrics, std::move(http_options));
   KEELSON_RETURN_IF_ERROR(make_front_end(options, runtime, front_end));
   // Everything after this may take minutes, and a liveness probe must not kill it.

@@ -45,7 +45,7 @@ class GrpcFrontEnd : public transport::Server {
 
 std::unique_ptr<transport::Server> make_client_server(const ServeOptions&, const Runtime& runtime,
                                                       const transport::MethodTable& methods,
-                                                      const transport::HttpHandler&) {
+                                                      const http::Handlers&) {
   return std::make_unique<GrpcFrontEnd>(methods, runtime.clock);
 }
 
