@@ -23,6 +23,8 @@ var (
 	kine   = flag.Bool("kine", false, "measure the SQL backends against kine 0.17.6 instead")
 	many   = flag.Int("members", 1, "measure clusters of so many members, 2 to 9, in place of single ones")
 	peers  = flag.Bool("etcd-only", false, "measure etcd alone, to hold the loader against another")
+
+	authToken = flag.String("auth-token", "simple", "the server's --auth-token in the phase \"authenticated\"")
 )
 
 // runner holds the samples: phase -> server -> one per round.
@@ -34,6 +36,7 @@ type runner struct {
 	phases     []phase     // of a round
 	goals      []goal
 	database   *harness.PostgresServer // that both use, if they do
+	prepare    func([]*target) error   // runs before the phases of each round; may be nil
 	only       *regexp.Regexp
 	samples    map[string]map[string][]sample
 }
@@ -69,11 +72,30 @@ func againstEtcd() (bool, error) {
 		return false, err
 	}
 	met := r.report(os.Stdout)
-	if *peers || !r.wanted(sealedCreate) {
-		return met, nil
+	for _, part := range []struct {
+		name string
+		run  func(sizes) (bool, error)
+	}{{sealedCreate, protected}, {authenticatedName, authenticated}} {
+		if *peers || !r.wanted(part.name) {
+			continue
+		}
+		partMet, err := part.run(r.size)
+		if err != nil {
+			return false, err
+		}
+		met = met && partMet
 	}
-	sealed, err := protected(r.size)
-	return met && sealed, err
+	return met, nil
+}
+
+// compareVariants runs all phases on two configurations of Keelson and prints a table of their own.
+func (r *runner) compareVariants(size sizes) (bool, error) {
+	r.size, r.only = size, regexp.MustCompile("")
+	if err := r.inFolder(r.allRounds); err != nil {
+		return false, err
+	}
+	fmt.Println()
+	return r.report(os.Stdout), nil
 }
 
 // heed takes the sizes and the contenders that the flags ask for.
@@ -228,6 +250,11 @@ func (r *runner) round() error {
 	defer end()
 	for _, t := range targets {
 		if err := t.load(listPrefix, r.size.listed); err != nil {
+			return err
+		}
+	}
+	if r.prepare != nil {
+		if err := r.prepare(targets); err != nil {
 			return err
 		}
 	}

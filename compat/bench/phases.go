@@ -137,6 +137,7 @@ func roundPhases() []phase {
 		{"create", runCreate},
 		{"update", runUpdate},
 		{"get", runGet},
+		{gatewayGet, runGatewayGet},
 		{"delete", runDelete},
 		{"create, one caller", runLone},
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 
@@ -30,19 +29,6 @@ func protected(size sizes) (bool, error) {
 	r := newRunner([]contender{
 		{"plain", harness.Options{Kind: harness.Native}, nil},
 		{"encrypted", harness.Options{Kind: harness.Native, Flags: []string{"--encryption-config=" + file}}, nil},
-	}, nil, []goal{{create.name, "create of an encrypted object: CPU us", cpuOf, 1.3, false}})
-	r.size, r.root = size, root
-	for range size.rounds {
-		targets, end, err := r.open()
-		if err != nil {
-			return false, err
-		}
-		err = r.measure(create, targets)
-		end()
-		if err != nil {
-			return false, err
-		}
-	}
-	fmt.Println()
-	return r.report(os.Stdout), nil
+	}, []phase{create}, []goal{{create.name, "create of an encrypted object: CPU us", cpuOf, 1.3, false}})
+	return r.compareVariants(size)
 }

@@ -27,6 +27,7 @@ var etcdGoals = []goal{
 	{"update", "update: CPU us", cpuOf, .25, false},
 	{"delete", "delete: CPU us", cpuOf, .25, false},
 	{"get", "get: CPU us", cpuOf, .15, false},
+	{gatewayGet, "get through the JSON gateway: CPU us", cpuOf, .25, false},
 	{"list", "list of 10,000: CPU us", cpuOf, .15, false},
 	{"list beside churn", "the same beside 5,000 creates and deletes/s: CPU us", cpuOf, .25, false},
 	{"watch", "event at one of 50 watchers: CPU us", cpuOf, .12, false},
