@@ -101,7 +101,7 @@ func TestUnsafeNoFsync(t *testing.T) {
 // The outcome depends on the privileges of the test, except in a user namespace with a limit.
 func TestMemoryMlock(t *testing.T) {
 	t.Parallel()
-	for _, limit := range [][]string{nil, {"prlimit", "--memlock=65536", "unshare", "--map-root-user"}} {
+	for _, limit := range [][]string{nil, {"prlimit", "--memlock=65536", "setpriv", "--bounding-set=-ipc_lock", "--inh-caps=-ipc_lock"}} {
 		server := harness.Start(t, harness.Options{Kind: harness.Memory, Flags: []string{"--memory-mlock"}, Before: limit})
 		overwrite(t, connect(t, server), 3, strings.Repeat("x", 1<<20))
 		status := must(os.ReadFile(fmt.Sprintf("/proc/%d/status", server.Pid())))(t)

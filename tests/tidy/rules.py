@@ -18,6 +18,8 @@ BANNED = [
      ("shim/cli/", "shim/main/", "tests/", "api/base/check.cc")),
     (r"\bgetenv\(", "shim/config", ("shim/cli/", "shim/config/", "shim/os/", "shim/main/", "tests/")),
     (r"\bstd::regex\b", "a hand-written parser: regex recursion can overflow", ("tests/",)),
+    (r"\btransport::Method\b(?: \w+)?[;{]", "rpc::add_unary or rpc::add_stream, which apply the permission table",
+     ("shim/rpc/unary.cc", "shim/rpc/request_gate.cc", "tests/")),
 ]
 
 

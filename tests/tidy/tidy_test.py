@@ -10,7 +10,7 @@ import sources
 import structure
 
 GENERATED = ("compat/tools/",)
-ONLY_CALLED = ("api/proto/kms.proto",)  # services that Keelson does not serve
+ONLY_CALLED = ("api/proto/kms.proto", "api/proto/otlp.proto")  # services that Keelson does not serve
 
 
 def complaints(rule, names):
@@ -116,7 +116,7 @@ class Style(unittest.TestCase):
         self.assertEqual([], complaints(rules.banned_calls, cpp()))
         for text in ("auto t = std::chrono::steady_clock::now();", "time_t t = time(nullptr);", "std::time(&t);",
                      "std::random_device d;", "usleep(3);", "assert(x);", "std::cerr << 1;", 'fprintf(stderr, "x");',
-                     'std::printf("x");', "std::puts(x);", 'getenv("X");', "std::regex r;"):
+                     'std::printf("x");', "std::puts(x);", 'getenv("X");', "std::regex r;", "transport::Method m;"):
             self.assertTrue(rules.banned_calls("a.cc", text), text)
         for text in ("lifetime(nullptr);", "record.time(0);", "std::snprintf(a, 3, b);", "uint64_t puts(int);"):
             self.assertEqual([], rules.banned_calls("a.cc", text), text)
