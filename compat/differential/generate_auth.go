@@ -11,7 +11,8 @@ import (
 // usualPassword is always root's, so that the test cannot lock itself out.
 const usualPassword = "usual"
 
-// In a role with more permissions, etcd orders those with the same key by an unstable sort.
+// In a role with more permissions, etcd orders those with the same key by an unstable sort. That order decides
+// whether a repeated grant adds a permission, and so also whether a range that ends before its start is permitted.
 const maxPermissions = 12
 
 // names are those of both users and roles. Watch stream i belongs to user i.
