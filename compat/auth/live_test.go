@@ -136,8 +136,9 @@ func TestLiveMigrationWithACertificateToAnOpenServer(t *testing.T) {
 	must(t, errorOf(c.UserGrantRole(c.anonymous, &pb.AuthUserGrantRoleRequest{User: commonName, Role: "root"})))
 	must(t, c.put(c.enable(), "k"))
 
-	startLive(t, source, destination, "--disable-auth", "--cacert="+certificates.CAFile, "--cert="+certificates.ClientCert,
-		"--key="+certificates.ClientKey, "--to-cacert=", "--to-cert=", "--to-key=").cutOver()
+	flags := []string{"--cacert=" + certificates.CAFile, "--cert=" + certificates.ClientCert, "--key=" + certificates.ClientKey}
+	startLive(t, source, destination, flags...).await("no credentials for the destination") // which has no TLS
+	startLive(t, source, destination, append(flags, "--disable-auth", "--to-cacert=", "--to-cert=", "--to-key=")...).cutOver()
 	moved := dial(t, destination)
 	must(t, moved.hasKeys(moved.anonymous, "k"))
 	expectText(t, moved.contents(moved.enable()), c.contents(c.anonymous))

@@ -120,6 +120,11 @@ absl::StatusOr<ClientFlags> destination_client(const MigrateFlags& flags) {
   return out;
 }
 
+bool is_anonymous(const client::Target& target) {
+  const bool has_certificate = target.tls && !target.files.cert_file.empty();
+  return !has_certificate && !target.credentials.can_log_in() && target.credentials.token.empty();
+}
+
 live::ReadAuth auth_reader(const migrate::Endpoint& server, const ClientFlags& flags,
                            const migrate::Parts& parts) {
   return [server, access = snapshot_access(flags), parts] {
@@ -145,6 +150,7 @@ absl::Status migrate_live(const MigrateFlags& flags) {
       .read_destination = auth_reader(flags.options.to, destination, parts),
       .keep_disabled = flags.options.disable_auth,
       .destination_user = to.credentials.can_log_in() ? to.credentials.user : "",
+      .anonymous_at_destination = is_anonymous(to),
       .note = [&](const std::string& note) {
         console.end();
         print_message("note: " + note);

@@ -26,6 +26,23 @@ absl::Status refresh_auth(const ReadAuth& read, const AuthStatus& status, AuthDa
   return absl::OkStatus();
 }
 
+// Fails if the destination would reject this process once it has `wanted`.
+absl::Status check_access_remains(const AuthOptions& options, const AuthData& wanted) {
+  if (!wanted.status.enabled) return absl::OkStatus();
+  if (options.anonymous_at_destination) {
+    return absl::FailedPreconditionError(
+        "authentication is enabled at the source, and there are no credentials for the "
+        "destination: pass --to-user, or --disable-auth to move to a server without access "
+        "control");
+  }
+  if (options.destination_user.empty()) return absl::OkStatus();
+  const auto user = wanted.users.find(options.destination_user);
+  if (user != wanted.users.end() && user->second.roles.contains("root")) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the source's users replace the destination's, and --to-user is not one of them or lacks the "
+      "root role; log in as a user of the source who has that role");
+}
+
 }  // namespace
 
 absl::Status AuthReplicator::poll() {
@@ -70,12 +87,7 @@ absl::Status AuthReplicator::copy(AuthStatus destination) {
   AuthData wanted = source_;
   if (options_.keep_disabled) wanted.status.enabled = false;
   owns_enabled_state_ = owns_enabled_state_ || wanted.status.enabled;
-  const std::string& user = options_.destination_user;
-  if (wanted.status.enabled && !user.empty() && !wanted.users.contains(user)) {
-    return absl::FailedPreconditionError(
-        "the source's users replace the destination's, and --to-user is not one of them; log in as "
-        "a user of the source who has the root role");
-  }
+  KEELSON_RETURN_IF_ERROR(check_access_remains(options_, wanted));
   KEELSON_RETURN_IF_ERROR(apply(plan_auth_changes(destination_, wanted)));
   KEELSON_RETURN_IF_ERROR(to_.auth_status(destination));
   KEELSON_RETURN_IF_ERROR(refresh_auth(options_.read_destination, destination, destination_));

@@ -24,6 +24,7 @@ struct AuthOptions {
   ReadAuth read_source = nullptr, read_destination = nullptr;
   bool keep_disabled = false;                              // never enable auth at the destination
   std::string destination_user = {};                       // that this process logs in as, if known
+  bool anonymous_at_destination = false;                   // no password, token or certificate
   std::function<void(const std::string&)> note = nullptr;  // informs the operator; required
 };
 

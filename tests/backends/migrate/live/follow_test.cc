@@ -159,5 +159,18 @@ TEST_F(FollowTest, DeletesNeitherItsOwnUserNorThoseOfAnUnrelatedServer) {
   EXPECT_TRUE(server_.auth.users.contains("admin"));
 }
 
+TEST_F(FollowTest, DoesNotLockItselfOutOfTheDestination) {
+  source_.auth = only_root(true);
+  add_user("ann");
+  auth_.destination_user = "ann";
+  EXPECT_THAT(run(), testing::HasSubstr("lacks the root role"));
+  auth_.destination_user.clear();
+  auth_.anonymous_at_destination = true;
+  EXPECT_THAT(run(), testing::HasSubstr("no credentials for the destination"));
+  EXPECT_TRUE(server_.auth.users.empty() && !server_.auth.status.enabled);
+  auth_.keep_disabled = true;
+  EXPECT_EQ(run(), "");
+}
+
 }  // namespace
 }  // namespace keelson::migrate::live
