@@ -7,6 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_replace.h"
 #include "api/base/duration_text.h"
 #include "shim/client/make_channel.h"
 #include "shim/transport/http/http_exchange.h"
@@ -74,7 +75,11 @@ absl::Status call_status(const grpc::Status& status, const Target& target, base:
 
 bool is_etcd_error(const absl::Status& status, std::initializer_list<model::Error> errors) {
   return !status.ok() && std::ranges::any_of(errors, [&](model::Error error) {
-    return absl::StrContains(status.message(), std::string(model::text_of(error)));
+    const std::string text(model::text_of(error));
+    // The Maintenance service of etcd 3.5 returns auth errors with their internal prefix.
+    const std::string internal = absl::StrReplaceAll(text, {{"etcdserver: ", "auth: "}});
+    return absl::StrContains(status.message(), text) ||
+           absl::StrContains(status.message(), internal);
   });
 }
 

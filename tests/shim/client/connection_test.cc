@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <thread>
 
+#include "shim/client/call_status.h"
 #include "tests/shim/client/raw_calls.h"
 #include "tests/shim/client/test_socket.h"
 #include "tests/support/temp_folder.h"
@@ -242,6 +243,14 @@ TEST(Proxy, AResetStreamIsTransient) {
     const std::string payload = std::string(3, '\0') + static_cast<char>(code);
     EXPECT_THAT(call_proxy(frame_bytes(NGHTTP2_RST_STREAM, 0, 1, payload)),
                 FailsWith(Code::kUnavailable, "the call was reset"));
+  }
+}
+
+TEST(EtcdErrorTest, MatchesTheAuthErrorsOfEtcd35Too) {
+  for (const std::string prefix : {"etcdserver: ", "auth: "}) {
+    const absl::Status status = absl::UnknownError("host:2379: " + prefix + "invalid auth token");
+    EXPECT_TRUE(is_etcd_error(status, {model::Error::kInvalidAuthToken}));
+    EXPECT_FALSE(is_etcd_error(status, {model::Error::kUserEmpty}));
   }
 }
 
