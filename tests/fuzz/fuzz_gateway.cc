@@ -47,13 +47,16 @@ void serve(uint8_t selector, size_t piece_bytes, std::string_view body) {
   const auto framing =
       selector < 0x80 ? make_http_framing(http, {}, true) : make_websocket_framing(http);
   JsonSplitter splitter(16 << 10);
+  int requests_left = 8;  // each stray byte counts as one, and thousands of errors take seconds
   for (size_t at = 0; at < body.size(); at += piece_bytes) {
     std::string text;
     framing->receive(body.substr(at, piece_bytes), text);
     for (std::string_view rest = text; !rest.empty();) {
       const auto json = splitter.next(rest);
       if (!json.ok()) return;
-      if (!json->empty()) framing->send(round_trip(type, *json), true);
+      if (json->empty()) continue;
+      framing->send(round_trip(type, *json), true);
+      if (--requests_left == 0) return framing->finish();
     }
   }
   framing->finish();
