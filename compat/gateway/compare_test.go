@@ -80,6 +80,7 @@ func keyRoutes(r *recorder) {
 	r.do("kv/txn", `{"compare":[{"key":"YQ==","target":3,"value":""}],"failure":[{"request_delete_range":{"key":"eg=="}}]}`)
 	r.do("kv/txn", `{"success":[{}]}`)
 	r.do("kv/txn", strings.Repeat(`{"success":[{"request_txn":`, 127)+"{}"+strings.Repeat("}]}", 127))
+	r.do("kv/txn", strings.Repeat(`{"success":[{"request_txn":`, 151)+"{}"+strings.Repeat("}]}", 151), "message")
 	r.do("kv/range", `{"key":"AA==","range_end":"AA==","limit":1,"sort_order":"DESCEND"}`)
 	r.do("kv/range", `{"key":"YQ==","revision":99}`)
 	r.do("kv/deleterange", `{"key":"YQ==","prev_kv":true}`)
@@ -172,7 +173,10 @@ func httpForms(r *recorder) {
 		"Grpc-Metadata-x-bin: YQ", "Grpc-Metadata-x-bin: !", "Content-Type: text/plain", "Expect: 100-continue"} {
 		r.record(header, r.post("/v3/kv/range", `{"key":"YQ=="}`, header), "message")
 	}
-	r.record("watch timeout", r.post("/v3/watch", "", "Grpc-Timeout: 50m"), "message")
+	// The form of etcd's error body depends on whether its gRPC call began before the deadline.
+	expired := r.post("/v3/watch", "", "Grpc-Timeout: 50m")
+	r.note("watch timeout", expired.StatusCode)
+	check(r.t, expired.Body.Close())
 }
 
 func authRoutes(r *recorder) {

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cmath>
 #include <cstdint>
+#include <iterator>
 #include <limits>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -14,6 +15,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "api/base/wire.h"
+#include "api/model/message_fields.h"
 
 namespace keelson::gateway {
 namespace {
@@ -152,6 +154,11 @@ class MessageBuilder final : public nlohmann::json::json_sax_t {
       if (skipping()) return skip(1);
       type = field().message_type();
       if (type == nullptr) return invalid_value();
+      // The services would report this as an internal error in the wire format.
+      if (std::ssize(objects_) > model::kMaxMessageDepth) {
+        return fail(absl::StrCat("the JSON request exceeded max depth: it has more than ",
+                                 model::kMaxMessageDepth, " levels of nested messages"));
+      }
       if (!begin_value()) return false;
       writer_.begin_message(field().number());
     }

@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "api/base/wire.h"
+#include "api/model/kv_codec.h"
+#include "api/model/message_fields.h"
 #include "shim/gateway/json_parser.h"
 #include "shim/gateway/json_printer.h"
 #include "shim/gateway/json_splitter.h"
@@ -126,6 +128,21 @@ TEST(Json, ErrorsNameTheCauseButNoValue) {
   EXPECT_EQ(error(R"({"prev_kv":true,"prevKv":true})"), "duplicate field \"prevKv\"");
   EXPECT_EQ(error(R"({"key":"secret\q"})"),
             "invalid JSON at byte 16: invalid string: forbidden character after backslash");
+}
+
+TEST(Json, RejectsMessagesThatAreTooDeepForTheServices) {
+  const auto parse_nested = [](std::string json) {
+    for (int depth = 0; depth < model::kMaxMessageDepth; depth += 2) {
+      json.insert(0, R"({"success":[{"request_txn":)").append("}]}");
+    }
+    return parse_json(api_type("TxnRequest"), json);
+  };
+  const auto deepest = parse_nested("{}");
+  ASSERT_OK(deepest);
+  model::TxnRequest txn;
+  EXPECT_TRUE(model::decode(*deepest, txn));
+  EXPECT_THAT(error_message(parse_nested(R"({"compare":[{}]})")),
+              testing::HasSubstr("exceeded max depth"));
 }
 
 TEST(JsonSplitter, FindsObjectsWhereverPiecesEnd) {
