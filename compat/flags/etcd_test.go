@@ -98,7 +98,7 @@ func TestUnsafeNoFsync(t *testing.T) {
 	}
 }
 
-// The outcome depends on the privileges of the test, except in a user namespace with a limit.
+// Whether the first server can lock its memory depends on the test's privileges. The second one cannot.
 func TestMemoryMlock(t *testing.T) {
 	t.Parallel()
 	for _, limit := range [][]string{nil, {"prlimit", "--memlock=65536", "setpriv", "--bounding-set=-ipc_lock", "--inh-caps=-ipc_lock"}} {

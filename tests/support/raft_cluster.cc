@@ -57,6 +57,7 @@ void RaftCluster::run_until(uint64_t time) {
 RaftMember& RaftCluster::add(MemberId id, RaftDisk disk) {
   core::Config config;
   config.self = id;
+  config.pre_vote = options_.pre_vote;
   config.injected_bug = options_.injected_bug;
   config.append_bytes = 20;  // a handful of entries
   config.flow = {.messages = 4, .bytes = 60};

@@ -28,6 +28,7 @@ class RaftCluster {
   struct Options {
     core::InjectedBug injected_bug = core::InjectedBug::kNone;
     std::function<void(const std::string&)> trace = {};  // gets a line for each step
+    bool pre_vote = true;
   };
   struct Counts {
     uint64_t steps = 0, elections = 0, committed = 0, reads = 0, crashes = 0, snapshots = 0,

@@ -73,6 +73,15 @@ TEST(RandomCluster, KeepsTheInvariantsAndRecovers) {
   EXPECT_GT(sum.transfers, count);
 }
 
+// heal() requires progress during a partial partition, which only pre-vote guarantees.
+TEST(RandomCluster, KeepsTheInvariantsWithoutPreVote) {
+  const uint64_t first = run_seed(), count = rounds();
+  for (uint64_t seed = first; seed < first + count; seed += 3) {
+    RaftCluster cluster(seed, {.pre_vote = false});
+    ASSERT_EQ(cluster.suffer(kTicks), "") << "KEELSON_SEED=" << seed;
+  }
+}
+
 TEST(RandomCluster, IsTheSameForTheSameSeed) {
   const uint64_t seed = run_seed();
   const Life once = live(seed), again = live(seed), other = live(seed + 1);
