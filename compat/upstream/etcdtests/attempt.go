@@ -3,6 +3,7 @@ package etcdtests
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -18,6 +19,9 @@ import (
 var needsRaft = regexp.MustCompile(`other backends do not form Raft clusters|` +
 	`membership and leadership cannot be changed on an SQL backend|this server is limited to a single member`)
 
+// crash matches how the tests report a process that died of SIGILL, SIGABRT, SIGBUS, SIGFPE or SIGSEGV.
+var crash = regexp.MustCompile(`(unexpected exit code \[|"code": )13[24569]\b`)
+
 // maxOutputBytes bounds the output of a failed test in its result. The log file has all of it.
 const maxOutputBytes = 16 << 10
 
@@ -31,6 +35,8 @@ type test struct {
 	attempts      int
 	duration      time.Duration
 	startedServer bool
+	crashed       bool
+	failed        []string // cases that must pass in a later attempt
 	// Cases that do not run again.
 	passed, skipped, raftOnly []string
 }
@@ -62,7 +68,11 @@ func (t *test) attempt(ctx context.Context, launch launchFunc) suite.Result {
 		t.duration += time.Since(started)
 		t.startedServer = t.startedServer || run.startedServer
 		failed := t.record(run)
+		t.failed = append(t.failed, failed...)
+		t.crashed = crash.MatchString(run.output)
 		switch {
+		case t.crashed:
+			run.err = errors.New("a process crashed")
 		case t.wholeException() && run.err == nil && len(t.passed) > 0:
 			return t.result(suite.Failed, "passes on etcd, but is listed as an exception")
 		case t.wholeException():
@@ -87,7 +97,7 @@ func (t *test) record(run execution) (failed []string) {
 	var passed []string
 	refused := false
 	for _, name := range names {
-		if slices.ContainsFunc(known, func(other string) bool { return strings.HasPrefix(other, name+"/") }) {
+		if hasSubtest(known, name) {
 			continue
 		}
 		switch c := cases[name]; {
@@ -108,8 +118,19 @@ func (t *test) record(run execution) (failed []string) {
 	return failed
 }
 
+func hasSubtest(cases []string, parent string) bool {
+	return slices.ContainsFunc(cases, func(name string) bool { return strings.HasPrefix(name, parent+"/") })
+}
+
 // conclude classifies a test that has no failed case.
 func (t *test) conclude() suite.Result {
+	// A case that skips itself only after its cluster has started may have failed before that.
+	resolved := slices.Concat(t.passed, t.skipped, t.raftOnly)
+	for _, name := range t.failed {
+		if !slices.Contains(resolved, name) && !hasSubtest(resolved, name) {
+			return t.result(suite.Failed, name+" failed, and did not run again")
+		}
+	}
 	switch {
 	case len(t.passed) == 0 && len(t.raftOnly) > 0:
 		return t.result(suite.NotApplicable, "needs a Raft cluster or a membership change")

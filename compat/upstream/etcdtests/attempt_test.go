@@ -14,7 +14,7 @@ import (
 
 // fakeExecution imitates -test.v. The script is a list of words: STATUS for the test, subtest=STATUS, "leak" for
 // a failure after the test, and "idle" if no server starts. The status RAFT is a failure with Keelson's refusal,
-// and HANG is a case that never finishes.
+// CRASH one with a server's SIGSEGV, and HANG is a case that never finishes.
 func fakeExecution(test, script string) execution {
 	run := execution{startedServer: !strings.Contains(script, "idle")}
 	statuses := ""
@@ -29,6 +29,9 @@ func fakeExecution(test, script string) execution {
 		run.output += "=== RUN   " + name + "\n"
 		if status == "RAFT" {
 			run.output, status = run.output+"    other backends do not form Raft clusters\n", "FAIL"
+		}
+		if status == "CRASH" {
+			run.output, status = run.output+"    unexpected exit code [139] after running [etcd]\n", "FAIL"
 		}
 		statuses += fmt.Sprintf("    --- %s: %s (0.10s)\n", status, name)
 	}
@@ -53,6 +56,8 @@ func TestOutcomes(t *testing.T) {
 		"unlisted skip":     {"T", harness.Native, []string{"PASS a=SKIP", "PASS", "PASS"}, suite.Failed, "skipped", "T/a"},
 		"no server":         {"T", harness.Native, []string{"PASS idle"}, suite.NotApplicable, "does not start", ""},
 		"retry":             {"T", harness.Native, []string{"FAIL a=PASS b=FAIL", "PASS b=PASS"}, suite.Passed, "2 attempts", "T/a"},
+		"crash":             {"T", harness.Native, []string{"CRASH"}, suite.Failed, "crashed", ""},
+		"vanished failure":  {"T", harness.Native, []string{"FAIL a=PASS b=FAIL", "PASS", "PASS"}, suite.Failed, "T/b failed", "T/a"},
 		"refusal on native": {"T", harness.Native, always("RAFT"), suite.Failed, "", ""},
 		"needs Raft":        {"T", harness.SQLite, []string{"RAFT"}, suite.NotApplicable, "Raft", ""},
 		"part needs Raft":   {"T", harness.SQLite, []string{"FAIL a=PASS b=RAFT", "PASS"}, suite.Passed, "Raft: 1", "T/a T/b"},

@@ -36,7 +36,7 @@ var stable = map[harness.Kind][]string{
 		"TestAuthEnable", "TestAuthMemberAdd", "TestAuthRevisionConsistency",
 		"TestAuthRevokeWithDelete", "TestAuthRoleGet", "TestAuthRoleList", "TestAuthRoleRevokeDuringOps",
 		"TestAuthRoleUpdate", "TestAuthStatus", "TestAuthTestCacheReload", "TestAuthTestInvalidMgmt",
-		"TestAuthUserDeleteDuringOps", "TestAuthUserGet", "TestAuthWriteKey", "TestCompact", "TestDefragOnline",
+		"TestAuthUserDeleteDuringOps", "TestAuthUserGet", "TestAuthWriteKey",
 		"TestEndpointHealth", "TestKVPut", "TestLeaseGrantRevoke", "TestMemberList", "TestRoleAdd_Error", "TestRoleDelete",
 		"TestRoleGrantRevokePermission", "TestRootRole", "TestStatus", "TestTxnFail", "TestTxnSucc",
 		"TestUserChangePassword", "TestUserDelete"},

@@ -7,6 +7,8 @@ package etcdtests
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net"
 	"runtime"
 	"slices"
 	"sync"
@@ -59,8 +61,23 @@ func (p testPackage) Run(ctx context.Context, config suite.Config, report suite.
 	err := netns.Check(ctx)
 	if err != nil {
 		report.Logf("running one test at a time: %v", err)
+		if err := checkPortsFree(); err != nil {
+			return err
+		}
 	}
 	return p.run(ctx, config, report, err == nil)
+}
+
+// checkPortsFree keeps the tests away from a server that already runs on etcd's default ports or on theirs.
+func checkPortsFree() error {
+	for _, address := range []string{"127.0.0.1:2379", "127.0.0.1:2380", "127.0.0.1:20000"} {
+		listener, err := net.Listen("tcp", address)
+		if err != nil {
+			return fmt.Errorf("etcd's tests need a port that is taken; stop the server that uses it: %w", err)
+		}
+		_ = listener.Close()
+	}
+	return nil
 }
 
 func (p testPackage) run(ctx context.Context, config suite.Config, report suite.Reporter, isolated bool) error {
@@ -115,7 +132,7 @@ func runEach(ctx context.Context, tests []*test, parallel int, launch launchFunc
 			defer func() { <-slots }()
 			switch result := t.attempt(ctx, launch); {
 			case ctx.Err() != nil:
-			case result.Outcome == suite.Failed && t.attempts < maxAttempts:
+			case result.Outcome == suite.Failed && t.attempts < maxAttempts && !t.crashed:
 				report.Logf("%s will be retried alone: %s", t.name, result.Reason)
 				again[i] = t
 			default:
