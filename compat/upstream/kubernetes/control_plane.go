@@ -91,6 +91,7 @@ func (c controlPlane) startControllers(ctx context.Context) error {
 		c.start("kube-controller-manager", append(common, "--node-monitor-grace-period=2m",
 			"--root-ca-file="+c.certs.CAFile, "--service-account-private-key-file="+c.certs.ClientKey,
 			"--use-service-account-credentials",
+			"--concurrent-namespace-syncs=50",       // every spec leaves a namespace to delete, and some wait in that queue
 			"--resource-quota-sync-period=30s")...)) // a spec waits for it
 	if err != nil {
 		return err

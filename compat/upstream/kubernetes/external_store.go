@@ -21,6 +21,7 @@ import (
 const (
 	requestTimeout = 30 * time.Second
 	deletePageSize = 100
+	deleteAttempts = 3
 )
 
 // withExternalStore calls `run` with a unique key prefix in an existing store. It then deletes the keys under
@@ -37,10 +38,7 @@ func withExternalStore(ctx context.Context, store Store, report suite.Reporter, 
 	report.Logf("using the key prefix %s", prefix)
 	runErr := run(ctx, store)
 	report.Logf("deleting the keys under %s", prefix)
-	for more := true; more && err == nil; {
-		more, err = deletePage(client, prefix)
-	}
-	if err != nil {
+	if err = deletePrefix(client, prefix); err != nil {
 		err = fmt.Errorf("cannot delete this run's keys: %w; run `etcdctl del --prefix %s`", err, prefix)
 	}
 	return errors.Join(runErr, err)
@@ -70,24 +68,37 @@ func connect(ctx context.Context, store Store) (client *clientv3.Client, err err
 	return client, nil
 }
 
-// deletePage deletes some keys under the prefix and reports whether it found any. It deletes them one by one, as
+func deletePrefix(client clientv3.KV, prefix string) error {
+	attempts := map[string]int{} // a write that was still in flight can make one deletion fail
+	for {
+		first, err := deletePage(client, prefix)
+		if first == "" || err != nil {
+			return err
+		}
+		if attempts[first]++; attempts[first] == deleteAttempts {
+			return fmt.Errorf("the store keeps listing %q after its deletion", first)
+		}
+	}
+}
+
+// deletePage deletes some keys under the prefix and returns the first one, if any. It deletes them one by one, as
 // kube-apiserver does, because stores such as kine have no range deletion.
-func deletePage(client *clientv3.Client, prefix string) (bool, error) {
+func deletePage(client clientv3.KV, prefix string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*requestTimeout)
 	defer cancel()
 	page, err := client.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithLimit(deletePageSize))
-	if err != nil {
-		return false, err
+	if err != nil || len(page.Kvs) == 0 {
+		return "", err
 	}
 	for _, kv := range page.Kvs {
 		key := string(kv.Key)
 		if !strings.HasPrefix(key, prefix) { // the store is under test, so do not trust its range
-			return false, fmt.Errorf("the store listed %q, which is outside the prefix", key)
+			return "", fmt.Errorf("the store listed %q, which is outside the prefix", key)
 		}
 		unchanged := clientv3.Compare(clientv3.ModRevision(key), "=", kv.ModRevision)
 		if _, err := client.Txn(ctx).If(unchanged).Then(clientv3.OpDelete(key)).Else(clientv3.OpGet(key)).Commit(); err != nil {
-			return false, err
+			return "", err
 		}
 	}
-	return len(page.Kvs) > 0, nil
+	return string(page.Kvs[0].Key), nil
 }

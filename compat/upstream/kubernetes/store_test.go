@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -71,6 +72,31 @@ func TestInterruptedRunDeletesOnlyItsOwnKeys(t *testing.T) {
 	}
 	if !slices.Equal(remaining, others) {
 		t.Errorf("the store has %q, want %q", remaining, others)
+	}
+}
+
+// frozenList is a faulty store that always lists the same keys.
+type frozenList struct {
+	clientv3.KV
+	page *clientv3.GetResponse
+}
+
+func (f frozenList) Get(context.Context, string, ...clientv3.OpOption) (*clientv3.GetResponse, error) {
+	return f.page, nil
+}
+
+func TestCleanupStopsOnAFaultyStore(t *testing.T) {
+	client, err := harness.Start(t, harness.Options{Kind: harness.Memory}).Client()
+	must(t, err)
+	defer client.Close()
+	_, err = client.Put(t.Context(), "/a/key", "value")
+	must(t, err)
+	page, err := client.Get(t.Context(), "/a/key")
+	must(t, err)
+	for prefix, want := range map[string]string{"/a/": "keeps listing", "/b/": "outside the prefix"} {
+		if err := deletePrefix(frozenList{client, page}, prefix); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", prefix, err, want)
+		}
 	}
 }
 

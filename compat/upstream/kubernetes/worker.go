@@ -49,7 +49,11 @@ func runWorker(ctx context.Context, j job, report suite.Reporter) error {
 		return err
 	}
 	events, output := io.Pipe()
-	defer events.Close()
+	ctx, cancel := context.WithCancel(ctx)
+	defer func() {
+		cancel()
+		_, _ = io.Copy(io.Discard, events) // ends when the worker has exited
+	}()
 	command := netns.Command(ctx, "/proc/self/exe", WorkerArgument)
 	command.Stdin, command.Stdout, command.Stderr = bytes.NewReader(input), output, os.Stderr
 	command.Dir = j.WorkDir
