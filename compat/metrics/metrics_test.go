@@ -71,6 +71,8 @@ func TestEachFamilyMoves(t *testing.T) {
 
 	keysAndTransactions(t, client)
 	leases(t, client)
+	_, err = client.RoleAdd(t.Context(), "reader")
+	must(t, err)
 	look()
 	stop := unreadWatches(t, client)
 	underLoad(t, client, look, func() bool { return moved["etcd_disk_backend_commit_duration_seconds"] })

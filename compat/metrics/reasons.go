@@ -52,7 +52,6 @@ const (
 // absent says why a family of etcd's is not on the page. A name that ends in * stands for all that begin
 // so.
 var absent = map[string]string{
-	"etcd_debugging_auth_revision":                                     "not exported yet; the server logs the auth revision while authentication is enabled",
 	"etcd_debugging_disk_backend_commit_*":                             noBbolt,
 	"etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds": "index and rows are compacted in the same slices: ..._db_compaction_pause_duration_milliseconds",
 	"etcd_debugging_snap_save_*":                                       noSnaps,
