@@ -44,7 +44,7 @@ class GatedStream final : public transport::StreamHandler {
     if (!waiting && gate_.identify(*call_).accepted()) {
       return state_->handler->on_message(std::move(message));
     }
-    const size_t bytes = sizeof message + message.size();
+    const size_t bytes = sizeof(std::string) + message.size();
     state_->held.push_back(std::move(message));
     state_->held_bytes += bytes;
     lock.unlock();

@@ -81,9 +81,8 @@ class GatewayTest : public testing::Test {
     };
     methods_.add(range);
     methods_.add(watch);
-    const auto serve = [handler = make_handler(methods_, metrics_, digests_)](
-                           const base::HttpRequest& head,
-                           const std::shared_ptr<base::HttpAnswer>& http) {
+    auto serve = [handler = make_handler(methods_, metrics_, digests_)](
+                     const base::HttpRequest& head, const std::shared_ptr<base::HttpAnswer>& http) {
       return handler(head, {}, http);
     };
     options.io_threads = 1;
