@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"time"
 
 	"keelson/compat/harness"
@@ -140,7 +141,7 @@ func (r *runner) allRounds() error {
 	start := time.Now()
 	for round := range r.size.rounds {
 		progress("round %d of %d (%.0f s so far)", round+1, r.size.rounds, time.Since(start).Seconds())
-		if err := r.round(); err != nil {
+		if err := r.round(round); err != nil {
 			return err
 		}
 	}
@@ -227,7 +228,7 @@ var needs = map[string]string{"update": "create", "get": "create", "delete": "cr
 
 func (r *runner) wanted(name string) bool { return r.only.MatchString(name) }
 
-func (r *runner) round() error {
+func (r *runner) round(number int) error {
 	var chosen []phase
 	needed := map[string]bool{}
 	for _, p := range r.phases {
@@ -257,6 +258,10 @@ func (r *runner) round() error {
 		if err := r.prepare(targets); err != nil {
 			return err
 		}
+	}
+	// The servers take turns to go first: on a virtual machine, the cost of page faults depends on what ran before.
+	if number%2 == 1 {
+		slices.Reverse(targets)
 	}
 	for _, p := range chosen {
 		if err := r.measure(p, targets); err != nil {
