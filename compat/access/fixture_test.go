@@ -107,15 +107,7 @@ func prepare(t *testing.T, options harness.Options) *harness.Server {
 		flags = append(flags, "--unsafe-no-fsync", "--heartbeat-interval=20", "--election-timeout=200")
 	}
 	options.Flags = append(flags, options.Flags...)
-	server, err := harness.Prepare(options)
-	must(t, err)
-	t.Cleanup(func() {
-		server.Kill()
-		if t.Failed() {
-			t.Logf("end of the log of %s:\n%s", server.Kind, server.LogTail(1500))
-		}
-	})
-	return server
+	return harness.PrepareForTest(t, options)
 }
 
 // start returns an empty server without authentication, and a client of it.

@@ -160,15 +160,7 @@ func (c *client) expectRejected() {
 func prepare(t *testing.T, options harness.Options) *harness.Server {
 	options.Dir = t.TempDir()
 	options.ReadyTimeout = time.Minute
-	server, err := harness.Prepare(options)
-	must(t, err)
-	t.Cleanup(func() {
-		server.Kill()
-		if t.Failed() {
-			t.Logf("end of the log of %s:\n%s", server.Kind, server.LogTail(1500))
-		}
-	})
-	return server
+	return harness.PrepareForTest(t, options)
 }
 
 // restart kills the server, so that it replays its log.

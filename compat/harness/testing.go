@@ -13,10 +13,21 @@ import (
 // killed when the test ends; if the test failed, the end of its log is shown.
 func Start(t testing.TB, options Options) *Server {
 	t.Helper()
+	return forTest(t, options, New)
+}
+
+// PrepareForTest is like Start, but leaves starting the server to the test.
+func PrepareForTest(t testing.TB, options Options) *Server {
+	t.Helper()
+	return forTest(t, options, Prepare)
+}
+
+func forTest(t testing.TB, options Options, create func(Options) (*Server, error)) *Server {
+	t.Helper()
 	if options.Dir == "" {
 		options.Dir = t.TempDir()
 	}
-	s, err := New(options)
+	s, err := create(options)
 	if err != nil {
 		t.Fatal(err)
 	}
