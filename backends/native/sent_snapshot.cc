@@ -14,7 +14,7 @@ namespace {
 class BodyWriter final : public backends::CheckpointTaker {
  public:
   explicit BodyWriter(node::BodySink& sink) : sink_(sink) {}
-  bool wanted() override { return true; }
+  bool wanted() override { return !(stopped_ = stopped_ || sink_.aborted()); }
   void begin(uint64_t) override {}
   bool take(std::string_view bytes) override {
     stopped_ = stopped_ || !sink_.write(bytes);

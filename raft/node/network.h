@@ -23,11 +23,14 @@ class BodySink {
   virtual ~BodySink() = default;
   // Returns false if the transfer was aborted.
   virtual bool write(std::string_view chunk) = 0;
+  // Whether the transfer was aborted, for a producer that works long before its first chunk.
+  virtual bool aborted() { return false; }
 };
 
 // A kSnapshot message and its data, the store in etcd's database format. `message.snapshot` holds
 // the metadata. `write` produces the file on a thread chosen by the network, and returns false if
-// it could not finish. The receiver times out after 5 s without a chunk.
+// it could not finish. The first chunk may take any time; after it, the receiver times out after
+// 5 s without one.
 struct OutgoingSnapshot {
   core::Message message;
   std::function<bool(BodySink&)> write;

@@ -1,6 +1,7 @@
 #include "raft/peer/snapshot_sender.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "api/base/bytes.h"
@@ -12,8 +13,12 @@ namespace {
 
 constexpr size_t kMaxQueuedSnapshotBytes = size_t{1} << 20;
 constexpr size_t kMaxSnapshotResponseBytes = 256;
-// The peer responds only after it has synced the file.
-constexpr base::Duration kSnapshotResponseTimeout = std::chrono::minutes(5);
+// The peer stops reading while it syncs, and a failure would repeat the whole transfer.
+constexpr base::Duration kMinSnapshotWriteTimeout = std::chrono::seconds(30);
+// The peer responds only after it has synced, and perhaps encrypted, the file. It may take this
+// long, plus the file's size at this rate.
+constexpr base::Duration kMinSnapshotResponseTimeout = std::chrono::minutes(5);
+constexpr uint64_t kMinSnapshotSaveBytesPerSecond = uint64_t{4} << 20;
 
 }  // namespace
 
@@ -21,22 +26,37 @@ constexpr base::Duration kSnapshotResponseTimeout = std::chrono::minutes(5);
 class SnapshotSender::Body final : public node::BodySink {
  public:
   explicit Body(base::Counter& sent_bytes) : sent_bytes_(sent_bytes) {}
+  // `open` starts the request and calls begin(). It runs only when the first chunk is ready:
+  // preparing a large file takes longer than the peer waits on a silent connection.
+  void open_on_demand(std::function<void()> open) { open_ = std::move(open); }
   bool write(std::string_view chunk) override {
+    if (!open()) return false;
     base::Lock lock(mutex_);
     while (!ended_ && exchange_->queued_bytes() >= kMaxQueuedSnapshotBytes) lock.wait(changed_);
     if (ended_) return false;
     exchange_->send(base::Payload(std::string(chunk)));
     sent_bytes_.add(chunk.size());
+    size_ += chunk.size();
     return true;
+  }
+  bool aborted() override {
+    const base::Lock lock(mutex_);
+    return stopped_ || ended_;
   }
   // Finishes the request, or cancels it if the file is incomplete, and waits for the result.
   base::HttpResult end(bool complete) {
+    if ((!complete && open_ != nullptr) || !open()) return {"the snapshot was not produced", {}};
+    const base::Duration timeout =
+        kMinSnapshotResponseTimeout + std::chrono::seconds(size_ / kMinSnapshotSaveBytesPerSecond);
     base::Lock lock(mutex_);
-    if (complete)
+    if (complete) {
       exchange_->finish();
-    else
-      exchange_->cancel();
+      const auto ended = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return ended_; };
+      if (lock.wait_for(changed_, timeout, ended)) return result_;
+    }
+    exchange_->cancel();
     while (!ended_) lock.wait(changed_);
+    if (complete) return {"timed out waiting for the peer to save the snapshot", {}};
     return result_;
   }
 
@@ -62,7 +82,17 @@ class SnapshotSender::Body final : public node::BodySink {
   }
 
  private:
+  // Returns false if the transfer was stopped before the request.
+  bool open() {
+    if (open_ == nullptr) return true;
+    if (aborted()) return false;
+    std::exchange(open_, nullptr)();
+    return true;
+  }
+
   base::Counter& sent_bytes_;
+  std::function<void()> open_;  // this and size_ belong to the producing thread
+  uint64_t size_ = 0;
   base::Mutex mutex_;
   std::condition_variable changed_;
   std::shared_ptr<base::HttpSender> exchange_ ABSL_GUARDED_BY(mutex_);
@@ -130,16 +160,22 @@ void SnapshotSender::run() {
 }
 
 base::HttpResult SnapshotSender::post(const PeerState::Address& address) {
-  base::HttpAsk call = peer_->make_request(address, "POST", "/raft/snapshot");
-  call.request.headers.emplace_back("content-type", "application/octet-stream");
-  add_framed(snapshot_.message, call.request.body);
-  call.streamed = true;
-  call.patience.read = kSnapshotResponseTimeout;
-  peer_->context.client->open(std::move(call), [this](std::shared_ptr<base::HttpSender> exchange) {
-    body_->begin(std::move(exchange));
-    return std::make_unique<Receiver>(body_);
+  body_->open_on_demand([this, address] {
+    base::HttpAsk call = peer_->make_request(address, "POST", "/raft/snapshot");
+    call.request.headers.emplace_back("content-type", "application/octet-stream");
+    add_framed(snapshot_.message, call.request.body);
+    call.streamed = true;
+    // Body::end() limits the wait for the response, because only it knows the size.
+    call.patience = {base::Duration(0), std::max(call.patience.write, kMinSnapshotWriteTimeout)};
+    base::HttpClient& client = *peer_->context.client;
+    client.open(std::move(call), [this](std::shared_ptr<base::HttpSender> exchange) {
+      body_->begin(std::move(exchange));
+      return std::make_unique<Receiver>(body_);
+    });
   });
-  return body_->end(snapshot_.write(*body_));
+  // The producer pins the store's state, which must not last while the peer saves the file.
+  const bool complete = std::exchange(snapshot_.write, nullptr)(*body_);
+  return body_->end(complete);
 }
 
 void SnapshotSender::stop() {

@@ -25,7 +25,7 @@ class SnapshotSender {
   base::HttpResult post(const PeerState::Address& address);
 
   const std::shared_ptr<PeerState> peer_;
-  const node::OutgoingSnapshot snapshot_;
+  node::OutgoingSnapshot snapshot_;  // used only by run()
   const std::shared_ptr<Body> body_;
 };
 

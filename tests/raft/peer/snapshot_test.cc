@@ -1,6 +1,7 @@
 // Snapshots between members: whole, or not at all, and the sender knows which.
 #include <gtest/gtest.h>
 
+#include "raft/peer/peer_state.h"
 #include "tests/raft/peer/test_member.h"
 
 namespace keelson::peer {
@@ -95,6 +96,26 @@ TEST_F(Snapshots, EndWithTheNetwork) {
   ASSERT_TRUE(b_.node.wait([&] { return !b_.node.snapshots.empty(); }));
   a_.network().stop();
   EXPECT_TRUE(arrived(false));
+}
+
+// Measuring a large store took longer than the peer waits on a silent connection.
+TEST_F(Snapshots, MayTakeLongToPrepare) {
+  send([](node::BodySink& sink) {
+    std::this_thread::sleep_for(kConnectionTimeout + std::chrono::seconds(1));
+    return sink.write("file");
+  });
+  ASSERT_TRUE(arrived(true));
+  EXPECT_EQ(b_.node.snapshots.at(0)->file, "file");
+}
+
+TEST_F(Snapshots, EndWithTheNetworkWhileTheyArePrepared) {
+  send([](node::BodySink& sink) {
+    while (!sink.aborted()) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    return sink.write("too late");
+  });
+  a_.network().stop();
+  EXPECT_TRUE(arrived(false));
+  EXPECT_TRUE(b_.node.snapshots.empty());
 }
 
 TEST_F(Snapshots, GoToMembersOnly) {
