@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "api/base/check.h"
+
 namespace keelson::core {
 
 bool Progress::should_send_append(Index last, Index commit) const {
@@ -33,6 +35,22 @@ void Progress::sent_append(Index last, uint64_t bytes, Index commit) {
   next_ = last.next();
   in_flight_.push_back({last, bytes});
   in_flight_bytes_ += bytes;
+}
+
+Message Progress::make_append(MemberId to, const Log& source, uint64_t max_bytes, Index commit) {
+  Message append = make_message(MessageType::kAppend, to);
+  append.index = Index(next_.value() - 1);
+  const std::optional<Term> term = source.term(append.index);
+  KEELSON_CHECK(term.has_value(), "an append needs the term of the previous entry");
+  append.log_term = *term;
+  append.commit = commit;
+  uint64_t bytes = 0;
+  if (next_ <= source.last().index && can_send_entries()) {
+    source.copy(next_, max_bytes, append.entries);
+    for (const Entry& entry : append.entries) bytes += entry.data.size();
+  }
+  sent_append(Index(append.index.value() + append.entries.size()), bytes, commit);
+  return append;
 }
 
 void Progress::sent_commit(Index commit) {

@@ -9,8 +9,11 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 
 #include "api/base/ids.h"
+#include "raft/core/log.h"
+#include "raft/core/message.h"
 
 namespace keelson::core {
 
@@ -42,6 +45,9 @@ class Progress {
   bool can_send_entries() const;
   // Records an append of `commit` and the entries from next() to `last` (none if next() - 1).
   void sent_append(Index last, uint64_t bytes, Index commit);
+  // Builds the next append, with up to `max_bytes` of entries from `source`, and records it.
+  // REQUIRES: `source` knows the term of the entry before next().
+  Message make_append(MemberId to, const Log& source, uint64_t max_bytes, Index commit);
   // Records the commit index of a heartbeat.
   void sent_commit(Index commit);
 
@@ -61,6 +67,9 @@ class Progress {
   void become_snapshot();
   // The follower received the snapshot at `index`; 0 means that sending failed.
   void report_snapshot(Index index);
+  // See Raft::set_stored_entries().
+  void set_stored_entries(std::optional<Index> after) { stored_after_ = after; }
+  bool next_is_stored() const { return stored_after_ && next_ > *stored_after_; }
 
  private:
   struct InFlight {
@@ -79,6 +88,7 @@ class Progress {
   std::deque<InFlight> in_flight_;  // ascending
   uint64_t in_flight_bytes_ = 0;
   InFlightLimits limits_;
+  std::optional<Index> stored_after_;
 };
 
 }  // namespace keelson::core

@@ -8,7 +8,7 @@
 //   election.cc     timeouts, votes, CheckQuorum
 //   replication.cc  appends, heartbeats, the commit index
 //   proposals.cc    proposals and ReadIndex requests
-//   snapshots.cc    snapshots for followers that need compacted entries
+//   snapshots.cc    snapshots and stored entries for followers that need compacted entries
 //   membership.cc   configuration changes and leadership transfer
 //
 // Not thread-safe. Messages from peers are validated and cannot violate a local invariant.
@@ -101,6 +101,13 @@ class Raft {
   // Discards entries up to `index`; followers that need them get a snapshot instead.
   // REQUIRES: `index` is applied.
   void compact_log(Index index);
+  // While `after` is set, the driver can read the entries after it from disk. If `member` needs
+  // compacted ones among them, it waits for send_stored_entries() instead of getting a snapshot.
+  // The setting ends with this member's leadership.
+  void set_stored_entries(MemberId member, std::optional<Index> after);
+  // Sends `member` the entries of `stored` that it needs next, as far as flow control allows.
+  // REQUIRES: `stored` is a committed part of the log.
+  void send_stored_entries(MemberId member, const Log& stored);
 
   Output output();
 

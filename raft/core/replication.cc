@@ -45,30 +45,16 @@ void Raft::broadcast_append(Leader& leader) {
   }
 }
 
-// Returns false if the follower needs a snapshot but has not been active recently.
+// Returns false if the follower needs compacted entries, and either the driver will supply them or
+// the follower has not been active recently.
 bool Raft::maybe_send_append(MemberId to, Progress& peer) {
-  Message append;
-  append.to = to;
-  append.index = Index(peer.next().value() - 1);
-  const std::optional<Term> term = log_.term(append.index);
-  if (!term) {
-    if (!peer.recently_active()) return false;
-    peer.become_snapshot();
-    append.type = MessageType::kSnapshot;
-    append.index = Index();
-    send(std::move(append));
+  if (log_.term(Index(peer.next().value() - 1))) {
+    send(peer.make_append(to, log_, config_.append_bytes, commit_));
     return true;
   }
-  append.type = MessageType::kAppend;
-  append.log_term = *term;
-  append.commit = commit_;
-  uint64_t bytes = 0;
-  if (peer.next() <= log_.last().index && peer.can_send_entries()) {
-    log_.copy(peer.next(), config_.append_bytes, append.entries);
-    for (const Entry& entry : append.entries) bytes += entry.data.size();
-  }
-  peer.sent_append(Index(append.index.value() + append.entries.size()), bytes, commit_);
-  send(std::move(append));
+  if (peer.next_is_stored() || !peer.recently_active()) return false;
+  peer.become_snapshot();
+  send(make_message(MessageType::kSnapshot, to));
   return true;
 }
 

@@ -1,7 +1,8 @@
-// Snapshots, for followers that need entries which the leader has compacted.
+// Snapshots and entries from disk, for followers that need entries which the leader has compacted.
 
 #include <algorithm>
 
+#include "api/base/check.h"
 #include "api/base/injected_bug.h"
 #include "raft/core/raft.h"
 
@@ -38,6 +39,24 @@ void Raft::report_snapshot(MemberId member, Index index) {
   if (leader != nullptr && leader->peers.contains(member)) {
     leader->peers.at(member).report_snapshot(index);
   }
+}
+
+void Raft::set_stored_entries(MemberId member, std::optional<Index> after) {
+  Leader* leader = std::get_if<Leader>(&role_);
+  if (leader != nullptr && leader->peers.contains(member)) {
+    leader->peers.at(member).set_stored_entries(after);
+  }
+}
+
+void Raft::send_stored_entries(MemberId member, const Log& stored) {
+  Leader* leader = std::get_if<Leader>(&role_);
+  if (leader == nullptr || !leader->peers.contains(member)) return;
+  Progress& peer = leader->peers.at(member);
+  const Index last = stored.last().index;
+  if (peer.next() <= stored.before().index || peer.next() > last.next()) return;
+  KEELSON_CHECK(stored.size() == 0 || last <= commit_, "stored entries must be committed");
+  while (peer.should_send_append(last, commit_))
+    send(peer.make_append(member, stored, config_.append_bytes, commit_));
 }
 
 }  // namespace keelson::core

@@ -99,6 +99,13 @@ class Node {
   void transfer_leadership(MemberId to, base::Done<TransferResult> done);
   void report_unreachable(MemberId member) { raft_.report_unreachable(member); }
   void report_snapshot(MemberId member, Index index) { raft_.report_snapshot(member, index); }
+  // For followers that need compacted entries; see core::Raft.
+  void set_stored_entries(MemberId member, std::optional<Index> after) {
+    raft_.set_stored_entries(member, after);
+  }
+  void send_stored_entries(MemberId member, const core::Log& stored) {
+    raft_.send_stored_entries(member, stored);
+  }
   void propose(Proposal proposal);
   // The leader's snapshot did not fit. Its size is unknown, so the disk counts as full for ten
   // election timeouts, and then the leader may send it again.

@@ -167,6 +167,7 @@ IoError Wal::lock(base::FileSystem& files, const WalOptions& options, Use use,
     IoError error = use == Use::kWrite ? files.open(path, OpenMode::kReadWrite, 0, held.file)
                                        : base::open_to_lock(files, path, held.file);
     if (error.ok()) error = held.file->lock_ofd();
+    if (error.ok()) error = held.file->size(held.bytes);
     if (!error.ok()) return error;
     out.push_back(std::move(held));
   }
@@ -290,6 +291,7 @@ IoError Wal::cut() {
   append_crc_frame(buffer_, crc_);
   append_frame(buffer_, RecordType::kMetadata, metadata_, {}, crc_);
   append_state(buffer_, state_, crc_);
+  held_.back().bytes = offset_;
   held_.push_back(std::move(next));
   offset_ = 0;
   cut_at_ = reserved_ = options_.segment_bytes;
@@ -341,11 +343,25 @@ IoError Wal::prepare_spare(uint64_t at_most) {
   return {};
 }
 
-void Wal::release(Index index, bool all) {
+size_t Wal::releasable(Index index, bool all) const {
   const size_t kept = all ? 1 : options_.min_segments;
-  std::lock_guard lock(side_mutex_);
+  size_t count = 0;
   // The segment that holds `index` is the last one whose first index is at or below it.
-  while (held_.size() > kept && held_[1].name.first <= index) {
+  while (held_.size() - count > kept && held_[count + 1].name.first <= index) ++count;
+  return count;
+}
+
+uint64_t Wal::releasable_bytes(Index index, bool all) const {
+  uint64_t bytes = 0;
+  for (const HeldSegment& each : std::span(held_).first(releasable(index, all)))
+    bytes += each.bytes;
+  return bytes;
+}
+
+bool Wal::release(Index index, bool all) {
+  const size_t count = releasable(index, all);
+  std::lock_guard lock(side_mutex_);
+  for (size_t i = 0; i < count; ++i) {
     released_.push_back(std::move(held_.front()));
     held_.erase(held_.begin());
   }
@@ -355,6 +371,7 @@ void Wal::release(Index index, bool all) {
   for (size_t i = 0; i + kOpenSegments < held_.size() && held_[i + 1].name.first <= index; ++i) {
     held_[i].file.reset();
   }
+  return count > 0;
 }
 
 // The oldest first, and none behind one that cannot be removed, so that no gap is ever left; the

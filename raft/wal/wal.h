@@ -33,6 +33,7 @@ struct WalOptions {
 struct HeldSegment {
   SegmentName name;
   std::unique_ptr<base::File> file;  // null once Wal::release() has closed it
+  uint64_t bytes = 0;                // its size, once it is complete
 };
 
 class Wal {
@@ -81,7 +82,10 @@ class Wal {
   // Gives up the segments that hold only entries below `index`, keeping `min_segments`, or one when
   // `all` of them have to go. They stay in the directory until remove_released(); those that a
   // crash leaves are given up again later.
-  void release(Index index, bool all = false);
+  // Returns whether it gave up any.
+  bool release(Index index, bool all = false);
+  // The size of the segments that release() would give up.
+  uint64_t releasable_bytes(Index index, bool all) const;
   // Prepares the next segment ahead of its need, filled with zeros, so that a cut costs little and
   // a sync in it changes no metadata. Nothing to do when there is one. With `at_most` bytes of
   // zeros in a call it takes several, and the disk is never busy with them for long. Any thread,
@@ -99,6 +103,7 @@ class Wal {
  private:
   Wal(base::FileSystem& files, WalOptions options) : files_(files), options_(std::move(options)) {}
   std::string path(const std::string& name) const { return options_.dir + "/" + name; }
+  size_t releasable(Index index, bool all) const;
   base::IoError cut();
   base::IoError take_spare(std::unique_ptr<base::File>& file, std::string& spare_path);
   base::IoError write_buffer();
