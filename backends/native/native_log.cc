@@ -52,7 +52,7 @@ NativeLog::NativeLog(NativeOptions options, NativeParts parts)
                  [this] { inbox_.run([this] { node_->no_space_for_snapshot(); }); }},
                 inbox_,
                 {[this]() -> node::Node& { return *node_; },
-                 [this](MemberId member, bool whole) { on_snapshot_sent(member, whole); },
+                 [this](MemberId to, bool whole) { catch_up_->on_snapshot_sent(to, whole); },
                  // Every reconnect reports the removal again; keep the first time.
                  [this] { removed_ = removed_.value_or(parts_.clock.now()); }}),
       random_(options_.seed),
@@ -172,6 +172,8 @@ absl::Status NativeLog::begin(const Recovery& recovery, const BootstrapPlan& pla
   node_ = std::make_unique<node::Node>(
       options, std::move(restored),
       node::NodeDependencies{*storage_, *this, network_.get(), parts_.clock, random_});
+  catch_up_ = std::make_unique<CatchUp>(
+      CatchUpParts{options_, parts_, encryption_, *storage_, *node_, inbox_, directory_.log()});
   if (members_.sole_voter(metadata_.member)) node_->campaign();
   node::Inputs nothing;
   turn(nothing);
@@ -245,6 +247,7 @@ void NativeLog::append(std::vector<backends::Proposal> proposals) {
 
 void NativeLog::read_barrier(base::Done<backends::BarrierReply> done) {
   if (sole_writer()) return std::move(done)({model::Error::kNone, Index(applied_)});
+  if (inbox_.reads_full()) return std::move(done)({model::Error::kTimeout, {}});
   inbox_.read([this, done = std::move(done)](std::optional<Index> index) mutable {
     if (index) return std::move(done)({model::Error::kNone, *index});
     std::move(done)({node_->suspended() ? model::Error::kNoLeader : model::Error::kTimeout, {}});
@@ -285,6 +288,7 @@ void NativeLog::stop() {
   thread_.reset();
   while (options_.stepped && wait_and_turn(base::Duration::zero())) {
   }
+  catch_up_->stop();
   network_.reset();
   storage_->flush_hard_state(true);
   node_->stop();
@@ -323,12 +327,15 @@ const core::Raft& NativeLog::raft() const {
 std::optional<base::MonotonicTime> NativeLog::step() {
   KEELSON_CHECK(options_.stepped && node_ != nullptr, "step() needs a started log without threads");
   (void)wait_and_turn(base::Duration::zero());
+  catch_up_->step();
   checkpointer_->step();
   return inbox_.empty() ? node_->next_wakeup() : parts_.clock.now();
 }
 
 void NativeLog::turn(node::Inputs& work) {
+  catch_up_->add_work(work);
   node_->process(work);
+  if (catch_up_->update_retention()) checkpointer_->released();
   storage_->sync_late();
   last_.store(node_->raft().log().last().index.value(), std::memory_order_relaxed);
   note_alone();

@@ -7,6 +7,7 @@
 //   checkpointer.h    writing checkpoints and removing old WAL segments
 //   log_encryption.h  encryption at rest
 //   log_members.h     cluster membership
+//   catch_up.h        entries from the WAL for a follower that got a snapshot
 //   peer_receiver.h   messages and snapshots from peers
 //
 // The node (raft/node) runs on the thread `log`. Proposals that arrive during a sync are written
@@ -14,7 +15,6 @@
 #pragma once
 
 #include <atomic>
-#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -26,6 +26,7 @@
 #include "api/base/threads.h"
 #include "backends/log.h"
 #include "backends/native/bootstrap.h"
+#include "backends/native/catch_up.h"
 #include "backends/native/checkpointer.h"
 #include "backends/native/directory.h"
 #include "backends/native/log_encryption.h"
@@ -67,7 +68,7 @@ class NativeLog final : public backends::Log, private node::Application {
   void reclaim(base::Done<model::Error> done) override;
   void stop() override;
 
-  // Runs one iteration of both threads. Returns when the next is due without new input, if ever.
+  // Runs one iteration of all threads. Returns when the next is due without new input, if ever.
   // REQUIRES: NativeOptions::stepped, and one thread for all calls.
   std::optional<base::MonotonicTime> step();
   // For inspection between steps. REQUIRES: as step(), and started.
@@ -107,19 +108,12 @@ class NativeLog final : public backends::Log, private node::Application {
   void update_peer(MemberId member);
   void update_all_peers();
   void on_snapshot_needed(core::Message message) override;
-  void on_snapshot_sent(MemberId member, bool succeeded);
   bool install(const core::Snapshot& snapshot, const core::HardState& state) override;
   absl::Status load_snapshot(const core::Snapshot& snapshot);
   MemberId electable_successor() const;
   void finish_step_down(model::Error error);
   void report_late_heartbeat();
   void check_deadlines();
-
-  // A snapshot that a follower is receiving or loading. The entries after it must be retained.
-  struct SnapshotInFlight {
-    Index index;
-    base::MonotonicTime until;
-  };
 
   const NativeOptions options_;
   const NativeParts parts_;
@@ -139,11 +133,11 @@ class NativeLog final : public backends::Log, private node::Application {
   LogMembers members_;
   std::unique_ptr<WalStorage> storage_;
   std::unique_ptr<node::Node> node_;
+  std::unique_ptr<CatchUp> catch_up_;
   std::optional<wal::SnapshotRecord> saved_;   // a checkpoint that the log has not noted yet
   std::vector<MemberChange> changes_;          // of the entries that are being handed out
   std::vector<backends::LogEntry> committed_;  // scratch
   uint64_t change_id_ = 0;
-  std::map<MemberId, SnapshotInFlight> sending_;
   std::optional<base::MonotonicTime> removed_;  // when this member learned of its removal
   std::vector<base::Done<model::Error>> stepping_down_;
   std::optional<base::MonotonicTime> heartbeat_due_;  // while this member leads others

@@ -15,11 +15,8 @@
 namespace keelson::native {
 
 namespace {
-// As in etcd: how long a follower may take to load a snapshot, and how long a removed member keeps
-// running so that its peers learn of the commit.
-constexpr base::Duration kSnapshotLoadTimeout = std::chrono::seconds(30);
+// As in etcd: how long a removed member keeps running so that its peers learn of the commit.
 constexpr base::Duration kRemovalGracePeriod = std::chrono::seconds(1);
-constexpr base::MonotonicTime kNever{base::Duration::max()};
 }  // namespace
 
 absl::Status NativeLog::connect() {
@@ -46,13 +43,7 @@ void NativeLog::update_all_peers() {
 }
 
 Index NativeLog::applied() {
-  Index out(applied_.load(std::memory_order_relaxed));
-  if (sending_.empty() || node_->raft().log().bytes() > options_.kept_for_snapshot_bytes)
-    return out;
-  // A former leader sends no entries, and holding them would make it drop the new leader's.
-  if (node_->raft().role() != core::Role::kLeader) return out;
-  for (const auto& [member, sending] : sending_) out = std::min(out, sending.index);
-  return out;
+  return Index(applied_.load(std::memory_order_relaxed));
 }
 
 void NativeLog::on_snapshot_needed(core::Message message) {
@@ -64,20 +55,10 @@ void NativeLog::on_snapshot_needed(core::Message message) {
   }
   KEELSON_LOG(parts_.logger, kInfo, "sending a snapshot to a member",
               {"to", base::hex_id(to.value())}, {"index", source->index().value()});
-  sending_[to] = {source->index(), kNever};
-  network_->send_snapshot(sent_snapshot(std::move(message), std::move(source), parts_.logger));
-}
-
-void NativeLog::on_snapshot_sent(MemberId member, bool succeeded) {
-  const auto found = sending_.find(member);
-  if (found == sending_.end()) return;
-  const Index index = found->second.index;
-  if (succeeded) {
-    found->second.until = parts_.clock.now() + kSnapshotLoadTimeout;
-  } else {
-    sending_.erase(found);
-  }
-  node_->report_snapshot(member, succeeded ? index : Index());
+  node::OutgoingSnapshot snapshot =
+      sent_snapshot(std::move(message), std::move(source), parts_.logger);
+  catch_up_->begin(snapshot);
+  network_->send_snapshot(std::move(snapshot));
 }
 
 void NativeLog::transfer(MemberId to, base::Done<model::Error> done) {
@@ -140,10 +121,7 @@ void NativeLog::check_deadlines() {
   if (!stepping_down_.empty() && electable_successor() == MemberId()) {
     finish_step_down(model::Error::kNoLeader);
   }
-  if (!removed_ && sending_.empty()) return;
-  const base::MonotonicTime now = parts_.clock.now();
-  std::erase_if(sending_, [&](const auto& each) { return each.second.until < now; });
-  if (!removed_ || now - *removed_ < kRemovalGracePeriod) return;
+  if (!removed_ || parts_.clock.now() - *removed_ < kRemovalGracePeriod) return;
   removed_.reset();
   on_fatal_error("the member has been permanently removed from the cluster");
 }

@@ -56,8 +56,8 @@ struct NativeOptions {
   // `kept_bytes`. A follower that needs older ones gets a snapshot. As in etcd, 0 means 5,000.
   uint64_t kept_entries = kDefaultCatchupEntries;
   uint64_t kept_bytes = uint64_t{48} << 20;
-  // The limit while a member receives and loads a snapshot, after which it needs them all.
-  uint64_t kept_for_snapshot_bytes = uint64_t{1} << 30;
+  // WAL retained for a member that got a snapshot: at most this plus twice the snapshot's size.
+  uint64_t retained_wal_bytes = uint64_t{4} << 30;
   uint64_t inflight_bytes = uint64_t{64} << 20;  // sent to one member and not yet acknowledged
   uint64_t append_bytes = uint64_t{1} << 20;     // of entries in one message; one may have more
   // Seeds the randomized election timeout, so it should differ between members.

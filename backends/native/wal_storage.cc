@@ -1,5 +1,6 @@
 #include "backends/native/wal_storage.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <utility>
@@ -106,8 +107,28 @@ bool WalStorage::record_checkpoint(const wal::SnapshotRecord& record) {
   if (!has_space(0, 0)) return failed();
   // The state in the log may lag behind what is committed.
   if (!write({}) || !require(files_->append_snapshot(record)) || !sync()) return true;
-  files_->release(record.index, parts_.encryption.reencrypting());
+  checkpoint_ = record.index;
+  release();
   return true;
+}
+
+// Space returns without waiting for the next checkpoint, which may need that space. Most calls do
+// not reach Wal::release(), whose lock is held while a segment is removed.
+bool WalStorage::retain_from(std::optional<Index> first) {
+  if (std::exchange(retained_from_, first) == first || failed()) return false;
+  const Index index = std::min(checkpoint_, first.value_or(checkpoint_));
+  return files_->releasable_bytes(index, parts_.encryption.reencrypting()) > 0 && release();
+}
+
+uint64_t WalStorage::retained_bytes(Index first) const {
+  if (first >= checkpoint_) return 0;
+  const bool all = parts_.encryption.reencrypting();
+  return files_->releasable_bytes(checkpoint_, all) - files_->releasable_bytes(first, all);
+}
+
+bool WalStorage::release() {
+  return files_->release(std::min(checkpoint_, retained_from_.value_or(checkpoint_)),
+                         parts_.encryption.reencrypting());
 }
 
 absl::Status WalStorage::restart_after(const wal::SnapshotRecord& record,

@@ -40,6 +40,11 @@ class WalStorage final : public node::Storage {
   // Records a saved checkpoint and releases the segments before it. False: the disk has no space
   // for the record; the caller must retry, because the release is what frees space.
   [[nodiscard]] bool record_checkpoint(const wal::SnapshotRecord& record);
+  // Keeps the segments with entries from `first` on, even if a checkpoint covers them; nullopt ends
+  // that. Returns true if this released segments.
+  [[nodiscard]] bool retain_from(std::optional<Index> first);
+  // The disk space that retain_from(first) costs.
+  uint64_t retained_bytes(Index first) const;
   // Continues the WAL after a snapshot from the leader, discarding all earlier entries.
   absl::Status restart_after(const wal::SnapshotRecord& record, const core::HardState& state);
   // Starts a new segment. False: the disk is full, or see failure().
@@ -57,6 +62,7 @@ class WalStorage final : public node::Storage {
 
  private:
   bool write(std::span<const core::Entry> entries);
+  bool release();
   bool require(const base::IoError& error);
 
   const WalStorageParts parts_;
@@ -68,6 +74,8 @@ class WalStorage final : public node::Storage {
   base::MonotonicTime next_space_error_;  // rate-limits the log message
   bool unsynced_ = false;                 // only with acknowledge_before_sync
   uint64_t taken_ = 0;
+  Index checkpoint_;  // the last one that this process recorded
+  std::optional<Index> retained_from_;
 };
 
 }  // namespace keelson::native

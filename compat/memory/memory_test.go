@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -184,6 +185,68 @@ func TestFollower(t *testing.T) {
 	eventually(t, write(rpctypes.ErrNoSpace))
 	compact(t, c)
 	eventually(t, write(nil))
+}
+
+// The leader kept the entries after a snapshot in memory only, so a follower that was slow to load
+// it got another one.
+func TestOneSnapshotUnderLoad(t *testing.T) {
+	// The missed writes fill three WAL segments.
+	const keys, rounds, limitMiB = 3000, 20, 128
+	flags := []string{fmt.Sprint("--memory-limit-bytes=", limitMiB*mib), "--election-timeout=3000",
+		"--max-wals=1"}
+	members, err := harness.NewCluster(harness.Options{Kind: harness.Native, Dir: t.TempDir(), Flags: flags}, 3)
+	check(t, err)
+	for _, m := range members {
+		t.Cleanup(m.Kill)
+	}
+	leading, err := harness.AwaitLeader(members, time.Minute)
+	check(t, err)
+	leader, follower := members[leading], members[(leading+1)%3]
+	c := connect(t, leader)
+	overwrite := func() {
+		check(t, apply(t, c, keys, put))
+		compact(t, c)
+	}
+	check(t, follower.Stop())
+	overwrite()
+	overwrite()
+
+	// The follower is paused while it loads the snapshot, or just after that.
+	follower.ReadyTimeout = 5 * time.Minute
+	started := make(chan error, 1)
+	go func() { started <- follower.Start() }()
+	const received = "received a snapshot"
+	check(t, follower.AwaitLog(received, time.Minute))
+	follower.Signal(syscall.SIGSTOP)
+	for range rounds {
+		overwrite()
+	}
+	follower.Signal(syscall.SIGCONT)
+	for range rounds / 4 {
+		overwrite()
+	}
+	check(t, <-started)
+
+	eventually(t, func() error {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		want, err := c.HashKV(ctx, leader.Address(), 0)
+		check(t, err)
+		got, err := c.HashKV(ctx, follower.Address(), want.Header.Revision)
+		if err == nil && got.Hash != want.Hash {
+			err = fmt.Errorf("the follower's hash is %d, want %d", got.Hash, want.Hash)
+		}
+		return err
+	})
+	if got := strings.Count(follower.Log(), received); got != 1 {
+		t.Errorf("the follower got %d snapshots, want 1:\n%s", got, leader.LogTail(8000))
+	}
+	written := float64(rounds*keys*valueSize) / mib
+	peak := statusMiB(t, leader, "VmHWM") - statusMiB(t, leader, "RssFile")
+	t.Logf("the leader's peak was %.0f MiB; the follower missed %.0f MiB", peak, written)
+	if peak > written*2/3 {
+		t.Error("the leader kept the missed entries in memory")
+	}
 }
 
 func ignoreNoSpace(err error) error {

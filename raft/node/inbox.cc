@@ -7,6 +7,21 @@
 
 namespace keelson::node {
 
+namespace {
+constexpr size_t kMaxQueuedHeartbeats = 1024;
+
+// A follower takes no input while it loads a snapshot, and the leader sends it a heartbeat for
+// every batch of reads. Raft tolerates their loss, so in a long queue the newest replaces the last.
+bool replace_heartbeat(std::vector<core::Message>& queue, core::Message& message) {
+  if (queue.size() < kMaxQueuedHeartbeats || message.type != core::MessageType::kHeartbeat ||
+      queue.back().type != message.type || queue.back().term > message.term) {
+    return false;
+  }
+  queue.back() = std::move(message);
+  return true;
+}
+}  // namespace
+
 // Only the first input wakes the thread.
 template <class Add>
 void Inbox::put(Add add) {
@@ -32,12 +47,16 @@ void Inbox::propose(std::vector<Proposal> proposals) {
 void Inbox::receive(core::Message message) {
   // Peers keep sending after close(), so accepting their messages would prevent shutdown.
   put([&](Inputs& inputs) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    if (!closed_) inputs.messages.push_back(std::move(message));
+    if (!closed_ && !replace_heartbeat(inputs.messages, message))
+      inputs.messages.push_back(std::move(message));
   });
 }
 
 void Inbox::read(ReadDone done) {
-  put([&](Inputs& inputs) { inputs.reads.push_back(std::move(done)); });
+  put([&](Inputs& inputs) {
+    inputs.reads.push_back(std::move(done));
+    queued_reads_.store(inputs.reads.size(), std::memory_order_relaxed);
+  });
 }
 
 void Inbox::run(Task task) {
@@ -72,6 +91,7 @@ bool Inbox::wait(Inputs& inputs, std::optional<base::Duration> timeout) {
   }
   waiting_ = false;
   std::swap(inputs, inputs_);
+  queued_reads_.store(0, std::memory_order_relaxed);
   return !closed_ || !inputs.empty();
 }
 

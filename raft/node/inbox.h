@@ -1,6 +1,7 @@
 // The queue that carries inputs from other threads to the node's thread.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <optional>
 #include <string>
@@ -40,6 +41,9 @@ class Inbox {
   void propose(std::vector<Proposal> proposals);
   void receive(core::Message message);
   void read(ReadDone done);
+  // Whether further reads should be refused. They pile up while the node loads a snapshot, even
+  // those whose clients have given up.
+  bool reads_full() const { return queued_reads_.load(std::memory_order_relaxed) >= kMaxReads; }
   void run(Task task);
   // Makes wait() return false once the queue is drained.
   void close();
@@ -51,6 +55,8 @@ class Inbox {
   bool wait(Inputs& inputs, std::optional<base::Duration> timeout);
 
  private:
+  static constexpr size_t kMaxReads = 100'000;
+
   template <class Add>
   void put(Add add);
 
@@ -59,6 +65,7 @@ class Inbox {
   Inputs inputs_ ABSL_GUARDED_BY(mutex_);
   bool waiting_ ABSL_GUARDED_BY(mutex_) = false;  // wait() needs a notification
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
+  std::atomic<size_t> queued_reads_{0};  // written under mutex_
 };
 
 }  // namespace keelson::node

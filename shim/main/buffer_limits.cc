@@ -21,7 +21,6 @@ void scale(const ServeOptions& options, Bytes& bytes, uint64_t divisor, uint64_t
 
 void limit_buffers(const ServeOptions& options, native::NativeOptions& out) {
   scale(options, out.kept_bytes, 16, 2);
-  scale(options, out.kept_for_snapshot_bytes, 6, 8);
   scale(options, out.inflight_bytes, 32, 2);
 }
 

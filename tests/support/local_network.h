@@ -3,6 +3,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -34,13 +35,27 @@ class LocalNetwork {
   // Everything that lies there now, in its order. False: that was nothing.
   bool deliver() {
     std::deque<Parcel> now = std::exchange(under_way_, {});
-    for (Parcel& parcel : now) deliver(parcel);
+    for (Parcel& parcel : now) {
+      if (parcel.body && holds_snapshots_) {
+        held_.push_back(std::move(parcel));
+      } else {
+        deliver(parcel);
+      }
+    }
     return !now.empty();
   }
   int snapshots() const { return snapshots_; }  // that came whole
   int failed_snapshots() const { return failed_snapshots_; }
   // The next ones do not arrive.
   void lose_snapshots(int count) { lost_snapshots_ = count; }
+  // While set, snapshots stay in transfer.
+  void hold_snapshots(bool on) {
+    holds_snapshots_ = on;
+    for (Parcel& parcel : std::exchange(held_, {})) under_way_.push_back(std::move(parcel));
+  }
+  size_t held_snapshots() const { return held_.size(); }
+  // If set, it sees each message that would arrive, and returns false to drop it.
+  std::function<bool(const core::Message&)> filter;
 
  private:
   struct Parcel {
@@ -90,7 +105,8 @@ class LocalNetwork {
     const MemberId to = parcel.message.to;
     const bool arrives = reaches(parcel.from, to);
     if (!parcel.body) {
-      if (arrives) inbound_[to]->on_message(std::move(parcel.message));
+      if (arrives && (!filter || filter(parcel.message)))
+        inbound_[to]->on_message(std::move(parcel.message));
       return;
     }
     bool whole = false;
@@ -109,7 +125,8 @@ class LocalNetwork {
 
   std::map<MemberId, node::Inbound*> inbound_;
   std::set<MemberId> cut_off_;
-  std::deque<Parcel> under_way_;
+  std::deque<Parcel> under_way_, held_;
+  bool holds_snapshots_ = false;
   int snapshots_ = 0, failed_snapshots_ = 0, lost_snapshots_ = 0;
 };
 
