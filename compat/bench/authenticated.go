@@ -18,11 +18,11 @@ func authenticated(size sizes) (bool, error) {
 		{"anonymous", harness.Options{Kind: harness.Native}, nil},
 		{authenticatedName, harness.Options{Kind: harness.Native, Flags: []string{"--auth-token=" + *authToken}}, nil},
 	}, []phase{{"create", runCreate}, {"get", runGet}}, []goal{
-		{"create", "authenticated create: CPU us", cpuOf, 1.15, false},
-		{"get", "authenticated get: CPU us", cpuOf, 1.15, false},
+		{"create", "authenticated create: CPU us", cpuOf, atMost(1.15)},
+		{"get", "authenticated get: CPU us", cpuOf, atMost(1.15)},
 	})
 	r.prepare = func(targets []*target) error { return logIn(targets[1]) }
-	return r.compareVariants(size)
+	return r.compareVariants(authenticatedName, "Authentication", size)
 }
 
 // logIn enables auth and replaces the target's connections with those of a user without the root role.

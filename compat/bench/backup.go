@@ -23,8 +23,8 @@ func backups(size sizes) (bool, error) {
 		{"plain", harness.Options{Kind: harness.Native}, nil},
 		{backupName, harness.Options{Kind: harness.Native, Flags: []string{"--backup-url=" + root}}, nil},
 	}, []phase{{"create", runCreate}}, []goal{
-		{"create", "create with continuous backup: CPU us", cpuOf, 1.1, false},
-		{"create", "create with continuous backup: p99 ms", func(s sample) float64 { return s.p99 }, 1.2, false},
+		{"create", "create with continuous backup: CPU us", cpuOf, atMost(1.1)},
+		{"create", "create with continuous backup: p99 ms", func(s sample) float64 { return s.p99 }, atMost(1.2)},
 	})
 	// The first full backup is not part of the measurement, and the member is the writer afterwards.
 	r.prepare = func(targets []*target) error {
@@ -37,5 +37,5 @@ func backups(size sizes) (bool, error) {
 		}
 		return nil
 	}
-	return r.compareVariants(size)
+	return r.compareVariants(backupName, "Continuous backup", size)
 }

@@ -20,14 +20,14 @@ func kinePhases() []phase {
 }
 
 var kineGoals = []goal{
-	{"create", "create: per second", rateOf, 5, true},
-	{"create", "create: CPU us", cpuOf, .15, false},
-	{"update", "update: per second", rateOf, 5, true},
-	{"update", "update: CPU us", cpuOf, .15, false},
-	{"get", "get: CPU us", cpuOf, .05, false},
-	{"list", "list of 10,000: per second", rateOf, 20, true},
-	{"watch", "event at one of 50 watchers: p99 ms", p99Of, .1, false},
-	{"watch", "resident with 50 watchers: MiB", rssOf, 1, false},
+	{"create", "create: per second", rateOf, atLeast(5)},
+	{"create", "create: CPU us", cpuOf, atMost(.15)},
+	{"update", "update: per second", rateOf, atLeast(5)},
+	{"update", "update: CPU us", cpuOf, atMost(.15)},
+	{"get", "get: CPU us", cpuOf, atMost(.05)},
+	{"list", "list of 10,000: per second", rateOf, atLeast(20)},
+	{"watch", "event at one of 50 watchers: p99 ms", p99Of, atMost(.1)},
+	{"watch", "resident with 50 watchers: MiB", rssOf, atMost(1)},
 }
 
 // comparison is one database under both servers.
@@ -86,8 +86,7 @@ func (c comparison) run() (bool, error) {
 	if err := r.allRounds(); err != nil {
 		return false, err
 	}
-	fmt.Println(c.title)
-	return r.report(os.Stdout), nil
+	return r.report("kine", c.title)
 }
 
 func onPostgres(database *harness.PostgresServer) []contender {

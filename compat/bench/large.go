@@ -13,18 +13,34 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// loadFast writes `n` objects in transactions of 100 puts, where only the state matters.
-func (t *target) loadFast(prefix string, n int) error {
-	const batch = 100
+// loadFast writes `n` objects in transactions of many puts, where only the state matters.
+func (t *target) loadFast(prefix string, n int) (err error) {
+	t.objects[prefix], err = t.putAll(n, len(t.value), func(i int) (string, string) {
+		key := objectKey(prefix, i)
+		return key, t.valueFor(key)
+	})
+	return err
+}
+
+// putAll writes `n` keys and values of about `valueBytes` in batches, and gives their revisions.
+func (t *target) putAll(n, valueBytes int, object func(i int) (key, value string)) ([]int64, error) {
+	batch := max(1, min(100, (1<<20)/valueBytes)) // within etcd's limits for a transaction
+	revisions := make([]int64, n)
 	_, err := drive(20, (n+batch-1)/batch, func(ctx context.Context, caller, i int) error {
 		var puts []clientv3.Op
 		for j := i * batch; j < min(n, (i+1)*batch); j++ {
-			puts = append(puts, clientv3.OpPut(objectKey(prefix, j), t.value))
+			puts = append(puts, clientv3.OpPut(object(j)))
 		}
-		_, err := t.client(caller).Txn(ctx).Then(puts...).Commit()
-		return err
+		answer, err := t.client(caller).Txn(ctx).Then(puts...).Commit()
+		if err != nil {
+			return err
+		}
+		for j := range puts {
+			revisions[i*batch+j] = answer.Header.Revision
+		}
+		return nil
 	})
-	return err
+	return revisions, err
 }
 
 // largeList measures two lists of everything at once; an operation is one of them.
@@ -61,19 +77,10 @@ func largeList(t *target, size sizes) (sample, error) {
 func restart(t *target, size sizes) (sample, error) {
 	t.disconnect()
 	t.server.Kill()
-	start := time.Now()
-	if err := t.server.Start(); err != nil {
-		return sample{}, err
-	}
-	client, err := t.server.Client()
+	took, err := t.startAndRead()
 	if err != nil {
 		return sample{}, err
 	}
-	t.clients = []*clientv3.Client{client}
-	if _, err := client.Get(context.Background(), objectKey(writePrefix, 0)); err != nil {
-		return sample{}, err
-	}
-	took := time.Since(start)
 	s, err := measured(t, calls(1, 1, func(ctx context.Context, _, _ int) error {
 		found, err := t.list(ctx, 0, writePrefix)
 		if err == nil && found != size.stored {
@@ -83,6 +90,24 @@ func restart(t *target, size sizes) (sample, error) {
 	}))
 	s.p50, s.p99 = took.Seconds()*1e3, 0
 	return s, err
+}
+
+// startAndRead starts a single member that is down, and gives the time until its first linearizable read. It leaves
+// the target with one connection.
+func (t *target) startAndRead() (time.Duration, error) {
+	start := time.Now()
+	if err := t.server.Start(); err != nil {
+		return 0, err
+	}
+	client, err := t.server.Client()
+	if err != nil {
+		return 0, err
+	}
+	t.clients = []*clientv3.Client{client}
+	ctx, cancel := context.WithTimeout(context.Background(), t.server.ReadyTimeout)
+	defer cancel()
+	err = t.getObject(ctx, 0, writePrefix, 0)
+	return time.Since(start), err
 }
 
 // pausing measures the worst put of a load that runs while `size.compacted` revisions are compacted
@@ -190,8 +215,8 @@ func putUntil(ctx context.Context, t *target, caller int, stop <-chan struct{}) 
 			return latencies, nil
 		default:
 		}
-		start := time.Now()
-		if _, err := t.client(caller).Put(ctx, key, t.value); err != nil {
+		value, start := t.valueFor(key), time.Now()
+		if _, err := t.client(caller).Put(ctx, key, value); err != nil {
 			return latencies, err
 		}
 		latencies = append(latencies, time.Since(start))

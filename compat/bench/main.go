@@ -2,294 +2,188 @@
 //
 // Every phase runs on both servers in turn, with the same loader, and the table shows the median of
 // the rounds. The figure to trust is the server's CPU time per operation, from the scheduler's count
-// of nanoseconds of each of its threads: the loader shares the machine with both servers.
+// of nanoseconds: the loader shares the machine with both servers.
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
-	"slices"
-	"time"
-
-	"keelson/compat/harness"
+	"runtime/debug"
+	"strings"
 )
+
+const usage = `usage: ./dev bench [FLAG...]
+       ./dev bench plot DIRECTORY FILE...   draw the results of -json as SVG files
+
+Runs, for -run:
+  headline     three members with mTLS, 4 KiB objects, 100 callers and one
+  single       one member in plaintext, 1 KiB objects; also encryption, authentication and backup
+  large-store  memory, restart, slowest write and bytes written with -objects objects
+  growth       Keelson's CPU per create and hot get with -objects objects, and with a tenth of them
+  cluster      the load of a Kubernetes cluster of -nodes nodes, at a fixed rate
+
+Flags:
+`
 
 var (
-	short  = flag.Bool("short", false, "small sizes and one round, to see that it works")
-	rounds = flag.Int("rounds", 0, "rounds of every phase (default 5; 1 with -short)")
-	only   = flag.String("only", "", "regular expression: phases to run; creates of other phases run as needed")
+	runNames = flag.String("run", "", "comma-separated runs (default headline,single; with -only, single)")
+	short    = flag.Bool("short", false, "small sizes and one round, to see that it works")
+	rounds   = flag.Int("rounds", 0,
+		"rounds of every phase (default 5; 3 for headline; 1 for large-store, growth and cluster, and with -short)")
+	only = flag.String("only", "",
+		"regular expression: phases of single, headline or -members to run; creates of other phases run as needed")
 	folder = flag.String("dir", "", "where the data folders go (default: the temporary folder); a real disk")
 	kine   = flag.Bool("kine", false, "measure the SQL backends against kine 0.17.6 instead")
-	many   = flag.Int("members", 1, "measure clusters of so many members, 2 to 9, in place of single ones")
-	peers  = flag.Bool("etcd-only", false, "measure etcd alone, to hold the loader against another")
+	many   = flag.Int("members", 1,
+		"measure plaintext clusters of 2 to 9 members, with leader kills; with -run, the members of headline and cluster")
+	peers       = flag.Bool("etcd-only", false, "measure etcd alone, to hold the loader against another")
+	keelsonOnly = flag.Bool("keelson-only", false, "measure Keelson alone")
+	jsonFile    = flag.String("json", "", "also write the results to this file")
 
 	authToken = flag.String("auth-token", "simple", "the server's --auth-token in the phase \"authenticated\"")
+
+	objects    = flag.Int("objects", 0, "objects of large-store (default 400,000) and of growth (default 2,000,000)")
+	valueBytes = flag.Int("value-bytes", 0,
+		"size of an object in headline, large-store and cluster (default 4096), and in growth (default 1024)")
+	memoryLimit = flag.Int64("memory-limit-bytes", 0, "Keelson's --memory-limit-bytes, against etcd and in growth")
+	coldRestart = flag.Bool("cold", false, "large-store: evict the data files from the page cache before the restart")
+	nodes       = flag.Int("nodes", 0, "cluster: nodes, each of which renews its lease every 10 s (default 100,000)")
+	duration    = flag.Duration("duration", 0, "cluster: how long the load lasts on each server (default 1m)")
 )
 
-// runner holds the samples: phase -> server -> one per round.
-type runner struct {
-	size       sizes
-	members    int // of each contender
-	root       string
-	contenders []contender // the peer, and Keelson
-	phases     []phase     // of a round
-	goals      []goal
-	database   *harness.PostgresServer // that both use, if they do
-	prepare    func([]*target) error   // runs before the phases of each round; may be nil
-	only       *regexp.Regexp
-	samples    map[string]map[string][]sample
-}
+// A run prints its tables and tells whether all their goals were met.
+type run func() (bool, error)
 
-func newRunner(contenders []contender, phases []phase, goals []goal) *runner {
-	return &runner{contenders: contenders, phases: phases, goals: goals, members: 1,
-		samples: map[string]map[string][]sample{}, only: regexp.MustCompile(*only)}
+var runs = map[string]run{
+	"headline": headline, "single": againstEtcd, "large-store": largeStore, "growth": growth, "cluster": clusterLoad,
 }
 
 func main() {
-	flag.Parse()
-	against := againstEtcd
-	switch {
-	case *kine:
-		against = againstKine
-	case *many != 1:
-		against = clusters
+	flag.Usage = func() {
+		fmt.Fprint(os.Stderr, usage)
+		flag.PrintDefaults()
 	}
-	met, err := against()
+	flag.Parse()
+	// The loader's heap is small and turns over fast. Collecting it less often leaves more of the cores to the servers.
+	debug.SetGCPercent(400)
+	chosen, err := chooseRuns()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
-		os.Exit(1)
+		os.Exit(2)
 	}
-	if !met {
-		os.Exit(3)
-	}
-}
-
-func againstEtcd() (bool, error) {
-	r := newRunner(etcdContenders(), roundPhases(), etcdGoals)
-	r.heed(fullSizes(), shortSizes())
-	if err := r.inFolder(r.all); err != nil {
-		return false, err
-	}
-	met := r.report(os.Stdout)
-	for _, part := range []struct {
-		name string
-		run  func(sizes) (bool, error)
-	}{{sealedCreate, protected}, {authenticatedName, authenticated}, {backupName, backups}} {
-		if *peers || !r.wanted(part.name) {
-			continue
-		}
-		partMet, err := part.run(r.size)
+	status := 0
+	for _, one := range chosen {
+		met, err := one()
 		if err != nil {
-			return false, err
+			fmt.Fprintln(os.Stderr, "bench:", err)
+			os.Exit(1)
 		}
-		met = met && partMet
-	}
-	return met, nil
-}
-
-// compareVariants runs all phases on two configurations of Keelson and prints a table of their own.
-func (r *runner) compareVariants(size sizes) (bool, error) {
-	r.size, r.only = size, regexp.MustCompile("")
-	if err := r.inFolder(r.allRounds); err != nil {
-		return false, err
-	}
-	fmt.Println()
-	return r.report(os.Stdout), nil
-}
-
-// heed takes the sizes and the contenders that the flags ask for.
-func (r *runner) heed(full, small sizes) {
-	r.size = full
-	if *short {
-		r.size = small
-	}
-	if *rounds > 0 {
-		r.size.rounds, r.size.pauseTimes = *rounds, *rounds
-	}
-	if *peers {
-		r.contenders = r.contenders[:1]
-	}
-}
-
-// inFolder runs the work with a folder for its data.
-func (r *runner) inFolder(work func() error) error {
-	root, err := os.MkdirTemp(*folder, "keelson-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(root)
-	r.root = root
-	return work()
-}
-
-func (r *runner) all() error {
-	if err := r.allRounds(); err != nil {
-		return err
-	}
-	if err := r.loaded("large list", r.size.large, r.size.rounds, largeList); err != nil {
-		return err
-	}
-	if err := r.loaded("restart", r.size.stored, r.size.rounds, restart); err != nil {
-		return err
-	}
-	return r.loaded("compaction", 0, r.size.pauseTimes, pausing)
-}
-
-func (r *runner) allRounds() error {
-	start := time.Now()
-	for round := range r.size.rounds {
-		progress("round %d of %d (%.0f s so far)", round+1, r.size.rounds, time.Since(start).Seconds())
-		if err := r.round(round); err != nil {
-			return err
+		if !met {
+			status = 3
 		}
 	}
-	return nil
+	os.Exit(status)
 }
 
-func progress(format string, arguments ...any) {
-	fmt.Fprintf(os.Stderr, format+"\n", arguments...)
+func chooseRuns() ([]run, error) {
+	if flag.Arg(0) == "plot" && flag.NArg() >= 3 {
+		return []run{func() (bool, error) { return true, plot(flag.Arg(1), flag.Args()[2:]) }}, nil
+	}
+	if err := checkFlags(); err != nil {
+		return nil, err
+	}
+	switch {
+	case *runNames != "":
+	case *kine:
+		return []run{againstKine}, nil
+	case *many != 1:
+		return []run{clusters}, nil
+	case *only != "":
+		return []run{againstEtcd}, nil
+	default:
+		return []run{headline, againstEtcd}, nil
+	}
+	var chosen []run
+	for name := range strings.SplitSeq(*runNames, ",") {
+		if runs[name] == nil {
+			return nil, fmt.Errorf("-run: there is no run %q; -help lists them", name)
+		}
+		chosen = append(chosen, runs[name])
+	}
+	return chosen, nil
 }
 
-// open starts one fresh server of each kind; the function it gives ends them.
-func (r *runner) open() ([]*target, func(), error) {
-	var targets []*target
-	end := func() {
-		for _, t := range targets {
-			t.close()
-		}
+// checkFlags finds mistakes before minutes are spent on measuring.
+func checkFlags() error {
+	if _, err := regexp.Compile(*only); err != nil {
+		return fmt.Errorf("-only: %w", err)
 	}
-	for _, c := range r.contenders {
-		t, err := openTarget(c, r.root, r.members)
-		if err != nil {
-			end()
-			return nil, nil, err
-		}
-		targets = append(targets, t)
+	switch {
+	case flag.NArg() > 0:
+		return errors.New("the only command is \"plot DIRECTORY FILE...\"; -help lists the flags")
+	case *kine && *runNames != "":
+		return errors.New("-kine cannot be combined with -run")
+	case *peers && *keelsonOnly:
+		return errors.New("-etcd-only cannot be combined with -keelson-only")
+	case *many < 1 || *many >= connections:
+		return fmt.Errorf("-members: %d is not from 1 to %d", *many, connections-1)
+	case *objects != 0 && *objects < 100, *nodes != 0 && *nodes < 100:
+		return errors.New("-objects and -nodes must be at least 100")
+	case *valueBytes != 0 && (*valueBytes < minValueBytes || *valueBytes > 1<<20):
+		return fmt.Errorf("-value-bytes: %d is not from %d to %d", *valueBytes, minValueBytes, 1<<20)
+	case *duration != 0 && duration.Seconds() < 1:
+		return errors.New("-duration must be at least 1s")
+	case *memoryLimit < 0:
+		return errors.New("-memory-limit-bytes must not be negative")
 	}
-	return targets, end, nil
-}
-
-func (r *runner) measure(p phase, targets []*target) error {
-	for _, t := range targets {
-		s, err := r.sampled(p, t)
-		if err != nil {
-			return fmt.Errorf("%s: %w", p.name, err)
-		}
-		if r.samples[p.name] == nil {
-			r.samples[p.name] = map[string][]sample{}
-		}
-		r.samples[p.name][t.name] = append(r.samples[p.name][t.name], s)
-		progress("  %-18s %-8s %9.0f/s %9.2f us CPU each, %5.2f s CPU, p50 %.2f p99 %.2f worst %.1f ms, %.0f MiB%s",
-			p.name, t.name, s.rate(), s.cpuMicro(), s.cpu, s.p50, s.p99, s.worst, s.rss, remarks(s))
-	}
-	return nil
-}
-
-// sampled runs a phase, with the time of the database that it uses.
-func (r *runner) sampled(p phase, t *target) (sample, error) {
-	if r.database == nil {
-		return p.run(t, r.size)
-	}
-	before, err := r.database.CPU()
-	if err != nil {
-		return sample{}, err
-	}
-	s, err := p.run(t, r.size)
-	if err != nil {
-		return s, err
-	}
-	after, err := r.database.CPU()
-	s.database = after - before
-	return s, err
-}
-
-func remarks(s sample) string {
-	text := ""
-	if s.whole > 0 {
-		text += fmt.Sprintf(", %.2f s CPU in all", s.whole)
-	}
-	if s.beside > 0 {
-		text += fmt.Sprintf(", beside %.0f/s", s.beside)
-	}
-	if s.database > 0 {
-		text += fmt.Sprintf(", %.2f us of the database's CPU each", s.databaseMicro())
-	}
-	if s.ended > 0 {
-		text += fmt.Sprintf(", %d threads ended: their time is missing", s.ended)
-	}
-	return text
-}
-
-// needs names the phases whose objects another phase works on.
-var needs = map[string]string{"update": "create", "get": "create", "delete": "create",
-	getAtLeader: "create", getAtFollower: "create"}
-
-func (r *runner) wanted(name string) bool { return r.only.MatchString(name) }
-
-func (r *runner) round(number int) error {
-	var chosen []phase
-	needed := map[string]bool{}
-	for _, p := range r.phases {
-		if r.wanted(p.name) {
-			needed[p.name], needed[needs[p.name]] = true, true
-		}
-	}
-	for _, p := range r.phases {
-		if needed[p.name] {
-			chosen = append(chosen, p)
-		}
-	}
-	if len(chosen) == 0 {
+	if *jsonFile == "" {
 		return nil
 	}
-	targets, end, err := r.open()
+	file, err := os.OpenFile(callerPath(*jsonFile), os.O_WRONLY|os.O_CREATE, 0o644)
 	if err != nil {
-		return err
+		return fmt.Errorf("-json: %w", err)
 	}
-	defer end()
-	for _, t := range targets {
-		if err := t.load(listPrefix, r.size.listed); err != nil {
-			return err
-		}
-	}
-	if r.prepare != nil {
-		if err := r.prepare(targets); err != nil {
-			return err
-		}
-	}
-	// The servers take turns to go first: on a virtual machine, the cost of page faults depends on what ran before.
-	if number%2 == 1 {
-		slices.Reverse(targets)
-	}
-	for _, p := range chosen {
-		if err := r.measure(p, targets); err != nil {
-			return err
-		}
-	}
-	return nil
+	return file.Close()
 }
 
-// loaded runs one phase several times on servers that first get `objects` objects.
-func (r *runner) loaded(name string, objects, times int, run func(*target, sizes) (sample, error)) error {
-	if !r.wanted(name) {
+// choose gives a flag's value if it was set, and otherwise the default of the full or of the short form.
+func choose[T comparable](given, full, small T) T {
+	var unset T
+	switch {
+	case given != unset:
+		return given
+	case *short:
+		return small
+	}
+	return full
+}
+
+// productionShape is three members with mTLS and 4 KiB objects, unless flags say otherwise.
+func productionShape() shape {
+	s := shape{members: 3, mutualTLS: true, valueBytes: choose(*valueBytes, 4096, 4096), unique: true}
+	flag.Visit(func(f *flag.Flag) {
+		if f.Name == "members" && *runNames != "" {
+			s.members = *many
+		}
+	})
+	return s
+}
+
+func keelsonFlags() []string {
+	if *memoryLimit == 0 {
 		return nil
 	}
-	targets, end, err := r.open()
-	if err != nil {
-		return err
+	return []string{fmt.Sprintf("--memory-limit-bytes=%d", *memoryLimit)}
+}
+
+// callerPath resolves a path against the directory in which ./dev was called; this program runs in another.
+func callerPath(path string) string {
+	if filepath.IsAbs(path) {
+		return path
 	}
-	defer end()
-	for _, t := range targets {
-		if err := t.loadFast(writePrefix, objects); err != nil {
-			return err
-		}
-	}
-	for range times {
-		if err := r.measure(phase{name, run}, targets); err != nil {
-			return err
-		}
-	}
-	return nil
+	return filepath.Join(os.Getenv("KEELSON_CALLER_DIR"), path)
 }

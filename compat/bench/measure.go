@@ -1,18 +1,15 @@
 package main
 
 import (
-	"maps"
 	"slices"
 	"time"
-
-	"keelson/compat/harness"
 )
 
 // sample is one phase on one server.
 type sample struct {
 	ops     float64 // how many operations the phase counts
 	seconds float64 // wall time
-	cpu     float64 // seconds that the threads of all its servers spent on a processor
+	cpu     float64 // seconds that all its servers spent on a processor
 	rss     float64 // MiB resident at the end of the phase, in all of them
 	p50     float64 // milliseconds
 	p99     float64
@@ -23,7 +20,10 @@ type sample struct {
 	database float64
 	// Of compactions: slices of removal, and those of more than a millisecond.
 	slices, longSlices float64
-	ended              int // threads that ended during the phase, whose time is lost
+	anon               float64 // MiB of anonymous memory at the end of the phase, in the largest member
+	peakAnon           float64 // the most that was seen during it
+	written            float64 // MiB that reached the block device
+	share              float64 // of an open loop: the percentage of the offered operations that succeeded
 }
 
 func (s sample) rate() float64     { return s.ops / s.seconds }
@@ -34,50 +34,29 @@ func (s sample) databaseMicro() float64 { return s.database * 1e6 / s.ops }
 // meter measures one phase of the processes of one target.
 type meter struct {
 	pids   []int
-	before map[string]int64
+	before time.Duration
 	start  time.Time
 }
 
 func startMeter(pids []int) (*meter, error) {
-	before, err := threadTimes(pids)
+	before, err := cpuTime(pids)
 	return &meter{pids: pids, before: before, start: time.Now()}, err
-}
-
-func threadTimes(pids []int) (map[string]int64, error) {
-	out := map[string]int64{}
-	for _, pid := range pids {
-		times, err := harness.ThreadTimes(pid)
-		if err != nil {
-			return nil, err
-		}
-		maps.Copy(out, times)
-	}
-	return out, nil
 }
 
 // stop ends the phase; `latencies` are those of its calls, in any order.
 func (m *meter) stop(ops int, latencies []time.Duration) (sample, error) {
 	s := sample{ops: float64(ops), seconds: time.Since(m.start).Seconds()}
-	after, err := threadTimes(m.pids)
+	after, err := cpuTime(m.pids)
 	if err != nil {
 		return s, err
 	}
-	var total int64
-	for thread, now := range after {
-		total += now - m.before[thread]
-	}
-	for thread := range m.before {
-		if _, lives := after[thread]; !lives {
-			s.ended++
-		}
-	}
-	s.cpu = float64(total) / 1e9
+	s.cpu = (after - m.before).Seconds()
 	for _, pid := range m.pids {
-		resident, err := harness.ResidentMiB(pid)
+		resident, anon, err := memoryMiB(pid)
 		if err != nil {
 			return s, err
 		}
-		s.rss += resident
+		s.rss, s.anon = s.rss+resident, max(s.anon, anon)
 	}
 	s.took(latencies)
 	return s, nil
@@ -106,4 +85,12 @@ func median(values []float64) float64 {
 		return sorted[middle]
 	}
 	return (sorted[middle-1] + sorted[middle]) / 2
+}
+
+func mean(values []float64) float64 {
+	sum := 0.0
+	for _, value := range values {
+		sum += value
+	}
+	return sum / float64(len(values))
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -18,13 +17,13 @@ const (
 )
 
 var memberGoals = []goal{
-	{"create", "create: per second", rateOf, 2, true},
-	{"create", "create: CPU us of all members", cpuOf, .35, false},
-	{"create", "create: p99 ms", p99Of, .6, false},
-	{getAtLeader, "get at the leader: CPU us of all members", cpuOf, 0, false},
-	{getAtFollower, "get at a follower: CPU us of all members", cpuOf, 0, false},
-	{"kill", "next write after a kill of the leader: median ms", p50Of, 1, false},
-	{"kill", "the same: worst ms", worstOf, 1, false},
+	{"create", "create: per second", rateOf, atLeast(2)},
+	{"create", "create: CPU us of all members", cpuOf, atMost(.35)},
+	{"create", "create: p99 ms", p99Of, atMost(.6)},
+	{getAtLeader, "get at the leader: CPU us of all members", cpuOf, noGoal},
+	{getAtFollower, "get at a follower: CPU us of all members", cpuOf, noGoal},
+	{"kill", "next write after a kill of the leader: median ms", p50Of, atMost(1)},
+	{"kill", "the same: worst ms", worstOf, atMost(1)},
 }
 
 func memberPhases() []phase {
@@ -37,13 +36,13 @@ func clusters() (bool, error) {
 		return false, fmt.Errorf("-members: %d is not from 2 to %d", *many, connections-1)
 	}
 	r := newRunner(etcdContenders(), memberPhases(), memberGoals)
-	r.members = *many
+	r.shape.members = *many
 	r.heed(sizes{rounds: 5, writes: 100_000, gets: 50_000, kills: 5},
 		sizes{rounds: 1, writes: 5_000, gets: 5_000, kills: 1})
 	if err := r.inFolder(r.allRounds); err != nil {
 		return false, err
 	}
-	return r.report(os.Stdout), nil
+	return r.report("members", r.shape.String()+", 1 KiB objects")
 }
 
 // getAt measures linearizable reads of single objects through one member.

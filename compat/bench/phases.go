@@ -20,9 +20,10 @@ type sizes struct {
 	updates    int           // updates that the watchers see in one pass
 	passes     int           // of the watchers' phase
 	lone       int           // creates of the single caller
-	large      int           // objects of the large list
-	stored     int           // objects of the start-up row
-	compacted  int           // revisions that one compaction removes
+	loneGets   int
+	large      int // objects of the large list
+	stored     int // objects of the start-up row
+	compacted  int // revisions that one compaction removes
 	pauseLoad  time.Duration
 	pauseTimes int
 	kills      int // of a cluster's leader
@@ -44,6 +45,7 @@ const (
 	writePrefix  = "/registry/pods/"
 	lonePrefix   = "/registry/lone/"
 	churnPrefix  = listPrefix + "churn/" // inside the listed range, at its start
+	loneCreate   = "create, one caller"
 	listCallers  = 4
 	watcherCount = 50
 	updaters     = 20
@@ -67,6 +69,23 @@ func measured(t *target, work func() (int, []time.Duration, error)) (sample, err
 		return sample{}, fmt.Errorf("%s: %w", t.name, err)
 	}
 	return m.stop(ops, latencies)
+}
+
+// settled runs a phase and waits until the servers are idle. The work that they had deferred, such as a checkpoint,
+// counts as the phase's CPU time, and does not disturb the next one.
+func settled(run func(*target, sizes) (sample, error)) func(*target, sizes) (sample, error) {
+	return func(t *target, size sizes) (sample, error) {
+		s, err := run(t, size)
+		if err != nil {
+			return s, err
+		}
+		deferred, err := awaitIdle(t.pids())
+		s.cpu += deferred.Seconds()
+		if s.whole > 0 {
+			s.whole += deferred.Seconds()
+		}
+		return s, err
+	}
 }
 
 func calls(concurrency, n int, call func(context.Context, int, int) error) func() (int, []time.Duration, error) {
@@ -139,6 +158,6 @@ func roundPhases() []phase {
 		{"get", runGet},
 		{gatewayGet, runGatewayGet},
 		{"delete", runDelete},
-		{"create, one caller", runLone},
+		{loneCreate, runLone},
 	}
 }

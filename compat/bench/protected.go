@@ -29,6 +29,6 @@ func protected(size sizes) (bool, error) {
 	r := newRunner([]contender{
 		{"plain", harness.Options{Kind: harness.Native}, nil},
 		{"encrypted", harness.Options{Kind: harness.Native, Flags: []string{"--encryption-config=" + file}}, nil},
-	}, []phase{create}, []goal{{create.name, "create of an encrypted object: CPU us", cpuOf, 1.3, false}})
-	return r.compareVariants(size)
+	}, []phase{create}, []goal{{create.name, "create of an encrypted object: CPU us", cpuOf, atMost(1.3)}})
+	return r.compareVariants(sealedCreate, "Encryption at rest", size)
 }

@@ -3,16 +3,17 @@ package main
 import (
 	"fmt"
 	"io"
+	"os"
+	"strings"
 	"text/tabwriter"
 )
 
 // goal is one line of the table: a figure of a phase, as a ratio of Keelson's to the peer's.
 type goal struct {
-	phase   string
-	what    string // the operation and the figure, for the reader
-	figure  func(sample) float64
-	limit   float64 // 0: there is none
-	atLeast bool    // the ratio must reach the limit instead of staying below it
+	phase  string
+	what   string // the operation and the figure, for the reader
+	figure func(sample) float64
+	bound  bound
 }
 
 func cpuOf(s sample) float64   { return s.cpuMicro() }
@@ -20,21 +21,23 @@ func rateOf(s sample) float64  { return s.rate() }
 func p50Of(s sample) float64   { return s.p50 }
 func worstOf(s sample) float64 { return s.worst }
 func rssOf(s sample) float64   { return s.rss }
+func anonOf(s sample) float64  { return s.anon }
+func peakOf(s sample) float64  { return s.peakAnon }
 
 var etcdGoals = []goal{
-	{"create", "create: CPU us", cpuOf, .25, false},
-	{"create", "create: per second", rateOf, 1.6, true},
-	{"update", "update: CPU us", cpuOf, .25, false},
-	{"delete", "delete: CPU us", cpuOf, .25, false},
-	{"get", "get: CPU us", cpuOf, .15, false},
-	{gatewayGet, "get through the JSON gateway: CPU us", cpuOf, .25, false},
-	{"list", "list of 10,000: CPU us", cpuOf, .15, false},
-	{"list beside churn", "the same beside 5,000 creates and deletes/s: CPU us", cpuOf, .25, false},
-	{"watch", "event at one of 50 watchers: CPU us", cpuOf, .12, false},
-	{"create, one caller", "create by one caller: p50 ms", p50Of, .9, false},
-	{"large list", "two large lists at once: s until both", worstSeconds, .05, false},
-	{"restart", "start-up: ms", p50Of, .5, false},
-	{"restart", "resident after restart and a list: MiB", rssOf, .7, false},
+	{"create", "create: CPU us", cpuOf, atMost(.25)},
+	{"create", "create: per second", rateOf, atLeast(1.6)},
+	{"update", "update: CPU us", cpuOf, atMost(.25)},
+	{"delete", "delete: CPU us", cpuOf, atMost(.25)},
+	{"get", "get: CPU us", cpuOf, atMost(.15)},
+	{gatewayGet, "get through the JSON gateway: CPU us", cpuOf, atMost(.25)},
+	{"list", "list of 10,000: CPU us", cpuOf, atMost(.15)},
+	{"list beside churn", "the same beside 5,000 creates and deletes/s: CPU us", cpuOf, atMost(.25)},
+	{"watch", "event at one of 50 watchers: CPU us", cpuOf, atMost(.12)},
+	{loneCreate, "create by one caller: p50 ms", p50Of, atMost(.9)},
+	{"large list", "two large lists at once: s until both", worstSeconds, atMost(.05)},
+	{"restart", "start-up: ms", p50Of, atMost(.5)},
+	{"restart", "resident after restart and a list: MiB", rssOf, atMost(.7)},
 }
 
 func worstSeconds(s sample) float64 { return s.worst / 1e3 }
@@ -58,55 +61,83 @@ func verdict(met bool) string {
 	return "NOT MET"
 }
 
-// report prints the table and tells whether every goal in it was met.
-func (r *runner) report(to io.Writer) bool {
-	table := tabwriter.NewWriter(to, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprint(table, "figure\t")
+// table gives the figures of the phases that ran.
+func (r *runner) table(name, title string) table {
+	t := table{Name: name, Title: title, Notes: r.notes}
 	for _, c := range r.contenders {
-		_, _ = fmt.Fprintf(table, "%s ops/s\tp50 ms\tp99 ms\t", c.name)
-		if r.database != nil {
-			_, _ = fmt.Fprint(table, "database us\t")
-		}
-		_, _ = fmt.Fprintf(table, "%s\t", c.name)
+		t.Servers = append(t.Servers, c.name)
 	}
-	_, _ = fmt.Fprintln(table, "ratio\tgoal\t\t")
-	good := true
-	for _, g := range r.goals {
-		if len(r.samples[g.phase][r.contenders[0].name]) == 0 {
-			continue
-		}
-		_, _ = fmt.Fprintf(table, "%s\t", g.what)
-		met := r.reportGoal(table, g)
-		good = good && met
+	for _, g := range r.measuredGoals() {
+		t.Rows = append(t.Rows, r.row(g))
 	}
-	_ = table.Flush()
-	return r.reportPause(to) && good
+	return t
 }
 
-func (r *runner) reportGoal(table io.Writer, g goal) bool {
-	for _, c := range r.contenders {
-		of := func(figure func(sample) float64) float64 { return r.medianOf(g.phase, c.name, figure) }
-		_, _ = fmt.Fprintf(table, "%.0f\t%.2f\t%.2f\t", of(rateOf), of(p50Of), of(p99Of))
-		if r.database != nil {
-			_, _ = fmt.Fprintf(table, "%.1f\t", of(sample.databaseMicro))
+func (r *runner) measuredGoals() []goal {
+	var out []goal
+	for _, g := range r.goals {
+		if len(r.samples[g.phase][r.contenders[0].name]) > 0 {
+			out = append(out, g)
 		}
-		_, _ = fmt.Fprintf(table, "%.2f\t", of(g.figure))
 	}
-	if len(r.contenders) < 2 {
-		_, _ = fmt.Fprintln(table)
-		return true
+	return out
+}
+
+func (r *runner) row(g goal) row {
+	rounds := make([][]float64, len(r.contenders))
+	for i, c := range r.contenders {
+		for _, s := range r.samples[g.phase][c.name] {
+			rounds[i] = append(rounds[i], g.figure(s))
+		}
 	}
-	ratio := r.medianOf(g.phase, r.contenders[1].name, g.figure) / r.medianOf(g.phase, r.contenders[0].name, g.figure)
-	if g.limit == 0 {
-		_, _ = fmt.Fprintf(table, "%.3f\t\t\t\n", ratio)
-		return true
+	// An absolute goal is Keelson's, and the row checks it against the last server.
+	if g.bound.Absolute && *peers {
+		g.bound = noGoal
 	}
-	met, sign := ratio <= g.limit, "<="
-	if g.atLeast {
-		met, sign = ratio >= g.limit, ">="
+	return newRow(g.what, rounds, g.bound)
+}
+
+// report prints the table with the throughput and latency of each phase, records it, and tells whether every goal
+// in it was met.
+func (r *runner) report(name, title string) (bool, error) {
+	t := r.table(name, title)
+	if len(r.samples) == 0 {
+		return true, nil
 	}
-	_, _ = fmt.Fprintf(table, "%.3f\t%s %.2f\t%s\t\n", ratio, sign, g.limit, verdict(met))
-	return met
+	fmt.Printf("\n%s\n", title)
+	out := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
+	_, _ = fmt.Fprint(out, "figure\t")
+	for _, c := range r.contenders {
+		_, _ = fmt.Fprintf(out, "%s ops/s\tp50 ms\tp99 ms\t", c.name)
+		if r.database != nil {
+			_, _ = fmt.Fprint(out, "database us\t")
+		}
+		_, _ = fmt.Fprintf(out, "%s\t", c.name)
+	}
+	_, _ = fmt.Fprintln(out, "ratio\tgoal\t\t")
+	for i, g := range r.measuredGoals() {
+		r.reportGoal(out, g.phase, t.Rows[i])
+	}
+	_ = out.Flush()
+	var pauses strings.Builder
+	met := r.reportPause(io.MultiWriter(os.Stdout, &pauses))
+	for line := range strings.Lines(pauses.String()) {
+		t.Notes = append(t.Notes, strings.TrimSpace(line))
+	}
+	return met && t.met(), record(t)
+}
+
+func (r *runner) reportGoal(out io.Writer, phase string, line row) {
+	_, _ = fmt.Fprintf(out, "%s\t", line.Figure)
+	for i, c := range r.contenders {
+		of := func(figure func(sample) float64) float64 { return r.medianOf(phase, c.name, figure) }
+		_, _ = fmt.Fprintf(out, "%.0f\t%.2f\t%.2f\t", of(rateOf), of(p50Of), of(p99Of))
+		if r.database != nil {
+			_, _ = fmt.Fprintf(out, "%.1f\t", of(sample.databaseMicro))
+		}
+		_, _ = fmt.Fprintf(out, "%.2f\t", line.Values[i])
+	}
+	_, _ = fmt.Fprintln(out, line.comparison())
 }
 
 func p99Of(s sample) float64 { return s.p99 }

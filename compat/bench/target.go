@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -28,12 +27,38 @@ type contender struct {
 	database func() (string, error) // makes the URL of an empty database; nil where none is asked for
 }
 
+// shape says how the servers of a run are deployed and what they store.
+type shape struct {
+	members    int
+	mutualTLS  bool // for clients and peers
+	valueBytes int
+	unique     bool // every write has a new random value, instead of the same one
+}
+
+func (s shape) String() string {
+	members, security := "1 member", "plaintext"
+	if s.members > 1 {
+		members = fmt.Sprintf("%d members", s.members)
+	}
+	if s.mutualTLS {
+		security = "mTLS"
+	}
+	return members + ", " + security
+}
+
 // etcd's only flag beside those of the harness: its default quota of 2 GiB would end the larger phases.
 func etcdContenders() []contender {
 	return []contender{
 		{"etcd", harness.Options{Kind: harness.Etcd, Flags: []string{"--quota-backend-bytes=8589934592"}}, nil},
-		{"keelson", harness.Options{Kind: harness.Native}, nil},
+		{"keelson", harness.Options{Kind: harness.Native, Flags: keelsonFlags()}, nil},
 	}
+}
+
+// scaleContenders are etcdContenders for the runs whose stores can outgrow 8 GiB.
+func scaleContenders() []contender {
+	out := etcdContenders()
+	out[0].options.Flags = []string{"--quota-backend-bytes=137438953472"}
+	return out
 }
 
 // target is one server under load, or a cluster of several, with the connections to it.
@@ -45,36 +70,36 @@ type target struct {
 	clients []*clientv3.Client
 	objects map[string][]int64 // prefix -> mod revision of each object there
 	value   string
+	unique  bool // see shape
 }
 
-// openTarget starts a fresh server, or a cluster of so many members, in a folder of its own below `root`.
-func openTarget(c contender, root string, members int) (*target, error) {
+// openTarget starts a fresh server, or a cluster, in a folder of its own below `root`.
+func openTarget(c contender, root string, s shape) (*target, error) {
 	folder, err := os.MkdirTemp(root, string(c.options.Kind)+"-")
 	if err != nil {
 		return nil, err
 	}
 	options := c.options
-	options.Dir, options.ReadyTimeout = folder, 2*time.Minute
+	options.Dir, options.ReadyTimeout = folder, 10*time.Minute
 	if c.database != nil {
 		if options.Database, err = c.database(); err != nil {
 			return nil, err
 		}
 	}
 	servers := make([]*harness.Server, 1)
-	if members > 1 {
-		servers, err = harness.NewCluster(options, members)
-	} else {
+	switch {
+	case s.mutualTLS:
+		servers, err = harness.NewMutualTLSCluster(options, s.members)
+	case s.members > 1:
+		servers, err = harness.NewCluster(options, s.members)
+	default:
 		servers[0], err = harness.New(options)
 	}
 	if err != nil {
 		return nil, err
 	}
-	value := make([]byte, objectSize)
-	for i := range value {
-		value[i] = byte(rand.Uint32())
-	}
 	t := &target{name: c.name, folder: folder, server: servers[0], members: servers,
-		objects: map[string][]int64{}, value: string(value)}
+		objects: map[string][]int64{}, value: randomValue("", s.valueBytes), unique: s.unique}
 	return t, t.connect()
 }
 
@@ -117,6 +142,14 @@ func (t *target) pids() []int {
 
 func (t *target) client(caller int) *clientv3.Client { return t.clients[caller%len(t.clients)] }
 
+// valueFor gives the value of the next write to a key.
+func (t *target) valueFor(key string) string {
+	if t.unique {
+		return randomValue(key, len(t.value))
+	}
+	return t.value
+}
+
 func objectKey(prefix string, i int) string {
 	return fmt.Sprintf("%sns-%03d/object-%08d", prefix, i%100, i)
 }
@@ -158,7 +191,7 @@ func (t *target) swap(ctx context.Context, caller int, prefix string, i int) err
 	seen := &t.objects[prefix][i]
 	txn := t.client(caller).Txn(ctx).
 		If(clientv3.Compare(clientv3.ModRevision(key), "=", *seen)).
-		Then(clientv3.OpPut(key, t.value))
+		Then(clientv3.OpPut(key, t.valueFor(key)))
 	if *seen != 0 {
 		txn = txn.Else(clientv3.OpGet(key))
 	}
@@ -205,12 +238,17 @@ func (t *target) remove(ctx context.Context, caller int, prefix string, i int) e
 
 // get reads one object, linearizable.
 func (t *target) get(ctx context.Context, caller int, prefix string, i int) error {
-	i = int(int64(i) * 7919 % int64(len(t.objects[prefix])))
+	return t.getObject(ctx, caller, prefix, int(int64(i)*7919%int64(len(t.objects[prefix]))))
+}
+
+// getObject reads object `i`, and checks that it is the version that was written last.
+func (t *target) getObject(ctx context.Context, caller int, prefix string, i int) error {
 	answer, err := t.client(caller).Get(ctx, objectKey(prefix, i))
 	if err != nil {
 		return err
 	}
-	if len(answer.Kvs) != 1 || len(answer.Kvs[0].Value) != len(t.value) {
+	if len(answer.Kvs) != 1 || len(answer.Kvs[0].Value) != len(t.value) ||
+		t.unique && (answer.Kvs[0].ModRevision != t.objects[prefix][i] || !intact(answer.Kvs[0].Key, answer.Kvs[0].Value)) {
 		return fmt.Errorf("%s: object %d of %s is not what was written", t.name, i, prefix)
 	}
 	return nil
@@ -231,7 +269,9 @@ func (t *target) list(ctx context.Context, caller int, prefix string) (int, erro
 		if !answer.More {
 			return total, nil
 		}
-		revision = answer.Header.Revision
+		if revision == 0 {
+			revision = answer.Header.Revision
+		}
 		from = string(answer.Kvs[len(answer.Kvs)-1].Key) + "\x00"
 	}
 }
@@ -243,4 +283,36 @@ func (t *target) load(prefix string, n int) error {
 		return t.swap(ctx, caller, prefix, i)
 	})
 	return err
+}
+
+// update writes a new random value if the key's mod revision is `seen`, and otherwise tries again with the current
+// one, as kube-apiserver's GuaranteedUpdate does. It gives the new revision.
+func (t *target) update(ctx context.Context, caller int, key string, seen int64, size int) (int64, error) {
+	for {
+		response, err := t.client(caller).Txn(ctx).
+			If(clientv3.Compare(clientv3.ModRevision(key), "=", seen)).
+			Then(clientv3.OpPut(key, randomValue(key, size))).
+			Else(clientv3.OpGet(key)).Commit()
+		if err != nil {
+			return 0, err
+		}
+		if response.Succeeded {
+			return response.Header.Revision, nil
+		}
+		seen = 0
+		if current := response.Responses[0].GetResponseRange().GetKvs(); len(current) == 1 {
+			seen = current[0].ModRevision
+		}
+	}
+}
+
+// revision gives the store's current revision.
+func (t *target) revision() (int64, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+	defer cancel()
+	response, err := t.client(0).Get(ctx, "none")
+	if err != nil {
+		return 0, err
+	}
+	return response.Header.Revision, nil
 }

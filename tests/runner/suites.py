@@ -23,6 +23,7 @@ SUITES = [
     Suite("unit", "ctest", prove={"KEELSON_PROVE": "1"}, targets=("all",)),
     Suite("sim", "ctest", "sim_test", prove={"KEELSON_SEEDS": "10000"}, targets=("sim_test",)),
     Suite("harness", "go", "harness", ("etcd",)),
+    Suite("bench", "go", "bench", targets=()),
     Suite("conformance", "go", "conformance", ("etcd",), parallel=4,  # they mostly wait
           targets=("installed", "hostile_server", "grpc_server")),
     Suite("differential", "go", "differential", ("etcd",), {"KEELSON_PROVE": "1"}),

@@ -1,0 +1,161 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+func largeStoreGoals() []goal {
+	// Without a limit, Keelson keeps as much of the store in memory as the machine has room for.
+	memory := noGoal
+	if *memoryLimit > 0 && *memoryLimit <= 2<<30 {
+		memory = bound{Limit: 2048, Absolute: true}
+	}
+	written := func(s sample) float64 { return s.written }
+	seconds := func(s sample) float64 { return s.seconds }
+	return []goal{
+		{"restart", "restart after SIGKILL: s", seconds, atMost(.25)},
+		{"load", "slowest write of the load: ms", worstOf, atMost(.5)},
+		{"compaction", "slowest write in a compaction: ms", worstOf, atMost(.5)},
+		{"load, device", "written to the device: MiB", written, atMost(.7)},
+		{"restart", "anonymous memory after the restart: MiB", anonOf, memory},
+		{"random get", "anonymous memory after the gets: MiB", anonOf, memory},
+		{"compaction", "anonymous memory at its peak: MiB", peakOf, memory},
+		{"restart, device", "written during the restart: MiB", written, noGoal},
+		{"load", "write: per second", rateOf, noGoal},
+		{"load", "write: CPU us", cpuOf, noGoal},
+		{"load", "write: p99 ms", p99Of, noGoal},
+		{"random get", "random get: per second", rateOf, noGoal},
+		{"random get", "random get: CPU us", cpuOf, noGoal},
+		{"random get", "random get: p99 ms", p99Of, noGoal},
+	}
+}
+
+// largeStore creates objects and updates each once, kills and restarts the server, reads at random, and compacts.
+func largeStore() (bool, error) {
+	r := newRunner(scaleContenders(), nil, largeStoreGoals())
+	r.shape = shape{members: 1, valueBytes: choose(*valueBytes, 4096, 4096), unique: true}
+	r.heed(sizes{rounds: 1, gets: 50_000, pauseLoad: 10 * time.Second}, sizes{rounds: 1, gets: 5_000, pauseLoad: time.Second})
+	r.size.stored = choose(*objects, 400_000, 10_000)
+	if err := r.oneAtATime(r.largeStoreRound); err != nil {
+		return false, err
+	}
+	if *coldRestart {
+		r.note("The data files were evicted from the page cache before the restart.")
+	} else {
+		r.note("The page cache was kept over the restart; -cold evicts the data files.")
+	}
+	if *memoryLimit > 0 {
+		r.note("Keelson's memory limit was %s MiB.", number(float64(*memoryLimit)/(1<<20)))
+	}
+	title := fmt.Sprintf("%s objects of %s, each updated once; %s", count(r.size.stored), byteSize(r.shape.valueBytes), r.shape)
+	return r.table("large-store", title).publish()
+}
+
+func (r *runner) largeStoreRound(t *target) error {
+	peak := watchMemory(t)
+	defer peak()
+	if err := r.measureWithDevice(phase{"load", loadAndKill}, t); err != nil {
+		return err
+	}
+	if *coldRestart {
+		if err := evictFromPageCache(t.server.DataDir); err != nil {
+			return err
+		}
+	}
+	if err := r.measureWithDevice(phase{"restart", recoverStore}, t); err != nil {
+		return err
+	}
+	if err := r.measure(phase{"random get", runRandomGet}, []*target{t}); err != nil {
+		return err
+	}
+	s, err := compactUnderLoad(t, r.size)
+	if err != nil {
+		return fmt.Errorf("compaction: %w", err)
+	}
+	s.peakAnon = peak()
+	r.add("compaction", t.name, s)
+	return nil
+}
+
+// measureWithDevice measures a phase. If the block device can be found, it adds the sample "PHASE, device" with the
+// bytes that were written to it.
+func (r *runner) measureWithDevice(p phase, t *target) error {
+	before, noDevice := syncedDeviceStats(t.folder)
+	if noDevice != nil {
+		progress("  bytes written are not measured: %v", noDevice)
+		r.note("Bytes written were NOT MEASURED: %v.", noDevice)
+	}
+	if err := r.measure(p, []*target{t}); err != nil || noDevice != nil {
+		return err
+	}
+	after, err := syncedDeviceStats(t.folder)
+	if err != nil {
+		return err
+	}
+	r.keep(p.name+", device", t.name, sample{written: float64(after.written-before.written) / (1 << 20)})
+	r.note("Bytes written are counted at %s, and include those of any other process.", after.name)
+	return nil
+}
+
+// loadAndKill kills the server right after the last write, so that the restart pays for the work that it deferred.
+func loadAndKill(t *target, size sizes) (sample, error) {
+	t.objects[writePrefix] = make([]int64, size.stored)
+	s, err := measured(t, func() (int, []time.Duration, error) {
+		var all []time.Duration
+		for _, pass := range []string{"creating", "updating"} {
+			progress("  %s %s objects", pass, count(size.stored))
+			latencies, err := drive(callers, size.stored, func(ctx context.Context, caller, i int) error {
+				return t.swap(ctx, caller, writePrefix, i)
+			})
+			if err != nil {
+				return 0, nil, err
+			}
+			all = append(all, latencies...)
+		}
+		return len(all), all, nil
+	})
+	t.disconnect()
+	t.server.Kill()
+	return s, err
+}
+
+// recoverStore measures the time to the first linearizable read, and the memory once the server is idle.
+func recoverStore(t *target, _ sizes) (sample, error) {
+	took, err := t.startAndRead()
+	if err != nil {
+		return sample{}, fmt.Errorf("%s: %w", t.name, err)
+	}
+	if _, err := awaitIdle(t.pids()); err != nil {
+		return sample{}, err
+	}
+	sinceStart := meter{pids: t.pids()}
+	s, err := sinceStart.stop(1, []time.Duration{took})
+	if err != nil {
+		return s, err
+	}
+	s.seconds = took.Seconds()
+	return s, t.connect()
+}
+
+func runRandomGet(t *target, size sizes) (sample, error) {
+	return measured(t, calls(callers, size.gets, func(ctx context.Context, caller, _ int) error {
+		return t.getObject(ctx, caller, writePrefix, rand.IntN(size.stored))
+	}))
+}
+
+// compactUnderLoad measures writes while the first version of every object is removed.
+func compactUnderLoad(t *target, size sizes) (sample, error) {
+	revision, err := t.revision()
+	if err != nil {
+		return sample{}, err
+	}
+	return putLoad(t, size.pauseLoad, func(ctx context.Context) error {
+		_, err := t.client(0).Compact(ctx, revision, clientv3.WithCompactPhysical())
+		return err
+	})
+}
