@@ -48,6 +48,32 @@ uint32_t crc32c(uint32_t crc, std::string_view bytes) {
 
 #endif
 
+namespace {
+// Polynomials over GF(2) modulo Castagnoli's, with x^0 in the highest bit.
+constexpr uint32_t crc_product(uint32_t a, uint32_t b) {
+  uint32_t product = 0;
+  for (; a != 0; a <<= 1) {
+    product ^= b & (0u - (a >> 31));
+    b = (b >> 1) ^ (0x82f63b78u & (0u - (b & 1)));
+  }
+  return product;
+}
+
+// Element i is x^(8 * 2^i), which shifts a remainder by 2^i bytes.
+constexpr std::array<uint32_t, 64> kByteShifts = [] {
+  std::array<uint32_t, 64> shifts{uint32_t{1} << 23};
+  for (size_t i = 1; i < shifts.size(); ++i) shifts[i] = crc_product(shifts[i - 1], shifts[i - 1]);
+  return shifts;
+}();
+}  // namespace
+
+uint32_t crc32c_concat(uint32_t first, uint32_t second, uint64_t second_size) {
+  for (size_t i = 0; second_size != 0; ++i, second_size >>= 1) {
+    if (second_size & 1) first = crc_product(kByteShifts[i], first);
+  }
+  return first ^ second;
+}
+
 uint64_t fnv1a64(std::string_view bytes) {
   uint64_t hash = 0xcbf29ce484222325ull;
   for (unsigned char c : bytes) hash = (hash ^ c) * 0x100000001b3ull;

@@ -14,6 +14,9 @@ namespace keelson::base {
 // The same function as Go's crc32.Update with the Castagnoli table.
 uint32_t crc32c(uint32_t crc, std::string_view bytes);
 
+// crc32c(0, a ++ b) from crc32c(0, a), crc32c(0, b) and the size of b.
+uint32_t crc32c_concat(uint32_t first, uint32_t second, uint64_t second_size);
+
 // FNV-1a, 64 bits; bbolt's meta page checksum.
 uint64_t fnv1a64(std::string_view bytes);
 

@@ -32,6 +32,10 @@ inline constexpr uint64_t kNoFreelist = ~uint64_t{0};  // etcd opens with NoFree
 inline constexpr size_t kMaxKeySize = 32768;
 inline constexpr size_t kMaxValueSize = (size_t{1} << 31) - 2;
 inline constexpr size_t kMaxPageCount = 0xFFFE;  // elements of one page
+// Of the leaves that we write, unless one row is larger. A leaf is padded to whole pages, which
+// would waste a quarter of a small one with rows of 4 KiB. bbolt splits it when it first changes
+// it.
+inline constexpr size_t kLeafLimit = 16 * kPageSize;
 // A bucket whose leaf image is at most this large lives inside its parent's leaf.
 inline constexpr size_t kMaxInlineBucket = kPageSize / 4;
 

@@ -13,15 +13,11 @@ namespace {
 constexpr size_t kWindow = size_t{1} << 20;  // many pages of any size
 constexpr int kMaxDepth = 32;                // 2 keys a page would still address more than any disk
 
-absl::Status corrupt_page(uint64_t page, std::string_view reason) {
-  return absl::DataLossError("database page " + std::to_string(page) +
-                             " is corrupt: " + std::string(reason));
-}
-
 struct Meta {
   uint64_t root = 0, pages = 0, txid = 0;
   size_t page_size = 0;
   std::optional<uint32_t> sum;
+  uint64_t id = 0;
 };
 
 // The meta page `id` in `head`, the beginning of the file, if pages were of `page_size`.
@@ -35,8 +31,12 @@ bool parse_meta(std::string_view head, uint64_t id, size_t page_size, Meta& out)
     return false;
   }
   if (base::load_le64(at + 56) != base::fnv1a64({at, 56})) return false;
-  out = {base::load_le64(at + 16), base::load_le64(at + 40), base::load_le64(at + 48), page_size,
-         std::nullopt};
+  out = {base::load_le64(at + 16),
+         base::load_le64(at + 40),
+         base::load_le64(at + 48),
+         page_size,
+         std::nullopt,
+         id};
   const char* end = page + kPageSize - kSumSize;
   if (page_size == kPageSize && head.size() >= begin + kPageSize &&
       base::load_le32(end) == kSumMark) {
@@ -84,6 +84,7 @@ absl::Status Reader::read_meta() {
   txid_ = meta.txid;
   root_ = meta.root;
   sum_ = meta.sum;
+  meta_page_ = meta.id;
   return read_root(meta.root);
 }
 
@@ -141,10 +142,48 @@ absl::Status Reader::rows(std::string_view name, const Visitor& visit) {
         base::load_le16(bucket.inline_page.data() + 8) != kLeafFlag) {
       return absl::DataLossError("bucket " + bucket.name + " has a corrupt inline page");
     }
-    KEELSON_RETURN_IF_ERROR(base::with_context("bucket " + bucket.name + " is corrupt",
-                                               parse(bucket.inline_page, kLeafFlag, elements)));
+    KEELSON_RETURN_IF_ERROR(
+        base::with_context("bucket " + bucket.name + " is corrupt",
+                           parse_page(bucket.inline_page, kLeafFlag, elements)));
     return visit_leaf(elements, state);
   }
+  return absl::OkStatus();
+}
+
+// All leaves are at the same depth, so the first page of a level tells what the others are.
+absl::StatusOr<std::vector<Child>> Reader::leaves(std::string_view name) {
+  const auto bucket = std::ranges::find(buckets_, name, &Bucket::name);
+  if (bucket == buckets_.end() || bucket->root == 0) return std::vector<Child>();
+  std::vector<Child> level{{"", bucket->root}};
+  uint64_t pages_left = pages_;
+  std::string first;
+  for (int depth = 0; depth <= kMaxDepth; ++depth) {
+    KEELSON_RETURN_IF_ERROR(load(level.front().page, first));
+    if (base::load_le16(first.data() + 8) == kLeafFlag) return level;
+    KEELSON_RETURN_IF_ERROR(descend(level, pages_left));
+  }
+  return corrupt_page(bucket->root, "the tree is too deep");
+}
+
+// Replaces branches with their children.
+absl::Status Reader::descend(std::vector<Child>& level, uint64_t& pages_left) {
+  std::vector<Child> children;
+  std::vector<Element> elements;
+  std::string bytes;
+  for (const Child& branch : level) {
+    window_.clear();  // branches are far apart
+    KEELSON_RETURN_IF_ERROR(load(branch.page, bytes));
+    if (base::load_le16(bytes.data() + 8) != kBranchFlag)
+      return corrupt_page(branch.page, "a branch is expected here");
+    if (const absl::Status parsed = parse_page(bytes, kBranchFlag, elements); !parsed.ok())
+      return corrupt_page(branch.page, base::error_text(parsed));
+    if (elements.empty()) return corrupt_page(branch.page, "branch without children");
+    if (pages_left < elements.size())
+      return corrupt_page(branch.page, "page references form a cycle");
+    pages_left -= elements.size();
+    for (const Element& each : elements) children.push_back({std::string(each.key), each.child});
+  }
+  level = std::move(children);
   return absl::OkStatus();
 }
 
@@ -165,7 +204,9 @@ absl::Status Reader::load(uint64_t page, std::string& out) {
   if (page < 2 || page >= pages_) return corrupt_page(page, "page number out of bounds");
   auto window_pages = window_.size() / page_size_;
   if (page < window_at_ || page >= window_at_ + window_pages) {
-    KEELSON_RETURN_IF_ERROR(file_.read_at(page * page_size_, kWindow, window_).status());
+    const bool follows = page >= window_at_ && (page - window_at_) * page_size_ <= kWindow * 2;
+    const size_t size = follows ? std::clamp(window_.size() * 2, page_size_, kWindow) : page_size_;
+    KEELSON_RETURN_IF_ERROR(file_.read_at(page * page_size_, size, window_).status());
     window_at_ = page;
     window_pages = window_.size() / page_size_;
     if (window_pages == 0) return corrupt_page(page, "beyond the end of the file");
@@ -182,35 +223,6 @@ absl::Status Reader::load(uint64_t page, std::string& out) {
   }
   KEELSON_RETURN_IF_ERROR(file_.read_at(page * page_size_, size, out).status());
   return out.size() == size ? absl::OkStatus() : corrupt_page(page, "truncated");
-}
-
-absl::Status Reader::parse(std::string_view page, uint16_t flags, std::vector<Element>& out) {
-  size_t count = base::load_le16(page.data() + 10);
-  if (kPageHeaderSize + count * kElementSize > page.size())
-    return absl::DataLossError("element count exceeds the page size");
-  out.resize(count);
-  // bbolt lays out keys and values one behind the other, in order, from the end of the elements: a
-  // damaged count or size shows, which no checksum does.
-  uint64_t end = kPageHeaderSize + count * kElementSize;
-  for (size_t i = 0; i < count; ++i) {
-    size_t element_at = kPageHeaderSize + i * kElementSize;
-    const char* at = page.data() + element_at;
-    bool branch = flags == kBranchFlag;
-    uint64_t position = base::load_le32(branch ? at : at + 4);
-    uint64_t key_size = base::load_le32(branch ? at + 4 : at + 8);
-    uint64_t value_size = branch ? 0 : base::load_le32(at + 12);
-    uint64_t begin = element_at + position;
-    if (begin + key_size + value_size > page.size())
-      return absl::DataLossError("element outside the page");
-    if (key_size == 0 && !branch) return absl::DataLossError("empty key");
-    if (begin != end) return absl::DataLossError("a gap before an element");
-    end = begin + key_size + value_size;
-    out[i].flags = branch ? 0 : base::load_le32(at);
-    out[i].key = page.substr(begin, key_size);
-    out[i].value = page.substr(begin + key_size, value_size);
-    out[i].child = branch ? base::load_le64(at + 8) : 0;
-  }
-  return absl::OkStatus();
 }
 
 absl::Status Reader::visit_leaf(const std::vector<Element>& elements, Walk& state) {
@@ -238,7 +250,7 @@ absl::Status Reader::walk(uint64_t page, int depth, Walk& state) {
   if (flags != kLeafFlag && flags != kBranchFlag)
     return corrupt_page(page, "neither leaf nor branch");
   std::vector<Element> elements;
-  absl::Status status = parse(bytes, flags, elements);
+  absl::Status status = parse_page(bytes, flags, elements);
   if (status.ok() && flags == kLeafFlag) status = visit_leaf(elements, state);
   if (!status.ok()) return corrupt_page(page, base::error_text(status));
   if (flags == kLeafFlag) return status;

@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "api/base/file.h"
+#include "backends/bbolt/pages.h"
 
 namespace keelson::bbolt {
 
@@ -30,6 +31,8 @@ class Reader {
   uint64_t txid() const { return txid_; }
   uint64_t pages() const { return pages_; }  // the file's high-water mark, in pages
   size_t page_size() const { return page_size_; }
+  uint64_t meta_page() const { return meta_page_; }  // which of the two is in effect
+  Layout layout() const { return {root_, pages_, sum_}; }
   std::vector<std::string> buckets() const;  // ascending
   bool has(std::string_view bucket) const;
 
@@ -46,16 +49,15 @@ class Reader {
   // finished or the visitor ended it. On an error, the preceding rows have been visited.
   absl::Status rows(std::string_view bucket, const Visitor& visit);
 
+  // The leaves of a bucket in key order, from its branches alone. None if the bucket is inline or
+  // not there.
+  absl::StatusOr<std::vector<Child>> leaves(std::string_view bucket);
+
  private:
   struct Bucket {
     std::string name;
     uint64_t root = 0;
     std::string inline_page;  // when root is 0
-  };
-  struct Element {
-    uint32_t flags = 0;
-    std::string_view key, value;
-    uint64_t child = 0;
   };
   // State of one walk.
   struct Walk {
@@ -69,16 +71,17 @@ class Reader {
   absl::Status read_meta();
   absl::Status read_root(uint64_t root);
   absl::Status load(uint64_t page, std::string& out);
-  static absl::Status parse(std::string_view page, uint16_t flags, std::vector<Element>& out);
+  absl::Status descend(std::vector<Child>& level, uint64_t& pages_left);
   absl::Status walk(uint64_t page, int depth, Walk& state);
   static absl::Status visit_leaf(const std::vector<Element>& elements, Walk& state);
 
   base::File& file_;
   size_t page_size_ = 0;
-  uint64_t pages_ = 0, txid_ = 0, root_ = 0;
+  uint64_t pages_ = 0, txid_ = 0, root_ = 0, meta_page_ = 0;
   std::optional<uint32_t> sum_;  // Layout::sum
   std::vector<Bucket> buckets_;
-  // Leaves lie one behind the other in files of our writer: they are read a window at a time.
+  // Leaves lie one behind the other in files of our writer: they are read a window at a time, which
+  // grows while the reads are sequential.
   std::string window_;
   uint64_t window_at_ = 0;  // its first page
 };
