@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "api/base/ids.h"
+#include "api/model/record.h"
 
 namespace keelson::backends {
 
@@ -36,6 +37,14 @@ constexpr std::string_view bucket_name(Bucket bucket) {
 // Called with one row; the views are valid during the call. False ends the walk.
 using RowVisitor = std::function<bool(std::string_view key, std::string_view value)>;
 
+// Called with one row of bucket `key`. False ends the walk.
+using RecordVisitor = std::function<bool(model::RecordRef record)>;
+
+// The rows of bucket `key`, and the bytes of their keys and values.
+struct RowTotals {
+  int64_t rows = 0, bytes = 0;
+};
+
 // A consistent state, pinned: while it lives, no row of it is removed (compaction's removal waits).
 // One thread at a time. Holds no lock; writers go on.
 class CheckpointSource {
@@ -52,6 +61,15 @@ class CheckpointSource {
   // The compaction of that state, finished or not; -1 if there was none. Superseded rows at or
   // below it may be there still.
   virtual Revision compacted() const = 0;
+  // The highest compaction that has begun to remove rows by now; -1 if none has.
+  virtual Revision removed_through() const { return compacted(); }
+  // As rows() of bucket `key`, but without reading the disk: a KeyValue may have other bytes in
+  // place of its value.
+  virtual void key_row_sizes(const RowVisitor& visit) const { rows(Bucket::kKey, visit); }
+  // Approximate; zero if unknown.
+  virtual RowTotals key_totals() const { return {}; }
+  // The first error that ended a walk of bucket `key` early: an evicted value could not be read.
+  virtual absl::Status failure() const { return absl::OkStatus(); }
 };
 
 // The other direction: rows read from where they were saved. Rows come checked for order and
@@ -62,6 +80,9 @@ class CheckpointReader {
   virtual Index index() const = 0;
   virtual Term term() const = 0;
   virtual void rows(Bucket bucket, const RowVisitor& visit) = 0;
+  // Replaces rows() of bucket `key` for an engine with a ValueStore, which has room for about
+  // `memory_bytes` of values. Records may come evicted. False if the reader does not offer this.
+  virtual bool key_records(int64_t /*memory_bytes*/, const RecordVisitor&) { return false; }
   // The first error that ended a call of rows() early. If it is not OK, the rows that were visited
   // are not the whole state.
   virtual absl::Status failure() const { return absl::OkStatus(); }

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
 #include "api/base/check.h"
 #include "api/model/record.h"
 #include "backends/checkpoint.h"
@@ -16,7 +17,8 @@ namespace keelson::backends {
 class KeyVersions {
  public:
   enum class Next : uint8_t { kOlderVersion, kNextKey, kStop };
-  // `newest` marks the first version of each key. Records stay valid as long as the source.
+  // `newest` marks the first version of each key. Records may be evicted. They stay valid as long
+  // as the source, which therefore suspends eviction from the first walk on.
   using Visitor = absl::FunctionRef<Next(const model::Record& record, bool newest)>;
 
   virtual ~KeyVersions() = default;
@@ -24,6 +26,8 @@ class KeyVersions {
   // oldest, including tombstones. Omits what no read at compacted() or later can see, so the result
   // does not depend on how far a compaction has come.
   virtual void each_version(std::string_view prefix, Visitor visit) const = 0;
+  // A visited record with its value, which may have to be read from disk.
+  virtual absl::StatusOr<model::RecordRef> with_value(const model::Record& record) const = 0;
 };
 
 // REQUIRES: `source` is from an engine or a StateReader.

@@ -31,6 +31,7 @@
 #include "api/model/errors.h"
 #include "api/model/requests.h"
 #include "backends/checkpoint.h"
+#include "backends/value_store.h"
 
 namespace keelson::backends {
 
@@ -114,6 +115,11 @@ class LogListener {
   // with its rows held until the source is destroyed. Null, to be asked again later, while a state
   // that was installed is not the published one yet, or compaction has its turn. Thread-safe.
   virtual std::unique_ptr<CheckpointSource> checkpoint() = 0;
+  // The same for the rows since the last checkpoint. It neither waits for a compaction nor delays
+  // one, so a walk may miss rows up to CheckpointSource::removed_through(). Thread-safe.
+  virtual std::unique_ptr<CheckpointSource> unpinned_checkpoint() { return checkpoint(); }
+  // ValueStore::stored_through() has advanced, or failing() has changed. Thread-safe.
+  virtual void on_values_stored() {}
 };
 
 // Who this process is. Of a member it is what its data were begun with; of a leaderless Log the
@@ -169,6 +175,10 @@ class Log {
   virtual absl::Status start(LogListener& listener) = 0;
   // Constant from a successful start() on, which may be the one to find it.
   virtual Identity identity() const = 0;
+
+  // For the state that on_install() is loading or has loaded last; before that, for the empty one.
+  // Null: all values stay in memory. REQUIRES: before start(), or within on_install().
+  virtual std::shared_ptr<ValueStore> values() { return nullptr; }
 
   // Queues the proposals, in this order. Never blocks on I/O.
   virtual void append(std::vector<Proposal> proposals) = 0;

@@ -24,13 +24,16 @@ struct [[nodiscard]] IoError {
   absl::Status status() const { return {absl::ErrnoToStatusCode(code), text()}; }
 };
 
-// An open file. Not thread-safe except that sync_data() may run beside write_at() of other ranges.
+// An open file. Not thread-safe, except that sync_data() may run beside write_at() of other ranges,
+// and read_at() and prefetch() beside anything that does not change their range.
 // The destructor closes; errors of close are of no consequence after a sync.
 class File {
  public:
   virtual ~File() = default;
   // Reads exactly up to `size` bytes at `offset` into `out` (resized to what was there).
   virtual IoError read_at(uint64_t offset, size_t size, std::string& out) = 0;
+  // Starts to bring a range into the system's cache, without waiting for it. Advisory.
+  virtual void prefetch(uint64_t /*offset*/, size_t /*size*/) {}
   // Writes all of `bytes` at `offset`, extending the file if needed.
   virtual IoError write_at(uint64_t offset, std::string_view bytes) = 0;
   // fdatasync: data and the metadata needed to read it are durable on return. After a failure the

@@ -10,7 +10,8 @@ namespace keelson::model {
 enum class EventType : uint8_t { kPut = 0, kDelete = 1 };
 
 // `record` is the new version (a tombstone for a delete). `previous` is the version at
-// mod_revision - 1: null for a create, or when it has been compacted.
+// mod_revision - 1: null for a create, or when it has been compacted. In the events that an
+// EventSink gets, `previous` may be evicted; see Store::load_value().
 struct Event {
   EventType type = EventType::kPut;
   RecordRef record;

@@ -12,6 +12,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "api/base/clock.h"
@@ -106,7 +107,12 @@ class RangeCursor {
     int64_t count = 0;
   };
   // The next at most `max_keys` keys, stopping after `max_bytes` once at least one is in.
+  // kValueEvicted, and no progress, if that needs the disk and the cursor is a Store's.
   virtual Chunk next(size_t max_keys, size_t max_bytes) = 0;
+  // The same after kValueEvicted. The cursor must live until `done` is called, on any thread.
+  virtual void next_from_disk(size_t max_keys, size_t max_bytes, base::Done<Chunk> done) {
+    std::move(done)(next(max_keys, max_bytes));
+  }
 };
 
 // Events of revisions [from, to] in `range`, stopping after `max_events` matching events or
@@ -191,7 +197,10 @@ class Store {
   virtual std::vector<LeaseId> leases() = 0;  // as etcd lists them: order without meaning
 
   // --- watch support ---
+  // These two may wait for the disk, so I/O threads must not call them.
   virtual HistoryChunk history(const HistoryRequest& request) = 0;
+  // An evicted record with its value, or null if that is not available; history() tells why.
+  virtual RecordRef load_value(const Record&) { return {}; }
   virtual Revision published_revision() = 0;
   virtual Revision compacted_revision() = 0;  // -1 before any compaction
 

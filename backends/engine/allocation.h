@@ -17,7 +17,7 @@ constexpr size_t allocated_bytes(size_t size) {
 }
 
 inline size_t allocated_bytes(const model::Record& record) {
-  return allocated_bytes(sizeof(model::Record) + record.frame().size());
+  return allocated_bytes(record.memory_size());
 }
 
 }  // namespace keelson::engine

@@ -1,5 +1,7 @@
 // One command of the log to one change of the state.
 #include <algorithm>
+#include <string>
+#include <utility>
 #include <variant>
 
 #include "api/base/check.h"
@@ -24,7 +26,8 @@ Overloaded(Ts...) -> Overloaded<Ts...>;
 }  // namespace
 
 Applied StateMachine::apply(const model::Command& command, Index index, Term term,
-                            base::MonotonicTime now) {
+                            base::MonotonicTime now, Evicted evicted) {
+  KEELSON_CHECK(evicted != Evicted::kFail, "an entry is applied whatever is in memory");
   Applied applied;
   applied.revision = current_;
   // What a checkpoint already holds is not done twice (etcd: index at or below consistent_index).
@@ -34,10 +37,20 @@ Applied StateMachine::apply(const model::Command& command, Index index, Term ter
     if (!halted_.ok()) return applied;
   }
   if (handed_on_) forget_events();
-  index_ = index;
-  term_ = term;
+  const Index previous_index = std::exchange(index_, index);
+  const Term previous_term = std::exchange(term_, term);
   dirty_ = true;
+  ValueLoader loader(cache_, evicted);
+  loader_ = &loader;
   applied.error = dispatch(command, now, applied);
+  loader_ = nullptr;
+  if (loader.undecided()) [[unlikely]] {
+    index_ = previous_index;
+    term_ = previous_term;
+    halted_ = absl::DataLossError("log entry " + std::to_string(index.value()) +
+                                  " depends on a stored value that cannot be read");
+  }
+  if (applied.error == Error::kNone) applied.error = loader.error();
   finish_change();
   applied.revision = current_;
   return applied;

@@ -3,7 +3,6 @@
 
 #include "api/base/check.h"
 #include "api/base/wire.h"
-#include "backends/engine/allocation.h"
 #include "backends/engine/state_machine.h"
 
 namespace keelson::engine {
@@ -22,13 +21,19 @@ Snapshot StateMachine::snapshot() const {
   return state;
 }
 
+void StateMachine::add_row(Record* record) {
+  log_.append(record);
+  // With nothing to evict before this row, the sweep need not look at the earlier ones.
+  if (cache_.bytes() == 0) cache_.sweep() = model::RowId::of(*record);
+  count_record(*record);
+  row_bytes_ += static_cast<int64_t>(17 + (record->tombstone() ? 1 : 0) + record->row_size());
+}
+
 // Appends the version to the log and to the events of this command.
 void StateMachine::log_version(Record* record, Record* old) {
   record->set_sub(sub_++);
   record->set_previous(old);
-  log_.append(record);
-  record_bytes_ += static_cast<int64_t>(allocated_bytes(*record));
-  row_bytes_ += static_cast<int64_t>(17 + (record->tombstone() ? 1 : 0) + record->row().size());
+  add_row(record);
   // What watchers see as the previous version is that of the revision before, not of an earlier
   // operation of the same transaction; what was created has none, even where a transaction deleted
   // the key first.
@@ -46,8 +51,8 @@ void StateMachine::write(Cell* cell, std::string_view key, const model::PutReque
   Record* old = head != nullptr && !head->tombstone() ? head : nullptr;
   LeaseId old_lease = old == nullptr ? 0 : old->lease();
   // A key deleted earlier in the same transaction has nothing to keep; services refuse that.
-  std::string_view kept = old == nullptr ? std::string_view() : old->value();
-  std::string_view value = request.ignore_value ? kept : request.value;
+  std::string_view value = request.value;
+  if (request.ignore_value) value = old == nullptr ? std::string_view() : loader_->kept(*old);
   LeaseId lease = request.ignore_lease ? old_lease : request.lease;
   Revision main = next_revision();
   Record* record = Record::make({key, value, old == nullptr ? main : old->create(), main,
@@ -83,12 +88,16 @@ void StateMachine::kill(Cell* cell) {
   if (lease != 0) leases_.detach(lease, *cell);
 }
 
+void StateMachine::append_previous(const Record& old, std::string& out) {
+  constexpr char kPreviousTag = 0x12;  // PutResponse.prev_kv
+  const Record* one = &old;
+  if (loader_->admit({&one, 1})) loader_->append(old, kPreviousTag, out);
+}
+
 void StateMachine::put(const model::PutRequest& request, std::string& out) {
   Cell* cell = cell_table_.find(request.key);
-  if (request.prev_kv && cell != nullptr && !cell->newest()->tombstone()) {
-    // PutResponse.prev_kv has the number of RangeResponse.kvs.
-    out.append(cell->newest()->frame());
-  }
+  if (request.prev_kv && cell != nullptr && !cell->newest()->tombstone())
+    append_previous(*cell->newest(), out);
   write(cell, request.key, request);
 }
 
@@ -98,7 +107,7 @@ Error StateMachine::apply_put(const model::PutRequest& request, std::string& out
   Record* old = head != nullptr && !head->tombstone() ? head : nullptr;
   Error error = check_put(*this, request, old);
   if (error != Error::kNone) return error;
-  if (request.prev_kv && old != nullptr) out.append(old->frame());
+  if (request.prev_kv && old != nullptr) append_previous(*old, out);
   write(cell, request.key, request);
   return Error::kNone;
 }
@@ -118,12 +127,12 @@ void StateMachine::delete_range(const model::DeleteRangeRequest& request, std::s
   }
   wire::append_int(out, 2, static_cast<int64_t>(doomed_.size()));
   if (request.prev_kv) {
-    size_t size = out.size();
-    for (const Cell* cell : doomed_) size += cell->newest()->frame().size();
-    out.reserve(size);
-    for (const Cell* cell : doomed_) {
-      wire::append_tag(out, 3, wire::kBytes);
-      out.append(cell->newest()->field_body());
+    constexpr char kPreviousTag = 0x1a;  // DeleteRangeResponse.prev_kvs
+    RangeResult previous;
+    for (const Cell* cell : doomed_) previous.records.push_back(cell->newest());
+    if (loader_->admit(previous.records)) {
+      out.reserve(out.size() + encoded_size(previous));
+      for (const Record* record : previous.records) loader_->append(*record, kPreviousTag, out);
     }
   }
   for (Cell* cell : doomed_) kill(cell);

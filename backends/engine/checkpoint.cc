@@ -1,6 +1,9 @@
 // The published state as the rows of etcd's database file.
+#include <algorithm>
 #include <optional>
 
+#include "absl/functional/function_ref.h"
+#include "api/base/check.h"
 #include "api/base/version.h"
 #include "api/base/wire.h"
 #include "backends/auth_rows.h"
@@ -29,7 +32,8 @@ std::string revision_key(Revision main) {
 
 class Source final : public backends::CheckpointSource, public backends::KeyVersions {
  public:
-  explicit Source(const StateMachine& machine) : machine_(machine), rows_(machine) {
+  Source(const StateMachine& machine, bool pin_rows) : machine_(machine) {
+    if (pin_rows) rows_.emplace(machine);
     Epochs::Pin pinned = machine.pin();
     machine.leases().hold([&] {
       const View& now = machine.view();
@@ -39,6 +43,7 @@ class Source final : public backends::CheckpointSource, public backends::KeyVers
       scheduled_compact_ = now.scheduled_compact;
       finished_compact_ = now.finished_compact;
       tables_ = now.tables;
+      totals_ = {now.rows, machine.row_bytes()};
       return index_;
     });
   }
@@ -48,6 +53,9 @@ class Source final : public backends::CheckpointSource, public backends::KeyVers
   Term term() const override { return term_; }
   Revision revision() const override { return revision_; }
   Revision compacted() const override { return scheduled_compact_; }
+  Revision removed_through() const override { return machine_.removed_through(); }
+  backends::RowTotals key_totals() const override { return totals_; }
+  absl::Status failure() const override { return failure_; }
 
   void rows(Bucket bucket, const RowVisitor& visit) const override {
     switch (bucket) {
@@ -62,27 +70,31 @@ class Source final : public backends::CheckpointSource, public backends::KeyVers
     }
   }
 
-  // Records are referenced under the pin and visited outside of it, for the visitor may do I/O.
   void key_rows_after(Revision after, const RowVisitor& visit) const override {
-    if (after >= revision_) return;
-    RowWalk walk(machine_, after + 1, revision_);
-    std::vector<model::RecordRef> chunk;
-    std::string key;
-    bool more = true;
-    while (more) {
-      chunk.clear();
-      more = walk.next(kRowsPerPin, [&](const model::Record& record) {
-        chunk.push_back(model::RecordRef::share(const_cast<model::Record*>(&record)));
-      });
-      for (const model::RecordRef& record : chunk) {
-        key.clear();
-        append_row_key(*record, key);
-        if (!visit(key, record->row())) return;
-      }
-    }
+    walk_rows(after, visit, [this](const model::Record& evicted) {
+      absl::StatusOr<model::RecordRef> loaded = with_value(evicted);
+      if (loaded.ok()) return *std::move(loaded);
+      if (failure_.ok()) failure_ = loaded.status();
+      return model::RecordRef();
+    });
+  }
+
+  void key_row_sizes(const RowVisitor& visit) const override {
+    std::string zeros;
+    walk_rows(-1, visit, [&](const model::Record& evicted) {
+      zeros.resize(std::max(zeros.size(), evicted.value_size()));
+      return model::RecordRef::adopt(evicted.with_value({zeros.data(), evicted.value_size()}));
+    });
+  }
+
+  absl::StatusOr<model::RecordRef> with_value(const model::Record& record) const override {
+    if (record.evicted()) return load_evicted(machine_.cache().options(), record);
+    return model::RecordRef::share(const_cast<model::Record*>(&record));
   }
 
   void each_version(std::string_view prefix, Visitor visit) const override {
+    KEELSON_CHECK(rows_.has_value(), "versions are read from a pinned state");
+    if (!records_) records_.emplace(machine_);
     std::string from(prefix);
     for (;;) {
       const std::vector<const model::Record*> heads = newest_versions(from);
@@ -95,8 +107,32 @@ class Source final : public backends::CheckpointSource, public backends::KeyVers
   }
 
  private:
-  // Of the next keys from `from` on. Only the index needs the epoch's pin: while rows are pinned,
-  // no record is freed or moved and no chain is cut.
+  // Records are referenced under the pin and visited outside of it, for the visitor may do I/O.
+  // `fill` gives an evicted record a value, or null to end the walk.
+  void walk_rows(Revision after, const RowVisitor& visit,
+                 absl::FunctionRef<model::RecordRef(const model::Record&)> fill) const {
+    if (after >= revision_) return;
+    RowWalk walk(machine_, after + 1, revision_);
+    std::vector<model::RecordRef> chunk;
+    std::string key;
+    bool more = true;
+    while (more) {
+      chunk.clear();
+      more = walk.next(kRowsPerPin, [&](const model::Record& record) {
+        chunk.push_back(model::RecordRef::share(const_cast<model::Record*>(&record)));
+      });
+      for (model::RecordRef& each : chunk) {
+        const model::RecordRef record = each->evicted() ? fill(*each) : std::move(each);
+        if (!record) return;
+        key.clear();
+        append_row_key(*record, key);
+        if (!visit(key, record->row())) return;
+      }
+    }
+  }
+
+  // Of the next keys from `from` on. Only the index needs the epoch's pin: while rows and records
+  // are pinned, no record is freed or moved and no chain is cut.
   std::vector<const model::Record*> newest_versions(std::string_view from) const {
     std::vector<const model::Record*> heads;
     heads.reserve(kRowsPerPin);
@@ -165,7 +201,10 @@ class Source final : public backends::CheckpointSource, public backends::KeyVers
   }
 
   const StateMachine& machine_;
-  RowPin rows_;
+  std::optional<RowPin> rows_;
+  mutable std::optional<RecordPin> records_;
+  mutable absl::Status failure_;
+  backends::RowTotals totals_;
   Index index_;
   Term term_;
   Revision revision_ = 0;
@@ -174,8 +213,8 @@ class Source final : public backends::CheckpointSource, public backends::KeyVers
 };
 }  // namespace
 
-std::unique_ptr<backends::CheckpointSource> StateMachine::checkpoint() const {
-  return std::make_unique<Source>(*this);
+std::unique_ptr<backends::CheckpointSource> StateMachine::checkpoint(bool pin_rows) const {
+  return std::make_unique<Source>(*this, pin_rows);
 }
 
 }  // namespace keelson::engine

@@ -12,6 +12,7 @@
 //     below the revision; all rows above are; the entry at exactly the revision stays.
 //  C3 No row is removed while row_pins() is above zero or the compaction's hash is outstanding; a
 //     pin waits for the slice that was under way, whose cut chains still have rows.
+//  C4 removed_through() covers a compaction before its first row is removed.
 #include "api/base/check.h"
 #include "backends/engine/allocation.h"
 #include "backends/engine/state_machine.h"
@@ -47,7 +48,13 @@ bool StateMachine::work_slice(size_t max_entries) {
   if (!removing) return true;  // a pin is being taken
   std::optional<Compaction> work = compactions_.due();
   if (!work || row_pins_.load() != 0) return more;
+  backends::ValueStore* values = cache_.options().values.get();
+  if (values != nullptr && work->revision > values->removable_through()) {
+    values->request_store();
+    return more;
+  }
   if (!epochs_.all_after(work->epoch)) return true;  // C1
+  removed_through_.store(work->revision);
   if (compact_some(*work, std::max<size_t>(max_entries, 16))) {
     finished_compact_ = work->revision;
     compactions_.end_first();
@@ -94,7 +101,7 @@ size_t StateMachine::remove_entry(Revision compact, LogPosition at, Record* reco
   Cell* cell = cell_table_.find(record->key());
   KEELSON_CHECK(cell != nullptr, "C2: tombstone of a key that is gone");
   log_.blank(at);
-  row_bytes_ -= static_cast<int64_t>(18 + record->row().size());
+  row_bytes_ -= static_cast<int64_t>(18 + record->row_size());
   if (cell->newest() != record) {
     orphans_.insert(record);
     return touched + 1;
@@ -118,7 +125,7 @@ size_t StateMachine::remove_older(Record* record) {
     LogPosition at;
     if (log_.find(old->mod(), old->sub(), old, &at) != nullptr) {
       log_.blank(at);
-      row_bytes_ -= static_cast<int64_t>(17 + (old->tombstone() ? 1 : 0) + old->row().size());
+      row_bytes_ -= static_cast<int64_t>(17 + (old->tombstone() ? 1 : 0) + old->row_size());
     } else {
       KEELSON_CHECK(orphans_.erase(old) == 1, "C2: version without row");
     }
@@ -129,7 +136,13 @@ size_t StateMachine::remove_older(Record* record) {
   return removed;
 }
 
+void StateMachine::count_record(const Record& record) {
+  record_bytes_ += static_cast<int64_t>(allocated_bytes(record));
+  cache_.add(record);
+}
+
 void StateMachine::free_record(Record* record) {
+  cache_.remove(*record);
   record_bytes_ -= static_cast<int64_t>(allocated_bytes(*record));
   epochs_.retire(nullptr, record, &unref_record);
 }

@@ -4,9 +4,11 @@
 
 namespace keelson::engine {
 
-Cursor::Cursor(const std::unique_ptr<StateMachine>& machine, const model::RangeRequest& request)
+Cursor::Cursor(const std::unique_ptr<StateMachine>& machine, const model::RangeRequest& request,
+               Evicted evicted)
     : machine_(machine),
       opened_on_(machine.get()),
+      evicted_(evicted),
       next_key_(request.key),
       end_(request.range_end),
       columns_(columns_of(request)),
@@ -33,14 +35,16 @@ model::Error Cursor::sort_keys(const Snapshot& state) {
   request.revision = revision_;
   request.sort_target = sort_target_;
   if (left_ < static_cast<uint64_t>(count_)) request.limit = static_cast<int64_t>(left_);
+  request.keys_only = true;
   RangeResult result;
-  const model::Error error = evaluate(state, request, result);
+  ValueLoader values(machine_->cache(), Evicted::kLoad);
+  const model::Error error = evaluate(state, request, values, result);
   sorted_keys_.reserve(result.records.size());
   for (const model::Record* record : result.records) sorted_keys_.emplace_back(record->key());
-  return error;
+  return error == model::Error::kNone ? values.error() : error;
 }
 
-model::RangeCursor::Chunk Cursor::next(size_t max_keys, size_t max_bytes) {
+model::RangeCursor::Chunk Cursor::read(size_t max_keys, size_t max_bytes, Evicted evicted) {
   Chunk chunk;
   Epochs::Pin pin = machine_->pin();
   const View& view = machine_->view();
@@ -65,8 +69,13 @@ model::RangeCursor::Chunk Cursor::next(size_t max_keys, size_t max_bytes) {
   while (given < std::min<size_t>(want, records.size()) && (given == 0 || size < max_bytes)) {
     size += encoded_size(*records[given++], columns_);
   }
-  chunk.kvs.reserve(size);
-  for (size_t i = 0; i < given; ++i) append(*records[i], columns_, chunk.kvs);
+  ValueLoader values(machine_->cache(), evicted);
+  if (columns_ != Columns::kAll || values.admit({records.data(), given})) {
+    chunk.kvs.reserve(size);
+    for (size_t i = 0; i < given; ++i) append(*records[i], columns_, values, chunk.kvs);
+  }
+  chunk.error = values.error();
+  if (chunk.error != model::Error::kNone) return chunk;
   chunk.keys = given;
   left_ -= given;
   returned_ += given;

@@ -4,6 +4,7 @@
 #include "api/base/status.h"
 #include "api/base/version.h"
 #include "backends/engine/cursor.h"
+#include "backends/engine/named_values.h"
 #include "backends/engine/permission_check.h"
 #include "backends/engine/state_machine.h"
 
@@ -20,7 +21,9 @@ namespace {
 // A transaction that only reads, on a pinned view.
 class ReadHost final : public TxnHost {
  public:
-  ReadHost(const View& view, const EngineOptions& options) : view_(view), options_(options) {}
+  ReadHost(const View& view, const EngineOptions& options, ValueLoader& values)
+      : view_(view), options_(options), values_(values) {}
+  ValueLoader& values() override { return values_; }
   Snapshot snapshot() const override { return view_.state; }
   bool lease_exists(LeaseId) const override { return false; }
   void put(const model::PutRequest&, std::string&) override {
@@ -34,6 +37,7 @@ class ReadHost final : public TxnHost {
  private:
   const View& view_;
   const EngineOptions& options_;
+  ValueLoader& values_;
 };
 
 template <class Result>
@@ -54,9 +58,9 @@ Engine::Engine(EngineOptions options)
 Engine::~Engine() = default;
 
 Applied Engine::apply(const model::Command& command, Index index, Term term,
-                      base::MonotonicTime now) {
+                      base::MonotonicTime now, Evicted evicted) {
   KEELSON_CHECK(!is_placeholder(), "no entry is applied before the snapshot is installed");
-  return state_->machine->apply(command, index, term, now);
+  return state_->machine->apply(command, index, term, now, evicted);
 }
 const absl::Status& Engine::halted() const {
   return state_->machine->halted();
@@ -78,6 +82,9 @@ bool Engine::reclaim_slice(size_t max_entries) {
 }
 bool Engine::relocate_slice(Relocation& pass, base::Heap& heap) {
   return state_->machine->relocate_slice(pass, heap);
+}
+bool Engine::cache_slice() {
+  return state_->machine->cache_slice();
 }
 
 uint64_t Engine::rows_removed() const {
@@ -128,6 +135,7 @@ Term Engine::applied_term() const {
 std::unique_ptr<Engine> Engine::make_placeholder() const {
   EngineOptions options = state_->options;
   options.placeholder = true;
+  options.cache = {};
   return std::make_unique<Engine>(options);
 }
 bool Engine::is_placeholder() const {
@@ -139,33 +147,47 @@ int64_t Engine::live_keys() const {
 int64_t Engine::resident_bytes() const {
   return state_->machine->resident_bytes();
 }
+int64_t Engine::cached_bytes() const {
+  return state_->machine->cache().published_bytes();
+}
+int64_t Engine::required_bytes() const {
+  const bool evicts = values() != nullptr && !values()->failing();
+  return evicts ? state_->machine->index_bytes() : resident_bytes();
+}
+backends::ValueStore* Engine::values() const {
+  return state_->options.cache.values.get();
+}
 int64_t Engine::live_row_bytes() const {
   return state_->machine->row_bytes();
 }
 
-Applied Engine::range(const model::RangeRequest& request) const {
+Applied Engine::range(const model::RangeRequest& request, Evicted evicted) const {
   if (is_placeholder()) return keys_released<Applied>();
   Applied answer;
   Epochs::Pin pin = state_->machine->pin();
   const Snapshot& state = state_->machine->view().state;
   answer.revision = state.revision;
   RangeResult result;
-  answer.error = evaluate(state, request, result);
+  ValueLoader values(state_->machine->cache(), evicted);
+  answer.error = evaluate(state, request, values, result);
   if (answer.error != Error::kNone) return answer;
   answer.body.reserve(encoded_size(result) + model::Reply::kHeaderRoom);
-  append(result, answer.body);
+  append(result, values, answer.body);
+  answer.error = values.error();
   return answer;
 }
 
-Applied Engine::read_txn(const model::TxnRequest& txn) const {
+Applied Engine::read_txn(const model::TxnRequest& txn, Evicted evicted) const {
   KEELSON_CHECK(read_only(txn), "transaction with writes outside of the log");
   if (is_placeholder()) return keys_released<Applied>();
   Applied answer;
   Epochs::Pin pin = state_->machine->pin();
   const View& view = state_->machine->view();
-  ReadHost host(view, state_->options);
+  ValueLoader values(state_->machine->cache(), evicted);
+  ReadHost host(view, state_->options, values);
   answer.revision = view.state.revision;
   answer.error = run_txn(host, txn, answer.body);
+  if (answer.error == Error::kNone) answer.error = values.error();
   return answer;
 }
 
@@ -174,9 +196,9 @@ bool Engine::read_only(const model::TxnRequest& txn) {
 }
 
 Error Engine::open_cursor(const model::RangeRequest& request,
-                          std::unique_ptr<model::RangeCursor>& out) const {
+                          std::unique_ptr<model::RangeCursor>& out, Evicted evicted) const {
   if (is_placeholder()) return kKeysReleased;
-  auto cursor = std::make_unique<Cursor>(state_->machine, request);
+  auto cursor = std::make_unique<Cursor>(state_->machine, request, evicted);
   Error error = cursor->open(request.revision);
   if (error == Error::kNone) out = std::move(cursor);
   return error;
@@ -185,6 +207,29 @@ Error Engine::open_cursor(const model::RangeRequest& request,
 model::HistoryChunk Engine::history(const model::HistoryRequest& request) const {
   if (is_placeholder()) return keys_released<model::HistoryChunk>();
   return state_->machine->history(request);
+}
+
+model::RecordRef Engine::load_value(const model::Record& evicted) const {
+  // No alarm: the row may be compacted, or belong to a state that this one has replaced.
+  if (values() == nullptr || evicted.mod() > values()->stored_through()) return {};
+  return values()->load(evicted).value_or(model::RecordRef());
+}
+
+bool Engine::touches_evicted(const model::Command& command) const {
+  if (!state_->machine->cache().has_evicted()) return false;
+  const Epochs::Pin pin = state_->machine->pin();
+  return !named_evicted_values(state_->machine->view().state, command).empty();
+}
+
+Error Engine::preload(const model::Command& command) const {
+  const Epochs::Pin pin = state_->machine->pin();
+  const auto records = named_evicted_values(state_->machine->view().state, command);
+  ValueLoader values(state_->machine->cache(), Evicted::kLoad);
+  if (values.admit(records)) {
+    for (const model::Record* record : records) values.share(*record);
+  }
+  // The other branch of a transaction may need less.
+  return values.error() == Error::kValueUnreadable ? values.error() : Error::kNone;
 }
 
 model::HashReply Engine::hash_kv(Revision revision) const {
@@ -275,6 +320,10 @@ std::optional<model::SettingsRequest> Engine::settings() const {
 std::unique_ptr<backends::CheckpointSource> Engine::checkpoint() const {
   KEELSON_CHECK(!is_placeholder(), "a state without its keys is never saved");
   return state_->machine->checkpoint();
+}
+std::unique_ptr<backends::CheckpointSource> Engine::unpinned_checkpoint() const {
+  KEELSON_CHECK(!is_placeholder(), "a state without its keys is never saved");
+  return state_->machine->checkpoint(/*pin_rows=*/false);
 }
 
 }  // namespace keelson::engine

@@ -3,6 +3,8 @@
 // commands give the same state and the same answers everywhere (etcd's apply rules, see
 // docs/formats/ and the conformance scripts).
 //
+// Values may be evicted to a ValueStore. Only calls that say so wait for it.
+//
 // Threads: one thread at a time is the writer and calls the methods marked [writer] (the store
 // chooses it); any number of readers call those marked [reader] at the same time. Readers see the
 // state of the last publish(). Reads of keys take no lock and never wait for the writer. Leases
@@ -10,9 +12,7 @@
 // the slice of removal that is under way.
 #pragma once
 
-#include <array>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -27,38 +27,13 @@
 #include "api/model/requests.h"
 #include "api/model/store.h"
 #include "backends/checkpoint.h"
+#include "backends/engine/engine_options.h"
 
 namespace keelson::engine {
 
 // Levels of the commands' meaning, see model::SettingsRequest: what a log begins with, one that may
 // hold sealed data, and the highest that this version knows.
 inline constexpr uint64_t kFirstLevel = 1, kSealedLevel = 2, kSupportedLevel = kSealedLevel;
-
-using HashKey = std::array<uint8_t, 16>;
-
-struct EngineOptions {
-  // Smallest lease TTL in seconds: etcd's ceil(1.5 * election ticks * tick), 2 by default.
-  int64_t min_lease_ttl_seconds = 2;
-  // etcd's --max-learners, checked by every member at apply.
-  size_t max_learners = 1;
-  // The log has no leader: extension commands come in it, its settings take the place of the two
-  // options above, and a lease's renewals are part of the state. Of a state restored without it
-  // settings and renewals are left out, so that the rows stay etcd's.
-  bool leaderless = false;
-  // The ranges of a transaction are left out of an answer that is longer than this already: the
-  // server sends no longer one (as etcd, RESOURCE_EXHAUSTED), and a small request could ask for the
-  // whole store a thousand times.
-  size_t max_answer_bytes = INT32_MAX;
-  // Chooses where a key stands in the table of cells. Random in a server, so that no client can
-  // write keys that fall together.
-  HashKey hash_key = {};
-  // For tests: called in the middle of a slice of removal, where a version has been cut from its
-  // key's chain and still has its row. [writer]
-  std::function<void()> in_removal = {};
-  // Stands in for a state whose keys were freed to make room for a snapshot. Ranges, transactions,
-  // cursors, history and hashes fail with kKeysReleased. apply() and checkpoint() are forbidden.
-  bool placeholder = false;
-};
 
 // Its gRPC code is Unavailable, so clients retry.
 inline constexpr model::Error kKeysReleased = model::Error::kTimeoutWaitAppliedIndex;
@@ -109,10 +84,13 @@ class Engine {
   // Applies the entry at `index`. `now` only sets lease deadlines; it never decides an outcome.
   // Events of the change are kept until publish(). A command that etcd would refuse at apply
   // returns its error and changes nothing. An entry at or below the last one is passed over.
-  // REQUIRES: an extension command only with EngineOptions::leaderless.
-  Applied apply(const model::Command& command, Index index, Term term, base::MonotonicTime now);
-  // An error once the log has set a feature level that this version does not support. The state
-  // stays that of the previous entry, and no later entry is applied.
+  // kValueUnreadable and kResponseExceedsMemory only concern the response: the change was made.
+  // REQUIRES: an extension command only with EngineOptions::leaderless; not Evicted::kFail.
+  Applied apply(const model::Command& command, Index index, Term term, base::MonotonicTime now,
+                Evicted evicted = Evicted::kLoad);
+  // An error once the log has set a feature level that this version does not support, or an entry's
+  // outcome depends on an unreadable value. The state stays that of the previous entry, and no
+  // later entry is applied.
   const absl::Status& halted() const;
   // As of the last applied entry, published or not.
   AuthStatus auth_status() const;
@@ -134,6 +112,9 @@ class Engine {
   // Copies a bounded number of records out of sparse slabs of `heap`; no reader can tell. False if
   // it must be called again later: rows are pinned, or changes are not published yet.
   bool relocate_slice(Relocation& pass, base::Heap& heap);
+  // Caches the values that readers have loaded, and evicts others to stay within CacheOptions. The
+  // work is in proportion to what was added since the last call. True if it can evict more at once.
+  bool cache_slice();
   // Rows that compactions have removed since the start.
   uint64_t rows_removed() const;
   // Physical removal of the compaction to `revision` is finished (for physical=true callers).
@@ -171,24 +152,35 @@ class Engine {
   Index applied_index() const;
   Term applied_term() const;
   int64_t live_keys() const;
-  int64_t resident_bytes() const;  // what the engine's data occupies, for the memory guard
-  int64_t live_row_bytes() const;  // key and value bytes of all rows, for db size figures
+  int64_t resident_bytes() const;  // what the engine's data occupies
+  int64_t cached_bytes() const;    // the part of that which eviction can free, now or once stored
+  int64_t required_bytes() const;  // the rest; all of it while the ValueStore is failing
+  backends::ValueStore* values() const;  // of CacheOptions
+  int64_t live_row_bytes() const;        // key and value bytes of all rows, for db size figures
 
   // An empty engine with the same options, plus EngineOptions::placeholder.
   std::unique_ptr<Engine> make_placeholder() const;
   bool is_placeholder() const;
 
   // Evaluates a Range: error, or revision and body (kvs, more, count).
-  Applied range(const model::RangeRequest& request) const;
+  Applied range(const model::RangeRequest& request, Evicted evicted = Evicted::kLoad) const;
   // A transaction of ranges. REQUIRES: read_only(txn).
-  Applied read_txn(const model::TxnRequest& txn) const;
+  Applied read_txn(const model::TxnRequest& txn, Evicted evicted = Evicted::kLoad) const;
   static bool read_only(const model::TxnRequest& txn);
 
-  // A chunked read pinned to a revision. The cursor must not outlive the engine.
+  // A chunked read pinned to a revision. The cursor must not outlive the engine. `evicted` applies
+  // to RangeCursor::next(). next_from_disk() and a sort by value load on the calling thread.
   model::Error open_cursor(const model::RangeRequest& request,
-                           std::unique_ptr<model::RangeCursor>& out) const;
+                           std::unique_ptr<model::RangeCursor>& out,
+                           Evicted evicted = Evicted::kLoad) const;
 
+  // These three load evicted values. The first two are as in model::Store.
   model::HistoryChunk history(const model::HistoryRequest& request) const;
+  model::RecordRef load_value(const model::Record& evicted) const;
+  // Offers to the cache what touches_evicted() finds.
+  model::Error preload(const model::Command& command) const;
+  // Whether the command names a single key, not in a range, whose value is evicted.
+  bool touches_evicted(const model::Command& command) const;
 
   // etcd's Maintenance.HashKV and Hash; walk the rows in the calling thread, in chunks.
   model::HashReply hash_kv(Revision revision) const;
@@ -221,8 +213,10 @@ class Engine {
   model::Downgrade downgrade() const;
   std::optional<model::SettingsRequest> settings() const;
 
-  // Pins the published state. REQUIRES: destroyed before the engine.
+  // Pins the published state, and loads evicted values. REQUIRES: destroyed before the engine.
   std::unique_ptr<backends::CheckpointSource> checkpoint() const;
+  // See LogListener::unpinned_checkpoint().
+  std::unique_ptr<backends::CheckpointSource> unpinned_checkpoint() const;
 
  private:
   struct State;

@@ -31,6 +31,30 @@ bool revived(const Record& record, Revision revision) {
     if (at->tombstone() && at->mod() == revision) return true;
   return false;
 }
+
+std::pair<Revision, uint32_t> row_of(const Record& record) {
+  return {record.mod(), record.sub()};
+}
+
+// An evicted value counts by its checksum, so hashes read no disk.
+uint32_t add_row_to_hash(uint32_t crc, const Record& record) {
+  if (!record.evicted()) return base::crc32c(crc, record.row());
+  crc = base::crc32c(crc, record.before_value());
+  crc = base::crc32c_concat(crc, record.value_crc(), record.value_size());
+  return base::crc32c(crc, record.lease_field());
+}
+
+uint32_t add_rows_to_hash(uint32_t crc, RowWalk walk, auto counts) {
+  std::string key;
+  while (walk.next(kHashedRowsPerPin, [&](const Record& record) {
+    if (!counts(record)) return;
+    key.clear();
+    append_row_key(record, key);
+    crc = add_row_to_hash(base::crc32c(crc, key), record);
+  })) {
+  }
+  return crc;
+}
 }  // namespace
 
 // Rows above `revision` do not count. Of those at or below `compact` only what a compaction at
@@ -40,7 +64,7 @@ bool revived(const Record& record, Revision revision) {
 // RowPin.
 StoredHash StateMachine::hash_rows(Revision revision, Revision compact, bool compaction) const {
   // First walk: which rows at or below `compact` have a successor, and whether any key lives.
-  absl::flat_hash_set<const Record*> superseded;
+  absl::flat_hash_set<std::pair<Revision, uint32_t>> superseded;
   int64_t kept = 0;
   RowWalk first(*this, 0, revision);
   auto keeps = [&](const Record& record) {
@@ -53,23 +77,16 @@ StoredHash StateMachine::hash_rows(Revision revision, Revision compact, bool com
       if (previous != nullptr) kept -= keeps(*previous);
     }
     if (previous == nullptr) return;
-    if (previous->mod() <= compact) superseded.insert(previous);
+    if (previous->mod() <= compact) superseded.insert(row_of(*previous));
   })) {
   }
-  uint32_t crc = base::crc32c(0, "key");
-  std::string key;
-  RowWalk second(*this, 0, revision);
-  while (second.next(kHashedRowsPerPin, [&](const Record& record) {
-    if (record.tombstone() && record.mod() == compact) return;
-    bool keep = !superseded.contains(&record) &&
-                (!record.tombstone() || (compaction && record.mod() == revision));
-    if (record.mod() <= compact && kept > 0 && !keep) return;
-    key.clear();
-    append_row_key(record, key);
-    crc = base::crc32c(base::crc32c(crc, key), record.row());
-  })) {
-  }
-  return {revision, compact, crc};
+  const auto counts = [&](const Record& record) {
+    if (record.tombstone() && record.mod() == compact) return false;
+    if (record.mod() > compact || kept <= 0) return true;
+    return !superseded.contains(row_of(record)) && keeps(record) != 0;
+  };
+  return {revision, compact,
+          add_rows_to_hash(base::crc32c(0, "key"), RowWalk(*this, 0, revision), counts)};
 }
 
 model::HashReply StateMachine::hash_kv(Revision revision) const {
@@ -126,6 +143,10 @@ model::HashReply StateMachine::hash() const {
   for (int b = 0; b < backends::kBucketCount; ++b) {
     auto bucket = static_cast<backends::Bucket>(b);
     crc = base::crc32c(crc, backends::bucket_name(bucket));
+    if (bucket == backends::Bucket::kKey) {
+      crc = add_rows_to_hash(crc, RowWalk(*this, 0, reply.revision), [](auto&) { return true; });
+      continue;
+    }
     source->rows(bucket, [&](std::string_view key, std::string_view value) {
       bool local = bucket == backends::Bucket::kMeta &&
                    (key == "term" || key == "consistent_index" || key == "storageVersion" ||

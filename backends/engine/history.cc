@@ -6,6 +6,9 @@ namespace keelson::engine {
 using model::Record;
 
 namespace {
+// A chunk ends at the next revision once it has read this much from disk.
+constexpr int64_t kMaxLoadedHistoryBytes = int64_t{1} << 20;
+
 // What a watcher is told as the version before: the live one at the revision before this change, if
 // that is still readable.
 const Record* previous_version(const Record& record, Revision compact) {
@@ -16,12 +19,14 @@ const Record* previous_version(const Record& record, Revision compact) {
   return previous != nullptr && !previous->tombstone() ? previous : nullptr;
 }
 
-model::RecordRef share(const Record* record) {
-  return model::RecordRef::share(const_cast<Record*>(record));
+model::Event past_event(const Record& record, const Record* previous, ValueLoader& values) {
+  return {record.tombstone() ? model::EventType::kDelete : model::EventType::kPut,
+          values.share(record), previous == nullptr ? model::RecordRef() : values.share(*previous)};
 }
 
 // REQUIRES: `now` is pinned.
-model::HistoryChunk read_history(const View& now, const model::HistoryRequest& request) {
+model::HistoryChunk read_history(const View& now, const model::HistoryRequest& request,
+                                 ValueLoader& values) {
   const auto& [from, last, range, with_previous, max_events, max_revisions] = request;
   model::HistoryChunk chunk;
   chunk.next = from;
@@ -47,6 +52,7 @@ model::HistoryChunk read_history(const View& now, const model::HistoryRequest& r
     if (main > to) break;
     if (main != current) {
       if (scanned >= max_revisions || (chunk.events.size() >= max_events && scanned > 0)) break;
+      if (values.loaded_bytes() >= kMaxLoadedHistoryBytes) break;
       current = main;
       ++scanned;
     }
@@ -55,10 +61,9 @@ model::HistoryChunk read_history(const View& now, const model::HistoryRequest& r
     if (bounds.empty() || bounds.back().revision != main) {
       bounds.push_back({main, chunk.events.size(), 0});
     }
-    model::Event& event = chunk.events.emplace_back();
-    event.type = record->tombstone() ? model::EventType::kDelete : model::EventType::kPut;
-    event.record = model::RecordRef::share(record);
-    if (with_previous) event.previous = share(previous_version(*record, now.state.compact));
+    const Record* previous = with_previous ? previous_version(*record, now.state.compact) : nullptr;
+    chunk.events.push_back(past_event(*record, previous, values));
+    if (values.error() != model::Error::kNone) return {values.error(), {}, {}, from};
     bounds.back().end = chunk.events.size();
   }
   bool finished = log.at_end(at) || log[at.segment].main(at.entry) > to;
@@ -74,7 +79,8 @@ model::HistoryChunk read_history(const View& now, const model::HistoryRequest& r
 
 model::HistoryChunk StateMachine::history(const model::HistoryRequest& request) const {
   Epochs::Pin pinned = pin();
-  return read_history(view(), request);
+  ValueLoader values(cache_, Evicted::kLoad);
+  return read_history(view(), request, values);
 }
 
 }  // namespace keelson::engine

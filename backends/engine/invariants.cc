@@ -22,6 +22,8 @@ std::string StateMachine::check() const {
            // Version chains descend by revision and stay on their key.
            for (const Record* r = newest; r != nullptr && wrong.empty(); r = r->previous()) {
              const Record* older = r->previous();
+             if (r->evicted() && r->mod() > cache_.options().values->stored_through())
+               wrong = "V1: evicted before it was stored";
              if (r->key() != newest->key()) wrong = "chain of several keys";
              if (older != nullptr &&
                  std::pair(older->mod(), older->sub()) >= std::pair(r->mod(), r->sub())) {

@@ -20,7 +20,8 @@ StateMachine::StateMachine(EngineOptions options)
       cell_table_(epochs_, options.hash_key),
       log_(epochs_),
       births_(epochs_),
-      tables_(std::make_shared<const Tables>()) {
+      tables_(std::make_shared<const Tables>()),
+      cache_(options.cache) {
   publish_view();
 }
 
@@ -52,7 +53,16 @@ std::span<const model::RevisionEvents> StateMachine::unpublished_events() const 
 int64_t StateMachine::working_bytes() const {
   size_t structures = tree_.bytes() + cells_.bytes() + cell_table_.bytes() + log_.bytes() +
                       births_.bytes() + leases_.bytes();
-  return record_bytes_ + static_cast<int64_t>(structures);
+  const backends::ValueStore* values = cache_.options().values.get();
+  return record_bytes_ + static_cast<int64_t>(structures) +
+         (values == nullptr ? 0 : values->memory_bytes());
+}
+
+void StateMachine::publish_sizes() {
+  const int64_t bytes = working_bytes();
+  resident_.store(bytes, std::memory_order_relaxed);
+  index_bytes_.store(bytes - cache_.bytes(), std::memory_order_relaxed);
+  cache_.publish(bytes);
 }
 
 // Puts the working state in front of the readers.
@@ -64,6 +74,7 @@ void StateMachine::publish_view() {
   view->term = term_;
   view->scheduled_compact = scheduled_compact_;
   view->finished_compact = finished_compact_;
+  view->rows = static_cast<int64_t>(log_.size());
   view->tables = tables_;
   const View* old = view_.exchange(view, std::memory_order_seq_cst);
   published_revision_.store(current_, std::memory_order_release);
@@ -72,7 +83,7 @@ void StateMachine::publish_view() {
   published_term_.store(term_.value(), std::memory_order_release);
   published_live_.store(static_cast<int64_t>(tree_.live()), std::memory_order_relaxed);
   published_rows_.store(row_bytes_, std::memory_order_relaxed);
-  resident_.store(working_bytes(), std::memory_order_relaxed);
+  publish_sizes();
   if (old != nullptr) epochs_.retire(nullptr, const_cast<View*>(old), &free_view);
   tree_.published();
   epochs_.seal();
@@ -80,7 +91,7 @@ void StateMachine::publish_view() {
 
 size_t StateMachine::reclaim(size_t max) {
   const size_t freed = epochs_.reclaim(max);
-  if (freed > 0) resident_.store(working_bytes(), std::memory_order_relaxed);
+  if (freed > 0) publish_sizes();
   return freed;
 }
 

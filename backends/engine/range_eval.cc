@@ -40,6 +40,15 @@ void sort_by(Records& records, bool descending, Key key) {
   }
 }
 
+// Replaces the evicted records with loaded ones, or leaves none.
+void load_for_sorting(ValueLoader& values, RangeResult& out) {
+  if (!values.admit(out.records)) return out.records.clear();
+  for (const Record*& record : out.records) {
+    if (record->evicted()) record = out.loaded.emplace_back(values.share(*record)).get();
+    if (record == nullptr) return out.records.clear();
+  }
+}
+
 // The records come ascending by key. Order among equal sort keys has no meaning.
 void sort_records(const model::RangeRequest& r, RangeResult& out) {
   bool descending = r.sort_order == SortOrder::kDescend;
@@ -61,6 +70,10 @@ void sort_records(const model::RangeRequest& r, RangeResult& out) {
 
 Columns columns_of(const model::RangeRequest& request) {
   return request.keys_only ? Columns::kWithoutValue : Columns::kAll;
+}
+
+bool needs_values(const model::RangeRequest& request) {
+  return !request.count_only && (!request.keys_only || request.sort_target == SortTarget::kValue);
 }
 
 Error resolve_revision(const Snapshot& state, Revision asked, Revision& revision) {
@@ -110,7 +123,8 @@ void collect(const Snapshot& state, model::KeyRange range, Revision revision, si
   });
 }
 
-Error evaluate(const Snapshot& state, const model::RangeRequest& request, RangeResult& out) {
+Error evaluate(const Snapshot& state, const model::RangeRequest& request, ValueLoader& values,
+               RangeResult& out) {
   Revision revision = 0;
   Error error = resolve_revision(state, request.revision, revision);
   if (error != Error::kNone) return error;
@@ -136,24 +150,24 @@ Error evaluate(const Snapshot& state, const model::RangeRequest& request, RangeR
                               [&](const Record* r) { return filtered_out(request, *r); });
     out.records.erase(end, out.records.end());
   }
+  if (request.sort_target == SortTarget::kValue) load_for_sorting(values, out);
   if (sorted || request.sort_target != SortTarget::kKey) sort_records(request, out);
   if (out.records.size() > limit) {
     out.records.resize(limit);
     out.more = true;
   }
+  if (out.columns == Columns::kAll && !values.admit(out.records)) out.records.clear();
   return Error::kNone;
 }
 
 size_t encoded_size(const Record& record, Columns columns) {
-  if (columns == Columns::kAll) return record.frame().size();
+  if (columns == Columns::kAll) return record.frame_size();
   return wire::bytes_field_size(2, record.head().size() + record.lease_field().size());
 }
 
-void append(const Record& record, Columns columns, std::string& out) {
-  if (columns == Columns::kAll) {
-    out.append(record.frame());
-    return;
-  }
+void append(const Record& record, Columns columns, ValueLoader& values, std::string& out) {
+  constexpr char kKvsTag = 0x12;
+  if (columns == Columns::kAll) return values.append(record, kKvsTag, out);
   const std::string_view lease = record.lease_field();
   wire::append_tag(out, 2, wire::kBytes);
   wire::append_varint(out, record.head().size() + lease.size());
@@ -168,8 +182,8 @@ size_t encoded_size(const RangeResult& result) {
   return size;
 }
 
-void append(const RangeResult& result, std::string& out) {
-  for (const Record* record : result.records) append(*record, result.columns, out);
+void append(const RangeResult& result, ValueLoader& values, std::string& out) {
+  for (const Record* record : result.records) append(*record, result.columns, values, out);
   wire::append_bool(out, 3, result.more);
   wire::append_int(out, 4, result.count);
 }

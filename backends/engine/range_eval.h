@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/container/inlined_vector.h"
 #include "api/model/errors.h"
@@ -11,6 +12,7 @@
 #include "backends/engine/birth_log.h"
 #include "backends/engine/cell_table.h"
 #include "backends/engine/tree_read.h"
+#include "backends/engine/value_loader.h"
 
 namespace keelson::engine {
 
@@ -28,9 +30,12 @@ struct Snapshot {
 // clients go by the lease. etcd 3.7.4 answers from its index, which knows none.
 enum class Columns : uint8_t { kAll, kWithoutValue };
 Columns columns_of(const model::RangeRequest& request);
+// Whether values are returned or sorted by.
+bool needs_values(const model::RangeRequest& request);
 
 struct RangeResult {
   absl::InlinedVector<const model::Record*, 4> records;
+  std::vector<model::RecordRef> loaded;  // those of `records` that were read from disk to be sorted
   Columns columns = Columns::kAll;
   bool more = false;
   int64_t count = 0;
@@ -49,14 +54,16 @@ int64_t count_at(const Snapshot& state, model::KeyRange range, Revision revision
 void collect(const Snapshot& state, model::KeyRange range, Revision revision, size_t limit,
              absl::InlinedVector<const model::Record*, 4>& out);
 
-// etcd's Range: all options (facts: order of work in etcdserver/txn of 3.7.4).
-model::Error evaluate(const Snapshot& state, const model::RangeRequest& request, RangeResult& out);
+// etcd's Range: all options (facts: order of work in etcdserver/txn of 3.7.4). The result has no
+// records if `values` does not admit them.
+model::Error evaluate(const Snapshot& state, const model::RangeRequest& request,
+                      ValueLoader& values, RangeResult& out);
 
 // One record as field kvs (2) of a RangeResponse.
 size_t encoded_size(const model::Record& record, Columns columns);
-void append(const model::Record& record, Columns columns, std::string& out);
+void append(const model::Record& record, Columns columns, ValueLoader& values, std::string& out);
 // kvs, more and count of a RangeResponse.
 size_t encoded_size(const RangeResult& result);
-void append(const RangeResult& result, std::string& out);
+void append(const RangeResult& result, ValueLoader& values, std::string& out);
 
 }  // namespace keelson::engine

@@ -3,7 +3,8 @@
 //
 // Two pointers lead to a record: its log entry, and either its cell or the key's next version.
 // Readers see the record or its equal copy.
-// Hashes compare records by address, so nothing moves while rows are pinned or a hash is pending.
+// Reports hold records by address, so nothing moves while rows are pinned or a hash is pending.
+#include "api/base/check.h"
 #include "backends/engine/allocation.h"
 #include "backends/engine/state_machine.h"
 
@@ -21,35 +22,33 @@ constexpr size_t kMaxRetired = 1024;
 // one version per key survives a compaction, so that one can afford a longer search.
 constexpr size_t kMaxDepth = 16, kMaxSurvivorDepth = 1024;
 
-Record* copy_of(const Record& record) {
-  Record* copy = Record::make({record.key(), record.value(), record.create(), record.mod(),
-                               record.version(), record.lease()});
-  copy->set_sub(record.sub());
-  copy->set_previous(record.previous());
-  return copy;
-}
+}  // namespace
 
-// Puts a copy of `record` in its place and returns it, or null if the record is too deep in the
-// chain. Adds the versions that it passed to `visited`.
-Record* replace_in_chain(Cell& cell, const Record& record, Revision compacted, size_t& visited) {
-  Record* successor = nullptr;
-  Record* version = cell.newest();
-  size_t depth = record.mod() <= compacted ? kMaxSurvivorDepth : kMaxDepth;
+std::optional<StateMachine::ChainLink> StateMachine::find_link(const Record& record, size_t depth,
+                                                               size_t& visited) const {
+  ChainLink link{cell_table_.find(record.key()), nullptr};
+  Record* version = link.cell == nullptr ? nullptr : link.cell->newest();
   for (; version != nullptr && version != &record && depth > 0; --depth, ++visited) {
-    successor = version;
+    link.successor = version;
     version = version->previous();
   }
-  if (version != &record) return nullptr;
-  Record* copy = copy_of(record);
-  if (successor == nullptr) {
-    cell.head.store(copy, std::memory_order_release);
-  } else {
-    successor->set_previous(copy);
-  }
-  return copy;
+  return version == &record ? std::optional(link) : std::nullopt;
 }
 
-}  // namespace
+void StateMachine::replace(ChainLink link, Record* record, Record* copy) {
+  LogPosition at;
+  LogEntry* entry = log_.find(record->mod(), record->sub(), record, &at);
+  KEELSON_CHECK(entry != nullptr, "only a row is replaced");
+  count_record(*copy);
+  copy->set_previous(record->previous());
+  if (link.successor == nullptr) {
+    link.cell->head.store(copy, std::memory_order_release);
+  } else {
+    link.successor->set_previous(copy);
+  }
+  entry->record.store(copy, std::memory_order_release);
+  free_record(record);
+}
 
 bool StateMachine::relocate_slice(Relocation& pass, base::Heap& heap) {
   std::unique_lock removing(removal_mutex_, std::try_to_lock);
@@ -62,20 +61,18 @@ bool StateMachine::relocate_slice(Relocation& pass, base::Heap& heap) {
   for (size_t entries = 0, bytes = 0; entries < kSliceEntries && bytes < kSliceBytes; ++entries) {
     pass.done = log.at_end(at) || log[at.segment].main(at.entry) > pass.last;
     if (pass.done) break;
-    LogEntry& entry = log_.segment(at.segment).entries[at.entry];
+    const LogEntry& entry = log_.segment(at.segment).entries[at.entry];
     pass.main = log[at.segment].main(at.entry);
     pass.sub = entry.sub + 1;
     if (++at.entry == log.entries(at.segment)) at = {at.segment + 1, 0};
 
     Record* record = entry.record.load(std::memory_order_relaxed);
     if (record == nullptr || !heap.in_sparse_slab(record)) continue;
-    Cell* cell = cell_table_.find(record->key());
-    Record* copy = cell == nullptr ? nullptr : replace_in_chain(*cell, *record, compact_, entries);
-    if (copy == nullptr) continue;
-    entry.record.store(copy, std::memory_order_release);
-    bytes += allocated_bytes(*copy);
-    record_bytes_ += static_cast<int64_t>(allocated_bytes(*copy));
-    free_record(record);
+    const size_t depth = record->mod() <= compact_ ? kMaxSurvivorDepth : kMaxDepth;
+    const std::optional<ChainLink> link = find_link(*record, depth, entries);
+    if (!link) continue;
+    bytes += allocated_bytes(*record);
+    replace(*link, record, record->copy());
   }
   publish_view();
   return true;

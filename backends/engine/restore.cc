@@ -3,9 +3,8 @@
 
 #include "api/base/bytes.h"
 #include "api/base/wire.h"
-#include "api/model/key_value.h"
+#include "api/model/key_row.h"
 #include "backends/auth_rows.h"
-#include "backends/engine/allocation.h"
 #include "backends/engine/extensions.h"
 #include "backends/engine/parse_row.h"
 #include "backends/engine/state_machine.h"
@@ -93,9 +92,10 @@ class RestoreRun {
     walk(reader, Bucket::kLease, [&](auto key, auto value) { return lease_row(key, value); });
     machine_.compact_ = machine_.finished_compact_ = finished_;
     machine_.scheduled_compact_ = std::max(finished_, scheduled_);
-    walk(reader, Bucket::kKey, [&](auto key, auto value) { return key_row(key, value); });
+    machine_.removed_through_ = machine_.scheduled_compact_;
+    read_keys(reader);
     if (status_.ok()) attach_leases();
-    if (status_.ok()) room_.fits(machine_.working_bytes());
+    if (status_.ok()) room_.fits(required_bytes());
     if (room_.over()) return room_.refusal();
     if (!status_.ok()) return status_;
     machine_.events_.clear();
@@ -114,7 +114,7 @@ class RestoreRun {
     if (!status_.ok()) return;
     reader.rows(bucket, [&](std::string_view key, std::string_view value) {
       // What does not fit is only counted.
-      if (!room_.take(key.size() + value.size(), machine_.working_bytes())) return true;
+      if (!room_.take(key.size() + value.size(), required_bytes())) return true;
       status_ = row(key, value);
       return status_.ok();
     });
@@ -170,47 +170,57 @@ class RestoreRun {
     return absl::OkStatus();
   }
 
-  absl::Status key_row(std::string_view key, std::string_view value) {
-    bool tombstone = key.size() == 18 && key[17] == 't';
-    Revision main = parse_revision(key.substr(0, 17));
-    if (main < 0 || (key.size() != 17 && !tombstone))
-      return corrupt_row(Bucket::kKey, "cannot parse the revision");
-    uint64_t sub = base::load_be64(key.data() + 9);
-    if (sub > UINT32_MAX - 1)
-      return corrupt_row(Bucket::kKey, "revision has more than 2^32 changes");
-    if (main < main_ || (main == main_ && sub < next_sub_))
-      return corrupt_row(Bucket::kKey, "revisions out of order");
-    main_ = main;
-    next_sub_ = sub + 1;
-    model::KeyValue kv;
-    if (!model::decode(value, kv)) return corrupt_row(Bucket::kKey, "cannot parse the value");
-    if (value.empty() && !tombstone) {
-      Record* marker = Record::make_marker(main);
-      marker->set_sub(static_cast<uint32_t>(sub));
-      take(marker);
-      return absl::OkStatus();
-    }
-    if (!tombstone && kv.version <= 0) return corrupt_row(Bucket::kKey, "the key has no version");
-    Record* record = tombstone
-                         ? Record::make_tombstone(kv.key, main)
-                         : Record::make({kv.key, kv.value, kv.create, main, kv.version, kv.lease});
-    record->set_sub(static_cast<uint32_t>(sub));
-    // HashKV is over these bytes, so a row that we would write differently is refused.
-    if (record->row() != value) {
-      record->unref();
-      return corrupt_row(Bucket::kKey, "the value is not in etcd's canonical encoding");
-    }
-    return index(record);
+  int64_t required_bytes() const { return machine_.working_bytes() - machine_.cache_.bytes(); }
+
+  void read_keys(backends::CheckpointReader& reader) {
+    const CacheOptions& cache = machine_.cache_.options();
+    const backends::RecordVisitor visit = [&](model::RecordRef record) {
+      const size_t required =
+          record->memory_size() - sizeof(Record) -
+          (machine_.cache_.evictable_bytes(*record) > 0 ? record->value_size() : 0);
+      if (room_.take(required, required_bytes())) status_ = take(std::move(record));
+      return status_.ok();
+    };
+    const int64_t room = -machine_.cache_.excess(machine_.working_bytes());
+    removes_ = cache.values != nullptr && scheduled_ > finished_;
+    if (status_.ok() && cache.values != nullptr && reader.key_records(room, visit)) return;
+    removes_ = false;
+    walk(reader, Bucket::kKey, [&](std::string_view key, std::string_view value) {
+      absl::StatusOr<model::RecordRef> record = model::parse_key_row(key, value);
+      return record.ok() ? take(*std::move(record)) : record.status();
+    });
   }
 
-  absl::Status index(Record* record) {
+  absl::Status take(model::RecordRef owned) {
+    const model::RowId row = model::RowId::of(*owned);
+    if (row < next_row_) return corrupt_row(Bucket::kKey, "revisions out of order");
+    next_row_ = {row.main, row.sub + 1};
     if (machine_.epochs_.waiting() > 0) machine_.epochs_.drain();  // nobody reads yet
+    Record* record = owned.release();
+    machine_.add_row(record);
+    if (record->row_size() == 0 && !record->tombstone()) return absl::OkStatus();  // a marker
+    index(record);
+    // A file may hold as many compacted rows as live ones. They must not add up in memory.
+    if (removes_ && row.main <= scheduled_) {
+      machine_.remove_entry(scheduled_, machine_.log_.view().lower(row.main, row.sub), record);
+    }
+    evict_excess();
+    return absl::OkStatus();
+  }
+
+  void evict_excess() {
+    const ValueCache& cache = machine_.cache_;
+    while (cache.bytes() > 0 && cache.excess(machine_.working_bytes()) > 0 &&
+           machine_.evict_next(cache.options().values->stored_through())) {
+    }
+  }
+
+  void index(Record* record) {
     Cell* cell = machine_.cell_table_.find(record->key());
     Record* head = cell == nullptr ? nullptr : cell->newest();
     bool lived = head != nullptr && !head->tombstone();
     bool lives = !record->tombstone();
     record->set_previous(head);
-    take(record);
     if (cell == nullptr) {
       cell = machine_.cells_.make(record);
       machine_.tree_.insert(cell);
@@ -220,17 +230,9 @@ class RestoreRun {
       cell->head.store(record, std::memory_order_release);
       if (lived != lives) machine_.tree_.set_live(record->key(), lives);
     }
-    if (lived != lives && record->mod() > machine_.compact_) {
+    if (lived != lives && record->mod() > machine_.scheduled_compact_) {
       machine_.births_.append(record->mod(), *cell, lives);
     }
-    return absl::OkStatus();
-  }
-
-  void take(Record* record) {
-    machine_.log_.append(record);
-    machine_.record_bytes_ += static_cast<int64_t>(allocated_bytes(*record));
-    machine_.row_bytes_ +=
-        static_cast<int64_t>(17 + (record->tombstone() ? 1 : 0) + record->row().size());
   }
 
   // etcd links a key to the lease of its last row.
@@ -252,8 +254,8 @@ class RestoreRun {
   Revision scheduled_ = -1, finished_ = -1;
   std::optional<model::SettingsRequest> settings_;
   std::optional<bool> unchecked_writes_;
-  Revision main_ = -1;
-  uint64_t next_sub_ = 0;
+  model::RowId next_row_;
+  bool removes_ = false;  // compacted rows as they come
 };
 
 absl::Status StateMachine::restore(backends::CheckpointReader& rows, base::MonotonicTime now,

@@ -92,6 +92,14 @@ LogEntry* RevisionLog::find(Revision main, uint32_t sub, const model::Record* re
   return entry.record.load(std::memory_order_relaxed) == record ? &entry : nullptr;
 }
 
+model::Record* RevisionLog::record_of(model::RowId row) const {
+  const LogPosition at = view().lower(row.main, row.sub);
+  if (at.segment == segments_.size()) return nullptr;
+  model::Record* record =
+      segments_[at.segment].entries[at.entry].record.load(std::memory_order_relaxed);
+  return record != nullptr && model::RowId::of(*record) == row ? record : nullptr;
+}
+
 void RevisionLog::blank(LogPosition at) {
   LogSegment& segment = segments_[at.segment];
   segment.entries[at.entry].record.store(nullptr, std::memory_order_release);

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <string>
 
+#include "api/model/key_row.h"
 #include "api/model/record.h"
 #include "backends/engine/allocation.h"
 #include "backends/engine/segment_list.h"
@@ -63,6 +64,8 @@ class RevisionLog {
   LogView view() const;
   // The entry of exactly this record, or null when it was blanked.
   LogEntry* find(Revision main, uint32_t sub, const model::Record* record, LogPosition* at);
+  // Null if the row is not there.
+  model::Record* record_of(model::RowId row) const;
   // Blanks the entry; the caller retires the record.
   void blank(LogPosition at);
   // Joins sparse segments among the first ones, looking at most at `max` segments from `from`.

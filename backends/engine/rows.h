@@ -12,8 +12,34 @@ namespace keelson::engine {
 // The 17 or 18 bytes of a row's key: main, '_', sub, and 't' for a tombstone.
 void append_row_key(const model::Record& record, std::string& out);
 
+// Holds one of the machine's pin counts for as long as it lives. It waits for a slice that is under
+// way, since a version whose chain is cut but whose row is not blanked yet would look like a newest
+// one. [reader]
+class CountedPin {
+ public:
+  CountedPin(const StateMachine& machine, std::atomic<int64_t>& pins) : pins_(pins) {
+    pins_.fetch_add(1);
+    std::lock_guard wait(machine.removal_mutex());
+  }
+  ~CountedPin() { pins_.fetch_sub(1); }
+  CountedPin(const CountedPin&) = delete;
+  CountedPin& operator=(const CountedPin&) = delete;
+
+ private:
+  std::atomic<int64_t>& pins_;
+};
+
+// No row is removed.
+struct RowPin : CountedPin {
+  explicit RowPin(const StateMachine& machine) : CountedPin(machine, machine.row_pins()) {}
+};
+// Together with a RowPin: no record is freed.
+struct RecordPin : CountedPin {
+  explicit RecordPin(const StateMachine& machine) : CountedPin(machine, machine.record_pins()) {}
+};
+
 // Reads rows in chunks, each under a pin of its own, so that a slow walk holds back nothing but
-// removal. REQUIRES: a RowPin lives for as long as the walk.
+// removal. Without a RowPin, it misses the rows that are removed meanwhile.
 class RowWalk {
  public:
   // Rows with from <= main revision <= to.

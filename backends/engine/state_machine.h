@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,8 @@
 #include "backends/engine/tables.h"
 #include "backends/engine/tree.h"
 #include "backends/engine/txn_eval.h"
+#include "backends/engine/value_cache.h"
+#include "backends/engine/value_loader.h"
 
 namespace keelson::engine {
 
@@ -34,6 +37,7 @@ struct View {
   Term term;
   Revision scheduled_compact = -1;  // -1: never
   Revision finished_compact = -1;
+  int64_t rows = 0;
   std::shared_ptr<const Tables> tables;
 };
 
@@ -45,7 +49,8 @@ class StateMachine final : public TxnHost {
   StateMachine& operator=(const StateMachine&) = delete;
 
   // --- [writer] (see engine.h) ---
-  Applied apply(const model::Command& command, Index index, Term term, base::MonotonicTime now);
+  Applied apply(const model::Command& command, Index index, Term term, base::MonotonicTime now,
+                Evicted evicted);
   const absl::Status& halted() const { return halted_; }
   std::span<const model::RevisionEvents> unpublished_events() const;
   AuthStatus auth_status() const {
@@ -56,6 +61,7 @@ class StateMachine final : public TxnHost {
   bool work_slice(size_t max_entries);
   bool reclaim_slice(size_t max_entries) { return reclaim(max_entries) == max_entries; }
   bool relocate_slice(Relocation& pass, base::Heap& heap);
+  bool cache_slice();
   uint64_t rows_removed() const { return rows_removed_; }
   bool compaction_finished(Revision revision) const { return revision <= finished_compact_; }
   bool compaction_hash_pending() const { return compactions_.to_hash().has_value(); }
@@ -75,13 +81,17 @@ class StateMachine final : public TxnHost {
   bool removal_due() const { return compactions_.due().has_value(); }
   void forget_compaction_hashes() { compactions_.forget_hashes(); }
   model::HistoryChunk history(const model::HistoryRequest& request) const;
-  std::unique_ptr<backends::CheckpointSource> checkpoint() const;
+  std::unique_ptr<backends::CheckpointSource> checkpoint(bool pin_rows = true) const;
+  Revision removed_through() const { return removed_through_.load(); }
+  ValueCache& cache() const { return cache_; }
 
   LeaseTable& leases() { return leases_; }
   const LeaseTable& leases() const { return leases_; }
   // While above zero, compaction begins no slice of removal; see RowPin.
   std::atomic<int64_t>& row_pins() const { return row_pins_; }
-  // Held by the writer during a slice of removal.
+  // While above zero, no value is evicted or brought back; see RecordPin.
+  std::atomic<int64_t>& record_pins() const { return record_pins_; }
+  // Held by the writer during a slice of removal or eviction.
   std::mutex& removal_mutex() const { return removal_mutex_; }
   Revision published_revision() const {
     return published_revision_.load(std::memory_order_acquire);
@@ -91,6 +101,7 @@ class StateMachine final : public TxnHost {
   Term published_term() const { return Term(published_term_.load(std::memory_order_acquire)); }
   int64_t published_live() const { return published_live_.load(std::memory_order_relaxed); }
   int64_t resident_bytes() const { return resident_.load(std::memory_order_relaxed); }
+  int64_t index_bytes() const { return index_bytes_.load(std::memory_order_relaxed); }
   int64_t row_bytes() const { return published_rows_.load(std::memory_order_relaxed); }
 
   // TxnHost, for transactions at apply.
@@ -99,12 +110,18 @@ class StateMachine final : public TxnHost {
   void put(const model::PutRequest& request, std::string& out) override;
   void delete_range(const model::DeleteRangeRequest& request, std::string& out) override;
   size_t max_answer_bytes() const override { return options_.max_answer_bytes; }
+  ValueLoader& values() override { return *loader_; }
 
  private:
   friend class RestoreRun;
   struct Batch {
     Revision revision;
     size_t first, end;  // into events_
+  };
+  // What points to a record in its chain: the next version or, without one, the cell.
+  struct ChainLink {
+    Cell* cell;
+    model::Record* successor;
   };
 
   // apply_*.cc: one function per kind of command. `out` is the response body.
@@ -131,12 +148,15 @@ class StateMachine final : public TxnHost {
   void write(Cell* cell, std::string_view key, const model::PutRequest& request);
   void kill(Cell* cell);
   void log_version(model::Record* record, model::Record* old);
+  void add_row(model::Record* record);
+  void append_previous(const model::Record& old, std::string& out);
   void finish_change();
   Revision next_revision() const { return current_ + 1; }
 
   // compaction.cc
   size_t remove_entry(Revision compact, LogPosition at, model::Record* record);
   size_t remove_older(model::Record* record);
+  void count_record(const model::Record& record);
   void free_record(model::Record* record);
   int64_t working_bytes() const;  // what all of it occupies
   void schedule_compaction(Revision revision, bool hash);
@@ -144,6 +164,17 @@ class StateMachine final : public TxnHost {
   void forget_events();
   void publish_view();
   size_t reclaim(size_t max);
+  void publish_sizes();
+
+  // relocation.cc. None if the record has more than `depth` newer versions; adds them to `visited`.
+  std::optional<ChainLink> find_link(const model::Record& record, size_t depth,
+                                     size_t& visited) const;
+  void replace(ChainLink link, model::Record* record, model::Record* copy);
+
+  // eviction.cc
+  void restore_value(model::RecordRef loaded);
+  bool evict_next(Revision stored);
+  void evict_unless_used(model::Record* record);
 
   // hash.cc
   StoredHash hash_rows(Revision revision, Revision compact, bool compaction) const;
@@ -158,6 +189,8 @@ class StateMachine final : public TxnHost {
   LeaseTable leases_;
   CompactionQueue compactions_;
   std::shared_ptr<const Tables> tables_;
+  mutable ValueCache cache_;
+  ValueLoader* loader_ = nullptr;  // during apply()
 
   Revision current_ = 1;
   Revision compact_ = -1;
@@ -179,28 +212,11 @@ class StateMachine final : public TxnHost {
   int64_t row_bytes_ = 0;
 
   std::atomic<const View*> view_{nullptr};
-  std::atomic<Revision> published_revision_{1}, published_compact_{-1};
+  std::atomic<Revision> published_revision_{1}, published_compact_{-1}, removed_through_{-1};
   std::atomic<uint64_t> published_index_{0}, published_term_{0};
-  std::atomic<int64_t> published_live_{0}, resident_{0}, published_rows_{0};
-  mutable std::atomic<int64_t> row_pins_{0};
+  std::atomic<int64_t> published_live_{0}, resident_{0}, index_bytes_{0}, published_rows_{0};
+  mutable std::atomic<int64_t> row_pins_{0}, record_pins_{0};
   mutable std::mutex removal_mutex_;
-};
-
-// Pins all rows for as long as it lives; waits for a slice of removal that is under way, since a
-// version whose chain is cut but whose row is not blanked yet would look like a newest one.
-// [reader]
-class RowPin {
- public:
-  explicit RowPin(const StateMachine& machine) : machine_(machine) {
-    machine_.row_pins().fetch_add(1);
-    std::lock_guard wait(machine_.removal_mutex());
-  }
-  ~RowPin() { machine_.row_pins().fetch_sub(1); }
-  RowPin(const RowPin&) = delete;
-  RowPin& operator=(const RowPin&) = delete;
-
- private:
-  const StateMachine& machine_;
 };
 
 }  // namespace keelson::engine

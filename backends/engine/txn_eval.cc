@@ -23,7 +23,7 @@ int order(int64_t a, int64_t b) {
 }
 
 // `record` null: a key that does not exist.
-bool holds_for(const Compare& compare, const Record* record) {
+bool holds_for(const Compare& compare, const Record* record, ValueLoader& values) {
   int c = 0;
   switch (compare.target) {
     case CompareTarget::kVersion:
@@ -38,11 +38,14 @@ bool holds_for(const Compare& compare, const Record* record) {
     case CompareTarget::kLease:
       c = order(record ? record->lease() : 0, compare.number);
       break;
-    case CompareTarget::kValue:
+    case CompareTarget::kValue: {
       // No value can be equal to, above or below that of a missing key.
       if (record == nullptr) return false;
-      c = record->value().compare(compare.value);
+      const model::RecordRef whole = values.require(*record);
+      if (!whole) return false;
+      c = whole->value().compare(compare.value);
       break;
+    }
   }
   switch (compare.result) {
     case CompareResult::kEqual:
@@ -57,6 +60,25 @@ bool holds_for(const Compare& compare, const Record* record) {
   return true;  // etcd lets an unknown relation hold.
 }
 
+bool holds(const Snapshot& state, const Compare& compare, ValueLoader& values) {
+  model::KeyRange range = compare.range();
+  if (range.single()) {
+    return holds_for(compare, find_live(state, range.key, state.revision), values);
+  }
+  bool any = false;
+  bool all = true;
+  scan(*state.root, range, [&](const Leaf& leaf, size_t begin, size_t end) {
+    for (size_t i = begin; i < end && all; ++i) {
+      const Record* record = live_at(*leaf.cells[i], state.revision);
+      if (record == nullptr) continue;
+      any = true;
+      all = holds_for(compare, record, values);
+    }
+    return all;
+  });
+  return any ? all : holds_for(compare, nullptr, values);
+}
+
 const std::vector<RequestOp>& branch(const TxnRequest& txn, bool success) {
   return success ? txn.success : txn.failure;
 }
@@ -66,12 +88,12 @@ const TxnRequest* nested(const RequestOp& op) {
   return held != nullptr ? held->get() : nullptr;
 }
 
-void choose(const Snapshot& state, const TxnRequest& txn, TxnPath& path) {
+void choose(const Snapshot& state, const TxnRequest& txn, ValueLoader& values, TxnPath& path) {
   bool success = std::all_of(txn.compare.begin(), txn.compare.end(),
-                             [&](const Compare& c) { return holds(state, c); });
+                             [&](const Compare& c) { return holds(state, c, values); });
   path.push_back(success);
   for (const RequestOp& op : branch(txn, success)) {
-    if (const TxnRequest* inner = nested(op)) choose(state, *inner, path);
+    if (const TxnRequest* inner = nested(op)) choose(state, *inner, values, path);
   }
 }
 
@@ -184,12 +206,12 @@ class Run {
     if (out.size() > host_.max_answer_bytes()) return;
     Snapshot state = host_.snapshot();
     RangeResult result;
-    Error error = evaluate(state, request, result);
+    Error error = evaluate(state, request, host_.values(), result);
     KEELSON_CHECK(error == Error::kNone, "a checked range failed");
     size_t size = encoded_size(result);
     out.reserve(out.size() + size + 48);
     begin_response(1, size, state.revision, out);
-    append(result, out);
+    append(result, host_.values(), out);
   }
 
   // ResponseOp with member `field`, whose message is a header with `revision` and then `size`
@@ -229,35 +251,18 @@ bool any_op(const TxnRequest& txn, Match match) {
 
 }  // namespace
 
-bool holds(const Snapshot& state, const Compare& compare) {
-  model::KeyRange range = compare.range();
-  if (range.single()) {
-    return holds_for(compare, find_live(state, range.key, state.revision));
-  }
-  bool any = false;
-  bool all = true;
-  scan(*state.root, range, [&](const Leaf& leaf, size_t begin, size_t end) {
-    for (size_t i = begin; i < end && all; ++i) {
-      const Record* record = live_at(*leaf.cells[i], state.revision);
-      if (record == nullptr) continue;
-      any = true;
-      all = holds_for(compare, record);
-    }
-    return all;
-  });
-  return any ? all : holds_for(compare, nullptr);
-}
-
-Error check_put(const TxnHost& host, const model::PutRequest& request, const Record* old) {
+Error check_put(TxnHost& host, const model::PutRequest& request, const Record* old) {
   if (request.lease != 0 && !host.lease_exists(request.lease)) return Error::kLeaseNotFound;
   bool needs_old = request.ignore_value || request.ignore_lease;
-  return needs_old && old == nullptr ? Error::kKeyNotFound : Error::kNone;
+  if (needs_old && old == nullptr) return Error::kKeyNotFound;
+  return !request.ignore_value || host.values().keep(*old) ? Error::kNone : host.values().error();
 }
 
 Error run_txn(TxnHost& host, const TxnRequest& txn, std::string& out) {
   Snapshot before = host.snapshot();
   TxnPath path;
-  choose(before, txn, path);
+  choose(before, txn, host.values(), path);
+  if (host.values().undecided()) return host.values().error();
   Run run(host, path);
   Error error = run.check(before, txn);
   if (error != Error::kNone) return error;

@@ -25,21 +25,18 @@ class TxnHost {
   virtual void delete_range(const model::DeleteRangeRequest& request, std::string& out) = 0;
   // Of EngineOptions.
   virtual size_t max_answer_bytes() const = 0;
+  virtual ValueLoader& values() = 0;
 };
 
 // One decision per transaction on the chosen path, depth first.
 using TxnPath = absl::InlinedVector<bool, 16>;
 
 // Runs the whole transaction. On kNone `out` has the response's fields `succeeded` and `responses`;
-// on an error nothing was changed or appended.
+// on an error nothing was changed or appended. The host's loader may have an error in either case.
 model::Error run_txn(TxnHost& host, const model::TxnRequest& txn, std::string& out);
 
-// Whether the compare holds in this state.
-bool holds(const Snapshot& state, const model::Compare& compare);
-
 // A put's checks that depend on the state; `old` is the key's live version or null.
-model::Error check_put(const TxnHost& host, const model::PutRequest& request,
-                       const model::Record* old);
+model::Error check_put(TxnHost& host, const model::PutRequest& request, const model::Record* old);
 
 // Only ranges at its own level, in both branches. A nested transaction counts as a write whatever
 // it does (etcd: IsTxnReadonly), so that it goes through the log and its alarms.

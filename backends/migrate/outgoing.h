@@ -32,6 +32,7 @@ class Outgoing final : public backends::CheckpointSource {
   Term term() const override { return own_.term; }
   Revision revision() const override { return state_.revision(); }
   Revision compacted() const override { return state_.compacted(); }
+  absl::Status failure() const override { return state_.failure(); }
   void rows(backends::Bucket bucket, const backends::RowVisitor& visit) const override;
   void key_rows_after(Revision after, const backends::RowVisitor& visit) const override;
 

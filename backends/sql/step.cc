@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "api/base/bytes.h"
+#include "api/base/status.h"
 #include "backends/sql/key_row.h"
 #include "backends/sql/keyring_fence.h"
 #include "backends/sql/statements.h"
@@ -131,6 +132,8 @@ class Step {
       held_ += key.size() + value.size();
       return held_ < kHeldBytes || flush();
     });
+    if (const absl::Status read = input_.source.failure(); error.ok() && !read.ok())
+      return {Failure::kRefused, base::error_text(read)};
     if (error.ok() && !portion.empty()) flush();
     return error;
   }
@@ -175,7 +178,7 @@ class Step {
 
   std::vector<RowRevision> kept_rows(Revision compacted) const {
     std::vector<RowRevision> kept;
-    input_.source.rows(Bucket::kKey, [&](std::string_view key, std::string_view) {
+    input_.source.key_row_sizes([&](std::string_view key, std::string_view) {
       RowRevision revision = revision_of(key);
       if (revision.main > compacted) return false;
       kept.push_back(revision);

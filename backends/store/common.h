@@ -17,6 +17,7 @@
 #include "backends/store/apply/engine_slot.h"
 #include "backends/store/make_store.h"
 #include "backends/store/metrics/store_metrics.h"
+#include "backends/store/values/cache_options.h"
 
 namespace keelson::store {
 
@@ -26,14 +27,17 @@ struct Common {
         parts(from),
         leaderless(backends::leaderless(from.log.kind())),
         metrics(from.metrics),
+        unreadable(from.clock, from.logger),
         slot(new_engine()) {}
 
-  std::shared_ptr<engine::Engine> new_engine() const {
+  // For the state that the log delivers next.
+  std::shared_ptr<engine::Engine> new_engine() {
     return std::make_shared<engine::Engine>(
         engine::EngineOptions{.min_lease_ttl_seconds = options.min_lease_ttl_seconds,
                               .max_learners = options.members.max_learners,
                               .leaderless = leaderless,
-                              .hash_key = options.hash_key});
+                              .hash_key = options.hash_key,
+                              .cache = cache_options(options, parts.log.values(), unreadable)});
   }
   base::Duration request_timeout() const { return base::request_timeout(options.election_timeout); }
   MemberId self() const { return MemberId(member.load()); }
@@ -42,6 +46,7 @@ struct Common {
   const StoreParts parts;
   const bool leaderless;  // what kind of log it is
   StoreMetrics metrics;
+  UnreadableValues unreadable;
   EngineSlot slot;
   model::EventSink* sink = nullptr;  // set before the start, and called by the apply thread
 

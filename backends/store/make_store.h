@@ -50,12 +50,14 @@ struct StoreOptions {
   uint64_t compaction_batch_limit = 0;
   base::Duration compaction_sleep{0};
   bool prioritize_revokes = false;  // see PendingLimits
-  // The same for resident bytes of the data. 0: no limit. Main sets 70 % of what the machine or
-  // cgroup has.
+  // The same for the memory of the data that cannot be evicted. Values that can are kept within it
+  // too. 0: no limit. Main sets 70 % of what the machine or cgroup has.
   int64_t memory_limit_bytes = 0;
   // A saved state that needs more than this is refused at start-up; above memory_limit_bytes, so
   // that a full store can be started and compacted. 0: no limit. Main sets 90 %.
   int64_t memory_refuse_bytes = 0;
+  // A limit of its own for the values that can be evicted; 0: none.
+  int64_t value_cache_bytes = 0;
   // Defragmented after compactions; must outlive the store. Null: records never move.
   base::Heap* heap = nullptr;
   base::Duration slow_apply = std::chrono::milliseconds(100);  // --warning-apply-duration

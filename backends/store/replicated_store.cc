@@ -13,9 +13,10 @@ ReplicatedStore::ReplicatedStore(StoreOptions options, const StoreParts& parts)
       proposals_(common_),
       auth_(common_, proposals_.proposer()),
       space_(common_, proposals_.proposer()),
+      values_(common_, proposals_.proposer()),
       compaction_timer_(common_.options.retention, common_.leaderless, parts.clock, parts.logger,
                         proposals_.proposer()),
-      reads_(common_),
+      reads_(common_, [this] { loop_.wake(); }),
       membership_(common_, reads_, proposals_.proposer()),
       leases_(common_, reads_, proposals_.proposer(),
               auth_.as_root(proposals_.proposer_as_leader())),
@@ -24,7 +25,7 @@ ReplicatedStore::ReplicatedStore(StoreOptions options, const StoreParts& parts)
       hashes_(common_, removal_, [this] { loop_.wake(); }),
       snapshots_(common_, removal_),
       applier_(common_, {proposals_, reads_, leases_, introduction_, removal_, hashes_, space_,
-                         compaction_timer_, auth_}),
+                         compaction_timer_, auth_, values_}),
       loop_(common_, applier_),
       ear_(common_, proposals_, removal_, loop_) {
   register_figures(common_, proposals_, *this, *this);
@@ -105,7 +106,18 @@ void ReplicatedStore::propose(model::Command command, ReplyDone done) {
       grant->ttl = std::max(grant->ttl, common_.options.min_lease_ttl_seconds);
     }
   }
-  proposals_.submit(std::move(command), std::move(done));
+  submit(std::move(command), std::move(done));
+}
+
+void ReplicatedStore::submit(model::Command command, ReplyDone done) {
+  if (!common_.slot.read()->touches_evicted(command)) [[likely]]
+    return proposals_.submit(std::move(command), std::move(done));
+  reads_.preload(std::move(command),
+                 [this, done = std::move(done)](model::Command loaded, model::Error error) mutable {
+                   if (error != model::Error::kNone)
+                     return std::move(done)(model::Reply::failed(error));
+                   proposals_.submit(std::move(loaded), std::move(done));
+                 });
 }
 
 std::shared_ptr<const model::AuthRules> ReplicatedStore::auth_rules() {
@@ -150,7 +162,10 @@ std::vector<LeaseId> ReplicatedStore::leases() {
   return common_.slot.read()->lease_ids();
 }
 model::HistoryChunk ReplicatedStore::history(const model::HistoryRequest& request) {
-  return common_.slot.read()->history(request);
+  return common_.slot.share()->history(request);
+}
+model::RecordRef ReplicatedStore::load_value(const model::Record& evicted) {
+  return common_.slot.share()->load_value(evicted);
 }
 Revision ReplicatedStore::published_revision() {
   return common_.slot.read()->revision();

@@ -8,8 +8,8 @@
 //   time       the Applier, which moves the parts between its batches
 //
 // Threads: callers' (io threads), the Log's, the apply thread, two workers (hashes; ranges whose
-// barrier had to wait) and one for each snapshot that a client reads. Each part's header says which
-// of them may call what.
+// barrier had to wait), readers of evicted values, and one for each snapshot that a client reads.
+// Each part's header says which of them may call what.
 #pragma once
 
 #include <memory>
@@ -31,6 +31,7 @@
 #include "backends/store/read/reads.h"
 #include "backends/store/snapshot/hashes.h"
 #include "backends/store/snapshot/snapshots.h"
+#include "backends/store/values/value_watch.h"
 #include "backends/store/write/proposals.h"
 #include "backends/store/write/space_watch.h"
 
@@ -67,6 +68,7 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
   void lease_time_to_live(LeaseId id, bool keys, base::Done<model::LeaseReply> done) override;
   std::vector<LeaseId> leases() override;
   model::HistoryChunk history(const model::HistoryRequest& request) override;
+  model::RecordRef load_value(const model::Record& evicted) override;
   Revision published_revision() override;
   Revision compacted_revision() override;
   model::StoreStatus status() override;
@@ -74,6 +76,8 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
   void hash_kv(Revision revision, base::Done<model::HashReply> done) override;
   void defragment(base::Done<model::Error> done) override;
   void snapshot(std::shared_ptr<model::SnapshotReceiver> receiver) override;
+
+  void submit(model::Command command, ReplyDone done);
 
   // model::Cluster
   ClusterId cluster_id() const override { return ClusterId(common_.cluster); }
@@ -95,6 +99,7 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
   Proposals proposals_;
   AuthGuard auth_;
   SpaceWatch space_;
+  ValueWatch values_;
   CompactionTimer compaction_timer_;
   Reads reads_;
   Membership membership_;

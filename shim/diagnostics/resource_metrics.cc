@@ -16,7 +16,7 @@ namespace {
 using OnPath = absl::FunctionRef<void(std::string_view path, ResourceCounts& counts)>;
 
 int64_t size_of(const model::Record& record) {
-  return static_cast<int64_t>(record.key().size() + record.value().size());
+  return static_cast<int64_t>(record.key().size() + record.value_size());
 }
 
 // Reports the keys and bytes of each path at `revision`.

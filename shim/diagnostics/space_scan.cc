@@ -214,7 +214,7 @@ absl::StatusOr<SpaceReport> scan_space(const backends::CheckpointSource& source,
     const bool live = newest && !record.tombstone();
     ++(live ? usage.keys : usage.history_versions);
     (live ? usage.bytes : usage.history_bytes) +=
-        static_cast<int64_t>(key->name.size() + record.value().size());
+        static_cast<int64_t>(key->name.size() + record.value_size());
     if (record.mod() > report.compacted) ++usage.writes;
     return backends::KeyVersions::Next::kOlderVersion;
   };

@@ -71,6 +71,10 @@ class PosixFile : public base::File {
   IoError sync_all() override {
     return uninterrupted([&] { return ::fsync(fd_); }) == 0 ? IoError{} : failed("fsync", path_);
   }
+  void prefetch(uint64_t offset, size_t size) override {
+    (void)::posix_fadvise(fd_, static_cast<off_t>(offset), static_cast<off_t>(size),
+                          POSIX_FADV_WILLNEED);
+  }
   void forget_cached() override { (void)::posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED); }
   IoError truncate(uint64_t size) override {
     return uninterrupted([&] { return ::ftruncate(fd_, static_cast<off_t>(size)); }) == 0

@@ -2,6 +2,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <sched.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/time.h>
@@ -95,6 +96,12 @@ std::vector<std::string> command_line() {
   std::vector<std::string> out;
   for (std::string argument; std::getline(in, argument, '\0');) out.push_back(argument);
   return out;
+}
+
+size_t usable_cores() {
+  cpu_set_t set;
+  CPU_ZERO(&set);
+  return sched_getaffinity(0, sizeof set, &set) == 0 ? static_cast<size_t>(CPU_COUNT(&set)) : 1;
 }
 
 uint64_t open_descriptors() {

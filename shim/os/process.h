@@ -19,6 +19,9 @@ struct MemoryBound {
 // root; the smallest counts. `root` stands in front of /proc and /sys in tests.
 MemoryBound memory_bound(const std::string& root = "");
 
+// The cores that this process may run on; at least 1.
+size_t usable_cores();
+
 // Descriptors open now, and the soft limit of this process.
 uint64_t open_descriptors();
 uint64_t descriptor_limit();

@@ -53,23 +53,46 @@ class RangeStream : public std::enable_shared_from_this<RangeStream> {
 
   // Sends chunks until the client's queue is full or the range ends.
   void pump() {
-    std::lock_guard lock(mutex_);
+    std::unique_lock lock(mutex_);
+    if (reading_) return;
     while (cursor_ != nullptr && !call_->cancelled() && call_->queued_bytes() < kQueueLimit) {
       model::RangeCursor::Chunk chunk = cursor_->next(kChunkKeys, kChunkBytes);
-      if (chunk.error != Error::kNone) {
-        cursor_.reset();
-        return fail(*call_, chunk.error);
+      if (chunk.error != Error::kValueEvicted) {
+        deliver(std::move(chunk));
+        continue;
       }
-      bool last = chunk.last;
-      send(std::move(chunk));
-      if (!last) continue;
-      cursor_.reset();
-      call_->finish({});
+      reading_ = true;
+      lock.unlock();
+      return cursor_->next_from_disk(
+          kChunkKeys, kChunkBytes,
+          [self = shared_from_this()](auto read) { self->on_read(std::move(read)); });
     }
     if (call_->cancelled()) cursor_.reset();
   }
 
  private:
+  void on_read(model::RangeCursor::Chunk chunk) {
+    {
+      std::lock_guard lock(mutex_);
+      reading_ = false;
+      deliver(std::move(chunk));
+    }
+    pump();
+  }
+
+  // REQUIRES: mutex_.
+  void deliver(model::RangeCursor::Chunk chunk) {
+    if (chunk.error != Error::kNone) {
+      cursor_.reset();
+      return fail(*call_, chunk.error);
+    }
+    const bool last = chunk.last;
+    send(std::move(chunk));
+    if (!last) return;
+    cursor_.reset();
+    call_->finish({});
+  }
+
   bool lacks_leader() const {
     return call_->header("hasleader") == "true" && context_.store.status().leader == MemberId();
   }
@@ -101,6 +124,7 @@ class RangeStream : public std::enable_shared_from_this<RangeStream> {
   model::RangeRequest request_;  // points to the two before it
   std::mutex mutex_;
   std::unique_ptr<model::RangeCursor> cursor_;
+  bool reading_ = false;  // the cursor belongs to a thread that waits for the disk
 };
 }  // namespace
 

@@ -38,8 +38,10 @@ void Fanout::to_history(Watcher& watcher, Revision at_least) {
   queue_history(*watcher.stream);
 }
 
-void Fanout::revision(const model::RevisionEvents& events) {
-  if (events.revision <= revision_) return;
+void Fanout::revision(const model::RevisionEvents& published) {
+  if (published.revision <= revision_) return;
+  std::vector<model::Event> copy;
+  const model::RevisionEvents events = with_previous_values(published, copy);
   for (size_t i = 0; i < events.events.size(); ++i) {
     const model::Event& event = events.events[i];
     groups_.match(event.record->key(), [&](Group& group) {

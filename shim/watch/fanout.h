@@ -172,10 +172,15 @@ class Fanout {
   void poll_blocked();
   void measure_queues();
 
+  // previous_values.cc. The result is `revision` itself or refers to `copy`.
+  model::RevisionEvents with_previous_values(const model::RevisionEvents& revision,
+                                             std::vector<model::Event>& copy);
+
   // history.cc
   void queue_history(Stream& stream);
   void history_round();
   void history_step(Watcher& watcher);
+  void cancel_with(Watcher& watcher, model::Error error);
   bool send_history(Watcher& watcher, const model::HistoryChunk& chunk, size_t limit);
 
   // progress.cc

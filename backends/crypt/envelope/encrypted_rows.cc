@@ -2,6 +2,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/etcd_version.h"
+#include "api/base/status.h"
 #include "api/base/wire.h"
 
 namespace keelson::crypt {
@@ -14,16 +15,12 @@ constexpr uint32_t kKeyField = 1, kValueField = 5, kEnvelopeField = 20001;
 constexpr size_t kRowKeyBytes = 17;
 constexpr std::string_view kVersionRow = "storageVersion";
 
-}  // namespace
-
 // A KeyValue, split around one field. `found` is false if that field is absent.
 struct SplitRow {
   std::string_view key;
   std::string_view before, field, after;
   bool found = false;
 };
-
-namespace {
 
 // Returns false if the message is malformed.
 bool split_row(std::string_view message, uint32_t number, SplitRow& out) {
@@ -49,7 +46,45 @@ DataContext row_context(std::string_view row, std::string_view key) {
           key};
 }
 
+// With `scan_result`, plaintext is counted instead of checked.
+absl::Status admit_plaintext_row(const Keys& keys, std::string_view row, ScanResult* scan_result) {
+  SplitRow split;
+  if (!split_row(row, kValueField, split) || !split.found) return absl::OkStatus();
+  if (scan_result == nullptr) return keys.admit_plaintext(split.key);
+  scan_result->add_row(keys, split.key, SeedId(), split.field.size());
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string_view> open_key_row(const Keys& keys, std::string_view row_key,
+                                              std::string_view row, std::string& buffer,
+                                              ScanResult* scan_result) {
+  SplitRow split;
+  if (row_key.size() < kRowKeyBytes || !split_row(row, kEnvelopeField, split) || !split.found) {
+    KEELSON_RETURN_IF_ERROR(admit_plaintext_row(keys, row, scan_result));
+    return row;
+  }
+  std::string value;
+  const Keys::DecryptResult result =
+      keys.decrypt(row_context(row_key, split.key), split.field, value);
+  if (result != Keys::DecryptResult::kOk) {
+    return absl::DataLossError("cannot decrypt a value of revision " +
+                               std::to_string(base::load_be64(row_key.data())) + ": " +
+                               Keys::describe(result, split.field));
+  }
+  if (scan_result != nullptr)
+    scan_result->add_row(keys, split.key, seed_of(split.field), value.size());
+  buffer.assign(split.before);
+  wire::append_message(buffer, kValueField, value);
+  buffer.append(split.after);
+  return std::string_view(buffer);
+}
+
 }  // namespace
+
+absl::StatusOr<std::string_view> decrypt_key_row(const Keys& keys, std::string_view row_key,
+                                                 std::string_view row, std::string& buffer) {
+  return open_key_row(keys, row_key, row, buffer, nullptr);
+}
 
 backends::RowVisitor EncryptingSource::encrypting(const backends::RowVisitor& visit) const {
   return [this, &visit, envelope = std::string(), out = std::string()](
@@ -94,42 +129,10 @@ void DecryptingReader::rows(Bucket bucket, const backends::RowVisitor& visit) {
       return visit(key, base::kStorageVersion);
     if (bucket == Bucket::kMeta && key == kKeyringRow) return true;
     if (bucket != Bucket::kKey) return visit(key, value);
-    SplitRow split;
-    if (key.size() < kRowKeyBytes || !split_row(value, kEnvelopeField, split) || !split.found) {
-      return admit_row(value) && visit(key, value);
-    }
-    return decrypt_row(key, split, decrypted_) && visit(key, decrypted_);
+    const auto plain = open_key_row(*keys_, key, value, decrypted_, scan_result_);
+    if (!plain.ok()) status_ = plain.status();
+    return plain.ok() && visit(key, *plain);
   });
-}
-
-bool DecryptingReader::admit_row(std::string_view message) {
-  SplitRow split;
-  if (!split_row(message, kValueField, split) || !split.found) return true;
-  if (scan_result_ != nullptr) {
-    scan_result_->add_row(*keys_, split.key, SeedId(), split.field.size());
-    return true;
-  }
-  const absl::Status status = keys_->admit_plaintext(split.key);
-  if (!status.ok()) status_ = status;
-  return status.ok();
-}
-
-bool DecryptingReader::decrypt_row(std::string_view row, const SplitRow& split, std::string& out) {
-  std::string value;
-  const Keys::DecryptResult result =
-      keys_->decrypt(row_context(row, split.key), split.field, value);
-  if (result != Keys::DecryptResult::kOk) {
-    status_ = absl::DataLossError("cannot decrypt a value of revision " +
-                                  std::to_string(base::load_be64(row.data())) + ": " +
-                                  Keys::describe(result, split.field));
-    return false;
-  }
-  if (scan_result_ != nullptr)
-    scan_result_->add_row(*keys_, split.key, seed_of(split.field), value.size());
-  out.assign(split.before);
-  wire::append_message(out, kValueField, value);
-  out.append(split.after);
-  return true;
 }
 
 }  // namespace keelson::crypt

@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/status/statusor.h"
 #include "backends/checkpoint.h"
 #include "backends/crypt/keys/keys.h"
 #include "backends/crypt/keys/scan_result.h"
@@ -36,6 +37,12 @@ class EncryptingSource final : public backends::CheckpointSource {
   void rows(backends::Bucket bucket, const backends::RowVisitor& visit) const override;
   void key_rows_after(Revision after, const backends::RowVisitor& visit) const override;
   Revision compacted() const override { return source_.compacted(); }
+  Revision removed_through() const override { return source_.removed_through(); }
+  void key_row_sizes(const backends::RowVisitor& visit) const override {
+    source_.key_row_sizes(encrypting(visit));
+  }
+  backends::RowTotals key_totals() const override { return source_.key_totals(); }
+  absl::Status failure() const override { return source_.failure(); }
 
  private:
   backends::RowVisitor encrypting(const backends::RowVisitor& visit) const;
@@ -45,7 +52,10 @@ class EncryptingSource final : public backends::CheckpointSource {
   const std::string keyring_;
 };
 
-struct SplitRow;  // defined in encrypted_rows.cc
+// Returns a row of the bucket `key` as plaintext, which is `row` itself or a view of `buffer`.
+// DataLoss if it cannot be decrypted, or is plaintext that `keys` do not admit. Thread-safe.
+absl::StatusOr<std::string_view> decrypt_key_row(const Keys& keys, std::string_view row_key,
+                                                 std::string_view row, std::string& buffer);
 
 // `reader` must outlive this object.
 class DecryptingReader final : public backends::CheckpointReader {
@@ -64,9 +74,6 @@ class DecryptingReader final : public backends::CheckpointReader {
   void count_into(ScanResult* scan_result) { scan_result_ = scan_result; }
 
  private:
-  bool admit_row(std::string_view message);
-  bool decrypt_row(std::string_view row, const SplitRow& split, std::string& out);
-
   backends::CheckpointReader& reader_;
   const std::shared_ptr<const Keys> keys_;
   ScanResult* scan_result_ = nullptr;

@@ -35,9 +35,10 @@ absl::Status Applier::check_memory() {
   constexpr size_t kSlice = 4096;
   const int64_t limit = common_.options.memory_refuse_bytes;
   engine::Engine& engine = common_.slot.writer();
+  engine.cache_slice();
   if (limit == 0 || engine.resident_bytes() <= limit) return absl::OkStatus();
   engine.forget_compaction_hashes();
-  while (engine.work_slice(kSlice)) {
+  while (engine.work_slice(kSlice) || engine.cache_slice()) {
   }
   const int64_t occupied = engine.resident_bytes();
   if (occupied <= limit) return absl::OkStatus();
@@ -87,7 +88,7 @@ base::Duration Applier::move(std::vector<Work>& work) {
 
 bool Applier::apply_small(std::vector<Work>& work) {
   apply_all(work);
-  KEELSON_CHECK(halted_.ok(), "a command on keys never ends the store");
+  KEELSON_CHECK(halted_.ok(), "a command on keys in memory never ends the store");
   return slice();
 }
 
@@ -110,9 +111,10 @@ void Applier::watch_leader(base::MonotonicTime now) {
 }
 
 bool Applier::slice() {
+  const bool evicting = moved_.values.slice();
   moved_.space.enforce_limits();
   moved_.hashes.begin_compaction();
-  return moved_.removal.slice();
+  return moved_.removal.slice() || evicting;
 }
 
 void Applier::apply_all(std::vector<Work>& batch) {
@@ -163,8 +165,10 @@ void Applier::apply_entry(Work& work, base::MonotonicTime& now) {
   engine::Engine& engine = common_.slot.writer();
   const bool new_auth_entry =
       std::holds_alternative<model::AuthRequest>(command.body) && begun_ && work.index > applied_;
-  engine::Applied applied = new_auth_entry ? apply_auth_entry(common_, work, now)
-                                           : engine.apply(command, work.index, work.term, now);
+  const auto evicted = work.pending.done ? engine::Evicted::kLoad : engine::Evicted::kOmit;
+  engine::Applied applied = new_auth_entry
+                                ? apply_auth_entry(common_, work, now)
+                                : engine.apply(command, work.index, work.term, now, evicted);
   if (!engine.halted().ok()) [[unlikely]] {
     halted_ = engine.halted();
     return;

@@ -22,6 +22,7 @@
 #include "backends/store/membership/leader_watch.h"
 #include "backends/store/read/reads.h"
 #include "backends/store/snapshot/hashes.h"
+#include "backends/store/values/value_watch.h"
 #include "backends/store/write/proposals.h"
 #include "backends/store/write/space_watch.h"
 
@@ -40,6 +41,7 @@ class Applier {
     SpaceWatch& space;
     CompactionTimer& compaction_timer;
     AuthGuard& auth;
+    ValueWatch& values;
   };
   Applier(Common& common, const Moved& moved);
 
@@ -56,10 +58,12 @@ class Applier {
   // unless work comes.
   base::Duration move(std::vector<Work>& work) KEELSON_WITH_TURN;
   // The work and a slice of removal only. True: there is more to remove. REQUIRES: commands on
-  // keys, not halted().
+  // keys whose values are in memory, not halted().
   bool apply_small(std::vector<Work>& work) KEELSON_WITH_TURN;
   // Something came after which nothing may be applied any more.
   bool halted() const KEELSON_WITH_TURN { return !halted_.ok(); }
+  // Entries must wait for memory; move() without work makes room.
+  bool holds_entries() KEELSON_WITH_TURN { return !halted() && moved_.values.holds_entries(); }
   bool introduced() const { return moved_.introduction.done(); }  // thread-safe
 
  private:

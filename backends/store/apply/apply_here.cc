@@ -56,7 +56,12 @@ bool ApplyLoop::apply_here(std::vector<Work>& work) {
     // What is queued comes first, and a waiting apply thread is not to wait for ever.
     if (applying_ || turn_wanted_ || stopping_ || !queue_.empty()) return false;
     const HasTurn free_for_now;
-    if (applier_.halted()) return false;
+    if (applier_.halted() || applier_.holds_entries()) return false;
+    // The log's thread never waits for a value: it also sends the heartbeats.
+    const engine::Engine& engine = common_.slot.writer();
+    for (const Work& each : work) {
+      if (engine.touches_evicted(each.pending.command)) return false;
+    }
     applying_ = true;
   }
   const HasTurn taken;

@@ -1,5 +1,7 @@
 #include "backends/store/apply/apply_loop.h"
 
+#include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace keelson::store {
@@ -86,11 +88,23 @@ bool ApplyLoop::take_work(std::vector<Work>& batch, base::Duration rest) {
   return !batch.empty() || !stopping_;
 }
 
+// Does everything but apply entries until there is memory for them.
+void ApplyLoop::wait_for_memory() {
+  constexpr base::Duration kPollInterval = std::chrono::milliseconds(2);
+  std::vector<Work> none;
+  while (applier_.holds_entries()) {
+    const base::Duration rest = std::min(applier_.move(none), kPollInterval);
+    base::Lock lock(queue_mutex_);
+    lock.wait_for(queue_wake_, rest, [] { return false; });
+  }
+}
+
 void ApplyLoop::run() {
   std::vector<Work> batch;
   base::Duration rest{0};
   while (take_work(batch, rest)) {
     const HasTurn taken;
+    if (!batch.empty()) wait_for_memory();
     rest = applier_.move(batch);
   }
 }

@@ -45,6 +45,7 @@ class ApplyLoop {
 
  private:
   bool take_work(std::vector<Work>& batch, base::Duration rest);
+  void wait_for_memory() KEELSON_WITH_TURN;
   void run();
 
   Common& common_;

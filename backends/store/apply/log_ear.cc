@@ -125,6 +125,11 @@ std::unique_ptr<backends::CheckpointSource> LogEar::checkpoint() {
   return pin_state(common_.slot.share(), removal_.gate());
 }
 
+std::unique_ptr<backends::CheckpointSource> LogEar::unpinned_checkpoint() {
+  if (loop_.running() && common_.installs_told != common_.installs_done) return nullptr;
+  return unpinned_state(common_.slot.share());
+}
+
 void LogEar::enqueue(Work work) {
   std::vector<Work> one;
   one.push_back(std::move(work));

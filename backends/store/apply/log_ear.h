@@ -31,6 +31,8 @@ class LogEar final : public backends::LogListener {
   void on_install(backends::CheckpointReader& source, bool went_back) override;
   absl::Status refusal() override { return loop_.recovery_error(); }
   std::unique_ptr<backends::CheckpointSource> checkpoint() override;
+  std::unique_ptr<backends::CheckpointSource> unpinned_checkpoint() override;
+  void on_values_stored() override { loop_.wake(); }
 
  private:
   Work make_work(const backends::LogEntry& entry, PendingTable::Taker& taker);

@@ -76,8 +76,14 @@ void register_figures(Common& common, const Proposals& proposals, model::Store& 
   figure("etcd_mvcc_db_total_size_in_use_in_bytes",
          "Size of all retained revisions; equal to the total size.", false,
          [&store] { return static_cast<double>(store.status().db_size_in_use); });
-  figure("keelson_memory_data_bytes", "Memory used by the data.", false,
-         [&common] { return static_cast<double>(common.slot.read()->resident_bytes()); });
+  figure("keelson_memory_data_bytes", "Memory used by the data, without the value cache.", false,
+         [&common] { return static_cast<double>(common.slot.read()->required_bytes()); });
+  figure("keelson_value_cache_bytes", "Memory used by values that can be evicted.", false,
+         [&common] {
+           const EngineSlot::Reading engine = common.slot.read();
+           return static_cast<double>(
+               std::max<int64_t>(0, engine->resident_bytes() - engine->required_bytes()));
+         });
   figure("keelson_file_bytes", "Size of the data on disk or in the SQL database.", false,
          [&common] { return static_cast<double>(common.parts.log.status().db_size); });
   if (common.parts.log.kind() == backends::LogKind::kCluster) {

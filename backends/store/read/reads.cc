@@ -1,5 +1,6 @@
 #include "backends/store/read/reads.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -8,20 +9,43 @@
 namespace keelson::store {
 namespace {
 
+// Enough to keep a disk's queue busy. A list prefetches its values, and holds its whole response.
+constexpr size_t kKeyReaders = 16, kRangeReaders = 2;
+
 template <class Request, class Evaluate>
-model::Reply reply_of(Common& common, const model::Caller* caller, const Request& request,
-                      Evaluate&& evaluate) {
-  EngineSlot::Reading engine = common.slot.read();
-  Term term = engine->applied_term();
+model::Reply reply_from(Common& common, engine::Engine& engine, const model::Caller* caller,
+                        const Request& request, Evaluate&& evaluate) {
+  Term term = engine.applied_term();
   engine::Applied result;
   const model::Error denied =
-      authorized_read(common, *engine, caller, request, [&] { result = evaluate(*engine); });
+      authorized_read(common, engine, caller, request, [&] { result = evaluate(engine); });
   if (denied != model::Error::kNone) [[unlikely]]
     return model::Reply::failed(denied);
   return model::Reply{.error = result.error,
                       .revision = result.revision,
                       .term = term,
                       .body = std::move(result.body)};
+}
+
+// A read that may wait for the disk must not delay the replacement of the engine.
+template <class Request, class Evaluate>
+model::Reply reply_of(Common& common, engine::Evicted evicted, const model::Caller* caller,
+                      const Request& request, Evaluate&& evaluate) {
+  if (evicted == engine::Evicted::kLoad)
+    return reply_from(common, *common.slot.share(), caller, request, evaluate);
+  return reply_from(common, *common.slot.read(), caller, request, evaluate);
+}
+
+bool reads_one_key(const model::RangeRequest& request) {
+  return request.range().single();
+}
+
+bool reads_one_key(const model::Command& command) {
+  const auto single = [](const model::RequestOp& op) {
+    return reads_one_key(std::get<model::RangeRequest>(op));
+  };
+  const auto& txn = std::get<model::TxnRequest>(command.body);
+  return std::ranges::all_of(txn.success, single) && std::ranges::all_of(txn.failure, single);
 }
 
 // etcd's rule: only a flat list of serializable ranges in both branches needs no barrier.
@@ -49,24 +73,42 @@ class OpenRead {
 class HeldCursor final : public model::RangeCursor {
  public:
   HeldCursor(std::shared_ptr<EngineLoan> loan, std::unique_ptr<model::RangeCursor> cursor,
-             base::Gauge& open, ReadTimer& timer)
-      : open_(open), loan_(std::move(loan)), cursor_(std::move(cursor)), timer_(timer) {}
+             base::Gauge& open, ReadTimer& timer, DiskReaders& readers)
+      : open_(open),
+        loan_(std::move(loan)),
+        cursor_(std::move(cursor)),
+        timer_(timer),
+        readers_(readers) {}
   ~HeldCursor() override { timer_.stream_done(spent_, last_); }
   Chunk next(size_t max_keys, size_t max_bytes) override {
+    return timed([&] { return cursor_->next(max_keys, max_bytes); });
+  }
+  void next_from_disk(size_t max_keys, size_t max_bytes, base::Done<Chunk> done) override {
+    readers_.post([this, max_keys, max_bytes, done = std::move(done)]() mutable {
+      std::move(done)(timed([&] {
+        Chunk chunk;
+        cursor_->next_from_disk(max_keys, max_bytes, [&](Chunk read) { chunk = std::move(read); });
+        return chunk;
+      }));
+    });
+  }
+
+ private:
+  Chunk timed(absl::FunctionRef<Chunk()> read) {
     base::MonotonicTime begun = timer_.now();
     Chunk chunk;
     chunk.error = engine::kKeysReleased;
-    if (const auto pinned = loan_->get()) chunk = cursor_->next(max_keys, max_bytes);
+    if (const auto pinned = loan_->get()) chunk = read();
     spent_ += timer_.now() - begun;
     last_ = chunk.last;
     return chunk;
   }
 
- private:
   OpenRead open_;
   std::shared_ptr<EngineLoan> loan_;
   std::unique_ptr<model::RangeCursor> cursor_;
   ReadTimer& timer_;
+  DiskReaders& readers_;
   base::Duration spent_{0};
   bool last_ = false;
 };
@@ -77,13 +119,21 @@ void answer(std::vector<WaitingRead> reads, model::Error error) {
 
 }  // namespace
 
-Reads::Reads(Common& common) : common_(common), timer_(common.parts.clock, common.parts.metrics) {}
+Reads::Reads(Common& common, const std::function<void()>& wake)
+    : common_(common),
+      timer_(common.parts.clock, common.parts.metrics),
+      key_readers_(common.parts.threads, "disk-get", kKeyReaders, wake),
+      range_readers_(common.parts.threads, "disk-list", kRangeReaders, wake) {}
 
 void Reads::start() {
   worker_.start(common_.parts.threads, "store-read");
+  key_readers_.start();
+  range_readers_.start();
 }
 void Reads::stop() {
   worker_.stop();
+  key_readers_.stop();
+  range_readers_.stop();
 }
 void Reads::end_all() {
   answer(waiters_.take_all(), model::Error::kStopped);
@@ -102,21 +152,47 @@ void Reads::expire(base::MonotonicTime now) {
   answer(std::move(reads), model::Error::kTimeout);
 }
 
-model::Reply Reads::evaluate(const model::RangeRequest& request, ReadTimer::Read read) {
+model::Reply Reads::evaluate(const model::RangeRequest& request, ReadTimer::Read read,
+                             engine::Evicted evicted) {
+  model::Reply reply =
+      reply_of(common_, evicted, request.caller, request,
+               [&](engine::Engine& engine) { return engine.range(request, evicted); });
+  if (reply.error == model::Error::kValueEvicted) return reply;
   common_.metrics.ranges.add();
-  model::Reply reply = reply_of(common_, request.caller, request,
-                                [&](engine::Engine& engine) { return engine.range(request); });
   timer_.range_done(read, reply.error == model::Error::kNone);
   return reply;
 }
 
-model::Reply Reads::evaluate(const model::Command& command, ReadTimer::Read read) {
+model::Reply Reads::evaluate(const model::Command& command, ReadTimer::Read read,
+                             engine::Evicted evicted) {
   const auto& txn = std::get<model::TxnRequest>(command.body);
+  model::Reply reply =
+      reply_of(common_, evicted, &command.caller, txn,
+               [&](engine::Engine& engine) { return engine.read_txn(txn, evicted); });
+  if (reply.error == model::Error::kValueEvicted) return reply;
   common_.metrics.ranges.add(txn.success.size());
-  model::Reply reply = reply_of(common_, &command.caller, txn,
-                                [&](engine::Engine& engine) { return engine.read_txn(txn); });
   timer_.txn_done(read, reply.error == model::Error::kNone);
   return reply;
+}
+
+// A later state serves a read as well as the one that it first met.
+template <class Request>
+void Reads::respond(Request request, ReadTimer::Read read, base::Done<model::Reply> done) {
+  model::Reply reply = evaluate(request, read, engine::Evicted::kFail);
+  if (reply.error != model::Error::kValueEvicted) return std::move(done)(std::move(reply));
+  DiskReaders& readers = reads_one_key(request) ? key_readers_ : range_readers_;
+  readers.post([this, request = std::move(request), read, done = std::move(done)]() mutable {
+    std::move(done)(common_.stopped ? model::Reply::failed(model::Error::kStopped)
+                                    : evaluate(request, read, engine::Evicted::kLoad));
+  });
+}
+
+void Reads::preload(model::Command command,
+                    absl::AnyInvocable<void(model::Command, model::Error) &&> then) {
+  key_readers_.post([this, command = std::move(command), then = std::move(then)]() mutable {
+    const model::Error error = common_.slot.share()->preload(command);
+    std::move(then)(std::move(command), error);
+  });
 }
 
 // Calls `done` with kNone once everything acknowledged before is visible. Where that has to wait,
@@ -169,13 +245,15 @@ void Reads::after_held_barrier(base::MonotonicTime asked, base::Done<model::Erro
 
 bool Reads::range_now(const model::RangeRequest& request, model::Reply& reply) {
   if (!request.serializable && (!common_.parts.log.sole_writer() || common_.stopped)) return false;
-  reply = evaluate(request, timer_.ask(request.range().single()));
-  return reply.error != engine::kKeysReleased;  // if so, a barrier waits for the new state
+  reply = evaluate(request, timer_.ask(request.range().single()), engine::Evicted::kFail);
+  // After the first, a barrier waits for the new state.
+  return reply.error != engine::kKeysReleased && reply.error != model::Error::kValueEvicted;
 }
 
 void Reads::range(const model::RangeRequest& request, base::Done<model::Reply> done) {
-  if (model::Reply reply; range_now(request, reply)) return std::move(done)(std::move(reply));
   ReadTimer::Read read = timer_.ask(request.range().single());
+  if (request.serializable && !common_.slot.read()->is_placeholder())
+    return respond(request, read, std::move(done));
   after_barrier(
       [this, request, read, done = std::move(done)](model::Error error) mutable {
         if (error != model::Error::kNone) {
@@ -183,7 +261,7 @@ void Reads::range(const model::RangeRequest& request, base::Done<model::Reply> d
           return std::move(done)(model::Reply::failed(error));
         }
         timer_.begin(read);
-        std::move(done)(evaluate(request, read));
+        respond(request, read, std::move(done));
       },
       !request.range().single());
 }
@@ -191,9 +269,9 @@ void Reads::range(const model::RangeRequest& request, base::Done<model::Reply> d
 void Reads::txn(model::Command command, base::Done<model::Reply> done) {
   ReadTimer::Read read = timer_.ask(false);
   const auto& txn = std::get<model::TxnRequest>(command.body);
-  if (serializable(txn.success) && serializable(txn.failure)) {
-    model::Reply reply = evaluate(command, read);
-    if (reply.error != engine::kKeysReleased) return std::move(done)(std::move(reply));
+  if (serializable(txn.success) && serializable(txn.failure) &&
+      !common_.slot.read()->is_placeholder()) {
+    return respond(std::move(command), read, std::move(done));
   }
   after_barrier(
       [this, command = std::move(command), read,
@@ -202,9 +280,30 @@ void Reads::txn(model::Command command, base::Done<model::Reply> done) {
           timer_.txn_refused(read);
           return std::move(done)(model::Reply::failed(error));
         }
-        std::move(done)(evaluate(command, read));
+        respond(std::move(command), read, std::move(done));
       },
       true);
+}
+
+void Reads::open_stream(const model::RangeRequest& request,
+                        base::Done<model::Store::CursorReply> done) {
+  common_.metrics.ranges.add();
+  std::shared_ptr<EngineLoan> loan = common_.slot.lend();
+  const std::shared_ptr<engine::Engine> engine = loan->get();
+  std::unique_ptr<model::RangeCursor> cursor;
+  model::Error error = model::Error::kNone;
+  const auto read = [&] { error = engine->open_cursor(request, cursor, engine::Evicted::kFail); };
+  const model::Error denied =
+      engine == nullptr ? engine::kKeysReleased
+                        : authorized_read(common_, *engine, request.caller, request, read);
+  if (denied != model::Error::kNone) error = denied;
+  if (error != model::Error::kNone) {
+    timer_.stream_done(base::Duration(0), false);
+    return std::move(done)(model::Store::CursorReply{error, nullptr});
+  }
+  std::move(done)(model::Store::CursorReply{
+      error, std::make_unique<HeldCursor>(std::move(loan), std::move(cursor),
+                                          common_.metrics.open_reads, timer_, range_readers_)});
 }
 
 void Reads::range_stream(const model::RangeRequest& request,
@@ -212,22 +311,11 @@ void Reads::range_stream(const model::RangeRequest& request,
   auto open = [this, request, done = std::move(done)](model::Error error) mutable {
     if (error != model::Error::kNone)
       return std::move(done)(model::Store::CursorReply{error, nullptr});
-    common_.metrics.ranges.add();
-    std::shared_ptr<EngineLoan> loan = common_.slot.lend();
-    const std::shared_ptr<engine::Engine> engine = loan->get();
-    std::unique_ptr<model::RangeCursor> cursor;
-    const auto read = [&] { error = engine->open_cursor(request, cursor); };
-    const model::Error denied =
-        engine == nullptr ? engine::kKeysReleased
-                          : authorized_read(common_, *engine, request.caller, request, read);
-    if (denied != model::Error::kNone) error = denied;
-    if (error != model::Error::kNone) {
-      timer_.stream_done(base::Duration(0), false);
-      return std::move(done)(model::Store::CursorReply{error, nullptr});
-    }
-    std::move(done)(model::Store::CursorReply{
-        error, std::make_unique<HeldCursor>(std::move(loan), std::move(cursor),
-                                            common_.metrics.open_reads, timer_)});
+    if (request.sort_target != model::SortTarget::kValue)
+      return open_stream(request, std::move(done));
+    range_readers_.post([this, request, done = std::move(done)]() mutable {
+      open_stream(request, std::move(done));
+    });
   };
   if (request.serializable && !common_.slot.read()->is_placeholder())
     return std::move(open)(model::Error::kNone);

@@ -1,6 +1,9 @@
 // Reads of the published state, and the log's barriers before them.
 #pragma once
 
+#include <functional>
+
+#include "absl/functional/any_invocable.h"
 #include "api/base/clock.h"
 #include "api/base/done.h"
 #include "api/model/requests.h"
@@ -9,16 +12,18 @@
 #include "backends/store/common.h"
 #include "backends/store/read/read_timer.h"
 #include "backends/store/read/read_waiters.h"
+#include "backends/store/values/disk_readers.h"
 #include "backends/store/worker.h"
 
 namespace keelson::store {
 
 class Reads {
  public:
-  explicit Reads(Common& common);
+  // `wake` makes the apply thread look at the values that were read from disk.
+  Reads(Common& common, const std::function<void()>& wake);
 
-  void start();    // the thread for ranges that had to wait for their barrier
-  void stop();     // ends it
+  void start();    // the threads for ranges that wait for their barrier or for the disk
+  void stop();     // ends them
   void end_all();  // answers who still waits, once no thread of the store runs
 
   // --- thread-safe; as model::Store has them ---
@@ -28,6 +33,10 @@ class Reads {
   void range_stream(const model::RangeRequest& request, base::Done<model::Store::CursorReply> done);
   // REQUIRES: the command is a transaction that only reads.
   void txn(model::Command command, base::Done<model::Reply> done);
+  // Reads the evicted values that a write needs, so that applying it does not wait for the disk.
+  // `then` gets the command back on another thread, with kNone or kValueUnreadable.
+  void preload(model::Command command,
+               absl::AnyInvocable<void(model::Command, model::Error) &&> then);
   // Calls `done` with kNone once everything acknowledged before is visible.
   void barrier(base::Done<model::Error> done);
 
@@ -41,8 +50,13 @@ class Reads {
   void expire(base::MonotonicTime now) KEELSON_WITH_TURN;
 
  private:
-  model::Reply evaluate(const model::RangeRequest& request, ReadTimer::Read read);
-  model::Reply evaluate(const model::Command& command, ReadTimer::Read read);  // a transaction
+  model::Reply evaluate(const model::RangeRequest& request, ReadTimer::Read read,
+                        engine::Evicted evicted);
+  model::Reply evaluate(const model::Command& txn, ReadTimer::Read read, engine::Evicted evicted);
+  // Responds at once, or from a thread that waits for the disk.
+  template <class Request>
+  void respond(Request request, ReadTimer::Read read, base::Done<model::Reply> done);
+  void open_stream(const model::RangeRequest& request, base::Done<model::Store::CursorReply> done);
   void after_barrier(auto done, bool heavy);
   void after_held_barrier(base::MonotonicTime asked, base::Done<model::Error> done);
 
@@ -50,6 +64,7 @@ class Reads {
   ReadTimer timer_;
   ReadWaiters waiters_;
   Worker worker_;
+  DiskReaders key_readers_, range_readers_;  // apart, so that lists do not delay gets
 };
 
 }  // namespace keelson::store

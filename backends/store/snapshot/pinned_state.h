@@ -13,5 +13,7 @@ namespace keelson::store {
 // null or a placeholder.
 std::unique_ptr<backends::CheckpointSource> pin_state(std::shared_ptr<engine::Engine> engine,
                                                       RemovalGate& gate);
+// The same for LogListener::unpinned_checkpoint().
+std::unique_ptr<backends::CheckpointSource> unpinned_state(std::shared_ptr<engine::Engine> engine);
 
 }  // namespace keelson::store

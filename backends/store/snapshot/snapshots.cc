@@ -95,7 +95,7 @@ bool Snapshots::with_pinned_state(PinnedVisitor visit) {
   std::unique_ptr<backends::CheckpointSource> source = pin_state(engine, removal_.gate());
   if (source == nullptr) return false;
   common_.metrics.open_reads.add(1);
-  removal_.held_memory().open(common_.slot.read()->resident_bytes());
+  removal_.held_memory().open(common_.slot.read()->required_bytes());
   visit(*source, [&] {
     if (common_.stopped) return Error::kStopped;
     return loan->get() == nullptr || in_the_way(*engine) ? Error::kSnapshotInTheWay : Error::kNone;
@@ -156,7 +156,7 @@ bool Snapshots::in_the_way(const engine::Engine& pinned) {
   EngineSlot::Reading now = common_.slot.read();
   const bool replaced = &*now != &pinned;
   if (!replaced && !now->removal_due()) return false;
-  const int64_t used = now->resident_bytes() + (replaced ? pinned.resident_bytes() : 0);
+  const int64_t used = now->required_bytes() + (replaced ? pinned.resident_bytes() : 0);
   return removal_.held_memory().short_of(common_.options.memory_limit_bytes, used);
 }
 

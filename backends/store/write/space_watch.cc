@@ -54,7 +54,7 @@ SpaceWatch::SpaceWatch(Common& common, Propose propose)
 
 SpaceWatch::Occupied SpaceWatch::occupied() const {
   EngineSlot::Reading engine = common_.slot.read();
-  return {engine->live_row_bytes(), engine->resident_bytes()};
+  return {engine->live_row_bytes(), engine->required_bytes()};
 }
 
 bool SpaceWatch::own_alarm_raised() const {
@@ -121,7 +121,7 @@ void SpaceWatch::refuse(base::Done<model::Reply> done) {
 
 void SpaceWatch::enforce_limits() {
   const engine::Engine& engine = common_.slot.writer();
-  const Occupied now{engine.live_row_bytes(), engine.resident_bytes()};
+  const Occupied now{engine.live_row_bytes(), engine.required_bytes()};
   if ((quota_ == 0 || now.rows < quota_) && (memory_ == 0 || now.memory < memory_)) return;
   // A sole writer sees every command in admits().
   if (common_.parts.log.sole_writer() || common_.leader == 0 || engine.is_placeholder()) return;

@@ -18,6 +18,23 @@ constexpr base::Duration kDatabaseTimeout = std::chrono::seconds(8);
 // Starts a value that kube-apiserver has encrypted.
 constexpr std::string_view kKubeEncrypted = "k8s:enc:";
 
+absl::Status count_secrets(const backends::CheckpointSource& source, backends::InterruptCheck check,
+                           std::string_view path, const crypt::Keys& keys, EncryptionFacts& out) {
+  using Next = backends::KeyVersions::Next;
+  absl::Status read;
+  const auto count = [&](const model::Record& record, bool) {
+    if (record.tombstone()) return Next::kNextKey;
+    ++out.secrets;
+    if (keys.seed_for(record.key()) != crypt::SeedId()) return Next::kNextKey;
+    const auto whole = backends::key_versions(source).with_value(record);
+    read = whole.status();
+    if (whole.ok() && !(*whole)->value().starts_with(kKubeEncrypted)) ++out.plaintext_secrets;
+    return whole.ok() ? Next::kNextKey : Next::kStop;
+  };
+  KEELSON_RETURN_IF_ERROR(scan_versions(source, check, path, count));
+  return read;
+}
+
 }  // namespace
 
 Collector::Collector(CollectorOptions options, const MemberDeps& deps,
@@ -107,16 +124,6 @@ void Collector::collect_encryption(const MetricsPage& metrics, EncryptionFacts& 
     out.warning = manager.warning();
   }
   const std::shared_ptr<const crypt::Keys> keys = manager.keys();
-  const auto count = [&](const model::Record& record, bool) {
-    if (!record.tombstone()) {
-      ++out.secrets;
-      if (!record.value().starts_with(kKubeEncrypted) &&
-          keys->seed_for(record.key()) == crypt::SeedId()) {
-        ++out.plaintext_secrets;
-      }
-    }
-    return backends::KeyVersions::Next::kNextKey;
-  };
   // The metrics know where the Secrets are, which saves reading every key.
   std::set<std::string> paths = {"/registry/secrets/"};
   for (const std::string& path : resources_.paths()) {
@@ -124,7 +131,7 @@ void Collector::collect_encryption(const MetricsPage& metrics, EncryptionFacts& 
   }
   out.secrets_error = deps_.state.read_state([&](const auto& source, auto check) {
     for (const std::string& path : paths)
-      KEELSON_RETURN_IF_ERROR(scan_versions(source, check, path, count));
+      KEELSON_RETURN_IF_ERROR(count_secrets(source, check, path, *keys, out));
     return absl::OkStatus();
   });
 }

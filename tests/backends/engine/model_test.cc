@@ -7,6 +7,7 @@
 
 #include "tests/backends/engine/engine_support.h"
 #include "tests/backends/engine/reference.h"
+#include "tests/support/fake_values.h"
 #include "tests/support/seed.h"
 #include "tests/support/status.h"
 
@@ -17,7 +18,12 @@ using model::Error;
 
 class RandomRun {
  public:
-  explicit RandomRun(uint64_t seed) : random_(seed) {}
+  // With `values`, those beyond `cache_bytes` are evicted.
+  explicit RandomRun(uint64_t seed, std::shared_ptr<tests::FakeValues> values = nullptr,
+                     int64_t cache_bytes = 0)
+      : random_(seed),
+        values_(values),
+        driver_({.cache = {.values = values, .value_bytes = cache_bytes}}) {}
 
   void run(int steps) {
     for (int i = 0; i < steps && !::testing::Test::HasFatalFailure(); ++i) step();
@@ -168,6 +174,9 @@ class RandomRun {
     driver_.engine.publish();
     ASSERT_EQ(driver_.engine.revision(), reference_.current());
     ASSERT_EQ(driver_.engine.compact_revision(), reference_.compacted());
+    if (values_ == nullptr) return;
+    if (one_in(3)) values_->store(*driver_.engine.unpinned_checkpoint());
+    driver_.engine.cache_slice();
   }
 
   void compare_event(const model::Event& event, size_t change, Revision compacted) {
@@ -254,7 +263,9 @@ class RandomRun {
     model::RangeRequest r = range_request();
     etcdserverpb::RangeResponse want;
     Error error = reference_.range(r, want);
-    same(driver_.engine.range(r), error, want, "range");
+    Applied got = driver_.engine.range(r, Evicted::kFail);
+    if (got.error == Error::kValueEvicted) got = driver_.engine.range(r);
+    same(got, error, want, "range");
     ASSERT_EQ(driver_.engine.check(), "");
   }
   void do_read_txn() {
@@ -385,6 +396,7 @@ class RandomRun {
   }
 
   std::mt19937_64 random_;
+  const std::shared_ptr<tests::FakeValues> values_;
   Driver driver_;
   Reference reference_;
   std::deque<std::string> strings_;
@@ -397,6 +409,17 @@ TEST(Model, AgreesWithTheReference) {
     SCOPED_TRACE("KEELSON_SEED=" + std::to_string(seed + static_cast<uint64_t>(i)));
     RandomRun(seed + static_cast<uint64_t>(i)).run(1000);
     if (HasFatalFailure()) return;
+  }
+}
+
+TEST(Model, AgreesWithTheReferenceWhileValuesAreEvicted) {
+  const uint64_t seed = tests::run_seed();
+  for (uint64_t i = 0; i < 30; ++i) {
+    SCOPED_TRACE("KEELSON_SEED=" + std::to_string(seed + i));
+    const auto values = std::make_shared<tests::FakeValues>();
+    RandomRun(seed + i, values, (seed + i) % 2 == 0 ? 1 : 600).run(1000);
+    if (HasFatalFailure()) return;
+    EXPECT_GT(values->loads, 0);
   }
 }
 

@@ -105,7 +105,8 @@ class RecordingSink final : public model::EventSink {
   static std::string describe(const model::Event& event) {
     std::string out = event.type == model::EventType::kPut ? "put " : "delete ";
     out += std::string(event.record->key()) + "=" + std::string(event.record->value());
-    if (event.previous) out += " was " + std::string(event.previous->value());
+    if (event.previous)
+      out += " was " + std::string(event.previous->evicted() ? "evicted" : event.previous->value());
     return out;
   }
   // Since the last reset.

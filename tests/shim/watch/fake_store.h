@@ -120,6 +120,12 @@ class FakeStore : public model::Store {
     }
     return chunk;
   }
+  model::RecordRef load_value(const model::Record& evicted) override {
+    std::lock_guard lock(mutex_);
+    ++loads;
+    if (!loads_values) return {};
+    return log_[static_cast<size_t>(evicted.mod() - 2)]->events[evicted.sub()].record;
+  }
   model::StoreStatus status() override {
     model::StoreStatus status;
     status.term = Term(3);
@@ -140,7 +146,8 @@ class FakeStore : public model::Store {
   void defragment(base::Done<model::Error>) override { unexpected(); }
   void snapshot(std::shared_ptr<model::SnapshotReceiver>) override { unexpected(); }
 
-  size_t history_calls = 0;
+  size_t history_calls = 0, loads = 0;
+  bool loads_values = true;
   model::Error history_error = model::Error::kNone;
 
  private:

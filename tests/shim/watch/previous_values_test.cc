@@ -1,0 +1,67 @@
+// Live events whose previous version is evicted.
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "tests/shim/watch/fixture.h"
+
+namespace keelson::watch {
+namespace {
+
+class PreviousValues : public HubTest {
+ protected:
+  Client watch_key(bool prev_kv) {
+    Client client = open();
+    WatchSpec spec;
+    spec.key = "a";
+    spec.view.prev_kv = prev_kv;
+    create(client, spec);
+    client.take();
+    return client;
+  }
+  void update_evicted(const std::string& value) {
+    told = store.put("a", value);
+    model::Event event = store.entry(told).events.front();
+    event.previous = model::RecordRef::adopt(event.previous->evicted_copy());
+    const model::RevisionEvents revision{told, {&event, 1}};
+    hub->on_events({&revision, 1}, told);
+    settle();
+  }
+};
+
+TEST_F(PreviousValues, AreLoadedOnceAndOnlyIfWanted) {
+  put("a", "1");
+  Client plain = watch_key(false);
+  update_evicted("2");
+  EXPECT_EQ(store.loads, 0u);
+  Client first = watch_key(true), second = watch_key(true);
+  update_evicted("3");
+  EXPECT_EQ(store.loads, 1u);
+  EXPECT_EQ(first.take(), Lines{"0 rev=4 | put a=3 @4 prev=2"});
+  EXPECT_EQ(second.take(), Lines{"0 rev=4 | put a=3 @4 prev=2"});
+  EXPECT_EQ(plain.take(), (Lines{"0 rev=3 | put a=2 @3", "0 rev=4 | put a=3 @4"}));
+}
+
+TEST_F(PreviousValues, ComeFromTheHistoryIfTheyCannotBeLoaded) {
+  put("a", "1");
+  Client client = watch_key(true);
+  store.loads_values = false;
+  update_evicted("2");
+  put("a", "3");
+  EXPECT_EQ(client.take(), (Lines{"0 rev=3 | put a=2 @3 prev=1", "0 rev=4 | put a=3 @4 prev=2"}));
+}
+
+TEST_F(PreviousValues, CancelTheWatchersThatWantThemIfTheyAreCorrupt) {
+  put("a", "1");
+  Client client = watch_key(true), plain = watch_key(false);
+  store.loads_values = false;
+  store.history_error = model::Error::kValueUnreadable;
+  update_evicted("2");
+  const std::string reason(model::text_of(model::Error::kValueUnreadable));
+  EXPECT_EQ(client.take(), Lines{"0 rev=3 canceled '" + reason + "'"});
+  EXPECT_EQ(plain.take(), Lines{"0 rev=3 | put a=2 @3"});
+}
+
+}  // namespace
+}  // namespace keelson::watch
