@@ -1,6 +1,7 @@
 keelson_module(backends DEPS api_base api_model LIBS nlohmann_json::nlohmann_json)
 add_subdirectory(bbolt)
 add_subdirectory(crypt)
+add_subdirectory(values)
 add_subdirectory(engine)
 add_subdirectory(store)
 add_subdirectory(memory)

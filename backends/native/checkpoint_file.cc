@@ -23,31 +23,40 @@ constexpr size_t kRowsPerLook = 4096;
 
 // All ten buckets. `wanted` is asked now and then; false ends it with ECANCELED.
 IoError add_rows(const backends::CheckpointSource& source, bbolt::BulkWriter& writer,
-                 absl::FunctionRef<bool()> wanted) {
+                 absl::FunctionRef<bool()> wanted, bool sizes_only = false) {
   size_t rows = 0;
   for (int i = 0; i < backends::kBucketCount; ++i) {
     auto bucket = static_cast<Bucket>(i);
     if (IoError error = writer.begin_bucket(backends::bucket_name(bucket)); !error.ok())
       return error;
     IoError failure;
-    source.rows(bucket, [&](std::string_view key, std::string_view value) {
+    const backends::RowVisitor add = [&](std::string_view key, std::string_view value) {
       failure = writer.add(key, value);
       if (++rows % kRowsPerLook == 0 && !wanted()) failure = {ECANCELED, "a checkpoint"};
       return failure.ok();
-    });
+    };
+    if (sizes_only && bucket == Bucket::kKey) {
+      source.key_row_sizes(add);
+    } else {
+      source.rows(bucket, add);
+    }
+    if (failure.ok()) failure = read_error(source);
     if (!failure.ok()) return failure;
     if (IoError error = writer.end_bucket(); !error.ok()) return error;
   }
   return {};
 }
 
-// Any transaction number serves; the applied index makes it grow with the state. Releases that
-// did not enforce auth wrote index + 1 and index into the meta pages, and are recognized by that.
+}  // namespace
+
 uint64_t txid_of(const backends::CheckpointSource& source) {
   return source.index().value() + 3;
 }
 
-}  // namespace
+IoError read_error(const backends::CheckpointSource& source) {
+  const absl::Status status = source.failure();
+  return status.ok() ? IoError{} : IoError{EIO, base::error_text(status)};
+}
 
 IoError write_checkpoint(const backends::CheckpointSource& source, base::File& file,
                          uint64_t& size) {
@@ -66,7 +75,10 @@ absl::Status give_checkpoint(const backends::CheckpointSource& source,
   bbolt::Layout planned, found;
   {
     bbolt::BulkWriter measure;
-    if (!add_rows(source, measure, [&] { return taker.wanted(); }).ok()) return absl::OkStatus();
+    if (!add_rows(
+             source, measure, [&] { return taker.wanted(); }, /*sizes_only=*/true)
+             .ok())
+      return source.failure();
     KEELSON_RETURN_IF_ERROR(measure.finish(planned).status());
   }
   taker.begin(planned.size());
@@ -82,6 +94,7 @@ absl::Status give_checkpoint(const backends::CheckpointSource& source,
   IoError error = add_rows(source, writer, [] { return true; });
   if (error.ok()) error = writer.finish(found);
   if (error.code == ECANCELED) return absl::OkStatus();
+  KEELSON_RETURN_IF_ERROR(source.failure());
   found.sum = planned.sum;
   if (error.ok() && found == planned) return absl::OkStatus();
   return absl::InternalError(

@@ -22,6 +22,12 @@ namespace keelson::native {
 base::IoError write_checkpoint(const backends::CheckpointSource& source, base::File& file,
                                uint64_t& size);
 
+// Any transaction number serves; the applied index makes it grow with the state. Releases that
+// did not enforce auth wrote index + 1 and index into the meta pages, and are recognized by that.
+uint64_t txid_of(const backends::CheckpointSource& source);
+// The source's failure(), if a walk of its keys has ended early.
+base::IoError read_error(const backends::CheckpointSource& source);
+
 // Gives `taker` the bytes that write_checkpoint() would write, without a second copy of them on the
 // disk or in memory: the rows are walked twice, at first for their sizes only. OK if all bytes were
 // delivered or `taker` cancelled. After an error the bytes must be discarded.
@@ -39,6 +45,9 @@ class CheckpointFile : public backends::CheckpointReader {
   absl::Status check_buckets() const;
   // bbolt::Reader::check().
   absl::Status check_pages() { return reader_->check(); }
+  // For a loader that reads the keys itself.
+  const std::shared_ptr<base::File>& file() const { return file_; }
+  bbolt::Reader& pages() { return *reader_; }
   // What check_pages() compares from the next opening on, for a file that came without it: `sum` is
   // that of all but the first kHeadBytes of its `size` bytes. Durable on return.
   static constexpr uint64_t kHeadBytes = 2 * bbolt::kPageSize;
@@ -61,7 +70,7 @@ class CheckpointFile : public backends::CheckpointReader {
   bool empty();
   bool written_without_enforcing_auth();
 
-  std::unique_ptr<base::File> file_;
+  std::shared_ptr<base::File> file_;
   std::unique_ptr<bbolt::Reader> reader_;
   Index index_;
   Term term_;

@@ -1,46 +1,48 @@
 #include "backends/native/checkpoint_schedule.h"
 
 #include <algorithm>
-#include <chrono>
 
 namespace keelson::native {
 
 namespace {
-using std::chrono::seconds;
-
-// Longer than an ordinary election, which a checkpoint would only slow down.
-constexpr base::Duration kLeaderlessDelay = seconds(2);
-// The file that a start finds is of unknown age. The delay lets the member catch up first.
-constexpr base::Duration kStartDelay = seconds(5);
-constexpr base::Duration kRetryDelay = seconds(30);
-constexpr uint64_t kCheapFileBytes = uint64_t{1} << 20;
+constexpr uint64_t kRetryBytes = uint64_t{8} << 20;
 }  // namespace
 
-base::Duration CheckpointSchedule::max_age(uint64_t file_bytes) {
-  return seconds(std::min<uint64_t>(30 + 2 * (file_bytes >> 20), 300));
-}
+CheckpointSchedule::CheckpointSchedule(const Limits& limits, uint64_t recorded)
+    : limits_(limits), recorded_(recorded), record_at_bytes_(limits.record_bytes) {}
 
-bool CheckpointSchedule::due(base::MonotonicTime now, const Observation& state) {
-  const auto track = [now](std::optional<base::MonotonicTime>& since, bool holds) {
+CheckpointSchedule::Due CheckpointSchedule::due(base::MonotonicTime now, const Observation& state) {
+  const auto age = [now](std::optional<base::MonotonicTime>& since, bool holds) {
     since = holds ? std::optional(since.value_or(now)) : std::nullopt;
+    return now - since.value_or(now);
   };
-  track(stale_since_, state.stale);
-  track(leaderless_since_, !state.has_leader);
-  if (!state.stale || now < retry_at_) return false;
-  const bool cheap = state.file_bytes <= std::max(kCheapFileBytes, state.unsaved_bytes);
-  if (snapshot_count_ != 0 && state.unsaved_entries >= snapshot_count_ && cheap) return true;
-  if (leaderless_since_ && now - *leaderless_since_ >= kLeaderlessDelay) return true;
-  return now - *stale_since_ >= (saved_ ? max_age(state.file_bytes) : kStartDelay);
+  const base::Duration stale = age(stale_since_, state.applied > state.saved);
+  const base::Duration unrecorded = age(unrecorded_since_, state.applied > recorded_);
+  if (state.wal_bytes > record_at_bytes_) return Due::kSaveAndRecord;
+  if (now < retry_at_) return Due::kNothing;
+  const bool many =
+      limits_.record_entries != 0 && state.applied >= recorded_ + limits_.record_entries;
+  if (limits_.by_time && (many || unrecorded >= kMaxRecordAge)) return Due::kSaveAndRecord;
+  if (limits_.by_time && stale >= kMaxAge) return Due::kSave;
+  return state.requested && now >= next_request_at_ ? Due::kSave : Due::kNothing;
 }
 
 void CheckpointSchedule::on_saved(base::MonotonicTime started) {
   stale_since_ = started;
+  next_request_at_ = started + limits_.request_interval;
   retry_at_ = {};
-  saved_ = true;
 }
 
-void CheckpointSchedule::on_failed(base::MonotonicTime now) {
+void CheckpointSchedule::on_recorded(base::MonotonicTime now, uint64_t index, uint64_t wal_bytes) {
+  recorded_ = index;
+  unrecorded_since_ = now;
+  record_at_bytes_ = wal_bytes + std::min(limits_.record_bytes, UINT64_MAX - wal_bytes);
+}
+
+void CheckpointSchedule::on_failed(base::MonotonicTime now, uint64_t wal_bytes) {
   retry_at_ = now + kRetryDelay;
+  record_at_bytes_ =
+      std::max(record_at_bytes_, wal_bytes + std::min(limits_.record_bytes, kRetryBytes));
 }
 
 }  // namespace keelson::native

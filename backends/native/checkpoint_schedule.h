@@ -1,9 +1,12 @@
-// Decides when member/snap/db is too old. Disaster recovery guides copy that file, so it must not
-// lag far behind the log, least of all after the quorum is lost.
+// Decides when a checkpoint is saved, and when the WAL records it.
 //
-// Pure and not thread-safe. Checkpoints that bound the size of the log are decided elsewhere.
+// Disaster recovery guides copy member/snap/db, so it must not lag far behind the log. A record
+// costs a sync of the WAL and only serves to release segments, so most checkpoints have none.
+//
+// Pure and not thread-safe.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 
@@ -13,35 +16,43 @@ namespace keelson::native {
 
 class CheckpointSchedule {
  public:
-  struct Observation {
-    bool stale = false;  // entries were applied that the file lacks
-    bool has_leader = false;
-    uint64_t file_bytes = 0;
-    uint64_t unsaved_entries = 0, unsaved_bytes = 0;  // of the log after the file
+  // The longest that a write stays out of the file, and a checkpoint out of the WAL.
+  static constexpr base::Duration kMaxAge = std::chrono::seconds(2);
+  static constexpr base::Duration kMaxRecordAge = std::chrono::seconds(30);
+  static constexpr base::Duration kRetryDelay = std::chrono::seconds(5);
+
+  struct Limits {
+    uint64_t record_bytes = 0;          // of the WAL, after which a record is due
+    uint64_t record_entries = 0;        // likewise; 0: no limit
+    bool by_time = true;                // false: neither age nor entries count
+    base::Duration request_interval{};  // between two checkpoints that the store asks for
   };
+  // Entries are counted from the log's start, and bytes from any fixed point.
+  struct Observation {
+    uint64_t applied = 0, saved = 0, wal_bytes = 0;
+    bool requested = false;  // the store waits for a checkpoint
+  };
+  enum class Due : uint8_t { kNothing, kSave, kSaveAndRecord };
 
-  CheckpointSchedule() = default;
-  // A checkpoint is also due after `snapshot_count` entries (0: never), if that is cheap: the file
-  // is at most 1 MiB, or no larger than the log after it.
-  explicit CheckpointSchedule(uint64_t snapshot_count) : snapshot_count_(snapshot_count) {}
+  // `recorded` is the last entry that needs no record.
+  CheckpointSchedule(const Limits& limits, uint64_t recorded);
 
-  // The longest that a write stays out of a file of this size. The whole file is rewritten, so a
-  // larger one waits longer: 30 s plus 2 s per MiB, at most 5 minutes.
-  static base::Duration max_age(uint64_t file_bytes);
-
-  // Whether to write a checkpoint now. To be called about once a second or more often.
-  bool due(base::MonotonicTime now, const Observation& state);
-  // A checkpoint was saved with the state as of `started`.
+  // To be called several times a second.
+  Due due(base::MonotonicTime now, const Observation& state);
+  // A checkpoint was saved that has at least what was observed at `started`.
   void on_saved(base::MonotonicTime started);
-  void on_failed(base::MonotonicTime now);
+  void on_recorded(base::MonotonicTime now, uint64_t index, uint64_t wal_bytes);
+  // Nothing is due until some time has passed or, if a record was due, more WAL was written.
+  void on_failed(base::MonotonicTime now, uint64_t wal_bytes);
   // Since when the file lacks a write, as of the last due(); none if it was current.
   std::optional<base::MonotonicTime> stale_since() const { return stale_since_; }
+  uint64_t recorded() const { return recorded_; }
 
  private:
-  uint64_t snapshot_count_ = 0;
-  std::optional<base::MonotonicTime> stale_since_, leaderless_since_;
-  base::MonotonicTime retry_at_;
-  bool saved_ = false;  // by this process
+  const Limits limits_;
+  uint64_t recorded_, record_at_bytes_;
+  std::optional<base::MonotonicTime> stale_since_, unrecorded_since_;
+  base::MonotonicTime retry_at_, next_request_at_;
 };
 
 }  // namespace keelson::native

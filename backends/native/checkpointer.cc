@@ -6,13 +6,8 @@
 #include <utility>
 
 #include "api/base/check.h"
-#include "api/base/seconds.h"
 #include "api/base/status.h"
-#include "backends/crypt/envelope/encrypted_rows.h"
-#include "backends/native/checkpoint_file.h"
-#include "backends/native/log_members.h"
 #include "backends/native/members_snapshot.h"
-#include "backends/native/read_roster.h"
 
 namespace keelson::native {
 
@@ -23,6 +18,8 @@ namespace {
 constexpr uint64_t kLookEvery = uint64_t{512} << 10;
 // Zeros of the next segment for each byte of this one: it is whole when half of this one is full.
 constexpr uint64_t kZerosPerByte = 2;
+// Zeros save a fixed cost per sync and add one per byte, so larger batches are better off without.
+constexpr uint64_t kMaxZeroFilledBatch = uint64_t{24} << 10;
 // What failed is tried again behind so many bytes of the log.
 constexpr uint64_t kTryAgain = uint64_t{8} << 20;
 // The state cannot be had while compaction removes rows; one that is asked for waits for that.
@@ -30,17 +27,33 @@ constexpr base::Duration kAskAgain = std::chrono::milliseconds(20);
 constexpr base::Duration kReclaimTimeout = std::chrono::minutes(1);
 // Neither a change of the keys nor the age of the file is signalled.
 constexpr base::Duration kPollInterval = std::chrono::milliseconds(200);
+// A store without room for its newest values asks for a checkpoint after every write.
+constexpr base::Duration kRequestInterval = std::chrono::milliseconds(40);
+// A failed rewrite may have filled the disk or read the whole file, so it is not soon repeated.
+constexpr base::Duration kRewriteRetryDelay = std::chrono::seconds(30);
+constexpr int kRewriteRetryFactor = 10;
 // How long a stop waits for the store to apply what is committed.
 constexpr base::Duration kApplyTimeout = std::chrono::seconds(5);
+
+bool is_interruption(const IoError& error) {
+  return error.code == EAGAIN || error.code == ECANCELED;
+}
+
+CheckpointSchedule::Limits schedule_limits(const NativeOptions& options) {
+  return {.record_bytes = options.checkpoint_bytes,
+          .record_entries = options.snapshot_count,
+          .by_time = options.keep_database_current,
+          .request_interval = options.stepped ? base::Duration::zero() : kRequestInterval};
+}
 }  // namespace
 
-Checkpointer::Checkpointer(CheckpointParts parts, Index saved_index, uint64_t saved_bytes,
-                           uint64_t behind)
+Checkpointer::Checkpointer(CheckpointParts parts, uint64_t behind)
     : parts_(std::move(parts)),
-      schedule_(parts_.options.snapshot_count),
-      saved_index_(saved_index.value()),
-      saved_bytes_(saved_bytes),
-      behind_(behind) {}
+      schedule_(schedule_limits(parts_.options), parts_.database.saved_index().value()),
+      tended_bytes_(behind),
+      wal_bytes_(behind) {}
+
+// --- The thread ---
 
 void Checkpointer::start() {
   {
@@ -60,8 +73,10 @@ void Checkpointer::stop() {
     if (!running_) return;
     running_ = false;
   }
+  stopping_ = true;
   wake_.notify_one();
   thread_.reset();
+  stopping_ = false;
   {
     base::Lock lock(mutex_);
     left = std::exchange(reclaims_, {});
@@ -69,24 +84,29 @@ void Checkpointer::stop() {
   for (Reclaim& each : left) std::move(each.done)(model::Error::kStopped);
 }
 
-void Checkpointer::log_grew(uint64_t bytes) {
-  const uint64_t now = behind_.fetch_add(bytes) + bytes;
-  const uint64_t every = std::min(kLookEvery, parts_.options.checkpoint_bytes);
-  const uint64_t looks = now / every - (now - bytes) / every;
-  if (looks == 0) return;
+void Checkpointer::wake() {
   {
     base::Lock lock(mutex_);
-    grown_ += looks * every;
+    woken_ = true;
   }
   wake_.notify_one();
 }
 
+void Checkpointer::log_grew(uint64_t bytes) {
+  if (bytes == 0) return;
+  wal_batches_.fetch_add(1, std::memory_order_relaxed);
+  const uint64_t now = wal_bytes_.fetch_add(bytes) + bytes;
+  const uint64_t every = std::min(kLookEvery, parts_.options.checkpoint_bytes);
+  if (now / every != (now - bytes) / every) wake();
+}
+
 void Checkpointer::released() {
-  {
-    base::Lock lock(mutex_);
-    released_ = true;
-  }
-  wake_.notify_one();
+  released_ = true;
+  wake();
+}
+
+void Checkpointer::request_checkpoint() {
+  if (!requested_.load(std::memory_order_relaxed) && !requested_.exchange(true)) wake();
 }
 
 void Checkpointer::reclaim(base::Done<model::Error> done) {
@@ -94,6 +114,7 @@ void Checkpointer::reclaim(base::Done<model::Error> done) {
     base::Lock lock(mutex_);
     if (running_) {
       reclaims_.push_back({parts_.system.clock.now(), std::move(done)});
+      woken_ = true;
       wake_.notify_one();
       return;
     }
@@ -101,19 +122,16 @@ void Checkpointer::reclaim(base::Done<model::Error> done) {
   std::move(done)(model::Error::kStopped);
 }
 
-uint64_t Checkpointer::limit() const {
-  return std::max<uint64_t>(parts_.options.checkpoint_bytes, saved_bytes_);
-}
-
-// No failure here is final: the log is whole without a spare, with old segments, and without a
-// newer file. It is tried again when more has been written; a full disk shows at the next segment.
+// No failure here is final, except that of a sync: the log is whole without a spare, with old
+// segments, and without a newer checkpoint. A full disk shows at the next segment.
 void Checkpointer::run() {
   base::Lock lock(mutex_);
   while (running_) {
-    lock.wait_for(wake_, kPollInterval, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-      return !running_ || has_work();
-    });
+    const bool pending = requested_ || !reclaims_.empty();
+    lock.wait_for(wake_, pending ? kAskAgain : kPollInterval,
+                  [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !running_ || woken_; });
     if (!running_) return;
+    woken_ = false;
     lock.unlock();
     run_once();
     lock.lock();
@@ -125,57 +143,200 @@ void Checkpointer::step() {
   run_once();
 }
 
+// A spare comes first, for the log would wait for it; then what frees space; then what takes long.
 void Checkpointer::run_once() {
-  bool work = false;
-  Requests requests;
-  {
-    base::Lock lock(mutex_);
-    work = has_work();
-    requests = take_requests();
-  }
-  if (work) process(std::move(requests));
+  tend_segments();
+  reclaim_now();
+  save_if_due();
   if (parts_.encryption.configured()) reencrypt();
-  save_if_old();
+  rewrite_if_wasteful();
+  parts_.database.close_replaced();
 }
 
-Checkpointer::Requests Checkpointer::take_requests() {
-  return {std::exchange(grown_, 0), std::exchange(released_, false), std::exchange(reclaims_, {})};
-}
+// --- Segments ---
 
-// A spare comes first, for the log would wait for it; then what frees space; then what takes long,
-// behind a spare that is whole.
-void Checkpointer::process(Requests requests) {
-  const bool saves = !requests.reclaims.empty() || due();
-  spare_retry_bytes_ -= std::min(spare_retry_bytes_, requests.grown);
-  if (saves) {
-    prepare_spare(UINT64_MAX);
-  } else if (requests.grown > 0 && spare_retry_bytes_ == 0) {
-    prepare_spare(requests.grown * kZerosPerByte);
+void Checkpointer::tend_segments() {
+  const uint64_t now = wal_bytes_;
+  if (now - tended_bytes_ >= std::min(kLookEvery, parts_.options.checkpoint_bytes)) {
+    const uint64_t grown = now - std::exchange(tended_bytes_, now);
+    const bool small_batches = grown <= wal_batches_.exchange(0) * kMaxZeroFilledBatch;
+    if (now >= spare_retry_at_) prepare_spare(grown * kZerosPerByte, small_batches);
   }
-  const bool more = requests.remove && remove_segment();
-  if (!requests.reclaims.empty()) {
-    reclaim_now(std::move(requests.reclaims));
-  } else if (!more && due()) {
-    (void)save();
-  }
-  if (more) released();
+  if (released_.exchange(false) && remove_segment()) released();
 }
 
-void Checkpointer::reclaim_now(std::vector<Reclaim> asked) {
-  const IoError error = save();
+void Checkpointer::prepare_spare(uint64_t at_most, bool zero_fill) {
+  IoError error = parts_.files.prepare_spare(at_most, zero_fill);
+  if (error.ok()) return;
+  spare_retry_at_ = wal_bytes_ + kTryAgain;
+  KEELSON_LOG(parts_.system.logger, kWarn, "failed to preallocate a WAL segment",
+              {"error", error.text()});
+}
+
+bool Checkpointer::remove_segment() {
+  bool more = false;
+  IoError error = parts_.files.remove_released(more);
+  if (error.ok()) return more;
+  KEELSON_LOG(parts_.system.logger, kWarn, "failed to remove a WAL segment",
+              {"error", error.text()});
+  return more;
+}
+
+// --- Checkpoints ---
+
+void Checkpointer::save_if_due() {
+  const base::MonotonicTime now = parts_.system.clock.now();
+  const CheckpointSchedule::Due due = schedule_.due(
+      now,
+      {parts_.applied().value(), parts_.database.saved_index().value(), wal_bytes_, requested_});
+  current_at_ = schedule_.stale_since().value_or(now);
+  if (due != CheckpointSchedule::Due::kNothing)
+    (void)save(due == CheckpointSchedule::Due::kSaveAndRecord);
+}
+
+IoError Checkpointer::save(bool record) {
+  const base::MonotonicTime started = parts_.system.clock.now();
+  const uint64_t wal_bytes = wal_bytes_;
+  const bool requested = requested_.exchange(false);
+  wal::SnapshotRecord saved;
+  IoError error = parts_.database.append(record ? &saved : nullptr);
+  if (error.ok()) {
+    on_saved(started, wal_bytes, record ? &saved : nullptr);
+  } else if (error.code != DatabaseWriter::kCannotAppend) {
+    on_failed(error);
+  } else if (!rewriting_) {
+    error = rewrite();
+    if (!error.ok()) on_failed(error);
+  }
+  if (!error.ok() && requested) requested_ = true;
+  return error;
+}
+
+IoError Checkpointer::rewrite() {
+  const base::MonotonicTime started = parts_.system.clock.now();
+  const uint64_t wal_bytes = wal_bytes_;
+  wal::SnapshotRecord saved;
+  rewriting_ = true;
+  IoError error = parts_.database.rewrite(saved, [this] { return while_rewriting(); });
+  rewriting_ = false;
+  if (error.ok()) {
+    next_rewrite_ = {};
+    on_saved(started, wal_bytes, &saved);
+  } else if (!is_interruption(error)) {
+    const base::MonotonicTime now = parts_.system.clock.now();
+    next_rewrite_ = now + std::max(kRewriteRetryDelay, kRewriteRetryFactor * (now - started));
+  }
+  return error;
+}
+
+// Checkpoints do not depend on this one, so its failure does not delay them.
+IoError Checkpointer::rewrite_and_log() {
+  IoError error = rewrite();
+  if (!error.ok()) log_failure(error);
+  return error;
+}
+
+// A rewrite may take minutes, in which the log and the store still need this thread.
+bool Checkpointer::while_rewriting() {
+  tend_segments();
+  save_if_due();
+  return !stopping_;
+}
+
+void Checkpointer::on_saved(base::MonotonicTime started, uint64_t wal_bytes,
+                            wal::SnapshotRecord* record) {
+  schedule_.on_saved(started);
+  parts_.database.set_failing(false);
+  if (record == nullptr) return;
+  const base::MonotonicTime now = parts_.system.clock.now();
+  schedule_.on_recorded(now, record->index.value(), wal_bytes);
+  next_waste_check_ = {};
+  remove_old_snapshots(record->index);
+  KEELSON_LOG(parts_.system.logger, kInfo, "saved snapshot",
+              {"snapshot-index", record->index.value()},
+              {"snapshot-bytes", parts_.database.saved_bytes()}, {"took", now - started});
+  // A member that joins has applied nothing yet, and every log begins with that record.
+  if (record->index != Index()) parts_.saved(std::move(*record));
+}
+
+void Checkpointer::on_failed(const IoError& error) {
+  if (is_interruption(error)) return;
+  schedule_.on_failed(parts_.system.clock.now(), wal_bytes_);
+  parts_.database.set_failing(true);
+  log_failure(error);
+}
+
+void Checkpointer::log_failure(const IoError& error) const {
+  if (is_interruption(error)) return;
+  KEELSON_LOG(parts_.system.logger, kError, "failed to save a checkpoint", {"error", error.text()});
+}
+
+// The next checkpoint retries after a failure.
+void Checkpointer::remove_old_snapshots(Index saved) {
+  absl::Status status = remove_snap_files(parts_.system.files, parts_.directory.snapshots(),
+                                          parts_.files.oldest(), parts_.options.max_snapshots);
+  status.Update(parts_.directory.remove_received(saved));
+  if (status.ok()) return;
+  KEELSON_LOG(parts_.system.logger, kWarn, "failed to remove an old snapshot file",
+              {"error", base::error_text(status)});
+}
+
+std::optional<base::MonotonicTime> Checkpointer::unsaved_since() const {
+  if (parts_.applied() <= parts_.database.saved_index()) return std::nullopt;
+  return current_at_.load();
+}
+
+void Checkpointer::save_at_stop(Index committed) {
+  KEELSON_CHECK(thread_ == nullptr, "one checkpoint is written at a time");
+  // False: `timeout` has passed, or no other thread runs that could make progress.
+  auto wait = [this, waited = base::Duration::zero()](base::Duration timeout) mutable {
+    if (parts_.options.stepped || waited >= timeout) return false;
+    base::Lock lock(mutex_);
+    lock.wait_for(wake_, kAskAgain, [] { return false; });
+    waited += kAskAgain;
+    return true;
+  };
+  while (parts_.applied() < committed && wait(kApplyTimeout)) {
+  }
+  committed = std::max(committed, parts_.applied());
+  while (Index(schedule_.recorded()) < committed && save().code == EAGAIN &&
+         wait(kReclaimTimeout)) {
+  }
+  const Index saved = parts_.database.saved_index();
+  if (saved >= committed) return;
+  KEELSON_LOG(parts_.system.logger, kWarn,
+              "member/snap/db lacks the latest writes; they are in the write-ahead log",
+              {"snapshot-index", saved.value()}, {"commit-index", committed.value()});
+}
+
+// --- Rewrites ---
+
+void Checkpointer::rewrite_if_wasteful() {
+  const base::MonotonicTime now = parts_.system.clock.now();
+  if (now < std::max(next_waste_check_, next_rewrite_)) return;
+  next_waste_check_ = now + CheckpointSchedule::kMaxAge;
+  if (parts_.database.wasteful()) (void)rewrite_and_log();
+}
+
+void Checkpointer::reclaim_now() {
   base::Lock lock(mutex_);
+  std::vector<Reclaim> asked = std::exchange(reclaims_, {});
+  if (asked.empty()) return;
+  lock.unlock();
+  const IoError error = rewrite_and_log();
+  lock.lock();
   if (error.code == EAGAIN && running_ &&
       parts_.system.clock.now() - asked.front().asked < kReclaimTimeout) {
     // Those that came meanwhile stand behind the older ones.
     std::move(reclaims_.begin(), reclaims_.end(), std::back_inserter(asked));
     reclaims_ = std::move(asked);
-    lock.wait_for(wake_, kAskAgain, [] { return false; });
     return;
   }
   lock.unlock();
-  const model::Error answer = error.ok()             ? model::Error::kNone
-                              : error.code == EAGAIN ? model::Error::kTimeout
-                                                     : model::Error::kNotReclaimed;
+  const model::Error answer = error.ok()                ? model::Error::kNone
+                              : error.code == EAGAIN    ? model::Error::kTimeout
+                              : error.code == ECANCELED ? model::Error::kStopped
+                                                        : model::Error::kNotReclaimed;
   for (Reclaim& each : asked) std::move(each.done)(answer);
   lock.lock();
 }
@@ -194,7 +355,7 @@ void Checkpointer::reencrypt() {
     case LogEncryption::Step::kWait:
       return;
     case LogEncryption::Step::kCheckpoint:
-      if (save().ok()) parts_.encryption.on_checkpoint_saved();
+      if (rewrite_and_log().ok()) parts_.encryption.on_checkpoint_saved();
       return;
     case LogEncryption::Step::kEndSegment:
       if (begins) {
@@ -202,175 +363,6 @@ void Checkpointer::reencrypt() {
       }
       parts_.end_segment();
   }
-}
-
-void Checkpointer::prepare_spare(uint64_t at_most) {
-  IoError error = parts_.files.prepare_spare(at_most);
-  if (error.ok()) return;
-  spare_retry_bytes_ = kTryAgain;
-  KEELSON_LOG(parts_.system.logger, kWarn, "failed to preallocate a WAL segment",
-              {"error", error.text()});
-}
-
-bool Checkpointer::remove_segment() {
-  bool more = false;
-  IoError error = parts_.files.remove_released(more);
-  if (error.ok()) return more;
-  KEELSON_LOG(parts_.system.logger, kWarn, "failed to remove a WAL segment",
-              {"error", error.text()});
-  return more;
-}
-
-IoError Checkpointer::save() {
-  const uint64_t before = behind_, most = limit();
-  const base::MonotonicTime started = parts_.system.clock.now();
-  IoError error = replace_database();
-  if (error.ok()) {
-    schedule_.on_saved(started);
-    behind_ -= before;
-    return error;
-  }
-  if (error.code != EAGAIN) {
-    schedule_.on_failed(parts_.system.clock.now());
-    KEELSON_LOG(parts_.system.logger, kError, "failed to save a checkpoint",
-                {"error", error.text()});
-  }
-  // Gives the space back, which the log may need.
-  (void)parts_.system.files.remove(parts_.directory.temp_database());
-  if (before > most) behind_ -= before - (most - std::min(most, kTryAgain));
-  return error;
-}
-
-void Checkpointer::save_if_old() {
-  if (!parts_.options.keep_database_current) return;
-  const base::MonotonicTime now = parts_.system.clock.now();
-  const uint64_t applied = parts_.applied().value();
-  const uint64_t unsaved = applied - std::min<uint64_t>(applied, saved_index_);
-  const bool too_old =
-      schedule_.due(now, {unsaved > 0, parts_.has_leader(), saved_bytes_, unsaved, behind_});
-  current_at_ = schedule_.stale_since().value_or(now);
-  if (too_old) (void)save();
-}
-
-std::optional<base::MonotonicTime> Checkpointer::unsaved_since() const {
-  if (parts_.applied() <= Index(saved_index_)) return std::nullopt;
-  return current_at_.load();
-}
-
-void Checkpointer::save_at_stop(Index committed) {
-  KEELSON_CHECK(thread_ == nullptr, "one checkpoint is written at a time");
-  // False: `timeout` has passed, or no other thread runs that could make progress.
-  auto wait = [this, waited = base::Duration::zero()](base::Duration timeout) mutable {
-    if (parts_.options.stepped || waited >= timeout) return false;
-    base::Lock lock(mutex_);
-    lock.wait_for(wake_, kAskAgain, [] { return false; });
-    waited += kAskAgain;
-    return true;
-  };
-  while (parts_.applied() < committed && wait(kApplyTimeout)) {
-  }
-  committed = std::max(committed, parts_.applied());
-  while (Index(saved_index_) < committed && save().code == EAGAIN && wait(kReclaimTimeout)) {
-  }
-  if (Index(saved_index_) >= committed) return;
-  KEELSON_LOG(parts_.system.logger, kWarn,
-              "member/snap/db lacks the latest writes; they are in the write-ahead log",
-              {"snapshot-index", saved_index_.load()}, {"commit-index", committed.value()});
-}
-
-// The log needs room on its own disk, which need not be this one.
-std::optional<RoomToLeave> Checkpointer::room_to_leave() const {
-  base::FileSystem& files = parts_.system.files;
-  const std::string folder = parts_.directory.snapshots();
-  uint64_t here = 0, log = 0;
-  const bool told =
-      files.device(folder, here).ok() && files.device(parts_.directory.log(), log).ok();
-  if (told && here != log) return std::nullopt;
-  return RoomToLeave{files, folder, kRoomToLeave};
-}
-
-IoError Checkpointer::replace_database() {
-  const base::MonotonicTime started = parts_.system.clock.now();
-  auto source = parts_.listener.checkpoint();
-  if (source == nullptr) return {EAGAIN, "reading the state for a checkpoint"};
-  wal::SnapshotRecord record{source->index(), source->term(), true, conf_state(roster_of(*source))};
-  std::unique_ptr<base::File> file;
-  uint64_t size = 0;
-  base::Duration longest_sync{};
-  IoError error = write(*source, file, size, longest_sync);
-  base::FileSystem& files = parts_.system.files;
-  const std::string folder = parts_.directory.snapshots();
-  // Before the log has a record of this checkpoint.
-  if (error.ok()) error = maybe_write_snap_file(files, folder, *source);
-  source.reset();
-  if (error.ok()) error = name(parts_.directory.temp_database(), std::move(file), record.index);
-  if (!error.ok()) return error;
-  saved_bytes_ = size;
-  remove_old_snapshots(record.index);
-  const base::Duration took = parts_.system.clock.now() - started;
-  parts_.metrics.checkpoint_sync_seconds.observe(base::seconds(longest_sync));
-  parts_.metrics.checkpoint_seconds.observe(base::seconds(took));
-  KEELSON_LOG(parts_.system.logger, kInfo, "saved snapshot",
-              {"snapshot-index", record.index.value()}, {"snapshot-bytes", size}, {"took", took});
-  // A member that joins has applied nothing yet, and every log begins with that record.
-  if (record.index != Index()) parts_.saved(std::move(record));
-  return {};
-}
-
-// The next checkpoint retries after a failure.
-void Checkpointer::remove_old_snapshots(Index saved) {
-  absl::Status status = remove_snap_files(parts_.system.files, parts_.directory.snapshots(),
-                                          parts_.files.oldest(), parts_.options.max_snapshots);
-  status.Update(parts_.directory.remove_received(saved));
-  if (status.ok()) return;
-  KEELSON_LOG(parts_.system.logger, kWarn, "failed to remove an old snapshot file",
-              {"error", base::error_text(status)});
-}
-
-IoError Checkpointer::name(const std::string& path, std::unique_ptr<base::File> file, Index index) {
-  base::Lock lock(naming_);
-  if (index < adopted_) return {EAGAIN, "a newer snapshot was installed during the checkpoint"};
-  KEELSON_CHECK(index >= Index(saved_index_), "the database file never goes back");
-  IoError error = parts_.directory.install_database(path, std::move(file));
-  if (error.ok()) saved_index_ = index.value();
-  return error;
-}
-
-absl::StatusOr<std::unique_ptr<CheckpointFile>> Checkpointer::adopt(Index index) {
-  base::FileSystem& files = parts_.system.files;
-  const std::string path = parts_.directory.received(index);
-  std::unique_ptr<base::File> held, read;
-  uint64_t size = 0;
-  IoError error = base::open_to_lock(files, path, held);
-  if (error.ok()) error = files.open(path, base::OpenMode::kRead, 0, read);
-  if (error.ok()) error = read->size(size);
-  KEELSON_RETURN_IF_ERROR(error.status());
-  KEELSON_ASSIGN_OR_RETURN(auto checkpoint, CheckpointFile::open(std::move(read)));
-  {
-    base::Lock lock(naming_);
-    adopted_ = index;
-  }
-  KEELSON_RETURN_IF_ERROR(name(path, std::move(held), index).status());
-  saved_bytes_ = size;
-  return checkpoint;
-}
-
-// Durable on return, but for its name.
-IoError Checkpointer::write(const backends::CheckpointSource& source,
-                            std::unique_ptr<base::File>& file, uint64_t& size,
-                            base::Duration& longest_sync) {
-  IoError error = parts_.system.files.open(parts_.directory.temp_database(),
-                                           base::OpenMode::kCreate, 0600, file);
-  if (!error.ok()) return error;
-  PacedFile paced(*file, kSyncEvery, room_to_leave(), &parts_.system.clock);
-  const std::shared_ptr<const crypt::Keys> keys = parts_.encryption.keys();
-  const crypt::EncryptingSource encrypted(source, keys);
-  error = write_checkpoint(
-      keys->encrypts() ? static_cast<const backends::CheckpointSource&>(encrypted) : source, paced,
-      size);
-  if (error.ok()) error = paced.sync_all();
-  longest_sync = paced.longest_sync();
-  return error;
 }
 
 }  // namespace keelson::native

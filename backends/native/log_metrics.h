@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "api/base/metrics.h"
+#include "backends/values/file_values.h"
 
 namespace keelson::native {
 
@@ -20,6 +21,8 @@ struct LogMetrics {
         checkpoint_seconds(registry.histogram("keelson_checkpoint_duration_seconds",
                                               "Time taken to save a checkpoint.",
                                               base::Histogram::exponential(0.01, 2, 16))),
+        rewrites(registry.counter("keelson_database_rewrites_total",
+                                  "Times that member/snap/db was replaced by a new file.")),
         snapshot_sync_seconds(histogram(registry, "etcd_snap_db_fsync_duration_seconds",
                                         "Latency of the final sync of a received snapshot.")),
         snapshot_save_seconds(registry.histogram("etcd_snap_db_save_total_duration_seconds",
@@ -30,8 +33,8 @@ struct LogMetrics {
         late_heartbeats(registry.counter(
             "etcd_server_heartbeat_send_failures_total",
             "Heartbeats that the leader sent late, usually because of a slow disk.")),
-        disk_full(
-            registry.gauge("keelson_disk_full", "1 while this member is out of disk space.")) {}
+        disk_full(registry.gauge("keelson_disk_full", "1 while this member is out of disk space.")),
+        value_read_seconds(values::read_histogram(registry)) {}
 
   base::Histogram& sync_seconds;
   base::Histogram& write_seconds;
@@ -39,11 +42,13 @@ struct LogMetrics {
   // etcd's alerts read this as disk latency, so it must not grow with the size of the store.
   base::Histogram& checkpoint_sync_seconds;
   base::Histogram& checkpoint_seconds;
+  base::Counter& rewrites;
   base::Histogram& snapshot_sync_seconds;
   base::Histogram& snapshot_save_seconds;
   base::Gauge& installing_snapshot;
   base::Counter& late_heartbeats;
   base::Gauge& disk_full;
+  base::Histogram& value_read_seconds;
 
  private:
   static base::Histogram& histogram(base::Registry& registry, std::string_view name,

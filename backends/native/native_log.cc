@@ -56,7 +56,8 @@ NativeLog::NativeLog(NativeOptions options, NativeParts parts)
                  // Every reconnect reports the removal again; keep the first time.
                  [this] { removed_ = removed_.value_or(parts_.clock.now()); }}),
       random_(options_.seed),
-      members_(options_.max_learners) {}
+      members_(options_.max_learners),
+      database_(make_database()) {}
 
 NativeLog::~NativeLog() {
   stop();
@@ -71,8 +72,9 @@ absl::Status NativeLog::start(backends::LogListener& listener) {
   std::vector<wal::HeldSegment> held;
   KEELSON_RETURN_IF_ERROR(directory_.open(encode(plan.metadata)));
   KEELSON_RETURN_IF_ERROR(directory_.lock(wal::Wal::Use::kWrite, held));
-  Recovery recovery(directory_, parts_, encryption_);
-  KEELSON_RETURN_IF_ERROR(load_state(recovery, listener));
+  Recovery recovery(directory_, options_, parts_, encryption_, *database_);
+  if (absl::Status loaded = load_state(recovery, listener); !loaded.ok())
+    return recovery.explain(std::move(loaded));
   directory_.remove_leftovers();
   KEELSON_RETURN_IF_ERROR(recovery.finish(directory_));
   // Before anything is answered: what was read is durable when this returns.
@@ -118,27 +120,40 @@ absl::Status NativeLog::load_state(Recovery& recovery, backends::LogListener& li
 absl::Status NativeLog::read(backends::LogListener& listener) {
   KEELSON_CHECK(listener_ == nullptr, "a log is started or read once");
   listener_ = &listener;
-  Recovery recovery(directory_, parts_, encryption_);
+  Recovery recovery(directory_, options_, parts_, encryption_, *database_);
   KEELSON_RETURN_IF_ERROR(directory_.find());
   KEELSON_RETURN_IF_ERROR(directory_.lock(wal::Wal::Use::kRead, held_));
   KEELSON_RETURN_IF_ERROR(encryption_.start(/*read_only=*/true));
-  KEELSON_RETURN_IF_ERROR(recovery.read());
+  if (absl::Status read = recovery.read(); !read.ok()) return recovery.explain(std::move(read));
   KEELSON_RETURN_IF_ERROR(recovery.deliver(listener, members_));
   return recovery.deliver_uncommitted(listener, members_);
 }
 
+std::shared_ptr<Database> NativeLog::make_database() {
+  const auto request = [this] {
+    if (running_) checkpointer_->request_checkpoint();
+  };
+  auto values = std::make_shared<values::FileValues>(values::FileValuesParts{
+      parts_.clock, metrics_.value_read_seconds, options_.min_evicted_value_bytes, request});
+  return std::make_shared<Database>(Database{std::move(values), nullptr});
+}
+
 void NativeLog::make_checkpointer(const Recovery& recovery) {
-  CheckpointParts parts{options_,   parts_, metrics_, directory_, encryption_, storage_->files(),
-                        *listener_, {},     {},       {},         {}};
+  const auto fatal = [this](std::string why) {
+    inbox_.run([this, why = std::move(why)] { on_fatal_error(why); });
+  };
+  database_writer_ = std::make_unique<DatabaseWriter>(
+      DatabaseWriterParts{options_, parts_, metrics_, directory_, encryption_, *listener_, fatal},
+      database_, recovery.checkpoint_index(), recovery.checkpoint_bytes());
+  CheckpointParts parts{options_,          parts_, directory_, encryption_, *database_writer_,
+                        storage_->files(), {},     {},         {}};
   parts.saved = [this](wal::SnapshotRecord record) {
     inbox_.run([this, record = std::move(record)]() mutable { saved_ = std::move(record); });
   };
   parts.end_segment = [this] { inbox_.run([this] { end_segment(); }); };
   parts.applied = [this] { return Index(applied_); };
-  parts.has_leader = [this] { return leader_ != 0; };
-  checkpointer_ = std::make_unique<Checkpointer>(std::move(parts), recovery.checkpoint_index(),
-                                                 recovery.checkpoint_bytes(),
-                                                 recovery.bytes_after_checkpoint());
+  checkpointer_ =
+      std::make_unique<Checkpointer>(std::move(parts), recovery.bytes_after_checkpoint());
 }
 
 // A member that is its own quorum leads when this returns.
@@ -266,7 +281,7 @@ backends::LogStatus NativeLog::status() {
   out.leader = MemberId(leader_);
   out.disk_full = disk_full_;
   if (running_) {
-    out.db_size = static_cast<int64_t>(checkpointer_->saved_bytes());
+    out.db_size = static_cast<int64_t>(database_writer_->saved_bytes());
     out.unsaved_since = checkpointer_->unsaved_since();
   }
   out.db_size_in_use = out.db_size;

@@ -4,7 +4,8 @@
 //   bootstrap.h       cluster bootstrap
 //   recovery.h        loading the checkpoint and the WAL at startup
 //   wal_storage.h     Raft's stable storage
-//   checkpointer.h    writing checkpoints and removing old WAL segments
+//   checkpointer.h    scheduling checkpoints and removing old WAL segments
+//   database_writer.h appending to the database file, and replacing it
 //   log_encryption.h  encryption at rest
 //   log_members.h     cluster membership
 //   catch_up.h        entries from the WAL for a follower that got a snapshot
@@ -56,6 +57,7 @@ class NativeLog final : public backends::Log, private node::Application {
   // not modified, and stays locked until the log is destroyed.
   // REQUIRES: called once, and only destroyed afterwards.
   absl::Status read(backends::LogListener& listener);
+  std::shared_ptr<backends::ValueStore> values() override { return database_->values; }
   void append(std::vector<backends::Proposal> proposals) override;
   void read_barrier(base::Done<backends::BarrierReply> done) override;
   void move_leadership(MemberId to, base::Done<model::Error> done) override;
@@ -82,6 +84,7 @@ class NativeLog final : public backends::Log, private node::Application {
   absl::Status bootstrap(const BootstrapPlan& plan, core::RestoredState& out);
   absl::Status force_new_cluster(core::RestoredState& out);
   absl::Status force_commit(std::vector<core::Entry> entries, core::RestoredState& out);
+  std::shared_ptr<Database> make_database();
   void make_checkpointer(const Recovery& recovery);
   void save_last_checkpoint();
 
@@ -147,6 +150,8 @@ class NativeLog final : public backends::Log, private node::Application {
   // index. UINT64_MAX: there are others.
   std::atomic<uint64_t> alone_since_{UINT64_MAX};
   std::atomic<bool> running_{false}, disk_full_{false};
+  std::shared_ptr<Database> database_;  // of the state that was installed last
+  std::unique_ptr<DatabaseWriter> database_writer_;
   std::unique_ptr<Checkpointer> checkpointer_;
   std::unique_ptr<base::Thread> thread_;
 };

@@ -144,9 +144,13 @@ bool NativeLog::install(const core::Snapshot& snapshot, const core::HardState& s
 absl::Status NativeLog::load_snapshot(const core::Snapshot& snapshot) {
   metrics_.installing_snapshot.set(1);
   const absl::Cleanup installed = [this] { metrics_.installing_snapshot.set(0); };
-  KEELSON_ASSIGN_OR_RETURN(const auto checkpoint, checkpointer_->adopt(snapshot.index));
+  database_ = make_database();
+  KEELSON_ASSIGN_OR_RETURN(const auto checkpoint,
+                           database_writer_->adopt(snapshot.index, database_));
   KEELSON_RETURN_IF_ERROR(reconcile_voters(snapshot.members, *checkpoint, parts_.logger));
-  return native::install(*checkpoint, encryption_, *listener_, members_);
+  const std::string path = directory_.database();
+  const LoadParts load{options_, parts_, path, *database_};
+  return native::install(*checkpoint, encryption_, load, *listener_, members_);
 }
 
 void NativeLog::view_members(base::Done<backends::MembersView> done) {

@@ -46,11 +46,14 @@ struct NativeOptions {
   bool unsafe_no_fsync = false;            // appends to the WAL are not synced
   size_t max_wals = 5, max_snapshots = 5;  // files to retain; 0: no limit
   uint64_t snapshot_count = 0;             // see CheckpointSchedule
-  // A checkpoint is written when the WAL since the last one exceeds the larger of this and the last
-  // file's size.
+  // After this much WAL, a checkpoint is saved and recorded there, so that older segments can go.
   uint64_t checkpoint_bytes = uint64_t{64} << 20;
   // Also at the first start, at a stop, and by CheckpointSchedule. Off in tests of WAL replay.
   bool keep_database_current = true;
+  // The database file is replaced once it exceeds twice the size of its live rows by this much.
+  uint64_t rewrite_slack_bytes = uint64_t{8} << 20;
+  size_t min_evicted_value_bytes = backends::kMinEvictedValueBytes;
+  size_t load_threads = 1;  // that read the database file at a start; 1: the starting thread
   uint64_t segment_bytes = 64'000'000;
   // --snapshot-catchup-entries: applied entries kept in memory for lagging followers, up to
   // `kept_bytes`. A follower that needs older ones gets a snapshot. As in etcd, 0 means 5,000.

@@ -38,6 +38,7 @@ class PacedFile final : public base::File {
 
   // The duration of the slowest sync so far; zero without a clock.
   base::Duration longest_sync() const { return longest_sync_; }
+  bool sync_failed() const { return sync_failed_; }
 
   base::IoError read_at(uint64_t offset, size_t size, std::string& out) override {
     return file_.read_at(offset, size, out);
@@ -62,10 +63,10 @@ class PacedFile final : public base::File {
  private:
   base::IoError sync(base::IoError (base::File::*method)()) {
     dirty_ = 0;
-    if (clock_ == nullptr) return (file_.*method)();
-    const base::MonotonicTime started = clock_->now();
+    const base::MonotonicTime started = clock_ == nullptr ? base::MonotonicTime() : clock_->now();
     base::IoError error = (file_.*method)();
-    longest_sync_ = std::max(longest_sync_, clock_->now() - started);
+    if (clock_ != nullptr) longest_sync_ = std::max(longest_sync_, clock_->now() - started);
+    sync_failed_ = sync_failed_ || !error.ok();
     return error;
   }
 
@@ -83,6 +84,7 @@ class PacedFile final : public base::File {
   const base::Clock* const clock_;
   uint64_t dirty_ = 0;
   base::Duration longest_sync_{};
+  bool sync_failed_ = false;
 };
 
 }  // namespace keelson::native

@@ -6,7 +6,6 @@
 #include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "api/base/status.h"
-#include "backends/crypt/envelope/encrypted_rows.h"
 #include "backends/native/anonymous_writes.h"
 #include "backends/native/members_snapshot.h"
 #include "backends/native/old_etcd.h"
@@ -54,6 +53,14 @@ absl::Status Recovery::check_membership() {
   return reconcile_voters(*state, *checkpoint_, parts_.logger);
 }
 
+absl::Status Recovery::explain(absl::Status error) {
+  if (checkpoint_ == nullptr || delivered_) return error;
+  const absl::Status mismatch = checkpoint_->check_pages();
+  if (mismatch.ok()) return error;
+  return {mismatch.code(), directory_.database() + ": " + base::error_text(mismatch) + " (" +
+                               base::error_text(error) + ")"};
+}
+
 absl::Status Recovery::read_parts(const std::string& database) {
   KEELSON_RETURN_IF_ERROR(open_checkpoint(database));
   last_delivered_ = at_ = checkpoint_ ? checkpoint_->index() : Index();
@@ -85,14 +92,13 @@ absl::Status Recovery::open_checkpoint(const std::string& path) {
   if (!parts_.files.exists(path)) return absl::OkStatus();
   base::MonotonicTime started = parts_.clock.now();
   std::unique_ptr<base::File> file;
-  IoError error = parts_.files.open(path, base::OpenMode::kRead, 0, file);
+  IoError error = base::open_to_lock(parts_.files, path, file);
   if (error.ok()) error = file->size(checkpoint_bytes_);
   if (!error.ok()) return error.status();
   auto opened = CheckpointFile::open(std::move(file));
   if (!opened.ok()) return base::with_context(path, opened.status());
   checkpoint_ = *std::move(opened);
   KEELSON_RETURN_IF_ERROR(base::with_context(path, checkpoint_->check_buckets()));
-  KEELSON_RETURN_IF_ERROR(base::with_context(path, checkpoint_->check_pages()));
   KEELSON_LOG(parts_.logger, kInfo, "opened backend db", {"path", path},
               {"took", parts_.clock.now() - started});
   return absl::OkStatus();
@@ -189,8 +195,10 @@ absl::Status Recovery::deliver(backends::LogListener& listener, LogMembers& memb
   KEELSON_CHECK(metadata_.member != MemberId() && !delivered_, "once, after read()");
   delivered_ = true;
   if (checkpoint_) {
-    KEELSON_RETURN_IF_ERROR(base::with_context(
-        directory_.database(), install(*checkpoint_, encryption_, listener, members)));
+    const std::string path = directory_.database();
+    const LoadParts load{options_, parts_, path, database_};
+    KEELSON_RETURN_IF_ERROR(
+        base::with_context(path, install(*checkpoint_, encryption_, load, listener, members)));
     KEELSON_RETURN_IF_ERROR(check_anonymous_writes());
   }
   KEELSON_RETURN_IF_ERROR(replay(log_.state.commit, listener, members));
@@ -216,14 +224,12 @@ absl::Status Recovery::check_anonymous_writes() const {
 }
 
 absl::Status install(CheckpointFile& checkpoint, const LogEncryption& encryption,
-                     backends::LogListener& listener, LogMembers& members) {
-  KEELSON_RETURN_IF_ERROR(members.load(checkpoint));
-  crypt::DecryptingReader decrypting(checkpoint, encryption.keys());
-  const bool sealed = checkpoint.sealed() || encryption.keys()->encrypts();
-  listener.on_install(sealed ? static_cast<backends::CheckpointReader&>(decrypting) : checkpoint,
-                      false);
-  KEELSON_RETURN_IF_ERROR(checkpoint.failure());
-  return decrypting.failure();
+                     const LoadParts& parts, backends::LogListener& listener, LogMembers& members) {
+  DatabaseLoader loader(checkpoint, encryption.keys(), parts);
+  absl::Status roster = members.load(checkpoint);
+  if (roster.ok()) listener.on_install(loader, false);
+  KEELSON_RETURN_IF_ERROR(loader.finish());
+  return roster;
 }
 
 absl::Status Recovery::replay(Index to, backends::LogListener& listener, LogMembers& members) {

@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "backends/log.h"
 #include "backends/native/checkpoint_file.h"
+#include "backends/native/database_loader.h"
 #include "backends/native/directory.h"
 #include "backends/native/log_encryption.h"
 #include "backends/native/log_members.h"
@@ -21,21 +22,29 @@ namespace keelson::native {
 
 // Replaces the listener's state and `members` with the checkpoint's.
 absl::Status install(CheckpointFile& checkpoint, const LogEncryption& encryption,
-                     backends::LogListener& listener, LogMembers& members);
+                     const LoadParts& parts, backends::LogListener& listener, LogMembers& members);
 
 // Used by the starting thread. DataLoss means corrupt or missing data; FailedPrecondition means
 // intact files that this member must not use.
 class Recovery {
  public:
-  // All outlive it.
-  Recovery(const Directory& directory, const NativeParts& parts, const LogEncryption& encryption)
-      : directory_(directory), parts_(parts), encryption_(encryption) {}
+  // All outlive it. `database` gets the file that the state is loaded from.
+  Recovery(const Directory& directory, const NativeOptions& options, const NativeParts& parts,
+           const LogEncryption& encryption, Database& database)
+      : directory_(directory),
+        options_(options),
+        parts_(parts),
+        encryption_(encryption),
+        database_(database) {}
 
   // REQUIRES: the directory is locked.
   absl::Status read();
   // Whether the member may take part in its cluster with this directory; see old_etcd.h and
   // voter_check.h. Reading the data needs no such check. REQUIRES: read().
   absl::Status check_membership();
+  // The checksum is only verified while the keys are loaded. Adds a mismatch to an `error` before
+  // that, since it may be the cause.
+  absl::Status explain(absl::Status error);
   // Whether etcd wrote the directory, so that it can be loaded without a key.
   bool known_plaintext() const;
   const Metadata& metadata() const { return metadata_; }
@@ -79,8 +88,10 @@ class Recovery {
   size_t position(Index index) const;  // in log_.entries, of the entry after `index`
 
   const Directory& directory_;
+  const NativeOptions& options_;
   const NativeParts& parts_;
   const LogEncryption& encryption_;
+  Database& database_;
   Metadata metadata_;
   std::unique_ptr<CheckpointFile> checkpoint_;  // null where there is no database file
   uint64_t checkpoint_bytes_ = 0;

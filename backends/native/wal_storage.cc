@@ -105,7 +105,8 @@ bool WalStorage::record_checkpoint(const wal::SnapshotRecord& record) {
   // Without the record the next start reads more of the log than it needs to; nothing is lost.
   if (failed()) return true;
   if (!has_space(0, 0)) return failed();
-  // The state in the log may lag behind what is committed.
+  // The state in the log may lag behind what is committed, also since before a restart.
+  state_.commit = std::max(state_.commit, record.index);
   if (!write({}) || !require(files_->append_snapshot(record)) || !sync()) return true;
   checkpoint_ = record.index;
   release();

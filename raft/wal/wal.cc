@@ -315,7 +315,7 @@ IoError Wal::take_spare(std::unique_ptr<base::File>& file, std::string& spare_pa
   return make_segment(files_, spare_path, options_.segment_bytes, false, file);
 }
 
-IoError Wal::prepare_spare(uint64_t at_most) {
+IoError Wal::prepare_spare(uint64_t at_most, bool zero_fill) {
   {
     std::lock_guard lock(side_mutex_);
     if (spare_ != nullptr) return {};
@@ -328,7 +328,7 @@ IoError Wal::prepare_spare(uint64_t at_most) {
     error = open_segment(files_, making, size, making_);
   }
   const uint64_t end = zeroed_ + std::min(at_most, size - zeroed_);
-  if (error.ok()) error = fill_zero_synced(*making_, zeroed_, end);
+  if (error.ok() && zero_fill) error = fill_zero_synced(*making_, zeroed_, end);
   if (error.ok() && end == size) error = making_->sync_all();
   if (!error.ok()) {
     if (std::exchange(making_, nullptr) != nullptr) (void)files_.remove(making);

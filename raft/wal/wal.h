@@ -89,8 +89,8 @@ class Wal {
   // Prepares the next segment ahead of its need, filled with zeros, so that a cut costs little and
   // a sync in it changes no metadata. Nothing to do when there is one. With `at_most` bytes of
   // zeros in a call it takes several, and the disk is never busy with them for long. Any thread,
-  // one at a time.
-  base::IoError prepare_spare(uint64_t at_most = UINT64_MAX);
+  // one at a time. Without `zero_fill`, those bytes are only reserved.
+  base::IoError prepare_spare(uint64_t at_most = UINT64_MAX, bool zero_fill = true);
   // Removes the oldest segment that was given up; `more` tells whether to go on with the next
   // (after an error: with a later release). Freeing one costs about 10 ms, which the log thread
   // must not spend. Any thread, one at a time.

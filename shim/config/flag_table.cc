@@ -17,11 +17,11 @@ constexpr std::string_view kObsolete = "No effect: etcd ignores this flag too.";
 
 constexpr FlagSpec kFlags[] = {
     {"backend-batch-interval", kDuration, "0s", "backend-batch-interval", kWarned, kMember,
-     "No effect: the database file is written as a whole, at checkpoints."},
+     "No effect: writes reach the database file within two seconds, in checkpoints."},
     {"backend-batch-limit", kInt, "0", "backend-batch-limit", kWarned, kMember,
-     "No effect: the database file is written as a whole, at checkpoints."},
+     "No effect: writes reach the database file within two seconds, in checkpoints."},
     {"backend-bbolt-freelist-type", kString, "", "backend-bbolt-freelist-type", kWarned, kMember,
-     "No effect: the database file is written as a whole, so it has no free pages."},
+     "No effect: free pages of the database file are never reused."},
     {"data-dir", kString, "", "data-dir", kBuilt, kMember,
      "Data directory. If empty, NAME.etcd is used, where NAME is the value of --name."},
     {"election-timeout", kUint, "1000", "election-timeout", kBuilt, kMember,
@@ -85,9 +85,8 @@ constexpr FlagSpec kFlags[] = {
      "size is limited too. A follower that needs older entries receives a snapshot. 0 means the "
      "default."},
     {"snapshot-count", kUint64, "10000", "snapshot-count", kBuilt, kMember,
-     "Write a checkpoint after this many log entries (native backend). A database file above 1 MiB "
-     "also waits until the log has grown by its size, because it is rewritten as a whole. Used "
-     "only if set explicitly. Checkpoints by log size and age are always written."},
+     "Save a checkpoint and record it in the WAL after this many log entries (native backend). Used "
+     "only if set explicitly. Checkpoints by log size and age are always saved."},
     {"socket-reuse-address", kBool, "false", "socket-options.reuse-address", kBuilt, kMember,
      "Set SO_REUSEADDR on listeners. As in etcd, the option is set even without this flag."},
     {"socket-reuse-port", kBool, "false", "socket-options.reuse-port", kBuilt, kMember,
@@ -334,11 +333,14 @@ constexpr FlagSpec kFlags[] = {
      "Use PostgreSQL's LISTEN/NOTIFY to learn of new writes. Set it to false behind a "
      "transaction-mode connection pooler; the server then polls every 50 ms."},
     {"memory-limit-bytes", kUint64, "0", "memory-limit-bytes", kBuilt, kKeelson,
-     "Memory limit in bytes for the data. Exceeding it raises the NOSPACE alarm. 0 means 70% of "
-     "the machine's or cgroup's memory."},
+     "Memory limit in bytes for the index and the value cache. An index that exceeds it raises the "
+     "NOSPACE alarm. 0 means 70% of the machine's or cgroup's memory."},
     {"memory-start-limit-bytes", kUint64, "0", "memory-start-limit-bytes", kBuilt, kKeelson,
      "Refuse to start if the stored data needs more bytes of memory than this. 0 means 90% of the "
      "machine's or cgroup's memory, and at least --memory-limit-bytes."},
+    {"value-cache-bytes", kUint64, "0", "value-cache-bytes", kBuilt, kKeelson,
+     "Keep at most this many bytes of values in memory, and read the others from disk. 0 means as "
+     "many as --memory-limit-bytes has room for."},
     {"io-threads", kUint, "0", "io-threads", kBuilt, kKeelson,
      "Number of network I/O threads. 0 means one per CPU core."},
     {"upgrade-cluster-version", kBool, "false", "upgrade-cluster-version", kBuilt, kKeelson,

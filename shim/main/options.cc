@@ -62,6 +62,7 @@ std::string set_memory(const config::Config& config, const os::MemoryBound& memo
            " bytes (--memory-limit-bytes): a full store could not restart; raise it";
   }
   out.memory_limit_bytes = static_cast<int64_t>(limit);
+  out.value_cache_bytes = static_cast<int64_t>(std::min(config.value_cache_bytes, memory.bytes));
   out.memory_refuse_bytes = static_cast<int64_t>(refuse);
   return "";
 }
@@ -336,6 +337,9 @@ native::NativeOptions native_options(const ServeOptions& options) {
   out.initial_members = options.initial_members;
   out.kept_entries = options.snapshot_catchup_entries;
   limit_buffers(options, out);
+  out.min_evicted_value_bytes = options.min_evicted_value_bytes();
+  constexpr size_t kMaxLoadThreads = 16;  // more than the one thread that indexes can follow
+  out.load_threads = std::min(os::usable_cores(), kMaxLoadThreads);
   out.pre_vote = options.raft.pre_vote;
   out.initial_tick_advance = options.raft.initial_tick_advance;
   out.snapshot_count = options.raft.snapshot_count;

@@ -74,6 +74,7 @@ store::StoreOptions store_options(const ServeOptions& options, const Runtime& ru
   tune_store(options, runtime.random, out);
   out.memory_limit_bytes = options.memory_limit_bytes;
   out.memory_refuse_bytes = options.memory_refuse_bytes;
+  out.value_cache_bytes = options.value_cache_bytes;
   out.heap = &os::process_heap();
   limit_buffers(options, out);
   out.simple_tokens = authenticator.simple_tokens();
@@ -369,7 +370,8 @@ void lock_memory(base::Logger& logger) {
 }
 
 void review_options(ServeOptions& options, base::Logger& logger) {
-  if (options.memory_limit_bytes != 0 && options.quota_bytes > options.memory_limit_bytes) {
+  if (options.backend == "memory" && options.memory_limit_bytes != 0 &&
+      options.quota_bytes > options.memory_limit_bytes) {
     KEELSON_LOG(logger, kWarn, "the backend quota exceeds the memory limit, which applies first",
                 {"quota-size-bytes", options.quota_bytes},
                 {"memory-limit-bytes", options.memory_limit_bytes});

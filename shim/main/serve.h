@@ -1,6 +1,7 @@
 // The wiring of one server: every component is named here and handed what it needs.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -14,6 +15,7 @@
 #include "api/base/runtime.h"
 #include "api/model/cluster.h"
 #include "backends/sql/timed_database.h"
+#include "backends/value_store.h"
 #include "shim/cluster/options.h"
 #include "shim/config/auto_compaction.h"
 #include "shim/http/router.h"
@@ -93,6 +95,7 @@ struct ServeOptions {
   cluster::CheckOptions checks;
   int64_t quota_bytes = 0;  // of kept revisions, NOSPACE above; 0: none
   config::AutoCompaction auto_compaction;
+  int64_t value_cache_bytes = 0;    // 0: what the memory limit has room for
   int64_t memory_limit_bytes = 0;   // NOSPACE above; 0: none
   int64_t memory_refuse_bytes = 0;  // start refused above; 0: none
   transport::ServerOptions transport;
@@ -126,6 +129,12 @@ struct ServeOptions {
   bool prioritize_revokes = false;  // --feature-gates=PriorityRequest=true
   std::string status_version{base::kEtcdVersion};
 
+  // A value that is larger than the whole cache is evicted, however small it is.
+  size_t min_evicted_value_bytes() const {
+    const auto cache = static_cast<size_t>(value_cache_bytes);
+    return cache == 0 ? backends::kMinEvictedValueBytes
+                      : std::min(cache, backends::kMinEvictedValueBytes);
+  }
   // What Status and the metrics name as the quota: without one, the memory limit.
   int64_t shown_quota_bytes() const { return quota_bytes != 0 ? quota_bytes : memory_limit_bytes; }
 };

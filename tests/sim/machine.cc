@@ -124,9 +124,11 @@ std::unique_ptr<Machine::Process> Machine::make_process() {
   options.joins = joins_;
   options.segment_bytes = 48 << 10;
   options.checkpoint_bytes = 64 << 10;
+  options.rewrite_slack_bytes = 128 << 10;
+  options.min_evicted_value_bytes = 1;
   options.kept_entries = 30;
   options.append_bytes = 500;
-  options.seed = random_.next();
+  const uint64_t options_seed = options.seed = random_.next();
   options.stepped = true;
   options.injected_bug = common_.bugs.injected_bug;
   options.acknowledge_before_sync = common_.bugs.forgetful;
@@ -138,6 +140,8 @@ std::unique_ptr<Machine::Process> Machine::make_process() {
   out->log = std::make_unique<WatchedLog>(std::move(options), parts, common_.truth);
   out->log->auth_bug = common_.bugs.auth;
   store::StoreOptions with = store_options(number_);
+  // A third of the processes keep few values in memory.
+  if (options_seed % 3 == 0) with.value_cache_bytes = 64;
   configure_leases(common_, *this, with.members);
   with.fatal = [this](const std::string& why) { dead_ = why; };
   with.members.strict = !common_.bugs.no_reconfiguration_check;

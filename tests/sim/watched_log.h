@@ -24,6 +24,7 @@ class WatchedLog final : public backends::Log, private backends::LogListener {
     return log_.start(*this);
   }
   backends::Identity identity() const override { return log_.identity(); }
+  std::shared_ptr<backends::ValueStore> values() override { return log_.values(); }
   void append(std::vector<backends::Proposal> proposals) override {
     asked_ = true;
     log_.append(std::move(proposals));
@@ -80,6 +81,10 @@ class WatchedLog final : public backends::Log, private backends::LogListener {
     store_->on_install(auth_bug == AuthBug::kRolesNotRestored ? damaged : source, went_back);
   }
   std::unique_ptr<backends::CheckpointSource> checkpoint() override { return store_->checkpoint(); }
+  std::unique_ptr<backends::CheckpointSource> unpinned_checkpoint() override {
+    return store_->unpinned_checkpoint();
+  }
+  void on_values_stored() override { store_->on_values_stored(); }
 
   Truth& truth_;
   backends::LogListener* store_ = nullptr;

@@ -173,7 +173,8 @@ class Adoption : public testing::Test {
     const native::NativeParts parts{disk_, digests, clock, threads, logger, metrics};
     const native::Directory directory(options, parts);
     const native::LogEncryption encryption(nullptr, disk_, directory);
-    native::Recovery recovery(directory, parts, encryption);
+    native::Database database{};
+    native::Recovery recovery(directory, options, parts, encryption, database);
     native::LogMembers members(1);
     KEELSON_RETURN_IF_ERROR(recovery.read());
     KEELSON_RETURN_IF_ERROR(recovery.check_membership());

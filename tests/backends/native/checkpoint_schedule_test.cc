@@ -1,4 +1,4 @@
-// member/snap/db was rewritten only after 64 MiB of log, so a copy of it could be months old.
+// When the database file is brought up to date, and when the WAL records that.
 #include "backends/native/checkpoint_schedule.h"
 
 #include <gtest/gtest.h>
@@ -6,50 +6,52 @@
 namespace keelson::native {
 namespace {
 
-// The first whole second at which a checkpoint is due, or -1.
-int first_due(CheckpointSchedule schedule, const CheckpointSchedule::Observation& state) {
+using Due = CheckpointSchedule::Due;
+using std::chrono::seconds;
+
+constexpr CheckpointSchedule::Limits kLimits{.record_bytes = 64 << 20,
+                                             .record_entries = 10'000,
+                                             .request_interval = std::chrono::milliseconds(40)};
+
+// The first whole second at which that is due, or -1.
+int first_due(CheckpointSchedule schedule, const CheckpointSchedule::Observation& state, Due what) {
   for (int second = 0; second < 1000; ++second) {
-    if (schedule.due({std::chrono::seconds(second)}, state)) return second;
+    if (schedule.due({seconds(second)}, state) == what) return second;
   }
   return -1;
 }
 
-CheckpointSchedule just_saved() {
-  CheckpointSchedule out;
-  out.on_saved({});
-  return out;
+TEST(CheckpointSchedule, SavesAWriteWithinTwoSecondsAndRecordsItWithinThirty) {
+  const CheckpointSchedule schedule(kLimits, 7);
+  EXPECT_EQ(first_due(schedule, {.applied = 8, .saved = 7}, Due::kSave), 2);
+  EXPECT_EQ(first_due(schedule, {.applied = 8, .saved = 8}, Due::kSave), -1);
+  EXPECT_EQ(first_due(schedule, {.applied = 8, .saved = 8}, Due::kSaveAndRecord), 30);
+  EXPECT_EQ(first_due(schedule, {.applied = 7, .saved = 7}, Due::kSaveAndRecord), -1);
 }
 
-TEST(CheckpointSchedule, BoundsTheAgeByTheSizeOfTheFile) {
-  EXPECT_EQ(first_due(just_saved(), {true, true, 20'000}), 30);
-  EXPECT_EQ(first_due(just_saved(), {true, true, 50 << 20}), 130);
-  EXPECT_EQ(first_due(just_saved(), {true, true, uint64_t{8} << 30}), 300);
+TEST(CheckpointSchedule, RecordsAtOnceAfterEnoughBytesOrEntries) {
+  CheckpointSchedule schedule(kLimits, 7);
+  EXPECT_EQ(schedule.due({}, {.applied = 10'006, .saved = 7}), Due::kNothing);
+  EXPECT_EQ(schedule.due({}, {.applied = 10'007, .saved = 7}), Due::kSaveAndRecord);
+  schedule.on_recorded({}, 10'007, 1 << 20);
+  EXPECT_EQ(schedule.due({}, {10'008, 10'007, 65 << 20}), Due::kNothing);
+  EXPECT_EQ(schedule.due({}, {10'008, 10'007, 66 << 20}), Due::kSaveAndRecord);
 }
 
-TEST(CheckpointSchedule, HurriesWithoutALeaderAndAfterAStart) {
-  EXPECT_EQ(first_due(just_saved(), {true, false, 1 << 30}), 2);
-  EXPECT_EQ(first_due({}, {true, true, 1 << 30}), 5);
+TEST(CheckpointSchedule, SpacesOutWhatTheStoreAsksFor) {
+  CheckpointSchedule schedule(kLimits, 7);
+  const CheckpointSchedule::Observation asked{.applied = 8, .saved = 7, .requested = true};
+  EXPECT_EQ(schedule.due({}, asked), Due::kSave);
+  schedule.on_saved({});
+  EXPECT_EQ(schedule.due({std::chrono::milliseconds(39)}, asked), Due::kNothing);
+  EXPECT_EQ(schedule.due({std::chrono::milliseconds(40)}, asked), Due::kSave);
 }
 
-TEST(CheckpointSchedule, SnapshotCountNeverRewritesALargeFileForASmallLog) {
-  const auto due = [](uint64_t entries, uint64_t file_mib, uint64_t log_mib) {
-    return native::CheckpointSchedule(100).due(
-        {}, {true, true, file_mib << 20, entries, log_mib << 20});
-  };
-  EXPECT_FALSE(due(99, 1, 0));
-  EXPECT_TRUE(due(100, 1, 0));
-  EXPECT_FALSE(due(100'000, 20, 19));
-  EXPECT_TRUE(due(100, 20, 20));
-}
-
-TEST(CheckpointSchedule, LeavesACurrentFileAlone) {
-  EXPECT_EQ(first_due({}, {false, false, 0}), -1);
-}
-
-TEST(CheckpointSchedule, BacksOffAfterAFailure) {
-  CheckpointSchedule schedule;
-  schedule.on_failed({});
-  EXPECT_EQ(first_due(schedule, {true, false, 0}), 30);
+TEST(CheckpointSchedule, RetriesAfterTimeOrMoreLog) {
+  CheckpointSchedule schedule(kLimits, 7);
+  schedule.on_failed({}, 65 << 20);
+  EXPECT_EQ(first_due(schedule, {8, 7, 66 << 20, true}, Due::kSave), 5);
+  EXPECT_EQ(schedule.due({}, {8, 7, 74 << 20}), Due::kSaveAndRecord);
 }
 
 }  // namespace

@@ -215,7 +215,7 @@ TEST(Directory, ADatabaseWithoutABucketIsRefused) {
   const std::string path = "/data/member/snap/db", good = disk.contents(path);
   for (const std::string name : {"lease", "members_removed"}) {
     std::string bad = good;
-    const size_t at = bad.find(name);
+    const size_t at = bad.rfind(name);  // in the newest root
     ASSERT_NE(at, std::string::npos);
     bad[at + name.size() - 1] ^= 16;
     disk.set_contents(path, bad);

@@ -37,7 +37,7 @@ class HistorySource : public backends::CheckpointSource {
       : history_(std::move(history)), roster_(std::move(roster)) {}
   Index index() const override { return Index(history_.rbegin()->first); }
   Term term() const override { return Term(history_.rbegin()->second.term); }
-  Revision revision() const override { return 1; }
+  Revision revision() const override { return static_cast<Revision>(index().value()); }
   void rows(backends::Bucket bucket, const backends::RowVisitor& visit) const override {
     if (bucket == backends::Bucket::kMeta) {
       if (!visit("consistent_index", be64(index().value()))) return;
@@ -52,13 +52,13 @@ class HistorySource : public backends::CheckpointSource {
         if (!visit(id, member)) return;
       }
     }
-    if (bucket != backends::Bucket::kKey) return;
+    if (bucket == backends::Bucket::kKey) key_rows_after(-1, visit);
+  }
+  void key_rows_after(Revision after, const backends::RowVisitor& visit) const override {
     for (const auto& [index, kept] : history_) {
+      if (static_cast<Revision>(index) <= after) continue;
       if (!visit(be64(index), be64(kept.term) + kept.data)) return;
     }
-  }
-  void key_rows_after(Revision, const backends::RowVisitor& visit) const override {
-    rows(backends::Bucket::kKey, visit);
   }
   Revision compacted() const override { return -1; }
   static std::string be64(uint64_t v) {

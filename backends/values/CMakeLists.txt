@@ -1,0 +1,1 @@
+keelson_module(backends_values DEPS api_base api_model backends)
