@@ -154,6 +154,8 @@ var spaceCases = []ruleCase{
 	fires("FastGrowth", warning, a, "At its current growth, a reaches its quota or memory limit within four hours.",
 		"etcd_mvcc_db_total_size_in_bytes 300+4x100", quota),
 	quiet("FastGrowth", "keelson_memory_data_bytes 3000+10x100", memoryLimit, "etcd_mvcc_db_total_size_in_bytes 300+1x100", quota),
+	// Without a quota, a store may outgrow the memory limit that the metric shows instead.
+	quiet("FastGrowth", "etcd_mvcc_db_total_size_in_bytes 9000+400x100", "etcd_server_quota_backend_bytes 10000", memoryLimit),
 	quiet("FastGrowth", "keelson_memory_data_bytes +50", memoryLimit), // a new store
 
 	fires("NoSpaceAlarm", critical, "server_id=1", "keelson rejects writes because member 1 is full.",

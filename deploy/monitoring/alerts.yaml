@@ -264,7 +264,8 @@ groups:
         and keelson_memory_data_bytes > keelson_memory_limit_bytes / 4)
       or (predict_linear(etcd_mvcc_db_total_size_in_bytes{job=~".*keelson.*"}[4h], 4 * 3600)
           > etcd_server_quota_backend_bytes
-        and etcd_mvcc_db_total_size_in_bytes > etcd_server_quota_backend_bytes / 4)
+        and etcd_mvcc_db_total_size_in_bytes > etcd_server_quota_backend_bytes / 4
+        unless etcd_server_quota_backend_bytes == keelson_memory_limit_bytes)
     for: 30m
     labels: {severity: warning}
     annotations:
