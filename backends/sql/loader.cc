@@ -87,6 +87,7 @@ void Loader::key_rows(const backends::RowVisitor& visit) {
   RowRevision last{-1, -1};
   std::string key, value;
   bool on = true;
+  backends::RowTotals read;
   std::vector<int64_t> portions;
   do {
     portions.clear();
@@ -96,9 +97,12 @@ void Loader::key_rows(const backends::RowVisitor& visit) {
       const SqlError error = session_.execute(sql, next, [&](const Row& row) {
         last = {row.integer(0), row.integer(1)};
         to_bucket_row(row, open(row), key, value);
+        ++read.rows;
+        read.bytes += static_cast<int64_t>(key.size() + value.size());
         on = on && failure_.ok() && visit(key, value);
       });
       if (!check(error) || !on) return;
+      if (progress_) progress_(read, last.main);
     }
   } while (!portions.empty());
 }

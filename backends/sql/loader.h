@@ -1,6 +1,7 @@
 // The state as the tables have it: what a process begins with.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -48,6 +49,9 @@ class Loader final : public backends::CheckpointReader {
   absl::Status failure() const override { return failure_; }
   // Counts what rows() gives of the bucket `key`, instead of rejecting plaintext there.
   void count_into(crypt::ScanResult* scan_result) { scan_result_ = scan_result; }
+  // Called after every few megabytes of the bucket `key`, with the last revision that was read.
+  using ProgressFn = std::function<void(const backends::RowTotals& read, Revision revision)>;
+  void on_progress(ProgressFn progress) { progress_ = std::move(progress); }
 
  private:
   // Keeps the first error. Returns whether there has been none.
@@ -61,6 +65,7 @@ class Loader final : public backends::CheckpointReader {
   const CheckpointHeader header_;
   const std::shared_ptr<const crypt::Keys> keys_;
   crypt::ScanResult* scan_result_ = nullptr;
+  ProgressFn progress_;
   bool encrypted_ = false;  // the tables may hold encrypted values
   std::string decrypted_;
   absl::Status failure_;

@@ -35,9 +35,9 @@ Mailbox::Work Mailbox::wait(base::Duration at_most) {
   return {std::exchange(work_.look, false), work_.stop};
 }
 
-void Mailbox::rest(base::Duration time) {
+bool Mailbox::rest(base::Duration time) {
   std::unique_lock lock(mutex_);
-  wake_.wait_for(lock, time, [&] { return work_.stop; });
+  return !wake_.wait_for(lock, time, [&] { return work_.stop; });
 }
 
 std::vector<Queued> Mailbox::take(size_t bytes) {

@@ -32,8 +32,8 @@ class Mailbox {
   void stop();
   // The log's thread: waits for proposals or other work, at most so long.
   Work wait(base::Duration at_most);
-  // The same thread: waits so long, or until stop().
-  void rest(base::Duration time);
+  // The same thread: waits so long, or until stop(), and then returns false.
+  bool rest(base::Duration time);
 
   // The oldest proposals, until they hold so many bytes.
   std::vector<Queued> take(size_t bytes);

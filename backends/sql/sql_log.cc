@@ -35,10 +35,12 @@ HousekeepingOptions housekeeping(HousekeepingOptions options, int64_t instance,
 
 }  // namespace
 
-SqlLog::SqlLog(SqlOptions options, std::unique_ptr<Database> database, SqlParts parts)
+SqlLog::SqlLog(SqlOptions options, std::unique_ptr<Database> database, SqlParts parts,
+               std::unique_ptr<values::SpillWriter> spill)
     : options_(std::move(options)),
       database_(std::move(database)),
       parts_(parts),
+      spill_(std::move(spill)),
       instance_(draw_instance(parts.random)),
       head_look_(*database_),
       tail_statement_(sql(statements::kTail)),
@@ -196,6 +198,7 @@ void SqlLog::stop() {
   }
   mailbox_.stop();
   log_thread_.reset();
+  if (spill_ != nullptr) spill_->stop();
   barrier_.stop();
   auto note = [this](bool& what) {
     std::scoped_lock lock(stop_mutex_);

@@ -34,14 +34,17 @@
 #include "api/base/digest.h"
 #include "api/base/random.h"
 #include "backends/log.h"
+#include "backends/sql/backlog.h"
 #include "backends/sql/barrier.h"
 #include "backends/sql/batch.h"
 #include "backends/sql/encryption.h"
 #include "backends/sql/head.h"
 #include "backends/sql/housekeeper.h"
+#include "backends/sql/loader.h"
 #include "backends/sql/mailbox.h"
 #include "backends/sql/repeated.h"
 #include "backends/sql/session.h"
+#include "backends/values/spill_writer.h"
 
 namespace keelson::sql {
 
@@ -55,6 +58,8 @@ struct SqlOptions {
   // A shared database that has answered nothing for so long loses its connections: behind its
   // address there may be another server by now. The next time comes after twice as long, and so on.
   base::Duration silence = std::chrono::seconds(10);
+  // Reading the log pauses while more bytes than this wait to be applied. 0: never.
+  size_t max_unapplied_bytes = 0;
   // Called on a thread of the log when going on would be wrong: rows that no version of ours wrote.
   // Empty: the process ends.
   std::function<void(const std::string&)> fatal;
@@ -73,7 +78,9 @@ struct SqlParts {
 
 class SqlLog final : public backends::Log {
  public:
-  SqlLog(SqlOptions options, std::unique_ptr<Database> database, SqlParts parts);
+  // Without `spill`, all values stay in memory.
+  SqlLog(SqlOptions options, std::unique_ptr<Database> database, SqlParts parts,
+         std::unique_ptr<values::SpillWriter> spill = nullptr);
   ~SqlLog() override;
 
   backends::LogKind kind() const override {
@@ -81,6 +88,9 @@ class SqlLog final : public backends::Log {
   }
   absl::Status start(backends::LogListener& listener) override;
   backends::Identity identity() const override { return {cluster_id_, housekeeper_.member()}; }
+  std::shared_ptr<backends::ValueStore> values() override {
+    return spill_ == nullptr ? nullptr : spill_->values();
+  }
   void append(std::vector<backends::Proposal> proposals) override;
   void read_barrier(base::Done<backends::BarrierReply> done) override;
   void on_applied(Index index) override { applied_ = index.value(); }
@@ -129,14 +139,17 @@ class SqlLog final : public backends::Log {
   void lost(const SqlError& error);
 
   // --- tail.cc, on the log's thread, or the starting one ---
+  absl::Status recover();
   absl::Status load(Load reason);
   absl::Status load_state(Load reason);
+  absl::Status install(const CheckpointHeader& header, bool went_back);
   SqlError read_level();
   bool look();
   bool tail();
   bool mend(Reading reading);
   Reading catch_up();
   Reading read_rows();
+  void wait_for_memory();
   Reading deliver(const LogRow& row, std::string_view stored, const Batch* mine);
   Reading on_unreadable(const LogRow& row, const absl::Status& reason);
   void hand_out(const LogRow& row, std::string_view commands, const Batch* mine);
@@ -147,6 +160,7 @@ class SqlLog final : public backends::Log {
   SqlOptions options_;
   const std::unique_ptr<Database> database_;
   const SqlParts parts_;
+  const std::unique_ptr<values::SpillWriter> spill_;
   const int64_t instance_;
   ClusterId cluster_id_;
   const HeadLook head_look_;
@@ -163,6 +177,8 @@ class SqlLog final : public backends::Log {
   // The log thread's.
   std::unique_ptr<Session> session_;
   Position position_;
+  Backlog backlog_;
+  bool recovering_ = true;
   std::optional<Batch> doubtful_;
   // Everything must be loaded before anything else is read: a load was begun and not ended.
   std::optional<Load> unloaded_;

@@ -1,5 +1,6 @@
 // Reading the log and the tables: what others appended, and all of it at the start.
 #include <array>
+#include <chrono>
 #include <utility>
 
 #include "api/base/check.h"
@@ -16,6 +17,8 @@ namespace keelson::sql {
 namespace {
 // More often in a row only with a pause, on a new connection.
 constexpr int kLoadsAtOnce = 5;
+constexpr base::Duration kLoadProgressInterval = std::chrono::seconds(5);
+constexpr base::Duration kBacklogPollInterval = std::chrono::milliseconds(2);
 }  // namespace
 
 absl::Status SqlLog::start(backends::LogListener& listener) {
@@ -30,10 +33,10 @@ absl::Status SqlLog::start(backends::LogListener& listener) {
   housekeeper_.wish(make_member_id(parts_.digests, cluster_id_, options_.housekeeping.name,
                                    options_.housekeeping.client_urls));
   housekeeper_.start(parts_.threads);
-  KEELSON_RETURN_IF_ERROR(load(Load::kFirst));
-  if (!look()) {
-    return absl::UnavailableError(
-        "cannot read the log up to its head (see the previous message); restart the server");
+  if (spill_ != nullptr) spill_->start(listener, parts_.threads);
+  if (absl::Status status = recover(); !status.ok()) {
+    if (spill_ != nullptr) spill_->stop();
+    return status;
   }
   KEELSON_LOG(parts_.logger, kInfo, "opened the database", {"seq", position_.seq},
               {"index", position_.next_index - 1});
@@ -49,6 +52,16 @@ absl::Status SqlLog::start(backends::LogListener& listener) {
   if (database_->notifies()) {
     listen_thread_ = parts_.threads.start("sql-listen", [this] { listen(); });
   }
+  return absl::OkStatus();
+}
+
+absl::Status SqlLog::recover() {
+  KEELSON_RETURN_IF_ERROR(load(Load::kFirst));
+  if (!look()) {
+    return absl::UnavailableError(
+        "cannot read the log up to its head (see the previous message); restart the server");
+  }
+  recovering_ = false;
   return absl::OkStatus();
 }
 
@@ -81,15 +94,28 @@ absl::Status SqlLog::load_state(Load reason) {
   if (!error.ok()) return error.status();
   // A first state that is empty needs no installation.
   if (error = read_level(); !error.ok()) return error.status();
-  if (header.applied_index != 0 || reason != Load::kFirst) {
-    Loader loader(*database_, *session_, header, encryption_.keys());
-    std::scoped_lock lock(listener_mutex_);
-    listener_->on_install(loader, reason == Load::kWentBack);
-    KEELSON_RETURN_IF_ERROR(loader.failure());
-  }
+  if (header.applied_index != 0 || reason != Load::kFirst)
+    KEELSON_RETURN_IF_ERROR(install(header, reason == Load::kWentBack));
+  backlog_ = {};
   position_ = header.at;
   mailbox_.set_position(position_);
   return absl::OkStatus();
+}
+
+absl::Status SqlLog::install(const CheckpointHeader& header, bool went_back) {
+  Loader loader(*database_, *session_, header, encryption_.keys());
+  base::MonotonicTime next_message = parts_.clock.now() + kLoadProgressInterval;
+  loader.on_progress([&](const backends::RowTotals& read, Revision revision) {
+    const base::MonotonicTime now = parts_.clock.now();
+    if (now < next_message) return;
+    next_message = now + kLoadProgressInterval;
+    KEELSON_LOG(parts_.logger, kInfo, "loading the checkpoint tables", {"rows", read.rows},
+                {"bytes", read.bytes}, {"revision", revision}, {"last-revision", header.revision});
+  });
+  std::scoped_lock lock(listener_mutex_);
+  if (spill_ != nullptr) return spill_->install(loader, went_back);
+  listener_->on_install(loader, went_back);
+  return loader.failure();
 }
 
 SqlError SqlLog::read_level() {
@@ -185,6 +211,7 @@ SqlLog::Reading SqlLog::read_rows() {
       lost(error);
       return Reading::kLost;
     }
+    mailbox_.contact(parts_.clock.now());  // catching up may take long
     for (const LogRow& row : rows) {
       if (row.after.seq != position_.seq + 1) return Reading::kGap;
       const bool mine = doubtful_ && doubtful_->id == row.id;
@@ -194,10 +221,22 @@ SqlLog::Reading SqlLog::read_rows() {
       if (result != Reading::kThere) return result;
       if (buried) give_up(backends::AppendFailure::kRefused);
       if (mine) doubtful_.reset();
+      wait_for_memory();
     }
     more = static_cast<int64_t>(rows.size()) == statements::kRowsOfTail;
   }
   return Reading::kThere;
+}
+
+// The log may hold more than fits in memory. During recovery, each batch is applied as it is
+// delivered, and only eviction can fall behind.
+void SqlLog::wait_for_memory() {
+  if (recovering_) {
+    if (spill_ != nullptr) spill_->wait_until_stored();
+    return;
+  }
+  while (backlog_.bytes() > options_.max_unapplied_bytes && mailbox_.rest(kBacklogPollInterval))
+    backlog_.trim(applied_);
 }
 
 // `stored` is the row's column `commands`; `row.commands` is needed only if the row is not `mine`.
@@ -215,6 +254,10 @@ SqlLog::Reading SqlLog::deliver(const LogRow& row, std::string_view stored, cons
   position_ = row.after;
   mailbox_.set_position(position_);  // first, so that status() is not behind what is answered
   hand_out(row, commands, mine);
+  if (options_.max_unapplied_bytes != 0) {
+    backlog_.add(position_.next_index, commands.size());
+    backlog_.trim(applied_);
+  }
   housekeeper_.appended(stored.size());
   return Reading::kThere;
 }

@@ -77,6 +77,7 @@ struct Config {
   bool reuse_address = false, reuse_port = false;
   int64_t quota_backend_bytes = 0;  // 0 or negative: none
   AutoCompaction auto_compaction;
+  std::string value_cache_dir;            // "": the backend's default
   uint64_t value_cache_bytes = 0;         // 0: no limit of its own
   uint64_t memory_limit_bytes = 0;        // 0: a share of what there is
   uint64_t memory_start_limit_bytes = 0;  // likewise

@@ -341,6 +341,9 @@ constexpr FlagSpec kFlags[] = {
     {"value-cache-bytes", kUint64, "0", "value-cache-bytes", kBuilt, kKeelson,
      "Keep at most this many bytes of values in memory, and read the others from disk. 0 means as "
      "many as --memory-limit-bytes has room for."},
+    {"value-cache-dir", kString, "", "value-cache-dir", kBuilt, kKeelson,
+     "Directory where the sqlite and postgres backends keep a temporary, encrypted file of values "
+     "that do not fit in memory. If empty, the SQLite file's directory or the data directory."},
     {"io-threads", kUint, "0", "io-threads", kBuilt, kKeelson,
      "Number of network I/O threads. 0 means one per CPU core."},
     {"upgrade-cluster-version", kBool, "false", "upgrade-cluster-version", kBuilt, kKeelson,

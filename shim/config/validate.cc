@@ -342,6 +342,7 @@ void fill(Config& config) {
   config.reuse_address = values.boolean("socket-reuse-address");
   config.reuse_port = values.boolean("socket-reuse-port");
   config.quota_backend_bytes = values.integer("quota-backend-bytes");
+  config.value_cache_dir = values.text("value-cache-dir");
   config.value_cache_bytes = values.number("value-cache-bytes");
   config.memory_limit_bytes = values.number("memory-limit-bytes");
   config.memory_start_limit_bytes = values.number("memory-start-limit-bytes");

@@ -10,9 +10,11 @@
 #include "backends/postgres/postgres_database.h"
 #include "backends/sql/sql_log.h"
 #include "backends/sqlite/sqlite_database.h"
+#include "backends/values/spill_writer.h"
 #include "shim/cluster/join.h"
 #include "shim/discovery/resolver.h"
 #include "shim/main/options.h"
+#include "shim/os/posix_file.h"
 
 namespace keelson::main {
 
@@ -42,6 +44,22 @@ absl::StatusOr<LogPtr> make_native(const ServeOptions& options, const Runtime& r
                           runtime.logger, runtime.metrics, &key_manager, std::move(connect)});
 }
 
+values::SpillOptions spill_options(const ServeOptions& options) {
+  values::SpillOptions out;
+  out.directory = options.value_cache_dir;
+  if (out.directory.empty() && options.backend == "sqlite") {
+    out.directory = base::folder_of(options.sql.url);
+  } else if (out.directory.empty()) {
+    // Nothing else needs a data directory with PostgreSQL, so it may not be set or exist yet.
+    out.directory = options.data_dir.empty() ? options.name + ".etcd" : options.data_dir;
+    out.create_directory = true;
+  }
+  out.directory_in_memory = os::on_tmpfs(out.directory);
+  out.min_value_bytes = options.min_evicted_value_bytes();
+  out.max_load_bytes = options.memory_refuse_bytes;
+  return out;
+}
+
 LogPtr make_sql(const ServeOptions& options, const Runtime& runtime, crypt::KeyManager& key_manager,
                 std::unique_ptr<sql::Database> database) {
   sql::SqlOptions log_options;
@@ -55,12 +73,16 @@ LogPtr make_sql(const ServeOptions& options, const Runtime& runtime, crypt::KeyM
   if (options.sql.poll_interval.count() > 0 && !database->exclusive()) {
     log_options.poll = log_options.poll_beside_notifications = options.sql.poll_interval;
   }
+  log_options.max_unapplied_bytes = size_t{16} << 20;
   database =
       sql::with_timing(std::move(database), options.sql.timing, runtime.clock, runtime.logger);
   return std::make_unique<sql::SqlLog>(
       std::move(log_options), std::move(database),
       sql::SqlParts{runtime.digests, runtime.clock, runtime.threads, runtime.random, runtime.logger,
-                    runtime.metrics, &key_manager});
+                    runtime.metrics, &key_manager},
+      std::make_unique<values::SpillWriter>(
+          spill_options(options),
+          values::SpillParts{runtime.files, runtime.clock, runtime.logger, runtime.metrics}));
 }
 
 absl::StatusOr<LogPtr> make_sqlite(const ServeOptions& options, const Runtime& runtime,

@@ -234,6 +234,7 @@ std::string serve_options(const config::Config& config, bool initialized,
   out.name = config.name;
   out.data_dir = config.data_dir;
   out.wal_dir = config.wal_dir;
+  out.value_cache_dir = config.value_cache_dir;
   out.encryption_file = config.encryption_file;
   out.encryption_prefix = config.encryption_prefix;
   out.force_disable_auth = config.force_disable_auth;

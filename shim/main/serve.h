@@ -95,6 +95,7 @@ struct ServeOptions {
   cluster::CheckOptions checks;
   int64_t quota_bytes = 0;  // of kept revisions, NOSPACE above; 0: none
   config::AutoCompaction auto_compaction;
+  std::string value_cache_dir;      // of the SQL backends; "": their default
   int64_t value_cache_bytes = 0;    // 0: what the memory limit has room for
   int64_t memory_limit_bytes = 0;   // NOSPACE above; 0: none
   int64_t memory_refuse_bytes = 0;  // start refused above; 0: none

@@ -2,8 +2,10 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -266,6 +268,13 @@ class PosixFileSystem : public base::FileSystem {
 
 std::unique_ptr<base::FileSystem> make_posix_file_system() {
   return std::make_unique<PosixFileSystem>();
+}
+
+bool on_tmpfs(const std::string& directory) {
+  struct statfs found {};
+  if (::statfs(directory.c_str(), &found) == 0) return found.f_type == TMPFS_MAGIC;
+  const std::string parent = base::folder_of(directory);
+  return parent != directory && on_tmpfs(parent);
 }
 
 }  // namespace keelson::os

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 
 #include "api/base/file.h"
 
@@ -9,5 +10,9 @@ namespace keelson::os {
 
 // Thread-safe. Open files close on exec.
 std::unique_ptr<base::FileSystem> make_posix_file_system();
+
+// Whether files in this directory would take memory instead of disk space. The directory need not
+// exist yet.
+bool on_tmpfs(const std::string& directory);
 
 }  // namespace keelson::os

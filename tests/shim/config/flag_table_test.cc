@@ -89,6 +89,8 @@ TEST(FlagTable, HasNothingElseButOurOwn) {
   std::set<std::string> known{"backend",
                               "memory-limit-bytes",
                               "memory-start-limit-bytes",
+                              "value-cache-bytes",
+                              "value-cache-dir",
                               "io-threads",
                               "encryption-config",
                               "encryption-prefix",
