@@ -19,6 +19,7 @@ class Bumped final : public backends::CheckpointReader {
   Index index() const override { return state_.index(); }
   Term term() const override { return state_.term(); }
   void rows(backends::Bucket bucket, const backends::RowVisitor& visit) override;
+  absl::Status failure() const override { return state_.failure(); }
 
  private:
   const backends::CheckpointSource& state_;

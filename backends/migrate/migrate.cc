@@ -47,15 +47,10 @@ std::unique_ptr<Destination> make_destination(const Options& options, const Part
   return nullptr;
 }
 
-std::unique_ptr<State> make_state(const Options& options, const ProgressFn& progress,
-                                  bool leaderless, Phase phase) {
-  return std::make_unique<State>(State::Options{leaderless, options.max_bytes, progress, phase});
-}
-
 // REQUIRES: the source is open.
-absl::StatusOr<std::unique_ptr<State>> load_source(const Options& options,
+absl::StatusOr<std::unique_ptr<State>> load_source(const Options& options, const Parts& parts,
                                                    const ProgressFn& progress, Source& source) {
-  std::unique_ptr<State> state = make_state(options, progress, source.leaderless(), Phase::kRead);
+  std::unique_ptr<State> state = make_state(options, parts, progress, source.leaderless());
   KEELSON_RETURN_IF_ERROR(source.load(*state));
   state->settle();
   return state;
@@ -77,9 +72,9 @@ class Migration {
     KEELSON_RETURN_IF_ERROR(source_->open());
     KEELSON_RETURN_IF_ERROR(destination_->prepare());
     KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<State> state, load());
-    KEELSON_RETURN_IF_ERROR(destination_->expect(*state, report_.destination));
+    KEELSON_RETURN_IF_ERROR(check(*state, destination_->expect(*state, report_.destination)));
     if (!destination_->note().empty()) report_.notes.push_back(destination_->note());
-    KEELSON_RETURN_IF_ERROR(destination_->write(*state, progress_));
+    KEELSON_RETURN_IF_ERROR(check(*state, destination_->write(*state, progress_)));
     std::shared_ptr<const crypt::Keys> keys = state->keys();
     state.reset();  // one state in memory at a time
     KEELSON_RETURN_IF_ERROR(verify(std::move(keys)));
@@ -87,13 +82,18 @@ class Migration {
   }
 
  private:
+  // A value that could not be read has ended a walk early, whatever came of that.
+  static absl::Status check(const State& state, const absl::Status& outcome) {
+    return state.failure().ok() ? outcome : state.failure();
+  }
+
   absl::StatusOr<std::unique_ptr<State>> load() {
     KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<State> out,
-                             load_source(options_, progress_, *source_));
+                             load_source(options_, parts_, progress_, *source_));
     source_.reset();
     KEELSON_RETURN_IF_ERROR(carry_auth(*out));
     if (options_.bump_revision > 0) {
-      std::unique_ptr<State> bumped = make_state(options_, progress_, true, Phase::kRead);
+      std::unique_ptr<State> bumped = make_state(options_, parts_, progress_, true);
       const std::unique_ptr<backends::CheckpointSource> rows = out->rows();
       Bumped reader(*rows, options_.bump_revision, options_.mark_compacted);
       KEELSON_RETURN_IF_ERROR(bumped->install(reader));
@@ -140,7 +140,7 @@ class Migration {
 
   absl::Status verify(std::shared_ptr<const crypt::Keys> keys) {
     std::unique_ptr<State> state =
-        make_state(options_, progress_, destination_->leaderless(), Phase::kVerify);
+        make_state(options_, parts_, progress_, destination_->leaderless(), Phase::kVerify);
     state->encrypt_with(std::move(keys));
     KEELSON_RETURN_IF_ERROR(destination_->read_back(*state));
     state->settle();
@@ -161,6 +161,12 @@ class Migration {
 
 }  // namespace
 
+std::unique_ptr<State> make_state(const Options& options, const Parts& parts,
+                                  const ProgressFn& progress, bool leaderless, Phase phase) {
+  return std::make_unique<State>(State::Options{leaderless, options.max_bytes, progress, phase,
+                                                options.temp_directory, parts});
+}
+
 absl::Status migrate(const Options& options, const Parts& parts, const ProgressFn& progress,
                      Report& out) {
   if (options.from == options.to) return absl::InvalidArgumentError("--from and --to are the same");
@@ -176,7 +182,7 @@ absl::StatusOr<std::unique_ptr<State>> read_store(const Options& options, const 
                                                   const ProgressFn& progress) {
   const std::unique_ptr<Source> source = make_source(options, parts);
   KEELSON_RETURN_IF_ERROR(source->open());
-  return load_source(options, progress, *source);
+  return load_source(options, parts, progress, *source);
 }
 
 }  // namespace keelson::migrate

@@ -29,6 +29,7 @@ struct Options {
   bool mark_compacted = false;
   bool disable_auth = false;  // in the destination; users and roles are kept
   int64_t max_bytes = 0;  // of memory, 0: any; source and destination are held one after the other
+  std::string temp_directory;  // for the values that do not fit; "": none
 };
 
 // What was done, or as far as it came.
@@ -36,6 +37,11 @@ struct Report {
   Fingerprint source, destination;
   std::vector<std::string> notes;  // sentences on what the operator should know
 };
+
+// Returns an empty state within the memory limit of `options`.
+std::unique_ptr<State> make_state(const Options& options, const Parts& parts,
+                                  const ProgressFn& progress, bool leaderless,
+                                  Phase phase = Phase::kRead);
 
 // Runs on the calling thread. OK means that the destination is complete and equal to the source;
 // after an error it is unchanged. Messages may contain the endpoints: the caller masks passwords.
@@ -46,7 +52,7 @@ absl::Status migrate(const Options& options, const Parts& parts, const ProgressF
 absl::Status migrate(std::unique_ptr<Source> source, const Options& options, const Parts& parts,
                      const ProgressFn& progress, Report& out);
 
-// Reads options.from into memory.
+// Reads options.from.
 absl::StatusOr<std::unique_ptr<State>> read_store(const Options& options, const Parts& parts,
                                                   const ProgressFn& progress);
 

@@ -10,6 +10,7 @@
 #include "backends/engine/command_codec.h"
 #include "backends/engine/extensions.h"
 #include "backends/migrate/outgoing.h"
+#include "backends/values/spill_reader.h"
 
 namespace keelson::migrate {
 
@@ -17,7 +18,7 @@ using backends::Bucket;
 
 namespace {
 
-constexpr size_t kPublishEvery = 512;
+constexpr size_t kPublishEvery = 512, kPublishBytes = size_t{4} << 20;
 constexpr size_t kSliceEntries = 4096;
 // Of a walk through all keys at once.
 constexpr size_t kChunkKeys = 1000, kChunkBytes = size_t{4} << 20;
@@ -45,6 +46,17 @@ class Counted final : public backends::CheckpointReader {
   const ProgressFn& tell_;
 };
 
+std::unique_ptr<values::SpillStore> make_spill(const State::Options& options) {
+  if (options.temp_directory.empty() || options.max_bytes == 0) return nullptr;
+  KEELSON_CHECK(options.parts.has_value(), "a temporary file needs a file system");
+  const Parts& parts = *options.parts;
+  return std::make_unique<values::SpillStore>(
+      values::SpillOptions{.directory = options.temp_directory,
+                           .setting = "TMPDIR",
+                           .max_load_bytes = options.max_bytes},
+      values::SpillParts{parts.files, parts.clock, parts.logger, parts.metrics});
+}
+
 std::string counted(int64_t count, const std::string& one) {
   return std::to_string(count) + " " + one + (count == 1 ? "" : "s");
 }
@@ -59,15 +71,29 @@ std::string describe(const Fingerprint& of) {
 }
 
 State::State(Options options)
-    : options_(std::move(options)),
-      engine_(engine::EngineOptions{.leaderless = options_.leaderless}) {
+    : options_(std::move(options)), spill_(make_spill(options_)), engine_(engine_options()) {
   progress_.phase = options_.phase;
+}
+
+engine::EngineOptions State::engine_options() {
+  engine::EngineOptions out{.leaderless = options_.leaderless};
+  if (spill_ == nullptr) return out;
+  // Values get only a quarter, because a bumped revision and kine need two states at once, and a
+  // restore holds the archived changes beside its state.
+  out.cache = {.values = spill_->values(),
+               .memory_bytes = options_.max_bytes - options_.max_bytes / 5,
+               .value_bytes = options_.max_bytes / 4,
+               .on_unreadable = [this](const absl::Status& error) { failure_.Update(error); }};
+  return out;
 }
 
 absl::Status State::install(backends::CheckpointReader& rows) {
   Counted counted(rows, progress_, options_.progress);
-  absl::Status status = engine_.restore(counted, base::MonotonicTime{}, options_.max_bytes);
-  KEELSON_RETURN_IF_ERROR(rows.failure());  // the cause of whatever the engine found missing
+  std::optional<values::SpillReader> spilled;
+  backends::CheckpointReader* reader = &counted;
+  if (spill_ != nullptr) reader = &spilled.emplace(counted, *spill_);
+  absl::Status status = engine_.restore(*reader, base::MonotonicTime{}, options_.max_bytes);
+  KEELSON_RETURN_IF_ERROR(reader->failure());  // the cause of whatever the engine found missing
   return status.ok() ? engine_.halted() : status;
 }
 
@@ -81,12 +107,14 @@ absl::Status State::apply(const backends::LogEntry& entry) {
     if (!known) return absl::FailedPreconditionError(at + " contains " + engine::kUnknownCommand);
   }
   // How a command ends is part of the state; its answer was given when it was new.
-  (void)engine_.apply(command, entry.index, entry.term, base::MonotonicTime{});
+  (void)engine_.apply(command, entry.index, entry.term, base::MonotonicTime{},
+                      engine::Evicted::kOmit);
   if (!engine_.halted().ok()) return base::with_context(at, engine_.halted());
   ++progress_.rows;
   progress_.bytes += entry.data.size();
   if (options_.progress) options_.progress(progress_);
-  if (++unpublished_ < kPublishEvery) return absl::OkStatus();
+  unpublished_bytes_ += entry.data.size();
+  if (++unpublished_ < kPublishEvery && unpublished_bytes_ < kPublishBytes) return absl::OkStatus();
   settle();
   return check_memory();
 }
@@ -114,12 +142,23 @@ absl::Status State::check_memory() const {
 }
 
 void State::settle() {
-  unpublished_ = 0;
+  unpublished_ = unpublished_bytes_ = 0;
   engine_.publish();
   engine_.forget_compaction_hashes();
   while (engine_.work_slice(kSliceEntries)) {
   }
   engine_.publish();
+  if (spill_ != nullptr) evict();
+}
+
+// If the values cannot be stored, they stay in memory, and check_memory() has the last word.
+void State::evict() {
+  while (engine_.cache_slice()) {
+  }
+  if (!spill_->requested() || spill_->values()->failing()) return;
+  spill_->append(*engine_.unpinned_checkpoint(), [] { return true; }).IgnoreError();
+  while (engine_.cache_slice()) {
+  }
 }
 
 Fingerprint State::fingerprint() const {
@@ -141,17 +180,17 @@ Fingerprint State::fingerprint() const {
   return out;
 }
 
-void State::each_value(
+absl::Status State::each_value(
     absl::FunctionRef<void(std::string_view key, std::string_view value)> visit) const {
   constexpr std::string_view kZero("\0", 1);
-  each_key({kZero, kZero}, [&](const model::KeyValue& kv) {
+  return each_key({kZero, kZero}, [&](const model::KeyValue& kv) {
     visit(kv.key, kv.value);
     return true;
   });
 }
 
-void State::each_key(model::KeyRange range,
-                     absl::FunctionRef<bool(const model::KeyValue&)> visit) const {
+absl::Status State::each_key(model::KeyRange range,
+                             absl::FunctionRef<bool(const model::KeyValue&)> visit) const {
   model::RangeRequest all;
   all.key = range.key;
   all.range_end = range.end;
@@ -160,15 +199,17 @@ void State::each_key(model::KeyRange range,
   KEELSON_CHECK(error == model::Error::kNone, "all keys can be read at the current revision");
   for (bool last = false; !last;) {
     const model::RangeCursor::Chunk chunk = cursor->next(kChunkKeys, kChunkBytes);
+    KEELSON_RETURN_IF_ERROR(failure_);
     KEELSON_CHECK(chunk.error == model::Error::kNone, "nothing compacts the state meanwhile");
     base::wire::Reader reader(chunk.kvs);
     while (reader.next()) {
       model::KeyValue kv;
       KEELSON_CHECK(model::decode(reader.bytes(), kv), "the engine's answers are well-formed");
-      if (!visit(kv)) return;
+      if (!visit(kv)) return absl::OkStatus();
     }
     last = chunk.last;
   }
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::migrate

@@ -1,7 +1,9 @@
-// The state that is moved, whole in an engine: filled from rows and from the log behind them.
+// The state that is moved, in an engine: filled from rows and from the log behind them. The values
+// of a large one are evicted to a temporary file.
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/functional/function_ref.h"
@@ -13,6 +15,7 @@
 #include "backends/engine/engine.h"
 #include "backends/log.h"
 #include "backends/migrate/parts.h"
+#include "backends/values/spill_store.h"
 
 namespace keelson::migrate {
 
@@ -36,13 +39,16 @@ class State {
  public:
   struct Options {
     bool leaderless = false;  // the log is; see EngineOptions
-    int64_t max_bytes = 0;    // of memory; a larger state is refused. 0: any
+    int64_t max_bytes = 0;    // of memory; a state that needs more is refused. 0: any
     ProgressFn progress;      // may be empty
     Phase phase = Phase::kRead;
+    std::string temp_directory = {};  // for values that exceed their share of max_bytes; "": none
+    std::optional<Parts> parts = {};  // needed with temp_directory
   };
   explicit State(Options options);
+  const Options& options() const { return options_; }
 
-  // Replaces everything. Fails if the rows are corrupt or exceed the memory limit.
+  // Fails if the rows are corrupt or exceed the memory limit. REQUIRES: the state is empty.
   absl::Status install(backends::CheckpointReader& rows);
   // Entries in the log's order; those that the rows hold already are skipped.
   absl::Status apply(const backends::LogEntry& entry);
@@ -53,24 +59,32 @@ class State {
 
   Fingerprint fingerprint() const;
   // Every key there is, ascending, with its current value. The views are valid during the call.
-  void each_value(
+  absl::Status each_value(
       absl::FunctionRef<void(std::string_view key, std::string_view value)> visit) const;
   // Likewise for the keys in `range`, until `visit` returns false.
-  void each_key(model::KeyRange range, absl::FunctionRef<bool(const model::KeyValue&)> visit) const;
+  absl::Status each_key(model::KeyRange range,
+                        absl::FunctionRef<bool(const model::KeyValue&)> visit) const;
   // The keys that Keelson's destinations encrypt this state with. By default they do not.
   void encrypt_with(std::shared_ptr<const crypt::Keys> keys) { keys_ = std::move(keys); }
   const std::shared_ptr<const crypt::Keys>& keys() const { return keys_; }
+  // A walk of bucket `key` ends early if a value cannot be read, so check failure() afterwards.
   std::unique_ptr<backends::CheckpointSource> rows() const { return engine_.checkpoint(); }
+  // The first error of any read of an evicted value.
+  const absl::Status& failure() const { return failure_; }
   const engine::Engine& engine() const { return engine_; }
 
  private:
+  engine::EngineOptions engine_options();
+  void evict();
   absl::Status check_memory() const;
 
   Options options_;
+  absl::Status failure_;
+  const std::unique_ptr<values::SpillStore> spill_;  // may be null
   engine::Engine engine_;
   std::shared_ptr<const crypt::Keys> keys_ = std::make_shared<const crypt::Keys>();
   Progress progress_;
-  size_t unpublished_ = 0;
+  size_t unpublished_ = 0, unpublished_bytes_ = 0;
 };
 
 }  // namespace keelson::migrate

@@ -41,7 +41,8 @@ absl::Status run_inspect(const FlagValues& values) {
   if (!store.ok()) return store.status();
   migrate::State& state = **store;
   crypt::KubeScan scan(flags.storage_prefix, keys ? &*keys : nullptr);
-  state.each_value([&](std::string_view key, std::string_view value) { scan.add(key, value); });
+  KEELSON_RETURN_IF_ERROR(state.each_value(
+      [&](std::string_view key, std::string_view value) { scan.add(key, value); }));
   print_result(flags.json ? inspect_json(scan, state.engine().revision())
                           : inspect_table(scan, keys.has_value()));
   // No message: the report already lists the failures.

@@ -109,14 +109,15 @@ absl::Status restore_keys(const FlagValues& values, const RestoreFlags& flags,
   constexpr base::Duration kRequestTimeout = std::chrono::minutes(1);
   KEELSON_ASSIGN_OR_RETURN(const client::Target target, endpoint_target(values));
   backup::RestoreReport point;
-  migrate::State state({false, flags.source.max_bytes, report_progress(access.progress())});
+  const std::unique_ptr<migrate::State> state = migrate::make_state(
+      flags.destination, access.runtime().parts(), report_progress(access.progress()), false);
   KEELSON_RETURN_IF_ERROR(
-      access.finish(backup::BackupSource(access.reader(), flags.source, point).load(state)));
-  state.settle();
+      access.finish(backup::BackupSource(access.reader(), flags.source, point).load(*state)));
+  state->settle();
   print_notes(point.notes);
   KEELSON_ASSIGN_OR_RETURN(const auto server, client::dial_to(target)(kRequestTimeout));
   PrefixReport report(wants_json(values), flags.prefix->dry_run);
-  KEELSON_RETURN_IF_ERROR(backup::restore_prefix(state, *flags.prefix, *server,
+  KEELSON_RETURN_IF_ERROR(backup::restore_prefix(*state, *flags.prefix, *server,
                                                  std::bind_front(&PrefixReport::add, &report)));
   return report.finish(point);
 }

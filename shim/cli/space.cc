@@ -37,7 +37,10 @@ absl::StatusOr<SpaceReport> scan_store(migrate::Options source, const ClientFlag
   const auto store = migrate::read_store(source, parts, report_progress(line));
   line.end();
   if (!store.ok()) return store.status();
-  return diagnostics::scan_space(*(*store)->rows(), absl::OkStatus, limits);
+  absl::StatusOr<SpaceReport> report =
+      diagnostics::scan_space(*(*store)->rows(), absl::OkStatus, limits);
+  KEELSON_RETURN_IF_ERROR((*store)->failure());
+  return report;
 }
 
 absl::StatusOr<SpaceReport> request_space_report(const client::Target& target,

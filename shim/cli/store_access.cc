@@ -36,6 +36,7 @@ migrate::EtcdAccess snapshot_access(const ClientFlags& flags) {
 
 void configure_access(migrate::Options& options, const ClientFlags& flags) {
   options.access = snapshot_access(flags);
+  options.temp_directory = options.access.folder;
   options.max_bytes = static_cast<int64_t>(os::memory_bound().bytes / 100 * kMemoryPercent);
 }
 

@@ -64,7 +64,7 @@ absl::Status restore_prefix(const migrate::State& state, const PrefixOptions& op
                             const std::function<void(std::string_view key, KeyOutcome)>& report) {
   absl::Status status;
   const std::string end = prefix_end(options.prefix);
-  state.each_key({options.prefix, end}, [&](const model::KeyValue& kv) {
+  const absl::Status read = state.each_key({options.prefix, end}, [&](const model::KeyValue& kv) {
     const absl::StatusOr<KeyOutcome> outcome = restore_key(state, kv, options, server);
     if (outcome.ok()) report(kv.key, *outcome);
     if (!outcome.ok()) {
@@ -73,6 +73,7 @@ absl::Status restore_prefix(const migrate::State& state, const PrefixOptions& op
     }
     return outcome.ok();
   });
+  status.Update(read);
   return status;
 }
 

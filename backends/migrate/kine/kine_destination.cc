@@ -30,7 +30,10 @@ class KineDestination final : public Destination {
       writer.walk(visit);
       return absl::OkStatus();
     });
-    State expected({});
+    State::Options options = state.options();
+    options.leaderless = false;
+    options.progress = nullptr;
+    State expected(std::move(options));
     KEELSON_RETURN_IF_ERROR(reader.load(expected));
     expected.settle();
     out = expected.fingerprint();

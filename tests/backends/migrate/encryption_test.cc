@@ -128,7 +128,7 @@ std::vector<std::pair<std::string, std::string>> values_of(Workshop& shop, const
       migrate::read_store(options, shop.parts(), {}).value();
   std::vector<std::pair<std::string, std::string>> out;
   if (state != nullptr)
-    state->each_value([&](auto key, auto value) { out.emplace_back(key, value); });
+    EXPECT_OK(state->each_value([&](auto key, auto value) { out.emplace_back(key, value); }));
   return out;
 }
 
