@@ -127,8 +127,9 @@ std::vector<std::pair<std::string, std::string>> values_of(Workshop& shop, const
   const std::unique_ptr<migrate::State> state =
       migrate::read_store(options, shop.parts(), {}).value();
   std::vector<std::pair<std::string, std::string>> out;
-  if (state != nullptr)
+  if (state != nullptr) {
     EXPECT_OK(state->each_value([&](auto key, auto value) { out.emplace_back(key, value); }));
+  }
   return out;
 }
 

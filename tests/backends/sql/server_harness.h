@@ -46,14 +46,15 @@ struct SharedFile {
 struct Server {
   static constexpr base::Duration kStepAge = std::chrono::milliseconds(1500);
 
-  Server(Machine& machine, SharedFile& shared, const std::string& name) {
+  Server(Machine& machine, SharedFile& shared, const std::string& name,
+         store::StoreOptions with = {}, std::optional<values::SpillOptions> spill = {}) {
     sql::SqlOptions options;
     options.housekeeping.name = name;
     options.housekeeping.client_urls = {"http://" + name};
     options.housekeeping.step_age = kStepAge;
-    process = std::make_unique<Process>(
-        machine, std::make_unique<FlakyDatabase>(*shared.file, faults, 1), std::move(options));
-    store::StoreOptions with;
+    process =
+        std::make_unique<Process>(machine, std::make_unique<FlakyDatabase>(*shared.file, faults, 1),
+                                  std::move(options), std::move(spill));
     with.fatal = [](const std::string& sentence) { ADD_FAILURE() << sentence; };
     running = store::make_store(std::move(with), {*process->log, machine.clock, machine.threads,
                                                   machine.logger, process->metrics});
@@ -65,16 +66,28 @@ struct Server {
     if (running->wait_ready(std::chrono::seconds(10))) return absl::OkStatus();
     return absl::DeadlineExceededError("the store did not become ready");
   }
-  model::Error put(const std::string& key) {
+  model::Error put(const std::string& key) { return put(key, key); }
+  model::Error put(const std::string& key, const std::string& value) {
     model::Command command;
-    command.storage = std::make_unique<std::string>(key);
+    command.storage = std::make_unique<std::string>(key + value);
     model::PutRequest put;
-    put.key = put.value = *command.storage;
+    put.key = std::string_view(*command.storage).substr(0, key.size());
+    put.value = std::string_view(*command.storage).substr(key.size());
     command.body = put;
     std::promise<model::Error> answer;
     running->store().propose(std::move(command),
                              [&](model::Reply reply) { answer.set_value(reply.error); });
     return answer.get_future().get();
+  }
+  // "" if the key is missing or the read fails.
+  std::string get(const std::string& key) {
+    model::RangeRequest request;
+    request.key = key;
+    std::promise<model::Reply> answer;
+    running->store().range(request, [&](model::Reply reply) { answer.set_value(reply); });
+    etcdserverpb::RangeResponse response;
+    const bool parsed = response.ParseFromString(answer.get_future().get().body);
+    return parsed && response.kvs_size() == 1 ? response.kvs(0).value() : "";
   }
   // How many keys there are; -1 if the read fails.
   int64_t keys(bool serializable) {

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -86,13 +87,20 @@ class Recorder final : public backends::LogListener {
 // One process: a log and its listener.
 struct Process {
   explicit Process(Machine& machine, std::unique_ptr<sql::Database> database,
-                   sql::SqlOptions options = {}) {
+                   sql::SqlOptions options = {}, std::optional<values::SpillOptions> spill = {}) {
     options.poll = std::chrono::milliseconds(5);
     options.fatal = [this](const std::string& why) { fatal = why; };
+    std::unique_ptr<values::SpillWriter> writer;
+    if (spill) {
+      writer = std::make_unique<values::SpillWriter>(
+          *spill, values::SpillParts{*machine.files, machine.clock, machine.logger, metrics});
+      options.max_unapplied_bytes = 1;
+    }
     log =
         std::make_unique<sql::SqlLog>(std::move(options), std::move(database),
                                       sql::SqlParts{machine.digests, machine.clock, machine.threads,
-                                                    *machine.random, machine.logger, metrics});
+                                                    *machine.random, machine.logger, metrics},
+                                      std::move(writer));
   }
   void propose(backends::ProposalId id, std::string data) {
     std::vector<backends::Proposal> one;
