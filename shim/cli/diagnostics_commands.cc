@@ -52,7 +52,7 @@ constexpr Command kDiagnosticsCommands[] = {
          "Shows live data and history by Kubernetes resource and namespace, the largest keys, and "
          "the keys with the most puts and deletes since the last compaction. Prints no values.\n"
          "A Keelson server computes the report itself. From etcd, the command downloads a "
-         "snapshot to $TMPDIR. That snapshot, or the store of --from, must fit in memory.\n"
+         "snapshot to $TMPDIR. Values that do not fit in memory also go there.\n"
          "STORE is one of:",
      .terms = kStores,
      .flags = kSpaceFlags,

@@ -34,7 +34,8 @@ Server flags; see OPTIONS.
 Defaults for \-\-from and \-\-to. They keep passwords out of the process list.
 .TP
 .B TMPDIR
-Directory for the temporary snapshot of an etcd:URL source.
+Directory for the temporary snapshot of an etcd:URL source, and for values that do not fit in
+memory when a command reads a whole store.
 .TP
 .B NOTIFY_SOCKET
 Socket on which the server notifies systemd that it is ready.

@@ -85,8 +85,8 @@ constexpr FlagSpec kFlags[] = {
      "size is limited too. A follower that needs older entries receives a snapshot. 0 means the "
      "default."},
     {"snapshot-count", kUint64, "10000", "snapshot-count", kBuilt, kMember,
-     "Save a checkpoint and record it in the WAL after this many log entries (native backend). Used "
-     "only if set explicitly. Checkpoints by log size and age are always saved."},
+     "Save a checkpoint and record it in the WAL after this many log entries (native backend). "
+     "Used only if set explicitly. Checkpoints by log size and age are always saved."},
     {"socket-reuse-address", kBool, "false", "socket-options.reuse-address", kBuilt, kMember,
      "Set SO_REUSEADDR on listeners. As in etcd, the option is set even without this flag."},
     {"socket-reuse-port", kBool, "false", "socket-options.reuse-port", kBuilt, kMember,

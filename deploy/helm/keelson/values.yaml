@@ -112,7 +112,7 @@ antiAffinity:
   mode: required
   topologyKey: kubernetes.io/hostname
 
-# All data must fit in memory: the server accepts data up to 70% of the memory limit.
+# The index and the value cache get 70% of the memory limit. Other values are read from disk.
 resources:
   requests:
     cpu: 500m
