@@ -172,6 +172,9 @@ func (s *Server) arguments() []string {
 	if s.Kind == Postgres {
 		out = append(out, "--backend-url="+s.Database)
 	}
+	if s.ColdValues() {
+		out = append(out, "--value-cache-bytes=1")
+	}
 	if s.TLS != nil {
 		out = append(out, "--cert-file="+s.TLS.ServerCert, "--key-file="+s.TLS.ServerKey)
 		if s.TLS.ClientAuth {

@@ -1,7 +1,10 @@
 package kube
 
 import (
+	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"slices"
 	"testing"
@@ -45,6 +48,23 @@ func (a *APIServer) URL() string { return a.server.url() }
 func (a *APIServer) Do(method, path, contentType string, body []byte) (int, []byte, error) {
 	return a.client.do(method, path, contentType, body)
 }
+
+// Watch sends a GET request and returns the body of its response, which ends with the context.
+func (a *APIServer) Watch(ctx context.Context, path string) (io.ReadCloser, error) {
+	response, err := a.client.request(ctx, "GET", path, "", nil)
+	if err != nil {
+		return nil, err
+	}
+	if response.StatusCode != http.StatusOK {
+		defer response.Body.Close()
+		body, _ := io.ReadAll(response.Body)
+		return nil, &apiError{response.StatusCode, string(body)}
+	}
+	return response.Body, nil
+}
+
+// Restart stops the server, starts it on the same store, and returns once it is ready.
+func (a *APIServer) Restart() error { return a.server.restart(a.client) }
 
 // Kubeconfig writes a configuration file for clients such as Helm, and returns its path.
 func (a *APIServer) Kubeconfig() (string, error) {
