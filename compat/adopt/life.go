@@ -188,8 +188,13 @@ func (s *story) check(server *harness.Server, client *clientv3.Client) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
+	err = server.ReadCold(func() error { return s.checkWrites(ctx, client, max(s.compacted, now.compacted)) })
+	return errors.Join(err, s.checkLeases(ctx, client), s.checkAlarm(ctx, client))
+}
+
+func (s *story) checkWrites(ctx context.Context, client *clientv3.Client, compacted int64) error {
 	for _, w := range s.writes[max(0, len(s.writes)-150):] {
-		if w.revision < max(s.compacted, now.compacted) {
+		if w.revision < compacted {
 			continue
 		}
 		answer, err := client.Get(ctx, w.key, clientv3.WithRev(w.revision))
@@ -204,7 +209,7 @@ func (s *story) check(server *harness.Server, client *clientv3.Client) error {
 			return fmt.Errorf("revision %d of %s is not what was acknowledged: %v", w.revision, w.key, answer.Kvs)
 		}
 	}
-	return errors.Join(s.checkLeases(ctx, client), s.checkAlarm(ctx, client))
+	return nil
 }
 
 func (s *story) checkLeases(ctx context.Context, client *clientv3.Client) error {

@@ -46,6 +46,9 @@ func TestPostgres(t *testing.T) { runAll(t, harness.Postgres) }
 // TestGRPC shows that the answers are the services' and not our transport's.
 func TestGRPC(t *testing.T) { runAll(t, harness.GRPC) }
 
+// readsValues matches scripts that read several stored values. A single value of one byte fits in the cache.
+var readsValues = regexp.MustCompile(`^(kv_(compact|delete|put|range.*|txn_(compare|ops))|watch_(events|history)|restart)$`)
+
 func runAll(t *testing.T, kind harness.Kind) {
 	if *rewrite && kind != harness.Etcd {
 		return
@@ -54,7 +57,10 @@ func runAll(t *testing.T, kind harness.Kind) {
 		if script.RunsOn(kind) {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				runScript(t, script, harness.Options{Kind: kind, Flags: script.Flags})
+				server := runScript(t, script, harness.Options{Kind: kind, Flags: script.Flags})
+				if readsValues.MatchString(name) {
+					harness.ExpectColdReads(t, server)
+				}
 			})
 		}
 	}
@@ -89,6 +95,9 @@ func runScript(t *testing.T, script *Script, options harness.Options) *harness.S
 }
 
 func runCommand(t *testing.T, s *session, script *Script, command *Command) {
+	if err := s.server.EvictIfCold(); err != nil {
+		t.Fatalf("%s:%d: %v", script.Path, command.Line, err)
+	}
 	actual, err := s.run(command)
 	if err != nil {
 		t.Fatalf("%s:%d: %v", script.Path, command.Line, err)

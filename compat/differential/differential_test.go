@@ -121,6 +121,9 @@ func compare(t *testing.T, kind harness.Kind, ops int, chosen uint64, gen *gener
 		t.Fatalf("seed %d, operation %d: %s\n%v\n\n%s",
 			chosen, last, history[last], err, report(t, history))
 	}
+	if keelson.ColdValues() && !w.readCold {
+		t.Error("no value was read from disk")
+	}
 	t.Logf("revision %d, compacted at %d, %d events, %v",
 		w.gen.revision, w.gen.compacted, len(w.history), counts)
 	return w
@@ -139,6 +142,12 @@ func lockstep(w *world, ops int) ([]Step, map[string]int, error) {
 		counts[step.kind()]++
 		if err := w.apply(step); err != nil {
 			return history, counts, err
+		}
+		// Waiting after every write would take too long, and would never mix cached and evicted values.
+		if i%25 == 0 && w.sides[1].server.ColdValues() {
+			if err := w.evict(); err != nil {
+				return history, counts, err
+			}
 		}
 	}
 	return history, counts, nil

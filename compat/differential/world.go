@@ -39,6 +39,8 @@ type world struct {
 	pending bool
 	began   time.Time // when the newest watch was made
 
+	readCold bool // Keelson has read an evicted value
+
 	authEnabled bool
 	outcomes    map[string]int // of requests by users other than root while auth is enabled, by error
 }
@@ -145,6 +147,14 @@ func (w *world) apply(step Step) error {
 		w.pending = !compaction.Physical
 	}
 	return w.trackAuth(step)
+}
+
+// evict waits until Keelson has all values on disk only. REQUIRES: it runs with ColdValues.
+func (w *world) evict() error {
+	keelson := w.sides[1].server
+	reads, err := keelson.ColdReads()
+	w.readCold = w.readCold || reads > 0
+	return errors.Join(err, keelson.AwaitEviction())
 }
 
 // revived tells whether a key was deleted and put again within a revision, which a from-key delete

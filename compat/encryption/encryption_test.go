@@ -102,7 +102,17 @@ func (r *run) ask(command string, flags ...string) string {
 
 func (r *run) expectValues(client *clientv3.Client) {
 	r.t.Helper()
-	answer, err := client.Get(context.Background(), "/registry/secrets/", clientv3.WithPrefix())
+	var answer *clientv3.GetResponse
+	read := func() (err error) {
+		answer, err = client.Get(context.Background(), "/registry/secrets/", clientv3.WithPrefix())
+		return err
+	}
+	var err error
+	if client == r.client && len(r.values) > 0 {
+		err = r.server.ReadCold(read)
+	} else {
+		err = read()
+	}
 	if err != nil {
 		r.t.Fatal(err)
 	}

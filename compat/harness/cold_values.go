@@ -14,12 +14,12 @@ func (s *Server) ColdValues() bool {
 	return os.Getenv("KEELSON_COLD_VALUES") != "" && slices.Contains([]Kind{Native, SQLite, Postgres}, s.Kind)
 }
 
-// AwaitEviction waits until the value cache is empty. The server must run with --value-cache-bytes=1, and nobody may
-// write meanwhile.
+// AwaitEviction waits until a server with --value-cache-bytes=1 has evicted all but that byte. Nobody may write
+// meanwhile.
 func (s *Server) AwaitEviction() error {
-	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		cached, err := s.Metric("keelson_value_cache_bytes")
-		if err != nil || cached == 0 {
+		if err != nil || cached <= 1 {
 			return err
 		}
 		if time.Now().After(end) {

@@ -55,7 +55,20 @@ def run_ctest(suite: Suite, mode: str) -> counts.Result:
 
 
 def run_go(suite: Suite, mode: str) -> counts.Result:
-    env = dict(os.environ, KEELSON_BIN=os.environ.get("KEELSON_BIN", str(BUILD / "keelson")),
+    if not suite.repeats:
+        return run_go_package(suite, mode, f"{suite.package}/...", [])
+    total, failures = counts.Counts(), list[tuple[str, str]]()
+    for package, (short, full) in suite.repeats.items():
+        result, failed = run_go_package(suite, mode, package, (full if mode == "prove" else short).split())
+        if result.passed + result.failed == 0:
+            result.failed, failed = 1, [("", "no test matches")]
+        total.add(result)
+        failures += [(f"{package} {name}", output) for name, output in failed]
+    return total, failures
+
+
+def run_go_package(suite: Suite, mode: str, package: str, flags: list[str]) -> counts.Result:
+    env = dict(os.environ, **suite.env, KEELSON_BIN=os.environ.get("KEELSON_BIN", str(BUILD / "keelson")),
                KEELSON_BUILD=str(BUILD), KEELSON_TOOLS=str(COMPAT / "bin"))
     limit = suite.timeout
     if mode == "prove":
@@ -63,14 +76,14 @@ def run_go(suite: Suite, mode: str) -> counts.Result:
         limit = suite.prove_timeout
     parallel = [f"-parallel={suite.parallel}"] if suite.parallel else []
     command = go_command(["go", "test", "-json", "-count=1", f"-timeout={limit}s", *parallel,
-                          f"./{suite.package}/..."])
+                          f"./{package}", *flags])
     run = subprocess.Popen(command, cwd=ROOT, env=env, stdout=subprocess.PIPE, text=True)
     lines = run.communicate()[0].splitlines(keepends=True)
     result, failures = counts.of_go_json(lines)
     if run.returncode != 0 and result.failed == 0:
         result.failed = 1
     if result.failed and not failures:
-        failures = [(suite.package, "".join(lines[-60:]))]
+        failures = [(package, "".join(lines[-60:]))]
     return result, failures
 
 

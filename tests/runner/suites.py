@@ -17,6 +17,9 @@ class Suite:
     targets: tuple[str, ...] = ("installed",)  # of the release build: the server and what is installed with it, or more
     preset: str = "release"  # of ctest: what the tests are built with
     prove_only: bool = False  # too long, or too much of the machine, for every change
+    env: dict[str, str] = field(default_factory=dict)  # of a Go suite, in both forms
+    # A Go suite that repeats other packages: for each, the flags of `go test` in the short and in the full form.
+    repeats: dict[str, tuple[str, str]] = field(default_factory=dict)
 
 
 SUITES = [
@@ -56,6 +59,14 @@ SUITES = [
           parallel=6),
     Suite("kube", "go", "kube", ("etcd", "kube-apiserver"), {"KEELSON_PROVE": "1"}, parallel=4,
           prove_tools=("kube-apiserver-1.36",)),
+    Suite("scale", "go", "scale", ("etcd", "etcdctl", "etcdutl", "kube-apiserver"), {"KEELSON_PROVE": "1"}, parallel=3),
+    Suite("cold", "go", "", ("etcd", "etcd-3.6", "etcdctl", "etcdutl", "kube-apiserver"), {"KEELSON_PROVE": "1"},
+          parallel=6, env={"KEELSON_COLD_VALUES": "1"}, repeats={
+              "conformance": ("-run=^TestNative$", "-run=^Test(Native|SQLite|Postgres)$"),
+              "differential": ("-run=^TestNative$ -ops=1500", "-run=^Test(Native|SQL|Auth)$"),
+              "adopt": ("-run=^TestDirectories$ -seeds=6", ""),
+              "encryption": ("-run=^TestNoSecretIsFound$/./aesgcm", ""),
+          }),
     Suite("diagnostics", "go", "diagnostics", ("etcd", "kube-apiserver"), {"KEELSON_PROVE": "1"}, parallel=4),
     Suite("console", "go", "console", ("kube-apiserver",), {"KEELSON_PROVE": "1"}, parallel=4),
     Suite("deploy", "go", "deploy", ("etcd", "kube-apiserver", "kubeadm", "helm"), parallel=4),
