@@ -75,7 +75,8 @@ func TestAReceiverThatStopsReading(t *testing.T) {
 	write := func(count int) int64 {
 		var revision int64
 		for i := range count {
-			answer, err := c.Put(t.Context(), fmt.Sprintf("k%d", i%20), strings.Repeat("v", mib))
+			// The bytes are in the keys, because values would be evicted.
+			answer, err := c.Put(t.Context(), fmt.Sprint(strings.Repeat("k", mib), i%20), "")
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -54,11 +54,12 @@ func statusMiB(t *testing.T, s *harness.Server, name string) float64 {
 	return field(t, string(text), name+":") / 1024
 }
 
+// dataMiB is the index and the value cache.
 func dataMiB(t *testing.T, s *harness.Server) float64 {
 	t.Helper()
 	text, err := s.Metrics()
 	check(t, err)
-	return field(t, text, "keelson_memory_data_bytes ") / mib
+	return (field(t, text, "keelson_memory_data_bytes ") + field(t, text, "keelson_value_cache_bytes ")) / mib
 }
 
 func key(i int) string { return fmt.Sprintf("/pods/%07d", i) }
@@ -148,6 +149,8 @@ func TestMemoryFollowsTheData(t *testing.T) {
 // A follower held two states while it installed a snapshot, and ignored its own limit.
 func TestFollower(t *testing.T) {
 	const keys = 18_000
+	// The bytes are in the keys, because values would be evicted.
+	put := func(i int) clientv3.Op { return clientv3.OpPut(key(i)+value, "") }
 	flags := []string{fmt.Sprint("--memory-limit-bytes=", 128*mib), "--election-timeout=3000"}
 	members, err := harness.NewCluster(harness.Options{Kind: harness.Native, Dir: t.TempDir(), Flags: flags}, 3)
 	check(t, err)

@@ -25,6 +25,7 @@ var still = map[string]string{
 	"keelson_encryption_pending":                   "nothing is encrypted; compat/encryption looks at it",
 	"keelson_encryption_config_refused":            "no configuration is at fault; compat/encryption has one that is",
 	"keelson_encryption_kms_failing":               "no plugin is configured; tests/backends/crypt has one that fails",
+	"keelson_value_read_duration_seconds":          "all values fit in memory; compat/scale reads evicted ones",
 	"keelson_disk_full":                            "the disk has space; compat/cluster fills one",
 	"keelson_memory_limit_bytes":                   "set at start",
 	"os_fd_limit":                                  "set at start",
@@ -43,7 +44,7 @@ const (
 	noGo        = "there is no Go runtime"
 	clusterOnly = "exported once there are peers, see TestPeerMetricsAreEtcds"
 	notExported = "not exported; etcd_network_peer_sent_failures_total and grpc_server_handled_total count failures"
-	noBbolt     = "phases of bbolt's commit; a checkpoint is one file written from front to end"
+	noBbolt     = "phases of bbolt's commit; a checkpoint only appends pages"
 	noSnaps     = ".snap files are written only for etcd 3.6, as part of a checkpoint"
 	noProxy     = "there is no gRPC proxy"
 	noStore2    = "etcd's legacy v2 store is not there"

@@ -101,7 +101,7 @@ func startLoad(t *testing.T, client *clientv3.Client) {
 func fill(t *testing.T, server *harness.Server, used, limit string) {
 	t.Helper()
 	client := connect(t, server)
-	for i := 0; ; i++ {
+	for {
 		page, err := server.Metrics()
 		must(t, err)
 		value := func(name string) float64 {
@@ -113,7 +113,8 @@ func fill(t *testing.T, server *harness.Server, used, limit string) {
 			return
 		}
 		eventually(t, func() error {
-			_, err := client.Put(t.Context(), fmt.Sprintf("filler/%d", i), strings.Repeat("x", int(value(limit)/50)))
+			// Values would be evicted from memory, but each version keeps its key. One key needs only one tombstone.
+			_, err := client.Put(t.Context(), "filler/"+strings.Repeat("x", int(value(limit)/50)), "")
 			return err
 		})
 	}

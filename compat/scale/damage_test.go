@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +18,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
+
+var damageReport = regexp.MustCompile(`member/snap/db: .*(corrupt|shorter than its meta page says)`)
 
 // middleOf returns the offset of the middle of a value in a file.
 func middleOf(t *testing.T, content, value []byte) int {
@@ -67,7 +70,7 @@ func TestATornCopyIsRejected(t *testing.T) {
 			if err == nil {
 				t.Fatal("the server starts")
 			}
-			if log := s.Log()[logged:]; !strings.Contains(err.Error(), "exit status 1") || !strings.Contains(log, "corrupt") {
+			if log := s.Log()[logged:]; !strings.Contains(err.Error(), "exit status 1") || !damageReport.MatchString(log) {
 				t.Errorf("the server does not report a corrupt file: %v", err)
 			}
 			if !bytes.Equal(readFile(t, path), content) {
