@@ -138,7 +138,7 @@ func TestKubeAPIServer(t *testing.T) {
 	}
 	z := sizesFor(4*limit, limit)
 	s := harness.Start(t, z.options(harness.Native))
-	defer startSampler(t, s, z.bound).check(t)
+	defer sampleServer(t, s, z.bound).check(t)
 	data := &dataset{seed: harness.Seed(t), versions: make([]int64, z.store/configMapBytes)}
 	k := kubeStore{data, kube.StartAPIServer(t, kube.StoreFlags(s)...)}
 	must(t, inParallel(data.keys(), k.create))

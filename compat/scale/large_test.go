@@ -30,7 +30,7 @@ type largeStore struct {
 
 func newLargeStore(t *testing.T, z sizes, options harness.Options) *largeStore {
 	l := &largeStore{dataset: newDataset(t, z.store), sizes: z, server: harness.PrepareForTest(t, options)}
-	l.memory = startSampler(t, l.server, z.bound)
+	l.memory = sampleServer(t, l.server, z.bound)
 	must(t, l.server.Start())
 	l.client = connect(t, l.server)
 	return l
@@ -167,7 +167,19 @@ func (l *largeStore) backUp(t *testing.T) {
 	if len(list.Timelines) != 1 || len(list.Timelines[0].Full) != 1 || list.Timelines[0].Full[0].Revision != want {
 		t.Fatalf("want one full backup of revision %d: %s", want, output)
 	}
-	run(t, l.server.Binary, "backup", "verify", destination)
+	runBounded(t, l.sizes.bound, l.server.Binary, "backup", "verify", destination)
+	if !harness.Proving() { // a restore needs disk space for three more copies
+		l.restore(t, destination)
+	}
+}
+
+// The command sizes its cache by the machine's memory, so only the restored server is held to the bound.
+func (l *largeStore) restore(t *testing.T, destination string) {
+	restored := harness.PrepareForTest(t, l.sizes.options(harness.Native))
+	run(t, restored.Binary, "restore", destination, "--to=native:"+restored.DataDir, "--initial-advertise-peer-urls="+restored.PeerURL)
+	defer sampleServer(t, restored, l.sizes.bound).check(t)
+	must(t, restored.Start())
+	l.get(t, connect(t, restored), l.sample(l.keys()/50, 7))
 }
 
 // addFollower has a new member join as a learner, which the leader promotes only once it has caught up.
@@ -177,7 +189,7 @@ func (l *largeStore) addFollower(t *testing.T) {
 	follower := harness.PrepareForTest(t, options)
 	follower.Flags = append(follower.Flags, "--initial-cluster-state=existing",
 		fmt.Sprintf("--initial-cluster=%s=%s,follower=%s", l.server.Name, l.server.PeerURL, follower.PeerURL))
-	defer startSampler(t, follower, l.sizes.bound).check(t)
+	defer sampleServer(t, follower, l.sizes.bound).check(t)
 	added, err := l.client.MemberAddAsLearner(bounded(t), []string{follower.PeerURL})
 	must(t, err)
 

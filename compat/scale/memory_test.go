@@ -3,8 +3,10 @@
 package scale
 
 import (
+	"bytes"
 	"fmt"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -58,18 +60,37 @@ func anonymousBytes(pid int) int64 {
 	return kib << 10
 }
 
-// sampler follows a server through its restarts until the test ends.
+// sampler follows a program through its restarts until the test ends.
 type sampler struct {
-	server *harness.Server
-	bound  int
-	peak   atomic.Int64
+	name  string
+	pid   func() int
+	bound int
+	peak  atomic.Int64
 }
 
-func startSampler(t *testing.T, s *harness.Server, bound int) *sampler {
-	m := &sampler{server: s, bound: bound}
+func sampleServer(t *testing.T, s *harness.Server, bound int) *sampler {
+	return startSampler(t, "the server "+s.Name, s.Pid, bound)
+}
+
+// runBounded runs a command that must succeed within a bound on its anonymous memory.
+func runBounded(t *testing.T, bound int, program string, arguments ...string) {
+	t.Helper()
+	var output bytes.Buffer
+	command := exec.CommandContext(bounded(t), program, arguments...)
+	command.Stdout, command.Stderr = &output, &output
+	must(t, command.Start())
+	pid := command.Process.Pid
+	defer startSampler(t, "the command "+arguments[0], func() int { return pid }, bound).check(t)
+	if err := command.Wait(); err != nil {
+		t.Fatalf("%s %v: %v\n%s", program, arguments, err, &output)
+	}
+}
+
+func startSampler(t *testing.T, name string, pid func() int, bound int) *sampler {
+	m := &sampler{name: name, pid: pid, bound: bound}
 	go func() {
 		for tick := time.Tick(20 * time.Millisecond); t.Context().Err() == nil; <-tick {
-			if used := anonymousBytes(s.Pid()); used > m.peak.Load() {
+			if used := anonymousBytes(pid()); used > m.peak.Load() {
 				m.peak.Store(used)
 			}
 		}
@@ -80,9 +101,9 @@ func startSampler(t *testing.T, s *harness.Server, bound int) *sampler {
 // check compares the peak since the last call with the bound.
 func (m *sampler) check(t *testing.T) {
 	t.Helper()
-	peak := max(m.peak.Swap(0), anonymousBytes(m.server.Pid()))
-	t.Logf("%s: at most %d MiB of anonymous memory", m.server.Name, peak/mib)
+	peak := max(m.peak.Swap(0), anonymousBytes(m.pid()))
+	t.Logf("%s: at most %d MiB of anonymous memory", m.name, peak/mib)
 	if peak == 0 || peak > int64(m.bound) {
-		t.Errorf("%s used %d MiB of anonymous memory, want at most %d", m.server.Name, peak/mib, m.bound/mib)
+		t.Errorf("%s used %d MiB of anonymous memory, want at most %d", m.name, peak/mib, m.bound/mib)
 	}
 }
