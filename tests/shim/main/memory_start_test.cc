@@ -17,10 +17,10 @@ namespace {
 
 using testing::HasSubstr;
 
-constexpr size_t kValueBytes = 100'000, kKeys = 160;  // 16 MB of values
+constexpr size_t kValueBytes = 100'000, kKeys = 160;  // 16 MB
 
 // A member's directory with the data, all in the database file or all in the WAL.
-void fill(const std::string& directory, bool checkpoint) {
+void fill(const std::string& directory, bool checkpoint, bool in_keys = false) {
   auto files = os::make_posix_file_system();
   os::OpenSslDigests digests;
   os::SystemClock clock;
@@ -37,7 +37,8 @@ void fill(const std::string& directory, bool checkpoint) {
   ASSERT_EQ(harness.running->start(), absl::OkStatus());
   ASSERT_TRUE(harness.running->wait_ready(std::chrono::seconds(10)));
   for (size_t i = 0; i < kKeys; ++i) {
-    model::Reply reply = harness.put("k" + std::to_string(i), std::string(kValueBytes, 'v'));
+    const std::string key = "k" + std::to_string(i), large(kValueBytes, 'v');
+    model::Reply reply = in_keys ? harness.put(key + large, "v") : harness.put(key, large);
     ASSERT_EQ(reply.error, model::Error::kNone);
   }
 }
@@ -65,12 +66,18 @@ void expect_started(const std::string& folder, int64_t limit_bytes) {
   EXPECT_EQ(child.wait(), -SIGTERM);
 }
 
-TEST(MemoryStart, ACheckpointThatWouldNotFitIsRefused) {
+TEST(MemoryStart, ACheckpointWhoseKeysWouldNotFitIsRefused) {
+  std::string folder = make_folder();
+  fill(folder + "/data", true, /*in_keys=*/true);
+  expect_refused(folder, 1'000'000,
+                 "the saved state needs about 1[89] MiB of memory, the limit is 1 MiB");
+  expect_started(folder, 19'000'000);
+}
+
+TEST(MemoryStart, TheValuesOfACheckpointNeedNotFit) {
   std::string folder = make_folder();
   fill(folder + "/data", true);
-  expect_refused(folder, 1'000'000,
-                 "the saved state needs about 18 MiB of memory, the limit is 1 MiB");
-  expect_started(folder, 19'000'000);
+  expect_started(folder, 1'000'000);
 }
 
 TEST(MemoryStart, ALogThatWouldNotFitIsRefused) {
