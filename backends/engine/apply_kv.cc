@@ -22,10 +22,7 @@ Snapshot StateMachine::snapshot() const {
 }
 
 void StateMachine::add_row(Record* record) {
-  log_.append(record);
-  // With nothing to evict before this row, the sweep need not look at the earlier ones.
-  if (cache_.bytes() == 0) cache_.sweep() = model::RowId::of(*record);
-  count_record(*record);
+  records_.append(record);
   row_bytes_ += static_cast<int64_t>(17 + (record->tombstone() ? 1 : 0) + record->row_size());
 }
 

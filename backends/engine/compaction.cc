@@ -14,7 +14,6 @@
 //     pin waits for the slice that was under way, whose cut chains still have rows.
 //  C4 removed_through() covers a compaction before its first row is removed.
 #include "api/base/check.h"
-#include "backends/engine/allocation.h"
 #include "backends/engine/state_machine.h"
 
 namespace keelson::engine {
@@ -22,9 +21,6 @@ namespace keelson::engine {
 using model::Record;
 
 namespace {
-void unref_record(void*, void* record) {
-  static_cast<Record*>(record)->unref();
-}
 void free_cell(void* pool, void* cell) {
   static_cast<CellPool*>(pool)->free(static_cast<Cell*>(cell));
 }
@@ -109,7 +105,7 @@ size_t StateMachine::remove_entry(Revision compact, LogPosition at, Record* reco
   tree_.erase(record->key());
   cell_table_.erase(cell);
   epochs_.retire(&cells_, cell, &free_cell);
-  free_record(record);
+  records_.free(record);
   return touched + 1;
 }
 
@@ -129,22 +125,11 @@ size_t StateMachine::remove_older(Record* record) {
     } else {
       KEELSON_CHECK(orphans_.erase(old) == 1, "C2: version without row");
     }
-    free_record(old);
+    records_.free(old);
     old = next;
     ++removed;
   }
   return removed;
-}
-
-void StateMachine::count_record(const Record& record) {
-  record_bytes_ += static_cast<int64_t>(allocated_bytes(record));
-  cache_.add(record);
-}
-
-void StateMachine::free_record(Record* record) {
-  cache_.remove(*record);
-  record_bytes_ -= static_cast<int64_t>(allocated_bytes(*record));
-  epochs_.retire(nullptr, record, &unref_record);
 }
 
 }  // namespace keelson::engine

@@ -55,18 +55,18 @@ uint32_t add_rows_to_hash(uint32_t crc, RowWalk walk, auto counts) {
   }
   return crc;
 }
-}  // namespace
 
 // Rows above `revision` do not count. Of those at or below `compact` only what a compaction at
 // `revision` would keep: each key's newest version at or below `revision`. `compaction`: the hash
 // of a compaction itself, which also keeps a tombstone at exactly `revision`; asked by a client,
 // such a key is left out. If nothing at all is to be kept, etcd feeds every row. REQUIRES: a
 // RowPin.
-StoredHash StateMachine::hash_rows(Revision revision, Revision compact, bool compaction) const {
+StoredHash hash_rows(const StateMachine& machine, Revision revision, Revision compact,
+                     bool compaction) {
   // First walk: which rows at or below `compact` have a successor, and whether any key lives.
   absl::flat_hash_set<std::pair<Revision, uint32_t>> superseded;
   int64_t kept = 0;
-  RowWalk first(*this, 0, revision);
+  RowWalk first(machine, 0, revision);
   auto keeps = [&](const Record& record) {
     return !record.tombstone() || (compaction && record.mod() == revision) ? 1 : 0;
   };
@@ -86,8 +86,9 @@ StoredHash StateMachine::hash_rows(Revision revision, Revision compact, bool com
     return !superseded.contains(row_of(record)) && keeps(record) != 0;
   };
   return {revision, compact,
-          add_rows_to_hash(base::crc32c(0, "key"), RowWalk(*this, 0, revision), counts)};
+          add_rows_to_hash(base::crc32c(0, "key"), RowWalk(machine, 0, revision), counts)};
 }
+}  // namespace
 
 model::HashReply StateMachine::hash_kv(Revision revision) const {
   RowPin rows(*this);
@@ -121,7 +122,7 @@ model::HashReply StateMachine::hash_kv(Revision revision) const {
     compaction = pending.has_value();
     if (compaction) compact = pending->previous;
   }
-  if (!stored) stored = hash_rows(revision, compact, compaction);
+  if (!stored) stored = hash_rows(*this, revision, compact, compaction);
   reply.hash = stored->hash;
   reply.compact_revision = stored->compact_revision;
   reply.hash_revision = revision;
@@ -131,7 +132,7 @@ model::HashReply StateMachine::hash_kv(Revision revision) const {
 void StateMachine::compute_compaction_hash() {
   RowPin rows(*this);
   const std::optional<Compaction> work = compactions_.to_hash();
-  if (work) compactions_.hashed(hash_rows(work->revision, work->previous, true));
+  if (work) compactions_.hashed(hash_rows(*this, work->revision, work->previous, true));
 }
 
 model::HashReply StateMachine::hash() const {

@@ -21,7 +21,9 @@ StateMachine::StateMachine(EngineOptions options)
       log_(epochs_),
       births_(epochs_),
       tables_(std::make_shared<const Tables>()),
-      cache_(options.cache) {
+      cache_(options.cache),
+      records_(epochs_, cell_table_, log_, cache_),
+      evictor_(cell_table_, log_, records_, cache_) {
   publish_view();
 }
 
@@ -54,7 +56,7 @@ int64_t StateMachine::working_bytes() const {
   size_t structures = tree_.bytes() + cells_.bytes() + cell_table_.bytes() + log_.bytes() +
                       births_.bytes() + leases_.bytes();
   const backends::ValueStore* values = cache_.options().values.get();
-  return record_bytes_ + static_cast<int64_t>(structures) +
+  return records_.bytes() + static_cast<int64_t>(structures) +
          (values == nullptr ? 0 : values->memory_bytes());
 }
 
@@ -93,6 +95,26 @@ size_t StateMachine::reclaim(size_t max) {
   const size_t freed = epochs_.reclaim(max);
   if (freed > 0) publish_sizes();
   return freed;
+}
+
+bool StateMachine::cache_slice() {
+  backends::ValueStore* values = cache_.options().values.get();
+  const auto over = [this] { return cache_.bytes() > 0 && cache_.excess(working_bytes()) > 0; };
+  if (values == nullptr || dirty_) return false;
+  if (!cache_.has_offers() && !over()) [[likely]] {
+    cache_.end_slice();
+    return false;
+  }
+  const std::unique_lock replacing(removal_mutex_, std::try_to_lock);
+  if (!replacing || record_pins_.load() != 0) return false;
+  const size_t retired_before = epochs_.waiting();
+  const bool more = evictor_.slice(over);
+  if (const size_t retired = epochs_.waiting() - retired_before; retired > 0) {
+    publish_view();
+    reclaim(2 * retired + kReclaimFrom);
+  }
+  if (!more && values->stored_through() < current_) values->request_store();
+  return more && over();
 }
 
 Revision StateMachine::publish() {

@@ -1,10 +1,7 @@
 // Moves records to new allocations, so that the few that survive a compaction do not keep mostly
 // empty pages resident.
 //
-// Two pointers lead to a record: its log entry, and either its cell or the key's next version.
-// Readers see the record or its equal copy.
 // Reports hold records by address, so nothing moves while rows are pinned or a hash is pending.
-#include "api/base/check.h"
 #include "backends/engine/allocation.h"
 #include "backends/engine/state_machine.h"
 
@@ -23,32 +20,6 @@ constexpr size_t kMaxRetired = 1024;
 constexpr size_t kMaxDepth = 16, kMaxSurvivorDepth = 1024;
 
 }  // namespace
-
-std::optional<StateMachine::ChainLink> StateMachine::find_link(const Record& record, size_t depth,
-                                                               size_t& visited) const {
-  ChainLink link{cell_table_.find(record.key()), nullptr};
-  Record* version = link.cell == nullptr ? nullptr : link.cell->newest();
-  for (; version != nullptr && version != &record && depth > 0; --depth, ++visited) {
-    link.successor = version;
-    version = version->previous();
-  }
-  return version == &record ? std::optional(link) : std::nullopt;
-}
-
-void StateMachine::replace(ChainLink link, Record* record, Record* copy) {
-  LogPosition at;
-  LogEntry* entry = log_.find(record->mod(), record->sub(), record, &at);
-  KEELSON_CHECK(entry != nullptr, "only a row is replaced");
-  count_record(*copy);
-  copy->set_previous(record->previous());
-  if (link.successor == nullptr) {
-    link.cell->head.store(copy, std::memory_order_release);
-  } else {
-    link.successor->set_previous(copy);
-  }
-  entry->record.store(copy, std::memory_order_release);
-  free_record(record);
-}
 
 bool StateMachine::relocate_slice(Relocation& pass, base::Heap& heap) {
   std::unique_lock removing(removal_mutex_, std::try_to_lock);
@@ -69,10 +40,10 @@ bool StateMachine::relocate_slice(Relocation& pass, base::Heap& heap) {
     Record* record = entry.record.load(std::memory_order_relaxed);
     if (record == nullptr || !heap.in_sparse_slab(record)) continue;
     const size_t depth = record->mod() <= compact_ ? kMaxSurvivorDepth : kMaxDepth;
-    const std::optional<ChainLink> link = find_link(*record, depth, entries);
+    const std::optional<ChainLink> link = records_.find_link(*record, depth, entries);
     if (!link) continue;
     bytes += allocated_bytes(*record);
-    replace(*link, record, record->copy());
+    records_.replace(*link, record, record->copy());
   }
   publish_view();
   return true;

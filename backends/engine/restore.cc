@@ -211,7 +211,7 @@ class RestoreRun {
   void evict_excess() {
     const ValueCache& cache = machine_.cache_;
     while (cache.bytes() > 0 && cache.excess(machine_.working_bytes()) > 0 &&
-           machine_.evict_next(cache.options().values->stored_through())) {
+           machine_.evictor_.evict_next(cache.options().values->stored_through())) {
     }
   }
 

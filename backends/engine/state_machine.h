@@ -19,6 +19,7 @@
 #include "backends/engine/compaction_queue.h"
 #include "backends/engine/engine.h"
 #include "backends/engine/epoch.h"
+#include "backends/engine/eviction.h"
 #include "backends/engine/lease_table.h"
 #include "backends/engine/revision_log.h"
 #include "backends/engine/tables.h"
@@ -118,11 +119,6 @@ class StateMachine final : public TxnHost {
     Revision revision;
     size_t first, end;  // into events_
   };
-  // What points to a record in its chain: the next version or, without one, the cell.
-  struct ChainLink {
-    Cell* cell;
-    model::Record* successor;
-  };
 
   // apply_*.cc: one function per kind of command. `out` is the response body.
   model::Error dispatch(const model::Command& command, base::MonotonicTime now, Applied& applied);
@@ -156,8 +152,6 @@ class StateMachine final : public TxnHost {
   // compaction.cc
   size_t remove_entry(Revision compact, LogPosition at, model::Record* record);
   size_t remove_older(model::Record* record);
-  void count_record(const model::Record& record);
-  void free_record(model::Record* record);
   int64_t working_bytes() const;  // what all of it occupies
   void schedule_compaction(Revision revision, bool hash);
   bool compact_some(Compaction& compaction, size_t max);
@@ -165,19 +159,6 @@ class StateMachine final : public TxnHost {
   void publish_view();
   size_t reclaim(size_t max);
   void publish_sizes();
-
-  // relocation.cc. None if the record has more than `depth` newer versions; adds them to `visited`.
-  std::optional<ChainLink> find_link(const model::Record& record, size_t depth,
-                                     size_t& visited) const;
-  void replace(ChainLink link, model::Record* record, model::Record* copy);
-
-  // eviction.cc
-  void restore_value(model::RecordRef loaded);
-  bool evict_next(Revision stored);
-  void evict_unless_used(model::Record* record);
-
-  // hash.cc
-  StoredHash hash_rows(Revision revision, Revision compact, bool compaction) const;
 
   EngineOptions options_;
   Epochs epochs_;
@@ -190,6 +171,8 @@ class StateMachine final : public TxnHost {
   CompactionQueue compactions_;
   std::shared_ptr<const Tables> tables_;
   mutable ValueCache cache_;
+  Records records_;
+  Evictor evictor_;
   ValueLoader* loader_ = nullptr;  // during apply()
 
   Revision current_ = 1;
@@ -207,8 +190,7 @@ class StateMachine final : public TxnHost {
   mutable std::vector<model::RevisionEvents> spans_;
   std::vector<Cell*> doomed_;                    // scratch of delete_range
   absl::flat_hash_set<model::Record*> orphans_;  // in a version chain but not in the log
-  int64_t record_bytes_ = 0;
-  uint64_t rows_removed_ = 0;  // by compaction, since the start; the writer's
+  uint64_t rows_removed_ = 0;                    // by compaction, since the start; the writer's
   int64_t row_bytes_ = 0;
 
   std::atomic<const View*> view_{nullptr};

@@ -5,6 +5,7 @@
 
 #include "api/base/check.h"
 #include "shim/watch/fanout.h"
+#include "shim/watch/previous_values.h"
 
 namespace keelson::watch {
 
@@ -40,8 +41,9 @@ void Fanout::to_history(Watcher& watcher, Revision at_least) {
 
 void Fanout::revision(const model::RevisionEvents& published) {
   if (published.revision <= revision_) return;
-  std::vector<model::Event> copy;
-  const model::RevisionEvents events = with_previous_values(published, copy);
+  const LoadedRevision loaded(published, groups_, store_);
+  if (!loaded.complete()) return skip_to(published.revision);
+  const model::RevisionEvents& events = loaded.events();
   for (size_t i = 0; i < events.events.size(); ++i) {
     const model::Event& event = events.events[i];
     groups_.match(event.record->key(), [&](Group& group) {

@@ -173,14 +173,14 @@ void Fanout::create(StreamId id, WatchSpec spec, Revision now) {
   queue_history(*stream);
 }
 
-void Fanout::cancel(StreamId id, int64_t watch_id) {
+void Fanout::cancel(StreamId id, int64_t watch_id, std::string_view reason) {
   Stream* stream = find(id);
   if (!stream) return;
   auto it = stream->watchers.find(watch_id);
   if (it == stream->watchers.end()) return;  // etcd stays silent
   forget(*it->second);
   stream->watchers.erase(it);
-  answer(*stream, current(), {.watch_id = watch_id, .canceled = true});
+  answer(*stream, current(), {.watch_id = watch_id, .canceled = true, .cancel_reason = reason});
 }
 
 // Leaves the watcher where nothing but its stream's map knows of it.

@@ -102,7 +102,7 @@ class Fanout {
   void close(StreamId id);
   void finish(StreamId id, model::Error error);  // after what is already sent
   void create(StreamId id, WatchSpec spec, Revision now);
-  void cancel(StreamId id, int64_t watch_id);
+  void cancel(StreamId id, int64_t watch_id, std::string_view reason = {});
   void progress(StreamId id, Revision now);
   void writable(StreamId id);
   // Whether an earlier request for progress has no answer yet, and an attempt to give it, before
@@ -172,15 +172,10 @@ class Fanout {
   void poll_blocked();
   void measure_queues();
 
-  // previous_values.cc. The result is `revision` itself or refers to `copy`.
-  model::RevisionEvents with_previous_values(const model::RevisionEvents& revision,
-                                             std::vector<model::Event>& copy);
-
   // history.cc
   void queue_history(Stream& stream);
   void history_round();
   void history_step(Watcher& watcher);
-  void cancel_with(Watcher& watcher, model::Error error);
   bool send_history(Watcher& watcher, const model::HistoryChunk& chunk, size_t limit);
 
   // progress.cc

@@ -10,6 +10,10 @@ namespace keelson::watch {
 
 namespace {
 constexpr size_t kMostEvents = 4096;
+
+bool is_permanent(model::Error error) {
+  return error == model::Error::kValueUnreadable || error == model::Error::kResponseExceedsMemory;
+}
 }  // namespace
 
 void Fanout::queue_history(Stream& stream) {
@@ -46,10 +50,8 @@ void Fanout::history_step(Watcher& watcher) {
   if (chunk.error == model::Error::kCompacted) {
     return end_by_compaction(watcher, store_.compacted_revision());
   }
-  if (chunk.error == model::Error::kValueUnreadable ||
-      chunk.error == model::Error::kResponseExceedsMemory) {
-    return cancel_with(watcher, chunk.error);
-  }
+  if (is_permanent(chunk.error))
+    return cancel(watcher.stream->id, watcher.spec.id, model::text_of(chunk.error));
   // The store is loading a snapshot. Blocked streams are polled, so the watcher tries again.
   if (chunk.error != model::Error::kNone) return block(*watcher.stream);
   // The store may have gone back in time under us; then word of it is in the inbox.
@@ -59,15 +61,6 @@ void Fanout::history_step(Watcher& watcher) {
   watcher.stream->history.erase(watcher);
   metrics_.slow_watchers.add(-1);
   attach(watcher);
-}
-
-void Fanout::cancel_with(Watcher& watcher, model::Error error) {
-  Stream& stream = *watcher.stream;
-  const int64_t id = watcher.spec.id;
-  forget(watcher);
-  stream.watchers.erase(id);
-  answer(stream, current(),
-         {.watch_id = id, .canceled = true, .cancel_reason = model::text_of(error)});
 }
 
 // Sends the chunk's events, whole revisions at a time, up to `limit` bytes. True if all were sent;

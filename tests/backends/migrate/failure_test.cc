@@ -106,6 +106,7 @@ TEST_F(Failures, StoresInUse) {
               "the database " + full("s") + " is in use by another process");
     native::NativeOptions options;
     options.data_dir = full("n");
+    options.keep_database_current = false;  // the listener has no state to save
     native::NativeLog log(std::move(options), {*shop_.files, shop_.digests, shop_.clock,
                                                shop_.threads, shop_.logger, shop_.metrics});
     Nobody listener;

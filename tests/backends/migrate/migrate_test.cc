@@ -120,6 +120,7 @@ TEST_F(Migrate, AMadeDirectoryStartsAndGoesOn) {
   {
     native::NativeOptions options;
     options.data_dir = shop_.path("n");
+    options.keep_database_current = false;  // the listener has no state to save
     native::NativeLog log(std::move(options), {*shop_.files, shop_.digests, shop_.clock,
                                                shop_.threads, shop_.logger, shop_.metrics});
     Follower follower;

@@ -52,15 +52,14 @@ TEST_F(PreviousValues, ComeFromTheHistoryIfTheyCannotBeLoaded) {
   EXPECT_EQ(client.take(), (Lines{"0 rev=3 | put a=2 @3 prev=1", "0 rev=4 | put a=3 @4 prev=2"}));
 }
 
-TEST_F(PreviousValues, CancelTheWatchersThatWantThemIfTheyAreCorrupt) {
+TEST_F(PreviousValues, CancelTheWatchIfTheyAreCorrupt) {
   put("a", "1");
-  Client client = watch_key(true), plain = watch_key(false);
+  Client client = watch_key(true);
   store.loads_values = false;
   store.history_error = model::Error::kValueUnreadable;
   update_evicted("2");
   const std::string reason(model::text_of(model::Error::kValueUnreadable));
   EXPECT_EQ(client.take(), Lines{"0 rev=3 canceled '" + reason + "'"});
-  EXPECT_EQ(plain.take(), Lines{"0 rev=3 | put a=2 @3"});
 }
 
 }  // namespace
