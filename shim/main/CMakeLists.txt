@@ -1,5 +1,5 @@
 # The wiring, but for main.cc. What a test exchanges it defines in a file of its own (tests/hostile):
-# the linker takes from a library only what nobody has defined yet.
+# the library's definition is weak, since the linker may take that file for one of its templates.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
 add_library(shim_main STATIC ${sources})

@@ -105,8 +105,9 @@ LogPtr make_postgres(const ServeOptions& options, const Runtime& runtime,
 
 }  // namespace
 
-absl::StatusOr<LogPtr> make_log(const ServeOptions& options, const Runtime& runtime,
-                                crypt::KeyManager& key_manager, native::Connect connect) {
+[[gnu::weak]] absl::StatusOr<LogPtr> make_log(const ServeOptions& options, const Runtime& runtime,
+                                              crypt::KeyManager& key_manager,
+                                              native::Connect connect) {
   if (!options.encryption_file.empty() && options.backend == "memory") {
     return absl::InvalidArgumentError(
         "--encryption-config cannot be used with --backend=memory, which stores nothing at rest");
