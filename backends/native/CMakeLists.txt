@@ -1,3 +1,3 @@
 keelson_module(backends_native DEPS api_base api_model api_proto backends backends_bbolt backends_crypt
                     backends_values raft_core raft_node raft_wal
-               LIBS nlohmann_json::nlohmann_json)
+               LIBS absl::strings nlohmann_json::nlohmann_json)

@@ -29,9 +29,10 @@ constexpr base::Duration kReclaimTimeout = std::chrono::minutes(1);
 constexpr base::Duration kPollInterval = std::chrono::milliseconds(200);
 // A store without room for its newest values asks for a checkpoint after every write.
 constexpr base::Duration kRequestInterval = std::chrono::milliseconds(40);
-// A failed rewrite may have filled the disk or read the whole file, so it is not soon repeated.
-constexpr base::Duration kRewriteRetryDelay = std::chrono::seconds(30);
+// A failed rewrite may have read the whole file, so the next waits this many times as long as it
+// took. One that only returns space or repairs the file also waits for the delay.
 constexpr int kRewriteRetryFactor = 10;
+constexpr base::Duration kRewriteRetryDelay = std::chrono::seconds(30);
 // How long a stop waits for the store to apply what is committed.
 constexpr base::Duration kApplyTimeout = std::chrono::seconds(5);
 
@@ -149,7 +150,7 @@ void Checkpointer::run_once() {
   reclaim_now();
   save_if_due();
   if (parts_.encryption.configured()) reencrypt();
-  rewrite_if_wasteful();
+  rewrite_if_useful();
   parts_.database.close_replaced();
 }
 
@@ -204,7 +205,7 @@ IoError Checkpointer::save(bool record) {
     on_saved(started, wal_bytes, record ? &saved : nullptr);
   } else if (error.code != DatabaseWriter::kCannotAppend) {
     on_failed(error);
-  } else if (!rewriting_) {
+  } else if (!rewriting_ && started >= next_rewrite_) {
     error = rewrite();
     if (!error.ok()) on_failed(error);
   }
@@ -220,11 +221,12 @@ IoError Checkpointer::rewrite() {
   IoError error = parts_.database.rewrite(saved, [this] { return while_rewriting(); });
   rewriting_ = false;
   if (error.ok()) {
-    next_rewrite_ = {};
+    next_rewrite_ = next_optional_rewrite_ = {};
     on_saved(started, wal_bytes, &saved);
   } else if (!is_interruption(error)) {
     const base::MonotonicTime now = parts_.system.clock.now();
-    next_rewrite_ = now + std::max(kRewriteRetryDelay, kRewriteRetryFactor * (now - started));
+    next_rewrite_ = now + kRewriteRetryFactor * (now - started);
+    next_optional_rewrite_ = std::max(next_rewrite_, now + kRewriteRetryDelay);
   }
   return error;
 }
@@ -311,11 +313,15 @@ void Checkpointer::save_at_stop(Index committed) {
 
 // --- Rewrites ---
 
-void Checkpointer::rewrite_if_wasteful() {
+void Checkpointer::rewrite_if_useful() {
   const base::MonotonicTime now = parts_.system.clock.now();
-  if (now < std::max(next_waste_check_, next_rewrite_)) return;
-  next_waste_check_ = now + CheckpointSchedule::kMaxAge;
-  if (parts_.database.wasteful()) (void)rewrite_and_log();
+  bool useful = parts_.database.scrub();
+  if (now < next_optional_rewrite_) return;
+  if (!useful && now >= next_waste_check_) {
+    next_waste_check_ = now + CheckpointSchedule::kMaxAge;
+    useful = parts_.database.wasteful();
+  }
+  if (useful) (void)rewrite_and_log();
 }
 
 void Checkpointer::reclaim_now() {
@@ -355,7 +361,8 @@ void Checkpointer::reencrypt() {
     case LogEncryption::Step::kWait:
       return;
     case LogEncryption::Step::kCheckpoint:
-      if (rewrite_and_log().ok()) parts_.encryption.on_checkpoint_saved();
+      if (parts_.system.clock.now() >= next_rewrite_ && rewrite_and_log().ok())
+        parts_.encryption.on_checkpoint_saved();
       return;
     case LogEncryption::Step::kEndSegment:
       if (begins) {

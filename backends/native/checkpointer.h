@@ -89,7 +89,7 @@ class Checkpointer {
   void log_failure(const base::IoError& error) const;
   void remove_old_snapshots(Index saved);
 
-  void rewrite_if_wasteful();
+  void rewrite_if_useful();
   void reclaim_now();
   void reencrypt();
 
@@ -98,10 +98,10 @@ class Checkpointer {
   uint64_t tended_bytes_;        // wal_bytes_ at the last tend_segments()
   uint64_t spare_retry_at_ = 0;  // wal_bytes_ at which a failed preallocation is retried
   bool rewriting_ = false;       // checkpoints are only appended meanwhile
-  base::MonotonicTime next_waste_check_, next_rewrite_;
+  base::MonotonicTime next_waste_check_, next_rewrite_, next_optional_rewrite_;
   absl::Status reencryption_status_;  // of the last step, so that a lasting error is logged once
   std::atomic<base::MonotonicTime> current_at_{parts_.system.clock.now()};  // of the file
-  std::atomic<uint64_t> wal_bytes_;  // since the database file that the start found
+  std::atomic<uint64_t> wal_bytes_;       // since the database file that the start found
   std::atomic<uint64_t> wal_batches_{0};  // since the last tend_segments()
   std::atomic<bool> requested_{false}, released_{false}, stopping_{false};
 

@@ -53,13 +53,19 @@ void DatabaseFile::decrypt_with(std::shared_ptr<const crypt::Keys> keys) {
 bool DatabaseFile::can_append(const backends::CheckpointSource& source, const crypt::Keys& keys) {
   if (!contents_) return false;
   if (contents_->pages.txid == 0) return true;
-  // A backup by hard links must keep its content, and a file that was replaced is not read again.
+  // A backup by hard links must keep its content.
   uint64_t names = 0;
-  if (!rows_->file().names(names).ok() || names > 1 || names != names_.value_or(names))
-    return false;
-  names_ = names;
+  if (!rows_->file().names(names).ok() || names > 1) return false;
   return source.removed_through() <= contents_->revision &&
          (keys.encrypts() || !contents_->encrypted) && has_seeds(keys.keyring(), contents_->seeds);
+}
+
+bool DatabaseFile::is_visible_in(base::File& other) const {
+  KEELSON_CHECK(contents_.has_value(), "the file has a checkpoint");
+  const bbolt::FileState& pages = contents_->pages;
+  std::string found;
+  return other.read_at(pages.meta_page * bbolt::kPageSize, bbolt::kPageSize, found).ok() &&
+         found == bbolt::meta_page(pages.txid, pages.layout, pages.meta_page);
 }
 
 IoError DatabaseFile::sync_loaded_state(PacedFile& out) {

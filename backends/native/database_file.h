@@ -52,6 +52,8 @@ class DatabaseFile {
                        absl::FunctionRef<bool()> go_on);
   // Notes that the file has the state of `source` already, and makes sure that it is durable.
   base::IoError confirm(const backends::CheckpointSource& source, PacedFile& out);
+  // Whether `other` shows this file's last checkpoint. REQUIRES: contents().
+  bool is_visible_in(base::File& other) const;
 
  private:
   base::IoError sync_loaded_state(PacedFile& out);
@@ -64,8 +66,7 @@ class DatabaseFile {
   const std::shared_ptr<values::RowFile> rows_;
   const size_t min_value_bytes_;
   std::optional<FileContents> contents_;
-  std::optional<uint64_t> names_;  // the file's links at the first append
-  bool synced_ = false;            // this process has made the meta page in effect durable
+  bool synced_ = false;  // this process has made the meta page in effect durable
 };
 
 inline constexpr std::string_view kFinishedCompactionRow = "finishedCompactRev";

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "api/base/check.h"
 #include "api/base/seconds.h"
 #include "api/base/status.h"
@@ -73,6 +74,25 @@ std::optional<RoomToLeave> DatabaseWriter::room_to_leave() const {
   return RoomToLeave{files, folder, kRoomToLeave};
 }
 
+// For `bytes` more, besides what is left to the log.
+IoError DatabaseWriter::check_room(uint64_t bytes) const {
+  const std::optional<RoomToLeave> room = room_to_leave();
+  const std::string folder = parts_.directory.snapshots();
+  uint64_t free = 0;
+  if (!parts_.system.files.free_bytes(folder, free).ok()) return {};
+  if (free >= bytes + (room ? room->bytes : 0)) return {};
+  return {ENOSPC, "reserving disk space for the write-ahead log in " + folder};
+}
+
+// False if somebody has removed the file, moved it away or put another in its place.
+bool DatabaseWriter::has_name(const DatabaseFile& file) const {
+  std::unique_ptr<base::File> named;
+  const IoError error =
+      parts_.system.files.open(parts_.directory.database(), base::OpenMode::kRead, 0, named);
+  // A lack of descriptors says nothing about the name.
+  return error.ok() ? file.is_visible_in(*named) : error.code != ENOENT;
+}
+
 IoError DatabaseWriter::prepare_record(const backends::CheckpointSource& source,
                                        wal::SnapshotRecord& record) const {
   record = {source.index(), source.term(), true, conf_state(roster_of(source))};
@@ -81,6 +101,7 @@ IoError DatabaseWriter::prepare_record(const backends::CheckpointSource& source,
 
 void DatabaseWriter::on_saved(const State& state, Index index) {
   const DatabaseFile& file = *state.database->file;
+  last_saved_ = state.database;
   saved_index_ = index.value();
   saved_bytes_ = file.contents()->pages.layout.size();
   state.database->values->set_stored(file.rows(), file.contents()->revision);
@@ -93,14 +114,21 @@ IoError DatabaseWriter::append(wal::SnapshotRecord* record) {
   const backends::CheckpointSource& source = *state.source;
   const std::shared_ptr<const crypt::Keys> keys = parts_.encryption.keys();
   DatabaseFile* file = state.database->file.get();
-  if (file == nullptr || !file->can_append(source, *keys) ||
-      !parts_.system.files.exists(parts_.directory.database())) {
-    return {kCannotAppend, "appending to " + parts_.directory.database()};
+  IoError cannot_append{kCannotAppend, "appending to " + parts_.directory.database()};
+  if (file == nullptr || !file->can_append(source, *keys)) return cannot_append;
+  const bool changed = source.index() != saved_index();
+  // Pacing looks at the room only after many bytes. A small file may use it, as its rewrite does.
+  if (changed && saved_bytes_ > kSyncEvery) {
+    if (IoError error = check_room(0); !error.ok()) return error;
   }
   PacedFile paced(file->rows()->file(), kSyncEvery, room_to_leave(), &parts_.system.clock);
-  const bool changed = source.index() != saved_index();
   IoError error = changed ? file->append(source, keys, paced, [] { return true; })
                           : file->confirm(source, paced);
+  // The descriptor still has the name that the file was created under.
+  if (!error.ok()) {
+    error.what = absl::StrReplaceAll(
+        error.what, {{parts_.directory.temp_database(), parts_.directory.database()}});
+  }
   if (paced.sync_failed()) {
     sync_failed_ = true;
     parts_.fatal("cannot sync the database file: " + error.text());
@@ -109,6 +137,13 @@ IoError DatabaseWriter::append(wal::SnapshotRecord* record) {
   {
     const base::Lock lock(naming_);
     if (database_ != state.database) return superseded();
+    if (!has_name(*file)) {
+      KEELSON_LOG(parts_.system.logger, kWarn,
+                  "the database file was removed or replaced; writing it again",
+                  {"path", parts_.directory.database()});
+      file->set_contents(std::nullopt);
+      return cannot_append;
+    }
     on_saved(state, source.index());
   }
   if (changed) {
@@ -178,7 +213,9 @@ IoError DatabaseWriter::rewrite(wal::SnapshotRecord& record, absl::FunctionRef<b
   const State pinned = with_database(parts_.listener.checkpoint());
   if (pinned.source == nullptr) return state_unavailable();
   const uint64_t bytes_before = saved_bytes_;
-  const IoError error = write_and_rename(pinned, record, go_on);
+  const auto least_bytes = static_cast<uint64_t>(pinned.source->key_totals().bytes);
+  IoError error = least_bytes > kSyncEvery ? check_room(least_bytes) : IoError{};
+  if (error.ok()) error = write_and_rename(pinned, record, go_on);
   if (!error.ok()) {
     // Gives the space back, which the log may need.
     (void)parts_.system.files.remove(parts_.directory.temp_database());
@@ -210,6 +247,19 @@ bool DatabaseWriter::wasteful() {
   uint64_t free = 0;
   return parts_.system.files.free_bytes(parts_.directory.snapshots(), free).ok() &&
          free > live + kRoomToLeave && free < 2 * live;
+}
+
+bool DatabaseWriter::scrub() {
+  const std::shared_ptr<Database> database = last_saved_.lock();
+  const DatabaseFile* file = database && is_current(*database) ? database->file.get() : nullptr;
+  if (file == nullptr || file->contents() == nullptr) return false;
+  if (damaged_.lock() == file->rows()) return true;
+  const absl::Status status = scrubber_.step(*file, parts_.system.clock.now());
+  if (status.ok()) return false;
+  damaged_ = file->rows();
+  KEELSON_LOG(parts_.system.logger, kError, "the database file is corrupt; writing it again",
+              {"path", parts_.directory.database()}, {"error", base::error_text(status)});
+  return true;
 }
 
 void DatabaseWriter::set_failing(bool failing) {

@@ -18,6 +18,7 @@
 #include "backends/native/directory.h"
 #include "backends/native/log_encryption.h"
 #include "backends/native/log_metrics.h"
+#include "backends/native/scrubber.h"
 #include "raft/wal/wal.h"
 
 namespace keelson::native {
@@ -50,6 +51,8 @@ class DatabaseWriter {
   base::IoError rewrite(wal::SnapshotRecord& record, absl::FunctionRef<bool()> go_on);
   // Whether enough of the file is unused to be worth a rewrite().
   bool wasteful();
+  // Continues to verify the file. True from finding it damaged until it has been replaced.
+  bool scrub();
   // Tells the store whether saving fails, so that it does not wait in vain.
   void set_failing(bool failing);
   // Closes replaced files that no reader uses any more. That can take long, so no reader should.
@@ -72,6 +75,8 @@ class DatabaseWriter {
   State with_database(std::unique_ptr<backends::CheckpointSource> source);
   bool is_current(const Database& database);
   std::optional<RoomToLeave> room_to_leave() const;
+  base::IoError check_room(uint64_t bytes) const;
+  bool has_name(const DatabaseFile& file) const;
   base::IoError prepare_record(const backends::CheckpointSource& source,
                                wal::SnapshotRecord& record) const;
   base::IoError fill(DatabaseFile& file, const State& pinned,
@@ -85,6 +90,9 @@ class DatabaseWriter {
   std::atomic<uint64_t> saved_index_, saved_bytes_;
   std::vector<std::shared_ptr<values::RowFile>> replaced_;
   bool sync_failed_ = false;
+  std::weak_ptr<Database> last_saved_;  // so it is not being loaded
+  Scrubber scrubber_;
+  std::weak_ptr<values::RowFile> damaged_;
 
   base::Mutex naming_;  // of the database file
   std::shared_ptr<Database> database_ ABSL_GUARDED_BY(naming_);

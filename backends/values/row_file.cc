@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "api/base/check.h"
 #include "api/base/digest.h"
 #include "api/base/status.h"
@@ -61,8 +62,11 @@ absl::StatusOr<model::RecordRef> RowFile::read(const model::Record& evicted) con
 absl::StatusOr<model::RecordRef> RowFile::load(const model::Record& evicted) const {
   absl::StatusOr<model::RecordRef> loaded = read(evicted);
   if (loaded.ok()) return loaded;
+  constexpr size_t kShownKeyBytes = 512;
+  const std::string key = absl::CHexEscape(std::string(evicted.key().substr(0, kShownKeyBytes)));
   return base::with_context(
-      "cannot read revision " + std::to_string(evicted.mod()) + " from " + name_, loaded.status());
+      "cannot read revision " + std::to_string(evicted.mod()) + " of key " + key + " from " + name_,
+      loaded.status());
 }
 
 void RowFile::prefetch(const model::Record& evicted) const {

@@ -87,6 +87,26 @@ func TestHistoryCrossesDeletionsUpToTheCompaction(t *testing.T) {
 	v.expect(404, "GET", "/api/value?key=k", "")
 }
 
+// The versions before the deletion are more than one read of the history loads.
+func TestEvictedValuesAreShown(t *testing.T) {
+	t.Parallel()
+	server, v := start(t, harness.Options{Kind: harness.Native, Flags: []string{"--value-cache-bytes=1"}})
+	client := connect(t, server)
+	const size = 400_000
+	var want []version // newest first
+	for n := int64(1); n <= 5; n++ {
+		want = slices.Insert(want, 0, version{put(t, client, "k", strings.Repeat("x", size)), n, size, false})
+	}
+	want = slices.Insert(want, 0, version{Revision: must(client.Delete(t.Context(), "k")).Header.Revision, Deleted: true})
+	put(t, client, "live", "some value")
+	check(t, server.AwaitEviction())
+	if got := get[history](v, "versions", "key", "k").Versions; !slices.Equal(got, want) {
+		t.Errorf("got %v\nwant %v", got, want)
+	}
+	v.expect(200, "GET", "/api/value?key=live", "")
+	v.expect(200, "GET", "/api/keys", "")
+}
+
 func TestResponsesAreBounded(t *testing.T) {
 	t.Parallel()
 	server, v := start(t, harness.Options{Kind: harness.Memory})

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -274,6 +275,28 @@ func (s *Server) AwaitSettled() error {
 		return nil
 	}
 	return s.AwaitLog(`"new-storage-version":"3.7.0"`, 20*time.Second)
+}
+
+// AwaitStorageVersion is AwaitSettled for tests that compare Status: etcd logs its new storage version before it
+// has committed it.
+func (s *Server) AwaitStorageVersion() error {
+	if err := s.AwaitSettled(); err != nil || s.Kind != Etcd {
+		return err
+	}
+	conn, err := s.Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	defer cancel()
+	for {
+		status, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
+		if err != nil || status.StorageVersion == "3.7.0" {
+			return err
+		}
+		time.Sleep(5 * time.Millisecond)
+	}
 }
 
 // AwaitLog waits until the server has written `text`.

@@ -1,6 +1,9 @@
 #include "shim/console/key_browser.h"
 
 #include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -8,6 +11,7 @@
 #include "api/base/status.h"
 #include "api/base/wire.h"
 #include "api/model/key_value.h"
+#include "shim/console/pending.h"
 #include "shim/console/value_policy.h"
 #include "shim/console/value_text.h"
 #include "shim/diagnostics/text.h"
@@ -39,6 +43,22 @@ struct RangeHead {
   int64_t count = 0;
 };
 
+// For a range whose value is on disk, or that waits for a snapshot to be installed.
+model::Reply await_range(model::Store& store, model::RangeRequest request) {
+  constexpr base::Duration kTimeout = std::chrono::seconds(5);
+  static const std::atomic<bool> never{false};
+  // The store may use the keys after the timeout.
+  const auto keys =
+      std::make_shared<std::pair<std::string, std::string>>(request.key, request.range_end);
+  request.key = keys->first;
+  request.range_end = keys->second;
+  Pending<model::Reply> pending;
+  store.range(request,
+              [keys, done = pending.callback()](model::Reply reply) { done(std::move(reply)); });
+  return pending.wait(kTimeout, never) ? pending.take()
+                                       : model::Reply::failed(model::Error::kTimeout);
+}
+
 absl::StatusOr<RangeHead> read_head(model::Store& store, model::KeyRange range, Revision revision) {
   model::RangeRequest request;
   request.key = range.key.empty() ? kNoEnd : range.key;  // the smallest key
@@ -48,8 +68,7 @@ absl::StatusOr<RangeHead> read_head(model::Store& store, model::KeyRange range, 
   request.serializable = true;
   request.caller = &kConsoleCaller;
   model::Reply reply;
-  if (!store.range_now(request, reply))
-    return absl::UnavailableError("this member is installing a snapshot; try again shortly");
+  if (!store.range_now(request, reply)) reply = await_range(store, request);
   KEELSON_RETURN_IF_ERROR(store_status(reply.error));
   RangeHead head;
   for (base::wire::Reader reader(reply.body); reader.next();) {
@@ -101,11 +120,16 @@ class VersionWalk {
   absl::StatusOr<std::optional<Version>> find_deletion() {
     for (; scans_ < kScansPerRequest && resume_at() != 0; ++scans_) {
       const Revision from = std::max(oldest(), revision_ - kRevisionsPerScan + 1);
-      const model::HistoryChunk chunk =
-          store_.history({from, revision_, {key_, ""}, false, SIZE_MAX, SIZE_MAX});
-      KEELSON_RETURN_IF_ERROR(store_status(chunk.error));
-      if (!chunk.events.empty()) {
-        const Revision deleted = chunk.events.back().record->mod();
+      Revision deleted = 0;
+      for (Revision next = from; next <= revision_;) {
+        const model::HistoryChunk chunk =
+            store_.history({next, revision_, {key_, ""}, false, SIZE_MAX, SIZE_MAX});
+        KEELSON_RETURN_IF_ERROR(store_status(chunk.error));
+        if (!chunk.events.empty()) deleted = chunk.events.back().record->mod();
+        if (chunk.next <= next) break;  // the state went back
+        next = chunk.next;
+      }
+      if (deleted != 0) {
         revision_ = deleted - 1;
         return Version{.key = std::string(key_), .value = "", .mod = deleted};
       }

@@ -1,6 +1,7 @@
 #include "backends/store/read/reads.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 #include <variant>
 
@@ -11,6 +12,8 @@ namespace {
 
 // Enough to keep a disk's queue busy. A list prefetches its values, and holds its whole response.
 constexpr size_t kKeyReaders = 16, kRangeReaders = 2;
+// kube-apiserver's own timeout. When it starts, it lists every resource at once.
+constexpr base::Duration kMaxReadQueueTime = std::chrono::minutes(1);
 
 template <class Request, class Evaluate>
 model::Reply reply_from(Common& common, engine::Engine& engine, const model::Caller* caller,
@@ -84,9 +87,12 @@ class HeldCursor final : public model::RangeCursor {
     return timed([&] { return cursor_->next(max_keys, max_bytes); });
   }
   void next_from_disk(size_t max_keys, size_t max_bytes, base::Done<Chunk> done) override {
-    readers_.post([this, max_keys, max_bytes, done = std::move(done)]() mutable {
+    readers_.post(kMaxReadQueueTime, [this, max_keys, max_bytes,
+                                      done = std::move(done)](model::Error error) mutable {
       std::move(done)(timed([&] {
         Chunk chunk;
+        chunk.error = error;
+        if (error != model::Error::kNone) return chunk;
         cursor_->next_from_disk(max_keys, max_bytes, [&](Chunk read) { chunk = std::move(read); });
         return chunk;
       }));
@@ -122,8 +128,8 @@ void answer(std::vector<WaitingRead> reads, model::Error error) {
 Reads::Reads(Common& common, const std::function<void()>& wake)
     : common_(common),
       timer_(common.parts.clock, common.parts.metrics),
-      key_readers_(common.parts.threads, "disk-get", kKeyReaders, wake),
-      range_readers_(common.parts.threads, "disk-list", kRangeReaders, wake) {}
+      key_readers_(common.parts.threads, common.parts.clock, "disk-get", kKeyReaders, wake),
+      range_readers_(common.parts.threads, common.parts.clock, "disk-list", kRangeReaders, wake) {}
 
 void Reads::start() {
   worker_.start(common_.parts.threads, "store-read");
@@ -181,18 +187,25 @@ void Reads::respond(Request request, ReadTimer::Read read, base::Done<model::Rep
   model::Reply reply = evaluate(request, read, engine::Evicted::kFail);
   if (reply.error != model::Error::kValueEvicted) return std::move(done)(std::move(reply));
   DiskReaders& readers = reads_one_key(request) ? key_readers_ : range_readers_;
-  readers.post([this, request = std::move(request), read, done = std::move(done)]() mutable {
-    std::move(done)(common_.stopped ? model::Reply::failed(model::Error::kStopped)
-                                    : evaluate(request, read, engine::Evicted::kLoad));
+  readers.post(kMaxReadQueueTime, [this, request = std::move(request), read,
+                                   done = std::move(done)](model::Error error) mutable {
+    std::move(done)(error != model::Error::kNone ? model::Reply::failed(error)
+                                                 : evaluate(request, read, engine::Evicted::kLoad));
   });
 }
 
 void Reads::preload(model::Command command,
                     absl::AnyInvocable<void(model::Command, model::Error) &&> then) {
-  key_readers_.post([this, command = std::move(command), then = std::move(then)]() mutable {
-    const model::Error error = common_.slot.share()->preload(command);
-    std::move(then)(std::move(command), error);
-  });
+  const base::Duration timeout = common_.request_timeout();
+  key_readers_.post(
+      timeout, [this, deadline = common_.parts.clock.now() + timeout, command = std::move(command),
+                then = std::move(then)](model::Error error) mutable {
+        if (error == model::Error::kNone) error = common_.slot.share()->preload(command);
+        // A write is not proposed once its client has given up.
+        if (error == model::Error::kNone && common_.parts.clock.now() > deadline)
+          error = model::Error::kTimeout;
+        std::move(then)(std::move(command), error);
+      });
 }
 
 // Calls `done` with kNone once everything acknowledged before is visible. Where that has to wait,
@@ -313,9 +326,12 @@ void Reads::range_stream(const model::RangeRequest& request,
       return std::move(done)(model::Store::CursorReply{error, nullptr});
     if (request.sort_target != model::SortTarget::kValue)
       return open_stream(request, std::move(done));
-    range_readers_.post([this, request, done = std::move(done)]() mutable {
-      open_stream(request, std::move(done));
-    });
+    range_readers_.post(kMaxReadQueueTime,
+                        [this, request, done = std::move(done)](model::Error late) mutable {
+                          if (late == model::Error::kNone)
+                            return open_stream(request, std::move(done));
+                          std::move(done)(model::Store::CursorReply{late, nullptr});
+                        });
   };
   if (request.serializable && !common_.slot.read()->is_placeholder())
     return std::move(open)(model::Error::kNone);

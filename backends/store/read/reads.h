@@ -34,7 +34,7 @@ class Reads {
   // REQUIRES: the command is a transaction that only reads.
   void txn(model::Command command, base::Done<model::Reply> done);
   // Reads the evicted values that a write needs, so that applying it does not wait for the disk.
-  // `then` gets the command back on another thread, with kNone or kValueUnreadable.
+  // `then` gets the command back on another thread, with an error if it must not be proposed.
   void preload(model::Command command,
                absl::AnyInvocable<void(model::Command, model::Error) &&> then);
   // Calls `done` with kNone once everything acknowledged before is visible.

@@ -3,10 +3,14 @@
 #include <utility>
 
 namespace keelson::store {
+namespace {
+constexpr size_t kMaxWaitingJobs = 20'000;
+}  // namespace
 
-DiskReaders::DiskReaders(base::Threads& threads, std::string name, size_t max_threads,
-                         std::function<void()> after_job)
+DiskReaders::DiskReaders(base::Threads& threads, const base::Clock& clock, std::string name,
+                         size_t max_threads, std::function<void()> after_job)
     : threads_(threads),
+      clock_(clock),
       name_(std::move(name)),
       max_threads_(max_threads),
       after_job_(std::move(after_job)) {}
@@ -16,18 +20,18 @@ void DiskReaders::start() {
   running_ = true;
 }
 
-void DiskReaders::post(Job job) {
-  {
-    const base::Lock lock(mutex_);
-    if (running_) {
-      jobs_.push_back(std::move(job));
-      if (jobs_.size() > idle_ && started_.size() < max_threads_)
-        started_.push_back(threads_.start(name_, [this] { run(); }));
-      wake_.notify_one();
-      return;
-    }
+void DiskReaders::post(base::Duration timeout, Job job) {
+  base::Lock lock(mutex_);
+  if (!running_ || jobs_.size() >= kMaxWaitingJobs) {
+    const model::Error error =
+        running_ ? model::Error::kRequestTooManyRequests : model::Error::kNone;
+    lock.unlock();
+    return std::move(job)(error);
   }
-  std::move(job)();
+  jobs_.push_back({clock_.now() + timeout, std::move(job)});
+  if (jobs_.size() > idle_ && started_.size() < max_threads_)
+    started_.push_back(threads_.start(name_, [this] { run(); }));
+  wake_.notify_one();
 }
 
 void DiskReaders::stop() {
@@ -45,11 +49,14 @@ void DiskReaders::run() {
     while (jobs_.empty() && running_) lock.wait(wake_);
     --idle_;
     if (jobs_.empty()) return;
-    Job job = std::move(jobs_.front());
+    Waiting next = std::move(jobs_.front());
     jobs_.pop_front();
+    const model::Error error = !running_                      ? model::Error::kStopped
+                               : clock_.now() > next.deadline ? model::Error::kTimeout
+                                                              : model::Error::kNone;
     lock.unlock();
-    std::move(job)();
-    job = nullptr;
+    std::move(next.job)(error);
+    next.job = nullptr;
     after_job_();
     lock.lock();
   }

@@ -79,6 +79,27 @@ TEST(EvictedValues, AStuckDiskDelaysOnlyTheRequestsThatNeedIt) {
   EXPECT_NE(put.get().body.find("old value"), std::string::npos);
 }
 
+TEST(EvictedValues, AWriteIsNotProposedAfterItsTimeout) {
+  std::promise<void> disk;
+  LogWithValues log;
+  log.fake->before_load = [recovered = disk.get_future().share()] { recovered.wait(); };
+  StoreOptions options = plain_options();
+  options.value_cache_bytes = 1;
+  Harness harness(log, options);
+  harness.start();
+  harness.put("cold", "old value");
+  log.store_values();
+  model::Reply reply;
+  Harness::eventually([&] { return !harness.store().range_now(request_for("cold"), reply); });
+  model::Command update = put_command("cold", "new value");
+  std::get<model::PutRequest>(update.body).prev_kv = true;
+  Awaited<model::Reply> put = harness.propose(std::move(update));
+  harness.clock.advance(std::chrono::seconds(8));
+  disk.set_value();
+  EXPECT_EQ(put.get().error, Error::kTimeout);
+  EXPECT_EQ(harness.value("cold"), "old value");
+}
+
 class FullOfUnsavedValues : public testing::Test {
  protected:
   static StoreOptions options() {

@@ -202,5 +202,52 @@ TEST(IncrementalCheckpoint, ACorruptValueGivesAnErrorAndAnAlarm) {
   EXPECT_EQ(member.defragment(), Error::kNotReclaimed) << "a new file would hide the damage";
 }
 
+TEST(IncrementalCheckpoint, RepairsDamageThatNoReadMeets) {
+  tests::SimDisk disk(1);
+  {
+    NativeMember member(disk);
+    ASSERT_OK(member.start());
+    member.propose(put_command("key", "the first value"));
+    member.propose(compaction_at(member.propose(put_command("key", "the second"))->revision));
+    std::unique_ptr<base::File> file;
+    ASSERT_OK(disk.open(NativeMember::kDatabase, base::OpenMode::kReadWrite, 0, file).status());
+    ASSERT_OK(file->write_at(disk.contents(NativeMember::kDatabase).find("first"), "F").status());
+    member.pass(std::chrono::minutes(61));
+    EXPECT_TRUE(member.store().status().alarms.empty());
+  }
+  EXPECT_OK(NativeMember(disk).start());
+}
+
+TEST(IncrementalCheckpoint, WritesTheFileAgainIfACopyTookItsPlace) {
+  tests::SimDisk disk(1);
+  {
+    NativeMember member(disk);
+    ASSERT_OK(member.start());
+    run_script(member, 4);
+    ASSERT_OK(disk.rename(NativeMember::kDatabase, "/data/moved").status());
+    std::unique_ptr<base::File> copy;
+    ASSERT_OK(disk.open(NativeMember::kDatabase, base::OpenMode::kCreate, 0600, copy).status());
+    ASSERT_OK(copy->write_at(0, disk.contents("/data/moved")).status());
+    run_script(member, 6);
+  }
+  NativeMember member(disk);
+  ASSERT_OK(member.start());
+  EXPECT_EQ(member.store().published_revision(), 6);
+}
+
+TEST(IncrementalCheckpoint, LeavesRoomForTheLogAndForASmallerFile) {
+  tests::SimDisk disk(1);
+  disk.set_capacity(28 << 20);
+  NativeMember member(disk);
+  ASSERT_OK(member.start());
+  Revision revision = 0;
+  for (int i = 0; i < 140; ++i)
+    revision = member.propose(put_command("key", std::string(100'000, 'v')))->revision;
+  EXPECT_LE(disk.contents(NativeMember::kDatabase).size(), 12u << 20);
+  member.propose(compaction_at(revision));
+  EXPECT_EQ(member.defragment(), Error::kNone);
+  EXPECT_LT(disk.contents(NativeMember::kDatabase).size(), 1u << 20);
+}
+
 }  // namespace
 }  // namespace keelson::store
