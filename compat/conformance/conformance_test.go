@@ -68,7 +68,7 @@ func runAll(t *testing.T, kind harness.Kind) {
 
 func runScript(t *testing.T, script *Script, options harness.Options) *harness.Server {
 	server := harness.Start(t, options)
-	if err := server.AwaitStorageVersion(); err != nil {
+	if err := server.AwaitSettled(); err != nil {
 		t.Fatal(err)
 	}
 	s, err := newSession(server)

@@ -274,15 +274,10 @@ func (s *Server) AwaitSettled() error {
 	if s.Kind != Etcd {
 		return nil
 	}
-	return s.AwaitLog(`"new-storage-version":"3.7.0"`, 20*time.Second)
-}
-
-// AwaitStorageVersion is AwaitSettled for tests that compare Status: etcd logs its new storage version before it
-// has committed it.
-func (s *Server) AwaitStorageVersion() error {
-	if err := s.AwaitSettled(); err != nil || s.Kind != Etcd {
+	if err := s.AwaitLog(`"new-storage-version":"3.7.0"`, 20*time.Second); err != nil {
 		return err
 	}
+	// etcd logs that before it has committed the version.
 	conn, err := s.Dial()
 	if err != nil {
 		return err
@@ -293,7 +288,7 @@ func (s *Server) AwaitStorageVersion() error {
 	for {
 		status, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
 		if err != nil || status.StorageVersion == "3.7.0" {
-			return err
+			return ctx.Err() // a server that demands a login has been up for long enough
 		}
 		time.Sleep(5 * time.Millisecond)
 	}

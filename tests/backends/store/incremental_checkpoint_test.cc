@@ -224,10 +224,10 @@ TEST(IncrementalCheckpoint, WritesTheFileAgainIfACopyTookItsPlace) {
     NativeMember member(disk);
     ASSERT_OK(member.start());
     run_script(member, 4);
-    ASSERT_OK(disk.rename(NativeMember::kDatabase, "/data/moved").status());
+    ASSERT_OK(disk.rename(NativeMember::kDatabase, "/data/member/snap/moved").status());
     std::unique_ptr<base::File> copy;
     ASSERT_OK(disk.open(NativeMember::kDatabase, base::OpenMode::kCreate, 0600, copy).status());
-    ASSERT_OK(copy->write_at(0, disk.contents("/data/moved")).status());
+    ASSERT_OK(copy->write_at(0, disk.contents("/data/member/snap/moved")).status());
     run_script(member, 6);
   }
   NativeMember member(disk);
