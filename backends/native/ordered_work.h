@@ -66,9 +66,7 @@ class OrderedWork {
     while (!slot) lock.wait(produced_wake_);
     ++consumed_;
     consumed_wake_.notify_one();
-    Result result = *std::move(slot);
-    slot.reset();
-    return result;
+    return *std::exchange(slot, std::nullopt);
   }
 
   const size_t count_, threads_;
