@@ -15,6 +15,11 @@ import (
 // NewCluster starts `size` servers as the members of one new cluster, in folders of their own below options.Dir.
 // The first one leads when it returns.
 func NewCluster(options Options, size int) ([]*Server, error) {
+	return newCluster(options, size, func(*Server) {})
+}
+
+// newCluster lets `adjust` change each prepared member before its peer URL is used.
+func newCluster(options Options, size int, adjust func(*Server)) ([]*Server, error) {
 	members := make([]*Server, size)
 	var named []string
 	for i := range members {
@@ -28,6 +33,7 @@ func NewCluster(options Options, size int) ([]*Server, error) {
 		if err != nil {
 			return nil, err
 		}
+		adjust(members[i])
 		named = append(named, one.Name+"="+members[i].PeerURL)
 	}
 	started := make(chan error)
