@@ -89,7 +89,7 @@ class Source final : public backends::CheckpointSource, public backends::KeyVers
 
   absl::StatusOr<model::RecordRef> with_value(const model::Record& record) const override {
     if (record.evicted()) return load_evicted(machine_.cache().options(), record);
-    return model::RecordRef::share(const_cast<model::Record*>(&record));
+    return share_record(record);
   }
 
   void each_version(std::string_view prefix, Visitor visit) const override {
@@ -118,9 +118,8 @@ class Source final : public backends::CheckpointSource, public backends::KeyVers
     bool more = true;
     while (more) {
       chunk.clear();
-      more = walk.next(kRowsPerPin, [&](const model::Record& record) {
-        chunk.push_back(model::RecordRef::share(const_cast<model::Record*>(&record)));
-      });
+      more = walk.next(kRowsPerPin,
+                       [&](const model::Record& record) { chunk.push_back(share_record(record)); });
       for (model::RecordRef& each : chunk) {
         const model::RecordRef record = each->evicted() ? fill(*each) : std::move(each);
         if (!record) return;

@@ -17,7 +17,7 @@ constexpr size_t kEvictionDepth = 16;
 bool Evictor::slice(absl::FunctionRef<bool()> over) {
   for (model::RecordRef& loaded : cache_.take_offers()) restore_value(std::move(loaded));
   // A new value can take three steps: into the hot queue, once around it, and out.
-  size_t steps = kEvictionSteps + 3 * cache_.begin_slice();
+  size_t steps = kEvictionSteps + 3 * cache_.added();
   const Revision stored = cache_.options().values->stored_through();
   bool exhausted = false;
   for (; steps > 0 && !exhausted && over(); --steps) exhausted = !evict_next(stored);

@@ -1,4 +1,4 @@
-// Decides which values stay in memory. The state machine replaces the records (eviction.cc).
+// Decides which values stay in memory. The Evictor replaces the records (eviction.h).
 //
 // A sweep follows the revision log and evicts values from the oldest write on. A value that was
 // read since it was written, or was read back from disk, joins the hot queue instead. It leaves
@@ -47,8 +47,8 @@ class ValueCache {
   bool has_offers() const { return offered_bytes_.load(std::memory_order_relaxed) != 0; }
   std::vector<model::RecordRef> take_offers();
 
-  // Starts a slice of eviction. Returns the records that were added since the last one.
-  size_t begin_slice() { return std::exchange(added_, 0); }
+  // The evictable records that were added since the last slice of eviction ended.
+  size_t added() const { return added_; }
   void end_slice() { added_ = 0; }
   // The next row of the sweep.
   model::RowId& sweep() { return sweep_; }

@@ -10,10 +10,6 @@ namespace {
 // A response with more records is part of a scan, which says nothing about what is read next.
 constexpr size_t kMaxHotRecords = 64;
 
-model::RecordRef share_record(const model::Record& record) {
-  return model::RecordRef::share(const_cast<model::Record*>(&record));
-}
-
 }  // namespace
 
 absl::StatusOr<model::RecordRef> load_evicted(const CacheOptions& cache,

@@ -18,6 +18,11 @@
 
 namespace keelson::engine {
 
+// A new reference to a record of the state.
+inline model::RecordRef share_record(const model::Record& record) {
+  return model::RecordRef::share(const_cast<model::Record*>(&record));
+}
+
 // Reads the value and reports a failure to CacheOptions::on_unreadable.
 absl::StatusOr<model::RecordRef> load_evicted(const CacheOptions& cache,
                                               const model::Record& evicted);
