@@ -64,9 +64,9 @@ absl::StatusOr<model::RecordRef> RowFile::load(const model::Record& evicted) con
   if (loaded.ok()) return loaded;
   constexpr size_t kShownKeyBytes = 512;
   const std::string key = absl::CHexEscape(std::string(evicted.key().substr(0, kShownKeyBytes)));
-  return base::with_context(
-      "cannot read revision " + std::to_string(evicted.mod()) + " of key " + key + " from " + name_,
-      loaded.status());
+  return base::with_context("cannot read revision " + std::to_string(evicted.mod()) + " from " +
+                                name_ + " (key " + key + ")",
+                            loaded.status());
 }
 
 void RowFile::prefetch(const model::Record& evicted) const {
