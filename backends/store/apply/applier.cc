@@ -17,6 +17,7 @@ namespace {
 
 // A batch is published at the latest after so many commands, to bound the wait of the first.
 constexpr size_t kMaxBatch = 512;
+constexpr size_t kRecoverySlice = 4096;  // of removal, while nobody waits for the thread
 constexpr base::Duration kTick = std::chrono::milliseconds(500);  // as etcd's lease scan
 
 }  // namespace
@@ -30,15 +31,14 @@ absl::Status Applier::recover(std::vector<Work>& work) {
 }
 
 // What the log's entries add to the checkpoint is bounded like the checkpoint itself. What their
-// compactions remove would go once the store runs; it goes at once where it matters.
+// compactions remove would go in begin(); it goes at once where it matters.
 absl::Status Applier::check_memory() {
-  constexpr size_t kSlice = 4096;
   const int64_t limit = common_.options.memory_refuse_bytes;
   engine::Engine& engine = common_.slot.writer();
   engine.cache_slice();
   if (limit == 0 || engine.resident_bytes() <= limit) return absl::OkStatus();
   engine.forget_compaction_hashes();
-  while (engine.work_slice(kSlice) || engine.cache_slice()) {
+  while (engine.work_slice(kRecoverySlice) || engine.cache_slice()) {
   }
   const int64_t occupied = engine.resident_bytes();
   if (occupied <= limit) return absl::OkStatus();
@@ -54,6 +54,9 @@ void Applier::begin() {
   }
   moved_.removal.begin_at(engine.compact_revision());
   engine.forget_compaction_hashes();
+  // A physical compaction may have been acknowledged, so its rows must not reappear in a hash.
+  while (engine.work_slice(kRecoverySlice)) {
+  }
   note_members();
   begun_ = true;
 }
