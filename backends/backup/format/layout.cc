@@ -1,5 +1,6 @@
 #include "backends/backup/format/layout.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "absl/strings/numbers.h"
@@ -47,6 +48,14 @@ std::string timeline_name(absl::Time created, ClusterId cluster, uint32_t random
   return absl::StrFormat("%s-%016x-%08x",
                          absl::FormatTime(kTimelineTimeFormat, created, absl::UTCTimeZone()),
                          cluster.value(), random);
+}
+
+absl::Time unused_timeline_time(absl::Time now, std::span<const std::string> existing) {
+  const auto created_now = [&](const std::string& name) {
+    return name.starts_with(absl::FormatTime(kTimelineTimeFormat, now, absl::UTCTimeZone()));
+  };
+  while (std::ranges::any_of(existing, created_now)) now += absl::Seconds(1);
+  return now;
 }
 
 // Like the other parsers, it accepts only the exact spelling, so foreign files are never touched.

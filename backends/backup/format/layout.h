@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -20,6 +21,9 @@ std::string time_text(absl::Time time);
 
 // A timeline is the folder of one history of one cluster. Its name sorts by creation time.
 std::string timeline_name(absl::Time created, ClusterId cluster, uint32_t random);
+// Names have whole seconds, so a new timeline needs a second that none of `existing` has. Returns
+// `now`, or the first such second after it.
+absl::Time unused_timeline_time(absl::Time now, std::span<const std::string> existing);
 // Nothing if `name` is not the name of a timeline.
 std::optional<ClusterId> cluster_of_timeline(const std::string& name);
 

@@ -5,6 +5,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/status.h"
+#include "backends/backup/format/catalog.h"
 #include "backends/backup/server/segment_rows.h"
 #include "backends/crypt/envelope/encrypted_rows.h"
 
@@ -49,8 +50,9 @@ absl::StatusOr<Tip> TimelineWriter::create(const Position& position) {
     head.auth = state->mark;
     head.auth_index = state->index;
   }
-  Tip tip{timeline_name(position.time, context_.cluster.cluster_id(),
-                        static_cast<uint32_t>(random_.next())),
+  KEELSON_ASSIGN_OR_RETURN(const auto existing, list_timelines(context_.objects));
+  Tip tip{timeline_name(unused_timeline_time(position.time, existing),
+                        context_.cluster.cluster_id(), static_cast<uint32_t>(random_.next())),
           {}};
   KEELSON_RETURN_IF_ERROR(commit(tip, std::move(head)));
   return tip;

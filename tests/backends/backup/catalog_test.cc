@@ -46,6 +46,15 @@ TEST(Layout, SpellsNamesAsReleased) {
   EXPECT_EQ(parse_segment_name(segment.file()), segment);
 }
 
+TEST(Layout, ANewTimelineSortsAfterOneOfTheSameSecond) {
+  const absl::Time now = absl::FromUnixMicros(1769868301250000);
+  const std::vector<std::string> existing = {"20260131T140501Z-cdf818194e3a8c32-ffffffff",
+                                             "20260131T140502Z-0000000000000001-00000000",
+                                             "21990131T140501Z-cdf818194e3a8c32-00000000"};
+  EXPECT_EQ(unused_timeline_time(now, existing), now + absl::Seconds(2));
+  EXPECT_EQ(unused_timeline_time(now, std::span(existing).subspan(1)), now);
+}
+
 TEST(Layout, IgnoresSimilarNames) {
   EXPECT_FALSE(cluster_of_timeline("20260131T140501Z-cdf818194e3a8c32-00001a2b.old"));
   EXPECT_FALSE(cluster_of_timeline("lost+found"));
