@@ -50,7 +50,8 @@ struct Snapshot {
 //   kHeartbeat          commit; context, which the response echoes exactly
 //   kSnapshot           snapshot
 //   kPropose            entries with data only; no term
-//   kReadIndex          one entry, whose data is the sender's request ID; no term
+//   kReadIndex          one entry, whose data is the sender's request ID; no term, but
+//                       the sender's in log_term, which etcd neither sets nor reads
 //   kReadIndexResponse  the same entry; index, the read index
 struct Message {
   MessageType type = MessageType::kNone;

@@ -74,13 +74,14 @@ bool Raft::read_index(uint64_t id) {
   }
   Message request = make_message(MessageType::kReadIndex, leader_);
   request.entries.push_back(read_index_entry(id));
+  request.log_term = term_;  // an etcd member panics if it has to forward one that has `term` set
   send(std::move(request));
   return true;
 }
 
 void Raft::handle_read_index(Message& message) {
   if (Leader* leader = std::get_if<Leader>(&role_)) {
-    begin_read(*leader, {message.from, std::move(message.entries.front())});
+    begin_read(*leader, {message.from, std::move(message.entries.front()), message.log_term});
   }
 }
 
@@ -89,7 +90,7 @@ void Raft::handle_read_index(Message& message) {
 void Raft::begin_read(Leader& leader, ReadIndexRequest read) {
   if (commit_ < leader.term_start && !KEELSON_INJECTED(has_bug(InjectedBug::kReadBeforeOwnEntry))) {
     leader.deferred_reads.push_back(std::move(read));
-  } else if (members_.sole_voter(config_.self) ||
+  } else if (read.proves_quorum(members_, config_.self, term_) ||
              KEELSON_INJECTED(has_bug(InjectedBug::kReadUnconfirmed))) {
     respond_to_read({std::move(read), commit_});
   } else {

@@ -7,6 +7,14 @@
 
 namespace keelson::core {
 
+bool ReadIndexRequest::proves_quorum(const Members& members, MemberId leader,
+                                     Term leader_term) const {
+  const auto confirms = [&](MemberId id) {
+    return id == leader || (id == from && term == leader_term);
+  };
+  return static_cast<size_t>(std::ranges::count_if(members.voters(), confirms)) >= members.quorum();
+}
+
 void PendingReads::add(ReadIndexRequest read, Index commit) {
   ++count_;
   waiting_.push_back({std::move(read), commit});

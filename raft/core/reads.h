@@ -22,6 +22,11 @@ namespace keelson::core {
 struct ReadIndexRequest {
   MemberId from;
   Entry request;
+  Term term{};  // of the requesting member; 0 if it did not say
+
+  // A request shows its sender's term after the read began, as a heartbeat response would. Returns
+  // whether that and the leader are a quorum, as they are among up to three voters.
+  bool proves_quorum(const Members& members, MemberId leader, Term leader_term) const;
 };
 
 struct ConfirmedRead {
