@@ -209,7 +209,7 @@ void Reads::preload(model::Command command,
 }
 
 // Calls `done` with kNone once everything acknowledged before is visible. Where that has to wait,
-// `heavy` work goes to a thread of its own instead of holding up the apply thread.
+// `heavy` work goes to a thread of its own instead of holding up the log or the apply thread.
 void Reads::after_barrier(auto done, bool heavy) {
   if (common_.stopped) return std::move(done)(model::Error::kStopped);
   auto answered = [this, heavy, done = std::move(done)](backends::BarrierReply reply) mutable {
@@ -219,16 +219,17 @@ void Reads::after_barrier(auto done, bool heavy) {
     }
     // In this order: with all of them done, the engine is the one that the reply is about.
     const uint64_t installs = common_.installs_told;
-    if (common_.installs_done >= installs && common_.slot.read()->applied_index() >= reply.index)
-        [[likely]] {
+    const bool visible =
+        common_.installs_done >= installs && common_.slot.read()->applied_index() >= reply.index;
+    if (visible && (!heavy || common_.parts.log.sole_writer())) [[likely]]
       return std::move(done)(model::Error::kNone);
-    }
     absl::AnyInvocable<void(model::Error)&&> later = std::move(done);
     if (heavy) {
       later = [this, inner = std::move(later)](model::Error error) mutable {
         worker_.post([inner = std::move(inner), error]() mutable { std::move(inner)(error); });
       };
     }
+    if (visible) return std::move(later)(model::Error::kNone);
     waiters_.add({reply.index, installs, common_.parts.clock.now(), std::move(later)});
     // The apply thread may have passed the index between the look above and the addition.
     const uint64_t installed = common_.installs_done;

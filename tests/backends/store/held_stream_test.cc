@@ -1,6 +1,8 @@
 // Streams of a range wait where the log cannot serve them; their clients do not ask again.
 #include <gtest/gtest.h>
 
+#include <thread>
+
 #include "tests/backends/store/harness.h"
 #include "tests/support/hostile_log.h"
 #include "tests/support/status.h"
@@ -45,6 +47,20 @@ class HeldStreamTest : public ::testing::Test {
   tests::HostileLog log_;
   Harness harness_;
 };
+
+// In a cluster, that thread also sends the heartbeats.
+TEST_F(HeldStreamTest, ARangeDoesNotRunOnTheThreadThatAnswersItsBarrier) {
+  model::RangeRequest request;
+  request.key = "k";
+  request.range_end = "l";
+  Awaited<std::thread::id> reader;
+  harness_.store().range(request, [done = reader.done()](const model::Reply& reply) mutable {
+    EXPECT_EQ(reply.error, Error::kNone);
+    std::move(done)(std::this_thread::get_id());
+  });
+  log_.pass_barriers();
+  EXPECT_NE(reader.get(), std::this_thread::get_id());
+}
 
 // kube-apiserver lists through RangeStream, and answers 500 when one ends with Unavailable: a
 // moment without a leader failed every list that was asked for in it.
