@@ -161,6 +161,7 @@ void Checkpointer::tend_segments() {
   if (now - tended_bytes_ >= std::min(kLookEvery, parts_.options.checkpoint_bytes)) {
     const uint64_t grown = now - std::exchange(tended_bytes_, now);
     const bool small_batches = grown <= wal_batches_.exchange(0) * kMaxZeroFilledBatch;
+    parts_.files.uncache_finished();
     if (now >= spare_retry_at_) prepare_spare(grown * kZerosPerByte, small_batches);
   }
   if (released_.exchange(false) && remove_segment()) released();

@@ -292,6 +292,10 @@ IoError Wal::cut() {
   append_frame(buffer_, RecordType::kMetadata, metadata_, {}, crc_);
   append_state(buffer_, state_, crc_);
   held_.back().bytes = offset_;
+  {
+    std::lock_guard lock(side_mutex_);
+    finished_path_ = path(held_.back().name.text());
+  }
   held_.push_back(std::move(next));
   offset_ = 0;
   cut_at_ = reserved_ = options_.segment_bytes;
@@ -341,6 +345,15 @@ IoError Wal::prepare_spare(uint64_t at_most, bool zero_fill) {
   spare_path_ = making;
   ++spare_count_;
   return {};
+}
+
+void Wal::uncache_finished() {
+  std::unique_lock lock(side_mutex_);
+  const std::string finished = std::exchange(finished_path_, {});
+  lock.unlock();
+  std::unique_ptr<base::File> file;
+  if (!finished.empty() && files_.open(finished, OpenMode::kRead, 0, file).ok())
+    file->forget_cached();
 }
 
 size_t Wal::releasable(Index index, bool all) const {

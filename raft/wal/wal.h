@@ -91,6 +91,9 @@ class Wal {
   // zeros in a call it takes several, and the disk is never busy with them for long. Any thread,
   // one at a time. Without `zero_fill`, those bytes are only reserved.
   base::IoError prepare_spare(uint64_t at_most = UINT64_MAX, bool zero_fill = true);
+  // Drops the segment that was finished last from the page cache. It is rarely read again, and its
+  // pages serve the next one, or the database file. Takes milliseconds. Any thread.
+  void uncache_finished();
   // Removes the oldest segment that was given up; `more` tells whether to go on with the next
   // (after an error: with a later release). Freeing one costs about 10 ms, which the log thread
   // must not spend. Any thread, one at a time.
@@ -128,6 +131,7 @@ class Wal {
   std::mutex side_mutex_;              // guards what follows, shared with the other thread
   std::unique_ptr<base::File> spare_;  // at spare_path_
   std::string spare_path_;
+  std::string finished_path_;         // for uncache_finished()
   std::deque<HeldSegment> released_;  // ascending
   Index oldest_held_;                 // of held_, when something was released last
 };

@@ -1,4 +1,4 @@
-// A WAL that retains all segments (--max-wals=0).
+// What becomes of finished segments.
 #include <gtest/gtest.h>
 
 #include "raft/wal/wal.h"
@@ -8,22 +8,57 @@
 namespace keelson::wal {
 namespace {
 
+// Records the files that are opened for reading.
+class WatchedDisk : public tests::SimDisk {
+ public:
+  using SimDisk::SimDisk;
+  base::IoError open(const std::string& path, base::OpenMode mode, uint32_t permissions,
+                     std::unique_ptr<base::File>& out) override {
+    if (mode == base::OpenMode::kRead) opened.push_back(path);
+    return SimDisk::open(path, mode, permissions, out);
+  }
+  std::vector<std::string> opened;
+};
+
+void create_and_open(base::FileSystem& disk, const WalOptions& options, std::unique_ptr<Wal>& wal) {
+  std::vector<HeldSegment> held;
+  Recovered recovered;
+  ASSERT_TRUE(Wal::create(disk, options, "meta").ok());
+  ASSERT_TRUE(Wal::lock(disk, options, Wal::Use::kWrite, held).ok());
+  ASSERT_OK(recover(disk, "/wal", Index(0), recovered));
+  ASSERT_TRUE(Wal::open(disk, options, recovered, std::move(held), wal).ok());
+}
+
+// Two of these fill a segment of 1024 bytes.
+void append_entry(Wal& wal, uint64_t index) {
+  const std::string data(600, 'x');
+  const core::Entry entry{Term(1), Index(index), core::EntryType::kNormal, data};
+  ASSERT_TRUE(wal.append({&entry, 1}, {Term(1), MemberId(7), Index(index)}).ok());
+  ASSERT_TRUE(wal.sync().ok());
+}
+
+// Without its cached pages, each small write to the current segment would read from the disk.
+TEST(Wal, OnlyAFinishedSegmentLeavesTheCache) {
+  WatchedDisk disk(1);
+  std::unique_ptr<Wal> wal;
+  ASSERT_NO_FATAL_FAILURE(create_and_open(disk, {.dir = "/wal", .segment_bytes = 1024}, wal));
+  disk.opened.clear();
+  append_entry(*wal, 1);
+  wal->uncache_finished();
+  EXPECT_TRUE(disk.opened.empty());
+  append_entry(*wal, 2);
+  wal->uncache_finished();
+  wal->uncache_finished();
+  EXPECT_EQ(disk.opened, std::vector<std::string>{"/wal/0000000000000000-0000000000000000.wal"});
+}
+
+// --max-wals=0
 TEST(Wal, RetainedSegmentsMayBeArchived) {
   tests::SimDisk disk(1);
   const WalOptions unlimited{.dir = "/wal", .segment_bytes = 1024, .min_segments = SIZE_MAX};
-  std::vector<HeldSegment> held;
-  Recovered recovered;
   std::unique_ptr<Wal> wal;
-  ASSERT_TRUE(Wal::create(disk, unlimited, "meta").ok());
-  ASSERT_TRUE(Wal::lock(disk, unlimited, Wal::Use::kWrite, held).ok());
-  ASSERT_OK(recover(disk, "/wal", Index(0), recovered));
-  ASSERT_TRUE(Wal::open(disk, unlimited, recovered, std::move(held), wal).ok());
-  const std::string data(600, 'x');
-  for (uint64_t i = 1; i <= 40; ++i) {
-    const core::Entry entry{Term(1), Index(i), core::EntryType::kNormal, data};
-    ASSERT_TRUE(wal->append({&entry, 1}, {Term(1), MemberId(7), Index(i)}).ok());
-    ASSERT_TRUE(wal->sync().ok());
-  }
+  ASSERT_NO_FATAL_FAILURE(create_and_open(disk, unlimited, wal));
+  for (uint64_t i = 1; i <= 40; ++i) append_entry(*wal, i);
   const auto release = [&](bool all) {
     wal->release(Index(40), all);
     for (bool more = true; more;) ASSERT_TRUE(wal->remove_released(more).ok());
