@@ -14,14 +14,18 @@ std::string IoError::text() const {
   return what + ": " + std::strerror(code);
 }
 
-void close_in_steps(std::unique_ptr<File> file) {
+void free_in_steps(File& file) {
   uint64_t left = 0, names = 0;
-  if (file == nullptr || !file->names(names).ok() || names > 0 || !file->size(left).ok()) return;
+  if (!file.names(names).ok() || names > 0 || !file.size(left).ok()) return;
   // A step that fails only leaves more to the close.
   while (left > kFreedAtOnce) {
     left -= kFreedAtOnce;
-    if (!file->truncate(left).ok()) return;
+    if (!file.truncate(left).ok()) return;
   }
+}
+
+void close_in_steps(std::unique_ptr<File> file) {
+  if (file != nullptr) free_in_steps(*file);
 }
 
 std::string folder_of(std::string_view path) {

@@ -55,6 +55,8 @@ class File {
     out = 0;
     return {};
   }
+  // Whether it is certain that no other handle or mapping of the file exists, in any process.
+  virtual bool is_only_handle() { return false; }
   // Exclusive lock held until close. etcd's kinds: an OFD lock on WAL segments, flock on the db.
   // EWOULDBLOCK when another process holds it. A file that was opened to be read gets a shared one
   // where the system gives no other for it: OFD always, flock on NFS.
@@ -67,10 +69,11 @@ class File {
   virtual IoError lock_byte(uint64_t) { return lock_ofd(); }
 };
 
-// Closes the last handle of a file that has lost its name. Its space is freed in steps, from the
-// end: freeing a gigabyte at once (ext4 with online discard: 100 ms) holds up the syncs of other
-// files. One that has another name, as a backup by hard links gives it, is only closed. Accepts
-// nullptr.
+// Frees most of the space of a file that has lost its name, in steps from the end: freeing a
+// gigabyte at once (ext4 with online discard: 100 ms) holds up the syncs of other files. One that
+// has another name, as a backup by hard links gives it, is left alone.
+void free_in_steps(File& file);
+// The same, and closes the file's last handle. Accepts nullptr.
 void close_in_steps(std::unique_ptr<File> file);
 
 enum class OpenMode {

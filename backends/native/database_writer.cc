@@ -20,6 +20,8 @@ constexpr uint64_t kRowOverhead = 64;
 // A new file is renamed once a round of catching up has added less than this, or after the last.
 constexpr uint64_t kCaughtUpBytes = uint64_t{16} << 20;
 constexpr int kMaxCatchUpRounds = 8;
+// For an open() that looked up the name just before the file was replaced.
+constexpr base::Duration kLateOpenTime = std::chrono::seconds(1);
 
 IoError state_unavailable() {
   return {EAGAIN, "reading the state for a checkpoint"};
@@ -202,7 +204,7 @@ IoError DatabaseWriter::write_and_rename(const State& pinned, wal::SnapshotRecor
     if (current != nullptr) current->set_contents(std::nullopt);
     return error;
   }
-  if (current != nullptr) replaced_.push_back(current->rows());
+  if (current != nullptr) replaced_.push_back({current->rows(), parts_.system.clock.now()});
   current = std::move(file);
   on_saved(pinned, record.index);
   return {};
@@ -271,7 +273,14 @@ void DatabaseWriter::set_failing(bool failing) {
 }
 
 void DatabaseWriter::close_replaced() {
-  std::erase_if(replaced_, [](const auto& file) { return file.use_count() == 1; });
+  std::erase_if(replaced_, [now = parts_.system.clock.now()](const Replaced& each) {
+    if (each.rows.use_count() > 1) return false;
+    // A backup job may still be reading the file. Its close then frees the space.
+    if (!each.rows->file().is_only_handle()) return true;
+    if (now - each.since < kLateOpenTime) return false;
+    base::free_in_steps(each.rows->file());
+    return true;
+  });
 }
 
 absl::StatusOr<std::unique_ptr<CheckpointFile>> DatabaseWriter::adopt(

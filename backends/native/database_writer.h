@@ -88,7 +88,11 @@ class DatabaseWriter {
 
   const DatabaseWriterParts parts_;
   std::atomic<uint64_t> saved_index_, saved_bytes_;
-  std::vector<std::shared_ptr<values::RowFile>> replaced_;
+  struct Replaced {
+    std::shared_ptr<values::RowFile> rows;
+    base::MonotonicTime since;
+  };
+  std::vector<Replaced> replaced_;
   bool sync_failed_ = false;
   std::weak_ptr<Database> last_saved_;  // so it is not being loaded
   Scrubber scrubber_;

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -112,6 +113,7 @@ func TestAReaderKeepsTheDatabaseFileThatItOpened(t *testing.T) {
 	opened, err := file.Stat()
 	must(t, err)
 	defragment()
+	time.Sleep(2 * time.Second) // a file without readers is truncated a second after it was replaced
 	if size, err := io.Copy(io.Discard, file); size != opened.Size() || size < 10_000_000 {
 		t.Errorf("read %d of %d bytes: %v", size, opened.Size(), err)
 	}

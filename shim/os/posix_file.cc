@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <climits>
+#include <csignal>
 #include <cstdlib>
 #include <utility>
 
@@ -105,6 +106,18 @@ class PosixFile : public base::File {
     if (::fstat(fd_, &info) != 0) return failed("fstat", path_);
     out = info.st_nlink;
     return {};
+  }
+
+  // Linux grants a write lease only to a file's only handle. It cannot see readers on other hosts,
+  // or beneath an overlay, so only local file systems count.
+  bool is_only_handle() override {
+    struct statfs info {};
+    if (::fstatfs(fd_, &info) != 0) return false;
+    const bool local = info.f_type == EXT4_SUPER_MAGIC || info.f_type == XFS_SUPER_MAGIC ||
+                       info.f_type == BTRFS_SUPER_MAGIC;
+    // An open() during the lease signals its holder, by default with the fatal SIGIO.
+    return local && ::fcntl(fd_, F_SETSIG, SIGURG) == 0 && ::fcntl(fd_, F_SETLEASE, F_WRLCK) == 0 &&
+           ::fcntl(fd_, F_SETLEASE, F_UNLCK) == 0;
   }
 
   // As etcd: an open-file-description lock on the whole file, flock where the kernel has none.

@@ -1,7 +1,11 @@
 // The real files keep the contract of api/base/file.h.
 #include "shim/os/posix_file.h"
 
+#include <fcntl.h>
 #include <gtest/gtest.h>
+#include <linux/magic.h>
+#include <sys/mman.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -39,6 +43,25 @@ TEST_F(PosixFileTest, WritesReadsTruncatesAllocates) {
   EXPECT_EQ(out, "he");
   ASSERT_TRUE(file->sync_all().ok());
   ASSERT_TRUE(files_->sync_dir(dir_).ok());
+}
+
+TEST_F(PosixFileTest, NoticesOtherHandlesAndMappings) {
+  std::unique_ptr<base::File> file;
+  ASSERT_TRUE(files_->open(path("a"), OpenMode::kCreateNew, 0600, file).ok());
+  ASSERT_TRUE(file->write_at(0, "hello").ok());
+  const int reader = ::open(path("a").c_str(), O_RDONLY | O_CLOEXEC);
+  ASSERT_TRUE(files_->remove(path("a")).ok());
+  EXPECT_FALSE(file->is_only_handle());
+  void* mapping = ::mmap(nullptr, 5, PROT_READ, MAP_SHARED, reader, 0);
+  ASSERT_NE(mapping, MAP_FAILED);
+  ::close(reader);
+  EXPECT_FALSE(file->is_only_handle());
+  ::munmap(mapping, 5);
+  struct statfs info {};
+  ASSERT_EQ(::statfs(dir_.c_str(), &info), 0);
+  EXPECT_EQ(file->is_only_handle(), info.f_type == EXT4_SUPER_MAGIC ||
+                                        info.f_type == XFS_SUPER_MAGIC ||
+                                        info.f_type == BTRFS_SUPER_MAGIC);
 }
 
 TEST_F(PosixFileTest, CountsNames) {
