@@ -38,7 +38,9 @@ class SnapshotSource final : public Source {
     if (error.ok()) error = file->size(size);
     if (!error.ok()) return error.status();
     KEELSON_RETURN_IF_ERROR(check_digest(*file, size));
-    return base::with_context(path_, open_rows(std::move(file)));
+    KEELSON_RETURN_IF_ERROR(base::with_context(path_, open_rows(std::move(file))));
+    // A copy of a running member's file has no SHA-256, and may be torn.
+    return has_trailer(size) ? absl::OkStatus() : base::with_context(path_, rows_->check_pages());
   }
 
   absl::Status load(State& state) override {

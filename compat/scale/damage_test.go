@@ -7,6 +7,8 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -54,6 +56,10 @@ func TestATornCopyIsRejected(t *testing.T) {
 		copy(content[offset:], replacement)
 		return content
 	}
+	migrate := func(t *testing.T) ([]byte, error) {
+		return exec.CommandContext(bounded(t), s.Binary, "migrate", "--skip-hash-check", "--from=snapshot:"+path,
+			"--to=snapshot:"+filepath.Join(t.TempDir(), "copy.db")).CombinedOutput()
+	}
 	for name, content := range map[string][]byte{
 		"half of the file":           whole[:len(whole)/2],
 		"no last page":               whole[:len(whole)-pageSize],
@@ -76,9 +82,15 @@ func TestATornCopyIsRejected(t *testing.T) {
 			if !bytes.Equal(readFile(t, path), content) {
 				t.Error("the server changed the file")
 			}
+			if output, err := migrate(t); err == nil || !damageReport.Match(output) {
+				t.Errorf("migrate does not report a corrupt file: %v\n%s", err, output)
+			}
 		})
 	}
 	must(t, os.WriteFile(path, whole, 0o600))
+	if output, err := migrate(t); err != nil {
+		t.Errorf("migrate rejects the whole file: %v\n%s", err, output)
+	}
 	must(t, s.Start())
 	d.list(t, connect(t, s), d.keys())
 }
