@@ -25,22 +25,26 @@ func cpuTime(pids []int) (time.Duration, error) {
 	return total, nil
 }
 
-// awaitIdle waits until each process uses under 3 % of a core on average, or for 30 s. It gives the CPU time that
-// they spent before they were idle.
+// awaitIdle waits until the processes have each used under 3 % of a core for longer than Keelson's checkpoint
+// interval, or for 30 s. It gives the CPU time that they spent while they were not idle.
 func awaitIdle(pids []int) (time.Duration, error) {
 	const step, limit = 200 * time.Millisecond, 30 * time.Second
+	quiet := 3 * time.Second
+	if *short {
+		quiet = step
+	}
 	idle := time.Duration(len(pids)) * step * 3 / 100
-	first, err := cpuTime(pids)
-	last := first
-	for end := time.Now().Add(limit); err == nil && time.Now().Before(end); {
+	last, err := cpuTime(pids)
+	var busy time.Duration
+	for start, since := time.Now(), time.Now(); err == nil && time.Since(since) < quiet && time.Since(start) < limit; {
 		time.Sleep(step)
 		var now time.Duration
-		if now, err = cpuTime(pids); now-last < idle {
-			break
+		if now, err = cpuTime(pids); now-last >= idle {
+			busy, since = busy+now-last, time.Now()
 		}
 		last = now
 	}
-	return last - first, err
+	return busy, err
 }
 
 // memoryMiB gives the resident memory of a process, and the part of it that is not backed by a file.
