@@ -97,7 +97,7 @@ void Raft::handle_append(Message& message) {
     response.log_term = hint.term;
   } else {
     const Index last = Index(prev.value() + message.entries.size());
-    // This needs no response. If it was a probe, the leader repeats it after the next heartbeat.
+    // This needs no response. An older leader repeats such a probe after the next heartbeat.
     const bool only_commits = message.entries.empty() && std::min(message.commit, last) > commit_;
     append_from_leader(message);
     commit_to(KEELSON_INJECTED(has_bug(InjectedBug::kCommitUnchecked))
