@@ -48,7 +48,9 @@ bool reads_one_key(const model::Command& command) {
     return reads_one_key(std::get<model::RangeRequest>(op));
   };
   const auto& txn = std::get<model::TxnRequest>(command.body);
-  return std::ranges::all_of(txn.success, single) && std::ranges::all_of(txn.failure, single);
+  const auto compares_one = [](const model::Compare& compare) { return compare.range().single(); };
+  return std::ranges::all_of(txn.compare, compares_one) &&
+         std::ranges::all_of(txn.success, single) && std::ranges::all_of(txn.failure, single);
 }
 
 // etcd's rule: only a flat list of serializable ranges in both branches needs no barrier.
@@ -76,7 +78,7 @@ class OpenRead {
 class HeldCursor final : public model::RangeCursor {
  public:
   HeldCursor(std::shared_ptr<EngineLoan> loan, std::unique_ptr<model::RangeCursor> cursor,
-             base::Gauge& open, ReadTimer& timer, DiskReaders& readers)
+             base::Gauge& open, ReadTimer& timer, ReadPool& readers)
       : open_(open),
         loan_(std::move(loan)),
         cursor_(std::move(cursor)),
@@ -114,7 +116,7 @@ class HeldCursor final : public model::RangeCursor {
   std::shared_ptr<EngineLoan> loan_;
   std::unique_ptr<model::RangeCursor> cursor_;
   ReadTimer& timer_;
-  DiskReaders& readers_;
+  ReadPool& readers_;
   base::Duration spent_{0};
   bool last_ = false;
 };
@@ -128,16 +130,17 @@ void answer(std::vector<WaitingRead> reads, model::Error error) {
 Reads::Reads(Common& common, const std::function<void()>& wake)
     : common_(common),
       timer_(common.parts.clock, common.parts.metrics),
+      cached_readers_(common.parts.threads, common.parts.clock, "store-read", kRangeReaders, [] {}),
       key_readers_(common.parts.threads, common.parts.clock, "disk-get", kKeyReaders, wake),
       range_readers_(common.parts.threads, common.parts.clock, "disk-list", kRangeReaders, wake) {}
 
 void Reads::start() {
-  worker_.start(common_.parts.threads, "store-read");
+  cached_readers_.start();
   key_readers_.start();
   range_readers_.start();
 }
 void Reads::stop() {
-  worker_.stop();
+  cached_readers_.stop();
   key_readers_.stop();
   range_readers_.stop();
 }
@@ -186,7 +189,7 @@ template <class Request>
 void Reads::respond(Request request, ReadTimer::Read read, base::Done<model::Reply> done) {
   model::Reply reply = evaluate(request, read, engine::Evicted::kFail);
   if (reply.error != model::Error::kValueEvicted) return std::move(done)(std::move(reply));
-  DiskReaders& readers = reads_one_key(request) ? key_readers_ : range_readers_;
+  ReadPool& readers = reads_one_key(request) ? key_readers_ : range_readers_;
   readers.post(kMaxReadQueueTime, [this, request = std::move(request), read,
                                    done = std::move(done)](model::Error error) mutable {
     std::move(done)(error != model::Error::kNone ? model::Reply::failed(error)
@@ -226,7 +229,8 @@ void Reads::after_barrier(auto done, bool heavy) {
     absl::AnyInvocable<void(model::Error)&&> later = std::move(done);
     if (heavy) {
       later = [this, inner = std::move(later)](model::Error error) mutable {
-        worker_.post([inner = std::move(inner), error]() mutable { std::move(inner)(error); });
+        if (error != model::Error::kNone) return std::move(inner)(error);
+        cached_readers_.post(kMaxReadQueueTime, std::move(inner));
       };
     }
     if (visible) return std::move(later)(model::Error::kNone);
@@ -287,6 +291,7 @@ void Reads::txn(model::Command command, base::Done<model::Reply> done) {
       !common_.slot.read()->is_placeholder()) {
     return respond(std::move(command), read, std::move(done));
   }
+  const bool heavy = !reads_one_key(command);
   after_barrier(
       [this, command = std::move(command), read,
        done = std::move(done)](model::Error error) mutable {
@@ -296,7 +301,7 @@ void Reads::txn(model::Command command, base::Done<model::Reply> done) {
         }
         respond(std::move(command), read, std::move(done));
       },
-      true);
+      heavy);
 }
 
 void Reads::open_stream(const model::RangeRequest& request,

@@ -10,10 +10,9 @@
 #include "api/model/store.h"
 #include "backends/store/apply/turn.h"
 #include "backends/store/common.h"
+#include "backends/store/read/read_pool.h"
 #include "backends/store/read/read_timer.h"
 #include "backends/store/read/read_waiters.h"
-#include "backends/store/values/disk_readers.h"
-#include "backends/store/worker.h"
 
 namespace keelson::store {
 
@@ -63,8 +62,8 @@ class Reads {
   Common& common_;
   ReadTimer timer_;
   ReadWaiters waiters_;
-  Worker worker_;
-  DiskReaders key_readers_, range_readers_;  // apart, so that lists do not delay gets
+  ReadPool cached_readers_;               // for ranges that waited for a barrier; these never block
+  ReadPool key_readers_, range_readers_;  // apart, so that lists do not delay gets
 };
 
 }  // namespace keelson::store

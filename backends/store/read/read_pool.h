@@ -1,4 +1,4 @@
-// The threads on which requests wait for evicted values.
+// The threads for reads that take long: those that wait for evicted values, and ranges.
 #pragma once
 
 #include <condition_variable>
@@ -18,14 +18,14 @@ namespace keelson::store {
 
 // Thread-safe. Threads are started on demand. Before start() and after stop(), a job runs in
 // post().
-class DiskReaders {
+class ReadPool {
  public:
   // A job that gets an error must fail its request with that, and not touch the disk.
   using Job = absl::AnyInvocable<void(model::Error) &&>;
 
   // `after_job` runs after each job, on its thread.
-  DiskReaders(base::Threads& threads, const base::Clock& clock, std::string name,
-              size_t max_threads, std::function<void()> after_job);
+  ReadPool(base::Threads& threads, const base::Clock& clock, std::string name, size_t max_threads,
+           std::function<void()> after_job);
 
   void start();
   // The job gets kRequestTooManyRequests if the queue is full, kTimeout if no thread was free

@@ -1,4 +1,4 @@
-#include "backends/store/values/disk_readers.h"
+#include "backends/store/read/read_pool.h"
 
 #include <utility>
 
@@ -7,20 +7,20 @@ namespace {
 constexpr size_t kMaxWaitingJobs = 20'000;
 }  // namespace
 
-DiskReaders::DiskReaders(base::Threads& threads, const base::Clock& clock, std::string name,
-                         size_t max_threads, std::function<void()> after_job)
+ReadPool::ReadPool(base::Threads& threads, const base::Clock& clock, std::string name,
+                   size_t max_threads, std::function<void()> after_job)
     : threads_(threads),
       clock_(clock),
       name_(std::move(name)),
       max_threads_(max_threads),
       after_job_(std::move(after_job)) {}
 
-void DiskReaders::start() {
+void ReadPool::start() {
   const base::Lock lock(mutex_);
   running_ = true;
 }
 
-void DiskReaders::post(base::Duration timeout, Job job) {
+void ReadPool::post(base::Duration timeout, Job job) {
   base::Lock lock(mutex_);
   if (!running_ || jobs_.size() >= kMaxWaitingJobs) {
     const model::Error error =
@@ -34,7 +34,7 @@ void DiskReaders::post(base::Duration timeout, Job job) {
   wake_.notify_one();
 }
 
-void DiskReaders::stop() {
+void ReadPool::stop() {
   std::vector<std::unique_ptr<base::Thread>> joined;  // after the lock is released
   const base::Lock lock(mutex_);
   running_ = false;
@@ -42,7 +42,7 @@ void DiskReaders::stop() {
   wake_.notify_all();
 }
 
-void DiskReaders::run() {
+void ReadPool::run() {
   base::Lock lock(mutex_);
   while (true) {
     ++idle_;
