@@ -18,19 +18,23 @@ constexpr uint64_t kMinLoadBytesPerSecond = uint64_t{4} << 20;
 constexpr base::Duration kCaughtUpAfter = std::chrono::seconds(10);
 // The disk is short when it has no room for this many more segments.
 constexpr uint64_t kMinFreeSegments = 4;
+// A snapshot that this member could not produce would most likely fail again, near its end.
+constexpr base::Duration kUnreadableRetryDelay = std::chrono::seconds(30);
 
 class CountingSink final : public node::BodySink {
  public:
   CountingSink(node::BodySink& sink, std::atomic<uint64_t>& bytes) : sink_(sink), bytes_(bytes) {}
   bool write(std::string_view chunk) override {
     bytes_ += chunk.size();
-    return sink_.write(chunk);
+    failed_ = failed_ || !sink_.write(chunk);
+    return !failed_;
   }
-  bool aborted() override { return sink_.aborted(); }
+  bool aborted() override { return failed_ || sink_.aborted(); }
 
  private:
   node::BodySink& sink_;
   std::atomic<uint64_t>& bytes_;
+  bool failed_ = false;
 };
 }  // namespace
 
@@ -45,9 +49,12 @@ void CatchUp::begin(node::OutgoingSnapshot& snapshot) {
   const Index index = snapshot.message.snapshot->index;
   const wal::EntryTerms terms(raft.log(), index);
   const auto bytes = std::make_shared<std::atomic<uint64_t>>(0);
-  snapshot.write = [write = std::move(snapshot.write), bytes](node::BodySink& sink) {
+  snapshot.write = [write = std::move(snapshot.write), bytes,
+                    unreadable = unreadable_](node::BodySink& sink) {
     CountingSink counted(sink, *bytes);
-    return write(counted);
+    const bool written = write(counted);
+    if (!written && !counted.aborted()) *unreadable = true;
+    return written;
   };
   auto source = std::make_shared<wal::EntryReader>(parts_.system.files, parts_.wal_dir, terms);
   sending_[member] = index;
@@ -56,10 +63,14 @@ void CatchUp::begin(node::OutgoingSnapshot& snapshot) {
   parts_.node.set_stored_entries(member, index);
 }
 
-void CatchUp::on_snapshot_sent(MemberId member, bool succeeded) {
-  const auto sent = sending_.extract(member);
-  if (sent.empty()) return;
-  parts_.node.report_snapshot(member, succeeded ? sent.mapped() : Index());
+void CatchUp::on_snapshot_sent(MemberId member, Index index, bool succeeded) {
+  if (unreadable_->exchange(false))
+    next_snapshot_ = parts_.system.clock.now() + kUnreadableRetryDelay;
+  // A transfer of an earlier term may end while the current one runs.
+  const auto sent = sending_.find(member);
+  if (sent == sending_.end() || sent->second != index) return;
+  sending_.erase(sent);
+  parts_.node.report_snapshot(member, succeeded ? index : Index());
   if (!succeeded) {
     followers_.erase(member);
     parts_.node.set_stored_entries(member, std::nullopt);

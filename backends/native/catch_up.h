@@ -38,11 +38,13 @@ class CatchUp {
  public:
   explicit CatchUp(CatchUpParts parts);
 
+  // False for a while after this member has failed to produce a snapshot.
+  bool may_send_snapshot() const { return parts_.system.clock.now() >= next_snapshot_; }
   // Starts to retain the entries after `snapshot` for its recipient, and wraps `snapshot.write` to
   // learn its size. REQUIRES: this member leads, and the snapshot's index is in Raft's log.
   void begin(node::OutgoingSnapshot& snapshot);
   // Reports the end of the transfer, to Raft too.
-  void on_snapshot_sent(MemberId member, bool succeeded);
+  void on_snapshot_sent(MemberId member, Index index, bool succeeded);
 
   // Adds a task to `inputs` that sends what has been read, and starts further reads.
   void add_work(node::Inputs& inputs);
@@ -82,7 +84,9 @@ class CatchUp {
   std::map<MemberId, Index> sending_;  // snapshots in transfer, which may outlast their retention
   std::map<MemberId, Follower> followers_;
   bool retaining_ = false;  // the WAL was last told to retain something
-  base::MonotonicTime next_disk_check_;
+  // Set by the thread of a transfer that failed here, and not at the peer.
+  const std::shared_ptr<std::atomic<bool>> unreadable_ = std::make_shared<std::atomic<bool>>(false);
+  base::MonotonicTime next_snapshot_, next_disk_check_;
   CatchUpReader reader_;
 };
 

@@ -52,7 +52,9 @@ NativeLog::NativeLog(NativeOptions options, NativeParts parts)
                  [this] { inbox_.run([this] { node_->no_space_for_snapshot(); }); }},
                 inbox_,
                 {[this]() -> node::Node& { return *node_; },
-                 [this](MemberId to, bool whole) { catch_up_->on_snapshot_sent(to, whole); },
+                 [this](MemberId to, Index index, bool whole) {
+                   catch_up_->on_snapshot_sent(to, index, whole);
+                 },
                  // Every reconnect reports the removal again; keep the first time.
                  [this] { removed_ = removed_.value_or(parts_.clock.now()); }}),
       random_(options_.seed),

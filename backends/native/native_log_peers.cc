@@ -49,7 +49,8 @@ Index NativeLog::applied() {
 void NativeLog::on_snapshot_needed(core::Message message) {
   KEELSON_CHECK(network_ != nullptr, "a member with peers has a network");
   const MemberId to = message.to;
-  std::shared_ptr<const backends::CheckpointSource> source = listener_->checkpoint();
+  std::shared_ptr<const backends::CheckpointSource> source;
+  if (catch_up_->may_send_snapshot()) source = listener_->checkpoint();
   if (source == nullptr || source->index() < node_->raft().log().before().index) {
     return node_->report_snapshot(to, Index());  // Raft asks again
   }

@@ -25,9 +25,9 @@ void PeerReceiver::on_unreachable(MemberId member) {
   inbox_.run([this, member] { callbacks_.node().report_unreachable(member); });
 }
 
-void PeerReceiver::on_snapshot_sent(MemberId member, bool succeeded) {
+void PeerReceiver::on_snapshot_sent(MemberId member, Index index, bool succeeded) {
   if (closed_) return;
-  inbox_.run([this, member, succeeded] { callbacks_.snapshot_sent(member, succeeded); });
+  inbox_.run([=, this] { callbacks_.snapshot_sent(member, index, succeeded); });
 }
 
 void PeerReceiver::on_removed() {

@@ -18,7 +18,7 @@ class PeerReceiver final : public node::Inbound {
   // Called on the log thread.
   struct Callbacks {
     std::function<node::Node&()> node;
-    std::function<void(MemberId, bool)> snapshot_sent;
+    std::function<void(MemberId, Index, bool)> snapshot_sent;
     std::function<void()> removed;
   };
   PeerReceiver(const ReceivingParts& parts, node::Inbox& inbox, Callbacks callbacks)
@@ -27,7 +27,7 @@ class PeerReceiver final : public node::Inbound {
   void on_message(core::Message message) override;
   std::unique_ptr<node::IncomingSnapshot> on_snapshot(core::Message message) override;
   void on_unreachable(MemberId member) override;
-  void on_snapshot_sent(MemberId member, bool succeeded) override;
+  void on_snapshot_sent(MemberId member, Index index, bool succeeded) override;
   void on_removed() override;
   // Drops everything that arrives from now on.
   void close() { closed_ = true; }

@@ -58,8 +58,8 @@ class Inbound {
   virtual std::unique_ptr<IncomingSnapshot> on_snapshot(core::Message message) = 0;
   // Messages to `member` may have been lost.
   virtual void on_unreachable(MemberId member) = 0;
-  // Reports whether `member` received the whole snapshot.
-  virtual void on_snapshot_sent(MemberId member, bool succeeded) = 0;
+  // Reports whether `member` received the whole snapshot at `index`.
+  virtual void on_snapshot_sent(MemberId member, Index index, bool succeeded) = 0;
   // A peer reports that this member was permanently removed from the cluster.
   virtual void on_removed() = 0;
 };

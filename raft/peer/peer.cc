@@ -35,6 +35,7 @@ void Peer::send(const core::Message& message) {
 }
 
 void Peer::send_snapshot(node::OutgoingSnapshot snapshot) {
+  const Index index = snapshot.message.snapshot->index;
   const auto sender = std::make_shared<SnapshotSender>(state_, std::move(snapshot));
   {
     const base::Lock lock(mutex_);
@@ -45,7 +46,7 @@ void Peer::send_snapshot(node::OutgoingSnapshot snapshot) {
       return;
     }
   }
-  state_->context.filter.node().on_snapshot_sent(state_->id, false);
+  state_->context.filter.node().on_snapshot_sent(state_->id, index, false);
 }
 
 base::MonotonicTime Peer::tick(base::MonotonicTime now) {

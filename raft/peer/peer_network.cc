@@ -141,7 +141,7 @@ void PeerNetwork::send_snapshot(node::OutgoingSnapshot snapshot) {
   const MemberId to = snapshot.message.to;
   const std::shared_ptr<Peer> peer = impl_->peers().find(to);
   if (peer == nullptr || peer->provisional())
-    return impl_->filter().node().on_snapshot_sent(to, false);
+    return impl_->filter().node().on_snapshot_sent(to, snapshot.message.snapshot->index, false);
   peer->send_snapshot(std::move(snapshot));
 }
 

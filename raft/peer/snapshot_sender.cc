@@ -135,9 +135,10 @@ void SnapshotSender::run() {
   const Context& context = peer_->context;
   const base::MonotonicTime start = context.clock.now();
   const PeerMetrics::Snapshots& metrics = peer_->metrics.snapshots_out;
+  const Index index = snapshot_.message.snapshot->index;
   metrics.in_flight.add(1);
   KEELSON_LOG(context.logger, kInfo, "sending database snapshot", {"remote-peer-id", id},
-              {"snapshot-index", snapshot_.message.snapshot->index.value()});
+              {"snapshot-index", index.value()});
   const std::optional<PeerState::Address> address = peer_->address();
   const std::string error =
       address ? check_post_response(*peer_, post(*address)) : std::string("peer has no valid URL");
@@ -156,7 +157,7 @@ void SnapshotSender::run() {
   }
   (error.empty() ? metrics.succeeded : metrics.failed).add();
   metrics.in_flight.add(-1);
-  context.filter.node().on_snapshot_sent(peer_->id, error.empty());
+  context.filter.node().on_snapshot_sent(peer_->id, index, error.empty());
 }
 
 base::HttpResult SnapshotSender::post(const PeerState::Address& address) {

@@ -178,12 +178,12 @@ void Network::arrive(Parcel parcel) {
 // The sender is told what became of it, whatever happens: its connection ends with the receiver.
 void Network::arrive_snapshot(Parcel parcel) {
   const auto tell = [this, from = parcel.from, to = parcel.message.to,
-                     body = parcel.body](bool whole) {
+                     index = parcel.message.snapshot->index, body = parcel.body](bool whole) {
     const auto sender = sides_.find(from);
     if (sender == sides_.end()) return;
     Side* side = sender->second;
     if (side->bodies.erase(body.lock()) == 0) return;  // of an earlier life
-    side->machine.arrive([side, to, whole] { side->inbound.on_snapshot_sent(to, whole); });
+    side->machine.arrive([=] { side->inbound.on_snapshot_sent(to, index, whole); });
   };
   Side* side = reached(parcel.from, parcel.message.to);
   if (side == nullptr || random_.chance(weather.lost)) return tell(false);

@@ -109,6 +109,7 @@ class LocalNetwork {
         inbound_[to]->on_message(std::move(parcel.message));
       return;
     }
+    const Index index = parcel.message.snapshot->index;
     bool whole = false;
     if (lost_snapshots_ > 0) {
       --lost_snapshots_;
@@ -120,7 +121,7 @@ class LocalNetwork {
         intake->finish([&](const absl::Status& status) { whole = status.ok(); });
     }
     ++(whole ? snapshots_ : failed_snapshots_);
-    if (inbound_.contains(parcel.from)) inbound_[parcel.from]->on_snapshot_sent(to, whole);
+    if (inbound_.contains(parcel.from)) inbound_[parcel.from]->on_snapshot_sent(to, index, whole);
   }
 
   std::map<MemberId, node::Inbound*> inbound_;

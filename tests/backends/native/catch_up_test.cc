@@ -132,6 +132,20 @@ TEST_F(CatchUpTest, OneSnapshotSufficesAfterASlowTransferAndLoad) {
   EXPECT_FALSE(logged(kGaveUp));
 }
 
+TEST_F(CatchUpTest, IgnoresTheFailureOfATransferOfAnEarlierTerm) {
+  start_transfer();
+  network_.cut_off(id(follower_), true);
+  for (const int to : {follower_ % 3 + 1, leader_}) {
+    members_[leader()]->log->move_leadership(id(to), [](model::Error) {});
+    ASSERT_TRUE(run_until([&] { return leader() == to; }));
+  }
+  network_.cut_off(id(follower_), false);
+  ASSERT_TRUE(run_until([&] { return network_.held_snapshots() == 2; }));
+  network_.lose_snapshots(1);
+  write_past_a_checkpoint();
+  EXPECT_EQ(finish(), 1);
+}
+
 TEST_F(CatchUpTest, SurvivesLostMessagesUnderLoadWithinTheFlowLimits) {
   start_transfer();
   write_past_a_checkpoint();
@@ -199,6 +213,17 @@ TEST_F(CatchUpTest, DecryptsEntries) {
   write_past_a_checkpoint();
   for (const std::string& name : segments())
     EXPECT_EQ(disk().contents("/data/member/wal/" + name).find(kSecret), std::string::npos);
+  EXPECT_EQ(finish(), 1);
+}
+
+TEST_F(CatchUpTest, ALeaderThatCannotReadItsStoreDoesNotRetryAtOnce) {
+  start_transfer();
+  members_[leader_]->listener->read_error = absl::DataLossError("a corrupt value");
+  network_.lose_snapshots(1);
+  network_.hold_snapshots(false);
+  wait(seconds(20));
+  EXPECT_EQ(network_.failed_snapshots(), 2);
+  members_[leader_]->listener->read_error = absl::OkStatus();
   EXPECT_EQ(finish(), 1);
 }
 

@@ -61,6 +61,8 @@ class HistorySource : public backends::CheckpointSource {
     }
   }
   Revision compacted() const override { return -1; }
+  absl::Status failure() const override { return error; }
+  absl::Status error;
   static std::string be64(uint64_t v) {
     std::string out(8, '\0');
     base::store_be64(out.data(), v);
@@ -124,10 +126,13 @@ class HistoryListener : public backends::LogListener {
       return nullptr;
     }
     ++checkpoints_;
-    return std::make_unique<HistorySource>(history_, roster_);
+    auto source = std::make_unique<HistorySource>(history_, roster_);
+    source->error = read_error;
+    return source;
   }
 
-  absl::Status refuses;  // set before the start
+  absl::Status read_error;  // of the sources; set only while no thread runs
+  absl::Status refuses;     // set before the start
 
   // The next ones cannot be had, as while compaction removes rows.
   void withhold_checkpoints(int count) {

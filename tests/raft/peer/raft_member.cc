@@ -176,7 +176,7 @@ class Member final : public node::Inbound {
   void on_unreachable(MemberId member) override {
     tasks_.add([=, this] { raft_.report_unreachable(member); });
   }
-  void on_snapshot_sent(MemberId, bool) override {}
+  void on_snapshot_sent(MemberId, Index, bool) override {}
   void on_removed() override { say("removed"); }
 
   const std::unique_ptr<base::Random> random_ = os::make_system_random();

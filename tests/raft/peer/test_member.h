@@ -62,7 +62,7 @@ class TestNode final : public node::Inbound {
   void on_unreachable(MemberId member) override {
     change([&] { unreachable.push_back(member); });
   }
-  void on_snapshot_sent(MemberId member, bool whole) override {
+  void on_snapshot_sent(MemberId member, Index, bool whole) override {
     change([&] { sent.emplace_back(member, whole); });
   }
   void on_removed() override {
