@@ -56,6 +56,7 @@ class File {
     return {};
   }
   // Whether it is certain that no other handle or mapping of the file exists, in any process.
+  // Handles that cannot read (O_PATH) do not count.
   virtual bool is_only_handle() { return false; }
   // Exclusive lock held until close. etcd's kinds: an OFD lock on WAL segments, flock on the db.
   // EWOULDBLOCK when another process holds it. A file that was opened to be read gets a shared one

@@ -53,9 +53,6 @@ void DatabaseFile::decrypt_with(std::shared_ptr<const crypt::Keys> keys) {
 bool DatabaseFile::can_append(const backends::CheckpointSource& source, const crypt::Keys& keys) {
   if (!contents_) return false;
   if (contents_->pages.txid == 0) return true;
-  // A backup by hard links must keep its content.
-  uint64_t names = 0;
-  if (!rows_->file().names(names).ok() || names > 1) return false;
   return source.removed_through() <= contents_->revision &&
          (keys.encrypts() || !contents_->encrypted) && has_seeds(keys.keyring(), contents_->seeds);
 }

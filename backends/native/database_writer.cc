@@ -79,11 +79,8 @@ std::optional<RoomToLeave> DatabaseWriter::room_to_leave() const {
 // For `bytes` more, besides what is left to the log.
 IoError DatabaseWriter::check_room(uint64_t bytes) const {
   const std::optional<RoomToLeave> room = room_to_leave();
-  const std::string folder = parts_.directory.snapshots();
-  uint64_t free = 0;
-  if (!parts_.system.files.free_bytes(folder, free).ok()) return {};
-  if (free >= bytes + (room ? room->bytes : 0)) return {};
-  return {ENOSPC, "reserving disk space for the write-ahead log in " + folder};
+  const uint64_t needed = bytes + (room ? room->bytes : 0);
+  return RoomToLeave{parts_.system.files, parts_.directory.snapshots(), needed}.check();
 }
 
 // False if somebody has removed the file, moved it away or put another in its place.
@@ -93,6 +90,18 @@ bool DatabaseWriter::has_name(const DatabaseFile& file) const {
       parts_.system.files.open(parts_.directory.database(), base::OpenMode::kRead, 0, named);
   // A lack of descriptors says nothing about the name.
   return error.ok() ? file.is_visible_in(*named) : error.code != ENOENT;
+}
+
+// A backup by hard links must keep its content.
+bool DatabaseWriter::is_linked(const DatabaseFile& file) {
+  uint64_t names = 0;
+  const bool linked = !file.rows()->file().names(names).ok() || names > 1;
+  if (!std::exchange(linked_, linked) && linked) {
+    KEELSON_LOG(parts_.system.logger, kWarn,
+                "the database file has another hard link; writing a new one",
+                {"path", parts_.directory.database()});
+  }
+  return linked;
 }
 
 IoError DatabaseWriter::prepare_record(const backends::CheckpointSource& source,
@@ -117,7 +126,7 @@ IoError DatabaseWriter::append(wal::SnapshotRecord* record) {
   const std::shared_ptr<const crypt::Keys> keys = parts_.encryption.keys();
   DatabaseFile* file = state.database->file.get();
   IoError cannot_append{kCannotAppend, "appending to " + parts_.directory.database()};
-  if (file == nullptr || !file->can_append(source, *keys)) return cannot_append;
+  if (file == nullptr || !file->can_append(source, *keys) || is_linked(*file)) return cannot_append;
   const bool changed = source.index() != saved_index();
   // Pacing looks at the room only after many bytes. A small file may use it, as its rewrite does.
   if (changed && saved_bytes_ > kSyncEvery) {
@@ -214,6 +223,8 @@ IoError DatabaseWriter::rewrite(wal::SnapshotRecord& record, absl::FunctionRef<b
   const base::MonotonicTime started = parts_.system.clock.now();
   const State pinned = with_database(parts_.listener.checkpoint());
   if (pinned.source == nullptr) return state_unavailable();
+  // The new file may need their space, so this does not wait until it can be freed in steps.
+  std::erase_if(replaced_, [](const Replaced& each) { return each.rows.use_count() == 1; });
   const uint64_t bytes_before = saved_bytes_;
   const auto least_bytes = static_cast<uint64_t>(pinned.source->key_totals().bytes);
   IoError error = least_bytes > kSyncEvery ? check_room(least_bytes) : IoError{};

@@ -77,6 +77,7 @@ class DatabaseWriter {
   std::optional<RoomToLeave> room_to_leave() const;
   base::IoError check_room(uint64_t bytes) const;
   bool has_name(const DatabaseFile& file) const;
+  bool is_linked(const DatabaseFile& file);
   base::IoError prepare_record(const backends::CheckpointSource& source,
                                wal::SnapshotRecord& record) const;
   base::IoError fill(DatabaseFile& file, const State& pinned,
@@ -93,6 +94,7 @@ class DatabaseWriter {
     base::MonotonicTime since;
   };
   std::vector<Replaced> replaced_;
+  bool linked_ = false;  // at the last look
   bool sync_failed_ = false;
   std::weak_ptr<Database> last_saved_;  // so it is not being loaded
   Scrubber scrubber_;

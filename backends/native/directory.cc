@@ -116,7 +116,7 @@ IoError Directory::install_database(const std::string& path, std::unique_ptr<bas
   IoError error = file->lock_flock();
   if (error.ok()) error = parts_.files.rename(path, database());
   if (!error.ok()) return error;
-  // The old file is closed but never truncated: a backup job may still be reading it.
+  // The old file is only closed: a backup job may still be reading it.
   db_lock_ = std::move(file);
   return parts_.files.sync_dir(snapshots());
 }

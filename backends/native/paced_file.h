@@ -27,6 +27,13 @@ struct RoomToLeave {
   base::FileSystem& files;
   std::string folder;
   uint64_t bytes;
+
+  base::IoError check() const {
+    uint64_t free = 0;
+    if (!files.free_bytes(folder, free).ok() || free >= bytes) return {};
+    return {ENOSPC, folder + " needs " + std::to_string(bytes >> 20) +
+                        " MiB free for the database file and the write-ahead log"};
+  }
 };
 
 // Forwards to `file`, and times the syncs if it has a `clock`. Both outlive it. One thread.
@@ -48,7 +55,7 @@ class PacedFile final : public base::File {
     dirty_ += bytes.size();
     if (dirty_ < sync_every_) return {};
     base::IoError error = sync_data();
-    return error.ok() ? look_at_room() : error;
+    return error.ok() && room_ ? room_->check() : error;
   }
   base::IoError sync_data() override { return sync(&base::File::sync_data); }
   base::IoError sync_all() override { return sync(&base::File::sync_all); }
@@ -68,14 +75,6 @@ class PacedFile final : public base::File {
     if (clock_ != nullptr) longest_sync_ = std::max(longest_sync_, clock_->now() - started);
     sync_failed_ = sync_failed_ || !error.ok();
     return error;
-  }
-
-  base::IoError look_at_room() {
-    uint64_t left = 0;
-    if (!room_) return {};
-    base::IoError error = room_->files.free_bytes(room_->folder, left);
-    if (!error.ok() || left >= room_->bytes) return error;
-    return {ENOSPC, "reserving disk space for the write-ahead log in " + room_->folder};
   }
 
   base::File& file_;

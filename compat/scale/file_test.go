@@ -280,3 +280,21 @@ func TestTheFileShrinksByReplacement(t *testing.T) {
 	}
 	expectHash(t, "the old file", fileHash(t, temporaryFile(t, content)), saved)
 }
+
+func TestAHardLinkKeepsItsContent(t *testing.T) {
+	t.Parallel()
+	s, c := startNative(t)
+	d := newDataset(t, mib)
+	d.writeAll(t, c)
+	awaitCheckpoint(t, s)
+	link := filepath.Join(t.TempDir(), "db")
+	must(t, os.Link(databaseFile(s), link))
+	before := readFile(t, link)
+	d.writeAll(t, c)
+	must(t, s.AwaitLog("the database file has another hard link", patience()))
+	awaitCheckpoint(t, s)
+	time.Sleep(2 * time.Second) // a file without a name is truncated a second after it was replaced
+	if !bytes.Equal(readFile(t, link), before) {
+		t.Error("the linked file has changed")
+	}
+}
