@@ -336,7 +336,7 @@ constexpr FlagSpec kFlags[] = {
      "Memory limit in bytes for the index and the value cache. An index that exceeds it raises the "
      "NOSPACE alarm. 0 means 70% of the machine's or cgroup's memory."},
     {"memory-start-limit-bytes", kUint64, "0", "memory-start-limit-bytes", kBuilt, kKeelson,
-     "Refuse to start if the stored data needs more bytes of memory than this. 0 means 90% of the "
+     "Refuse to start if the index needs more bytes of memory than this. 0 means 90% of the "
      "machine's or cgroup's memory, and at least --memory-limit-bytes."},
     {"value-cache-bytes", kUint64, "0", "value-cache-bytes", kBuilt, kKeelson,
      "Keep at most this many bytes of values in memory, and read the others from disk. 0 means as "

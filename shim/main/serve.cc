@@ -369,6 +369,18 @@ void lock_memory(base::Logger& logger) {
               {"error", base::error_text(status)});
 }
 
+// Otherwise a mistake would show only once the store outgrows its memory.
+void check_value_cache_dir(const ServeOptions& options, const Runtime& runtime) {
+  if (options.value_cache_dir.empty()) return;
+  if (options.backend == "native" || options.backend == "memory") {
+    KEELSON_LOG(runtime.logger, kWarn, "--value-cache-dir has no effect on this backend",
+                {"backend", options.backend});
+  } else if (!runtime.files.exists(options.value_cache_dir)) {
+    KEELSON_LOG(runtime.logger, kWarn, "--value-cache-dir does not exist, so values stay in memory",
+                {"directory", options.value_cache_dir});
+  }
+}
+
 void review_options(ServeOptions& options, base::Logger& logger) {
   if (options.backend == "memory" && options.memory_limit_bytes != 0 &&
       options.quota_bytes > options.memory_limit_bytes) {
@@ -391,6 +403,7 @@ absl::Status serve(ServeOptions options, const Runtime& runtime, const Lifecycle
   if (options.lock_memory) lock_memory(runtime.logger);
   check_directory_permissions(options.data_dir, runtime);
   check_directory_permissions(options.wal_dir, runtime);
+  check_value_cache_dir(options, runtime);
   client::KmsConnector kms;
   crypt::KeyManager key_manager(
       {.file = options.encryption_file, .storage_prefix = options.encryption_prefix},

@@ -24,7 +24,8 @@ class UnreadableValues {
     if (now < next_log_.load()) return;
     next_log_ = now + kLogInterval;
     KEELSON_LOG(logger_, kError, "failed to read a stored value; raising the CORRUPT alarm",
-                {"error", base::error_text(error)});
+                {"error", base::error_text(error)},
+                {"advice", "do not restart the only member of a cluster; see disk_failures.md"});
   }
   // Whether there was a report since the last call.
   bool take() { return pending_.load(std::memory_order_relaxed) && pending_.exchange(false); }

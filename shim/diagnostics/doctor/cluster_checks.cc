@@ -175,10 +175,13 @@ void check_alarms(const Facts& facts, Check check) {
     if (alarm.type == model::AlarmType::kNoSpace) {
       check.add(kCritical, "NOSPACE is raised for " + member + ", so puts are rejected.",
                 "Find what fills the store with `keelson inspect`, delete it and compact, or raise "
-                "the limit. See \"The NOSPACE alarm\" in memory.md.");
+                "the limit. If nothing is full, run `etcdctl alarm disarm`. See \"The NOSPACE "
+                "alarm\" in memory.md.");
     } else if (alarm.type == model::AlarmType::kCorrupt) {
-      check.add(kCritical, "CORRUPT is raised for " + member + ", so requests are rejected.",
-                "Replace that member. See \"Corruption checks\" in maintenance.md.");
+      check.add(
+          kCritical, "CORRUPT is raised for " + member + ", so requests are rejected.",
+          "Replace that member, but do not restart the only one. See \"Corruption checks\" in "
+          "maintenance.md, or disk_failures.md if it logs `failed to read a stored value`.");
     }
   }
   if (!check.has_findings()) check.ok("No alarm is raised.");

@@ -67,7 +67,8 @@ struct LimitText {
   const char *measure, *name, *remedy;
 };
 constexpr LimitText kMemoryText = {"The data's memory", "memory limit",
-                                   "add memory (--memory-limit-bytes)"};
+                                   "add memory (--memory-limit-bytes). Values count too while they "
+                                   "cannot be written to disk; the log then says why"};
 constexpr LimitText kQuotaText = {"The database size", "quota", "raise --quota-backend-bytes"};
 
 void check_limit(int64_t used, int64_t limit, const LimitText& text, Check check) {
