@@ -76,10 +76,14 @@ TEST(Connections, LeaveDescriptorsToTheLog) {
     for (int i = 0; i < 200; ++i) idle.push_back(std::make_unique<Idle>(port));
     EXPECT_TRUE(idle.front()->closed());
     EXPECT_LE(child.open_descriptors(), own + 75 + 20) << "a few may be ahead of those that leave";
-    for (int i = 0; i < 100 && child.open_descriptors() > own + 75; ++i)
+    // One sample decides: the next may fall between an accept and the close that it causes.
+    size_t open = child.open_descriptors();
+    for (int i = 0; i < 500 && (open > own + 75 || open < own + 70); ++i) {
       std::this_thread::sleep_for(std::chrono::milliseconds(10));
-    EXPECT_LE(child.open_descriptors(), own + 75) << "a quarter is the metrics listener's";
-    EXPECT_GE(child.open_descriptors(), own + 70);
+      open = child.open_descriptors();
+    }
+    EXPECT_LE(open, own + 75) << "a quarter is the metrics listener's";
+    EXPECT_GE(open, own + 70);
     EXPECT_THAT(http_get(metrics, "/health"), testing::HasSubstr(R"("health":"true")"));
     idle.clear();
   }
