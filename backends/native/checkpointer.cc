@@ -362,8 +362,9 @@ void Checkpointer::reencrypt() {
     case LogEncryption::Step::kWait:
       return;
     case LogEncryption::Step::kCheckpoint:
-      if (parts_.system.clock.now() >= next_rewrite_ && rewrite_and_log().ok())
-        parts_.encryption.on_checkpoint_saved();
+      if (parts_.system.clock.now() < next_rewrite_ || !rewrite_and_log().ok()) return;
+      parts_.database.close_replaced_at_once();  // it holds what must be gone when this is reported
+      parts_.encryption.on_checkpoint_saved();
       return;
     case LogEncryption::Step::kEndSegment:
       if (begins) {

@@ -223,8 +223,7 @@ IoError DatabaseWriter::rewrite(wal::SnapshotRecord& record, absl::FunctionRef<b
   const base::MonotonicTime started = parts_.system.clock.now();
   const State pinned = with_database(parts_.listener.checkpoint());
   if (pinned.source == nullptr) return state_unavailable();
-  // The new file may need their space, so this does not wait until it can be freed in steps.
-  std::erase_if(replaced_, [](const Replaced& each) { return each.rows.use_count() == 1; });
+  close_replaced_at_once();  // the new file may need the space
   const uint64_t bytes_before = saved_bytes_;
   const auto least_bytes = static_cast<uint64_t>(pinned.source->key_totals().bytes);
   IoError error = least_bytes > kSyncEvery ? check_room(least_bytes) : IoError{};
@@ -281,6 +280,10 @@ void DatabaseWriter::set_failing(bool failing) {
     database_->values->set_failing(failing);
   }
   parts_.listener.on_values_stored();
+}
+
+void DatabaseWriter::close_replaced_at_once() {
+  std::erase_if(replaced_, [](const Replaced& each) { return each.rows.use_count() == 1; });
 }
 
 void DatabaseWriter::close_replaced() {

@@ -57,6 +57,8 @@ class DatabaseWriter {
   void set_failing(bool failing);
   // Closes replaced files that no reader uses any more. That can take long, so no reader should.
   void close_replaced();
+  // The same, without waiting until their space can be freed in steps. It may delay WAL syncs.
+  void close_replaced_at_once();
 
   // Thread-safe. Makes the snapshot at Directory::received(index) the database file of `next`, and
   // returns a reader of it.
