@@ -2,12 +2,10 @@
 # A link to a page that is not installed becomes that page's path in the source tree.
 get_filename_component(keelson_source "${CMAKE_CURRENT_LIST_DIR}" DIRECTORY)
 file(GLOB keelson_pages "${keelson_source}/docs/operating/*.md" "${keelson_source}/SECURITY.md")
-list(FILTER keelson_pages EXCLUDE REGEX "/swap\\.md$")  # which is about ./dev
 foreach(page IN LISTS keelson_pages)
   file(READ "${page}" text)
   string(REPLACE "](docs/operating/" "](" text "${text}")
   string(REPLACE "](../../SECURITY.md" "](SECURITY.md" text "${text}")
-  string(REPLACE "](swap.md" "](../operating/swap.md" text "${text}")
   string(REGEX REPLACE "\\]\\(\\.\\./([^.])" "](../../docs/\\1" text "${text}")
   string(REGEX REPLACE "\\[([^][]*)\\]\\(\\.\\./\\.\\./([^)#]*)[^)]*\\)" "\\1 (`\\2` in the source tree)" text "${text}")
   get_filename_component(name "${page}" NAME)
