@@ -17,7 +17,7 @@ func authenticated(size sizes) (bool, error) {
 	r := newRunner([]contender{
 		{"anonymous", harness.Options{Kind: harness.Native}, nil},
 		{authenticatedName, harness.Options{Kind: harness.Native, Flags: []string{"--auth-token=" + *authToken}}, nil},
-	}, []phase{{"create", runCreate}, {"get", runGet}}, []goal{
+	}, []phase{{"create", settledInAll(runCreate)}, {"get", runGet}}, []goal{
 		{"create", "authenticated create: CPU us", cpuOf, atMost(1.15)},
 		{"get", "authenticated get: CPU us", cpuOf, atMost(1.15)},
 	})

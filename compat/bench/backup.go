@@ -22,7 +22,7 @@ func backups(size sizes) (bool, error) {
 	r := newRunner([]contender{
 		{"plain", harness.Options{Kind: harness.Native}, nil},
 		{backupName, harness.Options{Kind: harness.Native, Flags: []string{"--backup-url=" + root}}, nil},
-	}, []phase{{"create", runCreate}}, []goal{
+	}, []phase{{"create", settledInAll(runCreate)}}, []goal{
 		{"create", "create with continuous backup: CPU us", cpuOf, atMost(1.1)},
 		{"create", "create with continuous backup: p99 ms", func(s sample) float64 { return s.p99 }, atMost(1.2)},
 	})

@@ -28,7 +28,11 @@ func growth() (bool, error) {
 		r.contenders = append(r.contenders, contender{count(n), harness.Options{Kind: harness.Native, Flags: keelsonFlags()}, nil})
 	}
 	r.shape = shape{members: 1, valueBytes: choose(*valueBytes, 1024, 1024), unique: true}
-	r.size = choose(sizes{}, sizes{rounds: 9, writes: 20_000, gets: 50_000}, sizes{rounds: 3, writes: 1_000, gets: 3_000})
+	full := sizes{rounds: 9, writes: 20_000, gets: 50_000}
+	if runningAll() {
+		full.rounds = 5
+	}
+	r.size = choose(sizes{}, full, sizes{rounds: 3, writes: 1_000, gets: 3_000})
 	r.size.rounds *= max(1, *rounds)
 	if err := r.inFolder(func() error { return r.growthWindows(stored) }); err != nil {
 		return false, err

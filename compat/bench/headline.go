@@ -54,6 +54,7 @@ func headline() (bool, error) {
 	if len(r.samples) == 0 {
 		return false, fmt.Errorf("-only: no phase of the headline matches %q", *only)
 	}
+	r.noteSizes()
 	r.note("CPU is that of all members. %d callers list %s objects in pages of 500.", listCallers, count(r.size.listed))
 	r.note("A watch event is one update at one of %d watchers, with prev_kv and with its share of the update.", watcherCount)
 	return r.table("headline", fmt.Sprintf("%s, %s objects", r.shape, byteSize(r.shape.valueBytes))).publish()

@@ -11,12 +11,20 @@ import (
 
 // kineSizes are what kine can do in minutes: some thousand writes a second.
 func kineSizes() sizes {
-	return sizes{rounds: 3, writes: 20_000, gets: 30_000, getCPU: 2 * time.Second, listed: 10_000, lists: 20,
+	size := sizes{rounds: 3, writes: 20_000, gets: 30_000, getCPU: 2 * time.Second, listed: 10_000, lists: 20,
 		updates: 2_000, passes: 1}
+	switch {
+	case *short:
+		size.rounds, size.writes, size.gets, size.getCPU, size.lists, size.updates = 1, 1_000, 2_000, 0, 4, 400
+	case runningAll():
+		size.rounds, size.writes, size.gets, size.lists = 1, 10_000, 10_000, 12
+	}
+	return size
 }
 
 func kinePhases() []phase {
-	return []phase{{"list", runList}, {"watch", runWatch}, {"create", runCreate}, {"update", runUpdate}, {"get", runGet}}
+	return []phase{{"list", runList}, {"watch", runWatch},
+		{"create", settledInAll(runCreate)}, {"update", settledInAll(runUpdate)}, {"get", runGet}}
 }
 
 var kineGoals = []goal{
@@ -50,6 +58,9 @@ const kineAsItComes = "SQLite, kine as it comes: its commits are not synced"
 func againstKine() (bool, error) {
 	good := true
 	for _, c := range comparisons {
+		if runningAll() && c.title == kineAsItComes {
+			continue
+		}
 		met, err := c.run()
 		if err != nil {
 			return false, fmt.Errorf("%s: %w", c.title, err)
@@ -68,9 +79,6 @@ func (c comparison) run() (bool, error) {
 	defer os.RemoveAll(root)
 	r := newRunner(nil, kinePhases(), kineGoals)
 	r.root, r.size = root, kineSizes()
-	if *short {
-		r.size.rounds = 1
-	}
 	if *rounds > 0 {
 		r.size.rounds = *rounds
 	}
@@ -86,6 +94,7 @@ func (c comparison) run() (bool, error) {
 	if err := r.allRounds(); err != nil {
 		return false, err
 	}
+	r.noteSizes()
 	return r.report("kine", c.title)
 }
 

@@ -18,6 +18,8 @@ import (
 
 const usage = `usage: ./dev bench [FLAG...]
        ./dev bench plot DIRECTORY FILE...   draw the results of -json as SVG files
+       ./dev bench report DIRECTORY FILE    write the results of -run all into DIRECTORY/performance.md,
+                                            DIRECTORY/images and the README.md above DIRECTORY
 
 Runs, for -run:
   headline     three members with mTLS, 4 KiB objects, 100 callers and one
@@ -25,6 +27,8 @@ Runs, for -run:
   large-store  memory, restart, slowest write and bytes written with -objects objects
   growth       Keelson's CPU per create and hot get with -objects objects, and with a tenth of them
   cluster      the load of a Kubernetes cluster of -nodes nodes, at a fixed rate
+  all          everything that docs/performance.md shows: the above, -members 3 and -kine. Some phases are
+               smaller, so a missed goal does not fail it
 
 Flags:
 `
@@ -33,7 +37,8 @@ var (
 	runNames = flag.String("run", "", "comma-separated runs (default headline,single; with -only, single)")
 	short    = flag.Bool("short", false, "small sizes and one round, to see that it works")
 	rounds   = flag.Int("rounds", 0,
-		"rounds of every phase (default 5; 3 for headline; 1 for large-store, growth and cluster, and with -short)")
+		"rounds of every phase (default 5; 3 for headline and -kine; 1 for large-store, growth and cluster, and with "+
+			"-short; -run all has 3 for headline and single, and otherwise 1)")
 	only = flag.String("only", "",
 		"regular expression: phases of single, headline or -members to run; creates of other phases run as needed")
 	folder = flag.String("dir", "", "where the data folders go (default: the temporary folder); a real disk")
@@ -62,6 +67,11 @@ var runs = map[string]run{
 	"headline": headline, "single": againstEtcd, "large-store": largeStore, "growth": growth, "cluster": clusterLoad,
 }
 
+// allRuns are those of -run all.
+var allRuns = []run{headline, againstEtcd, largeStore, growth, clusterLoad, clusters(3), againstKine}
+
+func runningAll() bool { return *runNames == "all" }
+
 func main() {
 	flag.Usage = func() {
 		fmt.Fprint(os.Stderr, usage)
@@ -82,7 +92,7 @@ func main() {
 			fmt.Fprintln(os.Stderr, "bench:", err)
 			os.Exit(1)
 		}
-		if !met {
+		if !met && !runningAll() {
 			status = 3
 		}
 	}
@@ -93,15 +103,23 @@ func chooseRuns() ([]run, error) {
 	if flag.Arg(0) == "plot" && flag.NArg() >= 3 {
 		return []run{func() (bool, error) { return true, plot(flag.Arg(1), flag.Args()[2:]) }}, nil
 	}
+	if flag.Arg(0) == "report" && flag.NArg() == 3 {
+		return []run{func() (bool, error) { return true, writeReport(flag.Arg(1), flag.Arg(2)) }}, nil
+	}
 	if err := checkFlags(); err != nil {
 		return nil, err
 	}
+	if *jsonFile != "" {
+		recorded.origin = currentOrigin()
+	}
 	switch {
+	case runningAll():
+		return allRuns, nil
 	case *runNames != "":
 	case *kine:
 		return []run{againstKine}, nil
 	case *many != 1:
-		return []run{clusters}, nil
+		return []run{clusters(*many)}, nil
 	case *only != "":
 		return []run{againstEtcd}, nil
 	default:
@@ -124,7 +142,9 @@ func checkFlags() error {
 	}
 	switch {
 	case flag.NArg() > 0:
-		return errors.New("the only command is \"plot DIRECTORY FILE...\"; -help lists the flags")
+		return errors.New(`the commands are "plot DIRECTORY FILE..." and "report DIRECTORY FILE"; -help lists the flags`)
+	case runningAll() && (*only != "" || *peers || *keelsonOnly):
+		return errors.New("-run all cannot be combined with -only, -etcd-only or -keelson-only")
 	case *kine && *runNames != "":
 		return errors.New("-kine cannot be combined with -run")
 	case *peers && *keelsonOnly:

@@ -27,22 +27,26 @@ var memberGoals = []goal{
 }
 
 func memberPhases() []phase {
-	return []phase{{"create", runCreate}, {getAtLeader, getAt(0)}, {getAtFollower, getAt(1)}, {"kill", runKills}}
+	return []phase{{"create", settledInAll(runCreate)}, {getAtLeader, getAt(0)}, {getAtFollower, getAt(1)}, {"kill", runKills}}
 }
 
 // clusters measures a cluster of Keelson's against one of etcd's, all members on this machine.
-func clusters() (bool, error) {
-	if *many < 2 || *many >= connections {
-		return false, fmt.Errorf("-members: %d is not from 2 to %d", *many, connections-1)
+func clusters(members int) run {
+	return func() (bool, error) {
+		r := newRunner(etcdContenders(), memberPhases(), memberGoals)
+		r.shape.members = members
+		full := sizes{rounds: 5, writes: 100_000, gets: 50_000, kills: 5}
+		if runningAll() {
+			full.rounds = 1
+		}
+		r.heed(full, sizes{rounds: 1, writes: 5_000, gets: 5_000, kills: 1})
+		if err := r.inFolder(r.allRounds); err != nil {
+			return false, err
+		}
+		r.noteSizes()
+		r.note("Leader kills per round: %d.", r.size.kills)
+		return r.report("members", r.shape.String()+", 1 KiB objects")
 	}
-	r := newRunner(etcdContenders(), memberPhases(), memberGoals)
-	r.shape.members = *many
-	r.heed(sizes{rounds: 5, writes: 100_000, gets: 50_000, kills: 5},
-		sizes{rounds: 1, writes: 5_000, gets: 5_000, kills: 1})
-	if err := r.inFolder(r.allRounds); err != nil {
-		return false, err
-	}
-	return r.report("members", r.shape.String()+", 1 KiB objects")
 }
 
 // getAt measures linearizable reads of single objects through one member.

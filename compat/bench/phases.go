@@ -34,6 +34,12 @@ func fullSizes() sizes {
 		passes: 4, lone: 12_000, large: 300_000, stored: 100_000, compacted: 600_000, pauseLoad: 15 * time.Second, pauseTimes: 3}
 }
 
+// reducedSizes replace fullSizes in -run all, because those take about an hour.
+func reducedSizes() sizes {
+	return sizes{rounds: 3, writes: 30_000, gets: 50_000, listed: 10_000, lists: 40, busyLists: 30, updates: 4_000,
+		passes: 1, lone: 2_000, large: 100_000, stored: 100_000, compacted: 100_000, pauseLoad: 5 * time.Second, pauseTimes: 1}
+}
+
 func shortSizes() sizes {
 	return sizes{rounds: 1, writes: 20_000, gets: 30_000, listed: 10_000, lists: 20, busyLists: 20, updates: 2_000,
 		passes: 1, lone: 1_000, large: 60_000, stored: 30_000, compacted: 60_000, pauseLoad: 5 * time.Second, pauseTimes: 1}
@@ -86,6 +92,15 @@ func settled(run func(*target, sizes) (sample, error)) func(*target, sizes) (sam
 		}
 		return s, err
 	}
+}
+
+// settledInAll is for write phases that -run all shortens to a few checkpoint intervals. Without the deferred work,
+// their CPU time would favour Keelson.
+func settledInAll(run func(*target, sizes) (sample, error)) func(*target, sizes) (sample, error) {
+	if runningAll() {
+		return settled(run)
+	}
+	return run
 }
 
 func calls(concurrency, n int, call func(context.Context, int, int) error) func() (int, []time.Duration, error) {
@@ -153,11 +168,11 @@ func roundPhases() []phase {
 		{"list", runList},
 		{"list beside churn", runBusyList},
 		{"watch", runWatch},
-		{"create", runCreate},
-		{"update", runUpdate},
+		{"create", settledInAll(runCreate)},
+		{"update", settledInAll(runUpdate)},
 		{"get", runGet},
 		{gatewayGet, runGatewayGet},
-		{"delete", runDelete},
+		{"delete", settledInAll(runDelete)},
 		{loneCreate, runLone},
 	}
 }

@@ -1,12 +1,13 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -17,33 +18,47 @@ var plots = map[string]func(table) (string, error){"headline": ratioPlot, "large
 func plot(directory string, files []string) error {
 	var tables []table
 	for _, file := range files {
-		text, err := os.ReadFile(callerPath(file))
+		read, err := readResults(file)
 		if err != nil {
 			return err
 		}
-		var read results
-		if err := json.Unmarshal(text, &read); err != nil {
-			return fmt.Errorf("%s is not a file of -json: %w", file, err)
-		}
-		for _, t := range read.Tables {
-			if plots[t.Name] != nil {
-				tables = append(tables, t)
-			}
-		}
+		tables = append(tables, read.Tables...)
 	}
-	if len(tables) == 0 {
-		return errors.New("nothing to plot: the files have no results of headline, large-store or cluster")
-	}
-	if err := os.MkdirAll(callerPath(directory), 0o755); err != nil {
+	images, err := drawAll(directory, tables)
+	if err != nil {
 		return err
 	}
+	if len(images) == 0 {
+		return errors.New("nothing to plot: the files have no results of headline, large-store or cluster")
+	}
+	return writeFiles(images)
+}
+
+func imageName(t table) string { return "bench-" + t.Name + ".svg" }
+
+// drawAll gives the images of the tables that have one, by their paths in the directory.
+func drawAll(directory string, tables []table) (map[string]string, error) {
+	images := map[string]string{}
 	for _, t := range tables {
+		if plots[t.Name] == nil {
+			continue
+		}
 		image, err := plots[t.Name](t)
 		if err != nil {
-			return fmt.Errorf("%s: %w", t.Name, err)
+			return nil, fmt.Errorf("%s: %w", t.Name, err)
 		}
-		path := filepath.Join(directory, "bench-"+t.Name+".svg")
-		if err := os.WriteFile(callerPath(path), []byte(image), 0o644); err != nil {
+		images[filepath.Join(directory, imageName(t))] = image
+	}
+	return images, nil
+}
+
+// writeFiles writes each text to its path, and prints the paths.
+func writeFiles(texts map[string]string) error {
+	for _, path := range slices.Sorted(maps.Keys(texts)) {
+		if err := os.MkdirAll(filepath.Dir(callerPath(path)), 0o755); err != nil {
+			return err
+		}
+		if err := os.WriteFile(callerPath(path), []byte(texts[path]), 0o644); err != nil {
 			return err
 		}
 		fmt.Println(path)
@@ -53,48 +68,49 @@ func plot(directory string, files []string) error {
 
 func displayName(server string) string { return strings.Replace(server, "keelson", "Keelson", 1) }
 
-// ratioPlot draws a bar for each figure whose ratio has an upper goal.
+// ratioPlot draws a bar from 1 to the ratio of each cost. The scale is logarithmic, so that ten times the baseline's
+// cost is as visible as a tenth of it.
 func ratioPlot(t table) (string, error) {
-	const left, right, top, step = 240.0, 510.0, 74.0, 30.0
+	const left, right, top, step = 300.0, 550.0, 74.0, 24.0
+	exponent := func(r row) float64 { return math.Log10(min(max(*r.Ratio, .01), 100)) }
 	var rows []row
-	scale := 1.0 // the ratio at the right edge
+	low, high := -1.0, 0.0 // exponents of ten at the edges
 	for _, r := range t.Rows {
-		if r.Ratio != nil && len(r.Values) == 2 && r.Goal != noGoal && !r.Goal.Absolute && !r.Goal.AtLeast {
-			rows, scale = append(rows, r), max(scale, *r.Ratio, r.Goal.Limit)
+		if r.Ratio != nil && len(r.Values) == 2 && !r.higherIsBetter() {
+			rows, low, high = append(rows, r), min(low, math.Floor(exponent(r))), max(high, math.Ceil(exponent(r)))
 		}
 	}
 	if len(rows) == 0 || len(t.Servers) != 2 {
 		return "", errors.New("there are no ratios to plot: measure both servers")
 	}
-	x := func(ratio float64) float64 { return left + (right-left)*ratio/scale }
+	x := func(exponent float64) float64 { return left + (right-left)*(exponent-low)/(high-low) }
 	baseline, ours := displayName(t.Servers[0]), displayName(t.Servers[1])
 	bottom := top + step*float64(len(rows))
 	var c canvas
-	c.text("soft", point{plotMargin, 45}, fmt.Sprintf("%s as a ratio to %s in the same run. Shorter is better; the tick marks the goal.", ours, baseline))
-	c.line("grid", point{left, top}, point{left, bottom})
-	c.text("soft middle", point{left, bottom + 16}, "0")
-	c.line("theirs", point{x(1), top}, point{x(1), bottom})
-	c.text("soft middle", point{x(1), bottom + 16}, baseline+" = 1")
+	c.text("soft", point{plotMargin, 45},
+		fmt.Sprintf("%[1]s as a ratio to %[2]s, on a logarithmic scale. Left of 1, %[1]s is ahead; right of it, behind.", ours, baseline))
+	for e := low; e <= high; e++ {
+		c.line("grid", point{x(e), top}, point{x(e), bottom})
+		c.text("soft middle", point{x(e), bottom + 16}, fmt.Sprint(math.Pow10(int(e))))
+	}
+	c.line("theirs", point{x(0), top}, point{x(0), bottom})
 	columns := func(class string, y float64, cells ...string) {
-		for i, edge := range []float64{556, 626, 686, plotWidth - plotMargin} {
+		for i, edge := range []float64{610, 680, plotWidth - plotMargin} {
 			c.text(class, point{edge, y}, cells[i])
 		}
 	}
-	columns("soft end", top-4, "ratio", "goal", ours, baseline)
+	columns("soft end", top-4, baseline, ours, "ratio")
 	var description []string
 	for i, r := range rows {
-		y := top + step*(float64(i)+.5)
-		label := strings.Replace(r.Figure, " us", " µs", 1)
-		c.text("end", point{left - 8, y + 4}, label)
-		c.element(`<rect class="bar" x="%.1f" y="%.1f" width="%.1f" height="14"/>`, left, y-7, x(*r.Ratio)-left)
-		c.line("goal", point{x(r.Goal.Limit), y - 11}, point{x(r.Goal.Limit), y + 11})
-		outcome := "met"
-		if r.missed() {
-			outcome = "missed"
+		y, end, class := top+step*(float64(i)+.5), x(exponent(r)), "bar"
+		if t.behind(r) {
+			class = "behind"
 		}
-		columns("end", y+4, fmt.Sprintf("%.2f", *r.Ratio), outcome, number(r.Values[1]), number(r.Values[0]))
-		description = append(description, fmt.Sprintf("%s: %s %s, %s %s, ratio %.2f, goal %.2f %s.",
-			label, ours, number(r.Values[1]), baseline, number(r.Values[0]), *r.Ratio, r.Goal.Limit, outcome))
+		c.text("end", point{left - 8, y + 4}, r.label())
+		c.element(`<rect class="%s" x="%.1f" y="%.1f" width="%.1f" height="14"/>`, class, min(end, x(0)), y-7, math.Abs(end-x(0)))
+		columns("end", y+4, number(r.Values[0]), number(r.Values[1]), r.ratioText())
+		description = append(description, fmt.Sprintf("%s: %s %s, %s %s, ratio %s.",
+			r.label(), baseline, number(r.Values[0]), ours, number(r.Values[1]), r.ratioText()))
 	}
 	return c.image(t.Title, strings.Join(description, " "), bottom+30), nil
 }

@@ -54,23 +54,30 @@ func exampleTimelines() table {
 }
 
 func TestRatioPlot(t *testing.T) {
-	image := draw(t, exampleTable())
-	bars, goals, baseline := image.class("bar"), image.class("goal"), image.class("theirs")
-	if len(bars) != 2 || len(goals) != 2 || len(baseline) != 1 {
+	from := exampleTable()
+	from.Rows = append(from.Rows, newRow("create: per second", [][]float64{{1}, {3}}, noGoal)) // not a cost
+	image := draw(t, from)
+	ahead, behind, baseline, decades := image.class("bar"), image.class("behind"), image.class("theirs"), image.class("grid")
+	if len(ahead) != 1 || len(behind) != 1 || len(baseline) != 1 || len(decades) != 3 {
 		t.Fatalf("unexpected elements: %+v", image.Elements)
 	}
-	unit := baseline[0].X1 - bars[0].X
-	for i, want := range []struct{ ratio, goal float64 }{{.1, .15}, {2, .12}} {
-		width, err := json.Number(bars[i].Width).Float64()
-		if err != nil || math.Abs(width/unit-want.ratio) > .01 || bars[i].X+width > plotWidth {
-			t.Errorf("bar %d is %s wide, where a ratio of 1 is %v", i, bars[i].Width, unit)
-		}
-		if goal := (goals[i].X1 - bars[i].X) / unit; math.Abs(goal-want.goal) > .01 {
-			t.Errorf("goal %d is drawn at %v, want %v", i, goal, want.goal)
+	ratioAt := func(x float64) float64 { return math.Pow(10, (x-baseline[0].X1)/(decades[1].X1-decades[0].X1)) }
+	for bar, want := range map[svgElement][2]float64{ahead[0]: {.1, 1}, behind[0]: {1, 2}} {
+		width, err := json.Number(bar.Width).Float64()
+		if from, to := ratioAt(bar.X), ratioAt(bar.X+width); err != nil || math.Abs(from-want[0])+math.Abs(to-want[1]) > .01 {
+			t.Errorf("a bar goes from %v to %v, want %v (error %v)", from, to, want, err)
 		}
 	}
-	if image.Title != "A <title> & more" || !strings.Contains(image.Description, "Keelson 80, etcd 40, ratio 2.00, goal 0.12 missed") {
+	if image.Title != "A <title> & more" || !strings.HasSuffix(image.Description, "etcd 40, Keelson 80, ratio 2.00.") {
 		t.Errorf("title %q, description %q", image.Title, image.Description)
+	}
+}
+
+func TestRatioPlotOfZero(t *testing.T) {
+	from := exampleTable()
+	from.Rows = []row{newRow("written: MiB", [][]float64{{5}, {0}}, noGoal)}
+	if image := draw(t, from); len(image.class("bar")) != 1 {
+		t.Errorf("unexpected elements: %+v", image.Elements)
 	}
 }
 

@@ -25,7 +25,7 @@ func protected(size sizes) (bool, error) {
 	if err := os.WriteFile(file, []byte(protectPods), 0o600); err != nil {
 		return false, err
 	}
-	create := phase{"create", runCreate}
+	create := phase{"create", settledInAll(runCreate)}
 	r := newRunner([]contender{
 		{"plain", harness.Options{Kind: harness.Native}, nil},
 		{"encrypted", harness.Options{Kind: harness.Native, Flags: []string{"--encryption-config=" + file}}, nil},

@@ -13,12 +13,24 @@ import (
 	"time"
 )
 
-// results is the file that -json writes and that plot reads.
+// results is the file that -json writes and that plot and report read.
 type results struct {
 	Started   time.Time `json:"started"`
 	Cores     int       `json:"cores"`
 	Arguments []string  `json:"arguments"`
-	Tables    []table   `json:"tables"`
+	origin
+	Tables []table `json:"tables"`
+}
+
+func readResults(file string) (read results, err error) {
+	text, err := os.ReadFile(callerPath(file))
+	if err != nil {
+		return read, err
+	}
+	if err := json.Unmarshal(text, &read); err != nil {
+		return read, fmt.Errorf("%s is not a file of -json: %w", file, err)
+	}
+	return read, nil
 }
 
 // table holds the figures of one run.
@@ -90,6 +102,33 @@ func newRow(figure string, rounds [][]float64, goal bound) row {
 }
 
 func (r row) missed() bool { return r.Met != nil && !*r.Met }
+
+// higherIsBetter goes by the unit, with which the name of a figure ends.
+func (r row) higherIsBetter() bool {
+	return strings.HasSuffix(r.Figure, ": per second") || strings.HasSuffix(r.Figure, ": % of offered")
+}
+
+// behind tells whether Keelson's value in the row is worse than another store's, as far as the printed digits show.
+func (t table) behind(r row) bool {
+	return len(t.Servers) == 2 && t.Servers[1] == "keelson" && number(r.Values[0]) != number(r.Values[1]) &&
+		(r.Values[1] < r.Values[0]) == r.higherIsBetter()
+}
+
+// label is the name of the figure in the docs.
+func (r row) label() string { return strings.Replace(r.Figure, " us", " µs", 1) }
+
+// ratioText gives the ratio with at least two significant digits, or nothing if there is none.
+func (r row) ratioText() string {
+	switch {
+	case r.Ratio == nil:
+		return ""
+	case *r.Ratio < .1:
+		return fmt.Sprintf("%.3f", *r.Ratio)
+	case *r.Ratio < 10:
+		return fmt.Sprintf("%.2f", *r.Ratio)
+	}
+	return number(*r.Ratio)
+}
 
 // comparison gives the cells for the ratio, the goal and the verdict.
 func (r row) comparison() string {

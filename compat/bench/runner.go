@@ -32,10 +32,17 @@ func newRunner(contenders []contender, phases []phase, goals []goal) *runner {
 
 func againstEtcd() (bool, error) {
 	r := newRunner(etcdContenders(), roundPhases(), etcdGoals)
-	r.heed(fullSizes(), shortSizes())
+	full := fullSizes()
+	if runningAll() {
+		full = reducedSizes()
+	}
+	r.heed(full, shortSizes())
 	if err := r.inFolder(r.all); err != nil {
 		return false, err
 	}
+	r.noteSizes()
+	r.note("The large lists have %s objects, and the store that restarts %s.", count(r.size.large), count(r.size.stored))
+	r.note("A compaction removes %s revisions; rounds of that phase: %d.", count(r.size.compacted), r.size.pauseTimes)
 	met, err := r.report("single", r.shape.String()+", 1 KiB objects")
 	if err != nil {
 		return false, err
@@ -170,6 +177,10 @@ func (r *runner) note(format string, arguments ...any) {
 	if text := fmt.Sprintf(format, arguments...); !slices.Contains(r.notes, text) {
 		r.notes = append(r.notes, text)
 	}
+}
+
+func (r *runner) noteSizes() {
+	r.note("A phase makes %s writes or at least %s gets.", count(r.size.writes), count(r.size.gets))
 }
 
 // oneAtATime runs the work on a fresh target of each contender in each round. Only one of them exists at a time, so

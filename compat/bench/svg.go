@@ -18,7 +18,7 @@ const plotStyle = `svg{--paper:#fff;--ink:#1f2328;--soft:#59636e;--grid:#d1d9e0;
 text{font:13px system-ui,sans-serif;fill:var(--ink)}
 .paper{fill:var(--paper)}.title{font-size:15px;font-weight:600}.soft{font-size:12px;fill:var(--soft)}
 .end{text-anchor:end}.middle{text-anchor:middle}.grid{stroke:var(--grid)}.bar{fill:var(--ours)}
-.goal{stroke:var(--ink);stroke-width:2}.mark{stroke:var(--soft);stroke-dasharray:2 3}
+.behind{fill:var(--theirs)}.mark{stroke:var(--soft);stroke-dasharray:2 3}
 .ours,.theirs{fill:none;stroke-width:2;stroke-linejoin:round;stroke-linecap:round}
 .ours{stroke:var(--ours)}.theirs{stroke:var(--theirs);stroke-dasharray:5 4}`
 

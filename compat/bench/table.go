@@ -38,6 +38,8 @@ var etcdGoals = []goal{
 	{"large list", "two large lists at once: s until both", worstSeconds, atMost(.05)},
 	{"restart", "start-up: ms", p50Of, atMost(.5)},
 	{"restart", "resident after restart and a list: MiB", rssOf, atMost(.7)},
+	{"compaction", "slowest put during a compaction: ms", worstOf, noGoal},
+	{"compaction", "slowest put of the same load without one: ms", p99Of, noGoal}, // see pausing()
 }
 
 func worstSeconds(s sample) float64 { return s.worst / 1e3 }
@@ -142,6 +144,9 @@ func (r *runner) reportGoal(out io.Writer, phase string, line row) {
 
 func p99Of(s sample) float64 { return s.p99 }
 
+// pauseNote begins the notes of reportPause.
+const pauseNote = "compaction of "
+
 // reportPause holds each server's worst put during a compaction against its own worst without one.
 func (r *runner) reportPause(to io.Writer) bool {
 	const limit = 1.5
@@ -153,7 +158,7 @@ func (r *runner) reportPause(to io.Writer) bool {
 			continue
 		}
 		with, without := medianOf(samples, worstOf), medianOf(samples, p99Of)
-		_, _ = fmt.Fprintf(to, "compaction of %d revisions under load, %s: worst put %.1f ms, without %.1f ms, ratio %.2f",
+		_, _ = fmt.Fprintf(to, pauseNote+"%d revisions under load, %s: worst put %.1f ms, without %.1f ms, ratio %.2f",
 			r.size.compacted, server, with, without, with/without)
 		if server == "keelson" {
 			met := with/without <= limit
