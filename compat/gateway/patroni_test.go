@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -39,8 +38,6 @@ postgresql:
     replication: {username: replicator, password: secret}
 `
 
-var postgresBin = cmp.Or(os.Getenv("KEELSON_POSTGRES"), "/usr/lib/postgresql/15/bin")
-
 func run(t *testing.T, program string, arguments ...string) {
 	t.Helper()
 	if output, err := exec.Command(program, arguments...).CombinedOutput(); err != nil {
@@ -62,14 +59,16 @@ func patroniFolder(t *testing.T) string {
 }
 
 type patroniNode struct {
-	daemon        *harness.Daemon
-	address, data string // of its PostgreSQL
+	daemon             *harness.Daemon
+	address, data, bin string // of its PostgreSQL
 }
 
 func startPatroni(t *testing.T, folder, name, store string) *patroniNode {
-	node := &patroniNode{address: freeAddress(t), data: filepath.Join(folder, name)}
+	bin, err := harness.PostgresBin()
+	check(t, err)
+	node := &patroniNode{address: freeAddress(t), data: filepath.Join(folder, name), bin: bin}
 	config := strings.NewReplacer("$name", name, "$rest", freeAddress(t), "$store", store, "$address", node.address,
-		"$bin", postgresBin, "$data", node.data).Replace(patroniConfig)
+		"$bin", bin, "$data", node.data).Replace(patroniConfig)
 	// SIGTERM makes Patroni stop its PostgreSQL if the test process dies.
 	command := []string{"setpriv", "--pdeathsig=TERM"}
 	if os.Getuid() == 0 {
@@ -77,7 +76,6 @@ func startPatroni(t *testing.T, folder, name, store string) *patroniNode {
 	}
 	command = append(command, "env", "--ignore-environment", "--chdir="+folder, "PATH=/usr/bin:/bin",
 		"PATRONI_CONFIGURATION="+config, filepath.Join(folder, "venv/bin/python"), "-m", "patroni")
-	var err error
 	node.daemon, err = harness.StartDaemon(command, node.data+".log")
 	check(t, err)
 	t.Cleanup(func() {
@@ -109,7 +107,7 @@ func (n *patroniNode) crash() {
 func (n *patroniNode) await(t *testing.T, statement, want string) {
 	t.Helper()
 	eventually(t, fmt.Sprintf("%q prints %q", statement, want), func() bool {
-		output, err := exec.Command(filepath.Join(postgresBin, "psql"), "-XAtc", statement,
+		output, err := exec.Command(filepath.Join(n.bin, "psql"), "-XAtc", statement,
 			"postgres://postgres:secret@"+n.address+"/postgres?connect_timeout=10").Output()
 		if err != nil {
 			time.Sleep(500 * time.Millisecond) // each attempt costs two processes

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -35,13 +37,35 @@ const (
 	postgresReady    = "database system is ready to accept" // connections, or those that only read
 )
 
-// pgTool gives a program of PostgreSQL 15: below KEELSON_POSTGRES, or where Debian puts it.
-func pgTool(name string) (string, error) {
-	folder := os.Getenv("KEELSON_POSTGRES")
-	if folder == "" {
-		folder = "/usr/lib/postgresql/15/bin"
+const postgresAdvice = "install the package postgresql, or set KEELSON_POSTGRES"
+
+// PostgresBin is the directory of PostgreSQL's programs: KEELSON_POSTGRES, or the newest server that Debian has installed.
+func PostgresBin() (string, error) {
+	if folder := os.Getenv("KEELSON_POSTGRES"); folder != "" {
+		return folder, nil
 	}
-	return executable(filepath.Join(folder, name), "install the package postgresql-15")
+	return newestPostgres("/usr/lib/postgresql")
+}
+
+// newestPostgres looks for the server, because a client package of another version also creates a bin directory.
+func newestPostgres(root string) (string, error) {
+	servers, _ := filepath.Glob(filepath.Join(root, "*", "bin", "postgres")) // fails only for a malformed pattern
+	if len(servers) == 0 {
+		return "", fmt.Errorf("harness: no PostgreSQL server in %s (%s)", root, postgresAdvice)
+	}
+	major := func(server string) float64 {
+		version, _ := strconv.ParseFloat(filepath.Base(filepath.Dir(filepath.Dir(server))), 64)
+		return version
+	}
+	return filepath.Dir(slices.MaxFunc(servers, func(a, b string) int { return cmp.Compare(major(a), major(b)) })), nil
+}
+
+func pgTool(name string) (string, error) {
+	folder, err := PostgresBin()
+	if err != nil {
+		return "", err
+	}
+	return executable(filepath.Join(folder, name), postgresAdvice)
 }
 
 // postgresUser is who runs the database: it refuses to be root.

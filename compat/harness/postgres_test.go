@@ -1,6 +1,8 @@
 package harness
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -44,6 +46,20 @@ func TestPostgresKeepsItsDataOverStopKillAndPause(t *testing.T) {
 	}
 	if got, err := p.Exec(name, "SHOW fsync"); err != nil || got != "on" {
 		t.Fatalf("fsync: %q %v", got, err)
+	}
+}
+
+func TestTheNewestPostgresServerIsChosen(t *testing.T) {
+	root := t.TempDir()
+	if _, err := newestPostgres(root); err == nil || !strings.Contains(err.Error(), "install the package postgresql") {
+		t.Errorf("without a server: %v", err)
+	}
+	for _, file := range []string{"9.6/bin/postgres", "15/bin/postgres", "17/bin/postgres", "18/bin/psql"} {
+		must(t, os.MkdirAll(filepath.Join(root, filepath.Dir(file)), 0o700))
+		must(t, os.WriteFile(filepath.Join(root, file), nil, 0o700))
+	}
+	if got, err := newestPostgres(root); err != nil || got != filepath.Join(root, "17/bin") {
+		t.Errorf("got %q, %v", got, err)
 	}
 }
 
