@@ -24,10 +24,10 @@ func withFrameInWAL(t *testing.T, frame func(crc uint32) []byte) *harness.Server
 	c.run(putKey)
 	server.Kill()
 	file, err := os.OpenFile(filepath.Join(server.DataDir, "member/wal/0000000000000000-0000000000000000.wal"), os.O_RDWR, 0)
-	must(t, err)
+	harness.Must(t, err)
 	defer file.Close()
 	wal, err := io.ReadAll(io.LimitReader(file, 1<<20))
-	must(t, err)
+	harness.Must(t, err)
 	// A frame is an 8-byte length and a record, padded to 8 bytes. A record starts with its type and checksum.
 	end, crc := 0, uint64(0)
 	for end < len(wal) && binary.LittleEndian.Uint32(wal[end:]) != 0 {
@@ -35,7 +35,7 @@ func withFrameInWAL(t *testing.T, frame func(crc uint32) []byte) *harness.Server
 		end += 8 + int(binary.LittleEndian.Uint32(wal[end:])+7)&^7
 	}
 	_, err = file.WriteAt(frame(uint32(crc)), int64(end))
-	must(t, err)
+	harness.Must(t, err)
 	return server
 }
 
@@ -43,7 +43,7 @@ func withFrameInWAL(t *testing.T, frame func(crc uint32) []byte) *harness.Server
 func TestCVE_2020_15106_HugeWALFrame(t *testing.T) {
 	t.Parallel()
 	server := withFrameInWAL(t, func(uint32) []byte { return binary.LittleEndian.AppendUint64(nil, 1<<55) })
-	must(t, server.Start()) // it counts as a torn write
+	harness.Must(t, server.Start()) // it counts as a torn write
 	expectEqual(t, "keys", dial(t, server.ClientURL, nil).run(getKey).field("count").Int(), 1)
 }
 
@@ -72,16 +72,16 @@ func TestCVE_2020_15113_DirectoryPermissions(t *testing.T) {
 	forEach(t, []harness.Kind{harness.Native, harness.SQLite}, func(t *testing.T, kind harness.Kind) {
 		server := prepare(t, harness.Options{Kind: kind, Before: []string{"sh", "-c", `umask 0; exec "$@"`, "sh"}})
 		server.Flags = append(server.Flags, "--auto-tls", "--listen-client-urls="+freeURL(t, "https"))
-		must(t, server.Start())
-		must(t, server.Stop())
-		must(t, filepath.Walk(server.DataDir, func(path string, info fs.FileInfo, err error) error {
+		harness.Must(t, server.Start())
+		harness.Must(t, server.Stop())
+		harness.Must(t, filepath.Walk(server.DataDir, func(path string, info fs.FileInfo, err error) error {
 			if err == nil && info.IsDir() {
 				expectEqual(t, path, info.Mode().Perm().String(), "-rwx------")
 			}
 			return err
 		}))
-		must(t, os.Chmod(server.DataDir, 0o777))
-		must(t, server.Start())
+		harness.Must(t, os.Chmod(server.DataDir, 0o777))
+		harness.Must(t, server.Start())
 		expectText(t, server.Log(), "check file permission")
 	})
 }

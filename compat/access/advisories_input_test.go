@@ -94,7 +94,7 @@ func TestFuzzAudit_UnknownSortTarget(t *testing.T) {
 func TestFuzzAudit_AppendWithIndexGap(t *testing.T) {
 	t.Parallel()
 	const msgApp, entriesField = 3, 7
-	follower := startCluster(t, nil, threeMembers)[1]
+	follower := harness.StartCluster(t, memberOptions(), 3)[1]
 	c, peer := dial(t, follower.ClientURL, nil), dial(t, follower.PeerURL, nil)
 	c.run(putKey)
 	for _, entryIndex := range []uint64{0, 1, 1000, 1<<64 - 1} {
@@ -121,12 +121,12 @@ func TestFuzzAudit_InvalidUTF8InMetadata(t *testing.T) {
 		request := c.httpRequest("POST", path, make([]byte, 5))
 		request.Header = http.Header{"Content-Type": {"application/grpc"}, "Te": {"trailers"}, "Client-Api-Version": {"3.\xff"}}
 		response, err := (&http.Client{Transport: transport, Timeout: timeout}).Do(request)
-		must(t, err)
-		must(t, response.Body.Close())
+		harness.Must(t, err)
+		harness.Must(t, response.Body.Close())
 		expectEqual(t, path, response.Header.Get("Grpc-Message"), "etcdserver: invalid client api version")
 	}
 	metrics, err := server.Metrics()
-	must(t, err)
+	harness.Must(t, err)
 	expectEqual(t, "the metrics are valid UTF-8", utf8.ValidString(metrics), true)
 }
 

@@ -24,7 +24,7 @@ func startWithTLSListeners(t *testing.T, files *harness.TLS, flags ...string) ma
 		"http": freeURL(t, "https"), "metrics": freeURL(t, "https")}
 	server.Flags = append(server.Flags, "--listen-client-http-urls="+urls["http"], "--listen-metrics-urls="+urls["metrics"])
 	server.Flags = append(server.Flags, files.PeerFlags()...)
-	must(t, server.Start())
+	harness.Must(t, server.Start())
 	return urls
 }
 
@@ -41,11 +41,11 @@ func serves(listener string, c client) bool {
 func TestGHSA_3wh4_j44w_pg92_RevokedCertificate(t *testing.T) {
 	t.Parallel()
 	valid, err := newTLS(t).ForUser("server") // the name that peers must have
-	must(t, err)
+	harness.Must(t, err)
 	revoked, err := valid.ForUser("server")
-	must(t, err)
+	harness.Must(t, err)
 	crl := tempFile(t, nil)
-	must(t, revoked.WriteCRL(crl))
+	harness.Must(t, revoked.WriteCRL(crl))
 	separate := startWithTLSListeners(t, valid, "--client-crl-file="+crl, "--peer-crl-file="+crl)
 	shared, _ := start(t, harness.Options{Kind: harness.Native, TLS: valid, Flags: []string{"--client-crl-file=" + crl}})
 	for _, urls := range []map[string]string{separate, {"grpc": shared.ClientURL, "http": shared.ClientURL}} {
@@ -59,9 +59,9 @@ func TestGHSA_3wh4_j44w_pg92_RevokedCertificate(t *testing.T) {
 // sendAndStall opens a connection that sends these bytes and nothing more.
 func sendAndStall(t *testing.T, url, bytes string, limit time.Duration) net.Conn {
 	conn, err := net.DialTimeout("tcp", hostPort(url), timeout)
-	must(t, err)
+	harness.Must(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	must(t, conn.SetDeadline(time.Now().Add(limit)))
+	harness.Must(t, conn.SetDeadline(time.Now().Add(limit)))
 	_, _ = io.WriteString(conn, bytes) // the server may close the connection before it has read everything
 	return conn
 }
@@ -77,7 +77,7 @@ func expectClosed(t *testing.T, name string, conn net.Conn) {
 func TestGHSA_6vch_q96h_7gc3_StalledHandshake(t *testing.T) {
 	t.Parallel()
 	files, err := newTLS(t).ForUser("server")
-	must(t, err)
+	harness.Must(t, err)
 	stalled := map[string]net.Conn{}
 	for listener, url := range startWithTLSListeners(t, files) {
 		stalled[listener+", silent"] = sendAndStall(t, url, "", timeout)
@@ -134,7 +134,7 @@ func TestCVE_2018_5702_DNSRebinding(t *testing.T) {
 // expectNoProxy checks that Keelson rejects a command line of `etcd gateway`, the TCP proxy that it does not have.
 func expectNoProxy(t *testing.T, flags ...string) {
 	binary, err := harness.KeelsonBinary()
-	must(t, err)
+	harness.Must(t, err)
 	command := exec.CommandContext(timeoutContext(t), binary, append([]string{"gateway", "start"}, flags...)...)
 	command.Dir = t.TempDir()
 	output, err := command.CombinedOutput()

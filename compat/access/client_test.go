@@ -92,11 +92,11 @@ func dial(t *testing.T, url string, files *harness.TLS) client {
 	if files != nil {
 		var err error
 		config, err = files.ClientConfig(true)
-		must(t, err)
+		harness.Must(t, err)
 		security = credentials.NewTLS(config)
 	}
 	conn, err := grpc.NewClient("passthrough:///"+hostPort(url), grpc.WithTransportCredentials(security))
-	must(t, err)
+	harness.Must(t, err)
 	web := &http.Client{Timeout: timeout, Transport: &http.Transport{TLSClientConfig: config}}
 	t.Cleanup(func() {
 		_ = conn.Close()
@@ -186,7 +186,7 @@ func (c client) run(commands ...string) result {
 // await repeats a command until it fails with `want`.
 func (c client) await(want, command string) {
 	c.t.Helper()
-	eventually(c.t, fmt.Sprintf("%s returns %q", command, want), func() bool { return c.call(command).err == want })
+	harness.Await(c.t, fmt.Sprintf("%s returns %q", command, want), func() bool { return c.call(command).err == want })
 }
 
 // awaitExpiry waits ever longer between attempts, because each use of a simple token extends its life.
@@ -203,7 +203,7 @@ func (c client) awaitExpiry() client {
 
 func (c client) httpRequest(verb, path string, body []byte) *http.Request {
 	request, err := http.NewRequestWithContext(c.t.Context(), verb, c.url+path, bytes.NewReader(body))
-	must(c.t, err)
+	harness.Must(c.t, err)
 	if c.token != "" {
 		request.Header.Set("Authorization", c.token)
 	}
@@ -238,12 +238,12 @@ func (c client) post(route, command string) result {
 	c.t.Helper()
 	method, message := parse(command)
 	body, err := protojson.Marshal(message)
-	must(c.t, err)
+	harness.Must(c.t, err)
 	request := c.httpRequest("POST", "/v3/"+route, body)
 	request.Header.Set("Accept", "*/*") // see TestGatewayIgnoresServerCertificate
 	request.Close = method.IsStreamingServer()
 	response, err := c.http.Do(request)
-	must(c.t, err)
+	harness.Must(c.t, err)
 	defer response.Body.Close()
 	line, _ := bufio.NewReader(response.Body).ReadBytes('\n') // a truncated body does not decode
 	decoded := dynamicpb.NewMessage(method.Output())

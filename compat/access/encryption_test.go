@@ -12,7 +12,7 @@ func TestEncryptedLogKeepsUsers(t *testing.T) {
 	forEach(t, kinds, func(t *testing.T, kind harness.Kind) {
 		for _, selector := range []string{"all: true", "prefixes: [/app/, /secret/]"} {
 			config := tempFile(t, nil)
-			must(t, harness.WriteEncryptionConfig(config, selector, "first"))
+			harness.Must(t, harness.WriteEncryptionConfig(config, selector, "first"))
 			f := newFixture(t, kind, "--encryption-config="+config)
 			owner := f.login("owner")
 			owner.expect(denied, "Encryption.Status", "Encryption.Verify", "Encryption.Rotate")

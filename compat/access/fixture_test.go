@@ -2,7 +2,6 @@ package access
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -83,13 +82,13 @@ func newFixture(t *testing.T, kind harness.Kind, flags ...string) *fixture {
 
 func (f *fixture) start() {
 	f.t.Helper()
-	must(f.t, f.Start())
+	harness.Must(f.t, f.Start())
 	f.anonymous, f.admin = dial(f.t, f.plainURL, nil), f.certificate("root")
 }
 
 func (f *fixture) certificate(commonName string) client {
 	files, err := f.TLS.ForUser(commonName)
-	must(f.t, err)
+	harness.Must(f.t, err)
 	return dial(f.t, f.ClientURL, files)
 }
 
@@ -98,10 +97,15 @@ func (f *fixture) login(user string) client {
 	return f.anonymous.login(user)
 }
 
+// memberOptions has a long election timeout, which keeps the leader in place on a loaded machine.
+func memberOptions(flags ...string) harness.Options {
+	return harness.Options{Kind: harness.Native, Flags: append(flags, "--bcrypt-cost=4", "--election-timeout=3000")}
+}
+
 // prepare returns a server that is not started yet.
 func prepare(t *testing.T, options harness.Options) *harness.Server {
 	t.Helper()
-	options.Dir, options.ReadyTimeout = t.TempDir(), timeout
+	options.Dir = t.TempDir()
 	flags := []string{"--bcrypt-cost=4"}
 	if options.Kind == harness.Etcd {
 		flags = append(flags, "--unsafe-no-fsync", "--heartbeat-interval=20", "--election-timeout=200")
@@ -114,38 +118,8 @@ func prepare(t *testing.T, options harness.Options) *harness.Server {
 func start(t *testing.T, options harness.Options) (*harness.Server, client) {
 	t.Helper()
 	server := prepare(t, options)
-	must(t, server.Start())
+	harness.Must(t, server.Start())
 	return server, dial(t, server.ClientURL, server.TLS)
-}
-
-// startCluster returns one empty member per kind, the leader first. `network` may be nil.
-func startCluster(t *testing.T, network *harness.Lines, kinds []harness.Kind, flags ...string) []*harness.Server {
-	t.Helper()
-	var members []*harness.Server
-	var peers []string
-	for i, kind := range kinds {
-		member := prepare(t, harness.Options{Kind: kind, Name: fmt.Sprint("m", i), Flags: flags})
-		if network != nil {
-			must(t, network.Connect(member))
-		}
-		members, peers = append(members, member), append(peers, member.Name+"="+member.PeerURL)
-	}
-	started := make(chan error)
-	for _, member := range members {
-		// The long election timeout keeps the leader in place on a loaded machine.
-		member.Flags = append(member.Flags, "--initial-cluster="+strings.Join(peers, ","),
-			"--heartbeat-interval=100", "--election-timeout=3000")
-		go func() { started <- member.Start() }()
-	}
-	var err error
-	for range members {
-		err = errors.Join(err, <-started)
-	}
-	must(t, err)
-	leader, err := harness.AwaitLeader(members, timeout)
-	must(t, err)
-	members[0], members[leader] = members[leader], members[0]
-	return members
 }
 
 // forEach runs one parallel subtest per kind of server.
@@ -180,20 +154,20 @@ func (tokens tokenType) flag(t *testing.T, ttl time.Duration) string {
 
 func tempFile(t *testing.T, content []byte) string {
 	path := filepath.Join(t.TempDir(), "file")
-	must(t, os.WriteFile(path, content, 0o600))
+	harness.Must(t, os.WriteFile(path, content, 0o600))
 	return path
 }
 
 func newTLS(t *testing.T) *harness.TLS {
 	files, err := harness.NewTLS(t.TempDir())
-	must(t, err)
+	harness.Must(t, err)
 	files.ClientAuth = true
 	return files
 }
 
 func freeURL(t *testing.T, scheme string) string {
 	port, err := harness.FreePort()
-	must(t, err)
+	harness.Must(t, err)
 	return fmt.Sprintf("%s://127.0.0.1:%d", scheme, port)
 }
 
@@ -201,13 +175,6 @@ func timeoutContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func expectEqual[T comparable](t *testing.T, what string, got, want T) {
@@ -221,14 +188,5 @@ func expectText(t *testing.T, got, want string) {
 	t.Helper()
 	if !strings.Contains(got, want) {
 		t.Errorf("%q is missing from %.1000q", want, got)
-	}
-}
-
-func eventually(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(timeout); !condition(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
 	}
 }

@@ -27,11 +27,11 @@ type signingKey struct{ private, public []byte }
 // algorithm tells their tokens apart.
 func signingKeys(t *testing.T) map[string]signingKey {
 	encode := func(key crypto.Signer, err error) signingKey {
-		must(t, err)
+		harness.Must(t, err)
 		private, err := x509.MarshalPKCS8PrivateKey(key)
-		must(t, err)
+		harness.Must(t, err)
 		public, err := x509.MarshalPKIXPublicKey(key.Public())
-		must(t, err)
+		harness.Must(t, err)
 		return signingKey{pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}),
 			pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public})}
 	}

@@ -211,10 +211,10 @@ func TestMatrixIsComplete(t *testing.T) {
 	}
 
 	info, err := reflection.NewServerReflectionClient(newFixture(t, harness.Memory).admin.conn).ServerReflectionInfo(timeoutContext(t))
-	must(t, err)
-	must(t, info.Send(&reflection.ServerReflectionRequest{MessageRequest: &reflection.ServerReflectionRequest_ListServices{}}))
+	harness.Must(t, err)
+	harness.Must(t, info.Send(&reflection.ServerReflectionRequest{MessageRequest: &reflection.ServerReflectionRequest_ListServices{}}))
 	response, err := info.Recv()
-	must(t, err)
+	harness.Must(t, err)
 	for _, service := range response.GetListServicesResponse().GetService() {
 		if !services[service.Name] && !strings.HasPrefix(service.Name, "grpc.reflection.") {
 			t.Errorf("the server offers %s, which has no rows", service.Name)

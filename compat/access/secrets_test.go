@@ -32,7 +32,7 @@ func TestCVE_2021_28235_SecretsInDiagnostics(t *testing.T) {
 				_, body := c.fetch(c.httpRequest("GET", path, nil))
 				expectNoSecret(t, path, body, secrets...)
 			}
-			must(t, f.Stop())
+			harness.Must(t, f.Stop())
 			expectText(t, f.Log(), "took too long")
 			expectText(t, f.Log(), "/etcdserverpb.Auth/Authenticate")
 			expectNoSecret(t, "the log", f.Log(), secrets...)
@@ -47,7 +47,7 @@ func TestPasswordsAreNotStored(t *testing.T) {
 		sendSecrets(f)
 		f.Kill()
 		var stored strings.Builder
-		must(t, filepath.WalkDir(f.DataDir, func(path string, entry fs.DirEntry, err error) error {
+		harness.Must(t, filepath.WalkDir(f.DataDir, func(path string, entry fs.DirEntry, err error) error {
 			if err != nil || entry.IsDir() {
 				return err
 			}

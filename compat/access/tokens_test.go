@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,8 +15,6 @@ import (
 
 	"keelson/compat/harness"
 )
-
-var threeMembers = slices.Repeat([]harness.Kind{harness.Native}, 3)
 
 // staleError is the response to a token whose user has been deleted or given a new password.
 func (tokens tokenType) staleError() string {
@@ -69,13 +66,14 @@ func expectSharedTokens(t *testing.T, tokens tokenType, servers []*harness.Serve
 
 func TestTokenWorksOnEveryMember(t *testing.T) {
 	forEachTokenType(t, func(t *testing.T, tokens tokenType) {
-		expectSharedTokens(t, tokens, startCluster(t, nil, threeMembers, tokens.flag(t, time.Hour)))
+		expectSharedTokens(t, tokens, harness.StartCluster(t, memberOptions(tokens.flag(t, time.Hour)), 3))
 	})
 }
 
 func TestTokenWorksInMixedCluster(t *testing.T) {
 	forEachTokenType(t, func(t *testing.T, tokens tokenType) {
-		expectSharedTokens(t, tokens, startCluster(t, nil, etcdAndNative, tokens.flag(t, time.Hour)))
+		options := memberOptions(tokens.flag(t, time.Hour))
+		expectSharedTokens(t, tokens, harness.StartCluster(t, options, 2, harness.WithKinds(etcdAndNative...)))
 	})
 }
 
@@ -101,7 +99,8 @@ func TestTokenOnLaggingMember(t *testing.T) {
 	forEachTokenType(t, func(t *testing.T, tokens tokenType) {
 		network := harness.NewLines()
 		t.Cleanup(network.Close)
-		members := startCluster(t, network, threeMembers, tokens.flag(t, time.Hour))
+		members := harness.StartCluster(t, memberOptions(tokens.flag(t, time.Hour)), 3,
+			func(_ int, member *harness.Server) error { return network.Connect(member) })
 		leader, follower := dial(t, members[0].ClientURL, nil), dial(t, members[2].ClientURL, nil)
 		leader.run(setup...)
 		reader := follower.login("reader")
@@ -130,10 +129,10 @@ func TestRestart(t *testing.T) {
 			valid := f.login("reader").token
 			library, err := clientv3.New(clientv3.Config{Endpoints: []string{f.plainURL}, Logger: zap.NewNop(),
 				Username: "owner", Password: passwordOf("owner"), DialTimeout: timeout})
-			must(t, err)
+			harness.Must(t, err)
 			defer library.Close()
 
-			for _, stop := range []func(){f.Kill, func() { must(t, f.Stop()) }} {
+			for _, stop := range []func(){f.Kill, func() { harness.Must(t, f.Stop()) }} {
 				stop()
 				f.start()
 				f.anonymous.expect(userEmpty, getKey+" serializable:true", putKey)
@@ -146,7 +145,7 @@ func TestRestart(t *testing.T) {
 				reader.expect(denied, putKey)
 			}
 			_, err = library.Get(timeoutContext(t), "/app/key") // logs in again if it has to
-			must(t, err)
+			harness.Must(t, err)
 		})
 	})
 }
@@ -240,11 +239,11 @@ func TestServerTasksNeedNoCredentials(t *testing.T) {
 		for _, path := range []string{"/health", "/livez", "/readyz", "/metrics", "/version"} {
 			f.anonymous.expectStatus(http.StatusOK, f.anonymous.httpRequest("GET", path, nil))
 		}
-		eventually(t, "a key is attached to a lease before that expires", func() bool {
+		harness.Await(t, "a key is attached to a lease before that expires", func() bool {
 			return f.admin.call(putSecret+" lease:"+f.admin.run("Lease.LeaseGrant TTL:1").field("ID").String()).err == success
 		})
 		revision := f.admin.run(putKey).field("header.revision").Int()
-		eventually(t, "the lease expires", func() bool { return f.admin.run(getSecret).field("count").Int() == 0 })
+		harness.Await(t, "the lease expires", func() bool { return f.admin.run(getSecret).field("count").Int() == 0 })
 		f.admin.await("OutOfRange: etcdserver: mvcc: required revision has been compacted", fmt.Sprint(getKey, " revision:", revision-1))
 	})
 }

@@ -22,13 +22,6 @@ func seeds() int {
 	return 20
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // program makes a server that is stopped another program's on the same directory and addresses.
 func program(t *testing.T, server *harness.Server, kind harness.Kind, tool string) {
 	t.Helper()
@@ -39,7 +32,7 @@ func program(t *testing.T, server *harness.Server, kind harness.Kind, tool strin
 	} else {
 		server.Binary, err = harness.KeelsonBinary()
 	}
-	must(t, err)
+	harness.Must(t, err)
 }
 
 // TestDirectories has them take turns: etcd, Keelson, etcd, Keelson.
@@ -56,8 +49,8 @@ func TestDirectories(t *testing.T) {
 
 func turns(t *testing.T, seed uint64) {
 	s := newStory(seed)
-	server, err := harness.Prepare(harness.Options{Kind: harness.Etcd, Dir: t.TempDir(), ReadyTimeout: limit})
-	must(t, err)
+	server, err := harness.Prepare(harness.Options{Kind: harness.Etcd, Dir: t.TempDir()})
+	harness.Must(t, err)
 	t.Cleanup(func() {
 		server.Kill()
 		if t.Failed() {

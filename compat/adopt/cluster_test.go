@@ -3,7 +3,6 @@ package adopt
 import (
 	"context"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -33,9 +32,9 @@ func inPlace(t *testing.T, seed uint64, tool string) {
 		endpoints = append(endpoints, server.ClientURL)
 	}
 	client, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: limit})
-	must(t, err)
+	harness.Must(t, err)
 	defer client.Close()
-	must(t, s.load(client, 60))
+	harness.Must(t, s.load(client, 60))
 	order := s.random.Perm(len(servers))
 	for turn, i := range append(order, order[0]) {
 		kind := harness.Native
@@ -47,15 +46,15 @@ func inPlace(t *testing.T, seed uint64, tool string) {
 		if s.random.IntN(2) == 0 {
 			server.Kill()
 		} else {
-			must(t, server.Stop())
+			harness.Must(t, server.Stop())
 		}
-		must(t, s.persist(client, 20)) // the others go on
+		harness.Must(t, s.persist(client, 20)) // the others go on
 		program(t, server, kind, tool)
-		must(t, server.Start())
-		must(t, s.persist(client, 20))
-		must(t, s.agree(servers))
+		harness.Must(t, server.Start())
+		harness.Must(t, s.persist(client, 20))
+		harness.Must(t, s.agree(servers))
 	}
-	must(t, s.check(servers[order[0]], client))
+	harness.Must(t, s.check(servers[order[0]], client))
 }
 
 // TestForceNewCluster goes on with one member of three, first by Keelson, then by etcd.
@@ -66,103 +65,57 @@ func TestForceNewCluster(t *testing.T) {
 	servers := threeMembers(t, "etcd")
 	last := servers[s.random.IntN(len(servers))]
 	client, err := last.Client()
-	must(t, err)
+	harness.Must(t, err)
 	defer client.Close()
-	must(t, s.load(client, 60))
-	must(t, s.agree(servers))
+	harness.Must(t, s.load(client, 60))
+	harness.Must(t, s.agree(servers))
 	for _, server := range servers {
-		must(t, server.Stop())
+		harness.Must(t, server.Stop())
 	}
 	flags := last.Flags
 	last.Flags = append(append([]string{}, flags...), "--force-new-cluster")
 	for _, kind := range []harness.Kind{harness.Native, harness.Etcd, harness.Native} {
 		program(t, last, kind, "etcd")
-		must(t, last.Start())
+		harness.Must(t, last.Start())
 		last.Flags = flags
-		must(t, s.check(last, client))
+		harness.Must(t, s.check(last, client))
 		ctx, cancel := context.WithTimeout(context.Background(), limit)
 		members, err := client.MemberList(ctx)
 		cancel()
-		must(t, err)
+		harness.Must(t, err)
 		if len(members.Members) != 1 || members.Members[0].Name != last.Name {
 			t.Fatalf("the members are %v", members.Members)
 		}
-		must(t, s.persist(client, 10))
-		must(t, s.rest(last))
+		harness.Must(t, s.persist(client, 10))
+		harness.Must(t, s.rest(last))
 		last.Kill()
 	}
 }
 
 func threeMembers(t *testing.T, tool string) []*harness.Server {
 	t.Helper()
-	var servers []*harness.Server
-	var named []string
-	for i := range 3 {
-		server, err := harness.Prepare(harness.Options{Kind: harness.Etcd, Dir: t.TempDir(), Name: fmt.Sprintf("m%d", i),
-			ReadyTimeout: limit})
-		must(t, err)
-		program(t, server, harness.Etcd, tool)
-		servers = append(servers, server)
-		named = append(named, server.Name+"="+server.PeerURL)
-		t.Cleanup(func() {
-			server.Kill()
-			if t.Failed() {
-				t.Logf("end of the log of %s:\n%s", server.Name, server.LogTail(2000))
-			}
-		})
-	}
-	started := make(chan error)
-	for _, server := range servers {
-		server.Flags = []string{"--initial-cluster=" + strings.Join(named, ","), "--unsafe-no-fsync", "--snapshot-count=50"}
-		go func() { started <- server.Start() }()
-	}
-	for range servers {
-		if err := <-started; err != nil {
-			t.Error(err)
-		}
-	}
-	if t.Failed() {
-		t.FailNow()
-	}
-	return servers
+	return harness.StartCluster(t, harness.Options{Kind: harness.Etcd, Binary: harness.MustValue(harness.Tool(tool))(t),
+		Flags: []string{"--unsafe-no-fsync", "--snapshot-count=50"}}, 3)
 }
 
 // persist writes so often, and asks again while the cluster has no leader. What was not acknowledged may be there.
-func (s *story) persist(client *clientv3.Client, writes int) error {
-	for end := time.Now().Add(limit); writes > 0; {
-		err := s.put(client)
-		if err == nil {
-			writes--
-		} else if time.Now().After(end) {
-			return err
-		}
+func (s *story) persist(client *clientv3.Client, writes int) (err error) {
+	for ; writes > 0 && err == nil; writes-- {
+		err = harness.Poll(harness.Timeout, func() error { return s.put(client) })
 	}
-	return nil
+	return err
 }
 
 // agree waits until all members have the same state.
 func (s *story) agree(servers []*harness.Server) error {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
-	for {
+	return harness.Poll(harness.Timeout, func() (err error) {
 		found := map[fingerprint]bool{}
-		var err error
 		for _, server := range servers {
-			now, wrong := take(server, 0)
-			if wrong != nil {
-				err = wrong
+			if s.whole, err = take(server, 0); err != nil {
+				return err
 			}
-			found[now] = true
+			found[s.whole] = true
 		}
-		if err == nil && len(found) == 1 {
-			for s.whole = range found {
-				return nil
-			}
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("the members have %v: %w", found, err)
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
+		return harness.Expect(len(found) == 1, "the members have %v", found)
+	})
 }

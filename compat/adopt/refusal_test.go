@@ -42,7 +42,7 @@ func refused(t *testing.T, server *harness.Server, expected string) {
 func hashes(t *testing.T, folder string) map[string][32]byte {
 	t.Helper()
 	out := map[string][32]byte{}
-	must(t, filepath.WalkDir(folder, func(path string, entry fs.DirEntry, err error) error {
+	harness.Must(t, filepath.WalkDir(folder, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
@@ -58,28 +58,28 @@ func left(t *testing.T, does func(context.Context, *clientv3.Client) error) *har
 	t.Helper()
 	server := harness.Start(t, harness.Options{Kind: harness.Etcd})
 	client, err := server.Client()
-	must(t, err)
+	harness.Must(t, err)
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	_, err = client.Put(ctx, "a", "b")
-	must(t, err)
-	must(t, does(ctx, client))
+	harness.Must(t, err)
+	harness.Must(t, does(ctx, client))
 	return server
 }
 
 func TestALaterStorageVersionIsRefused(t *testing.T) {
 	t.Parallel()
 	server := left(t, func(context.Context, *clientv3.Client) error { return nil })
-	must(t, server.AwaitSettled())
-	must(t, server.Stop())
+	harness.Must(t, server.AwaitSettled())
+	harness.Must(t, server.Stop())
 	path := filepath.Join(server.DataDir, "member", "snap", "db")
 	text, err := os.ReadFile(path)
-	must(t, err)
+	harness.Must(t, err)
 	later := bytes.ReplaceAll(text, []byte("storageVersion3.7.0"), []byte("storageVersion3.8.0"))
 	if bytes.Equal(text, later) {
 		t.Fatal("the database names no storage version")
 	}
-	must(t, os.WriteFile(path, later, 0o600))
+	harness.Must(t, os.WriteFile(path, later, 0o600))
 	refused(t, server, "storage version 3.8.0")
 }

@@ -16,7 +16,7 @@ const asRoot = "--user=root:" + password
 
 func command(t *testing.T, arguments ...string) *exec.Cmd {
 	binary, err := harness.KeelsonBinary()
-	must(t, err)
+	harness.Must(t, err)
 	return exec.Command(binary, arguments...)
 }
 
@@ -40,7 +40,7 @@ const encryptionConfig = `{"apiVersion": "apiserver.config.k8s.io/v1", "kind": "
 func TestCommandsTakeCredentialsAsEtcdctlDoes(t *testing.T) {
 	t.Parallel()
 	config := filepath.Join(t.TempDir(), "encryption.yaml")
-	must(t, os.WriteFile(config, []byte(encryptionConfig), 0o600))
+	harness.Must(t, os.WriteFile(config, []byte(encryptionConfig), 0o600))
 	server := prepare(t, harness.Options{Kind: harness.Native})
 	c := restart(t, server, "--encryption-config="+config)
 	c.addRoot()
@@ -48,7 +48,7 @@ func TestCommandsTakeCredentialsAsEtcdctlDoes(t *testing.T) {
 	sent, _ := metadata.FromOutgoingContext(c.enable())
 	token := sent.Get("token")[0]
 	etcdctl, err := harness.Tool("etcdctl")
-	must(t, err)
+	harness.Must(t, err)
 
 	for name, test := range map[string]struct{ flags, env, stdin, failure string }{
 		"user with password": {flags: asRoot},

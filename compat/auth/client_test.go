@@ -47,23 +47,7 @@ func dial(t *testing.T, server *harness.Server) *client {
 		pb.NewMaintenanceClient(conn), t, conn, ctx}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func errorOf(_ any, err error) error { return err }
-
-func eventually(t *testing.T, try func() error) {
-	t.Helper()
-	err := try()
-	for deadline := time.Now().Add(time.Minute); err != nil && time.Now().Before(deadline); err = try() {
-		time.Sleep(50 * time.Millisecond)
-	}
-	must(t, err)
-}
 
 func expectText(t *testing.T, got any, want string) {
 	t.Helper()
@@ -85,30 +69,30 @@ func (c *client) loginWith(user, secret string) context.Context {
 
 // addRoot brings a new store to auth revision 3.
 func (c *client) addRoot() {
-	must(c.t, errorOf(c.UserAdd(c.anonymous, &pb.AuthUserAddRequest{Name: "root", Password: password})))
-	must(c.t, errorOf(c.UserGrantRole(c.anonymous, &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"})))
+	harness.Must(c.t, errorOf(c.UserAdd(c.anonymous, &pb.AuthUserAddRequest{Name: "root", Password: password})))
+	harness.Must(c.t, errorOf(c.UserGrantRole(c.anonymous, &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"})))
 }
 
 // addTenant adds a user with a role of the same name, which may read and write the key of that name.
 func (c *client) addTenant(ctx context.Context, name string) {
 	c.t.Helper()
-	must(c.t, errorOf(c.UserAdd(ctx, &pb.AuthUserAddRequest{Name: name, Password: password})))
-	must(c.t, errorOf(c.RoleAdd(ctx, &pb.AuthRoleAddRequest{Name: name})))
+	harness.Must(c.t, errorOf(c.UserAdd(ctx, &pb.AuthUserAddRequest{Name: name, Password: password})))
+	harness.Must(c.t, errorOf(c.RoleAdd(ctx, &pb.AuthRoleAddRequest{Name: name})))
 	c.grant(ctx, name, authpb.Permission_READWRITE)
-	must(c.t, errorOf(c.UserGrantRole(ctx, &pb.AuthUserGrantRoleRequest{User: name, Role: name})))
+	harness.Must(c.t, errorOf(c.UserGrantRole(ctx, &pb.AuthUserGrantRoleRequest{User: name, Role: name})))
 }
 
 func (c *client) grant(ctx context.Context, tenant string, access authpb.Permission_Type) {
 	c.t.Helper()
 	permission := &authpb.Permission{PermType: access, Key: []byte(tenant)}
-	must(c.t, errorOf(c.RoleGrantPermission(ctx, &pb.AuthRoleGrantPermissionRequest{Name: tenant, Perm: permission})))
+	harness.Must(c.t, errorOf(c.RoleGrantPermission(ctx, &pb.AuthRoleGrantPermissionRequest{Name: tenant, Perm: permission})))
 }
 
 // expectConfined checks that the tenant's password works, for its own key only. It changes no key.
 func (c *client) expectConfined(tenant, secret string) {
 	c.t.Helper()
 	ctx := c.loginWith(tenant, secret)
-	must(c.t, errorOf(c.Range(ctx, &pb.RangeRequest{Key: []byte(tenant)})))
+	harness.Must(c.t, errorOf(c.Range(ctx, &pb.RangeRequest{Key: []byte(tenant)})))
 	expectText(c.t, c.put(ctx, "denied"), "permission denied")
 	expectText(c.t, errorOf(c.Authenticate(c.anonymous, &pb.AuthenticateRequest{Name: tenant})), "authentication failed")
 	c.expectRejected()
@@ -118,15 +102,15 @@ func (c *client) expectConfined(tenant, secret string) {
 func (c *client) contents(root context.Context) string {
 	c.t.Helper()
 	listing, err := harness.AuthListing(root, c)
-	must(c.t, err)
+	harness.Must(c.t, err)
 	hash, err := c.HashKV(root, &pb.HashKVRequest{})
-	must(c.t, err)
+	harness.Must(c.t, err)
 	return fmt.Sprintln(listing, "HashKV", hash.Hash)
 }
 
 // enable returns root's context.
 func (c *client) enable() context.Context {
-	eventually(c.t, func() error { return errorOf(c.AuthEnable(c.login("root"), &pb.AuthEnableRequest{})) })
+	harness.Eventually(c.t, func() error { return errorOf(c.AuthEnable(c.login("root"), &pb.AuthEnableRequest{})) })
 	return c.login("root")
 }
 
@@ -159,7 +143,6 @@ func (c *client) expectRejected() {
 // prepare returns a server that is not started yet.
 func prepare(t *testing.T, options harness.Options) *harness.Server {
 	options.Dir = t.TempDir()
-	options.ReadyTimeout = time.Minute
 	return harness.PrepareForTest(t, options)
 }
 
@@ -168,14 +151,14 @@ func restart(t *testing.T, server *harness.Server, flags ...string) *client {
 	t.Helper()
 	server.Kill()
 	server.Flags = append([]string{fastHashes}, flags...)
-	must(t, server.Start())
+	harness.Must(t, server.Start())
 	return dial(t, server)
 }
 
 // replaceByKeelson makes the next start on an etcd's data directory one of Keelson.
 func replaceByKeelson(t *testing.T, server *harness.Server) {
-	must(t, server.Stop())
+	harness.Must(t, server.Stop())
 	binary, err := harness.KeelsonBinary()
-	must(t, err)
+	harness.Must(t, err)
 	server.Kind, server.Binary = harness.Native, binary
 }

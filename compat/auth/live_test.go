@@ -25,14 +25,14 @@ func startLive(t *testing.T, from, to *harness.Server, flags ...string) liveMigr
 	log := filepath.Join(t.TempDir(), "log")
 	arguments := command(t, "migrate", "--live", "--from=etcd:"+from.ClientURL, "--to=etcd:"+to.ClientURL).Args
 	daemon, err := harness.StartDaemon(append(arguments, flags...), log)
-	must(t, err)
+	harness.Must(t, err)
 	t.Cleanup(daemon.Kill)
 	return liveMigration{daemon, t, log}
 }
 
 func (m liveMigration) await(want string) {
 	m.t.Helper()
-	eventually(m.t, func() error {
+	harness.Eventually(m.t, func() error {
 		text, err := os.ReadFile(m.log)
 		expectNoSecret(m.t, string(text))
 		if !strings.Contains(string(text), want) {
@@ -45,14 +45,14 @@ func (m liveMigration) await(want string) {
 func (m liveMigration) cutOver() {
 	m.t.Helper()
 	m.await("; following.")
-	must(m.t, syscall.Kill(m.Pid(), syscall.SIGUSR1))
+	harness.Must(m.t, syscall.Kill(m.Pid(), syscall.SIGUSR1))
 	m.await(": equal; ")
 }
 
 // jwtFlag makes a server issue JWTs, which every change of users or roles outdates.
 func jwtFlag(t *testing.T) string {
 	key := filepath.Join(t.TempDir(), "key")
-	must(t, os.WriteFile(key, []byte(strings.Repeat("k", 32)), 0o600))
+	harness.Must(t, os.WriteFile(key, []byte(strings.Repeat("k", 32)), 0o600))
 	return "--auth-token=jwt,sign-method=HS256,priv-key=" + key
 }
 
@@ -64,7 +64,7 @@ func TestLiveMigrationCarriesAuthChanges(t *testing.T) {
 			t.Parallel()
 			source := prepare(t, harness.Options{Kind: from})
 			old := restart(t, source, jwtFlag(t))
-			must(t, source.AwaitSettled())
+			harness.Must(t, source.AwaitSettled())
 			old.addRoot()
 			root := old.enable()
 			for _, name := range users {
@@ -76,19 +76,19 @@ func TestLiveMigrationCarriesAuthChanges(t *testing.T) {
 			migration := startLive(t, source, destination, asRoot)
 			migration.await("; following.")
 			old.addTenant(root, "dee")
-			must(t, old.put(old.login("dee"), "dee"))
-			eventually(t, func() error { return errorOf(c.Range(c.login("dee"), &pb.RangeRequest{Key: []byte("dee")})) })
+			harness.Must(t, old.put(old.login("dee"), "dee"))
+			harness.Eventually(t, func() error { return errorOf(c.Range(c.login("dee"), &pb.RangeRequest{Key: []byte("dee")})) })
 			migration.Kill()
 
 			old.grant(root, "ann", authpb.Permission_READ)
-			must(t, errorOf(old.UserDelete(root, &pb.AuthUserDeleteRequest{Name: "bob"})))
-			must(t, errorOf(old.RoleDelete(root, &pb.AuthRoleDeleteRequest{Role: "bob"})))
-			must(t, errorOf(old.UserRevokeRole(root, &pb.AuthUserRevokeRoleRequest{Name: "cy", Role: "cy"})))
-			must(t, errorOf(old.UserAdd(root, &pb.AuthUserAddRequest{Name: "cn", Options: &authpb.UserAddOptions{NoPassword: true}})))
+			harness.Must(t, errorOf(old.UserDelete(root, &pb.AuthUserDeleteRequest{Name: "bob"})))
+			harness.Must(t, errorOf(old.RoleDelete(root, &pb.AuthRoleDeleteRequest{Role: "bob"})))
+			harness.Must(t, errorOf(old.UserRevokeRole(root, &pb.AuthUserRevokeRoleRequest{Name: "cy", Role: "cy"})))
+			harness.Must(t, errorOf(old.UserAdd(root, &pb.AuthUserAddRequest{Name: "cn", Options: &authpb.UserAddOptions{NoPassword: true}})))
 			migration = startLive(t, source, destination, asRoot)
 			migration.await("; following.")
-			must(t, errorOf(old.UserChangePassword(root, &pb.AuthUserChangePasswordRequest{Name: "ann", Password: "new"})))
-			must(t, old.put(old.login("root"), "last"))
+			harness.Must(t, errorOf(old.UserChangePassword(root, &pb.AuthUserChangePasswordRequest{Name: "ann", Password: "new"})))
+			harness.Must(t, old.put(old.login("root"), "last"))
 			migration.cutOver()
 
 			expectText(t, c.contents(c.login("root")), old.contents(old.login("root")))
@@ -107,24 +107,24 @@ func TestLiveMigrationFollowsEnablingAndANewRootPassword(t *testing.T) {
 	migration.await("; following.")
 	old.addRoot()
 	root := old.enable()
-	must(t, old.put(root, "k"))
+	harness.Must(t, old.put(root, "k"))
 	migration.await("enabled authentication at the destination")
 	c.expectRejected()
 
 	const changed = password + "2"
-	must(t, errorOf(old.UserChangePassword(root, &pb.AuthUserChangePasswordRequest{Name: "root", Password: changed})))
+	harness.Must(t, errorOf(old.UserChangePassword(root, &pb.AuthUserChangePasswordRequest{Name: "root", Password: changed})))
 	migration.await("Check --user")
 	<-migration.Exited()
 	expectText(t, migration.Ending(), "exit status 1")
 	startLive(t, source, destination, "--user=root:"+changed, "--to-password="+password).cutOver()
-	must(t, c.hasKeys(c.loginWith("root", changed), "k"))
+	harness.Must(t, c.hasKeys(c.loginWith("root", changed), "k"))
 	c.expectRejected()
 }
 
 func TestLiveMigrationWithACertificateToAnOpenServer(t *testing.T) {
 	t.Parallel()
 	certificates, err := harness.NewTLS(t.TempDir())
-	must(t, err)
+	harness.Must(t, err)
 	certificates.ClientAuth = true
 	options := etcdOptions
 	options.TLS = certificates
@@ -132,14 +132,14 @@ func TestLiveMigrationWithACertificateToAnOpenServer(t *testing.T) {
 	c := dial(t, source)
 	c.addRoot()
 	const commonName = "client"
-	must(t, errorOf(c.UserAdd(c.anonymous, &pb.AuthUserAddRequest{Name: commonName, Password: password})))
-	must(t, errorOf(c.UserGrantRole(c.anonymous, &pb.AuthUserGrantRoleRequest{User: commonName, Role: "root"})))
-	must(t, c.put(c.enable(), "k"))
+	harness.Must(t, errorOf(c.UserAdd(c.anonymous, &pb.AuthUserAddRequest{Name: commonName, Password: password})))
+	harness.Must(t, errorOf(c.UserGrantRole(c.anonymous, &pb.AuthUserGrantRoleRequest{User: commonName, Role: "root"})))
+	harness.Must(t, c.put(c.enable(), "k"))
 
 	flags := []string{"--cacert=" + certificates.CAFile, "--cert=" + certificates.ClientCert, "--key=" + certificates.ClientKey}
 	startLive(t, source, destination, flags...).await("no credentials for the destination") // which has no TLS
 	startLive(t, source, destination, append(flags, "--disable-auth", "--to-cacert=", "--to-cert=", "--to-key=")...).cutOver()
 	moved := dial(t, destination)
-	must(t, moved.hasKeys(moved.anonymous, "k"))
+	harness.Must(t, moved.hasKeys(moved.anonymous, "k"))
 	expectText(t, moved.contents(moved.enable()), c.contents(c.anonymous))
 }

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -24,13 +23,15 @@ import (
 
 // startMixed starts a cluster of one etcd and one Keelson, with a root user and auth disabled.
 func startMixed(t *testing.T) (etcd, keelson *harness.Server) {
-	etcd, keelson = prepare(t, etcdOptions), prepare(t, harness.Options{Kind: harness.Native, Name: "keelson", Flags: []string{fastHashes}})
-	started := make(chan error)
-	for _, member := range []*harness.Server{etcd, keelson} {
-		member.Flags = append(slices.Clone(member.Flags), "--initial-cluster=default="+etcd.PeerURL+",keelson="+keelson.PeerURL)
-		go func() { started <- member.Start() }()
-	}
-	must(t, errors.Join(<-started, <-started))
+	harness.StartCluster(t, harness.Options{Flags: []string{fastHashes}}, 2, harness.WithKinds(harness.Etcd, harness.Native),
+		func(_ int, member *harness.Server) error {
+			if member.Kind == harness.Etcd {
+				etcd, member.Flags = member, slices.Clone(etcdOptions.Flags)
+			} else {
+				keelson = member
+			}
+			return nil
+		})
 	dial(t, etcd).addRoot()
 	return etcd, keelson
 }
@@ -47,8 +48,8 @@ func (c *client) hashes() (string, error) {
 
 func disableAndCompare(t *testing.T, etcd, keelson *client) {
 	t.Helper()
-	eventually(t, func() error { return errorOf(etcd.AuthDisable(etcd.login("root"), &pb.AuthDisableRequest{})) })
-	eventually(t, func() error {
+	harness.Eventually(t, func() error { return errorOf(etcd.AuthDisable(etcd.login("root"), &pb.AuthDisableRequest{})) })
+	harness.Eventually(t, func() error {
 		want, etcdErr := etcd.hashes()
 		got, err := keelson.hashes()
 		if got != want {
@@ -106,7 +107,7 @@ func TestTokensWorkOnBothKindsOfMember(t *testing.T) {
 		here, there := pair[0], pair[1]
 		here.addTenant(there.login("root"), name)
 		there.expectConfined(name, password)
-		must(t, there.put(here.login(name), name))
+		harness.Must(t, there.put(here.login(name), name))
 	}
 	disableAndCompare(t, theirs, ours)
 }
@@ -114,7 +115,7 @@ func TestTokensWorkOnBothKindsOfMember(t *testing.T) {
 // call sends one request to a method of any kind, and returns the error of the first response.
 func (c *client) call(ctx context.Context, method string, request proto.Message) error {
 	stream, err := c.conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, method)
-	must(c.t, err)
+	harness.Must(c.t, err)
 	_ = stream.SendMsg(request) // RecvMsg reports why it failed
 	return stream.RecvMsg(&emptypb.Empty{})
 }
@@ -153,10 +154,10 @@ func TestEveryMethodIsRejectedAsByEtcd(t *testing.T) {
 	for _, method := range []string{"/keelson.Encryption/Status", "/keelson.Encryption/Rotate"} {
 		expectText(t, ours.call(ours.anonymous, method, &emptypb.Empty{}), userEmpty)
 	}
-	must(t, errorOf(grpc_health_v1.NewHealthClient(ours.conn).Check(ours.anonymous, &grpc_health_v1.HealthCheckRequest{})))
+	harness.Must(t, errorOf(grpc_health_v1.NewHealthClient(ours.conn).Check(ours.anonymous, &grpc_health_v1.HealthCheckRequest{})))
 	for path, want := range map[string]string{"/health": `"true"`, "/livez": "ok", "/readyz": "ok"} {
 		body, err := keelson.Get(path)
-		must(t, err)
+		harness.Must(t, err)
 		expectText(t, body, want)
 	}
 }
@@ -168,21 +169,21 @@ func TestStreamsThatAreOpenWhenAuthIsEnabled(t *testing.T) {
 	create := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("k")}}}
 	for _, c := range []*client{theirs, ours} {
 		watch, err := c.Watch(c.anonymous)
-		must(t, err)
+		harness.Must(t, err)
 		renewals, err := c.LeaseKeepAlive(c.anonymous)
-		must(t, err)
-		must(t, errors.Join(watch.Send(create), errorOf(watch.Recv())))
-		must(t, errors.Join(renewals.Send(&pb.LeaseKeepAliveRequest{ID: 1}), errorOf(renewals.Recv())))
+		harness.Must(t, err)
+		harness.Must(t, errors.Join(watch.Send(create), errorOf(watch.Recv())))
+		harness.Must(t, errors.Join(renewals.Send(&pb.LeaseKeepAliveRequest{ID: 1}), errorOf(renewals.Recv())))
 
-		must(t, theirs.put(theirs.enable(), "k"))
+		harness.Must(t, theirs.put(theirs.enable(), "k"))
 		if response, err := watch.Recv(); len(response.GetEvents()) != 1 {
 			t.Fatalf("the open watch got %v, %v", response, err)
 		}
-		must(t, watch.Send(create))
+		harness.Must(t, watch.Send(create))
 		if r, err := watch.Recv(); err != nil || !r.Created || !r.Canceled || r.WatchId != -1 || r.CancelReason != userEmpty {
 			t.Fatalf("a new watch got %v, %v", r, err)
 		}
-		must(t, renewals.Send(&pb.LeaseKeepAliveRequest{ID: 1}))
+		harness.Must(t, renewals.Send(&pb.LeaseKeepAliveRequest{ID: 1}))
 		expectText(t, errorOf(renewals.Recv()), userEmpty)
 		disableAndCompare(t, theirs, ours)
 	}
@@ -192,7 +193,7 @@ func TestKeelsonLeaderExpiresLeasesAndCompacts(t *testing.T) {
 	t.Parallel()
 	etcd, keelson := startMixed(t)
 	theirs, ours := dial(t, etcd), restart(t, keelson, "--auto-compaction-retention=1s")
-	eventually(t, func() error {
+	harness.Eventually(t, func() error {
 		now, err := ours.Status(ours.anonymous, &pb.StatusRequest{})
 		if err != nil || now.Leader == now.Header.MemberId {
 			return err
@@ -200,15 +201,15 @@ func TestKeelsonLeaderExpiresLeasesAndCompacts(t *testing.T) {
 		return errorOf(theirs.MoveLeader(theirs.anonymous, &pb.MoveLeaderRequest{TargetID: now.Header.MemberId}))
 	})
 	root := theirs.enable()
-	eventually(t, func() error {
+	harness.Eventually(t, func() error {
 		lease, err := theirs.LeaseGrant(root, &pb.LeaseGrantRequest{TTL: 2})
 		if err != nil {
 			return err
 		}
 		return errorOf(theirs.Put(root, &pb.PutRequest{Key: []byte("k"), Lease: lease.ID}))
 	})
-	eventually(t, func() error { return theirs.hasKeys(root, "") })
-	eventually(t, func() error {
+	harness.Eventually(t, func() error { return theirs.hasKeys(root, "") })
+	harness.Eventually(t, func() error {
 		if _, err := theirs.Range(root, &pb.RangeRequest{Key: []byte("k"), Revision: 2}); status.Code(err) != codes.OutOfRange {
 			return fmt.Errorf("not compacted: %v", err)
 		}
@@ -221,14 +222,14 @@ func TestForceDisableWaitsForEveryMember(t *testing.T) {
 	t.Parallel()
 	etcd, keelson := startMixed(t)
 	theirs := dial(t, etcd)
-	must(t, theirs.put(theirs.enable(), "k"))
+	harness.Must(t, theirs.put(theirs.enable(), "k"))
 	ours := restart(t, keelson, "--force-disable-auth=3")
-	must(t, keelson.AwaitLog("waiting for all members", time.Minute))
+	harness.Must(t, keelson.AwaitLog("waiting for all members", harness.Timeout))
 	ours.expectRejected()
 	theirs.expectRejected()
 
 	replaceByKeelson(t, etcd)
 	for _, c := range []*client{restart(t, etcd, "--force-disable-auth=3"), ours} {
-		eventually(t, func() error { return c.hasKeys(c.anonymous, "k") })
+		harness.Eventually(t, func() error { return c.hasKeys(c.anonymous, "k") })
 	}
 }

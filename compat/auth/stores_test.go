@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"keelson/compat/harness"
 )
@@ -14,12 +13,12 @@ import (
 // protectedEtcd returns a stopped etcd with the key "k", auth enabled at revision 3, and a rejected put in its WAL.
 func protectedEtcd(t *testing.T) *harness.Server {
 	server := harness.Start(t, etcdOptions)
-	must(t, server.AwaitSettled())
+	harness.Must(t, server.AwaitSettled())
 	c := dial(t, server)
 	c.addRoot()
-	must(t, c.put(c.enable(), "k"))
+	harness.Must(t, c.put(c.enable(), "k"))
 	c.expectRejected()
-	must(t, server.Stop())
+	harness.Must(t, server.Stop())
 	return server
 }
 
@@ -44,7 +43,7 @@ func migrateTo(t *testing.T, from string, kind harness.Kind, note string, flags 
 	server := prepare(t, harness.Options{Kind: kind})
 	out, err := migrate(t, from, storeOf(server), append(flags, "--initial-advertise-peer-urls="+server.PeerURL)...)
 	expectText(t, out, note)
-	must(t, err)
+	harness.Must(t, err)
 	return server
 }
 
@@ -52,26 +51,26 @@ func migrateTo(t *testing.T, from string, kind harness.Kind, note string, flags 
 func forceDisable(t *testing.T, server *harness.Server, keys string) {
 	restart(t, server).expectRejected()
 	expectText(t, server.Log(), `"auth-revision":3`)
-	must(t, server.Stop())
+	harness.Must(t, server.Stop())
 	restart(t, server, "--force-disable-auth=2").expectRejected()
-	must(t, server.Stop())
+	harness.Must(t, server.Stop())
 	c := restart(t, server, "--force-disable-auth=3")
-	must(t, server.AwaitLog("disabled authentication", time.Minute))
-	must(t, c.put(c.anonymous, "z"))
+	harness.Must(t, server.AwaitLog("disabled authentication", harness.Timeout))
+	harness.Must(t, c.put(c.anonymous, "z"))
 	c = restart(t, server)
-	must(t, c.hasKeys(c.anonymous, keys+" z"))
+	harness.Must(t, c.hasKeys(c.anonymous, keys+" z"))
 }
 
 // `keelson migrate` turned a store with auth enabled into one that served everybody.
 func TestMigrateKeepsAuthUnlessTold(t *testing.T) {
 	t.Parallel()
 	from := "snapshot:" + filepath.Join(t.TempDir(), "snapshot")
-	must(t, errorOf(migrate(t, "native:"+protectedEtcd(t).DataDir, from)))
+	harness.Must(t, errorOf(migrate(t, "native:"+protectedEtcd(t).DataDir, from)))
 	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres} {
 		t.Run(string(kind), func(t *testing.T) {
 			forceDisable(t, migrateTo(t, from, kind, "authentication stays enabled"), "k")
 			c := restart(t, migrateTo(t, from, kind, "disabled in the destination", "--disable-auth"))
-			must(t, c.hasKeys(c.anonymous, "k"))
+			harness.Must(t, c.hasKeys(c.anonymous, "k"))
 		})
 	}
 	t.Run("kine", func(t *testing.T) {
@@ -81,14 +80,14 @@ func TestMigrateKeepsAuthUnlessTold(t *testing.T) {
 		expectText(t, err, "exit status 1")
 		out, err = migrate(t, from, to, "--disable-auth")
 		expectText(t, out, "users and roles are not copied")
-		must(t, err)
+		harness.Must(t, err)
 	})
 }
 
 // travel moves a store from etcd through servers of these kinds. Each adds a user, whom all later ones must accept.
 func travel(t *testing.T, kinds []harness.Kind, move func(from *harness.Server, to harness.Kind) *harness.Server) {
 	server := harness.Start(t, etcdOptions)
-	must(t, server.AwaitSettled())
+	harness.Must(t, server.AwaitSettled())
 	c := dial(t, server)
 	c.addRoot()
 	root := c.enable()
@@ -96,7 +95,7 @@ func travel(t *testing.T, kinds []harness.Kind, move func(from *harness.Server, 
 	for i, kind := range kinds {
 		tenants = append(tenants, fmt.Sprint(server.Kind, i))
 		c.addTenant(root, tenants[i])
-		must(t, c.put(c.login(tenants[i]), tenants[i]))
+		harness.Must(t, c.put(c.login(tenants[i]), tenants[i]))
 		want := c.contents(root)
 		server = move(server, kind)
 		c = restart(t, server)
@@ -112,7 +111,7 @@ func travel(t *testing.T, kinds []harness.Kind, move func(from *harness.Server, 
 func TestUsersSurviveAdoptionInBothDirections(t *testing.T) {
 	t.Parallel()
 	etcd, err := harness.Tool("etcd")
-	must(t, err)
+	harness.Must(t, err)
 	travel(t, []harness.Kind{harness.Native, harness.Etcd}, func(server *harness.Server, to harness.Kind) *harness.Server {
 		server.Kill() // the newest user may be only in the WAL
 		server.Kind, server.Binary = to, map[harness.Kind]string{harness.Etcd: etcd, harness.Native: command(t).Path}[to]
@@ -124,7 +123,7 @@ func TestUsersSurviveMigrationThroughEveryBackend(t *testing.T) {
 	t.Parallel()
 	kinds := []harness.Kind{harness.SQLite, harness.Postgres, harness.Native, harness.Etcd}
 	travel(t, kinds, func(from *harness.Server, to harness.Kind) *harness.Server {
-		must(t, from.Stop())
+		harness.Must(t, from.Stop())
 		return migrateTo(t, storeOf(from), to, "authentication stays enabled")
 	})
 }
@@ -132,7 +131,7 @@ func TestUsersSurviveMigrationThroughEveryBackend(t *testing.T) {
 func runTool(t *testing.T, name string, arguments ...string) {
 	t.Helper()
 	tool, err := harness.Tool(name)
-	must(t, err)
+	harness.Must(t, err)
 	if out, err := exec.Command(tool, arguments...).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v: %s", name, err, out)
 	}
@@ -162,10 +161,10 @@ func TestForceDisableLeftOnDoesNotDisableAgain(t *testing.T) {
 	replaceByKeelson(t, server)
 	forceDisable(t, server, "k")
 
-	must(t, server.Stop())
+	harness.Must(t, server.Stop())
 	server.Options = asEtcd
 	c := restart(t, server)
-	must(t, c.hasKeys(c.enable(), "k z"))
+	harness.Must(t, c.hasKeys(c.enable(), "k z"))
 	replaceByKeelson(t, server)
 	restart(t, server, "--force-disable-auth=3").expectRejected()
 }
@@ -177,8 +176,8 @@ func TestAnonymousWritesOfAnEarlierReleaseSurvive(t *testing.T) {
 	for _, kind := range []harness.Kind{harness.Native, harness.SQLite} {
 		t.Run(string(kind), func(t *testing.T) {
 			server := prepare(t, harness.Options{Kind: kind})
-			must(t, os.Mkdir(server.DataDir, 0o700))
-			must(t, exec.Command("tar", "--extract", "--xz", "--no-same-owner", "--directory="+server.DataDir,
+			harness.Must(t, os.Mkdir(server.DataDir, 0o700))
+			harness.Must(t, exec.Command("tar", "--extract", "--xz", "--no-same-owner", "--directory="+server.DataDir,
 				"--file=testdata/"+string(kind)+".tar.xz").Run())
 			forceDisable(t, server, "k old")
 		})
@@ -189,16 +188,16 @@ func TestAnonymousWritesOfAnEarlierReleaseSurvive(t *testing.T) {
 func TestAnonymousWritesAreNotDroppedAfterEtcdutl(t *testing.T) {
 	t.Parallel()
 	etcdutl, err := harness.Tool("etcdutl")
-	must(t, err)
+	harness.Must(t, err)
 	for _, arguments := range [][]string{{"defrag", "--data-dir=."}, {"hashkv", "member/snap/db"}} {
 		t.Run(arguments[0], func(t *testing.T) {
 			server := prepare(t, harness.Options{Kind: harness.Native, Flags: []string{"--force-disable-auth=3"}})
-			must(t, os.Mkdir(server.DataDir, 0o700))
-			must(t, exec.Command("tar", "--extract", "--xz", "--no-same-owner", "--directory="+server.DataDir,
+			harness.Must(t, os.Mkdir(server.DataDir, 0o700))
+			harness.Must(t, exec.Command("tar", "--extract", "--xz", "--no-same-owner", "--directory="+server.DataDir,
 				"--file=testdata/native.tar.xz").Run())
 			tool := exec.Command(etcdutl, arguments...)
 			tool.Dir = server.DataDir
-			must(t, tool.Run())
+			harness.Must(t, tool.Run())
 			for range 2 {
 				if server.Start() == nil {
 					t.Fatal("the server started")

@@ -32,7 +32,7 @@ func TestEncryptedBackups(t *testing.T) {
 	folder := t.TempDir()
 	config := func(name string, keys ...string) string {
 		path := filepath.Join(folder, name)
-		must(t, harness.WriteEncryptionConfig(path, secrets, keys...))
+		harness.Must(t, harness.WriteEncryptionConfig(path, secrets, keys...))
 		return "--encryption-config=" + path
 	}
 	server, client := d.serve(harness.Native, config("server", "old"))
@@ -40,24 +40,24 @@ func TestEncryptedBackups(t *testing.T) {
 	put(t, client, "/registry/pods/a/b", "not encrypted")
 	d.backUp(server)
 	config("server", "new", "old")
-	must(t, server.AwaitOnlyKey("new", timeout))
+	harness.Must(t, server.AwaitOnlyKey("new", timeout))
 	config("server", "new")
-	must(t, server.Restart())
+	harness.Must(t, server.Restart())
 	client = connect(t, server)
 	awaitArchived(t, server, put(t, client, "/registry/secrets/a/in-the-changes", canary))
 	wanted := readKeys(t, client)
 	// The server takes a full backup with the new key. Without it, the restore needs both keys.
-	await(t, func() error {
+	harness.Eventually(t, func() error {
 		if fulls := d.unbroken().Full; !strings.HasPrefix(fulls[len(fulls)-1].Keys[0][0], "secretbox/new/") {
 			return fmt.Errorf("no full backup with the new key: %+v", fulls)
 		}
 		return nil
 	})
-	must(t, server.Stop())
+	harness.Must(t, server.Stop())
 	expectNoPlaintext(t, d.url)
 	d.restore(harness.Options{Kind: harness.Native}, config("only-new", "new"))
 	for _, full := range d.unbroken().Full[2:] {
-		must(t, os.Remove(filepath.Join(d.url, strings.TrimSuffix(full.Path, "db")+"json")))
+		harness.Must(t, os.Remove(filepath.Join(d.url, strings.TrimSuffix(full.Path, "db")+"json")))
 	}
 
 	listed := d.unbroken()
@@ -78,21 +78,21 @@ func TestEncryptedBackups(t *testing.T) {
 		if kind == harness.Postgres {
 			var err error
 			options.Database, err = postgres.CreateDatabase()
-			must(t, err)
+			harness.Must(t, err)
 		}
 		r := d.restore(options, both)
 		expectNoPlaintext(t, r.Dir)
-		must(t, r.Start())
+		harness.Must(t, r.Start())
 		put(t, connect(t, r.Server), "/registry/secrets/a/later", canary)
-		must(t, r.Restart())
+		harness.Must(t, r.Restart())
 		restoredClient := connect(t, r.Server)
 		_, err := restoredClient.Delete(bounded(t), "/registry/secrets/a/later")
-		must(t, err)
+		harness.Must(t, err)
 		expectKeys(t, restoredClient, wanted)
-		must(t, r.Stop())
+		harness.Must(t, r.Stop())
 		expectNoPlaintext(t, r.Dir)
 	}
-	must(t, postgres.Stop())
+	harness.Must(t, postgres.Stop())
 	expectNoPlaintext(t, postgres.Folder)
 }
 
@@ -100,21 +100,21 @@ func TestEncryptedBackups(t *testing.T) {
 func TestRestoreOnlyDecrypts(t *testing.T) {
 	t.Parallel()
 	plugin, err := kmsplugin.New(fmt.Sprintf("@keelson-backup-%d", os.Getpid()), "key-1")
-	must(t, err)
-	must(t, plugin.Up())
+	harness.Must(t, err)
+	harness.Must(t, plugin.Up())
 	defer plugin.Down()
 	path := filepath.Join(t.TempDir(), "encryption.yaml")
-	must(t, os.WriteFile(path, fmt.Appendf(nil, "%s  - kms: {apiVersion: v2, name: vault, endpoint: '%s'}\n",
+	harness.Must(t, os.WriteFile(path, fmt.Appendf(nil, "%s  - kms: {apiVersion: v2, name: vault, endpoint: '%s'}\n",
 		encryption.Configuration(), plugin.Endpoint()), 0o600))
 	config := "--encryption-config=" + path
 	d := newDirectory(t)
 	server, client := d.serve(harness.Postgres, config)
 	awaitArchived(t, server, put(t, client, "/registry/secrets/a/b", canary))
 	_, err = server.Encryption("rotate")
-	must(t, err)
+	harness.Must(t, err)
 	awaitArchived(t, server, put(t, client, "/registry/secrets/a/c", canary))
 	wanted := readKeys(t, client)
-	must(t, server.Stop())
+	harness.Must(t, server.Stop())
 	expectNoPlaintext(t, d.url)
 
 	encrypts, statuses, decrypts := plugin.Calls("Encrypt"), plugin.Calls("Status"), plugin.Calls("Decrypt")
@@ -124,6 +124,6 @@ func TestRestoreOnlyDecrypts(t *testing.T) {
 		t.Fatal("expected calls of Decrypt only")
 	}
 	expectNoPlaintext(t, r.Dir)
-	must(t, r.Start())
+	harness.Must(t, r.Start())
 	expectKeys(t, connect(t, r.Server), wanted)
 }

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,7 +16,7 @@ import (
 
 func leaderOf(t *testing.T, members []*harness.Server) (leader *harness.Server) {
 	t.Helper()
-	await(t, func() error {
+	harness.Eventually(t, func() error {
 		for _, leader = range members {
 			if metric(leader, "etcd_server_is_leader") == 1 {
 				return nil
@@ -52,8 +53,16 @@ func TestRestoresUnderFaults(t *testing.T) {
 	random := rand.New(rand.NewPCG(seed, 99))
 	s3 := harness.StartS3(t)
 	d := destination{t, s3.URL("clusters/a"), s3.Env()}
-	members := startCluster(t, d.options(harness.Native, "--backup-archive-interval=400ms", "--backup-schedule=7s",
-		"--backup-retention-count=0"))
+	members := harness.StartCluster(t, d.options(harness.Native, "--backup-archive-interval=400ms", "--backup-schedule=7s",
+		"--backup-retention-count=0"), 3)
+	t.Cleanup(func() {
+		for _, member := range members {
+			if t.Failed() {
+				t.Logf("%s about backups:\n%s", member.Name,
+					strings.Join(regexp.MustCompile(`(?m)^.*"server/.*$`).FindAllString(member.Log(), -1), "\n"))
+			}
+		}
+	})
 	awaitArchived(t, members[0], 1)
 	l := startLoad(t, connect(t, members...), seed)
 	for round := range rounds {
@@ -63,7 +72,7 @@ func TestRestoresUnderFaults(t *testing.T) {
 		leader := leaderOf(t, members)
 		leader.Kill()
 		l.awaitRevision(t, l.revision()+100)
-		must(t, leader.Start())
+		harness.Must(t, leader.Start())
 		l.awaitRevision(t, l.revision()+100)
 		s3.Up()
 		for _, member := range members {
@@ -90,7 +99,7 @@ func TestRestoresUnderFaults(t *testing.T) {
 		at := points.FirstTime.Add(time.Duration(random.Int64N(int64(points.LastTime.Sub(points.FirstTime)))))
 		r := d.restore(harness.Options{Kind: kind}, toTime(at))
 		l.expectTime(t, at, r)
-		must(t, r.Start())
+		harness.Must(t, r.Start())
 		expectKeys(t, connect(t, r.Server), l.keysAt(r.Revision))
 		r.Kill()
 	}
@@ -180,7 +189,7 @@ func TestShutdownWhileS3Hangs(t *testing.T) {
 	s3.Hang()
 	put(t, client, "during", "the outage")
 	between := time.Now()
-	must(t, server.Restart())
+	harness.Must(t, server.Restart())
 	last := put(t, client, "after", "the restart")
 	s3.Up()
 	awaitArchived(t, server, last)
@@ -215,10 +224,10 @@ func TestShutdownWhileTheDirectoryHangs(t *testing.T) {
 	d := newDirectory(t)
 	server, client := d.serve(harness.Native)
 	head := filepath.Join(d.url, d.unbroken().Name, "head.json")
-	must(t, server.Stop())
-	must(t, os.Remove(head))
-	must(t, syscall.Mkfifo(head, 0o600))
-	must(t, server.Start())
+	harness.Must(t, server.Stop())
+	harness.Must(t, os.Remove(head))
+	harness.Must(t, syscall.Mkfifo(head, 0o600))
+	harness.Must(t, server.Start())
 	put(t, client, "served", "meanwhile")
 	server.Signal(syscall.SIGTERM)
 	select {
@@ -226,5 +235,5 @@ func TestShutdownWhileTheDirectoryHangs(t *testing.T) {
 	case <-time.After(timeout):
 		t.Fatal("the server does not exit")
 	}
-	must(t, server.AwaitLog("a call to the backup destination hangs", timeout))
+	harness.Must(t, server.AwaitLog("a call to the backup destination hangs", timeout))
 }

@@ -26,34 +26,13 @@ import (
 )
 
 const (
-	timeout     = 2 * time.Minute
+	timeout     = harness.Timeout
 	defaultBump = 1_000_000_000
 )
 
 var durableKinds = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres}
 
 func TestMain(m *testing.M) { harness.Main(m) }
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// await repeats check until it returns nil.
-func await(t testing.TB, check func() error) {
-	t.Helper()
-	for end := time.Now().Add(timeout); ; time.Sleep(50 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatal(err)
-		}
-	}
-}
 
 func expectText(t testing.TB, text string, wanted ...string) {
 	t.Helper()
@@ -76,7 +55,7 @@ func newDirectory(t *testing.T) destination {
 }
 
 func (d destination) options(kind harness.Kind, flags ...string) harness.Options {
-	return harness.Options{Kind: kind, Env: d.env, ReadyTimeout: timeout,
+	return harness.Options{Kind: kind, Env: d.env,
 		Flags: append([]string{"--backup-url=" + d.url, "--backup-archive-interval=100ms"}, flags...)}
 }
 
@@ -96,13 +75,13 @@ type result struct {
 func (d destination) run(arguments ...string) result {
 	d.t.Helper()
 	binary, err := harness.KeelsonBinary()
-	must(d.t, err)
+	harness.Must(d.t, err)
 	command := exec.CommandContext(bounded(d.t), binary, arguments...)
 	command.Env = slices.Concat(os.Environ(), d.env, []string{"ETCD_BACKUP_URL=" + d.url})
 	var stdout, stderr bytes.Buffer
 	command.Stdout, command.Stderr = &stdout, &stderr
 	if err, exit := command.Run(), new(*exec.ExitError); !errors.As(err, exit) {
-		must(d.t, err)
+		harness.Must(d.t, err)
 	}
 	return result{stdout.String(), stderr.String(), command.ProcessState.ExitCode()}
 }
@@ -114,7 +93,7 @@ func (d destination) decode(out any, arguments ...string) {
 	if r.code != 0 {
 		d.t.Fatalf("keelson %s: exit code %d\n%s%s", strings.Join(arguments, " "), r.code, r.stdout, r.stderr)
 	}
-	must(d.t, json.Unmarshal([]byte(r.stdout), out))
+	harness.Must(d.t, json.Unmarshal([]byte(r.stdout), out))
 }
 
 // fail runs a command that must exit with 1, and returns its output.
@@ -179,7 +158,7 @@ func (d destination) verify(flags ...string) {
 func (d destination) files(folder string) map[string]string {
 	d.t.Helper()
 	out := map[string]string{}
-	must(d.t, filepath.WalkDir(filepath.Join(d.url, folder), func(path string, entry os.DirEntry, err error) error {
+	harness.Must(d.t, filepath.WalkDir(filepath.Join(d.url, folder), func(path string, entry os.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
@@ -200,7 +179,6 @@ type restored struct {
 // restore creates a store for a server with these options, and does not start it.
 func (d destination) restore(options harness.Options, flags ...string) restored {
 	d.t.Helper()
-	options.ReadyTimeout = timeout
 	out := restored{Server: harness.PrepareForTest(d.t, options)}
 	d.decode(&out, slices.Concat([]string{"restore"}, storeFlags(d.t, out.Server), flags)...)
 	return out
@@ -209,7 +187,7 @@ func (d destination) restore(options harness.Options, flags ...string) restored 
 func storeFlags(t testing.TB, server *harness.Server) []string {
 	switch server.Kind {
 	case harness.SQLite:
-		must(t, os.MkdirAll(server.DataDir, 0o700))
+		harness.Must(t, os.MkdirAll(server.DataDir, 0o700))
 		return []string{"--to=sqlite:" + filepath.Join(server.DataDir, "keelson.sqlite")}
 	case harness.Postgres:
 		return []string{"--to=" + server.Database}
@@ -222,7 +200,7 @@ func storeFlags(t testing.TB, server *harness.Server) []string {
 func (d destination) expectRestore(kind harness.Kind, wanted keys, flags ...string) restored {
 	d.t.Helper()
 	r := d.restore(harness.Options{Kind: kind}, flags...)
-	must(d.t, r.Start())
+	harness.Must(d.t, r.Start())
 	defer r.Kill()
 	expectKeys(d.t, connect(d.t, r.Server), wanted)
 	return r
@@ -238,7 +216,7 @@ func connect(t testing.TB, servers ...*harness.Server) *clientv3.Client {
 		config.Endpoints = append(config.Endpoints, server.ClientURL)
 	}
 	client, err := clientv3.New(config)
-	must(t, err)
+	harness.Must(t, err)
 	t.Cleanup(func() { _ = client.Close() })
 	return client
 }
@@ -252,14 +230,14 @@ func bounded(t testing.TB) context.Context {
 func put(t testing.TB, client *clientv3.Client, key, value string, options ...clientv3.OpOption) int64 {
 	t.Helper()
 	response, err := client.Put(bounded(t), key, value, options...)
-	must(t, err)
+	harness.Must(t, err)
 	return response.Header.Revision
 }
 
 func compact(t testing.TB, client *clientv3.Client, revision int64) {
 	t.Helper()
 	_, err := client.Compact(bounded(t), revision, clientv3.WithCompactPhysical())
-	must(t, err)
+	harness.Must(t, err)
 }
 
 // keys maps each key to everything else that a client sees of it.
@@ -273,7 +251,7 @@ func (k keys) add(kv *mvccpb.KeyValue) {
 func readKeys(t testing.TB, client *clientv3.Client, options ...clientv3.OpOption) keys {
 	t.Helper()
 	response, err := client.Get(bounded(t), "", append(options, clientv3.WithPrefix())...)
-	must(t, err)
+	harness.Must(t, err)
 	out := keys{}
 	for _, kv := range response.Kvs {
 		out.add(kv)
@@ -304,7 +282,7 @@ func metric(server *harness.Server, name string) float64 {
 
 func awaitMetric(t testing.TB, server *harness.Server, name string, least float64) {
 	t.Helper()
-	await(t, func() error {
+	harness.Eventually(t, func() error {
 		if value := metric(server, name); value < least {
 			return fmt.Errorf("%s of %s is %v, expected at least %v", name, server.Name, value, least)
 		}
@@ -320,7 +298,7 @@ func awaitArchived(t testing.TB, server *harness.Server, revision int64) {
 // awaitTime waits until the newest timeline can be restored to this time.
 func (d destination) awaitTime(at time.Time) {
 	d.t.Helper()
-	await(d.t, func() error {
+	harness.Eventually(d.t, func() error {
 		all := d.list()
 		ranges := all[len(all)-1].Restorable
 		if len(ranges) == 0 || ranges[len(ranges)-1].LastTime.Before(at) {
@@ -333,7 +311,7 @@ func (d destination) awaitTime(at time.Time) {
 // awaitWriter returns the only running server that writes backups.
 func awaitWriter(t testing.TB, servers []*harness.Server) (writer *harness.Server) {
 	t.Helper()
-	await(t, func() error {
+	harness.Eventually(t, func() error {
 		writers := slices.DeleteFunc(slices.Clone(servers), func(s *harness.Server) bool {
 			return !s.Running() || metric(s, "keelson_backup_active") != 1
 		})
@@ -344,21 +322,4 @@ func awaitWriter(t testing.TB, servers []*harness.Server) (writer *harness.Serve
 		return nil
 	})
 	return writer
-}
-
-func startCluster(t *testing.T, options harness.Options) []*harness.Server {
-	t.Helper()
-	options.Dir = t.TempDir()
-	members, err := harness.NewCluster(options, 3)
-	must(t, err)
-	t.Cleanup(func() {
-		for _, member := range members {
-			member.Kill()
-			if t.Failed() {
-				t.Logf("%s about backups:\n%s", member.Name,
-					strings.Join(regexp.MustCompile(`(?m)^.*"server/.*$`).FindAllString(member.Log(), -1), "\n"))
-			}
-		}
-	})
-	return members
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"keelson/compat/harness"
 )
 
 // write is an acknowledged put.
@@ -105,11 +107,11 @@ func (l *load) revision() int64 {
 // awaitRevision waits until the watch has seen this revision.
 func (l *load) awaitRevision(t *testing.T, revision int64) {
 	t.Helper()
-	await(t, func() error {
+	harness.Eventually(t, func() error {
 		l.lock.Lock()
 		err := l.watchErr
 		l.lock.Unlock()
-		must(t, err)
+		harness.Must(t, err)
 		if l.revision() < revision {
 			return fmt.Errorf("the watch is at revision %d, expected %d", l.revision(), revision)
 		}
@@ -122,7 +124,7 @@ func (l *load) finish(t *testing.T) int64 {
 	l.stop()
 	l.writers.Wait()
 	var last int64
-	await(t, func() error {
+	harness.Eventually(t, func() error {
 		response, err := l.client.Put(bounded(t), "last", "")
 		if err == nil {
 			last = response.Header.Revision

@@ -50,13 +50,13 @@ func TestRevisionsHistoryAndLeases(t *testing.T) {
 	d := newDirectory(t)
 	server, client := d.serve(harness.Native)
 	lease, err := client.Grant(bounded(t), 777)
-	must(t, err)
+	harness.Must(t, err)
 	first := put(t, client, "leased", "old")
 	oldKeys := readKeys(t, client)
 	put(t, client, "leased", "new", clientv3.WithLease(lease.ID))
 	put(t, client, "deleted", "")
 	deleted, err := client.Delete(bounded(t), "deleted")
-	must(t, err)
+	harness.Must(t, err)
 	last := deleted.Header.Revision
 	awaitArchived(t, server, last)
 
@@ -71,7 +71,7 @@ func TestRevisionsHistoryAndLeases(t *testing.T) {
 			{[]string{"--bump-revision=0", "--mark-compacted=false"}, last, true},
 		} {
 			r := d.restore(harness.Options{Kind: kind}, c.flags...)
-			must(t, r.Start())
+			harness.Must(t, r.Start())
 			restoredClient := connect(t, r.Server)
 			expectKeys(t, restoredClient, readKeys(t, client))
 			if c.history {
@@ -80,7 +80,7 @@ func TestRevisionsHistoryAndLeases(t *testing.T) {
 				t.Fatalf("%s %v: a watch from the past got %+v", kind, c.flags, event)
 			}
 			ttl, err := restoredClient.TimeToLive(bounded(t), lease.ID, clientv3.WithAttachedKeys())
-			must(t, err)
+			harness.Must(t, err)
 			if next := put(t, restoredClient, "next", ""); next != c.revision+1 || ttl.GrantedTTL != 777 || len(ttl.Keys) != 1 {
 				t.Fatalf("%s %v: the next revision is %d and the lease is %+v", kind, c.flags, next, ttl)
 			}
@@ -94,7 +94,7 @@ func TestRevisionsHistoryAndLeases(t *testing.T) {
 func logIn(t *testing.T, server *harness.Server) *clientv3.Client {
 	t.Helper()
 	root, err := clientv3.New(clientv3.Config{Endpoints: []string{server.ClientURL}, Username: "root", Password: "secret"})
-	must(t, err)
+	harness.Must(t, err)
 	t.Cleanup(func() { _ = root.Close() })
 	return root
 }
@@ -111,7 +111,7 @@ func TestAuthIsRestored(t *testing.T) {
 	d.awaitTime(open)
 	s3.Down()
 	errorOf := func(_ any, err error) error { return err }
-	must(t, errors.Join(errorOf(client.UserAdd(bounded(t), "root", "secret")),
+	harness.Must(t, errors.Join(errorOf(client.UserAdd(bounded(t), "root", "secret")),
 		errorOf(client.UserGrantRole(bounded(t), "root", "root")), errorOf(client.AuthEnable(bounded(t)))))
 	root := logIn(t, server)
 	protected := toRevision(put(t, root, "key", "protected"))
@@ -124,7 +124,7 @@ func TestAuthIsRestored(t *testing.T) {
 	d.expectRestore(harness.Native, protectedKeys, protected, "--disable-auth")
 	for _, kind := range durableKinds {
 		r := d.restore(harness.Options{Kind: kind}, protected)
-		must(t, r.Start())
+		harness.Must(t, r.Start())
 		if _, err := connect(t, r.Server).Get(bounded(t), "key"); !errors.Is(err, rpctypes.ErrUserEmpty) {
 			t.Fatalf("an anonymous read on %s: %v", kind, err)
 		}
@@ -137,7 +137,7 @@ func TestAuthIsRestored(t *testing.T) {
 func restoreWithEtcdutl(t *testing.T, snapshot string, server *harness.Server) {
 	t.Helper()
 	etcdutl, err := harness.Tool("etcdutl")
-	must(t, err)
+	harness.Must(t, err)
 	output, err := exec.Command(etcdutl, "snapshot", "restore", snapshot, "--data-dir="+server.DataDir,
 		"--initial-advertise-peer-urls="+server.PeerURL, "--initial-cluster=default="+server.PeerURL).CombinedOutput()
 	if err != nil {
@@ -155,10 +155,10 @@ func TestEtcdRestoresAFullBackup(t *testing.T) {
 		put(t, client, fmt.Sprint("key", i), strings.Repeat(fmt.Sprintf("%4d", i), 256<<10))
 	}
 	snapshot := filepath.Join(t.TempDir(), "backup.db")
-	must(t, os.WriteFile(snapshot, s3.Get("a/"+d.backUp(server).Path), 0o600))
-	etcd := harness.PrepareForTest(t, harness.Options{Kind: harness.Etcd, ReadyTimeout: timeout})
+	harness.Must(t, os.WriteFile(snapshot, s3.Get("a/"+d.backUp(server).Path), 0o600))
+	etcd := harness.PrepareForTest(t, harness.Options{Kind: harness.Etcd})
 	restoreWithEtcdutl(t, snapshot, etcd)
-	must(t, etcd.Start())
+	harness.Must(t, etcd.Start())
 	expectKeys(t, connect(t, etcd), readKeys(t, client))
 }
 
@@ -171,7 +171,7 @@ func TestDamagedAndMissingFiles(t *testing.T) {
 		awaitArchived(t, server, put(t, client, fmt.Sprint("key", i), "value"))
 	}
 	wanted := readKeys(t, client)
-	must(t, server.Stop())
+	harness.Must(t, server.Stop())
 	files := d.files("")
 	if len(files) != 6 {
 		t.Fatalf("expected a head, a snapshot, its manifest and three segments, and found %d files", len(files))
@@ -181,9 +181,9 @@ func TestDamagedAndMissingFiles(t *testing.T) {
 		flipped := []byte(content)
 		flipped[len(flipped)/2] ^= 0xff
 		for _, damaged := range [][]byte{flipped, []byte(content[:len(content)/2]), nil} {
-			must(t, os.WriteFile(path, damaged, 0o600))
+			harness.Must(t, os.WriteFile(path, damaged, 0o600))
 			if damaged == nil {
-				must(t, os.Remove(path))
+				harness.Must(t, os.Remove(path))
 			}
 			expectText(t, d.fail("backup", "verify"), name)
 			if strings.HasSuffix(name, "head.json") {
@@ -196,12 +196,12 @@ func TestDamagedAndMissingFiles(t *testing.T) {
 				t.Fatalf("a restore that failed at %s left %s", name, directory)
 			}
 		}
-		must(t, os.WriteFile(path, []byte(content), 0o600))
+		harness.Must(t, os.WriteFile(path, []byte(content), 0o600))
 	}
 
-	must(t, server.Start())
+	harness.Must(t, server.Start())
 	newest := d.backUp(server).Path
-	must(t, os.Truncate(filepath.Join(d.url, newest), 100))
+	harness.Must(t, os.Truncate(filepath.Join(d.url, newest), 100))
 	expectText(t, d.run("backup", "list").stderr, newest+" is damaged")
 	expectText(t, strings.Join(d.expectRestore(harness.Native, wanted).Notes, ""), newest)
 }
@@ -214,28 +214,22 @@ func TestMembersOfDifferentPointsStayApart(t *testing.T) {
 	first := put(t, client, "a", "1")
 	awaitArchived(t, server, put(t, client, "a", "2"))
 	var members []*harness.Server
-	var urls []string
 	for _, name := range []string{"m1", "m2", "m3"} {
-		member := harness.PrepareForTest(t, harness.Options{Kind: harness.Native, Name: name, ReadyTimeout: timeout})
-		members, urls = append(members, member), append(urls, name+"="+member.PeerURL)
+		members = append(members, harness.PrepareForTest(t, harness.Options{Kind: harness.Native, Name: name}))
 	}
-	started := make(chan error, len(members))
 	for i, member := range members {
 		d.decode(new(any), "restore", "--data-dir", member.DataDir, "--name", member.Name,
-			"--initial-cluster", strings.Join(urls, ","), toRevision(first+int64(i/2)))
+			"--initial-cluster", harness.InitialCluster(members), toRevision(first+int64(i/2)))
 	}
-	for _, member := range members[:2] {
-		go func() { started <- member.Start() }()
-	}
-	must(t, errors.Join(<-started, <-started))
+	harness.Must(t, harness.StartAll(members[:2]...))
 	expectKeys(t, connect(t, members[:2]...), readKeys(t, client, clientv3.WithRev(first)))
 	odd := members[2]
 	daemon, err := harness.StartDaemon([]string{odd.Binary, "--name=m3", "--data-dir=" + odd.DataDir,
 		"--listen-client-urls=" + odd.ClientURL, "--advertise-client-urls=" + odd.ClientURL,
 		"--listen-peer-urls=" + odd.PeerURL, "--initial-advertise-peer-urls=" + odd.PeerURL}, odd.LogFile)
-	must(t, err)
+	harness.Must(t, err)
 	defer daemon.Kill()
-	must(t, odd.AwaitLog("cluster ID mismatch", timeout))
+	harness.Must(t, odd.AwaitLog("cluster ID mismatch", timeout))
 }
 
 // TestPrefixRestore brings one namespace back into a running server.
@@ -244,7 +238,7 @@ func TestPrefixRestore(t *testing.T) {
 	d := newDirectory(t)
 	server, client := d.serve(harness.Native)
 	lease, err := client.Grant(bounded(t), 900)
-	must(t, err)
+	harness.Must(t, err)
 	put(t, client, "/shop/leased", "old", clientv3.WithLease(lease.ID))
 	var before int64
 	for _, key := range []string{"/shop/changed", "/shop/same", "/shop0"} {
@@ -252,7 +246,7 @@ func TestPrefixRestore(t *testing.T) {
 	}
 	awaitArchived(t, server, before)
 	_, err = client.Revoke(bounded(t), lease.ID)
-	must(t, err)
+	harness.Must(t, err)
 	for _, key := range []string{"/shop/changed", "/shop/later", "/shop0"} {
 		put(t, client, key, "new")
 	}
@@ -261,7 +255,7 @@ func TestPrefixRestore(t *testing.T) {
 		t.Helper()
 		r := d.run(append(slices.Clone(command), flag)...)
 		response, err := client.Get(bounded(t), "/", clientv3.WithPrefix())
-		must(t, err)
+		harness.Must(t, err)
 		found := ""
 		for _, kv := range response.Kvs {
 			found += fmt.Sprintf("%s=%s ", kv.Key, kv.Value)

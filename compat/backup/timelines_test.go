@@ -27,15 +27,15 @@ func TestRestartsContinueTheTimeline(t *testing.T) {
 			put(t, client, "a", "1")
 			stopped := put(t, client, "a", "2")
 			compact(t, client, stopped)
-			must(t, server.Stop())
+			harness.Must(t, server.Stop())
 			if last := d.unbroken().Restorable[0].Last; last != stopped {
 				t.Fatalf("revision %d is archived after the shutdown at %d", last, stopped)
 			}
-			must(t, server.Start())
+			harness.Must(t, server.Start())
 			put(t, connect(t, server), "b", "1")
 			server.Kill()
 			server.Flags = append(server.Flags, "--backup-archive-interval=100ms")
-			must(t, server.Start())
+			harness.Must(t, server.Start())
 			client = connect(t, server)
 			awaitArchived(t, server, put(t, client, "c", "1"))
 			if fulls := d.unbroken().Full; len(fulls) != 1 {
@@ -55,7 +55,7 @@ func TestOtherHistoriesLeaveTheTimelineAlone(t *testing.T) {
 	snapshot := filepath.Join(d.url, d.backUp(server).Path)
 	awaitArchived(t, server, put(t, client, "b", "original"))
 	original := readKeys(t, client)
-	must(t, server.Stop())
+	harness.Must(t, server.Stop())
 	name := d.unbroken().Name
 	files := d.files(name)
 
@@ -64,15 +64,15 @@ func TestOtherHistoriesLeaveTheTimelineAlone(t *testing.T) {
 	}
 	var revisions []int64
 	for i, replace := range []func(){func() {}, func() { restoreWithEtcdutl(t, snapshot, server) }, restore, restore} {
-		must(t, os.RemoveAll(server.DataDir))
+		harness.Must(t, os.RemoveAll(server.DataDir))
 		replace()
-		must(t, server.Start())
+		harness.Must(t, server.Start())
 		client = connect(t, server)
 		for range 3 {
 			put(t, client, "a", fmt.Sprint("history ", i))
 		}
 		revisions = append(revisions, d.backUp(server).Revision)
-		must(t, server.Stop())
+		harness.Must(t, server.Stop())
 		if all := d.list(); len(all) != i+2 || !maps.Equal(d.files(name), files) {
 			t.Fatalf("history %d changed the original timeline, or has none of its own: %+v", i, all)
 		}
@@ -93,25 +93,25 @@ func TestCopyDiverges(t *testing.T) {
 	d := newDirectory(t)
 	original, client := d.serve(harness.Native)
 	put(t, client, "shared", "")
-	must(t, original.Stop())
-	copied := harness.PrepareForTest(t, harness.Options{Kind: harness.Native, ReadyTimeout: timeout})
-	must(t, exec.Command("cp", "-a", original.DataDir, copied.DataDir).Run())
-	must(t, original.Start())
+	harness.Must(t, original.Stop())
+	copied := harness.PrepareForTest(t, harness.Options{Kind: harness.Native})
+	harness.Must(t, exec.Command("cp", "-a", original.DataDir, copied.DataDir).Run())
+	harness.Must(t, original.Start())
 	awaitWriter(t, []*harness.Server{original})
 	name := d.unbroken().Name
 	fulls := d.files(name + "/full")
 
 	// Leases advance the copy's log but not its revision, so that the original's head matches it.
-	must(t, copied.Start())
+	harness.Must(t, copied.Start())
 	for range 10 {
 		_, err := connect(t, copied).Grant(bounded(t), 3600)
-		must(t, err)
+		harness.Must(t, err)
 	}
 	copied.Flags = d.options(harness.Native, "--backup-archive-interval=5s", "--backup-retention-count=1").Flags
-	must(t, copied.Restart())
+	harness.Must(t, copied.Restart())
 	expectText(t, d.fail("backup", "now", "--endpoint="+copied.ClientURL), "its own --backup-url")
 	put(t, connect(t, copied), "owner", "copy")
-	must(t, copied.AwaitLog("started a new backup timeline", timeout))
+	harness.Must(t, copied.AwaitLog("started a new backup timeline", timeout))
 	d.backUp(copied)
 	all := d.list()
 	if len(all) != 2 || !maps.Equal(d.files(name+"/full"), fulls) || strings.Contains(original.Log(), "leaving") {
@@ -149,12 +149,12 @@ func TestRepairs(t *testing.T) {
 			server, client := d.serve(harness.Native)
 			awaitArchived(t, server, put(t, client, "a", ""))
 			awaitArchived(t, server, put(t, client, "b", ""))
-			must(t, server.Stop())
+			harness.Must(t, server.Stop())
 			for path, content := range d.files("") {
-				must(t, spoil(filepath.Join(d.url, path), content))
+				harness.Must(t, spoil(filepath.Join(d.url, path), content))
 			}
-			must(t, server.Start())
-			await(t, func() error {
+			harness.Must(t, server.Start())
+			harness.Eventually(t, func() error {
 				if strings.Count(server.Log(), "saved and verified a full backup") < 2 {
 					return errors.New("no second full backup")
 				}
@@ -177,8 +177,8 @@ func TestRetention(t *testing.T) {
 	name := d.unbroken().Name
 	foreign := []string{"notes.txt", name + "/full/mine.db", name + "/changes/000000000001-old.log"}
 	for _, path := range foreign {
-		must(t, os.MkdirAll(filepath.Dir(filepath.Join(d.url, path)), 0o700))
-		must(t, os.WriteFile(filepath.Join(d.url, path), nil, 0o600))
+		harness.Must(t, os.MkdirAll(filepath.Dir(filepath.Join(d.url, path)), 0o700))
+		harness.Must(t, os.WriteFile(filepath.Join(d.url, path), nil, 0o600))
 	}
 	states := map[int64]keys{}
 	var fulls []full
@@ -191,7 +191,7 @@ func TestRetention(t *testing.T) {
 		}
 	}
 	oldest := fulls[2].Revision
-	await(t, func() error {
+	harness.Eventually(t, func() error {
 		segments, err := filepath.Glob(filepath.Join(d.url, name, "changes", "*Z-*.log"))
 		if err == nil && len(segments) != 3 {
 			err = fmt.Errorf("expected the segments from revision %d: %v", oldest, segments)
@@ -203,7 +203,7 @@ func TestRetention(t *testing.T) {
 	}
 	for _, path := range foreign {
 		_, err := os.Stat(filepath.Join(d.url, path))
-		must(t, err)
+		harness.Must(t, err)
 	}
 	d.verify()
 	for revision := oldest; revision <= fulls[3].Revision; revision++ {
@@ -217,7 +217,7 @@ func TestRetention(t *testing.T) {
 func TestFullDestination(t *testing.T) {
 	t.Parallel()
 	mount := t.TempDir()
-	must(t, syscall.Mount("tmpfs", mount, "tmpfs", 0, "size=4m"))
+	harness.Must(t, syscall.Mount("tmpfs", mount, "tmpfs", 0, "size=4m"))
 	t.Cleanup(func() { _ = syscall.Unmount(mount, syscall.MNT_DETACH) })
 	d := destination{t: t, url: filepath.Join(mount, "backups")}
 	server, client := d.serve(harness.Native, "--backup-retention-count=1")
@@ -231,7 +231,7 @@ func TestFullDestination(t *testing.T) {
 	if fulls := d.unbroken().Full; len(fulls) != 1 || fulls[0].Path != first[0].Path {
 		t.Fatalf("expected only the first full backup: %+v", fulls)
 	}
-	must(t, os.Remove(filler))
+	harness.Must(t, os.Remove(filler))
 	awaitArchived(t, server, last)
 	d.verify()
 	d.expectRestore(harness.Native, readKeys(t, client))
@@ -243,9 +243,9 @@ func TestEmptiedDestination(t *testing.T) {
 	d := newDirectory(t)
 	server, client := d.serve(harness.Native)
 	awaitArchived(t, server, put(t, client, "a", ""))
-	must(t, os.Rename(d.url, d.url+".moved"))
+	harness.Must(t, os.Rename(d.url, d.url+".moved"))
 	put(t, client, "b", "")
-	await(t, func() error {
+	harness.Eventually(t, func() error {
 		if r := d.run("backup", "verify"); r.code != 0 {
 			return errors.New(r.stdout + r.stderr)
 		}

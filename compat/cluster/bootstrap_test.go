@@ -33,7 +33,7 @@ func (m *member) startInBackground() <-chan error {
 func (m *member) wipe(t *testing.T) {
 	t.Helper()
 	m.Kill()
-	must(t, os.RemoveAll(m.DataDir))
+	harness.Must(t, os.RemoveAll(m.DataDir))
 }
 
 // Two wiped members took their old IDs and formed an empty cluster beside the survivor.
@@ -60,17 +60,17 @@ func TestAWipedMemberWaitsForItsPeers(t *testing.T) {
 	f := newFleet(t, harness.Native, 3)
 	f.sameHash()
 	for _, m := range f.members {
-		must(t, m.Stop())
+		harness.Must(t, m.Stop())
 	}
 	wiped := f.members[0]
 	wiped.wipe(t)
-	must(t, os.Remove(wiped.LogFile))
+	harness.Must(t, os.Remove(wiped.LogFile))
 	result := wiped.startInBackground()
-	must(t, wiped.AwaitLog("1 of 3 initial members are up", recovery))
+	harness.Must(t, wiped.AwaitLog("1 of 3 initial members are up", recovery))
 	second := f.members[1].startInBackground()
 	expectRefusal(t, <-result, bootstrapped)
-	must(t, f.members[2].Start())
-	must(t, <-second)
+	harness.Must(t, f.members[2].Start())
+	harness.Must(t, <-second)
 }
 
 // The first member of a kubeadm cluster names only itself in --initial-cluster.
@@ -90,10 +90,10 @@ func TestAWipedFirstMemberIsRefused(t *testing.T) {
 	expectRefusal(t, first.Start(), bootstrapped)
 
 	f.expel(first)
-	must(t, eventually(patience, func(ctx context.Context) error {
+	harness.Retry(t, func(ctx context.Context) error {
 		_, err := f.members[0].client.MemberAddAsLearner(ctx, []string{first.PeerURL})
 		return err
-	}))
+	})
 	expectRefusal(t, first.Start(), "join it with --initial-cluster-state=existing")
 }
 
@@ -102,11 +102,11 @@ func TestAMemberJoinsByOtherNamesOfTheSameAddresses(t *testing.T) {
 	f := newFleet(t, harness.Native, 1)
 	m := f.prepare(harness.Native)
 	_, err := f.members[0].client.MemberAddAsLearner(t.Context(), []string{m.PeerURL})
-	must(t, err)
+	harness.Must(t, err)
 	f.members = append(f.members, m)
 	m.Flags = append(m.Flags, "--initial-cluster-state=existing",
 		"--initial-cluster="+strings.ReplaceAll(f.initialCluster(), "127.0.0.1", "localhost"))
-	must(t, m.Start())
+	harness.Must(t, m.Start())
 }
 
 // A join hung silently, and a member on such a directory took itself for the only voter.
@@ -117,7 +117,7 @@ func TestEtcd35IsRefusedAndCanBeMigrated(t *testing.T) {
 	f.putKeys("k", 20)
 	joiner := f.prepare(harness.Native)
 	_, err := first.client.MemberAddAsLearner(t.Context(), []string{joiner.PeerURL})
-	must(t, err)
+	harness.Must(t, err)
 	joiner.Flags = []string{"--initial-cluster-state=existing",
 		fmt.Sprintf("--initial-cluster=%s,%s=%s", f.initialCluster(), joiner.Name, joiner.PeerURL)}
 	expectRefusal(t, joiner.Start(), upgradeFirst)
@@ -125,9 +125,9 @@ func TestEtcd35IsRefusedAndCanBeMigrated(t *testing.T) {
 		t.Errorf("the refused join left a data directory: %v", err)
 	}
 
-	must(t, first.Stop())
+	harness.Must(t, first.Stop())
 	before, err := os.ReadFile(first.database())
-	must(t, err)
+	harness.Must(t, err)
 	first.Binary = joiner.Binary
 	for range 2 {
 		expectRefusal(t, first.Start(), upgradeFirst)

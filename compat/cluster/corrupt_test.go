@@ -17,23 +17,23 @@ import (
 func (f *fleet) spoilMember(m *member) {
 	f.t.Helper()
 	f.put("key", "the right value")
-	must(f.t, eventually(recovery, func(ctx context.Context) error {
+	harness.Retry(f.t, func(ctx context.Context) error {
 		_, err := m.client.Defragment(ctx, m.ClientURL) // what is in the log alone is in the file, too
 		return err
-	}))
-	must(f.t, m.Stop())
+	})
+	harness.Must(f.t, m.Stop())
 	m.spoil(f.t, "the right value", "the wrong value")
 }
 
 func (f *fleet) awaitCorrupt(m *member) {
 	f.t.Helper()
-	must(f.t, eventually(recovery, func(ctx context.Context) error {
+	harness.Retry(f.t, func(ctx context.Context) error {
 		found, err := f.members[0].corrupt(ctx)
 		if err == nil && !slices.Equal(found, []uint64{m.id}) {
 			err = fmt.Errorf("the alarm names %x, not %x", found, m.id)
 		}
 		return err
-	}))
+	})
 	_, err := f.members[0].client.Put(context.Background(), "key", "value")
 	if !errors.Is(err, rpctypes.ErrCorrupt) {
 		f.t.Errorf("a write is answered with %v", err)
@@ -49,7 +49,7 @@ func TestSpoiledMemberIsNamed(t *testing.T) {
 			f := newMixedFleet(t, []harness.Kind{leader, spoiled, leader}, "--corrupt-check-time=1s")
 			f.spoilMember(f.members[1])
 			f.members[1].dropSum(t)
-			must(t, f.members[1].Start())
+			harness.Must(t, f.members[1].Start())
 			f.lead(f.members[0])
 			f.awaitCorrupt(f.members[1])
 		})
@@ -62,7 +62,7 @@ func TestSpoiledMemberDoesNotStart(t *testing.T) {
 	f := newMixedFleet(t, []harness.Kind{harness.Etcd, harness.Native, harness.Etcd},
 		"--feature-gates=InitialCorruptCheck=true")
 	for _, m := range f.members {
-		must(t, m.Restart())
+		harness.Must(t, m.Restart())
 	}
 	m := f.members[1]
 	f.spoilMember(m)
@@ -86,10 +86,10 @@ func TestCompactionsAreCompared(t *testing.T) {
 			f.put("other", "value")
 			f.lead(f.members[0])
 			f.compact()
-			must(t, f.members[0].AwaitLog("successfully checked hash on whole cluster", recovery))
+			harness.Must(t, f.members[0].AwaitLog("successfully checked hash on whole cluster", recovery))
 			f.spoilMember(f.members[1])
 			f.members[1].dropSum(t)
-			must(t, f.members[1].Start())
+			harness.Must(t, f.members[1].Start())
 			f.lead(f.members[0])
 			f.compact()
 			f.awaitCorrupt(f.members[1])

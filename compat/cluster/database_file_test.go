@@ -20,10 +20,10 @@ import (
 func (f *fleet) putKeys(prefix string, count int) {
 	f.t.Helper()
 	for i := range count {
-		must(f.t, eventually(recovery, func(ctx context.Context) error {
+		harness.Retry(f.t, func(ctx context.Context) error {
 			_, err := f.members[0].client.Put(ctx, fmt.Sprint(prefix, i), strings.Repeat("v", 100_000))
 			return err
-		}))
+		})
 	}
 }
 
@@ -37,7 +37,7 @@ func mustRun(t *testing.T, program string, arguments ...string) {
 func etcdutl(t *testing.T, arguments ...string) {
 	t.Helper()
 	program, err := harness.Tool("etcdutl")
-	must(t, err)
+	harness.Must(t, err)
 	mustRun(t, program, arguments...)
 }
 
@@ -47,10 +47,10 @@ func keysServedFrom(t *testing.T, folder string) int64 {
 	server := harness.Start(t, harness.Options{Kind: harness.Native, Dir: folder})
 	defer server.Kill()
 	client, err := server.Client()
-	must(t, err)
+	harness.Must(t, err)
 	defer client.Close()
 	response, err := client.Get(t.Context(), "", clientv3.WithPrefix(), clientv3.WithCountOnly())
-	must(t, err)
+	harness.Must(t, err)
 	return response.Count
 }
 
@@ -72,18 +72,18 @@ func TestTheDatabaseFileIsCurrentAfterAStopOrALostQuorum(t *testing.T) {
 	}
 	f.putKeys("before", 10)
 	f.sameHash()
-	must(t, stopped.Stop())
+	harness.Must(t, stopped.Stop())
 	if got := stopped.keysInCopy(t); got != 10 {
 		t.Errorf("the file of a stopped member has %d of 10 keys", got)
 	}
 	f.putKeys("after", 10)
 	f.members[2].Kill()
-	must(t, eventually(recovery, func(context.Context) error {
+	harness.Eventually(t, func() error {
 		if text, err := os.ReadFile(survivor.database()); !bytes.Contains(text, []byte("after9")) {
 			return fmt.Errorf("the file lacks the last write: %v", err)
 		}
 		return nil
-	}))
+	})
 	if got := survivor.keysInCopy(t); got != 20 {
 		t.Errorf("the file of a member without a quorum has %d of 20 keys", got)
 	}
@@ -91,8 +91,8 @@ func TestTheDatabaseFileIsCurrentAfterAStopOrALostQuorum(t *testing.T) {
 	etcdutl(t, "snapshot", "status", stopped.database())
 	etcdutl(t, "hashkv", stopped.database())
 	etcdutl(t, "defrag", "--data-dir="+stopped.DataDir)
-	must(t, stopped.Start())
-	must(t, f.members[2].Start())
+	harness.Must(t, stopped.Start())
+	harness.Must(t, f.members[2].Start())
 	f.sameHash()
 }
 
@@ -104,14 +104,14 @@ func TestAReaderKeepsTheDatabaseFileThatItOpened(t *testing.T) {
 	f.putKeys("k", 100)
 	defragment := func() {
 		_, err := m.client.Defragment(t.Context(), m.ClientURL)
-		must(t, err)
+		harness.Must(t, err)
 	}
 	defragment()
 	file, err := os.Open(m.database())
-	must(t, err)
+	harness.Must(t, err)
 	defer file.Close()
 	opened, err := file.Stat()
-	must(t, err)
+	harness.Must(t, err)
 	defragment()
 	time.Sleep(2 * time.Second) // a file without readers is truncated a second after it was replaced
 	if size, err := io.Copy(io.Discard, file); size != opened.Size() || size < 10_000_000 {

@@ -44,29 +44,29 @@ func findEachOther(t *testing.T, registry, third harness.Kind) {
 	}
 	// Whoever has data needs no registry.
 	r.members[0].Kill()
-	must(t, f.members[0].Restart())
+	harness.Must(t, f.members[0].Restart())
 }
 
 // TestRegistryWithUsers has a member prove itself to a registry, and the registry to the member.
 func TestRegistryWithUsers(t *testing.T) {
 	t.Parallel()
 	files, err := harness.NewTLS(t.TempDir())
-	must(t, err)
+	harness.Must(t, err)
 	files.ClientAuth = true
 	registry := harness.Start(t, harness.Options{Kind: harness.Etcd, TLS: files})
 	client, err := registry.Client()
-	must(t, err)
+	harness.Must(t, err)
 	defer func() { _ = client.Close() }()
 	ctx, cancel := context.WithTimeout(context.Background(), recovery)
 	defer cancel()
 	_, err = client.Put(ctx, "/_etcd/registry/token/_config/size", "1")
-	must(t, err)
+	harness.Must(t, err)
 	_, err = client.UserAdd(ctx, "root", "secret")
-	must(t, err)
+	harness.Must(t, err)
 	_, err = client.UserGrantRole(ctx, "root", "root")
-	must(t, err)
+	harness.Must(t, err)
 	_, err = client.AuthEnable(ctx)
-	must(t, err)
+	harness.Must(t, err)
 	member := harness.Start(t, harness.Options{Kind: harness.Native, Flags: []string{"--initial-cluster=",
 		"--discovery-token=token", "--discovery-endpoints=" + registry.Address(), "--discovery-user=root:secret",
 		"--discovery-cacert=" + files.CAFile, "--discovery-cert=" + files.ClientCert, "--discovery-key=" + files.ClientKey,

@@ -13,10 +13,7 @@ import (
 	"keelson/compat/kube"
 )
 
-const (
-	configMaps   = "/api/v1/namespaces/shop/configmaps"
-	drillTimeout = 3 * time.Minute // an informer backs off for up to a minute
-)
+const configMaps = "/api/v1/namespaces/shop/configmaps"
 
 // drill is a kube-apiserver on the members of the pages, and an informer on its ConfigMaps.
 type drill struct {
@@ -31,11 +28,11 @@ func startDrill(p *pages) *drill {
 		p.places.Replace("--etcd-servers=http://10.0.0.1:2379,http://10.0.0.2:2379,http://10.0.0.3:2379"))}
 	d.request("POST", "/api/v1/namespaces", `{"metadata":{"name":"shop"}}`)
 	kubeconfig, err := d.server.Kubeconfig()
-	must(t, err)
+	harness.Must(t, err)
 	program, err := harness.Tool("informer")
-	must(t, err)
+	harness.Must(t, err)
 	informer, err := harness.StartDaemon([]string{program, kubeconfig, "shop"}, d.informerLog)
-	must(t, err)
+	harness.Must(t, err)
 	t.Cleanup(informer.Kill)
 	return d
 }
@@ -43,15 +40,11 @@ func startDrill(p *pages) *drill {
 // request is repeated while the API server reconnects to the store.
 func (d *drill) request(method, path, body string) {
 	d.t.Helper()
-	for end := time.Now().Add(drillTimeout); ; time.Sleep(200 * time.Millisecond) {
+	harness.Eventually(d.t, func() error {
 		code, response, err := d.server.Do(method, path, "application/json", []byte(body))
-		if err == nil && (code < 300 || method == "POST" && code == 409) {
-			return
-		}
-		if time.Now().After(end) {
-			d.t.Fatalf("%s %s: %d %s %v", method, path, code, response, err)
-		}
-	}
+		return harness.Expect(err == nil && (code < 300 || method == "POST" && code == 409),
+			"%s %s: %d %s %v", method, path, code, response, err)
+	})
 }
 
 func configMap(name, value string) string {
@@ -61,16 +54,13 @@ func configMap(name, value string) string {
 func (d *drill) awaitInformer(wanted string) {
 	d.t.Helper()
 	lines := regexp.MustCompile(`(?m)^cache: (.*)$`)
-	for end := time.Now().Add(drillTimeout); ; time.Sleep(100 * time.Millisecond) {
+	harness.Eventually(d.t, func() error {
 		text, err := os.ReadFile(d.informerLog)
-		must(d.t, err)
-		if all := lines.FindAllSubmatch(text, -1); len(all) > 0 && string(all[len(all)-1][1]) == wanted {
-			return
-		}
-		if time.Now().After(end) {
-			d.t.Fatalf("the informer has not converged on %q:\n%s", wanted, text)
-		}
-	}
+		harness.Must(d.t, err)
+		all := lines.FindAllSubmatch(text, -1)
+		return harness.Expect(len(all) > 0 && string(all[len(all)-1][1]) == wanted,
+			"the informer has not converged on %q:\n%s", wanted, text)
+	})
 }
 
 // TestRestoreDrill follows backup.md and restore.md under a kube-apiserver and an informer that keep running. Objects
@@ -110,8 +100,8 @@ func TestRestoreDrill(t *testing.T) {
 		p.kill(name)
 		directory := filepath.Join(p.folder, name+"-keelson")
 		_, err := os.Stat(filepath.Join(directory, "member"))
-		must(t, err)
-		must(t, os.RemoveAll(directory))
+		harness.Must(t, err)
+		harness.Must(t, os.RemoveAll(directory))
 	}
 	p.follow("restore.md", "Choosing a restore point", exchanged...)
 	steps := commands(t, "restore.md", "Restoring a cluster")

@@ -3,6 +3,8 @@ package cluster
 import (
 	"testing"
 	"time"
+
+	"keelson/compat/harness"
 )
 
 // three follows the page to a cluster of three members, Keelson's or etcd's.
@@ -30,7 +32,7 @@ func TestClusterPage(t *testing.T) {
 	for _, name := range []string{"m1", "m3", "m4"} {
 		p.kill(name)
 	}
-	must(t, p.servers["standby"].Stop(patience))
+	harness.Must(t, p.servers["standby"].Stop(recovery))
 	delete(p.servers, "standby")
 	p.follow("disaster_recovery.md", "Recovering from quorum loss")
 	p.run("export ETCDCTL_ENDPOINTS=http://$IP:2379; etcdctl get before | grep all; etcdctl get after | grep loss; etcdctl put a b")

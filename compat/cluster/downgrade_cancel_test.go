@@ -15,10 +15,10 @@ func TestDowngradeCancel(t *testing.T) {
 	t.Parallel()
 	send := func(t *testing.T, m *member, action clientv3.DowngradeAction) {
 		t.Helper()
-		must(t, eventually(recovery, func(ctx context.Context) error {
+		harness.Retry(t, func(ctx context.Context) error {
 			_, err := m.client.Downgrade(ctx, action, "3.6")
 			return err
-		}))
+		})
 	}
 	enabled := func(t *testing.T, kinds ...harness.Kind) *fleet {
 		t.Helper()
@@ -51,10 +51,10 @@ func TestDowngradeCancel(t *testing.T) {
 		t.Parallel()
 		f := enabled(t, harness.Native)
 		send(t, f.members[0], clientv3.DowngradeCancel)
-		must(t, f.members[0].Restart())
+		harness.Must(t, f.members[0].Restart())
 		f.awaitVersion("3.7.0")
 		status, err := f.members[0].status()
-		must(t, err)
+		harness.Must(t, err)
 		if info := status.DowngradeInfo; info.GetEnabled() || info.GetTargetVersion() != "" {
 			t.Errorf("the status still shows a downgrade: %v", info)
 		}

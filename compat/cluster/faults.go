@@ -124,7 +124,7 @@ func leaveBehind(o *ordeal) {
 		through = append(through, o.places[m])
 	}
 	o.trial.Fill(through, 100_000)
-	must(o.t, late.Start())
+	harness.Must(o.t, late.Start())
 }
 
 var (

@@ -15,10 +15,8 @@ import (
 	"keelson/compat/harness"
 )
 
-const (
-	patience = 120 * time.Second // the longest time until a member has started, or a change of members is taken
-	recovery = 60 * time.Second  // the longest time until all is well after a fault has ended
-)
+// recovery is the longest time until all is well after a fault has ended.
+const recovery = harness.Timeout
 
 type member struct {
 	*harness.Server
@@ -36,13 +34,6 @@ type fleet struct {
 	lines   *harness.Lines // that carry what the members say to each other; nil: they speak directly, in plaintext
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // newFleet starts a cluster of several members from nothing.
 func newFleet(t *testing.T, kind harness.Kind, size int, flags ...string) *fleet {
 	t.Helper()
@@ -53,77 +44,64 @@ func newFleet(t *testing.T, kind harness.Kind, size int, flags ...string) *fleet
 func newFleetOnLines(t *testing.T, kind harness.Kind, size int) *fleet {
 	t.Helper()
 	files, err := harness.NewTLS(t.TempDir())
-	must(t, err)
+	harness.Must(t, err)
 	f := &fleet{t: t, flags: files.PeerFlags(), lines: harness.NewLines()}
 	t.Cleanup(f.lines.Close)
 	f.found(slices.Repeat([]harness.Kind{kind}, size))
 	return f
 }
 
-// found starts a cluster of such members.
-func (f *fleet) found(kinds []harness.Kind) {
+// found starts a cluster of such members, and keeps them in that order.
+func (f *fleet) found(kinds []harness.Kind, each ...harness.MemberOption) {
 	f.t.Helper()
-	for _, kind := range kinds {
-		f.members = append(f.members, f.prepareAny(kind))
+	enroll := func(_ int, server *harness.Server) error {
+		f.members = append(f.members, f.newMember(server))
+		return nil
 	}
-	for _, m := range f.members {
-		m.Flags = append(m.Flags, "--initial-cluster="+f.initialCluster())
-	}
-	f.startAll()
+	harness.StartCluster(f.t, harness.Options{Flags: f.flags}, len(kinds),
+		append([]harness.MemberOption{harness.WithKinds(kinds...), enroll}, each...)...)
+	f.readIDs()
 }
 
 // startAll starts members that become ready together.
 func (f *fleet) startAll() {
 	f.t.Helper()
-	started := make(chan error)
-	for _, m := range f.members {
-		go func() { started <- m.Start() }()
-	}
-	for range f.members {
-		if err := <-started; err != nil {
-			f.t.Error(err)
-		}
-	}
-	if f.t.Failed() {
-		f.t.FailNow()
-	}
+	harness.Must(f.t, harness.StartAll(f.Servers()...))
+	f.readIDs()
+}
+
+func (f *fleet) readIDs() {
+	f.t.Helper()
 	for _, m := range f.members {
 		status, err := m.status()
-		must(f.t, err)
+		harness.Must(f.t, err)
 		m.id = status.Header.MemberId
 	}
 }
 
 func (f *fleet) prepare(kind harness.Kind) *member {
 	f.t.Helper()
+	return f.newMember(harness.PrepareForTest(f.t, harness.Options{Kind: kind, Flags: slices.Clone(f.flags)}))
+}
+
+// newMember names a server that is not started yet, and connects it to the fleet's network.
+func (f *fleet) newMember(server *harness.Server) *member {
+	f.t.Helper()
 	f.made++
-	server, err := harness.Prepare(harness.Options{Kind: kind, Dir: f.t.TempDir(),
-		Name: fmt.Sprintf("m%d-%s", f.made, kind), Flags: append([]string{}, f.flags...), ReadyTimeout: patience})
-	must(f.t, err)
+	server.Name = fmt.Sprintf("m%d-%s", f.made, server.Kind)
+	if tool := string(server.Kind); server.Kind == old || server.Kind == unsupported {
+		server.Kind, server.Binary = harness.Etcd, harness.MustValue(harness.Tool(tool))(f.t)
+	}
 	if f.lines != nil {
 		server.PeerURL = strings.Replace(server.PeerURL, "http:", "https:", 1)
-		must(f.t, f.lines.Connect(server))
+		harness.Must(f.t, f.lines.Connect(server))
 	}
-	m := &member{Server: server}
-	m.client, err = server.Client()
-	must(f.t, err)
-	f.t.Cleanup(func() {
-		_ = m.client.Close()
-		m.Kill()
-		if f.t.Failed() {
-			f.t.Logf("end of the log of %s:\n%s", m.Name, m.LogTail(3000))
-		}
-	})
+	m := &member{Server: server, client: harness.MustValue(server.Client())(f.t)}
+	f.t.Cleanup(func() { _ = m.client.Close() })
 	return m
 }
 
-func (f *fleet) initialCluster() string {
-	var named []string
-	for _, m := range f.members {
-		named = append(named, m.Name+"="+m.PeerURL)
-	}
-	return strings.Join(named, ",")
-}
+func (f *fleet) initialCluster() string { return harness.InitialCluster(f.Servers()) }
 
 func (f *fleet) endpoints() []string { return endpointsOf(f.members) }
 
@@ -141,23 +119,11 @@ func (m *member) status() (*clientv3.StatusResponse, error) {
 	return m.client.Status(ctx, m.ClientURL)
 }
 
-// eventually repeats what a cluster refuses until its members have heard each other for long enough.
-func eventually(limit time.Duration, f func(context.Context) error) error {
-	for end := time.Now().Add(limit); ; time.Sleep(300 * time.Millisecond) {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		err := f(ctx)
-		cancel()
-		if err == nil || time.Now().After(end) {
-			return err
-		}
-	}
-}
-
 // leader is the member that leads by its own word and that of a majority.
 func (f *fleet) leader() *member {
 	f.t.Helper()
 	var found *member
-	must(f.t, eventually(recovery, func(context.Context) error {
+	harness.Eventually(f.t, func() error {
 		votes := map[uint64]int{}
 		for _, m := range f.members {
 			if status, err := m.status(); err == nil {
@@ -171,7 +137,7 @@ func (f *fleet) leader() *member {
 			}
 		}
 		return fmt.Errorf("no leader: %v", votes)
-	}))
+	})
 	return found
 }
 
@@ -180,20 +146,20 @@ func (f *fleet) add(kind harness.Kind) *member {
 	f.t.Helper()
 	m := f.prepare(kind)
 	by := f.members[0]
-	must(f.t, eventually(patience, func(ctx context.Context) error {
+	harness.Retry(f.t, func(ctx context.Context) error {
 		added, err := by.client.MemberAddAsLearner(ctx, []string{m.PeerURL})
 		if err == nil {
 			m.id = added.Member.ID
 		}
 		return err
-	}))
+	})
 	f.members = append(f.members, m)
 	m.Flags = append(m.Flags, "--initial-cluster="+f.initialCluster(), "--initial-cluster-state=existing")
-	must(f.t, m.Start())
-	must(f.t, eventually(patience, func(ctx context.Context) error {
+	harness.Must(f.t, m.Start())
+	harness.Retry(f.t, func(ctx context.Context) error {
 		_, err := by.client.MemberPromote(ctx, m.id)
 		return err
-	}))
+	})
 	f.logIn()
 	return m
 }
@@ -212,14 +178,14 @@ func (f *fleet) logIn() {
 // lead hands the leadership to a member.
 func (f *fleet) lead(to *member) {
 	f.t.Helper()
-	must(f.t, eventually(patience, func(ctx context.Context) error {
+	harness.Retry(f.t, func(ctx context.Context) error {
 		from := f.leader()
 		if from == to {
 			return nil
 		}
 		_, err := from.client.MoveLeader(ctx, to.id)
 		return err
-	}))
+	})
 }
 
 // others are the members but one.
@@ -237,10 +203,10 @@ func (f *fleet) others(m *member) []*member {
 func (f *fleet) expel(m *member) {
 	f.t.Helper()
 	left := f.others(m)
-	must(f.t, eventually(patience, func(ctx context.Context) error {
+	harness.Retry(f.t, func(ctx context.Context) error {
 		_, err := left[0].client.MemberRemove(ctx, m.id)
 		return err
-	}))
+	})
 	f.members = left
 }
 
@@ -272,7 +238,7 @@ func (f *fleet) exchange(kind harness.Kind, announce func([]*member)) (gone, add
 // sameHash compares HashKV of all members at the newest revision that the first one knows.
 func (f *fleet) sameHash() {
 	f.t.Helper()
-	must(f.t, eventually(recovery, func(ctx context.Context) error {
+	harness.Retry(f.t, func(ctx context.Context) error {
 		now, err := f.members[0].client.Get(ctx, "any")
 		if err != nil {
 			return err
@@ -292,5 +258,5 @@ func (f *fleet) sameHash() {
 			}
 		}
 		return nil
-	}))
+	})
 }

@@ -1,12 +1,15 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"keelson/compat/harness"
 )
 
 // change is one event: what a key became.
@@ -81,15 +84,11 @@ func (h *history) failure() error {
 
 // await waits until a revision was seen.
 func (h *history) await(revision int64, limit time.Duration) error {
-	for end := time.Now().Add(limit); h.seen() < revision; time.Sleep(10 * time.Millisecond) {
-		if err := h.failure(); err != nil {
-			return err
-		}
-		if time.Now().After(end) {
-			return fmt.Errorf("the watcher stands at revision %d, %s after %d was acknowledged", h.seen(), limit, revision)
-		}
-	}
-	return h.failure()
+	return harness.Poll(limit, func() error {
+		seen := h.seen()
+		return cmp.Or(harness.Permanent(h.failure()),
+			harness.Expect(seen >= revision, "the watcher is at revision %d, and %d was acknowledged", seen, revision))
+	})
 }
 
 // has tells whether the revision made this change.

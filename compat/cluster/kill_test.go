@@ -28,14 +28,14 @@ func TestLeaderFaults(t *testing.T) {
 		{"killed", func(m *member) {
 			m.Kill()
 			l.progress()
-			must(t, m.Start())
+			harness.Must(t, m.Start())
 		}},
 		{"paused", func(m *member) {
 			m.Signal(syscall.SIGSTOP)
 			time.Sleep(500*time.Millisecond + time.Duration(random.Int64N(int64(2500*time.Millisecond))))
 			m.Signal(syscall.SIGCONT)
 		}},
-		{"ended", func(m *member) { must(t, m.Restart()) }},
+		{"ended", func(m *member) { harness.Must(t, m.Restart()) }},
 	}
 	for round := range rounds {
 		for _, i := range random.Perm(len(faults)) {

@@ -12,6 +12,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+
+	"keelson/compat/harness"
 )
 
 const (
@@ -53,11 +55,11 @@ func passwordOf(user string) string { return "password of " + user }
 // connect returns a client that is closed when the test ends. It is anonymous if user is empty.
 func connect(t *testing.T, endpoints []string, user string) (client *clientv3.Client) {
 	t.Helper()
-	must(t, eventually(recovery, func(context.Context) (err error) {
+	harness.Eventually(t, func() (err error) {
 		client, err = clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop(),
 			DialKeepAliveTime: 2 * time.Second, DialKeepAliveTimeout: 2 * time.Second, Username: user, Password: passwordOf(user)})
 		return err
-	}))
+	})
 	t.Cleanup(func() { _ = client.Close() })
 	return client
 }
@@ -216,7 +218,9 @@ func (l *load) leaser() func(context.Context) error {
 func (l *load) holdLease(ctx context.Context) {
 	var lease *clientv3.LeaseGrantResponse
 	// What is on its way to a leader that changes is lost.
-	err := eventually(recovery, func(ctx context.Context) (err error) {
+	err := harness.Poll(recovery, func() (err error) {
+		ctx, cancel := context.WithTimeout(context.Background(), callLimit)
+		defer cancel()
 		lease, err = l.client.Grant(ctx, heldLease)
 		if err == nil {
 			_, err = l.client.Put(ctx, "held", "", clientv3.WithLease(lease.ID))
@@ -251,7 +255,7 @@ func (l *load) compact(ctx context.Context) error {
 func (l *load) flood(count int64) {
 	l.t.Helper()
 	var callers sync.WaitGroup
-	enough, end := l.writes.Load()+count, time.Now().Add(patience)
+	enough, end := l.writes.Load()+count, time.Now().Add(recovery)
 	for i := range 32 {
 		put := l.putter(fmt.Sprintf("flood/%d/%d", enough, i))
 		callers.Go(func() {
@@ -264,7 +268,7 @@ func (l *load) flood(count int64) {
 	}
 	callers.Wait()
 	if l.writes.Load() < enough {
-		l.t.Errorf("fewer than %d writes within %s", count, patience)
+		l.t.Errorf("fewer than %d writes within %s", count, recovery)
 	}
 }
 
@@ -278,15 +282,13 @@ func (l *load) whileNotCompacting(f func()) {
 func (l *load) progress() {
 	l.t.Helper()
 	writes, reads := l.writes.Load()+enough, l.reads.Load()+enough
-	for end := time.Now().Add(recovery); l.writes.Load() < writes || l.reads.Load() < reads; time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			l.lock.Lock()
-			l.t.Errorf("fewer than %d writes and reads within %s, the last error was %q", enough, recovery, l.last)
-			l.lock.Unlock()
-			break
-		}
-	}
-	must(l.t, l.history.await(l.newest.Load(), recovery))
+	harness.Eventually(l.t, func() error {
+		l.lock.Lock()
+		defer l.lock.Unlock()
+		return harness.Expect(l.writes.Load() >= writes && l.reads.Load() >= reads,
+			"fewer than %d writes and reads, the last error was %q", enough, l.last)
+	})
+	harness.Must(l.t, l.history.await(l.newest.Load(), recovery))
 }
 
 // finish ends the load and checks everything that was told.
@@ -296,8 +298,8 @@ func (l *load) finish() {
 	l.lock.Lock()
 	told := l.told
 	l.lock.Unlock()
-	must(l.t, l.history.await(l.newest.Load(), recovery))
-	must(l.t, l.history.repeated())
+	harness.Must(l.t, l.history.await(l.newest.Load(), recovery))
+	harness.Must(l.t, l.history.repeated())
 	for _, a := range told {
 		if !l.history.has(a.revision, a.change) {
 			l.t.Fatalf("%v was acknowledged at revision %d and is not in the history", a.change, a.revision)

@@ -23,7 +23,7 @@ import (
 func localCluster(t *testing.T, arguments ...string) *exec.Cmd {
 	t.Helper()
 	binary, err := harness.KeelsonBinary()
-	must(t, err)
+	harness.Must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
 	script := filepath.Join(harness.Root(), "deploy", "local_cluster")
@@ -36,8 +36,8 @@ func withLocalCluster(t *testing.T, arguments []string, use func(client *clientv
 	command := localCluster(t, arguments...)
 	command.Stderr = os.Stderr
 	output, err := command.StdoutPipe()
-	must(t, err)
-	must(t, command.Start())
+	harness.Must(t, err)
+	harness.Must(t, command.Start())
 	var pids []int
 	var endpoints string
 	for lines := bufio.NewScanner(output); endpoints == "" && lines.Scan(); {
@@ -58,11 +58,11 @@ func withLocalCluster(t *testing.T, arguments []string, use func(client *clientv
 		}
 	}
 	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(endpoints, ","), Logger: zap.NewNop()})
-	must(t, err)
+	harness.Must(t, err)
 	use(client, pids)
-	must(t, client.Close())
-	must(t, command.Process.Signal(syscall.SIGTERM))
-	must(t, command.Wait())
+	harness.Must(t, client.Close())
+	harness.Must(t, command.Process.Signal(syscall.SIGTERM))
+	harness.Must(t, command.Wait())
 	for _, pid := range pids {
 		if syscall.Kill(pid, 0) == nil {
 			t.Errorf("process %d outlives the script", pid)
@@ -72,7 +72,7 @@ func withLocalCluster(t *testing.T, arguments []string, use func(client *clientv
 
 func TestLocalCluster(t *testing.T) {
 	port, err := harness.FreePorts(22)
-	must(t, err)
+	harness.Must(t, err)
 	arguments := []string{"--members", "3", "--port=" + strconv.Itoa(port), "--data-dir", t.TempDir()}
 	refused := func(flag, want string) {
 		output, err := localCluster(t, append(arguments, flag)...).CombinedOutput()
@@ -88,21 +88,16 @@ func TestLocalCluster(t *testing.T) {
 
 	withLocalCluster(t, arguments, func(client *clientv3.Client, pids []int) {
 		refused("--members=3", "is in use")
-		must(t, syscall.Kill(pids[0], syscall.SIGKILL))
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		harness.Must(t, syscall.Kill(pids[0], syscall.SIGKILL))
+		harness.Retry(t, func(ctx context.Context) error {
 			_, err := client.Put(ctx, "written", "with two of three")
-			cancel()
-			if err == nil || time.Now().After(deadline) {
-				must(t, err)
-				return
-			}
-		}
+			return err
+		})
 	})
 	refused("--members=2", "was created with --members 3")
 	withLocalCluster(t, arguments, func(client *clientv3.Client, _ []int) {
 		response, err := client.Get(t.Context(), "written")
-		must(t, err)
+		harness.Must(t, err)
 		if len(response.Kvs) != 1 || string(response.Kvs[0].Value) != "with two of three" {
 			t.Errorf("after a restart: %v", response.Kvs)
 		}

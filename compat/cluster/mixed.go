@@ -30,18 +30,6 @@ func newMixedFleet(t *testing.T, kinds []harness.Kind, flags ...string) *fleet {
 	return f
 }
 
-func (f *fleet) prepareAny(kind harness.Kind) *member {
-	f.t.Helper()
-	if kind != old && kind != unsupported {
-		return f.prepare(kind)
-	}
-	m := f.prepare(harness.Etcd)
-	var err error
-	m.Binary, err = harness.Tool(string(kind))
-	must(f.t, err)
-	return m
-}
-
 func (m *member) database() string { return filepath.Join(m.DataDir, "member", "snap", "db") }
 
 // spoil changes a value in the database file of a member that has ended, as a bad disk does: of the same length, and
@@ -50,11 +38,11 @@ func (m *member) spoil(t *testing.T, from, to string) {
 	t.Helper()
 	path := m.database()
 	data, err := os.ReadFile(path)
-	must(t, err)
+	harness.Must(t, err)
 	if !bytes.Contains(data, []byte(from)) {
 		t.Fatalf("%s does not hold %q", path, from)
 	}
-	must(t, os.WriteFile(path, bytes.ReplaceAll(data, []byte(from), []byte(to)), 0o600))
+	harness.Must(t, os.WriteFile(path, bytes.ReplaceAll(data, []byte(from), []byte(to)), 0o600))
 }
 
 // dropSum takes the checksum off, which stands at the end of both meta pages: as if a bad memory had changed the value
@@ -63,12 +51,12 @@ func (m *member) dropSum(t *testing.T) {
 	t.Helper()
 	const page, size = 4096, 8
 	file, err := os.OpenFile(m.database(), os.O_WRONLY, 0)
-	must(t, err)
+	harness.Must(t, err)
 	for _, end := range []int64{page, 2 * page} {
 		_, err = file.WriteAt(make([]byte, size), end-size)
-		must(t, err)
+		harness.Must(t, err)
 	}
-	must(t, file.Close())
+	harness.Must(t, file.Close())
 }
 
 // corrupt is the members that the alarm CORRUPT names.
@@ -89,7 +77,7 @@ func (m *member) corrupt(ctx context.Context) ([]uint64, error) {
 // awaitVersion waits until the members agree on a version of the cluster, and keep their files in it.
 func (f *fleet) awaitVersion(want string) {
 	f.t.Helper()
-	must(f.t, eventually(recovery, func(ctx context.Context) error {
+	harness.Retry(f.t, func(ctx context.Context) error {
 		for _, m := range f.members {
 			request, err := http.NewRequestWithContext(ctx, http.MethodGet, m.ClientURL+"/version", nil)
 			if err != nil {
@@ -110,22 +98,22 @@ func (f *fleet) awaitVersion(want string) {
 			}
 		}
 		return nil
-	}))
+	})
 }
 
 func (f *fleet) put(key, value string) {
 	f.t.Helper()
-	must(f.t, eventually(recovery, func(ctx context.Context) error {
+	harness.Retry(f.t, func(ctx context.Context) error {
 		_, err := f.members[0].client.Put(ctx, key, value)
 		return err
-	}))
+	})
 }
 
 // compact answers with the revision that it compacted at.
 func (f *fleet) compact() int64 {
 	f.t.Helper()
 	var revision int64
-	must(f.t, eventually(recovery, func(ctx context.Context) error {
+	harness.Retry(f.t, func(ctx context.Context) error {
 		now, err := f.members[0].client.Get(ctx, "any")
 		if err != nil {
 			return err
@@ -133,6 +121,6 @@ func (f *fleet) compact() int64 {
 		revision = now.Header.Revision
 		_, err = f.members[0].client.Compact(ctx, revision, clientv3.WithCompactPhysical())
 		return err
-	}))
+	})
 	return revision
 }

@@ -45,9 +45,9 @@ func (f *fleet) catchUp(l *load, leader, late *member) {
 	var err error
 	for range 5 {
 		f.lead(leader)
-		must(f.t, late.Stop())
+		harness.Must(f.t, late.Stop())
 		l.flood(longAbsence)
-		must(f.t, late.Start())
+		harness.Must(f.t, late.Start())
 		l.progress()
 		if err = late.gotSnapshot(leader); err == nil {
 			return

@@ -47,7 +47,7 @@ func (f *fleet) CheckHashes() { f.sameHash() }
 func (f *fleet) Wipe(s *harness.Server) {
 	f.t.Helper()
 	s.Kill()
-	must(f.t, os.RemoveAll(s.DataDir))
+	harness.Must(f.t, os.RemoveAll(s.DataDir))
 	if err := s.Start(); err == nil || !strings.Contains(err.Error(), "has already been bootstrapped") {
 		f.t.Fatalf("the wiped member %s was not refused as already bootstrapped: %v", s.Name, err)
 	}
@@ -58,23 +58,23 @@ func (f *fleet) Replace(s *harness.Server) {
 	f.t.Helper()
 	m := f.memberOf(s)
 	f.expel(m)
-	must(f.t, eventually(patience, func(ctx context.Context) error {
+	harness.Retry(f.t, func(ctx context.Context) error {
 		added, err := f.members[0].client.MemberAdd(ctx, []string{m.PeerURL})
 		if err == nil {
 			m.id = added.Member.ID
 		}
 		return err
-	}))
+	})
 	f.members = append(f.members, m)
 	// The new member compares its flags with the member list of any peer.
 	for _, other := range f.others(m) {
-		must(f.t, eventually(recovery, func(ctx context.Context) error {
+		harness.Retry(f.t, func(ctx context.Context) error {
 			_, err := other.client.MemberList(ctx)
 			return err
-		}))
+		})
 	}
 	m.Flags = append(m.Flags, "--initial-cluster-state=existing")
-	must(f.t, m.Start())
+	harness.Must(f.t, m.Start())
 }
 
 // UnderLoad runs `steps` while clients write, read, watch, compact and hold leases, and then checks every response.

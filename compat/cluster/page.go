@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"keelson/compat/harness"
 )
@@ -36,18 +35,18 @@ func openPages(t *testing.T) *pages {
 	t.Helper()
 	p := &pages{t: t, folder: t.TempDir(), servers: map[string]*harness.Daemon{}}
 	client, err := harness.FreePort()
-	must(t, err)
+	harness.Must(t, err)
 	peer, err := harness.FreePort()
-	must(t, err)
+	harness.Must(t, err)
 	p.places = strings.NewReplacer("10.0.0.", "127.0.0.", ":2379", fmt.Sprintf(":%d", client),
 		":2380", fmt.Sprintf(":%d", peer), "/var/lib/", p.folder+"/$NAME-")
 	keelson, err := harness.KeelsonBinary()
-	must(t, err)
-	must(t, os.Symlink(keelson, filepath.Join(p.folder, "keelson")))
+	harness.Must(t, err)
+	harness.Must(t, os.Symlink(keelson, filepath.Join(p.folder, "keelson")))
 	for _, name := range []string{"etcd", "etcdctl", "etcdutl"} {
 		path, err := harness.Tool(name)
-		must(t, err)
-		must(t, os.Symlink(path, filepath.Join(p.folder, name)))
+		harness.Must(t, err)
+		harness.Must(t, os.Symlink(path, filepath.Join(p.folder, name)))
 	}
 	p.known = []string{"export PATH=" + p.folder + ":$PATH", "cd " + p.folder}
 	t.Cleanup(func() {
@@ -62,7 +61,7 @@ func openPages(t *testing.T) *pages {
 func commands(t *testing.T, page, heading string) []string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(harness.Root(), "docs", "operating", page))
-	must(t, err)
+	harness.Must(t, err)
 	_, section, found := strings.Cut(string(text), "\n## "+heading+"\n")
 	if !found {
 		t.Fatalf("%s has no heading %q", page, heading)
@@ -141,16 +140,15 @@ func (p *pages) run(command string) {
 		p.awaitServers()
 	}
 	script := p.script(p.places.Replace(command))
-	for end := time.Now().Add(patience); ; time.Sleep(time.Second) {
+	harness.Eventually(p.t, func() error {
 		out, err := exec.Command("timeout", append([]string{"60"}, script...)...).CombinedOutput()
 		if err == nil {
 			p.t.Logf("%s\n%s", command, out)
-			return
-		}
-		if !strings.Contains(string(out), "unhealthy cluster") || time.Now().After(end) {
+		} else if !strings.Contains(string(out), "unhealthy cluster") {
 			p.t.Fatalf("%s: %v\n%s", command, err, out)
 		}
-	}
+		return harness.Expect(err == nil, "%s: %v\n%s", command, err, out)
+	})
 }
 
 func (p *pages) log(name string) string { return filepath.Join(p.folder, name+".log") }
@@ -159,31 +157,27 @@ func (p *pages) log(name string) string { return filepath.Join(p.folder, name+".
 func (p *pages) serve(command string) {
 	p.t.Helper()
 	name, err := exec.Command("bash", p.script("echo $NAME")[1:]...).Output()
-	must(p.t, err)
+	harness.Must(p.t, err)
 	member := strings.TrimSpace(string(name))
 	_ = os.Remove(p.log(member))
 	p.servers[member], err = harness.StartDaemon(p.script("exec "+p.places.Replace(command)), p.log(member))
-	must(p.t, err)
+	harness.Must(p.t, err)
 }
 
 func (p *pages) awaitServers() {
 	p.t.Helper()
 	for name, server := range p.servers {
-		for end := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+		harness.Eventually(p.t, func() error {
 			text, err := os.ReadFile(p.log(name))
-			must(p.t, err)
+			harness.Must(p.t, err)
 			if strings.Contains(string(text), "ready to serve client requests") {
-				break
+				return nil
 			}
-			select {
-			case <-server.Exited():
-				p.t.Fatalf("%s has ended: %s\n%s", name, server.Ending(), text)
-			default:
+			if err := server.Err(); err != nil {
+				p.t.Fatalf("%s: %v\n%s", name, err, text)
 			}
-			if time.Now().After(end) {
-				p.t.Fatalf("%s is not ready after %s\n%s", name, patience, text)
-			}
-		}
+			return fmt.Errorf("%s is not ready:\n%s", name, text)
+		})
 	}
 }
 

@@ -19,25 +19,25 @@ func TestLargeMessagesThroughAFollower(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), recovery)
 	defer cancel()
 	lease, err := follower.client.Grant(ctx, 3600)
-	must(t, err)
+	harness.Must(t, err)
 	const keys = 30
 	for i := range keys {
 		_, err := follower.client.Put(ctx, strconv.Itoa(i)+strings.Repeat("k", 100<<10), "", clientv3.WithLease(lease.ID))
-		must(t, err)
+		harness.Must(t, err)
 	}
 	info, err := follower.client.TimeToLive(ctx, lease.ID, clientv3.WithAttachedKeys())
-	must(t, err)
+	harness.Must(t, err)
 	if len(info.Keys) != keys {
 		t.Errorf("the lease has %d keys, want %d", len(info.Keys), keys)
 	}
 
 	kv := pb.NewKVClient(harness.MustDial(t, follower.Server))
-	must(t, eventually(recovery, func(ctx context.Context) error {
+	harness.Retry(t, func(ctx context.Context) error {
 		_, err := kv.Put(ctx, &pb.PutRequest{Key: []byte("large"), Value: make([]byte, 70<<20)})
 		return err
-	}))
+	})
 	f.put("small", "value")
 	follower.Kill()
-	must(t, follower.Start())
+	harness.Must(t, follower.Start())
 	f.sameHash()
 }

@@ -33,7 +33,7 @@ func (f *fleet) KillLeader(away time.Duration) {
 	m := f.leader()
 	m.Kill()
 	time.Sleep(away)
-	must(f.t, m.Start())
+	harness.Must(f.t, m.Start())
 }
 
 // Exchange is one step of a rolling move: a new member comes, leads, and the oldest one goes. `announce` hears each

@@ -11,17 +11,17 @@ import (
 func TestReencryptionFinishesUnderLoad(t *testing.T) {
 	t.Parallel()
 	config := filepath.Join(t.TempDir(), "encryption.yaml")
-	must(t, harness.WriteEncryptionConfig(config, "all: true", "key"))
+	harness.Must(t, harness.WriteEncryptionConfig(config, "all: true", "key"))
 	f := newFleet(t, harness.Native, 3, "--encryption-config="+config)
 	l := startLoad(t, f.endpoints())
 	for range 3 {
 		for _, m := range f.members {
 			_, err := m.Encryption("rotate")
-			must(t, err)
+			harness.Must(t, err)
 		}
 		l.flood(1000)
 		for _, m := range f.members {
-			must(t, m.AwaitOnlyKey("key", recovery))
+			harness.Must(t, m.AwaitOnlyKey("key", recovery))
 		}
 	}
 	l.finish()

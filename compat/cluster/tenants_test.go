@@ -37,13 +37,13 @@ func (f *fleet) enableAuth() {
 	f.user = "root"
 	f.logIn()
 	admin := f.members[0].client
-	must(f.t, eventually(recovery, func(ctx context.Context) error {
+	harness.Retry(f.t, func(ctx context.Context) error {
 		err := errors.Join(addUser(ctx, admin, "root", "\x00", "\x00"), addUser(ctx, admin, loadUser, "\x00", "\x00"))
 		if err == nil {
 			_, err = admin.AuthEnable(ctx)
 		}
 		return err
-	}))
+	})
 	f.logIn()
 }
 
@@ -82,16 +82,16 @@ func startTenants(l *load) *tenants {
 // check waits for a new tenant. Then all members must list the same users and roles, and confine that tenant.
 func (s *tenants) check(f *fleet) {
 	f.t.Helper()
-	must(f.t, eventually(recovery, func(context.Context) error {
+	harness.Eventually(f.t, func() error {
 		if s.newest.Load() == s.checked {
 			return errors.New("no tenant has been added since the last check")
 		}
 		return nil
-	}))
+	})
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	s.checked = s.newest.Load()
-	must(f.t, eventually(recovery, func(ctx context.Context) error {
+	harness.Retry(f.t, func(ctx context.Context) error {
 		states := map[string]string{}
 		for _, m := range f.members {
 			state, listErr := harness.AuthListing(ctx, pb.NewAuthClient(m.client.ActiveConnection()))
@@ -105,7 +105,7 @@ func (s *tenants) check(f *fleet) {
 			return fmt.Errorf("the members' users and roles differ: %v", states)
 		}
 		return nil
-	}))
+	})
 }
 
 // confines checks that the tenant can read its key and cannot write another.

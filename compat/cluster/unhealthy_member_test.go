@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,7 +21,7 @@ import (
 
 func awaitPage(t *testing.T, client *http.Client, url string, status int, text string) {
 	t.Helper()
-	must(t, eventually(recovery, func(context.Context) error {
+	harness.Eventually(t, func() error {
 		response, err := client.Get(url)
 		if err != nil {
 			return err
@@ -31,7 +32,7 @@ func awaitPage(t *testing.T, client *http.Client, url string, status int, text s
 			return fmt.Errorf("%s: expected %d with %q, got %d: %.300s", url, status, text, response.StatusCode, body)
 		}
 		return err
-	}))
+	})
 }
 
 // Probes hung until there was a quorum, so the kubelet killed the member that waited for one.
@@ -44,10 +45,10 @@ func TestProbesAreServedWithoutAQuorum(t *testing.T) {
 	m := f.members[0]
 	var err error
 	m.TLS, err = harness.NewTLS(t.TempDir())
-	must(t, err)
+	harness.Must(t, err)
 	m.ClientURL = strings.Replace(m.ClientURL, "http:", "https:", 1)
 	config, err := m.TLS.ClientConfig(true)
-	must(t, err)
+	harness.Must(t, err)
 	prober := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true}}
 	started := m.startInBackground()
 	awaitPage(t, prober, m.ClientURL+"/livez", 200, "ok")
@@ -60,12 +61,12 @@ func TestProbesAreServedWithoutAQuorum(t *testing.T) {
 	if state := connection.GetState(); state != connectivity.Connecting {
 		t.Errorf("a gRPC client of a starting member is %s", state)
 	}
-	must(t, f.members[1].Start())
-	must(t, <-started)
-	must(t, eventually(recovery, func(ctx context.Context) error {
+	harness.Must(t, f.members[1].Start())
+	harness.Must(t, <-started)
+	harness.Retry(t, func(ctx context.Context) error {
 		_, err := pb.NewKVClient(connection).Put(ctx, &pb.PutRequest{Key: []byte("k")})
 		return err
-	}))
+	})
 	awaitPage(t, prober, m.ClientURL+"/readyz", 200, "ok")
 }
 
@@ -73,19 +74,17 @@ func TestProbesAreServedWithoutAQuorum(t *testing.T) {
 func TestAFollowerWithAFullDiskSaysSo(t *testing.T) {
 	t.Parallel()
 	f := &fleet{t: t}
-	for range 3 {
-		f.members = append(f.members, f.prepare(harness.Native))
-	}
-	for _, m := range f.members {
-		m.Flags = append(m.Flags, "--initial-cluster="+f.initialCluster())
-	}
+	f.found(slices.Repeat([]harness.Kind{harness.Native}, 3), func(i int, server *harness.Server) error {
+		if i == 2 {
+			server.UseSmallDisk(400 << 20)
+		}
+		return nil
+	})
 	full := f.members[2]
-	full.UseSmallDisk(400 << 20)
-	f.startAll()
 	f.lead(f.members[0])
 	watch := full.client.Watch(clientv3.WithRequireLeader(t.Context()), "unwritten", clientv3.WithCreatedNotify())
 	<-watch
-	must(t, full.FillDisk())
+	harness.Must(t, full.FillDisk())
 	f.putKeys("k", 700) // more than the log has reserved
 
 	select {
@@ -97,7 +96,7 @@ func TestAFollowerWithAFullDiskSaysSo(t *testing.T) {
 		t.Error("the watch stays silent")
 	}
 	status, err := full.status()
-	must(t, err)
+	harness.Must(t, err)
 	if status.Leader != 0 || !strings.Contains(strings.Join(status.Errors, ";"), "disk is full") {
 		t.Errorf("status: leader %x, errors %q", status.Leader, status.Errors)
 	}
@@ -107,7 +106,7 @@ func TestAFollowerWithAFullDiskSaysSo(t *testing.T) {
 	awaitPage(t, prober, full.ClientURL+"/health", 503, "disk is full")
 	awaitPage(t, prober, full.ClientURL+"/metrics", 200, "\nkeelson_disk_full 1")
 
-	must(t, full.FreeDisk())
+	harness.Must(t, full.FreeDisk())
 	awaitPage(t, prober, full.ClientURL+"/health", 200, "true")
 	f.sameHash()
 }

@@ -18,7 +18,7 @@ func TestVersionFollowsTheOldest(t *testing.T) {
 	f := newMixedFleet(t, []harness.Kind{harness.Native, harness.Etcd, old})
 	f.lead(f.members[0])
 	f.awaitVersion("3.6.0")
-	must(t, f.members[2].Restart())
+	harness.Must(t, f.members[2].Restart())
 	f.remove(f.members[2])
 	f.lead(f.members[1])
 	f.awaitVersion("3.7.0")
@@ -36,27 +36,27 @@ func TestDowngrade(t *testing.T) {
 			return err
 		}
 	}
-	must(t, eventually(recovery, ask(clientv3.DowngradeValidate)))
-	must(t, eventually(recovery, ask(clientv3.DowngradeEnable)))
+	harness.Retry(t, ask(clientv3.DowngradeValidate))
+	harness.Retry(t, ask(clientv3.DowngradeEnable))
 	if err := ask(clientv3.DowngradeEnable)(context.Background()); !errors.Is(err, rpctypes.ErrDowngradeInProcess) &&
 		!errors.Is(err, rpctypes.ErrInvalidDowngradeTargetVersion) {
 		t.Errorf("a second downgrade is answered with %v", err)
 	}
 	f.awaitVersion("3.6.0")
 	binary, err := harness.Tool(string(old))
-	must(t, err)
+	harness.Must(t, err)
 	for _, m := range f.members[1:] {
-		must(t, m.Stop())
+		harness.Must(t, m.Stop())
 		m.Binary = binary
-		must(t, m.Start())
+		harness.Must(t, m.Start())
 	}
 	f.remove(f.members[0])
-	must(t, eventually(recovery, func(context.Context) error {
+	harness.Eventually(t, func() error {
 		status, err := f.members[0].status()
 		if err == nil && status.DowngradeInfo.GetEnabled() {
 			err = errors.New("the downgrade is not over")
 		}
 		return err
-	}))
+	})
 	f.awaitVersion("3.6.0")
 }

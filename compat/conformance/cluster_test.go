@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -28,34 +27,12 @@ func (c *clusterOf) start(server *harness.Server) {
 	if len(c.named) > 1 {
 		server.Flags = append(server.Flags, "--initial-cluster-state=existing")
 	}
-	if err := server.Start(); err != nil {
-		c.t.Fatal(err)
-	}
+	harness.Must(c.t, server.Start())
 	c.t.Cleanup(server.Kill)
 	client, err := server.Client()
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	harness.Must(c.t, err)
 	c.t.Cleanup(func() { _ = client.Close() })
 	c.clients = append(c.clients, client)
-}
-
-// within repeats what a cluster refuses until its members have heard each other for long enough.
-func (c *clusterOf) within(limit time.Duration, f func(context.Context) error) {
-	c.t.Helper()
-	end := time.Now().Add(limit)
-	for {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		err := f(ctx)
-		cancel()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			c.t.Fatal(err)
-		}
-		time.Sleep(500 * time.Millisecond)
-	}
 }
 
 // grow adds a learner by way of the first member, starts it, and has it promoted by the member `by`.
@@ -63,11 +40,9 @@ func (c *clusterOf) grow(by int) uint64 {
 	c.t.Helper()
 	server, err := harness.Prepare(harness.Options{
 		Kind: c.kind, Dir: c.t.TempDir(), Name: fmt.Sprintf("m%d", len(c.named)+1)})
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	harness.Must(c.t, err)
 	var id uint64
-	c.within(20*time.Second, func(ctx context.Context) error {
+	harness.Retry(c.t, func(ctx context.Context) error {
 		added, err := c.clients[0].MemberAddAsLearner(ctx, []string{server.PeerURL})
 		if err == nil {
 			id = added.Member.ID
@@ -75,7 +50,7 @@ func (c *clusterOf) grow(by int) uint64 {
 		return err
 	})
 	c.start(server)
-	c.within(20*time.Second, func(ctx context.Context) error {
+	harness.Retry(c.t, func(ctx context.Context) error {
 		_, err := c.clients[by].MemberPromote(ctx, id)
 		return err
 	})
@@ -93,13 +68,11 @@ func TestMembersComeAndGo(t *testing.T) {
 			t.Parallel()
 			c := &clusterOf{t: t, kind: kind}
 			first, err := harness.Prepare(harness.Options{Kind: kind, Dir: t.TempDir(), Name: "m1"})
-			if err != nil {
-				t.Fatal(err)
-			}
+			harness.Must(t, err)
 			c.start(first)
 			second := c.grow(0)
 			third := c.grow(1) // does not lead, so it asks the leader
-			c.within(20*time.Second, func(ctx context.Context) error {
+			harness.Retry(c.t, func(ctx context.Context) error {
 				_, err := c.clients[0].MoveLeader(ctx, second)
 				return err
 			})
@@ -111,14 +84,14 @@ func TestMembersComeAndGo(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), "not leader") {
 				t.Errorf("a member that leads no more moved leadership: %v", err)
 			}
-			c.within(20*time.Second, func(ctx context.Context) error {
+			harness.Retry(c.t, func(ctx context.Context) error {
 				removed, err := c.clients[1].MemberRemove(ctx, third)
 				if err == nil && len(removed.Members) != 2 {
 					t.Errorf("%d members are left, want 2", len(removed.Members))
 				}
 				return err
 			})
-			c.within(10*time.Second, func(ctx context.Context) error {
+			harness.Retry(c.t, func(ctx context.Context) error {
 				_, err := c.clients[0].Put(ctx, "a", "1")
 				return err
 			})

@@ -25,9 +25,7 @@ func parseAll(t *testing.T) map[string]*Script {
 	scripts := map[string]*Script{}
 	for _, path := range paths {
 		script, err := Parse(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 		scripts[strings.TrimSuffix(filepath.Base(path), ".txt")] = script
 	}
 	return scripts
@@ -68,13 +66,9 @@ func runAll(t *testing.T, kind harness.Kind) {
 
 func runScript(t *testing.T, script *Script, options harness.Options) *harness.Server {
 	server := harness.Start(t, options)
-	if err := server.AwaitSettled(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, server.AwaitSettled())
 	s, err := newSession(server)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	defer func() { s.close() }()
 	for _, c := range script.Cases {
 		ok := t.Run(c.Name, func(t *testing.T) {
@@ -87,9 +81,7 @@ func runScript(t *testing.T, script *Script, options harness.Options) *harness.S
 		}
 	}
 	if *rewrite && !t.Failed() {
-		if err := script.Rewrite(); err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, script.Rewrite())
 	}
 	return server
 }

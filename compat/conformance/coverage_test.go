@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"keelson/compat/harness"
 )
 
 // The rows of coverage.tsv: every error of etcd's client API and every observed behaviour of its RPCs.
@@ -18,9 +20,7 @@ const (
 // alone cannot show it.
 func TestCoverage(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(folder(), "coverage.tsv"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	scripts := parseAll(t)
 	seen := map[string]bool{}
 	errors, proven := 0, 0

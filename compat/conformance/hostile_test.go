@@ -39,9 +39,7 @@ func TestHostile(t *testing.T) {
 				t.Parallel()
 				server := runScript(t, script, harness.Options{Kind: harness.Hostile, Flags: script.Flags,
 					Env: []string{fmt.Sprintf("KEELSON_SEED=%d", seed)}})
-				if err := server.Stop(); err != nil {
-					t.Fatal(err)
-				}
+				harness.Must(t, server.Stop())
 				done := lastActs(t, server.Log())
 				lock.Lock()
 				defer lock.Unlock()

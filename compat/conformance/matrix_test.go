@@ -25,9 +25,7 @@ var rpcName = regexp.MustCompile(`^ [\w.]+\.[A-Z]\w+/\w+ $`)
 func matrix(t *testing.T) map[string]string {
 	t.Helper()
 	file, err := os.Open(filepath.Join(harness.Root(), "compat", "MATRIX.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	defer file.Close()
 	states := map[string]string{}
 	for lines := bufio.NewScanner(file); lines.Scan(); {

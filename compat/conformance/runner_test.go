@@ -9,6 +9,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
+
+	"keelson/compat/harness"
 )
 
 func TestExpand(t *testing.T) {
@@ -33,23 +35,17 @@ func TestExpand(t *testing.T) {
 func TestParseAndRewrite(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.txt")
 	text := "# Comment.\nservers: etcd\n\ncase one\nKV.Put key:\"a\"\n> deadline 1s\n----\nold\n"
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, os.WriteFile(path, []byte(text), 0o600))
 	script, err := Parse(path)
 	if err != nil || len(script.Cases) != 1 || script.Cases[0].Commands[0].Expected != "old" {
 		t.Fatalf("got %+v, %v", script, err)
 	}
 	script.Cases[0].Commands[0].Actual = "new"
-	if err := script.Rewrite(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, script.Rewrite())
 	if got, _ := os.ReadFile(path); string(got) != strings.Replace(text, "old", "new", 1) {
 		t.Fatalf("got %q", got)
 	}
-	if err := os.WriteFile(path, []byte("KV.Put\n----\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, os.WriteFile(path, []byte("KV.Put\n----\n"), 0o600))
 	if _, err := Parse(path); err == nil {
 		t.Fatal("a command outside of a case is no error")
 	}

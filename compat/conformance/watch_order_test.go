@@ -41,13 +41,9 @@ func TestAWatchBeginsWhenItIsAskedFor(t *testing.T) {
 func keepBusy(ctx context.Context, t *testing.T, conn *grpc.ClientConn) {
 	t.Helper()
 	stream, err := pb.NewWatchClient(conn).Watch(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	for range 50 {
-		if err := stream.Send(createRequest("busy")); err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, stream.Send(createRequest("busy")))
 	}
 	go func() {
 		for {

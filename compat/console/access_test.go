@@ -24,7 +24,7 @@ import (
 
 func prepareRoutes(t *testing.T, client *clientv3.Client) {
 	put(t, client, "a", "the value")
-	must(pb.NewLeaseClient(client.ActiveConnection()).LeaseGrant(t.Context(), &pb.LeaseGrantRequest{ID: 7, TTL: 3600}))
+	harness.MustValue(pb.NewLeaseClient(client.ActiveConnection()).LeaseGrant(t.Context(), &pb.LeaseGrantRequest{ID: 7, TTL: 3600}))(t)
 }
 
 func (v visitor) expectAll(status int) {
@@ -41,26 +41,26 @@ func (v visitor) expectAll(status int) {
 // user's name and "-password".
 func enableAuth(t *testing.T, client *clientv3.Client) {
 	ctx := t.Context()
-	must(client.RoleAdd(ctx, "root"))
-	must(client.RoleAdd(ctx, "reader"))
-	must(client.RoleGrantPermission(ctx, "reader", "\x00", "\x00", clientv3.PermissionType(clientv3.PermRead)))
+	harness.MustValue(client.RoleAdd(ctx, "root"))(t)
+	harness.MustValue(client.RoleAdd(ctx, "reader"))(t)
+	harness.MustValue(client.RoleGrantPermission(ctx, "reader", "\x00", "\x00", clientv3.PermissionType(clientv3.PermRead)))(t)
 	for user, role := range map[string]string{"root": "root", "admin": "root", "reader": "reader"} {
-		must(client.UserAdd(ctx, user, user+"-password"))
-		must(client.UserGrantRole(ctx, user, role))
+		harness.MustValue(client.UserAdd(ctx, user, user+"-password"))(t)
+		harness.MustValue(client.UserGrantRole(ctx, user, role))(t)
 	}
-	must(client.AuthEnable(ctx))
+	harness.MustValue(client.AuthEnable(ctx))(t)
 }
 
 func (v visitor) tryLogin(status int, user, password string) response {
 	v.t.Helper()
-	body := must(json.Marshal(map[string]string{"user": user, "password": password}))
+	body := harness.MustValue(json.Marshal(map[string]string{"user": user, "password": password}))(v.t)
 	return v.with("Content-Type", "application/json").expect(status, "POST", "/api/login", string(body))
 }
 
 func (v visitor) logIn(user string) visitor {
 	v.t.Helper()
 	var session struct{ Token string }
-	check(v.t, json.Unmarshal([]byte(v.tryLogin(200, user, user+"-password").body), &session))
+	harness.Must(v.t, json.Unmarshal([]byte(v.tryLogin(200, user, user+"-password").body), &session))
 	return v.with("Authorization", "Bearer "+session.Token)
 }
 
@@ -68,9 +68,9 @@ func (v visitor) logIn(user string) visitor {
 func (v visitor) withCertificate(files *harness.TLS, name string) visitor {
 	var config *tls.Config
 	if name == "" {
-		config = must(files.ClientConfig(false))
+		config = harness.MustValue(files.ClientConfig(false))(v.t)
 	} else {
-		config = must(must(files.ForUser(name)).ClientConfig(true))
+		config = harness.MustValue(harness.MustValue(files.ForUser(name))(v.t).ClientConfig(true))(v.t)
 	}
 	config.ServerName = "localhost"
 	v.client = &http.Client{Transport: &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true}, Timeout: timeout}
@@ -80,7 +80,7 @@ func (v visitor) withCertificate(files *harness.TLS, name string) visitor {
 
 func TestOffByDefault(t *testing.T) {
 	t.Parallel()
-	server := harness.Start(t, harness.Options{Kind: harness.Memory, ReadyTimeout: timeout})
+	server := harness.Start(t, harness.Options{Kind: harness.Memory})
 	for _, path := range []string{"/", "/app.js", "/api/status"} {
 		newVisitor(t, server.ClientURL).expect(404, "GET", path, "")
 	}
@@ -154,7 +154,9 @@ func TestAuthOnLoopback(t *testing.T) {
 			root, admin := v.logIn("root"), v.logIn("admin")
 			admin.expectAll(200)
 
-			token := func(user string) string { return must(client.Authenticate(t.Context(), user, user+"-password")).Token }
+			token := func(user string) string {
+				return harness.MustValue(client.Authenticate(t.Context(), user, user+"-password"))(t).Token
+			}
 			v.with("Authorization", token("reader")).expectAll(403)
 			v.with("Authorization", token("root")).expectAll(200)
 			session := strings.TrimPrefix(root.header.Get("Authorization"), "Bearer ")
@@ -165,20 +167,20 @@ func TestAuthOnLoopback(t *testing.T) {
 			}
 
 			asRoot := metadata.AppendToOutgoingContext(t.Context(), "token", token("root"))
-			must(client.UserRevokeRole(asRoot, "admin", "root"))
+			harness.MustValue(client.UserRevokeRole(asRoot, "admin", "root"))(t)
 			admin.expectAll(403)
-			must(client.UserGrantRole(asRoot, "admin", "root"))
-			must(client.UserChangePassword(asRoot, "admin", "another"))
+			harness.MustValue(client.UserGrantRole(asRoot, "admin", "root"))(t)
+			harness.MustValue(client.UserChangePassword(asRoot, "admin", "another"))(t)
 			admin.expectAll(401)
 			root.expect(200, "GET", "/api/status", "")
 			root.expect(200, "POST", "/api/logout", "")
 			root.expectAll(401)
-			must(client.AuthDisable(asRoot))
+			harness.MustValue(client.AuthDisable(asRoot))(t)
 			root.expect(200, "GET", "/api/status", "")
 			if log := server.Log(); strings.Contains(log, session) || strings.Contains(log, "-password\"") {
 				t.Error("the log has a token or a password")
 			}
-			check(t, server.Stop())
+			harness.Must(t, server.Stop())
 		})
 	}
 }
@@ -186,12 +188,12 @@ func TestAuthOnLoopback(t *testing.T) {
 func TestJWT(t *testing.T) {
 	t.Parallel()
 	key := filepath.Join(t.TempDir(), "key")
-	check(t, os.WriteFile(key, []byte(strings.Repeat("k", 32)), 0o600))
+	harness.Must(t, os.WriteFile(key, []byte(strings.Repeat("k", 32)), 0o600))
 	server, v := start(t, harness.Options{Kind: harness.Memory, Flags: []string{"--auth-token=jwt,sign-method=HS256,priv-key=" + key}})
 	client := connect(t, server)
 	enableAuth(t, client)
 	for user, want := range map[string]int{"root": 200, "reader": 403} {
-		token := must(client.Authenticate(t.Context(), user, user+"-password")).Token
+		token := harness.MustValue(client.Authenticate(t.Context(), user, user+"-password"))(t).Token
 		v.with("Authorization", "Bearer "+token).expect(want, "GET", "/api/keys", "")
 		v.with("Authorization", "Bearer "+token+"x").expect(401, "GET", "/api/keys", "")
 	}
@@ -200,7 +202,7 @@ func TestJWT(t *testing.T) {
 func TestUnixSocket(t *testing.T) {
 	t.Parallel()
 	socket := filepath.Join(t.TempDir(), "console")
-	client := connect(t, harness.Start(t, harness.Options{Kind: harness.Memory, ReadyTimeout: timeout,
+	client := connect(t, harness.Start(t, harness.Options{Kind: harness.Memory,
 		Flags: []string{"--listen-console-urls=unix://" + socket, "--bcrypt-cost=4"}}))
 	v := newVisitor(t, "http://localhost")
 	v.client.Transport.(*http.Transport).DialContext = func(context.Context, string, string) (net.Conn, error) {
@@ -234,15 +236,15 @@ func TestLoginsWaitInABoundedQueueOfTheirOwn(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, "a login is refused", refused.Load)
+	harness.Await(t, "a login is refused", refused.Load)
 	root.expect(200, "GET", "/api/keys", "")
-	check(t, server.Stop())
+	harness.Must(t, server.Stop())
 	logins.Wait()
 }
 
 func TestWithoutLeader(t *testing.T) {
 	t.Parallel()
-	members, v := startCluster(t)
+	members, v := startWithConsole(t)
 	client := connect(t, members[0])
 	prepareRoutes(t, client)
 	enableAuth(t, client)
@@ -251,7 +253,7 @@ func TestWithoutLeader(t *testing.T) {
 	verify := func() {
 		v.expectAll(401)
 		root := v.logIn("root")
-		eventually(t, "the lost leader and peers show", func() bool {
+		harness.Await(t, "the lost leader and peers show", func() bool {
 			now, connected := get[status](root, "status"), 0
 			for _, member := range now.Members {
 				if member.Connected {
@@ -275,10 +277,10 @@ func TestWithoutLeader(t *testing.T) {
 	verify()
 
 	// A member that restarts alone never becomes ready, so the harness cannot start it.
-	arguments := strings.Split(strings.TrimSuffix(string(must(os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", members[0].Pid())))), "\x00"), "\x00")
-	check(t, members[0].Stop())
-	t.Cleanup(must(harness.StartDaemon(arguments, members[0].LogFile)).Kill)
-	eventually(t, "the member has recovered", func() bool {
+	arguments := strings.Split(strings.TrimSuffix(string(harness.MustValue(os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", members[0].Pid())))(t)), "\x00"), "\x00")
+	harness.Must(t, members[0].Stop())
+	t.Cleanup(harness.MustValue(harness.StartDaemon(arguments, members[0].LogFile))(t).Kill)
+	harness.Await(t, "the member has recovered", func() bool {
 		result, err := v.try("GET", "/api/keys", "")
 		if err == nil && result.status != 503 && result.status != 401 {
 			t.Fatalf("an anonymous request during the start got %d", result.status)
@@ -294,7 +296,7 @@ func TestRemoteListeners(t *testing.T) {
 	const inside = "KEELSON_CONSOLE_IN_NAMESPACE"
 	if os.Getenv(inside) == "" {
 		var output strings.Builder
-		command := netns.Command(t.Context(), must(os.Executable()), "-test.run=^TestRemoteListeners$", "-test.v")
+		command := netns.Command(t.Context(), harness.MustValue(os.Executable())(t), "-test.run=^TestRemoteListeners$", "-test.v")
 		command.Env, command.Stdout, command.Stderr = append(os.Environ(), inside+"=1"), &output, &output
 		if err := netns.Run(command); err != nil || strings.Count(output.String(), "--- PASS") != 4 {
 			t.Fatalf("%v\n%s", err, &output)
@@ -308,8 +310,8 @@ func TestRemoteListeners(t *testing.T) {
 
 func testRemotePlaintext(t *testing.T) {
 	for _, host := range []string{"0.0.0.0", netns.Address} {
-		server := harness.PrepareForTest(t, harness.Options{Kind: harness.Memory, ReadyTimeout: timeout,
-			Flags: []string{"--listen-console-urls=" + freeURL("http", "127.0.0.1") + "," + freeURL("http", host)}})
+		server := harness.PrepareForTest(t, harness.Options{Kind: harness.Memory,
+			Flags: []string{"--listen-console-urls=" + freeURL(t, "http", "127.0.0.1") + "," + freeURL(t, "http", host)}})
 		if err := server.Start(); err == nil || !strings.Contains(server.Log(), "bind it to 127.0.0.1") {
 			t.Errorf("a plaintext console on %s: %v", host, err)
 		}
@@ -317,15 +319,15 @@ func testRemotePlaintext(t *testing.T) {
 }
 
 func startRemote(t *testing.T, files *harness.TLS) (client *clientv3.Client, remote, local visitor) {
-	remote, local = newVisitor(t, freeURL("https", netns.Address)), newVisitor(t, freeURL("http", "127.0.0.1"))
-	client = connect(t, harness.Start(t, harness.Options{Kind: harness.Memory, TLS: files, ReadyTimeout: timeout,
+	remote, local = newVisitor(t, freeURL(t, "https", netns.Address)), newVisitor(t, freeURL(t, "http", "127.0.0.1"))
+	client = connect(t, harness.Start(t, harness.Options{Kind: harness.Memory, TLS: files,
 		Flags: []string{"--listen-console-urls=" + remote.url + "," + local.url, "--bcrypt-cost=4"}}))
 	prepareRoutes(t, client)
 	return client, remote, local
 }
 
 func testRemoteCertificates(t *testing.T) {
-	files := must(harness.NewTLS(t.TempDir()))
+	files := harness.MustValue(harness.NewTLS(t.TempDir()))(t)
 	files.ClientAuth = true
 	client, remote, local := startRemote(t, files)
 	if result, err := remote.withCertificate(files, "").try("GET", "/api/status", ""); err == nil {
@@ -344,7 +346,7 @@ func testRemoteCertificates(t *testing.T) {
 }
 
 func testRemotePasswords(t *testing.T) {
-	files := must(harness.NewTLS(t.TempDir()))
+	files := harness.MustValue(harness.NewTLS(t.TempDir()))(t)
 	client, remote, local := startRemote(t, files)
 	remote = remote.withCertificate(files, "root") // which this server does not verify
 	remote.expectAll(403)
@@ -355,7 +357,7 @@ func testRemotePasswords(t *testing.T) {
 	remote.expectAll(401)
 	root := remote.logIn("root")
 	root.expectAll(200)
-	token := must(client.Authenticate(t.Context(), "root", "root-password")).Token
-	must(client.AuthDisable(metadata.AppendToOutgoingContext(t.Context(), "token", token)))
+	token := harness.MustValue(client.Authenticate(t.Context(), "root", "root-password"))(t).Token
+	harness.MustValue(client.AuthDisable(metadata.AppendToOutgoingContext(t.Context(), "token", token)))(t)
 	root.expectAll(403)
 }

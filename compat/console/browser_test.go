@@ -23,7 +23,11 @@ const markup = `<img src=x onerror="document.title='owned'"><script>alert(1)</sc
 // installTools installs the npm packages that compat/tools/browser pins, unless that is done, and returns their folder.
 var installTools = sync.OnceValues(func() (string, error) {
 	source, folder := filepath.Join(harness.Root(), "compat/tools/browser"), filepath.Join(harness.Root(), "build/browser")
-	lock, stamp := must(os.ReadFile(filepath.Join(source, "package-lock.json"))), filepath.Join(folder, "installed.json")
+	lock, err := os.ReadFile(filepath.Join(source, "package-lock.json"))
+	if err != nil {
+		return "", err
+	}
+	stamp := filepath.Join(folder, "installed.json")
 	if installed, _ := os.ReadFile(stamp); bytes.Equal(installed, lock) {
 		return folder, nil
 	}
@@ -45,9 +49,9 @@ var installTools = sync.OnceValues(func() (string, error) {
 func node(t *testing.T, arguments ...string) {
 	t.Helper()
 	tools, err := installTools()
-	check(t, err)
+	harness.Must(t, err)
 	chromium, err := exec.LookPath("chromium")
-	check(t, err)
+	harness.Must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*timeout)
 	defer cancel()
 	command := exec.CommandContext(ctx, "node", arguments...)
@@ -93,8 +97,8 @@ func keepBusy(t *testing.T, client *clientv3.Client) {
 func TestPages(t *testing.T) {
 	t.Parallel()
 	config := filepath.Join(t.TempDir(), "encryption.yaml")
-	check(t, harness.WriteEncryptionConfig(config, "resources: [secrets]", "key-2026"))
-	members, v := startCluster(t, "--encryption-config="+config, "--backup-url="+t.TempDir(), "--quota-backend-bytes=134217728",
+	harness.Must(t, harness.WriteEncryptionConfig(config, "resources: [secrets]", "key-2026"))
+	members, v := startWithConsole(t, "--encryption-config="+config, "--backup-url="+t.TempDir(), "--quota-backend-bytes=134217728",
 		"--election-timeout=5000")
 	client := connect(t, members[0])
 	keepBusy(t, client)
@@ -116,7 +120,7 @@ func TestMarkupIsShownAsText(t *testing.T) {
 	t.Parallel()
 	server, v := start(t, harness.Options{Kind: harness.Memory})
 	client := connect(t, server)
-	lease := must(client.Grant(t.Context(), 3600)).ID
+	lease := harness.MustValue(client.Grant(t.Context(), 3600))(t).ID
 	key := "/" + markup + "/\x00\xff#?&"
 	put(t, client, key, "first "+markup)
 	put(t, client, key, "second "+markup, clientv3.WithLease(lease))
@@ -136,14 +140,14 @@ func TestMillionKeys(t *testing.T) {
 		return clientv3.OpPut(fmt.Sprintf("/registry/pods/team-%04d/pod-%d", i/2%5000, i/2), "p")
 	})
 	// Processor time, unlike the clock, does not depend on the machine's load. Reading all keys takes over 100 ms.
-	before := must(harness.ProcessCPU(server.Pid()))
+	before := harness.MustValue(harness.ProcessCPU(server.Pid()))(t)
 	const rounds = 10
 	for range rounds {
 		for _, prefix := range []string{"", "/registry/", "/registry/pods/", "/registry/events/flat/"} {
 			get[listing](v, "keys", "prefix", prefix)
 		}
 	}
-	each := (must(harness.ProcessCPU(server.Pid())) - before) / (4 * rounds)
+	each := (harness.MustValue(harness.ProcessCPU(server.Pid()))(t) - before) / (4 * rounds)
 	if t.Logf("%.2f ms of CPU per page of keys", 1000*each); each > 0.02 {
 		t.Error("listing keys is too slow")
 	}

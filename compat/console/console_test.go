@@ -10,14 +10,13 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"keelson/compat/harness"
 )
 
-const timeout = 2 * time.Minute
+const timeout = harness.Timeout
 
 var backends = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.Memory}
 
@@ -26,29 +25,6 @@ var dataRoutes = []string{"status", "latency", "keys", "versions?key=a", "value?
 	"backups", "encryption", "encryption/counts", "space", "doctor"}
 
 func TestMain(m *testing.M) { harness.Main(m) }
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func eventually(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	for end := time.Now().Add(timeout); !condition(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
 
 // visitor calls a console as a browser would.
 type visitor struct {
@@ -64,33 +40,28 @@ func newVisitor(t *testing.T, address string) visitor {
 	return visitor{t, address, &http.Client{Transport: transport, Timeout: timeout}, http.Header{}}
 }
 
-func freeURL(scheme, host string) string {
-	return fmt.Sprintf("%s://%s:%d", scheme, host, must(harness.FreePort()))
+func freeURL(t *testing.T, scheme, host string) string {
+	return fmt.Sprintf("%s://%s:%d", scheme, host, harness.MustValue(harness.FreePort())(t))
 }
 
 // start starts a server with a console on loopback.
 func start(t *testing.T, options harness.Options) (*harness.Server, visitor) {
-	address := freeURL("http", "127.0.0.1")
+	address := freeURL(t, "http", "127.0.0.1")
 	options.Flags = append([]string{"--listen-console-urls=" + address, "--bcrypt-cost=4"}, options.Flags...)
-	options.ReadyTimeout = timeout
 	return harness.Start(t, options), newVisitor(t, address)
 }
 
-// startCluster starts three members, of which the first has a console.
-func startCluster(t *testing.T, flags ...string) ([]*harness.Server, visitor) {
-	members := must(harness.NewCluster(harness.Options{Kind: harness.Native, Dir: t.TempDir(), ReadyTimeout: timeout,
-		Flags: append(flags, "--bcrypt-cost=4")}, 3))
-	for _, member := range members {
-		t.Cleanup(member.Kill)
-	}
-	address := freeURL("http", "127.0.0.1")
+// startWithConsole starts three members, of which the first has a console.
+func startWithConsole(t *testing.T, flags ...string) ([]*harness.Server, visitor) {
+	members := harness.StartCluster(t, harness.Options{Kind: harness.Native, Flags: append(flags, "--bcrypt-cost=4")}, 3)
+	address := freeURL(t, "http", "127.0.0.1")
 	members[0].Flags = append(members[0].Flags, "--listen-console-urls="+address)
-	check(t, members[0].Restart())
+	harness.Must(t, members[0].Restart())
 	return members, newVisitor(t, address)
 }
 
 func connect(t *testing.T, server *harness.Server) *clientv3.Client {
-	client := must(server.Client())
+	client := harness.MustValue(server.Client())(t)
 	t.Cleanup(func() { client.Close() })
 	return client
 }
@@ -108,7 +79,7 @@ type response struct {
 }
 
 func (v visitor) try(method, path, body string) (response, error) {
-	request := must(http.NewRequest(method, v.url+path, strings.NewReader(body)))
+	request := harness.MustValue(http.NewRequest(method, v.url+path, strings.NewReader(body)))(v.t)
 	request.Header = v.header
 	request.Host = v.header.Get("Host")
 	result, err := v.client.Do(request)
@@ -137,7 +108,7 @@ func get[T any](v visitor, route string, params ...any) (out T) {
 	for i := 0; i < len(params); i += 2 {
 		query.Set(fmt.Sprint(params[i]), fmt.Sprint(params[i+1]))
 	}
-	check(v.t, json.Unmarshal([]byte(v.expect(200, "GET", "/api/"+route+"?"+query.Encode(), "").body), &out))
+	harness.Must(v.t, json.Unmarshal([]byte(v.expect(200, "GET", "/api/"+route+"?"+query.Encode(), "").body), &out))
 	return out
 }
 
@@ -146,7 +117,7 @@ func put(t *testing.T, client *clientv3.Client, key, value string, options ...cl
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	result, err := client.Put(ctx, key, value, options...)
-	check(t, err)
+	harness.Must(t, err)
 	return result.Header.Revision
 }
 
@@ -158,7 +129,7 @@ func putAll(t *testing.T, client *clientv3.Client, count, batch int, entry func(
 		for i := first; i < min(count, first+batch); i++ {
 			ops = append(ops, entry(i))
 		}
-		must(client.Txn(t.Context()).Then(ops...).Commit())
+		harness.MustValue(client.Txn(t.Context()).Then(ops...).Commit())(t)
 	}
 }
 

@@ -67,7 +67,7 @@ func TestHistoryCrossesDeletionsUpToTheCompaction(t *testing.T) {
 			want = slices.Insert(want, 0, version{put(t, client, "k", strings.Repeat("x", int(n))), n, n, false})
 			put(t, client, "other", "")
 		}
-		want = slices.Insert(want, 0, version{Revision: must(client.Delete(t.Context(), "k")).Header.Revision, Deleted: true})
+		want = slices.Insert(want, 0, version{Revision: harness.MustValue(client.Delete(t.Context(), "k"))(t).Header.Revision, Deleted: true})
 	}
 	read := func() (all []version) {
 		for page := get[history](v, "versions", "key", "k"); ; page = get[history](v, "versions", "key", "k", "revision", page.Next) {
@@ -79,7 +79,7 @@ func TestHistoryCrossesDeletionsUpToTheCompaction(t *testing.T) {
 	if got := read(); !slices.Equal(got, want) {
 		t.Errorf("got %v\nwant %v", got, want)
 	}
-	must(client.Compact(t.Context(), want[60].Revision+1, clientv3.WithCompactPhysical()))
+	harness.MustValue(client.Compact(t.Context(), want[60].Revision+1, clientv3.WithCompactPhysical()))(t)
 	if got := read(); !slices.Equal(got, want[:61]) {
 		t.Errorf("after the compaction got %v\nwant %v", got, want[:61])
 	}
@@ -97,9 +97,9 @@ func TestEvictedValuesAreShown(t *testing.T) {
 	for n := int64(1); n <= 5; n++ {
 		want = slices.Insert(want, 0, version{put(t, client, "k", strings.Repeat("x", size)), n, size, false})
 	}
-	want = slices.Insert(want, 0, version{Revision: must(client.Delete(t.Context(), "k")).Header.Revision, Deleted: true})
+	want = slices.Insert(want, 0, version{Revision: harness.MustValue(client.Delete(t.Context(), "k"))(t).Header.Revision, Deleted: true})
 	put(t, client, "live", "some value")
-	check(t, server.AwaitEviction())
+	harness.Must(t, server.AwaitEviction())
 	if got := get[history](v, "versions", "key", "k").Versions; !slices.Equal(got, want) {
 		t.Errorf("got %v\nwant %v", got, want)
 	}
@@ -124,7 +124,7 @@ func TestResponsesAreBounded(t *testing.T) {
 
 	var ids []string
 	for range 120 {
-		ids = append(ids, fmt.Sprintf("%016x", uint64(must(client.Grant(t.Context(), 3600)).ID)))
+		ids = append(ids, fmt.Sprintf("%016x", uint64(harness.MustValue(client.Grant(t.Context(), 3600))(t).ID)))
 	}
 	var listed []string
 	for page := get[leases](v, "leases"); ; page = get[leases](v, "leases", "from", page.Next) {

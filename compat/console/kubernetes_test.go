@@ -10,6 +10,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"keelson/compat/harness"
 )
 
 // field encodes a Protobuf string or message.
@@ -59,7 +61,7 @@ var resources = []struct {
 
 func fillLikeKubernetes(t *testing.T, client *clientv3.Client) {
 	random := rand.New(rand.NewPCG(1, 2))
-	eventLease := must(client.Grant(t.Context(), 3660)).ID
+	eventLease := harness.MustValue(client.Grant(t.Context(), 3660))(t).ID
 	for _, resource := range resources {
 		ops := make([]clientv3.Op, resource.objects)
 		for i := range ops {
@@ -81,7 +83,7 @@ func fillLikeKubernetes(t *testing.T, client *clientv3.Client) {
 		}
 		events := client.Watch(t.Context(), "/registry/"+resource.path+"/", clientv3.WithPrefix(), clientv3.WithCreatedNotify())
 		created := <-events
-		check(t, created.Err())
+		harness.Must(t, created.Err())
 	}
 	put(t, client, "/registry/pods/shop/web-0", pod("shop/web:1.4.0", "Pending"))
 	put(t, client, "/registry/pods/shop/web-0", pod("shop/web:1.5.0", "Running"))

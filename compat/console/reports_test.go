@@ -39,13 +39,13 @@ func TestEachResourceHasItsPrefix(t *testing.T) {
 func TestOverviewReportsFailingBackups(t *testing.T) {
 	t.Parallel()
 	destination := filepath.Join(t.TempDir(), "backups")
-	check(t, os.Mkdir(destination, 0o700))
+	harness.Must(t, os.Mkdir(destination, 0o700))
 	server, v := start(t, harness.Options{Kind: harness.Native, Flags: []string{"--backup-url=" + destination, "--backup-archive-interval=1s"}})
-	eventually(t, "a file has replaced the destination", func() bool {
+	harness.Await(t, "a file has replaced the destination", func() bool {
 		return errors.Join(os.RemoveAll(destination), os.WriteFile(destination, nil, 0o600)) == nil
 	})
 	put(t, connect(t, server), "a", "")
-	eventually(t, "the status names the destination", func() bool {
+	harness.Await(t, "the status names the destination", func() bool {
 		return strings.Contains(get[status](v, "status").BackupError, destination)
 	})
 }

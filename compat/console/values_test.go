@@ -29,7 +29,7 @@ func leaks(v visitor, key string) (found []string) {
 	forms := []string{canary, hex.EncodeToString([]byte(canary)), base64.StdEncoding.EncodeToString([]byte(canary)),
 		fmt.Sprintf("% x", canary[:3]), fmt.Sprintf("% x", canary[3:])}
 	for _, route := range routes {
-		body := must(v.try("GET", "/api/"+route, "")).body
+		body := harness.MustValue(v.try("GET", "/api/"+route, ""))(v.t).body
 		for _, form := range forms {
 			if strings.Contains(body, form) {
 				found = append(found, route)
@@ -55,7 +55,7 @@ func TestConfidentialValues(t *testing.T) {
 			t.Parallel()
 			server, v := start(t, harness.Options{Kind: kind})
 			client := connect(t, server)
-			must(pb.NewLeaseClient(client.ActiveConnection()).LeaseGrant(t.Context(), &pb.LeaseGrantRequest{ID: 7, TTL: 3600}))
+			harness.MustValue(pb.NewLeaseClient(client.ActiveConnection()).LeaseGrant(t.Context(), &pb.LeaseGrantRequest{ID: 7, TTL: 3600}))(t)
 			client.Watch(t.Context(), "/", clientv3.WithPrefix())
 			for key, versions := range hidden {
 				for _, text := range versions {
@@ -65,7 +65,7 @@ func TestConfidentialValues(t *testing.T) {
 					t.Errorf("%s: %+v", key, got)
 				}
 				live := leaks(v, key)
-				must(client.Delete(t.Context(), key))
+				harness.MustValue(client.Delete(t.Context(), key))(t)
 				if all := append(live, leaks(v, key)...); len(all) > 0 {
 					t.Errorf("%s is sent by %v", key, all)
 				}
@@ -90,7 +90,7 @@ func TestEncryptedResources(t *testing.T) {
 			t.Parallel()
 			const encrypted, added = "/registry/configmaps/shop/a", "/registry/pods/shop/a"
 			config := filepath.Join(t.TempDir(), "encryption.yaml")
-			check(t, harness.WriteEncryptionConfig(config, "resources: [configmaps]", "first"))
+			harness.Must(t, harness.WriteEncryptionConfig(config, "resources: [configmaps]", "first"))
 			server, v := start(t, harness.Options{Kind: kind, Flags: []string{"--encryption-config=" + config}})
 			client := connect(t, server)
 			put(t, client, encrypted, canary)
@@ -99,8 +99,8 @@ func TestEncryptedResources(t *testing.T) {
 				t.Fatalf("sent: %v and %v", leaks(v, encrypted), leaks(v, added))
 			}
 			// The keyring goes on encrypting a resource that the file no longer lists.
-			check(t, harness.WriteEncryptionConfig(config, "resources: [pods]", "first"))
-			eventually(t, "the added resource is hidden", func() bool { return get[value](v, "value", "key", added).Hidden != "" })
+			harness.Must(t, harness.WriteEncryptionConfig(config, "resources: [pods]", "first"))
+			harness.Await(t, "the added resource is hidden", func() bool { return get[value](v, "value", "key", added).Hidden != "" })
 			if all := append(leaks(v, encrypted), leaks(v, added)...); len(all) > 0 {
 				t.Errorf("sent by %v", all)
 			}
@@ -117,7 +117,7 @@ func TestObjectsOfKubeAPIServer(t *testing.T) {
 	server, v := start(t, harness.Options{Kind: harness.Memory})
 	api := kube.StartAPIServer(t, append(kube.StoreFlags(server), "--etcd-prefix=/clusters/a")...)
 	create := func(resource, object string) {
-		eventually(t, "the namespace accepts "+resource, func() bool {
+		harness.Await(t, "the namespace accepts "+resource, func() bool {
 			code, _, _ := api.Do("POST", "/api/v1/namespaces/default/"+resource, "application/json", []byte(object))
 			return code == 201 || code == 409
 		})

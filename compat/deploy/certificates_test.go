@@ -11,6 +11,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"keelson/compat/harness"
 )
 
 // certificateSpec holds the fields of cert-manager's Certificate that end up in the certificate.
@@ -42,16 +44,16 @@ func newIssuer(t *testing.T) *issuer {
 func (ca *issuer) sign(template *x509.Certificate) (*x509.Certificate, *ecdsa.PrivateKey) {
 	ca.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(ca.t, err)
+	harness.Must(ca.t, err)
 	template.NotBefore, template.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(24*time.Hour)
 	parent, signer := ca.cert, ca.key
 	if parent == nil {
 		parent, signer = template, key
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, parent, &key.PublicKey, signer)
-	must(ca.t, err)
+	harness.Must(ca.t, err)
 	cert, err := x509.ParseCertificate(der)
-	must(ca.t, err)
+	harness.Must(ca.t, err)
 	return cert, key
 }
 
@@ -74,7 +76,7 @@ func (ca *issuer) issue(spec certificateSpec) map[string][]byte {
 	}
 	cert, key := ca.sign(template)
 	keyDER, err := x509.MarshalECPrivateKey(key)
-	must(ca.t, err)
+	harness.Must(ca.t, err)
 	return map[string][]byte{
 		"ca.crt":  pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.cert.Raw}),
 		"tls.crt": pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw}),
@@ -86,7 +88,7 @@ func (ca *issuer) issue(spec certificateSpec) map[string][]byte {
 func clientTLS(t *testing.T, secret map[string][]byte, serverName string) *tls.Config {
 	t.Helper()
 	pair, err := tls.X509KeyPair(secret["tls.crt"], secret["tls.key"])
-	must(t, err)
+	harness.Must(t, err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(secret["ca.crt"])
 	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots, ServerName: serverName}

@@ -108,8 +108,8 @@ func TestReleaseNames(t *testing.T) {
 func TestTwoStoresInOneRelease(t *testing.T) {
 	t.Parallel()
 	parent := t.TempDir()
-	must(t, os.CopyFS(filepath.Join(parent, "charts", "keelson"), os.DirFS(chart)))
-	must(t, os.WriteFile(filepath.Join(parent, "Chart.yaml"), []byte(`{apiVersion: v2, name: parent, version: 1.0.0,
+	harness.Must(t, os.CopyFS(filepath.Join(parent, "charts", "keelson"), os.DirFS(chart)))
+	harness.Must(t, os.WriteFile(filepath.Join(parent, "Chart.yaml"), []byte(`{apiVersion: v2, name: parent, version: 1.0.0,
   dependencies: [{name: keelson, version: "*"}, {name: keelson, version: "*", alias: eventStore}]}`), 0o600))
 	objects := render(t, "tenant", parent)
 	var selected []string
@@ -130,7 +130,7 @@ func TestTwoStoresInOneRelease(t *testing.T) {
 // TestChart shares one kube-apiserver between the tests that need one.
 func TestChart(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t)
+	c := startKubernetes(t)
 	for name, test := range map[string]func(*release){
 		"accepted": testAccepted, "neighbour": testNeighbour, "native": testNative, "postgres": testPostgres,
 		"operator": testOperatorObjects,

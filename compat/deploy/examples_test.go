@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"context"
 	"crypto/tls"
 	"fmt"
 	"maps"
@@ -33,15 +32,15 @@ type machine struct {
 
 func newMachine(n *node, name string) *machine {
 	root := filepath.Join(n.dir, name)
-	must(n.t, os.Mkdir(root, 0o755))
+	harness.Must(n.t, os.Mkdir(root, 0o755))
 	mounts := map[string]string{"/etc": filepath.Join(root, "etc"), "/var": filepath.Join(root, "var")}
 	return &machine{sandbox{node: n, name: name, mounts: mounts}, n.t, root}
 }
 
 func (m *machine) write(path, content string) {
 	m.t.Helper()
-	must(m.t, os.MkdirAll(filepath.Dir(m.root+path), 0o755))
-	must(m.t, os.WriteFile(m.root+path, []byte(content), 0o600))
+	harness.Must(m.t, os.MkdirAll(filepath.Dir(m.root+path), 0o755))
+	harness.Must(m.t, os.WriteFile(m.root+path, []byte(content), 0o600))
 }
 
 // writeTLS stores a TLS Secret as BASE.crt and BASE.key, and its CA.
@@ -109,7 +108,7 @@ func (m *machine) startStaticPod(name string) *pod {
 	for _, mount := range c.VolumeMounts {
 		v := spec.Volumes[slices.IndexFunc(spec.Volumes, func(v volume) bool { return v.Name == mount.Name })]
 		box.mounts[mount.MountPath] = m.root + v.HostPath.Path
-		must(m.t, os.MkdirAll(m.root+v.HostPath.Path, 0o700))
+		harness.Must(m.t, os.MkdirAll(m.root+v.HostPath.Path, 0o700))
 	}
 	p := &pod{box.start(program, args, nil), c}
 	p.awaitReady()
@@ -159,12 +158,12 @@ func (m *machine) startService(file string) {
 func TestKubeadmStaticPod(t *testing.T) {
 	t.Parallel()
 	m, config := newMachine(newNode(t), "cp1"), example(t, "kubeadm/kubeadm.yaml")
-	must(t, os.MkdirAll(m.root+"/etc/kubernetes/patches", 0o755))
+	harness.Must(t, os.MkdirAll(m.root+"/etc/kubernetes/patches", 0o755))
 	m.kubeadm(config, localEtcdPhases...)
 	original, etcd := string(encode(t, m.manifest("etcd"))), m.startStaticPod("etcd")
 	client := m.kubeadmClient("https://127.0.0.1:2379")
 	put(t, client, "written", "by etcd")
-	must(t, etcd.Stop(timeout))
+	harness.Must(t, etcd.Stop(timeout))
 
 	m.installPatch()
 	m.kubeadm(config, "etcd local")
@@ -185,14 +184,14 @@ func TestEventsStore(t *testing.T) {
 	m.startStaticPod("etcd")
 	eventsPod := m.startStaticPod("keelson-events")
 	api := m.startAPIServer()
-	eventually(t, "validating the static pod", func(context.Context) error { // waits for the namespace and priority class
+	harness.Eventually(t, func() error { // waits for the namespace and priority class
 		return validate(api, "kube-system", m.manifest("keelson-events"))
 	})
 	create := func(path, name string, o object) {
 		t.Helper()
 		o["metadata"] = object{"name": name}
 		_, err := call(api, http.MethodPost, path, o)
-		must(t, err)
+		harness.Must(t, err)
 	}
 	regarding := object{"kind": "Pod", "namespace": "kube-system", "name": "a"}
 	create(collection("kube-system", "Event"), "core", object{"involvedObject": regarding})
@@ -228,7 +227,7 @@ func TestKubeadmExternal(t *testing.T) {
 	m.kubeadm(example(t, "kubeadm-external/kubeadm.yaml"), "control-plane apiserver")
 	put(t, m.kubeadmClient("https://10.0.1.1:2379"), "cluster", "is up")
 	_, err := call(m.startAPIServer(), http.MethodPost, "/api/v1/namespaces", object{"metadata": object{"name": "a"}})
-	must(t, err)
+	harness.Must(t, err)
 	if get(t, m.kubeadmClient("https://10.0.1.3:2379"), "/registry/namespaces/a").Count != 1 {
 		t.Error("the third member lacks the namespace")
 	}

@@ -23,7 +23,7 @@ func newKubelet(r *release) *kubelet { return &kubelet{r, newNode(r.t), map[stri
 func (k *kubelet) start(workload object, name string) *pod {
 	k.t.Helper()
 	manifest := podOf(k.t, workload, name)
-	must(k.t, validate(k.api, k.namespace, manifest))
+	harness.Must(k.t, validate(k.api, k.namespace, manifest))
 	spec := convert[podSpec](k.t, manifest["spec"])
 	c, ids := spec.Containers[0], spec.SecurityContext
 	box := sandbox{node: k.node, name: name, mounts: map[string]string{},
@@ -56,7 +56,7 @@ func (k *kubelet) startS3() (*harness.S3, string) {
 	server := harness.StartMoto(k.t)
 	var port int
 	_, err := fmt.Sscanf(server.Endpoint, "http://127.0.0.1:%d", &port)
-	must(k.t, err)
+	harness.Must(k.t, err)
 	k.node.ports[s3Host+":9000"] = port
 	return server, "http://" + s3Host + ":9000"
 }
@@ -152,40 +152,40 @@ func (k *kubelet) mount(v volume, group int) string {
 		return dir
 	case v.PersistentVolumeClaim != nil:
 		dir = k.claim(v.PersistentVolumeClaim.ClaimName)
-		must(k.t, os.MkdirAll(filepath.Join(dir, "lost+found"), 0o700))
+		harness.Must(k.t, os.MkdirAll(filepath.Join(dir, "lost+found"), 0o700))
 	case v.EmptyDir != nil || v.Projected != nil:
 		var err error
 		dir, err = os.MkdirTemp(k.node.dir, v.Name)
-		must(k.t, err)
+		harness.Must(k.t, err)
 		if v.Projected != nil {
 			source := v.Projected.Sources[0].ServiceAccountToken
 			issued := k.call(http.MethodPost, "ServiceAccount", fullName+"/token", object{"spec": object{"audiences": []string{source.Audience}}})
-			must(k.t, os.WriteFile(filepath.Join(dir, source.Path), []byte(field(issued, "status", "token").(string)), 0o644))
+			harness.Must(k.t, os.WriteFile(filepath.Join(dir, source.Path), []byte(field(issued, "status", "token").(string)), 0o644))
 		}
 	default:
 		k.t.Fatalf("cannot mount %s", v.Name)
 	}
-	must(k.t, os.Chown(dir, 0, group))
-	must(k.t, os.Chmod(dir, 0o775|os.ModeSetgid))
+	harness.Must(k.t, os.Chown(dir, 0, group))
+	harness.Must(k.t, os.Chmod(dir, 0o775|os.ModeSetgid))
 	return dir
 }
 
 // project writes a Secret as the kubelet does: each file is a link through ..data, which is replaced atomically.
 func (k *kubelet) project(v volume, dir string, group int) {
 	k.t.Helper()
-	must(k.t, os.MkdirAll(dir, 0o755))
+	harness.Must(k.t, os.MkdirAll(dir, 0o755))
 	version, err := os.MkdirTemp(dir, "..version")
-	must(k.t, err)
-	must(k.t, os.Chmod(version, 0o755))
+	harness.Must(k.t, err)
+	harness.Must(k.t, os.Chmod(version, 0o755))
 	for name, content := range k.secret(v.Secret.SecretName) {
-		must(k.t, os.WriteFile(filepath.Join(version, name), content, v.Secret.DefaultMode))
-		must(k.t, os.Chown(filepath.Join(version, name), 0, group))
+		harness.Must(k.t, os.WriteFile(filepath.Join(version, name), content, v.Secret.DefaultMode))
+		harness.Must(k.t, os.Chown(filepath.Join(version, name), 0, group))
 		if err := os.Symlink("..data/"+name, filepath.Join(dir, name)); !os.IsExist(err) {
-			must(k.t, err)
+			harness.Must(k.t, err)
 		}
 	}
-	must(k.t, os.Symlink(filepath.Base(version), filepath.Join(dir, "..next")))
-	must(k.t, os.Rename(filepath.Join(dir, "..next"), filepath.Join(dir, "..data")))
+	harness.Must(k.t, os.Symlink(filepath.Base(version), filepath.Join(dir, "..next")))
+	harness.Must(k.t, os.Rename(filepath.Join(dir, "..next"), filepath.Join(dir, "..data")))
 }
 
 func (k *kubelet) updateSecret(name string, data map[string][]byte) {

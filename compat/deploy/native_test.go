@@ -58,7 +58,7 @@ func testNative(r *release) {
 func encryptionSecret(t *testing.T, keys ...string) map[string][]byte {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "encryption.yaml")
-	must(t, harness.WriteEncryptionConfig(file, "resources: [secrets]", keys...))
+	harness.Must(t, harness.WriteEncryptionConfig(file, "resources: [secrets]", keys...))
 	return map[string][]byte{"encryption.yaml": read(t, file)}
 }
 
@@ -84,7 +84,7 @@ func (n *nativeRelease) client(ordinal int) *clientv3.Client {
 func (n *nativeRelease) command(ctx context.Context, ordinal int, args ...string) (string, error) {
 	dir := n.t.TempDir()
 	for name, content := range n.secret(fullName + "-client-tls") {
-		must(n.t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+		harness.Must(n.t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
 	}
 	command := exec.CommandContext(ctx, n.node.keelson, append(args, "--cacert=ca.crt", "--cert=tls.crt", "--key=tls.key",
 		"--endpoint="+n.url(n.members[ordinal], "https", headless, "client"))...)
@@ -124,7 +124,7 @@ func (n *nativeRelease) checkPorts() {
 	serviceHost := fullName + "." + n.namespace + ".svc"
 	client := clientTLS(t, n.secret(fullName+"-client-tls"), serviceHost)
 	_, err := httpGet(n.url(member, "https", fullName, "client")+"/version", client)
-	must(t, err)
+	harness.Must(t, err)
 	client.Certificates = nil
 	if _, err := httpGet(n.url(member, "https", fullName, "client")+"/version", client); err == nil {
 		t.Error("a client without a certificate is served")
@@ -136,7 +136,7 @@ func (n *nativeRelease) checkPorts() {
 		}
 	}
 	metrics, err := httpGet(n.url(member, "http", headless, "metrics")+"/metrics", nil)
-	must(t, err)
+	harness.Must(t, err)
 	if !strings.Contains(metrics, "\nkeelson_backup_age_seconds ") {
 		t.Error("the metrics port has no backup metrics")
 	}
@@ -149,7 +149,7 @@ func (n *nativeRelease) checkPorts() {
 func (n *nativeRelease) rotateKey() {
 	n.updateSecret("encryption", encryptionSecret(n.t, "key2", "key1"))
 	for i := range n.members {
-		eventually(n.t, "key rotation", func(ctx context.Context) error {
+		harness.Retry(n.t, func(ctx context.Context) error {
 			status, err := n.command(ctx, i, "encryption", "status")
 			if err == nil && (!strings.Contains(status, "secretbox/key2/") || strings.Contains(status, "secretbox/key1/")) {
 				err = fmt.Errorf("the status is %s", status)
@@ -161,7 +161,7 @@ func (n *nativeRelease) rotateKey() {
 
 func (n *nativeRelease) removeMember(ordinal int) {
 	client := n.client(0)
-	eventually(n.t, "member remove", func(ctx context.Context) error {
+	harness.Retry(n.t, func(ctx context.Context) error {
 		list, err := client.MemberList(ctx)
 		if err != nil {
 			return err
@@ -180,7 +180,7 @@ func (n *nativeRelease) addLearner(ordinal int) func() {
 	client, url := n.client(0), n.members[0].localize("https://"+n.host(ordinal)+":2380")
 	// Each step looks at the member list first, because an attempt that timed out may have taken effect.
 	step := func(what string, change func(ctx context.Context, id uint64, learner bool) error) {
-		eventually(n.t, what, func(ctx context.Context) error {
+		harness.Retry(n.t, func(ctx context.Context) error {
 			list, err := client.MemberList(ctx)
 			if err != nil {
 				return err
@@ -211,7 +211,7 @@ func (n *nativeRelease) addLearner(ordinal int) func() {
 
 func (n *nativeRelease) replaceLostMember() {
 	n.members[1].Kill()
-	must(n.t, os.RemoveAll(n.claim("data-"+memberName(1))))
+	harness.Must(n.t, os.RemoveAll(n.claim("data-"+memberName(1))))
 	wiped := n.startMember(1)
 	if ending := wiped.wait(); ending != "exit status 1" || !strings.Contains(wiped.log(), "has already been bootstrapped") {
 		n.t.Fatalf("a member without its data: %s", ending)
@@ -249,7 +249,7 @@ func (n *nativeRelease) rollingUpgrade() {
 	n.expectRefusedUpgrade("another backend", "backend=postgres", "postgres.urlSecret=a")
 	n.helm("upgrade", "extraArgs={--metrics=extensive}")
 	for i, member := range slices.Backward(n.members) {
-		must(n.t, member.Stop(timeout))
+		harness.Must(n.t, member.Stop(timeout))
 		put(n.t, n.client((i+1)%3), "stopped", member.name)
 		n.members[i] = n.startMember(i)
 		n.expectEverywhere("stopped", member.name)
@@ -259,7 +259,7 @@ func (n *nativeRelease) rollingUpgrade() {
 // awaitArchived waits until a backup covers a revision.
 func (k *kubelet) awaitArchived(pods []*pod, revision int64) {
 	k.t.Helper()
-	eventually(k.t, "archiving", func(context.Context) error {
+	harness.Eventually(k.t, func() error {
 		for _, p := range pods {
 			metrics, _ := httpGet(k.url(p, "http", headless, "metrics")+"/metrics", nil)
 			_, rest, _ := strings.Cut(metrics, "\nkeelson_backup_archived_revision ")
@@ -274,7 +274,7 @@ func (k *kubelet) awaitArchived(pods []*pod, revision int64) {
 
 func (n *nativeRelease) restore() {
 	t := n.t
-	eventually(t, "backup now", func(ctx context.Context) error {
+	harness.Retry(t, func(ctx context.Context) error {
 		_, err := n.command(ctx, 0, "backup", "now")
 		return err
 	})
@@ -315,7 +315,7 @@ func (n *nativeRelease) restoreTo(revision int64, values ...string) {
 	n.helm("uninstall")
 	for _, member := range n.members {
 		member.Kill()
-		must(t, os.RemoveAll(n.claim("data-"+member.name)))
+		harness.Must(t, os.RemoveAll(n.claim("data-"+member.name)))
 	}
 
 	n.helm("install", slices.Concat(nativeValues, restore)...)
@@ -344,7 +344,7 @@ func expectNoPlaintext(t *testing.T, dirs ...string) {
 	t.Helper()
 	for _, dir := range dirs {
 		files := 0
-		must(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		harness.Must(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 			if err == nil && entry.Type().IsRegular() {
 				files++
 				if bytes.Contains(read(t, path), []byte(secretValue)) {

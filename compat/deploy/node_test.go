@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"os"
@@ -86,15 +85,15 @@ type node struct {
 func newNode(t *testing.T) *node {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "keelson-deploy-")
-	must(t, err)
+	harness.Must(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	must(t, os.Chmod(dir, 0o755))
+	harness.Must(t, os.Chmod(dir, 0o755))
 	binary, err := harness.KeelsonBinary()
-	must(t, err)
+	harness.Must(t, err)
 	n := &node{t: t, dir: dir, keelson: filepath.Join(dir, "keelson"), ports: map[string]int{}}
 	// The build may be in root's home. Another program writes the copy, because a child that another test forks would inherit
 	// our descriptor and make the file busy.
-	must(t, exec.Command("install", "--mode=755", binary, n.keelson).Run())
+	harness.Must(t, exec.Command("install", "--mode=755", binary, n.keelson).Run())
 	return n
 }
 
@@ -103,7 +102,7 @@ func (n *node) address(host, port string) string {
 	key := host + ":" + port
 	if n.ports[key] == 0 {
 		free, err := harness.FreePort()
-		must(n.t, err)
+		harness.Must(n.t, err)
 		n.ports[key] = free
 	}
 	return fmt.Sprintf("127.0.0.1:%d", n.ports[key])
@@ -161,11 +160,11 @@ func (s sandbox) start(program string, args, env []string) *process {
 	t := s.node.t
 	t.Helper()
 	log, err := os.CreateTemp(s.node.dir, s.name+"-*.log")
-	must(t, err)
-	must(t, log.Close())
+	harness.Must(t, err)
+	harness.Must(t, log.Close())
 	daemon, err := harness.StartDaemon(slices.Concat([]string{"setpriv", "--pdeathsig=KILL"}, s.user,
 		[]string{"env", "-i"}, s.localizeAll(env), []string{program}, s.localizeAll(args)), log.Name())
-	must(t, err)
+	harness.Must(t, err)
 	p := &process{daemon, s, log.Name()}
 	t.Cleanup(func() {
 		daemon.Kill()
@@ -210,7 +209,7 @@ func (p *pod) await(probes ...*probe) {
 	t := p.node.t
 	t.Helper()
 	for _, definition := range probes {
-		eventually(t, "probe of "+p.name, func(context.Context) error {
+		harness.Eventually(t, func() error {
 			select {
 			case <-p.Exited():
 				t.Fatalf("%s ended: %s", p.name, p.Ending())

@@ -17,12 +17,12 @@ func testOperatorObjects(r *release) {
 	command := exec.Command("bash", "-ec", `kubectl() { cat "$3"; echo ---; }; `+string(commands))
 	command.Dir = filepath.Join(harness.Root(), "deploy", "monitoring")
 	output, err := command.Output()
-	must(t, err)
+	harness.Must(t, err)
 	objects := parseYAML(t, string(output))
 	if len(objects) != 2 || field(objects[1], "spec", "groups") == nil {
 		t.Fatalf("expected a ServiceMonitor and a PrometheusRule:\n%.2000s", output)
 	}
 	for _, o := range objects {
-		must(t, validate(r.api, r.namespace, o))
+		harness.Must(t, validate(r.api, r.namespace, o))
 	}
 }

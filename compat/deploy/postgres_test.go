@@ -16,12 +16,12 @@ func createDatabase(r *release) string {
 	t := r.t
 	database := harness.StartPostgres(t)
 	plain, err := database.CreateDatabase()
-	must(t, err)
+	harness.Must(t, err)
 	files, err := harness.NewTLS(t.TempDir())
-	must(t, err)
-	must(t, database.UseTLS(files))
+	harness.Must(t, err)
+	harness.Must(t, database.UseTLS(files))
 	address, err := url.Parse(plain)
-	must(t, err)
+	harness.Must(t, err)
 	address.RawQuery = "gssencmode=disable"
 	r.createSecret("database", map[string][]byte{"url": []byte(address.String())})
 	r.createSecret("database-ca", map[string][]byte{"ca.crt": read(t, files.CAFile)})

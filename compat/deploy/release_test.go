@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -44,13 +43,13 @@ type cluster struct {
 
 const operatorModule = "github.com/prometheus-operator/prometheus-operator"
 
-func startCluster(t *testing.T) *cluster {
+func startKubernetes(t *testing.T) *cluster {
 	t.Helper()
-	store := harness.Start(t, harness.Options{Kind: harness.Memory, ReadyTimeout: timeout})
+	store := harness.Start(t, harness.Options{Kind: harness.Memory})
 	c := &cluster{api: kube.StartAPIServer(t, kube.StoreFlags(store)...)}
 	var err error
 	c.kubeconfig, err = c.api.Kubeconfig()
-	must(t, err)
+	harness.Must(t, err)
 	c.define(t, "Certificate", "github.com/cert-manager/cert-manager", "deploy/crds/cert-manager.io_certificates.yaml")
 	c.define(t, "ServiceMonitor", operatorModule, "example/prometheus-operator-crd/monitoring.coreos.com_servicemonitors.yaml")
 	return c
@@ -66,11 +65,11 @@ func (c *cluster) define(t *testing.T, kind, module, file string) {
 		t.Fatalf("cannot download %s: %v\n%s", module, err, output)
 	}
 	var download struct{ Dir string }
-	must(t, json.Unmarshal(output, &download))
+	harness.Must(t, json.Unmarshal(output, &download))
 	definition := parseYAML(t, string(read(t, download.Dir, file)))[0]
 	_, err = call(c.api, http.MethodPost, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", definition)
-	must(t, err)
-	eventually(t, "serving "+kind, func(context.Context) error {
+	harness.Must(t, err)
+	harness.Eventually(t, func() error {
 		_, err := call(c.api, http.MethodGet, collection("default", kind), nil)
 		return err
 	})
@@ -129,7 +128,7 @@ func (c *cluster) newRelease(t *testing.T, namespace string) *release {
 	t.Helper()
 	_, err := call(c.api, http.MethodPost, "/api/v1/namespaces", object{"metadata": object{
 		"name": namespace, "labels": object{"pod-security.kubernetes.io/enforce": "restricted"}}})
-	must(t, err)
+	harness.Must(t, err)
 	return &release{c, t, namespace}
 }
 
@@ -167,7 +166,7 @@ func (r *release) expectRefusedUpgrade(message string, values ...string) {
 func (r *release) call(method, kind, name string, body object) object {
 	r.t.Helper()
 	response, err := call(r.api, method, path.Join(collection(r.namespace, kind), name), body)
-	must(r.t, err)
+	harness.Must(r.t, err)
 	return response
 }
 

@@ -20,43 +20,20 @@ import (
 	"keelson/compat/harness"
 )
 
-const timeout = 3 * time.Minute
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+const timeout = harness.Timeout
 
 func read(t *testing.T, path ...string) []byte {
 	t.Helper()
 	content, err := os.ReadFile(filepath.Join(path...))
-	must(t, err)
+	harness.Must(t, err)
 	return content
 }
 
 func tool(t *testing.T, name string) string {
 	t.Helper()
 	path, err := harness.Tool(name)
-	must(t, err)
+	harness.Must(t, err)
 	return path
-}
-
-// eventually repeats an attempt until it succeeds.
-func eventually(t *testing.T, what string, attempt func(context.Context) error) {
-	t.Helper()
-	for end := time.Now().Add(timeout); ; time.Sleep(100 * time.Millisecond) {
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-		err := attempt(ctx)
-		cancel()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%s: %v", what, err)
-		}
-	}
 }
 
 // object is a Kubernetes object or another YAML mapping.
@@ -74,14 +51,14 @@ func field(value any, path ...string) any {
 func encode(t *testing.T, value any) []byte {
 	t.Helper()
 	text, err := json.Marshal(value)
-	must(t, err)
+	harness.Must(t, err)
 	return text
 }
 
 // convert fills a struct from an object.
 func convert[T any](t *testing.T, value any) (out T) {
 	t.Helper()
-	must(t, json.Unmarshal(encode(t, value), &out))
+	harness.Must(t, json.Unmarshal(encode(t, value), &out))
 	return out
 }
 
@@ -96,7 +73,7 @@ func parseYAML(t *testing.T, text string) (documents []object) {
 		if err == io.EOF {
 			return documents
 		}
-		must(t, err)
+		harness.Must(t, err)
 		if document != nil {
 			documents = append(documents, withStringKeys(document).(object))
 		}
@@ -137,7 +114,7 @@ func httpGet(url string, config *tls.Config) (string, error) {
 func connect(t *testing.T, url string, config *tls.Config) *clientv3.Client {
 	t.Helper()
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{url}, TLS: config, Logger: zap.NewNop()})
-	must(t, err)
+	harness.Must(t, err)
 	t.Cleanup(func() { _ = client.Close() })
 	return client
 }
@@ -145,7 +122,7 @@ func connect(t *testing.T, url string, config *tls.Config) *clientv3.Client {
 // put returns the revision of the write.
 func put(t *testing.T, client *clientv3.Client, key, value string) (revision int64) {
 	t.Helper()
-	eventually(t, "put "+key, func(ctx context.Context) error {
+	harness.Retry(t, func(ctx context.Context) error {
 		response, err := client.Put(ctx, key, value)
 		if err == nil {
 			revision = response.Header.Revision
@@ -157,7 +134,7 @@ func put(t *testing.T, client *clientv3.Client, key, value string) (revision int
 
 func get(t *testing.T, client *clientv3.Client, key string, options ...clientv3.OpOption) (response *clientv3.GetResponse) {
 	t.Helper()
-	eventually(t, "get "+key, func(ctx context.Context) (err error) {
+	harness.Retry(t, func(ctx context.Context) (err error) {
 		response, err = client.Get(ctx, key, options...)
 		return err
 	})

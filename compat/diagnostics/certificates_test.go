@@ -35,33 +35,33 @@ type keyPair struct {
 
 func newKeyPair(t *testing.T, left time.Duration) keyPair {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(t, err)
+	harness.Must(t, err)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 		NotBefore: time.Now().Add(-365 * day), NotAfter: time.Now().Add(left), IsCA: true, BasicConstraintsValid: true,
 	}
 	cert, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
-	must(t, err)
+	harness.Must(t, err)
 	der, err := x509.MarshalECPrivateKey(key)
-	must(t, err)
+	harness.Must(t, err)
 	return keyPair{pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}),
 		pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}), template.NotAfter.Unix()}
 }
 
 func writeFile(t *testing.T, path string, content []byte) string {
-	must(t, os.WriteFile(path, content, 0o600))
+	harness.Must(t, os.WriteFile(path, content, 0o600))
 	return path
 }
 
 // awaitExpiry reads a plaintext metrics listener, which works whatever the certificate is.
 func awaitExpiry(t *testing.T, url, usage, file string, want int64) {
 	t.Helper()
-	eventually(t, func() error {
+	harness.Eventually(t, func() error {
 		response, err := http.Get(url + "/metrics")
-		must(t, err)
+		harness.Must(t, err)
 		defer response.Body.Close()
 		text, err := io.ReadAll(response.Body)
-		must(t, err)
+		harness.Must(t, err)
 		if got := series(t, string(text), expiryFamily); got[fmt.Sprintf("file=%q,usage=%q", file, usage)] != want {
 			return fmt.Errorf("want %d for %s in %v", want, file, got)
 		}
@@ -72,7 +72,7 @@ func awaitExpiry(t *testing.T, url, usage, file string, want int64) {
 func TestCertificateExpiry(t *testing.T) {
 	t.Parallel()
 	files, err := harness.NewTLS(t.TempDir())
-	must(t, err)
+	harness.Must(t, err)
 	install := func(left time.Duration) keyPair {
 		pair := newKeyPair(t, left)
 		writeFile(t, files.ServerCert, pair.cert)
@@ -81,11 +81,11 @@ func TestCertificateExpiry(t *testing.T) {
 		return pair
 	}
 	port, err := harness.FreePort()
-	must(t, err)
+	harness.Must(t, err)
 	metrics := fmt.Sprint("http://127.0.0.1:", port)
 	pair, oldCA, newCA := install(20*day+time.Hour), newKeyPair(t, 2*day), newKeyPair(t, 900*day)
 	bundle := writeFile(t, filepath.Join(t.TempDir(), "bundle.pem"), slices.Concat(newCA.cert, oldCA.cert))
-	server := harness.Start(t, harness.Options{Kind: harness.Native, TLS: files, ReadyTimeout: timeout,
+	server := harness.Start(t, harness.Options{Kind: harness.Native, TLS: files,
 		Flags: []string{"--listen-metrics-urls=" + metrics, "--peer-trusted-ca-file=" + bundle}})
 	flags := []string{endpoint(server), "--cacert=" + files.CAFile}
 	awaitExpiry(t, metrics, "server", files.ServerCert, pair.expiry)
@@ -111,20 +111,7 @@ func TestCertificateExpiry(t *testing.T) {
 
 func TestDoctorWithSelfSignedPeerCertificates(t *testing.T) {
 	t.Parallel()
-	var members []*harness.Server
-	var peers []string
-	for _, name := range []string{"a", "b"} {
-		member := harness.PrepareForTest(t, harness.Options{Kind: harness.Native, Name: name, ReadyTimeout: timeout})
-		member.PeerURL = strings.Replace(member.PeerURL, "http:", "https:", 1)
-		members, peers = append(members, member), append(peers, name+"="+member.PeerURL)
-	}
-	started := make(chan error, len(members))
-	for _, member := range members {
-		member.Flags = []string{"--peer-auto-tls", "--initial-cluster=" + strings.Join(peers, ",")}
-		go func() { started <- member.Start() }()
-	}
-	must(t, <-started)
-	must(t, <-started)
+	members := harness.StartCluster(t, harness.Options{Kind: harness.Native}, 2, harness.WithPeerTLS("--peer-auto-tls"))
 	awaitFinding(t, "peers", "ok", endpoint(members[0])).expect("certificates", "ok", "fixtures/peer/cert.pem")
 	expectEqual(t, "series", len(scrape(t, members[0], expiryFamily)), 1)
 }
@@ -132,12 +119,12 @@ func TestDoctorWithSelfSignedPeerCertificates(t *testing.T) {
 func TestDatabaseCertificates(t *testing.T) {
 	t.Parallel()
 	files, err := harness.NewTLS(t.TempDir())
-	must(t, err)
+	harness.Must(t, err)
 	database := harness.StartPostgres(t)
 	url, err := database.CreateDatabase()
-	must(t, err)
-	must(t, database.UseTLS(files))
-	server := harness.Start(t, harness.Options{Kind: harness.Postgres, ReadyTimeout: timeout,
+	harness.Must(t, err)
+	harness.Must(t, database.UseTLS(files))
+	server := harness.Start(t, harness.Options{Kind: harness.Postgres,
 		Database: strings.Replace(url, "sslmode=disable", "sslmode=verify-full", 1),
 		Flags:    []string{"--backend-ca-file=" + files.CAFile, "--backend-cert-file=" + files.ClientCert, "--backend-key-file=" + files.ClientKey}})
 	awaitFinding(t, "postgres", "ok", endpoint(server)).expect("certificates", "ok", "database-ca", files.CAFile, "database-client", files.ClientCert)

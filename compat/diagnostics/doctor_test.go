@@ -61,7 +61,7 @@ func (r doctorReport) expect(check, severity string, parts ...string) doctorRepo
 
 func awaitReport(t *testing.T, accept func(doctorReport) bool, flags ...string) (report doctorReport) {
 	t.Helper()
-	eventually(t, func() error {
+	harness.Eventually(t, func() error {
 		if report = doctor(t, flags...); !accept(report) {
 			return fmt.Errorf("unexpected findings: %+v", report.Findings)
 		}
@@ -111,11 +111,12 @@ func TestDoctorOnEachBackend(t *testing.T) {
 func TestDoctorWhileMembersFail(t *testing.T) {
 	t.Parallel()
 	files, err := harness.NewTLS(t.TempDir())
-	must(t, err)
-	members := startCluster(t, "--election-timeout=3000", "--peer-trusted-ca-file="+files.CAFile)
-	eventually(t, func() error {
+	harness.Must(t, err)
+	members := harness.StartCluster(t, harness.Options{Kind: harness.Native,
+		Flags: []string{"--election-timeout=3000", "--peer-trusted-ca-file=" + files.CAFile}}, 3)
+	harness.Eventually(t, func() error {
 		leader, err := harness.AwaitLeader(members, timeout)
-		must(t, err)
+		harness.Must(t, err)
 		members[0], members[leader] = members[leader], members[0]
 		report := awaitReport(t, healthy, endpoint(members[0]))
 		if !strings.Contains(report.text("peers", "ok"), "lag 0") {
@@ -144,27 +145,27 @@ func TestDoctorWhileMembersFail(t *testing.T) {
 	go func() { started <- members[0].Start() }()
 	awaitReport(t, func(r doctorReport) bool { return strings.Contains(r.text("connection", "critical"), "no quorum") }, first)
 	go func() { started <- members[1].Start() }()
-	must(t, <-started)
-	must(t, <-started)
+	harness.Must(t, <-started)
+	harness.Must(t, <-started)
 	awaitFinding(t, "availability", "ok", first)
 }
 
 func TestDoctorOnAWrongEndpoint(t *testing.T) {
 	t.Parallel()
-	server := harness.Start(t, harness.Options{Kind: harness.Native, ReadyTimeout: timeout})
+	server := harness.Start(t, harness.Options{Kind: harness.Native})
 	doctor(t, "--endpoint="+server.PeerURL).expect("connection", "critical", "--listen-client-urls")
 	doctor(t, strings.Replace(endpoint(server), "http:", "https:", 1)).expect("connection", "critical", "Use http://")
 }
 
 func TestDoctorOnALearner(t *testing.T) {
 	t.Parallel()
-	voter := harness.Start(t, harness.Options{Kind: harness.Native, ReadyTimeout: timeout})
-	learner := harness.PrepareForTest(t, harness.Options{Kind: harness.Native, Name: "learner", ReadyTimeout: timeout})
+	voter := harness.Start(t, harness.Options{Kind: harness.Native})
+	learner := harness.PrepareForTest(t, harness.Options{Kind: harness.Native, Name: "learner"})
 	s := connect(t, voter)
 	_, err := s.MemberAddAsLearner(s.ctx, []string{learner.PeerURL})
-	must(t, err)
+	harness.Must(t, err)
 	learner.Flags = []string{"--initial-cluster-state=existing", "--initial-cluster=default=" + voter.PeerURL + ",learner=" + learner.PeerURL}
-	must(t, learner.Start())
+	harness.Must(t, learner.Start())
 	awaitReport(t, healthy, endpoint(voter)).expect("peers", "info", "is a learner").expect("quorum", "info", "one voting member")
 	awaitReport(t, healthy, endpoint(learner)).expect("availability", "ok", "The leader is default")
 }
@@ -173,15 +174,15 @@ func TestDoctorOnPostgres(t *testing.T) {
 	t.Parallel()
 	database := harness.StartPostgres(t)
 	url, err := database.CreateDatabase()
-	must(t, err)
-	server := harness.Start(t, harness.Options{Kind: harness.Postgres, Database: url, ReadyTimeout: timeout})
+	harness.Must(t, err)
+	server := harness.Start(t, harness.Options{Kind: harness.Postgres, Database: url})
 	awaitFinding(t, "postgres", "ok", endpoint(server)).expect("postgres", "ok", "commits durably")
 
 	name := harness.DatabaseOf(url)
 	for _, statement := range []string{"ALTER SYSTEM SET fsync = off", "ALTER SYSTEM SET full_page_writes = off",
 		"ALTER DATABASE " + name + " SET synchronous_commit = off", "ALTER DATABASE " + name + " CONNECTION LIMIT 6", "SELECT pg_reload_conf()"} {
 		_, err := database.Exec(name, statement)
-		must(t, err)
+		harness.Must(t, err)
 	}
 	awaitReport(t, func(r doctorReport) bool {
 		return r.text("postgres", "critical") != "" && strings.Contains(r.text("postgres", "warning"), "CONNECTION LIMIT allows 6")
@@ -193,13 +194,13 @@ func TestDoctorOnPostgres(t *testing.T) {
 	database.Resume()
 	report.expect("availability", "critical").expect("postgres", "critical", "A new connection to the database failed")
 
-	must(t, database.Stop())
+	harness.Must(t, database.Stop())
 	awaitFinding(t, "availability", "critical", endpoint(server)).expect("postgres", "critical", "Connection refused")
 }
 
 func TestDoctorOnAFullStore(t *testing.T) {
 	t.Parallel()
-	server := harness.Start(t, harness.Options{Kind: harness.Native, ReadyTimeout: timeout,
+	server := harness.Start(t, harness.Options{Kind: harness.Native,
 		Flags: []string{"--quota-backend-bytes=1000000", "--unsafe-no-fsync"}})
 	s := connect(t, server)
 	s.commit(put("a", 850_000))
@@ -213,32 +214,32 @@ func TestDoctorOnAFullStore(t *testing.T) {
 func TestDoctorOnEncryption(t *testing.T) {
 	t.Parallel()
 	config := filepath.Join(t.TempDir(), "keys.yaml")
-	must(t, harness.WriteEncryptionConfig(config, "resources: [configmaps]", "first"))
-	server := harness.Start(t, harness.Options{Kind: harness.Native, Flags: []string{"--encryption-config=" + config}, ReadyTimeout: timeout})
+	harness.Must(t, harness.WriteEncryptionConfig(config, "resources: [configmaps]", "first"))
+	server := harness.Start(t, harness.Options{Kind: harness.Native, Flags: []string{"--encryption-config=" + config}})
 	s := connect(t, server)
 	s.commit(put("/registry/secrets/a/plain", 9), put("/registry/secrets/a/deleted", 9), put("/tenant/secrets/a/plain", 9),
 		clientv3.OpPut("/registry/secrets/a/encrypted", "k8s:enc:aesgcm:v1:key:..."), put("/registry/example.com/secrets/a/custom", 9))
 	s.commit(clientv3.OpDelete("/registry/secrets/a/deleted"))
 	doctor(t, endpoint(server)).expect("encryption", "warning", "plaintext: 2 of 3")
 
-	must(t, harness.WriteEncryptionConfig(config, "all: true", "first"))
+	harness.Must(t, harness.WriteEncryptionConfig(config, "all: true", "first"))
 	awaitFinding(t, "encryption", "ok", endpoint(server))
-	must(t, os.WriteFile(config, []byte("not: [valid"), 0o600))
+	harness.Must(t, os.WriteFile(config, []byte("not: [valid"), 0o600))
 	awaitFinding(t, "encryption", "critical", endpoint(server)).expect("encryption", "critical", "was rejected")
 }
 
 func TestDoctorOnBackups(t *testing.T) {
 	t.Parallel()
 	destination := filepath.Join(t.TempDir(), "backups")
-	must(t, os.Mkdir(destination, 0o700))
-	server := harness.Start(t, harness.Options{Kind: harness.Native, ReadyTimeout: timeout,
+	harness.Must(t, os.Mkdir(destination, 0o700))
+	server := harness.Start(t, harness.Options{Kind: harness.Native,
 		Flags: []string{"--backup-url=" + destination, "--backup-archive-interval=1s"}})
 	writeKnownData(connect(t, server))
 	awaitReport(t, func(r doctorReport) bool { return strings.Contains(r.text("backups", "ok"), "up to revision 12") }, endpoint(server)).
 		expect("backups", "ok", "full backup", destination)
 
 	// A file takes the directory's place. The server may recreate the directory in between.
-	eventually(t, func() error { return errors.Join(os.RemoveAll(destination), os.WriteFile(destination, nil, 0o600)) })
+	harness.Eventually(t, func() error { return errors.Join(os.RemoveAll(destination), os.WriteFile(destination, nil, 0o600)) })
 	connect(t, server).commit(put("a", 1))
 	awaitReport(t, func(r doctorReport) bool {
 		return strings.Contains(r.text("backups", "warning"), "Backups are failing")
@@ -249,17 +250,17 @@ func TestDoctorOnBackups(t *testing.T) {
 func enableAuth(s store) {
 	for _, user := range []string{"root", "alice"} {
 		_, err := s.UserAdd(s.ctx, user, "password")
-		must(s.t, err)
+		harness.Must(s.t, err)
 	}
 	_, err := s.UserGrantRole(s.ctx, "root", "root")
-	must(s.t, err)
+	harness.Must(s.t, err)
 	_, err = s.AuthEnable(s.ctx)
-	must(s.t, err)
+	harness.Must(s.t, err)
 }
 
 func TestReportsNeedRoot(t *testing.T) {
 	t.Parallel()
-	server := harness.Start(t, harness.Options{Kind: harness.Native, Flags: []string{"--bcrypt-cost=4"}, ReadyTimeout: timeout})
+	server := harness.Start(t, harness.Options{Kind: harness.Native, Flags: []string{"--bcrypt-cost=4"}})
 	s := connect(t, server)
 	writeKnownData(s)
 	enableAuth(s)
@@ -278,15 +279,12 @@ func TestReportsNeedRoot(t *testing.T) {
 func TestDoctorWithAuthAndNoQuorum(t *testing.T) {
 	t.Parallel()
 	files, err := harness.NewTLS(t.TempDir())
-	must(t, err)
+	harness.Must(t, err)
 	files.ClientAuth = true
 	root, err := files.ForUser("root")
-	must(t, err)
-	members, err := harness.NewCluster(harness.Options{Kind: harness.Native, Dir: t.TempDir(), TLS: root, ReadyTimeout: timeout,
+	harness.Must(t, err)
+	members := harness.StartCluster(t, harness.Options{Kind: harness.Native, TLS: root,
 		Flags: []string{"--bcrypt-cost=4", "--election-timeout=2000"}}, 2)
-	must(t, err)
-	t.Cleanup(members[0].Kill)
-	t.Cleanup(members[1].Kill)
 	enableAuth(connect(t, members[0]))
 	members[1].Kill()
 

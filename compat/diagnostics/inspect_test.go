@@ -121,7 +121,7 @@ func TestEndpointSnapshotAndStoreAgree(t *testing.T) {
 		writeKnownData(connect(t, server))
 		expectEqual(t, "endpoint", inspect(t, endpoint(server)), knownReport())
 		expectEqual(t, "snapshot", inspect(t, "--from", saveSnapshot(t, server)), knownReport())
-		must(t, server.Stop())
+		harness.Must(t, server.Stop())
 		stored := map[harness.Kind]string{
 			harness.Native:   "native:" + server.DataDir,
 			harness.SQLite:   "sqlite:" + filepath.Join(server.DataDir, "keelson.sqlite"),
@@ -135,17 +135,17 @@ func TestEndpointSnapshotAndStoreAgree(t *testing.T) {
 
 func TestEtcdAsTheSource(t *testing.T) {
 	t.Parallel()
-	server := harness.Start(t, harness.Options{Kind: harness.Etcd, ReadyTimeout: timeout})
+	server := harness.Start(t, harness.Options{Kind: harness.Etcd})
 	writeKnownData(connect(t, server))
 	expectEqual(t, "endpoint", inspect(t, endpoint(server)), knownReport())
 	doctor(t, endpoint(server)).expect("connection", "critical", "The server is etcd")
-	must(t, server.Stop())
+	harness.Must(t, server.Stop())
 	expectEqual(t, "directory", inspect(t, "--from=native:"+server.DataDir), knownReport())
 }
 
 func TestKineTableAsTheSource(t *testing.T) {
 	t.Parallel()
-	server := harness.Start(t, harness.Options{Kind: harness.Memory, ReadyTimeout: timeout})
+	server := harness.Start(t, harness.Options{Kind: harness.Memory})
 	s := connect(t, server)
 	s.commit(put(webPod, 100))
 	s.commit(put(nodeKey, 10))
@@ -159,18 +159,18 @@ func TestKineTableAsTheSource(t *testing.T) {
 func TestEncryptedDirectoryNeedsItsKeys(t *testing.T) {
 	t.Parallel()
 	config := filepath.Join(t.TempDir(), "keys.yaml")
-	must(t, harness.WriteEncryptionConfig(config, "all: true", "first"))
+	harness.Must(t, harness.WriteEncryptionConfig(config, "all: true", "first"))
 	keys := "--encryption-config=" + config
-	server := harness.Start(t, harness.Options{Kind: harness.Native, Flags: []string{keys}, ReadyTimeout: timeout})
+	server := harness.Start(t, harness.Options{Kind: harness.Native, Flags: []string{keys}})
 	writeKnownData(connect(t, server))
-	must(t, server.Stop())
+	harness.Must(t, server.Stop())
 	expectText(t, keelson(t, "inspect", "--from=native:"+server.DataDir).stderr, "the stored data is encrypted")
 	expectEqual(t, "directory", inspect(t, "--from=native:"+server.DataDir, keys), knownReport())
 }
 
 func TestTablesAndMistakes(t *testing.T) {
 	t.Parallel()
-	server := harness.Start(t, harness.Options{Kind: harness.Native, ReadyTimeout: timeout})
+	server := harness.Start(t, harness.Options{Kind: harness.Native})
 	writeKnownData(connect(t, server))
 	table := keelson(t, "inspect", endpoint(server)).stdout
 	expectText(t, table, "12, compacted at 4", "3.1 KiB in 5 keys", "3.6 KiB  2.6 KiB   1023 B     2       2  pods\n",
@@ -205,7 +205,7 @@ func TestManyKeys(t *testing.T) {
 	if harness.Proving() {
 		keys = 1_000_000
 	}
-	server := harness.Start(t, harness.Options{Kind: harness.Memory, Flags: []string{"--max-txn-ops=5000"}, ReadyTimeout: timeout})
+	server := harness.Start(t, harness.Options{Kind: harness.Memory, Flags: []string{"--max-txn-ops=5000"}})
 	s := connect(t, server)
 	for first := 0; first < keys; first += 5000 {
 		var batch []clientv3.Op
@@ -215,11 +215,11 @@ func TestManyKeys(t *testing.T) {
 		s.commit(batch...)
 	}
 	before, err := harness.ResidentMiB(server.Pid())
-	must(t, err)
+	harness.Must(t, err)
 	started := time.Now()
 	report := inspect(t, endpoint(server))
 	after, err := harness.ResidentMiB(server.Pid())
-	must(t, err)
+	harness.Must(t, err)
 	t.Logf("%d keys in %s; resident memory %.0f MiB before, %.0f MiB after", keys, time.Since(started), before, after)
 	half := int64(keys / 2)
 	expectEqual(t, "pods", report.Resources[0].usage, usage{half, 100 * half, 0, 0, half})

@@ -18,10 +18,10 @@ const widgets = `{"metadata":{"name":"widgets.example.com"},"spec":{"group":"exa
 // The keys of a real kube-apiserver are recognized under a prefix that says nothing about Kubernetes.
 func TestKeysOfAnAPIServer(t *testing.T) {
 	t.Parallel()
-	server := harness.Start(t, harness.Options{Kind: harness.Memory, ReadyTimeout: timeout})
+	server := harness.Start(t, harness.Options{Kind: harness.Memory})
 	api := kube.StartAPIServer(t, append(kube.StoreFlags(server), "--etcd-prefix=/tenant")...)
 	create := func(path, object string) {
-		eventually(t, func() error {
+		harness.Eventually(t, func() error {
 			code, body, err := api.Do(http.MethodPost, path, "application/json", []byte(object))
 			if err != nil || code != http.StatusCreated && code != http.StatusConflict {
 				return fmt.Errorf("POST %s: %d %s %v", path, code, body, err)
@@ -57,8 +57,8 @@ func TestKeysOfAnAPIServer(t *testing.T) {
 		map[string]int64{"secrets": 1, "endpoints": 1, "services": 1, "ingresses": 1, "widgets.example.com": 1})
 	expectEqual(t, "definitions", live["customresourcedefinitions.apiextensions.k8s.io"], int64(1))
 	_, body, err := api.Do(http.MethodGet, "/api/v1/nodes", "", nil)
-	must(t, err)
+	harness.Must(t, err)
 	var list struct{ Items []json.RawMessage }
-	must(t, json.Unmarshal(body, &list))
+	harness.Must(t, json.Unmarshal(body, &list))
 	expectEqual(t, "nodes", live["nodes"], int64(len(list.Items)))
 }

@@ -23,7 +23,7 @@ func awaitGauges(t *testing.T, server *harness.Server, report spaceReport) {
 				want[resourceLabel(resource.Name)] = field(resource)
 			}
 		}
-		eventually(t, func() error {
+		harness.Eventually(t, func() error {
 			got := scrape(t, server, family)
 			maps.DeleteFunc(got, func(_ string, value int64) bool { return value == 0 })
 			if !maps.Equal(got, want) {
@@ -39,10 +39,10 @@ func TestResourceMetricsFollowWritesAndRestarts(t *testing.T) {
 		s := connect(t, server)
 		writeKnownData(s)
 		lease, err := s.Grant(s.ctx, 3600)
-		must(t, err)
+		harness.Must(t, err)
 		s.commit(clientv3.OpPut("/registry/events/shop/leased", "v", clientv3.WithLease(lease.ID)))
 		_, err = s.Revoke(s.ctx, lease.ID)
-		must(t, err)
+		harness.Must(t, err)
 		awaitGauges(t, server, knownReport())
 		expectEqual(t, "writes", scrape(t, server, "keelson_resource_writes_total"), map[string]int64{
 			`resource="pods"`: 4, `resource="events"`: 4, `resource="nodes"`: 1, `resource="leases"`: 6,
@@ -52,7 +52,7 @@ func TestResourceMetricsFollowWritesAndRestarts(t *testing.T) {
 			return
 		}
 		server.Kill()
-		must(t, server.Start())
+		harness.Must(t, server.Start())
 		awaitGauges(t, server, knownReport())
 		connect(t, server).commit(put(webPod, 1), clientv3.OpDelete(nodeKey), put("/quote\"and\\\xff/k", 1))
 		awaitGauges(t, server, inspect(t, endpoint(server)))
@@ -62,16 +62,17 @@ func TestResourceMetricsFollowWritesAndRestarts(t *testing.T) {
 
 func TestResourceMetricsAfterASnapshotInstall(t *testing.T) {
 	t.Parallel()
-	members := startCluster(t, "--snapshot-count=10", "--snapshot-catchup-entries=5", "--election-timeout=5000")
+	members := harness.StartCluster(t, harness.Options{Kind: harness.Native,
+		Flags: []string{"--snapshot-count=10", "--snapshot-catchup-entries=5", "--election-timeout=5000"}}, 3)
 	s, follower := connect(t, members[0]), members[2]
 	writeKnownData(s)
 	awaitGauges(t, follower, knownReport())
-	must(t, follower.Stop())
+	harness.Must(t, follower.Stop())
 	s.commit(clientv3.OpDelete(nodeKey))
 	for i := range 200 {
 		s.commit(put(fmt.Sprint("/registry/configmaps/shop/", i), i))
 	}
-	must(t, follower.Start())
+	harness.Must(t, follower.Start())
 	awaitGauges(t, follower, inspect(t, endpoint(members[0])))
 	if writes := scrape(t, follower, "keelson_resource_writes_total")[`resource="configmaps"`]; writes == 200 {
 		t.Error("the follower caught up from the log instead of a snapshot")
@@ -80,8 +81,8 @@ func TestResourceMetricsAfterASnapshotInstall(t *testing.T) {
 
 func TestResourceMetricsCountOtherInstancesWrites(t *testing.T) {
 	t.Parallel()
-	first := harness.Start(t, harness.Options{Kind: harness.Postgres, ReadyTimeout: timeout})
-	second := harness.Start(t, harness.Options{Kind: harness.Postgres, Name: "second", Database: first.Database, ReadyTimeout: timeout})
+	first := harness.Start(t, harness.Options{Kind: harness.Postgres})
+	second := harness.Start(t, harness.Options{Kind: harness.Postgres, Name: "second", Database: first.Database})
 	writeKnownData(connect(t, first))
 	awaitGauges(t, second, knownReport())
 	awaitFinding(t, "instances", "ok", endpoint(second)).expect("instances", "ok", "2 instances")

@@ -12,25 +12,17 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"keelson/compat/harness"
 )
 
-const timeout = 2 * time.Minute
+const timeout = harness.Timeout
 
 var backends = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.Memory}
 
 func TestMain(m *testing.M) { harness.Main(m) }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func expectEqual(t *testing.T, what string, got, want any) {
 	t.Helper()
@@ -48,37 +40,14 @@ func expectText(t *testing.T, text string, parts ...string) {
 	}
 }
 
-func eventually(t *testing.T, condition func() error) {
-	t.Helper()
-	for end := time.Now().Add(timeout); ; time.Sleep(200 * time.Millisecond) {
-		err := condition()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatal(err)
-		}
-	}
-}
-
 func forEachBackend(t *testing.T, test func(*testing.T, *harness.Server)) {
 	t.Parallel()
 	for _, kind := range backends {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
-			test(t, harness.Start(t, harness.Options{Kind: kind, ReadyTimeout: timeout}))
+			test(t, harness.Start(t, harness.Options{Kind: kind}))
 		})
 	}
-}
-
-func startCluster(t *testing.T, flags ...string) []*harness.Server {
-	t.Helper()
-	members, err := harness.NewCluster(harness.Options{Kind: harness.Native, Dir: t.TempDir(), Flags: flags, ReadyTimeout: timeout}, 3)
-	must(t, err)
-	for _, member := range members {
-		t.Cleanup(member.Kill)
-	}
-	return members
 }
 
 // store is a client whose requests must succeed.
@@ -91,7 +60,7 @@ type store struct {
 func connect(t *testing.T, server *harness.Server) store {
 	t.Helper()
 	client, err := server.Client()
-	must(t, err)
+	harness.Must(t, err)
 	ctx, cancel := context.WithTimeout(context.Background(), 5*timeout)
 	t.Cleanup(func() { cancel(); _ = client.Close() })
 	return store{client, t, ctx}
@@ -101,14 +70,14 @@ func connect(t *testing.T, server *harness.Server) store {
 func (s store) commit(operations ...clientv3.Op) int64 {
 	s.t.Helper()
 	response, err := s.Txn(s.ctx).Then(operations...).Commit()
-	must(s.t, err)
+	harness.Must(s.t, err)
 	return response.Header.Revision
 }
 
 func (s store) compact(revision int64) {
 	s.t.Helper()
 	_, err := s.Compact(s.ctx, revision)
-	must(s.t, err)
+	harness.Must(s.t, err)
 }
 
 // put writes a value of `size` bytes, all of them '~', which no output may contain.
@@ -122,13 +91,13 @@ type result struct {
 func keelson(t *testing.T, arguments ...string) result {
 	t.Helper()
 	binary, err := harness.KeelsonBinary()
-	must(t, err)
+	harness.Must(t, err)
 	var stdout, stderr bytes.Buffer
 	command := exec.Command(binary, arguments...)
 	command.Stdout, command.Stderr = &stdout, &stderr
 	var exit *exec.ExitError
 	if err := command.Run(); !errors.As(err, &exit) {
-		must(t, err)
+		harness.Must(t, err)
 	}
 	return result{stdout.String(), stderr.String(), command.ProcessState.ExitCode()}
 }
@@ -153,7 +122,7 @@ func series(t *testing.T, metrics, family string) map[string]int64 {
 		if rest, found := strings.CutPrefix(line, family+"{"); found {
 			end := strings.LastIndex(rest, "} ")
 			value, err := strconv.ParseFloat(rest[end+2:], 64)
-			must(t, err)
+			harness.Must(t, err)
 			if _, duplicate := out[rest[:end]]; duplicate {
 				t.Errorf("duplicate series %s", line)
 			}
@@ -166,7 +135,7 @@ func series(t *testing.T, metrics, family string) map[string]int64 {
 func scrape(t *testing.T, server *harness.Server, family string) map[string]int64 {
 	t.Helper()
 	metrics, err := server.Metrics()
-	must(t, err)
+	harness.Must(t, err)
 	return series(t, metrics, family)
 }
 

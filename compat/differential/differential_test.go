@@ -30,9 +30,7 @@ func operations(t *testing.T) int {
 		return *opsFlag
 	case count != "":
 		n, err := strconv.Atoi(count)
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 		return n
 	case harness.Proving():
 		return 100_000
@@ -111,9 +109,7 @@ func compare(t *testing.T, kind harness.Kind, ops int, chosen uint64, gen *gener
 	keelson := harness.Start(t, harness.Options{Kind: kind, Flags: flags})
 	gen.random = rand.New(rand.NewPCG(chosen, 1))
 	w, err := newWorld(etcd, keelson, gen)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	defer func() { w.close() }()
 	history, counts, err := lockstep(w, ops)
 	if err != nil {
@@ -158,9 +154,7 @@ func TestFindsADifference(t *testing.T) {
 	etcd := harness.Start(t, harness.Options{Kind: harness.Etcd})
 	other := harness.Start(t, harness.Options{Kind: harness.Etcd, Flags: []string{"--max-txn-ops=2"}})
 	w, err := newWorld(etcd, other, &generator{random: rand.New(rand.NewPCG(7, 1))})
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	defer w.close()
 	if _, _, err := lockstep(w, 500); err == nil || !strings.Contains(err.Error(), "differ") {
 		t.Fatalf("got %v", err)

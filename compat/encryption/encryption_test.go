@@ -47,18 +47,14 @@ func newRun(t *testing.T, kind harness.Kind) *run {
 func (r *run) connect() {
 	r.t.Helper()
 	client, err := r.server.Client()
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	harness.Must(r.t, err)
 	r.t.Cleanup(func() { _ = client.Close() })
 	r.client = client
 }
 
 func (r *run) configure(keys ...Key) {
 	r.t.Helper()
-	if err := os.WriteFile(r.config, []byte(Configuration(keys...)), 0o600); err != nil {
-		r.t.Fatal(err)
-	}
+	harness.Must(r.t, os.WriteFile(r.config, []byte(Configuration(keys...)), 0o600))
 }
 
 // put writes secrets of which each value has the canary, each twice, so that there are old revisions.
@@ -83,11 +79,9 @@ func (r *run) awaitSettled() {
 
 func (r *run) awaitLog(text string, times int) {
 	r.t.Helper()
-	for end := time.Now().Add(time.Minute); strings.Count(r.server.Log(), text) < times; time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			r.t.Fatalf("the log does not say %q for the %d. time within a minute: %s", text, times, r.server.LogTail(2000))
-		}
-	}
+	harness.Await(r.t, fmt.Sprintf("%d log lines with %q", times, text), func() bool {
+		return strings.Count(r.server.Log(), text) >= times
+	})
 }
 
 // ask runs `keelson encryption` against the server.
@@ -113,9 +107,7 @@ func (r *run) expectValues(client *clientv3.Client) {
 	} else {
 		err = read()
 	}
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	harness.Must(r.t, err)
 	if len(answer.Kvs) != len(r.values) {
 		r.t.Fatalf("%d secrets, want %d", len(answer.Kvs), len(r.values))
 	}
@@ -131,31 +123,21 @@ func (r *run) expectValues(client *clientv3.Client) {
 func (r *run) find(what string) []string {
 	r.t.Helper()
 	found, err := Find(r.server.Dir, what)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	harness.Must(r.t, err)
 	if r.server.Running() {
 		open, err := Open(r.server.Pid(), what)
-		if err != nil {
-			r.t.Fatal(err)
-		}
+		harness.Must(r.t, err)
 		found = append(found, open...)
 	}
 	if r.server.Kind != harness.Postgres {
 		return found
 	}
 	postgres, err := harness.SharedPostgres()
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	harness.Must(r.t, err)
 	address, err := url.Parse(r.server.Database)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	harness.Must(r.t, err)
 	dump, err := postgres.Dump(strings.TrimPrefix(address.Path, "/"), "keelson")
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	harness.Must(r.t, err)
 	if strings.Contains(dump, hex.EncodeToString([]byte(what))) || strings.Contains(dump, what) {
 		found = append(found, "pg_dump")
 	}
@@ -180,9 +162,7 @@ func (r *run) reconfigure(keys ...Key) {
 func (r *run) restart(flags ...string) {
 	r.t.Helper()
 	r.server.Flags = flags
-	if err := r.server.Restart(); err != nil {
-		r.t.Fatal(err)
-	}
+	harness.Must(r.t, r.server.Restart())
 }
 
 func secrets() int {
@@ -245,9 +225,7 @@ func noSecretIsFound(r *run, provider string) {
 	r.ask("verify")
 	if r.server.Kind == harness.Native {
 		r.expectEtcd(false)
-		if err := r.server.Start(); err != nil {
-			r.t.Fatal(err)
-		}
+		harness.Must(r.t, r.server.Start())
 	}
 
 	r.reconfigure(Key{}, second)
@@ -263,9 +241,7 @@ func noSecretIsFound(r *run, provider string) {
 // expectEtcd stops the server and starts etcd on its directory, which serves the secrets or refuses to start.
 func (r *run) expectEtcd(serves bool) {
 	r.t.Helper()
-	if err := r.server.Stop(); err != nil {
-		r.t.Fatal(err)
-	}
+	harness.Must(r.t, r.server.Stop())
 	etcd, err := harness.New(harness.Options{Kind: harness.Etcd, Dir: r.server.Dir, ReadyTimeout: 10 * time.Second})
 	if serves != (err == nil) {
 		r.t.Fatalf("etcd serves the directory: %v, want that %v", err, serves)
@@ -275,9 +251,7 @@ func (r *run) expectEtcd(serves bool) {
 	}
 	defer etcd.Kill()
 	client, err := etcd.Client()
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	harness.Must(r.t, err)
 	defer func() { _ = client.Close() }()
 	r.expectValues(client)
 }
@@ -299,9 +273,7 @@ func TestABadFileStaysOutOfForce(t *testing.T) {
 	r.restart("--encryption-config=" + r.config)
 	r.awaitSettled()
 	r.configure(NewKey("aesgcm", "key2"))
-	if err := r.server.AwaitLog("keeping the previous one", 20*time.Second); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, r.server.AwaitLog("keeping the previous one", harness.Timeout))
 	r.put("still", 10)
 	r.expectFound(canary, false)
 	page, err := get(r.server.ClientURL + "/readyz?verbose")

@@ -42,9 +42,7 @@ func call(t *testing.T, path string, arguments ...string) (int, string) {
 func keelson(t *testing.T, arguments ...string) (int, string) {
 	t.Helper()
 	binary, err := harness.KeelsonBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	return call(t, binary, arguments...)
 }
 
@@ -52,18 +50,14 @@ func keelson(t *testing.T, arguments ...string) (int, string) {
 func tool(t *testing.T, name string, arguments ...string) (int, string) {
 	t.Helper()
 	path, err := harness.Tool(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	return call(t, path, arguments...)
 }
 
 func write(t *testing.T, name, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), name)
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 
@@ -106,17 +100,11 @@ const apiToken = "test-token"
 func startAPIServer(t *testing.T, store *harness.Server, configuration string) *apiServer {
 	t.Helper()
 	binary, err := harness.Tool("kube-apiserver")
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	port, err := harness.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	signer, err := rsa.GenerateKey(rand.Reader, 2048)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	private := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(signer)})
 	key := write(t, "sa.key", string(private))
 	a := &apiServer{t: t, url: fmt.Sprintf("https://127.0.0.1:%d", port), log: filepath.Join(t.TempDir(), "apiserver.log")}
@@ -135,15 +123,11 @@ func startAPIServer(t *testing.T, store *harness.Server, configuration string) *
 		command = append(command, "--encryption-provider-config="+configuration)
 	}
 	a.daemon, err = harness.StartDaemon(command, a.log)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	t.Cleanup(a.daemon.Kill)
-	for end := time.Now().Add(2 * time.Minute); a.ask("GET", "/readyz", "") != nil; time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(end) {
-			text, _ := os.ReadFile(a.log)
-			t.Fatalf("kube-apiserver is not ready: %s", text[max(0, len(text)-3000):])
-		}
+	if err := harness.Poll(harness.Timeout, func() error { return a.ask("GET", "/readyz", "") }); err != nil {
+		text, _ := os.ReadFile(a.log)
+		t.Fatalf("kube-apiserver is not ready: %v\n%s", err, text[max(0, len(text)-3000):])
 	}
 	return a
 }
@@ -172,21 +156,13 @@ func (a *apiServer) ask(method, path, body string) error {
 func (a *apiServer) createSecret(name string) {
 	a.t.Helper()
 	body := fmt.Sprintf(`{"metadata":{"name":%q},"stringData":{"password":%q}}`, name, canary+name)
-	if err := a.ask("POST", "/api/v1/namespaces/default/secrets", body); err != nil {
-		a.t.Fatal(err)
-	}
+	harness.Must(a.t, a.ask("POST", "/api/v1/namespaces/default/secrets", body))
 }
 
 // awaitNamespace waits for the namespace that a new API server makes by itself.
 func (a *apiServer) awaitNamespace() {
 	a.t.Helper()
-	var err error
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-		if err = a.ask("GET", "/api/v1/namespaces/default", ""); err == nil {
-			return
-		}
-	}
-	a.t.Fatal(err)
+	harness.Eventually(a.t, func() error { return a.ask("GET", "/api/v1/namespaces/default", "") })
 }
 
 // Secrets that a real kube-apiserver sealed, with each of its providers: on Keelson while that runs, and in a snapshot
@@ -241,9 +217,7 @@ func (r *run) serving(options harness.Options) uint32 {
 	r.t.Helper()
 	s := harness.Start(r.t, options)
 	client, err := s.Client()
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	harness.Must(r.t, err)
 	defer func() { _ = client.Close() }()
 	r.expectValues(client)
 	return hashOf(r.t, client, s.ClientURL)
@@ -252,9 +226,7 @@ func (r *run) serving(options harness.Options) uint32 {
 func hashOf(t *testing.T, client *clientv3.Client, url string) uint32 {
 	t.Helper()
 	answer, err := client.HashKV(context.Background(), url, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	return answer.Hash
 }
 
@@ -289,9 +261,7 @@ func migrateSealed(t *testing.T, kind, other harness.Kind) {
 	r.put("new", 20)
 	r.expectFound(canary, false)
 	hash := hashOf(t, r.client, r.server.ClientURL)
-	if err := r.server.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, r.server.Stop())
 	next := harness.Options{Kind: other, Dir: t.TempDir()}
 	from, to := "--from="+placeOf(r.server.Options), "--to="+placeOf(next)
 	if code, out := keelson(t, "migrate", from, to); code != 1 || !strings.Contains(out, "--encryption-config") {

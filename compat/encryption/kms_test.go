@@ -29,9 +29,7 @@ type kmsRun struct {
 func newPlugin(t *testing.T, socket string) *kmsplugin.Plugin {
 	t.Helper()
 	plugin, err := kmsplugin.New(socket, "key-1")
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	t.Cleanup(plugin.Down)
 	return plugin
 }
@@ -51,16 +49,12 @@ func (r *kmsRun) configureKMS(before ...Key) {
 	r.edits++
 	text := Configuration(before...) + fmt.Sprintf(
 		"  - kms: {apiVersion: v2, name: vault, endpoint: '%s'} # %d\n", r.plugin.Endpoint(), r.edits)
-	if err := os.WriteFile(r.config, []byte(text), 0o600); err != nil {
-		r.t.Fatal(err)
-	}
+	harness.Must(r.t, os.WriteFile(r.config, []byte(text), 0o600))
 }
 
 func (r *kmsRun) up() {
 	r.t.Helper()
-	if err := r.plugin.Up(); err != nil {
-		r.t.Fatal(err)
-	}
+	harness.Must(r.t, r.plugin.Up())
 }
 
 func (r *kmsRun) protect() {
@@ -81,15 +75,6 @@ func (r *kmsRun) refused(why ...string) {
 	for _, text := range append(why, "KMS plugin vault", "ended before it was ready") {
 		if !strings.Contains(err.Error(), text) {
 			r.t.Fatalf("want %q: %v", text, err)
-		}
-	}
-}
-
-func eventually(t *testing.T, limit time.Duration, what string, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(limit); !holds(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not within %s: %s", limit, what)
 		}
 	}
 }
@@ -123,16 +108,12 @@ func TestKMSNoSecretIsFound(t *testing.T) {
 			}
 		}
 	}()
-	if err := r.plugin.Rotate("key-2"); err != nil {
-		t.Fatal(err)
-	}
-	limit := 90 * time.Second // the plugin is asked once a minute
-	if !harness.Proving() {
+	harness.Must(t, r.plugin.Rotate("key-2"))
+	if !harness.Proving() { // without a reload, the plugin is asked once a minute
 		r.configureKMS()
-		limit = 20 * time.Second
 	}
 	seeds := filepath.Join(r.server.DataDir, "member", "seeds.json")
-	eventually(t, limit, "the seed is wrapped by the new key", func() bool {
+	harness.Await(t, "the seed is wrapped by the new key", func() bool {
 		text, err := os.ReadFile(seeds)
 		return err == nil && strings.Contains(string(text), "kms/vault/key-2") && !strings.Contains(string(text), "key-1")
 	})
@@ -170,10 +151,10 @@ func TestKMSPluginIsAway(t *testing.T) {
 			return err
 		}
 		var err error
-		eventually(t, 4*time.Minute+10*time.Second, "writes are refused", func() bool {
+		harness.Must(t, harness.Poll(4*time.Minute+harness.Timeout, func() error {
 			err = put("/registry/secrets/default/there-0")
-			return err != nil
-		})
+			return harness.Expect(err != nil, "writes are still accepted")
+		}))
 		if status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "KMS plugin vault") {
 			t.Fatalf("refused with %v", err)
 		}
@@ -184,7 +165,7 @@ func TestKMSPluginIsAway(t *testing.T) {
 		}
 	}
 	r.up()
-	eventually(t, 20*time.Second, "writes go on", func() bool {
+	harness.Await(t, "writes go on", func() bool {
 		_, err := r.client.Put(context.Background(), "/registry/secrets/default/there-1", canary)
 		return err == nil
 	})
@@ -198,15 +179,13 @@ func TestKMSPluginIsWaitedFor(t *testing.T) {
 	r := newKMSRun(t, harness.SQLite)
 	r.plugin = newPlugin(t, fmt.Sprintf("@keelson-kms-%d", r.server.Pid()))
 	r.configureKMS()
-	if err := r.server.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, r.server.Stop())
 	r.server.Flags = []string{"--encryption-config=" + r.config}
 	start := func() <-chan error {
 		ready := make(chan error, 1)
 		before := strings.Count(r.server.Log(), pluginWaits)
 		go func() { ready <- r.server.Start() }()
-		eventually(t, 20*time.Second, "the server says that it waits", func() bool {
+		harness.Await(t, "the server says that it waits", func() bool {
 			return strings.Count(r.server.Log(), pluginWaits) > before
 		})
 		return ready
@@ -222,19 +201,13 @@ func TestKMSPluginIsWaitedFor(t *testing.T) {
 	}
 	ready = start()
 	r.up()
-	if err := <-ready; err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, <-ready)
 	for _, unhealthy := range []kmsplugin.Behaviour{{Healthz: "sealed"}, {Error: codes.PermissionDenied}} {
-		if err := r.server.Stop(); err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, r.server.Stop())
 		r.plugin.Behave(unhealthy)
 		ready = start()
 		r.plugin.Behave(kmsplugin.Behaviour{})
-		if err := <-ready; err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, <-ready)
 	}
 	r.put("after", 5)
 	r.expectFound(canary, false)
@@ -280,15 +253,11 @@ func TestKMSKeyIsLost(t *testing.T) {
 
 	r.plugin = lost
 	r.up()
-	if err := r.server.Start(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, r.server.Start())
 	lost.Lose("key-1")
 	local := NewKey("secretbox", "key2")
 	r.configureKMS(local)
-	if err := r.server.AwaitLog("the encryption configuration has changed", 20*time.Second); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, r.server.AwaitLog("the encryption configuration has changed", harness.Timeout))
 	lost.Down()
 	r.configure(local)
 	r.restart("--encryption-config=" + r.config)

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"keelson/compat/harness"
 )
@@ -97,9 +96,9 @@ func rotateUnder(t *testing.T, kind harness.Kind) {
 	r.ask("rotate")
 	waitFor(t, r, second)
 	r.reconfigure(second)
-	eventually(t, time.Minute, "400 writes", func() bool { return t.Failed() || writes.Load() >= 400 })
+	harness.Await(t, "400 writes", func() bool { return t.Failed() || writes.Load() >= 400 })
 	cancel()
-	eventually(t, time.Minute, "the events of all writes", func() bool { return events.Load() >= writes.Load() })
+	harness.Await(t, "the events of all writes", func() bool { return events.Load() >= writes.Load() })
 	endWatch()
 	if err := <-watched; err != context.Canceled {
 		t.Error(err)

@@ -37,7 +37,7 @@ func TestAPausedInstanceWritesWithTheNewSeed(t *testing.T) {
 	b.put("early", 1)
 	b.server.Signal(syscall.SIGSTOP)
 	// If b was paused before it announced its keys, a rotation is refused until its heartbeat expires.
-	eventually(t, time.Minute, "the rotation is accepted", func() bool {
+	harness.Await(t, "the rotation is accepted", func() bool {
 		code, out := keelson(t, "encryption", "rotate", "--endpoint="+a.server.ClientURL)
 		if code != 0 && !strings.Contains(out, "instance b shares the store") {
 			t.Fatalf("keelson encryption rotate: %d: %s", code, out)
@@ -47,7 +47,7 @@ func TestAPausedInstanceWritesWithTheNewSeed(t *testing.T) {
 	waitFor(t, a, key)
 	b.server.Signal(syscall.SIGCONT)
 	const late = "/registry/secrets/default/late"
-	eventually(t, time.Minute, "the resumed instance writes", func() bool {
+	harness.Await(t, "the resumed instance writes", func() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
 		_, err := b.client.Put(ctx, late, canary)
@@ -65,9 +65,7 @@ func TestAWaitingAppendSeesTheNewFence(t *testing.T) {
 	r := newRun(t, harness.Postgres)
 	r.put("before", 5) // the statement is prepared and its plan cached
 	postgres, err := harness.SharedPostgres()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	database := harness.DatabaseOf(r.server.Database)
 	const locks = "SELECT 1 FROM pg_locks WHERE relation = 'keelson.log_head'::regclass AND " +
 		"database = (SELECT oid FROM pg_database WHERE datname = current_database()) AND "
@@ -78,7 +76,7 @@ func TestAWaitingAppendSeesTheNewFence(t *testing.T) {
 			WHILE NOT EXISTS (`+locks+`mode = 'RowExclusiveLock') LOOP PERFORM pg_sleep(0.05); END LOOP; END $$`)
 		changed <- err
 	}()
-	eventually(t, time.Minute, "the change has begun", func() bool {
+	harness.Await(t, "the change has begun", func() bool {
 		out, err := postgres.Exec(database, locks+"mode = 'ShareLock' AND granted")
 		return len(changed) > 0 || (err == nil && strings.TrimSpace(out) == "1")
 	})
@@ -87,9 +85,7 @@ func TestAWaitingAppendSeesTheNewFence(t *testing.T) {
 	if _, err := r.client.Put(ctx, "/registry/secrets/default/late", canary); err == nil {
 		t.Error("an instance without keys wrote after encryption was enabled")
 	}
-	if err := <-changed; err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, <-changed)
 	r.awaitLog("the stored keyring has changed", 1)
 }
 
@@ -121,25 +117,17 @@ func TestAnEncryptedDatabaseFileIsRestoredByEtcdutl(t *testing.T) {
 	t.Parallel()
 	r := encryptedRun(t, harness.Native, NewKey("aesgcm", "key1"))
 	etcdutl, err := harness.Tool("etcdutl")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := r.server.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
+	harness.Must(t, r.server.Stop())
 	lost := r.server.DataDir + ".lost"
-	if err := os.Rename(r.server.DataDir, lost); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, os.Rename(r.server.DataDir, lost))
 	restore := exec.Command(etcdutl, "snapshot", "restore", filepath.Join(lost, "member", "snap", "db"),
 		"--skip-hash-check", "--data-dir="+r.server.DataDir, "--name="+r.server.Name,
 		"--initial-cluster="+r.server.Name+"="+r.server.PeerURL, "--initial-advertise-peer-urls="+r.server.PeerURL)
 	if out, err := restore.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	if err := r.server.Start(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, r.server.Start())
 	r.put("after", 1)
 	r.restart("--encryption-config=" + r.config)
 	r.expectValues(r.client)

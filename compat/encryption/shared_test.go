@@ -115,13 +115,9 @@ func (r *run) expectAll(other *run) {
 // waitFor asks for the status until all that is stored is sealed as this key says.
 func waitFor(t *testing.T, r *run, key Key) {
 	t.Helper()
-	var report string
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
-		report = r.ask("status", "-w", "json")
-		if strings.Contains(report, `"conforms":true`) &&
-			strings.Contains(report, `"key":"`+key.Provider+"/"+key.Name+"/") {
-			return
-		}
-	}
-	t.Fatalf("not all is sealed with %s: %s\n%s", key.Name, report, r.server.LogTail(3000))
+	harness.Eventually(t, func() error {
+		report := r.ask("status", "-w", "json")
+		inUse := strings.Contains(report, `"key":"`+key.Provider+"/"+key.Name+"/")
+		return harness.Expect(inUse && strings.Contains(report, `"conforms":true`), "not all is sealed with %s: %s", key.Name, report)
+	})
 }

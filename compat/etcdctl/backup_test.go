@@ -37,9 +37,7 @@ func TestSnapshotOfANearlyFullDisk(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "snapshot.db")
 			s.must(t, "snapshot", "save", file)
 			var status snapshotStatus
-			if err := json.Unmarshal([]byte(run(t, "etcdutl", "snapshot", "status", file, "-w", "json")), &status); err != nil {
-				t.Fatal(err)
-			}
+			harness.Must(t, json.Unmarshal([]byte(run(t, "etcdutl", "snapshot", "status", file, "-w", "json")), &status))
 			if status.TotalKey != 40 || status.Revision != 41 {
 				t.Errorf("%+v", status)
 			}
@@ -58,9 +56,7 @@ func unread(t *testing.T, s *side) pb.Maintenance_SnapshotClient {
 	if err == nil {
 		_, err = stream.Recv()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	return stream
 }
 
@@ -68,18 +64,14 @@ func unread(t *testing.T, s *side) pb.Maintenance_SnapshotClient {
 // memory for it, until that runs short; then it is told why its snapshot ends.
 func TestAReceiverThatStopsReading(t *testing.T) {
 	s, err := newSide(harness.Start(t, harness.Options{Kind: harness.Native, Flags: []string{"--memory-limit-bytes=134217728"}}))
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	c := client(t, s.server)
 	write := func(count int) int64 {
 		var revision int64
 		for i := range count {
 			// The bytes are in the keys, because values would be evicted.
 			answer, err := c.Put(t.Context(), fmt.Sprint(strings.Repeat("k", mib), i%20), "")
-			if err != nil {
-				t.Fatal(err)
-			}
+			harness.Must(t, err)
 			revision = answer.Header.Revision
 		}
 		return revision
@@ -120,9 +112,7 @@ func TestMigrationHonoursTMPDIR(t *testing.T) {
 	s := native(t)
 	s.must(t, "put", "a", "1")
 	binary, err := harness.KeelsonBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	folder := t.TempDir()
 	migrate := func(temporary string) (string, error) {
 		command := exec.Command(binary, "migrate", "--from=etcd:"+s.server.ClientURL, "--to=snapshot:"+filepath.Join(folder, "s"))

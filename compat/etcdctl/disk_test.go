@@ -37,14 +37,10 @@ func onDisk(t *testing.T, kind harness.Kind, system string, size int64) *side {
 	t.Helper()
 	folder := t.TempDir()
 	disk, data := system, filepath.Join(folder, "data")
-	if err := os.Mkdir(data, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, os.Mkdir(data, 0o700))
 	if system != "tmpfs" {
 		disk = filepath.Join(folder, "disk")
-		if err := errors.Join(os.WriteFile(disk, nil, 0o600), os.Truncate(disk, size)); err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, errors.Join(os.WriteFile(disk, nil, 0o600), os.Truncate(disk, size)))
 		if output, err := exec.Command("mkfs."+system, "-q", "-F", "-m", "0", disk).CombinedOutput(); err != nil {
 			t.Fatalf("mkfs.%s: %v: %s", system, err, output)
 		}
@@ -54,9 +50,7 @@ func onDisk(t *testing.T, kind harness.Kind, system string, size int64) *side {
 		t.Fatalf("cannot mount a disk; this test needs root: %v: %s", err, output)
 	}
 	s, err := newSide(harness.Start(t, harness.Options{Kind: kind, Dir: folder, Before: before}))
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	return s
 }
 
@@ -65,18 +59,12 @@ func (s *side) leave(t *testing.T, bytes int64) {
 	t.Helper()
 	disk := fmt.Sprintf("/proc/%d/root%s", s.server.Pid(), s.server.DataDir)
 	var info syscall.Statfs_t
-	if err := syscall.Statfs(disk, &info); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, syscall.Statfs(disk, &info))
 	others, err := os.Create(filepath.Join(disk, "others"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	defer others.Close()
 	zeros, err := os.Open("/dev/zero")
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	defer zeros.Close()
 	_, err = io.CopyN(others, zeros, int64(info.Bavail)*info.Bsize-bytes)
 	if err != nil && !errors.Is(err, syscall.ENOSPC) {
@@ -106,9 +94,7 @@ func TestAFullDiskThatCannotBeReserved(t *testing.T) {
 		t.Errorf("%s: %s", s.server.Ending(), log)
 	}
 	s.server.Kill() // there is nothing left of it but the harness's knowledge
-	if err := s.server.Start(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, s.server.Start())
 	c = client(t, s.server)
 	for i := range taken {
 		answer, err := c.Get(t.Context(), fmt.Sprintf("k%d", i))

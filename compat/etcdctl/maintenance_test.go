@@ -22,18 +22,14 @@ import (
 func native(t *testing.T) *side {
 	t.Helper()
 	s, err := newSide(harness.Start(t, harness.Options{Kind: harness.Native}))
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	return s
 }
 
 func client(t *testing.T, server *harness.Server) *clientv3.Client {
 	t.Helper()
 	c, err := server.Client()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	return c
 }
@@ -42,14 +38,10 @@ func TestAlarmStopsWritesUntilDisarmed(t *testing.T) {
 	sides := pair(t)
 	for _, s := range sides {
 		status, err := client(t, s.server).Status(t.Context(), s.server.ClientURL)
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 		_, err = pb.NewMaintenanceClient(harness.MustDial(t, s.server)).Alarm(t.Context(), &pb.AlarmRequest{
 			Action: pb.AlarmRequest_ACTIVATE, MemberID: status.Header.MemberId, Alarm: pb.AlarmType_NOSPACE})
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 	}
 	for _, line := range []string{"put a 1", "del a", "get a", "lease grant 10", "endpoint health", "endpoint health -w json"} {
 		compare(t, sides, "alarm on", "", words(line))
@@ -94,9 +86,7 @@ func TestStatus(t *testing.T) {
 	for _, s := range sides {
 		s.must(t, "put", "a", "1")
 		var status []statusOf
-		if err := json.Unmarshal([]byte(s.must(t, "endpoint", "status", "-w", "json")), &status); err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, json.Unmarshal([]byte(s.must(t, "endpoint", "status", "-w", "json")), &status))
 		all = append(all, status...)
 	}
 	if len(all) != 2 {
@@ -175,9 +165,7 @@ func (w *writer) end(t *testing.T) []acked {
 func run(t *testing.T, tool string, arguments ...string) string {
 	t.Helper()
 	path, err := harness.Tool(tool)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	output, err := exec.Command(path, arguments...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%s %v: %v\n%s", tool, arguments, err, output)
@@ -201,22 +189,16 @@ func TestSnapshotUnderLoad(t *testing.T) {
 	writers := startWriters(c, 20)
 	time.Sleep(time.Second)
 	before, err := c.Get(t.Context(), "none")
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	file := filepath.Join(t.TempDir(), "snapshot.db")
 	s.must(t, "snapshot", "save", file)
 	time.Sleep(200 * time.Millisecond)
 	known := writers.end(t)
 
 	var status snapshotStatus
-	if err := json.Unmarshal([]byte(run(t, "etcdutl", "snapshot", "status", file, "-w", "json")), &status); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, json.Unmarshal([]byte(run(t, "etcdutl", "snapshot", "status", file, "-w", "json")), &status))
 	info, err := os.Stat(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	last := known[len(known)-1].revision
 	if status.Revision < before.Header.Revision || status.Revision > last+1 || status.Version != "3.7.0" ||
 		status.TotalSize != info.Size()-32 {
@@ -236,9 +218,7 @@ func TestSnapshotUnderLoad(t *testing.T) {
 	hashes := make([]uint32, 2)
 	for i, server := range []*harness.Server{s.server, restored} {
 		answer, err := client(t, server).HashKV(t.Context(), server.ClientURL, status.Revision)
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 		hashes[i] = answer.Hash
 	}
 	if hashes[0] != hashes[1] {
@@ -256,9 +236,7 @@ func restore(t *testing.T, file string) *harness.Server {
 func checkRestored(t *testing.T, server *harness.Server, state map[string]acked, revision int64) {
 	t.Helper()
 	answer, err := client(t, server).Get(t.Context(), "load/", clientv3.WithPrefix())
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	if answer.Header.Revision != revision {
 		t.Errorf("restored to revision %d, expected %d", answer.Header.Revision, revision)
 	}

@@ -25,9 +25,7 @@ func pairWith(t *testing.T, flags ...string) []*side {
 		if err == nil {
 			err = side.server.AwaitSettled()
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 		sides[i] = side
 	}
 	return sides
@@ -88,9 +86,7 @@ func TestScripts(t *testing.T) {
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
+			harness.Must(t, err)
 			sides := pair(t)
 			lines := strings.Split(string(text), "\n")
 			for i := 0; i < len(lines); i++ {

@@ -91,9 +91,7 @@ func TestDefragmentationFreesTheDisk(t *testing.T) {
 	}
 	file := func() int64 {
 		info, err := os.Stat(filepath.Join(s.server.DataDir, "member", "snap", "db"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 		return info.Size()
 	}
 	if size := s.status(t).Status.DBSize; size < 40<<20 {
@@ -118,9 +116,7 @@ func TestSizeIsTheSameOnEveryStore(t *testing.T) {
 	want := map[string]int64{}
 	for _, kind := range []harness.Kind{harness.Memory, harness.Native, harness.SQLite, harness.Postgres} {
 		s, err := newSide(harness.Start(t, harness.Options{Kind: kind}))
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 		c := client(t, s.server)
 		random := rand.New(rand.NewPCG(seed, 0))
 		check := func(where string) {
@@ -144,12 +140,8 @@ func TestSizeIsTheSameOnEveryStore(t *testing.T) {
 			if kind == harness.Memory || round != 2 {
 				continue
 			}
-			if err := s.server.Restart(); err != nil {
-				t.Fatal(err)
-			}
-			if err := s.server.AwaitSettled(); err != nil {
-				t.Fatal(err)
-			}
+			harness.Must(t, s.server.Restart())
+			harness.Must(t, s.server.AwaitSettled())
 			check("compacted")
 		}
 	}
@@ -173,8 +165,6 @@ func write(t *testing.T, c *clientv3.Client, random *rand.Rand, count int) {
 		default:
 			_, err = c.Do(ctx, put())
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 	}
 }

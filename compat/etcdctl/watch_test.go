@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"keelson/compat/harness"
 )
 
 const lineLimit = 20 * time.Second
@@ -31,9 +33,7 @@ func (s *side) open(t *testing.T, arguments ...string) *stream {
 	}
 	reader, writer := io.Pipe()
 	out.command.Stdout, out.command.Stderr = writer, writer
-	if err := out.command.Start(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, out.command.Start())
 	go func() {
 		defer close(out.lines)
 		for scanner := bufio.NewScanner(reader); scanner.Scan(); {

@@ -18,25 +18,23 @@ import (
 
 func TestWithoutPreVoteAnIsolatedMemberRaisesItsTerm(t *testing.T) {
 	t.Parallel()
-	options := harness.Options{Kind: harness.Native, Dir: t.TempDir(), Flags: []string{"--pre-vote=false"}}
-	members := must(harness.NewCluster(options, 2))(t)
+	members := harness.StartCluster(t, harness.Options{Kind: harness.Native, Flags: []string{"--pre-vote=false"}}, 2)
 	members[0].Kill()
-	defer members[1].Kill()
 	client := connect(t, members[1])
-	term := func() uint64 { return must(client.Status(bounded(t), members[1].ClientURL))(t).RaftTerm }
+	term := func() uint64 { return harness.MustValue(client.Status(bounded(t), members[1].ClientURL))(t).RaftTerm }
 	before := term()
-	await(t, "two elections", func() bool { return term() >= before+2 })
+	harness.Await(t, "two elections", func() bool { return term() >= before+2 })
 }
 
 func TestRaftReadTimeout(t *testing.T) {
 	t.Parallel()
 	server, client := start(t, harness.Native, "--raft-read-timeout=7s")
-	cluster := must(client.Get(bounded(t), "key"))(t).Header.ClusterId
+	cluster := harness.MustValue(client.Get(bounded(t), "key"))(t).Header.ClusterId
 	started := time.Now()
-	conn := must(net.Dial("tcp", strings.TrimPrefix(server.PeerURL, "http://")))(t)
+	conn := harness.MustValue(net.Dial("tcp", strings.TrimPrefix(server.PeerURL, "http://")))(t)
 	defer conn.Close()
-	check(t, conn.SetDeadline(started.Add(timeout)))
-	must(fmt.Fprintf(conn, "POST /raft HTTP/1.1\r\nHost: peer\r\nX-Server-Version: 3.7.4\r\n"+
+	harness.Must(t, conn.SetDeadline(started.Add(timeout)))
+	harness.MustValue(fmt.Fprintf(conn, "POST /raft HTTP/1.1\r\nHost: peer\r\nX-Server-Version: 3.7.4\r\n"+
 		"X-Min-Cluster-Version: 3.0.0\r\nX-Etcd-Cluster-ID: %x\r\nContent-Length: 9\r\n\r\n", cluster))(t)
 	response, err := io.ReadAll(conn)
 	if took := time.Since(started); os.IsTimeout(err) || took < 6*time.Second || len(response) > 0 {
@@ -48,7 +46,7 @@ func TestSnapshotCount(t *testing.T) {
 	t.Parallel()
 	server, client := start(t, harness.Native, "--snapshot-count=10")
 	// By age alone, five checkpoints take twice the timeout.
-	await(t, "five checkpoints", func() bool {
+	harness.Await(t, "five checkpoints", func() bool {
 		overwrite(t, client, 5, "value")
 		return strings.Count(server.Log(), "saved snapshot") >= 5
 	})
@@ -58,10 +56,10 @@ func TestMaxWALs(t *testing.T) {
 	t.Parallel()
 	server, client := start(t, harness.Native, "--max-wals=1")
 	revision := overwrite(t, client, 63, strings.Repeat("x", 1<<20))
-	must(client.Compact(bounded(t), revision))(t)
-	must(client.Defragment(bounded(t), server.ClientURL))(t)
-	await(t, "the removal of the first segment", func() bool {
-		names := must(filepath.Glob(filepath.Join(server.DataDir, "member/wal/*.wal")))(t)
+	harness.MustValue(client.Compact(bounded(t), revision))(t)
+	harness.MustValue(client.Defragment(bounded(t), server.ClientURL))(t)
+	harness.Await(t, "the removal of the first segment", func() bool {
+		names := harness.MustValue(filepath.Glob(filepath.Join(server.DataDir, "member/wal/*.wal")))(t)
 		return len(names) == 1 && strings.HasPrefix(filepath.Base(names[0]), "0000000000000001")
 	})
 	expectRecovery(t, server, revision)
@@ -70,8 +68,8 @@ func TestMaxWALs(t *testing.T) {
 func expectRecovery(t *testing.T, server *harness.Server, revision int64) {
 	t.Helper()
 	server.Kill()
-	check(t, server.Start())
-	if got := must(connect(t, server).Get(bounded(t), "key"))(t).Header.Revision; got != revision {
+	harness.Must(t, server.Start())
+	if got := harness.MustValue(connect(t, server).Get(bounded(t), "key"))(t).Header.Revision; got != revision {
 		t.Fatalf("recovered revision %d, want %d", got, revision)
 	}
 }
@@ -85,7 +83,7 @@ func TestUnsafeNoFsync(t *testing.T) {
 			server := harness.Start(t, harness.Options{Kind: kind,
 				Flags:  []string{fmt.Sprint("--unsafe-no-fsync=", skip)},
 				Before: []string{"strace", "-D", "-f", "-e", "trace=fsync,fdatasync", "-o", trace}})
-			syncs := func() int { return strings.Count(string(must(os.ReadFile(trace))(t)), "sync(") }
+			syncs := func() int { return strings.Count(string(harness.MustValue(os.ReadFile(trace))(t)), "sync(") }
 			before := syncs()
 			revision := overwrite(t, connect(t, server), writes, "value")
 			count, warned := syncs()-before, strings.Contains(server.Log(), "UNSAFE")
@@ -104,7 +102,7 @@ func TestMemoryMlock(t *testing.T) {
 	for _, limit := range [][]string{nil, {"prlimit", "--memlock=65536", "setpriv", "--bounding-set=-ipc_lock", "--inh-caps=-ipc_lock"}} {
 		server := harness.Start(t, harness.Options{Kind: harness.Memory, Flags: []string{"--memory-mlock"}, Before: limit})
 		overwrite(t, connect(t, server), 3, strings.Repeat("x", 1<<20))
-		status := must(os.ReadFile(fmt.Sprintf("/proc/%d/status", server.Pid())))(t)
+		status := harness.MustValue(os.ReadFile(fmt.Sprintf("/proc/%d/status", server.Pid())))(t)
 		locked := regexp.MustCompile(`VmLck:\s+\d{4,} kB`).Match(status)
 		warned := strings.Contains(server.Log(), "cannot lock memory")
 		t.Logf("%v: locked: %t, warned: %t", limit, locked, warned)
@@ -120,7 +118,7 @@ func TestCompactionPausesBetweenBatches(t *testing.T) {
 		_, client := start(t, kind, "--compaction-batch-limit=20", "--compaction-sleep-interval=200ms")
 		revision := overwrite(t, client, 70, "value")
 		started := time.Now()
-		must(client.Compact(bounded(t), revision, clientv3.WithCompactPhysical()))(t)
+		harness.MustValue(client.Compact(bounded(t), revision, clientv3.WithCompactPhysical()))(t)
 		if took := time.Since(started); took < 400*time.Millisecond {
 			t.Errorf("%s: compaction took %s, less than two pauses", kind, took)
 		}
@@ -130,12 +128,12 @@ func TestCompactionPausesBetweenBatches(t *testing.T) {
 func TestPausedCompactionBlocksNothing(t *testing.T) {
 	t.Parallel()
 	server, client := start(t, harness.Native, "--compaction-batch-limit=1", "--compaction-sleep-interval=1h")
-	must(client.Compact(bounded(t), overwrite(t, client, 50, "value")))(t)
+	harness.MustValue(client.Compact(bounded(t), overwrite(t, client, 50, "value")))(t)
 	overwrite(t, client, 20, "value")
-	paused := must(client.HashKV(bounded(t), server.ClientURL, 0))(t).Hash
+	paused := harness.MustValue(client.HashKV(bounded(t), server.ClientURL, 0))(t).Hash
 	server.Flags = nil
-	check(t, server.Restart())
-	if hash := must(connect(t, server).HashKV(bounded(t), server.ClientURL, 0))(t).Hash; hash != paused {
+	harness.Must(t, server.Restart())
+	if hash := harness.MustValue(connect(t, server).HashKV(bounded(t), server.ClientURL, 0))(t).Hash; hash != paused {
 		t.Fatalf("hash %d during the pause, %d after a restart", paused, hash)
 	}
 }

@@ -14,20 +14,20 @@ import (
 
 // startWithEndpoint uses the harness's flags for etcd, because --backend conflicts with --endpoint.
 func startWithEndpoint(t *testing.T, endpoint string, flags ...string) (*harness.Server, *clientv3.Client) {
-	server := harness.Start(t, harness.Options{Kind: harness.Etcd, Binary: must(harness.KeelsonBinary())(t),
+	server := harness.Start(t, harness.Options{Kind: harness.Etcd, Binary: harness.MustValue(harness.KeelsonBinary())(t),
 		Flags: append(flags, "--endpoint="+endpoint)})
 	return server, connect(t, server)
 }
 
 func newDatabase(t *testing.T) (*harness.PostgresServer, string) {
-	postgres := must(harness.SharedPostgres())(t)
-	return postgres, must(postgres.CreateDatabase())(t)
+	postgres := harness.MustValue(harness.SharedPostgres())(t)
+	return postgres, harness.MustValue(postgres.CreateDatabase())(t)
 }
 
 func TestEmulatedVersion(t *testing.T) {
 	t.Parallel()
 	server, client := startWithEndpoint(t, "sqlite", "--emulated-etcd-version=3.5.13")
-	if version := must(client.Status(bounded(t), server.ClientURL))(t).Version; version != "3.5.13" {
+	if version := harness.MustValue(client.Status(bounded(t), server.ClientURL))(t).Version; version != "3.5.13" {
 		t.Fatalf("Status reports %s", version)
 	}
 }
@@ -41,7 +41,7 @@ func TestSlowSQLLog(t *testing.T) {
 		server, client := startWithEndpoint(t, c.endpoint,
 			"--slow-sql-threshold="+c.threshold, "--slow-sql-warning-threshold="+c.warning)
 		overwrite(t, client, 1, "confidential")
-		check(t, server.Stop())
+		harness.Must(t, server.Stop())
 		level := ""
 		if match := regexp.MustCompile(`"level":"(\w+)".*Slow SQL.*append`).FindStringSubmatch(server.Log()); match != nil {
 			level = match[1]
@@ -58,13 +58,13 @@ func TestConnectionLifetime(t *testing.T) {
 	_, client := startWithEndpoint(t, url, "--datastore-connection-max-lifetime=500ms")
 	query := func(sql string) string {
 		overwrite(t, client, 5, "value")
-		must(client.Get(bounded(t), "key"))(t)
-		return strings.TrimSpace(must(postgres.Exec(harness.DatabaseOf(url), sql))(t))
+		harness.MustValue(client.Get(bounded(t), "key"))(t)
+		return strings.TrimSpace(harness.MustValue(postgres.Exec(harness.DatabaseOf(url), sql))(t))
 	}
 	const count = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'keelson'"
-	await(t, "four connections", func() bool { return query(count) == "4" })
+	harness.Await(t, "four connections", func() bool { return query(count) == "4" })
 	older := fmt.Sprintf("%s AND backend_start < '%s'", count, query("SELECT now()"))
-	await(t, "their replacement", func() bool { return query(older) == "0" })
+	harness.Await(t, "their replacement", func() bool { return query(older) == "0" })
 }
 
 func TestPollInterval(t *testing.T) {
@@ -72,7 +72,7 @@ func TestPollInterval(t *testing.T) {
 	_, url := newDatabase(t)
 	server, _ := startWithEndpoint(t, url, "--datastore-poll-interval=1ms", "--slow-sql-threshold=1ns")
 	// The default interval allows far fewer within the timeout.
-	await(t, "300 polls", func() bool { return strings.Count(server.Log(), "log_head") >= 300 })
+	harness.Await(t, "300 polls", func() bool { return strings.Count(server.Log(), "log_head") >= 300 })
 }
 
 func TestKineCompaction(t *testing.T) {
@@ -80,9 +80,9 @@ func TestKineCompaction(t *testing.T) {
 	server, client := startWithEndpoint(t, "sqlite",
 		"--compact-interval=200ms", "--compact-interval-jitter=50", "--compact-min-retain=10")
 	oldest := overwrite(t, client, 30, "value") - 10
-	check(t, server.AwaitLog(fmt.Sprintf(`completed auto periodic compaction","revision":%d,`, oldest), timeout))
-	must(client.Get(bounded(t), "key", clientv3.WithRev(oldest)))(t)
-	period := must(time.ParseDuration(regexp.MustCompile(`"compact-period":"(.*?)"`).FindStringSubmatch(server.Log())[1]))(t)
+	harness.Must(t, server.AwaitLog(fmt.Sprintf(`completed auto periodic compaction","revision":%d,`, oldest), harness.Timeout))
+	harness.MustValue(client.Get(bounded(t), "key", clientv3.WithRev(oldest)))(t)
+	period := harness.MustValue(time.ParseDuration(regexp.MustCompile(`"compact-period":"(.*?)"`).FindStringSubmatch(server.Log())[1]))(t)
 	if jitter := (period - 200*time.Millisecond).Abs(); jitter == 0 || jitter > 100*time.Millisecond {
 		t.Errorf("the period is %s", period)
 	}
@@ -93,7 +93,7 @@ func TestCompactBatchSize(t *testing.T) {
 	_, client := startWithEndpoint(t, "sqlite", "--compact-batch-size=20", "--compaction-sleep-interval=300ms")
 	revision := overwrite(t, client, 30, "value")
 	started := time.Now()
-	must(client.Compact(bounded(t), revision, clientv3.WithCompactPhysical()))(t)
+	harness.MustValue(client.Compact(bounded(t), revision, clientv3.WithCompactPhysical()))(t)
 	if took := time.Since(started); took < 300*time.Millisecond {
 		t.Errorf("compaction took %s, less than one pause", took)
 	}
@@ -105,7 +105,7 @@ func TestUnescapedPasswordsAreNotShown(t *testing.T) {
 	postgres, _ := newDatabase(t)
 	socket := strings.ReplaceAll(t.TempDir(), "/", "%2F")
 	for _, url := range []string{postgres.URL("s3cret@h"), "postgres://u:p@" + socket + "s3cret/x@h", "password=a s3cret"} {
-		server := must(harness.Prepare(harness.Options{Kind: harness.Postgres, Dir: t.TempDir(), Database: url}))(t)
+		server := harness.MustValue(harness.Prepare(harness.Options{Kind: harness.Postgres, Dir: t.TempDir(), Database: url}))(t)
 		err := server.Start()
 		server.Kill()
 		output, _ := run(t, server.Binary, "migrate", "--from=postgres:"+url, "--to=snapshot:out")

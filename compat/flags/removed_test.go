@@ -13,7 +13,7 @@ import (
 func TestEveryFlagOfOlderEtcdIsKnown(t *testing.T) {
 	t.Parallel()
 	flagsOf := func(binary string) (names []string) {
-		help := must(run(t, binary, "--help"))(t)
+		help := harness.MustValue(run(t, binary, "--help"))(t)
 		for _, match := range regexp.MustCompile(`(?m)^ {1,4}(--[\w-]+)`).FindAllStringSubmatch(help, -1) {
 			names = append(names, match[1])
 		}
@@ -22,9 +22,9 @@ func TestEveryFlagOfOlderEtcdIsKnown(t *testing.T) {
 		}
 		return names
 	}
-	known := flagsOf(must(harness.KeelsonBinary())(t))
+	known := flagsOf(harness.MustValue(harness.KeelsonBinary())(t))
 	for _, tool := range []string{"etcd-3.5", "etcd-3.6"} {
-		for _, name := range flagsOf(must(harness.Tool(tool))(t)) {
+		for _, name := range flagsOf(harness.MustValue(harness.Tool(tool))(t)) {
 			if !slices.Contains(known, name) {
 				t.Errorf("%s of %s is unknown", name, tool)
 			}
@@ -39,14 +39,14 @@ func TestConflictsAreThoseOfEtcd36(t *testing.T) {
 		{"--experimental-initial-corrupt-check", "--feature-gates=InitialCorruptCheck=false"},
 	} {
 		refusal := func(binary string) string {
-			server := must(harness.Prepare(harness.Options{Kind: harness.Etcd, Binary: binary, Dir: t.TempDir(), Flags: flags}))(t)
+			server := harness.MustValue(harness.Prepare(harness.Options{Kind: harness.Etcd, Binary: binary, Dir: t.TempDir(), Flags: flags}))(t)
 			defer server.Kill()
 			if server.Start() == nil {
 				t.Fatalf("%s started with %v", binary, flags)
 			}
 			return regexp.MustCompile(`"error":".*?"`).FindString(server.Log())
 		}
-		got, want := refusal(must(harness.KeelsonBinary())(t)), refusal(must(harness.Tool("etcd-3.6"))(t))
+		got, want := refusal(harness.MustValue(harness.KeelsonBinary())(t)), refusal(harness.MustValue(harness.Tool("etcd-3.6"))(t))
 		if got != want || want == "" {
 			t.Errorf("%v: got %s, want %s", flags, got, want)
 		}
@@ -55,13 +55,13 @@ func TestConflictsAreThoseOfEtcd36(t *testing.T) {
 
 func TestKubeadmCommandLines(t *testing.T) {
 	t.Parallel()
-	files := must(harness.NewTLS(t.TempDir()))(t)
+	files := harness.MustValue(harness.NewTLS(t.TempDir()))(t)
 	files.ClientAuth = true
 	for warnings, flags := range map[int][]string{
 		2: {"--experimental-initial-corrupt-check=true", "--experimental-watch-progress-notify-interval=5s"},
 		0: {"--feature-gates=InitialCorruptCheck=true", "--watch-progress-notify-interval=5s"},
 	} {
-		metrics := fmt.Sprint("--listen-metrics-urls=http://127.0.0.1:", must(harness.FreePort())(t))
+		metrics := fmt.Sprint("--listen-metrics-urls=http://127.0.0.1:", harness.MustValue(harness.FreePort())(t))
 		server := harness.Start(t, harness.Options{Kind: harness.Native, TLS: files,
 			Flags: slices.Concat(flags, files.PeerFlags(), []string{metrics, "--snapshot-count=10000"})})
 		overwrite(t, connect(t, server), 1, "value")

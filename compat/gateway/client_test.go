@@ -10,12 +10,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"keelson/compat/harness"
 )
 
-const timeout = 2 * time.Minute
+const timeout = harness.Timeout
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
@@ -30,7 +29,7 @@ func start(t *testing.T, options harness.Options) *client {
 	t.Helper()
 	options.Flags = append([]string{"--bcrypt-cost=4"}, options.Flags...)
 	server := harness.Start(t, options)
-	check(t, server.AwaitSettled())
+	harness.Must(t, server.AwaitSettled())
 	transport := &http.Transport{}
 	t.Cleanup(transport.CloseIdleConnections)
 	return &client{t, server, server.ClientURL, &http.Client{Transport: transport, Timeout: timeout}}
@@ -45,26 +44,10 @@ func onBoth(t *testing.T, options harness.Options, test func(*testing.T, *client
 	}
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func equal[T comparable](t *testing.T, what string, got, want T) {
 	t.Helper()
 	if got != want {
 		t.Errorf("%s:\n got %.2000s\nwant %.2000s", what, fmt.Sprint(got), fmt.Sprint(want))
-	}
-}
-
-func eventually(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	for end := time.Now().Add(timeout); !condition(); time.Sleep(200 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
 	}
 }
 
@@ -74,14 +57,14 @@ func encode(text string) string { return base64.StdEncoding.EncodeToString([]byt
 func (c *client) open(method, path string, body io.Reader, headers ...string) *http.Response {
 	c.t.Helper()
 	request, err := http.NewRequestWithContext(c.t.Context(), method, c.url+path, body)
-	check(c.t, err)
+	harness.Must(c.t, err)
 	for _, header := range headers {
 		name, value, _ := strings.Cut(header, ": ")
 		request.Header.Set(name, value)
 	}
 	request.Host = request.Header.Get("Host")
 	response, err := c.http.Do(request)
-	check(c.t, err)
+	harness.Must(c.t, err)
 	return response
 }
 
@@ -123,16 +106,16 @@ func (c *client) enableAuth() string {
 
 func (c *client) awaitMetric(line string) {
 	c.t.Helper()
-	eventually(c.t, line, func() bool {
+	harness.Await(c.t, line, func() bool {
 		metrics, err := c.server.Metrics()
-		check(c.t, err)
+		harness.Must(c.t, err)
 		return strings.Contains(metrics, "\n"+line+"\n")
 	})
 }
 
 func next(t *testing.T, stream *json.Decoder) (message any) {
 	t.Helper()
-	check(t, stream.Decode(&message))
+	harness.Must(t, stream.Decode(&message))
 	return message
 }
 

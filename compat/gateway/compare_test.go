@@ -44,7 +44,7 @@ func masked(value any, names []string) any {
 
 func (r *recorder) note(request string, response any, mask ...string) {
 	text, err := json.Marshal(masked(response, slices.Concat(mask, serverSpecific)))
-	check(r.t, err)
+	harness.Must(r.t, err)
 	r.requests = append(r.requests, fmt.Sprintf("%.200s", request))
 	r.responses = append(r.responses, string(text))
 }
@@ -176,7 +176,7 @@ func httpForms(r *recorder) {
 	// The form of etcd's error body depends on whether its gRPC call began before the deadline.
 	expired := r.post("/v3/watch", "", "Grpc-Timeout: 50m")
 	r.note("watch timeout", expired.StatusCode)
-	check(r.t, expired.Body.Close())
+	harness.Must(r.t, expired.Body.Close())
 }
 
 func authRoutes(r *recorder) {

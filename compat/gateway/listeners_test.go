@@ -18,20 +18,20 @@ const status = "/v3/maintenance/status"
 
 func newTLS(t *testing.T) *harness.TLS {
 	files, err := harness.NewTLS(t.TempDir())
-	check(t, err)
+	harness.Must(t, err)
 	files.ClientAuth = true
 	return files
 }
 
 func (c *client) useTLS(http2 bool) {
 	config, err := c.server.TLS.ClientConfig(true)
-	check(c.t, err)
+	harness.Must(c.t, err)
 	c.http = &http.Client{Transport: &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: http2}, Timeout: timeout}
 }
 
 func freeAddress(t *testing.T) string {
 	port, err := harness.FreePort()
-	check(t, err)
+	harness.Must(t, err)
 	return fmt.Sprintf("127.0.0.1:%d", port)
 }
 
@@ -48,7 +48,7 @@ func TestHTTP2AndClientCertificates(t *testing.T) {
 		c.put("a", value)
 		equal(t, "event", field(next(t, watch), "result.events.0.kv.value"), encode(value))
 		_, err := io.WriteString(writer, `{"cancel_request":{}}`)
-		check(t, err)
+		harness.Must(t, err)
 		equal(t, "canceled", field(next(t, watch), "result.canceled"), "true")
 		equal(t, "timeout", c.post("/v3/watch", "", "Grpc-Timeout: 50m").StatusCode, 504)
 
@@ -58,7 +58,7 @@ func TestHTTP2AndClientCertificates(t *testing.T) {
 		for _, path := range []string{"/v3/kv/range", "/v3beta/kv/range"} {
 			response = c.post(path, `{"key":"YQ=="}`)
 			body, err := io.ReadAll(response.Body)
-			check(t, err)
+			harness.Must(t, err)
 			equal(t, path, fmt.Sprintf("%d %s", response.StatusCode, body),
 				"400 CommonName of client sending a request against gateway will be ignored and not used as expected\n")
 		}
@@ -69,17 +69,17 @@ func TestHTTP10(t *testing.T) {
 	onBoth(t, harness.Options{}, func(t *testing.T, c *client) {
 		for path, id := range map[string]string{"timetolive": "ID", "keepalive": "result.ID"} {
 			conn, err := net.Dial("tcp", c.server.Address())
-			check(t, err)
-			check(t, conn.SetDeadline(time.Now().Add(timeout)))
+			harness.Must(t, err)
+			harness.Must(t, conn.SetDeadline(time.Now().Add(timeout)))
 			_, err = fmt.Fprintf(conn, "POST /v3/lease/%s HTTP/1.0\r\nContent-Length: 8\r\n\r\n{\"ID\":5}", path)
-			check(t, err)
+			harness.Must(t, err)
 			response, err := http.ReadResponse(bufio.NewReader(conn), nil)
-			check(t, err)
+			harness.Must(t, err)
 			equal(t, "transfer encodings", len(response.TransferEncoding), 0)
 			stream := json.NewDecoder(response.Body)
 			equal(t, path, field(next(t, stream), id), "5")
 			equal(t, "end", stream.Decode(new(any)), io.EOF)
-			check(t, conn.Close())
+			harness.Must(t, conn.Close())
 		}
 	})
 }

@@ -49,7 +49,7 @@ func run(t *testing.T, program string, arguments ...string) {
 func patroniFolder(t *testing.T) string {
 	run(t, filepath.Join(harness.Root(), "compat/tools/patroni/install"))
 	folder, err := os.MkdirTemp("", "keelson-patroni-")
-	check(t, err)
+	harness.Must(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(folder) })
 	run(t, "cp", "-a", filepath.Join(harness.Root(), "compat/bin/patroni"), filepath.Join(folder, "venv"))
 	if os.Getuid() == 0 {
@@ -65,7 +65,7 @@ type patroniNode struct {
 
 func startPatroni(t *testing.T, folder, name, store string) *patroniNode {
 	bin, err := harness.PostgresBin()
-	check(t, err)
+	harness.Must(t, err)
 	node := &patroniNode{address: freeAddress(t), data: filepath.Join(folder, name), bin: bin}
 	config := strings.NewReplacer("$name", name, "$rest", freeAddress(t), "$store", store, "$address", node.address,
 		"$bin", bin, "$data", node.data).Replace(patroniConfig)
@@ -77,7 +77,7 @@ func startPatroni(t *testing.T, folder, name, store string) *patroniNode {
 	command = append(command, "env", "--ignore-environment", "--chdir="+folder, "PATH=/usr/bin:/bin",
 		"PATRONI_CONFIGURATION="+config, filepath.Join(folder, "venv/bin/python"), "-m", "patroni")
 	node.daemon, err = harness.StartDaemon(command, node.data+".log")
-	check(t, err)
+	harness.Must(t, err)
 	t.Cleanup(func() {
 		node.crash()
 		if log, err := os.ReadFile(node.data + ".log"); err == nil && t.Failed() {
@@ -106,7 +106,7 @@ func (n *patroniNode) crash() {
 // await repeats a statement until it prints want.
 func (n *patroniNode) await(t *testing.T, statement, want string) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("%q prints %q", statement, want), func() bool {
+	harness.Await(t, fmt.Sprintf("%q prints %q", statement, want), func() bool {
 		output, err := exec.Command(filepath.Join(n.bin, "psql"), "-XAtc", statement,
 			"postgres://postgres:secret@"+n.address+"/postgres?connect_timeout=10").Output()
 		if err != nil {
@@ -137,14 +137,14 @@ func TestPatroniFailsOver(t *testing.T) {
 			}
 
 			first := startPatroni(t, folder, "first", c.server.Address())
-			eventually(t, "the first node leads", func() bool { return leader() == encode("first") })
+			harness.Await(t, "the first node leads", func() bool { return leader() == encode("first") })
 			second := startPatroni(t, folder, "second", c.server.Address())
 			first.await(t, "SELECT state FROM pg_stat_replication", "streaming")
 			first.await(t, "CREATE TABLE numbers AS SELECT 1 AS n", "SELECT 1")
 			second.await(t, "SELECT n, pg_is_in_recovery() FROM numbers", "1|t")
 
 			first.crash()
-			eventually(t, "the second node leads", func() bool { return leader() == encode("second") })
+			harness.Await(t, "the second node leads", func() bool { return leader() == encode("second") })
 			second.await(t, "INSERT INTO numbers VALUES (2)", "INSERT 0 1")
 			second.await(t, "SELECT sum(n) FROM numbers", "3")
 		})

@@ -22,7 +22,7 @@ func checkSnapshot(t *testing.T, c *client) {
 	var file []byte
 	for stream := c.stream("/v3/maintenance/snapshot", ""); stream.More(); {
 		var message struct{ Result struct{ Blob []byte } }
-		check(t, stream.Decode(&message))
+		harness.Must(t, stream.Decode(&message))
 		file = append(file, message.Result.Blob...)
 	}
 	end := len(file) - sha256.Size
@@ -34,24 +34,24 @@ func checkSnapshot(t *testing.T, c *client) {
 // watchSocket opens a WebSocket, requests a watch, and returns the first response.
 func (c *client) watchSocket(cookie string, protocols ...string) (*websocket.Conn, any) {
 	config, err := websocket.NewConfig("ws"+strings.TrimPrefix(c.url, "http")+"/v3/watch", c.url)
-	check(c.t, err)
+	harness.Must(c.t, err)
 	config.Protocol = protocols
 	config.Header.Set("Cookie", cookie)
 	if c.server.TLS != nil {
 		config.TlsConfig, err = c.server.TLS.ClientConfig(true)
-		check(c.t, err)
+		harness.Must(c.t, err)
 	}
 	socket, err := websocket.DialConfig(config)
-	check(c.t, err)
+	harness.Must(c.t, err)
 	c.t.Cleanup(func() { _ = socket.Close() })
-	check(c.t, socket.SetDeadline(time.Now().Add(timeout)))
-	check(c.t, websocket.Message.Send(socket, watchA))
+	harness.Must(c.t, socket.SetDeadline(time.Now().Add(timeout)))
+	harness.Must(c.t, websocket.Message.Send(socket, watchA))
 	return socket, receive(c.t, socket)
 }
 
 func receive(t *testing.T, socket *websocket.Conn) (message any) {
 	t.Helper()
-	check(t, websocket.JSON.Receive(socket, &message))
+	harness.Must(t, websocket.JSON.Receive(socket, &message))
 	return message
 }
 
@@ -62,7 +62,7 @@ func TestWebSocket(t *testing.T) {
 		value := strings.Repeat("v", 100_000)
 		c.put("a", value)
 		equal(t, "event", field(receive(t, socket), "result.events.0.kv.value"), encode(value))
-		check(t, websocket.Message.Send(socket, []byte(`{"cancel_request":{}}`)))
+		harness.Must(t, websocket.Message.Send(socket, []byte(`{"cancel_request":{}}`)))
 		equal(t, "canceled", field(receive(t, socket), "result.canceled"), "true")
 
 		token := c.enableAuth()
@@ -118,7 +118,7 @@ func TestCallsEndWhenTheClientLeaves(t *testing.T) {
 	onBoth(t, harness.Options{}, func(t *testing.T, c *client) {
 		watch := c.post("/v3/watch", watchA)
 		c.awaitMetric("etcd_debugging_mvcc_watcher_total 1")
-		check(t, watch.Body.Close())
+		harness.Must(t, watch.Body.Close())
 		c.awaitMetric("etcd_debugging_mvcc_watcher_total 0")
 
 		c.call("/v3/lease/grant", `{"ID":1,"TTL":600}`)
@@ -127,16 +127,16 @@ func TestCallsEndWhenTheClientLeaves(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		request, err := http.NewRequestWithContext(ctx, "POST", c.url+"/v3/lock/lock", strings.NewReader(`{"name":"bA==","lease":2}`))
-		check(t, err)
+		harness.Must(t, err)
 		go func() { _, _ = c.http.Do(request) }()
 		waits := func() bool { return field(c.call("/v3/kv/range", `{"key":"`+encode("l/2")+`"}`), "count") == "1" }
-		eventually(t, "the second client waits", waits)
+		harness.Await(t, "the second client waits", waits)
 		// etcd leaves the key behind unless the waiter has begun to watch.
 		if c.server.Kind == harness.Etcd {
 			c.awaitMetric("etcd_debugging_mvcc_watcher_total 1")
 		}
 		cancel()
-		eventually(t, "its key is deleted", func() bool { return !waits() })
+		harness.Await(t, "its key is deleted", func() bool { return !waits() })
 	})
 }
 
@@ -164,7 +164,7 @@ func TestShutdownEndsStreams(t *testing.T) {
 		next(t, stream)
 		streams = append(streams, stream)
 	}
-	check(t, c.server.Stop())
+	harness.Must(t, c.server.Stop())
 	for _, stream := range streams {
 		equal(t, "last message", field(next(t, stream), "error.message"), "etcdserver: server stopped")
 		equal(t, "end", stream.Decode(new(any)), io.EOF)

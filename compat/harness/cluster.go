@@ -6,46 +6,93 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// NewCluster starts `size` servers as the members of one new cluster, in folders of their own below options.Dir.
-// The first one leads when it returns.
-func NewCluster(options Options, size int) ([]*Server, error) {
-	return newCluster(options, size, func(*Server) {})
+// MemberOption changes member i of a new cluster after its ports are chosen, and before its name and peer URL are used.
+type MemberOption func(i int, member *Server) error
+
+// WithKinds gives member i the kind kinds[i].
+func WithKinds(kinds ...Kind) MemberOption {
+	return func(i int, m *Server) (err error) {
+		m.Kind = kinds[i]
+		m.LogFile = filepath.Join(m.Dir, string(m.Kind)+".log")
+		m.Binary, err = serverBinary(m.Kind)
+		return err
+	}
 }
 
-// newCluster lets `adjust` change each prepared member before its peer URL is used.
-func newCluster(options Options, size int, adjust func(*Server)) ([]*Server, error) {
+// WithPeerTLS makes the peer URL https. `flags` say where the certificates come from.
+func WithPeerTLS(flags ...string) MemberOption {
+	return func(_ int, m *Server) error {
+		m.PeerURL = strings.Replace(m.PeerURL, "http://", "https://", 1)
+		m.Flags = slices.Concat(flags, m.Flags)
+		return nil
+	}
+}
+
+// InitialCluster is the value of --initial-cluster for these members.
+func InitialCluster(members []*Server) string {
+	var peers []string
+	for _, m := range members {
+		peers = append(peers, m.Name+"="+m.PeerURL)
+	}
+	return strings.Join(peers, ",")
+}
+
+// StartAll starts servers concurrently, because a member is not ready before it has a quorum.
+func StartAll(servers ...*Server) error {
+	errs := make([]error, len(servers))
+	var group sync.WaitGroup
+	for i, s := range servers {
+		group.Go(func() { errs[i] = s.Start() })
+	}
+	group.Wait()
+	return errors.Join(errs...)
+}
+
+// NewMutualTLSCluster is NewCluster with certificates required of clients and of peers, as kubeadm sets etcd up.
+// It writes a new certificate authority to options.Dir. `size` may be 1.
+func NewMutualTLSCluster(options Options, size int) ([]*Server, error) {
+	files, err := NewTLS(options.Dir)
+	if err != nil {
+		return nil, err
+	}
+	files.ClientAuth = true
+	options.TLS = files
+	return NewCluster(options, size, WithPeerTLS(files.PeerFlags()...))
+}
+
+// NewCluster starts `size` servers as the members of one new cluster, in folders of their own below options.Dir.
+// The first one leads when it returns.
+func NewCluster(options Options, size int, each ...MemberOption) ([]*Server, error) {
 	members := make([]*Server, size)
-	var named []string
 	for i := range members {
 		one := options
-		one.Name = fmt.Sprintf("m%d", i+1)
+		one.Name, one.Flags = fmt.Sprintf("m%d", i+1), slices.Clone(options.Flags)
 		one.Dir = filepath.Join(options.Dir, one.Name)
 		err := os.Mkdir(one.Dir, 0o700)
 		if err == nil {
 			members[i], err = Prepare(one)
 		}
+		for _, option := range each {
+			if err == nil {
+				err = option(i, members[i])
+			}
+		}
 		if err != nil {
 			return nil, err
 		}
-		adjust(members[i])
-		named = append(named, one.Name+"="+members[i].PeerURL)
 	}
-	started := make(chan error)
 	for _, m := range members {
-		m.Flags = append(append([]string{}, m.Flags...), "--initial-cluster="+strings.Join(named, ","))
-		go func() { started <- m.Start() }()
+		m.Flags = append(m.Flags, "--initial-cluster="+InitialCluster(members))
 	}
-	var errs []error
-	for range members {
-		errs = append(errs, <-started)
-	}
-	leader, err := 0, errors.Join(errs...)
+	leader, err := 0, StartAll(members...)
 	if err == nil {
 		leader, err = AwaitLeader(members, members[0].ReadyTimeout)
 	}
@@ -70,12 +117,12 @@ func AwaitLeader(members []*Server, limit time.Duration) (int, error) {
 		}
 		defer clients[i].Close()
 	}
-	for end := time.Now().Add(limit); ; time.Sleep(20 * time.Millisecond) {
-		leader, err := agreedLeader(members, clients)
-		if err == nil || time.Now().After(end) {
-			return leader, err
-		}
-	}
+	var leader int
+	err := Poll(limit, func() (err error) {
+		leader, err = agreedLeader(members, clients)
+		return err
+	})
+	return leader, err
 }
 
 func agreedLeader(members []*Server, clients []*clientv3.Client) (int, error) {

@@ -5,7 +5,6 @@ import (
 	"os"
 	"slices"
 	"testing"
-	"time"
 )
 
 // ColdValues tells whether KEELSON_COLD_VALUES is set and this server can evict values. It then runs without a value
@@ -17,15 +16,13 @@ func (s *Server) ColdValues() bool {
 // AwaitEviction waits until a server with --value-cache-bytes=1 has evicted all but that byte. Nobody may write
 // meanwhile.
 func (s *Server) AwaitEviction() error {
-	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+	return Poll(Timeout, func() error {
 		cached, err := s.Metric("keelson_value_cache_bytes")
-		if err != nil || cached <= 1 {
-			return err
+		if err != nil {
+			return Permanent(err)
 		}
-		if time.Now().After(end) {
-			return fmt.Errorf("harness: %s still caches %.0f bytes of values after a minute", s.Kind, cached)
-		}
-	}
+		return Expect(cached <= 1, "harness: %s still caches %.0f bytes of values", s.Kind, cached)
+	})
 }
 
 // EvictIfCold is AwaitEviction with ColdValues, and does nothing otherwise. Without it, a read that closely follows

@@ -30,6 +30,16 @@ func (d *Daemon) Exited() <-chan struct{} { return d.process.done }
 // Ending tells how it ended, once it has.
 func (d *Daemon) Ending() string { return d.process.command.ProcessState.String() }
 
+// Err is nil while it runs, and then says how it ended.
+func (d *Daemon) Err() error {
+	select {
+	case <-d.Exited():
+		return fmt.Errorf("%s has ended: %s", d.process.command.Path, d.Ending())
+	default:
+		return nil
+	}
+}
+
 // Stop asks it to end; after `limit` it is killed, which is an error.
 func (d *Daemon) Stop(limit time.Duration) error {
 	d.process.signal(syscall.SIGTERM)

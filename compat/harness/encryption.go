@@ -37,14 +37,10 @@ func (s *Server) Encryption(command string, flags ...string) (string, error) {
 
 // AwaitOnlyKey waits until re-encryption is complete and the status shows this key of WriteEncryptionConfig alone.
 func (s *Server) AwaitOnlyKey(name string, timeout time.Duration) error {
-	for end := time.Now().Add(timeout); ; time.Sleep(300 * time.Millisecond) {
+	return Poll(timeout, func() error {
 		report, err := s.Encryption("status", "-w", "json")
 		uses := strings.Count(report, `"key":"secretbox/`+name+"/")
-		if err == nil && uses > 0 && uses == strings.Count(report, `"key":`) && strings.Contains(report, `"conforms":true`) {
-			return nil
-		}
-		if time.Now().After(end) {
-			return fmt.Errorf("%s does not use %s alone after %s: %s", s.Name, name, timeout, report)
-		}
-	}
+		alone := err == nil && uses > 0 && uses == strings.Count(report, `"key":`)
+		return Expect(alone && strings.Contains(report, `"conforms":true`), "%s does not use %s alone: %s", s.Name, name, report)
+	})
 }

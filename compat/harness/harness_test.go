@@ -17,15 +17,11 @@ func TestServerKeepsItsDataOverStopAndKill(t *testing.T) {
 		func() error { s.Kill(); return s.Start() },
 	} {
 		client, err := s.Client()
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		if _, err := client.Put(context.Background(), "key", strings.Repeat("x", i+1)); err != nil {
 			t.Fatal(err)
 		}
-		if err := restart(); err != nil {
-			t.Fatal(err)
-		}
+		Must(t, restart())
 		answer, err := client.Get(context.Background(), "key")
 		if err != nil || len(answer.Kvs) != 1 || len(answer.Kvs[0].Value) != i+1 {
 			t.Fatalf("after restart %d: %v %v", i, answer, err)
@@ -39,15 +35,11 @@ func TestServerKeepsItsDataOverStopAndKill(t *testing.T) {
 
 func TestTLS(t *testing.T) {
 	certs, err := NewTLS(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	certs.ClientAuth = true
 	s := Start(t, Options{Kind: Etcd, TLS: certs})
 	client, err := s.Client()
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	defer client.Close()
 	if _, err := client.Put(context.Background(), "key", "value"); err != nil {
 		t.Fatal(err)
@@ -67,9 +59,7 @@ func TestAMissingToolIsAnError(t *testing.T) {
 		t.Fatal("no error")
 	}
 	plain := filepath.Join(t.TempDir(), "keelson")
-	if err := os.WriteFile(plain, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	Must(t, os.WriteFile(plain, nil, 0o600))
 	t.Setenv("KEELSON_BIN", plain)
 	if _, err := KeelsonBinary(); err == nil {
 		t.Fatal("no error")

@@ -12,29 +12,23 @@ import (
 
 // TestLinesHoldEachWay has a process dial this one through a gate: it says "tick" all the time, and repeats what it hears.
 func TestLinesHoldEachWay(t *testing.T) {
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	listener, port, err := listenOnFreePort()
-	must(err)
+	Must(t, err)
 	defer listener.Close()
 	lines := NewLines()
 	defer lines.Close()
 	here, other := &Server{PeerURL: fmt.Sprintf("http://127.0.0.1:%d", port)}, &Server{PeerURL: "http://127.0.0.1:1"}
 	here.pid.Store(int64(os.Getpid()))
-	must(lines.Connect(here))
-	must(lines.Connect(other))
+	Must(t, lines.Connect(here))
+	Must(t, lines.Connect(other))
 	gate := here.PeerURL[strings.LastIndex(here.PeerURL, ":")+1:]
 	daemon, err := StartDaemon([]string{"bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/" + gate +
 		"; while sleep 0.02; do echo tick >&3; done & while read -r line <&3; do echo $line >&3; done"}, filepath.Join(t.TempDir(), "log"))
-	must(err)
+	Must(t, err)
 	defer daemon.Kill()
 	other.pid.Store(int64(daemon.Pid()))
 	conn, err := listener.Accept()
-	must(err)
+	Must(t, err)
 	defer conn.Close()
 	heard := make(chan string)
 	go func() {
@@ -55,7 +49,7 @@ func TestLinesHoldEachWay(t *testing.T) {
 	say := func(word string) {
 		t.Helper()
 		_, err := fmt.Fprintln(conn, word)
-		must(err)
+		Must(t, err)
 	}
 	say("first")
 	hears("first")

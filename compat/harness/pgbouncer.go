@@ -30,9 +30,7 @@ func (p *Pooler) Resume() { p.process.signal(syscall.SIGUSR2) }
 func StartPgBouncer(t testing.TB, p *PostgresServer, mode string, servers int) *Pooler {
 	t.Helper()
 	pooler, err := startPgBouncer(t, p, mode, servers)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return pooler
 }
 
@@ -81,7 +79,7 @@ func startPgBouncer(t testing.TB, p *PostgresServer, mode string, servers int) (
 		_ = pooler.command.Process.Kill()
 		pooler.ended(5 * time.Second)
 	})
-	if err := pooler.waitFor("process up", 10*time.Second); err != nil {
+	if err := pooler.waitFor("process up", Timeout); err != nil {
 		text, _ := os.ReadFile(log)
 		return nil, fmt.Errorf("harness: PgBouncer: %w\n%s", err, text)
 	}

@@ -164,7 +164,7 @@ func (p *PostgresServer) Start() error {
 		return err
 	}
 	p.process = started
-	if err := started.waitFor(postgresReady, 60*time.Second); err != nil {
+	if err := started.waitFor(postgresReady, Timeout); err != nil {
 		p.Kill()
 		return fmt.Errorf("harness: PostgreSQL: %w\n%s", err, p.LogTail(3000))
 	}
@@ -276,9 +276,7 @@ func (p *PostgresServer) Kill() {
 	p.process.ended(20 * time.Second)
 	p.process = nil
 	for _, pid := range children { // they hold the shared memory, without which no new one starts
-		for end := time.Now().Add(5 * time.Second); time.Now().Before(end) && alive(pid); {
-			time.Sleep(time.Millisecond)
-		}
+		_ = Poll(Timeout, func() error { return Expect(!alive(pid), "alive") }) // if one stays, the next Start fails
 	}
 }
 

@@ -14,20 +14,13 @@ func psqlVia(p *PostgresServer, port int, database, sql string) (string, error) 
 	return p.execURL(p.URLVia(port, database), sql)
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestPostgresKeepsItsDataOverStopKillAndPause(t *testing.T) {
 	p := StartPostgres(t)
 	url, err := p.CreateDatabase()
-	must(t, err)
+	Must(t, err)
 	name := DatabaseOf(url)
 	_, err = p.execURL(url, "CREATE TABLE t (n int); INSERT INTO t VALUES (0)")
-	must(t, err)
+	Must(t, err)
 	for i, again := range []func() error{
 		p.Restart,
 		func() error { p.Kill(); return p.Start() },
@@ -37,9 +30,9 @@ func TestPostgresKeepsItsDataOverStopKillAndPause(t *testing.T) {
 			return nil
 		},
 	} {
-		must(t, again())
+		Must(t, again())
 		_, err := p.execURL(url, "UPDATE t SET n = n + 1")
-		must(t, err)
+		Must(t, err)
 		if got, err := p.Exec(name, "SELECT n FROM t"); err != nil || got != []string{"1", "2", "3"}[i] {
 			t.Fatalf("round %d: %q %v", i, got, err)
 		}
@@ -55,8 +48,8 @@ func TestTheNewestPostgresServerIsChosen(t *testing.T) {
 		t.Errorf("without a server: %v", err)
 	}
 	for _, file := range []string{"9.6/bin/postgres", "15/bin/postgres", "17/bin/postgres", "18/bin/psql"} {
-		must(t, os.MkdirAll(filepath.Join(root, filepath.Dir(file)), 0o700))
-		must(t, os.WriteFile(filepath.Join(root, file), nil, 0o700))
+		Must(t, os.MkdirAll(filepath.Join(root, filepath.Dir(file)), 0o700))
+		Must(t, os.WriteFile(filepath.Join(root, file), nil, 0o700))
 	}
 	if got, err := newestPostgres(root); err != nil || got != filepath.Join(root, "17/bin") {
 		t.Errorf("got %q, %v", got, err)
@@ -65,9 +58,9 @@ func TestTheNewestPostgresServerIsChosen(t *testing.T) {
 
 func TestSharedPostgresGivesEachItsDatabase(t *testing.T) {
 	one, err := sharedDatabase()
-	must(t, err)
+	Must(t, err)
 	two, err := sharedDatabase()
-	must(t, err)
+	Must(t, err)
 	if one == two {
 		t.Fatalf("both are %s", one)
 	}
@@ -77,11 +70,11 @@ func TestSharedPostgresGivesEachItsDatabase(t *testing.T) {
 func behindProxy(t *testing.T) (p *PostgresServer, name string, proxy *Proxy) {
 	t.Helper()
 	p, err := SharedPostgres()
-	must(t, err)
+	Must(t, err)
 	url, err := p.CreateDatabase()
-	must(t, err)
+	Must(t, err)
 	proxy, err = NewProxy(p.Port)
-	must(t, err)
+	Must(t, err)
 	t.Cleanup(proxy.Close)
 	return p, DatabaseOf(url), proxy
 }
@@ -90,30 +83,27 @@ func behindProxy(t *testing.T) (p *PostgresServer, name string, proxy *Proxy) {
 func TestProxyCutsAtCommit(t *testing.T) {
 	p, name, proxy := behindProxy(t)
 	_, err := psqlVia(p, proxy.Port, name, "CREATE SCHEMA k; CREATE TABLE k.log (n int); CREATE TABLE other (n int)")
-	must(t, err)
+	Must(t, err)
 	for i, sql := range []string{
 		"INSERT INTO k.log VALUES (1)",
 		`BEGIN; INSERT INTO "k".log (n) VALUES (1); COMMIT`,
 	} {
 		for _, at := range []CutPoint{BeforeCommit, AfterCommit} {
 			_, err := p.Exec(name, "TRUNCATE k.log")
-			must(t, err)
+			Must(t, err)
 			sprung := proxy.CutAtCommit(at)
 			_, err = psqlVia(p, proxy.Port, name, "INSERT INTO other VALUES (1)")
-			must(t, err)
+			Must(t, err)
 			if _, err := psqlVia(p, proxy.Port, name, sql); err == nil {
 				t.Fatalf("%s, %s: no error", sql, at)
 			}
 			<-sprung
 			want := []string{"0", "1"}[at]
-			got := ""
-			for end := time.Now().Add(5 * time.Second); time.Now().Before(end) && got != want; {
-				got, err = p.Exec(name, "SELECT count(*) FROM k.log")
-				must(t, err)
-			}
-			if got != want {
-				t.Fatalf("statement %d, %s: %s rows, expected %s", i, at, got, want)
-			}
+			Eventually(t, func() error {
+				got, err := p.Exec(name, "SELECT count(*) FROM k.log")
+				Must(t, err)
+				return Expect(got == want, "statement %d, %s: %s rows, expected %s", i, at, got, want)
+			})
 			if _, err = psqlVia(p, proxy.Port, name, "SELECT 1"); err != nil {
 				t.Fatalf("after the cut: %v", err)
 			}
@@ -158,9 +148,9 @@ func TestProxyCutsHoldsAndRefuses(t *testing.T) {
 
 func TestTheRoleOfTheTestsHasFewRights(t *testing.T) {
 	p, err := SharedPostgres()
-	must(t, err)
+	Must(t, err)
 	url, err := p.CreateDatabase()
-	must(t, err)
+	Must(t, err)
 	if _, err := p.execURL(url, "CREATE ROLE other"); err == nil || !strings.Contains(err.Error(), "permission denied") {
 		t.Fatalf("got %v", err)
 	}

@@ -127,8 +127,6 @@ func (s *S3) getXML(query url.Values, page any) {
 func (s *S3) mustCall(method, key string, query url.Values, body []byte) []byte {
 	s.t.Helper()
 	response, err := s.call(method, key, query, body)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	Must(s.t, err)
 	return response
 }

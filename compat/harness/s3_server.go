@@ -52,9 +52,7 @@ func startS3(t testing.TB, server s3Server) *S3 {
 		t.Fatalf("%s: %v\n%s", install, err, output)
 	}
 	port, err := FreePorts(server.ports)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	running := server.run(t, port)
 	s := &S3{Bucket: "backups", t: t, direct: fmt.Sprintf("127.0.0.1:%d", port),
 		client: &http.Client{Timeout: 2 * time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}}
@@ -74,16 +72,12 @@ func (server s3Server) run(t testing.TB, port int) *Daemon {
 	t.Helper()
 	dir := t.TempDir()
 	command, err := server.command(filepath.Join(Root(), "compat", "bin", server.name), dir, port)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	logFile := filepath.Join(dir, "server.log")
 	// An empty environment keeps the user's AWS and SeaweedFS settings out.
 	daemon, err := StartDaemon(append([]string{"env", "--ignore-environment", "--chdir=" + dir, "HOME=" + dir,
 		"TMPDIR=" + dir, "AWS_EC2_METADATA_DISABLED=true"}, command...), logFile)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	t.Cleanup(func() {
 		daemon.Kill()
 		for p := port; p < port+server.ports; p++ {
@@ -115,20 +109,12 @@ func (s *S3) roundTrip() error {
 
 // awaitBucket creates the bucket and waits until it keeps an object.
 func (s *S3) awaitBucket(server *Daemon) error {
-	deadline := time.After(3 * time.Minute)
-	for {
+	return Poll(Timeout, func() error {
 		_, created := s.call(http.MethodPut, "", nil, nil)
 		// SeaweedFS serves the first write at once, but can hold up the second for 20 s while it adds volumes.
-		err := errors.Join(s.roundTrip(), s.roundTrip())
-		if err == nil {
-			return nil
+		if err := errors.Join(s.roundTrip(), s.roundTrip()); err != nil {
+			return errors.Join(Permanent(server.Err()), created, err)
 		}
-		select {
-		case <-server.Exited():
-			return fmt.Errorf("ended before it was ready: %s", server.Ending())
-		case <-deadline:
-			return fmt.Errorf("not ready in time: %w", errors.Join(created, err))
-		case <-time.After(200 * time.Millisecond):
-		}
-	}
+		return nil
+	})
 }

@@ -58,7 +58,7 @@ type Options struct {
 	Binary string
 	// Before is put in front of the command (for example "taskset", "-c", "0").
 	Before []string
-	// ReadyTimeout bounds one start; default 30 s.
+	// ReadyTimeout bounds one start; default Timeout.
 	ReadyTimeout time.Duration
 }
 
@@ -117,7 +117,7 @@ func Prepare(options Options) (*Server, error) {
 		scheme = "https"
 	}
 	if options.ReadyTimeout == 0 {
-		options.ReadyTimeout = 30 * time.Second
+		options.ReadyTimeout = Timeout
 	}
 	if options.Name == "" {
 		options.Name = "default"
@@ -274,7 +274,7 @@ func (s *Server) AwaitSettled() error {
 	if s.Kind != Etcd {
 		return nil
 	}
-	if err := s.AwaitLog(`"new-storage-version":"3.7.0"`, 20*time.Second); err != nil {
+	if err := s.AwaitLog(`"new-storage-version":"3.7.0"`, Timeout); err != nil {
 		return err
 	}
 	// etcd logs that before it has committed the version.
@@ -283,25 +283,22 @@ func (s *Server) AwaitSettled() error {
 		return err
 	}
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), Timeout)
 	defer cancel()
-	for {
+	return Poll(Timeout, func() error {
 		status, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
-		if err != nil || status.StorageVersion == "3.7.0" {
-			return ctx.Err() // a server that demands a login has been up for long enough
+		if err != nil {
+			return Permanent(ctx.Err()) // a server that demands a login has been up for long enough
 		}
-		time.Sleep(5 * time.Millisecond)
-	}
+		return Expect(status.StorageVersion == "3.7.0", "harness: the storage version is %q", status.StorageVersion)
+	})
 }
 
 // AwaitLog waits until the server has written `text`.
 func (s *Server) AwaitLog(text string, limit time.Duration) error {
-	for end := time.Now().Add(limit); !strings.Contains(s.Log(), text); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			return fmt.Errorf("harness: %s did not log %q within %s", s.Kind, text, limit)
-		}
-	}
-	return nil
+	return Poll(limit, func() error {
+		return Expect(strings.Contains(s.Log(), text), "harness: %s did not log %q", s.Kind, text)
+	})
 }
 
 // Address is host:port, as gRPC dials it.

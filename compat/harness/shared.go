@@ -52,9 +52,7 @@ func RemoveShared() {
 func StartPostgres(t testing.TB) *PostgresServer {
 	t.Helper()
 	p, err := NewPostgres()
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("end of the log of PostgreSQL:\n%s", p.LogTail(3000))

@@ -9,6 +9,23 @@ import (
 	"google.golang.org/grpc"
 )
 
+// Must ends the test at an error.
+func Must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// MustValue(f())(t) returns the result of f, or ends the test at its error.
+func MustValue[T any](value T, err error) func(testing.TB) T {
+	return func(t testing.TB) T {
+		t.Helper()
+		Must(t, err)
+		return value
+	}
+}
+
 // Start starts a server for a test in a folder of the test's own (unless options name one). It is
 // killed when the test ends; if the test failed, the end of its log is shown.
 func Start(t testing.TB, options Options) *Server {
@@ -28,16 +45,32 @@ func forTest(t testing.TB, options Options, create func(Options) (*Server, error
 		options.Dir = t.TempDir()
 	}
 	s, err := create(options)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
+	killAtCleanup(t, s)
+	return s
+}
+
+func killAtCleanup(t testing.TB, s *Server) {
 	t.Cleanup(func() {
 		s.Kill()
 		if t.Failed() {
-			t.Logf("end of the log of %s:\n%s", s.Kind, s.LogTail(3000))
+			t.Logf("end of the log of %s (%s):\n%s", s.Name, s.Kind, s.LogTail(3000))
 		}
 	})
-	return s
+}
+
+// StartCluster is NewCluster for a test. As with Start, the members are killed when the test ends.
+func StartCluster(t testing.TB, options Options, size int, each ...MemberOption) []*Server {
+	t.Helper()
+	if options.Dir == "" {
+		options.Dir = t.TempDir()
+	}
+	members, err := NewCluster(options, size, each...)
+	Must(t, err)
+	for _, m := range members {
+		killAtCleanup(t, m)
+	}
+	return members
 }
 
 // Seed is a fresh seed, or the one in KEELSON_SEED. It chooses what a test does, not what the machine makes
@@ -70,9 +103,7 @@ func Turn(t testing.TB, seed uint64, kinds ...Kind) []Kind {
 func MustDial(t testing.TB, s *Server) *grpc.ClientConn {
 	t.Helper()
 	conn, err := s.Dial()
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn
 }

@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	testpb "google.golang.org/grpc/interop/grpc_testing"
+
+	"keelson/compat/harness"
 )
 
 // The cases end the process when they fail (that is how grpc-go wrote them).
@@ -66,13 +68,9 @@ func TestCompressedRequests(t *testing.T) {
 		t.Fatalf("unary: %v", err)
 	}
 	stream, err := client.StreamingInputCall(ctx, grpc.UseCompressor(gzip.Name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	for range 10 {
-		if err := stream.Send(&testpb.StreamingInputCallRequest{Payload: &testpb.Payload{Body: body}}); err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, stream.Send(&testpb.StreamingInputCallRequest{Payload: &testpb.Payload{Body: body}}))
 	}
 	sum, err := stream.CloseAndRecv()
 	if err != nil || int(sum.AggregatedPayloadSize) != 10*len(body) {
@@ -95,9 +93,7 @@ func TestThreeThousandStreams(t *testing.T) {
 	var streams []testpb.TestService_FullDuplexCallClient
 	for range 3000 {
 		stream, err := client.FullDuplexCall(ctx)
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 		streams = append(streams, stream)
 	}
 	request := &testpb.StreamingOutputCallRequest{ResponseParameters: []*testpb.ResponseParameters{{Size: 100}}}

@@ -16,21 +16,19 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	testpb "google.golang.org/grpc/interop/grpc_testing"
+
+	"keelson/compat/harness"
 )
 
 // residentKiB of a process.
 func residentKiB(t *testing.T, pid int) int {
 	t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	for line := range strings.Lines(string(status)) {
 		if fields := strings.Fields(line); len(fields) > 1 && fields[0] == "VmRSS:" {
 			kib, err := strconv.Atoi(fields[1])
-			if err != nil {
-				t.Fatal(err)
-			}
+			harness.Must(t, err)
 			return kib
 		}
 	}
@@ -49,12 +47,8 @@ func TestIdleConnectionsAreCheap(t *testing.T) {
 			open := func() {
 				client := testpb.NewTestServiceClient(s.dial(t, secure))
 				stream, err := client.FullDuplexCall(ctx)
-				if err != nil {
-					t.Fatal(err)
-				}
-				if err := stream.Send(request); err != nil {
-					t.Fatal(err)
-				}
+				harness.Must(t, err)
+				harness.Must(t, stream.Send(request))
 				if _, err := stream.Recv(); err != nil {
 					t.Fatal(err)
 				}
@@ -97,9 +91,7 @@ func staysUnderLoad(t *testing.T, s *server) (stayed bool) {
 		Time: 10 * time.Second, Timeout: 100 * time.Millisecond,
 	}))
 	idle, err := testpb.NewTestServiceClient(conn).FullDuplexCall(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	var calls atomic.Int64
 	var load sync.WaitGroup
 	stop := make(chan struct{})
@@ -140,9 +132,7 @@ func staysUnderLoad(t *testing.T, s *server) (stayed bool) {
 		return false
 	}
 	request := &testpb.StreamingOutputCallRequest{ResponseParameters: []*testpb.ResponseParameters{{Size: 1}}}
-	if err := idle.Send(request); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, idle.Send(request))
 	if _, err := idle.Recv(); err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+
+	"keelson/compat/harness"
 )
 
 // Clients in Python and Rust ping every few seconds to notice a dead line. etcd's rule about that is
@@ -17,16 +19,12 @@ func TestPingsOfClients(t *testing.T) {
 	config := s.clientTLS.Clone()
 	config.NextProtos = []string{http2.NextProtoTLS}
 	secure, err := tls.Dial("tcp", s.overTLS, config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	if last := pingOften(t, secure); last != nil {
 		t.Errorf("over TLS: %v", last)
 	}
 	plain, err := net.Dial("tcp", s.plain)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	if last := pingOften(t, plain); last == nil || string(last.DebugData()) != "too_many_pings" {
 		t.Errorf("in plaintext: %v", last)
 	}
@@ -37,20 +35,14 @@ func TestPingsOfClients(t *testing.T) {
 func pingOften(t *testing.T, conn net.Conn) *http2.GoAwayFrame {
 	t.Helper()
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, conn.SetDeadline(time.Now().Add(20*time.Second)))
 	if _, err := io.WriteString(conn, http2.ClientPreface); err != nil {
 		t.Fatal(err)
 	}
 	framer := http2.NewFramer(conn, conn)
-	if err := framer.WriteSettings(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, framer.WriteSettings())
 	for i := range 20 {
-		if err := framer.WritePing(false, [8]byte{byte(i)}); err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, framer.WritePing(false, [8]byte{byte(i)}))
 		for acknowledged := false; !acknowledged; {
 			frame, err := framer.ReadFrame()
 			if err != nil {

@@ -37,28 +37,18 @@ func start(t *testing.T) *server {
 		binary = "../../build/release/tests/shim/transport/interop_server"
 	}
 	files, err := harness.NewTLS(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	clientTLS, err := files.ClientConfig(false)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	clientTLS.ServerName = "localhost"
 	s := &server{cmd: exec.Command(binary, files.ServerCert, files.ServerKey), clientTLS: clientTLS}
 	input, err := s.cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	s.closeInput = input.Close
 	output, err := s.cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	s.cmd.Stderr = os.Stderr
-	if err := s.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, s.cmd.Start())
 	t.Cleanup(func() {
 		s.closeInput()
 		if err := s.cmd.Wait(); err != nil {
@@ -71,9 +61,7 @@ func start(t *testing.T) *server {
 		into   *int
 	}{{"plain %d\n", &s.plainPort}, {"tls %d\n", &s.tlsPort}} {
 		line, err := lines.ReadString('\n')
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 		if _, err := fmt.Sscanf(line, scan.format, scan.into); err != nil {
 			t.Fatalf("%q: %v", line, err)
 		}
@@ -92,9 +80,7 @@ func (s *server) dial(t *testing.T, secure bool, options ...grpc.DialOption) *gr
 	}
 	options = append([]grpc.DialOption{grpc.WithTransportCredentials(transport)}, options...)
 	conn, err := grpc.NewClient(address, options...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	t.Cleanup(func() { conn.Close() })
 	return conn
 }

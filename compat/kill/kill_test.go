@@ -123,9 +123,7 @@ func TestTheChecksRefuseDamage(t *testing.T) {
 func TestTheModelRefusesGapsAndWrongStates(t *testing.T) {
 	m := newModel()
 	expectError(t, m.apply(3, put("a", "1", revisions{3, 3, 1}, nil)), "follows")
-	if err := m.apply(2, put("a", "1", revisions{2, 2, 1}, nil)); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, m.apply(2, put("a", "1", revisions{2, 2, 1}, nil)))
 	expectError(t, m.apply(3, put("a", "2", revisions{2, 3, 2}, nil)), "previous value")
 	m.revision = 2
 	expectError(t, m.apply(3, put("b", "2", revisions{2, 3, 2}, nil)), "expected create 3")

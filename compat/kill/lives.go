@@ -25,7 +25,6 @@ const (
 	compactEvery   = 7 // lives
 	verifyTimeout  = 60 * time.Second
 	longestLife    = 400 * time.Millisecond
-	startTimeout   = 30 * time.Second
 	keptRevisions  = 500
 	impatientShare = 8 // one start in this many is itself killed half way
 )
@@ -146,7 +145,7 @@ func (r *run) startAgain() error {
 	if r.random.IntN(impatientShare) == 0 {
 		r.server.ReadyTimeout = time.Duration(1+r.random.IntN(60)) * time.Millisecond
 		err := r.server.Start()
-		r.server.ReadyTimeout = startTimeout
+		r.server.ReadyTimeout = harness.Timeout
 		if err == nil {
 			return nil
 		}

@@ -2,6 +2,7 @@
 package kube
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/x509"
@@ -19,6 +20,8 @@ import (
 const (
 	token    = "test-token"
 	eventTTL = 15 * time.Second
+
+	readyTimeout = 5 * time.Minute
 )
 
 // release is a version of kube-apiserver.
@@ -117,22 +120,16 @@ func StoreFlags(members ...*harness.Server) []string {
 }
 
 // awaitReady polls /readyz until it says ok.
-func (a *apiServer) awaitReady(c *client, limit time.Duration) error {
-	end := time.Now().Add(limit)
-	for {
+func (a *apiServer) awaitReady(c *client) error {
+	err := harness.Poll(readyTimeout, func() error {
 		code, body, err := c.do("GET", "/readyz", "", nil)
-		if err == nil && code == 200 && string(body) == "ok" {
-			return nil
-		}
-		select {
-		case <-a.daemon.Exited():
-			return fmt.Errorf("kube-apiserver ended; see the end of its log:\n%s", a.logTail())
-		case <-time.After(100 * time.Millisecond):
-		}
-		if time.Now().After(end) {
-			return fmt.Errorf("not ready after %s: %d %.300s %v\n%s", limit, code, body, err, a.logTail())
-		}
+		return cmp.Or(harness.Permanent(a.daemon.Err()),
+			harness.Expect(err == nil && code == 200 && string(body) == "ok", "/readyz: %d %.300s %v", code, body, err))
+	})
+	if err != nil {
+		return fmt.Errorf("kube-apiserver is not ready: %w\n%s", err, a.logTail())
 	}
+	return nil
 }
 
 func (a *apiServer) logTail() string {
@@ -156,5 +153,5 @@ func (a *apiServer) restart(c *client) error {
 	if err := a.start(); err != nil {
 		return err
 	}
-	return a.awaitReady(c, 2*time.Minute)
+	return a.awaitReady(c)
 }

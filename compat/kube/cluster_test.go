@@ -55,6 +55,6 @@ func (s *suite) readdress(members []*harness.Server) {
 	}
 	if known < 2 {
 		s.api.stores = members
-		s.must(s.api.restart(s.client))
+		harness.Must(s.t, s.api.restart(s.client))
 	}
 }

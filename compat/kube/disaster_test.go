@@ -23,9 +23,7 @@ const (
 func TestFullDiskWipedMemberAndKeyRotation(t *testing.T) {
 	t.Parallel()
 	config := filepath.Join(t.TempDir(), "encryption.yaml")
-	if err := harness.WriteEncryptionConfig(config, allResources, "old"); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, harness.WriteEncryptionConfig(config, allResources, "old"))
 	f := cluster.NewCustom(t, harness.Native, 3, func(i int, m *harness.Server) {
 		m.Flags = append(m.Flags, "--encryption-config="+config)
 		if i == 0 {
@@ -35,9 +33,7 @@ func TestFullDiskWipedMemberAndKeyRotation(t *testing.T) {
 	members := f.Servers()
 	full, wiped, third := members[0], members[1], members[2]
 	client, err := full.Client()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	defer client.Close()
 	s := newSuiteOn(t, newest, 1, func() []*harness.Server { return members })
 	s.watchAll()
@@ -45,11 +41,11 @@ func TestFullDiskWipedMemberAndKeyRotation(t *testing.T) {
 		func() {
 			f.MoveLeader(full)
 			s.exhaustDisk(full, client)
-			s.await("another member leads", func() bool { return f.Leader() != full })
+			harness.Await(s.t, "another member leads", func() bool { return f.Leader() != full })
 		},
 		func() {
-			s.must(full.FreeDisk())
-			s.await("the member resumes", func() bool {
+			harness.Must(s.t, full.FreeDisk())
+			harness.Await(s.t, "the member resumes", func() bool {
 				status := s.status(client)
 				return status.Leader != 0 && len(status.Errors) == 0
 			})
@@ -59,8 +55,8 @@ func TestFullDiskWipedMemberAndKeyRotation(t *testing.T) {
 		func() { f.Replace(wiped) },
 		func() { s.rotateKey(config, members) },
 		// With the new key alone. The small disk would not survive a restart.
-		func() { s.must(wiped.Restart()) },
-		func() { s.must(third.Restart()) },
+		func() { harness.Must(s.t, wiped.Restart()) },
+		func() { harness.Must(s.t, third.Restart()) },
 	}
 	s.underLoad("step", len(steps), func(i int) {
 		started := time.Now()
@@ -71,16 +67,7 @@ func TestFullDiskWipedMemberAndKeyRotation(t *testing.T) {
 	f.CheckHashes()
 	for _, m := range members {
 		_, err := m.Encryption("verify")
-		s.must(err)
-	}
-}
-
-func (s *suite) await(what string, condition func() bool) {
-	s.t.Helper()
-	for end := time.Now().Add(stepTimeout); !condition(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			s.t.Fatalf("timed out waiting until %s", what)
-		}
+		harness.Must(s.t, err)
 	}
 }
 
@@ -89,7 +76,7 @@ func (s *suite) status(client *clientv3.Client) *clientv3.StatusResponse {
 	ctx, cancel := context.WithTimeout(s.ctx, stepTimeout)
 	defer cancel()
 	status, err := client.Status(ctx, client.Endpoints()[0])
-	s.must(err)
+	harness.Must(s.t, err)
 	return status
 }
 
@@ -98,15 +85,15 @@ func (s *suite) exhaustDisk(member *harness.Server, client *clientv3.Client) {
 	s.t.Helper()
 	padding := strings.Repeat("x", 1<<20)
 	var status *clientv3.StatusResponse
-	s.await("the member reports its full disk and no leader", func() bool {
-		s.must(member.FillDisk())
+	harness.Await(s.t, "the member reports its full disk and no leader", func() bool {
+		harness.Must(s.t, member.FillDisk())
 		ctx, cancel := context.WithTimeout(s.ctx, 5*time.Second)
 		defer cancel()
 		// This fails once the WAL is full.
 		_, _ = client.Txn(ctx).If(clientv3.Compare(clientv3.Version("padding"), ">", 0)).
 			Then(clientv3.OpPut("padding", padding)).Commit()
 		metrics, err := member.Metrics()
-		s.must(err)
+		harness.Must(s.t, err)
 		status = s.status(client)
 		return status.Leader == 0 && strings.Contains(metrics, "\nkeelson_disk_full 1\n")
 	})
@@ -118,14 +105,14 @@ func (s *suite) exhaustDisk(member *harness.Server, client *clientv3.Client) {
 // rotateKey follows the documented procedure: add the new key, re-encrypt all values, remove the old key.
 func (s *suite) rotateKey(config string, members []*harness.Server) {
 	s.t.Helper()
-	s.must(harness.WriteEncryptionConfig(config, allResources, "new", "old"))
+	harness.Must(s.t, harness.WriteEncryptionConfig(config, allResources, "new", "old"))
 	for _, m := range members {
-		s.must(m.AwaitOnlyKey("new", stepTimeout))
+		harness.Must(s.t, m.AwaitOnlyKey("new", stepTimeout))
 		_, err := m.Encryption("rotate")
-		s.must(err)
+		harness.Must(s.t, err)
 	}
 	for _, m := range members {
-		s.must(m.AwaitOnlyKey("new", stepTimeout))
+		harness.Must(s.t, m.AwaitOnlyKey("new", stepTimeout))
 	}
-	s.must(harness.WriteEncryptionConfig(config, allResources, "new"))
+	harness.Must(s.t, harness.WriteEncryptionConfig(config, allResources, "new"))
 }

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -135,19 +136,14 @@ func (j *journal) awaitEnd(limit time.Duration) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	for j.position() < end {
-		j.lock.Lock()
-		err := j.err
-		j.lock.Unlock()
-		if err != nil {
-			return 0, err
+	return end, harness.Poll(limit, func() error {
+		if at := j.position(); at < end {
+			j.lock.Lock()
+			defer j.lock.Unlock()
+			return cmp.Or(harness.Permanent(j.err), fmt.Errorf("the journal is at %d, the store at %d", at, end))
 		}
-		if ctx.Err() != nil {
-			return 0, fmt.Errorf("the journal is at %d, the store at %d", j.position(), end)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-	return end, nil
+		return nil
+	})
 }
 
 // newestRevision asks the first of the members that answers.

@@ -31,11 +31,11 @@ func scenario(t *testing.T, server release, short amount, options harness.Option
 	seeGone := s.mortalEvents(of.events)
 	s.objects(of.each)
 	s.settle()
-	s.must(s.checkLists())
-	s.must(s.api.restart(s.client))
+	harness.Must(s.t, s.checkLists())
+	harness.Must(s.t, s.api.restart(s.client))
 	for _, k := range s.kinds {
-		s.must(s.awaitKind(k))
-		s.must(s.checkPages(k, of.each-(of.each+2)/3))
+		harness.Must(s.t, s.awaitKind(k))
+		harness.Must(s.t, s.checkPages(k, of.each-(of.each+2)/3))
 	}
 	s.settle()
 	seeGone()
@@ -67,9 +67,7 @@ func TestSQL(t *testing.T) {
 // TestTLS does the same over TLS with client certificates.
 func TestTLS(t *testing.T) {
 	files, err := harness.NewTLS(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	files.ClientAuth = true
 	scenario(t, newest, amount{custom: 1, each: 15, events: 10, kills: 1}, harness.Options{Kind: harness.Native, TLS: files})
 }
@@ -78,9 +76,7 @@ func TestTLS(t *testing.T) {
 func TestMeasure(t *testing.T) {
 	work := Workload{Objects: 12, Callers: 4, Lists: 4, Watchers: 2}
 	figures, err := Measure(harness.Options{Kind: harness.Memory, Dir: t.TempDir()}, nil, work)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	calls := map[string]int{"create": 48, "get": 48, "patch": 48, "list": 4, "watch": 24, "delete": 48}
 	for _, f := range figures {
 		if f.Calls != calls[f.Phase] {

@@ -8,7 +8,8 @@ import (
 	"os"
 	"slices"
 	"testing"
-	"time"
+
+	"keelson/compat/harness"
 )
 
 // Token is the bearer token of the only user of an APIServer, who may do everything.
@@ -27,17 +28,11 @@ func StartAPIServer(t testing.TB, flags ...string) *APIServer {
 	of := newest
 	of.flags = slices.Concat(of.flags, flags)
 	server, err := newAPIServer(of, t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	t.Cleanup(server.stop)
 	a := &APIServer{server, newClient(server.url())}
-	if err := server.start(); err != nil {
-		t.Fatal(err)
-	}
-	if err := server.awaitReady(a.client, 5*time.Minute); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, server.start())
+	harness.Must(t, server.awaitReady(a.client))
 	return a
 }
 

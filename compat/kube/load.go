@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"keelson/compat/harness"
 )
 
 const loadCallers = 12
@@ -109,7 +111,7 @@ func (s *suite) kills(n int) {
 		if i%2 == 0 {
 			time.Sleep(rand.N(time.Second)) // else it is back at once
 		}
-		s.must(s.store.Start())
+		harness.Must(s.t, s.store.Start())
 	})
 }
 
@@ -122,16 +124,16 @@ func (s *suite) underLoad(what string, n int, harm func(i int)) {
 		time.Sleep(500*time.Millisecond + rand.N(1500*time.Millisecond))
 		harm(i)
 		start, before := time.Now(), l.calls.Load()
-		s.must(s.api.awaitReady(s.client, time.Minute))
-		for l.calls.Load() < before+loadCallers { // the load runs again
-			if time.Since(start) > time.Minute {
-				s.t.Fatalf("no call succeeded for a minute after %s %d\n%s", what, i, s.api.logTail())
+		harness.Must(s.t, s.api.awaitReady(s.client))
+		harness.Eventually(s.t, func() error {
+			if l.calls.Load() < before+loadCallers {
+				return fmt.Errorf("the load has not resumed after %s %d\n%s", what, i, s.api.logTail())
 			}
-			time.Sleep(20 * time.Millisecond)
-		}
+			return nil
+		})
 		longest = max(longest, time.Since(start))
 	}
-	s.must(l.end())
+	harness.Must(s.t, l.end())
 	s.t.Logf("%d times %s under load: %d calls acknowledged, %d names given up, load back after at most %.1f s", n, what,
 		l.calls.Load(), s.book.lost, longest.Seconds())
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"keelson/compat/harness"
 )
 
 // objects creates, reads, lists, patches and deletes `each` objects of every kind and checks every
@@ -15,24 +17,24 @@ func (s *suite) objects(each int) {
 		return s.kinds[i%len(s.kinds)], namespaceOf(i / len(s.kinds)), fmt.Sprintf("object-%04d", i/len(s.kinds))
 	}
 	start := time.Now()
-	s.must(parallel(objectCalls, total, func(i int) error {
+	harness.Must(s.t, parallel(objectCalls, total, func(i int) error {
 		k, namespace, name := pick(i)
 		return s.create(k, namespace, name)
 	}))
 	created := time.Since(start)
-	s.must(parallel(objectCalls, len(s.kinds), func(i int) error { return s.checkPages(s.kinds[i], each) }))
-	s.must(parallel(objectCalls, total, func(i int) error {
+	harness.Must(s.t, parallel(objectCalls, len(s.kinds), func(i int) error { return s.checkPages(s.kinds[i], each) }))
+	harness.Must(s.t, parallel(objectCalls, total, func(i int) error {
 		k, namespace, name := pick(i)
 		return s.modify(k, namespace, name, "patched")
 	}))
-	s.must(parallel(objectCalls, total, func(i int) error {
+	harness.Must(s.t, parallel(objectCalls, total, func(i int) error {
 		if i/len(s.kinds)%3 != 0 {
 			return nil
 		}
 		k, namespace, name := pick(i)
 		return s.remove(k, namespace, name)
 	}))
-	s.must(parallel(objectCalls, len(s.kinds), func(i int) error { return s.checkPages(s.kinds[i], each-(each+2)/3) }))
+	harness.Must(s.t, parallel(objectCalls, len(s.kinds), func(i int) error { return s.checkPages(s.kinds[i], each-(each+2)/3) }))
 	s.t.Logf("%d objects of %d kinds created in %.1f s; listed, patched and deleted in %.1f s", total, len(s.kinds),
 		created.Seconds(), (time.Since(start) - created).Seconds())
 }
@@ -124,7 +126,7 @@ func (s *suite) checkPages(k kind, count int) error {
 func (s *suite) mortalEvents(n int) func() {
 	s.t.Helper()
 	k := eventKind()
-	s.must(parallel(objectCalls, n, func(i int) error {
+	harness.Must(s.t, parallel(objectCalls, n, func(i int) error {
 		namespace, name := namespaceOf(i), fmt.Sprintf("event-%04d", i)
 		answer, err := s.client.create(k.in(namespace), k.build(namespace, name, "created"))
 		if err != nil {
@@ -134,25 +136,18 @@ func (s *suite) mortalEvents(n int) func() {
 	}))
 	start := time.Now()
 	list, err := s.client.list(k.all(), pageSize)
-	s.must(err)
+	harness.Must(s.t, err)
 	if found := len(ofTest(list)); found != n && time.Since(start) < eventTTL/2 {
 		s.t.Errorf("%d events of %d", found, n)
 	}
 	return func() {
 		s.t.Helper()
-		end := start.Add(4 * eventTTL)
-		for {
+		harness.Eventually(s.t, func() error {
 			list, err := s.client.list(k.all(), pageSize)
-			s.must(err)
+			harness.Must(s.t, err)
 			left := len(ofTest(list))
-			if left == 0 {
-				break
-			}
-			if time.Now().After(end) {
-				s.t.Fatalf("%d of %d events live %s after the last was created", left, n, time.Since(start))
-			}
-			time.Sleep(200 * time.Millisecond)
-		}
+			return harness.Expect(left == 0, "%d of %d events live %s after the last was created", left, n, time.Since(start))
+		})
 		s.t.Logf("%d events ended with their lease within %.1f s", n, time.Since(start).Seconds())
 	}
 }
@@ -173,9 +168,9 @@ func (s *suite) namespaceLife() {
 	s.t.Helper()
 	const path = "/api/v1/namespaces/short-lived"
 	_, err := s.client.create("/api/v1/namespaces", object{"metadata": map[string]any{"name": "short-lived"}})
-	s.must(err)
+	harness.Must(s.t, err)
 	list, err := s.client.list("/api/v1/namespaces", 2)
-	s.must(err)
+	harness.Must(s.t, err)
 	found := 0
 	for _, o := range list.items {
 		if inTestNamespace(o.text("name")) || o.text("name") == "short-lived" {
@@ -186,18 +181,18 @@ func (s *suite) namespaceLife() {
 		s.t.Errorf("%d namespaces, expected %d", found, namespaces+1)
 	}
 	patched, err := s.client.patch(path, object{"metadata": map[string]any{"labels": map[string]any{"state": "patched"}}})
-	s.must(err)
+	harness.Must(s.t, err)
 	if patched.state() != "patched" {
 		s.t.Errorf("patched to %v", patched)
 	}
 	dying, err := s.client.remove(path)
-	s.must(err)
+	harness.Must(s.t, err)
 	if at(dying, "status", "phase") != "Terminating" {
 		s.t.Errorf("deleted to %v", dying)
 	}
 	dying["spec"] = map[string]any{"finalizers": []any{}}
 	_, err = s.client.call("PUT", path+"/finalize", "application/json", dying)
-	s.must(err)
+	harness.Must(s.t, err)
 	if _, err := s.client.get(path); !missing(err) {
 		s.t.Errorf("after its end: %v", err)
 	}

@@ -21,28 +21,22 @@ type station struct {
 
 func startStations(t *testing.T, names ...string) []*station {
 	t.Helper()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	database, err := harness.SharedPostgres()
-	must(err)
+	harness.Must(t, err)
 	url, err := database.CreateDatabase()
-	must(err)
+	harness.Must(t, err)
 	var out []*station
 	for _, name := range names {
 		s := &station{store: harness.Start(t, harness.Options{Kind: harness.Postgres, Name: name, Database: url})}
 		s.api, err = newAPIServer(newest, t.TempDir(), s.store)
-		must(err)
+		harness.Must(t, err)
 		s.client = newClient(s.api.url())
-		must(s.api.start())
+		harness.Must(t, s.api.start())
 		t.Cleanup(s.api.stop)
 		out = append(out, s)
 	}
 	for _, s := range out {
-		must(s.api.awaitReady(s.client, 2*time.Minute))
+		harness.Must(t, s.api.awaitReady(s.client))
 	}
 	return out
 }
@@ -79,9 +73,7 @@ func TestTwoAPIServers(t *testing.T) {
 	var watches []*apiWatch
 	for _, s := range pair {
 		list, err := s.client.list(kind.all(), 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 		watches = append(watches, startWatch(ctx, &group, s.api.url(), kind, list.revision))
 	}
 	var delays []time.Duration
@@ -89,20 +81,15 @@ func TestTwoAPIServers(t *testing.T) {
 		name := fmt.Sprintf("pair-%02d", i)
 		from, other := pair[i%2], pair[1-i%2]
 		made, err := from.client.create(kind.in(pairNamespace), kind.build(pairNamespace, name, "new"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 		acknowledged := time.Now()
 		got, err := other.client.get(kind.in(pairNamespace) + "/" + name)
 		if err != nil || got.revision() != made.revision() {
 			t.Fatalf("%s: created at %d, the other API server has %d, %v", name, made.revision(), got.revision(), err)
 		}
-		for watches[1-i%2].reachedRevision() < made.revision() {
-			if time.Since(acknowledged) > 20*time.Second {
-				t.Fatalf("%s: the other API server's watch did not deliver it", name)
-			}
-			time.Sleep(500 * time.Microsecond)
-		}
+		harness.Await(t, name+" on the other API server's watch", func() bool {
+			return watches[1-i%2].reachedRevision() >= made.revision()
+		})
 		delays = append(delays, time.Since(acknowledged))
 	}
 	slices.Sort(delays)
@@ -116,9 +103,7 @@ func countTogether(t *testing.T, pair []*station, kind kind) {
 	const each = 20
 	_, err := pair[0].client.create(kind.in(pairNamespace), object{"metadata": map[string]any{"name": "counter"},
 		"data": map[string]any{"n": "0"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	path := kind.in(pairNamespace) + "/counter"
 	round := func(stations []*station) {
 		t.Helper()
@@ -138,18 +123,12 @@ func countTogether(t *testing.T, pair []*station, kind kind) {
 	round(pair)
 	pair[0].store.Kill()
 	round(pair[1:])
-	if err := pair[0].store.Start(); err != nil {
-		t.Fatal(err)
-	}
-	if err := pair[0].api.awaitReady(pair[0].client, time.Minute); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, pair[0].store.Start())
+	harness.Must(t, pair[0].api.awaitReady(pair[0].client))
 	round(pair)
 	for _, s := range pair {
 		o, err := s.client.get(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 		if n := textAt(o, "data", "n"); n != strconv.Itoa(5*each) {
 			t.Errorf("%s counts %s, expected %d", s.store.Name, n, 5*each)
 		}

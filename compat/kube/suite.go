@@ -17,7 +17,6 @@ const (
 	watchesEach  = 3 // of every kind, by as many clients
 	objectCalls  = 16
 	pageSize     = 7
-	settleLimit  = 30 * time.Second
 )
 
 func namespaceOf(i int) string { return fmt.Sprintf("%s%d", namespaceFix, i%namespaces) }
@@ -55,7 +54,7 @@ func newSuiteOn(t *testing.T, of release, customKinds int, members func() []*har
 	s.ctx = ctx
 	s.journal = startJournal(ctx, &s.group, members)
 	api, err := newAPIServer(of, t.TempDir(), members()...)
-	s.must(err)
+	harness.Must(s.t, err)
 	s.api, s.client = api, newClient(api.url())
 	t.Cleanup(func() {
 		cancel()
@@ -63,18 +62,18 @@ func newSuiteOn(t *testing.T, of release, customKinds int, members func() []*har
 		s.group.Wait()
 	})
 	start := time.Now()
-	s.must(api.start())
-	s.must(api.awaitReady(s.client, 2*time.Minute))
+	harness.Must(s.t, api.start())
+	harness.Must(s.t, api.awaitReady(s.client))
 	t.Logf("kube-apiserver ready after %.1f s", time.Since(start).Seconds())
 	for i := range namespaces {
 		_, err := s.client.create("/api/v1/namespaces", object{"metadata": map[string]any{"name": namespaceOf(i)}})
-		s.must(err)
+		harness.Must(s.t, err)
 	}
 	s.kinds = builtinKinds()
 	for i := range customKinds {
 		s.kinds = append(s.kinds, customKind(i))
 	}
-	s.must(parallel(4, customKinds, func(i int) error {
+	harness.Must(s.t, parallel(4, customKinds, func(i int) error {
 		k := customKind(i)
 		if _, err := s.client.create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", k.definition()); err != nil {
 			return err
@@ -84,23 +83,12 @@ func newSuiteOn(t *testing.T, of release, customKinds int, members func() []*har
 	return s
 }
 
-func (s *suite) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
-
 // awaitKind waits until a custom kind is served.
 func (s *suite) awaitKind(k kind) error {
-	end := time.Now().Add(time.Minute)
-	for {
+	return harness.Poll(harness.Timeout, func() error {
 		_, err := s.client.get(k.all())
-		if err == nil || time.Now().After(end) {
-			return err
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
+		return err
+	})
 }
 
 // watchAll opens the API's watches of every kind, each from the revision of a list of its own.
@@ -108,7 +96,7 @@ func (s *suite) watchAll() {
 	s.t.Helper()
 	for _, k := range s.kinds {
 		list, err := s.client.list(k.all(), 0)
-		s.must(err)
+		harness.Must(s.t, err)
 		for range watchesEach {
 			s.watches = append(s.watches, startWatch(s.ctx, &s.group, s.api.url(), k, list.revision))
 		}
@@ -139,29 +127,28 @@ func (s *suite) checkLists() error {
 func (s *suite) settle() {
 	s.t.Helper()
 	// An API server renews its leases meanwhile, so what comes after this is left out.
-	until, err := s.journal.awaitEnd(settleLimit)
-	s.must(err)
+	until, err := s.journal.awaitEnd(harness.Timeout)
+	harness.Must(s.t, err)
 	truth := map[string][]change{}
 	for _, k := range s.kinds {
 		changes := s.journal.of(k)
 		truth[k.plural] = changes
-		s.must(s.book.checkJournal(k, changes))
+		harness.Must(s.t, s.book.checkJournal(k, changes))
 		list, err := s.client.list(k.all(), 0)
-		s.must(err)
-		s.must(s.book.checkList(k, list))
+		harness.Must(s.t, err)
+		harness.Must(s.t, s.book.checkList(k, list))
 	}
-	end := time.Now().Add(settleLimit)
 	segments, resumed, events := 0, 0, 0
 	for _, w := range s.watches {
 		changes := truth[w.kind.plural]
-		for len(changes) > 0 && w.reachedRevision() < changes[len(changes)-1].revision {
-			if time.Now().After(end) {
-				s.t.Fatalf("watch of %s is at %d, the last event at %d; %v", w.kind.plural, w.reachedRevision(),
+		harness.Eventually(s.t, func() error {
+			if len(changes) > 0 && w.reachedRevision() < changes[len(changes)-1].revision {
+				return fmt.Errorf("watch of %s is at %d, the last event at %d; %v", w.kind.plural, w.reachedRevision(),
 					changes[len(changes)-1].revision, w.compare(changes, until))
 			}
-			time.Sleep(20 * time.Millisecond)
-		}
-		s.must(w.compare(changes, until))
+			return nil
+		})
+		harness.Must(s.t, w.compare(changes, until))
 		segments += len(w.segments)
 		resumed += w.resumed
 		events += w.seen()

@@ -64,7 +64,7 @@ func Measure(options harness.Options, database *harness.PostgresServer, work Wor
 	if err := api.start(); err != nil {
 		return nil, err
 	}
-	if err := api.awaitReady(t.client, 3*time.Minute); err != nil {
+	if err := api.awaitReady(t.client); err != nil {
 		return nil, err
 	}
 	return t.run()

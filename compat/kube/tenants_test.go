@@ -33,17 +33,17 @@ func TestTenantsShareOneStore(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	files, err := harness.NewTLS(t.TempDir())
-	noError(t, err)
+	harness.Must(t, err)
 	files.ClientAuth = true
 	store := harness.Start(t, harness.Options{Kind: harness.Native, TLS: files,
 		Flags: []string{"--auto-compaction-mode=periodic", "--auto-compaction-retention=5m"}})
 	root, _ := connectAs(t, store, "root")
-	noError(t, errors.Join(addCertificateUser(ctx, root, "root"), errorOf(root.AuthEnable(ctx))))
+	harness.Must(t, errors.Join(addCertificateUser(ctx, root, "root"), errorOf(root.AuthEnable(ctx))))
 
 	// One name is a prefix of the other.
 	tenants := []*tenant{startTenant(ctx, t, store, root, "team"), startTenant(ctx, t, store, root, "team_b")}
 	for _, n := range tenants {
-		noError(t, n.api.awaitReady(n.client, 4*time.Minute))
+		harness.Must(t, n.api.awaitReady(n.client))
 	}
 	for _, n := range tenants {
 		n.expectWorking(ctx, t)
@@ -52,7 +52,7 @@ func TestTenantsShareOneStore(t *testing.T) {
 		n.expectConfined(ctx, t, tenants[1-i])
 	}
 	all, err := root.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithKeysOnly())
-	noError(t, err)
+	harness.Must(t, err)
 	for _, kv := range all.Kvs {
 		if !slices.ContainsFunc(tenants, func(n *tenant) bool { return strings.HasPrefix(string(kv.Key), n.prefix()) }) {
 			t.Errorf("%s belongs to no tenant", kv.Key)
@@ -61,20 +61,13 @@ func TestTenantsShareOneStore(t *testing.T) {
 
 	// Removing one tenant locks it out and leaves the other running.
 	removed, kept := tenants[0], tenants[1]
-	noError(t, errors.Join(errorOf(root.RoleDelete(ctx, removed.name)),
+	harness.Must(t, errors.Join(errorOf(root.RoleDelete(ctx, removed.name)),
 		errorOf(root.Delete(ctx, removed.prefix(), clientv3.WithPrefix())), errorOf(root.UserDelete(ctx, removed.name))))
 	expectDenied(t, "get by the removed tenant", errorOf(removed.client.get(tenantConfigMaps+"/shared")))
-	noError(t, errorOf(kept.client.remove(tenantConfigMaps+"/shared")))
+	harness.Must(t, errorOf(kept.client.remove(tenantConfigMaps+"/shared")))
 }
 
 const tenantConfigMaps = "/api/v1/namespaces/default/configmaps"
-
-func noError(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func errorOf(_ any, err error) error { return err }
 
@@ -87,11 +80,11 @@ func expectDenied(t *testing.T, what string, err error) {
 
 func connectAs(t *testing.T, store *harness.Server, user string) (*clientv3.Client, *harness.TLS) {
 	files, err := store.TLS.ForUser(user)
-	noError(t, err)
+	harness.Must(t, err)
 	config, err := files.ClientConfig(true)
-	noError(t, err)
+	harness.Must(t, err)
 	c, err := clientv3.New(clientv3.Config{Endpoints: []string{store.ClientURL}, TLS: config, Logger: zap.NewNop()})
-	noError(t, err)
+	harness.Must(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	return c, files
 }
@@ -104,17 +97,17 @@ func addCertificateUser(ctx context.Context, root *clientv3.Client, name string)
 func startTenant(ctx context.Context, t *testing.T, store *harness.Server, root *clientv3.Client, name string) *tenant {
 	direct, files := connectAs(t, store, name)
 	n := &tenant{name: name, store: direct}
-	noError(t, addCertificateUser(ctx, root, name))
+	harness.Must(t, addCertificateUser(ctx, root, name))
 	_, err := root.RoleGrantPermission(ctx, name, n.prefix(), clientv3.GetPrefixRangeEnd(n.prefix()),
 		clientv3.PermissionType(clientv3.PermReadWrite))
-	noError(t, err)
+	harness.Must(t, err)
 	server := newest
 	server.flags = append(slices.Clone(newest.flags), "--etcd-prefix=/"+name, "--etcd-compaction-interval=0",
 		"--etcd-certfile="+files.ClientCert, "--etcd-keyfile="+files.ClientKey)
 	n.api, err = newAPIServer(server, t.TempDir(), store)
-	noError(t, err)
+	harness.Must(t, err)
 	n.client = newClient(n.api.url())
-	noError(t, n.api.start())
+	harness.Must(t, n.api.start())
 	t.Cleanup(n.api.stop)
 	return n
 }
@@ -125,36 +118,29 @@ func (n *tenant) expectWorking(ctx context.Context, t *testing.T) {
 	var group sync.WaitGroup
 	defer group.Wait()
 	defer cancel()
-	await := func(what string, condition func() bool) {
-		for ; !condition(); time.Sleep(20 * time.Millisecond) {
-			if ctx.Err() != nil {
-				t.Fatalf("%s: timed out waiting for %s", n.name, what)
-			}
-		}
-	}
-	await("the default namespace", func() bool { return errorOf(n.client.get("/api/v1/namespaces/default")) == nil })
+	harness.Await(t, n.name+": the default namespace", func() bool { return errorOf(n.client.get("/api/v1/namespaces/default")) == nil })
 	configMaps := builtinKinds()[slices.IndexFunc(builtinKinds(), func(k kind) bool { return k.plural == "configmaps" })]
 	list, err := n.client.list(tenantConfigMaps, 0)
-	noError(t, err)
+	harness.Must(t, err)
 	if len(list.items) != 0 {
 		t.Errorf("%s lists objects that it did not create: %v", n.name, list.items)
 	}
 	watch := startWatch(ctx, &group, n.api.url(), configMaps, list.revision)
 	for _, k := range []kind{configMaps, eventKind()} { // events have a lease
-		noError(t, errorOf(n.client.create(k.in("default"), k.build("default", "shared", "new"))))
+		harness.Must(t, errorOf(n.client.create(k.in("default"), k.build("default", "shared", "new"))))
 	}
 	patched, err := n.client.patch(tenantConfigMaps+"/shared", configMaps.change("shared", n.name))
-	noError(t, err)
-	await("the watch event", func() bool { return watch.reachedRevision() >= patched.revision() })
+	harness.Must(t, err)
+	harness.Await(t, n.name+": the watch event", func() bool { return watch.reachedRevision() >= patched.revision() })
 	// kube-apiserver detects the store's features and size with Status.
-	noError(t, errorOf(n.store.Status(ctx, n.store.Endpoints()[0])))
+	harness.Must(t, errorOf(n.store.Status(ctx, n.store.Endpoints()[0])))
 }
 
 func (n *tenant) expectConfined(ctx context.Context, t *testing.T, other *tenant) {
 	key := other.prefix() + "configmaps/default/shared"
 	lease, err := other.store.Grant(ctx, 3600)
-	noError(t, err)
-	noError(t, errorOf(other.store.Put(ctx, key, "", clientv3.WithIgnoreValue(), clientv3.WithLease(lease.ID))))
+	harness.Must(t, err)
+	harness.Must(t, errorOf(other.store.Put(ctx, key, "", clientv3.WithIgnoreValue(), clientv3.WithLease(lease.ID))))
 	watch := <-n.store.Watch(ctx, other.prefix(), clientv3.WithPrefix(), clientv3.WithRev(1))
 	for what, err := range map[string]error{
 		"get":          errorOf(n.store.Get(ctx, key)),
@@ -169,7 +155,7 @@ func (n *tenant) expectConfined(ctx context.Context, t *testing.T, other *tenant
 		expectDenied(t, what+" by "+n.name, err)
 	}
 	object, err := other.client.get(tenantConfigMaps + "/shared")
-	noError(t, err)
+	harness.Must(t, err)
 	if object.state() != other.name {
 		t.Errorf("%s reads the object of %s", other.name, object.state())
 	}

@@ -18,16 +18,14 @@ func TestTraceContinuesIntoKeelson(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "tracing.yaml")
 	config := "apiVersion: apiserver.config.k8s.io/v1\nkind: TracingConfiguration\n" +
 		"samplingRatePerMillion: 1000000\nendpoint: " + collector.Address + "\n"
-	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, os.WriteFile(file, []byte(config), 0o600))
 	traced := newest
 	traced.flags = slices.Concat(newest.flags, []string{"--tracing-config-file=" + file})
 	s := newSuite(t, traced, 0, harness.Options{Kind: harness.Native, Flags: otlp.Flags(collector.Address)})
 	// kube-apiserver drops spans while its queue is full, as it may be right after the start.
 	collector.Await(t, 1, func(span otlp.Span) bool { return span.Tags["url.path"] == `"/readyz"` })
 	_, err := s.client.create("/api/v1/namespaces", object{"metadata": map[string]any{"name": "traced"}})
-	s.must(err)
+	harness.Must(s.t, err)
 
 	span := collector.Await(t, 1, func(span otlp.Span) bool {
 		return span.Tags["success_first_key"] == `"/registry/namespaces/traced"`

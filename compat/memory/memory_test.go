@@ -23,17 +23,10 @@ const (
 	batch     = 100
 )
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func connect(t *testing.T, s *harness.Server) *clientv3.Client {
 	t.Helper()
 	c, err := s.Client()
-	check(t, err)
+	harness.Must(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	return c
 }
@@ -43,14 +36,14 @@ func field(t *testing.T, text, name string) (value float64) {
 	t.Helper()
 	_, rest, _ := strings.Cut(text, "\n"+name)
 	_, err := fmt.Sscan(rest, &value)
-	check(t, err)
+	harness.Must(t, err)
 	return value
 }
 
 func statusMiB(t *testing.T, s *harness.Server, name string) float64 {
 	t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.Pid()))
-	check(t, err)
+	harness.Must(t, err)
 	return field(t, string(text), name+":") / 1024
 }
 
@@ -58,7 +51,7 @@ func statusMiB(t *testing.T, s *harness.Server, name string) float64 {
 func dataMiB(t *testing.T, s *harness.Server) float64 {
 	t.Helper()
 	text, err := s.Metrics()
-	check(t, err)
+	harness.Must(t, err)
 	return (field(t, text, "keelson_memory_data_bytes ") + field(t, text, "keelson_value_cache_bytes ")) / mib
 }
 
@@ -85,20 +78,9 @@ func apply(t *testing.T, c *clientv3.Client, count int, op func(int) clientv3.Op
 func compact(t *testing.T, c *clientv3.Client) {
 	t.Helper()
 	now, err := c.Get(t.Context(), "none")
-	check(t, err)
+	harness.Must(t, err)
 	_, err = c.Compact(t.Context(), now.Header.Revision, clientv3.WithCompactPhysical())
-	check(t, err)
-}
-
-func eventually(t *testing.T, attempt func() error) {
-	t.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for err := attempt(); err != nil; err = attempt() {
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
+	harness.Must(t, err)
 }
 
 // Freed memory was never returned, and a few surviving records kept every page resident.
@@ -109,14 +91,14 @@ func TestMemoryFollowsTheData(t *testing.T) {
 		keys, rounds, slack = 160_000, 3, 100.0
 	}
 	s := harness.Start(t, harness.Options{Kind: harness.Native})
-	check(t, apply(t, connect(t, s), keys, put))
+	harness.Must(t, apply(t, connect(t, s), keys, put))
 	s.Kill()
-	check(t, s.Start())
+	harness.Must(t, s.Start())
 	c := connect(t, s)
 	shrinks := func(after string) {
 		compact(t, c)
 		begun := time.Now()
-		eventually(t, func() error {
+		harness.Eventually(t, func() error {
 			used, data := statusMiB(t, s, "RssAnon"), dataMiB(t, s)
 			report := fmt.Sprintf("%v after %s: %.0f MiB for %.0f MiB of data", time.Since(begun), after, used, data)
 			if used > 1.3*data+slack {
@@ -127,15 +109,15 @@ func TestMemoryFollowsTheData(t *testing.T) {
 		})
 	}
 	for range rounds {
-		check(t, apply(t, c, keys, put))
+		harness.Must(t, apply(t, c, keys, put))
 		shrinks("updating all keys")
 	}
-	check(t, apply(t, c, keys/8, func(i int) clientv3.Op {
+	harness.Must(t, apply(t, c, keys/8, func(i int) clientv3.Op {
 		return clientv3.OpDelete(key(8*i+1), clientv3.WithRange(key(8*i+8)))
 	}))
 	shrinks("deleting seven of every eight keys")
 	left, err := c.Get(t.Context(), "/pods/", clientv3.WithPrefix())
-	check(t, err)
+	harness.Must(t, err)
 	if len(left.Kvs) != keys/8 {
 		t.Fatalf("%d keys are left, want %d", len(left.Kvs), keys/8)
 	}
@@ -152,29 +134,25 @@ func TestFollower(t *testing.T) {
 	// The bytes are in the keys, because values would be evicted.
 	put := func(i int) clientv3.Op { return clientv3.OpPut(key(i)+value, "") }
 	flags := []string{fmt.Sprint("--memory-limit-bytes=", 128*mib), "--election-timeout=3000"}
-	members, err := harness.NewCluster(harness.Options{Kind: harness.Native, Dir: t.TempDir(), Flags: flags}, 3)
-	check(t, err)
-	for _, m := range members {
-		t.Cleanup(m.Kill)
-	}
+	members := harness.StartCluster(t, harness.Options{Kind: harness.Native, Flags: flags}, 3)
 	c, follower := connect(t, members[0]), members[1]
-	check(t, apply(t, c, keys, put))
-	_, err = harness.AwaitLeader(members, time.Minute)
-	check(t, err)
-	check(t, follower.Stop())
+	harness.Must(t, apply(t, c, keys, put))
+	_, err := harness.AwaitLeader(members, harness.Timeout)
+	harness.Must(t, err)
+	harness.Must(t, follower.Stop())
 	// More than the leader keeps of its log at this memory limit, even just after a snapshot.
-	check(t, apply(t, c, keys/2, put))
+	harness.Must(t, apply(t, c, keys/2, put))
 	compact(t, c)
 	follower.Flags = append(follower.Flags, fmt.Sprint("--memory-limit-bytes=", 74*mib))
-	check(t, follower.Start())
-	check(t, follower.AwaitLog("received a snapshot", time.Minute))
+	harness.Must(t, follower.Start())
+	harness.Must(t, follower.AwaitLog("received a snapshot", harness.Timeout))
 	peak, data := statusMiB(t, follower, "VmHWM")-statusMiB(t, follower, "RssFile"), dataMiB(t, follower)
 	t.Logf("peak of %.0f MiB for %.0f MiB of data", peak, data)
 	if peak > 2*data {
 		t.Error("the follower held two states")
 	}
 
-	check(t, ignoreNoSpace(apply(t, c, keys/4, put)))
+	harness.Must(t, ignoreNoSpace(apply(t, c, keys/4, put)))
 	write := func(want error) func() error {
 		return func() error {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
@@ -185,9 +163,9 @@ func TestFollower(t *testing.T) {
 			return nil
 		}
 	}
-	eventually(t, write(rpctypes.ErrNoSpace))
+	harness.Eventually(t, write(rpctypes.ErrNoSpace))
 	compact(t, c)
-	eventually(t, write(nil))
+	harness.Eventually(t, write(nil))
 }
 
 // The leader kept the entries after a snapshot in memory only, so a follower that was slow to load
@@ -197,20 +175,14 @@ func TestOneSnapshotUnderLoad(t *testing.T) {
 	const keys, rounds, limitMiB = 3000, 20, 128
 	flags := []string{fmt.Sprint("--memory-limit-bytes=", limitMiB*mib), "--election-timeout=3000",
 		"--max-wals=1"}
-	members, err := harness.NewCluster(harness.Options{Kind: harness.Native, Dir: t.TempDir(), Flags: flags}, 3)
-	check(t, err)
-	for _, m := range members {
-		t.Cleanup(m.Kill)
-	}
-	leading, err := harness.AwaitLeader(members, time.Minute)
-	check(t, err)
-	leader, follower := members[leading], members[(leading+1)%3]
+	members := harness.StartCluster(t, harness.Options{Kind: harness.Native, Flags: flags}, 3)
+	leader, follower := members[0], members[1]
 	c := connect(t, leader)
 	overwrite := func() {
-		check(t, apply(t, c, keys, put))
+		harness.Must(t, apply(t, c, keys, put))
 		compact(t, c)
 	}
-	check(t, follower.Stop())
+	harness.Must(t, follower.Stop())
 	overwrite()
 	overwrite()
 
@@ -219,7 +191,7 @@ func TestOneSnapshotUnderLoad(t *testing.T) {
 	started := make(chan error, 1)
 	go func() { started <- follower.Start() }()
 	const received = "received a snapshot"
-	check(t, follower.AwaitLog(received, time.Minute))
+	harness.Must(t, follower.AwaitLog(received, harness.Timeout))
 	follower.Signal(syscall.SIGSTOP)
 	for range rounds {
 		overwrite()
@@ -228,13 +200,13 @@ func TestOneSnapshotUnderLoad(t *testing.T) {
 	for range rounds / 4 {
 		overwrite()
 	}
-	check(t, <-started)
+	harness.Must(t, <-started)
 
-	eventually(t, func() error {
+	harness.Eventually(t, func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		want, err := c.HashKV(ctx, leader.Address(), 0)
-		check(t, err)
+		harness.Must(t, err)
 		got, err := c.HashKV(ctx, follower.Address(), want.Header.Revision)
 		if err == nil && got.Hash != want.Hash {
 			err = fmt.Errorf("the follower's hash is %d, want %d", got.Hash, want.Hash)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strconv"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -14,29 +13,25 @@ import (
 // awaitSeries reads a member's page until the series is there with a value that `want` accepts.
 func awaitSeries(t *testing.T, member *harness.Server, series string, want func(float64) bool) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+	harness.Eventually(t, func() error {
 		got := ""
 		for name, text := range read(t, member.ClientURL).series {
 			if sortedLabels(name) == series {
 				got = text
 			}
 		}
-		if value, err := strconv.ParseFloat(got, 64); err == nil && want(value) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: %s is %q", member.Kind, series, got)
-		}
-	}
+		value, err := strconv.ParseFloat(got, 64)
+		return harness.Expect(err == nil && want(value), "%s: %s is %q", member.Kind, series, got)
+	})
 }
 
 func connect(t *testing.T, member *harness.Server) (*clientv3.Client, uint64) {
 	t.Helper()
 	client, err := member.Client()
-	must(t, err)
+	harness.Must(t, err)
 	t.Cleanup(func() { _ = client.Close() })
 	status, err := client.Status(t.Context(), client.Endpoints()[0])
-	must(t, err)
+	harness.Must(t, err)
 	return client, status.Header.MemberId
 }
 
@@ -44,12 +39,8 @@ func connect(t *testing.T, member *harness.Server) (*clientv3.Client, uint64) {
 // Keelson at each step, and returns the shape of every family that the leader or the follower shows at the end.
 func loseAndRecoverFollower(t *testing.T, kind harness.Kind) map[string]string {
 	// The long election timeout keeps the leader in place on a busy machine.
-	members, err := harness.NewCluster(harness.Options{Kind: kind, Dir: t.TempDir(), Flags: []string{
+	members := harness.StartCluster(t, harness.Options{Kind: kind, Flags: []string{
 		"--snapshot-count=10", "--snapshot-catchup-entries=10", "--election-timeout=4000"}}, 3)
-	must(t, err)
-	for _, member := range members {
-		t.Cleanup(member.Kill)
-	}
 	leader, follower := members[0], members[1]
 	client, leaderID := connect(t, leader)
 	_, followerID := connect(t, follower)
@@ -72,10 +63,10 @@ func loseAndRecoverFollower(t *testing.T, kind harness.Kind) map[string]string {
 	awaitSeries(t, leader, "etcd_network_peer_sent_failures_total"+to, positive)
 	for range 300 {
 		_, err := client.Put(t.Context(), "key", "value")
-		must(t, err)
+		harness.Must(t, err)
 	}
 
-	must(t, follower.Start())
+	harness.Must(t, follower.Start())
 	awaitSeries(t, leader, "etcd_network_active_peers"+pair, one)
 	awaitSeries(t, leader, "etcd_network_snapshot_send_success"+to, positive)
 	awaitSeries(t, leader, "etcd_network_snapshot_send_total_duration_seconds_count"+to, positive)

@@ -16,7 +16,7 @@ func TestDebugPaths(t *testing.T) {
 	for _, kind := range []harness.Kind{harness.Etcd, harness.Native} {
 		for _, flags := range [][]string{nil, {"--enable-pprof=false"}} {
 			server := harness.Start(t, harness.Options{Kind: kind, Flags: flags})
-			must(t, server.AwaitSettled())
+			harness.Must(t, server.AwaitSettled())
 			for _, path := range []string{"/debug/pprof", "/debug/pprof/", "/debug/pprof/heap", "/debug/requests",
 				"/debug/vars/"} {
 				wantPage(t, server, http.MethodGet, path, wanted{404, "404 page not found\n"})
@@ -36,12 +36,12 @@ type wanted struct {
 func wantPage(t *testing.T, server *harness.Server, method, path string, want wanted) {
 	t.Helper()
 	request, err := http.NewRequest(method, server.ClientURL+path, nil)
-	must(t, err)
+	harness.Must(t, err)
 	answer, err := http.DefaultClient.Do(request)
-	must(t, err)
+	harness.Must(t, err)
 	defer answer.Body.Close()
 	got, err := io.ReadAll(answer.Body)
-	must(t, err)
+	harness.Must(t, err)
 	if answer.StatusCode != want.status || string(got) != want.body {
 		t.Errorf("%s: %s %s: %d %q", server.Kind, method, path, answer.StatusCode, got)
 	}
@@ -54,10 +54,10 @@ func wantPage(t *testing.T, server *harness.Server, method, path string, want wa
 func debugVars(t *testing.T, server *harness.Server) {
 	t.Helper()
 	answer, err := http.Get(server.ClientURL + "/debug/vars")
-	must(t, err)
+	harness.Must(t, err)
 	defer answer.Body.Close()
 	body, err := io.ReadAll(answer.Body)
-	must(t, err)
+	harness.Must(t, err)
 	if kind := answer.Header.Get("Content-Type"); kind != "application/json; charset=utf-8" {
 		t.Errorf("%s: content type %q", server.Kind, kind)
 	}
@@ -73,7 +73,7 @@ func debugVars(t *testing.T, server *harness.Server) {
 			Term, Commit, Applied uint64
 		} `json:"raft.status"`
 	}
-	must(t, json.Unmarshal(body, &vars))
+	harness.Must(t, json.Unmarshal(body, &vars))
 	if !slices.Contains(vars.Cmdline, "--data-dir="+server.DataDir) {
 		t.Errorf("%s: command line %q", server.Kind, vars.Cmdline)
 	}

@@ -25,10 +25,10 @@ func askBoth(t *testing.T, ask func(*testing.T, *harness.Server, *clientv3.Clien
 	for _, kind := range []harness.Kind{harness.Etcd, harness.Native} {
 		server := harness.Start(t, harness.Options{Kind: kind, Flags: []string{"--metrics=extensive"}})
 		client, err := server.Client()
-		must(t, err)
+		harness.Must(t, err)
 		ask(t, server, client)
 		pages[kind] = read(t, server.ClientURL)
-		must(t, client.Close())
+		harness.Must(t, client.Close())
 	}
 	return twoServers{pages[harness.Etcd], pages[harness.Native]}
 }
@@ -140,27 +140,27 @@ func requests(t *testing.T, client *clientv3.Client) {
 		}
 	}
 	put, err := client.Put(ctx, "a", "1")
-	must(t, err)
+	harness.Must(t, err)
 	fails(client.Put(ctx, "a", "1", clientv3.WithLease(77777)))
 	for _, options := range [][]clientv3.OpOption{
 		nil, {clientv3.WithSerializable()}, {clientv3.WithPrefix()}, {clientv3.WithCountOnly()},
 	} {
 		_, err = client.Get(ctx, "a", options...)
-		must(t, err)
+		harness.Must(t, err)
 	}
 	future := clientv3.WithRev(put.Header.Revision + 1000)
 	fails(client.Get(ctx, "a", future))
 	txns(t, client, future, fails)
 	_, err = client.Delete(ctx, "nothing")
-	must(t, err)
+	harness.Must(t, err)
 	lease, err := client.Grant(ctx, 100)
-	must(t, err)
+	harness.Must(t, err)
 	_, err = client.Revoke(ctx, lease.ID)
-	must(t, err)
+	harness.Must(t, err)
 	fails(client.Revoke(ctx, 77777))
 	fails(client.Compact(ctx, put.Header.Revision+1000))
 	_, err = client.Compact(ctx, put.Header.Revision)
-	must(t, err)
+	harness.Must(t, err)
 	rangeStream(t, client)
 	watch(t, client)
 	kv := pb.NewMaintenanceClient(client.ActiveConnection())
@@ -169,10 +169,10 @@ func requests(t *testing.T, client *clientv3.Client) {
 		pb.AlarmRequest_ACTIVATE, pb.AlarmRequest_DEACTIVATE,
 	} {
 		_, err := kv.Alarm(ctx, &pb.AlarmRequest{Action: action, Alarm: pb.AlarmType_NOSPACE})
-		must(t, err)
+		harness.Must(t, err)
 	}
 	_, err = client.MemberList(ctx)
-	must(t, err)
+	harness.Must(t, err)
 }
 
 func txns(t *testing.T, client *clientv3.Client, future clientv3.OpOption, fails func(any, error)) {
@@ -183,7 +183,7 @@ func txns(t *testing.T, client *clientv3.Client, future clientv3.OpOption, fails
 		{clientv3.OpGet("a"), clientv3.OpPut("q", "1")},
 	} {
 		_, err := client.Txn(ctx).Then(ops...).Commit()
-		must(t, err)
+		harness.Must(t, err)
 	}
 	fails(client.Txn(ctx).Then(clientv3.OpGet("a", future)).Commit())
 	fails(client.Txn(ctx).Then(clientv3.OpGet("a", future), clientv3.OpPut("q", "1")).Commit())
@@ -192,7 +192,7 @@ func txns(t *testing.T, client *clientv3.Client, future clientv3.OpOption, fails
 func rangeStream(t *testing.T, client *clientv3.Client) {
 	stream, err := pb.NewKVClient(client.ActiveConnection()).RangeStream(context.Background(),
 		&pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("z")})
-	must(t, err)
+	harness.Must(t, err)
 	for {
 		if _, err = stream.Recv(); err != nil {
 			break
@@ -221,15 +221,15 @@ func watch(t *testing.T, client *clientv3.Client) {
 	stream.create(&pb.WatchCreateRequest{Key: []byte("w")})
 	for range 3 {
 		_, err := client.Put(ctx, "w", "1")
-		must(t, err)
+		harness.Must(t, err)
 		if answer := stream.next(); len(answer.Events) != 1 {
 			t.Fatalf("%v instead of an event", answer)
 		}
 	}
-	must(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
+	harness.Must(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
 		ProgressRequest: &pb.WatchProgressRequest{}}}))
 	stream.next()
-	must(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{
+	harness.Must(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{
 		CancelRequest: &pb.WatchCancelRequest{WatchId: 0}}}))
 	stream.next()
 }
@@ -242,19 +242,19 @@ type watchStream struct {
 func openWatch(ctx context.Context, t *testing.T, client *clientv3.Client) watchStream {
 	t.Helper()
 	stream, err := pb.NewWatchClient(client.ActiveConnection()).Watch(ctx)
-	must(t, err)
+	harness.Must(t, err)
 	return watchStream{stream, t}
 }
 
 func (s watchStream) next() *pb.WatchResponse {
 	s.t.Helper()
 	answer, err := s.Recv()
-	must(s.t, err)
+	harness.Must(s.t, err)
 	return answer
 }
 
 func (s watchStream) create(request *pb.WatchCreateRequest) *pb.WatchResponse {
 	s.t.Helper()
-	must(s.t, s.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: request}}))
+	harness.Must(s.t, s.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: request}}))
 	return s.next()
 }

@@ -16,20 +16,13 @@ import (
 	"keelson/compat/harness"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func get(t *testing.T, url string) string {
 	t.Helper()
 	answer, err := http.Get(url)
-	must(t, err)
+	harness.Must(t, err)
 	defer answer.Body.Close()
 	body, err := io.ReadAll(answer.Body)
-	must(t, err)
+	harness.Must(t, err)
 	return string(body)
 }
 
@@ -63,7 +56,7 @@ func TestEachFamilyMoves(t *testing.T) {
 		Kind: harness.Native, Flags: []string{"--warning-apply-duration=1ns", "--metrics=extensive",
 			"--watch-progress-notify-interval=100ms"}})
 	client, err := server.Client()
-	must(t, err)
+	harness.Must(t, err)
 	defer client.Close()
 	before := read(t, server.ClientURL)
 	moved := map[string]bool{}
@@ -72,7 +65,7 @@ func TestEachFamilyMoves(t *testing.T) {
 	keysAndTransactions(t, client)
 	leases(t, client)
 	_, err = client.RoleAdd(t.Context(), "reader")
-	must(t, err)
+	harness.Must(t, err)
 	look()
 	stop := unreadWatches(t, client)
 	underLoad(t, client, look, func() bool { return moved["etcd_disk_backend_commit_duration_seconds"] })
@@ -95,39 +88,28 @@ func TestEachFamilyMoves(t *testing.T) {
 func keysAndTransactions(t *testing.T, client *clientv3.Client) {
 	ctx := context.Background()
 	_, err := client.Put(ctx, "a", "1")
-	must(t, err)
+	harness.Must(t, err)
 	_, err = client.Get(ctx, "a")
-	must(t, err)
+	harness.Must(t, err)
 	_, err = client.Txn(ctx).Then(clientv3.OpPut("b", "2"), clientv3.OpGet("a")).Commit()
-	must(t, err)
+	harness.Must(t, err)
 	answer, err := client.Delete(ctx, "b")
-	must(t, err)
+	harness.Must(t, err)
 	_, err = client.Compact(ctx, answer.Header.Revision, clientv3.WithCompactPhysical())
-	must(t, err)
+	harness.Must(t, err)
 }
 
 func leases(t *testing.T, client *clientv3.Client) {
 	ctx := context.Background()
 	long, err := client.Grant(ctx, 100)
-	must(t, err)
+	harness.Must(t, err)
 	_, err = client.KeepAliveOnce(ctx, long.ID)
-	must(t, err)
+	harness.Must(t, err)
 	_, err = client.Revoke(ctx, long.ID)
-	must(t, err)
+	harness.Must(t, err)
 	_, err = client.Grant(ctx, 1)
-	must(t, err)
-	end := time.Now().Add(15 * time.Second)
-	for {
-		list, err := client.Leases(ctx)
-		must(t, err)
-		if len(list.Leases) == 0 {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatal("a lease does not expire")
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+	harness.Must(t, err)
+	harness.Await(t, "the lease expires", func() bool { return len(harness.MustValue(client.Leases(ctx))(t).Leases) == 0 })
 }
 
 // unreadWatches opens two watches whose client does not read: one of the load, which keeps events
@@ -136,8 +118,8 @@ func unreadWatches(t *testing.T, client *clientv3.Client) func() {
 	ctx, cancel := context.WithCancel(context.Background())
 	for _, prefix := range []string{"load", "quiet"} {
 		stream, err := pb.NewWatchClient(client.ActiveConnection()).Watch(ctx)
-		must(t, err)
-		must(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+		harness.Must(t, err)
+		harness.Must(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 			CreateRequest: &pb.WatchCreateRequest{
 				Key: []byte(prefix + "/"), RangeEnd: []byte(prefix + "0"), ProgressNotify: true}}}))
 	}
@@ -169,9 +151,10 @@ func underLoad(t *testing.T, client *clientv3.Client, look func(), settled func(
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
-	for end := time.Now().Add(20 * time.Second); !settled() && time.Now().Before(end); look() {
-		time.Sleep(50 * time.Millisecond)
-	}
+	harness.Await(t, "the metrics settle", func() bool {
+		look()
+		return settled()
+	})
 }
 
 func health(t *testing.T, server *harness.Server, client *clientv3.Client, look func()) {
@@ -186,31 +169,31 @@ func health(t *testing.T, server *harness.Server, client *clientv3.Client, look 
 	kv := pb.NewMaintenanceClient(client.ActiveConnection())
 	alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE}
 	_, err := kv.Alarm(ctx, alarm)
-	must(t, err)
+	harness.Must(t, err)
 	if got := get(t, server.ClientURL+"/health"); !strings.Contains(got, "ALARM NOSPACE") {
 		t.Fatalf("/health with an alarm: %q", got)
 	}
 	look()
 	alarm.Action = pb.AlarmRequest_DEACTIVATE
 	_, err = kv.Alarm(ctx, alarm)
-	must(t, err)
+	harness.Must(t, err)
 }
 
 func maintenance(t *testing.T, client *clientv3.Client, look func()) {
 	ctx := context.Background()
 	endpoint := client.Endpoints()[0]
 	_, err := client.HashKV(ctx, endpoint, 0)
-	must(t, err)
+	harness.Must(t, err)
 	_, err = pb.NewMaintenanceClient(client.ActiveConnection()).Hash(ctx, &pb.HashRequest{})
-	must(t, err)
+	harness.Must(t, err)
 	_, err = client.Defragment(ctx, endpoint)
-	must(t, err)
+	harness.Must(t, err)
 	snapshot, err := client.Snapshot(ctx)
-	must(t, err)
+	harness.Must(t, err)
 	_, err = snapshot.Read(make([]byte, 1))
-	must(t, err)
+	harness.Must(t, err)
 	look() // it is open
 	_, err = io.Copy(io.Discard, snapshot)
-	must(t, err)
-	must(t, snapshot.Close())
+	harness.Must(t, err)
+	harness.Must(t, snapshot.Close())
 }

@@ -54,43 +54,34 @@ type mixinMember struct {
 func (m mixinMember) sum(t *testing.T, name string, labels ...string) float64 {
 	t.Helper()
 	page, err := m.Metrics() // read() is too slow to poll with
-	must(t, err)
+	harness.Must(t, err)
 	total := 0.0
 	for line := range strings.SplitSeq(page, "\n") {
 		series, text, _ := strings.Cut(line, " ")
 		lacks := func(label string) bool { return !strings.Contains(series, label) }
 		if family, _, _ := strings.Cut(series, "{"); family == name && !slices.ContainsFunc(labels, lacks) {
 			value, err := strconv.ParseFloat(text, 64)
-			must(t, err)
+			harness.Must(t, err)
 			total += value
 		}
 	}
 	return total
 }
 
-func awaitTrue(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !condition(); time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out: %s", what)
-		}
-	}
-}
-
 func (m mixinMember) awaitValue(t *testing.T, want float64, name string, labels ...string) {
 	t.Helper()
-	awaitTrue(t, fmt.Sprint(name, labels, " is ", want), func() bool { return m.sum(t, name, labels...) == want })
+	harness.Await(t, fmt.Sprint(name, labels, " is ", want), func() bool { return m.sum(t, name, labels...) == want })
 }
 
 func (m mixinMember) awaitAbove(t *testing.T, floor float64, name string, labels ...string) {
 	t.Helper()
-	awaitTrue(t, fmt.Sprint(name, labels, " exceeds ", floor), func() bool { return m.sum(t, name, labels...) > floor })
+	harness.Await(t, fmt.Sprint(name, labels, " exceeds ", floor), func() bool { return m.sum(t, name, labels...) > floor })
 }
 
 func (m mixinMember) status(t *testing.T) *pb.StatusResponse {
 	t.Helper()
 	status, err := pb.NewMaintenanceClient(m.conn).Status(t.Context(), &pb.StatusRequest{}, grpc.WaitForReady(true))
-	must(t, err)
+	harness.Must(t, err)
 	return status
 }
 
@@ -102,7 +93,7 @@ func (m mixinMember) put(ctx context.Context, value []byte) error {
 func (m mixinMember) watch(ctx context.Context, t *testing.T) pb.Watch_WatchClient {
 	t.Helper()
 	stream, err := pb.NewWatchClient(m.conn).Watch(ctx)
-	must(t, err)
+	harness.Must(t, err)
 	watchStream{stream, t}.create(&pb.WatchCreateRequest{Key: []byte("quiet")})
 	return stream
 }
@@ -121,8 +112,8 @@ func (r *mixinRun) leaderFirst(t *testing.T, running int) {
 	for _, m := range r.members[:running] {
 		servers = append(servers, m.Server)
 	}
-	leader, err := harness.AwaitLeader(servers, time.Minute)
-	must(t, err)
+	leader, err := harness.AwaitLeader(servers, harness.Timeout)
+	harness.Must(t, err)
 	r.members[0], r.members[leader] = r.members[leader], r.members[0]
 }
 
@@ -135,7 +126,7 @@ func (r *mixinRun) record(t *testing.T, step string, m mixinMember, action func(
 	t.Helper()
 	before := read(t, m.ClientURL).series
 	action()
-	awaitTrue(t, "all calls have ended", func() bool {
+	harness.Await(t, "all calls have ended", func() bool {
 		return m.sum(t, "grpc_server_started_total") == m.sum(t, "grpc_server_handled_total")
 	})
 	m.awaitValue(t, 0, "etcd_server_proposals_pending")
@@ -156,7 +147,7 @@ func (r *mixinRun) healthy(t *testing.T) {
 	follower := r.members[1]
 	r.record(t, "writes", follower, func() {
 		for range 20 {
-			must(t, follower.put(t.Context(), make([]byte, 50_000)))
+			harness.Must(t, follower.put(t.Context(), make([]byte, 50_000)))
 		}
 	})
 	r.record(t, "streams", follower, func() {
@@ -164,7 +155,7 @@ func (r *mixinRun) healthy(t *testing.T) {
 		defer cancel()
 		follower.watch(ctx, t)
 		_, err := pb.NewLeaseClient(follower.conn).LeaseKeepAlive(ctx)
-		must(t, err)
+		harness.Must(t, err)
 		// The dashboard shows open streams as started minus handled.
 		for _, service := range []string{`grpc_service="etcdserverpb.Watch"`, `grpc_service="etcdserverpb.Lease"`} {
 			follower.awaitValue(t, 1, "grpc_server_started_total", service, `grpc_type="bidi_stream"`)
@@ -174,7 +165,7 @@ func (r *mixinRun) healthy(t *testing.T) {
 	follower.awaitAbove(t, 0, "etcd_network_client_grpc_sent_bytes_total")
 	for _, m := range r.members {
 		_, err := pb.NewMaintenanceClient(m.conn).Defragment(t.Context(), &pb.DefragmentRequest{})
-		must(t, err)
+		harness.Must(t, err)
 		m.awaitValue(t, 1, "etcd_server_has_leader")
 		m.awaitValue(t, 1<<30, "etcd_server_quota_backend_bytes")
 		for _, name := range []string{"etcd_mvcc_db_total_size_in_bytes", "etcd_mvcc_db_total_size_in_use_in_bytes",
@@ -194,7 +185,7 @@ func (r *mixinRun) healthy(t *testing.T) {
 				m.awaitAbove(t, 0, "etcd_network_peer_round_trip_time_seconds_count", fmt.Sprintf(`To="%x"`, peer.id))
 			}
 		}
-		awaitTrue(t, "the proposal gauges are the Raft index", func() bool {
+		harness.Await(t, "the proposal gauges are the Raft index", func() bool {
 			index := float64(m.status(t).RaftIndex)
 			return m.sum(t, "etcd_server_proposals_committed_total") == index && m.sum(t, "etcd_server_proposals_applied_total") == index
 		})
@@ -224,7 +215,7 @@ func (r *mixinRun) followerDies(t *testing.T) {
 			r.seen["shape: "+name] = shape(family)
 		}
 	}
-	must(t, r.members[2].Start())
+	harness.Must(t, r.members[2].Start())
 }
 
 func (r *mixinRun) leaderDies(t *testing.T) {
@@ -266,17 +257,15 @@ func (r *mixinRun) quorumIsLost(t *testing.T) {
 		fails(err)
 		fails(<-written)
 	})
-	must(t, r.members[1].Start())
+	harness.Must(t, r.members[1].Start())
 	last.awaitValue(t, 1, "etcd_server_has_leader")
 }
 
 func runMixinSteps(t *testing.T, kind harness.Kind, seen map[string]string) {
-	servers, err := harness.NewCluster(harness.Options{Kind: kind, Dir: t.TempDir(), ReadyTimeout: time.Minute, Flags: []string{
+	servers := harness.StartCluster(t, harness.Options{Kind: kind, Flags: []string{
 		"--metrics=extensive", "--quota-backend-bytes=1073741824", "--election-timeout=3000"}}, 3)
-	must(t, err)
 	r := &mixinRun{seen: seen}
 	for _, server := range servers {
-		t.Cleanup(server.Kill)
 		m := mixinMember{Server: server, conn: harness.MustDial(t, server)}
 		m.id = m.status(t).Header.MemberId
 		r.members = append(r.members, m)

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	dto "github.com/prometheus/client_model/go"
+
+	"keelson/compat/harness"
 )
 
 // page is one reading: the families, and the value of each series by its text. A histogram has one series
@@ -27,22 +29,16 @@ func read(t *testing.T, url string) page {
 	t.Helper()
 	client := http.Client{Timeout: 20 * time.Second}
 	answer, err := client.Get(url + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	defer answer.Body.Close()
 	want := "text/plain; version=0.0.4; charset=utf-8; escaping=underscores"
 	if got := answer.Header.Get("Content-Type"); got != want {
 		t.Fatalf("content type %q", got)
 	}
 	body, err := io.ReadAll(answer.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	p, err := parse(answer.Header, string(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	return p
 }
 
@@ -96,9 +92,7 @@ func changed(before, after page, into map[string]bool) {
 func etcdFamilies(t *testing.T) map[string]string {
 	t.Helper()
 	file, err := os.Open("etcd_metrics.tsv")
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	defer file.Close()
 	families := map[string]string{}
 	scanner := bufio.NewScanner(file)

@@ -16,9 +16,7 @@ import (
 func TestKilledAtAnyMoment(t *testing.T) {
 	wanted, snapshot := loadedEtcd(t)
 	binary, err := harness.KeelsonBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	rounds := 5
 	if harness.Proving() {
 		rounds = 60
@@ -28,9 +26,7 @@ func TestKilledAtAnyMoment(t *testing.T) {
 		killed, whole := 0, false
 		for i := 0; i < rounds && !whole; i++ {
 			command := exec.Command(binary, "migrate", "--from=snapshot:"+snapshot, "--to="+place)
-			if err := command.Start(); err != nil {
-				t.Fatal(err)
-			}
+			harness.Must(t, command.Start())
 			time.Sleep(time.Duration(i*150/rounds) * time.Millisecond)
 			_ = command.Process.Kill()
 			if command.Wait() != nil {

@@ -96,9 +96,7 @@ func liveFromKine(t *testing.T, database string, seed uint64) {
 	time.Sleep(time.Second)
 	to := seededFrom(t, place, harness.Native, "--while-in-use")
 	l := startLiveFrom(t, place, to)
-	if err := to.Start(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, to.Start())
 	first := revisionOf(t, to) + 1
 	l.await("; following.")
 	source, destination := plainEvents(t, from, first), plainEvents(t, to, first)
@@ -119,9 +117,7 @@ func liveFromKine(t *testing.T, database string, seed uint64) {
 	l.await("cutover postponed: kine-")
 	stop.Store(true)
 	for range 3 {
-		if err := <-done; err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, <-done)
 	}
 	said, good := l.cutOver()
 	if !good {

@@ -36,9 +36,7 @@ func startLive(t *testing.T, from, to *harness.Server, flags ...string) *live {
 func startLiveFrom(t *testing.T, from string, to *harness.Server, flags ...string) *live {
 	t.Helper()
 	binary, err := harness.KeelsonBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	arguments := append([]string{binary, "migrate", "--live", "--from=" + from, "--to=etcd:" + to.ClientURL}, flags...)
 	l := &live{t: t, arguments: arguments}
 	l.start()
@@ -49,34 +47,28 @@ func startLiveFrom(t *testing.T, from string, to *harness.Server, flags ...strin
 func (l *live) start() {
 	l.log = filepath.Join(l.t.TempDir(), "live.log")
 	daemon, err := harness.StartDaemon(l.arguments, l.log)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	harness.Must(l.t, err)
 	l.daemon = daemon
 }
 
 func (l *live) said() string {
 	text, err := os.ReadFile(l.log)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	harness.Must(l.t, err)
 	return string(text)
 }
 
 func (l *live) await(text string) {
 	l.t.Helper()
-	end := time.After(limit)
-	for !strings.Contains(l.said(), text) {
-		select {
-		case <-time.After(5 * time.Millisecond):
-		case <-end:
-			l.t.Fatalf("it never said %q: %s", text, l.said())
-		case <-l.daemon.Exited():
-			if !strings.Contains(l.said(), text) {
-				l.t.Fatalf("it ended (%s) without saying %q: %s", l.daemon.Ending(), text, l.said())
+	harness.Eventually(l.t, func() error {
+		ended := l.daemon.Err() // before the log is read, so that its last line counts
+		if output := l.said(); !strings.Contains(output, text) {
+			if ended != nil {
+				l.t.Fatalf("%v, without printing %q: %s", ended, text, output)
 			}
+			return fmt.Errorf("it has not printed %q: %s", text, output)
 		}
-	}
+		return nil
+	})
 }
 
 func (l *live) signal(signal syscall.Signal) {
@@ -100,16 +92,14 @@ func (l *live) ended() (string, bool) {
 // cutOver asks until it has ended: while short leases expire the source is not at rest.
 func (l *live) cutOver() (string, bool) {
 	l.t.Helper()
-	for end := time.After(limit); ; {
-		_ = syscall.Kill(l.daemon.Pid(), syscall.SIGUSR1)
-		select {
-		case <-l.daemon.Exited():
-			return l.ended()
-		case <-time.After(200 * time.Millisecond):
-		case <-end:
-			l.t.Fatalf("it does not cut over: %s", l.said())
+	harness.Eventually(l.t, func() error {
+		if l.daemon.Err() != nil {
+			return nil
 		}
-	}
+		_ = syscall.Kill(l.daemon.Pid(), syscall.SIGUSR1)
+		return fmt.Errorf("it does not cut over: %s", l.said())
+	})
+	return l.ended()
 }
 
 // seeded makes a destination from a running source by what the operator would call, not yet started.
@@ -128,9 +118,7 @@ func seededFrom(t *testing.T, from string, kind harness.Kind, flags ...string) *
 		t.Fatal(err)
 	}
 	s, err := harness.Prepare(options)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	if kind == harness.Etcd {
 		if err := tool("etcdutl", "snapshot", "restore", strings.TrimPrefix(place, "snapshot:"), "--data-dir="+s.DataDir,
 			"--initial-cluster=default="+s.PeerURL, "--initial-advertise-peer-urls="+s.PeerURL); err != nil {
@@ -155,9 +143,7 @@ func watchAll(t *testing.T, s *harness.Server, from int64) *watched {
 func watch(t *testing.T, s *harness.Server, text func(*clientv3.Event) string, key string, options ...clientv3.OpOption) *watched {
 	t.Helper()
 	client, err := s.Client()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	w := &watched{events: make(chan string, 1<<20)}
 	t.Cleanup(func() { cancel(); _ = client.Close() })
@@ -270,9 +256,7 @@ func TestLive(t *testing.T) {
 
 func liveBetween(t *testing.T, fromKind, toKind harness.Kind, seed uint64) {
 	from := harness.Start(t, harness.Options{Kind: fromKind, Dir: t.TempDir()})
-	if err := newLoader(seed).load(from, operations()); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, newLoader(seed).load(from, operations()))
 	var stop atomic.Bool
 	done := make(chan error, 2)
 	for i := range uint64(2) {
@@ -280,9 +264,7 @@ func liveBetween(t *testing.T, fromKind, toKind harness.Kind, seed uint64) {
 	}
 	to := seeded(t, from, toKind)
 	l := startLive(t, from, to, "--to-cacert=")
-	if err := to.Start(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, to.Start())
 	first := revisionOf(t, to) + 1
 	l.await("; following.")
 	source, destination := watchAll(t, from, first), watchAll(t, to, first)
@@ -309,9 +291,7 @@ func liveBetween(t *testing.T, fromKind, toKind harness.Kind, seed uint64) {
 	l.await("cutover postponed: etcd:" + from.ClientURL + " is still receiving writes")
 	stop.Store(true)
 	for range 2 {
-		if err := <-done; err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, <-done)
 	}
 	if said, good := l.cutOver(); !good {
 		t.Fatal(said)
@@ -322,13 +302,9 @@ func liveBetween(t *testing.T, fromKind, toKind harness.Kind, seed uint64) {
 func compareLive(t *testing.T, from, to *harness.Server, source, destination *watched) {
 	t.Helper()
 	wanted, err := sees(from)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	found, err := sees(to)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	if difference := wanted.difference(found); difference != "" {
 		t.Fatal(difference)
 	}
@@ -360,28 +336,20 @@ func sameEvents(t *testing.T, from, to *harness.Server, source, destination *wat
 func restart(t *testing.T, s *harness.Server) {
 	t.Helper()
 	s.Kill()
-	if err := s.Restart(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, s.Restart())
 }
 
 // moving waits until clients write again: after a kill they take their time to connect.
 func moving(t *testing.T, s *harness.Server) {
 	t.Helper()
 	first := revisionOf(t, s)
-	for end := time.Now().Add(limit); revisionOf(t, s) < first+50; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("nobody writes")
-		}
-	}
+	harness.Await(t, "50 more revisions", func() bool { return revisionOf(t, s) >= first+50 })
 }
 
 func revisionOf(t *testing.T, s *harness.Server) int64 {
 	t.Helper()
 	answer, err := everything(t.Context(), pb.NewKVClient(harness.MustDial(t, s)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	return answer.Header.Revision
 }
 
@@ -389,9 +357,7 @@ func revisionOf(t *testing.T, s *harness.Server) int64 {
 func TestLiveRefusals(t *testing.T) {
 	seed := harness.Seed(t)
 	from := harness.Start(t, harness.Options{Kind: harness.Etcd, Dir: t.TempDir()})
-	if err := newLoader(seed).load(from, 300); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, newLoader(seed).load(from, 300))
 	// By some seeds the loader does not compact, and a source with its whole history can fill an empty
 	// destination.
 	_, err := pb.NewKVClient(harness.MustDial(t, from)).Compact(t.Context(), &pb.CompactionRequest{Revision: 2})
@@ -408,14 +374,10 @@ func TestLiveRefusals(t *testing.T) {
 	empty := harness.Start(t, harness.Options{Kind: harness.Native, Dir: t.TempDir()})
 	refused(empty, "is at revision 1, which the source does not have")
 	other := harness.Start(t, harness.Options{Kind: harness.Native, Dir: t.TempDir()})
-	if err := newLoader(seed+1).load(other, 290); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, newLoader(seed+1).load(other, 290))
 	refused(other, "copy the source to it again")
 	ahead := seeded(t, from, harness.Native)
-	if err := ahead.Start(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, ahead.Start())
 	put := func(s *harness.Server, key string) {
 		t.Helper()
 		if _, err := pb.NewKVClient(harness.MustDial(t, s)).Put(t.Context(), &pb.PutRequest{Key: []byte(key)}); err != nil {
@@ -428,9 +390,7 @@ func TestLiveRefusals(t *testing.T) {
 	refused(ahead, "does not match the source")
 
 	spoilt := seeded(t, from, harness.Native)
-	if err := spoilt.Start(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, spoilt.Start())
 	l := startLive(t, from, spoilt)
 	l.await("; following.")
 	put(spoilt, "/foreign")

@@ -41,13 +41,9 @@ func holder(t *testing.T, kind harness.Kind) (harness.Options, string) {
 func newDatabase(t *testing.T) string {
 	t.Helper()
 	server, err := harness.SharedPostgres()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	url, err := server.CreateDatabase()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	return url
 }
 
@@ -56,35 +52,23 @@ func onServer(t *testing.T, options harness.Options, wanted content) {
 	t.Helper()
 	s := harness.Start(t, options)
 	found, err := sees(s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	if difference := wanted.difference(found); difference != "" {
 		t.Fatalf("on %s: %s", options.Kind, difference)
 	}
-	if err := s.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, s.Stop())
 }
 
 // loadedEtcd is a real etcd with a history: what it says of itself, and its snapshot.
 func loadedEtcd(t *testing.T) (content, string) {
 	t.Helper()
 	s := harness.Start(t, harness.Options{Kind: harness.Etcd})
-	if err := newLoader(harness.Seed(t)).load(s, operations()); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, newLoader(harness.Seed(t)).load(s, operations()))
 	wanted, err := sees(s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	file := filepath.Join(t.TempDir(), "etcd.db")
-	if err := tool("etcdctl", "--endpoints="+s.ClientURL, "snapshot", "save", file); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, tool("etcdctl", "--endpoints="+s.ClientURL, "snapshot", "save", file))
+	harness.Must(t, s.Stop())
 	return wanted, file
 }
 
@@ -93,12 +77,8 @@ func onEtcd(t *testing.T, snapshot string, wanted content, flags ...string) {
 	t.Helper()
 	options := harness.Options{Kind: harness.Etcd, Dir: t.TempDir()}
 	arguments := []string{"snapshot", "restore", snapshot, "--data-dir=" + filepath.Join(options.Dir, "data")}
-	if err := tool("etcdutl", "snapshot", "status", snapshot); err != nil {
-		t.Fatal(err)
-	}
-	if err := tool("etcdutl", append(arguments, flags...)...); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, tool("etcdutl", "snapshot", "status", snapshot))
+	harness.Must(t, tool("etcdutl", append(arguments, flags...)...))
 	onServer(t, options, wanted)
 }
 
@@ -128,9 +108,7 @@ func TestAroundAllStores(t *testing.T) {
 func gone(t *testing.T, database string) {
 	t.Helper()
 	server, err := harness.SharedPostgres()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	rows, err := server.Exec(harness.DatabaseOf(database), "SELECT count(*) FROM keelson.instances")
 	if err != nil || rows != "0" {
 		t.Fatalf("a server that stopped takes leave: %s %v", rows, err)
@@ -144,19 +122,13 @@ func TestFromARunningServer(t *testing.T) {
 		options, _ := holder(t, kind)
 		options.Dir = t.TempDir()
 		files, err := harness.NewTLS(t.TempDir())
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 		files.ClientAuth = true
 		options.TLS = files
 		s := harness.Start(t, options)
-		if err := newLoader(seed).load(s, 300); err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, newLoader(seed).load(s, 300))
 		wanted, err := sees(s)
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 		next, place := holder(t, harness.Postgres)
 		if out, err := migrate("etcd:"+s.ClientURL, place, "--cacert="+files.CAFile); err == nil {
 			t.Fatalf("without a certificate: %s", out)
@@ -190,12 +162,8 @@ func TestBumpedAsEtcdutlDoes(t *testing.T) {
 	}
 	s := harness.Start(t, theirs)
 	wanted, err := sees(s)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
+	harness.Must(t, s.Stop())
 	ours, place := holder(t, harness.SQLite)
 	if _, err := migrate("snapshot:"+snapshot, place, "--bump-revision=1000000", "--mark-compacted"); err != nil {
 		t.Fatal(err)
@@ -218,9 +186,7 @@ func TestThroughKine(t *testing.T) {
 		first, second = second, first
 	}
 	s := harness.Start(t, first)
-	if err := newLoader(seed).loadAsAPIServer(s, 300); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, newLoader(seed).loadAsAPIServer(s, 300))
 	wanted := seenPlain(t, s)
 	middle, place := holder(t, harness.Turn(t, seed/2, harness.Native, harness.SQLite, harness.Postgres)[0])
 	if middle.Kind == harness.Postgres { // in the place of kine, beside its table
@@ -229,9 +195,7 @@ func TestThroughKine(t *testing.T) {
 	if out, err := migrate(places[first.Database], place); err == nil || !strings.Contains(out, "stop kine") {
 		t.Fatalf("kine runs: %s %v", out, err)
 	}
-	if err := s.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, s.Stop())
 	if _, err := migrate(places[first.Database], place); err != nil {
 		t.Fatal(err)
 	}
@@ -239,9 +203,7 @@ func TestThroughKine(t *testing.T) {
 	if difference := unequal(wanted, seenPlain(t, between)); difference != "" {
 		t.Fatalf("Keelson after kine: %s", difference)
 	}
-	if err := between.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, between.Stop())
 	if out, err := migrate(place, places[second.Database]); err != nil || strings.Contains(out, "note:") {
 		t.Fatalf("%s %v", out, err)
 	}
@@ -250,9 +212,7 @@ func TestThroughKine(t *testing.T) {
 		t.Fatalf("kine after Keelson: %s", difference)
 	}
 	// It goes on where it was, and takes what it would take.
-	if err := newLoader(seed+1).loadAsAPIServer(back, 50); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, newLoader(seed+1).loadAsAPIServer(back, 50))
 }
 
 // A kine of another role runs unseen: PostgreSQL hides its statements, and a migration that took none
@@ -260,14 +220,10 @@ func TestThroughKine(t *testing.T) {
 func TestAKineOfAnotherRole(t *testing.T) {
 	url := strings.Replace(newDatabase(t), "&gssencmode=disable", "", 1)
 	s := harness.Start(t, harness.Options{Kind: harness.Kine, Database: url})
-	if err := newLoader(harness.Seed(t)).loadAsAPIServer(s, 50); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, newLoader(harness.Seed(t)).loadAsAPIServer(s, 50))
 	wanted := seenPlain(t, s)
 	p, err := harness.SharedPostgres()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	grant := func(sql string) {
 		t.Helper()
 		if _, err := p.Exec(harness.DatabaseOf(url), sql); err != nil {
@@ -287,9 +243,7 @@ func TestAKineOfAnotherRole(t *testing.T) {
 	grant("GRANT pg_read_all_stats TO mover")
 	refused("stop kine")
 	grant("REVOKE pg_read_all_stats FROM mover")
-	if err := s.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, s.Stop())
 	if _, err := migrate(from, place); err != nil {
 		t.Fatal(err)
 	}
@@ -302,9 +256,7 @@ func TestAKineOfAnotherRole(t *testing.T) {
 func seenPlain(t *testing.T, s *harness.Server) []string {
 	t.Helper()
 	answer, err := everything(t.Context(), pb.NewKVClient(harness.MustDial(t, s)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	return answer.plain()
 }
 
@@ -319,17 +271,11 @@ func hostOf(url string) string {
 func refusingAddress(t *testing.T) string {
 	t.Helper()
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	t.Cleanup(func() { syscall.Close(fd) })
-	if err := syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}))
 	bound, err := syscall.Getsockname(fd)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	return fmt.Sprintf("127.0.0.1:%d", bound.(*syscall.SockaddrInet4).Port)
 }
 
@@ -357,9 +303,7 @@ func TestRefusals(t *testing.T) {
 		{"etcd:" + kine.ClientURL, "snapshot:" + snapshot + "x", 1, ": snapshot is not supported (gRPC status UNKNOWN)"},
 	}
 	binary, err := harness.KeelsonBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	for _, each := range cases {
 		environment := []string{"KEELSON_MIGRATE_FROM=" + each.from, "KEELSON_MIGRATE_TO=" + each.to}
 		code, out, err := run(environment, binary, "migrate")

@@ -16,19 +16,13 @@ import (
 func TestATransactionMayBeIdle(t *testing.T) {
 	wanted, snapshot := loadedEtcd(t)
 	binary, err := harness.KeelsonBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	p, err := harness.SharedPostgres()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	for attempt := range 40 {
 		options, place := holder(t, harness.Postgres)
 		command := exec.Command(binary, "migrate", "--from=snapshot:"+snapshot, "--to="+place)
-		if err := command.Start(); err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, command.Start())
 		time.Sleep(time.Duration(10+attempt*7%100) * time.Millisecond)
 		_ = command.Process.Signal(syscall.SIGSTOP)
 		time.Sleep(50 * time.Millisecond)

@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"keelson/compat/harness"
 )
@@ -15,13 +14,9 @@ func kineLeft(t *testing.T, url string) []string {
 	t.Helper()
 	url = strings.Replace(url, "&gssencmode=disable", "", 1)
 	s := harness.Start(t, harness.Options{Kind: harness.Kine, Database: url})
-	if err := newLoader(harness.Seed(t)).loadAsAPIServer(s, 50); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, newLoader(harness.Seed(t)).loadAsAPIServer(s, 50))
 	wanted := seenPlain(t, s)
-	if err := s.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, s.Stop())
 	return wanted
 }
 
@@ -30,17 +25,13 @@ func kineLeft(t *testing.T, url string) []string {
 func TestAVacuumIsNoKine(t *testing.T) {
 	p := harness.StartPostgres(t)
 	url, err := p.CreateDatabase()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	wanted := kineLeft(t, url)
 	database := harness.DatabaseOf(url)
 	sql := func(text string) string {
 		t.Helper()
 		out, err := p.Exec(database, text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 		return out
 	}
 	sql("ALTER SYSTEM SET autovacuum_naptime = '1s'")
@@ -53,11 +44,7 @@ func TestAVacuumIsNoKine(t *testing.T) {
 		"SELECT 1000000 + i, 'gap-' || 1000000 + i, 0, 1, 0, 0, 0, NULL FROM generate_series(1, 20000) i")
 	sql("DELETE FROM kine WHERE id > 1000000")
 	const worker = "SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'autovacuum worker' AND query ILIKE '%kine%'"
-	for end := time.Now().Add(time.Minute); sql(worker) == "0"; time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the table is not vacuumed")
-		}
-	}
+	harness.Await(t, "a vacuum of the table", func() bool { return sql(worker) != "0" })
 	options, place := holder(t, harness.Native)
 	if _, err := migrate("kine-"+url, place); err != nil {
 		t.Fatal(err)
@@ -75,22 +62,14 @@ func TestAVacuumIsNoKine(t *testing.T) {
 func TestHostsWithAStandbyFirst(t *testing.T) {
 	primary := harness.StartPostgres(t)
 	url, err := primary.CreateDatabase()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	wanted := kineLeft(t, url)
 	port, err := harness.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	standby, err := primary.Copy(port)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	t.Cleanup(standby.Remove)
-	if err := standby.Demote(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, standby.Demote())
 	both := strings.Replace(url, "@", fmt.Sprintf("@127.0.0.1:%d,", port), 1)
 	if _, err := migrate("kine-"+both, both); err != nil {
 		t.Fatal(err)

@@ -2,8 +2,6 @@ package monitoring
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -24,8 +22,8 @@ import (
 func serverOptions(t *testing.T, kind harness.Kind, backups string) harness.Options {
 	t.Helper()
 	certificates, err := harness.NewTLS(t.TempDir())
-	must(t, err)
-	return harness.Options{Kind: kind, Dir: t.TempDir(), TLS: certificates, ReadyTimeout: timeout, Flags: []string{
+	harness.Must(t, err)
+	return harness.Options{Kind: kind, Dir: t.TempDir(), TLS: certificates, Flags: []string{
 		"--backup-url=" + backups, "--backup-schedule=5s", "--backup-archive-interval=200ms"}}
 }
 
@@ -37,42 +35,10 @@ func addMetricsURL(t *testing.T, server *harness.Server) string {
 	return address
 }
 
-// startAll starts the servers at once, because a member is not ready before it has a quorum.
-func startAll(t *testing.T, servers ...*harness.Server) {
-	t.Helper()
-	started := make(chan error, len(servers))
-	for _, server := range servers {
-		go func() { started <- server.Start() }()
-	}
-	var errs []error
-	for range servers {
-		errs = append(errs, <-started)
-	}
-	must(t, errors.Join(errs...))
-}
-
-// startCluster returns three members and their metrics addresses.
-func startCluster(t *testing.T, backups string) (members []*harness.Server, targets []string) {
-	t.Helper()
-	options := serverOptions(t, harness.Native, backups)
-	var peers []string
-	for i := range 3 {
-		options.Name, options.Dir = fmt.Sprintf("m%d", i+1), t.TempDir()
-		member := harness.PrepareForTest(t, options)
-		members, targets = append(members, member), append(targets, addMetricsURL(t, member))
-		peers = append(peers, member.Name+"="+member.PeerURL)
-	}
-	for _, member := range members {
-		member.Flags = append(member.Flags, "--initial-cluster="+strings.Join(peers, ","), "--quota-backend-bytes=4194304")
-	}
-	startAll(t, members...)
-	return members, targets
-}
-
 func connect(t *testing.T, server *harness.Server) *clientv3.Client {
 	t.Helper()
 	client, err := server.Client()
-	must(t, err)
+	harness.Must(t, err)
 	t.Cleanup(func() { _ = client.Close() })
 	return client
 }
@@ -103,16 +69,16 @@ func fill(t *testing.T, server *harness.Server, used, limit string) {
 	client := connect(t, server)
 	for {
 		page, err := server.Metrics()
-		must(t, err)
+		harness.Must(t, err)
 		value := func(name string) float64 {
 			number, err := strconv.ParseFloat(regexp.MustCompile(`(?m)^` + name + ` (.*)$`).FindStringSubmatch(page)[1], 64)
-			must(t, err)
+			harness.Must(t, err)
 			return number
 		}
 		if value(used) > 0.85*value(limit) {
 			return
 		}
-		eventually(t, func() error {
+		harness.Eventually(t, func() error {
 			// Values would be evicted from memory, but each version keeps its key. One key needs only one tombstone.
 			_, err := client.Put(t.Context(), "filler/"+strings.Repeat("x", int(value(limit)/50)), "")
 			return err
@@ -124,7 +90,7 @@ func fill(t *testing.T, server *harness.Server, used, limit string) {
 func removeFiller(t *testing.T, server *harness.Server) {
 	t.Helper()
 	client := connect(t, server)
-	eventually(t, func() error {
+	harness.Eventually(t, func() error {
 		if _, err := client.Delete(t.Context(), "filler/", clientv3.WithPrefix()); err != nil {
 			return err
 		}
@@ -149,8 +115,14 @@ func ruleSelectors(t *testing.T) []string {
 func TestThreeMembers(t *testing.T) {
 	t.Parallel()
 	backups := filepath.Join(t.TempDir(), "backups")
-	must(t, os.Mkdir(backups, 0o700))
-	members, targets := startCluster(t, backups)
+	harness.Must(t, os.Mkdir(backups, 0o700))
+	var members []*harness.Server // in the order of targets
+	var targets []string
+	harness.StartCluster(t, serverOptions(t, harness.Native, backups), 3, func(_ int, member *harness.Server) error {
+		member.Flags = append(member.Flags, "--quota-backend-bytes=4194304")
+		members, targets = append(members, member), append(targets, addMetricsURL(t, member))
+		return nil
+	})
 	s := startStack(t, targets, "")
 	client := connect(t, members[0])
 	startLoad(t, client)
@@ -190,7 +162,7 @@ func loseMembers(t *testing.T, s *stack, members []*harness.Server, targets []st
 	members[1].Kill()
 	s.await(t, "firing", "page", noLeader)
 	s.await(t, "firing", "page", noQuorum)
-	startAll(t, members[1:]...)
+	harness.Must(t, harness.StartAll(members[1:]...))
 	s.await(t, "resolved", "ticket", down)
 	s.await(t, "resolved", "page", noLeader)
 	s.await(t, "resolved", "page", noQuorum)
@@ -205,7 +177,9 @@ func loseBackupDirectory(t *testing.T, s *stack, backups string) {
 	// An exchange leaves no moment in which a server could create the directory anew.
 	file := backups + ".file"
 	writeFile(t, file, "")
-	exchange := func() { must(t, unix.Renameat2(unix.AT_FDCWD, backups, unix.AT_FDCWD, file, unix.RENAME_EXCHANGE)) }
+	exchange := func() {
+		harness.Must(t, unix.Renameat2(unix.AT_FDCWD, backups, unix.AT_FDCWD, file, unix.RENAME_EXCHANGE))
+	}
 	exchange()
 	// With a five-second schedule, a slow backup could raise the alert too.
 	s.awaitData(t, "min(keelson_backup_overdue_seconds) > 5 and min(keelson_backup_age_seconds) > 10")

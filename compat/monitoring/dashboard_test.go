@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"keelson/compat/harness"
 )
 
 type dashboard struct {
@@ -25,7 +27,7 @@ type dashboard struct {
 func shippedDashboard(t *testing.T) dashboard {
 	t.Helper()
 	var d dashboard
-	must(t, json.Unmarshal([]byte(readFile(t, shipped("dashboard.json"))), &d))
+	harness.Must(t, json.Unmarshal([]byte(readFile(t, shipped("dashboard.json"))), &d))
 	return d
 }
 
@@ -60,7 +62,7 @@ func checkDashboard(t *testing.T, s *stack, job string, excluded ...string) {
 		t.Helper()
 		query = variables.Replace(shortenWindows(query))
 		checked++
-		eventually(t, func() error {
+		harness.Eventually(t, func() error {
 			series, err := s.query(query)
 			if err != nil || len(series) == 0 {
 				return fmt.Errorf("no data (%v) for %s", err, query)

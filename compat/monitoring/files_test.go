@@ -19,25 +19,18 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func shipped(name string) string { return filepath.Join(harness.Root(), "deploy", "monitoring", name) }
 
 func readFile(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(path)
-	must(t, err)
+	harness.Must(t, err)
 	return string(text)
 }
 
 func writeFile(t *testing.T, path, text string) {
 	t.Helper()
-	must(t, os.WriteFile(path, []byte(text), 0o600))
+	harness.Must(t, os.WriteFile(path, []byte(text), 0o600))
 }
 
 func run(t *testing.T, program string, arguments ...string) string {
@@ -63,7 +56,7 @@ func shippedRules(t *testing.T) []rule {
 			Rules []rule
 		}
 	}
-	must(t, yaml.UnmarshalStrict([]byte(readFile(t, shipped("alerts.yaml"))), &file))
+	harness.Must(t, yaml.UnmarshalStrict([]byte(readFile(t, shipped("alerts.yaml"))), &file))
 	var rules []rule
 	for _, group := range file.Groups {
 		rules = append(rules, group.Rules...)

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"keelson/compat/harness"
 )
 
 // alertLabels reads "NAME SEVERITY [INSTANCE]".
@@ -46,14 +48,14 @@ func TestInhibition(t *testing.T) {
 		target, elsewhere := alertLabels(c.target, job), alertLabels(c.target, job+"-other")
 		source := alertLabels(c.source, job)
 		body, err := json.Marshal([]object{{"labels": source}, {"labels": target}, {"labels": elsewhere}})
-		must(t, err)
+		harness.Must(t, err)
 		response, err := httpClient.Post("http://"+m.address+"/api/v2/alerts", "application/json", bytes.NewReader(body))
-		must(t, err)
-		must(t, response.Body.Close())
+		harness.Must(t, err)
+		harness.Must(t, response.Body.Close())
 		if response.StatusCode != http.StatusOK {
 			t.Fatal(response.Status)
 		}
-		eventually(t, func() error {
+		harness.Eventually(t, func() error {
 			var active []struct{ Labels labels }
 			if err := getJSON(m.address, "/api/v2/alerts?inhibited=false", &active); err != nil {
 				return err

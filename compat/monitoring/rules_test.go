@@ -11,6 +11,8 @@ import (
 
 	"github.com/prometheus/common/model"
 	"go.yaml.in/yaml/v2"
+
+	"keelson/compat/harness"
 )
 
 // ruleCase is one input for `promtool test rules`, and the alerts of one name that it must raise.
@@ -84,7 +86,7 @@ func TestRulesWithPromtool(t *testing.T) {
 		tests = append(tests, promtoolTest(c, rules))
 	}
 	text, err := yaml.Marshal(object{"rule_files": []string{shipped("alerts.yaml")}, "tests": tests})
-	must(t, err)
+	harness.Must(t, err)
 	path := filepath.Join(t.TempDir(), "tests.yaml")
 	writeFile(t, path, string(text))
 	run(t, "promtool", "test", "rules", path)

@@ -19,14 +19,14 @@ func serviceMonitorSettings(t *testing.T) string {
 			Endpoints []struct{ Relabelings []object }
 		}
 	}
-	must(t, yaml.Unmarshal([]byte(readFile(t, shipped("servicemonitor.yaml"))), &monitor))
+	harness.Must(t, yaml.Unmarshal([]byte(readFile(t, shipped("servicemonitor.yaml"))), &monitor))
 	relabelings := append([]object{
 		{"targetLabel": "__meta_kubernetes_namespace", "replacement": "tenant"},
 		{"targetLabel": "__meta_kubernetes_service_name", "replacement": "store"},
 		{"targetLabel": "__meta_kubernetes_pod_name", "replacement": "store-0"},
 	}, monitor.Spec.Endpoints[0].Relabelings...)
 	text, err := yaml.Marshal(object{"relabel_configs": relabelings})
-	must(t, err)
+	harness.Must(t, err)
 	return "  " + strings.NewReplacer("targetLabel", "target_label", "sourceLabels", "source_labels", "\n", "\n  ").Replace(string(text))
 }
 
@@ -37,24 +37,24 @@ func TestPostgres(t *testing.T) {
 	options := serverOptions(t, harness.Postgres, t.TempDir())
 	var err error
 	options.Database, err = database.CreateDatabase()
-	must(t, err)
+	harness.Must(t, err)
 	options.Flags = append(options.Flags, "--memory-limit-bytes=16777216")
 	server := harness.PrepareForTest(t, options)
 	target := addMetricsURL(t, server)
-	must(t, server.Start())
+	harness.Must(t, server.Start())
 	s := startStack(t, []string{target}, serviceMonitorSettings(t))
 	startLoad(t, connect(t, server))
 	alert := func(name string) labels { return labels{"alertname": name, "job": job, "instance": "store-0"} }
 
-	must(t, database.Stop())
+	harness.Must(t, database.Stop())
 	s.await(t, "firing", "page", alert("KeelsonDatabaseUnreachable"))
-	must(t, database.Start())
+	harness.Must(t, database.Start())
 	s.await(t, "resolved", "page", alert("KeelsonDatabaseUnreachable"))
 
 	setReadOnly := func(value string) {
 		for _, statement := range []string{"ALTER SYSTEM SET default_transaction_read_only = " + value, "SELECT pg_reload_conf()"} {
 			_, err := database.Exec("postgres", statement)
-			must(t, err)
+			harness.Must(t, err)
 		}
 	}
 	setReadOnly("on")
@@ -85,7 +85,7 @@ resources:
   - kms: {apiVersion: v2, name: absent, endpoint: "unix:///nonexistent/kms.sock"}
 `)
 	binary, err := harness.KeelsonBinary()
-	must(t, err)
+	harness.Must(t, err)
 	startDaemon(t, binary, "--backend=sqlite", "--data-dir="+filepath.Join(dir, "data"), "--encryption-config="+config,
 		"--listen-client-urls="+clientURL, "--advertise-client-urls="+clientURL, "--listen-metrics-urls=http://"+target)
 	s := startStack(t, []string{target}, "")

@@ -20,26 +20,12 @@ import (
 	"keelson/compat/harness"
 )
 
-const timeout = 2 * time.Minute
-
-// eventually fails the test unless `check` returns nil in time.
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(timeout); ; time.Sleep(200 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
-}
+const timeout = harness.Timeout
 
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	port, err := harness.FreePort()
-	must(t, err)
+	harness.Must(t, err)
 	return fmt.Sprintf("127.0.0.1:%d", port)
 }
 
@@ -76,7 +62,7 @@ func startDaemon(t *testing.T, arguments ...string) {
 	t.Helper()
 	log := filepath.Join(t.TempDir(), "log")
 	daemon, err := harness.StartDaemon(arguments, log)
-	must(t, err)
+	harness.Must(t, err)
 	t.Cleanup(func() {
 		daemon.Kill()
 		if t.Failed() {
@@ -129,7 +115,7 @@ func startAlertmanager(t *testing.T) *alertmanager {
 	writeFile(t, path, config)
 	startDaemon(t, "prometheus-alertmanager", "--config.file="+path, "--storage.path="+dir,
 		"--web.listen-address="+m.address, "--cluster.listen-address=")
-	eventually(t, func() error { return getJSON(m.address, "/api/v2/status", new(any)) })
+	harness.Eventually(t, func() error { return getJSON(m.address, "/api/v2/status", new(any)) })
 	return m
 }
 
@@ -151,7 +137,7 @@ func hasLabels(got, want labels) bool {
 // await waits until the newest notification with these labels has the status "firing" or "resolved".
 func (m *alertmanager) await(t *testing.T, status, receiver string, want labels) {
 	t.Helper()
-	eventually(t, func() error {
+	harness.Eventually(t, func() error {
 		latest := map[string]string{}
 		var found notification
 		for _, n := range m.notifications() {
@@ -220,7 +206,7 @@ func (s *stack) query(expression string) ([]labels, error) {
 // awaitData waits until each query has returned data.
 func (s *stack) awaitData(t *testing.T, queries ...string) {
 	t.Helper()
-	eventually(t, func() error {
+	harness.Eventually(t, func() error {
 		queries = slices.DeleteFunc(slices.Clone(queries), func(query string) bool {
 			series, err := s.query(query)
 			return err == nil && len(series) > 0
@@ -244,7 +230,7 @@ func (s *stack) awaitHealthy(t *testing.T) {
 		}
 	}
 	allowed := regexp.MustCompile(`Slow|LateHeartbeats|CertificateExpiring`)
-	eventually(t, func() error {
+	harness.Eventually(t, func() error {
 		if err := getJSON(s.prometheus, "/api/v1/rules", &response); err != nil {
 			return err
 		}

@@ -23,13 +23,6 @@ import (
 
 const timeout = time.Minute
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func onBoth(t *testing.T, test func(t *testing.T, kind harness.Kind)) {
 	t.Parallel()
 	for _, kind := range []harness.Kind{harness.Etcd, harness.Native} {
@@ -40,55 +33,37 @@ func onBoth(t *testing.T, test func(t *testing.T, kind harness.Kind)) {
 func connect(t *testing.T, server *harness.Server) *clientv3.Client {
 	t.Helper()
 	client, err := server.Client()
-	must(t, err)
+	harness.Must(t, err)
 	t.Cleanup(func() { _ = client.Close() })
 	return client
-}
-
-// startCluster returns the leader first.
-func startCluster(t *testing.T, kind harness.Kind, size int, flags ...string) []*harness.Server {
-	t.Helper()
-	members, err := harness.NewCluster(harness.Options{Kind: kind, Dir: t.TempDir(), Flags: flags, ReadyTimeout: timeout}, size)
-	must(t, err)
-	for _, member := range members {
-		t.Cleanup(member.Kill)
-	}
-	return members
 }
 
 // Members listened on unix:// peer URLs but never dialled them, so no cluster formed.
 func TestPeersOverUnixSockets(t *testing.T) {
 	onBoth(t, func(t *testing.T, kind harness.Kind) {
-		sockets := t.TempDir()
-		started := make(chan error, 2)
-		for _, name := range []string{"1", "2"} {
-			member, err := harness.Prepare(harness.Options{Kind: kind, Dir: t.TempDir(), Name: name, ReadyTimeout: timeout,
-				Before: []string{"env", "--chdir=" + sockets},
-				Flags:  []string{"--initial-cluster=1=unix://localhost:1,2=unix://localhost:2"}})
-			must(t, err)
-			member.PeerURL = "unix://localhost:" + name
-			t.Cleanup(member.Kill)
-			go func() { started <- member.Start() }()
-		}
-		must(t, errors.Join(<-started, <-started))
+		options := harness.Options{Kind: kind, Before: []string{"env", "--chdir=" + t.TempDir()}}
+		harness.StartCluster(t, options, 2, func(i int, member *harness.Server) error {
+			member.PeerURL = fmt.Sprint("unix://localhost:", i+1)
+			return nil
+		})
 	})
 }
 
 // A member of a new cluster exited if the cluster that it was to replace still had a running member.
 func TestAClusterIsReplacedMemberByMember(t *testing.T) {
 	onBoth(t, func(t *testing.T, kind harness.Kind) {
-		members := startCluster(t, kind, 2)
+		members := harness.StartCluster(t, harness.Options{Kind: kind}, 2)
 		started := make(chan error, len(members))
 		for i, member := range members {
 			member.Kill()
-			must(t, errors.Join(os.RemoveAll(member.DataDir), os.Remove(member.LogFile)))
+			harness.Must(t, errors.Join(os.RemoveAll(member.DataDir), os.Remove(member.LogFile)))
 			member.Flags = append(member.Flags, "--initial-cluster-token=replacement")
 			go func() { started <- member.Start() }()
 			if i == 0 {
-				must(t, member.AwaitLog("cluster ID mismatch", timeout))
+				harness.Must(t, member.AwaitLog("cluster ID mismatch", harness.Timeout))
 			}
 		}
-		must(t, errors.Join(<-started, <-started))
+		harness.Must(t, errors.Join(<-started, <-started))
 	})
 }
 
@@ -96,7 +71,7 @@ func TestAClusterIsReplacedMemberByMember(t *testing.T) {
 func TestLateHeartbeatsAreReported(t *testing.T) {
 	counted := regexp.MustCompile(`(?m)^etcd_server_heartbeat_send_failures_total [1-9]`)
 	onBoth(t, func(t *testing.T, kind harness.Kind) {
-		members := startCluster(t, kind, 2)
+		members := harness.StartCluster(t, harness.Options{Kind: kind}, 2)
 		// Each member takes its turn, because the leader may change.
 		for i, deadline := 0, time.Now().Add(timeout); time.Now().Before(deadline); i++ {
 			member := members[i%len(members)]
@@ -104,9 +79,9 @@ func TestLateHeartbeatsAreReported(t *testing.T) {
 			time.Sleep(400 * time.Millisecond)
 			member.Signal(syscall.SIGCONT)
 			page, err := member.Metrics()
-			must(t, err)
+			harness.Must(t, err)
 			if counted.MatchString(page) {
-				must(t, member.AwaitLog("leader failed to send out heartbeat on time", timeout))
+				harness.Must(t, member.AwaitLog("leader failed to send out heartbeat on time", harness.Timeout))
 				return
 			}
 		}
@@ -130,20 +105,20 @@ func TestUpdatingAnUnknownMemberWithoutURLs(t *testing.T) {
 func TestARejectedCertificateNameIsExplainedAtBothEnds(t *testing.T) {
 	onBoth(t, func(t *testing.T, kind harness.Kind) {
 		certificates, err := harness.NewTLS(t.TempDir())
-		must(t, err)
+		harness.Must(t, err)
 		certificates.ClientAuth = true
 		server := harness.Start(t, harness.Options{Kind: kind, TLS: certificates,
 			Flags: []string{"--client-cert-allowed-hostname=other.example"}})
 		config, err := certificates.ClientConfig(true)
-		must(t, err)
+		harness.Must(t, err)
 		connection, err := tls.Dial("tcp", server.Address(), config)
-		must(t, err) // TLS 1.3 checks the client's certificate after the client has finished
+		harness.Must(t, err) // TLS 1.3 checks the client's certificate after the client has finished
 		defer connection.Close()
-		must(t, connection.SetDeadline(time.Now().Add(timeout)))
+		harness.Must(t, connection.SetDeadline(time.Now().Add(timeout)))
 		if _, err = connection.Read(make([]byte, 1)); !strings.Contains(fmt.Sprint(err), "remote error: tls: bad certificate") {
 			t.Errorf("the client got %v", err)
 		}
-		must(t, server.AwaitLog("client certificate authentication failed", timeout))
+		harness.Must(t, server.AwaitLog("client certificate authentication failed", harness.Timeout))
 	})
 }
 
@@ -153,9 +128,9 @@ func TestHTTP2DebugPrintsHeaderFields(t *testing.T) {
 		server := harness.Start(t, harness.Options{Kind: kind, Env: []string{"GODEBUG=http2debug=2"}})
 		ctx := metadata.AppendToOutgoingContext(t.Context(), "token", "hunter2", "authorization", "hunter2")
 		_, err := connect(t, server).Get(ctx, "key")
-		must(t, err)
-		must(t, server.AwaitLog(fmt.Sprintf(`decoded hpack field header field ":authority" = %q`, server.Address()), timeout))
-		must(t, server.AwaitLog(`header field "token"`, timeout))
+		harness.Must(t, err)
+		harness.Must(t, server.AwaitLog(fmt.Sprintf(`decoded hpack field header field ":authority" = %q`, server.Address()), harness.Timeout))
+		harness.Must(t, server.AwaitLog(`header field "token"`, harness.Timeout))
 		if kind != harness.Etcd && strings.Contains(server.Log(), "hunter2") {
 			t.Error("the log contains the token")
 		}

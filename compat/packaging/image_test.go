@@ -27,23 +27,23 @@ func unpack(t *testing.T, file string) image {
 	work := t.TempDir()
 	archive, layout, bundle := filepath.Join(work, "image.tar"), filepath.Join(work, "layout"), filepath.Join(work, "bundle")
 	execute(t, filepath.Join(harness.Root(), "deploy", "image", "build"), file, archive)
-	must(t, os.Mkdir(layout, 0o755))
+	harness.Must(t, os.Mkdir(layout, 0o755))
 	execute(t, "tar", "--extract", "--file="+archive, "--directory="+layout)
 	text, err := os.ReadFile(filepath.Join(layout, "index.json"))
-	must(t, err)
+	harness.Must(t, err)
 	var index struct {
 		Manifests []struct{ Annotations map[string]string }
 	}
-	must(t, json.Unmarshal(text, &index))
+	harness.Must(t, json.Unmarshal(text, &index))
 	if len(index.Manifests) != 1 {
 		t.Fatalf("its index is %s", text)
 	}
 	name := index.Manifests[0].Annotations["org.opencontainers.image.ref.name"]
 	execute(t, "umoci", "unpack", "--image="+layout+":"+name, bundle)
 	text, err = os.ReadFile(filepath.Join(bundle, "config.json"))
-	must(t, err)
+	harness.Must(t, err)
 	var config struct{ Process image }
-	must(t, json.Unmarshal(text, &config))
+	harness.Must(t, json.Unmarshal(text, &config))
 	config.Process.root = filepath.Join(bundle, "rootfs")
 	return config.Process
 }
@@ -52,7 +52,7 @@ func unpack(t *testing.T, file string) image {
 func (i image) enter(t *testing.T, options ...string) []string {
 	t.Helper()
 	chroot, err := exec.LookPath("chroot")
-	must(t, err)
+	harness.Must(t, err)
 	return slices.Concat([]string{"env", "-i"}, i.Env, []string{chroot}, options, []string{i.root})
 }
 
@@ -73,8 +73,8 @@ func testImage(t *testing.T, file string) {
 func (i image) volume(t *testing.T) string {
 	t.Helper()
 	folder := filepath.Join(t.TempDir(), "volume")
-	must(t, os.MkdirAll(filepath.Join(i.root, folder), 0o755))
-	must(t, os.Symlink(filepath.Join(i.root, folder), folder))
+	harness.Must(t, os.MkdirAll(filepath.Join(i.root, folder), 0o755))
+	harness.Must(t, os.Symlink(filepath.Join(i.root, folder), folder))
 	return folder
 }
 
@@ -82,16 +82,16 @@ func (i image) volume(t *testing.T) string {
 // of the chart.
 func runUnprivileged(t *testing.T, built image) {
 	database, err := harness.StartPostgres(t).CreateDatabase()
-	must(t, err)
+	harness.Must(t, err)
 	for _, kind := range []harness.Kind{harness.Native, harness.Postgres} {
 		folder := built.volume(t)
-		must(t, os.Chown(folder, 65532, 65532))
+		harness.Must(t, os.Chown(folder, 65532, 65532))
 		server := harness.Start(t, harness.Options{Kind: kind, Dir: folder, Database: database, Binary: built.Args[0],
 			Before: built.enter(t, "--userspec=65532:65532")})
 		client, err := server.Client()
-		must(t, err)
+		harness.Must(t, err)
 		_, err = client.Put(t.Context(), "written", "without privileges")
-		must(t, errors.Join(err, client.Close(), server.Stop()))
+		harness.Must(t, errors.Join(err, client.Close(), server.Stop()))
 	}
 }
 
@@ -99,32 +99,32 @@ func runUnprivileged(t *testing.T, built image) {
 func exchange(t *testing.T, built image) {
 	folder := built.volume(t)
 	metrics, err := harness.FreePort()
-	must(t, err)
+	harness.Must(t, err)
 	page := fmt.Sprintf("http://127.0.0.1:%d", metrics)
 	server := harness.Start(t, harness.Options{Kind: harness.Etcd, Dir: folder, Flags: []string{ // kubeadm's, beside the usual
 		"--listen-metrics-urls=" + page, "--snapshot-count=10000", "--watch-progress-notify-interval=5s",
 		"--feature-gates=InitialCorruptCheck=true"}})
 	client, err := server.Client()
-	must(t, err)
+	harness.Must(t, err)
 	defer client.Close()
 	_, err = client.Put(t.Context(), "kept", "over the exchange")
-	must(t, err)
+	harness.Must(t, err)
 	server.Kill()
 
 	server.Kind, server.Binary, server.Before = harness.Native, "etcd", built.enter(t)
-	must(t, server.Start())
+	harness.Must(t, server.Start())
 	answer, err := client.Get(t.Context(), "kept")
-	must(t, err)
+	harness.Must(t, err)
 	if len(answer.Kvs) != 1 || string(answer.Kvs[0].Value) != "over the exchange" {
 		t.Errorf("the image's server has %v", answer.Kvs)
 	}
 	for _, probe := range []string{"/livez", "/readyz"} {
 		answer, err := http.Get(page + probe)
-		must(t, err)
+		harness.Must(t, err)
 		_ = answer.Body.Close()
 		if answer.StatusCode != http.StatusOK {
 			t.Errorf("%s is answered with %s", probe, answer.Status)
 		}
 	}
-	must(t, server.Stop())
+	harness.Must(t, server.Stop())
 }

@@ -61,17 +61,13 @@ func (m *machine) path(name string) string { return filepath.Join(m.root, name) 
 
 func (m *machine) write(name, text string, mode os.FileMode) {
 	m.t.Helper()
-	if err := os.WriteFile(m.path(name), []byte(text), mode); err != nil {
-		m.t.Fatal(err)
-	}
+	harness.Must(m.t, os.WriteFile(m.path(name), []byte(text), mode))
 }
 
 func (m *machine) read(name string) string {
 	m.t.Helper()
 	text, err := os.ReadFile(m.path(name))
-	if err != nil {
-		m.t.Fatal(err)
-	}
+	harness.Must(m.t, err)
 	return string(text)
 }
 
@@ -114,9 +110,7 @@ func (m *machine) owner(name string) string {
 func (m *machine) install(file string) {
 	m.t.Helper()
 	text, err := os.ReadFile(file)
-	if err != nil {
-		m.t.Fatal(err)
-	}
+	harness.Must(m.t, err)
 	name := fmt.Sprintf("/tmp/%s", filepath.Base(file))
 	m.write(name, string(text), 0o644)
 	m.run("apt-get", "install", "--yes", "--no-install-recommends", name)

@@ -28,14 +28,6 @@ func build(t *testing.T, release int) string {
 	return found[0]
 }
 
-// must ends the test at an error.
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestPackage(t *testing.T) {
 	first, second := build(t, 1), build(t, 2)
 	t.Run("prefix", func(t *testing.T) { comparePrefix(t, first) })
@@ -65,7 +57,7 @@ func live(t *testing.T, first, second string) {
 	client := configure(t, m)
 	use(t, m, func() {
 		_, err := client.Put(t.Context(), "kept", "over the upgrade")
-		must(t, err)
+		harness.Must(t, err)
 	})
 
 	m.install(second)
@@ -77,7 +69,7 @@ func live(t *testing.T, first, second string) {
 	}
 	use(t, m, func() {
 		answer, err := client.Get(t.Context(), "kept")
-		must(t, err)
+		harness.Must(t, err)
 		if len(answer.Kvs) != 1 || string(answer.Kvs[0].Value) != "over the upgrade" {
 			t.Errorf("the upgraded server has %v", answer.Kvs)
 		}
@@ -91,7 +83,7 @@ func configure(t *testing.T, m *machine) *clientv3.Client {
 	var urls []any
 	for range 2 {
 		port, err := harness.FreePort()
-		must(t, err)
+		harness.Must(t, err)
 		urls = append(urls, fmt.Sprintf("http://127.0.0.1:%d", port))
 	}
 	settings := fmt.Sprintf(`ETCD_LISTEN_CLIENT_URLS="%[1]s"
@@ -102,7 +94,7 @@ DAEMON_ARGS="--log-level=info --max-txn-ops=200"
 	m.write("/etc/default/keelson", m.read("/etc/default/keelson")+settings, 0o640)
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{urls[0].(string)}, DialTimeout: 10 * time.Second,
 		Context: context.Background()})
-	must(t, err)
+	harness.Must(t, err)
 	t.Cleanup(func() { _ = client.Close() })
 	return client
 }
@@ -111,10 +103,10 @@ DAEMON_ARGS="--log-level=info --max-txn-ops=200"
 func use(t *testing.T, m *machine, do func()) {
 	t.Helper()
 	daemon, err := m.start()
-	must(t, err)
+	harness.Must(t, err)
 	defer daemon.Kill()
 	do()
-	must(t, daemon.Stop(20*time.Second))
+	harness.Must(t, daemon.Stop(20*time.Second))
 	if !m.has("/var/lib/keelson/default/member/wal") {
 		t.Error("its data is elsewhere")
 	}
@@ -152,18 +144,18 @@ func comparePrefix(t *testing.T, file string) {
 	prefix := t.TempDir()
 	execute(t, "cmake", "--install", harness.BuildFolder(), "--prefix", prefix)
 	var installed []string
-	must(t, filepath.WalkDir(prefix, func(path string, entry os.DirEntry, err error) error {
+	harness.Must(t, filepath.WalkDir(prefix, func(path string, entry os.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
 			installed = append(installed, strings.TrimPrefix(path, prefix))
 		}
 		return err
 	}))
 	listed, err := exec.Command("dpkg-deb", "--fsys-tarfile", file).Output()
-	must(t, err)
+	harness.Must(t, err)
 	command := exec.Command("tar", "--list")
 	command.Stdin = strings.NewReader(string(listed))
 	names, err := command.Output()
-	must(t, err)
+	harness.Must(t, err)
 	var packed []string
 	for name := range strings.FieldsSeq(string(names)) {
 		if !strings.HasSuffix(name, "/") {
@@ -182,7 +174,7 @@ func comparePrefix(t *testing.T, file string) {
 		}
 	}
 	service, err := os.ReadFile(filepath.Join(prefix, "lib/systemd/system/keelson.service"))
-	must(t, err)
+	harness.Must(t, err)
 	for _, place := range []string{"ExecStart=" + prefix + "/bin/keelson ", "EnvironmentFile=-" + prefix + "/etc/default/keelson\n"} {
 		if !strings.Contains(string(service), place) {
 			t.Errorf("the unit lacks %s", place)

@@ -34,7 +34,7 @@ type identity struct {
 func startMember(t *testing.T, who identity) *member {
 	t.Helper()
 	binary, err := harness.TestBinary("tests/raft/peer/raft_member")
-	must(t, err)
+	harness.Must(t, err)
 	arguments := []string{fmt.Sprintf("%x", who.id), fmt.Sprintf("%x", who.cluster), fmt.Sprint(who.port), "none"}
 	if who.tls != nil {
 		arguments[3] = strings.Join([]string{who.tls.ServerCert, who.tls.ServerKey, who.tls.CAFile}, ",")
@@ -45,10 +45,10 @@ func startMember(t *testing.T, who identity) *member {
 	command := exec.Command(binary, arguments...)
 	command.Stderr = os.Stderr
 	input, err := command.StdinPipe()
-	must(t, err)
+	harness.Must(t, err)
 	output, err := command.StdoutPipe()
-	must(t, err)
-	must(t, command.Start())
+	harness.Must(t, err)
+	harness.Must(t, command.Start())
 	m := &member{t: t, id: who.id, input: input, lines: make(chan string, 1<<16)}
 	go func() {
 		defer close(m.lines)
@@ -70,7 +70,7 @@ func startMember(t *testing.T, who identity) *member {
 func (m *member) tell(command string) {
 	m.t.Helper()
 	_, err := io.WriteString(m.input, command+"\n")
-	must(m.t, err)
+	harness.Must(m.t, err)
 }
 
 // await reads what it says up to a line that begins with `word`, and gives the numbers behind that.
@@ -105,14 +105,7 @@ func numbers(t *testing.T, word string, fields []string) []uint64 {
 	out := make([]uint64, len(fields))
 	for i, field := range fields {
 		_, err := fmt.Sscanf(field, format, &out[i])
-		must(t, err)
+		harness.Must(t, err)
 	}
 	return out
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -24,7 +24,7 @@ func onEach(t *testing.T, test func(t *testing.T, binary string)) {
 	for _, version := range versions {
 		t.Run(version, func(t *testing.T) {
 			binary, err := harness.Tool(version)
-			must(t, err)
+			harness.Must(t, err)
 			test(t, binary)
 		})
 	}
@@ -50,9 +50,9 @@ func startEtcd(t *testing.T, binary string) *cluster {
 func startSecureEtcd(t *testing.T, binary string) *cluster {
 	t.Helper()
 	files, err := harness.NewTLS(t.TempDir())
-	must(t, err)
+	harness.Must(t, err)
 	port, err := harness.FreePort()
-	must(t, err)
+	harness.Must(t, err)
 	url := fmt.Sprintf("https://127.0.0.1:%d", port)
 	etcd := harness.Start(t, harness.Options{Kind: harness.Etcd, Binary: binary, Flags: append(files.PeerFlags(),
 		"--listen-peer-urls="+url, "--initial-advertise-peer-urls="+url, "--initial-cluster=default="+url)})
@@ -66,7 +66,7 @@ func (c *cluster) connect() {
 	c.t.Helper()
 	var err error
 	c.client, err = c.etcd.Client()
-	must(c.t, err)
+	harness.Must(c.t, err)
 	c.t.Cleanup(func() { _ = c.client.Close() })
 }
 
@@ -74,9 +74,9 @@ func (c *cluster) connect() {
 func (c *cluster) addLearner() *member {
 	c.t.Helper()
 	port, err := harness.FreePort()
-	must(c.t, err)
+	harness.Must(c.t, err)
 	added, err := c.client.MemberAddAsLearner(c.context(), []string{c.scheme() + fmt.Sprintf("://127.0.0.1:%d", port)})
-	must(c.t, err)
+	harness.Must(c.t, err)
 	c.etcdID = added.Header.MemberId
 	return startMember(c.t, identity{
 		id: added.Member.ID, cluster: added.Header.ClusterId, port: port,
@@ -99,7 +99,7 @@ func (c *cluster) put(from, to int) {
 	c.t.Helper()
 	for i := from; i < to; i++ {
 		_, err := c.client.Put(c.context(), fmt.Sprintf("key%d", i), strings.Repeat("v", i*10))
-		must(c.t, err)
+		harness.Must(c.t, err)
 	}
 }
 
@@ -107,28 +107,14 @@ func (c *cluster) put(from, to int) {
 func (c *cluster) awaitAll(m *member) {
 	c.t.Helper()
 	status, err := c.client.Status(c.context(), c.etcd.ClientURL)
-	must(c.t, err)
+	harness.Must(c.t, err)
 	m.await("committed", func(index []uint64) bool { return index[0] >= status.RaftIndex })
-}
-
-// change asks for a change of the members, which etcd refuses while the learner is behind or a member has been
-// connected for less than five seconds.
-func (c *cluster) change(ask func(context.Context) error) {
-	c.t.Helper()
-	var err error
-	for range 100 {
-		if err = ask(c.context()); err == nil {
-			return
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	c.t.Fatal(err)
 }
 
 // promote makes the learner a voter.
 func (c *cluster) promote(m *member) {
 	c.t.Helper()
-	c.change(func(ctx context.Context) error {
+	harness.Retry(c.t, func(ctx context.Context) error {
 		_, err := c.client.MemberPromote(ctx, m.id)
 		return err
 	})
@@ -158,24 +144,22 @@ func memberTakesPart(t *testing.T, binary string) {
 	proposal, err := proto.Marshal(&pb.InternalRaftRequest{
 		Header: &pb.RequestHeader{ID: 1}, Put: &pb.PutRequest{Key: []byte("from"), Value: []byte("ours")},
 	})
-	must(t, err)
+	harness.Must(t, err)
 	ours.tell("propose " + hex.EncodeToString(proposal))
-	for got := ""; got != "ours"; time.Sleep(10 * time.Millisecond) {
+	harness.Await(t, "the proposal is applied", func() bool {
 		answer, err := c.client.Get(c.context(), "from")
-		must(t, err)
-		if len(answer.Kvs) > 0 {
-			got = string(answer.Kvs[0].Value)
-		}
-	}
+		harness.Must(t, err)
+		return len(answer.Kvs) > 0 && string(answer.Kvs[0].Value) == "ours"
+	})
 	ours.tell("read")
 	ours.await("read", anything)
 
 	_, err = c.client.MoveLeader(c.context(), ours.id)
-	must(t, err)
+	harness.Must(t, err)
 	ours.await("leader", follows(ours.id))
 	c.put(60, 160)
 	answer, err := c.client.Get(c.context(), "key", clientv3.WithPrefix())
-	must(t, err)
+	harness.Must(t, err)
 	if answer.Count != 160 {
 		t.Errorf("%d keys", answer.Count)
 	}
@@ -183,7 +167,7 @@ func memberTakesPart(t *testing.T, binary string) {
 	ours.tell(fmt.Sprintf("transfer %x", c.etcdID))
 	ours.await("leader", follows(c.etcdID))
 	c.put(160, 180)
-	c.change(func(ctx context.Context) error {
+	harness.Retry(c.t, func(ctx context.Context) error {
 		_, err := c.client.MemberRemove(ctx, ours.id)
 		return err
 	})
@@ -220,7 +204,7 @@ func membersProveWhoTheyAre(t *testing.T, binary string) {
 	c.promote(ours)
 	c.put(250, 270)
 	_, err := c.client.MoveLeader(c.context(), ours.id)
-	must(t, err)
+	harness.Must(t, err)
 	c.put(270, 290)
 }
 
@@ -231,7 +215,7 @@ func etcdRestarts(t *testing.T, binary string) {
 	c := startEtcd(t, binary)
 	ours := c.addLearner()
 	ours.await("leader", follows(c.etcdID))
-	must(t, c.etcd.Restart())
+	harness.Must(t, c.etcd.Restart())
 	c.put(0, 20)
 	c.awaitAll(ours)
 }

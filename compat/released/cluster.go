@@ -6,8 +6,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
-	"time"
 
 	"keelson/compat/harness"
 )
@@ -28,11 +26,10 @@ type Cluster struct {
 // NewCluster prepares the members below `folder` without starting them. An empty `binary` is the built server.
 func NewCluster(binary, folder string) (*Cluster, error) {
 	c := &Cluster{}
-	var peers []string
 	for i := 1; i <= 3; i++ {
 		name := fmt.Sprintf("m%d", i)
 		m, err := harness.Prepare(harness.Options{Kind: harness.Native, Name: name, Dir: filepath.Join(folder, name),
-			Binary: binary, ReadyTimeout: limit})
+			Binary: binary})
 		if err == nil {
 			err = os.Mkdir(m.Dir, 0o700)
 		}
@@ -40,21 +37,15 @@ func NewCluster(binary, folder string) (*Cluster, error) {
 			return nil, err
 		}
 		m.PeerURL = fmt.Sprintf("http://%s:%d", peerHost, lockPort+i)
-		peers = append(peers, name+"="+m.PeerURL)
 		c.Members = append(c.Members, m)
 	}
 	for _, m := range c.Members {
-		m.Flags = []string{"--advertise-client-urls=http://localhost:2379", "--initial-cluster=" + strings.Join(peers, ",")}
+		m.Flags = []string{"--advertise-client-urls=http://localhost:2379", "--initial-cluster=" + harness.InitialCluster(c.Members)}
 	}
-	for end := time.Now().Add(3 * limit); ; time.Sleep(100 * time.Millisecond) {
-		var err error
-		if c.lock, err = net.Listen("tcp", fmt.Sprintf("%s:%d", peerHost, lockPort)); err == nil {
-			return c, nil
-		}
-		if time.Now().After(end) {
-			return nil, err
-		}
-	}
+	return c, harness.Poll(harness.Timeout, func() (err error) {
+		c.lock, err = net.Listen("tcp", fmt.Sprintf("%s:%d", peerHost, lockPort))
+		return err
+	})
 }
 
 // Close kills the members and releases their ports.

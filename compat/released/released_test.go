@@ -14,13 +14,6 @@ func TestMain(m *testing.M) { harness.Main(m) }
 // firstRelease has no encrypted stores and no cluster.
 const firstRelease = "b51fe5c"
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func releases(t *testing.T) []string {
 	t.Helper()
 	folders, err := filepath.Glob(filepath.Join(Folder(), "*", "surface.txt"))
@@ -36,9 +29,7 @@ func releases(t *testing.T) []string {
 func expected(t *testing.T, release, name string) []string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(release, name+".txt"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	return Lines(text)
 }
 
@@ -53,17 +44,13 @@ func TestStores(t *testing.T) {
 			t.Run(filepath.Base(release)+"/"+store.Name, func(t *testing.T) {
 				t.Parallel()
 				options, err := store.Unpack(release, t.TempDir())
-				if err != nil {
-					t.Fatal(err)
-				}
+				harness.Must(t, err)
 				s := harness.Start(t, options)
 				wanted := expected(t, release, store.Name)
 				sees(t, s, wanted)
 				again(t, s)
 				sees(t, s, wanted)
-				if err := Append(s, "c"); err != nil {
-					t.Fatal(err)
-				}
+				harness.Must(t, Append(s, "c"))
 				written := view(t, s)
 				if slices.Equal(wanted, written) {
 					t.Fatal("writing changed nothing")
@@ -71,9 +58,9 @@ func TestStores(t *testing.T) {
 				again(t, s)
 				sees(t, s, written)
 				if store.Encrypts != "" {
-					must(t, s.AwaitOnlyKey("released", limit))
+					harness.Must(t, s.AwaitOnlyKey("released", limit))
 					_, err := s.Encryption("verify")
-					must(t, err)
+					harness.Must(t, err)
 				}
 			})
 		}
@@ -88,23 +75,23 @@ func TestCluster(t *testing.T) {
 		}
 		t.Run(filepath.Base(release), func(t *testing.T) {
 			cluster, err := NewCluster("", t.TempDir())
-			must(t, err)
+			harness.Must(t, err)
 			defer cluster.Close()
 			startsWith := func(wanted []string) {
 				t.Helper()
-				must(t, cluster.Each((*harness.Server).Start))
+				harness.Must(t, cluster.Each((*harness.Server).Start))
 				found, err := cluster.View()
-				must(t, err)
+				harness.Must(t, err)
 				if difference := Difference(wanted, found); difference != "" {
 					t.Fatal(difference)
 				}
 			}
-			must(t, cluster.Unpack(release))
+			harness.Must(t, cluster.Unpack(release))
 			startsWith(expected(t, release, "cluster"))
-			must(t, Append(cluster.Members[0], "c"))
+			harness.Must(t, Append(cluster.Members[0], "c"))
 			written, err := cluster.View()
-			must(t, err)
-			must(t, cluster.Each((*harness.Server).Stop))
+			harness.Must(t, err)
+			harness.Must(t, cluster.Each((*harness.Server).Stop))
 			startsWith(written)
 		})
 	}
@@ -113,9 +100,7 @@ func TestCluster(t *testing.T) {
 func view(t *testing.T, s *harness.Server) []string {
 	t.Helper()
 	lines, err := View(s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	return lines
 }
 
@@ -128,28 +113,20 @@ func sees(t *testing.T, s *harness.Server, wanted []string) {
 
 func again(t *testing.T, s *harness.Server) {
 	t.Helper()
-	if err := s.Restart(); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, s.Restart())
 }
 
 // TestNames finds every flag, path and metric of a release in the built server.
 func TestNames(t *testing.T) {
 	binary, err := harness.KeelsonBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	found, err := Flags(binary)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	for _, store := range Stores {
 		options, err := store.Options(t.TempDir())
-		must(t, err)
+		harness.Must(t, err)
 		served, err := Served(harness.Start(t, options))
-		if err != nil {
-			t.Fatal(err)
-		}
+		harness.Must(t, err)
 		found = append(found, served...)
 	}
 	for _, release := range releases(t) {

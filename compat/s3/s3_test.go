@@ -24,9 +24,7 @@ var somePassed = regexp.MustCompile(`\[  PASSED  \] [1-9]`)
 func run(t *testing.T, filter, storeURL string, env ...string) {
 	t.Helper()
 	binary, err := harness.TestBinary("tests/backends/objects/objects_s3_client")
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	command := exec.CommandContext(t.Context(), binary, "--gtest_filter="+filter)
 	command.Env = append([]string{"KEELSON_S3_URL=" + storeURL}, env...)
 	output, err := command.CombinedOutput()
@@ -39,9 +37,7 @@ func run(t *testing.T, filter, storeURL string, env ...string) {
 func writeFile(t *testing.T, content string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, os.WriteFile(path, []byte(content), 0o600))
 	return path
 }
 
@@ -116,9 +112,7 @@ func testServer(t *testing.T, server *harness.S3) {
 
 func testTLS(t *testing.T, server *harness.S3) {
 	target, err := url.Parse(server.Endpoint)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	front := httptest.NewTLSServer(httputil.NewSingleHostReverseProxy(target))
 	defer front.Close()
 	storeURL := strings.Replace(server.URL("tls"), server.Endpoint, front.URL, 1)

@@ -19,6 +19,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"keelson/compat/harness"
 )
 
 var damageReport = regexp.MustCompile(`member/snap/db: .*(corrupt|shorter than its meta page says)`)
@@ -45,7 +47,7 @@ func TestATornCopyIsRejected(t *testing.T) {
 	defragment(t, c)
 	rewritten := stat(t, path).Size()
 	d.write(t, c, span(0, 200))
-	must(t, s.Stop())
+	harness.Must(t, s.Stop())
 	whole := readFile(t, path)
 
 	value := middleOf(t, whole, d.value(1000, 2))
@@ -69,7 +71,7 @@ func TestATornCopyIsRejected(t *testing.T) {
 		"a page of the earlier file": with(page(value), older[page(value):][:pageSize]),
 	} {
 		t.Run(name, func(t *testing.T) {
-			must(t, os.WriteFile(path, content, 0o600))
+			harness.Must(t, os.WriteFile(path, content, 0o600))
 			logged := len(s.Log())
 			err := s.Start()
 			s.Kill()
@@ -87,11 +89,11 @@ func TestATornCopyIsRejected(t *testing.T) {
 			}
 		})
 	}
-	must(t, os.WriteFile(path, whole, 0o600))
+	harness.Must(t, os.WriteFile(path, whole, 0o600))
 	if output, err := migrate(t); err != nil {
 		t.Errorf("migrate rejects the whole file: %v\n%s", err, output)
 	}
-	must(t, s.Start())
+	harness.Must(t, s.Start())
 	d.list(t, connect(t, s), d.keys())
 }
 
@@ -101,16 +103,16 @@ func TestACorruptValueIsNeverServed(t *testing.T) {
 	s, c := startNative(t, noCache)
 	d, ctx := newDataset(t, mib), bounded(t)
 	for i := range d.keys() {
-		must(t, d.put(c, i))
+		harness.Must(t, d.put(c, i))
 	}
-	must(t, s.AwaitEviction())
+	harness.Must(t, s.AwaitEviction())
 	content := readFile(t, databaseFile(s))
 	offset := middleOf(t, content, d.value(victim, 1))
 	file, err := os.OpenFile(databaseFile(s), os.O_WRONLY, 0)
-	must(t, err)
+	harness.Must(t, err)
 	defer file.Close()
 	_, err = file.WriteAt([]byte{content[offset] ^ 1}, int64(offset))
-	must(t, err)
+	harness.Must(t, err)
 
 	kv, name := pb.NewKVClient(c.ActiveConnection()), []byte(key(victim))
 	expectDataLoss := func(request string, err error) {
@@ -133,13 +135,13 @@ func TestACorruptValueIsNeverServed(t *testing.T) {
 	expectDataLoss("comparison", err)
 	d.expectWatchToStopAt(t, c, victim)
 
-	await(t, func() error {
+	harness.Must(t, harness.Poll(patience(), func() error {
 		response, err := c.AlarmList(ctx)
 		if err == nil && (len(response.Alarms) != 1 || response.Alarms[0].Alarm != pb.AlarmType_CORRUPT) {
 			err = fmt.Errorf("alarms: %v, want CORRUPT", response.Alarms)
 		}
 		return err
-	})
+	}))
 	expectColdReads(t, s, func() { d.get(t, c, slices.Concat(span(0, victim), span(victim+1, d.keys()))) })
 }
 
@@ -154,7 +156,7 @@ func (d *dataset) expectWatchToStopAt(t *testing.T, c *clientv3.Client, victim i
 			if next == victim {
 				t.Fatalf("the watch continues with %s", event.Kv.Key)
 			}
-			must(t, d.checkVersion(event.Kv, next, 1))
+			harness.Must(t, d.checkVersion(event.Kv, next, 1))
 			next++
 		}
 	}

@@ -137,7 +137,7 @@ func (d *dataset) put(c *clientv3.Client, keys ...int) error {
 // write writes the next version of these keys as fast as the server allows.
 func (d *dataset) write(t *testing.T, c *clientv3.Client, keys []int) {
 	t.Helper()
-	must(t, inParallel((len(keys)+batchKeys-1)/batchKeys, func(n int) error {
+	harness.Must(t, inParallel((len(keys)+batchKeys-1)/batchKeys, func(n int) error {
 		return d.put(c, keys[n*batchKeys:min((n+1)*batchKeys, len(keys))]...)
 	}))
 }
@@ -176,7 +176,7 @@ func (d *dataset) keepWriting(t *testing.T, c *clientv3.Client, interval time.Du
 func (d *dataset) get(t *testing.T, c *clientv3.Client, keys []int) {
 	t.Helper()
 	ctx := bounded(t)
-	must(t, inParallel(len(keys), func(n int) error {
+	harness.Must(t, inParallel(len(keys), func(n int) error {
 		response, err := c.Get(ctx, key(keys[n]))
 		if err != nil {
 			return fmt.Errorf("reading %s: %w", key(keys[n]), err)
@@ -195,10 +195,10 @@ func (d *dataset) list(t *testing.T, c *clientv3.Client, end int) {
 	ctx, at := bounded(t), revision(t, c)
 	for next := 0; next < end; next += page {
 		response, err := c.Get(ctx, key(next), clientv3.WithRange(key(end)), clientv3.WithLimit(page), clientv3.WithRev(at))
-		must(t, err)
+		harness.Must(t, err)
 		if left := end - next; len(response.Kvs) != min(page, left) || response.Count != int64(left) || response.More != (left > page) {
 			t.Fatalf("the page at %s has %d of %d keys, more: %v", key(next), len(response.Kvs), response.Count, response.More)
 		}
-		must(t, d.checkRun(response.Kvs, next))
+		harness.Must(t, d.checkRun(response.Kvs, next))
 	}
 }

@@ -13,13 +13,15 @@ import (
 func TestEncryptedValuesStayEncryptedOnDisk(t *testing.T) {
 	t.Parallel()
 	config := filepath.Join(t.TempDir(), "encryption.yaml")
-	configure := func(keys ...string) { must(t, harness.WriteEncryptionConfig(config, "resources: [secrets]", keys...)) }
+	configure := func(keys ...string) {
+		harness.Must(t, harness.WriteEncryptionConfig(config, "resources: [secrets]", keys...))
+	}
 	configure("old")
 	s, c := startNative(t, noCache, "--encryption-config="+config)
 	d := newDataset(t, 8*mib)
 	check := func() {
 		t.Helper()
-		must(t, s.AwaitEviction())
+		harness.Must(t, s.AwaitEviction())
 		expectColdReads(t, s, func() { d.list(t, c, d.keys()) })
 		content := readFile(t, databaseFile(s))
 		if len(content) < d.keys()*meanValue*9/10 {
@@ -44,12 +46,12 @@ func TestEncryptedValuesStayEncryptedOnDisk(t *testing.T) {
 		d.write(t, c, d.sample(20, round))
 		check()
 	}
-	must(t, <-rotated)
+	harness.Must(t, <-rotated)
 	check()
 
 	configure("new")
 	s.Kill()
-	must(t, s.Start())
+	harness.Must(t, s.Start())
 	c = connect(t, s)
 	check()
 	expectNoAlarm(t, c)

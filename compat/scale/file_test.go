@@ -24,14 +24,14 @@ const pageSize = 4096
 func readFile(t *testing.T, path string) []byte {
 	t.Helper()
 	content, err := os.ReadFile(path)
-	must(t, err)
+	harness.Must(t, err)
 	return content
 }
 
 func temporaryFile(t *testing.T, content []byte) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "db")
-	must(t, os.WriteFile(path, content, 0o600))
+	harness.Must(t, os.WriteFile(path, content, 0o600))
 	return path
 }
 
@@ -41,14 +41,11 @@ func TestTheFileHoldsAWriteWithinSeconds(t *testing.T) {
 	s, c := startNative(t)
 	d := newDataset(t, mib)
 	for i := range 3 {
-		must(t, d.put(c, i))
-		want, end := revision(t, c), time.Now().Add(30*time.Second) // 2 s, but for a starved machine
-		for fileRevision(t, temporaryFile(t, readFile(t, databaseFile(s)))) != want {
-			if time.Now().After(end) {
-				t.Fatalf("the file lacks revision %d", want)
-			}
-			time.Sleep(500 * time.Millisecond)
-		}
+		harness.Must(t, d.put(c, i))
+		want := revision(t, c)
+		harness.Await(t, fmt.Sprint("revision ", want, " in the file"), func() bool {
+			return fileRevision(t, temporaryFile(t, readFile(t, databaseFile(s)))) == want
+		})
 	}
 }
 
@@ -57,7 +54,7 @@ func writtenBytes(t *testing.T, s *harness.Server) (written int64) {
 	t.Helper()
 	_, rest, _ := strings.Cut(string(readFile(t, fmt.Sprintf("/proc/%d/io", s.Pid()))), "wchar:")
 	_, err := fmt.Sscan(rest, &written)
-	must(t, err)
+	harness.Must(t, err)
 	return written
 }
 
@@ -76,7 +73,7 @@ func TestACheckpointCostsWhatChanged(t *testing.T) {
 		for n := range scattered {
 			scattered[n] *= keys / changed
 		}
-		must(t, d.put(c, scattered...))
+		harness.Must(t, d.put(c, scattered...))
 		awaitCheckpoint(t, s)
 		after, written := stat(t, databaseFile(s)), writtenBytes(t, s)-writtenBefore
 		growth := after.Size() - before.Size()
@@ -98,7 +95,7 @@ func TestACheckpointCostsWhatChanged(t *testing.T) {
 func slowCopy(t *testing.T, path string) []byte {
 	t.Helper()
 	file, err := os.Open(path)
-	must(t, err)
+	harness.Must(t, err)
 	defer file.Close()
 	var content bytes.Buffer
 	for piece := stat(t, path).Size() / 10; err == nil; time.Sleep(250 * time.Millisecond) {
@@ -114,9 +111,9 @@ func slowCopy(t *testing.T, path string) []byte {
 func expectSameKeys(t *testing.T, c, reference *clientv3.Client, revision int64) {
 	t.Helper()
 	got, err := c.Get(bounded(t), "", clientv3.WithPrefix(), clientv3.WithRev(revision))
-	must(t, err)
+	harness.Must(t, err)
 	want, err := reference.Get(bounded(t), "", clientv3.WithPrefix(), clientv3.WithRev(revision))
-	must(t, err)
+	harness.Must(t, err)
 	if len(got.Kvs) != len(want.Kvs) {
 		t.Fatalf("revision %d has %d keys, want %d", revision, len(got.Kvs), len(want.Kvs))
 	}
@@ -135,7 +132,7 @@ func checkCopy(t *testing.T, content []byte, origin *clientv3.Client, want hash)
 		Flags: []string{"--heartbeat-interval=10", "--election-timeout=100"}})
 	runTool(t, "etcdutl", "snapshot", "restore", path, "--skip-hash-check", "--data-dir="+etcd.DataDir,
 		"--initial-cluster=default="+etcd.PeerURL, "--initial-advertise-peer-urls="+etcd.PeerURL)
-	must(t, etcd.Start())
+	harness.Must(t, etcd.Start())
 	defer etcd.Kill()
 	c := connect(t, etcd)
 	expectHash(t, "etcd", hashKV(t, c, 0), want)
@@ -154,7 +151,7 @@ func churn(t *testing.T, c *clientv3.Client, round int) {
 			op = clientv3.OpDelete(name)
 		}
 		_, err := c.Do(bounded(t), op)
-		must(t, err)
+		harness.Must(t, err)
 	}
 }
 
@@ -180,13 +177,13 @@ func TestCopiesUnderWritesOpenInEtcd(t *testing.T) {
 		compact(t, c, compacted)
 		var second []byte
 		after, at := revision(t, c), int64(0)
-		await(t, func() error {
+		harness.Must(t, harness.Poll(patience(), func() error {
 			second = readFile(t, databaseFile(s))
 			if at = fileRevision(t, temporaryFile(t, second)); at <= after {
 				return fmt.Errorf("the file has revision %d, want more than %d", at, after)
 			}
 			return nil
-		})
+		}))
 		stop()
 		checkCopy(t, first, c, firstHash)
 		unfinished = checkCopy(t, second, c, hashKV(t, c, at)) || unfinished
@@ -204,7 +201,7 @@ func TestEtcdContinuesAfterAKill(t *testing.T) {
 		want := hashKV(t, c, 0)
 		s.Kill()
 		s.Kind, s.Binary, s.Flags = kind, binary, flags
-		must(t, s.Start())
+		harness.Must(t, s.Start())
 		c = connect(t, s)
 		d.list(t, c, d.keys())
 		expectHash(t, string(kind), hashKV(t, c, 0), want)
@@ -216,7 +213,7 @@ func TestEtcdContinuesAfterAKill(t *testing.T) {
 	}
 	keelson := s.Binary
 	etcd, err := harness.Tool("etcd")
-	must(t, err)
+	harness.Must(t, err)
 
 	d.writeAll(t, c)
 	work(0)
@@ -229,11 +226,11 @@ func TestEtcdContinuesAfterAKill(t *testing.T) {
 	for round := 1; round <= 3; round++ { // etcd reuses the pages that its compactions free
 		work(round)
 	}
-	must(t, s.Restart())
+	harness.Must(t, s.Restart())
 	fileRevision(t, temporaryFile(t, readFile(t, databaseFile(s))))
 	switchTo(harness.Native, keelson, noCache)
 	work(4)
-	must(t, s.AwaitEviction())
+	harness.Must(t, s.AwaitEviction())
 	expectColdReads(t, s, func() { d.list(t, c, d.keys()) })
 }
 
@@ -247,33 +244,33 @@ func TestTheFileShrinksByReplacement(t *testing.T) {
 	awaitCheckpoint(t, s)
 	path, saved, rewritten := databaseFile(s), hashKV(t, c, 0), metric(t, s, rewrites)
 	reader, err := os.Open(path)
-	must(t, err)
+	harness.Must(t, err)
 	defer reader.Close()
 	old := stat(t, path)
 	// A backup job has read the meta pages when the file is replaced.
 	head := make([]byte, 2*pageSize)
 	_, err = io.ReadFull(reader, head)
-	must(t, err)
+	harness.Must(t, err)
 
 	compact(t, c, saved.HashRevision)
-	await(t, func() error {
+	harness.Must(t, harness.Poll(patience(), func() error {
 		d.list(t, c, d.keys())
 		if metric(t, s, rewrites) == rewritten {
 			return errors.New("the file was not rewritten")
 		}
 		return nil
-	})
+	}))
 	if now := stat(t, path); os.SameFile(old, now) || now.Size() > old.Size()/4 {
 		t.Errorf("the file has %d of %d bytes, and is the same: %v", now.Size(), old.Size(), os.SameFile(old, now))
 	}
-	must(t, s.AwaitLog("rewrote the database file", patience()))
+	harness.Must(t, s.AwaitLog("rewrote the database file", patience()))
 	d.writeAll(t, c)
-	must(t, s.AwaitEviction())
+	harness.Must(t, s.AwaitEviction())
 	expectColdReads(t, s, func() { d.list(t, c, d.keys()) })
-	must(t, s.Stop()) // whatever it does to the old file is done
+	harness.Must(t, s.Stop()) // whatever it does to the old file is done
 
 	rest, err := io.ReadAll(reader)
-	must(t, err)
+	harness.Must(t, err)
 	content := append(head, rest...)
 	if int64(len(content)) < old.Size() {
 		t.Fatalf("the reader got %d of %d bytes", len(content), old.Size())
@@ -288,10 +285,10 @@ func TestAHardLinkKeepsItsContent(t *testing.T) {
 	d.writeAll(t, c)
 	awaitCheckpoint(t, s)
 	link := filepath.Join(t.TempDir(), "db")
-	must(t, os.Link(databaseFile(s), link))
+	harness.Must(t, os.Link(databaseFile(s), link))
 	before := readFile(t, link)
 	d.writeAll(t, c)
-	must(t, s.AwaitLog("the database file has another hard link", patience()))
+	harness.Must(t, s.AwaitLog("the database file has another hard link", patience()))
 	awaitCheckpoint(t, s)
 	time.Sleep(2 * time.Second) // a file without a name is truncated a second after it was replaced
 	if !bytes.Equal(readFile(t, link), before) {

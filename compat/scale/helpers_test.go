@@ -24,13 +24,6 @@ const (
 	noCache   = "--value-cache-bytes=1"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // patience bounds one step, so that a hang fails with the server's log.
 func patience() time.Duration {
 	if harness.Proving() {
@@ -45,24 +38,10 @@ func bounded(t *testing.T) context.Context {
 	return ctx
 }
 
-// await repeats check until it returns nil.
-func await(t *testing.T, check func() error) {
-	t.Helper()
-	for end := time.Now().Add(patience()); ; time.Sleep(100 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatal(err)
-		}
-	}
-}
-
 func connect(t *testing.T, s *harness.Server) *clientv3.Client {
 	t.Helper()
 	c, err := s.Client()
-	must(t, err)
+	harness.Must(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	return c
 }
@@ -76,7 +55,7 @@ func startNative(t *testing.T, flags ...string) (*harness.Server, *clientv3.Clie
 func metric(t *testing.T, s *harness.Server, name string) float64 {
 	t.Helper()
 	value, err := s.Metric(name)
-	must(t, err)
+	harness.Must(t, err)
 	return value
 }
 
@@ -93,26 +72,26 @@ func expectColdReads(t *testing.T, s *harness.Server, do func()) {
 func revision(t *testing.T, c *clientv3.Client) int64 {
 	t.Helper()
 	response, err := c.Get(bounded(t), "none")
-	must(t, err)
+	harness.Must(t, err)
 	return response.Header.Revision
 }
 
 func compact(t *testing.T, c *clientv3.Client, revision int64) {
 	t.Helper()
 	_, err := c.Compact(bounded(t), revision, clientv3.WithCompactPhysical())
-	must(t, err)
+	harness.Must(t, err)
 }
 
 func defragment(t *testing.T, c *clientv3.Client) {
 	t.Helper()
 	_, err := c.Defragment(bounded(t), c.Endpoints()[0])
-	must(t, err)
+	harness.Must(t, err)
 }
 
 func expectNoAlarm(t *testing.T, c *clientv3.Client) {
 	t.Helper()
 	response, err := c.AlarmList(bounded(t))
-	must(t, err)
+	harness.Must(t, err)
 	if len(response.Alarms) > 0 {
 		t.Errorf("alarms: %v", response.Alarms)
 	}
@@ -128,7 +107,7 @@ type hash struct {
 func hashKV(t *testing.T, c *clientv3.Client, revision int64) hash {
 	t.Helper()
 	response, err := c.HashKV(bounded(t), c.Endpoints()[0], revision)
-	must(t, err)
+	harness.Must(t, err)
 	return hash{response.Hash, response.HashRevision, response.CompactRevision}
 }
 
@@ -144,19 +123,19 @@ func databaseFile(s *harness.Server) string { return filepath.Join(s.DataDir, "m
 func stat(t *testing.T, path string) os.FileInfo {
 	t.Helper()
 	info, err := os.Stat(path)
-	must(t, err)
+	harness.Must(t, err)
 	return info
 }
 
 // awaitCheckpoint waits until the database file has all acknowledged writes. Nobody may write meanwhile.
 func awaitCheckpoint(t *testing.T, s *harness.Server) {
 	t.Helper()
-	await(t, func() error {
+	harness.Must(t, harness.Poll(patience(), func() error {
 		if age := metric(t, s, "keelson_checkpoint_age_seconds"); age > 0 {
 			return fmt.Errorf("the database file is %.0f s old", age)
 		}
 		return nil
-	})
+	}))
 }
 
 // run returns the standard output of a command that must succeed.
@@ -175,7 +154,7 @@ func run(t *testing.T, program string, arguments ...string) []byte {
 func runTool(t *testing.T, name string, arguments ...string) []byte {
 	t.Helper()
 	program, err := harness.Tool(name)
-	must(t, err)
+	harness.Must(t, err)
 	return run(t, program, arguments...)
 }
 
@@ -183,13 +162,13 @@ func runTool(t *testing.T, name string, arguments ...string) []byte {
 func fileRevision(t *testing.T, path string) int64 {
 	t.Helper()
 	var status struct{ Revision int64 }
-	must(t, json.Unmarshal(runTool(t, "etcdutl", "snapshot", "status", path, "-w", "json"), &status))
+	harness.Must(t, json.Unmarshal(runTool(t, "etcdutl", "snapshot", "status", path, "-w", "json"), &status))
 	return status.Revision
 }
 
 // fileHash runs `etcdutl hashkv`, which writes to the file.
 func fileHash(t *testing.T, path string) (out hash) {
 	t.Helper()
-	must(t, json.Unmarshal(runTool(t, "etcdutl", "hashkv", path, "-w", "json"), &out))
+	harness.Must(t, json.Unmarshal(runTool(t, "etcdutl", "hashkv", path, "-w", "json"), &out))
 	return out
 }

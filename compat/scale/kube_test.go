@@ -97,9 +97,9 @@ func (k kubeStore) list(t *testing.T) string {
 			Metadata objectMeta
 			Items    []configMap
 		}
-		must(t, k.call("GET", configMaps+"?limit=100&continue="+url.QueryEscape(token), nil, &page))
+		harness.Must(t, k.call("GET", configMaps+"?limit=100&continue="+url.QueryEscape(token), nil, &page))
 		for _, item := range page.Items {
-			must(t, k.check(item, next))
+			harness.Must(t, k.check(item, next))
 			next++
 		}
 		if token = page.Metadata.Continue; token == "" {
@@ -114,16 +114,16 @@ func (k kubeStore) list(t *testing.T) string {
 func (k kubeStore) updateUnderWatch(t *testing.T, from string, objects []int) {
 	t.Helper()
 	stream, err := k.api.Watch(bounded(t), configMaps+"?watch=1&resourceVersion="+from)
-	must(t, err)
+	harness.Must(t, err)
 	defer stream.Close()
 	events := json.NewDecoder(stream)
 	for _, i := range objects {
-		must(t, k.update(i))
+		harness.Must(t, k.update(i))
 		var event struct {
 			Type   string
 			Object configMap
 		}
-		must(t, events.Decode(&event))
+		harness.Must(t, events.Decode(&event))
 		if err := k.check(event.Object, i); err != nil || event.Type != "MODIFIED" {
 			t.Fatalf("event %s: %v", event.Type, err)
 		}
@@ -141,7 +141,7 @@ func TestKubeAPIServer(t *testing.T) {
 	defer sampleServer(t, s, z.bound).check(t)
 	data := &dataset{seed: harness.Seed(t), versions: make([]int64, z.store/configMapBytes)}
 	k := kubeStore{data, kube.StartAPIServer(t, kube.StoreFlags(s)...)}
-	must(t, inParallel(data.keys(), k.create))
+	harness.Must(t, inParallel(data.keys(), k.create))
 	if size := metric(t, s, "etcd_mvcc_db_total_size_in_use_in_bytes"); size < float64(z.store) {
 		t.Fatalf("the store has %.0f bytes, want %d", size, z.store)
 	}
@@ -150,9 +150,9 @@ func TestKubeAPIServer(t *testing.T) {
 
 	// The new API server fills its watch cache from evicted values.
 	s.Kill()
-	must(t, s.Start())
+	harness.Must(t, s.Start())
 	expectColdReads(t, s, func() {
-		must(t, k.api.Restart())
+		harness.Must(t, k.api.Restart())
 		from = k.list(t)
 	})
 	k.updateUnderWatch(t, from, data.sample(100, 1))

@@ -31,7 +31,7 @@ type largeStore struct {
 func newLargeStore(t *testing.T, z sizes, options harness.Options) *largeStore {
 	l := &largeStore{dataset: newDataset(t, z.store), sizes: z, server: harness.PrepareForTest(t, options)}
 	l.memory = sampleServer(t, l.server, z.bound)
-	must(t, l.server.Start())
+	harness.Must(t, l.server.Start())
 	l.client = connect(t, l.server)
 	return l
 }
@@ -90,7 +90,7 @@ func TestSQL(t *testing.T) {
 			if kind == harness.Postgres {
 				var err error
 				options.Database, err = harness.StartPostgres(t).CreateDatabase()
-				must(t, err)
+				harness.Must(t, err)
 			}
 			newLargeStore(t, z, options).startAndServe(t)
 		})
@@ -107,7 +107,7 @@ func (l *largeStore) killAndStart(t *testing.T) {
 	before := hashKV(t, l.client, 0)
 	l.server.Kill()
 	started := time.Now()
-	must(t, l.server.Start())
+	harness.Must(t, l.server.Start())
 	t.Logf("ready after %v", time.Since(started))
 	l.client.ActiveConnection().ResetConnectBackoff()
 	expectHash(t, "the restarted server", hashKV(t, l.client, 0), before)
@@ -134,7 +134,7 @@ func (l *largeStore) compact(t *testing.T) {
 }
 
 func (l *largeStore) saveSnapshot(t *testing.T) {
-	must(t, l.put(l.client, 0)) // etcd has no hash of the compacted revision itself
+	harness.Must(t, l.put(l.client, 0)) // etcd has no hash of the compacted revision itself
 	path, want := filepath.Join(t.TempDir(), "snapshot.db"), hashKV(t, l.client, 0)
 	runTool(t, "etcdctl", "--endpoints="+l.server.ClientURL, "snapshot", "save", path)
 	if got := fileRevision(t, path); got != want.HashRevision {
@@ -148,22 +148,22 @@ func (l *largeStore) backUp(t *testing.T) {
 	flags, destination := l.server.Flags, "--backup-url="+t.TempDir()
 	want := revision(t, l.client)
 	l.server.Flags = append(slices.Clone(flags), destination)
-	must(t, l.server.Restart())
-	await(t, func() error {
+	harness.Must(t, l.server.Restart())
+	harness.Must(t, harness.Poll(patience(), func() error {
 		if metric(t, l.server, "keelson_backup_archived_revision") < float64(want) {
 			return errors.New("there is no full backup")
 		}
 		return nil
-	})
+	}))
 	l.server.Flags = flags
-	must(t, l.server.Restart())
+	harness.Must(t, l.server.Restart())
 	l.client.ActiveConnection().ResetConnectBackoff()
 
 	var list struct {
 		Timelines []struct{ Full []struct{ Revision int64 } }
 	}
 	output := run(t, l.server.Binary, "backup", "list", destination, "-o", "json")
-	must(t, json.Unmarshal(output, &list))
+	harness.Must(t, json.Unmarshal(output, &list))
 	if len(list.Timelines) != 1 || len(list.Timelines[0].Full) != 1 || list.Timelines[0].Full[0].Revision != want {
 		t.Fatalf("want one full backup of revision %d: %s", want, output)
 	}
@@ -178,7 +178,7 @@ func (l *largeStore) restore(t *testing.T, destination string) {
 	restored := harness.PrepareForTest(t, l.sizes.options(harness.Native))
 	run(t, restored.Binary, "restore", destination, "--to=native:"+restored.DataDir, "--initial-advertise-peer-urls="+restored.PeerURL)
 	defer sampleServer(t, restored, l.sizes.bound).check(t)
-	must(t, restored.Start())
+	harness.Must(t, restored.Start())
 	l.get(t, connect(t, restored), l.sample(l.keys()/50, 7))
 }
 
@@ -191,7 +191,7 @@ func (l *largeStore) addFollower(t *testing.T) {
 		fmt.Sprintf("--initial-cluster=%s=%s,follower=%s", l.server.Name, l.server.PeerURL, follower.PeerURL))
 	defer sampleServer(t, follower, l.sizes.bound).check(t)
 	added, err := l.client.MemberAddAsLearner(bounded(t), []string{follower.PeerURL})
-	must(t, err)
+	harness.Must(t, err)
 
 	first, stop := revision(t, l.client), l.keepWriting(t, l.client, 4*time.Millisecond)
 	snapshotsSent := func() int { return strings.Count(l.server.Log(), "sending a snapshot to a member") }
@@ -201,27 +201,27 @@ func (l *largeStore) addFollower(t *testing.T) {
 		}
 		stop()
 	}()
-	must(t, follower.Start())
-	must(t, follower.AwaitLog("received a snapshot", patience()))
+	harness.Must(t, follower.Start())
+	harness.Must(t, follower.AwaitLog("received a snapshot", patience()))
 	c := connect(t, follower)
 	for range 3 { // the target moves, so reaching it once could be luck
 		target := revision(t, l.client)
-		await(t, func() error {
+		harness.Must(t, harness.Poll(patience(), func() error {
 			status, err := c.Status(bounded(t), follower.ClientURL)
 			if err == nil && status.Header.Revision < target {
 				err = fmt.Errorf("the follower is at revision %d of %d", status.Header.Revision, target)
 			}
 			return err
-		})
+		}))
 	}
 	stop()
 	t.Logf("%d writes during the catch-up", revision(t, l.client)-first)
-	await(t, func() error {
+	harness.Must(t, harness.Poll(patience(), func() error {
 		_, err := l.client.MemberPromote(bounded(t), added.Member.ID)
 		return err
-	})
+	}))
 	_, err = harness.AwaitLeader([]*harness.Server{l.server, follower}, patience())
-	must(t, err)
+	harness.Must(t, err)
 
 	sent, received := snapshotsSent(), strings.Count(follower.Log(), "received a snapshot")
 	if sent != 1 || received != 1 {

@@ -32,7 +32,7 @@ func largeSizes(t *testing.T) sizes {
 	if text := os.Getenv("KEELSON_SCALE_MIB"); text != "" {
 		var err error
 		store, err = strconv.Atoi(text)
-		must(t, err)
+		harness.Must(t, err)
 	}
 	return sizesFor(store*mib, store*mib/8)
 }
@@ -78,7 +78,7 @@ func runBounded(t *testing.T, bound int, program string, arguments ...string) {
 	var output bytes.Buffer
 	command := exec.CommandContext(bounded(t), program, arguments...)
 	command.Stdout, command.Stderr = &output, &output
-	must(t, command.Start())
+	harness.Must(t, command.Start())
 	pid := command.Process.Pid
 	defer startSampler(t, "the command "+arguments[0], func() int { return pid }, bound).check(t)
 	if err := command.Wait(); err != nil {

@@ -13,6 +13,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
+
+	"keelson/compat/harness"
 )
 
 // streamKeys reads all keys by RangeStream, and returns how many were correct.
@@ -37,7 +39,7 @@ func (d *dataset) streamKeys(ctx context.Context, c *clientv3.Client) (int, erro
 
 func (l *largeStore) streamAll(t *testing.T) {
 	count, err := l.streamKeys(bounded(t), l.client)
-	must(t, err)
+	harness.Must(t, err)
 	if count != l.keys() {
 		t.Errorf("got %d of %d keys", count, l.keys())
 	}
@@ -71,7 +73,7 @@ func (d *dataset) checkUpdates(watch clientv3.WatchChan, keys []int) error {
 
 func (l *largeStore) watchHistory(t *testing.T) {
 	watch := l.client.Watch(bounded(t), prefix, clientv3.WithPrefix(), clientv3.WithPrevKV(), clientv3.WithRev(l.loaded+1))
-	must(t, l.checkUpdates(watch, l.updated))
+	harness.Must(t, l.checkUpdates(watch, l.updated))
 }
 
 func (l *largeStore) watchUpdates(t *testing.T) {
@@ -83,13 +85,13 @@ func (l *largeStore) watchUpdates(t *testing.T) {
 	checked := make(chan error, 1)
 	go func() { checked <- l.checkUpdates(watch, keys) }()
 	l.write(t, l.client, keys)
-	must(t, <-checked)
+	harness.Must(t, <-checked)
 }
 
 // compareValues gives every second comparison a value that differs in its last bit.
 func (l *largeStore) compareValues(t *testing.T) {
 	ctx, keys := bounded(t), l.sample(1000, 3)
-	must(t, inParallel(len(keys), func(n int) error {
+	harness.Must(t, inParallel(len(keys), func(n int) error {
 		i, equal := keys[n], n%2 == 0
 		version := l.versions[i]
 		value := l.value(i, version)
@@ -115,7 +117,7 @@ func (l *largeStore) compareValues(t *testing.T) {
 
 func (l *largeStore) ignoreValues(t *testing.T) {
 	ctx, keys := bounded(t), l.sample(500, 4)
-	must(t, inParallel(len(keys), func(n int) error {
+	harness.Must(t, inParallel(len(keys), func(n int) error {
 		i := keys[n]
 		if _, err := l.client.Put(ctx, key(i), "", clientv3.WithIgnoreValue()); err != nil {
 			return err

@@ -52,20 +52,13 @@ func try[T any](value T, err error) result[T] { return result[T]{value, err} }
 
 func (r result[T]) ok(t *testing.T) T {
 	t.Helper()
-	must(t, r.err)
+	harness.Must(t, r.err)
 	return r.value
 }
 
 func (r result[T]) fails(t *testing.T, code codes.Code, message string) {
 	t.Helper()
 	equal(t, fmt.Sprint(r.err), status.Error(code, message).Error())
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func equal[T comparable](t *testing.T, got, want T) {
@@ -75,21 +68,11 @@ func equal[T comparable](t *testing.T, got, want T) {
 	}
 }
 
-func (c client) await(what string, condition func() bool) {
-	c.t.Helper()
-	for !condition() {
-		if c.ctx.Err() != nil {
-			c.t.Fatalf("timed out waiting for %s", what)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-}
-
 // awaitMetric waits for a line that matches the pattern.
 func (c client) awaitMetric(pattern string) {
 	c.t.Helper()
 	line := regexp.MustCompile("(?m)^" + pattern + "$")
-	c.await(pattern, func() bool { return line.MatchString(try(c.server.Metrics()).ok(c.t)) })
+	harness.Await(c.t, pattern, func() bool { return line.MatchString(try(c.server.Metrics()).ok(c.t)) })
 }
 
 func (c client) lease() int64 {
@@ -104,7 +87,7 @@ func (c client) queueLength(name string) int64 {
 
 func (c client) awaitQueue(name string, length int64) {
 	c.t.Helper()
-	c.await(fmt.Sprintf("%d keys in %s", length, name), func() bool { return c.queueLength(name) == length })
+	harness.Await(c.t, fmt.Sprintf("%d keys in %s", length, name), func() bool { return c.queueLength(name) == length })
 }
 
 // enqueue starts a call, and returns once that has added a key to the queue.

@@ -134,14 +134,14 @@ func withEtcdctl(t *testing.T, c client) {
 		command := exec.CommandContext(c.ctx, try(harness.Tool("etcdctl")).ok(t),
 			append(arguments, "--dial-timeout=1m", "--endpoints="+c.server.ClientURL)...)
 		output := bufio.NewReader(try(command.StdoutPipe()).ok(t))
-		must(t, command.Start())
+		harness.Must(t, command.Start())
 		c.awaitQueue("shared", 2)
 		waiter := c.campaignLater(c.ctx, "shared", c.lease(), "")
 		try(c.Unlock(c.ctx, held.Key)).ok(t)
 		equal(t, try(output.ReadString('\n')).ok(t), string(try(c.Leader(c.ctx, "shared")).ok(t).Kv.Key)+"\n")
 		equal(t, len(waiter), 0)
-		must(t, command.Process.Signal(os.Interrupt))
-		must(t, command.Wait())
+		harness.Must(t, command.Process.Signal(os.Interrupt))
+		harness.Must(t, command.Wait())
 		try(c.Resign(c.ctx, (<-waiter).ok(t).Leader)).ok(t)
 	}
 }
@@ -176,7 +176,7 @@ func contend(t *testing.T, servers ...*harness.Server) {
 		}()
 	}
 	for range cap(done) {
-		must(t, <-done)
+		harness.Must(t, <-done)
 	}
 }
 
@@ -188,19 +188,7 @@ func TestLockAcrossInstances(t *testing.T) {
 
 func TestLockAcrossKeelsonAndEtcdMembers(t *testing.T) {
 	t.Parallel()
-	var members []*harness.Server
-	var peers []string
-	for i, kind := range []harness.Kind{harness.Native, harness.Native, harness.Etcd} {
-		member := try(harness.Prepare(harness.Options{Kind: kind, Name: fmt.Sprint("m", i), Dir: t.TempDir()})).ok(t)
-		t.Cleanup(member.Kill)
-		members, peers = append(members, member), append(peers, member.Name+"="+member.PeerURL)
-	}
-	started := make(chan error)
-	for _, member := range members {
-		// An election on a busy machine would fail requests.
-		member.Flags = []string{"--initial-cluster=" + strings.Join(peers, ","), "--election-timeout=4000"}
-		go func() { started <- member.Start() }()
-	}
-	must(t, errors.Join(<-started, <-started, <-started))
-	contend(t, members...)
+	// An election on a busy machine would fail requests.
+	contend(t, harness.StartCluster(t, harness.Options{Flags: []string{"--election-timeout=4000"}}, 3,
+		harness.WithKinds(harness.Native, harness.Native, harness.Etcd))...)
 }

@@ -62,11 +62,11 @@ func TestReflectionVersions(t *testing.T) {
 		both := &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}
 		stream := try(c.Conn.NewStream(c.ctx, both, "/"+service+"/ServerReflectionInfo")).ok(t)
 		find := func(symbol string) *reflectionpb.ServerReflectionResponse {
-			must(t, stream.SendMsg(&reflectionpb.ServerReflectionRequest{
+			harness.Must(t, stream.SendMsg(&reflectionpb.ServerReflectionRequest{
 				MessageRequest: &reflectionpb.ServerReflectionRequest_FileContainingSymbol{FileContainingSymbol: symbol},
 			}))
 			response := &reflectionpb.ServerReflectionResponse{}
-			must(t, stream.RecvMsg(response))
+			harness.Must(t, stream.RecvMsg(response))
 			equal(t, response.OriginalRequest.GetFileContainingSymbol(), symbol)
 			return response
 		}
@@ -77,7 +77,7 @@ func TestReflectionVersions(t *testing.T) {
 			files := &descriptorpb.FileDescriptorSet{}
 			for _, encoded := range find(symbol).GetFileDescriptorResponse().GetFileDescriptorProto() {
 				file := &descriptorpb.FileDescriptorProto{}
-				must(t, proto.Unmarshal(encoded, file))
+				harness.Must(t, proto.Unmarshal(encoded, file))
 				files.File = append(files.File, file)
 			}
 			equal(t, try(protodesc.NewFiles(files)).ok(t).NumFiles(), count)

@@ -17,11 +17,11 @@ const warnAlways = "--warning-unary-request-duration=1ns"
 
 // requestStats describes the warning about a method, without the fields that vary.
 func (c client) requestStats(method string) string {
-	must(c.t, c.server.AwaitLog(`"response type":"`+method+`"`, time.Minute))
+	harness.Must(c.t, c.server.AwaitLog(`"response type":"`+method+`"`, harness.Timeout))
 	var fields map[string]any
 	for line := range strings.Lines(c.server.Log()) {
 		if strings.Contains(line, `"response type":"`+method+`"`) {
-			must(c.t, json.Unmarshal([]byte(line), &fields))
+			harness.Must(c.t, json.Unmarshal([]byte(line), &fields))
 		}
 	}
 	try(time.ParseDuration(fmt.Sprint(fields["time spent"]))).ok(c.t)
@@ -60,7 +60,7 @@ func TestSlowRequestWarningsHideSecrets(t *testing.T) {
 		nested := clientv3.OpTxn(nil, []clientv3.Op{clientv3.OpPut("a", secretValue)}, nil)
 		try(c.etcd.Txn(root).If(clientv3.Compare(clientv3.Value(key), "=", secretValue)).Else(nested).Commit()).ok(t)
 	}
-	must(t, c.server.Stop())
+	harness.Must(t, c.server.Stop())
 	log := c.server.Log()
 	contains(t, log, "/etcdserverpb.Auth/Authenticate")
 	contains(t, log, `key:\"k\" value_size:12> failure:<request_txn:<success:<request_put:<key:\"a\" value_size:12>>>>`)
@@ -73,7 +73,7 @@ func TestFastRequestsAreLoggedOnlyAtDebugLevel(t *testing.T) {
 	for _, level := range []string{"info", "debug"} {
 		c := start(t, harness.Memory, "--warning-unary-request-duration=1h", "--log-level="+level)
 		try(c.etcd.Put(c.ctx, "a", "")).ok(t)
-		must(t, c.server.Stop())
+		harness.Must(t, c.server.Stop())
 		equal(t, strings.Contains(c.server.Log(), "request stats"), level == "debug")
 	}
 }

@@ -59,8 +59,8 @@ func tracedCalls(t *testing.T, c client) int {
 	for try(ranges.Recv()).err == nil {
 	}
 	renewals := try(pb.NewLeaseClient(c.Conn).LeaseKeepAlive(ctx)).ok(t)
-	must(t, renewals.Send(&pb.LeaseKeepAliveRequest{ID: 7}))
-	must(t, renewals.CloseSend())
+	harness.Must(t, renewals.Send(&pb.LeaseKeepAliveRequest{ID: 7}))
+	harness.Must(t, renewals.CloseSend())
 	for try(renewals.Recv()).err == nil {
 	}
 	try(c.etcd.Revoke(ctx, 7)).ok(t)
@@ -142,7 +142,7 @@ func TestSamplingRateAndFlushAtShutdown(t *testing.T) {
 		try(c.etcd.Get(c.ctx, "key")).ok(t)
 	}
 	try(c.etcd.Put(c.withParent(sampledParent), "\xff"+strings.Repeat("k", 5000), "")).ok(t)
-	must(t, c.server.Stop())
+	harness.Must(t, c.server.Stop())
 	equal(t, collector.Await(t, 1, named("put"))[0].Tags["key"], `"\\xff`+strings.Repeat("k", 1020)+`"`)
 	// Seven standard deviations either way.
 	if count := len(collector.Await(t, 150, named("range"))); count > 350 {
@@ -155,7 +155,7 @@ func TestCollectorStartsLate(t *testing.T) {
 	address := fmt.Sprint("127.0.0.1:", try(harness.FreePort()).ok(t))
 	c := start(t, harness.Memory, otlp.Flags(address, sampleAll)...)
 	try(c.etcd.Put(c.ctx, "key", "")).ok(t)
-	must(t, c.server.AwaitLog("failed to export spans", time.Minute))
+	harness.Must(t, c.server.AwaitLog("failed to export spans", harness.Timeout))
 	otlp.Start(t, address).Await(t, 1, named("put"))
 	c.awaitMetric("keelson_tracing_spans_exported_total 2")
 }
@@ -173,5 +173,5 @@ func TestCollectorHangs(t *testing.T) {
 	}
 	contains(t, try(c.server.Metrics()).ok(t), "keelson_tracing_spans_exported_total 0")
 	c.awaitMetric(`keelson_tracing_spans_dropped_total \d{4,}`)
-	must(t, c.server.Stop())
+	harness.Must(t, c.server.Stop())
 }

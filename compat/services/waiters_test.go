@@ -44,7 +44,7 @@ func TestRetryWithTheSameLease(t *testing.T) {
 			unlocked <- try(c.Unlock(c.ctx, held.Key)).err
 		}()
 		retried := try(c.Lock(c.ctx, "job", lease))
-		must(t, <-unlocked)
+		harness.Must(t, <-unlocked)
 		equal(t, try(c.etcd.Delete(c.ctx, string(retried.ok(t).Key))).ok(t).Deleted, 1)
 	}
 }
@@ -67,7 +67,7 @@ func TestWaitersSurviveCompactions(t *testing.T) {
 	}()
 	contend(t, c.server, c.server, c.server)
 	cancel()
-	must(t, <-stopped)
+	harness.Must(t, <-stopped)
 }
 
 func TestThousandsOfWaiters(t *testing.T) {
@@ -99,12 +99,12 @@ func TestThousandsOfWaiters(t *testing.T) {
 	if now := threads(); now > before+10 {
 		t.Errorf("the waiters raised the number of threads from %d to %d", before, now)
 	}
-	must(t, vanishing.Close())
+	harness.Must(t, vanishing.Close())
 	c.awaitQueue("job", locks+locks*each/2)
 	equal(t, len(done), 0)
 	c.revoke(holder)
 	for range cap(done) {
-		must(t, <-done)
+		harness.Must(t, <-done)
 	}
 	equal(t, c.queueLength("job"), 0)
 	c.awaitMetric("etcd_debugging_mvcc_watcher_total 0")
@@ -142,7 +142,7 @@ func TestShutdownRemovesWaitersAndKeepsHolders(t *testing.T) {
 	locker, campaigner := c.lockLater(c.ctx, "job", c.lease()), c.campaignLater(c.ctx, "job", c.lease(), "")
 	observer := try(c.Observe(c.ctx, "job")).ok(t)
 	try(observer.Recv()).ok(t)
-	must(t, c.server.Restart())
+	harness.Must(t, c.server.Restart())
 	(<-locker).fails(t, codes.Unavailable, "etcdserver: server stopped")
 	(<-campaigner).fails(t, codes.Unavailable, "etcdserver: server stopped")
 	try(observer.Recv()).fails(t, codes.Unavailable, "etcdserver: server stopped")

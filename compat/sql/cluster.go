@@ -5,7 +5,6 @@ package sql
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"keelson/compat/harness"
 	"keelson/compat/harness/linear"
@@ -25,23 +24,16 @@ type instance struct {
 	proxy *harness.Proxy
 }
 
-const recovery = 20 * time.Second // longest time until all is well after a fault has ended
+const recovery = harness.Timeout // longest time until all is well after a fault has ended
 
 func newCluster(t *testing.T, size int, flags ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, postgres: harness.StartPostgres(t), flags: flags}
 	url, err := c.postgres.CreateDatabase()
-	must(t, err)
+	harness.Must(t, err)
 	c.database = harness.DatabaseOf(url)
 	c.grow(size)
 	return c
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // grow starts instances until there are `size`.
@@ -49,7 +41,7 @@ func (c *cluster) grow(size int) {
 	c.t.Helper()
 	for index := len(c.instances); index < size; index++ {
 		proxy, err := harness.NewProxy(c.postgres.Port)
-		must(c.t, err)
+		harness.Must(c.t, err)
 		c.t.Cleanup(proxy.Close)
 		c.add(harness.Options{Kind: harness.Postgres, Name: fmt.Sprintf("i%d", index),
 			Database: c.postgres.URLVia(proxy.Port, c.database), Flags: c.flags}, proxy)

@@ -11,6 +11,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"keelson/compat/harness"
 	"keelson/compat/harness/linear"
 )
 
@@ -18,7 +19,7 @@ import (
 func (i *instance) names(t *testing.T) string {
 	t.Helper()
 	answer, err := pb.NewClusterClient(i.Conn).MemberList(t.Context(), &pb.MemberListRequest{})
-	must(t, err)
+	harness.Must(t, err)
 	var out []string
 	for _, member := range answer.Members {
 		out = append(out, member.Name)
@@ -34,7 +35,7 @@ func (i *instance) names(t *testing.T) string {
 func (i *instance) member(t *testing.T) uint64 {
 	t.Helper()
 	status, err := pb.NewMaintenanceClient(i.Conn).Status(t.Context(), &pb.StatusRequest{})
-	must(t, err)
+	harness.Must(t, err)
 	return status.Header.MemberId
 }
 
@@ -42,33 +43,34 @@ func (i *instance) member(t *testing.T) uint64 {
 func TestTheLiveProcessesAreTheMembers(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
-	see := func(want string, limit time.Duration) {
+	see := func(want string) {
 		t.Helper()
-		for _, one := range c.instances[:1] {
-			awaitThat(t, "the members are "+want, limit, func() bool { return one.names(t) == want })
-		}
+		harness.Await(t, "the members are "+want, func() bool { return c.instances[0].names(t) == want })
 	}
-	see("i0 i1 i2", 5*time.Second)
+	see("i0 i1 i2")
 	before := c.instances[2].member(t)
-	must(t, c.instances[2].Process.Stop())
-	see("i0 i1", 5*time.Second)
-	must(t, c.instances[2].Process.Start())
+	harness.Must(t, c.instances[2].Process.Stop())
+	if rows := c.ask("SELECT count(*) FROM keelson.instances WHERE name = 'i2'"); rows != "0" {
+		t.Error("a stopped instance left its row to expire")
+	}
+	see("i0 i1")
+	harness.Must(t, c.instances[2].Process.Start())
 	_, err := c.instances[2].Await(recovery)
-	must(t, err)
+	harness.Must(t, err)
 	if after := c.instances[2].member(t); after != before {
 		t.Errorf("member %x is %x after a start", before, after)
 	}
-	must(t, c.instances[2].Process.Stop())
-	see("i0 i1", 5*time.Second)
+	harness.Must(t, c.instances[2].Process.Stop())
+	see("i0 i1")
 	c.instances[1].Process.Kill()
-	see("i0", 20*time.Second)
-	must(t, c.instances[1].Process.Start())
-	see("i0 i1", 5*time.Second)
+	see("i0")
+	harness.Must(t, c.instances[1].Process.Start())
+	see("i0 i1")
 	for _, one := range c.instances[:2] {
 		_, err := one.Await(recovery)
-		must(t, err)
+		harness.Must(t, err)
 		status, err := pb.NewMaintenanceClient(one.Conn).Status(t.Context(), &pb.StatusRequest{})
-		must(t, err)
+		harness.Must(t, err)
 		if status.Leader != status.Header.MemberId || status.RaftTerm != 1 || status.RaftIndex == 0 || status.DbSize == 0 {
 			t.Errorf("instance %d: %v", one.Index, status)
 		}
@@ -106,16 +108,16 @@ func TestALeaseLivesWhoeverKeepsIt(t *testing.T) {
 	}
 	const ttl = 6
 	granted, err := pb.NewLeaseClient(c.instances[0].Conn).LeaseGrant(t.Context(), &pb.LeaseGrantRequest{TTL: ttl})
-	must(t, err)
+	harness.Must(t, err)
 	for i := range 20 {
 		_, err := c.instances[1].KV.Put(t.Context(), &pb.PutRequest{Key: fmt.Appendf(nil, "leased/%02d", i),
 			Value: []byte(linear.Unique("v")), Lease: granted.ID})
-		must(t, err)
+		harness.Must(t, err)
 	}
 	alive := func(one *instance) int64 {
 		t.Helper()
 		answer, err := one.KV.Range(t.Context(), &pb.RangeRequest{Key: []byte("leased/"), RangeEnd: []byte("leased0"), CountOnly: true})
-		must(t, err)
+		harness.Must(t, err)
 		return answer.Count
 	}
 	var last time.Time
@@ -124,7 +126,7 @@ func TestALeaseLivesWhoeverKeepsIt(t *testing.T) {
 		case 4:
 			c.instances[0].Process.Kill()
 		case 10:
-			must(t, c.instances[0].Process.Start())
+			harness.Must(t, c.instances[0].Process.Start())
 		}
 		last = time.Now()
 		got, err := c.instances[1+i%2].keep(t.Context(), granted.ID)
@@ -136,7 +138,7 @@ func TestALeaseLivesWhoeverKeepsIt(t *testing.T) {
 	if n := alive(c.instances[2]); n != 20 {
 		t.Fatalf("%d keys live while the lease is kept", n)
 	}
-	awaitThat(t, "the keys end with the lease", 20*time.Second, func() bool { return alive(c.instances[1]) == 0 })
+	harness.Await(t, "the keys end with the lease", func() bool { return alive(c.instances[1]) == 0 })
 	if lived := time.Since(last); lived < ttl*time.Second {
 		t.Errorf("they ended %s after the last renewal was asked for", lived)
 	}
@@ -144,12 +146,12 @@ func TestALeaseLivesWhoeverKeepsIt(t *testing.T) {
 		t.Errorf("renewed after its end: %d %v", got, err)
 	}
 	end, err := c.awaitAll()
-	must(t, err)
+	harness.Must(t, err)
 	for _, f := range followers {
-		must(t, f.Await(end, recovery))
+		harness.Must(t, f.Await(end, recovery))
 	}
-	must(t, h.Err())
-	must(t, c.equalHashes(end))
+	harness.Must(t, h.Err())
+	harness.Must(t, c.equalHashes(end))
 	if n := h.Deletions("leased/"); n != 20 {
 		t.Errorf("the watches tell of %d deletions", n)
 	}
@@ -160,21 +162,21 @@ func TestLeasesAfterAPause(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
 	granted, err := pb.NewLeaseClient(c.instances[0].Conn).LeaseGrant(t.Context(), &pb.LeaseGrantRequest{TTL: 4})
-	must(t, err)
+	harness.Must(t, err)
 	_, err = c.instances[0].KV.Put(t.Context(), &pb.PutRequest{Key: []byte("leased"), Value: []byte(linear.Unique("v")), Lease: granted.ID})
-	must(t, err)
+	harness.Must(t, err)
 	c.postgres.Kill()
 	time.Sleep(6 * time.Second)
-	must(t, c.postgres.Start())
+	harness.Must(t, c.postgres.Start())
 	_, err = c.awaitAll()
-	must(t, err)
+	harness.Must(t, err)
 	back := time.Now()
 	answer, err := c.instances[1].KV.Range(t.Context(), &pb.RangeRequest{Key: []byte("leased")})
-	must(t, err)
+	harness.Must(t, err)
 	if len(answer.Kvs) != 1 {
 		t.Fatal("the lease ended while nobody could renew it")
 	}
-	awaitThat(t, "the lease ends", 20*time.Second, func() bool {
+	harness.Await(t, "the lease ends", func() bool {
 		answer, err := c.instances[1].KV.Range(t.Context(), &pb.RangeRequest{Key: []byte("leased")})
 		return err == nil && len(answer.Kvs) == 0
 	})

@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"keelson/compat/harness"
 	"keelson/compat/harness/linear"
 )
 
@@ -15,19 +16,19 @@ import (
 func TestAJoinedProcessHearsOfTheFirstWrite(t *testing.T) { // not beside others: it is about milliseconds
 	c := newCluster(t, 2)
 	old, joining := c.instances[0], c.instances[1]
-	must(t, joining.Process.Stop())
+	harness.Must(t, joining.Process.Stop())
 	var slow []time.Duration
 	for range 6 {
-		awaitThat(t, "it is alone", 5*time.Second, func() bool { return old.names(t) == "i0" })
-		must(t, joining.Process.Start())
+		harness.Await(t, "it is alone", func() bool { return old.names(t) == "i0" })
+		harness.Must(t, joining.Process.Start())
 		took, err := firstHeard(t.Context(), old, joining)
-		must(t, err)
+		harness.Must(t, err)
 		t.Logf("heard after %s", took)
 		if took > 300*time.Millisecond { // without being told so: up to a second
 			slow = append(slow, took)
 		}
-		awaitThat(t, "it is a member", 5*time.Second, func() bool { return old.names(t) == "i0 i1" })
-		must(t, joining.Process.Stop())
+		harness.Await(t, "it is a member", func() bool { return old.names(t) == "i0 i1" })
+		harness.Must(t, joining.Process.Stop())
 	}
 	if len(slow) > 1 { // one for a machine that is busy
 		t.Errorf("heard late: %s", slow)

@@ -20,7 +20,7 @@ type kineDatabase struct {
 func newKineDatabase(t *testing.T, server *harness.PostgresServer) kineDatabase {
 	t.Helper()
 	url, err := server.CreateDatabase()
-	must(t, err)
+	harness.Must(t, err)
 	d := kineDatabase{t, server, harness.DatabaseOf(url)}
 	d.exec("CREATE TABLE kine (id BIGSERIAL PRIMARY KEY, name text, created INTEGER, deleted INTEGER, " +
 		"create_revision BIGINT, prev_revision BIGINT, lease INTEGER, value bytea, old_value bytea); " +
@@ -31,7 +31,7 @@ func newKineDatabase(t *testing.T, server *harness.PostgresServer) kineDatabase 
 func (d kineDatabase) exec(statement string) string {
 	d.t.Helper()
 	out, err := d.server.Exec(d.name, statement)
-	must(d.t, err)
+	harness.Must(d.t, err)
 	return out
 }
 
@@ -47,7 +47,7 @@ func (d kineDatabase) fill() {
 func (d kineDatabase) copyTo(to kineDatabase, port int) (string, error) {
 	d.t.Helper()
 	binary, err := harness.KeelsonBinary()
-	must(d.t, err)
+	harness.Must(d.t, err)
 	ctx, cancel := context.WithTimeout(d.t.Context(), time.Minute)
 	defer cancel()
 	out, err := osexec.CommandContext(ctx, binary, "migrate", "--from=kine-"+d.server.URLVia(port, d.name),
@@ -89,7 +89,7 @@ func TestKineTableIsCopiedDespiteSettingsAndAPooler(t *testing.T) {
 // By default libpqxx hides why a connection was lost, and reconnects outside the transaction.
 func TestKineTableStaysEmptyAfterAFailure(t *testing.T) {
 	server, err := harness.SharedPostgres()
-	must(t, err)
+	harness.Must(t, err)
 	from := newKineDatabase(t, server)
 	from.fill()
 	const disconnect = "PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep(10)"

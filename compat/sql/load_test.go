@@ -6,7 +6,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -20,9 +19,9 @@ func (c *cluster) filled(count int) {
 	value := strings.Repeat("v", 1<<20)
 	for i := range count {
 		_, err := c.instances[0].put(c.t.Context(), fmt.Sprintf("large/%d", i), value)
-		must(c.t, err)
+		harness.Must(c.t, err)
 	}
-	awaitThat(c.t, "the tables hold something", 10*time.Second, func() bool {
+	harness.Await(c.t, "the tables hold something", func() bool {
 		return c.ask("SELECT revision > 10 FROM keelson.checkpoint") == "t"
 	})
 }
@@ -30,7 +29,7 @@ func (c *cluster) filled(count int) {
 func (c *cluster) ask(query string) string {
 	c.t.Helper()
 	out, err := c.postgres.Exec(c.database, query)
-	must(c.t, err)
+	harness.Must(c.t, err)
 	return out
 }
 
@@ -41,18 +40,18 @@ func TestADumpReadBackTableByTable(t *testing.T) {
 	c := newCluster(t, 2)
 	c.filled(20)
 	text, err := c.postgres.Dump(c.database, "keelson")
-	must(t, err)
+	harness.Must(t, err)
 	_, err = c.instances[0].KV.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("large/"), RangeEnd: []byte("large0")})
-	must(t, err)
+	harness.Must(t, err)
 	_, err = c.awaitAll()
-	must(t, err)
+	harness.Must(t, err)
 	stop := c.readOn(t.Context())
 	err = c.postgres.Load(c.database, "keelson", strings.ReplaceAll(text, "\nCOPY ", "\nSELECT pg_sleep(0.5);\nCOPY "), false)
 	stop()
-	must(t, err)
+	harness.Must(t, err)
 	revision, err := c.awaitAll()
-	must(t, err)
-	must(t, c.equalHashes(revision))
+	harness.Must(t, err)
+	harness.Must(t, c.equalHashes(revision))
 	for _, one := range c.instances {
 		answer, err := one.KV.Range(t.Context(), &pb.RangeRequest{Key: []byte("large/"), RangeEnd: []byte("large0"), CountOnly: true})
 		if err != nil || answer.Count != 20 {
@@ -73,26 +72,26 @@ func TestAPausedLoadIsEnded(t *testing.T) {
 		_, err := c.postgres.Exec(c.database, "BEGIN; LOCK TABLE keelson.kv; SELECT pg_sleep(12); COMMIT")
 		locked <- err
 	}()
-	awaitThat(t, "the keys are locked", 10*time.Second, func() bool {
+	harness.Await(t, "the keys are locked", func() bool {
 		return c.ask("SELECT count(*) FROM pg_locks WHERE relation = 'keelson.kv'::regclass AND mode = 'AccessExclusiveLock'") == "1"
 	})
 	binary, err := harness.KeelsonBinary()
-	must(t, err)
+	harness.Must(t, err)
 	folder := t.TempDir()
 	loading, err := harness.StartDaemon([]string{binary, "--name=late", "--backend=postgres", "--data-dir=" + folder + "/data",
 		"--backend-url=" + c.postgres.URL(c.database), "--listen-client-urls=http://127.0.0.1:0",
 		"--advertise-client-urls=http://127.0.0.1:1"}, filepath.Join(folder, "log"))
-	must(t, err)
+	harness.Must(t, err)
 	t.Cleanup(loading.Kill)
 	loads := ""
-	awaitThat(t, "it waits in the middle of its load", 10*time.Second, func() bool {
+	harness.Await(t, "it waits in the middle of its load", func() bool {
 		loads = c.ask("SELECT pid FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query LIKE 'SELECT%max(main)%'")
 		return loads != ""
 	})
-	must(t, syscall.Kill(loading.Pid(), syscall.SIGSTOP))
-	must(t, <-locked)
-	awaitThat(t, "its snapshot is gone", 40*time.Second, func() bool {
+	harness.Must(t, syscall.Kill(loading.Pid(), syscall.SIGSTOP))
+	harness.Must(t, <-locked)
+	harness.Await(t, "its snapshot is gone", func() bool {
 		return c.ask("SELECT count(*) FROM pg_stat_activity WHERE pid = "+loads) == "0"
 	})
-	must(t, syscall.Kill(loading.Pid(), syscall.SIGCONT))
+	harness.Must(t, syscall.Kill(loading.Pid(), syscall.SIGCONT))
 }

@@ -10,6 +10,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"keelson/compat/harness"
 	"keelson/compat/harness/linear"
 )
 
@@ -24,7 +25,7 @@ func (c *cluster) hold(statement string) (end func()) {
 		done <- err
 	}()
 	sleeps := fmt.Sprintf("FROM pg_stat_activity WHERE application_name = '%s' AND wait_event = 'PgSleep'", name)
-	awaitThat(c.t, "the transaction is open", recovery, func() bool {
+	harness.Await(c.t, "the transaction is open", func() bool {
 		return exec(c.t, c.postgres, "SELECT count(*) "+sleeps) == "1"
 	})
 	return func() {
@@ -40,9 +41,9 @@ func (c *cluster) blocks() (last int64) {
 	time.Sleep(2500 * time.Millisecond)
 	text, err := c.postgres.Exec(c.database,
 		"SELECT heap_blks_hit + heap_blks_read FROM pg_statio_user_tables WHERE relname = 'log_head'")
-	must(c.t, err)
+	harness.Must(c.t, err)
 	last, err = strconv.ParseInt(text, 10, 64)
-	must(c.t, err)
+	harness.Must(c.t, err)
 	return last
 }
 
@@ -55,9 +56,9 @@ func TestALongTransactionBesideIt(t *testing.T) {
 		t.Helper()
 		for i := range puts {
 			_, err := c.instances[i%2].put(t.Context(), "k", linear.Unique("v"))
-			must(t, err)
+			harness.Must(t, err)
 			_, err = c.instances[1-i%2].KV.Range(t.Context(), &pb.RangeRequest{Key: []byte("k")})
-			must(t, err)
+			harness.Must(t, err)
 		}
 	}
 	work(10)
@@ -65,7 +66,7 @@ func TestALongTransactionBesideIt(t *testing.T) {
 	// What a quarter of an hour leaves behind, at once.
 	_, err := c.postgres.Exec(c.database, `DO $$ DECLARE t tid; BEGIN SELECT ctid INTO t FROM keelson.log_head;
 		FOR i IN 1..40000 LOOP UPDATE keelson.log_head SET hash = hash WHERE ctid = t RETURNING ctid INTO t; END LOOP; END $$`)
-	must(t, err)
+	harness.Must(t, err)
 	work(2) // the last that see them all under one key
 	before := c.blocks()
 	const puts = 200
@@ -85,20 +86,20 @@ func TestTheHeadGetsItsKey(t *testing.T) {
 	key := func() string {
 		out, err := c.postgres.Exec(c.database,
 			"SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = 'keelson.log_head'::regclass AND contype = 'p'")
-		must(t, err)
+		harness.Must(t, err)
 		return out
 	}
 	if now := key(); now != "PRIMARY KEY (seq)" {
 		t.Errorf("new tables have %s", now)
 	}
 	_, err := c.postgres.Exec(c.database, "ALTER TABLE keelson.log_head DROP CONSTRAINT log_head_pkey, ADD PRIMARY KEY (one)")
-	must(t, err)
+	harness.Must(t, err)
 	padding := strings.Repeat("x", 1_000_000)
 	saved := func() int64 { // checkpoints, behind each of which the key is looked at
 		n, err := c.postgres.Exec(c.database, "SELECT applied_seq FROM keelson.checkpoint")
-		must(t, err)
+		harness.Must(t, err)
 		seq, err := strconv.ParseInt(n, 10, 64)
-		must(t, err)
+		harness.Must(t, err)
 		return seq
 	}
 	step := func() {
@@ -108,7 +109,7 @@ func TestTheHeadGetsItsKey(t *testing.T) {
 		defer cancel()
 		for i := 0; i < 18 || saved() == before; i++ {
 			_, err := c.instances[i%2].put(ctx, fmt.Sprintf("k%d", i%4), padding)
-			must(t, err)
+			harness.Must(t, err)
 		}
 	}
 	end := c.hold("SELECT * FROM keelson.log_head") // as a dump does
@@ -118,8 +119,8 @@ func TestTheHeadGetsItsKey(t *testing.T) {
 	}
 	end()
 	step()
-	awaitThat(t, "the key is seq", recovery, func() bool { return key() == "PRIMARY KEY (seq)" })
+	harness.Await(t, "the key is seq", func() bool { return key() == "PRIMARY KEY (seq)" })
 	last, err := c.awaitAll()
-	must(t, err)
-	must(t, c.equalHashes(last))
+	harness.Must(t, err)
+	harness.Must(t, c.equalHashes(last))
 }

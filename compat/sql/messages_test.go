@@ -38,14 +38,14 @@ func refusal(t *testing.T, url string, flags ...string) string {
 // TestRefusalsSayWhy has every mistake that a new installation makes.
 func TestRefusalsSayWhy(t *testing.T) {
 	p, err := harness.SharedPostgres()
-	must(t, err)
+	harness.Must(t, err)
 	url, err := p.CreateDatabase()
-	must(t, err)
+	harness.Must(t, err)
 	port, err := harness.FreePort()
-	must(t, err)
+	harness.Must(t, err)
 	name := harness.DatabaseOf(url)
 	_, err = p.Exec("postgres", "CREATE ROLE poor LOGIN PASSWORD 's3cret'")
-	must(t, err)
+	harness.Must(t, err)
 	poor := strings.Replace(url, "//keelson:", "//poor:", 1)
 	for what, c := range map[string]struct {
 		url   string
@@ -75,13 +75,13 @@ func TestRefusalsSayWhy(t *testing.T) {
 // TestANewerSchemaIsRefused: what a newer version wrote an older one must not touch.
 func TestANewerSchemaIsRefused(t *testing.T) {
 	p, err := harness.SharedPostgres()
-	must(t, err)
+	harness.Must(t, err)
 	url, err := p.CreateDatabase()
-	must(t, err)
+	harness.Must(t, err)
 	server := harness.Start(t, harness.Options{Kind: harness.Postgres, Database: url})
-	must(t, server.Stop())
+	harness.Must(t, server.Stop())
 	_, err = p.Exec(harness.DatabaseOf(url), "UPDATE keelson.schema_version SET version = 99")
-	must(t, err)
+	harness.Must(t, err)
 	if text := refusal(t, url); !strings.Contains(text, "99") {
 		t.Errorf("%q does not name the version", text)
 	}
@@ -91,17 +91,17 @@ func TestANewerSchemaIsRefused(t *testing.T) {
 // create nothing else in the database, and the role was refused for lack of the right to create schemas.
 func TestASchemaThatIsThereNeedsNoRightToMakeOne(t *testing.T) {
 	p, err := harness.SharedPostgres()
-	must(t, err)
+	harness.Must(t, err)
 	url, err := p.CreateDatabase()
-	must(t, err)
+	harness.Must(t, err)
 	_, err = p.Exec("postgres", "CREATE ROLE narrow LOGIN PASSWORD 's3cret'")
-	must(t, err)
+	harness.Must(t, err)
 	_, err = p.Exec(harness.DatabaseOf(url), "CREATE SCHEMA given AUTHORIZATION narrow")
-	must(t, err)
+	harness.Must(t, err)
 	harness.Start(t, harness.Options{Kind: harness.Postgres, Database: strings.Replace(url, "//keelson:", "//narrow:", 1),
 		Flags: []string{"--backend-schema=given"}})
 	count, err := p.Exec(harness.DatabaseOf(url), "SELECT count(*) FROM pg_tables WHERE schemaname = 'given' AND tablename = 'kv'")
-	must(t, err)
+	harness.Must(t, err)
 	if count != "1" {
 		t.Errorf("%s tables kv in the schema", count)
 	}
@@ -110,31 +110,31 @@ func TestASchemaThatIsThereNeedsNoRightToMakeOne(t *testing.T) {
 // TestAStoreOfKineIsNotHidden: an empty store beside kine's table would look like a cluster that lost all.
 func TestAStoreOfKineIsNotHidden(t *testing.T) {
 	p, err := harness.SharedPostgres()
-	must(t, err)
+	harness.Must(t, err)
 	url, err := p.CreateDatabase()
-	must(t, err)
+	harness.Must(t, err)
 	name := harness.DatabaseOf(url)
 	_, err = p.Exec(name, "CREATE TABLE kine (id int)")
-	must(t, err)
+	harness.Must(t, err)
 	if text := refusal(t, url); !strings.Contains(text, "keelson migrate") {
 		t.Errorf("%q does not say what to do", text)
 	}
 	_, err = p.Exec(name, "DROP TABLE kine")
-	must(t, err)
+	harness.Must(t, err)
 	server := harness.Start(t, harness.Options{Kind: harness.Postgres, Database: url})
 	_, err = p.Exec(name, "CREATE TABLE kine (id int)")
-	must(t, err)
-	must(t, server.Restart()) // what is there already is served
+	harness.Must(t, err)
+	harness.Must(t, server.Restart()) // what is there already is served
 }
 
 // TestTheShownCommandLineHasNoPassword looks where the command line is shown.
 func TestTheShownCommandLineHasNoPassword(t *testing.T) {
 	server := harness.Start(t, harness.Options{Kind: harness.Postgres})
 	answer, err := http.Get(server.ClientURL + "/debug/vars")
-	must(t, err)
+	harness.Must(t, err)
 	defer answer.Body.Close()
 	vars, err := io.ReadAll(answer.Body)
-	must(t, err)
+	harness.Must(t, err)
 	for what, text := range map[string]string{"/debug/vars": string(vars), "log": server.Log()} {
 		if strings.Contains(text, "s3cret") || !strings.Contains(text, "postgres://keelson:***@127.0.0.1") {
 			t.Errorf("%s: %s", what, text)

@@ -29,7 +29,7 @@ func TestBehindAPooler(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			url, err := p.CreateDatabase()
-			must(t, err)
+			harness.Must(t, err)
 			c := &cluster{t: t, postgres: p, database: harness.DatabaseOf(url),
 				flags: []string{fmt.Sprintf("--backend-listen=%t", how.listen)}}
 			pooled := p.URLVia(harness.StartPgBouncer(t, p, how.mode, how.servers).Port, c.database)
@@ -38,10 +38,10 @@ func TestBehindAPooler(t *testing.T) {
 			}
 			workOnBoth(t, c)
 			// What it has read from the tables must be what it had.
-			must(t, c.instances[1].Process.Restart())
+			harness.Must(t, c.instances[1].Process.Restart())
 			last, err := c.awaitAll()
-			must(t, err)
-			must(t, c.equalHashes(last))
+			harness.Must(t, err)
+			harness.Must(t, c.equalHashes(last))
 		})
 	}
 }
@@ -52,16 +52,16 @@ func workOnBoth(t *testing.T, c *cluster) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	stream, err := pb.NewWatchClient(c.instances[1].Conn).Watch(ctx)
-	must(t, err)
-	must(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+	harness.Must(t, err)
+	harness.Must(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{Key: []byte("pooled")}}}))
 	_, err = stream.Recv()
-	must(t, err)
+	harness.Must(t, err)
 	for i := range 100 {
 		from, to := c.instances[i%2], c.instances[1-i%2]
 		value := linear.Unique("v")
 		_, err := from.put(t.Context(), "pooled", value)
-		must(t, err)
+		harness.Must(t, err)
 		answer, err := to.KV.Range(t.Context(), &pb.RangeRequest{Key: []byte("pooled")})
 		if err != nil || len(answer.Kvs) != 1 || string(answer.Kvs[0].Value) != value {
 			t.Fatalf("%d: %v %v", i, answer, err)
@@ -86,18 +86,18 @@ func TestADemotedServerBehindAPooler(t *testing.T) {
 	t.Parallel()
 	p := harness.StartPostgres(t)
 	url, err := p.CreateDatabase()
-	must(t, err)
+	harness.Must(t, err)
 	c := &cluster{t: t, postgres: p, database: harness.DatabaseOf(url)}
 	pooler := harness.StartPgBouncer(t, p, "transaction", 5)
 	pooled := p.URLVia(pooler.Port, c.database)
 	c.add(harness.Options{Kind: harness.Postgres, Name: "i0", Database: pooled, Flags: []string{"--backend-listen=false"}}, nil)
 	one := c.instances[0]
 	_, err = one.put(t.Context(), "k", linear.Unique("v"))
-	must(t, err)
+	harness.Must(t, err)
 	_, err = one.KV.Range(t.Context(), &pb.RangeRequest{Key: []byte("k")}) // its connection is there
-	must(t, err)
+	harness.Must(t, err)
 	pooler.Pause()
-	must(t, p.Demote())
+	harness.Must(t, p.Demote())
 	pooler.Resume()
 	for end := time.Now().Add(4 * time.Second); time.Now().Before(end); {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -109,9 +109,9 @@ func TestADemotedServerBehindAPooler(t *testing.T) {
 	if code := one.readyz(); code != 503 {
 		t.Errorf("/readyz is %d", code)
 	}
-	must(t, p.Promote())
+	harness.Must(t, p.Promote())
 	_, err = c.awaitAll()
-	must(t, err)
+	harness.Must(t, err)
 }
 
 // TestAPoolerOfTransactionsIsRefusedNotify: its watches would be late, and nothing would say why.
@@ -119,7 +119,7 @@ func TestAPoolerOfTransactionsIsRefusedNotify(t *testing.T) {
 	t.Parallel()
 	p := harness.StartPostgres(t)
 	url, err := p.CreateDatabase()
-	must(t, err)
+	harness.Must(t, err)
 	pooled := p.URLVia(harness.StartPgBouncer(t, p, "transaction", 5).Port, harness.DatabaseOf(url))
 	if text := refusal(t, pooled); !strings.Contains(text, "--backend-listen=false") {
 		t.Errorf("%q does not say what to do", text)

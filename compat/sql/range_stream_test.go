@@ -11,6 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/metadata"
 
+	"keelson/compat/harness"
 	"keelson/compat/harness/linear"
 )
 
@@ -24,10 +25,10 @@ func TestAListOutlastsARestartOfTheDatabase(t *testing.T) {
 	one := c.instances[0]
 	for i := range 3 {
 		_, err := one.put(t.Context(), fmt.Sprintf("list/%d", i), linear.Unique("v"))
-		must(t, err)
+		harness.Must(t, err)
 	}
-	must(t, c.postgres.Stop())
-	awaitThat(t, "/readyz fails without a database", 20*time.Second, func() bool { return one.readyz() == 503 })
+	harness.Must(t, c.postgres.Stop())
+	harness.Await(t, "/readyz fails without a database", func() bool { return one.readyz() == 503 })
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	lists := map[string]pb.KV_RangeStreamClient{}
@@ -35,14 +36,14 @@ func TestAListOutlastsARestartOfTheDatabase(t *testing.T) {
 		"list": ctx, "list before a watch": metadata.AppendToOutgoingContext(ctx, "hasleader", "true"),
 	} {
 		stream, err := one.KV.RangeStream(ctx, &pb.RangeRequest{Key: []byte("list/"), RangeEnd: []byte("list0")})
-		must(t, err)
+		harness.Must(t, err)
 		lists[name] = stream
 	}
 	// They are with the server before the database is back.
 	if _, err := one.KV.Range(ctx, &pb.RangeRequest{Key: []byte("list/0"), Serializable: true}); err != nil {
 		t.Fatal(err)
 	}
-	must(t, c.postgres.Start())
+	harness.Must(t, c.postgres.Start())
 	for name, stream := range lists {
 		keys, last, err := 0, &pb.RangeResponse{}, error(nil)
 		for {

@@ -36,22 +36,13 @@ func (i *instance) readyz() int {
 	return answer.StatusCode
 }
 
-func awaitThat(t *testing.T, what string, limit time.Duration, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(limit); !holds(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("after %s: not so: %s", limit, what)
-		}
-	}
-}
-
 // TestALostDatabaseIsTold: what cannot be proved fresh fails, the rest goes on, and all comes back.
 func TestALostDatabaseIsTold(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
 	one := c.instances[0]
 	_, err := one.put(t.Context(), "k", linear.Unique("v"))
-	must(t, err)
+	harness.Must(t, err)
 	if code := one.readyz(); code != 200 {
 		t.Fatalf("/readyz is %d", code)
 	}
@@ -60,7 +51,7 @@ func TestALostDatabaseIsTold(t *testing.T) {
 		"silent":  {one.proxy.Hold, one.proxy.Release},
 	} {
 		fault.begin()
-		awaitThat(t, "/readyz fails while the database is "+name, 15*time.Second, func() bool { return one.readyz() == 503 })
+		harness.Await(t, "/readyz fails while the database is "+name, func() bool { return one.readyz() == 503 })
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		if _, err := one.KV.Range(ctx, &pb.RangeRequest{Key: []byte("k")}); err == nil {
 			t.Errorf("%s: a linearizable read is answered", name)
@@ -73,10 +64,10 @@ func TestALostDatabaseIsTold(t *testing.T) {
 			t.Errorf("%s: the other instance: %v", name, err)
 		}
 		fault.end()
-		awaitThat(t, "/readyz is well again", recovery, func() bool { return one.readyz() == 200 })
+		harness.Await(t, "/readyz is well again", func() bool { return one.readyz() == 200 })
 		revision, err := c.awaitAll()
-		must(t, err)
-		must(t, c.equalHashes(revision))
+		harness.Must(t, err)
+		harness.Must(t, c.equalHashes(revision))
 	}
 }
 
@@ -86,23 +77,23 @@ func TestAFrozenPrimaryIsLeft(t *testing.T) {
 	t.Parallel()
 	p := harness.StartPostgres(t)
 	url, err := p.CreateDatabase()
-	must(t, err)
+	harness.Must(t, err)
 	other, err := harness.FreePort()
-	must(t, err)
+	harness.Must(t, err)
 	here := fmt.Sprintf("127.0.0.1:%d", p.Port)
 	c := &cluster{t: t, postgres: p, database: harness.DatabaseOf(url)}
 	c.add(harness.Options{Kind: harness.Postgres, Name: "i0",
 		Database: strings.Replace(url, here, fmt.Sprintf("%s,127.0.0.1:%d", here, other), 1)}, nil)
 	_, err = c.awaitAll()
-	must(t, err)
+	harness.Must(t, err)
 	replica, err := p.Copy(other)
-	must(t, err)
+	harness.Must(t, err)
 	t.Cleanup(replica.Remove)
 	_, err = c.awaitAll()
-	must(t, err)
+	harness.Must(t, err)
 	p.Pause()
 	_, err = c.instances[0].Await(time.Minute)
-	must(t, err)
+	harness.Must(t, err)
 }
 
 // TestPausedPastTheCut pauses an instance for so long that the log behind it is gone. It loads the tables
@@ -117,21 +108,21 @@ func TestPausedPastTheCut(t *testing.T) {
 	defer cancel()
 	followers := []*linear.Follower{linear.Follow(ctx, &group, c.instances[0].Server, h), linear.Follow(ctx, &group, c.instances[1].Server, h)}
 	last, err := c.awaitAll()
-	must(t, err)
-	must(t, followers[1].Await(last, recovery))
+	harness.Must(t, err)
+	harness.Must(t, followers[1].Await(last, recovery))
 	c.instances[1].Process.Signal(syscall.SIGSTOP)
 	resume := sync.OnceFunc(func() { c.instances[1].Process.Signal(syscall.SIGCONT) })
 	defer resume()
 	lowest := func() int64 {
 		out, err := c.postgres.Exec(c.database, "SELECT coalesce(min(seq), 0) FROM keelson.log")
-		must(t, err)
+		harness.Must(t, err)
 		n, _ := strconv.ParseInt(out, 10, 64)
 		return n
 	}
 	head, err := c.postgres.Exec(c.database, "SELECT seq FROM keelson.log_head")
-	must(t, err)
+	harness.Must(t, err)
 	paused, err := strconv.ParseInt(head, 10, 64)
-	must(t, err)
+	harness.Must(t, err)
 	// Over the 10 s after which it is not live, enough for a few steps of the checkpoint.
 	load, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -148,20 +139,20 @@ func TestPausedPastTheCut(t *testing.T) {
 			}
 		})
 	}
-	awaitThat(t, "the log is cut behind the paused instance", time.Minute, func() bool { return lowest() > paused+1 || t.Failed() })
+	harness.Await(t, "the log is cut behind the paused instance", func() bool { return lowest() > paused+1 || t.Failed() })
 	c.grow(3) // bootstraps under load
 	resume()
 	_, err = c.instances[1].Await(recovery)
-	must(t, err)
+	harness.Must(t, err)
 	stop()
 	writers.Wait()
 	last, err = c.awaitAll()
-	must(t, err)
-	must(t, c.equalHashes(last))
+	harness.Must(t, err)
+	harness.Must(t, c.equalHashes(last))
 	for _, f := range followers {
-		must(t, f.Await(last, recovery))
+		harness.Must(t, f.Await(last, recovery))
 	}
-	must(t, h.Err())
+	harness.Must(t, h.Err())
 }
 
 // TestAnOlderStateIsFollowed takes the database back in time under live instances: by its files, as a
@@ -207,26 +198,26 @@ func goBack(t *testing.T, c *cluster, save, back func() error) {
 		t.Helper()
 		for i := range 20 {
 			_, err := c.instances[i%2].put(t.Context(), fmt.Sprintf("%s/%d", key, i), linear.Unique("v"))
-			must(t, err)
+			harness.Must(t, err)
 		}
 	}
 	write("kept")
-	must(t, save())
+	harness.Must(t, save())
 	saved, err := c.awaitAll()
-	must(t, err)
+	harness.Must(t, err)
 	write("lost")
 	lost, err := c.awaitAll()
-	must(t, err)
+	harness.Must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var ended sync.WaitGroup
 	for _, one := range c.instances {
 		stream, err := pb.NewWatchClient(one.Conn).Watch(ctx)
-		must(t, err)
-		must(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+		harness.Must(t, err)
+		harness.Must(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 			CreateRequest: &pb.WatchCreateRequest{Key: []byte("nothing")}}}))
 		_, err = stream.Recv()
-		must(t, err)
+		harness.Must(t, err)
 		ended.Go(func() {
 			if answer, err := stream.Recv(); err == nil && !answer.Canceled {
 				t.Errorf("the watch on instance %d goes on with %v", one.Index, answer)
@@ -239,13 +230,13 @@ func goBack(t *testing.T, c *cluster, save, back func() error) {
 	err = back()
 	now, err2 := c.awaitAll()
 	stop()
-	must(t, errors.Join(err, err2))
-	must(t, err)
+	harness.Must(t, errors.Join(err, err2))
+	harness.Must(t, err)
 	ended.Wait()
 	if now >= lost {
 		t.Fatalf("saved at %d, then at %d, and after going back at %d", saved, lost, now)
 	}
-	must(t, c.equalHashes(now))
+	harness.Must(t, c.equalHashes(now))
 	for _, one := range c.instances {
 		for key, count := range map[string]int64{"kept/": 20, "lost/": 0} {
 			answer, err := one.KV.Range(t.Context(), &pb.RangeRequest{Key: []byte(key), RangeEnd: []byte(key + "~"), CountOnly: true})
@@ -256,5 +247,5 @@ func goBack(t *testing.T, c *cluster, save, back func() error) {
 	}
 	// Removed for the next way back.
 	_, err = c.instances[0].KV.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("kept/"), RangeEnd: []byte("kept/~")})
-	must(t, err)
+	harness.Must(t, err)
 }

@@ -31,7 +31,7 @@ func exec(t *testing.T, p *harness.PostgresServer, statements ...string) string 
 	var out string
 	for _, sql := range statements {
 		text, err := p.Exec("postgres", sql)
-		must(t, err)
+		harness.Must(t, err)
 		out = text
 	}
 	return out
@@ -45,32 +45,32 @@ func TestTheStandbyIsNamedFirst(t *testing.T) {
 	t.Parallel()
 	primary := harness.StartPostgres(t)
 	url, err := primary.CreateDatabase()
-	must(t, err)
+	harness.Must(t, err)
 	standby, err := primary.Standby()
-	must(t, err)
+	harness.Must(t, err)
 	t.Cleanup(standby.Remove)
 	here := fmt.Sprintf("127.0.0.1:%d", primary.Port)
 	both := strings.Replace(url, here, fmt.Sprintf("127.0.0.1:%d,%s", standby.Port, here), 1)
 	c := on(t, primary, both, harness.Options{})
 	one := c.instances[0]
 	_, err = one.put(t.Context(), "kept", "v")
-	must(t, err)
+	harness.Must(t, err)
 	exec(t, primary, endSessions)
 	_, err = one.Await(recovery)
-	must(t, err)
+	harness.Must(t, err)
 	// A planned failover: the standby has all when the primary has ended.
-	must(t, primary.Stop())
-	awaitThat(t, "nobody takes writes", recovery, func() bool { return one.readyz() == 503 })
-	must(t, standby.Promote())
+	harness.Must(t, primary.Stop())
+	harness.Await(t, "nobody takes writes", func() bool { return one.readyz() == 503 })
+	harness.Must(t, standby.Promote())
 	_, err = one.Await(recovery)
-	must(t, err)
+	harness.Must(t, err)
 	answer, err := one.KV.Range(t.Context(), &pb.RangeRequest{Key: []byte("kept")})
 	if err != nil || len(answer.Kvs) != 1 {
 		t.Fatalf("after the failover: %v %v", answer, err)
 	}
 	// What was the primary comes back as a standby, which the log says if there is nothing else.
-	must(t, one.Process.Stop())
-	must(t, standby.Demote())
+	harness.Must(t, one.Process.Stop())
+	harness.Must(t, standby.Demote())
 	if text := refusal(t, both); !strings.Contains(text, "in recovery") || !strings.Contains(text, fmt.Sprintf("port %d failed", primary.Port)) {
 		t.Errorf("%q does not say what is wrong with each server", text)
 	}
@@ -91,11 +91,11 @@ func TestADatabaseThatTakesNoWrites(t *testing.T) {
 	t.Parallel()
 	p := harness.StartPostgres(t)
 	url, err := p.CreateDatabase()
-	must(t, err)
+	harness.Must(t, err)
 	c := on(t, p, url, harness.Options{})
 	one := c.instances[0]
 	_, err = one.put(t.Context(), "k", "v")
-	must(t, err)
+	harness.Must(t, err)
 	for name, how := range map[string]struct{ begin, end []string }{
 		"the server": {
 			[]string{"ALTER SYSTEM SET default_transaction_read_only = on", "SELECT pg_reload_conf()"},
@@ -106,9 +106,9 @@ func TestADatabaseThatTakesNoWrites(t *testing.T) {
 			[]string{"ALTER DATABASE " + c.database + " RESET default_transaction_read_only"}},
 	} {
 		exec(t, p, how.begin...)
-		awaitThat(t, name+" refuses writes", recovery, func() bool { return one.refused(t) })
+		harness.Await(t, name+" refuses writes", func() bool { return one.refused(t) })
 		// Also one that starts now serves reads.
-		must(t, one.Process.Restart())
+		harness.Must(t, one.Process.Restart())
 		lines := strings.Count(one.Process.Log(), "\n")
 		for end := time.Now().Add(3 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 			if !one.refused(t) {
@@ -131,7 +131,7 @@ func TestADatabaseThatTakesNoWrites(t *testing.T) {
 		}
 		exec(t, p, how.end...)
 		_, err = one.Await(recovery)
-		must(t, err)
+		harness.Must(t, err)
 	}
 }
 
@@ -156,7 +156,7 @@ func TestTheRolesSettingsDoNotMatter(t *testing.T) {
 			// What is committed late is lost for certain when the server is killed.
 			exec(t, p, "ALTER SYSTEM SET wal_writer_delay = '10s'", "SELECT pg_reload_conf()")
 			url, err := p.CreateDatabase()
-			must(t, err)
+			harness.Must(t, err)
 			c := &cluster{t: t, postgres: p, database: harness.DatabaseOf(url)}
 			if pooled {
 				c.flags = []string{"--backend-listen=false"}
@@ -167,18 +167,18 @@ func TestTheRolesSettingsDoNotMatter(t *testing.T) {
 			}
 			workOnBoth(t, c)
 			revision, err := c.instances[0].put(t.Context(), "safe", "v")
-			must(t, err)
+			harness.Must(t, err)
 			p.Kill()
-			must(t, p.Start())
+			harness.Must(t, p.Start())
 			last, err := c.awaitAll()
-			must(t, err)
-			must(t, c.equalHashes(last))
+			harness.Must(t, err)
+			harness.Must(t, c.equalHashes(last))
 			answer, err := c.instances[0].KV.Range(t.Context(), &pb.RangeRequest{Key: []byte("safe")})
 			if err != nil || len(answer.Kvs) != 1 || answer.Kvs[0].ModRevision != revision {
 				t.Errorf("an acknowledged write is lost: %v %v", answer, err)
 			}
 			// A pooler may have kept one away for so long that it counts as dead.
-			awaitThat(t, "both are members", recovery, func() bool { return c.instances[0].names(t) == "größe0 größe1" })
+			harness.Await(t, "both are members", func() bool { return c.instances[0].names(t) == "größe0 größe1" })
 		})
 	}
 }
@@ -193,7 +193,7 @@ func TestTheRolesPatienceDoesNotMatter(t *testing.T) {
 			p := harness.StartPostgres(t)
 			exec(t, p, "ALTER ROLE keelson SET statement_timeout = '900ms'", "ALTER ROLE keelson SET lock_timeout = '300ms'")
 			url, err := p.CreateDatabase()
-			must(t, err)
+			harness.Must(t, err)
 			database, options := harness.DatabaseOf(url), harness.Options{}
 			if pooled {
 				url = p.URLVia(harness.StartPgBouncer(t, p, "transaction", 5).Port, database)
@@ -201,19 +201,19 @@ func TestTheRolesPatienceDoesNotMatter(t *testing.T) {
 			}
 			one := on(t, p, url, options).instances[0]
 			_, err = one.put(t.Context(), "k", "v")
-			must(t, err)
+			harness.Must(t, err)
 			held := make(chan error, 1)
 			go func() {
 				_, err := p.Exec(database, "BEGIN; UPDATE keelson.log_head SET seq = seq; SELECT pg_sleep(2); COMMIT")
 				held <- err
 			}()
-			awaitThat(t, "the head is locked", recovery, func() bool {
+			harness.Await(t, "the head is locked", func() bool {
 				return exec(t, p, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") == "1"
 			})
 			if _, err := one.put(t.Context(), "k", "w"); err != nil {
 				t.Errorf("a write that had to wait: %v", err)
 			}
-			must(t, <-held)
+			harness.Must(t, <-held)
 		})
 	}
 }
@@ -224,17 +224,17 @@ func TestTheLogHasTheServersWords(t *testing.T) {
 	t.Parallel()
 	p := harness.StartPostgres(t)
 	url, err := p.CreateDatabase()
-	must(t, err)
+	harness.Must(t, err)
 	passwords := filepath.Join(t.TempDir(), "passwords")
 	write := func(password string) {
 		t.Helper()
-		must(t, os.WriteFile(passwords, []byte("*:*:*:keelson:"+password+"\n"), 0o600))
+		harness.Must(t, os.WriteFile(passwords, []byte("*:*:*:keelson:"+password+"\n"), 0o600))
 	}
 	write("s3cret")
 	c := on(t, p, strings.Replace(url, ":s3cret@", "@", 1), harness.Options{Env: []string{"PGPASSFILE=" + passwords}})
 	one := c.instances[0]
 	_, err = one.Await(recovery)
-	must(t, err)
+	harness.Must(t, err)
 	say := func(words string) {
 		t.Helper()
 		if err := one.Process.AwaitLog(words, recovery); err != nil {
@@ -249,10 +249,10 @@ func TestTheLogHasTheServersWords(t *testing.T) {
 	say("password authentication failed")
 	write("rotated")
 	_, err = one.Await(recovery)
-	must(t, err)
-	must(t, p.Restart())
+	harness.Must(t, err)
+	harness.Must(t, p.Restart())
 	_, err = one.Await(recovery)
-	must(t, err)
+	harness.Must(t, err)
 	if log := one.Process.Log(); strings.Contains(log, "encoding") {
 		t.Errorf("the log has words that are nobody's\n%s", one.Process.LogTail(3000))
 	}

@@ -119,9 +119,7 @@ func TestSQLiteStaysSmall(t *testing.T) {
 	}
 	server := harness.Start(t, harness.Options{Kind: harness.SQLite})
 	client, err := server.Client()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	defer client.Close()
 	d := &day{client: client, value: strings.Repeat("e", eventBytes)}
 	worst := 0.0

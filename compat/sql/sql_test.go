@@ -29,7 +29,7 @@ func TestEveryoneSeesAWriteAtOnce(t *testing.T) {
 			from := c.instances[i%size]
 			value := linear.Unique("v")
 			put, err := from.KV.Put(t.Context(), &pb.PutRequest{Key: []byte("seen"), Value: []byte(value)})
-			must(t, err)
+			harness.Must(t, err)
 			var group sync.WaitGroup
 			for _, to := range c.instances {
 				group.Go(func() {
@@ -62,18 +62,18 @@ func TestWatchesHearOfOthersWrites(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			stream, err := pb.NewWatchClient(c.instances[1].Conn).Watch(ctx)
-			must(t, err)
-			must(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+			harness.Must(t, err)
+			harness.Must(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 				CreateRequest: &pb.WatchCreateRequest{Key: []byte("heard")}}}))
 			_, err = stream.Recv()
-			must(t, err)
+			harness.Must(t, err)
 			var delays []time.Duration
 			for range 60 {
 				_, err := c.instances[0].KV.Put(ctx, &pb.PutRequest{Key: []byte("heard"), Value: []byte(linear.Unique("v"))})
-				must(t, err)
+				harness.Must(t, err)
 				acknowledged := time.Now()
 				_, err = stream.Recv()
-				must(t, err)
+				harness.Must(t, err)
 				delays = append(delays, max(0, time.Since(acknowledged)))
 				time.Sleep(time.Duration(rand.Int64N(int64(20 * time.Millisecond)))) // out of step with a poll
 			}

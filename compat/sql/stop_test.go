@@ -8,6 +8,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"keelson/compat/harness"
 )
 
 // TestAProcessEndsWhileItsDatabaseIsFrozen: SIGTERM must not wait for answers that do not come, with and
@@ -27,7 +29,7 @@ func TestAProcessEndsWhileItsDatabaseIsFrozen(t *testing.T) {
 			one := c.instances[0]
 			for _, busy := range []bool{false, true} {
 				_, err := one.put(t.Context(), "kept", "before")
-				must(t, err)
+				harness.Must(t, err)
 				fault := how(c)
 				fault.begin()
 				resume := sync.OnceFunc(fault.end)
@@ -48,10 +50,10 @@ func TestAProcessEndsWhileItsDatabaseIsFrozen(t *testing.T) {
 				}
 				resume()
 				calls.Wait()
-				must(t, one.Process.Stop())
-				must(t, one.Process.Start())
+				harness.Must(t, one.Process.Stop())
+				harness.Must(t, one.Process.Start())
 				_, err = one.Await(recovery)
-				must(t, err)
+				harness.Must(t, err)
 				answer, err := one.KV.Range(t.Context(), &pb.RangeRequest{Key: []byte("kept")})
 				if err != nil || len(answer.Kvs) != 1 || string(answer.Kvs[0].Value) != "before" {
 					t.Fatalf("after the start: %v %v", answer, err)

@@ -15,13 +15,13 @@ import (
 func TestTLSToTheDatabase(t *testing.T) {
 	t.Parallel()
 	files, err := harness.NewTLS(t.TempDir())
-	must(t, err)
+	harness.Must(t, err)
 	others, err := harness.NewTLS(t.TempDir())
-	must(t, err)
+	harness.Must(t, err)
 	p := harness.StartPostgres(t)
-	must(t, p.UseTLS(files))
+	harness.Must(t, p.UseTLS(files))
 	url, err := p.CreateDatabase()
-	must(t, err)
+	harness.Must(t, err)
 	plain := url
 	url, _, _ = strings.Cut(url, "?")
 	client := []string{"--backend-cert-file=" + files.ClientCert, "--backend-key-file=" + files.ClientKey}
@@ -29,7 +29,7 @@ func TestTLSToTheDatabase(t *testing.T) {
 	harness.Start(t, harness.Options{Kind: harness.Postgres, Database: url, Flags: flags})
 	used, err := p.Exec("postgres", "SELECT count(*) FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) "+
 		"WHERE usename = 'keelson' AND NOT ssl")
-	must(t, err)
+	harness.Must(t, err)
 	if used != "0" {
 		t.Errorf("%s connections are without TLS", used)
 	}
@@ -57,9 +57,9 @@ func TestTLSToTheDatabase(t *testing.T) {
 func openKey(t *testing.T, files *harness.TLS, flags []string) []string {
 	t.Helper()
 	text, err := os.ReadFile(files.ClientKey)
-	must(t, err)
+	harness.Must(t, err)
 	path := t.TempDir() + "/key"
-	must(t, os.WriteFile(path, text, 0o644))
+	harness.Must(t, os.WriteFile(path, text, 0o644))
 	return append(append([]string{}, flags[:2]...), "--backend-key-file="+path)
 }
 
@@ -70,13 +70,13 @@ func TestConnectionsAreFew(t *testing.T) {
 	most := 0
 	for end := time.Now().Add(3 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		_, err := c.instances[0].put(t.Context(), "k", linear.Unique("v"))
-		must(t, err)
+		harness.Must(t, err)
 		_, err = c.instances[1].Await(recovery)
-		must(t, err)
+		harness.Must(t, err)
 		text, err := c.postgres.Exec("postgres", "SELECT count(*) FROM pg_stat_activity WHERE usename = 'keelson'")
-		must(t, err)
+		harness.Must(t, err)
 		n, err := strconv.Atoi(text)
-		must(t, err)
+		harness.Must(t, err)
 		most = max(most, n)
 	}
 	t.Logf("%d connections of two processes", most)

@@ -4,7 +4,6 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
-	"time"
 
 	"keelson/compat/cluster"
 	"keelson/compat/harness"
@@ -12,19 +11,12 @@ import (
 
 const (
 	loadKeys = "prefixes: [put/, count/, leased/]"
-	timeout  = 2 * time.Minute
+	timeout  = harness.Timeout
 )
 
 var previousBinary = sync.OnceValues(PreviousBinary)
 
 func TestMain(m *testing.M) { harness.Main(m) }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func TestNative(t *testing.T)            { rollingUpgrade(t, harness.Native, 3, false) }
 func TestNativeEncrypted(t *testing.T)   { rollingUpgrade(t, harness.Native, 3, true) }
@@ -34,11 +26,11 @@ func TestPostgresEncrypted(t *testing.T) { rollingUpgrade(t, harness.Postgres, 2
 // rotated, and an old server restarts, so it has to read everything that the new ones wrote.
 func rollingUpgrade(t *testing.T, kind harness.Kind, size int, encrypted bool) {
 	previous, err := previousBinary()
-	must(t, err)
+	harness.Must(t, err)
 	current, err := harness.KeelsonBinary()
-	must(t, err)
+	harness.Must(t, err)
 	config := filepath.Join(t.TempDir(), "encryption.yaml")
-	must(t, harness.WriteEncryptionConfig(config, loadKeys, "key1"))
+	harness.Must(t, harness.WriteEncryptionConfig(config, loadKeys, "key1"))
 	f := cluster.NewCustom(t, kind, size, func(_ int, s *harness.Server) {
 		s.Binary = previous
 		if encrypted {
@@ -51,11 +43,11 @@ func rollingUpgrade(t *testing.T, kind harness.Kind, size int, encrypted bool) {
 		if !encrypted {
 			return
 		}
-		must(t, harness.WriteEncryptionConfig(config, loadKeys, keys...))
+		harness.Must(t, harness.WriteEncryptionConfig(config, loadKeys, keys...))
 		for _, s := range servers {
-			must(t, s.AwaitOnlyKey(keys[0], timeout))
+			harness.Must(t, s.AwaitOnlyKey(keys[0], timeout))
 			_, err := s.Encryption("verify")
-			must(t, err)
+			harness.Must(t, err)
 		}
 	}
 	useKeys("key1")
@@ -63,7 +55,7 @@ func rollingUpgrade(t *testing.T, kind harness.Kind, size int, encrypted bool) {
 		restart := func(s *harness.Server, binary string) {
 			t.Helper()
 			s.Binary = binary
-			must(t, s.Restart())
+			harness.Must(t, s.Restart())
 			if kind == harness.Native {
 				f.MoveLeader(s)
 			}

@@ -61,9 +61,7 @@ func TestEarlierResultsAreNotOverwritten(t *testing.T) {
 	if err == nil {
 		err = os.WriteFile(filepath.Join(dir, "junit.xml"), nil, 0o600)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	if _, err := createOutputDir(dir, harness.Native); err == nil {
 		t.Error("a directory with results was accepted")
 	}

@@ -70,9 +70,7 @@ func TestJUnit(t *testing.T) {
 	writeErr := writeJUnit(path, []*report{finished(errors.New("crash"), suite.Passed, suite.Failed, suite.Exception)})
 	content, readErr := os.ReadFile(path)
 	var file junitFile
-	if err := errors.Join(writeErr, readErr, xml.Unmarshal(content, &file)); err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, errors.Join(writeErr, readErr, xml.Unmarshal(content, &file)))
 	for _, want := range []string{`<testsuite name="demo.sqlite" tests="4" failures="1" errors="1" skipped="1"`,
 		`<failure message="a &lt; b">`, `<skipped message="exception: a &lt; b">`, `<error message="crash">`} {
 		if !strings.Contains(string(content), want) {

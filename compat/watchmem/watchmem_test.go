@@ -42,15 +42,11 @@ type bench struct {
 func resident(t *testing.T, pid int) float64 {
 	t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	for line := range strings.Lines(string(text)) {
 		if rest, found := strings.CutPrefix(line, "VmRSS:"); found {
 			kib, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
-			if err != nil {
-				t.Fatal(err)
-			}
+			harness.Must(t, err)
 			return kib / 1024
 		}
 	}
@@ -88,9 +84,7 @@ func (b *bench) write(ctx context.Context, bytes int) {
 	b.await()
 	kv := pb.NewKVClient(b.links[0])
 	now, err := kv.Range(ctx, &pb.RangeRequest{Key: []byte("none")})
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	harness.Must(b.t, err)
 	if _, err = kv.Compact(ctx, &pb.CompactionRequest{Revision: now.Header.Revision, Physical: true}); err != nil {
 		b.t.Fatal(err)
 	}
@@ -98,14 +92,11 @@ func (b *bench) write(ctx context.Context, bytes int) {
 
 func (b *bench) await() {
 	b.t.Helper()
-	limit := time.Now().Add(catchUp)
 	for _, w := range b.healthy {
-		for w.count.Load() < int64(len(b.written[w.group])) {
-			if time.Now().After(limit) {
-				b.t.Fatalf("group %d: a reading watch has %d events of %d", w.group, w.count.Load(), len(b.written[w.group]))
-			}
-			time.Sleep(time.Millisecond)
-		}
+		harness.Eventually(b.t, func() error {
+			got, want := w.count.Load(), int64(len(b.written[w.group]))
+			return harness.Expect(got >= want, "group %d: a reading watch has %d events of %d", w.group, got, want)
+		})
 	}
 }
 
@@ -116,9 +107,7 @@ func (b *bench) open(ctx context.Context) {
 	}
 	for i := range groups * perGroup {
 		w, err := openWatcher(ctx, b.links[i%conns], i%groups)
-		if err != nil {
-			b.t.Fatal(err)
-		}
+		harness.Must(b.t, err)
 		b.healthy = append(b.healthy, w)
 		go func() {
 			if err := w.follow(); err != nil && ctx.Err() == nil {
@@ -144,9 +133,7 @@ func (b *bench) openUnread(ctx context.Context) {
 				b.t.Cleanup(func() { _ = conn.Close() })
 			}
 		}
-		if err != nil {
-			b.t.Fatal(err)
-		}
+		harness.Must(b.t, err)
 		b.unread = append(b.unread, w)
 	}
 }

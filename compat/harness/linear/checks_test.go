@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"keelson/compat/harness"
 )
 
 // The checks themselves are checked: each kind of damage is noticed, and nothing else.
@@ -40,9 +42,9 @@ func TestChecksAcceptWhatIsRight(t *testing.T) {
 		answered(operation{action: swap, mark: "b", expected: 1, succeeded: true, revision: 3}, 4, 5),
 		answered(operation{action: swap, mark: "c", expected: 1, revision: 3, seen: register{"b", 2}}, 5, 6),
 	}
-	must(t, checkTold(all, history()))
-	must(t, checkRealTime(all))
-	must(t, checkLinearizable(all))
+	harness.Must(t, checkTold(all, history()))
+	harness.Must(t, checkRealTime(all))
+	harness.Must(t, checkLinearizable(all))
 }
 
 func TestChecksNoticeDamage(t *testing.T) {
@@ -78,14 +80,7 @@ func TestChecksOfUnknownOutcomes(t *testing.T) {
 	}
 	all := []*operation{kept[0], answered(operation{action: write, mark: "a", revision: 2}, 5, 6),
 		answered(operation{action: read, revision: 3, seen: register{"b", 2}}, 7, 8)}
-	must(t, checkTold(all, history()))
-	must(t, checkRealTime(all))
-	must(t, checkLinearizable(all))
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, checkTold(all, history()))
+	harness.Must(t, checkRealTime(all))
+	harness.Must(t, checkLinearizable(all))
 }

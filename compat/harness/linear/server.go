@@ -26,29 +26,24 @@ func Dial(t testing.TB, index int, process *harness.Server) *Server {
 	t.Helper()
 	conn, err := process.Dial(grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: time.Second,
 		Backoff: backoff.Config{BaseDelay: 10 * time.Millisecond, Multiplier: 1.5, MaxDelay: 200 * time.Millisecond}}))
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	return &Server{index, process, conn, pb.NewKVClient(conn)}
 }
 
 // Await waits until it serves linearizable reads and writes, and gives the revision of its write.
-func (s *Server) Await(limit time.Duration) (int64, error) {
-	var last error
-	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+func (s *Server) Await(limit time.Duration) (revision int64, err error) {
+	err = harness.Poll(limit, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+		defer cancel()
 		answer, err := s.KV.Put(ctx, &pb.PutRequest{Key: []byte("await"), Value: []byte(Unique("await"))})
 		if err == nil {
+			revision = answer.Header.Revision
 			_, err = s.KV.Range(ctx, &pb.RangeRequest{Key: []byte("await")})
 		}
-		cancel()
-		if err == nil {
-			return answer.Header.Revision, nil
-		}
-		last = err
-	}
-	return 0, last
+		return err
+	})
+	return revision, err
 }
 
 // AwaitAll waits until every server serves linearizable reads and writes, and gives a revision that

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"keelson/compat/harness"
 )
 
 // Tally says how much a trial has tested.
@@ -38,7 +40,7 @@ type Trial struct {
 // NewTrial is one without servers; `random` chooses what its clients do. It ends with the test.
 func NewTrial(t testing.TB, random *rand.Rand) *Trial {
 	ctx, cancel := context.WithCancel(context.Background())
-	trial := &Trial{Recovery: 20 * time.Second, Pause: 4 * time.Millisecond, random: random, truth: NewTruth(), ctx: ctx,
+	trial := &Trial{Recovery: harness.Timeout, Pause: 4 * time.Millisecond, random: random, truth: NewTruth(), ctx: ctx,
 		watches: map[*Server]*Follower{}}
 	t.Cleanup(func() {
 		cancel()

@@ -1,6 +1,7 @@
 package linear
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"keelson/compat/harness"
 )
 
 // change is what one revision did to one key.
@@ -182,13 +185,11 @@ func (f *Follower) watch(ctx context.Context) error {
 
 // Await waits until the watch has told a revision.
 func (f *Follower) Await(revision int64, limit time.Duration) error {
-	for end := time.Now().Add(limit); f.position.Load() < revision; time.Sleep(2 * time.Millisecond) {
-		if err := f.truth.Err(); err != nil {
-			return err
+	return harness.Poll(limit, func() error {
+		if at := f.position.Load(); at < revision {
+			return cmp.Or(harness.Permanent(f.truth.Err()),
+				fmt.Errorf("the watch of server %d is at %d, expected %d", f.server.Index, at, revision))
 		}
-		if time.Now().After(end) {
-			return fmt.Errorf("the watch of server %d is at %d, expected %d", f.server.Index, f.position.Load(), revision)
-		}
-	}
-	return nil
+		return nil
+	})
 }

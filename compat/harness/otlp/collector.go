@@ -5,14 +5,16 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	collectorpb "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	commonpb "go.opentelemetry.io/proto/otlp/common/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/grpc"
+
+	"keelson/compat/harness"
 )
 
 // Span is a received span, with its attributes and those of its resource as Go literals.
@@ -33,9 +35,7 @@ type Collector struct {
 func Start(t testing.TB, address string, options ...grpc.ServerOption) *Collector {
 	t.Helper()
 	listener, err := net.Listen("tcp", address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 	c := &Collector{Address: listener.Addr().String()}
 	server := grpc.NewServer(options...)
 	collectorpb.RegisterTraceServiceServer(server, c)
@@ -79,22 +79,13 @@ func (c *Collector) Export(_ context.Context, request *collectorpb.ExportTraceSe
 }
 
 // Await returns the matching spans, once there are at least `count`.
-func (c *Collector) Await(t testing.TB, count int, match func(Span) bool) []Span {
+func (c *Collector) Await(t testing.TB, count int, match func(Span) bool) (found []Span) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		var found []Span
+	harness.Eventually(t, func() error {
 		c.mutex.Lock()
-		for _, span := range c.spans {
-			if match(span) {
-				found = append(found, span)
-			}
-		}
-		c.mutex.Unlock()
-		if len(found) >= count {
-			return found
-		}
-		if time.Now().After(end) {
-			t.Fatalf("received %d of %d spans: %.2000s", len(found), count, fmt.Sprint(found))
-		}
-	}
+		defer c.mutex.Unlock()
+		found = slices.DeleteFunc(slices.Clone(c.spans), func(span Span) bool { return !match(span) })
+		return harness.Expect(len(found) >= count, "received %d of %d spans: %.2000s", len(found), count, fmt.Sprint(found))
+	})
+	return found
 }

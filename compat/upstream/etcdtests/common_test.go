@@ -55,9 +55,7 @@ func TestCommon(t *testing.T) {
 			report := newRecorder(t)
 			config := suite.Config{Backend: backend, Pattern: regexp.MustCompile(exactly(stable[backend]...)),
 				Quick: true, Parallel: 2, LogDir: t.TempDir(), WorkDir: t.TempDir()}
-			if err := common.run(t.Context(), config, report, isolated); err != nil {
-				t.Fatal(err)
-			}
+			harness.Must(t, common.run(t.Context(), config, report, isolated))
 			for _, name := range stable[backend] {
 				if result := report.results[name]; result.Outcome != suite.Passed {
 					t.Errorf("%s: outcome %q: %s\n%s", name, result.Outcome, result.Reason, result.Output)
@@ -74,7 +72,5 @@ func lockFixedPorts(t *testing.T) {
 		t.Cleanup(func() { _ = file.Close() })
 		err = syscall.Flock(int(file.Fd()), syscall.LOCK_EX)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	harness.Must(t, err)
 }

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -110,20 +111,12 @@ func (c controlPlane) start(tool string, flags ...string) error {
 
 // await polls an API path whose existence shows that the tool is ready.
 func (c controlPlane) await(ctx context.Context, tool, path string) error {
-	timeout := time.After(startTimeout)
-	for {
-		err := c.request(ctx, http.MethodGet, path, "")
-		if err == nil {
-			return nil
+	return harness.Poll(startTimeout, func() error {
+		if err := c.request(ctx, http.MethodGet, path, ""); err != nil {
+			return cmp.Or(harness.Permanent(context.Cause(ctx)), fmt.Errorf("%s is not ready: %w; see %s", tool, err, c.logFile(tool)))
 		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-timeout:
-			return fmt.Errorf("%s is not ready after %s: %w; see %s", tool, startTimeout, err, c.logFile(tool))
-		case <-time.After(500 * time.Millisecond):
-		}
-	}
+		return nil
+	})
 }
 
 func (c controlPlane) request(ctx context.Context, method, path, yaml string) error {

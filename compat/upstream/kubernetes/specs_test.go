@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"keelson/compat/harness"
 	"keelson/compat/upstream/suite"
 )
 
@@ -74,7 +75,7 @@ func TestProgressParser(t *testing.T) {
 	parser := progressParser{specs: []string{want[0].Name, want[1].Name}, report: func(r suite.Result) { got = append(got, r) }}
 	for chunk := range slices.Chunk([]byte(output), 7) {
 		_, err := parser.Write(chunk)
-		must(t, err)
+		harness.Must(t, err)
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %+v", got)

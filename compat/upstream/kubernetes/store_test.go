@@ -19,13 +19,6 @@ import (
 	"keelson/compat/upstream/suite"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 type testReporter struct{ *testing.T }
 
 func (testReporter) Plan(suite.Plan)     {}
@@ -33,14 +26,14 @@ func (testReporter) Result(suite.Result) {}
 
 func TestInterruptedRunDeletesOnlyItsOwnKeys(t *testing.T) {
 	certs, err := harness.NewTLS(t.TempDir())
-	must(t, err)
+	harness.Must(t, err)
 	certs.ClientAuth = true
 	server := harness.Start(t, harness.Options{Kind: harness.Memory, TLS: certs})
 	client, err := server.Client()
-	must(t, err)
+	harness.Must(t, err)
 	defer client.Close()
 	external := Store{Endpoints: []string{server.Address()}, CAFile: certs.CAFile, CertFile: certs.ClientCert, KeyFile: certs.ClientKey}
-	must(t, external.Normalize())
+	harness.Must(t, external.Normalize())
 
 	var others []string // sorted
 	ctx, interrupt := context.WithCancel(t.Context())
@@ -56,7 +49,7 @@ func TestInterruptedRunDeletesOnlyItsOwnKeys(t *testing.T) {
 		}
 		for _, key := range keys {
 			_, err := client.Put(ctx, key, "value")
-			must(t, err)
+			harness.Must(t, err)
 		}
 		interrupt()
 		return ctx.Err()
@@ -65,7 +58,7 @@ func TestInterruptedRunDeletesOnlyItsOwnKeys(t *testing.T) {
 		t.Errorf("got %v, want the run's error", err)
 	}
 	response, err := client.Get(t.Context(), "", clientv3.WithPrefix())
-	must(t, err)
+	harness.Must(t, err)
 	var remaining []string
 	for _, kv := range response.Kvs {
 		remaining = append(remaining, string(kv.Key))
@@ -87,12 +80,12 @@ func (f frozenList) Get(context.Context, string, ...clientv3.OpOption) (*clientv
 
 func TestCleanupStopsOnAFaultyStore(t *testing.T) {
 	client, err := harness.Start(t, harness.Options{Kind: harness.Memory}).Client()
-	must(t, err)
+	harness.Must(t, err)
 	defer client.Close()
 	_, err = client.Put(t.Context(), "/a/key", "value")
-	must(t, err)
+	harness.Must(t, err)
 	page, err := client.Get(t.Context(), "/a/key")
-	must(t, err)
+	harness.Must(t, err)
 	for prefix, want := range map[string]string{"/a/": "keeps listing", "/b/": "outside the prefix"} {
 		if err := deletePrefix(frozenList{client, page}, prefix); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", prefix, err, want)
@@ -106,25 +99,25 @@ func TestTunnelReachesOnlyTheStore(t *testing.T) {
 	defer other.Close()
 	socket := filepath.Join(t.TempDir(), tunnelSocket)
 	tunnel, err := startTunnel(socket, []string{store.Listener.Addr().String()})
-	must(t, err)
+	harness.Must(t, err)
 	defer tunnel.Close()
 
 	expect := func(connection net.Conn, request string, status int) {
 		_, err := fmt.Fprintf(connection, "%s HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n", request)
-		must(t, err)
+		harness.Must(t, err)
 		response, err := http.ReadResponse(bufio.NewReader(connection), nil)
-		must(t, err)
+		harness.Must(t, err)
 		if response.StatusCode != status {
 			t.Fatalf("%s: got %s, want %d", request, response.Status, status)
 		}
 	}
 	for server, status := range map[*httptest.Server]int{store: http.StatusOK, other: http.StatusForbidden} {
 		connection, err := net.Dial("unix", socket)
-		must(t, err)
+		harness.Must(t, err)
 		expect(connection, "CONNECT "+server.Listener.Addr().String(), status)
 		if server == store {
 			expect(connection, "GET /", http.StatusNotFound)
 		}
-		must(t, connection.Close())
+		harness.Must(t, connection.Close())
 	}
 }
