@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -112,8 +111,11 @@ func TestAReaderKeepsTheDatabaseFileThatItOpened(t *testing.T) {
 	defer file.Close()
 	opened, err := file.Stat()
 	harness.Must(t, err)
+	if !m.HasOpen(opened) {
+		t.Fatal("the member does not have its database file open")
+	}
 	defragment()
-	time.Sleep(2 * time.Second) // a file without readers is truncated a second after it was replaced
+	harness.Await(t, "the member closes the replaced file", func() bool { return !m.HasOpen(opened) })
 	if size, err := io.Copy(io.Discard, file); size != opened.Size() || size < 10_000_000 {
 		t.Errorf("read %d of %d bytes: %v", size, opened.Size(), err)
 	}

@@ -1,8 +1,11 @@
 package cluster
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -38,13 +41,15 @@ func startDrill(p *pages) *drill {
 }
 
 // request is repeated while the API server reconnects to the store.
-func (d *drill) request(method, path, body string) {
+func (d *drill) request(method, path, body string) (response []byte) {
 	d.t.Helper()
-	harness.Eventually(d.t, func() error {
-		code, response, err := d.server.Do(method, path, "application/json", []byte(body))
+	harness.Eventually(d.t, func() (err error) {
+		var code int
+		code, response, err = d.server.Do(method, path, "application/json", []byte(body))
 		return harness.Expect(err == nil && (code < 300 || method == "POST" && code == 409),
 			"%s %s: %d %s %v", method, path, code, response, err)
 	})
+	return response
 }
 
 func configMap(name, value string) string {
@@ -60,6 +65,33 @@ func (d *drill) awaitInformer(wanted string) {
 		all := lines.FindAllSubmatch(text, -1)
 		return harness.Expect(len(all) > 0 && string(all[len(all)-1][1]) == wanted,
 			"the informer has not converged on %q:\n%s", wanted, text)
+	})
+}
+
+// awaitArchived waits until the newest timeline of the backups has all writes so far.
+func (d *drill) awaitArchived(url string) {
+	d.t.Helper()
+	var objects struct {
+		Metadata struct {
+			ResourceVersion int64 `json:",string"`
+		}
+	}
+	harness.Must(d.t, json.Unmarshal(d.request("GET", configMaps, ""), &objects))
+	binary := harness.MustValue(harness.KeelsonBinary())(d.t)
+	harness.Eventually(d.t, func() error {
+		var list struct {
+			Timelines []struct {
+				Restorable []struct {
+					Last int64 `json:"last_revision"`
+				}
+			}
+		}
+		output, err := exec.Command(binary, "backup", "list", "--backup-url="+url, "-o", "json").Output()
+		if err := errors.Join(err, json.Unmarshal(output, &list)); err != nil || len(list.Timelines) == 0 {
+			return fmt.Errorf("no timeline: %v: %s", err, output)
+		}
+		ranges, want := list.Timelines[len(list.Timelines)-1].Restorable, objects.Metadata.ResourceVersion
+		return harness.Expect(len(ranges) > 0 && ranges[len(ranges)-1].Last >= want, "revision %d is not archived: %s", want, output)
 	})
 }
 
@@ -79,7 +111,7 @@ func TestRestoreDrill(t *testing.T) {
 
 	// The operator notices the mistake later than the archive does.
 	mistake := func() []string {
-		time.Sleep(2 * time.Second)
+		d.awaitArchived(place[1])
 		before := time.Now().UTC().Format(time.RFC3339Nano)
 		d.request("DELETE", configMaps+"/a", "")
 		d.request("DELETE", configMaps+"/b", "")

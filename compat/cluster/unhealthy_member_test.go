@@ -5,15 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
 	"keelson/compat/harness"
@@ -55,9 +58,18 @@ func TestProbesAreServedWithoutAQuorum(t *testing.T) {
 	awaitPage(t, prober, m.ClientURL+"/metrics", 200, "\netcd_server_has_leader 0")
 	awaitPage(t, prober, m.ClientURL+"/readyz", 503, "starting")
 
-	connection := harness.MustDial(t, m.Server)
+	var dialled atomic.Bool
+	connection, err := m.Dial(grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		defer dialled.Store(true)
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
+	}))
+	harness.Must(t, err)
+	defer connection.Close()
 	connection.Connect()
-	time.Sleep(500 * time.Millisecond)
+	harness.Await(t, "the gRPC client dials", dialled.Load)
+	// The member has accepted that connection once it has served a later one.
+	prober.CloseIdleConnections()
+	awaitPage(t, prober, m.ClientURL+"/livez", 200, "ok")
 	if state := connection.GetState(); state != connectivity.Connecting {
 		t.Errorf("a gRPC client of a starting member is %s", state)
 	}

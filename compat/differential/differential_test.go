@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"google.golang.org/protobuf/encoding/prototext"
 
@@ -18,7 +17,7 @@ import (
 
 var (
 	opsFlag  = flag.Int("ops", 0, "operations (default 3000; COUNT or KEELSON_PROVE raise it)")
-	seedFlag = flag.Uint64("seed", 0, "seed of the operations (default: the clock)")
+	seedFlag = flag.Uint64("seed", 0, "seed of the operations (default: KEELSON_SEED, or a random one)")
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
@@ -38,11 +37,11 @@ func operations(t *testing.T) int {
 	return 3000
 }
 
-func seed() uint64 {
+func seed(t *testing.T) uint64 {
 	if *seedFlag != 0 {
 		return *seedFlag
 	}
-	return uint64(time.Now().UnixNano())
+	return harness.Seed(t)
 }
 
 func TestNative(t *testing.T) {
@@ -55,7 +54,7 @@ func TestNative(t *testing.T) {
 func TestSQL(t *testing.T) {
 	t.Parallel()
 	ops := operations(t)
-	for _, kind := range harness.Turn(t, seed(), harness.SQLite, harness.Postgres) {
+	for _, kind := range harness.Turn(t, seed(t), harness.SQLite, harness.Postgres) {
 		t.Run(string(kind), func(t *testing.T) { run(t, kind, ops, max(600, ops/60)) })
 	}
 }
@@ -70,9 +69,9 @@ func TestItself(t *testing.T) { run(t, harness.Etcd, min(1500, max(1, operations
 func TestAuth(t *testing.T) {
 	t.Parallel()
 	ops := operations(t)
-	for _, kind := range harness.Turn(t, seed(), harness.Native, harness.SQLite, harness.Postgres) {
+	for _, kind := range harness.Turn(t, seed(t), harness.Native, harness.SQLite, harness.Postgres) {
 		t.Run(string(kind), func(t *testing.T) {
-			compare(t, kind, ops, seed(), &generator{restarts: max(600, ops/60), auth: true, queued: authSetup()})
+			compare(t, kind, ops, seed(t), &generator{restarts: max(600, ops/60), auth: true, queued: authSetup()})
 		})
 	}
 }
@@ -94,7 +93,7 @@ func TestAuthOutcomes(t *testing.T) {
 }
 
 func run(t *testing.T, kind harness.Kind, ops, restarts int) {
-	w := compare(t, kind, ops, seed(), &generator{restarts: restarts})
+	w := compare(t, kind, ops, seed(t), &generator{restarts: restarts})
 	if w.gen.revision < int64(ops)/10 {
 		t.Errorf("only %d revisions by %d operations: too few have an effect", w.gen.revision, ops)
 	}

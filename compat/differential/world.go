@@ -1,11 +1,12 @@
 package differential
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sort"
+	"strings"
 	"sync"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -36,18 +37,14 @@ type world struct {
 	live    []map[int64]*watched // by stream, then watch id
 	zombies []map[int64]bool     // ended by compaction, but still known to their stream
 	// pending tells that a compaction may still remove rows, which HashKV would race with.
-	pending bool
-	began   time.Time // when the newest watch was made
+	pending    bool
+	catchingUp bool // a watch with a start revision was created since the last compaction
 
 	readCold bool // Keelson has read an evicted value
 
 	authEnabled bool
 	outcomes    map[string]int // of requests by users other than root while auth is enabled, by error
 }
-
-// etcd looks at watches that start in the past every 100 ms; one whose start is compacted before that
-// is cancelled, however little history it has.
-const catchUp = 300 * time.Millisecond
 
 func newWorld(etcd, keelson *harness.Server, gen *generator) (*world, error) {
 	w := &world{sides: [2]*side{{server: etcd}, {server: keelson}}, gen: gen, outcomes: map[string]int{}}
@@ -121,13 +118,17 @@ func (w *world) apply(step Step) error {
 		if err := w.settle(); err != nil { // previous values are read when events are sent
 			return err
 		}
-		time.Sleep(time.Until(w.began.Add(catchUp)))
+		if err := w.awaitSyncedWatches(); err != nil {
+			return err
+		}
 		for w.revived(compaction.Revision) {
 			compaction.Revision--
 		}
 	}
 	if _, ok := step.Request.(*pb.HashKVRequest); ok && w.pending {
-		time.Sleep(100 * time.Millisecond)
+		if err := w.awaitCompaction(); err != nil {
+			return err
+		}
 		w.pending = false
 	}
 	got := w.both(func(s *side) answer { return ask(s, step) })
@@ -147,6 +148,35 @@ func (w *world) apply(step Step) error {
 		w.pending = !compaction.Physical
 	}
 	return w.trackAuth(step)
+}
+
+// awaitSyncedWatches waits until no watch reads history. etcd looks at such watches every 100 ms, and cancels one whose
+// start is compacted before that, even if it has no event to deliver.
+func (w *world) awaitSyncedWatches() error {
+	if !w.catchingUp {
+		return nil
+	}
+	w.catchingUp = false
+	return harness.Poll(harness.Timeout, func() error {
+		for _, s := range w.sides {
+			if slow, err := s.server.Metric("etcd_debugging_mvcc_slow_watcher_total"); err != nil || slow > 0 {
+				return cmp.Or(harness.Permanent(err), fmt.Errorf("%s has %.0f unsynced watches", s.server.Kind, slow))
+			}
+		}
+		return nil
+	})
+}
+
+// awaitCompaction waits until both servers have finished the last compaction.
+func (w *world) awaitCompaction() error {
+	// etcd stores the compaction's hash after it has logged the end. It rejects a repeated physical compaction only
+	// after both.
+	again := Step{Request: &pb.CompactionRequest{Revision: w.gen.compacted, Physical: true}, User: "root"}
+	if got := ask(w.sides[0], again); !strings.HasSuffix(got.err, "has been compacted") {
+		return fmt.Errorf("repeating a compaction on etcd: %s", got)
+	}
+	line := fmt.Sprintf(`"finished scheduled compaction","compact-revision":%d,`, w.gen.compacted)
+	return w.sides[1].server.AwaitLog(line, harness.Timeout)
 }
 
 // evict waits until Keelson has all values on disk only. REQUIRES: it runs with ColdValues.
@@ -250,7 +280,7 @@ func (w *world) begin(on int, id int64, create *pb.WatchCreateRequest, ended boo
 	})
 	w.live[on][id] = one
 	if create.StartRevision > 0 {
-		w.began = time.Now()
+		w.catchingUp = true
 	}
 }
 
@@ -309,6 +339,11 @@ func compareEvents(s *side, on int, id int64, want []*mvccpb.Event) error {
 func (w *world) restart(kill bool) error {
 	if err := w.settle(); err != nil {
 		return err
+	}
+	if w.pending { // a killed server might never log the end
+		if err := w.awaitCompaction(); err != nil {
+			return err
+		}
 	}
 	w.close()
 	var failures [2]error

@@ -3,11 +3,11 @@ package encryption
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -53,11 +53,9 @@ func startLoad(t *testing.T, clients ...*clientv3.Client) *load {
 
 func (l *load) stop() {
 	l.t.Helper()
+	harness.Await(l.t, "100 calls", func() bool { return l.t.Failed() || l.calls.Load() >= 100 })
 	l.end()
 	l.group.Wait()
-	if l.calls.Load() < 100 {
-		l.t.Errorf("only %d calls", l.calls.Load())
-	}
 }
 
 // Of two processes on one database each gets the configuration when somebody gives it to it: nothing is written that
@@ -87,8 +85,11 @@ func TestProcessesThatShareADatabaseAgree(t *testing.T) {
 	}
 	b.reconfigure(second, first)
 	waitFor(t, a, second)
+	old := regexp.MustCompile(`"id":"\d+"`).FindString(b.ask("status", "-w", "json"))
 	b.ask("rotate")
-	time.Sleep(time.Second)
+	harness.Await(t, "both instances drop the old seed", func() bool {
+		return !strings.Contains(a.ask("status", "-w", "json")+b.ask("status", "-w", "json"), old)
+	})
 	waitFor(t, b, second)
 	waitFor(t, a, second)
 	running.stop()

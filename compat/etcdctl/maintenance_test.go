@@ -152,6 +152,19 @@ func startWriters(c *clientv3.Client, count int) *writer {
 	return w
 }
 
+// awaitMore waits until `count` more writes are acknowledged.
+func (w *writer) awaitMore(t *testing.T, count int) {
+	t.Helper()
+	acknowledged := func() int {
+		w.lock.Lock()
+		defer w.lock.Unlock()
+		harness.Must(t, w.err)
+		return len(w.acked)
+	}
+	want := acknowledged() + count
+	harness.Await(t, "more writes", func() bool { return acknowledged() >= want })
+}
+
 func (w *writer) end(t *testing.T) []acked {
 	t.Helper()
 	close(w.stop)
@@ -187,12 +200,12 @@ func TestSnapshotUnderLoad(t *testing.T) {
 	c := client(t, s.server)
 	s.must(t, "lease", "grant", "1000")
 	writers := startWriters(c, 20)
-	time.Sleep(time.Second)
+	writers.awaitMore(t, 2000)
 	before, err := c.Get(t.Context(), "none")
 	harness.Must(t, err)
 	file := filepath.Join(t.TempDir(), "snapshot.db")
 	s.must(t, "snapshot", "save", file)
-	time.Sleep(200 * time.Millisecond)
+	writers.awaitMore(t, 200)
 	known := writers.end(t)
 
 	var status snapshotStatus

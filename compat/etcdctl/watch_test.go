@@ -79,16 +79,6 @@ func (s *stream) expect(t *testing.T, want ...string) {
 	}
 }
 
-// quiet expects no further line for a while.
-func (s *stream) quiet(t *testing.T) {
-	t.Helper()
-	select {
-	case line := <-s.lines:
-		t.Fatalf("unexpected line %q", line)
-	case <-time.After(300 * time.Millisecond):
-	}
-}
-
 func (s *side) must(t *testing.T, arguments ...string) string {
 	t.Helper()
 	code, output, err := s.call("", arguments...)
@@ -123,7 +113,8 @@ func TestWatch(t *testing.T) {
 		single.expect(t, "DELETE", "w/1", "uno", "w/1", "")
 		ranged.expect(t, "DELETE", "w/2", "")
 		s.must(t, "put", "elsewhere", "x")
-		history.quiet(t)
+		s.must(t, "put", "w/3", "marker")
+		history.expect(t, "PUT", "w/3", "marker") // and nothing before it
 
 		s.must(t, "put", "solo", "1")
 		child := s.open(t, "watch", "solo", "--rev=7", "--", "sh", "-c", "echo $ETCD_WATCH_EVENT_TYPE $ETCD_WATCH_KEY $ETCD_WATCH_VALUE")

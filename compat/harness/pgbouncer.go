@@ -13,13 +13,17 @@ import (
 type Pooler struct {
 	Port    int
 	process *process
+	server  *PostgresServer
 }
 
 // Pause lets its clients wait, and closes its connections to the server, until Resume: so they outlive a
 // planned switchover.
-func (p *Pooler) Pause() {
+func (p *Pooler) Pause(t testing.TB) {
+	t.Helper()
 	p.process.signal(syscall.SIGUSR1)
-	time.Sleep(200 * time.Millisecond) // it says nothing that could be awaited
+	Await(t, "PgBouncer closes its server connections", func() bool {
+		return MustValue(p.server.Exec("postgres", "SELECT count(*) FROM pg_stat_activity WHERE usename = '"+postgresRole+"'"))(t) == "0"
+	})
 }
 
 // Resume ends Pause.
@@ -83,5 +87,5 @@ func startPgBouncer(t testing.TB, p *PostgresServer, mode string, servers int) (
 		text, _ := os.ReadFile(log)
 		return nil, fmt.Errorf("harness: PgBouncer: %w\n%s", err, text)
 	}
-	return &Pooler{port, pooler}, nil
+	return &Pooler{port, pooler, p}, nil
 }

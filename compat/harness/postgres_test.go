@@ -113,37 +113,48 @@ func TestProxyCutsAtCommit(t *testing.T) {
 
 func TestProxyCutsHoldsAndRefuses(t *testing.T) {
 	p, name, proxy := behindProxy(t)
-	during := func(act func()) error {
-		time.AfterFunc(500*time.Millisecond, act)
-		_, err := psqlVia(p, proxy.Port, name, "SELECT pg_sleep(1)")
+	query := func(sql string) error {
+		_, err := psqlVia(p, proxy.Port, name, sql)
 		return err
 	}
-	if err := during(proxy.Cut); err == nil {
+	// during calls act while a statement waits in the database, and then lets that statement end.
+	during := func(act func()) error {
+		done := make(chan error, 1)
+		go func() {
+			done <- query("DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM gate) LOOP PERFORM pg_sleep(0.01); END LOOP; END $$")
+		}()
+		waiting := "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND query LIKE 'DO %' AND state = 'active'"
+		Await(t, "the statement starts", func() bool { return MustValue(p.Exec(name, waiting))(t) == "1" })
+		act()
+		MustValue(p.Exec(name, "INSERT INTO gate DEFAULT VALUES"))(t)
+		Await(t, "the statement ends", func() bool { return MustValue(p.Exec(name, waiting))(t) == "0" })
+		MustValue(p.Exec(name, "DELETE FROM gate"))(t)
+		return <-done
+	}
+	Must(t, query("CREATE TABLE gate ()"))
+	if during(proxy.Cut) == nil {
 		t.Fatal("Cut: no error")
 	}
 	proxy.CutAfter(300)
-	if err := during(func() {}); err == nil {
+	if query("SELECT 1") == nil {
 		t.Fatal("CutAfter: no error")
 	}
-	if err := during(func() {}); err != nil {
-		t.Fatalf("after CutAfter: %v", err)
-	}
-	start := time.Now()
+	Must(t, query("SELECT 1"))
+	var held time.Time
 	err := during(func() {
+		held = time.Now()
 		proxy.Hold()
 		time.AfterFunc(2*time.Second, proxy.Release)
 	})
-	if took := time.Since(start); err != nil || took < 2*time.Second {
+	if took := time.Since(held); err != nil || took < 2*time.Second {
 		t.Fatalf("Hold: %v after %s", err, took)
 	}
 	proxy.Refuse(true)
-	if err := during(func() {}); err == nil {
+	if query("SELECT 1") == nil {
 		t.Fatal("Refuse: no error")
 	}
 	proxy.Refuse(false)
-	if err := during(func() {}); err != nil {
-		t.Fatalf("after Refuse: %v", err)
-	}
+	Must(t, query("SELECT 1"))
 }
 
 func TestTheRoleOfTheTestsHasFewRights(t *testing.T) {

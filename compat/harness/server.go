@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -298,6 +299,15 @@ func (s *Server) AwaitSettled() error {
 func (s *Server) AwaitLog(text string, limit time.Duration) error {
 	return Poll(limit, func() error {
 		return Expect(strings.Contains(s.Log(), text), "harness: %s did not log %q", s.Kind, text)
+	})
+}
+
+// HasOpen reports whether the process has this file open, even if the file has lost its name.
+func (s *Server) HasOpen(file os.FileInfo) bool {
+	descriptors, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", s.Pid())) // fails only for a malformed pattern
+	return slices.ContainsFunc(descriptors, func(descriptor string) bool {
+		open, err := os.Stat(descriptor)
+		return err == nil && os.SameFile(open, file)
 	})
 }
 

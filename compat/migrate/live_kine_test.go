@@ -93,7 +93,7 @@ func liveFromKine(t *testing.T, database string, seed uint64) {
 	for i := range uint64(3) {
 		go contend(seed+i, from, &stop, done)
 	}
-	time.Sleep(time.Second)
+	moving(t, from)
 	to := seededFrom(t, place, harness.Native, "--while-in-use")
 	l := startLiveFrom(t, place, to)
 	harness.Must(t, to.Start())
@@ -105,9 +105,9 @@ func liveFromKine(t *testing.T, database string, seed uint64) {
 		rounds = 20
 	}
 	for range rounds {
-		time.Sleep(500 * time.Millisecond)
+		moving(t, to)
 		restart(t, to)
-		time.Sleep(500 * time.Millisecond)
+		moving(t, to)
 		l.daemon.Kill()
 		l.start()
 		l.await("; following.")

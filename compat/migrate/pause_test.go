@@ -19,26 +19,29 @@ func TestATransactionMayBeIdle(t *testing.T) {
 	harness.Must(t, err)
 	p, err := harness.SharedPostgres()
 	harness.Must(t, err)
-	for attempt := range 40 {
+	for range 40 { // on a busy machine a migration can run to its end in one step
 		options, place := holder(t, harness.Postgres)
-		command := exec.Command(binary, "migrate", "--from=snapshot:"+snapshot, "--to="+place)
+		command := exec.CommandContext(t.Context(), binary, "migrate", "--from=snapshot:"+snapshot, "--to="+place)
 		harness.Must(t, command.Start())
-		time.Sleep(time.Duration(10+attempt*7%100) * time.Millisecond)
-		_ = command.Process.Signal(syscall.SIGSTOP)
-		time.Sleep(50 * time.Millisecond)
-		idle, err := p.Exec("postgres", fmt.Sprintf("SELECT count(*) FROM pg_stat_activity WHERE datname = '%s' "+
-			"AND state = 'idle in transaction'", harness.DatabaseOf(place)))
-		if err != nil {
-			t.Error(err)
+		ended := make(chan error, 1)
+		go func() { ended <- command.Wait() }()
+		idle := func() bool {
+			return harness.MustValue(p.Exec("postgres", fmt.Sprintf("SELECT count(*) FROM pg_stat_activity WHERE datname = '%s' "+
+				"AND state = 'idle in transaction'", harness.DatabaseOf(place))))(t) == "1"
 		}
-		if idle == "1" {
-			time.Sleep(6 * time.Second)
+		// The migration runs in short steps until one ends inside a transaction.
+		paused := false
+		for !paused && len(ended) == 0 {
+			time.Sleep(5 * time.Millisecond)
+			_ = command.Process.Signal(syscall.SIGSTOP)
+			if idle() {
+				time.Sleep(6 * time.Second)
+				paused = idle() // not if its COMMIT was already on the way
+			}
+			_ = command.Process.Signal(syscall.SIGCONT)
 		}
-		_ = command.Process.Signal(syscall.SIGCONT)
-		if err := command.Wait(); err != nil {
-			t.Fatalf("paused in a transaction: %s: %v", idle, err)
-		}
-		if idle == "1" {
+		harness.Must(t, <-ended)
+		if paused {
 			onServer(t, options, wanted)
 			return
 		}

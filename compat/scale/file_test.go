@@ -290,7 +290,7 @@ func TestAHardLinkKeepsItsContent(t *testing.T) {
 	d.writeAll(t, c)
 	harness.Must(t, s.AwaitLog("the database file has another hard link", patience()))
 	awaitCheckpoint(t, s)
-	time.Sleep(2 * time.Second) // a file without a name is truncated a second after it was replaced
+	harness.Await(t, "the server closes the linked file", func() bool { return !s.HasOpen(stat(t, link)) })
 	if !bytes.Equal(readFile(t, link), before) {
 		t.Error("the linked file has changed")
 	}

@@ -65,3 +65,42 @@ func (c *cluster) servers() []*linear.Server {
 func (c *cluster) awaitAll() (int64, error) { return linear.AwaitAll(c.servers(), recovery) }
 
 func (c *cluster) equalHashes(revision int64) error { return linear.EqualHashes(c.servers(), revision) }
+
+// exec runs SQL as the superuser, also where transactions are read-only.
+func exec(t *testing.T, p *harness.PostgresServer, statements ...string) string {
+	t.Helper()
+	var out string
+	for _, sql := range statements {
+		text, err := p.Exec("postgres", sql)
+		harness.Must(t, err)
+		out = text
+	}
+	return out
+}
+
+func (c *cluster) ask(query string) string {
+	c.t.Helper()
+	out, err := c.postgres.Exec(c.database, query)
+	harness.Must(c.t, err)
+	return out
+}
+
+// hold opens a transaction of somebody else that begins with a statement and stays until end is called.
+func (c *cluster) hold(statement string) (end func()) {
+	c.t.Helper()
+	name := linear.Unique("held")
+	done := make(chan error, 1)
+	go func() {
+		_, err := c.postgres.Exec(c.database, fmt.Sprintf(
+			"SET application_name = '%s'; BEGIN ISOLATION LEVEL REPEATABLE READ; %s; SELECT pg_sleep(55)", name, statement))
+		done <- err
+	}()
+	sleeps := fmt.Sprintf("FROM pg_stat_activity WHERE application_name = '%s' AND wait_event = 'PgSleep'", name)
+	harness.Await(c.t, "the transaction is open", func() bool {
+		return exec(c.t, c.postgres, "SELECT count(*) "+sleeps) == "1"
+	})
+	return func() {
+		exec(c.t, c.postgres, "SELECT pg_terminate_backend(pid) "+sleeps)
+		<-done
+	}
+}

@@ -67,9 +67,9 @@ func (i *instance) awaitCut(sprung <-chan struct{}) error {
 	select {
 	case <-sprung:
 		return nil
-	case <-time.After(5 * time.Second):
+	case <-time.After(harness.Timeout):
 		i.proxy.Disarm()
-		return fmt.Errorf("instance %d commits nothing within 5 s", i.Index)
+		return fmt.Errorf("instance %d commits nothing within %s", i.Index, harness.Timeout)
 	}
 }
 
@@ -91,18 +91,16 @@ func loseEmptyBatch(c *cluster, random *rand.Rand) error {
 // outlive lets appends of all instances wait in the database when their lines are cut: they are carried
 // out later, while their senders have long come back and ask what became of them.
 func outlive(c *cluster, random *rand.Rand) error {
-	held := make(chan error)
-	go func() {
-		_, err := c.postgres.Exec(c.database,
-			"BEGIN; UPDATE keelson.log_head SET seq = seq; SELECT pg_sleep(0.5); ROLLBACK")
-		held <- err
-	}()
-	time.Sleep(200 * time.Millisecond)
+	defer c.hold("SET TRANSACTION ISOLATION LEVEL READ COMMITTED; UPDATE keelson.log_head SET seq = seq")()
+	harness.Await(c.t, "an append waits for the lock", func() bool {
+		return c.ask("SELECT count(*) FROM pg_stat_activity WHERE usename = 'keelson' AND wait_event_type = 'Lock'") != "0"
+	})
 	for _, one := range c.instances {
 		one.proxy.Cut()
 		linear.UpTo(random, 50*time.Millisecond)
 	}
-	return <-held
+	time.Sleep(200 * time.Millisecond) // the lock outlasts the connections
+	return nil
 }
 
 func cutLines(c *cluster, random *rand.Rand) error {

@@ -26,13 +26,6 @@ func (c *cluster) filled(count int) {
 	})
 }
 
-func (c *cluster) ask(query string) string {
-	c.t.Helper()
-	out, err := c.postgres.Exec(c.database, query)
-	harness.Must(c.t, err)
-	return out
-}
-
 // TestADumpReadBackTableByTable: the checkpoint's row comes before the keys that it speaks of. A process
 // that looked in between served an empty store, and would have removed the keys at its next compaction.
 func TestADumpReadBackTableByTable(t *testing.T) {

@@ -14,37 +14,14 @@ import (
 	"keelson/compat/harness/linear"
 )
 
-// hold opens a transaction of somebody else that begins with a statement and stays until end is called.
-func (c *cluster) hold(statement string) (end func()) {
+// blocks counts the accesses to blocks of the log head's table. It ends the instances' sessions, because a session
+// publishes its statistics only now and then, but always before it exits.
+func (c *cluster) blocks() int64 {
 	c.t.Helper()
-	name := linear.Unique("held")
-	done := make(chan error, 1)
-	go func() {
-		_, err := c.postgres.Exec(c.database, fmt.Sprintf(
-			"SET application_name = '%s'; BEGIN ISOLATION LEVEL REPEATABLE READ; %s; SELECT pg_sleep(55)", name, statement))
-		done <- err
-	}()
-	sleeps := fmt.Sprintf("FROM pg_stat_activity WHERE application_name = '%s' AND wait_event = 'PgSleep'", name)
-	harness.Await(c.t, "the transaction is open", func() bool {
-		return exec(c.t, c.postgres, "SELECT count(*) "+sleeps) == "1"
-	})
-	return func() {
-		exec(c.t, c.postgres, "SELECT pg_terminate_backend(pid) "+sleeps)
-		<-done
-	}
-}
-
-// blocks counts those that were looked at in the table of the log's head, once the server's sessions have
-// told what they did.
-func (c *cluster) blocks() (last int64) {
-	c.t.Helper()
-	time.Sleep(2500 * time.Millisecond)
-	text, err := c.postgres.Exec(c.database,
-		"SELECT heap_blks_hit + heap_blks_read FROM pg_statio_user_tables WHERE relname = 'log_head'")
-	harness.Must(c.t, err)
-	last, err = strconv.ParseInt(text, 10, 64)
-	harness.Must(c.t, err)
-	return last
+	c.ask("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'keelson'")
+	text := c.ask("SELECT heap_blks_hit + heap_blks_read FROM pg_statio_user_tables WHERE relname = 'log_head'")
+	harness.MustValue(c.awaitAll())(c.t)
+	return harness.MustValue(strconv.ParseInt(text, 10, 64))(c.t)
 }
 
 // TestALongTransactionBesideIt: a report held a transaction open, so that no version of the row of the log's

@@ -96,7 +96,7 @@ func TestADemotedServerBehindAPooler(t *testing.T) {
 	harness.Must(t, err)
 	_, err = one.KV.Range(t.Context(), &pb.RangeRequest{Key: []byte("k")}) // its connection is there
 	harness.Must(t, err)
-	pooler.Pause()
+	pooler.Pause(t)
 	harness.Must(t, p.Demote())
 	pooler.Resume()
 	for end := time.Now().Add(4 * time.Second); time.Now().Before(end); {

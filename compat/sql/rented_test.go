@@ -25,18 +25,6 @@ func on(t *testing.T, p *harness.PostgresServer, url string, options harness.Opt
 	return c
 }
 
-// exec runs SQL as the superuser, also where transactions are read-only.
-func exec(t *testing.T, p *harness.PostgresServer, statements ...string) string {
-	t.Helper()
-	var out string
-	for _, sql := range statements {
-		text, err := p.Exec("postgres", sql)
-		harness.Must(t, err)
-		out = text
-	}
-	return out
-}
-
 const endSessions = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE usename = 'keelson'"
 
 // TestTheStandbyIsNamedFirst: with all hosts in its URL the server did not start while the first of them was

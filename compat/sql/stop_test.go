@@ -12,6 +12,13 @@ import (
 	"keelson/compat/harness"
 )
 
+// started counts the calls of a KV method that have reached the instance.
+func (i *instance) started(t *testing.T, method string) float64 {
+	t.Helper()
+	series := `grpc_server_started_total{grpc_method="` + method + `",grpc_service="etcdserverpb.KV",grpc_type="unary"}`
+	return harness.MustValue(i.Process.Metric(series))(t)
+}
+
 // TestAProcessEndsWhileItsDatabaseIsFrozen: SIGTERM must not wait for answers that do not come, with and
 // without calls under way, whether the database stands still or the line is silent.
 func TestAProcessEndsWhileItsDatabaseIsFrozen(t *testing.T) {
@@ -36,9 +43,12 @@ func TestAProcessEndsWhileItsDatabaseIsFrozen(t *testing.T) {
 				t.Cleanup(resume)
 				var calls sync.WaitGroup
 				if busy {
+					puts, ranges := one.started(t, "Put"), one.started(t, "Range")
 					calls.Go(func() { _, _ = one.put(t.Context(), "in", "vain") })
 					calls.Go(func() { _, _ = one.KV.Range(context.Background(), &pb.RangeRequest{Key: []byte("kept")}) })
-					time.Sleep(300 * time.Millisecond)
+					harness.Await(t, "both calls reach the server", func() bool {
+						return one.started(t, "Put") > puts && one.started(t, "Range") > ranges
+					})
 				}
 				begun := time.Now()
 				one.Process.Signal(syscall.SIGTERM)
