@@ -47,9 +47,6 @@ func kills(t *testing.T, kind harness.Kind, seed uint64, lives int) {
 	}
 	t.Logf("%d kills, %d of starts, %d of the database; %d acknowledged writes, revision %d, compacted %d, %d leases", lives,
 		r.aborts, r.crashes, r.calls, r.model.revision, r.model.compacted, len(r.leases))
-	if r.calls < lives*10 {
-		t.Fatalf("only %d writes in %d lives: not under load", r.calls, lives)
-	}
 }
 
 func lives() int {

@@ -1,6 +1,7 @@
 package kill
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -116,10 +117,16 @@ func (r *run) load(life int, l *ledger, compacting bool) error {
 		})
 	}
 	time.Sleep(time.Duration(r.random.Int64N(int64(longestLife))))
+	// The random time may be too short for any load, above all on a slow machine.
+	loaded := harness.Poll(verifyTimeout, func() error {
+		l.lock.Lock()
+		defer l.lock.Unlock()
+		return cmp.Or(harness.Permanent(errors.Join(l.errs...)), harness.Expect(l.calls >= 10, "only %d writes were acknowledged", l.calls))
+	})
 	dying.Store(true)
 	err := r.end()
 	group.Wait()
-	return err
+	return errors.Join(loaded, err)
 }
 
 // end kills the server, and in one life of two its database: at the same moment, or a little before.

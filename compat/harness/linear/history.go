@@ -70,11 +70,15 @@ func Unique(what string) string { return fmt.Sprintf("%s-%d", what, counter.Add(
 
 // recorder collects the operations of one round.
 type recorder struct {
-	lock sync.Mutex
-	all  []*operation
+	lock     sync.Mutex
+	all      []*operation
+	answered atomic.Int64
 }
 
 func (r *recorder) add(o *operation) {
+	if o.answered {
+		r.answered.Add(1)
+	}
 	r.lock.Lock()
 	defer r.lock.Unlock()
 	r.all = append(r.all, o)

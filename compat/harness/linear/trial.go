@@ -109,7 +109,14 @@ func (t *Trial) Round(harm func() error) error {
 		group.Go(func() { one.run(ctx) })
 	}
 	UpTo(t.random, calm)
-	err := harm()
+	// The random times may be too short for any load, above all on a slow machine.
+	err := harness.Poll(t.Recovery, func() error {
+		answered := t.record.answered.Load()
+		return harness.Expect(answered >= 20, "only %d calls were answered before the fault", answered)
+	})
+	if err == nil {
+		err = harm()
+	}
 	UpTo(t.random, calm)
 	cancel()
 	group.Wait()
