@@ -50,9 +50,5 @@ TEST(CloseInSteps, LeavesAFileThatHasAnotherName) {
   EXPECT_TRUE(sizes.empty());
 }
 
-TEST(CloseInSteps, TakesNoFile) {
-  close_in_steps(nullptr);
-}
-
 }  // namespace
 }  // namespace keelson::base

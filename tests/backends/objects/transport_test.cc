@@ -1,4 +1,5 @@
 // The libcurl transport against a socket on loopback that the test answers by hand.
+#include <atomic>
 #include <future>
 
 #include "backends/objects/curl_transport.h"
@@ -10,6 +11,14 @@ namespace keelson::objects {
 namespace {
 
 using namespace std::chrono_literals;
+
+struct CountingClock final : base::Clock {
+  explicit CountingClock(const base::Clock& inner) : clock(inner) {}
+  base::MonotonicTime now() const override { return ++reads, clock.now(); }
+  base::WallTime wall() const override { return clock.wall(); }
+  const base::Clock& clock;
+  mutable std::atomic<int> reads{0};
+};
 
 class Curl : public testing::Test {
  protected:
@@ -40,7 +49,8 @@ class Curl : public testing::Test {
   tests::SilentPort port_;
   int connection_ = -1;
   tests::ManualClock clock_;
-  std::unique_ptr<HttpTransport> transport_ = make_curl_transport({}, clock_);
+  CountingClock counting_{clock_};
+  std::unique_ptr<HttpTransport> transport_ = make_curl_transport({}, counting_);
   HttpRequest request_;
 };
 
@@ -100,7 +110,9 @@ TEST_F(Curl, ASlowReaderIsNotAStall) {
   receive();
   respond("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\na");
   first_chunk.get_future().wait();
-  EXPECT_EQ(get.wait_for(50ms), std::future_status::timeout);
+  // The clock is read once when the sink returns, and then by each check for a stall.
+  const int checked = counting_.reads + 2;
+  while (counting_.reads < checked) ASSERT_EQ(get.wait_for(1ms), std::future_status::timeout);
   respond("b");
   EXPECT_OK(get.get());
 }

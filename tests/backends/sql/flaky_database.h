@@ -22,6 +22,7 @@ struct Faults {
   // No answer comes until the connection is severed, or interrupted: then `frozen` ends, as if new
   // ones led to another server.
   std::atomic<bool> frozen{false};
+  std::atomic<bool> freeze_at_append{false};  // the next append sets `frozen`
   std::atomic<bool> leave{false};  // becomes unreachable at the first connection that is cut
   std::atomic<int> refused{0};     // so many appends are, as by a role without rights
   // The database takes no writes. Connections that were made meanwhile take none afterwards either,
@@ -93,6 +94,7 @@ class FlakyDatabase::Flaky final : public sql::Session {
     }
   }
   sql::SqlError append(const Append& batch, sql::Position& out) override {
+    if (database_.faults_.freeze_at_append.exchange(false)) database_.faults_.frozen = true;
     wait_frozen();
     if (lost() || database_.strikes(database_.faults_.before)) return cut();
     if (reads_only()) return no_writes();

@@ -238,14 +238,11 @@ TEST(SqlLog, ProposalsThatGrewOldBehindAnAppendAreRefused) {
   options.patience = std::chrono::seconds(1);
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1), options);
   ASSERT_OK(process.log->start(process.recorder));
-  auto pass = [&](base::Duration time) {
-    process.recorder.wait_for(time, [](Recorder&) { return false; });
-  };
-  faults.frozen = true;
+  faults.freeze_at_append = true;
   process.propose(1, "first");
-  pass(std::chrono::milliseconds(300));
+  ASSERT_TRUE(eventually([&] { return faults.frozen.load(); }));
   process.propose(2, "old");
-  pass(std::chrono::milliseconds(1200));
+  std::this_thread::sleep_for(options.patience + std::chrono::milliseconds(200));
   faults.frozen = false;
   ASSERT_TRUE(process.recorder.wait(
       [](Recorder& r) { return r.outcomes_.contains(1) && r.outcomes_.contains(2); }));

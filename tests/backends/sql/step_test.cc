@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <random>
-#include <thread>
 #include <utility>
 
 #include "backends/sql/housekeeper.h"
@@ -378,7 +377,16 @@ TEST_F(Steps, OneThatFailsIsNotTriedAgainAtOnce) {
   housekeeper.serve(giving);
   housekeeper.start(machine_.threads);
   ASSERT_TRUE(eventually([&] { return giving.asked > 0; }));
-  std::this_thread::sleep_for(std::chrono::milliseconds(700));
+  // A heartbeat restores the instance's row. The second one proves that a whole round has run.
+  for (int i = 0; i < 2; ++i) {
+    ASSERT_TRUE(session_->execute("DELETE FROM instances").ok());
+    clock.advance(std::chrono::seconds(1));
+    ASSERT_TRUE(eventually([&] {
+      bool found = false;
+      const auto on_row = [&](const sql::Row&) { found = true; };
+      return session_->execute("SELECT 1 FROM instances", {}, on_row).ok() && found;
+    }));
+  }
   EXPECT_EQ(giving.asked, 1);
   ASSERT_TRUE(session_->execute("ALTER TABLE kv_away RENAME TO kv").ok());
   clock.advance(std::chrono::seconds(5));

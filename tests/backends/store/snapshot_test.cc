@@ -22,6 +22,7 @@ class Receiver final : public model::SnapshotReceiver {
   Room wait(base::Duration limit) override {
     std::unique_lock lock(mutex_);
     full_ = taken_ >= allowed_;
+    ++polls_;
     changed_.notify_all();
     changed_.wait_for(lock, limit, [&] { return taken_ < allowed_; });
     return taken_ < allowed_ ? Room::kFree : Room::kFull;
@@ -53,6 +54,14 @@ class Receiver final : public model::SnapshotReceiver {
     EXPECT_TRUE(
         changed_.wait_for(lock, std::chrono::seconds(10), [&] { return full_ || ended(); }));
   }
+  // Until the snapshot has checked afresh whether it must end. It checks between two calls of
+  // wait(), and the check that is under way may have seen an older state.
+  void await_check() {
+    std::unique_lock lock(mutex_);
+    const uint64_t until = polls_ + 2;
+    EXPECT_TRUE(changed_.wait_for(lock, std::chrono::seconds(10),
+                                  [&] { return polls_ >= until || ended(); }));
+  }
   bool ended() const { return end_.ready(); }
   Error error() { return end_.get(); }
 
@@ -61,7 +70,7 @@ class Receiver final : public model::SnapshotReceiver {
  private:
   mutable std::mutex mutex_;
   std::condition_variable changed_;
-  uint64_t allowed_ = 0, taken_ = 0;
+  uint64_t allowed_ = 0, taken_ = 0, polls_ = 0;
   bool full_ = false;  // the snapshot has seen that it may not go on
   Awaited<Error> end_;
 };
@@ -123,9 +132,9 @@ TEST_F(SnapshotTest, TheStateIsTheSameAtASecondLook) {
   run(model::AlarmRequest{model::AlarmAction::kActivate, MemberId(1), model::AlarmType::kNoSpace});
   run(model::MemberAttrSetRequest{MemberId(1), "another", {"http://a:1"}});
   run(model::ClusterVersionSetRequest{"3.7.0"});
-  run(model::CompactionRequest{harness.store().published_revision(), false});
+  // A physical compaction is answered only after removal has run.
+  run(model::CompactionRequest{harness.store().published_revision(), true});
   run(model::DeleteRangeRequest{"k", "l", false});
-  std::this_thread::sleep_for(milliseconds(50));  // removal would have its time
   changed.set_value();
   EXPECT_EQ(receiver_->error(), Error::kNone);
   EXPECT_GT(first.bytes.size(), 100'000u);
@@ -139,7 +148,7 @@ TEST_F(SnapshotTest, AReceiverThatDoesNotReadIsGivenUp) {
   receiver_->allow(2 << 20);
   receiver_->settle();
   harness.clock.advance(minutes(5));
-  std::this_thread::sleep_for(milliseconds(300));
+  receiver_->await_check();
   EXPECT_FALSE(receiver_->ended());
   harness.clock.advance(milliseconds(1));
   EXPECT_EQ(receiver_->error(), Error::kSnapshotNotRead);
@@ -168,7 +177,7 @@ TEST_F(SnapshotTest, ItEndsBeforeMemoryIsFull) {
   receiver_->allow(1);
   receiver_->settle();
   const Revision last = harness.fill(200, std::string(100'000, 'v'));
-  std::this_thread::sleep_for(milliseconds(300));
+  receiver_->await_check();
   EXPECT_FALSE(receiver_->ended()) << "there is nothing to remove yet";
   EXPECT_EQ(harness.propose(command_of(model::CompactionRequest{last, false})).get().error,
             Error::kNone);

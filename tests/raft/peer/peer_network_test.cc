@@ -81,10 +81,11 @@ TEST(PeerNetwork, TriesAllUrlsOfAMember) {
 TEST(PeerNetwork, FollowsAMemberToAnotherUrl) {
   const ClosedPort closed;
   TestMember a(1), b(2);
-  b.know(a);
   a.network().set_member(b.id(), {closed.url()});
-  std::this_thread::sleep_for(std::chrono::milliseconds(300));
+  a.network().send({message(Type::kHeartbeat, a, b, 1)});
+  ASSERT_TRUE(a.node.wait([&] { return !a.node.unreachable.empty(); }));
   EXPECT_FALSE(a.network().active_since(b.id()));
+  b.know(a);
   a.know(b);
   EXPECT_TRUE(a.hears(b));
 }
@@ -97,9 +98,15 @@ TEST(PeerNetwork, ARemovedMemberIsToldSo) {
   ASSERT_TRUE(a.hears(b) && b.hears(a));
   a.network().remove_member(b.id());
   EXPECT_TRUE(b.node.wait([&] { return b.node.removals > 0; }));
-  b.network().send({message(Type::kHeartbeat, b, a, 1)});
   a.know(b);
-  std::this_thread::sleep_for(std::chrono::milliseconds(200));
+  // The two streams report one failure each as they close. Any more are rejected messages.
+  size_t failures = 0;
+  for (int i = 0; i < 2000 && failures <= 2; ++i) {
+    b.network().send({message(Type::kHeartbeat, b, a, 1)});
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    b.node.wait([&] { return failures = b.node.unreachable.size(), true; });
+  }
+  EXPECT_GT(failures, 2u);
   EXPECT_FALSE(a.network().active_since(b.id()));
   EXPECT_TRUE(a.node.wait([&] { return a.node.messages.empty(); }));
 }

@@ -2,7 +2,6 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <thread>
 
 #include "tests/shim/transport/certificates.h"
 #include "tests/shim/transport/test_server.h"
@@ -79,7 +78,6 @@ TEST_F(Connections, IdleOnesMakeRoom) {
   options.max_connections = 3;
   auto server = plain_server(options);
   RawClient silent(server->port());
-  std::this_thread::sleep_for(milliseconds(20));
   H2Client busy(server->port()), idle(server->port());
   busy.request(1, "/test.Test/Stream");
   busy.message(1, "x", false);

@@ -66,7 +66,7 @@ TEST(Listen, NothingIsServedBeforeStart) {
   ASSERT_EQ(server.listen(), "");
   H2Client client(server.port());
   client.unary(1, "/test.Test/Echo", "early");
-  std::this_thread::sleep_for(milliseconds(20));
+  EXPECT_EQ(server_side(client.raw().fd()), -1) << "accepted before start()";
   server.start();
   EXPECT_EQ(client.answer(1).body, grpc_message("early"));
 }

@@ -3,7 +3,6 @@
 
 #include <chrono>
 #include <memory>
-#include <thread>
 #include <vector>
 
 #include "tests/shim/transport/test_server.h"
@@ -77,7 +76,7 @@ TEST(Http1, UnfinishedBodiesAreBoundedTogether) {
   std::vector<std::unique_ptr<RawClient>> clients;
   for (int i = 0; i < 6; ++i) {
     // Five fit. When the sixth comes they have been read.
-    if (i == 5) std::this_thread::sleep_for(std::chrono::milliseconds(500));
+    if (i == 5) server->run_io_loops();
     clients.push_back(std::make_unique<RawClient>(server->port()));
     clients.back()->write(part);
   }

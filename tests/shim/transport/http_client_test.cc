@@ -38,6 +38,12 @@ class Parrot {
     thread_.join();
   }
   uint16_t port() const { return at_.port(); }
+  // Waits for `count` connections to be closed; with kWaits the client closes them first.
+  bool await_closed(int count) const {
+    for (int i = 0; i < 10'000 && closed_ < count; ++i)
+      std::this_thread::sleep_for(milliseconds(1));
+    return closed_ >= count;
+  }
 
  private:
   void run(Then then) {
@@ -56,16 +62,19 @@ class Parrot {
         shutdown(client, SHUT_WR);
         while (recv(client, buffer, sizeof buffer, 0) > 0) continue;
       }
-      if (then == Then::kStays)
+      if (then == Then::kStays) {
         held.push_back(client);
-      else
+      } else {
         close(client);
+        ++closed_;
+      }
     }
     for (int fd : held) close(fd);
   }
 
   const std::string says_;
   const tests::SilentPort at_;
+  std::atomic<int> closed_{0};
   std::thread thread_;
 };
 
@@ -185,19 +194,18 @@ TEST_F(HttpClientTest, ASlowReceiverHoldsTheSenderBack) {
   const auto end = open(*client_, std::move(ask));
   const std::string piece(64 << 10, 's');
   size_t sent = 0;
-  const auto fill = [&] {
+  int writable = 0;
+  // Until the I/O loops run without taking anything from the queue.
+  do {
     while (end->sender->queued_bytes() < kMiB) {
       end->sender->send(base::Payload(piece));
       sent += piece.size();
     }
-  };
-  for (int i = 0; i < 30; ++i) {
-    fill();
-    std::this_thread::sleep_for(milliseconds(10));
-  }
+    server_->run_io_loops(10);
+    end->wait([&] { return writable = end->writable, true; });
+  } while (end->sender->queued_bytes() < kMiB && sent < 20 * kMiB);
   EXPECT_LT(sent, 20 * kMiB) << "more than sockets hold";
   EXPECT_LE(end->sender->queued_bytes(), 2 * kMiB);
-  const int writable = end->writable;
   server_->streams().end()->pause(false);
   EXPECT_TRUE(end->wait([&] { return end->writable > writable; }));
   end->sender->finish();
@@ -214,7 +222,8 @@ TEST_F(HttpClientTest, APausedClientHoldsTheServerBack) {
   client_->open(std::move(ask), [&](std::shared_ptr<base::HttpSender> sender) {
     return end->receiver(std::move(sender));
   });
-  std::this_thread::sleep_for(milliseconds(300));
+  ASSERT_TRUE(end->wait([&] { return end->has_head; }));
+  server_->run_io_loops();
   EXPECT_LT(end->bytes(), kMiB);
   EXPECT_GE(server_->streams().end()->sender->queued_bytes(), 64u << 10);
   end->pause(false);
@@ -364,7 +373,7 @@ TEST_F(HttpClientTest, KeptConnectionsThatCloseAreForgotten) {
   Parrot parrot("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
   for (int i = 0; i < 5; ++i) {
     EXPECT_EQ(get(parrot.port()).response.body, "ok");
-    std::this_thread::sleep_for(milliseconds(50));
+    ASSERT_TRUE(parrot.await_closed(i + 1));
   }
 }
 

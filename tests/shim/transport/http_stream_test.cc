@@ -5,7 +5,6 @@
 #include <chrono>
 #include <memory>
 #include <string>
-#include <thread>
 
 #include "tests/shim/transport/test_server.h"
 
@@ -90,7 +89,7 @@ TEST(HttpStream, ASlowReaderHoldsTheWriterBack) {
   client.write(head_of("GET", "/stream/flood?1600") + "Connection: close\r\n\r\n");
   client.read_until("\r\n\r\n");
   const auto end = server->streams().end();
-  std::this_thread::sleep_for(milliseconds(300));
+  server->run_io_loops();
   EXPECT_GE(end->sender->queued_bytes(), 64u << 10) << "it waits for the client";
   bool closed = false;
   EXPECT_GE(client.read_all(closed).size(), 100 * kMebibyte);
@@ -249,7 +248,7 @@ TEST(HttpStream, Http2WindowsHoldBothSidesBack) {
   // The client's window for us is HTTP/2's first one.
   client.send(NGHTTP2_HEADERS, 5, 1, H2Client::encode(h2_head("/stream/flood?64")));
   const auto flood = server->streams().end(0);
-  std::this_thread::sleep_for(milliseconds(100));
+  server->run_io_loops();
   EXPECT_GE(flood->sender->queued_bytes(), 64u << 10);
   EXPECT_EQ(client.answer(1).body.size(), 4 * kMebibyte);
   EXPECT_LE(server->streams().most_queued, 2 * kMebibyte);
@@ -260,7 +259,7 @@ TEST(HttpStream, Http2WindowsHoldBothSidesBack) {
   for (int i = 0; i < 4; ++i)
     client.send(NGHTTP2_DATA, 0, 3, i == 3 ? part.substr(1) : part);  // 65535 bytes
   const auto sink = server->streams().end(1);
-  std::this_thread::sleep_for(milliseconds(100));
+  server->run_io_loops();
   EXPECT_LE(sink->bytes(), part.size());
   sink->pause(false);
   Frame more;

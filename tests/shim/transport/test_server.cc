@@ -46,6 +46,14 @@ std::string TestServer::listen(const Listen& listen, const TlsOptions& options) 
   return server_->listen(listen, options);
 }
 
+void TestServer::run_io_loops(int count) {
+  for (int i = 0; i < count; ++i) {
+    RawClient client(port());
+    client.write("GET /marker HTTP/1.1\r\nHost: x\r\n\r\n");
+    ASSERT_TRUE(client.read_until("/marker? ").ends_with("/marker? "));
+  }
+}
+
 std::unique_ptr<TestServer> plain_server(ServerOptions options) {
   auto server = std::make_unique<TestServer>(options);
   EXPECT_EQ(server->listen(), "");

@@ -54,6 +54,9 @@ class TestServer {
   std::string listen(bool tls = false, const TlsOptions& options = {}, uint16_t port = 0);
   std::string listen(const Listen& listen, const TlsOptions& options = {});
   void start() { server_->start(); }
+  // Makes `count` requests, each on a new connection to the first port. Connections go to the I/O
+  // loops in turn, so every loop also handles whatever else was ready on it, many times over.
+  void run_io_loops(int count = 100);
   uint16_t port(size_t i = 0) const { return server_->ports()[i]; }
   Server& server() { return *server_; }
   base::Registry& metrics() { return metrics_; }

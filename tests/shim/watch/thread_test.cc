@@ -74,16 +74,24 @@ TEST_F(HubTest, WithItsThread) {
 }
 
 TEST_F(HubTest, StopsWhileIdleAndTwice) {
-  os::SystemThreads threads;
+  struct CountingThreads final : base::Threads {
+    std::unique_ptr<base::Thread> start(std::string name, std::function<void()> body) override {
+      ++running;
+      return system.start(std::move(name), [this, body = std::move(body)] { body(), --running; });
+    }
+    os::SystemThreads system;
+    std::atomic<int> running{0};
+  } threads;
   hub->start(threads);
   const auto sink = std::make_shared<CountingSink>();
   const StreamId id = hub->open_stream(sink, {});
   hub->create(id, {.key = "a"});
   ASSERT_TRUE(sink->wait(0, 1, 0));
   hub->stop();
+  EXPECT_EQ(threads.running, 0);
   hub->stop();
   hub->create(id, {.key = "b"});
-  EXPECT_FALSE(sink->wait(0, 2, 0, std::chrono::milliseconds(50))) << "the thread still runs";
+  EXPECT_FALSE(sink->wait(0, 2, 0, std::chrono::milliseconds(0)));
   hub->step();
   EXPECT_TRUE(sink->wait(0, 2, 0)) << "the request stayed queued";
 }
