@@ -353,6 +353,30 @@ func revisionOf(t *testing.T, s *harness.Server) int64 {
 	return answer.Header.Revision
 }
 
+// etcd answers HashKV for the revision of a recent compaction with the hash that it stored then. A live migration took
+// an empty destination for a copy because of it, and refused a copy of a source that was compacted at its last revision.
+func TestLiveIgnoresHashesOfCompactions(t *testing.T) {
+	from := harness.Start(t, harness.Options{Kind: harness.Etcd})
+	kv := pb.NewKVClient(harness.MustDial(t, from))
+	harness.MustValue(kv.Compact(t.Context(), &pb.CompactionRequest{Revision: 1, Physical: true}))(t)
+	for range 3 {
+		harness.MustValue(kv.Put(t.Context(), &pb.PutRequest{Key: []byte("/key")}))(t)
+	}
+	harness.MustValue(kv.Compact(t.Context(), &pb.CompactionRequest{Revision: revisionOf(t, from), Physical: true}))(t)
+
+	empty := harness.Start(t, harness.Options{Kind: harness.Native})
+	if output, _ := startLive(t, from, empty).ended(); !strings.Contains(output, "is at revision 1, which the source does not have") {
+		t.Errorf("an empty destination: %s", output)
+	}
+	to := seeded(t, from, harness.Native)
+	harness.Must(t, to.Start())
+	l := startLive(t, from, to)
+	l.await("; following.")
+	if output, equal := l.cutOver(); !equal {
+		t.Errorf("a copy: %s", output)
+	}
+}
+
 // A destination that is no past of the source, or does not stay one, is told from one that is.
 func TestLiveRefusals(t *testing.T) {
 	seed := harness.Seed(t)

@@ -168,11 +168,19 @@ absl::Status EtcdClient::read_page(Revision at, Page& page, const KeyFn& visit) 
   return absl::OkStatus();
 }
 
+// For the revision of a recent compaction, etcd returns the hash that it stored at that compaction
+// (mvcc.hashStorage). That hash covers history that is gone, and outlives later compactions. So a
+// Range checks that `at` exists, and the current revision is requested as 0, which is never stored.
 absl::Status EtcdClient::hash(Revision at, Hash& out) {
+  Revision now = 0;
+  KEELSON_RETURN_IF_ERROR(probe(at, now));
   pb::HashKVRequest request;
-  request.set_revision(at);
   pb::HashKVResponse response;
-  KEELSON_RETURN_IF_ERROR(call(request, response));
+  if (now == at) KEELSON_RETURN_IF_ERROR(call(request, response));
+  if (response.header().revision() != at) {
+    request.set_revision(at);
+    KEELSON_RETURN_IF_ERROR(call(request, response));
+  }
   out = {response.hash(), std::max<Revision>(0, response.compact_revision())};
   return absl::OkStatus();
 }

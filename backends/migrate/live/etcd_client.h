@@ -43,7 +43,8 @@ class EtcdClient {
   // Behind every request that reached this server before, whoever sent it: by a lease that is
   // granted and revoked, which takes its place in the server's log and makes no revision.
   absl::Status barrier();
-  // HashKV over all that is left of the revisions up to `at`.
+  // HashKV over all that is left of the revisions up to `at`. OutOfRange if `at` is compacted or
+  // in the future.
   absl::Status hash(Revision at, Hash& out);
   // A server without the Auth service counts as one with auth disabled.
   absl::Status auth_status(AuthStatus& out);
