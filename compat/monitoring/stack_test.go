@@ -20,8 +20,6 @@ import (
 	"keelson/compat/harness"
 )
 
-const timeout = harness.Timeout
-
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	port, err := harness.FreePort()

@@ -27,7 +27,6 @@ const (
 	compactEvery = 8 << 20 // bytes of events
 	allowedMiB   = 64
 	// A watch that a pause of its reader leaves behind must catch up within this time.
-	catchUp = time.Minute
 )
 
 type bench struct {
