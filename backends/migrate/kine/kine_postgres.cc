@@ -1,8 +1,8 @@
 // kine's table in PostgreSQL, through libpqxx. Nothing is kept in the session, so this also works
 // behind a transaction pooler. Like kine, it uses the role's current schema.
 #include <array>
-#include <optional>
-#include <pqxx/binarystring>
+#include <memory>
+#include <new>
 #include <pqxx/nontransaction>
 #include <pqxx/result>
 #include <pqxx/transaction>
@@ -30,15 +30,19 @@ class PqxxRow final : public sql::Row {
   explicit PqxxRow(const pqxx::row& row) : row_(row) {}
   int64_t integer(int column) const override { return row_[column].as<int64_t>(); }
   std::string_view bytes(int column) const override {
-    decoded_.emplace(row_[column]);
-    return {decoded_->get(), decoded_->size()};
+    // Unlike libpqxx 7, libpq also decodes what a role with bytea_output = escape receives.
+    size_t size = 0;
+    const auto* text = reinterpret_cast<const unsigned char*>(row_[column].c_str());
+    decoded_.reset(PQunescapeBytea(text, &size));
+    if (decoded_ == nullptr) throw std::bad_alloc();
+    return {reinterpret_cast<const char*>(decoded_.get()), size};
   }
   std::string_view text(int column) const override { return row_[column].c_str(); }
   bool null(int column) const override { return row_[column].is_null(); }
 
  private:
   const pqxx::row& row_;
-  mutable std::optional<pqxx::binarystring> decoded_;
+  mutable std::unique_ptr<unsigned char, void (*)(void*)> decoded_{nullptr, PQfreemem};
 };
 
 class PostgresKineTable final : public KineTable {
@@ -87,15 +91,16 @@ class PostgresKineTable final : public KineTable {
   absl::Status begin_write() override {
     KEELSON_CHECK(transaction_ == nullptr, "one transaction at a time");
     return connection_.run([&] {
-      transaction_ = std::make_unique<pqxx::work>(connection_);
+      transaction_ = std::make_unique<pqxx::work>(connection_.native());
       // pqxx::work takes the role's default, under which rows committed while we wait for the
       // locks could be invisible.
       transaction_->exec("SET TRANSACTION ISOLATION LEVEL READ COMMITTED");
       transaction_->exec(postgres::transaction_settings(kNoIdleTimeout));
       // Serializes concurrent migrations while there is no table to lock.
-      const pqxx::row schema = transaction_->exec1("SELECT coalesce(current_schema(), 'public')");
-      const uint64_t lock = base::fnv1a64("keelson " + schema[0].as<std::string>());
-      transaction_->exec_params("SELECT pg_advisory_xact_lock($1)", static_cast<int64_t>(lock));
+      const pqxx::result schema = transaction_->exec("SELECT coalesce(current_schema(), 'public')");
+      const uint64_t lock = base::fnv1a64("keelson " + schema.at(0).at(0).as<std::string>());
+      exec_with(*transaction_, "SELECT pg_advisory_xact_lock($1)",
+                std::array{static_cast<int64_t>(lock)});
       transaction_->exec(
           "CREATE TABLE IF NOT EXISTS kine (id BIGSERIAL PRIMARY KEY, name text COLLATE \"C\", "
           "created INTEGER, deleted INTEGER, create_revision BIGINT, prev_revision BIGINT, "
@@ -113,13 +118,14 @@ class PostgresKineTable final : public KineTable {
       for (size_t i = 0; i < columns.size(); ++i) arrays[i].add(columns[i]);
     }
     return connection_.run([&] {
-      std::vector<pqxx::binarystring> params;
+      std::vector<std::string> params;
       for (postgres::ArrayParam& array : arrays) params.emplace_back(array.finish());
-      transaction_->exec_params(
+      exec_with(
+          *transaction_,
           "INSERT INTO kine (id, name, created, deleted, create_revision, prev_revision, lease, "
           "value) SELECT * FROM unnest($1::bigint[], $2::text[], $3::bigint[], $4::bigint[], "
           "$5::bigint[], $6::bigint[], $7::bigint[], $8::bytea[])",
-          pqxx::prepare::make_dynamic_params(params));
+          params);
     });
   }
 
@@ -136,8 +142,8 @@ class PostgresKineTable final : public KineTable {
   using Transaction = std::unique_ptr<pqxx::transaction_base>;
 
   Transaction new_snapshot() {
-    Transaction snapshot =
-        std::make_unique<pqxx::transaction<pqxx::repeatable_read, pqxx::read_only>>(connection_);
+    Transaction snapshot = std::make_unique<pqxx::work>(connection_.native());
+    snapshot->exec("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ READ ONLY");
     snapshot->exec(postgres::load_settings(kNoIdleTimeout));
     return snapshot;
   }
@@ -148,12 +154,11 @@ class PostgresKineTable final : public KineTable {
       // A single read needs a transaction only to override the role's timeouts.
       Transaction single;
       if (transaction_ == nullptr) {
-        single = suitable_settings_ ? std::make_unique<pqxx::nontransaction>(connection_)
+        single = suitable_settings_ ? std::make_unique<pqxx::nontransaction>(connection_.native())
                                     : new_snapshot();
       }
       pqxx::transaction_base& scope = single != nullptr ? *single : *transaction_;
-      const pqxx::result result = scope.exec_params(
-          statement, pqxx::prepare::make_dynamic_params(params.begin(), params.end()));
+      const pqxx::result result = exec_with(scope, statement, params);
       for (const pqxx::row& row : result) visit(PqxxRow(row));
     });
   }
