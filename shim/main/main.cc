@@ -207,9 +207,10 @@ int start(int argc, char** argv) {
 int main(int argc, char** argv) {
   // Protobuf would write a plain-text line into the log for every malformed request.
   google::protobuf::SetLogHandler(nullptr);
-  if (const auto code = keelson::cli::run_subcommand({argv + 1, argv + argc})) return *code;
+  if (const auto code = keelson::cli::run_subcommand({argv + 1, argv + argc}))
+    keelson::os::exit_process(*code);
   int result = keelson::main::start(argc, argv);
   std::fflush(stdout);
   if (result < 0) keelson::os::Signals::die_by(-result);
-  return result;
+  keelson::os::exit_process(result);
 }

@@ -10,9 +10,14 @@
 
 #include <cerrno>
 #include <charconv>
+#include <cstdio>
 #include <fstream>
 #include <sstream>
 #include <vector>
+
+#ifdef KEELSON_ASAN
+#include <sanitizer/lsan_interface.h>
+#endif
 
 namespace keelson::os {
 
@@ -84,6 +89,14 @@ void fill_standard_streams() {
     // open() gives the lowest free number, which is this one.
     if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", O_RDWR) != fd) _exit(1);
   }
+}
+
+void exit_process(int code) {
+  std::fflush(nullptr);
+#ifdef KEELSON_ASAN
+  __lsan_do_leak_check();  // otherwise an exit handler
+#endif
+  _exit(code);
 }
 
 absl::Status disable_core_dumps() {

@@ -39,6 +39,10 @@ void fill_standard_streams();
 // CAP_SYS_PTRACE. Thread-safe and idempotent. Fails only if a sandbox forbids prctl().
 absl::Status disable_core_dumps();
 
+// Flushes the standard streams and ends the process, without destructors of static objects or exit
+// handlers. gRPC's threads cannot be joined, and would crash in the OpenSSL that those have freed.
+[[noreturn]] void exit_process(int code);
+
 // The arguments that this process was started with, its own name first.
 std::vector<std::string> command_line();
 
