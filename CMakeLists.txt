@@ -8,6 +8,7 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
 
 option(KEELSON_TESTS "Build the C++ tests" ON)
+option(KEELSON_WERROR "Treat the compiler's warnings as errors" OFF)
 option(KEELSON_UNITY "Compile each folder as one translation unit" ON)
 option(KEELSON_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(KEELSON_COVERAGE "Count the lines that run (needs clang)" OFF)

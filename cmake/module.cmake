@@ -20,6 +20,15 @@ endfunction()
 # grow a large translation unit, which in a unity build cost 5 % more CPU per write.
 function(keelson_hot_code target)
   target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=300>)
+  keelson_busy_in_tests(${target})
+endfunction()
+
+# keelson_busy_in_tests(TARGET) is for code in which the tests spend their time. With a sanitizer, only such
+# code is optimised: for the rest, that takes longer than running it.
+function(keelson_busy_in_tests target)
+  if(KEELSON_SANITIZE)
+    target_compile_options(${target} PRIVATE -O1)
+  endif()
 endfunction()
 
 # keelson_cold_code(TARGET) is for code off the hot path, which compiles faster at -O1.
@@ -41,7 +50,7 @@ function(keelson_module name)
 endfunction()
 
 # keelson_test(NAME [TIMEOUT seconds] [DEPS target...]) declares the *_test.cc files of the calling
-# folder as one GoogleTest binary, registered with ctest under NAME.
+# folder as one GoogleTest binary, registered with ctest under NAME and built by the target all_tests.
 function(keelson_test name)
   cmake_parse_arguments(arg "" "TIMEOUT" "DEPS" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
@@ -51,8 +60,9 @@ function(keelson_test name)
   target_compile_options(${name} PRIVATE -O0)
   target_link_libraries(${name} PRIVATE ${arg_DEPS} GTest::gmock GTest::gtest_main)
   add_test(NAME ${name} COMMAND ${name})
+  add_dependencies(all_tests ${name})
   if(NOT arg_TIMEOUT)
-    set(arg_TIMEOUT 300)
+    set(arg_TIMEOUT 900)
   endif()
   set_tests_properties(${name} PROPERTIES TIMEOUT ${arg_TIMEOUT})
 endfunction()

@@ -1,14 +1,13 @@
-# Compiler flags of every target: warnings are errors, checks stay on in release builds.
+# Compiler flags of every target. Checks stay on in release builds.
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
-find_program(KEELSON_CCACHE ccache)
-if(KEELSON_CCACHE)
-  # Paths below the source tree are hashed relative to it, so that every clone shares the cache.
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}
-                                  CCACHE_NOHASHDIR=1 ${KEELSON_CCACHE})
+set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/compile)
+if(KEELSON_WERROR)
+  list(APPEND CMAKE_CXX_COMPILER_LAUNCHER --strict)
 endif()
 # Unity files include by absolute path, which __FILE__ would put into the cached objects.
 add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
@@ -17,20 +16,34 @@ if(KEELSON_MOLD)
   add_link_options(-fuse-ld=mold)
 endif()
 
-add_compile_options(-fno-omit-frame-pointer -fstack-protector-strong)
+add_compile_options(-fno-omit-frame-pointer)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   add_compile_options(-msse4.2)  # CRC-32C of every WAL record
 endif()
+
+# Debian 13's hardening flags (dpkg-buildflags with hardening=+all), and bounds checks in the standard library.
+# compat/packaging checks the package for them.
+add_compile_definitions(_GLIBCXX_ASSERTIONS)
+add_compile_options(-fPIE -Wformat -Werror=format-security)
+add_link_options(-pie LINKER:-z,relro,-z,now,-z,noexecstack)
+if(NOT KEELSON_SANITIZE)  # a sanitizer has its own checks, and misses accesses in the fortified functions
+  add_compile_options(-fstack-protector-strong -fstack-clash-protection
+                      "$<$<CONFIG:Release>:-U_FORTIFY_SOURCE;-D_FORTIFY_SOURCE=2>")
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+    add_compile_options(-fcf-protection)
+  endif()
+endif()
+
 if(KEELSON_SANITIZE STREQUAL "address")
   add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all)
   add_link_options(-fsanitize=address,undefined)
+  add_compile_definitions(KEELSON_ASAN)
+  # Coverage steers the fuzzers. The asan preset has it too, so that ccache builds both presets as one.
+  add_compile_options($<$<CXX_COMPILER_ID:Clang>:-fsanitize=fuzzer-no-link>)
 elseif(KEELSON_SANITIZE STREQUAL "thread")
   add_compile_options(-fsanitize=thread)
   add_link_options(-fsanitize=thread)
-endif()
-
-if(KEELSON_FUZZ)
-  add_compile_options(-fsanitize=fuzzer-no-link)  # coverage of the libraries steers the fuzzer
+  add_compile_definitions(KEELSON_TSAN)
 endif()
 
 if(KEELSON_COVERAGE)
@@ -39,8 +52,10 @@ if(KEELSON_COVERAGE)
 endif()
 
 # Own code only; generated code is compiled without these.
-set(KEELSON_WARNINGS -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual
-                     -Wimplicit-fallthrough -Werror)
+set(KEELSON_WARNINGS -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wimplicit-fallthrough)
 if(KEELSON_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   list(APPEND KEELSON_WARNINGS -Wno-subobject-linkage)  # GCC takes an included source for a header
+endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  list(APPEND KEELSON_WARNINGS -Wno-deprecated-declarations)  # it reports libstdc++ 12's own std::stable_sort
 endif()

@@ -1,6 +1,7 @@
 # The tests mirror the tree. Every folder with a CMakeLists.txt of its own is taken in.
 if(KEELSON_TESTS)
   find_package(GTest REQUIRED)
+  add_custom_target(all_tests)
 endif()
 file(GLOB_RECURSE lists CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)
 foreach(list ${lists})
@@ -11,5 +12,6 @@ foreach(list ${lists})
     endif()
   elseif(KEELSON_TESTS)
     add_subdirectory(${folder})
+    set_property(DIRECTORY ${folder} PROPERTY LABELS tests/${folder})  # for `./dev test PATH`
   endif()
 endforeach()

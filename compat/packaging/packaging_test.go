@@ -31,6 +31,7 @@ func build(t *testing.T, release int) string {
 func TestPackage(t *testing.T) {
 	first, second := build(t, 1), build(t, 2)
 	t.Run("prefix", func(t *testing.T) { comparePrefix(t, first) })
+	t.Run("hardening", func(t *testing.T) { checkHardening(t, first) })
 	if harness.Proving() {
 		t.Run("image", func(t *testing.T) { testImage(t, first) })
 	}

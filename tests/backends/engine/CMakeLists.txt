@@ -1,5 +1,6 @@
 add_library(engine_test_support STATIC reference.cc reference_txn.cc engine_support.cc)
 keelson_own_code(engine_test_support)
+keelson_busy_in_tests(engine_test_support)
 target_link_libraries(engine_test_support PUBLIC backends_engine api_proto_all absl::btree)
 keelson_test(engine_test DEPS engine_test_support backends_engine api_proto_all shim_os Threads::Threads)
 

@@ -77,7 +77,7 @@ class GeneratedRows final : public backends::CheckpointReader {
   const std::string content_;
 };
 
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#if !defined(KEELSON_ASAN) && !defined(KEELSON_TSAN)
 int64_t allocated() {
   os::process_heap().flush_thread_cache();
   return static_cast<int64_t>(os::heap_figures().used_bytes);

@@ -3,6 +3,7 @@
 The engine is a pure function of its commands: it may allocate, compare and lock its own mutex, but
 not read a clock, a file, a socket or randomness, nor start a thread. Usage: nm library list.
 """
+import fnmatch
 import re
 import subprocess
 import sys
@@ -23,19 +24,12 @@ def undefined(nm, library):
     return wanted - own
 
 
-def matches(symbol, pattern):
-    parts = pattern.split("*")
-    if len(parts) == 1:
-        return symbol == pattern
-    return symbol.startswith(parts[0]) and symbol.endswith(parts[-1])
-
-
 def main():
     nm, library, path = sys.argv[1:]
     symbols = undefined(nm, library)
     with open(path, encoding="utf-8") as listed:
         patterns = [line.strip() for line in listed if line.strip() and line[0] != "#"]
-    bad = sorted(s for s in symbols if not any(matches(s, p) for p in patterns))
+    bad = sorted(s for s in symbols if not any(fnmatch.fnmatchcase(s, p) for p in patterns))
     never = sorted(s for s in symbols if NEVER.search(s))
     for symbol in bad:
         print(f"undefined symbol not in the list of allowed ones: {symbol}")

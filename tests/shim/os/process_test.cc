@@ -82,7 +82,7 @@ TEST(Process, CommandLineStartsWithTheProgram) {
 }
 
 // A sanitizer's allocator gives no figures.
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#if !defined(KEELSON_ASAN) && !defined(KEELSON_TSAN)
 TEST(Process, TheHeapsFiguresMove) {
   HeapFigures before = heap_figures();
   EXPECT_GT(before.used_bytes, 0u);

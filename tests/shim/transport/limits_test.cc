@@ -280,7 +280,7 @@ TEST(Limits, IdleConnectionsAreCheap) {
   add(20);
   const size_t before = resident_kib();
   add(200);
-#if defined(__SANITIZE_THREAD__)
+#if defined(KEELSON_TSAN)
   const size_t shadows = 4;  // TSan keeps notes on all memory
 #else
   const size_t shadows = 1;

@@ -68,7 +68,7 @@ TEST_F(HubTest, AThousandWatchesOneGibibyte) {
   std::printf("heap +%zu KiB, resident +%zu KiB\n", (most_heap - std::min(heap, most_heap)) >> 10,
               (most_resident - std::min(resident, most_resident)) >> 10);
   EXPECT_LT(most_heap, heap + (64 << 20));
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#if !defined(KEELSON_ASAN) && !defined(KEELSON_TSAN)
   EXPECT_LT(most_resident, resident + (64 << 20));
 #endif
   for (size_t i = 0; i < kWatches; ++i) {
