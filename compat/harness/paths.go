@@ -9,8 +9,11 @@ import (
 	"runtime"
 )
 
-// Root is the checkout that this source file was built from.
+// Root is the checkout: KEELSON_ROOT, which compat/tools/go-env sets, or the one that this file was built from.
 func Root() string {
+	if root := os.Getenv("KEELSON_ROOT"); root != "" {
+		return root
+	}
 	_, file, _, ok := runtime.Caller(0)
 	if !ok {
 		panic("harness: no caller information")
