@@ -6,8 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
-	"strconv"
 	"syscall"
 
 	"keelson/compat/harness"
@@ -32,9 +30,8 @@ func buildServer(ctx context.Context, backend harness.Kind) error {
 		return err
 	default:
 		// The lock keeps two runs from building in one directory.
-		dir := filepath.Join(harness.Root(), "build", "release")
-		return runBuild(ctx, "flock", dir+"/", "cmake", "--build", dir, "-j", strconv.Itoa(runtime.NumCPU()),
-			"--target", "installed")
+		build := filepath.Join(harness.Root(), "cmake", "build")
+		return runBuild(ctx, "flock", build, build, "release", "installed")
 	}
 }
 

@@ -3,78 +3,101 @@
 import json
 import re
 import xml.etree.ElementTree as xml
-from dataclasses import dataclass
+from collections.abc import Iterable
+from dataclasses import dataclass, field
 from pathlib import Path
 
 
+@dataclass(frozen=True)
+class Failure:
+    name: str
+    output: str
+    test: str = ""  # the value of --run that repeats it; empty for the whole suite
+    seed: str = ""
+
+
 @dataclass
-class Counts:
+class Result:
     passed: int = 0
     failed: int = 0
     skipped: int = 0
+    failures: list[Failure] = field(default_factory=list)
 
-    def add(self, other: "Counts") -> None:
+    def add(self, other: "Result") -> None:
         self.passed += other.passed
         self.failed += other.failed
         self.skipped += other.skipped
+        self.failures += other.failures
 
     def line(self) -> str:
         return f"{self.passed} passed, {self.failed} failed, {self.skipped} skipped"
 
 
-# With the name and the output of each failed test.
-Result = tuple[Counts, list[tuple[str, str]]]
+def failure(name: str, output: str, test: str = "") -> Result:
+    return Result(failed=1, failures=[Failure(name, output, test)])
 
 
-def _gtest_number(word: str, output: str) -> int:
-    found = re.findall(rf"\[  {word}\s*\] (\d+) test", output)
-    return int(found[-1]) if found else 0
+def _last_seed(*outputs: str) -> str:
+    """The last seed in the first output that has one."""
+    return next((seeds[-1] for output in outputs if (seeds := re.findall(r"KEELSON_SEED=(\d+)", output))), "")
 
 
-def _failed_cases(output: str) -> str:
-    """The part of a GoogleTest binary's output that belongs to its failed cases; all of it without any."""
-    blocks = re.findall(r"^\[ RUN      \](?:(?!^\[ RUN      \]|^\[       OK \]).)*^\[  FAILED  \][^\n]*",
-                        output, re.MULTILINE | re.DOTALL)
-    return "\n".join(blocks) or output
+def _gtest_failures(program: str, output: str) -> list[Failure]:
+    """The cases of a failed GoogleTest binary that failed or did not end; without any, the binary itself."""
+    before, *blocks = re.split(r"^(?=\[ RUN      \] )", output, flags=re.MULTILINE)
+    found = []
+    for block in blocks:
+        case = block.split()[3]
+        end = re.search(rf"\[ +(OK|FAILED|SKIPPED) +\] {re.escape(case)}\b.*", block)
+        if end is None or end.group(1) == "FAILED":
+            text = block[:end.end()] if end else block
+            found.append(Failure(f"{program} {case}", text, f"{program}/{case}", _last_seed(text, before)))
+        before += block
+    return found or [Failure(program, output, program)]
 
 
 def of_junit(path: Path) -> Result:
     """Cases of a ctest run: GoogleTest binaries count their own cases, anything else is one case."""
-    counts, failures = Counts(), list[tuple[str, str]]()
+    result = Result()
     for case in xml.parse(path).getroot().iter("testcase"):
         output = case.findtext("system-out") or ""
-        ok = case.get("status") == "run" and case.find("failure") is None
-        passed, failed = _gtest_number("PASSED", output), _gtest_number("FAILED", output)
-        skipped = _gtest_number("SKIPPED", output)
-        if passed + failed == 0:
-            passed, failed = (1, 0) if ok else (0, 1)
-        if not ok and failed == 0:
-            failed = 1  # crashed or timed out after some cases had passed
-        if not ok:
-            failures.append((case.get("name", ""), _failed_cases(output)))
-        counts.add(Counts(passed, failed, skipped))
-    return counts, failures
+        ends = re.findall(r"\[ +(OK|SKIPPED) +\] \S+ \(\d+ ms\)", output)
+        result.add(Result(passed=ends.count("OK"), skipped=ends.count("SKIPPED")))
+        if case.get("status") != "run" or case.find("failure") is not None:
+            failures = _gtest_failures(case.get("name", ""), output)
+            result.add(Result(failed=len(failures), failures=failures))
+        elif "[==========]" not in output:
+            result.passed += 1
+    return result
 
 
-def of_go_json(lines: list[str]) -> Result:
+def of_go_json(lines: Iterable[str], status: int) -> Result:
     """Cases of `go test -json`: every test and subtest without children counts once."""
-    results, outputs, package_failed = dict[str, str](), dict[str, list[str]](), False
+    verdicts, outputs, other = dict[str, str](), dict[str, str](), ""
     for line in lines:
         try:
             event = json.loads(line)
         except ValueError:
+            other += line + "\n"
             continue
         action, test = event.get("Action"), event.get("Test")
         if test is None:
-            package_failed |= action == "fail"
-            continue
-        if action == "output":
-            outputs.setdefault(test, []).append(event.get("Output", ""))
+            other += event.get("Output", "")
+        elif action == "output":
+            outputs[test] = outputs.get(test, "") + event.get("Output", "")
         elif action in ("pass", "fail", "skip"):
-            results[test] = action
-    leaves = [t for t in results if not any(o.startswith(t + "/") for o in results)]
-    counts = Counts(*(sum(results[t] == a for t in leaves) for a in ("pass", "fail", "skip")))
-    if package_failed and counts.failed == 0:
-        counts.failed = 1  # did not build, timed out, or ended without a verdict
-    failures = [(t, "".join(outputs.get(t, []))) for t in results if results[t] == "fail"]
-    return counts, failures
+            verdicts[test] = action
+    parents = {test[:slash.start()] for test in verdicts for slash in re.finditer("/", test)}
+    leaves = [verdict for test, verdict in verdicts.items() if test not in parents]
+    result = Result(leaves.count("pass"), leaves.count("fail"), leaves.count("skip"))
+    # A subtest may depend on its siblings, so the whole top-level test is repeated.
+    failed = dict[str, str]()
+    for test, output in outputs.items():
+        if verdicts.get(test) == "fail" or (test not in verdicts and "\npanic: " in "\n" + output):
+            top = test.split("/")[0]
+            failed[top] = failed.get(top, "") + output
+    result.failures = [Failure(top, output, f"^{top}$", _last_seed(output)) for top, output in failed.items()]
+    if status != 0 and not failed:  # did not build, or ended without a verdict
+        result.failures = [Failure("go test", other)]
+    result.failed = max(result.failed, len(result.failures))
+    return result

@@ -4,18 +4,16 @@ import json
 import os
 import shutil
 import subprocess
-from collections.abc import Callable
 from pathlib import Path
 
 import counts
 import steps
+from progress import say
+from steps import ROOT
 
-Say = Callable[[str], None]
-ROOT = Path(__file__).resolve().parents[2]
 FUZZ = ROOT / "build" / "fuzz"
 COVERAGE = ROOT / "build" / "coverage"
-BUILD = steps.compile_targets("fuzz", ["fuzz_all"])
-SECONDS = {"test": 5, "prove": 60}
+SHORT_SECONDS, LONG_SECONDS = 5, 60
 LEAST_COVERAGE = 80  # per cent of a file's lines
 
 # Every file that parses what comes from outside: a connection, a disk, a command line.
@@ -95,27 +93,22 @@ def _run_target(target: Path, seconds: int) -> "subprocess.CompletedProcess[str]
                           cwd=target.parent, check=False, capture_output=True, text=True, errors="replace")
 
 
-def run(mode: str, say: Say) -> counts.Result:
-    """(counts, failures) of a run in the mode `test` or `prove`. Requires BUILD."""
-    total, failures = counts.Counts(), list[tuple[str, str]]()
+def run(prove: bool, only: str) -> counts.Result:
+    """Runs all targets of the fuzz preset, or the one that a non-empty `only` names."""
+    total = counts.Result()
     shutil.rmtree(FUZZ / "seeds", ignore_errors=True)
     subprocess.run([str(FUZZ / "tests" / "fuzz" / "make_seeds"), str(FUZZ / "seeds")], check=True)
     for target in _targets(FUZZ):
-        done = _run_target(target, SECONDS[mode])
-        ok = done.returncode == 0
-        total.add(counts.Counts(int(ok), int(not ok)))
-        if not ok:
-            failures.append((target.name, done.stderr))
-    if total.passed + total.failed == 0:
-        total.failed, failures = 1, [("fuzz", "no fuzz target was built")]
-    if mode == "prove" and not failures:
-        covered, uncovered = measure(say)
-        total.add(covered)
-        failures += uncovered
-    return total, failures
+        if only in ("", target.name):
+            done = _run_target(target, LONG_SECONDS if prove else SHORT_SECONDS)
+            total.add(counts.failure(target.name, done.stderr, target.name) if done.returncode
+                      else counts.Result(passed=1))
+    if prove and not only and not total.failed:
+        total.add(measure())
+    return total
 
 
-def measure(say: Say) -> counts.Result:
+def measure() -> counts.Result:
     """Runs the seeds and the found inputs once more, in a build that counts lines."""
     steps.run(steps.compile_targets("coverage", ["fuzz_all"]))
     profiles = COVERAGE / "profiles"
@@ -129,28 +122,26 @@ def measure(say: Say) -> counts.Result:
         done = subprocess.run([str(target), "-runs=0", *folders], cwd=target.parent, env=env, check=False,
                               capture_output=True, text=True, errors="replace")
         if done.returncode != 0:
-            return counts.Counts(failed=1), [(target.name, done.stderr)]
-    return report(profiles, targets, say)
+            return counts.failure(target.name, done.stderr)
+    return report(profiles, targets)
 
 
-def report(profiles: Path, targets: list[Path], say: Say) -> counts.Result:
+def report(profiles: Path, targets: list[Path]) -> counts.Result:
     merged = profiles / "all"
-    subprocess.run(["llvm-profdata-14", "merge", "-sparse", "-o", str(merged),
+    subprocess.run(["llvm-profdata-19", "merge", "-sparse", "-o", str(merged),
                     *map(str, sorted(profiles.glob("*.raw")))], check=True)
     objects = [str(targets[0])]
     for target in targets[1:]:
         objects += ["-object", str(target)]
-    text = subprocess.run(["llvm-cov-14", "export", "-summary-only", f"-instr-profile={merged}",
+    text = subprocess.run(["llvm-cov-19", "export", "-summary-only", f"-instr-profile={merged}",
                            *objects], check=True, capture_output=True, text=True).stdout
     # The compiler is handed paths that are relative to the build folder.
     percent = {os.path.relpath(os.path.realpath(f["filename"]), ROOT): f["summary"]["lines"]["percent"]
                for f in json.loads(text)["data"][0]["files"]}
-    total, failures = counts.Counts(), list[tuple[str, str]]()
+    total = counts.Result()
     for path in PARSERS:
         value = percent.get(path, 0)
         ok = value >= LEAST_COVERAGE
         say(f"coverage {path}: {value:.1f} % of its lines{'' if ok else f', under {LEAST_COVERAGE}'}")
-        total.add(counts.Counts(int(ok), int(not ok)))
-        if not ok:
-            failures.append((path, f"{value:.1f} % of its lines were reached"))
-    return total, failures
+        total.add(counts.Result(passed=1) if ok else counts.failure(path, f"{value:.1f} % of its lines were reached"))
+    return total

@@ -11,12 +11,12 @@ import counts
 import lint_cache
 import merged
 import steps
+from steps import ROOT
 
-ROOT = Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "build" / "lint"
 GO = ". compat/tools/go-env && cd compat && "
 FROM_ROOT = " | sed 's|^[^[:space:]]*[.]go:|compat/&|'"
-FILL_CACHES = steps.Step("running the linters", "python3 tests/runner/lint.py")
+FILL_CACHES = steps.Step("running the linters", "python3 tests/runner/lint.py", 420)
 MOST_IN_A_UNIT = 24  # sources that clang-tidy reads at once; more need memory and are shared out worse
 
 
@@ -36,7 +36,7 @@ def _files(*patterns: str) -> list[str]:
 
 
 def _clang_format() -> str:
-    return _run("clang-format-14 --dry-run --Werror " + " ".join(_files("*.h", "*.cc")))
+    return _run("tests/runner/tool clang-format --dry-run --Werror " + " ".join(_files("*.h", "*.cc")))
 
 
 def _read_unit(units: merged.Units, members: list[str], tool: Callable[[str], list[str]]) -> set[str]:
@@ -72,26 +72,18 @@ def _read_sources(which: Callable[[str], bool], tool: Callable[[str, list[str]],
 def _clang_tidy() -> str:
     """Of all sources, tests included."""
     return _read_sources(lambda name: True,
-                         lambda unit, flags: ["clang-tidy-14", "--quiet", unit, "--", *flags])
+                         lambda unit, flags: ["clang-tidy-19", "--quiet", unit, "--", *flags])
 
 
 def _thread_rules() -> str:
     """Of the folders that write them as types: GCC does not know these attributes."""
     folders = {str(Path(name).parent) for name in _files("*.h") if '"api/base/mutex.h"' in (ROOT / name).read_text()}
     return _read_sources(lambda name: str(Path(name).parent) in folders,
-                         lambda unit, flags: ["clang++-14", "-fsyntax-only", "-Wthread-safety", *flags, unit])
+                         lambda unit, flags: ["clang++-19", "-fsyntax-only", "-Wthread-safety", *flags, unit])
 
 
 def _gofmt() -> str:
     return _run(GO + "gofmt -l . | sed 's|.*|compat/&:1: gofmt would change it|' | (! grep .)")
-
-
-def _ruff() -> str:
-    """From PyPI, in the version that requirements.txt pins; Debian 12 has none."""
-    tools = FOLDER / "python"
-    install = (f"{{ [ -x {tools}/bin/pip ] || python3 -m venv {tools}; }} && "
-               f"{tools}/bin/pip install -q -r tests/runner/requirements.txt")
-    return _run(install) or _run(f"{tools}/bin/ruff check --quiet --output-format concise .")
 
 
 def _shellcheck() -> str:
@@ -102,7 +94,7 @@ def _shellcheck() -> str:
 
 
 LINTERS: dict[str, Callable[[], str]] = {
-    "ruff": _ruff,
+    "ruff": lambda: _run("tests/runner/tool ruff check --quiet --output-format concise ."),
     "mypy": lambda: _run("mypy --strict --cache-dir build/lint/mypy tests/runner"),
     "shellcheck": _shellcheck,
     "clang-format": _clang_format,
@@ -114,11 +106,14 @@ LINTERS: dict[str, Callable[[], str]] = {
 }
 
 
-def run() -> counts.Result:
-    """(counts, failures) of the linters."""
-    outputs = {name: linter() for name, linter in LINTERS.items()}
-    failures = [(name, output) for name, output in outputs.items() if output]
-    return counts.Counts(len(LINTERS) - len(failures), len(failures)), failures
+def run(only: str) -> counts.Result:
+    """Runs all linters, or the one that a non-empty `only` names."""
+    total = counts.Result()
+    for name, linter in LINTERS.items():
+        if only in ("", name):
+            findings = linter()
+            total.add(counts.failure(name, findings, name) if findings else counts.Result(passed=1))
+    return total
 
 
 if __name__ == "__main__":  # FILL_CACHES: run() then repeats only the checks that found something

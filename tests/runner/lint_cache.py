@@ -3,13 +3,20 @@
 import functools
 import hashlib
 import re
+import subprocess
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-FOLDER = ROOT / "build" / "lint" / "clean"
-# The package list stands for the linter's version and the system headers.
-COMMON_INPUTS = (ROOT / ".clang-tidy", Path("/var/lib/dpkg/status"))
+from steps import CACHE, ROOT
+
+FOLDER = CACHE / "lint"
 _INCLUDE = re.compile(rb'^\s*#\s*include "([^"]+)"', re.MULTILINE)
+
+
+@functools.cache
+def _versions() -> str:
+    """Of the linter and the system headers."""
+    return subprocess.run("dpkg-query -W 'clang*' 'lib*-dev' || clang++-19 --version", shell=True, check=False,
+                          capture_output=True, text=True).stdout
 
 
 @functools.cache
@@ -23,8 +30,9 @@ def _scan(path: Path) -> tuple[bytes, list[Path]]:
 
 def stamp(sources: list[str], command: list[str]) -> Path:
     """The file that exists if `command` has passed on exactly this state of the sources."""
-    digest, seen = hashlib.sha256(repr((sources, command)).encode()), set[Path]()
-    pending = [*COMMON_INPUTS, *(ROOT / source for source in sources)]
+    inputs = repr((sources, command, _versions())).replace(str(ROOT), "")  # every clone shares the stamps
+    digest, seen = hashlib.sha256(inputs.encode()), set[Path]()
+    pending = [ROOT / ".clang-tidy", *(ROOT / source for source in sources)]
     while pending:
         path = pending.pop()
         if path not in seen:

@@ -1,111 +1,26 @@
-"""Runs the suites and closes with one line of counts. Called by ./dev, which installs what is needed."""
+"""Runs the suites and closes with one line of counts. Called by ./dev."""
 
+import argparse
+import math
 import os
+import shlex
 import signal
 import subprocess
 import sys
 import time
 from collections.abc import Sequence
-from pathlib import Path
 
 import counts
-import fuzz
-import lint
+import kinds
+import modules
 import steps
 import suites
+from progress import Progress, duration, say
 from suites import Suite
 
-ROOT = Path(__file__).resolve().parents[2]
-BUILD = ROOT / "build" / "release"
-COMPAT = ROOT / "compat"
 
-
-def say(text: str) -> None:
-    print(text, flush=True)
-
-
-def go_command(arguments: Sequence[str]) -> list[str]:
-    return ["bash", "-c", '. compat/tools/go-env && cd compat && exec "$@"', "go", *arguments]
-
-
-def build(preset: str, targets: list[str]) -> None:
-    if targets:
-        steps.run(steps.compile_targets(preset, targets, "-DKEELSON_TESTS=ON"))
-
-
-def steps_of(suite: Suite, mode: str) -> list[steps.Step]:
-    """What a suite needs besides the release build."""
-    tools = suite.tools + (suite.prove_tools if mode == "prove" else ())
-    return [*map(steps.build_tool, tools), *{"fuzz": [fuzz.BUILD], "lint": [lint.FILL_CACHES]}.get(suite.kind, [])]
-
-
-def run_ctest(suite: Suite, mode: str) -> counts.Result:
-    folder = ROOT / "build" / suite.preset
-    if suite.preset != "release":
-        build(suite.preset, ["all"])
-    report = folder / "junit.xml"
-    report.unlink(missing_ok=True)
-    env = dict(os.environ, **(suite.prove if mode == "prove" else {}))
-    own = "|".join(s.package for s in suites.SUITES if s.kind == "ctest" and s.package)
-    choice = ["-R", f"^{suite.package}$"] if suite.package else ["-E", f"^({own})$"]
-    subprocess.run(["ctest", "--test-dir", str(folder), "-j", str(os.cpu_count()), *choice, "--output-junit",
-                    str(report), "--test-output-size-passed", "4000000",
-                    "--test-output-size-failed", "4000000", "-Q"], cwd=ROOT, env=env, check=False)
-    return counts.of_junit(report)
-
-
-def run_go(suite: Suite, mode: str) -> counts.Result:
-    if not suite.repeats:
-        return run_go_package(suite, mode, f"{suite.package}/...", [])
-    total, failures = counts.Counts(), list[tuple[str, str]]()
-    for package, (short, full) in suite.repeats.items():
-        result, failed = run_go_package(suite, mode, package, (full if mode == "prove" else short).split())
-        if result.passed + result.failed == 0:
-            result.failed, failed = 1, [("", "no test matches")]
-        total.add(result)
-        failures += [(f"{package} {name}", output) for name, output in failed]
-    return total, failures
-
-
-def run_go_package(suite: Suite, mode: str, package: str, flags: list[str]) -> counts.Result:
-    env = dict(os.environ, **suite.env, KEELSON_BIN=os.environ.get("KEELSON_BIN", str(BUILD / "keelson")),
-               KEELSON_BUILD=str(BUILD), KEELSON_TOOLS=str(COMPAT / "bin"))
-    limit = suite.timeout
-    if mode == "prove":
-        env.update(suite.prove)
-        limit = suite.prove_timeout
-    parallel = [f"-parallel={suite.parallel}"] if suite.parallel else []
-    command = go_command(["go", "test", "-json", "-count=1", f"-timeout={limit}s", *parallel,
-                          f"./{package}", *flags])
-    run = subprocess.Popen(command, cwd=ROOT, env=env, stdout=subprocess.PIPE, text=True)
-    lines = run.communicate()[0].splitlines(keepends=True)
-    result, failures = counts.of_go_json(lines)
-    if run.returncode != 0 and result.failed == 0:
-        result.failed = 1
-    if result.failed and not failures:
-        failures = [(package, "".join(lines[-60:]))]
-    return result, failures
-
-
-def run_fuzz(suite: Suite, mode: str) -> counts.Result:
-    del suite
-    return fuzz.run(mode, say)
-
-
-def run_lint(suite: Suite, mode: str) -> counts.Result:
-    del suite, mode  # one form
-    return lint.run()
-
-
-def run_script(suite: Suite, mode: str) -> counts.Result:
-    del mode  # a script has one form
-    run = subprocess.run([str(ROOT / suite.package)], cwd=ROOT, check=False)
-    if run.returncode == 0:
-        return counts.Counts(passed=1), []
-    return counts.Counts(failed=1), [(suite.package, f"exit status {run.returncode}; its output is above")]
-
-
-RUNNERS = {"ctest": run_ctest, "go": run_go, "fuzz": run_fuzz, "lint": run_lint, "script": run_script}
+class OutOfTime(Exception):
+    """The limit of --minutes is reached."""
 
 
 def excerpt(output: str) -> str:
@@ -114,76 +29,167 @@ def excerpt(output: str) -> str:
     return output if len(output) <= head + tail else f"{output[:head]}\n[...]\n{output[-tail:]}"
 
 
-def run_suites(mode: str, chosen: list[Suite]) -> int:
-    build("release", [target for suite in chosen for target in suite.targets])
-    background = steps.Background(step for suite in chosen for step in steps_of(suite, mode))
-    try:
-        return run_each(mode, chosen, background)
-    finally:
-        background.stop()
+def repeat_command(mode: str, suite: Suite, failure: counts.Failure) -> str:
+    seed = f"KEELSON_SEED={failure.seed} " if failure.seed else ""
+    return seed + shlex.join(["./dev", mode, suite.name, *(["--run", failure.test] if failure.test else [])])
 
 
-def run_each(mode: str, chosen: list[Suite], background: steps.Background) -> int:
-    total, failed = counts.Counts(), []
-    for number, suite in enumerate(chosen, 1):
-        say(f"starting suite {number} of {len(chosen)}: {suite.name}")
+class Run:
+    """One call of `./dev test` or `./dev prove`. Only the main thread may use it."""
+
+    def __init__(self, mode: str, chosen: list[Suite], only: str, deadline: float | None) -> None:
+        self._mode, self._chosen, self._only, self._deadline = mode, chosen, only, deadline
+        self._prove = mode == "prove"
+        self._hangs_at = math.inf  # when the running suite has taken several times its usual time
+        self._progress = Progress(estimates=not self._prove and not only)
+        self._background = steps.Background(step for suite in chosen for step in self._steps(suite))
+
+    def run(self) -> int:
+        """Returns the exit status."""
+        total, repeats, left_out = counts.Result(), list[str](), list[str]()
+        try:
+            for index, suite in enumerate(self._chosen):
+                result = self._run_if_it_fits(index)
+                if result is None:
+                    left_out.append(suite.title)
+                    continue
+                total.add(result)
+                for failure in result.failures:
+                    repeats.append(repeat_command(self._mode, suite, failure))
+                    say(f"---- {suite.title}: {failure.name}\n{excerpt(failure.output)}\n---- repeat: {repeats[-1]}")
+        finally:
+            self._progress.end()
+            self._background.stop()
+        status = 1 if total.failed or total.skipped else 0  # no test may skip itself
+        if left_out:
+            say(f"did not fit in the time, and count as one skipped test each: {', '.join(left_out)}")
+            total.skipped += len(left_out)
+        if repeats:
+            say("to repeat what failed:\n  " + "\n  ".join(dict.fromkeys(repeats)))
+        say(total.line())
+        return status
+
+    def _steps(self, suite: Suite) -> list[steps.Step]:
+        return kinds.steps_of(suite, self._prove)
+
+    def _seconds(self, chosen: list[Suite]) -> float:
+        """An estimate for these suites and their unfinished steps."""
+        pending = {step for suite in chosen for step in self._steps(suite)} - self._background.done
+        return sum(step.seconds() for step in pending) + sum(suite.seconds for suite in chosen)
+
+    def _run_if_it_fits(self, index: int) -> counts.Result | None:
+        suite = self._chosen[index]
+        if self._deadline is None or suite in suites.required():
+            return self._run_suite(index)
+        left = self._deadline - time.monotonic()
+        if self._progress.scaled(self._seconds([suite])) >= left:
+            return None
+        try:
+            signal.setitimer(signal.ITIMER_REAL, left)
+            return self._run_suite(index)
+        except OutOfTime:
+            return counts.failure(suite.title, "it hangs") if time.monotonic() > self._hangs_at else None
+        finally:
+            signal.setitimer(signal.ITIMER_REAL, 0)
+
+    def _begin(self, index: int, activity: str, seconds: float) -> None:
+        later = self._seconds(self._chosen[index:]) - seconds
+        if self._deadline is not None:
+            later = min(later, max((self._deadline - time.monotonic()) / self._progress.scaled(1) - seconds, 0))
+        self._progress.begin(f"[{index + 1}/{len(self._chosen)} {self._chosen[index].title}] {activity}", seconds, later)
+
+    def _run_suite(self, index: int) -> counts.Result:
+        suite = self._chosen[index]
+        self._hangs_at = math.inf
         started = time.monotonic()
         try:
-            background.require(steps_of(suite, mode))
+            for step in self._steps(suite):
+                if step not in self._background.done:
+                    self._begin(index, step.title, step.seconds())
+                    self._background.require(step)
+            self._background.start()
+            self._begin(index, "running", suite.seconds)
             started = time.monotonic()
-            result, failures = RUNNERS[suite.kind](suite, mode)
+            self._hangs_at = started + 4 * self._progress.scaled(suite.seconds) + 60
+            result = kinds.run(suite, self._prove, self._only)
+            self._progress.compare(suite.seconds, time.monotonic() - started)
         except steps.StepError as error:
-            result, failures = counts.Counts(failed=1), [("build", str(error))]
-        for name, output in failures:
-            say(f"---- {suite.name}: {name}\n{excerpt(output)}")
+            result = counts.failure("build", str(error))
         if result.passed + result.failed == 0:
-            result.failed = 1  # a suite without a test is a broken suite
-        if result.failed:
-            failed.append(suite.name)
-        total.add(result)
-        say(f"suite {suite.name}: {result.passed} ok, {result.failed} not ok, "
-            f"{result.skipped} not run, {time.monotonic() - started:.0f} s ({mode} form)")
-    if failed:
-        say("failed suites: " + " ".join(failed))
-    say(total.line())
-    return 1 if total.failed or total.skipped else 0
+            result = counts.failure("no test ran", "the suite is broken, or --run matches nothing")
+        say(f"suite {suite.title}: {result.passed} ok, {result.failed} not ok, {result.skipped} not run, "
+            f"{duration(time.monotonic() - started)} ({self._mode} form)")
+        return result
+
+
+def parse(mode: str, arguments: list[str]) -> tuple[argparse.Namespace, list[Suite]]:
+    parser = argparse.ArgumentParser(prog=f"./dev {mode}", epilog="suites: " + ", ".join(suites.BY_NAME))
+    parser.add_argument("names", nargs="*", metavar="all|SUITE|PATH",
+                        help="without one, ./dev test runs the essential tests (docs/testing.md)")
+    parser.add_argument("--run", default="", metavar="TEST",
+                        help="only these tests of one suite: a pattern of go test -run, PROGRAM[/GTEST_FILTER], a "
+                             "linter or a fuzz target; PACKAGE/PATTERN in a suite of several Go packages")
+    parser.add_argument("--minutes", type=float, metavar="N",
+                        help="skip the suites that do not fit in this time, except the essential tests and lint")
+    parser.add_argument("--order", default="", metavar="TEXT", help="with all: shuffle the later suites by this text")
+    options = parser.parse_intermixed_args(arguments)
+    if not options.names and mode == "prove":
+        parser.error("name the suites to prove: " + ", ".join(suites.BY_NAME))
+    chosen = [] if options.names else suites.essential()
+    for name in options.names:
+        if name == "all":
+            chosen += suites.regular(options.order) if mode == "test" else [s for s in suites.SUITES if not s.prove_only]
+        elif suite := suites.BY_NAME.get(name) or modules.suite_of(name):
+            chosen.append(suite)
+        else:
+            parser.error(f"{name!r} is neither a path with tests nor a suite: " + ", ".join(suites.BY_NAME))
+    if options.run and len(chosen) != 1:
+        parser.error("--run needs one suite or path")
+    return options, chosen
+
+
+def test(mode: str, arguments: list[str]) -> int:
+    options, chosen = parse(mode, arguments)
+    deadline = None if options.minutes is None else time.monotonic() + 60 * options.minutes
+    steps.install(package for suite in chosen for package in steps.packages_of(suite))
+    return Run(mode, chosen, options.run, deadline).run()
 
 
 def measure(program: str, arguments: list[str], tools: Sequence[str]) -> int:
     """Runs one of the measuring programs below compat/ with what it needs built."""
-    build("release", ["keelson"])
-    for tool in tools:
-        steps.run(steps.build_tool(tool))
-    env = dict(os.environ, KEELSON_BIN=str(BUILD / "keelson"), KEELSON_TOOLS=str(COMPAT / "bin"))
-    return subprocess.run(go_command(["go", "run", "./" + program, *arguments]), cwd=ROOT, env=env,
-                          check=False).returncode
+    steps.install(("build", "git", "ca-certificates", *steps.GO_PACKAGES))
+    for step in (steps.Step("compiling the server", "cmake/build release keelson"), *map(steps.build_tool, tools)):
+        steps.run(step)
+    return subprocess.run(kinds.go_command("run", "./" + program, *arguments), cwd=steps.ROOT, check=False,
+                          env={**os.environ, **kinds.go_environment("release")}).returncode
 
 
-def bench(arguments: list[str]) -> int:
-    return measure("bench", arguments, ("kine",) if "-kine" in arguments or "--kine" in arguments else ("etcd",))
+def main(command: str, arguments: list[str]) -> int:
+    if command == "build":
+        preset = arguments[0] if arguments else "release"
+        steps.install((*steps.TEST_PACKAGES, *(() if preset in ("release", "debug") else steps.CLANG_PACKAGES)))
+        steps.run(steps.compile_targets(preset, []))
+        return 0
+    if command == "bench":
+        words = {word for argument in arguments for word in argument.lstrip("-").replace("=", ",").split(",")}
+        return measure("bench", arguments, ("etcd", "kine") if words & {"kine", "all"} else ("etcd",))
+    if command == "swap":
+        peers = [tool for tool in ("etcd", "kine") if any(word.startswith(tool) for word in arguments)]
+        return measure("swap", arguments, ("kube-apiserver", *peers))
+    return test(command, arguments)
 
 
-def swap(arguments: list[str]) -> int:
-    peers = [tool for tool in ("etcd", "kine") if any(word.startswith(tool) for word in arguments)]
-    return measure("swap", arguments, ("kube-apiserver", *peers))
-
-
-def main() -> int:
-    mode, names = sys.argv[1], sys.argv[2:]
-    if mode in ("bench", "swap"):
-        return bench(names) if mode == "bench" else swap(names)
-    if mode == "prove" and not names:
-        raise SystemExit("name the suites to prove: " + ", ".join(s.name for s in suites.SUITES))
-    everyday = [s for s in suites.SUITES if not s.prove_only]
-    chosen = [suites.by_name(n) for n in names] if names else everyday
-    return run_suites(mode, chosen)
+def out_of_time(*_: object) -> None:
+    raise OutOfTime
 
 
 if __name__ == "__main__":
     for ending in (signal.SIGTERM, signal.SIGHUP):  # as Ctrl-C, so that the background steps end too
         signal.signal(ending, signal.default_int_handler)
+    signal.signal(signal.SIGALRM, out_of_time)
     try:
-        sys.exit(main())
-    except steps.StepError as error:  # of the release build, without which nothing can run
-        say(f"{error}\n0 passed, 1 failed, 0 skipped")
-        sys.exit(1)
+        sys.exit(main(sys.argv[1], sys.argv[2:]))
+    except steps.StepError as error:
+        sys.exit(str(error))
+    except KeyboardInterrupt:
+        sys.exit(128 + signal.SIGINT)

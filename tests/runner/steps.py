@@ -1,53 +1,103 @@
-"""The build steps that suites need, with progress.
+"""What suites need before they run: packages and build steps.
 
 Most suites spend their time waiting for servers, so the steps of later suites run meanwhile, at idle priority.
 """
 
 import contextlib
+import hashlib
 import os
 import signal
 import subprocess
 import threading
-import time
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
+from suites import Suite
+
 ROOT = Path(__file__).resolve().parents[2]
-PROGRESS_SECONDS = 30
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "keelson"  # shared by all clones
+
+TEST_PACKAGES = ("build", "git", "ca-certificates", "curl", "openssl", "libgtest-dev", "libgmock-dev", "libnghttp2-dev")
+GO_PACKAGES = ("golang-go", "postgresql")
+CLANG_PACKAGES = ("clang-19", "libclang-rt-19-dev", "llvm-19")
+
+# Seconds on two cores with empty caches, after the steps that usually come earlier.
+TOOL_SECONDS = {"etcd": 70, "kube-apiserver": 240, "kine": 150, "kubeadm": 90, "helm": 120}
+TARGET_SECONDS = {("release", "keelson"): 240, ("release", "all_tests"): 360, ("asan", "all_tests"): 480,
+                  ("tsan", "all_tests"): 420, ("fuzz", "fuzz_all"): 120}
+OTHER_SECONDS = 30
+CACHED_SHARE = 0.1
 
 
 @dataclass(frozen=True)
 class Step:
     title: str
     command: str  # for bash; it must keep its finished work when it is interrupted and run again
+    uncached_seconds: int = OTHER_SECONDS
+
+    @property
+    def _stamp(self) -> Path:
+        return CACHE / "steps" / hashlib.sha256(self.command.encode()).hexdigest()
+
+    def seconds(self) -> float:
+        """An estimate. A step that has run on this machine finds most of its results in ccache or Go's cache."""
+        return self.uncached_seconds * (CACHED_SHARE if self._stamp.exists() else 1)
+
+    def note_success(self) -> None:
+        self._stamp.parent.mkdir(parents=True, exist_ok=True)
+        self._stamp.touch()
 
 
 class StepError(Exception):
     """A step failed; its output is on the terminal."""
 
 
-def compile_targets(preset: str, targets: Iterable[str], *options: str) -> Step:
-    return Step(f"compiling the {preset} preset",
-                f"cmake --preset {preset} {' '.join(options)} >/dev/null && "
-                f"cmake --build build/{preset} -j $(nproc) --target {' '.join(dict.fromkeys(targets))}")
+def compile_targets(preset: str, targets: Iterable[str]) -> Step:
+    names = list(targets)
+    tests = "" if preset in ("fuzz", "coverage") else "--tests "
+    return Step(f"compiling {', '.join(names) or 'everything'} ({preset})",
+                f"cmake/build {tests}{preset} {' '.join(names)}",
+                sum(TARGET_SECONDS.get((preset, name), OTHER_SECONDS) for name in names))
 
 
 def build_tool(name: str) -> Step:
-    return Step(f"building {name}", f"compat/tools/build {name}")
+    return Step(f"building {name}", f"compat/tools/build {name}", TOOL_SECONDS.get(name, OTHER_SECONDS))
+
+
+def install(packages: Iterable[str]) -> None:
+    if subprocess.run(["deploy/install_packages", *dict.fromkeys(packages)], cwd=ROOT, check=False).returncode != 0:
+        raise StepError("the packages could not be installed")
+
+
+def packages_of(suite: Suite) -> tuple[str, ...]:
+    """Debian's packages, by the names of deploy/install_packages."""
+    if suite.kind == "script":
+        return ("git", "curl", *suite.packages)
+    return (*TEST_PACKAGES, *(GO_PACKAGES if suite.kind == "go" else ()),
+            *(CLANG_PACKAGES if suite.preset != "release" else ()), *suite.packages)
+
+
+def execute(command: list[str], env: dict[str, str] | None = None, capture: bool = False) -> tuple[int, str]:
+    """A command's exit status and, with `capture`, its output. An exception, such as Ctrl-C, ends its children too."""
+    with subprocess.Popen(command, cwd=ROOT, env=env, process_group=0, stdin=subprocess.DEVNULL, text=True,
+                          errors="replace", stdout=subprocess.PIPE if capture else None,
+                          stderr=subprocess.STDOUT if capture else None) as job:
+        try:
+            output = job.communicate()[0]
+        except BaseException:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(job.pid, signal.SIGTERM)
+            raise
+    return job.returncode, output or ""
 
 
 def run(step: Step) -> None:
-    """Runs a step in the foreground, and shows that it is alive even if it prints nothing."""
-    started = time.monotonic()
-    with subprocess.Popen(["bash", "-c", step.command], cwd=ROOT) as job:
-        while job.poll() is None:
-            try:
-                job.wait(PROGRESS_SECONDS)
-            except subprocess.TimeoutExpired:
-                print(f"still {step.title} ({time.monotonic() - started:.0f} s)", flush=True)
-    if job.returncode != 0:
-        raise StepError(f"{step.title} failed with status {job.returncode}")
+    """Runs a step in the foreground."""
+    status, _ = execute(["bash", "-c", step.command])
+    if status != 0:
+        raise StepError(f"{step.title} failed with status {status}")
+    step.note_success()
 
 
 class Background:
@@ -55,35 +105,35 @@ class Background:
 
     def __init__(self, steps: Iterable[Step]) -> None:
         self._steps = list(dict.fromkeys(steps))
-        self._done = set[Step]()
+        self.done = set[Step]()
         self._stopping = threading.Event()
-        self._start()
+        self._thread: threading.Thread | None = None
 
-    def require(self, steps: Iterable[Step]) -> None:
-        """Finishes these steps in the foreground, since on a busy machine an idle job would starve."""
-        missing = [step for step in steps if step not in self._done]
-        if not missing:
-            return
-        self.stop()
-        for step in missing:
-            run(step)
-            self._done.add(step)
-        self._start()
+    def start(self) -> None:
+        if self._thread is None:
+            self._stopping.clear()
+            self._thread = threading.Thread(target=self._run_all)
+            self._thread.start()
 
     def stop(self) -> None:
-        self._stopping.set()
-        self._thread.join()
+        if self._thread is not None:
+            self._stopping.set()
+            self._thread.join()
+            self._thread = None
 
-    def _start(self) -> None:
-        self._stopping.clear()
-        self._thread = threading.Thread(target=self._run_all)
-        self._thread.start()
+    def require(self, step: Step) -> None:
+        """Stops, and finishes a step in the foreground, since on a busy machine an idle job would starve."""
+        if step not in self.done:
+            self.stop()
+            run(step)
+            self.done.add(step)
 
     def _run_all(self) -> None:
         # A step that fails here runs again in require(), where its output is shown.
         for step in self._steps:
-            if step not in self._done and not self._stopping.is_set() and self._run_idle(step):
-                self._done.add(step)
+            if step not in self.done and not self._stopping.is_set() and self._run_idle(step):
+                step.note_success()
+                self.done.add(step)
 
     def _run_idle(self, step: Step) -> bool:
         # Not a new session: the kernel's autogroups would give that a full share of the processors.

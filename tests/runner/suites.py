@@ -1,89 +1,168 @@
-"""The suites of `./dev test` and `./dev prove`, fast ones first. docs/testing.md describes them."""
+"""The suites of `./dev test` and `./dev prove`, and their tiers. docs/testing.md describes them."""
 
-from dataclasses import dataclass, field
+import random
+from dataclasses import dataclass, field, replace
+
+
+@dataclass(frozen=True)
+class Selection:
+    """Tests of one Go package below compat/, by the flags of `go test` in the short and in the long form."""
+
+    package: str
+    short: str = ""
+    long: str | None = None  # by default as the short form
+    cold_values: bool = False  # its servers have no value cache
+
+
+@dataclass(frozen=True)
+class Essential:
+    """The share of a Go suite that the bare `./dev test` runs."""
+
+    tests: str  # top-level tests, as a regular expression
+    seconds: int
+    tools: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
 class Suite:
     name: str
-    kind: str  # "ctest": GoogleTest and scripts under ctest; "go": a Go package; "fuzz": libFuzzer targets; "lint"; "script"
-    package: str = ""  # of a Go suite, below compat/; the path of a script; the one test of ctest that the suite is
+    seconds: int  # of the short form on two cores, without builds
     tools: tuple[str, ...] = ()  # what compat/tools/build must have built
-    prove: dict[str, str] = field(default_factory=dict)  # environment of the full form
-    prove_tools: tuple[str, ...] = ()  # further tools of the full form
-    timeout: int = 900  # seconds of the short form
-    prove_timeout: int = 4 * 3600
-    parallel: int = 0  # most tests of a Go package at once; 0: one per core
-    targets: tuple[str, ...] = ("installed",)  # of the release build: the server and what is installed with it, or more
-    preset: str = "release"  # of ctest: what the tests are built with
+    kind: str = "go"  # or "ctest", "fuzz", "lint", "script"
+    packages: tuple[str, ...] = ()  # Debian's, besides those of its kind and preset
+    preset: str = "release"
+    targets: tuple[str, ...] = ("installed",)  # of that preset: the server and what is installed with it, or more
+    prove: dict[str, str] = field(default_factory=lambda: {"KEELSON_PROVE": "1"})  # environment of the long form
+    prove_tools: tuple[str, ...] = ()  # further tools of the long form
     prove_only: bool = False  # too long, or too much of the machine, for every change
-    env: dict[str, str] = field(default_factory=dict)  # of a Go suite, in both forms
-    # A Go suite that repeats other packages: for each, the flags of `go test` in the short and in the full form.
-    repeats: dict[str, tuple[str, str]] = field(default_factory=dict)
+    command: tuple[str, ...] = ()  # the options of ctest that choose its tests, or the script
+    selections: tuple[Selection, ...] = ()  # of a Go suite; by default the package of its name
+    parallel: int = 0  # most tests of a Go package at once; 0: one per core
+    timeout: int = 1800  # seconds of a Go package in the short form
+    essential: Essential | None = None
+    share: str = ""  # which of its tests run, if not all
 
+    @property
+    def title(self) -> str:
+        return f"{self.name} ({self.share})" if self.share else self.name
+
+    @property
+    def go_packages(self) -> tuple[Selection, ...]:
+        return self.selections or (Selection(f"{self.name}/..."),)
+
+
+def _only(tests: str) -> str:
+    return f"-run=^Test({tests})$"
+
+
+ETCD_CLI = ("etcd", "etcdctl", "etcdutl")
+VENV = ("python3-venv",)  # for moto, Patroni and ruff
+
+# The real server and its subcommands under a sanitizer. Tests that bound memory or time are left out.
+SANITIZED_SERVERS = (
+    Selection("cluster", _only("Accidents|LeaderFaults|CompactionsAreCompared|MembersFindEachOther")),
+    Selection("sql", _only("EveryoneSeesAWriteAtOnce|WatchesHearOfOthersWrites|ALeaseLivesWhoeverKeepsIt|"
+                           "KineTableStaysEmptyAfterAFailure|AListOutlastsARestartOfTheDatabase")),
+    Selection("backup", _only("EncryptedBackups|RevisionsHistoryAndLeases|AuthIsRestored|PrefixRestore|"
+                              "InstancesTakeOver|Mistakes")),
+    Selection("differential", _only("Native") + " -ops=1000", _only("Native|SQL"), cold_values=True),
+    Selection("gateway", _only("EveryRouteRespondsAsEtcd|WebSocket|CallsEndWhenTheClientLeaves|"
+                               "ShutdownEndsStreams")),
+    Selection("diagnostics", _only("DoctorOnEachBackend|DoctorOnAWrongEndpoint|DoctorWhileMembersFail|"
+                                   "EndpointSnapshotAndStoreAgree|ResourceMetricsFollowWritesAndRestarts")),
+)
 
 SUITES = [
-    Suite("unit", "ctest", prove={"KEELSON_PROVE": "1"}, targets=("all",)),
-    Suite("sim", "ctest", "sim_test", prove={"KEELSON_SEEDS": "10000"}, targets=("sim_test",)),
-    Suite("harness", "go", "harness", ("etcd",)),
-    Suite("bench", "go", "bench", targets=()),
-    Suite("conformance", "go", "conformance", ("etcd",), parallel=4,  # they mostly wait
-          targets=("installed", "hostile_server", "grpc_server")),
-    Suite("differential", "go", "differential", ("etcd",), {"KEELSON_PROVE": "1"}),
-    Suite("etcdctl", "go", "etcdctl", ("etcd", "etcdctl", "etcdutl"), {"KEELSON_PROVE": "1"}),
-    Suite("metrics", "go", "metrics", ("etcd",), parallel=4),
-    Suite("monitoring", "go", "monitoring", parallel=4),
-    Suite("interop", "go", "interop", (), {"KEELSON_PROVE": "1"}, targets=("interop_server",)),
-    Suite("kill", "go", "kill", ("etcd",), {"KEELSON_PROVE": "1"}),
-    Suite("sql", "go", "sql", (), {"KEELSON_PROVE": "1"}, parallel=4),
-    Suite("migrate", "go", "migrate", ("etcd", "etcdctl", "etcdutl", "kine"), {"KEELSON_PROVE": "1"}),
-    Suite("adopt", "go", "adopt", ("etcd", "etcd-3.6"), {"KEELSON_PROVE": "1"}, parallel=6),
-    Suite("auth", "go", "auth", ("etcd", "etcdctl", "etcdutl"), {"KEELSON_PROVE": "1"}, parallel=4),
-    Suite("access", "go", "access", ("etcd",), {"KEELSON_PROVE": "1"}, parallel=4),
-    Suite("gateway", "go", "gateway", ("etcd",), {"KEELSON_PROVE": "1"}, parallel=4),
-    Suite("services", "go", "services", ("etcd", "etcdctl", "grpcurl"), {"KEELSON_PROVE": "1"}, parallel=4),
-    Suite("flags", "go", "flags", ("etcd", "etcd-3.5", "etcd-3.6"), parallel=4),
-    Suite("operations", "go", "operations", ("etcd",), parallel=4),
-    Suite("peers", "go", "peers", ("etcd", "etcd-3.6"), targets=("raft_member",)),
-    Suite("s3", "go", "s3", (), {"KEELSON_PROVE": "1"}, targets=("objects_s3_client",)),
-    Suite("backup", "go", "backup", ("etcd", "etcdutl"), {"KEELSON_PROVE": "1"}, parallel=4),
-    Suite("memory", "go", "memory", (), {"KEELSON_PROVE": "1"}),
-    Suite("watchmem", "go", "watchmem", (), {"KEELSON_PROVE": "1"}),
-    Suite("released", "go", "released"),
-    Suite("package", "go", "packaging", (), {"KEELSON_PROVE": "1"}, prove_tools=("etcd",)),
-    Suite("upstream", "go", "upstream", ("etcd", "etcdctl", "etcdutl", "etcd-common.test")),
-    Suite("cluster", "go", "cluster",
-          ("etcd", "etcd-3.5", "etcd-3.6", "etcdctl", "etcdutl", "kube-apiserver", "informer"), {"KEELSON_PROVE": "1"},
-          parallel=6),
-    Suite("encryption", "go", "encryption", ("etcd", "etcdctl", "etcdutl", "kube-apiserver"), {"KEELSON_PROVE": "1"},
-          parallel=6),
-    Suite("kube", "go", "kube", ("etcd", "kube-apiserver"), {"KEELSON_PROVE": "1"}, parallel=4,
-          prove_tools=("kube-apiserver-1.36",)),
-    Suite("scale", "go", "scale", ("etcd", "etcdctl", "etcdutl", "kube-apiserver"), {"KEELSON_PROVE": "1"}, parallel=3),
-    Suite("cold", "go", "", ("etcd", "etcd-3.6", "etcdctl", "etcdutl", "kube-apiserver"), {"KEELSON_PROVE": "1"},
-          parallel=6, env={"KEELSON_COLD_VALUES": "1"}, repeats={
-              "conformance": ("-run=^TestNative$", "-run=^Test(Native|SQLite|Postgres)$"),
-              "differential": ("-run=^TestNative$ -ops=1500", "-run=^Test(Native|SQL|Auth)$"),
-              "adopt": ("-run=^TestDirectories$ -seeds=6", ""),
-              "encryption": ("-run=^TestNoSecretIsFound$/./aesgcm", ""),
-          }),
-    Suite("diagnostics", "go", "diagnostics", ("etcd", "kube-apiserver"), {"KEELSON_PROVE": "1"}, parallel=4),
-    Suite("console", "go", "console", ("kube-apiserver",), {"KEELSON_PROVE": "1"}, parallel=4),
-    Suite("deploy", "go", "deploy", ("etcd", "kube-apiserver", "kubeadm", "helm"), parallel=4),
-    Suite("fuzz", "fuzz", targets=()),
-    Suite("lint", "lint", tools=("staticcheck",), targets=("api_proto_headers",)),
-    Suite("upgrade", "go", "upgrade", timeout=3600, prove_only=True),  # builds the previous release first
-    Suite("asan", "ctest", targets=(), preset="asan", prove_only=True),
-    # Debian's gRPC is not instrumented: what it does is left out, and so are the tests that compare with it.
-    Suite("tsan", "ctest", targets=(), preset="tsan", prove_only=True,
-          prove={"TSAN_OPTIONS": "ignore_noninstrumented_modules=1", "GTEST_FILTER": "-Compare*"}),
-    Suite("fresh", "script", "tests/fresh/run", targets=(), prove_only=True),
+    Suite("unit", 200, kind="ctest", targets=("all_tests",), command=("-E", "^sim_test$")),
+    Suite("sim", 50, kind="ctest", targets=("sim_test",), command=("-R", "^sim_test$"),
+          prove={"KEELSON_SEEDS": "10000"}),
+    Suite("conformance", 125, ("etcd",), parallel=4,  # they mostly wait
+          targets=("installed", "hostile_server", "grpc_server"),
+          essential=Essential("Etcd|Memory|Native|SQLite|Postgres", 70, ("etcd",))),
+    Suite("cluster", 120, (*ETCD_CLI, "etcd-3.5", "etcd-3.6", "kube-apiserver", "informer"), parallel=6,
+          essential=Essential("Accidents|LeaderFaults", 35)),
+    Suite("encryption", 115, (*ETCD_CLI, "kube-apiserver"), parallel=6,
+          essential=Essential("NoSecretIsFound", 35, ETCD_CLI)),
+    Suite("backup", 50, ("etcd", "etcdutl"), packages=VENV, parallel=4,
+          essential=Essential("RevisionsHistoryAndLeases|EncryptedBackups", 10)),
+    Suite("kube", 120, ("etcd", "kube-apiserver"), parallel=4, prove_tools=("kube-apiserver-1.36",),
+          essential=Essential("TLS|LeaderKills", 60, ("kube-apiserver",))),
+    Suite("lint", 60, ("staticcheck",), kind="lint", targets=("api_proto_headers",),
+          packages=(*VENV, "golang-go", "clang-19", "clang-tidy-19", "shellcheck", "mypy")),
+    Suite("asan", 300, kind="ctest", preset="asan", targets=("all_tests",)),
+    Suite("tsan", 300, kind="ctest", preset="tsan", targets=("all_tests",)),
+    Suite("asan-servers", 200, ("etcd", "etcdutl"), packages=VENV, preset="asan", targets=("keelson",), parallel=3,
+          selections=SANITIZED_SERVERS),
+    Suite("tsan-servers", 200, ("etcd", "etcdutl"), packages=VENV, preset="tsan", targets=("keelson",), parallel=3,
+          selections=SANITIZED_SERVERS),
+    Suite("harness", 60, ("etcd",), packages=(*VENV, "pgbouncer")),
+    Suite("bench", 5, targets=("engine_bench", "raft_bench", "transport_bench", "watch_bench", "forgetful_server")),
+    Suite("differential", 70, ("etcd",)),
+    Suite("etcdctl", 135, ETCD_CLI, packages=("e2fsprogs",)),
+    Suite("metrics", 50, ("etcd",), parallel=4),
+    Suite("monitoring", 45, packages=("prometheus", "prometheus-alertmanager"), parallel=4),
+    Suite("interop", 35, targets=("interop_server",)),
+    Suite("kill", 15, ("etcd",)),
+    Suite("sql", 140, packages=("pgbouncer",), parallel=4),
+    Suite("migrate", 75, (*ETCD_CLI, "kine")),
+    Suite("adopt", 40, ("etcd", "etcd-3.6"), parallel=6),
+    Suite("auth", 30, ETCD_CLI, packages=("xz-utils",), parallel=4),
+    Suite("access", 55, ("etcd",), parallel=4),
+    Suite("gateway", 35, ("etcd",), packages=VENV, parallel=4),
+    Suite("services", 10, ("etcd", "etcdctl", "grpcurl"), parallel=4),
+    Suite("flags", 45, ("etcd", "etcd-3.5", "etcd-3.6"), packages=("strace",), parallel=4),
+    Suite("operations", 15, ("etcd",), parallel=4),
+    Suite("peers", 20, ("etcd", "etcd-3.6"), targets=("raft_member",)),
+    Suite("s3", 25, packages=VENV, targets=("objects_s3_client",)),
+    Suite("memory", 25),
+    Suite("watchmem", 10),
+    Suite("released", 30, packages=("xz-utils",)),
+    Suite("package", 65, packages=("dpkg-dev", "file", "mmdebstrap", "umoci"), prove_tools=("etcd",),
+          selections=(Selection("packaging/..."),)),
+    Suite("upstream", 45, (*ETCD_CLI, "etcd-common.test")),
+    Suite("scale", 60, (*ETCD_CLI, "kube-apiserver"), parallel=3),
+    Suite("cold", 70, (*ETCD_CLI, "etcd-3.6", "kube-apiserver"), parallel=6, selections=(
+        Selection("conformance", _only("Native"), _only("Native|SQLite|Postgres"), cold_values=True),
+        Selection("differential", _only("Native") + " -ops=1500", _only("Native|SQL|Auth"), cold_values=True),
+        Selection("adopt", _only("Directories") + " -seeds=6", "", cold_values=True),
+        Selection("encryption", _only("NoSecretIsFound") + "/./aesgcm", "", cold_values=True))),
+    Suite("diagnostics", 55, ("etcd", "kube-apiserver"), parallel=4),
+    Suite("console", 60, ("kube-apiserver",), packages=("chromium", "fonts-liberation", "npm"), parallel=4),
+    Suite("deploy", 35, ("etcd", "kube-apiserver", "kubeadm", "helm"), parallel=4),
+    Suite("fuzz", 90, kind="fuzz", preset="fuzz", targets=("fuzz_all",)),
+    Suite("upgrade", 600, timeout=3600, prove_only=True),  # builds the previous release first
+    Suite("fresh", 3600, kind="script", targets=(), packages=("mmdebstrap",), command=("tests/fresh/run",),
+          prove_only=True),
 ]
+BY_NAME = {suite.name: suite for suite in SUITES}
 
 
-def by_name(name: str) -> Suite:
-    for suite in SUITES:
-        if suite.name == name:
-            return suite
-    known = ", ".join(s.name for s in SUITES)
-    raise SystemExit(f"no suite {name!r}; there are: {known}")
+def _share(suite: Suite, essential: bool) -> Suite:
+    """A Go suite's essential tests, or its other ones."""
+    if suite.essential is None:
+        return suite
+    tests, seconds = _only(suite.essential.tests), suite.essential.seconds
+    if essential:
+        return replace(suite, share="essential", seconds=seconds, tools=suite.essential.tools, packages=(),
+                       targets=("keelson",), selections=(Selection(suite.name, tests),))
+    return replace(suite, share="the rest", seconds=suite.seconds - seconds,
+                   selections=(Selection(f"{suite.name}/...", tests.replace("-run=", "-skip=")),))
+
+
+def essential() -> list[Suite]:
+    """What the bare `./dev test` runs."""
+    return [BY_NAME["unit"], BY_NAME["sim"], *(_share(suite, True) for suite in SUITES if suite.essential)]
+
+
+def required() -> list[Suite]:
+    """What no time limit leaves out."""
+    return [*essential(), BY_NAME["lint"]]
+
+
+def regular(order: str) -> list[Suite]:
+    """What `./dev test all` runs. A non-empty `order` shuffles the suites after the sanitizers' C++ tests."""
+    first = [*required(), BY_NAME["asan"], BY_NAME["tsan"]]
+    others = [_share(suite, False) for suite in SUITES if suite not in first and not suite.prove_only]
+    if order:
+        random.Random(order).shuffle(others)
+    return first + others

@@ -1,0 +1,151 @@
+"""Tests of the programs behind ./dev: the runner, the package installer and the compiler's launcher."""
+
+import contextlib
+import importlib
+import io
+import json
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+from pathlib import Path
+from unittest import mock
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests" / "runner"))
+counts, main, modules, sanitizers, suites = map(importlib.import_module,
+                                                ("counts", "main", "modules", "sanitizers", "suites"))
+
+
+def go_events(*events):
+    return [json.dumps(dict(zip(("Action", "Test", "Output"), event))) for event in events]
+
+
+class InFolder(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+
+class Failures(InFolder):
+    def repeats(self, suite, result):
+        return [main.repeat_command("test", suites.BY_NAME[suite], failure) for failure in result.failures]
+
+    def junit(self, output):
+        report = self.folder / "junit.xml"
+        report.write_text(f'<testsuite><testcase name="p" status="fail"><failure/><system-out>{output}</system-out>'
+                          "</testcase></testsuite>")
+        return counts.of_junit(report)
+
+    def test_a_go_subtest_is_repeated_with_its_parents_seed(self):
+        result = counts.of_go_json(go_events(
+            ("output", "TestA", "KEELSON_SEED=7\n"), ("output", "TestB", "KEELSON_SEED=8\n"), ("pass", "TestB"),
+            ("output", "TestA/x", "wrong\n"), ("fail", "TestA/x"), ("pass", "TestA/y"), ("fail", "TestA")), 1)
+        self.assertEqual("2 passed, 1 failed, 0 skipped", result.line())
+        self.assertEqual(["KEELSON_SEED=7 ./dev test migrate --run '^TestA$'"], self.repeats("migrate", result))
+
+    def test_a_go_package_that_does_not_build_fails(self):
+        result = counts.of_go_json(["x.go:1: undefined: y"], 1)
+        self.assertEqual(1, result.failed)
+        self.assertIn("undefined: y", result.failures[0].output)
+
+    def test_a_failed_and_a_crashed_case_are_both_repeated(self):
+        result = self.junit("[ RUN      ] S.A\nKEELSON_SEED=1\n[       OK ] S.A (0 ms)\n"
+                            "[ RUN      ] S.B\nKEELSON_SEED=2\n[  FAILED  ] S.B (0 ms)\n"
+                            "[ RUN      ] S.C\nKEELSON_SEED=3\nSegmentation fault\n")
+        self.assertEqual("1 passed, 2 failed, 0 skipped", result.line())
+        self.assertEqual(["KEELSON_SEED=2 ./dev test asan --run p/S.B", "KEELSON_SEED=3 ./dev test asan --run p/S.C"],
+                         self.repeats("asan", result))
+
+    def test_a_program_that_fails_after_its_last_case_fails(self):
+        result = self.junit("[ RUN      ] S.A\n[       OK ] S.A (0 ms)\n[  PASSED  ] 1 test.\n")
+        self.assertEqual(["./dev test tsan --run p"], self.repeats("tsan", result))
+
+    def test_each_distinct_sanitizer_report_fails(self):
+        with sanitizers.Reports("tsan") as reports:
+            self.assertEqual(0, reports.result().failed)
+            prefix = reports.environment()["TSAN_OPTIONS"].split(":")[0].removeprefix("log_path=")
+            for pid, place in enumerate("aab"):
+                Path(f"{prefix}.keelson.{pid}").write_text(f"pid {pid}\nSUMMARY: ThreadSanitizer: data race {place}\n")
+            self.assertEqual(2, reports.result().failed)
+
+
+class Tiers(unittest.TestCase):
+    def test_all_has_every_regular_suite_in_any_order(self):
+        plain, first, second = ([suite.title for suite in suites.regular(order)] for order in ("", "a", "b"))
+        self.assertEqual({suite.name for suite in suites.SUITES if not suite.prove_only},
+                         {title.split()[0] for title in plain})
+        self.assertEqual(sorted(plain), sorted(first))
+        self.assertNotEqual(first, second)
+        self.assertEqual(first, [suite.title for suite in suites.regular("a")])
+        fixed = [suite.title for suite in suites.essential()] + ["lint", "asan", "tsan"]
+        self.assertEqual(fixed, first[:len(fixed)])
+
+    def test_the_named_go_tests_exist(self):
+        for suite in suites.regular(""):
+            for selection in suite.selections:
+                source = "".join(path.read_text() for path in (ROOT / "compat" / selection.package).glob("*_test.go"))
+                if selection.short.startswith("-run="):
+                    for name in selection.short.partition("(")[2].partition(")")[0].split("|"):
+                        self.assertTrue(f"func Test{name}(" in source, f"{selection.package}: Test{name}")
+
+    def test_paths(self):
+        for path, name in (("backends/engine", "tests/backends/engine"), ("tests/raft/wal/", "tests/raft/wal"),
+                           ("backends/store/read/reads.cc", "tests/backends/store"), ("raft", "tests/raft"),
+                           ("compat/packaging", "package"), ("docs", None), ("no/such", None), ("..", None)):
+            suite = modules.suite_of(path)
+            self.assertEqual(name, suite and suite.name, path)
+        self.assertEqual(("engine_test",), modules.suite_of("backends/engine").targets)
+
+
+class TimeLimit(unittest.TestCase):
+    def run_scripts(self, limit, **scripts):
+        chosen = [suites.Suite(name, seconds, kind="script", targets=(), command=("sh", "-c", script))
+                  for name, (seconds, script) in scripts.items()]
+        signal.signal(signal.SIGALRM, main.out_of_time)
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            status = main.Run("test", chosen, "", time.monotonic() + limit).run()
+        return status, output.getvalue().splitlines()
+
+    def test_a_suite_that_does_not_fit_is_named_and_skipped(self):
+        status, lines = self.run_scripts(600, long=(9000, "false"), short=(1, "true"))
+        self.assertEqual((0, "1 passed, 0 failed, 1 skipped"), (status, lines[-1]))
+        self.assertTrue(lines[-2].endswith(": long"))
+
+    def test_a_suite_that_overruns_is_stopped(self):
+        status, lines = self.run_scripts(0.5, slow=(0, "sleep 600"))
+        self.assertEqual((0, "0 passed, 0 failed, 1 skipped"), (status, lines[-1]))
+
+    def test_a_required_suite_runs_after_the_limit(self):
+        with mock.patch.object(suites, "required", lambda: mock.MagicMock(__contains__=lambda *_: True)):
+            status, lines = self.run_scripts(0, needed=(9000, "false"))
+        self.assertEqual((1, "0 passed, 1 failed, 0 skipped"), (status, lines[-1]))
+
+
+class Scripts(InFolder):
+    def test_another_distribution_gets_a_list_and_no_apt(self):
+        (self.folder / "os-release").write_text('ID="fedora"\n')
+        for name in ("dpkg-query", "apt-get"):
+            (self.folder / name).write_text(f"#!/bin/sh\ntouch {self.folder}/{name}.ran\nexit 127\n")
+            (self.folder / name).chmod(0o755)
+        env = dict(os.environ, KEELSON_OS_RELEASE=str(self.folder / "os-release"),
+                   PATH=f"{self.folder}:{os.environ['PATH']}")
+        done = subprocess.run([ROOT / "deploy/install_packages", "build"], env=env, capture_output=True, text=True,
+                              check=True)
+        self.assertIn("libpqxx-dev", done.stderr)
+        self.assertFalse((self.folder / "apt-get.ran").exists())
+
+    def test_a_warning_fails_only_the_strict_build_even_from_the_cache(self):
+        (self.folder / "a.cc").write_text("int f() { int unused; return 0; }\n")
+        env = dict(os.environ, CCACHE_DIR=str(self.folder / "cache"))
+        for options, status in (([], 0), (["--strict"], 1)):
+            done = subprocess.run([ROOT / "cmake/compile", *options, "c++", "-Wall", "-c", "a.cc"], cwd=self.folder,
+                                  env=env, capture_output=True, text=True, check=False)
+            self.assertEqual(status, done.returncode)
+            self.assertIn("-Wunused-variable", done.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
