@@ -1,14 +1,17 @@
 # One libFuzzer target per fuzz_*.cc: fuzz_NAME. All are built by fuzz_all. Needs clang (preset fuzz).
 file(GLOB targets CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_*.cc)
 add_custom_target(fuzz_all)
-# Only the parsers: the rest of the module would add every backend to this build.
-set(backup_parsers format/documents.cc format/layout.cc format/segment.cc server/schedule.cc)
-list(TRANSFORM backup_parsers PREPEND ${CMAKE_SOURCE_DIR}/backends/backup/)
-add_library(backup_parsers STATIC ${backup_parsers})
-keelson_own_code(backup_parsers)
-target_link_libraries(backup_parsers PUBLIC api_base absl::str_format absl::time nlohmann_json::nlohmann_json)
-set(libraries backup_parsers backends_bbolt backends_crypt backends_native backends_memory backends_store shim_transport shim_rpc
-              shim_config shim_gateway shim_os raft_peer raft_wal api_proto_all)
+# Only the parsers: the rest of their modules would add every backend to this build.
+set(parsers backends/backup/format/documents.cc backends/backup/format/layout.cc backends/backup/format/segment.cc
+            backends/backup/server/schedule.cc backends/sql/key_status.cc shim/console/host_check.cc
+            shim/console/kube_protobuf.cc shim/console/kube_schema.cc shim/console/value_text.cc
+            shim/diagnostics/text.cc shim/tracing/trace_context.cc)
+list(TRANSFORM parsers PREPEND ${CMAKE_SOURCE_DIR}/)
+add_library(parsers STATIC ${parsers})
+keelson_own_code(parsers)
+target_link_libraries(parsers PUBLIC api_base absl::str_format absl::time nlohmann_json::nlohmann_json)
+set(libraries parsers backends_bbolt backends_crypt backends_native backends_memory backends_objects backends_store
+              shim_auth shim_transport shim_rpc shim_config shim_gateway shim_os raft_peer raft_wal api_proto_all)
 foreach(source ${targets})
   get_filename_component(name ${source} NAME_WE)
   add_executable(${name} ${source})
@@ -19,6 +22,7 @@ foreach(source ${targets})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz)
   add_dependencies(fuzz_all ${name})
 endforeach()
+target_sources(fuzz_objects PRIVATE ${CMAKE_SOURCE_DIR}/tests/support/sim_disk.cc)
 target_sources(fuzz_wal PRIVATE ${CMAKE_SOURCE_DIR}/tests/support/sim_disk.cc)
 
 # Their first inputs. The preset that only measures coverage runs what the other one made.

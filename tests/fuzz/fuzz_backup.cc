@@ -5,10 +5,34 @@
 #include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "api/base/digest.h"
+#include "backends/backup/format/documents.h"
 #include "backends/backup/format/segment.h"
 #include "backends/backup/server/schedule.h"
+#include "tests/fuzz/one_object.h"
 
 namespace backup = keelson::backup;
+
+namespace {
+
+// `read` and `write` are those of one kind of JSON file.
+void check_document(const std::string& input, auto read, auto write) {
+  keelson::fuzz::OneObject store;
+  store.bytes = input;
+  const auto first = read(store, "t");
+  if (!first.ok()) {
+    KEELSON_CHECK(
+        backup::is_missing_or_damaged(first.status()) || absl::IsFailedPrecondition(first.status()),
+        "a bad file is not taken for a failure of the destination");
+    return;
+  }
+  KEELSON_CHECK(write(store, "t", *first).ok(), "the store works");
+  const std::string written = store.bytes;
+  const auto second = read(store, "t");
+  KEELSON_CHECK(second.ok() && write(store, "t", *second).ok() && store.bytes == written,
+                "writing and reading change nothing");
+}
+
+}  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string input(reinterpret_cast<const char*>(data), size);
@@ -18,6 +42,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   (void)backup::cluster_of_timeline(input);
   if (const auto schedule = backup::Schedule::parse(input); schedule.ok())
     KEELSON_CHECK(schedule->next(absl::UnixEpoch()) > absl::UnixEpoch(), "time moves on");
+  check_document(input, backup::read_head, backup::write_head);
+  check_document(input, backup::read_manifest, backup::write_manifest);
 
   // With a valid checksum, so that the parser behind it is reached.
   char checksum[4];

@@ -1,7 +1,9 @@
-// A segment, file names and schedules.
+// A segment, a head, a manifest, file names and schedules.
 #include "api/base/bytes.h"
+#include "backends/backup/format/documents.h"
 #include "backends/backup/format/segment.h"
 #include "backends/backup/server/segment_rows.h"
+#include "tests/fuzz/one_object.h"
 #include "tests/fuzz/seeds/seeds.h"
 
 namespace keelson::fuzz {
@@ -29,6 +31,14 @@ void backup_seeds(const Sink& sink) {
         backup::FullName{2, name.time}.snapshot_path("").substr(6), std::string("6h"),
         std::string("@daily"), std::string("*/5 1-3,7 1 jan mon")})
     sink("fuzz_backup", input);
+
+  OneObject store;
+  backup::Head head;
+  head.revision = 2;
+  head.segment = name;
+  if (backup::write_head(store, "t", head).ok()) sink("fuzz_backup", store.bytes);
+  if (backup::write_manifest(store, "m", {100, "ab", {{"k1", "k2"}}, "cd"}).ok())
+    sink("fuzz_backup", store.bytes);
 }
 
 }  // namespace keelson::fuzz

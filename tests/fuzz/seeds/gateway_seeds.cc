@@ -1,4 +1,4 @@
-// Request bodies for fuzz_gateway, plain and in WebSocket frames.
+// Request heads and bodies for fuzz_gateway, plain and in WebSocket frames.
 #include <string>
 #include <string_view>
 #include <utility>
@@ -34,6 +34,16 @@ void gateway_seeds(const Sink& sink) {
     }
     ++index;
   }
+  const std::string upgrade =
+      "GET\nconnection:Upgrade\nupgrade:websocket\nsec-websocket-version:13\n"
+      "sec-websocket-key:dGhlIHNhbXBsZSBub25jZQ==\n";
+  const std::string heads[] = {
+      upgrade + "sec-websocket-protocol:Bearer, t",
+      upgrade + "cookie:a=b; token=\"t\"\ncontent-length:1",
+      "POST\nauthorization:t\ngrpc-metadata-a:b\ngrpc-metadata-a-bin:YQ\ngrpc-timeout:99999999H",
+      "POST\ngrpc-metadata-a-bin:!", "POST"};
+  for (char code = 0; code < 16; ++code)
+    sink("fuzz_gateway", std::string{code, '\xff'} + heads[code % std::size(heads)]);
 }
 
 }  // namespace keelson::fuzz

@@ -30,5 +30,8 @@ int main(int argc, char** argv) {
   keelson::fuzz::encryption_seeds(sink);
   keelson::fuzz::gateway_seeds(sink);
   keelson::fuzz::backup_seeds(sink);
+  keelson::fuzz::objects_seeds(sink);
+  keelson::fuzz::console_seeds(sink);
+  keelson::fuzz::text_seeds(sink);
   return good ? 0 : 1;
 }

@@ -20,6 +20,9 @@ void peer_seeds(const Sink& sink);     // fuzz_peer
 void encryption_seeds(const Sink& sink);
 void gateway_seeds(const Sink& sink);
 void backup_seeds(const Sink& sink);
+void objects_seeds(const Sink& sink);
+void console_seeds(const Sink& sink);
+void text_seeds(const Sink& sink);
 
 // One document or command line of a file beside these, each ended by a line "%%".
 void give_file(const Sink& sink, std::string_view target, const std::string& path);

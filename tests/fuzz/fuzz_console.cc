@@ -1,0 +1,56 @@
+// Any stored value is safe to show in the console, and any Host header is safe to check.
+#include <cstdint>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <string_view>
+
+#include "api/base/check.h"
+#include "api/base/utf8.h"
+#include "shim/console/host_check.h"
+#include "shim/console/kube_protobuf.h"
+#include "shim/console/value_text.h"
+
+namespace keelson::console {
+namespace {
+
+std::string without_space(std::string text) {
+  std::erase_if(text, [](char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; });
+  return text;
+}
+
+void show(std::string_view value) {
+  const ValueText shown = format_value(value);
+  KEELSON_CHECK(shown.text.size() <= kMaxValueText, "the text is bounded");
+  if (shown.truncated) return;
+  KEELSON_CHECK(base::is_utf8(shown.text), "the text fits into a JSON string");
+  if (shown.format == "text") KEELSON_CHECK(shown.text == value, "text is shown as it is");
+  if (shown.format == "json") {
+    KEELSON_CHECK(nlohmann::json::accept(shown.text) &&
+                      without_space(shown.text) == without_space(std::string(value)),
+                  "indenting changes only white space");
+  }
+  if (shown.format == "protobuf") {
+    const size_t limit = shown.text.size() / 2;
+    const auto start = format_kube_object(*parse_kube_envelope(value), limit);
+    KEELSON_CHECK(start && start->size() > limit && shown.text.starts_with(*start),
+                  "a limit only cuts the text, and the caller can tell that it did");
+  }
+}
+
+void check_host(std::string_view header) {
+  static const HostCheck check({"https://Etcd.example:2379", "0.0.0.0", "[::]:2379"});
+  const std::string host = host_of(header);
+  if (!check.allows(header) || host == "etcd.example" || host == "localhost") return;
+  KEELSON_CHECK(host.find_first_not_of("0123456789.:") == std::string::npos,
+                "no other DNS name is allowed");
+}
+
+}  // namespace
+}  // namespace keelson::console
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  const std::string_view input(reinterpret_cast<const char*>(data), size);
+  keelson::console::show(input);
+  keelson::console::check_host(input);
+  return 0;
+}

@@ -1,0 +1,41 @@
+// Stored values and Host headers for fuzz_console.
+#include <string>
+
+#include "api/base/wire.h"
+#include "tests/fuzz/seeds/seeds.h"
+
+namespace keelson::fuzz {
+namespace {
+
+std::string kube_field(uint32_t number, const std::string& content) {
+  std::string out;
+  base::wire::append_message(out, number, content);
+  return out;
+}
+
+std::string kube_field(uint32_t number, uint64_t value) {
+  std::string out;
+  base::wire::append_uint_present(out, number, value);
+  return out;
+}
+
+}  // namespace
+
+void console_seeds(const Sink& sink) {
+  const std::string time = kube_field(1, 1'700'000'000) + kube_field(2, 5000);
+  const std::string entry = kube_field(1, "key") + kube_field(2, "two\nlines");
+  const std::string metadata = kube_field(1, "name") + kube_field(7, 3) + kube_field(8, time) +
+                               kube_field(11, entry) + kube_field(13, kube_field(6, 1));
+  // Unknown fields: a fixed64, a fixed32, and bytes that are neither text nor a message.
+  const std::string unknown = "y12345678}1234" + kube_field(99, "\xff");
+  const std::string object = kube_field(1, metadata) + kube_field(2, entry) + unknown;
+  for (const char* kind : {"ConfigMap", "Node", "Pod", "Other"}) {
+    const std::string type = kube_field(1, "v1") + kube_field(2, kind);
+    sink("fuzz_console", std::string("k8s\0", 4) + kube_field(1, type) + kube_field(2, object));
+  }
+  for (const char* input : {R"({"a": [1e3, {}, [ ], "\"}"], "b":null})", "text\n", "\x01\xff",
+                            "localhost.:80", "[::1]:80", "127.0.0.1", "ETCD.example", "http://a"})
+    sink("fuzz_console", input);
+}
+
+}  // namespace keelson::fuzz
