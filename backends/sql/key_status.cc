@@ -5,7 +5,9 @@
 namespace keelson::sql {
 namespace {
 
-using Json = nlohmann::ordered_json;
+// Input is not parsed as ordered_json, which copies values recursively as an object grows.
+using Json = nlohmann::json;
+using OrderedJson = nlohmann::ordered_json;
 
 std::string text_of(const Json& object, const char* name) {
   const auto at = object.find(name);
@@ -16,15 +18,15 @@ std::string text_of(const Json& object, const char* name) {
 
 // Earlier releases read `writes` and `reads`.
 std::string encode(const KeyStatus& key_status) {
-  Json out = {{"writes", key_status.writes},
-              {"reads", Json::array()},
-              {"intent", key_status.keys.intent},
-              {"keys", Json::array()}};
+  OrderedJson out = {{"writes", key_status.writes},
+                     {"reads", OrderedJson::array()},
+                     {"intent", key_status.keys.intent},
+                     {"keys", OrderedJson::array()}};
   for (const crypt::ListedKek& key : key_status.keys.keys) {
     out["reads"].push_back(key.family);
     out["keys"].push_back({{"id", key.id}, {"family", key.family}, {"endpoint", key.endpoint}});
   }
-  return out.dump(-1, ' ', true, Json::error_handler_t::replace);
+  return out.dump(-1, ' ', true, OrderedJson::error_handler_t::replace);
 }
 
 KeyStatus decode_key_status(std::string_view text) {

@@ -1,5 +1,7 @@
 #include "backends/backup/format/documents.h"
 
+#include <algorithm>
+#include <functional>
 #include <nlohmann/json.hpp>
 
 #include "absl/functional/function_ref.h"
@@ -11,15 +13,17 @@ namespace keelson::backup {
 
 namespace {
 
-using Json = nlohmann::ordered_json;
+// Input is not parsed as ordered_json, which copies values recursively as an object grows.
+using Json = nlohmann::json;
+using OrderedJson = nlohmann::ordered_json;
 
 constexpr int kDocumentFormat = 1;
 constexpr size_t kMaxDocumentBytes = size_t{4} << 20;
 
-absl::Status write_document(objects::ObjectStore& objects, const std::string& path, Json json,
-                            bool verify) {
+absl::Status write_document(objects::ObjectStore& objects, const std::string& path,
+                            OrderedJson json, bool verify) {
   json["format"] = kDocumentFormat;
-  const std::string text = json.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
+  const std::string text = json.dump(2, ' ', false, OrderedJson::error_handler_t::replace) + "\n";
   return verify ? write_verified(objects, path, text) : objects.put(path, text);
 }
 
@@ -29,9 +33,12 @@ absl::Status read_document(objects::ObjectStore& objects, const std::string& pat
   KEELSON_ASSIGN_OR_RETURN(const std::string text, read_object(objects, path, kMaxDocumentBytes));
   try {
     const Json json = Json::parse(text);
-    if (json.at("format").get<int>() > kDocumentFormat)
+    if (json.at("format").get<double>() > kDocumentFormat)
       return absl::FailedPreconditionError(path + " was written by a newer release of Keelson");
-    return parse(json) ? absl::OkStatus() : damaged_file(path, "a field is invalid");
+    // The library would cast a float to an integer without checking its range.
+    const bool has_float =
+        std::any_of(json.begin(), json.end(), std::mem_fn(&Json::is_number_float));
+    return !has_float && parse(json) ? absl::OkStatus() : damaged_file(path, "a field is invalid");
   } catch (const Json::exception&) {
     return damaged_file(path, "it is not the expected JSON");
   }

@@ -13,7 +13,9 @@
 namespace keelson::crypt {
 namespace {
 
-using Json = nlohmann::ordered_json;
+// Input is not parsed as ordered_json, which copies values recursively as an object grows.
+using Json = nlohmann::json;
+using OrderedJson = nlohmann::ordered_json;
 
 constexpr int kCompatibleFormat = 1, kSharedFormat = 2;
 
@@ -82,7 +84,7 @@ bool rules_are_valid(const Keyring& keyring) {
   return true;
 }
 
-void encode_copy(const WrappedCopy& copy, Json& out) {
+void encode_copy(const WrappedCopy& copy, OrderedJson& out) {
   out["key"] = copy.key;
   out["wrapped"] = absl::Base64Escape(copy.bytes);
   if (!copy.endpoint.empty()) out["endpoint"] = copy.endpoint;
@@ -117,12 +119,12 @@ bool drop_unused_seeds(const std::vector<WriteRule>& rules, Keyring& keyring) {
 }
 
 std::string encode(const Keyring& keyring, bool shared) {
-  Json out = {{"format", shared && keyring.epoch > 0 ? kSharedFormat : kCompatibleFormat},
-              {"settled", keyring.settled},
-              {"seeds", Json::array()}};
+  OrderedJson out = {{"format", shared && keyring.epoch > 0 ? kSharedFormat : kCompatibleFormat},
+                     {"settled", keyring.settled},
+                     {"seeds", OrderedJson::array()}};
   for (const WrappedSeed& seed : keyring.seeds) {
     KEELSON_CHECK(!seed.copies.empty(), "a stored seed has a wrapped copy");
-    Json object = {{"id", std::to_string(seed.id.value())}};
+    OrderedJson object = {{"id", std::to_string(seed.id.value())}};
     encode_copy(seed.copies.front(), object);
     object["made_ms"] = seed.created_ms;
     for (size_t i = 1; i < seed.copies.size(); ++i)
@@ -133,14 +135,14 @@ std::string encode(const Keyring& keyring, bool shared) {
     out["epoch"] = std::to_string(keyring.epoch);
     out["erased"] = std::to_string(keyring.erased);
     out["scrubbed"] = std::to_string(keyring.scrubbed);
-    out["rules"] = Json::array();
+    out["rules"] = OrderedJson::array();
     for (const WriteRule& rule : keyring.rules) {
       out["rules"].push_back({{"prefix", absl::CEscape(rule.prefix)},
                               {"seed", std::to_string(rule.seed.value())},
                               {"complete", rule.complete}});
     }
   }
-  return out.dump(1, ' ', false, Json::error_handler_t::replace) + "\n";
+  return out.dump(1, ' ', false, OrderedJson::error_handler_t::replace) + "\n";
 }
 
 bool decode(std::string_view text, Keyring& out) {

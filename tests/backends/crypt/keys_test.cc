@@ -194,5 +194,12 @@ TEST(Keyring, RoundTripAndCorruption) {
   EXPECT_FALSE(decode(encode(dangling), out));
 }
 
+// A deeply nested value that was followed by another field overflowed the stack.
+TEST(Keyring, DeepNestingIsRejected) {
+  const std::string nested = std::string(100'000, '[') + std::string(100'000, ']');
+  Keyring out;
+  EXPECT_FALSE(decode(R"({"seeds":)" + nested + R"(,"format":1,"settled":""})", out));
+}
+
 }  // namespace
 }  // namespace keelson::crypt
