@@ -11,8 +11,9 @@
 namespace keelson::config {
 
 // In double quotes with quotes, backslashes, control characters and what is no UTF-8 escaped, as
-// Go's %q writes it.
-inline std::string quoted(std::string_view text) {
+// Go's %q writes it. Not a function: for a std::string, argument-dependent lookup would prefer
+// std::quoted, which <chrono> declares since GCC 13.
+inline constexpr auto quoted = [](std::string_view text) {
   std::string out = "\"";
   for (size_t size = 0; !text.empty(); text.remove_prefix(size)) {
     size = base::utf8_length(text);
@@ -37,7 +38,7 @@ inline std::string quoted(std::string_view text) {
     }
   }
   return out + "\"";
-}
+};
 
 // Without white space at both ends.
 inline std::string_view trimmed(std::string_view text) {

@@ -1,6 +1,6 @@
 #include "shim/tracing/trace_context.h"
 
-#include "absl/strings/escaping.h"
+#include "api/base/hex.h"
 
 namespace keelson::tracing {
 
@@ -18,7 +18,7 @@ std::optional<TraceContext> parse_traceparent(std::string_view header) {
   if (!rest.empty() && (header.starts_with("00") || rest.front() != '-')) return std::nullopt;
   const auto field = [&](char letter) {
     const size_t first = kLayout.find(letter);
-    return absl::HexStringToBytes({header.data() + first, kLayout.rfind(letter) + 1 - first});
+    return base::bytes_from_hex(header.substr(first, kLayout.rfind(letter) + 1 - first));
   };
   TraceContext context{field('t'), field('s'), (field('f').front() & 1) != 0};
   const auto zero = [](const std::string& id) {

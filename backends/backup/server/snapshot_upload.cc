@@ -47,7 +47,7 @@ void SnapshotUpload::begin(uint64_t size) {
 
 bool SnapshotUpload::take(std::string_view bytes) {
   constexpr size_t kMaxQueuedBytes = size_t{4} << 20;
-  constexpr base::Duration kCheckInterval = std::chrono::milliseconds(100);
+  constexpr base::Duration kPollInterval = std::chrono::milliseconds(100);
   const base::MonotonicTime deadline = runtime_.clock.now() + std::chrono::minutes(5);
   const auto ready = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     return queued_bytes_ < kMaxQueuedBytes || !status_.ok();
@@ -55,7 +55,7 @@ bool SnapshotUpload::take(std::string_view bytes) {
   std::string chunk(bytes);
   while (!chunk.empty() && wanted()) {
     base::Lock lock(mutex_);
-    if (lock.wait_for(changed_, kCheckInterval, ready)) {
+    if (lock.wait_for(changed_, kPollInterval, ready)) {
       queued_bytes_ += chunk.size();
       chunks_.push_back(std::exchange(chunk, {}));
       changed_.notify_all();

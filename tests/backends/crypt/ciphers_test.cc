@@ -5,13 +5,14 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/escaping.h"
+#include "api/base/hex.h"
 #include "backends/crypt/absl_view.h"
 
 namespace keelson::crypt {
 namespace {
 
 std::string hex(std::string_view text) {
-  return absl::HexStringToBytes(absl_view(text));
+  return base::bytes_from_hex(text);
 }
 std::string shown(std::string_view bytes) {
   return absl::BytesToHexString(absl_view(bytes));

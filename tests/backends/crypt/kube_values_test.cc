@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/escaping.h"
+#include "api/base/hex.h"
 #include "backends/crypt/absl_view.h"
 #include "backends/crypt/config/resources.h"
 #include "backends/crypt/kube/kube_scan.h"
@@ -57,7 +58,7 @@ const Known kKnown[] = {
 };
 
 std::string value_of(const Known& known) {
-  return absl::HexStringToBytes(known.value);
+  return base::bytes_from_hex(known.value);
 }
 
 // A configuration for secrets. $K is the secret of the values above, $O another one.
