@@ -31,7 +31,9 @@ absl::StatusOr<native::PeerReport> parse_report(const base::HttpResult& result) 
     return absl::UnavailableError("status " + std::to_string(response.status));
   const std::optional<MemberId> cluster =
       peer::parse_id(peer::header(response.headers, "x-etcd-cluster-id"));
-  const nlohmann::ordered_json list = nlohmann::ordered_json::parse(response.body, nullptr, false);
+  // Copying and dump() recurse, so deeper values are dropped. A member's URLs are at depth 3.
+  const auto shallow = [](int depth, auto, const auto&) { return depth <= 4; };
+  const nlohmann::ordered_json list = nlohmann::ordered_json::parse(response.body, shallow, false);
   if (!cluster || !list.is_array())
     return absl::UnavailableError("the response is not a member list");
   native::PeerReport out{State::kRunning, ClusterId(cluster->value()), {}};
