@@ -114,7 +114,8 @@ func (p *printer) value(f protoreflect.FieldDescriptor, v protoreflect.Value) st
 	case protoreflect.BytesKind:
 		return quote(v.Bytes())
 	case protoreflect.StringKind:
-		return quote([]byte(v.String()))
+		// etcd's Status has alarms in Protobuf's text form, whose spacing varies on purpose from build to build.
+		return quote([]byte(strings.Replace(v.String(), "  alarm:", " alarm:", 1)))
 	case protoreflect.EnumKind:
 		if value := f.Enum().Values().ByNumber(v.Enum()); value != nil {
 			return string(value.Name())

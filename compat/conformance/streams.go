@@ -19,13 +19,14 @@ import (
 
 // stream is an open call that a script knows by name.
 type stream struct {
-	method   protoreflect.MethodDescriptor
-	client   grpc.ClientStream
-	cancel   context.CancelFunc
-	messages chan proto.Message
-	ended    chan struct{}
-	end      error           // set before ended is closed
-	last     map[int64]int64 // see watchLog
+	method     protoreflect.MethodDescriptor
+	client     grpc.ClientStream
+	cancel     context.CancelFunc
+	messages   chan proto.Message
+	ended      chan struct{}
+	end        error           // set before ended is closed
+	last       map[int64]int64 // see watchLog
+	halfClosed bool
 }
 
 const (
@@ -199,8 +200,16 @@ func receiveRaw(s *session, words []string, d *directives) (string, error) {
 	return out.String(), nil
 }
 
-// quiet shows what arrives on a Watch stream within a time, which should be nothing: quiet NAME 300ms.
-// What the script expects all the same may come later than that on a busy machine.
+// sendMarker asks for a watch of an empty range, which the server refuses once it has handled the stream's earlier
+// requests. It reports whether the stream was still open for sending.
+func (one *stream) sendMarker() bool {
+	create := &pb.WatchCreateRequest{Key: []byte("z"), RangeEnd: []byte("a")}
+	return !one.halfClosed &&
+		one.client.SendMsg(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}) == nil
+}
+
+// quiet shows what arrives on a Watch stream, which should be nothing: quiet NAME 300ms. The time counts from when
+// the server has proved that it handled the earlier requests. What the script expects may come later than that.
 func quiet(s *session, words []string, d *directives) (string, error) {
 	one, err := s.stream(words, 2)
 	if err != nil {
@@ -211,25 +220,29 @@ func quiet(s *session, words []string, d *directives) (string, error) {
 		return "", err
 	}
 	log := &watchLog{printer: s.printer(d), last: one.last}
+	awaitsMarker := one.sendMarker()
 	for start := time.Now(); ; {
 		most := pause
-		if log.items < d.lines {
-			most = 10 * time.Second
+		if awaitsMarker || log.items < d.lines {
+			most = streamWait
 		}
-		m := one.next(time.Until(start.Add(most)))
-		if m == nil {
+		response, ok := one.next(time.Until(start.Add(most))).(*pb.WatchResponse)
+		if !ok {
 			break
 		}
-		if response, ok := m.(*pb.WatchResponse); ok {
+		if awaitsMarker && response.Created && response.Canceled {
+			awaitsMarker, start = false, time.Now()
+		} else {
 			log.add(response)
-			continue
 		}
-		log.note(-1, s.printer(d).message(m))
 	}
 	select {
 	case <-one.ended:
 		return log.String() + "stream ended: " + one.outcome(), nil
 	default:
+	}
+	if awaitsMarker {
+		return "", errors.New("the server does not respond on the stream")
 	}
 	if log.items == 0 {
 		return "nothing", nil
@@ -253,6 +266,7 @@ func halfClose(s *session, words []string, _ *directives) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	one.halfClosed = true
 	return "half-closed", one.client.CloseSend()
 }
 
