@@ -3,8 +3,8 @@ package adopt
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -40,9 +40,10 @@ func inPlace(t *testing.T, seed uint64, tool string) {
 		kind := harness.Native
 		if turn == len(order) {
 			kind = harness.Etcd
-			time.Sleep(5 * time.Second) // a leader looks every 4 s whether all members can do more than etcd 3.6
+			awaitVersionCheck(t, servers) // it must not lock etcd 3.6 out
 		}
 		server := servers[i]
+		server.Env = []string{"ETCD_LOG_LEVEL=debug"}
 		if s.random.IntN(2) == 0 {
 			server.Kill()
 		} else {
@@ -55,6 +56,18 @@ func inPlace(t *testing.T, seed uint64, tool string) {
 		harness.Must(t, s.agree(servers))
 	}
 	harness.Must(t, s.check(servers[order[0]], client))
+}
+
+// awaitVersionCheck waits until a leader has compared the members' versions from start to end.
+func awaitVersionCheck(t *testing.T, servers []*harness.Server) {
+	checks := func() (count int) {
+		for _, server := range servers {
+			count += strings.Count(server.Log(), "the cluster version needs no update")
+		}
+		return count
+	}
+	before := checks()
+	harness.Await(t, "two checks of the cluster version", func() bool { return checks() >= before+2 })
 }
 
 // TestForceNewCluster goes on with one member of three, first by Keelson, then by etcd.

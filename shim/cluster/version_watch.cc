@@ -34,7 +34,10 @@ void VersionWatch::agree() {
   if (!leads(parts_.store, parts_.cluster) || now.empty()) return;
   const std::optional<base::Version> next =
       next_version(base::parse_version(now), downgrade, versions(), parts_.upgrade);
-  if (!next) return;
+  if (!next) {
+    KEELSON_LOG(parts_.logger, kDebug, "the cluster version needs no update", {"version", now});
+    return;
+  }
   const std::string text = next->text();
   KEELSON_LOG(parts_.logger, kInfo, "updating cluster version using v3 API", {"from", now},
               {"to", text});
