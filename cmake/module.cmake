@@ -49,10 +49,11 @@ function(keelson_module name)
   target_link_libraries(${name} PUBLIC ${arg_DEPS} ${arg_LIBS})
 endfunction()
 
-# keelson_test(NAME [TIMEOUT seconds] [DEPS target...]) declares the *_test.cc files of the calling
-# folder as one GoogleTest binary, registered with ctest under NAME and built by the target all_tests.
+# keelson_test(NAME [TIMEOUT seconds] [EXCEPT pattern...] [DEPS target...])
+#   Declares the *_test.cc files of the calling folder as one GoogleTest binary, which the target all_tests
+#   builds. ctest runs it under NAME, without the cases that match EXCEPT.
 function(keelson_test name)
-  cmake_parse_arguments(arg "" "TIMEOUT" "DEPS" ${ARGN})
+  cmake_parse_arguments(arg "" "TIMEOUT" "EXCEPT;DEPS" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
   add_executable(${name} ${sources})
   keelson_own_code(${name})
@@ -64,5 +65,10 @@ function(keelson_test name)
   if(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 900)
   endif()
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${arg_TIMEOUT})
+  if(KEELSON_SANITIZE)  # these test the tests' checkers, on code that is wrong on purpose
+    list(APPEND arg_EXCEPT *InjectedBugTest* *TheChecker* *IsCaught *AreCaught)
+  endif()
+  list(JOIN arg_EXCEPT : except)
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${arg_TIMEOUT}
+                                          ENVIRONMENT_MODIFICATION GTEST_FILTER=string_append:-${except})
 endfunction()

@@ -34,6 +34,19 @@ PARSERS = (
     "shim/transport/http2/huffman.cc",
     "shim/transport/grpc/inflate.cc",
     "shim/transport/http2/request_head.cc",
+    # The JSON gateway, tokens and tracing headers.
+    "shim/gateway/http_mapping.cc",
+    "shim/gateway/json_parser.cc",
+    "shim/gateway/json_printer.cc",
+    "shim/gateway/json_splitter.cc",
+    "shim/gateway/websocket.cc",
+    "shim/auth/jwt_claims.cc",
+    "shim/tracing/trace_context.cc",
+    # The console: stored values and the Host header.
+    "shim/console/host_check.cc",
+    "shim/console/kube_protobuf.cc",
+    "shim/console/kube_schema.cc",
+    "shim/console/value_text.cc",
     # Requests, and commands in the log.
     "api/base/wire.h",
     "api/model/kv_codec.cc",
@@ -59,10 +72,22 @@ PARSERS = (
     "backends/crypt/kube/kube_values.cc",
     "backends/crypt/config/resources.cc",
     "backends/crypt/config/secret_text.cc",
+    "backends/sql/key_status.cc",
     # Backups.
+    "backends/backup/format/documents.cc",
     "backends/backup/format/segment.cc",
     "backends/backup/server/schedule.cc",
+    # Responses of S3 and STS, store URLs and the AWS config files.
+    "backends/objects/aws_config.cc",
+    "backends/objects/credentials.cc",
+    "backends/objects/reply.cc",
+    "backends/objects/s3_download.cc",
+    "backends/objects/s3_store.cc",
+    "backends/objects/text.cc",
+    "backends/objects/url.cc",
+    "backends/objects/xml.cc",
     # Flags, environment, YAML.
+    "api/base/duration_text.cc",
     "shim/config/arguments.cc",
     "shim/config/backend.cc",
     "shim/config/bootstrap.cc",

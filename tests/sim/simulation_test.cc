@@ -13,6 +13,7 @@
 #include "tests/sim/disasters.h"
 #include "tests/sim/first_seed.h"
 #include "tests/sim/life.h"
+#include "tests/support/sanitizer.h"
 
 namespace keelson::sim {
 namespace {
@@ -32,7 +33,7 @@ void say_last_words(int signal) {
 
 uint64_t wanted_seeds(uint64_t usual) {
   const char* seeds = std::getenv("KEELSON_SEEDS");
-  return seeds != nullptr ? std::stoull(seeds) : usual;
+  return seeds != nullptr ? std::stoull(seeds) : tests::scaled_rounds(usual);
 }
 
 // What some seeds came to.

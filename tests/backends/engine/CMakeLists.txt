@@ -2,11 +2,11 @@ add_library(engine_test_support STATIC reference.cc reference_txn.cc engine_supp
 keelson_own_code(engine_test_support)
 keelson_busy_in_tests(engine_test_support)
 target_link_libraries(engine_test_support PUBLIC backends_engine api_proto_all absl::btree)
-keelson_test(engine_test DEPS engine_test_support backends_engine api_proto_all shim_os Threads::Threads)
+keelson_test(engine_test EXCEPT *CompactionPause*
+             DEPS engine_test_support backends_engine api_proto_all shim_os Threads::Threads)
 
 # Pauses are told from the thread's CPU time, among which the kernel counts what it does for others
 # meanwhile, so these run alone. A sanitizer's time says nothing of them.
-set_tests_properties(engine_test PROPERTIES ENVIRONMENT "GTEST_FILTER=-*CompactionPause*")
 if(NOT KEELSON_SANITIZE)
   add_test(NAME engine_pauses COMMAND engine_test --gtest_filter=*CompactionPause*)
   set_tests_properties(engine_pauses PROPERTIES RUN_SERIAL TRUE TIMEOUT 300)

@@ -8,6 +8,7 @@
 #include "tests/backends/engine/engine_support.h"
 #include "tests/backends/engine/reference.h"
 #include "tests/support/fake_values.h"
+#include "tests/support/sanitizer.h"
 #include "tests/support/seed.h"
 #include "tests/support/status.h"
 
@@ -405,16 +406,16 @@ class RandomRun {
 
 TEST(Model, AgreesWithTheReference) {
   uint64_t seed = tests::run_seed();
-  for (int i = 0; i < 30; ++i) {
-    SCOPED_TRACE("KEELSON_SEED=" + std::to_string(seed + static_cast<uint64_t>(i)));
-    RandomRun(seed + static_cast<uint64_t>(i)).run(1000);
+  for (uint64_t i = 0; i < tests::scaled_rounds(30); ++i) {
+    SCOPED_TRACE("KEELSON_SEED=" + std::to_string(seed + i));
+    RandomRun(seed + i).run(1000);
     if (HasFatalFailure()) return;
   }
 }
 
 TEST(Model, AgreesWithTheReferenceWhileValuesAreEvicted) {
   const uint64_t seed = tests::run_seed();
-  for (uint64_t i = 0; i < 30; ++i) {
+  for (uint64_t i = 0; i < tests::scaled_rounds(30); ++i) {
     SCOPED_TRACE("KEELSON_SEED=" + std::to_string(seed + i));
     const auto values = std::make_shared<tests::FakeValues>();
     RandomRun(seed + i, values, (seed + i) % 2 == 0 ? 1 : 600).run(1000);

@@ -8,6 +8,7 @@
 #include "absl/container/btree_map.h"
 #include "backends/engine/allocation.h"
 #include "backends/engine/tree_read.h"
+#include "tests/support/sanitizer.h"
 #include "tests/support/seed.h"
 
 namespace keelson::engine {
@@ -50,8 +51,8 @@ std::string namespaced_key(std::mt19937_64& random) {
 std::string random_key(std::mt19937_64& random) {
   static const char* kPrefixes[] = {
       "/registry/pods/", "/registry/pods/default/some-rather-long-deployment-name-5d4f8c7b9-", "",
-      "/registry/customresourcedefinitions.apiextensions.k8s.io/namespaces/kube-system/objects/"
-      "with-a-prefix-beyond-what-a-node-holds-"};
+      ("/registry/customresourcedefinitions.apiextensions.k8s.io/namespaces/kube-system/objects/"
+       "with-a-prefix-beyond-what-a-node-holds-")};
   if (random() % 2 == 0) return namespaced_key(random);
   std::string key = kPrefixes[random() % 4];
   for (size_t n = random() % 12; n > 0; --n) key += static_cast<char>(random() % 4 * 85);
@@ -135,7 +136,7 @@ TEST(Tree, AgreesWithAMapThroughRandomChanges) {
   for (uint64_t step = 0; step < 30000; ++step) {
     // Growth first, then shrinking to almost nothing.
     twins.change((step * 7919) % 100 < (step < 15000 ? 80u : 15u));
-    if (step % 50 == 0) twins.compare();
+    if (step % (tests::kSanitized ? 500 : 50) == 0) twins.compare();
     if (step % 1000 == 0) {
       ASSERT_EQ(check_tree(twins.root()), "") << step;
     }

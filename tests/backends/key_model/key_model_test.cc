@@ -16,6 +16,7 @@
 #include <cstdlib>
 
 #include "tests/backends/key_model/model_store.h"
+#include "tests/support/sanitizer.h"
 #include "tests/support/seed.h"
 #include "tests/support/seeded_random.h"
 
@@ -251,7 +252,8 @@ class Model {
 constexpr int kSteps = 120;
 
 TEST(KeyModel, EveryAcknowledgedValueStaysReadable) {
-  const uint64_t first = run_seed(), runs = std::getenv("KEELSON_PROVE") != nullptr ? 500 : 10;
+  const uint64_t first = run_seed(),
+                 runs = std::getenv("KEELSON_PROVE") != nullptr ? 500 : scaled_rounds(10);
   for (uint64_t seed = first; seed < first + runs; ++seed)
     ASSERT_EQ(Model(seed, false).run(kSteps), "") << "KEELSON_SEED=" << seed;
 }

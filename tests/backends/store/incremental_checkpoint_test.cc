@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tests/backends/store/native_member.h"
+#include "tests/support/sanitizer.h"
 #include "tests/support/seed.h"
 
 namespace keelson::store {
@@ -106,8 +107,9 @@ bool survives(const std::map<Revision, std::string>& states, uint64_t seed, uint
 TEST(IncrementalCheckpoint, LosesNothingAtAPowerLossAtAnyDiskOperation) {
   const std::map<Revision, std::string> states = expected_states();
   const uint64_t seed = tests::run_seed();
-  uint64_t operation = 1;
-  for (; !HasFailure(); ++operation) {
+  const uint64_t stride = tests::kSanitized ? 10 : 1;
+  uint64_t operation = 1 + seed % stride;
+  for (; !HasFailure(); operation += stride) {
     SCOPED_TRACE("operation " + std::to_string(operation));
     if (!survives(states, seed + operation, operation, {true})) break;
     // What a killed process left in the system's cache is lost only afterwards.

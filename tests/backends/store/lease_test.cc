@@ -143,7 +143,7 @@ TEST(RenewalOfAnothersLease, GoesToWhoeverLeadsNext) {
   tests::MembersLog log;
   StoreOptions options = plain_options();
   std::vector<Error> answers = {Error::kNotPrimaryLessor, Error::kTimeout, Error::kNone};
-  size_t asked = 0;
+  std::atomic<size_t> asked = 0;
   options.members.ask_lease = [&](const model::Member& leader, const LeaseQuestion& question,
                                   base::Done<model::LeaseReply> done) {
     EXPECT_EQ(leader.id, MemberId(2));

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "tests/support/raft_cluster.h"
+#include "tests/support/sanitizer.h"
 #include "tests/support/seed.h"
 
 namespace keelson::tests {
@@ -45,7 +46,7 @@ std::string last_steps(uint64_t seed) {
 uint64_t rounds() {
   if (const char* given = std::getenv("KEELSON_ROUNDS")) return std::stoull(given);
   if (std::getenv("KEELSON_SEED") != nullptr) return 1;
-  return std::getenv("KEELSON_PROVE") != nullptr ? 30'000 : 300;
+  return std::getenv("KEELSON_PROVE") != nullptr ? 30'000 : tests::scaled_rounds(300);
 }
 
 TEST(RandomCluster, KeepsTheInvariantsAndRecovers) {

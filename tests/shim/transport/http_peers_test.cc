@@ -7,6 +7,7 @@
 
 #include "tests/shim/transport/certificates.h"
 #include "tests/shim/transport/test_server.h"
+#include "tests/support/sanitizer.h"
 
 namespace keelson::transport {
 namespace {
@@ -42,10 +43,11 @@ class Curl : public testing::TestWithParam<const char*> {
 };
 
 TEST_P(Curl, UploadsAStream) {
-  const std::string large = "head -c 200000000 /dev/zero | ";
-  EXPECT_EQ(Command(large + url("/stream/sink") + " -T -").read_all(), "200000000");
+  const std::string size = std::to_string(tests::scaled_rounds(200'000'000));
+  const std::string large = "head -c " + size + " /dev/zero | ";
+  EXPECT_EQ(Command(large + url("/stream/sink") + " -T -").read_all(), size);
   EXPECT_LT(server_->streams().end()->largest, 1u << 20);
-  EXPECT_EQ(Command(large + url("/stream/echo") + " -T - | wc -c").read_all(), "200000000\n");
+  EXPECT_EQ(Command(large + url("/stream/echo") + " -T - | wc -c").read_all(), size + "\n");
 }
 
 // Each word is sent when the one before has come back.

@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "tests/shim/transport/test_server.h"
+#include "tests/support/sanitizer.h"
 
 namespace keelson::transport {
 namespace {
@@ -23,10 +24,7 @@ std::pair<uint32_t, std::string> goodbye(H2Client& client) {
 }
 
 size_t resident_kib() {
-  std::ifstream in("/proc/self/status");
-  for (std::string line; std::getline(in, line);)
-    if (line.starts_with("VmRSS:")) return std::stoul(line.substr(6));
-  return 0;
+  return tests::resident_bytes() >> 10;
 }
 
 TEST(Limits, PingsAsEtcdsClientsSendThemAreFine) {
@@ -280,13 +278,8 @@ TEST(Limits, IdleConnectionsAreCheap) {
   add(20);
   const size_t before = resident_kib();
   add(200);
-#if defined(KEELSON_TSAN)
-  const size_t shadows = 4;  // TSan keeps notes on all memory
-#else
-  const size_t shadows = 1;
-#endif
   // Of the server and this client together.
-  EXPECT_LT(resident_kib(), before + 200u * 64 * shadows);
+  EXPECT_LT(resident_kib(), before + 200u * 64);
 }
 
 }  // namespace

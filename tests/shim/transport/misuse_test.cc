@@ -3,10 +3,10 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <fstream>
 #include <thread>
 
 #include "tests/shim/transport/test_server.h"
+#include "tests/support/sanitizer.h"
 
 namespace keelson::transport {
 namespace {
@@ -16,10 +16,7 @@ using std::chrono::milliseconds;
 constexpr std::string_view kCancel("\0\0\0\x08", 4);
 
 size_t resident_mib() {
-  std::ifstream in("/proc/self/status");
-  for (std::string line; std::getline(in, line);)
-    if (line.starts_with("VmRSS:")) return std::stoul(line.substr(6)) >> 10;
-  return 0;
+  return tests::resident_bytes() >> 20;
 }
 
 void expect_served(TestServer& server) {

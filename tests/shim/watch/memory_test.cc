@@ -1,9 +1,8 @@
 // A thousand watches of which a hundred never read cost a bounded amount of memory.
 
-#include <fstream>
-
 #include "shim/os/allocator.h"
 #include "tests/shim/watch/fixture.h"
+#include "tests/support/sanitizer.h"
 
 namespace keelson::watch {
 namespace {
@@ -32,15 +31,10 @@ size_t heap_bytes() {
   return os::heap_figures().used_bytes;
 }
 
-size_t resident_bytes() {
-  size_t pages = 0, resident = 0;
-  std::ifstream("/proc/self/statm") >> pages >> resident;
-  return resident * 4096;
-}
-
 // Every second stuck watch has a range of its own, so that nothing is shared with it.
 TEST_F(HubTest, AThousandWatchesOneGibibyte) {
-  constexpr size_t kWatches = 1000, kStuck = 100, kValue = 64 << 10, kWrites = 16 << 10;
+  constexpr size_t kWatches = 1000, kStuck = 100, kValue = 64 << 10,
+                   kWrites = tests::scaled_rounds(16 << 10);
   std::vector<std::shared_ptr<HoardingSink>> sinks;
   for (size_t i = 0; i < kWatches; ++i) {
     bool stuck = i % (kWatches / kStuck) == 0;
@@ -51,7 +45,7 @@ TEST_F(HubTest, AThousandWatchesOneGibibyte) {
   }
   std::string value(kValue, 'v');
   put("k", value);
-  size_t heap = heap_bytes(), resident = resident_bytes();
+  size_t heap = heap_bytes(), resident = tests::resident_bytes();
   size_t most_heap = 0, most_resident = 0;
   for (size_t i = 0; i < kWrites; ++i) {
     Revision revision = store.put("k" + std::to_string(i % 8), value);
@@ -61,16 +55,14 @@ TEST_F(HubTest, AThousandWatchesOneGibibyte) {
     store.forget(revision);  // the store's own history is not the hub's matter
     if (i % 256 == 0) {
       most_heap = std::max(most_heap, heap_bytes());
-      most_resident = std::max(most_resident, resident_bytes());
+      most_resident = std::max(most_resident, tests::resident_bytes());
     }
   }
   settle();
   std::printf("heap +%zu KiB, resident +%zu KiB\n", (most_heap - std::min(heap, most_heap)) >> 10,
               (most_resident - std::min(resident, most_resident)) >> 10);
   EXPECT_LT(most_heap, heap + (64 << 20));
-#if !defined(KEELSON_ASAN) && !defined(KEELSON_TSAN)
   EXPECT_LT(most_resident, resident + (64 << 20));
-#endif
   for (size_t i = 0; i < kWatches; ++i) {
     if (i % (kWatches / kStuck) != 0) {
       ASSERT_GT(sinks[i]->sent, kWrites * kValue) << "watch " << i << " misses events";

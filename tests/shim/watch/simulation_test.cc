@@ -6,6 +6,7 @@
 #include <set>
 
 #include "tests/shim/watch/fixture.h"
+#include "tests/support/sanitizer.h"
 #include "tests/support/seed.h"
 
 namespace keelson::watch {
@@ -443,7 +444,7 @@ TEST(Simulation, EveryWatchSeesItsEventsOnceInOrder) {
   const char* given = std::getenv("KEELSON_SEED");
   const char* rounds = std::getenv("KEELSON_ROUNDS");
   const uint64_t first = tests::run_seed();
-  uint64_t count = rounds ? std::stoull(rounds) : given ? 1 : 150;
+  uint64_t count = rounds ? std::stoull(rounds) : given ? 1 : tests::scaled_rounds(200);
   Totals totals;
   for (uint64_t seed = first; seed < first + count; ++seed) {
     SCOPED_TRACE("KEELSON_SEED=" + std::to_string(seed));
