@@ -368,12 +368,17 @@ func TestLiveIgnoresHashesOfCompactions(t *testing.T) {
 	if output, _ := startLive(t, from, empty).ended(); !strings.Contains(output, "is at revision 1, which the source does not have") {
 		t.Errorf("an empty destination: %s", output)
 	}
-	to := seeded(t, from, harness.Native)
-	harness.Must(t, to.Start())
-	l := startLive(t, from, to)
-	l.await("; following.")
-	if output, equal := l.cutOver(); !equal {
-		t.Errorf("a copy: %s", output)
+	for _, writesSinceTheCopy := range []int{0, 1} {
+		to := seeded(t, from, harness.Native)
+		harness.Must(t, to.Start())
+		for range writesSinceTheCopy {
+			harness.MustValue(kv.Put(t.Context(), &pb.PutRequest{Key: []byte("/later")}))(t)
+		}
+		l := startLive(t, from, to)
+		l.await("; following.")
+		if output, equal := l.cutOver(); !equal {
+			t.Errorf("a copy, %d writes later: %s", writesSinceTheCopy, output)
+		}
 	}
 }
 

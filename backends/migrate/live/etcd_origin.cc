@@ -1,6 +1,10 @@
 #include "backends/migrate/live/etcd_origin.h"
 
+#include <string>
 #include <utility>
+
+#include "api/base/digest.h"
+#include "api/base/status.h"
 
 namespace keelson::migrate::live {
 
@@ -22,6 +26,19 @@ std::string difference_of(const Hash& theirs, const Hash& ours, Revision at) {
   return "does not match the source: at revision " + std::to_string(at) + " HashKV is " +
          std::to_string(ours.hash) + " instead of " + std::to_string(theirs.hash) +
          "; copy the source to it again";
+}
+
+// A checksum of the keys as they were at `at`.
+absl::StatusOr<uint32_t> checksum_keys(EtcdClient& client, Revision at) {
+  uint32_t sum = 0;
+  KEELSON_RETURN_IF_ERROR(client.each_key(at, [&](const model::KeyValue& kv) {
+    const int64_t numbers[] = {
+        std::ssize(kv.key), std::ssize(kv.value), kv.create, kv.mod, kv.version, kv.lease};
+    sum = base::crc32c(sum, {reinterpret_cast<const char*>(numbers), sizeof numbers});
+    sum = base::crc32c(base::crc32c(sum, kv.key), kv.value);
+    return true;
+  }));
+  return sum;
 }
 
 }  // namespace
@@ -55,8 +72,25 @@ absl::Status EtcdOrigin::compare(EtcdClient& to, Revision at, Comparison& out) {
     status = to.compact(theirs.compacted);
     if (status.ok()) status = to.hash(at, out.hash);
   }
-  if (status.ok()) out.difference = difference_of(theirs, out.hash, at);
-  return status;
+  KEELSON_RETURN_IF_ERROR(status);
+  out.difference = difference_of(theirs, out.hash, at);
+  if (out.difference.empty() || at <= 1) return absl::OkStatus();
+
+  // An etcd that is compacted at `at` and has moved on returns only the hash that it stored at that
+  // compaction. The keys are then all that is left to compare.
+  bool has_history = false;
+  KEELSON_RETURN_IF_ERROR(client_.readable(at - 1, has_history));
+  if (has_history) return absl::OkStatus();
+  KEELSON_ASSIGN_OR_RETURN(const uint32_t source_sum, checksum_keys(client_, at));
+  KEELSON_ASSIGN_OR_RETURN(const uint32_t destination_sum, checksum_keys(to, at));
+  if (source_sum != destination_sum) {
+    out.difference = "does not match the source: at revision " + std::to_string(at) +
+                     " the keys differ; copy the source to it again";
+    return absl::OkStatus();
+  }
+  out.difference.clear();
+  KEELSON_RETURN_IF_ERROR(to.compact(at));
+  return to.hash(at, out.hash);
 }
 
 absl::Status EtcdOrigin::carry_compaction(EtcdClient& to, Revision replayed) {
