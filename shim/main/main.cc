@@ -29,6 +29,10 @@
 #include "shim/os/signals.h"
 #include "shim/os/system.h"
 
+#ifdef KEELSON_ASAN
+#include <sanitizer/lsan_interface.h>
+#endif
+
 extern char** environ;
 
 namespace keelson::main {
@@ -207,10 +211,12 @@ int start(int argc, char** argv) {
 int main(int argc, char** argv) {
   // Protobuf would write a plain-text line into the log for every malformed request.
   google::protobuf::SetLogHandler(nullptr);
-  if (const auto code = keelson::cli::run_subcommand({argv + 1, argv + argc}))
-    keelson::os::exit_process(*code);
-  int result = keelson::main::start(argc, argv);
+  const std::optional<int> code = keelson::cli::run_subcommand({argv + 1, argv + argc});
+  const int result = code ? *code : keelson::main::start(argc, argv);
   std::fflush(stdout);
+#ifdef KEELSON_ASAN
+  __lsan_do_leak_check();  // no exit handler will run it
+#endif
   if (result < 0) keelson::os::Signals::die_by(-result);
   keelson::os::exit_process(result);
 }

@@ -15,10 +15,6 @@
 #include <sstream>
 #include <vector>
 
-#ifdef KEELSON_ASAN
-#include <sanitizer/lsan_interface.h>
-#endif
-
 namespace keelson::os {
 
 namespace {
@@ -93,9 +89,6 @@ void fill_standard_streams() {
 
 void exit_process(int code) {
   std::fflush(nullptr);
-#ifdef KEELSON_ASAN
-  __lsan_do_leak_check();  // otherwise an exit handler
-#endif
   _exit(code);
 }
 
