@@ -5,7 +5,6 @@ import importlib
 import io
 import json
 import os
-import signal
 import subprocess
 import sys
 import tempfile
@@ -33,9 +32,9 @@ class Failures(InFolder):
     def repeats(self, suite, result):
         return [main.repeat_command("test", suites.BY_NAME[suite], failure) for failure in result.failures]
 
-    def junit(self, output):
+    def junit(self, output, status="fail"):
         report = self.folder / "junit.xml"
-        report.write_text(f'<testsuite><testcase name="p" status="fail"><failure/><system-out>{output}</system-out>'
+        report.write_text(f'<testsuite><testcase name="p" status="{status}"><system-out>{output}</system-out>'
                           "</testcase></testsuite>")
         return counts.of_junit(report)
 
@@ -63,10 +62,16 @@ class Failures(InFolder):
         result = self.junit("[ RUN      ] S.A\n[       OK ] S.A (0 ms)\n[  PASSED  ] 1 test.\n")
         self.assertEqual(["./dev test tsan --run p"], self.repeats("tsan", result))
 
+    def test_a_program_that_exits_early_with_0_fails(self):
+        self.assertEqual(["./dev test unit --run p/S.A"], self.repeats("unit", self.junit("[ RUN      ] S.A\n", "run")))
+
+    def test_a_parent_without_the_chosen_subtests_does_not_pass(self):
+        self.assertEqual(0, counts.of_go_json(go_events(("pass", "TestA")), 0, depth=1).passed)
+
     def test_each_distinct_sanitizer_report_fails(self):
         with sanitizers.Reports("tsan") as reports:
             self.assertEqual(0, reports.result().failed)
-            prefix = reports.environment()["TSAN_OPTIONS"].split(":")[0].removeprefix("log_path=")
+            prefix = reports.environment()["TSAN_OPTIONS"].split("'")[1]
             for pid, place in enumerate("aab"):
                 Path(f"{prefix}.keelson.{pid}").write_text(f"pid {pid}\nSUMMARY: ThreadSanitizer: data race {place}\n")
             self.assertEqual(2, reports.result().failed)
@@ -94,17 +99,16 @@ class Tiers(unittest.TestCase):
     def test_paths(self):
         for path, name in (("backends/engine", "tests/backends/engine"), ("tests/raft/wal/", "tests/raft/wal"),
                            ("backends/store/read/reads.cc", "tests/backends/store"), ("raft", "tests/raft"),
-                           ("compat/packaging", "package"), ("docs", None), ("no/such", None), ("..", None)):
-            suite = modules.suite_of(path)
+                           ("compat/packaging", "package"), ("tests/tidy", "tests/tidy"), ("sql", "sql"), ("cmake", None), ("no/such", None), ("..", None)):
+            suite = modules.suite_named(path)
             self.assertEqual(name, suite and suite.name, path)
-        self.assertEqual(("engine_test",), modules.suite_of("backends/engine").targets)
+        self.assertEqual(("engine_test",), modules.suite_named("backends/engine").targets)
 
 
 class TimeLimit(unittest.TestCase):
     def run_scripts(self, limit, **scripts):
         chosen = [suites.Suite(name, seconds, kind="script", targets=(), command=("sh", "-c", script))
                   for name, (seconds, script) in scripts.items()]
-        signal.signal(signal.SIGALRM, main.out_of_time)
         with contextlib.redirect_stdout(io.StringIO()) as output:
             status = main.Run("test", chosen, "", time.monotonic() + limit).run()
         return status, output.getvalue().splitlines()
@@ -116,7 +120,19 @@ class TimeLimit(unittest.TestCase):
 
     def test_a_suite_that_overruns_is_stopped(self):
         status, lines = self.run_scripts(0.5, slow=(0, "sleep 600"))
-        self.assertEqual((0, "0 passed, 0 failed, 1 skipped"), (status, lines[-1]))
+        self.assertEqual((1, "0 passed, 0 failed, 1 skipped"), (status, lines[-1]), "a run without a test fails")
+
+    def test_a_suite_that_hangs_fails(self):
+        with mock.patch.object(main, "HANG_MARGIN_SECONDS", 0.1):
+            status, lines = self.run_scripts(600, stuck=(0, "sleep 600"))
+        self.assertEqual((1, "0 passed, 1 failed, 0 skipped"), (status, lines[-1]))
+
+    def test_a_stopped_suite_keeps_its_failures(self):
+        go = counts.of_go_json(go_events(("output", "TestA", "wrong\n"), ("fail", "TestA"), ("run", "TestB")), None)
+        ctest = counts.of_stopped_ctest("1/3 Test  #2: a_test ......***Failed    0.01 sec\n"
+                                        "2/3 Test #13: b_test ......   Passed    0.01 sec\n")
+        self.assertEqual([(True, 1, "^TestA$"), (True, 1, "a_test")],
+                         [(result.stopped, result.failed, result.failures[0].test) for result in (go, ctest)])
 
     def test_a_required_suite_runs_after_the_limit(self):
         with mock.patch.object(suites, "required", lambda: mock.MagicMock(__contains__=lambda *_: True)):

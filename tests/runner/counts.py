@@ -22,12 +22,14 @@ class Result:
     failed: int = 0
     skipped: int = 0
     failures: list[Failure] = field(default_factory=list)
+    stopped: bool = False  # at its deadline; the rest is what it had found until then
 
     def add(self, other: "Result") -> None:
         self.passed += other.passed
         self.failed += other.failed
         self.skipped += other.skipped
         self.failures += other.failures
+        self.stopped |= other.stopped
 
     def line(self) -> str:
         return f"{self.passed} passed, {self.failed} failed, {self.skipped} skipped"
@@ -63,7 +65,8 @@ def of_junit(path: Path) -> Result:
         output = case.findtext("system-out") or ""
         ends = re.findall(r"\[ +(OK|SKIPPED) +\] \S+ \(\d+ ms\)", output)
         result.add(Result(passed=ends.count("OK"), skipped=ends.count("SKIPPED")))
-        if case.get("status") != "run" or case.find("failure") is not None:
+        ended_early = "[ RUN      ]" in output and not re.search(r"\[=+\] .* ran\.", output)
+        if case.get("status") != "run" or case.find("failure") is not None or ended_early:
             failures = _gtest_failures(case.get("name", ""), output)
             result.add(Result(failed=len(failures), failures=failures))
         elif "[==========]" not in output:
@@ -71,8 +74,18 @@ def of_junit(path: Path) -> Result:
     return result
 
 
-def of_go_json(lines: Iterable[str], status: int) -> Result:
-    """Cases of `go test -json`: every test and subtest without children counts once."""
+def of_stopped_ctest(output: str) -> Result:
+    """The programs that had failed when ctest was stopped, before it could write its report."""
+    failures = [Failure(program, line, program)
+                for line, program in re.findall(r"(Test +#\d+: (\S+) \.*\*\*\*.*)", output)]
+    return Result(failed=len(failures), failures=failures, stopped=True)
+
+
+def of_go_json(lines: Iterable[str], status: int | None, depth: int = 0) -> Result:
+    """Cases of `go test -json`: every test and subtest without children counts once.
+
+    With a pattern that chooses subtests `depth` levels down, a parent that passes without any does not count.
+    """
     verdicts, outputs, other = dict[str, str](), dict[str, str](), ""
     for line in lines:
         try:
@@ -88,8 +101,9 @@ def of_go_json(lines: Iterable[str], status: int) -> Result:
         elif action in ("pass", "fail", "skip"):
             verdicts[test] = action
     parents = {test[:slash.start()] for test in verdicts for slash in re.finditer("/", test)}
-    leaves = [verdict for test, verdict in verdicts.items() if test not in parents]
-    result = Result(leaves.count("pass"), leaves.count("fail"), leaves.count("skip"))
+    leaves = [verdict for test, verdict in verdicts.items()
+              if test not in parents and (verdict != "pass" or test.count("/") >= depth)]
+    result = Result(leaves.count("pass"), leaves.count("fail"), leaves.count("skip"), stopped=status is None)
     # A subtest may depend on its siblings, so the whole top-level test is repeated.
     failed = dict[str, str]()
     for test, output in outputs.items():
@@ -97,7 +111,7 @@ def of_go_json(lines: Iterable[str], status: int) -> Result:
             top = test.split("/")[0]
             failed[top] = failed.get(top, "") + output
     result.failures = [Failure(top, output, f"^{top}$", _last_seed(output)) for top, output in failed.items()]
-    if status != 0 and not failed:  # did not build, or ended without a verdict
+    if status and not failed:  # did not build, or ended without a verdict
         result.failures = [Failure("go test", other)]
     result.failed = max(result.failed, len(result.failures))
     return result

@@ -4,6 +4,7 @@ import json
 import os
 import shutil
 import subprocess
+import time
 from pathlib import Path
 
 import counts
@@ -118,17 +119,18 @@ def _run_target(target: Path, seconds: int) -> "subprocess.CompletedProcess[str]
                           cwd=target.parent, check=False, capture_output=True, text=True, errors="replace")
 
 
-def run(prove: bool, only: str) -> counts.Result:
+def run(prove: bool, only: str, deadline: float | None) -> counts.Result:
     """Runs all targets of the fuzz preset, or the one that a non-empty `only` names."""
     total = counts.Result()
     shutil.rmtree(FUZZ / "seeds", ignore_errors=True)
     subprocess.run([str(FUZZ / "tests" / "fuzz" / "make_seeds"), str(FUZZ / "seeds")], check=True)
     for target in _targets(FUZZ):
-        if only in ("", target.name):
+        total.stopped = deadline is not None and time.monotonic() > deadline
+        if only in ("", target.name) and not total.stopped:
             done = _run_target(target, LONG_SECONDS if prove else SHORT_SECONDS)
             total.add(counts.failure(target.name, done.stderr, target.name) if done.returncode
                       else counts.Result(passed=1))
-    if prove and not only and not total.failed:
+    if prove and not only and not total.failed and not total.stopped:
         total.add(measure())
     return total
 

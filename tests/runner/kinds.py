@@ -1,7 +1,7 @@
 """How each kind of suite is built and run."""
 
 import os
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 import counts
 import fuzz
@@ -33,66 +33,81 @@ def steps_of(suite: Suite, prove: bool) -> list[steps.Step]:
     return [*builds, *map(steps.build_tool, tools), *([lint.FILL_CACHES] if suite.kind == "lint" else [])]
 
 
-def _run_ctest(suite: Suite, env: dict[str, str], only: str) -> counts.Result:
+@dataclass(frozen=True)
+class Request:
+    """How to run a suite."""
+
+    prove: bool = False
+    only: str = ""  # the value of --run
+    deadline: float | None = None  # as in steps.execute()
+
+
+def _run_ctest(suite: Suite, request: Request, env: dict[str, str]) -> counts.Result:
     folder = ROOT / "build" / suite.preset
     report = folder / "junit.xml"
     report.unlink(missing_ok=True)
-    program, _, cases = only.partition("/")
-    choice = ("-R", f"^{program}$") if program else suite.command
-    steps.execute(["ctest", "--test-dir", str(folder), "-j", str(len(os.sched_getaffinity(0))), *choice,
-                   "--output-junit", str(report), "--test-output-size-passed", "4000000",
-                   "--test-output-size-failed", "4000000", "-Q"], env | ({"GTEST_FILTER": cases} if cases else {}))
-    return counts.of_junit(report) if report.exists() else counts.failure("ctest", "it wrote no report")
+    program, _, cases = request.only.partition("/")
+    status, output = steps.execute(
+        ["ctest", "--test-dir", str(folder), "-j", str(len(os.sched_getaffinity(0))), *suite.command,
+         *(("-R", f"^{program}$") if program else ()), "--output-junit", str(report),
+         "--test-output-size-passed", "4000000", "--test-output-size-failed", "4000000"],
+        request.deadline, env | ({"GTEST_FILTER": cases} if cases else {}), capture=True)
+    if status is None:
+        return counts.of_stopped_ctest(output)
+    return counts.of_junit(report) if report.exists() else counts.failure("ctest", output)
 
 
-def _run_go_package(suite: Suite, selection: Selection, prove: bool, env: dict[str, str], only: str) -> counts.Result:
-    flags = (selection.long if prove and selection.long is not None else selection.short).split()
-    if only:  # keeps the selection's choice of subtests
-        subtests = "".join(flag[flag.index("/"):] for flag in flags if flag.startswith("-run=") and "/" in flag)
-        flags.append(f"-run={only}{'' if '/' in only else subtests}")
+def _run_go_package(suite: Suite, selection: Selection, request: Request, env: dict[str, str]) -> counts.Result:
+    flags = (selection.long if request.prove and selection.long is not None else selection.short).split()
+    pattern = next((flag.removeprefix("-run=") for flag in flags if flag.startswith("-run=")), "")
+    if request.only:  # a top-level test keeps the selection's choice of subtests
+        pattern = request.only if "/" in request.only else request.only + "".join(pattern.partition("/")[1:])
+        flags.append(f"-run={pattern}")
     if suite.parallel:
         flags.append(f"-parallel={suite.parallel}")
-    timeout = PROVE_TIMEOUT_SECONDS if prove else suite.timeout
+    timeout = PROVE_TIMEOUT_SECONDS if request.prove else suite.timeout
     # lint runs go vet.
     command = go_command("test", "-json", "-vet=off", "-count=1", f"-timeout={timeout}s", f"./{selection.package}",
                          *flags)
     cold = {"KEELSON_COLD_VALUES": "1"} if selection.cold_values else {}
-    status, output = steps.execute(command, env | go_environment(suite.preset) | cold, capture=True)
-    result = counts.of_go_json(output.splitlines(), status)
-    return result if result.passed + result.failed else counts.failure(selection.package, "no test matches")
+    status, output = steps.execute(command, request.deadline, env | go_environment(suite.preset) | cold, capture=True)
+    result = counts.of_go_json(output.splitlines(), status, pattern.count("/"))
+    if result.passed or result.failed or result.stopped:
+        return result
+    return counts.failure(selection.package, "no test matches", request.only)
 
 
-def _run_go(suite: Suite, prove: bool, env: dict[str, str], only: str) -> counts.Result:
+def _run_go(suite: Suite, request: Request, env: dict[str, str]) -> counts.Result:
     if len(suite.go_packages) == 1:
-        return _run_go_package(suite, suite.go_packages[0], prove, env, only)
+        return _run_go_package(suite, suite.go_packages[0], request, env)
     total = counts.Result()
-    package, _, tests = only.partition("/")
+    package, _, tests = request.only.partition("/")
     for selection in suite.go_packages:
-        if package in ("", selection.package):
-            result = _run_go_package(suite, selection, prove, env, tests)
+        if package in ("", selection.package) and not total.stopped:
+            result = _run_go_package(suite, selection, replace(request, only=tests), env)
             result.failures = [replace(failure, name=f"{selection.package} {failure.name}",
                                        test=f"{selection.package}/{failure.test}") for failure in result.failures]
             total.add(result)
     return total
 
 
-def _run_script(suite: Suite, only: str) -> counts.Result:
-    status, _ = steps.execute([*suite.command, *only.split()])
-    if status == 0:
-        return counts.Result(passed=1)
-    return counts.failure(suite.command[0], f"exit status {status}; its output is above", only)
+def _run_script(suite: Suite, request: Request) -> counts.Result:
+    status, _ = steps.execute([*suite.command, *request.only.split()], request.deadline)
+    if status:
+        return counts.failure(suite.command[0], f"exit status {status}; its output is above", request.only)
+    return counts.Result(passed=int(status == 0), stopped=status is None)
 
 
-def run(suite: Suite, prove: bool, only: str) -> counts.Result:
-    """Runs a suite whose steps are done, or those of its tests that a non-empty `only` names (see --run)."""
+def run(suite: Suite, request: Request) -> counts.Result:
+    """Runs a suite whose steps are done. The linters have no deadline, since their step has done their work."""
     if suite.kind == "fuzz":
-        return fuzz.run(prove, only)
+        return fuzz.run(request.prove, request.only, request.deadline)
     if suite.kind == "lint":
-        return lint.run(only)
+        return lint.run(request.only)
     if suite.kind == "script":
-        return _run_script(suite, only)
+        return _run_script(suite, request)
     with sanitizers.Reports(suite.preset) as reports:
-        env = {**os.environ, **(suite.prove if prove else {}), **reports.environment()}
-        result = _run_ctest(suite, env, only) if suite.kind == "ctest" else _run_go(suite, prove, env, only)
+        env = {**os.environ, **(suite.prove if request.prove else {}), **reports.environment()}
+        result = (_run_ctest if suite.kind == "ctest" else _run_go)(suite, request, env)
         result.add(reports.result())
     return result

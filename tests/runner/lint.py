@@ -79,7 +79,8 @@ def _thread_rules() -> str:
     """Of the folders that write them as types: GCC does not know these attributes."""
     folders = {str(Path(name).parent) for name in _files("*.h") if '"api/base/mutex.h"' in (ROOT / name).read_text()}
     return _read_sources(lambda name: str(Path(name).parent) in folders,
-                         lambda unit, flags: ["clang++-19", "-fsyntax-only", "-Wthread-safety", *flags, unit])
+                         lambda unit, flags: ["clang++-19", "-fsyntax-only", "-Wthread-safety", *flags, unit,
+                                              "-Wno-deprecated-declarations"])
 
 
 def _gofmt() -> str:

@@ -1,7 +1,6 @@
 """Runs the suites and closes with one line of counts. Called by ./dev."""
 
 import argparse
-import math
 import os
 import shlex
 import signal
@@ -15,12 +14,10 @@ import kinds
 import modules
 import steps
 import suites
-from progress import Progress, duration, say
+from progress import Progress, say
 from suites import Suite
 
-
-class OutOfTime(Exception):
-    """The limit of --minutes is reached."""
+HANG_MARGIN_SECONDS = 300
 
 
 def excerpt(output: str) -> str:
@@ -40,7 +37,6 @@ class Run:
     def __init__(self, mode: str, chosen: list[Suite], only: str, deadline: float | None) -> None:
         self._mode, self._chosen, self._only, self._deadline = mode, chosen, only, deadline
         self._prove = mode == "prove"
-        self._hangs_at = math.inf  # when the running suite has taken several times its usual time
         self._progress = Progress(estimates=not self._prove and not only)
         self._background = steps.Background(step for suite in chosen for step in self._steps(suite))
 
@@ -49,10 +45,9 @@ class Run:
         total, repeats, left_out = counts.Result(), list[str](), list[str]()
         try:
             for index, suite in enumerate(self._chosen):
-                result = self._run_if_it_fits(index)
-                if result is None:
+                result = self._run_suite(index)
+                if result.stopped:
                     left_out.append(suite.title)
-                    continue
                 total.add(result)
                 for failure in result.failures:
                     repeats.append(repeat_command(self._mode, suite, failure))
@@ -60,7 +55,7 @@ class Run:
         finally:
             self._progress.end()
             self._background.stop()
-        status = 1 if total.failed or total.skipped else 0  # no test may skip itself
+        status = 1 if total.failed or total.skipped or not total.passed else 0  # no test may skip itself
         if left_out:
             say(f"did not fit in the time, and count as one skipped test each: {', '.join(left_out)}")
             total.skipped += len(left_out)
@@ -77,21 +72,6 @@ class Run:
         pending = {step for suite in chosen for step in self._steps(suite)} - self._background.done
         return sum(step.seconds() for step in pending) + sum(suite.seconds for suite in chosen)
 
-    def _run_if_it_fits(self, index: int) -> counts.Result | None:
-        suite = self._chosen[index]
-        if self._deadline is None or suite in suites.required():
-            return self._run_suite(index)
-        left = self._deadline - time.monotonic()
-        if self._progress.scaled(self._seconds([suite])) >= left:
-            return None
-        try:
-            signal.setitimer(signal.ITIMER_REAL, left)
-            return self._run_suite(index)
-        except OutOfTime:
-            return counts.failure(suite.title, "it hangs") if time.monotonic() > self._hangs_at else None
-        finally:
-            signal.setitimer(signal.ITIMER_REAL, 0)
-
     def _begin(self, index: int, activity: str, seconds: float) -> None:
         later = self._seconds(self._chosen[index:]) - seconds
         if self._deadline is not None:
@@ -100,25 +80,38 @@ class Run:
 
     def _run_suite(self, index: int) -> counts.Result:
         suite = self._chosen[index]
-        self._hangs_at = math.inf
-        started = time.monotonic()
+        deadline = None if suite in suites.required() else self._deadline
+        if deadline is not None and time.monotonic() + self._progress.scaled(self._seconds([suite])) >= deadline:
+            return counts.Result(stopped=True)
         try:
             for step in self._steps(suite):
                 if step not in self._background.done:
                     self._begin(index, step.title, step.seconds())
-                    self._background.require(step)
-            self._background.start()
-            self._begin(index, "running", suite.seconds)
-            started = time.monotonic()
-            self._hangs_at = started + 4 * self._progress.scaled(suite.seconds) + 60
-            result = kinds.run(suite, self._prove, self._only)
-            self._progress.compare(suite.seconds, time.monotonic() - started)
+                    if not self._background.require(step, deadline):
+                        return counts.Result(stopped=True)
         except steps.StepError as error:
-            result = counts.failure("build", str(error))
-        if result.passed + result.failed == 0:
-            result = counts.failure("no test ran", "the suite is broken, or --run matches nothing")
+            return counts.failure("build", str(error), self._only)
+        self._background.start()
+        self._begin(index, "running", suite.seconds)
+        started = time.monotonic()
+        result = self._run_tests(suite, deadline)
+        self._progress.compare(suite.seconds, time.monotonic() - started)
         say(f"suite {suite.title}: {result.passed} ok, {result.failed} not ok, {result.skipped} not run, "
-            f"{duration(time.monotonic() - started)} ({self._mode} form)")
+            f"{time.monotonic() - started:.0f} s ({self._mode} form{', stopped' if result.stopped else ''})")
+        return result
+
+    def _run_tests(self, suite: Suite, deadline: float | None) -> counts.Result:
+        hang = False
+        if self._deadline is not None and not self._prove:  # a suite that hangs must not pass as skipped
+            hangs_at = time.monotonic() + 3 * self._progress.scaled(suite.seconds) + HANG_MARGIN_SECONDS
+            if hang := deadline is None or hangs_at < deadline:
+                deadline = hangs_at
+        result = kinds.run(suite, kinds.Request(self._prove, self._only, deadline))
+        if result.stopped and hang:
+            result.stopped = False
+            result.add(counts.failure("it hangs", "it was stopped after several times its usual time", self._only))
+        if not (result.passed or result.failed or result.stopped):
+            result.add(counts.failure("no test ran", "the suite is broken, or --run matches nothing", self._only))
         return result
 
 
@@ -130,7 +123,7 @@ def parse(mode: str, arguments: list[str]) -> tuple[argparse.Namespace, list[Sui
                         help="only these tests of one suite: a pattern of go test -run, PROGRAM[/GTEST_FILTER], a "
                              "linter or a fuzz target; PACKAGE/PATTERN in a suite of several Go packages")
     parser.add_argument("--minutes", type=float, metavar="N",
-                        help="skip the suites that do not fit in this time, except the essential tests and lint")
+                        help="skip the suites that do not fit in this time, except the essential tests, lint and asan")
     parser.add_argument("--order", default="", metavar="TEXT", help="with all: shuffle the later suites by this text")
     options = parser.parse_intermixed_args(arguments)
     if not options.names and mode == "prove":
@@ -139,7 +132,7 @@ def parse(mode: str, arguments: list[str]) -> tuple[argparse.Namespace, list[Sui
     for name in options.names:
         if name == "all":
             chosen += suites.regular(options.order) if mode == "test" else [s for s in suites.SUITES if not s.prove_only]
-        elif suite := suites.BY_NAME.get(name) or modules.suite_of(name):
+        elif suite := modules.suite_named(name):
             chosen.append(suite)
         else:
             parser.error(f"{name!r} is neither a path with tests nor a suite: " + ", ".join(suites.BY_NAME))
@@ -179,14 +172,9 @@ def main(command: str, arguments: list[str]) -> int:
     return test(command, arguments)
 
 
-def out_of_time(*_: object) -> None:
-    raise OutOfTime
-
-
 if __name__ == "__main__":
     for ending in (signal.SIGTERM, signal.SIGHUP):  # as Ctrl-C, so that the background steps end too
         signal.signal(ending, signal.default_int_handler)
-    signal.signal(signal.SIGALRM, out_of_time)
     try:
         sys.exit(main(sys.argv[1], sys.argv[2:]))
     except steps.StepError as error:

@@ -1,4 +1,4 @@
-"""Finds the tests of a path, for `./dev test PATH`."""
+"""Finds the tests that an argument of `./dev test` names: a suite, or the tests of a file or folder."""
 
 import os
 import re
@@ -9,26 +9,39 @@ import suites
 from steps import ROOT
 from suites import Suite
 
+CALLER = Path(os.environ.get("KEELSON_CALLER_DIR", ROOT)).resolve()
+# Modules whose tests are not in the folder that mirrors them.
+TESTED_BY = {"backends/memory": "tests/backends/contract", "shim/tracing": "services", "tests/fuzz": "fuzz",
+             "tests/conformance": "conformance", "tests/runner": "tests/dev", "docs": "tests/tidy"}
 
-def _programs(folder: Path) -> list[str]:
-    """The GoogleTest programs that are declared in a folder and below it."""
-    return [name for lists in sorted(folder.rglob("CMakeLists.txt"))
-            for name in re.findall(r"^keelson_test\(\s*(\w+)", lists.read_text(), re.MULTILINE)]
 
-
-def suite_of(argument: str) -> Suite | None:
-    """The tests of a file or folder, relative to the caller's directory or the checkout; None if it has none."""
-    candidates = [(base / argument).resolve() for base in (Path(os.environ.get("KEELSON_CALLER_DIR", ROOT)), ROOT)]
-    path = next((each.relative_to(ROOT) for each in candidates if each.exists() and each.is_relative_to(ROOT)), None)
-    if path is None or not path.parts:
+def _module(folder: Path) -> Suite | None:
+    """The tests that are declared in a folder and below it."""
+    declarations = "".join(lists.read_text() for lists in sorted((ROOT / folder).rglob("CMakeLists.txt")))
+    programs = re.findall(r"^keelson_test\(\s*(\w+)", declarations, re.MULTILINE)
+    if not programs and "add_test(" not in declarations:
         return None
+    return replace(suites.BY_NAME["unit"], name=str(folder), seconds=10 * len(programs), command=("-L", f"^{folder}(/|$)"),
+                   targets=tuple(programs) or ("api_proto_headers",))  # building anything configures ctest
+
+
+def _suite_of(path: Path) -> Suite | None:
+    for module, tests in TESTED_BY.items():
+        if path.is_relative_to(module):
+            return suites.BY_NAME.get(tests) or _module(Path(tests))
     if path.parts[0] == "compat":
         return next((suite for suite in suites.SUITES if suite.kind == "go" and len(path.parts) > 1
                      and suite.go_packages[0].package == f"{path.parts[1]}/..."), None)
     mirror = path if path.parts[0] == "tests" else "tests" / path
     # A sub-folder or a file is tested by its module's program.
-    for folder in (mirror, *(parent for parent in mirror.parents if (ROOT / parent / "CMakeLists.txt").exists())):
-        if programs := _programs(ROOT / folder) if len(folder.parts) > 1 or folder == mirror else []:
-            return replace(suites.BY_NAME["unit"], name=str(folder), seconds=5 * len(programs), targets=tuple(programs),
-                           command=("-L", f"^{folder}(/|$)"))
-    return None
+    parents = [parent for parent in mirror.parents if len(parent.parts) > 1 and (ROOT / parent / "CMakeLists.txt").exists()]
+    return next(filter(None, map(_module, (mirror, *parents))), None)
+
+
+def suite_named(name: str) -> Suite | None:
+    """The tests of a path in the caller's directory, else the suite of that name, else those of a path in the checkout."""
+    def of_path(base: Path) -> Suite | None:
+        path = (base / name).resolve()
+        return _suite_of(path.relative_to(ROOT)) if path.exists() and ROOT in path.parents else None
+
+    return of_path(CALLER) or suites.BY_NAME.get(name) or of_path(ROOT)

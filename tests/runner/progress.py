@@ -10,7 +10,7 @@ def say(text: str) -> None:
     print(text, flush=True)
 
 
-def duration(seconds: float) -> str:
+def _duration(seconds: float) -> str:
     return f"{seconds:.0f} s" if seconds < 100 else f"{seconds / 60:.0f} min"
 
 
@@ -45,11 +45,11 @@ class Progress:
             return ""
         _, started, seconds, later = self._activity
         left = max(self.scaled(seconds) - (time.monotonic() - started), 0) + self.scaled(later)
-        return f"; about {duration(left)} left in all" if left >= 1 else "; taking longer than estimated"
+        return f"; about {_duration(left)} left in all" if left >= 1 else "; taking longer than estimated"
 
     def _repeat(self) -> None:
         while True:
             time.sleep(INTERVAL_SECONDS)
             title, started, _, _ = self._activity
             if title:
-                say(f"{title} for {duration(time.monotonic() - started)}{self._left()}")
+                say(f"{title} for {_duration(time.monotonic() - started)}{self._left()}")

@@ -8,7 +8,9 @@ import hashlib
 import os
 import signal
 import subprocess
+import tempfile
 import threading
+import time
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
@@ -78,26 +80,36 @@ def packages_of(suite: Suite) -> tuple[str, ...]:
             *(CLANG_PACKAGES if suite.preset != "release" else ()), *suite.packages)
 
 
-def execute(command: list[str], env: dict[str, str] | None = None, capture: bool = False) -> tuple[int, str]:
-    """A command's exit status and, with `capture`, its output. An exception, such as Ctrl-C, ends its children too."""
-    with subprocess.Popen(command, cwd=ROOT, env=env, process_group=0, stdin=subprocess.DEVNULL, text=True,
-                          errors="replace", stdout=subprocess.PIPE if capture else None,
-                          stderr=subprocess.STDOUT if capture else None) as job:
-        try:
-            output = job.communicate()[0]
-        except BaseException:
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(job.pid, signal.SIGTERM)
-            raise
-    return job.returncode, output or ""
+def execute(command: list[str], deadline: float | None = None, env: dict[str, str] | None = None,
+            capture: bool = False) -> tuple[int | None, str]:
+    """A command's exit status, or None if it was stopped at the deadline, and with `capture` its output so far.
+
+    The deadline is a value of time.monotonic(). It and an exception, such as Ctrl-C, also end the command's children.
+    """
+    with tempfile.TemporaryFile("w+", errors="replace") as output:
+        target = output if capture else None
+        with subprocess.Popen(command, cwd=ROOT, env=env, process_group=0, stdin=subprocess.DEVNULL, stdout=target,
+                              stderr=target) as job:
+            status = None
+            try:
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    status = job.wait(None if deadline is None else deadline - time.monotonic())
+            finally:
+                if status is None:
+                    with contextlib.suppress(ProcessLookupError):
+                        os.killpg(job.pid, signal.SIGTERM)
+        output.seek(0)
+        return status, output.read()
 
 
-def run(step: Step) -> None:
-    """Runs a step in the foreground."""
-    status, _ = execute(["bash", "-c", step.command])
-    if status != 0:
+def run(step: Step, deadline: float | None = None) -> bool:
+    """Runs a step in the foreground; false if it was stopped at the deadline."""
+    status, _ = execute(["bash", "-c", step.command], deadline)
+    if status:
         raise StepError(f"{step.title} failed with status {status}")
-    step.note_success()
+    if status == 0:
+        step.note_success()
+    return status == 0
 
 
 class Background:
@@ -121,12 +133,12 @@ class Background:
             self._thread.join()
             self._thread = None
 
-    def require(self, step: Step) -> None:
-        """Stops, and finishes a step in the foreground, since on a busy machine an idle job would starve."""
-        if step not in self.done:
-            self.stop()
-            run(step)
+    def require(self, step: Step, deadline: float | None) -> bool:
+        """Stops, and finishes a step in the foreground, since on a busy machine an idle job would starve. As run()."""
+        self.stop()
+        if step not in self.done and run(step, deadline):
             self.done.add(step)
+        return step in self.done
 
     def _run_all(self) -> None:
         # A step that fails here runs again in require(), where its output is shown.

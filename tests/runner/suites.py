@@ -74,7 +74,7 @@ SANITIZED_SERVERS = (
 
 SUITES = [
     Suite("unit", 200, kind="ctest", targets=("all_tests",), command=("-E", "^sim_test$")),
-    Suite("sim", 50, kind="ctest", targets=("sim_test",), command=("-R", "^sim_test$"),
+    Suite("sim", 50, kind="ctest", targets=("sim_test",), command=("-L", "^tests/sim$"),
           prove={"KEELSON_SEEDS": "10000"}),
     Suite("conformance", 125, ("etcd",), parallel=4,  # they mostly wait
           targets=("installed", "hostile_server", "grpc_server"),
@@ -156,12 +156,12 @@ def essential() -> list[Suite]:
 
 def required() -> list[Suite]:
     """What no time limit leaves out."""
-    return [*essential(), BY_NAME["lint"]]
+    return [*essential(), BY_NAME["lint"], BY_NAME["asan"]]
 
 
 def regular(order: str) -> list[Suite]:
     """What `./dev test all` runs. A non-empty `order` shuffles the suites after the sanitizers' C++ tests."""
-    first = [*required(), BY_NAME["asan"], BY_NAME["tsan"]]
+    first = [*required(), BY_NAME["tsan"]]
     others = [_share(suite, False) for suite in SUITES if suite not in first and not suite.prove_only]
     if order:
         random.Random(order).shuffle(others)
