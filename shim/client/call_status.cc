@@ -28,6 +28,7 @@ std::string connect_error(const std::string& error, const Target& target) {
   if (cause.starts_with("ipv")) cause = text_after(cause, ": ").value_or(cause);
   if (const auto reason = text_after(cause, "Failed to connect to remote host: "))
     return *reason == "FD Shutdown" ? "connection timed out" : *reason;
+  if (cause == "tcp handshaker shutdown") return "connection timed out";  // by gRPC's other timer
   if (const auto reason = text_after(cause, "verification check failed with error: "))
     return "certificate verification failed: " +
            text_after(*reason, "UNAUTHENTICATED: ").value_or(*reason);
