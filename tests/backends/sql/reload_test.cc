@@ -32,6 +32,8 @@ class Reload : public testing::Test {
     })) << "the whole log is cut";
   }
 
+  // For hooks in Faults, which the servers may call until they are destroyed.
+  std::atomic<int> hook_calls_{0};
   Machine machine_;
   SharedFile shared_{machine_};
   Server a_{machine_, shared_, "a"}, b_{machine_, shared_, "b"};
@@ -55,12 +57,11 @@ TEST_F(Reload, ALogThatWasCutToItsHeadIsNoticed) {
 // it serves, at a batch that was far behind the head.
 TEST_F(Reload, ALogThatWasCutToItsHeadDuringTheStart) {
   ASSERT_TRUE(eventually([&] { return shared_.unsaved() == 0; })) << "b need not write";
-  bool left = false;
   b_.faults.behind_load = [&] {
-    if (!std::exchange(left, true)) leave_behind();
+    if (++hook_calls_ == 1) leave_behind();
   };
   ASSERT_OK(b_.start());
-  EXPECT_TRUE(left);
+  EXPECT_GT(hook_calls_, 0);
   EXPECT_EQ(b_.keys(true), written_);
   EXPECT_EQ(b_.keys(false), written_);
 }
@@ -94,8 +95,7 @@ TEST_F(Reload, ThatFailsAtAnyReadLeavesWhatWasThere) {
 // there and the keys were not served an empty store, and its next compaction removed what came
 // afterwards. What is half there is refused until it is whole.
 TEST_F(Reload, ADumpThatIsBeingReadBackIsNotTakenForTheWhole) {
-  std::atomic<int> loads{0};
-  b_.faults.behind_load = [&] { ++loads; };
+  b_.faults.behind_load = [&] { ++hook_calls_; };
   ASSERT_OK(b_.start());
   const int64_t had = b_.keys(false);
   b_.faults.unreachable = true;
@@ -103,9 +103,9 @@ TEST_F(Reload, ADumpThatIsBeingReadBackIsNotTakenForTheWhole) {
   leave_behind();
   shared_.run("CREATE TABLE dump AS SELECT * FROM kv");
   shared_.run("DELETE FROM kv");
-  const int before = loads;
+  const int before = hook_calls_;
   b_.faults.unreachable = false;
-  ASSERT_TRUE(eventually([&] { return loads > before + 1; })) << "it is tried again";
+  ASSERT_TRUE(eventually([&] { return hook_calls_ > before + 1; })) << "it is tried again";
   EXPECT_EQ(b_.keys(true), had);
   Server late(machine_, shared_, "late");
   EXPECT_NE(error_message(late.start()).find("if a dump is being restored, wait for it to finish"),
@@ -133,9 +133,9 @@ TEST_F(Reload, AProcessLivesWhileItLoads) {
   auto heartbeat = [&] {
     return shared_.number("SELECT coalesce(max(heartbeat), 0) FROM instances WHERE name = 'b'");
   };
-  bool asked = false, beat = false;
+  bool beat = false;
   b_.faults.in_load = [&] {
-    if (std::exchange(asked, true)) return;
+    if (++hook_calls_ > 1) return;
     const int64_t before = heartbeat();
     beat = eventually([&] { return heartbeat() > before; });
   };

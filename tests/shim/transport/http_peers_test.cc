@@ -46,7 +46,9 @@ TEST_P(Curl, UploadsAStream) {
   const std::string size = std::to_string(tests::scaled_rounds(200'000'000));
   const std::string large = "head -c " + size + " /dev/zero | ";
   EXPECT_EQ(Command(large + url("/stream/sink") + " -T -").read_all(), size);
-  EXPECT_LT(server_->streams().end()->largest, 1u << 20);
+  const auto end = server_->streams().end();
+  ASSERT_TRUE(end->wait_end());
+  EXPECT_LT(end->largest, 1u << 20);
   EXPECT_EQ(Command(large + url("/stream/echo") + " -T - | wc -c").read_all(), size + "\n");
 }
 
