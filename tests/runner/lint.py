@@ -16,7 +16,7 @@ from steps import ROOT
 FOLDER = ROOT / "build" / "lint"
 GO = ". compat/tools/go-env && cd compat && "
 FROM_ROOT = " | sed 's|^[^[:space:]]*[.]go:|compat/&|'"
-FILL_CACHES = steps.Step("running the linters", "python3 tests/runner/lint.py", 420)
+FILL_CACHES = steps.Step("running the linters", "python3 tests/runner/lint.py", 720)
 MOST_IN_A_UNIT = 24  # sources that clang-tidy reads at once; more need memory and are shared out worse
 
 

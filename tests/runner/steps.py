@@ -25,9 +25,9 @@ GO_PACKAGES = ("golang-go", "postgresql")
 CLANG_PACKAGES = ("clang-19", "libclang-rt-19-dev", "llvm-19")
 
 # Seconds on two cores with empty caches, after the steps that usually come earlier.
-TOOL_SECONDS = {"etcd": 70, "kube-apiserver": 240, "kine": 150, "kubeadm": 90, "helm": 120}
-TARGET_SECONDS = {("release", "keelson"): 240, ("release", "all_tests"): 360, ("asan", "all_tests"): 480,
-                  ("tsan", "all_tests"): 420, ("fuzz", "fuzz_all"): 120}
+TOOL_SECONDS = {"etcd": 60, "kube-apiserver": 290, "kine": 130, "kubeadm": 90, "helm": 120}
+TARGET_SECONDS = {("release", "keelson"): 345, ("release", "all_tests"): 360, ("asan", "all_tests"): 720,
+                  ("tsan", "all_tests"): 540, ("fuzz", "fuzz_all"): 120}
 OTHER_SECONDS = 30
 CACHED_SHARE = 0.1
 
