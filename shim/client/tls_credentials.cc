@@ -1,10 +1,10 @@
 #include "shim/client/tls_credentials.h"
 
+#include <dlfcn.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
 #include <functional>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -59,10 +59,8 @@ bool is_grpc_session(const SSL* ssl) {
 }
 
 // gRPC offers only P-256 and AES-GCM, which on TLS 1.2 also rules out P-384 certificates on either
-// side, and it does not expose its sessions. OpenSSL calls this at the end of every SSL_new().
-void offer_default_algorithms(void* session, void*, CRYPTO_EX_DATA*, int, long, void*) {
-  auto* ssl = static_cast<SSL*>(session);
-  if (!is_grpc_session(ssl)) return;
+// side, and it does not expose its sessions.
+void offer_default_algorithms(SSL* ssl) {
   if (SSL_set1_groups_list(ssl, "P-256:X25519:P-384:P-521:X448") != 1)
     SSL_set1_groups_list(ssl, "P-256:P-384:P-521");  // a FIPS provider may have no others
   const Owned<SSL_CTX> defaults(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);  // by openssl.cnf
@@ -130,9 +128,6 @@ absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>> tls_credentials(const 
   if (context == nullptr) return absl::InvalidArgumentError(error);
 
   const std::string root = write_pem([](BIO* out) { PEM_write_bio_X509(out, placeholder_root()); });
-  static std::once_flag once;
-  std::call_once(
-      once, [] { SSL_get_ex_new_index(0, nullptr, offer_default_algorithms, nullptr, nullptr); });
 
   tls::TlsChannelCredentialsOptions options;
   std::vector<tls::IdentityKeyCertPair> identities;
@@ -160,3 +155,13 @@ absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>> tls_credentials(const 
 }
 
 }  // namespace keelson::client
+
+// Takes the place of OpenSSL's function, which gRPC calls just before each handshake. OpenSSL has
+// no callback for this: since 3.2, that of SSL_new() runs before the session is set up.
+extern "C" void SSL_set_connect_state(SSL* ssl) {
+  static auto* const original =
+      reinterpret_cast<void (*)(SSL*)>(dlsym(RTLD_NEXT, "SSL_set_connect_state"));
+  KEELSON_CHECK(original != nullptr, "OpenSSL is a shared library");
+  original(ssl);
+  if (keelson::client::is_grpc_session(ssl)) keelson::client::offer_default_algorithms(ssl);
+}
