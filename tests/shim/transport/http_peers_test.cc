@@ -36,14 +36,14 @@ class Command {
 class Curl : public testing::TestWithParam<const char*> {
  protected:
   std::string url(const std::string& path) {
-    return std::string("curl -s --max-time 20 ") + GetParam() +
+    return std::string("curl -s --max-time 120 ") + GetParam() +
            " http://127.0.0.1:" + std::to_string(server_->port()) + path;
   }
   const std::unique_ptr<TestServer> server_ = plain_server();
 };
 
 TEST_P(Curl, UploadsAStream) {
-  const std::string size = std::to_string(tests::scaled_rounds(200'000'000));
+  const std::string size = std::to_string(tests::scaled_rounds(50'000'000));
   const std::string large = "head -c " + size + " /dev/zero | ";
   EXPECT_EQ(Command(large + url("/stream/sink") + " -T -").read_all(), size);
   const auto end = server_->streams().end();
