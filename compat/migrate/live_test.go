@@ -380,6 +380,15 @@ func TestLiveIgnoresHashesOfCompactions(t *testing.T) {
 			t.Errorf("a copy, %d writes later: %s", writesSinceTheCopy, output)
 		}
 	}
+
+	other := harness.Start(t, harness.Options{Kind: harness.Native})
+	otherKV := pb.NewKVClient(harness.MustDial(t, other))
+	for range 3 {
+		harness.MustValue(otherKV.Put(t.Context(), &pb.PutRequest{Key: []byte("/other")}))(t)
+	}
+	if output, _ := startLive(t, from, other).ended(); !strings.Contains(output, "at revision 4 the keys differ") {
+		t.Errorf("other keys at the source's compacted revision: %s", output)
+	}
 }
 
 // A destination that is no past of the source, or does not stay one, is told from one that is.

@@ -80,7 +80,9 @@ absl::Status EtcdOrigin::compare(EtcdClient& to, Revision at, Comparison& out) {
   // compaction. The keys are then all that is left to compare.
   bool has_history = false;
   KEELSON_RETURN_IF_ERROR(client_.readable(at - 1, has_history));
-  if (has_history) return absl::OkStatus();
+  Revision now = 0;
+  KEELSON_RETURN_IF_ERROR(client_.revision(now));
+  if (has_history || now == at) return absl::OkStatus();
   KEELSON_ASSIGN_OR_RETURN(const uint32_t source_sum, checksum_keys(client_, at));
   KEELSON_ASSIGN_OR_RETURN(const uint32_t destination_sum, checksum_keys(to, at));
   if (source_sum != destination_sum) {
