@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "api/base/status.h"
 #include "backends/objects/path.h"
 #include "backends/objects/text.h"
@@ -36,7 +37,8 @@ absl::Status S3Client::annotate(const S3Request& request, const absl::Status& st
   if (status.ok()) return status;
   const auto prefix = request.query.find("prefix");
   const std::string& key = prefix == request.query.end() ? request.key : prefix->second;
-  return base::with_context(std::string(request.operation) + " s3://" + bucket_ + "/" + key,
+  const std::string shown = absl::Utf8SafeCHexEscape(key);  // it may come from a listing
+  return base::with_context(std::string(request.operation) + " s3://" + bucket_ + "/" + shown,
                             status);
 }
 

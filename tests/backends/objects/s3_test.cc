@@ -244,6 +244,15 @@ TEST_F(ScriptedS3, AbortsOnlyOldUploadsOnEveryPage) {
                           "DELETE http://s3.test/b/p/c?uploadId=3"));
 }
 
+TEST_F(ScriptedS3, ErrorsEscapeAKeyFromAListing) {
+  script_ = {{200, "<ListMultipartUploadsResult><EncodingType>url</EncodingType>" +
+                       listed_upload("p/a%0Ab", "1", "2001-01-01T00:00:00Z") +
+                       "</ListMultipartUploadsResult>"},
+             error_answer(403, "AccessDenied")};
+  EXPECT_THAT(open()->abort_stale_uploads("", 1h),
+              Fails(Code::kPermissionDenied, "s3://b/p/a\\nb"));
+}
+
 TEST(Xml, RejectsEntitiesDeepNestingAndTruncation) {
   EXPECT_EQ(parse_xml("<s:a xmlns:s='urn:x'><s:b>&lt;&#65;</s:b></s:a>").value()["b"].text, "<A");
   EXPECT_FALSE(parse_xml("<!DOCTYPE a [<!ENTITY e 'x'>]><a>&e;</a>"));
