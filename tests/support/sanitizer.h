@@ -15,7 +15,7 @@ inline constexpr bool kSanitized = true;
 inline constexpr bool kSanitized = false;
 #endif
 
-// The rounds of a long test. With a sanitizer each takes ten times as long, so there are a tenth.
+// The rounds of a long test. A sanitizer slows each of them, so it runs a tenth.
 constexpr uint64_t scaled_rounds(uint64_t usual) {
   return kSanitized ? std::max<uint64_t>(usual / 10, 1) : usual;
 }

@@ -4,18 +4,12 @@
 #include <gtest/gtest.h>
 
 #include "api/base/bytes.h"
+#include "api/base/hex.h"
 
 namespace keelson::core {
 namespace {
 
 using Type = MessageType;
-
-std::string from_hex(std::string_view text) {
-  std::string out;
-  for (size_t i = 0; i + 1 < text.size(); i += 2)
-    out.push_back(static_cast<char>(std::stoi(std::string(text.substr(i, 2)), nullptr, 16)));
-  return out;
-}
 
 Entry entry(uint64_t term, uint64_t index, std::string_view data,
             EntryType type = EntryType::kNormal) {
@@ -123,7 +117,7 @@ TEST_P(Codec, WritesWhatEtcdWrites) {
 }
 
 TEST_P(Codec, ReadsIt) {
-  const auto bytes = std::make_shared<const std::string>(from_hex(GetParam().bytes));
+  const auto bytes = std::make_shared<const std::string>(base::bytes_from_hex(GetParam().bytes));
   Message read;
   ASSERT_TRUE(decode(*bytes, bytes, read));
   EXPECT_TRUE(read == GetParam().message);
@@ -143,8 +137,9 @@ INSTANTIATE_TEST_SUITE_P(Others, Codec, testing::ValuesIn(others()), name_of);
 // 3.6 writes every scalar, zeros too, and a snapshot that is empty.
 TEST(MessageCodec, ReadsEtcd36) {
   Message read;
-  ASSERT_TRUE(decode(from_hex("08081002180120052800300040004a080a00120410001800500058006800"),
-                     nullptr, read));
+  ASSERT_TRUE(
+      decode(base::bytes_from_hex("08081002180120052800300040004a080a00120410001800500058006800"),
+             nullptr, read));
   EXPECT_TRUE(read == message(Type::kHeartbeat, 1, 2, 5));
 }
 
@@ -160,7 +155,7 @@ TEST(MessageCodec, RefusesMalformedBytes) {
            "4a0412020a05",
        }) {
     Message read;
-    EXPECT_FALSE(decode(from_hex(bytes), nullptr, read)) << bytes;
+    EXPECT_FALSE(decode(base::bytes_from_hex(bytes), nullptr, read)) << bytes;
   }
 }
 

@@ -24,6 +24,7 @@
 #include <sstream>
 
 #include "api/base/bytes.h"
+#include "api/base/hex.h"
 #include "raft/core/codec.h"
 #include "raft/core/raft.h"
 #include "tests/raft/peer/wired_member.h"
@@ -94,9 +95,7 @@ class Member final : public node::Inbound {
       if (command == "read") raft_.read_index(++reads_);
       if (command == "transfer") raft_.transfer_leadership(MemberId(from_hex(argument)));
       if (command != "propose") return;
-      const auto data = std::make_shared<std::string>();
-      for (size_t i = 0; i < argument.size(); i += 2)
-        data->push_back(static_cast<char>(from_hex(argument.substr(i, 2))));
+      const auto data = std::make_shared<std::string>(base::bytes_from_hex(argument));
       raft_.propose({{Term(), Index(), core::EntryType::kNormal, *data, false, data}});
     });
   }
