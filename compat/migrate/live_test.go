@@ -358,21 +358,12 @@ func revisionOf(t *testing.T, s *harness.Server) int64 {
 func TestLiveIgnoresHashesOfCompactions(t *testing.T) {
 	from := harness.Start(t, harness.Options{Kind: harness.Etcd})
 	kv := pb.NewKVClient(harness.MustDial(t, from))
-	harness.MustValue(kv.Compact(t.Context(), &pb.CompactionRequest{Revision: 1, Physical: true}))(t)
-	for range 3 {
-		harness.MustValue(kv.Put(t.Context(), &pb.PutRequest{Key: []byte("/key")}))(t)
-	}
-	harness.MustValue(kv.Compact(t.Context(), &pb.CompactionRequest{Revision: revisionOf(t, from), Physical: true}))(t)
-
-	empty := harness.Start(t, harness.Options{Kind: harness.Native})
-	if output, _ := startLive(t, from, empty).ended(); !strings.Contains(output, "is at revision 1, which the source does not have") {
-		t.Errorf("an empty destination: %s", output)
-	}
-	for _, writesSinceTheCopy := range []int{0, 1} {
+	followACopy := func(writesSinceTheCopy int) {
+		t.Helper()
 		to := seeded(t, from, harness.Native)
 		harness.Must(t, to.Start())
 		for range writesSinceTheCopy {
-			harness.MustValue(kv.Put(t.Context(), &pb.PutRequest{Key: []byte("/later")}))(t)
+			harness.MustValue(kv.Put(t.Context(), &pb.PutRequest{Key: []byte("/key")}))(t)
 		}
 		l := startLive(t, from, to)
 		l.await("; following.")
@@ -380,6 +371,16 @@ func TestLiveIgnoresHashesOfCompactions(t *testing.T) {
 			t.Errorf("a copy, %d writes later: %s", writesSinceTheCopy, output)
 		}
 	}
+	harness.MustValue(kv.Compact(t.Context(), &pb.CompactionRequest{Revision: 1, Physical: true}))(t)
+	followACopy(3)
+	harness.MustValue(kv.Compact(t.Context(), &pb.CompactionRequest{Revision: revisionOf(t, from), Physical: true}))(t)
+
+	empty := harness.Start(t, harness.Options{Kind: harness.Native})
+	if output, _ := startLive(t, from, empty).ended(); !strings.Contains(output, "is at revision 1, which the source does not have") {
+		t.Errorf("an empty destination: %s", output)
+	}
+	followACopy(0)
+	followACopy(1)
 
 	other := harness.Start(t, harness.Options{Kind: harness.Native})
 	otherKV := pb.NewKVClient(harness.MustDial(t, other))

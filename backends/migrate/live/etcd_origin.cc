@@ -74,15 +74,16 @@ absl::Status EtcdOrigin::compare(EtcdClient& to, Revision at, Comparison& out) {
   }
   KEELSON_RETURN_IF_ERROR(status);
   out.difference = difference_of(theirs, out.hash, at);
-  if (out.difference.empty() || at <= 1) return absl::OkStatus();
+  if (out.difference.empty()) return absl::OkStatus();
 
   // An etcd that is compacted at `at` and has moved on returns only the hash that it stored at that
   // compaction. The keys are then all that is left to compare.
-  bool has_history = false;
-  KEELSON_RETURN_IF_ERROR(client_.readable(at - 1, has_history));
   Revision now = 0;
   KEELSON_RETURN_IF_ERROR(client_.revision(now));
-  if (has_history || now == at) return absl::OkStatus();
+  if (now == at) return absl::OkStatus();
+  Hash current;
+  KEELSON_RETURN_IF_ERROR(client_.hash(now, current));
+  if (current.compacted != at) return absl::OkStatus();
   KEELSON_ASSIGN_OR_RETURN(const uint32_t source_sum, checksum_keys(client_, at));
   KEELSON_ASSIGN_OR_RETURN(const uint32_t destination_sum, checksum_keys(to, at));
   if (source_sum != destination_sum) {
