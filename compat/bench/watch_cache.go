@@ -9,6 +9,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"keelson/compat/harness"
 )
 
 // watchCache is the watch that one kube-apiserver keeps on one resource.
@@ -99,18 +101,15 @@ func (w *watchCaches) awaitCurrent() error {
 	if err != nil {
 		return err
 	}
-	end := time.Now().Add(callTimeout)
-	for _, c := range w.all {
-		for c.revision.Load() < revision && w.ctx.Err() == nil {
-			if time.Now().After(end) {
-				return fmt.Errorf("watch on %s: at revision %d of %d, %s after the last write",
-					c.prefix, c.revision.Load(), revision, callTimeout)
+	return harness.Poll(callTimeout, func() (behind error) {
+		for _, c := range w.all {
+			if at := c.revision.Load(); at < revision && w.ctx.Err() == nil {
+				_ = c.client.RequestProgress(w.ctx) // repeated until it has an effect
+				behind = fmt.Errorf("watch on %s: at revision %d of %d", c.prefix, at, revision)
 			}
-			_ = c.client.RequestProgress(w.ctx) // repeated until it has an effect
-			time.Sleep(10 * time.Millisecond)
 		}
-	}
-	return nil
+		return behind
+	})
 }
 
 func (w *watchCaches) stop() {

@@ -39,7 +39,7 @@ func TestAJoinedProcessHearsOfTheFirstWrite(t *testing.T) { // not beside others
 func firstHeard(ctx context.Context, from, to *instance) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
-	if _, err := to.awaitServing(ctx); err != nil {
+	if err := to.awaitServing(ctx); err != nil {
 		return 0, err
 	}
 	stream, err := pb.NewWatchClient(to.Conn).Watch(ctx)
@@ -62,13 +62,12 @@ func firstHeard(ctx context.Context, from, to *instance) (time.Duration, error) 
 }
 
 // awaitServing dials again until a serializable read is answered, which asks nothing of the database.
-func (i *instance) awaitServing(ctx context.Context) (answer *pb.RangeResponse, err error) {
-	for ctx.Err() == nil {
-		answer, err = i.KV.Range(ctx, &pb.RangeRequest{Key: []byte("first"), Serializable: true})
-		if err == nil {
-			return answer, nil
+func (i *instance) awaitServing(ctx context.Context) error {
+	return harness.Poll(harness.Timeout, func() error {
+		_, err := i.KV.Range(ctx, &pb.RangeRequest{Key: []byte("first"), Serializable: true})
+		if ctx.Err() != nil {
+			return harness.Permanent(err)
 		}
-		time.Sleep(5 * time.Millisecond)
-	}
-	return answer, err
+		return err
+	})
 }

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <thread>
 
 #include "tests/backends/sql/flaky_database.h"
 #include "tests/backends/sql/sql_harness.h"
@@ -24,6 +25,13 @@ void expect_taken(const sql::Database& file, int64_t counter) {
             sql::Failure::kConflict);
 }
 
+// Lets a batch grow older than `age`, and waits until the log has finished an attempt since then.
+bool fails_to_connect_after(base::Duration age, const Faults& faults) {
+  std::this_thread::sleep_for(age);
+  const int before = faults.connects;
+  return eventually([&] { return faults.connects >= before + 2; });
+}
+
 // The reading of the code's find: an empty batch that should take the name of one that was in the
 // log after all was handed out with proposals that it did not have.
 class InDoubtForLong : public testing::TestWithParam<bool> {};
@@ -42,8 +50,8 @@ TEST_P(InDoubtForLong, IsInTheLogOrRefusedForGood) {
   process.propose(1, "in doubt");
   process.propose(2, "behind it");
   ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return !r.leadership_.is_leader; }));
-  ASSERT_FALSE(process.recorder.wait_for(std::chrono::milliseconds(600),
-                                         [](Recorder& r) { return r.outcomes_.contains(1); }));
+  ASSERT_TRUE(fails_to_connect_after(options.patience, faults));
+  ASSERT_FALSE(process.recorder.wait_for({}, [](Recorder& r) { return r.outcomes_.contains(1); }));
   faults.leave = false;
   faults.before = faults.behind = 0;
   faults.unreachable = false;
@@ -73,7 +81,7 @@ TEST(InDoubt, TheAnswerToAnEmptyBatchIsLost) {
   faults.leave = true;
   process.propose(1, "in doubt");
   ASSERT_TRUE(eventually([&] { return faults.unreachable.load(); }));
-  process.recorder.wait_for(std::chrono::milliseconds(600), [](Recorder&) { return false; });
+  ASSERT_TRUE(fails_to_connect_after(options.patience, faults));
   faults.before = 0;
   faults.behind = 100;
   faults.unreachable = false;

@@ -11,11 +11,9 @@ namespace {
 
 using std::chrono::milliseconds;
 
-bool closed(RawClient& client, milliseconds within = std::chrono::seconds(5)) {
-  client.set_patience(within);
+bool closed(RawClient& client) {
   bool out = false;
   client.read_all(out);
-  client.set_patience(std::chrono::seconds(5));
   return out;
 }
 
@@ -43,7 +41,9 @@ TEST_F(Connections, MayBeSilentBeforeTheirFirstRequest) {
   server.start();
   H2Client plain(server.port(0), false);
   RawClient http(server.port(0));
-  EXPECT_FALSE(closed(http, milliseconds(300)));
+  RawClient younger(server.port(0));
+  younger.write("GET / HT");
+  EXPECT_TRUE(closed(younger)) << "which proves that the timeout has been checked";
   plain.raw().write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
   plain.send(NGHTTP2_SETTINGS, 0, 0, "");
   plain.unary(1, "/test.Test/Echo", "at last");

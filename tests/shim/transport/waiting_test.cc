@@ -133,11 +133,13 @@ TEST(Waiting, UnreadHttpAnswersAreBounded) {
       {{":method", "GET"}, {":scheme", "http"}, {":path", "/large"}, {":authority", "a"}});
   for (int32_t id = 1; id < 80; id += 2) client.send(NGHTTP2_HEADERS, 5, id, head);
   client.unary(81, "/test.Test/Status", "5 last");
-  client.raw().set_patience(milliseconds(300));
-  int answers = 0;
-  while (client.read_frame().type != 0xff) ++answers;
+  for (int i = 0; i < 5; ++i) ASSERT_EQ(client.expect(NGHTTP2_HEADERS).type, NGHTTP2_HEADERS);
+  // Frames are handled in order, so the acknowledgement follows all that the requests caused.
+  client.send(NGHTTP2_PING, 0, 0, "12345678");
+  int answers = 5;
+  for (Frame frame; (frame = client.read_frame()).type != NGHTTP2_PING; ++answers)
+    ASSERT_NE(frame.type, 0xff);
   EXPECT_LT(answers, 12) << "16 MiB in answers of 3 MiB, and a few other frames";
-  client.raw().set_patience(std::chrono::seconds(5));
   for (int32_t id = 1; id < 80; id += 2) client.send(NGHTTP2_WINDOW_UPDATE, 0, id, window(4 << 20));
   Ends ends(client);
   ends.read(41);
