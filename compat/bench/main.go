@@ -38,7 +38,7 @@ var (
 	short    = flag.Bool("short", false, "small sizes and one round, to see that it works")
 	rounds   = flag.Int("rounds", 0,
 		"rounds of every phase (default 5; 3 for headline and -kine; 1 for large-store, growth and cluster, and with "+
-			"-short; -run all has 3 for headline and single, and otherwise 1)")
+			"-short; -run all has 3 for headline and single, 9 for the cost of features, and otherwise 1)")
 	only = flag.String("only", "",
 		"regular expression: phases of single, headline or -members to run; creates of other phases run as needed")
 	folder = flag.String("dir", "", "where the data folders go (default: the temporary folder); a real disk")

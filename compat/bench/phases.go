@@ -34,10 +34,11 @@ func fullSizes() sizes {
 		passes: 4, lone: 12_000, large: 300_000, stored: 100_000, compacted: 600_000, pauseLoad: 15 * time.Second, pauseTimes: 3}
 }
 
-// reducedSizes replace fullSizes in -run all, because those take about an hour.
+// reducedSizes replace fullSizes in -run all, because those take about an hour. The compaction keeps its size,
+// since a small one hides the pauses.
 func reducedSizes() sizes {
 	return sizes{rounds: 3, writes: 30_000, gets: 50_000, listed: 10_000, lists: 40, busyLists: 30, updates: 4_000,
-		passes: 1, lone: 2_000, large: 100_000, stored: 100_000, compacted: 100_000, pauseLoad: 5 * time.Second, pauseTimes: 1}
+		passes: 1, lone: 2_000, large: 100_000, stored: 100_000, compacted: 600_000, pauseLoad: 15 * time.Second, pauseTimes: 3}
 }
 
 func shortSizes() sizes {

@@ -66,6 +66,9 @@ func againstEtcd() (bool, error) {
 // compareVariants runs all phases on two configurations of Keelson and prints a table of their own.
 func (r *runner) compareVariants(name, title string, size sizes) (bool, error) {
 	r.size, r.only = size, regexp.MustCompile("")
+	if runningAll() && !*short && *rounds == 0 {
+		r.size.rounds = 9 // the differences are small beside the noise
+	}
 	if err := r.inFolder(r.allRounds); err != nil {
 		return false, err
 	}
