@@ -99,7 +99,9 @@ class Tiers(unittest.TestCase):
     def test_paths(self):
         for path, name in (("backends/engine", "tests/backends/engine"), ("tests/raft/wal/", "tests/raft/wal"),
                            ("backends/store/read/reads.cc", "tests/backends/store"), ("raft", "tests/raft"),
-                           ("compat/packaging", "package"), ("tests/tidy", "tests/tidy"), ("sql", "sql"), ("cmake", None), ("no/such", None), ("..", None)):
+                           ("compat/packaging", "package"), ("tests/tidy", "tests/tidy"), ("sql", "sql"),
+                           ("deploy", "deploy"), ("deploy/monitoring", "monitoring"), ("api/proto", "tests/api/model"),
+                           ("LICENSE", None), ("no/such", None), ("..", None)):
             suite = modules.suite_named(path)
             self.assertEqual(name, suite and suite.name, path)
         self.assertEqual(("engine_test",), modules.suite_named("backends/engine").targets)

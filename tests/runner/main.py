@@ -159,7 +159,9 @@ def measure(program: str, arguments: list[str], tools: Sequence[str]) -> int:
 
 def main(command: str, arguments: list[str]) -> int:
     if command == "build":
-        preset = arguments[0] if arguments else "release"
+        parser = argparse.ArgumentParser(prog="./dev build")
+        parser.add_argument("preset", nargs="?", default="release", choices=steps.presets())
+        preset = parser.parse_known_args(arguments)[0].preset
         steps.install((*steps.TEST_PACKAGES, *(() if preset in ("release", "debug") else steps.CLANG_PACKAGES)))
         steps.run(steps.compile_targets(preset, []))
         return 0

@@ -12,7 +12,9 @@ from suites import Suite
 CALLER = Path(os.environ.get("KEELSON_CALLER_DIR", ROOT)).resolve()
 # Modules whose tests are not in the folder that mirrors them.
 TESTED_BY = {"backends/memory": "tests/backends/contract", "shim/tracing": "services", "tests/fuzz": "fuzz",
-             "tests/conformance": "conformance", "tests/runner": "tests/dev", "docs": "tests/tidy"}
+             "tests/conformance": "conformance", "tests/runner": "tests/dev", "docs": "tests/tidy",
+             "cmake": "tests/dev", "api/proto": "tests/api/model", "tests/support": "unit",
+             "deploy/helm": "deploy", "deploy/monitoring": "monitoring", "deploy/image": "package"}
 
 
 def _module(folder: Path) -> Suite | None:

@@ -5,6 +5,7 @@ Most suites spend their time waiting for servers, so the steps of later suites r
 
 import contextlib
 import hashlib
+import json
 import os
 import signal
 import subprocess
@@ -47,12 +48,19 @@ class Step:
         return self.uncached_seconds * (CACHED_SHARE if self._stamp.exists() else 1)
 
     def note_success(self) -> None:
-        self._stamp.parent.mkdir(parents=True, exist_ok=True)
-        self._stamp.touch()
+        with contextlib.suppress(OSError):  # only the estimates depend on it
+            self._stamp.parent.mkdir(parents=True, exist_ok=True)
+            self._stamp.touch()
 
 
 class StepError(Exception):
     """A step failed; its output is on the terminal."""
+
+
+def presets() -> list[str]:
+    files = [file for file in (ROOT / "CMakePresets.json", ROOT / "CMakeUserPresets.json") if file.exists()]
+    return [preset["name"] for file in files for preset in json.loads(file.read_text()).get("configurePresets", [])
+            if not preset.get("hidden")]
 
 
 def compile_targets(preset: str, targets: Iterable[str]) -> Step:
