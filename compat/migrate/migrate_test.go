@@ -231,6 +231,7 @@ func TestAKineOfAnotherRole(t *testing.T) {
 		}
 	}
 	grant("CREATE ROLE mover LOGIN PASSWORD 'm'; GRANT SELECT ON kine TO mover")
+	defer grant("DROP OWNED BY mover; DROP ROLE mover") // the server outlives the test, as with -count
 	from := "kine-postgres://mover:m@" + hostOf(url) + "/" + harness.DatabaseOf(url)
 	to, place := holder(t, harness.Native)
 	refused := func(says string) {
