@@ -155,14 +155,15 @@ class Scripts(InFolder):
         self.assertIn("libpqxx-dev", done.stderr)
         self.assertFalse((self.folder / "apt-get.ran").exists())
 
-    def test_a_warning_fails_only_the_strict_build_even_from_the_cache(self):
+    def test_the_strict_build_reuses_the_other_in_any_locale_and_fails_on_its_warnings(self):
         (self.folder / "a.cc").write_text("int f() { int unused; return 0; }\n")
         env = dict(os.environ, CCACHE_DIR=str(self.folder / "cache"))
-        for options, status in (([], 0), (["--strict"], 1)):
+        for options, locale, status in (([], "C", 0), (["--strict"], "C.UTF-8", 1)):
             done = subprocess.run([ROOT / "cmake/compile", *options, "c++", "-Wall", "-c", "a.cc"], cwd=self.folder,
-                                  env=env, capture_output=True, text=True, check=False)
+                                  env=env | {"LC_CTYPE": locale}, capture_output=True, text=True, check=False)
             self.assertEqual(status, done.returncode)
             self.assertIn("-Wunused-variable", done.stderr)
+        self.assertIn("\ncache_miss\t1\n", subprocess.check_output(["ccache", "--print-stats"], env=env, text=True))
 
 
 if __name__ == "__main__":
