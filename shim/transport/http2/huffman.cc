@@ -34,7 +34,7 @@ struct Code {
   std::array<uint32_t, kLongest + 1> limit{}, first{};
   std::array<uint16_t, kLongest + 1> place{};
 
-  constexpr Code() {
+  consteval Code() {
     uint64_t next = 0;  // with its highest bit as bit 31
     uint16_t count = 0;
     for (int bits = kShortest; bits <= kLongest; ++bits) {
