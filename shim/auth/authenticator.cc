@@ -86,7 +86,8 @@ Identity Authenticator::identify(const Credentials& credentials, Requirement req
   const std::string_view token = without_scheme(credentials.token.value_or(""));
   if (!store_->auth_required()) {
     identity.ahead = !token.empty() && provider_ && provider_->is_ahead(token, *store_);
-    return identity;
+    // The token is not ahead either if AuthEnable and the login have been applied meanwhile.
+    if (identity.ahead || !store_->auth_required()) return identity;
   }
   if (credentials.token) {
     // The revision is read first: a change that revokes the token meanwhile also outdates it.

@@ -8,7 +8,7 @@
 namespace keelson::tests {
 
 // Thread-safe. Starts an hour after its own epoch, at a fixed time of day.
-class ManualClock final : public base::Clock {
+class ManualClock : public base::Clock {
  public:
   base::MonotonicTime now() const override { return {base::Duration(now_.load())}; }
   base::WallTime wall() const override {

@@ -2,10 +2,13 @@
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
 #include <fstream>
+#include <functional>
 #include <memory>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include "api/proto/rpc.pb.h"
@@ -50,6 +53,16 @@ CallPtr with_token(const std::string& token) {
 CallPtr with_certificate(const std::string& name, transport::Metadata metadata = {}) {
   return std::make_shared<tests::FakeCall>(std::move(metadata), transport::Peer{"", true, name});
 }
+
+// Checking a JWT reads the wall time, so a test can act in the middle of that check.
+struct HookedClock final : tests::ManualClock {
+  base::WallTime wall() const override {
+    if (armed.exchange(false)) hook();
+    return ManualClock::wall();
+  }
+  std::function<void()> hook;
+  mutable std::atomic<bool> armed = false;
+};
 
 struct TestMember {
   TestMember(SharedLog& shared, uint64_t id, const std::string& token_flag)
@@ -101,7 +114,7 @@ struct TestMember {
     log.lag();
   }
 
-  tests::ManualClock clock;
+  HookedClock clock;
   os::SystemThreads threads;
   os::OpenSslDigests digests;
   const std::unique_ptr<base::FileSystem> files = os::make_posix_file_system();
@@ -150,6 +163,21 @@ TEST(Members, ATokenWorksOnAMemberThatHasNotSeenAuthEnabled) {
     cluster.second.log.go_on();
     EXPECT_EQ(put->wait().message, "") << flag;
   }
+}
+
+TEST(Members, ATokenWorksOnAMemberThatAppliesAuthEnableWhileItChecksTheToken) {
+  TwoMembers cluster(jwt_flag());
+  TestMember& member = cluster.second;
+  member.lag();
+  const std::string token = cluster.enable_and_login();
+  member.clock.hook = [&member] {
+    member.log.go_on();
+    while (!member.harness.store().auth_required()) std::this_thread::yield();
+  };
+  member.clock.armed = true;
+  const Identity identity = member.authenticator.identify({token, {}}, Requirement::kUser);
+  EXPECT_FALSE(member.clock.armed);
+  EXPECT_FALSE(identity.accepted() && identity.user.empty()) << "it was taken for anonymous";
 }
 
 TEST(Members, AStreamHoldsItsMessagesUntilTheTokenArrives) {
