@@ -73,20 +73,20 @@ SANITIZED_SERVERS = (
 )
 
 SUITES = [
-    Suite("unit", 200, kind="ctest", targets=("all_tests",), command=("-E", "^sim_test$")),
-    Suite("sim", 50, kind="ctest", targets=("sim_test",), command=("-L", "^tests/sim$"),
+    Suite("unit", 160, kind="ctest", targets=("all_tests",), command=("-E", "^sim_test$")),
+    Suite("sim", 65, kind="ctest", targets=("sim_test",), command=("-L", "^tests/sim$"),
           prove={"KEELSON_SEEDS": "10000"}),
     Suite("conformance", 125, ("etcd",), parallel=4,  # they mostly wait
           targets=("installed", "hostile_server", "grpc_server"),
-          essential=Essential("Etcd|Memory|Native|SQLite|Postgres", 70, ("etcd",))),
+          essential=Essential("Etcd|Memory|Native|SQLite|Postgres", 80, ("etcd",))),
     Suite("cluster", 120, (*ETCD_CLI, "etcd-3.5", "etcd-3.6", "kube-apiserver", "informer"), parallel=6,
-          essential=Essential("Accidents|LeaderFaults", 35)),
+          essential=Essential("Accidents|LeaderFaults", 45)),
     Suite("encryption", 115, (*ETCD_CLI, "kube-apiserver"), parallel=6,
-          essential=Essential("NoSecretIsFound", 35, ETCD_CLI)),
+          essential=Essential("NoSecretIsFound", 45, ETCD_CLI)),
     Suite("backup", 50, ("etcd", "etcdutl"), packages=VENV, parallel=4,
           essential=Essential("RevisionsHistoryAndLeases|EncryptedBackups", 10)),
     Suite("kube", 120, ("etcd", "kube-apiserver"), parallel=4, prove_tools=("kube-apiserver-1.36",),
-          essential=Essential("TLS|LeaderKills", 60, ("kube-apiserver",))),
+          essential=Essential("TLS|LeaderKills", 25, ("kube-apiserver",))),
     Suite("lint", 60, ("staticcheck",), kind="lint", targets=("api_proto_headers",),
           packages=(*VENV, "golang-go", "clang-19", "clang-tidy-19", "shellcheck", "mypy")),
     Suite("asan", 420, kind="ctest", preset="asan", targets=("all_tests",), prove={}),
@@ -131,7 +131,7 @@ SUITES = [
     Suite("deploy", 35, ("etcd", "kube-apiserver", "kubeadm", "helm"), parallel=4),
     Suite("fuzz", 90, kind="fuzz", preset="fuzz", targets=("fuzz_all",)),
     Suite("upgrade", 600, timeout=3600, prove_only=True),  # builds the previous release first
-    Suite("fresh", 3600, kind="script", targets=(), packages=("mmdebstrap",), command=("tests/fresh/run",),
+    Suite("fresh", 2600, kind="script", targets=(), packages=("mmdebstrap",), command=("tests/fresh/run",),
           prove_only=True),
 ]
 BY_NAME = {suite.name: suite for suite in SUITES}
