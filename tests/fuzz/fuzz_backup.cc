@@ -8,9 +8,11 @@
 #include "backends/backup/format/documents.h"
 #include "backends/backup/format/segment.h"
 #include "backends/backup/server/schedule.h"
+#include "backends/backup/server/segment_rows.h"
 #include "tests/fuzz/one_object.h"
 
 namespace backup = keelson::backup;
+using keelson::backends::Bucket;
 
 namespace {
 
@@ -32,6 +34,31 @@ void check_document(const std::string& input, auto read, auto write) {
                 "writing and reading change nothing");
 }
 
+class KeyRowsOf final : public backup::PartialRows {
+ public:
+  explicit KeyRowsOf(backup::Segment& segment) : segment_(segment) {}
+  void rows(Bucket bucket, const keelson::backends::RowVisitor& visit) const override {
+    if (bucket == Bucket::kKey) segment_.rows(bucket, visit);
+  }
+
+ private:
+  backup::Segment& segment_;
+};
+
+void check_segment(const std::string& input) {
+  const backup::SegmentName name{2, 2, absl::UnixEpoch(), 1, 0, 0};
+  keelson::fuzz::OneObject store;
+  store.bytes = input;
+  auto segment = backup::Segment::read(store, "t", name);
+  if (!segment.ok()) return;
+  segment->rows(Bucket::kKey, [](std::string_view key, std::string_view) {
+    KEELSON_CHECK(backup::revision_of_row(key) == 2, "a segment has the revisions of its name");
+    return true;
+  });
+  backup::encode_segment(segment->header(), KeyRowsOf(*segment), store.bytes);
+  KEELSON_CHECK(backup::Segment::read(store, "t", name).ok(), "what was written is read");
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -49,12 +76,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   char checksum[4];
   keelson::base::store_be32(checksum, keelson::base::crc32c(0, input));
   input.append(checksum, sizeof checksum);
-  auto segment = backup::Segment::decode(input, "t", {2, 2, absl::UnixEpoch(), 1, 0, 0});
-  if (segment.ok()) {
-    segment->rows(keelson::backends::Bucket::kKey, [](std::string_view key, std::string_view) {
-      KEELSON_CHECK(backup::revision_of_row(key) == 2, "a segment has the revisions of its name");
-      return true;
-    });
-  }
+  check_segment(input);
   return 0;
 }

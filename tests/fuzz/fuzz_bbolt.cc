@@ -15,6 +15,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (!reader.ok()) return 0;
   for (const std::string& bucket : (*reader)->buckets()) {
     (*reader)->rows(bucket, [](auto, auto) { return true; }).IgnoreError();
+    (*reader)->leaves(bucket).IgnoreError();
   }
+  (*reader)->check().IgnoreError();
+  (void)(*reader)->bulk_written();
   return 0;
 }

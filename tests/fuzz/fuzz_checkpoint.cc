@@ -32,6 +32,7 @@ bool restore(const std::string& bytes, keelson::engine::Engine& out) {
   file->bytes = bytes;
   const auto checkpoint = keelson::native::CheckpointFile::open(std::move(file));
   if (!checkpoint.ok()) return false;
+  (*checkpoint)->check_buckets().IgnoreError();
   if (!out.restore(**checkpoint, {}).ok() || !(*checkpoint)->failure().ok()) return false;
   out.publish();
   return true;
@@ -43,6 +44,21 @@ std::string written(const keelson::engine::Engine& engine) {
   KEELSON_CHECK(keelson::native::write_checkpoint(*engine.checkpoint(), file, size).ok(),
                 "memory takes every write");
   return file.bytes;
+}
+
+std::string streamed(const keelson::engine::Engine& engine) {
+  struct Download final : keelson::backends::CheckpointTaker {
+    bool wanted() override { return true; }
+    void begin(uint64_t) override {}
+    bool take(std::string_view more) override {
+      bytes.append(more);
+      return true;
+    }
+    std::string bytes;
+  } download;
+  KEELSON_CHECK(keelson::native::give_checkpoint(*engine.checkpoint(), download).ok(),
+                "a restored state can be sent as a snapshot");
+  return download.bytes;
 }
 
 }  // namespace
@@ -60,5 +76,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   keelson::engine::Engine second{options};
   KEELSON_CHECK(restore(again, second), "what was written is read");
   KEELSON_CHECK(written(second) == again, "and is the same");
+  keelson::engine::Engine third{options};
+  KEELSON_CHECK(restore(streamed(engine), third) && written(third) == again,
+                "a snapshot has the same state");
   return 0;
 }

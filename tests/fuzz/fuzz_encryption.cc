@@ -1,11 +1,13 @@
 // Parses arbitrary bytes as an EncryptionConfiguration, a keyring, or a value that kube-apiserver
-// encrypted; the first byte selects which. A configuration error must not reveal a secret.
+// encrypted, or the name of a resource; the first byte selects which. A configuration error must
+// not reveal a secret.
 #include <cstdint>
 #include <string>
 #include <string_view>
 
 #include "api/base/status.h"
 #include "backends/crypt/config/configuration.h"
+#include "backends/crypt/config/resources.h"
 #include "backends/crypt/keys/keyring_store.h"
 #include "backends/crypt/kube/kube_values.h"
 
@@ -61,13 +63,23 @@ void value(std::string_view bytes) {
   if (header) (void)decrypt_kube_value(keys, kKey, bytes, *header, out);
 }
 
+void resource(std::string_view text) {
+  (void)resource_of(text, "/registry");
+  ResourceName name;
+  if (!parse_resource(text, name).ok()) return;
+  (void)resource_warning(name);
+  for (const std::string& prefix : prefixes_of(name, "/registry").exact)
+    (void)resource_of(prefix + "object", "/registry");
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size == 0) return 0;
   const std::string_view rest(reinterpret_cast<const char*>(data) + 1, size - 1);
-  if (data[0] % 3 == 0) configuration(rest);
-  if (data[0] % 3 == 1) keyring(rest);
-  if (data[0] % 3 == 2) value(rest);
+  if (data[0] % 4 == 0) configuration(rest);
+  if (data[0] % 4 == 1) keyring(rest);
+  if (data[0] % 4 == 2) value(rest);
+  if (data[0] % 4 == 3) resource(rest);
   return 0;
 }

@@ -1,6 +1,7 @@
 // What other members send: messages, the two kinds of stream, headers. A message that is read is
 // the same after it was written again, and a stream gives the same messages however it is cut. The
 // first byte says as what the rest is read.
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -20,7 +21,7 @@ void read_message(std::string_view bytes) {
   if (!core::decode(bytes, nullptr, once)) return;
   std::string again;
   core::encode(once, again);
-  KEELSON_CHECK(core::decode(again, nullptr, twice), "what was written is read");
+  KEELSON_CHECK(peer::decode_message(again, twice), "what was written is read");
   KEELSON_CHECK(once == twice, "and is the same");
 }
 
@@ -36,6 +37,21 @@ std::vector<core::Message> read_stream(peer::StreamKind kind, std::string_view b
   return out;
 }
 
+// A member forwards and replicates what it has received.
+void write_stream(peer::StreamKind kind, std::vector<core::Message> messages) {
+  if (kind == peer::StreamKind::kAppends)
+    std::erase_if(messages, [](const auto& one) { return one.type != core::MessageType::kAppend; });
+  const auto writer = peer::make_writer(kind);
+  peer::Chunks chunks;
+  writer->add_heartbeat(chunks);
+  for (const core::Message& message : messages) writer->add(message, chunks);
+  std::string bytes;
+  for (const base::Payload& chunk : chunks.take()) bytes += chunk.flatten();
+  KEELSON_CHECK(std::ranges::equal(read_stream(kind, bytes, 0), messages, {},
+                                   &core::Message::entries, &core::Message::entries),
+                "a written stream is read with the same entries");
+}
+
 void read_streams(peer::StreamKind kind, std::string_view bytes) {
   const std::vector<core::Message> whole = read_stream(kind, bytes, 0);
   const std::vector<core::Message> parts = read_stream(kind, bytes, 3);
@@ -43,11 +59,15 @@ void read_streams(peer::StreamKind kind, std::string_view bytes) {
   KEELSON_CHECK(whole.size() <= parts.size(), "a stream that is cut gives no less");
   for (size_t i = 0; i < whole.size(); ++i)
     KEELSON_CHECK(whole[i] == parts[i], "and the same messages");
+  write_stream(kind, whole);
 }
 
 void read_headers(std::string_view text) {
   (void)peer::parse_id(text);
-  for (const std::string& url : peer::split_urls(text)) (void)peer::parse_url(url);
+  const peer::Identity sender{MemberId(1), ClusterId(1), peer::split_urls(text)};
+  for (const std::string& url : sender.peer_urls) (void)peer::parse_dial_url(url);
+  KEELSON_CHECK(peer::compatibility_error(peer::identity_headers(sender), sender.cluster).empty(),
+                "members accept each other, whatever their URLs");
   const base::Metadata headers = {{"x-server-version", std::string(text)},
                                   {"x-min-cluster-version", std::string(text)}};
   KEELSON_CHECK(!peer::compatibility_error(headers, ClusterId(1)).empty(),

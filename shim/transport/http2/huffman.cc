@@ -33,29 +33,31 @@ struct Code {
   // the codes of this length begin in `ordered` and in bits.
   std::array<uint32_t, kLongest + 1> limit{}, first{};
   std::array<uint16_t, kLongest + 1> place{};
-
-  consteval Code() {
-    uint64_t next = 0;  // with its highest bit as bit 31
-    uint16_t count = 0;
-    for (int bits = kShortest; bits <= kLongest; ++bits) {
-      first[static_cast<size_t>(bits)] = static_cast<uint32_t>(next);
-      place[static_cast<size_t>(bits)] = count;
-      for (uint16_t symbol = 0; symbol < kSymbols; ++symbol) {
-        if (kLengths[symbol] - 'A' + kShortest != bits) continue;
-        ordered[count++] = symbol;
-        if (bits <= kIndexBits) {
-          const size_t begin = next >> (32 - kIndexBits);
-          for (size_t i = 0; i < size_t{1} << (kIndexBits - bits); ++i)
-            direct[begin + i] = {symbol, static_cast<uint8_t>(bits)};
-        }
-        next += uint64_t{1} << (32 - bits);
-      }
-      limit[static_cast<size_t>(bits)] =
-          next > UINT32_MAX ? UINT32_MAX : static_cast<uint32_t>(next);
-    }
-  }
 };
-constexpr Code kCode;
+
+consteval Code make_code() {
+  Code code;
+  uint64_t next = 0;  // with its highest bit as bit 31
+  uint16_t count = 0;
+  for (int bits = kShortest; bits <= kLongest; ++bits) {
+    code.first[static_cast<size_t>(bits)] = static_cast<uint32_t>(next);
+    code.place[static_cast<size_t>(bits)] = count;
+    for (uint16_t symbol = 0; symbol < kSymbols; ++symbol) {
+      if (kLengths[symbol] - 'A' + kShortest != bits) continue;
+      code.ordered[count++] = symbol;
+      if (bits <= Code::kIndexBits) {
+        const size_t begin = next >> (32 - Code::kIndexBits);
+        for (size_t i = 0; i < size_t{1} << (Code::kIndexBits - bits); ++i)
+          code.direct[begin + i] = {symbol, static_cast<uint8_t>(bits)};
+      }
+      next += uint64_t{1} << (32 - bits);
+    }
+    code.limit[static_cast<size_t>(bits)] =
+        next > UINT32_MAX ? UINT32_MAX : static_cast<uint32_t>(next);
+  }
+  return code;
+}
+constexpr Code kCode = make_code();
 
 // The symbol that begins with the highest of `bits`.
 Symbol symbol_of(uint64_t bits) {

@@ -1,4 +1,4 @@
-// Configurations, keyrings, and values as kube-apiserver encrypts them.
+// Configurations, keyrings, resource names, and values as kube-apiserver encrypts them.
 #include "backends/crypt/envelope/ciphers.h"
 #include "backends/crypt/keys/keyring_store.h"
 #include "tests/fuzz/seeds/seeds.h"
@@ -27,6 +27,9 @@ void encryption_seeds(const Sink& sink) {
   crypt::seal_box(key, "a secret", box);
   for (const std::string& value : {gcm, cbc, box}) sink("fuzz_encryption", value);
   sink("fuzz_encryption", std::string("2k8s:enc:kms:v2:vault:\x0a\x01x\x12\x02id", 29));
+  for (const char* name : {"secrets", "secret", "*", "*.apps", "wid*ts.example.com",
+                           "widgets.example.com", "ingresses.extensions"})
+    sink("fuzz_encryption", std::string("3") + name);
 }
 
 }  // namespace keelson::fuzz

@@ -118,6 +118,8 @@ void file_seeds(const Sink& sink) {
   give(sink, large.file());
   give_damaged(sink, small.file());
   give_damaged(sink, large.file());
+  for (const char* key : {"a", "b", "c"}) large.put(key, std::string(bbolt::kLeafLimit / 3, 'v'));
+  give(sink, large.file());  // now with a branch page
   give_leaderless(sink);
   const std::string_view changes[][2] = {{"3.7.0", "3.8.0"},
                                          {"consistent_index", "consistent_inde_"},

@@ -60,7 +60,8 @@ void peer_seeds(const Sink& sink) {
   }
   sink("fuzz_peer", stream);
   sink("fuzz_peer", '\2' + append_stream());
-  for (const char* text : {"http://10.0.0.1:2380,https://[::1]:2380", "8e9e05c52164694d", "3.7.4"})
+  for (const char* text :
+       {"http://10.0.0.1:2380,https://[::1]:2380", "8e9e05c52164694d", "3.7.4", "unixs://a:1"})
     sink("fuzz_peer", '\3' + std::string(text));
 }
 
