@@ -49,18 +49,19 @@ TEST_P(InDoubtForLong, IsInTheLogOrRefusedForGood) {
   faults.leave = true;
   process.propose(1, "in doubt");
   process.propose(2, "behind it");
-  ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return !r.leadership_.is_leader; }));
+  ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return !r.leadership.is_leader; }));
   ASSERT_TRUE(fails_to_connect_after(options.patience, faults));
-  ASSERT_FALSE(process.recorder.wait_for({}, [](Recorder& r) { return r.outcomes_.contains(1); }));
+  ASSERT_FALSE(
+      process.recorder.wait_for({}, [](const Recorded& r) { return r.outcomes.contains(1); }));
   faults.leave = false;
   faults.before = faults.behind = 0;
   faults.unreachable = false;
-  ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.contains(1); }));
+  ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(1); }));
   process.propose(3, "new");
-  ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.contains(3); }));
-  const std::vector<std::string> history = process.recorder.history();
+  ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(3); }));
+  const std::vector<std::string> history = process.recorder.recorded().history;
   EXPECT_EQ(std::count(history.begin(), history.end(), "in doubt"), committed ? 1 : 0);
-  EXPECT_EQ(process.recorder.outcomes_[1], 1);
+  EXPECT_EQ(process.recorder.recorded().outcomes[1], 1);
   expect_taken(*file, 1);
   process.log->stop();
 }
@@ -89,12 +90,12 @@ TEST(InDoubt, TheAnswerToAnEmptyBatchIsLost) {
   faults.leave = false;
   faults.behind = 0;
   faults.unreachable = false;
-  ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.contains(1); }));
+  ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(1); }));
   process.propose(2, "new");
-  ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.size() == 2; }));
+  ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.size() == 2; }));
   process.log->stop();
-  EXPECT_EQ(process.recorder.refused_, std::vector<backends::ProposalId>{1});
-  EXPECT_EQ(process.recorder.history(), std::vector<std::string>{"new"});
+  EXPECT_EQ(process.recorder.recorded().refused, std::vector<backends::ProposalId>{1});
+  EXPECT_EQ(process.recorder.recorded().history, std::vector<std::string>{"new"});
 }
 
 // What the tables held already was not read back, and its proposals were forgotten: their callers
@@ -122,10 +123,10 @@ TEST(InDoubt, WhatTheTablesHoldIsTold) {
   faults.leave = false;
   faults.behind = 0;
   faults.unreachable = false;
-  EXPECT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.contains(1); }));
+  EXPECT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(1); }));
   process.log->stop();
-  EXPECT_EQ(process.recorder.installed_, 1);
-  EXPECT_EQ(process.recorder.refused_.size(), 0u) << "it did happen";
+  EXPECT_EQ(process.recorder.recorded().installed, 1);
+  EXPECT_EQ(process.recorder.recorded().refused.size(), 0u) << "it did happen";
 }
 
 // A batch whose first sending was cut off was sent again and refused, as by a full disk, which was
@@ -145,12 +146,12 @@ TEST(InDoubt, ARefusalOfTheSecondSendingSaysNothingOfTheFirst) {
   faults.before = 0;
   faults.refused = 1;
   faults.unreachable = false;
-  ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.contains(1); }));
+  ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(1); }));
   EXPECT_EQ(faults.refused, 0);
   expect_taken(*file, 1);
   process.log->stop();
-  EXPECT_EQ(process.recorder.history(), std::vector<std::string>{"in doubt"});
-  EXPECT_EQ(process.recorder.refused_.size(), 0u);
+  EXPECT_EQ(process.recorder.recorded().history, std::vector<std::string>{"in doubt"});
+  EXPECT_EQ(process.recorder.recorded().refused.size(), 0u);
 }
 
 }  // namespace

@@ -137,9 +137,9 @@ TEST(EncryptedLog, AProcessThatCannotOpenABatchStops) {
   EXPECT_TRUE(process.fatal.starts_with("cannot read log batch 2: ")) << process.fatal;
   EXPECT_NE(process.fatal.find("which this store does not have"), std::string::npos);
   process.log->stop();
-  ASSERT_FALSE(process.recorder.history().empty());
-  EXPECT_EQ(process.recorder.history().front(), "c");
-  EXPECT_EQ(process.recorder.next_, 2u) << "nothing behind the batch";
+  ASSERT_FALSE(process.recorder.recorded().history.empty());
+  EXPECT_EQ(process.recorder.recorded().history.front(), "c");
+  EXPECT_EQ(process.recorder.recorded().next, 2u) << "nothing behind the batch";
 }
 
 }  // namespace

@@ -85,8 +85,8 @@ TEST_F(Members, AProcessWhoseIdWasTakenGoesOn) {
   ASSERT_EQ(other->log->identity().member, id);
   run("DELETE FROM instances WHERE member = id");  // it enters again
   paused->propose(1, "goes on");
-  ASSERT_TRUE(paused->recorder.wait([](Recorder& r) { return r.outcomes_.contains(1); }));
-  ASSERT_TRUE(other->recorder.wait([](Recorder& r) { return r.next_ == 2; }));
+  ASSERT_TRUE(paused->recorder.wait([](const Recorded& r) { return r.outcomes.contains(1); }));
+  ASSERT_TRUE(other->recorder.wait([](const Recorded& r) { return r.next == 2; }));
   auto rows = [&] {
     int64_t count = 0;
     std::unique_ptr<sql::Session> session;
@@ -98,7 +98,7 @@ TEST_F(Members, AProcessWhoseIdWasTakenGoesOn) {
     return count;
   };
   for (int i = 0; i < 400 && rows() < 2; ++i) {
-    paused->recorder.wait_for(std::chrono::milliseconds(10), [](Recorder&) { return false; });
+    paused->recorder.wait_for(std::chrono::milliseconds(10), [](const Recorded&) { return false; });
   }
   EXPECT_EQ(rows(), 2) << "with its next heartbeat, under an id of its own";
   paused->log->stop();

@@ -62,14 +62,15 @@ TEST(NoWrites, LeasesBeginAnew) {
   Faults faults;
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1));
   ASSERT_OK(process.log->start(process.recorder));
-  const int before = process.recorder.tellings_;
+  const int before = process.recorder.recorded().leadership_reports;
   faults.no_writes = true;
   process.propose(1, "a renewal");
-  ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.contains(1); }));
-  EXPECT_TRUE(process.recorder.wait([&](Recorder& r) { return r.tellings_ > before; }));
+  ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(1); }));
+  EXPECT_TRUE(
+      process.recorder.wait([&](const Recorded& r) { return r.leadership_reports > before; }));
   process.log->stop();
-  EXPECT_TRUE(process.recorder.leadership_.is_leader);
-  EXPECT_EQ(process.recorder.refused_, std::vector<backends::ProposalId>{1});
+  EXPECT_TRUE(process.recorder.recorded().leadership.is_leader);
+  EXPECT_EQ(process.recorder.recorded().refused, std::vector<backends::ProposalId>{1});
 }
 
 // Whether a batch in doubt is in the log cannot be proved without writing. What came behind it must
@@ -88,13 +89,13 @@ TEST(NoWrites, ABatchInDoubtIsTold) {
   faults.before = 0;
   faults.no_writes = true;
   faults.unreachable = false;
-  ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.contains(1); }));
+  ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(1); }));
   process.propose(2, "behind it");
-  ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.contains(2); }));
-  EXPECT_EQ(process.recorder.outcomes_[1], 1);
+  ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(2); }));
+  EXPECT_EQ(process.recorder.recorded().outcomes[1], 1);
   process.log->stop();
-  EXPECT_EQ(process.recorder.refused_, std::vector<backends::ProposalId>{2});
-  EXPECT_EQ(process.recorder.history(), std::vector<std::string>());
+  EXPECT_EQ(process.recorder.recorded().refused, std::vector<backends::ProposalId>{2});
+  EXPECT_EQ(process.recorder.recorded().history, std::vector<std::string>());
 }
 
 }  // namespace

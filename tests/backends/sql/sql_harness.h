@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "backends/sql/sql_log.h"
@@ -19,16 +20,26 @@
 
 namespace keelson::tests {
 
+// What a log has passed to its listener.
+struct Recorded {
+  uint64_t next = 1;
+  std::vector<std::string> history;
+  std::map<backends::ProposalId, int> outcomes;
+  std::vector<backends::ProposalId> refused;
+  backends::Leadership leadership;
+  int leadership_reports = 0, installed = 0, backward = 0;
+};
+
 // Keeps what the log hands out.
 class Recorder final : public backends::LogListener {
  public:
   void on_committed(std::span<const backends::LogEntry> entries) override {
     std::lock_guard lock(mutex_);
     for (const backends::LogEntry& entry : entries) {
-      EXPECT_EQ(entry.index.value(), next_) << "entries come without gaps";
-      ++next_;
-      history_.emplace_back(entry.data);
-      if (entry.proposal != 0) ++outcomes_[entry.proposal];
+      EXPECT_EQ(entry.index.value(), recorded_.next) << "entries come without gaps";
+      ++recorded_.next;
+      recorded_.history.emplace_back(entry.data);
+      if (entry.proposal != 0) ++recorded_.outcomes[entry.proposal];
     }
     wake_.notify_all();
   }
@@ -36,24 +47,24 @@ class Recorder final : public backends::LogListener {
                  backends::AppendFailure why) override {
     std::lock_guard lock(mutex_);
     for (backends::ProposalId id : proposals) {
-      ++outcomes_[id];
-      if (why == backends::AppendFailure::kRefused) refused_.push_back(id);
+      ++recorded_.outcomes[id];
+      if (why == backends::AppendFailure::kRefused) recorded_.refused.push_back(id);
     }
     wake_.notify_all();
   }
   void on_leadership(const backends::Leadership& leadership) override {
     std::lock_guard lock(mutex_);
-    leadership_ = leadership;
-    ++tellings_;
+    recorded_.leadership = leadership;
+    ++recorded_.leadership_reports;
     wake_.notify_all();
   }
   void on_install(backends::CheckpointReader& source, bool went_back) override {
     source.rows(backends::Bucket::kMeta, [](std::string_view, std::string_view) { return true; });
     if (!source.failure().ok()) return;
     std::lock_guard lock(mutex_);
-    ++(went_back ? backward_ : installed_);
-    next_ = source.index().value() + 1;
-    history_.clear();
+    ++(went_back ? recorded_.backward : recorded_.installed);
+    recorded_.next = source.index().value() + 1;
+    recorded_.history.clear();
   }
   std::unique_ptr<backends::CheckpointSource> checkpoint() override { return nullptr; }
 
@@ -64,24 +75,18 @@ class Recorder final : public backends::LogListener {
   template <class Condition>
   bool wait_for(base::Duration at_most, Condition condition) {
     std::unique_lock lock(mutex_);
-    return wake_.wait_for(lock, at_most, [&] { return condition(*this); });
+    return wake_.wait_for(lock, at_most, [&] { return condition(std::as_const(recorded_)); });
   }
-  std::vector<std::string> history() {
+  // A copy, because the log's threads may still be writing.
+  Recorded recorded() {
     std::lock_guard lock(mutex_);
-    return history_;
+    return recorded_;
   }
-
-  // Looked at under wait(), or when the log has stopped.
-  uint64_t next_ = 1;
-  std::vector<std::string> history_;
-  std::map<backends::ProposalId, int> outcomes_;
-  std::vector<backends::ProposalId> refused_;
-  backends::Leadership leadership_;
-  int tellings_ = 0, installed_ = 0, backward_ = 0;
 
  private:
   std::mutex mutex_;
   std::condition_variable wake_;
+  Recorded recorded_;
 };
 
 // One process: a log and its listener.

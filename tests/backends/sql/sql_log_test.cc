@@ -54,7 +54,7 @@ TEST(SqlLog, AnyNumberOfBatchesIsReadAtTheStart) {
     session.reset();
     Process process(machine, std::move(database));
     ASSERT_OK(process.log->start(process.recorder));
-    EXPECT_EQ(process.recorder.history().size(), static_cast<size_t>(batches));
+    EXPECT_EQ(process.recorder.recorded().history.size(), static_cast<size_t>(batches));
     process.log->stop();
   }
 }
@@ -97,22 +97,25 @@ TEST(SqlLog, NothingTwiceAndNothingLostWhenConnectionsAreCut) {
       processes[p]->propose(n, std::to_string(p) + ":" + std::to_string(n));
       // Lets batches be small, so that there are many.
       if (n % 4 == 0)
-        processes[p]->recorder.wait([&](Recorder& r) { return r.outcomes_.size() + 8 > n; });
+        processes[p]->recorder.wait([&](const Recorded& r) { return r.outcomes.size() + 8 > n; });
     }
   }
   for (auto& process : processes) {
-    ASSERT_TRUE(process->recorder.wait([](Recorder& r) { return r.outcomes_.size() == kEach; }));
-    for (const auto& [id, outcomes] : process->recorder.outcomes_) EXPECT_EQ(outcomes, 1) << id;
-    EXPECT_EQ(process->recorder.refused_.size(), 0u) << "there was time for all of them";
+    ASSERT_TRUE(
+        process->recorder.wait([](const Recorded& r) { return r.outcomes.size() == kEach; }));
+    for (const auto& [id, outcomes] : process->recorder.recorded().outcomes)
+      EXPECT_EQ(outcomes, 1) << id;
+    EXPECT_EQ(process->recorder.recorded().refused.size(), 0u) << "there was time for all of them";
   }
   for (auto& process : processes) {
-    ASSERT_TRUE(process->recorder.wait([&](Recorder& r) { return r.next_ == 3 * kEach + 1; }));
-    EXPECT_EQ(process->recorder.history(), processes[0]->recorder.history());
-    EXPECT_EQ(process->recorder.installed_ + process->recorder.backward_, 0);
+    ASSERT_TRUE(process->recorder.wait([&](const Recorded& r) { return r.next == 3 * kEach + 1; }));
+    EXPECT_EQ(process->recorder.recorded().history, processes[0]->recorder.recorded().history);
+    EXPECT_EQ(process->recorder.recorded().installed + process->recorder.recorded().backward, 0);
   }
-  std::vector<std::string> history = processes[0]->recorder.history();
+  std::vector<std::string> history = processes[0]->recorder.recorded().history;
   EXPECT_EQ(std::set<std::string>(history.begin(), history.end()).size(), 3 * kEach);
-  EXPECT_GT(processes[0]->recorder.tellings_, 1) << "cut connections were told as gaps";
+  EXPECT_GT(processes[0]->recorder.recorded().leadership_reports, 1)
+      << "cut connections were told as gaps";
   for (auto& process : processes) process->log->stop();
 }
 
@@ -126,13 +129,13 @@ TEST(SqlLog, AWriteOfOneProcessIsBehindTheBarrierOfAnother) {
   ASSERT_OK(reader.log->start(reader.recorder));
   for (uint64_t i = 1; i <= 50; ++i) {
     writer.propose(i, "x");
-    ASSERT_TRUE(writer.recorder.wait([&](Recorder& r) { return r.outcomes_.contains(i); }));
+    ASSERT_TRUE(writer.recorder.wait([&](const Recorded& r) { return r.outcomes.contains(i); }));
     std::promise<backends::BarrierReply> promise;
     reader.log->read_barrier([&](backends::BarrierReply reply) { promise.set_value(reply); });
     const backends::BarrierReply reply = promise.get_future().get();
     EXPECT_EQ(reply.error, model::Error::kNone);
     EXPECT_EQ(reply.index, Index(i));
-    ASSERT_TRUE(reader.recorder.wait([&](Recorder& r) { return r.next_ > i; }))
+    ASSERT_TRUE(reader.recorder.wait([&](const Recorded& r) { return r.next > i; }))
         << "what the barrier names is read";
   }
   reader.log->stop();
@@ -147,12 +150,12 @@ TEST(SqlLog, OutOfReachIsToldAndEverythingRecovers) {
   ASSERT_OK(process.log->start(process.recorder));
   faults.unreachable = true;
   process.propose(1, "while out of reach");
-  ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return !r.leadership_.is_leader; }));
+  ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return !r.leadership.is_leader; }));
   EXPECT_EQ(process.log->status().leader, MemberId());
   faults.unreachable = false;
   ASSERT_TRUE(process.recorder.wait(
-      [](Recorder& r) { return r.leadership_.is_leader && r.outcomes_.contains(1); }));
-  EXPECT_EQ(process.recorder.history(), std::vector<std::string>{"while out of reach"});
+      [](const Recorded& r) { return r.leadership.is_leader && r.outcomes.contains(1); }));
+  EXPECT_EQ(process.recorder.recorded().history, std::vector<std::string>{"while out of reach"});
   process.log->stop();
 }
 
@@ -164,11 +167,11 @@ TEST(SqlLog, AProcessEndsWhileItsDatabaseIsFrozen) {
   ASSERT_OK(process.log->start(process.recorder));
   faults.frozen = true;
   process.propose(1, "in vain");
-  ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return !r.leadership_.is_leader; }));
+  ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return !r.leadership.is_leader; }));
   const base::MonotonicTime begun = machine.clock.now();
   process.log->stop();
   EXPECT_LT(machine.clock.now() - begun, std::chrono::seconds(8));
-  EXPECT_EQ(process.recorder.history().size(), 0u);
+  EXPECT_EQ(process.recorder.recorded().history.size(), 0u);
 }
 
 // The server was frozen and another had taken its place. Its kernel still kept the connections up,
@@ -184,9 +187,10 @@ TEST(SqlLog, AFrozenServerIsLeftForAnother) {
   ASSERT_OK(process.log->start(process.recorder));
   faults.frozen = true;
   process.propose(1, "sent to the frozen one");
-  EXPECT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.contains(1); }));
+  EXPECT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(1); }));
   process.log->stop();
-  EXPECT_EQ(process.recorder.history(), std::vector<std::string>{"sent to the frozen one"});
+  EXPECT_EQ(process.recorder.recorded().history,
+            std::vector<std::string>{"sent to the frozen one"});
 }
 
 // The thread that is to end a process whose database stands still waited itself, for the listener,
@@ -207,14 +211,14 @@ TEST(SqlLog, AProcessEndsWhileItsDatabaseIsFrozenInALoad) {
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1));
   ASSERT_OK(process.log->start(process.recorder));
   process.propose(1, "old");
-  ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.contains(1); }));
+  ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(1); }));
   armed = true;
   std::unique_ptr<sql::Session> session;
   ASSERT_TRUE(file->connect(false, session).ok());
   ASSERT_TRUE(session->execute("UPDATE log_head SET hash = zeroblob(32)").ok());
   reads.get_future().wait();
   // Longer than it takes to see that the database does not answer.
-  process.recorder.wait_for(std::chrono::milliseconds(2500), [](Recorder&) { return false; });
+  process.recorder.wait_for(std::chrono::milliseconds(2500), [](const Recorded&) { return false; });
   std::jthread thaw([&] {
     for (int i = 0; i < 1000 && !ended; ++i) {
       std::this_thread::sleep_for(std::chrono::milliseconds(10));
@@ -245,13 +249,13 @@ TEST(SqlLog, ProposalsThatGrewOldBehindAnAppendAreRefused) {
   std::this_thread::sleep_for(options.patience + std::chrono::milliseconds(200));
   faults.frozen = false;
   ASSERT_TRUE(process.recorder.wait(
-      [](Recorder& r) { return r.outcomes_.contains(1) && r.outcomes_.contains(2); }));
+      [](const Recorded& r) { return r.outcomes.contains(1) && r.outcomes.contains(2); }));
   process.propose(3, "new");
-  ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.contains(3); }));
+  ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(3); }));
   process.log->stop();
-  EXPECT_THAT(process.recorder.refused_, testing::Contains(2));
-  EXPECT_THAT(process.recorder.history(), testing::Not(testing::Contains("old")));
-  EXPECT_THAT(process.recorder.history(), testing::Contains("new"));
+  EXPECT_THAT(process.recorder.recorded().refused, testing::Contains(2));
+  EXPECT_THAT(process.recorder.recorded().history, testing::Not(testing::Contains("old")));
+  EXPECT_THAT(process.recorder.recorded().history, testing::Contains("new"));
 }
 
 // They were refused when the append had ended only. A database whose standby is dead lets it wait
@@ -277,15 +281,16 @@ TEST_P(StuckAppend, DoesNotKeepWhatIsBehindIt) {
   ASSERT_TRUE(shared.connect(false, writer).ok());
   ASSERT_TRUE(writer->begin().ok());
   process.propose(1, "stuck");
-  process.recorder.wait_for(std::chrono::milliseconds(500), [](Recorder&) { return false; });
+  process.recorder.wait_for(std::chrono::milliseconds(500), [](const Recorded&) { return false; });
   process.propose(2, "behind it");
-  EXPECT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.contains(2); }));
-  EXPECT_FALSE(process.recorder.wait_for({}, [](Recorder& r) { return r.outcomes_.contains(1); }));
+  EXPECT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(2); }));
+  EXPECT_FALSE(
+      process.recorder.wait_for({}, [](const Recorded& r) { return r.outcomes.contains(1); }));
   writer.reset();
-  EXPECT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.contains(1); }));
+  EXPECT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(1); }));
   process.log->stop();
-  EXPECT_EQ(process.recorder.refused_, std::vector<backends::ProposalId>{2});
-  EXPECT_EQ(process.recorder.history(), std::vector<std::string>{"stuck"});
+  EXPECT_EQ(process.recorder.recorded().refused, std::vector<backends::ProposalId>{2});
+  EXPECT_EQ(process.recorder.recorded().history, std::vector<std::string>{"stuck"});
 }
 
 INSTANTIATE_TEST_SUITE_P(SqlLog, StuckAppend, testing::Bool());
@@ -299,7 +304,7 @@ TEST(SqlLog, ProposalsDoNotHurryTheNextConnection) {
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1));
   ASSERT_OK(process.log->start(process.recorder));
   faults.unreachable = true;
-  ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return !r.leadership_.is_leader; }));
+  ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return !r.leadership.is_leader; }));
   const int before = faults.connects;
   constexpr int kProposals = 200;
   for (uint64_t id = 1; id <= kProposals; ++id) {
@@ -359,7 +364,7 @@ TEST(SqlLog, ADatabaseThatWentBackIsNoticedAndFollowed) {
   ASSERT_OK(process.log->start(process.recorder));
   for (uint64_t i = 1; i <= 3; ++i) {
     process.propose(i, "old " + std::to_string(i));
-    ASSERT_TRUE(process.recorder.wait([&](Recorder& r) { return r.outcomes_.contains(i); }));
+    ASSERT_TRUE(process.recorder.wait([&](const Recorded& r) { return r.outcomes.contains(i); }));
   }
   std::unique_ptr<sql::Session> session;
   ASSERT_TRUE(file->connect(false, session).ok());
@@ -375,11 +380,12 @@ TEST(SqlLog, ADatabaseThatWentBackIsNoticedAndFollowed) {
   ASSERT_TRUE(session->append({{7, 1}, 1, other, false}, after).ok());
   ASSERT_TRUE(session->append({{7, 2}, 1, other, false}, after).ok());
   ASSERT_TRUE(session->commit().ok());
-  ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return r.backward_ == 1 && r.next_ == 4; }));
-  EXPECT_EQ(process.recorder.history(),
+  ASSERT_TRUE(
+      process.recorder.wait([](const Recorded& r) { return r.backward == 1 && r.next == 4; }));
+  EXPECT_EQ(process.recorder.recorded().history,
             (std::vector<std::string>{"old 1", "another history", "another history"}));
   process.propose(9, "new");
-  ASSERT_TRUE(process.recorder.wait([](Recorder& r) { return r.outcomes_.contains(9); }));
+  ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(9); }));
   process.log->stop();
 }
 
