@@ -35,12 +35,13 @@ std::unique_ptr<base::HttpReceiver> StreamWriter::attach(
   const Context& context = peer_->context;
   auto receiver = std::make_unique<Receiver>(shared_from_this(), responder);
   responder->set_patience({base::Duration(0), context.io_timeouts.write});
-  responder->respond({200,
-                      {{"x-server-version", std::string(base::kEtcdVersion)},
-                       {"x-etcd-cluster-id", base::hex_id(context.identity.cluster.value())}},
-                      ""});
   {
+    // Under the lock: once the peer has the response, messages take this stream.
     const base::Lock lock(mutex_);
+    responder->respond({200,
+                        {{"x-server-version", std::string(base::kEtcdVersion)},
+                         {"x-etcd-cluster-id", base::hex_id(context.identity.cluster.value())}},
+                        ""});
     if (stopped_) {
       responder->finish();
       return receiver;
