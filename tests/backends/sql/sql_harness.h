@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "backends/sql/sql_log.h"
+#include "tests/support/eventually.h"
 #include "tests/support/machine.h"
 #include "tests/support/temp_folder.h"
 
@@ -118,14 +119,5 @@ struct Process {
   std::string fatal;
   std::unique_ptr<sql::SqlLog> log;
 };
-
-// Waits for something that another thread does.
-inline bool eventually(const std::function<bool()>& condition) {
-  for (int i = 0; i < 1000; ++i) {
-    if (condition()) return true;
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
-  }
-  return false;
-}
 
 }  // namespace keelson::tests

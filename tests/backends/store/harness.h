@@ -17,6 +17,7 @@
 #include "api/proto/rpc.pb.h"
 #include "backends/store/make_store.h"
 #include "shim/os/system.h"
+#include "tests/support/eventually.h"
 #include "tests/support/manual_clock.h"
 #include "tests/support/quiet_logger.h"
 #include "tests/support/status.h"
@@ -219,16 +220,9 @@ class Harness {
     EXPECT_TRUE(response.ParseFromString(reply.body));
     return response.kvs_size() == 0 ? "(none)" : response.kvs(0).value();
   }
-  // Waits for something that another thread does; fails the test after ten seconds.
+  // As tests::eventually(), but fails the test itself.
   static void eventually(const std::function<bool()>& condition) {
-    std::mutex mutex;
-    std::condition_variable never;
-    std::unique_lock lock(mutex);
-    for (int i = 0; i < 2000; ++i) {
-      if (condition()) return;
-      never.wait_for(lock, std::chrono::milliseconds(5));
-    }
-    FAIL() << "it did not come about";
+    ASSERT_TRUE(tests::eventually(condition)) << "it did not come about";
   }
 
   tests::ManualClock clock;

@@ -10,6 +10,7 @@
 #include "backends/values/spill_writer.h"
 #include "shim/os/system.h"
 #include "tests/backends/engine/engine_support.h"
+#include "tests/support/eventually.h"
 #include "tests/support/quiet_logger.h"
 #include "tests/support/sim_disk.h"
 #include "tests/support/status.h"
@@ -140,13 +141,11 @@ class Spill : public testing::Test {
   }
   // Does the engine's background work meanwhile.
   bool eventually(const std::function<bool()>& condition) {
-    for (int i = 0; i < 30'000; ++i) {
+    return tests::eventually([&] {
       host_->driver().settle();
       while (engine().cache_slice()) continue;
-      if (condition()) return true;
-      std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    }
-    return false;
+      return condition();
+    });
   }
   bool evicts_to(int64_t bytes) {
     return eventually([&] { return engine().cached_bytes() <= bytes; });

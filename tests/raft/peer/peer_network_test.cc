@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <thread>
 
 #include "tests/raft/peer/closed_port.h"
@@ -27,7 +28,12 @@ TEST(PeerNetwork, KeepsTheOrderOfAStream) {
   TestMember a(1), b(2);
   a.know(b);
   b.know(a);
-  ASSERT_TRUE(a.hears(b) && b.hears(a));
+  // Until both streams are open, messages take other routes and may overtake each other.
+  const auto reads_both_streams = [](const TestMember& member) {
+    return std::ranges::count(member.logger.messages(),
+                              "established TCP streaming connection with remote peer") >= 2;
+  };
+  ASSERT_TRUE(tests::eventually([&] { return reads_both_streams(a) && reads_both_streams(b); }));
   constexpr uint64_t kCount = 2000;
   const auto owner = std::make_shared<const std::string>(5000, 'd');
   for (uint64_t i = 1; i <= kCount; ++i) {

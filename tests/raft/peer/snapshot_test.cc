@@ -3,6 +3,7 @@
 
 #include "raft/peer/peer_state.h"
 #include "tests/raft/peer/test_member.h"
+#include "tests/support/eventually.h"
 
 namespace keelson::peer {
 namespace {
@@ -48,7 +49,10 @@ TEST_F(Snapshots, Arrive) {
   EXPECT_EQ(got.message.snapshot->members.voters, std::vector<uint64_t>{1});
   EXPECT_TRUE(a_.network().active_since(b_.id()));
   const auto shows = [](const TestMember& member, const std::string& line) {
-    return member.metrics.text().find("\netcd_network_" + line + "\n") != std::string::npos;
+    // A transfer is counted after its result is reported.
+    return tests::eventually([&] {
+      return member.metrics.text().find("\netcd_network_" + line + "\n") != std::string::npos;
+    });
   };
   EXPECT_TRUE(shows(a_, "snapshot_send_success{To=\"2\"} 1"));
   EXPECT_TRUE(shows(a_, "active_peers{Local=\"1\",Remote=\"2\"} 1"));
@@ -67,17 +71,15 @@ TEST_F(Snapshots, ThatBreakOffAreNotKept) {
   }));
 }
 
-// The sender stops early: it is told that nobody wants the rest.
+// This file has no end, so the transfer ends only if the sender learns of the refusal.
 TEST_F(Snapshots, ThatCannotBeWrittenAreRefused) {
   b_.node.most_bytes = 1 << 20;
-  size_t written = 0;
-  const std::string chunk(64 << 10, 'p');
-  send([&](node::BodySink& sink) {
-    while (written < (size_t{1} << 30) && sink.write(chunk)) written += chunk.size();
-    return written == size_t{1} << 30;
+  send([](node::BodySink& sink) {
+    const std::string chunk(64 << 10, 'p');
+    while (sink.write(chunk)) continue;
+    return false;
   });
   EXPECT_TRUE(arrived(false));
-  EXPECT_LT(written, size_t{64} << 20);
   EXPECT_FALSE(b_.node.snapshots.at(0)->whole);
 }
 

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "tests/raft/peer/wired_member.h"
+#include "tests/support/eventually.h"
 
 namespace keelson::peer {
 
@@ -110,13 +111,10 @@ class TestMember : public WiredMember {
   ~TestMember() { stop(); }
 
   void know(const TestMember& other) { network().set_member(other.id(), {other.url()}); }
-  // Waits up to 20 s until `other` is heard, or is not.
+  // Waits until `other` is heard, or is not.
   bool hears(const TestMember& other, bool heard = true) {
-    for (int i = 0; i < 2000; ++i) {
-      if (network().active_since(other.id()).has_value() == heard) return true;
-      std::this_thread::sleep_for(std::chrono::milliseconds(10));
-    }
-    return false;
+    return tests::eventually(
+        [&] { return network().active_since(other.id()).has_value() == heard; });
   }
 
   TestNode node;

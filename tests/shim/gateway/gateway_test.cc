@@ -16,6 +16,7 @@
 #include "api/base/wire.h"
 #include "shim/gateway/http_mapping.h"
 #include "tests/shim/transport/test_server.h"
+#include "tests/support/eventually.h"
 #include "tests/support/status.h"
 
 namespace keelson::gateway {
@@ -25,13 +26,9 @@ using namespace std::literals;
 using testing::EndsWith;
 using testing::HasSubstr;
 using testing::StartsWith;
+using tests::eventually;
 using transport::CallPtr;
 using transport::RawClient;
-
-bool eventually(const std::function<bool()>& condition) {
-  for (int i = 0; i < 60000 && !condition(); ++i) std::this_thread::sleep_for(1ms);
-  return condition();
-}
 
 // A RangeResponse, or a WatchResponse for `field` 11, that holds `count` keys of 64 KiB.
 base::Payload long_response(uint32_t field, int count) {

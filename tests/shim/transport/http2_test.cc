@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "tests/shim/transport/test_server.h"
+#include "tests/support/eventually.h"
 
 namespace keelson::transport {
 namespace {
@@ -208,8 +209,7 @@ TEST(Http2, ACallThatTheTransportEndedIsCancelled) {
     std::lock_guard lock(server->seen().mutex);
     return !server->seen().kept.empty();
   };
-  for (int i = 0; i < 5000 && !begun(); ++i)
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  ASSERT_TRUE(tests::eventually(begun));
   std::thread drain([&] { server->server().drain(std::chrono::milliseconds(10)); });
   EXPECT_EQ(client.answer(1).trailer("grpc-status"), "14");
   drain.join();
@@ -225,8 +225,7 @@ TEST(Http2, CancellationReachesTheHandler) {
   client.message(1, "one", false);
   EXPECT_EQ(client.expect(NGHTTP2_DATA).payload, grpc_message("one"));
   client.send(NGHTTP2_RST_STREAM, 0, 1, std::string_view("\0\0\0\x08", 4));
-  for (int i = 0; i < 5000 && server->seen().ended == 0; ++i)
-    std::this_thread::sleep_for(std::chrono::milliseconds(2));
+  EXPECT_TRUE(tests::eventually([&] { return server->seen().ended > 0; }));
   EXPECT_EQ(server->seen().ended, 1);
   EXPECT_EQ(server->seen().cancelled, 1);
 }
@@ -239,8 +238,7 @@ TEST(Http2, ALostConnectionEndsEveryStream) {
     client.message(19, "x", false);
     EXPECT_EQ(client.expect(NGHTTP2_DATA).id, 19);
   }
-  for (int i = 0; i < 5000 && server->seen().ended < 10; ++i)
-    std::this_thread::sleep_for(std::chrono::milliseconds(2));
+  EXPECT_TRUE(tests::eventually([&] { return server->seen().ended >= 10; }));
   EXPECT_EQ(server->seen().ended, 10);
 }
 

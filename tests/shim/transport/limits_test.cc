@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "tests/shim/transport/test_server.h"
+#include "tests/support/eventually.h"
 #include "tests/support/sanitizer.h"
 
 namespace keelson::transport {
@@ -258,8 +259,7 @@ TEST(Limits, ManyStreamsEndTogether) {
     EXPECT_EQ(client.expect(NGHTTP2_DATA).type, NGHTTP2_DATA);
     EXPECT_EQ(server->seen().opened, kStreams);
   }
-  for (int i = 0; i < 1000 && server->seen().ended < kStreams; ++i)
-    std::this_thread::sleep_for(milliseconds(2));
+  EXPECT_TRUE(tests::eventually([&] { return server->seen().ended >= kStreams; }));
   EXPECT_EQ(server->seen().ended, kStreams);
 }
 

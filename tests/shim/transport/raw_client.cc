@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <csignal>
 
 #include "api/base/bytes.h"
 #include "tests/shim/transport/test_server.h"
@@ -18,6 +19,7 @@ constexpr size_t kMost = 16 << 10;
 }  // namespace
 
 RawClient::RawClient(uint16_t port) : fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+  (void)std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes to fd() without MSG_NOSIGNAL
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_port = htons(port);
