@@ -129,6 +129,13 @@ class TimeLimit(unittest.TestCase):
             status, lines = self.run_scripts(600, stuck=(0, "sleep 600"))
         self.assertEqual((1, "0 passed, 1 failed, 0 skipped"), (status, lines[-1]))
 
+    def test_a_failed_helper_program_fails_only_its_suite(self):
+        outcomes = [subprocess.CalledProcessError(1, "make_seeds"), counts.Result(passed=1)]
+        with mock.patch.object(main.kinds, "run", side_effect=outcomes):
+            status, lines = self.run_scripts(600, broken=(1, "true"), later=(1, "true"))
+        self.assertEqual((1, "1 passed, 1 failed, 0 skipped"), (status, lines[-1]))
+        self.assertIn("make_seeds", "\n".join(lines))
+
     def test_a_stopped_suite_keeps_its_failures(self):
         go = counts.of_go_json(go_events(("output", "TestA", "wrong\n"), ("fail", "TestA"), ("run", "TestB")), None)
         ctest = counts.of_stopped_ctest("1/3 Test  #2: a_test ......***Failed    0.01 sec\n"

@@ -106,7 +106,10 @@ class Run:
             hangs_at = time.monotonic() + 3 * self._progress.scaled(suite.seconds) + HANG_MARGIN_SECONDS
             if hang := deadline is None or hangs_at < deadline:
                 deadline = hangs_at
-        result = kinds.run(suite, kinds.Request(self._prove, self._only, deadline))
+        try:
+            result = kinds.run(suite, kinds.Request(self._prove, self._only, deadline))
+        except (OSError, subprocess.SubprocessError, steps.StepError) as error:
+            return counts.failure("the suite could not finish", str(error), self._only)
         if result.stopped and hang:
             result.stopped = False
             result.add(counts.failure("it hangs", "it was stopped after several times its usual time", self._only))
