@@ -152,11 +152,13 @@ def purpose(path, text):
 
 # Package hosts, in two halves: this file is not to name them either.
 HOSTS = [("proxy", "golang"), ("registry", "npmjs"), ("deb", "debian"), ("pypi", "org")]
+TOP_DIRECTORIES = ["work", "root", r"home/\w+"]
 
 
 def machine_paths(path, text):
     hosts = "|".join(rf"{left}\.{right}" for left, right in HOSTS)
-    pattern = rf"(/work/|/root/|/home/\w+/|\.\./shared|{hosts})"
+    directories = "|".join(TOP_DIRECTORIES)
+    pattern = rf"(/(?:{directories})/|\.\./shared|{hosts})"
     return [f"{path}: names {m.group(0)}" for m in re.finditer(pattern, text)]
 
 

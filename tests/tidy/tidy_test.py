@@ -146,7 +146,8 @@ class Structure(unittest.TestCase):
     def test_machine_paths(self):
         names = [n for n in sources.tracked() if not n.startswith("tests/tidy/")]
         self.assertEqual([], complaints(rules.machine_paths, names))
-        self.assertTrue(rules.machine_paths("a.md", "see /work/x"))
+        for directory in ("work", "root", "home/user"):
+            self.assertTrue(rules.machine_paths("a.md", f"see /{directory}/x"))
 
     def test_titles(self):
         names = sources.tracked(".md")
