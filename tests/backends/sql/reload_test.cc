@@ -137,7 +137,7 @@ TEST_F(Reload, AProcessLivesWhileItLoads) {
   b_.faults.in_load = [&] {
     if (++hook_calls_ > 1) return;
     const int64_t before = heartbeat();
-    beat = eventually([&] { return heartbeat() > before; });
+    beat = eventually([&] { return heartbeat() > before; }, std::chrono::seconds(10));
   };
   ASSERT_OK(b_.start());
   EXPECT_TRUE(beat);

@@ -10,6 +10,7 @@
 #include "tests/raft/peer/closed_port.h"
 #include "tests/raft/peer/test_member.h"
 #include "tests/shim/transport/test_server.h"
+#include "tests/support/eventually.h"
 
 namespace keelson::peer {
 namespace {
@@ -185,9 +186,7 @@ TEST_F(Requests, FromAMemberThatReadsNothing) {
   EXPECT_TRUE(member_.node.wait([&] { return member_.node.unreachable.size() >= 100; }));
   EXPECT_LT(data.use_count(), 80) << "messages that are kept";
   // After 5 s without a byte taken the stream is given up.
-  for (int i = 0; i < 1000 && data.use_count() > 1; ++i)
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
-  EXPECT_EQ(data.use_count(), 1);
+  EXPECT_TRUE(tests::eventually([&] { return data.use_count() == 1; }, std::chrono::seconds(10)));
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 
 #include "tests/shim/transport/certificates.h"
 #include "tests/shim/transport/test_server.h"
+#include "tests/support/eventually.h"
 #include "tests/support/silent_port.h"
 
 namespace keelson::transport {
@@ -40,9 +41,7 @@ class Parrot {
   uint16_t port() const { return at_.port(); }
   // Waits for `count` connections to be closed; with kWaits the client closes them first.
   bool await_closed(int count) const {
-    for (int i = 0; i < 10'000 && closed_ < count; ++i)
-      std::this_thread::sleep_for(milliseconds(1));
-    return closed_ >= count;
+    return tests::eventually([&] { return closed_ >= count; }, std::chrono::seconds(10));
   }
 
  private:

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <ctime>
 #include <fstream>
 #include <thread>
 
@@ -248,6 +249,7 @@ TEST(Limits, WhoIgnoresAClosedWindowLosesTheStream) {
 TEST(Limits, ManyStreamsEndTogether) {
   auto server = plain_server();
   constexpr int kStreams = 50'000;
+  std::clock_t cpu_before = 0;
   {
     H2Client client(server->port());
     std::string requests;
@@ -258,9 +260,11 @@ TEST(Limits, ManyStreamsEndTogether) {
     client.message(1, "all are there", false);
     EXPECT_EQ(client.expect(NGHTTP2_DATA).type, NGHTTP2_DATA);
     EXPECT_EQ(server->seen().opened, kStreams);
+    cpu_before = std::clock();
   }
   EXPECT_TRUE(tests::eventually([&] { return server->seen().ended >= kStreams; }));
   EXPECT_EQ(server->seen().ended, kStreams);
+  EXPECT_LT(std::clock() - cpu_before, (tests::kSanitized ? 20 : 2) * CLOCKS_PER_SEC);
 }
 
 TEST(Limits, IdleConnectionsAreCheap) {
