@@ -101,7 +101,7 @@ class Tiers(unittest.TestCase):
                            ("backends/store/read/reads.cc", "tests/backends/store"), ("raft", "tests/raft"),
                            ("compat/packaging", "package"), ("tests/tidy", "tests/tidy"), ("sql", "sql"),
                            ("deploy", "deploy"), ("deploy/monitoring", "monitoring"), ("api/proto", "tests/api/model"),
-                           ("LICENSE", None), ("no/such", None), ("..", None)):
+                           ("deploy/image/build", None), ("LICENSE", None), ("no/such", None), ("..", None)):
             suite = modules.suite_named(path)
             self.assertEqual(name, suite and suite.name, path)
         self.assertEqual(("engine_test",), modules.suite_named("backends/engine").targets)
