@@ -1,9 +1,11 @@
 package released
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"keelson/compat/harness"
@@ -97,6 +99,57 @@ func TestCluster(t *testing.T) {
 	}
 }
 
+// TestBackups restores the backups of a release. It then upgrades the store that wrote them, whose newest point must be
+// restored without a further flag.
+func TestBackups(t *testing.T) {
+	binary := harness.MustValue(harness.KeelsonBinary())(t)
+	for _, store := range BackedUp {
+		archives := harness.MustValue(filepath.Glob(filepath.Join(Folder(), "*", store.Name+".tar.xz")))(t)
+		if len(archives) == 0 {
+			t.Fatalf("no release has %s", store.Name)
+		}
+		for _, archive := range archives {
+			release := filepath.Dir(archive)
+			t.Run(filepath.Base(release)+"/"+store.Name, func(t *testing.T) {
+				t.Parallel()
+				folder := t.TempDir()
+				options := harness.MustValue(store.Unpack(release, folder))(t)
+				wanted := expected(t, release, store.Name)
+				restores := func(flags ...string) {
+					t.Helper()
+					harness.Must(t, run(append([]string{binary, "backup", "verify", BackupFlag(folder)}, store.KeyFlags(folder)...)...))
+					if difference := Difference(wanted, harness.MustValue(store.RestoredView(binary, folder, flags...))(t)); difference != "" {
+						t.Fatal(difference)
+					}
+				}
+				restores()
+
+				options.Flags = append(options.Flags, BackupFlag(folder))
+				s := harness.Start(t, options)
+				harness.Must(t, errors.Join(run(binary, "backup", "now", "--endpoint="+s.ClientURL), Append(s, "c")))
+				newest := newestKeys(view(t, s))
+				harness.Must(t, s.Stop())
+				if difference := Difference(newest, newestKeys(harness.MustValue(store.RestoredView(binary, folder))(t))); difference != "" {
+					t.Fatal(difference)
+				}
+				restores("--to-revision=" + strings.TrimSuffix(strings.Fields(wanted[0])[1], ","))
+			})
+		}
+	}
+}
+
+// newestKeys returns the lines of a view that list the keys of its last revision.
+func newestKeys(lines []string) (out []string) {
+	for _, line := range lines {
+		if strings.HasPrefix(line, "at ") {
+			out = []string{line}
+		} else if strings.HasPrefix(line, "  ") {
+			out = append(out, line)
+		}
+	}
+	return out
+}
+
 func view(t *testing.T, s *harness.Server) []string {
 	t.Helper()
 	lines, err := View(s)
@@ -125,6 +178,7 @@ func TestNames(t *testing.T) {
 	for _, store := range Stores {
 		options, err := store.Options(t.TempDir())
 		harness.Must(t, err)
+		options.Flags = append(options.Flags, BackupFlag(options.Dir))
 		served, err := Served(harness.Start(t, options))
 		harness.Must(t, err)
 		found = append(found, served...)

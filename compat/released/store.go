@@ -102,8 +102,7 @@ func (s Store) restoreSnapshot(release, folder string) error {
 // Pack writes the data of a server that was stopped into the release's folder.
 func (s Store) Pack(server *harness.Server, release string) error {
 	if s.Kind != harness.Postgres {
-		return run("tar", "--create", "--xz", "--sparse", "--hole-detection=raw", "--owner=0", "--group=0",
-			"--file="+filepath.Join(release, s.Name+".tar.xz"), "--directory="+server.Dir, filepath.Base(server.DataDir))
+		return s.packFolders(release, server.Dir, filepath.Base(server.DataDir))
 	}
 	database, err := harness.SharedPostgres()
 	if err != nil {
@@ -118,6 +117,11 @@ func (s Store) Pack(server *harness.Server, release string) error {
 		return err
 	}
 	return run("xz", "--force", file)
+}
+
+func (s Store) packFolders(release, parent string, names ...string) error {
+	return run(append([]string{"tar", "--create", "--xz", "--sparse", "--hole-detection=raw", "--owner=0", "--group=0",
+		"--file=" + filepath.Join(release, s.Name+".tar.xz"), "--directory=" + parent}, names...)...)
 }
 
 const schema = "keelson"

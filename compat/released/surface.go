@@ -13,10 +13,12 @@ var (
 	familyLine = regexp.MustCompile(`(?m)^# TYPE (\S+ \S+)$`)
 )
 
-// Flags are those of the server and of `keelson migrate`, which scripts know by name.
+// Flags are those of the server and of its subcommands, which scripts know by name.
 func Flags(binary string) ([]string, error) {
 	var out []string
-	for _, command := range [][]string{{"--help"}, {"migrate", "--help"}} {
+	for _, name := range []string{"", "migrate", "encryption status", "encryption rotate", "encryption verify",
+		"encryption inspect", "backup now", "backup list", "backup verify", "restore", "inspect", "doctor"} {
+		command := append(strings.Fields(name), "--help")
 		text, err := exec.Command(binary, command...).Output()
 		if err != nil {
 			return nil, err

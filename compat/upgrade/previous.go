@@ -12,7 +12,7 @@ import (
 	"keelson/compat/harness"
 )
 
-const previousCommit = "90ca7acdaf7c481361b0ed6fd0b744d6d2158218"
+const previousCommit = "11f7a9535027922a8c50b3065650076b308d0f1e"
 
 // PreviousBinary returns the server of the previous release: KEELSON_PREVIOUS_BIN, or else a build of its commit from this
 // repository's history, which is kept below build/.

@@ -43,6 +43,13 @@ func release(binary, folder string) error {
 		}
 		surface = append(surface, served...)
 	}
+	for _, store := range released.BackedUp {
+		served, err := writeBackups(store, binary, folder)
+		if err != nil {
+			return fmt.Errorf("%s: %w", store.Name, err)
+		}
+		surface = append(surface, served...)
+	}
 	if err := writeCluster(binary, folder); err != nil {
 		return fmt.Errorf("cluster: %w", err)
 	}
@@ -95,6 +102,38 @@ func write(store released.Store, binary, folder string) ([]string, error) {
 		return nil, err
 	}
 	return served, store.Pack(server, folder)
+}
+
+// writeBackups makes one store with its backups, and returns what its server serves.
+func writeBackups(store released.Store, binary, folder string) ([]string, error) {
+	work, err := os.MkdirTemp("", "keelson-released-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(work)
+	options, err := store.Options(work)
+	if err != nil {
+		return nil, err
+	}
+	options.Binary = binary
+	options.Flags = append(options.Flags, released.BackupFlag(work), "--backup-archive-interval=10ms")
+	server, err := harness.New(options)
+	if err != nil {
+		return nil, err
+	}
+	defer server.Kill()
+	served, err := released.Served(server)
+	if err != nil {
+		return nil, err
+	}
+	if err := store.WriteBackups(server, folder); err != nil {
+		return nil, err
+	}
+	view, err := store.RestoredView(binary, work)
+	if err != nil {
+		return nil, err
+	}
+	return served, save(folder, store.Name, view)
 }
 
 func writeCluster(binary, folder string) error {
