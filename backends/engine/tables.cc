@@ -7,6 +7,7 @@
 #include "api/proto/stored.pb.h"
 #include "backends/engine/parse_row.h"
 #include "backends/member_json.h"
+#include "backends/restored_from.h"
 
 namespace keelson::engine {
 
@@ -62,6 +63,7 @@ Rows Tables::rows(Bucket bucket) const {
       return auth->rows(bucket);
     case Bucket::kCluster:
       if (!cluster_version.empty()) rows["clusterVersion"] = cluster_version;
+      if (!restored_from.empty()) rows[std::string(backends::kRestoredFromKey)] = restored_from;
       if (downgrade)
         rows["downgrade"] = backends::downgrade_to_json(downgrade->enabled, downgrade->target);
       break;
@@ -92,6 +94,8 @@ absl::Status Tables::take_row(Bucket bucket, std::string_view key, std::string_v
     case Bucket::kCluster:
       if (key == "clusterVersion") {
         cluster_version = std::string(value);
+      } else if (key == backends::kRestoredFromKey) {
+        restored_from = std::string(value);
       } else if (key == "downgrade") {
         downgrade = model::Downgrade{};
         if (!backends::downgrade_from_json(value, downgrade->enabled, downgrade->target)) {

@@ -29,6 +29,7 @@ struct Tables : backends::Roster {
 
   std::string cluster_version;
   std::optional<model::Downgrade> downgrade;
+  std::string restored_from;  // see backends::kRestoredFromKey
   std::set<model::AlarmMember, OrderAlarms> alarms;
   std::optional<model::SettingsRequest> settings;
   std::shared_ptr<const AuthState> auth;  // never null; shared because it may be large
