@@ -82,6 +82,10 @@ base::WallTime SystemClock::wall() const {
   return {read_clock(CLOCK_REALTIME)};
 }
 
+void sleep(base::Duration duration) {
+  std::this_thread::sleep_for(duration);
+}
+
 std::unique_ptr<base::Random> make_system_random() {
   uint64_t seed = 0;
   // Eight bytes never come short once the kernel's pool is ready, for which the call waits.

@@ -20,6 +20,9 @@ class SystemClock : public base::Clock {
   base::WallTime wall() const override;
 };
 
+// Blocks the calling thread. For subcommands; a server waits on a condition, so that it can stop.
+void sleep(base::Duration duration);
+
 // Seeded by the kernel, not for secrets. Not thread-safe, as the seam says.
 std::unique_ptr<base::Random> make_system_random();
 
