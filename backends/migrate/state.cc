@@ -78,8 +78,7 @@ State::State(Options options)
 engine::EngineOptions State::engine_options() {
   engine::EngineOptions out{.leaderless = options_.leaderless};
   if (spill_ == nullptr) return out;
-  // Values get only a quarter, because a bumped revision and kine need two states at once, and a
-  // restore holds the archived changes beside its state.
+  // Values get only a quarter, because a bumped revision and kine need two states at once.
   out.cache = {.values = spill_->values(),
                .memory_bytes = options_.max_bytes - options_.max_bytes / 5,
                .value_bytes = options_.max_bytes / 4,

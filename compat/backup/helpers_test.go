@@ -121,9 +121,9 @@ type restorable struct {
 }
 
 type timeline struct {
-	Name       string
-	Restorable []restorable
-	Full       []full
+	Name, Cluster, Parent string
+	Restorable            []restorable
+	Full                  []full
 }
 
 func (d destination) list() []timeline {
@@ -159,7 +159,7 @@ func (d destination) files(folder string) map[string]string {
 	d.t.Helper()
 	out := map[string]string{}
 	harness.Must(d.t, filepath.WalkDir(filepath.Join(d.url, folder), func(path string, entry os.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
+		if err != nil || !entry.Type().IsRegular() {
 			return err
 		}
 		content, err := os.ReadFile(path)
@@ -170,10 +170,12 @@ func (d destination) files(folder string) map[string]string {
 }
 
 type restored struct {
-	*harness.Server `json:"-"`
-	Revision        int64
-	StoreRevision   int64 `json:"store_revision"`
-	Notes           []string
+	*harness.Server   `json:"-"`
+	Cluster, Timeline string
+	Time              time.Time
+	Revision          int64
+	StoreRevision     int64 `json:"store_revision"`
+	Notes             []string
 }
 
 // restore creates a store for a server with these options, and does not start it.

@@ -3,6 +3,7 @@ package backup
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -173,6 +174,7 @@ func TestDamagedAndMissingFiles(t *testing.T) {
 	wanted := readKeys(t, client)
 	harness.Must(t, server.Stop())
 	files := d.files("")
+	maps.DeleteFunc(files, func(name, _ string) bool { return strings.Contains(name, "/writers/") }) // no restore reads them
 	if len(files) != 6 {
 		t.Fatalf("expected a head, a snapshot, its manifest and three segments, and found %d files", len(files))
 	}
@@ -284,6 +286,10 @@ func TestMistakes(t *testing.T) {
 		"restore":                                                      "--to or --prefix is required",
 		"restore --to=etcd:localhost:2379":                             "for a running server, use --prefix",
 		"restore --prefix=":                                            "--prefix must not be empty",
+		"restore --only-key=a --only-key=":                             "--only-key must not be empty",
+		"restore --namespace=/registry/namespaces/a":                   "takes one name",
+		"backup prune --backup-retention-age=7":                        "such as 168h or 7d",
+		"backup prune --remove-timeline=":                              "must not be empty",
 		"restore --prefix=/a --to=native:x":                            "--to cannot be used with --prefix",
 		"restore --to=native:x --dry-run":                              "--dry-run requires --prefix",
 		"restore --to=native:x --to-revision=0":                        "at least 1",

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -138,6 +137,18 @@ func TestRepairs(t *testing.T) {
 			}
 			return os.Truncate(path, 0)
 		},
+		"a damaged segment": func(path, _ string) error {
+			if strings.Contains(path, "/000000000002-") {
+				flipByte(t, path)
+			}
+			return nil
+		},
+		"a damaged snapshot": func(path, _ string) error {
+			if strings.HasSuffix(path, ".db") {
+				flipByte(t, path)
+			}
+			return nil
+		},
 		"a head from the future": func(path, content string) error {
 			future := regexp.MustCompile(`"time": "\d{4}`).ReplaceAllString(content, `"time": "2199`)
 			return os.WriteFile(path, []byte(future), 0o600)
@@ -212,26 +223,20 @@ func TestRetention(t *testing.T) {
 	expectText(t, d.fail("restore", "--data-dir", t.TempDir(), toRevision(oldest-1)), "is outside the backups")
 }
 
-// TestFullDestination fills the file system of the backups. Nothing may be deleted meanwhile, and nothing be missing
+// TestFullDestination fills the file system of the backups. The only full backup must stay, and nothing be missing
 // afterwards.
 func TestFullDestination(t *testing.T) {
 	t.Parallel()
-	mount := t.TempDir()
-	harness.Must(t, syscall.Mount("tmpfs", mount, "tmpfs", 0, "size=4m"))
-	t.Cleanup(func() { _ = syscall.Unmount(mount, syscall.MNT_DETACH) })
-	d := destination{t: t, url: filepath.Join(mount, "backups")}
+	d, mount := newSmallDirectory(t, 4)
 	server, client := d.serve(harness.Native, "--backup-retention-count=1")
 	first := d.unbroken().Full
-	filler := filepath.Join(mount, "filler")
-	if err := os.WriteFile(filler, make([]byte, 4<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
-		t.Fatalf("expected a full disk: %v", err)
-	}
+	free := fill(t, mount)
 	last := put(t, client, "large", strings.Repeat("x", 100<<10))
 	expectText(t, d.fail("backup", "now", "--endpoint="+server.ClientURL), "No space left on device")
 	if fulls := d.unbroken().Full; len(fulls) != 1 || fulls[0].Path != first[0].Path {
 		t.Fatalf("expected only the first full backup: %+v", fulls)
 	}
-	harness.Must(t, os.Remove(filler))
+	free()
 	awaitArchived(t, server, last)
 	d.verify()
 	d.expectRestore(harness.Native, readKeys(t, client))

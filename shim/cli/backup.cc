@@ -46,12 +46,9 @@ absl::Status run_backup_verify(const FlagValues& flags) {
   KEELSON_RETURN_IF_ERROR(access.open(flags, true));
   const auto timelines = backup::load_timelines(access.reader().objects(), flags.text("timeline"));
   if (!timelines.ok()) return access.finish(timelines.status());
-  backup::Verification result;
-  absl::Status status;
-  for (const backup::Timeline& timeline : *timelines) {
-    if (status.ok()) status = backup::verify_timeline(access.reader(), timeline, result);
-  }
-  KEELSON_RETURN_IF_ERROR(access.finish(status));
+  auto verified = backup::verify_timelines(access.reader(), *timelines);
+  KEELSON_RETURN_IF_ERROR(access.finish(verified.status()));
+  backup::Verification& result = *verified;
   if (result.fulls == 0 && result.problems.empty())
     result.problems.emplace_back("there is no verified full backup");
   print_result(format_verification(result, wants_json(flags)));

@@ -1,6 +1,7 @@
 #include "shim/cli/backup_commands.h"
 
 #include "shim/cli/backup.h"
+#include "shim/cli/backup_prune.h"
 #include "shim/cli/common_flags.h"
 #include "shim/cli/restore.h"
 
@@ -19,6 +20,17 @@ constexpr Flag kBackupPrefix = {"encryption-prefix", "PREFIX", "The server's --e
 
 constexpr Flag kListFlags[] = {kBackupUrl, kTimeline, kWriteOut};
 constexpr Flag kVerifyFlags[] = {kBackupUrl, kTimeline, kBackupKeys, kBackupPrefix, kWriteOut};
+
+constexpr Flag kPruneFlags[] = {
+    kBackupUrl,
+    {"backup-retention-count", "N", "The most full backups to keep. By default there is no limit."},
+    {"backup-retention-age", "DURATION",
+     "How far back to keep restore points, such as 7d. By default there is no limit."},
+    {"timeline", "NAME", "Apply the limits to this timeline instead of the current one."},
+    {"remove-timeline", "NAME", "Delete this timeline with all its backups. May be repeated."},
+    {"dry-run", "", "Show what would be deleted."},
+    kWriteOut,
+};
 
 constexpr Flag kRestoreFlags[] = {
     kBackupUrl,
@@ -47,9 +59,15 @@ constexpr Flag kRestoreFlags[] = {
     kBackupKeys,
     kBackupPrefix,
     {"prefix", "PREFIX", "Write the keys with this prefix into the running server at --endpoint."},
-    {"dry-run", "", "With --prefix, show what would be written."},
-    {"skip-existing", "", "With --prefix, only create the keys that are missing."},
-    {"endpoint", "URL", "Client URL of the server, for --prefix.", "http://127.0.0.1:2379"},
+    {"only-key", "KEY", "Write exactly this key into the running server. May be repeated."},
+    {"namespace", "NAME",
+     "Write this Kubernetes namespace and all its objects into the running server. May be "
+     "repeated."},
+    {"etcd-prefix", "PREFIX",
+     "kube-apiserver's --etcd-prefix, for --namespace. Defaults to --encryption-prefix."},
+    {"dry-run", "", "Show which keys would be written into the running server."},
+    {"skip-existing", "", "Only create the keys that the running server lacks."},
+    {"endpoint", "URL", "Client URL of the running server.", "http://127.0.0.1:2379"},
     kWriteOut,
     kCaCert,
     kCert,
@@ -67,7 +85,9 @@ constexpr Term kRestoreStores[] = {
 };
 
 constexpr Command kBackupCommands[] = {
-    {.path = "backup", .summary = "Take, list and verify backups", .usage = "COMMAND [flags]"},
+    {.path = "backup",
+     .summary = "Take, list, verify and prune backups",
+     .usage = "COMMAND [flags]"},
     {.path = "backup now",
      .summary = "Have a running server take a full backup",
      .description = "The server writes the backup to its --backup-url, reads it back and applies "
@@ -86,6 +106,14 @@ constexpr Command kBackupCommands[] = {
                     "--encryption-config, also decrypts every value.",
      .flags = kVerifyFlags,
      .handler = run_backup_verify},
+    {.path = "backup prune",
+     .summary = "Delete old backups or timelines",
+     .usage = "--backup-url URL [flags]",
+     .description = "Applies retention limits to the timeline that a restore would use, and keeps "
+                    "its newest intact full backup. Deletes another timeline only if "
+                    "--remove-timeline names it. Needs no running server.",
+     .flags = kPruneFlags,
+     .handler = run_backup_prune},
     {.path = "restore",
      .summary = "Restore a store, or some of its keys, to a time or revision",
      .usage = "--backup-url URL [--to-time TIME | --to-revision N] (--to STORE | --prefix PREFIX)",
@@ -93,7 +121,8 @@ constexpr Command kBackupCommands[] = {
          "Without --to-time or --to-revision, restores the newest point. The new store becomes "
          "usable only after it has been read back and verified. What is encrypted in the backup is "
          "encrypted in the new store.\n"
-         "With --prefix, creates or replaces keys in a running server, and deletes none.\n"
+         "With --prefix, --only-key or --namespace, creates or replaces keys in a running server, "
+         "and deletes none.\n"
          "STORE is one of:",
      .terms = kRestoreStores,
      .flags = kRestoreFlags,

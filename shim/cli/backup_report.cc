@@ -1,6 +1,7 @@
 #include "shim/cli/backup_report.h"
 
 #include "absl/strings/str_format.h"
+#include "api/base/bytes.h"
 #include "shim/cli/columns.h"
 #include "shim/cli/json_text.h"
 
@@ -15,11 +16,17 @@ std::string keys_cell(const backup::NeededKeys& keys) {
   return keys.empty() ? "none" : escaped(backup::describe(keys));
 }
 
+std::string parent_of(const backup::Timeline& timeline) {
+  return timeline.head.ok() && timeline.head->parent ? timeline.head->parent->timeline : "";
+}
+
 std::string timeline_table(const ListedTimeline& listed) {
   constexpr size_t kNoColumn = SIZE_MAX;
   const backup::Timeline& timeline = listed.timeline;
   std::string out = "Timeline " + timeline.name;
   if (timeline.head.ok()) out += ", last written by " + escaped(timeline.head->writer_name);
+  if (!parent_of(timeline).empty()) out += "\nParent: " + escaped(parent_of(timeline));
+  if (!timeline.failure.ok()) return out + "\n\nIt cannot be read.\n";
   if (listed.inventory.ranges.empty()) return out + "\n\nIt has no verified full backup.\n";
   std::vector<std::vector<std::string>> ranges = {{"RESTORABLE REVISIONS", "FROM", "TO", "KEYS"}};
   for (const auto& [range, keys] : listed.inventory.ranges) {
@@ -53,6 +60,8 @@ ordered_json timeline_json(const ListedTimeline& listed) {
                      {"keys", keys}});
   }
   return {{"name", timeline.name},
+          {"cluster", cluster_text(timeline.name)},
+          {"parent", parent_of(timeline)},
           {"writer", timeline.head.ok() ? timeline.head->writer_name : ""},
           {"restorable", ranges},
           {"full", fulls},
@@ -60,6 +69,10 @@ ordered_json timeline_json(const ListedTimeline& listed) {
 }
 
 }  // namespace
+
+std::string cluster_text(const std::string& timeline) {
+  return base::hex_id(backup::cluster_of_timeline(timeline).value_or(ClusterId()).value());
+}
 
 std::string backup_list_table(const std::vector<ListedTimeline>& timelines) {
   std::string out;

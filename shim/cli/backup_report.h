@@ -10,6 +10,9 @@
 
 namespace keelson::cli {
 
+// The ID of the cluster that wrote a timeline, as etcdctl prints it.
+std::string cluster_text(const std::string& timeline);
+
 struct ListedTimeline {
   const backup::Timeline& timeline;
   backup::Inventory inventory;

@@ -52,13 +52,13 @@ absl::StatusOr<FlagValues> FlagValues::parse(std::span<const Flag> flags,
       value = arguments[i];
     }
     KEELSON_RETURN_IF_ERROR(check_value(*flag, value));
-    out.values_[flag->name] = std::move(value);
+    out.values_[flag->name].push_back(std::move(value));
   }
   return out;
 }
 
 std::string FlagValues::text(std::string_view name) const {
-  if (is_set(name)) return values_.at(name);
+  if (is_set(name)) return values_.at(name).back();
   const Flag* flag = find(name);
   KEELSON_CHECK(flag != nullptr, "the command has this flag");
   return std::string(flag->default_value);

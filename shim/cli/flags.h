@@ -36,20 +36,25 @@ inline constexpr Flag kHelpFlag = {"help", "", "Print help and exit. Short form:
 class FlagValues {
  public:
   // Accepts --flag=value and --flag value, with one or two dashes, -h for --help and -w or -o for
-  // --write-out. The last occurrence wins. Fails with a usage error. `flags` outlives the result.
+  // --write-out. text() gives the last occurrence. Fails with a usage error. `flags` outlives the
+  // result.
   static absl::StatusOr<FlagValues> parse(std::span<const Flag> flags,
                                           std::span<const std::string> arguments);
 
   bool is_set(std::string_view name) const { return values_.contains(name); }
   // The value given, or the default. REQUIRES: the command has this flag.
   std::string text(std::string_view name) const;
+  // Every value given, for a flag that may be repeated.
+  std::vector<std::string> all(std::string_view name) const {
+    return is_set(name) ? values_.at(name) : std::vector<std::string>();
+  }
   bool boolean(std::string_view name) const { return text(name) == "true"; }
 
  private:
   const Flag* find(std::string_view name) const;
 
   std::span<const Flag> flags_;
-  std::map<std::string_view, std::string> values_;
+  std::map<std::string_view, std::vector<std::string>> values_;
 };
 
 // REQUIRES: the command has --write-out.

@@ -1,10 +1,12 @@
 #include "shim/cli/restore.h"
 
+#include <algorithm>
 #include <array>
 #include <memory>
 
 #include "absl/strings/str_format.h"
 #include "shim/cli/backup_access.h"
+#include "shim/cli/backup_report.h"
 #include "shim/cli/columns.h"
 #include "shim/cli/endpoint.h"
 #include "shim/cli/json_text.h"
@@ -23,9 +25,17 @@ void print_notes(const std::vector<std::string>& notes) {
   for (const std::string& note : notes) print_message("note: " + note);
 }
 
+std::string point_text(const backup::RestoreReport& point) {
+  return absl::StrFormat("revision %d of timeline %s: cluster %s at %s", point.revision,
+                         point.timeline, cluster_text(point.timeline),
+                         backup::time_text(point.time));
+}
+
 nlohmann::ordered_json point_json(const backup::RestoreReport& report) {
-  return {{"timeline", report.timeline},
+  return {{"cluster", cluster_text(report.timeline)},
+          {"timeline", report.timeline},
           {"revision", report.revision},
+          {"time", backup::time_text(report.time)},
           {"full", report.full_path},
           {"changes", report.segments},
           {"notes", report.notes}};
@@ -33,9 +43,8 @@ nlohmann::ordered_json point_json(const backup::RestoreReport& report) {
 
 std::string restored_text(const RestoreFlags& flags, const backup::RestoreReport& point,
                           const migrate::Fingerprint& store) {
-  std::string out =
-      absl::StrFormat("Restored revision %d of timeline %s.\nWrote and verified %s: %s.\n",
-                      point.revision, point.timeline, shown(flags.destination.to), describe(store));
+  std::string out = absl::StrFormat("Restored %s.\nWrote and verified %s: %s.\n", point_text(point),
+                                    shown(flags.destination.to), describe(store));
   if (point.encrypted) out += "The data is encrypted: start the server with --encryption-config.\n";
   if (!flags.source.several_members) return out;
   const std::optional<absl::Time>& time = flags.source.target.time;
@@ -66,9 +75,9 @@ absl::Status restore_store(const RestoreFlags& flags, BackupAccess& access, bool
 }
 
 // Lists the keys that differ as they are handled, and then the totals.
-class PrefixReport {
+class KeyReport {
  public:
-  PrefixReport(bool json, bool dry_run) : json_(json), dry_run_(dry_run) {}
+  KeyReport(bool json, bool dry_run) : json_(json), dry_run_(dry_run) {}
 
   void add(std::string_view key, KeyOutcome outcome) {
     const auto index = static_cast<size_t>(outcome);
@@ -90,8 +99,6 @@ class PrefixReport {
     print_result(json_ ? json_line(result)
                        : absl::StrFormat("From revision %d: %s.%s\n", point.revision, totals,
                                          dry_run_ ? " Dry run: nothing was written." : ""));
-    if (counts_ == decltype(counts_){})
-      return absl::NotFoundError("the backup has no key with this prefix at that point");
     if (counts_[static_cast<size_t>(KeyOutcome::kConflict)] == 0) return absl::OkStatus();
     return absl::AbortedError("clients changed some keys meanwhile; repeat to replace them");
   }
@@ -104,6 +111,15 @@ class PrefixReport {
   nlohmann::ordered_json keys_ = nlohmann::ordered_json::array();
 };
 
+std::string prefix_warning(const std::string& prefix, const std::vector<std::string>& keys) {
+  const auto sibling = std::ranges::find_if(keys, [&](const std::string& key) {
+    return key.starts_with(prefix) && key.size() > prefix.size() && key[prefix.size()] != '/';
+  });
+  if (prefix.ends_with('/') || sibling == keys.end() || std::ranges::count(keys, prefix) == 0)
+    return "";
+  return "warning: --prefix also matches " + escaped(*sibling) + "; --only-key selects one key";
+}
+
 absl::Status restore_keys(const FlagValues& values, const RestoreFlags& flags,
                           BackupAccess& access) {
   constexpr base::Duration kRequestTimeout = std::chrono::minutes(1);
@@ -114,11 +130,18 @@ absl::Status restore_keys(const FlagValues& values, const RestoreFlags& flags,
   KEELSON_RETURN_IF_ERROR(
       access.finish(backup::BackupSource(access.reader(), flags.source, point).load(*state)));
   state->settle();
+  print_message("Restoring from " + point_text(point) + ".");
   print_notes(point.notes);
+  KEELSON_ASSIGN_OR_RETURN(const auto keys, backup::select_keys(*state, *flags.keys));
+  if (const std::string warning = prefix_warning(flags.keys->prefix, keys); !warning.empty())
+    print_message(warning);
   KEELSON_ASSIGN_OR_RETURN(const auto server, client::dial_to(target)(kRequestTimeout));
-  PrefixReport report(wants_json(values), flags.prefix->dry_run);
-  KEELSON_RETURN_IF_ERROR(backup::restore_prefix(*state, *flags.prefix, *server,
-                                                 std::bind_front(&PrefixReport::add, &report)));
+  KeyReport report(wants_json(values), flags.keys->dry_run);
+  for (const std::string& key : keys) {
+    KEELSON_ASSIGN_OR_RETURN(const KeyOutcome outcome,
+                             backup::restore_key(*state, key, *flags.keys, *server));
+    report.add(key, outcome);
+  }
   return report.finish(point);
 }
 
@@ -129,8 +152,7 @@ absl::Status run_restore(const FlagValues& values) {
   BackupAccess access;
   KEELSON_RETURN_IF_ERROR(access.open(values, true));
   configure_access(flags.destination, {});
-  flags.source.max_bytes = flags.destination.max_bytes;
-  if (flags.prefix) return restore_keys(values, flags, access);
+  if (flags.keys) return restore_keys(values, flags, access);
   return restore_store(flags, access, wants_json(values));
 }
 

@@ -97,7 +97,8 @@ absl::StatusOr<migrate::Options> parse_restore_destination(const FlagValues& val
   const std::string text = values.is_set("data-dir") ? "native:" + values.text("data-dir")
                            : values.is_set("to")     ? values.text("to")
                                                      : environment("KEELSON_RESTORE_TO");
-  if (text.empty()) return usage_error("--to or --prefix is required");
+  if (text.empty())
+    return usage_error("--to or --prefix is required, or --only-key or --namespace");
   migrate::Options out;
   const absl::Status parsed = migrate::parse(text, out.to);
   if (!parsed.ok() || is_kine(out.to) || out.to.kind == migrate::Kind::kEtcd) {
@@ -116,6 +117,20 @@ absl::StatusOr<migrate::Options> parse_restore_destination(const FlagValues& val
   return out;
 }
 
+absl::StatusOr<backup::KeyOptions> parse_key_options(const FlagValues& values) {
+  const std::string etcd_prefix =
+      values.text(values.is_set("etcd-prefix") ? "etcd-prefix" : "encryption-prefix");
+  backup::KeyOptions out{values.text("prefix"),     values.all("only-key"),
+                         values.all("namespace"),   without_trailing_slashes(etcd_prefix),
+                         values.boolean("dry-run"), values.boolean("skip-existing")};
+  for (const std::string& name : out.namespaces) {
+    if (name.find_first_of("/,") == std::string::npos) continue;
+    return usage_error("--namespace takes one name, such as shop, and may be repeated; not " +
+                       config::quoted(name));
+  }
+  return out;
+}
+
 }  // namespace
 
 absl::StatusOr<RestoreFlags> parse_restore_flags(const FlagValues& values,
@@ -123,20 +138,21 @@ absl::StatusOr<RestoreFlags> parse_restore_flags(const FlagValues& values,
   RestoreFlags out;
   out.source.timeline = values.text("timeline");
   KEELSON_ASSIGN_OR_RETURN(out.source.target, parse_restore_target(values));
-  if (values.is_set("prefix")) {
+  for (const std::string name : {"prefix", "only-key", "namespace"}) {
+    if (!values.is_set(name)) continue;
     KEELSON_RETURN_IF_ERROR(reject_flags(
         values,
         {"to", "data-dir", "initial-cluster", "bump-revision", "mark-compacted", "disable-auth"},
-        "cannot be used with --prefix, which writes into the running server at --endpoint"));
+        "cannot be used with --" + name + ", which writes into the running server at --endpoint"));
     // An unset shell variable must not overwrite the whole store.
-    if (values.text("prefix").empty()) return usage_error("--prefix must not be empty");
-    out.prefix = {values.text("prefix"), values.boolean("dry-run"),
-                  values.boolean("skip-existing")};
+    if (std::ranges::count(values.all(name), "") > 0)
+      return usage_error("--" + name + " must not be empty");
+    KEELSON_ASSIGN_OR_RETURN(out.keys, parse_key_options(values));
     out.source.bump = 0;
-    return out;
   }
-  KEELSON_RETURN_IF_ERROR(
-      reject_flags(values, {"dry-run", "skip-existing", "endpoint"}, "requires --prefix"));
+  if (out.keys) return out;
+  KEELSON_RETURN_IF_ERROR(reject_flags(values, {"dry-run", "skip-existing", "endpoint"},
+                                       "requires --prefix, --only-key or --namespace"));
   KEELSON_ASSIGN_OR_RETURN(out.destination, parse_restore_destination(values, environment));
   if (values.is_set("bump-revision")) {
     KEELSON_ASSIGN_OR_RETURN(out.source.bump, parse_count(values, "bump-revision", 0));

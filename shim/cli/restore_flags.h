@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "backends/backup/restore/backup_source.h"
-#include "backends/backup/restore/prefix_restore.h"
+#include "backends/backup/restore/key_restore.h"
 #include "backends/migrate/migrate.h"
 #include "shim/cli/client_flags.h"
 
@@ -12,8 +12,8 @@ namespace keelson::cli {
 
 struct RestoreFlags {
   backup::RestoreOptions source;
-  migrate::Options destination;                 // without --prefix
-  std::optional<backup::PrefixOptions> prefix;  // with it
+  migrate::Options destination;            // for a new store
+  std::optional<backup::KeyOptions> keys;  // or for a running server
 };
 
 absl::StatusOr<RestoreFlags> parse_restore_flags(const FlagValues& values,

@@ -9,6 +9,7 @@
 #include "backends/objects/open.h"
 #include "shim/cli/runtime.h"
 #include "shim/main/buffer_limits.h"
+#include "shim/main/store_location.h"
 
 namespace keelson::main {
 
@@ -42,6 +43,7 @@ absl::Status Backups::open() {
   options.url = flags.url;
   options.member_name = components_.options.name;
   options.has_leader = !backends::leaderless(components_.log.kind());
+  options.location = [this] { return store_location(components_.options, components_.runtime); };
   KEELSON_ASSIGN_OR_RETURN(options.schedule, backup::Schedule::parse(flags.schedule));
   options.retention = {flags.retention_count, absl::FromChrono(flags.retention_age)};
   options.archive_interval = flags.archive_interval;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -65,8 +66,11 @@ std::vector<SegmentName> select_chain(std::vector<SegmentName> segments,
   if (segments.empty()) return {};
   std::ranges::sort(segments, chain_order);
   auto at = head ? std::ranges::find(segments, *head) : segments.end() - 1;
+  std::set<std::pair<uint32_t, Revision>> reached = {{at->id, at->last}};
   for (auto next = at + 1; next != segments.end(); ++next) {
-    if (continues(*at, *next)) at = next;
+    if (!reached.contains({next->parent, next->first - 1})) continue;
+    reached.emplace(next->id, next->last);
+    at = next;
   }
   std::vector<SegmentName> out;
   for (;;) {
@@ -88,9 +92,13 @@ std::vector<SegmentName> select_chain(std::vector<SegmentName> segments,
 // The head is read first, so that a running server's segment is listed if the head names it.
 absl::StatusOr<Timeline> load_timeline(objects::ObjectStore& objects, const std::string& name) {
   Timeline out{name, read_head(objects, name), {}, {}};
-  if (!out.head.ok() && !is_missing_or_damaged(out.head.status())) return out.head.status();
+  if (!out.head.ok() && !is_unreadable(out.head.status())) return out.head.status();
   KEELSON_ASSIGN_OR_RETURN(std::vector<SegmentName> segments, list_segments(objects, name));
-  out.chain = select_chain(std::move(segments), out.head.ok() ? out.head->segment : std::nullopt);
+  // Of members that stop together, the last to write the head need not have the last changes.
+  const auto beyond_head = [&](const SegmentName& each) { return each.last > out.head->revision; };
+  const bool follow_head = out.head.ok() && (!out.head->writer_id.empty() ||
+                                             std::ranges::none_of(segments, beyond_head));
+  out.chain = select_chain(std::move(segments), follow_head ? out.head->segment : std::nullopt);
   KEELSON_ASSIGN_OR_RETURN(const std::vector<FullEntry> fulls, list_fulls(objects, name));
   for (const FullEntry& full : fulls) {
     if (full.has_manifest) {
@@ -128,8 +136,12 @@ absl::StatusOr<std::vector<Timeline>> load_timelines(objects::ObjectStore& objec
   std::vector<Timeline> out;
   for (const std::string& name : names) {
     if (!only.empty() && name != only) continue;
-    KEELSON_ASSIGN_OR_RETURN(out.emplace_back(), load_timeline(objects, name));
+    absl::StatusOr<Timeline> timeline = load_timeline(objects, name);
+    const absl::Status status = timeline.status();
+    if (!status.ok() && !is_unusable(status)) return status;
+    out.push_back(status.ok() ? *std::move(timeline) : Timeline{name, status, {}, {}, {}, status});
   }
+  if (std::ranges::none_of(out, &absl::Status::ok, &Timeline::failure)) return out.back().failure;
   return out;
 }
 
@@ -151,6 +163,25 @@ RestoreRange range_from(const Timeline& timeline, const FullName& full) {
   }
   if (out.end == chain.size() && timeline.head.ok() && timeline.head->revision <= out.last)
     out.last_time = std::max(out.last_time, timeline.head->time);
+  return out;
+}
+
+std::vector<SegmentName> segments_to_restore(const Timeline& timeline, const FullName& full,
+                                             const Manifest& manifest, Revision revision,
+                                             absl::Time time) {
+  const std::vector<SegmentName>& chain = timeline.chain;
+  const RestoreRange range = range_from(timeline, full);
+  // Users and roles are dated early, so they may be newer than a full backup that follows them.
+  size_t begin = range.begin;
+  while (begin > 0 && !chain[begin - 1].holds_auth()) --begin;
+  std::vector<SegmentName> out;
+  if (begin > 0 && chain[begin - 1].time > manifest.after_segments) out.push_back(chain[begin - 1]);
+  for (const SegmentName& name : std::span(chain).first(range.end).subspan(range.begin)) {
+    const bool needed = name.holds_auth() ? name.time > manifest.after_segments &&
+                                                name.last <= revision && name.time <= time
+                                          : std::max(name.first, range.first + 1) <= revision;
+    if (needed) out.push_back(name);
+  }
   return out;
 }
 

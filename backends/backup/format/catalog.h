@@ -32,8 +32,8 @@ absl::StatusOr<std::vector<SegmentName>> list_segments(objects::ObjectStore& obj
                                                        const std::string& timeline);
 
 // Two members can archive the same revisions during a takeover. Returns, in order, the segments
-// that lead to `head`, the head's segment, and those that continue it. Revisions may be missing
-// between two of them. `head` is part of the result even if it is not in `segments`.
+// that lead to `head`, the head's segment, and those that continue it furthest. Revisions may be
+// missing between two of them. `head` is part of the result even if it is not in `segments`.
 std::vector<SegmentName> select_chain(std::vector<SegmentName> segments,
                                       const std::optional<SegmentName>& head);
 
@@ -43,9 +43,12 @@ struct Timeline {
   std::vector<FullEntry> fulls;  // those with a manifest, oldest first
   std::vector<SegmentName> chain;
   std::vector<FullName> unverified = {};  // the snapshots without a manifest
+  // Not OK if nothing is known of it, because it belongs to another user or a newer release.
+  absl::Status failure = {};
 };
 absl::StatusOr<Timeline> load_timeline(objects::ObjectStore& objects, const std::string& name);
-// The timeline `only`, or all of them if it is empty. NotFound if there is none.
+// The timeline `only`, or all of them if it is empty, oldest first. NotFound if there is none. It
+// fails with a Timeline::failure only if that is true of all.
 absl::StatusOr<std::vector<Timeline>> load_timelines(objects::ObjectStore& objects,
                                                      const std::string& only);
 
@@ -67,6 +70,12 @@ struct RestoreRange {
 };
 // The range that starts at a full backup. Pure.
 RestoreRange range_from(const Timeline& timeline, const FullName& full);
+// The segments that a restore reads after the full backup, in order, to reach `revision` with the
+// users and roles of `time`. By default, those of all points in its range. Pure.
+std::vector<SegmentName> segments_to_restore(const Timeline& timeline, const FullName& full,
+                                             const Manifest& manifest,
+                                             Revision revision = INT64_MAX,
+                                             absl::Time time = absl::InfiniteFuture());
 // All ranges, merged and ascending. Pure.
 std::vector<RestoreRange> restore_ranges(const Timeline& timeline);
 

@@ -44,6 +44,50 @@ absl::Status read_document(objects::ObjectStore& objects, const std::string& pat
   }
 }
 
+bool parse_time(const Json& json, absl::Time& out) {
+  return absl::ParseTime(absl::RFC3339_full, json.get<std::string>(), &out, nullptr);
+}
+
+bool parse_optional_time(const Json& json, const char* field, absl::Time& out) {
+  return !json.contains(field) || parse_time(json.at(field), out);
+}
+
+// The fields that release 11f7a95 does not write.
+bool parse_optional_fields(const Json& json, Head& out) {
+  out.raft_state = json.value("raft_state", "");
+  if (json.contains("parent")) {
+    out.parent = {json.at("parent").get<std::string>(),
+                  json.at("parent_heartbeats").get<uint64_t>(),
+                  json.at("parent_revision").get<Revision>(), json.at("renamed").get<bool>()};
+  }
+  if (json.contains("time_gaps")) {
+    for (const Json& each : json.at("time_gaps")) {
+      TimeGap& gap = out.time_gaps.emplace_back();
+      if (!parse_time(each.at(0), gap.from) || !parse_time(each.at(1), gap.to)) return false;
+    }
+  }
+  return parse_optional_time(json, "created", out.created) &&
+         parse_optional_time(json, "broken_at", out.broken_at);
+}
+
+void add_optional_fields(const Head& head, OrderedJson& out) {
+  out["raft_state"] = head.raft_state;
+  out["created"] = time_text(head.created);
+  if (head.broken_at != absl::InfinitePast()) out["broken_at"] = time_text(head.broken_at);
+  if (head.parent) {
+    out["parent"] = head.parent->timeline;
+    out["parent_heartbeats"] = head.parent->heartbeats;
+    out["parent_revision"] = head.parent->revision;
+    out["renamed"] = head.parent->renamed;
+  }
+  for (const TimeGap& gap : head.time_gaps)
+    out["time_gaps"].push_back(OrderedJson::array({time_text(gap.from), time_text(gap.to)}));
+}
+
+std::string writer_path(const std::string& timeline, const std::string& location) {
+  return writer_folder(timeline) + "/" + location + ".json";
+}
+
 }  // namespace
 
 absl::Status missing_file(const std::string& path) {
@@ -56,6 +100,15 @@ absl::Status damaged_file(const std::string& path, const std::string& detail) {
 
 bool is_missing_or_damaged(const absl::Status& status) {
   return absl::IsNotFound(status) || absl::IsDataLoss(status);
+}
+
+bool is_unreadable(const absl::Status& status) {
+  return is_missing_or_damaged(status) || absl::IsPermissionDenied(status) ||
+         absl::IsUnknown(status);
+}
+
+bool is_unusable(const absl::Status& status) {
+  return is_unreadable(status) || absl::IsFailedPrecondition(status);
 }
 
 absl::StatusOr<std::string> read_object(objects::ObjectStore& objects, const std::string& path,
@@ -83,6 +136,18 @@ absl::Status write_verified(objects::ObjectStore& objects, const std::string& pa
   return bytes.empty() ? absl::OkStatus() : differs;
 }
 
+void Head::add_time_gap(const TimeGap& gap) {
+  constexpr size_t kMaxGaps = 64;
+  if (!time_gaps.empty() && gap.from <= time_gaps.back().to) {
+    time_gaps.back().to = std::max(time_gaps.back().to, gap.to);
+    return;
+  }
+  time_gaps.push_back(gap);
+  if (time_gaps.size() <= kMaxGaps) return;
+  time_gaps[1].from = time_gaps[0].from;
+  time_gaps.erase(time_gaps.begin());
+}
+
 absl::StatusOr<Head> read_head(objects::ObjectStore& objects, const std::string& timeline) {
   Head out;
   KEELSON_RETURN_IF_ERROR(read_document(objects, head_path(timeline), [&](const Json& json) {
@@ -100,8 +165,7 @@ absl::StatusOr<Head> read_head(objects::ObjectStore& objects, const std::string&
     const auto segment = json.at("segment").get<std::string>();
     out.segment = parse_segment_name(segment);
     return (out.segment || segment.empty()) && out.revision > 0 &&
-           absl::ParseTime(absl::RFC3339_full, json.at("time").get<std::string>(), &out.time,
-                           nullptr);
+           parse_time(json.at("time"), out.time) && parse_optional_fields(json, out);
   }));
   return out;
 }
@@ -109,21 +173,46 @@ absl::StatusOr<Head> read_head(objects::ObjectStore& objects, const std::string&
 // It is not read back, because another member may replace it at any time.
 absl::Status write_head(objects::ObjectStore& objects, const std::string& timeline,
                         const Head& head) {
-  return write_document(objects, head_path(timeline),
-                        {{"revision", head.revision},
-                         {"revision_sha256", head.digest.sha256},
-                         {"digest_has_values", head.digest.with_values},
-                         {"index", head.index.value()},
-                         {"time", time_text(head.time)},
-                         {"chain_start", head.chain_start},
-                         {"segment", head.segment ? head.segment->file() : ""},
-                         {"auth", head.auth},
-                         {"auth_index", head.auth_index.value()},
-                         {"heartbeats", head.heartbeats},
-                         {"writer_id", head.writer_id},
-                         {"writer_member", head.writer_member.value()},
-                         {"writer_name", head.writer_name}},
-                        false);
+  OrderedJson json = {{"revision", head.revision},
+                      {"revision_sha256", head.digest.sha256},
+                      {"digest_has_values", head.digest.with_values},
+                      {"index", head.index.value()},
+                      {"time", time_text(head.time)},
+                      {"chain_start", head.chain_start},
+                      {"segment", head.segment ? head.segment->file() : ""},
+                      {"auth", head.auth},
+                      {"auth_index", head.auth_index.value()},
+                      {"heartbeats", head.heartbeats},
+                      {"writer_id", head.writer_id},
+                      {"writer_member", head.writer_member.value()},
+                      {"writer_name", head.writer_name}};
+  add_optional_fields(head, json);
+  return write_document(objects, head_path(timeline), std::move(json), false);
+}
+
+absl::StatusOr<bool> has_writer(objects::ObjectStore& objects, const std::string& timeline,
+                                const std::string& location) {
+  const absl::Status status = objects.read(writer_path(timeline, location),
+                                           [](std::string_view) { return absl::OkStatus(); });
+  if (!status.ok() && !absl::IsNotFound(status) && !absl::IsPermissionDenied(status)) return status;
+  return status.ok();
+}
+
+absl::Status add_writer(objects::ObjectStore& objects, const std::string& timeline,
+                        const std::string& location, const std::string& member_name) {
+  return write_document(objects, writer_path(timeline, location), {{"name", member_name}}, false);
+}
+
+absl::StatusOr<std::vector<std::string>> list_writer_files(objects::ObjectStore& objects,
+                                                           const std::string& timeline) {
+  KEELSON_ASSIGN_OR_RETURN(const objects::Listing listing, objects.list(writer_folder(timeline)));
+  std::vector<std::string> out;
+  for (const objects::ObjectInfo& object : listing.objects) {
+    const std::string location =
+        object.name.substr(0, object.name.find_first_not_of("0123456789abcdef"));
+    if (object.name == location + ".json") out.push_back(writer_path(timeline, location));
+  }
+  return out;
 }
 
 NeededKeys needed_keys(const crypt::Keyring& keyring) {
@@ -152,7 +241,7 @@ absl::StatusOr<Manifest> read_manifest(objects::ObjectStore& objects, const std:
     json.at("sha256").get_to(out.sha256);
     json.at("keys").get_to(out.keys);
     json.at("encryption").get_to(out.encryption);
-    return true;
+    return parse_optional_time(json, "after_segments", out.after_segments);
   }));
   return out;
 }
@@ -169,7 +258,8 @@ absl::Status write_manifest(objects::ObjectStore& objects, const std::string& pa
                         {{"size", manifest.size},
                          {"sha256", manifest.sha256},
                          {"keys", manifest.keys},
-                         {"encryption", manifest.encryption}},
+                         {"encryption", manifest.encryption},
+                         {"after_segments", time_text(manifest.after_segments)}},
                         true);
 }
 

@@ -24,6 +24,21 @@ struct RevisionDigest {
   bool with_values = true;
 };
 
+// The timeline that a store was on, or was restored or copied from, before it started a new one.
+struct Parent {
+  std::string timeline;
+  uint64_t heartbeats = 0;  // of its head at that moment; more mean that it was continued as well
+  Revision revision = 0;    // both histories are known to be equal up to this one
+  bool renamed = false;     // the store is a copy that runs under another member name
+};
+
+// Times that passed on the clock but not for any writer: none was running, or the clock jumped.
+struct TimeGap {
+  absl::Time from, to;
+
+  bool contains(absl::Time time) const { return from < time && time < to; }
+};
+
 // The only file that is ever replaced: how far the timeline reaches, and who extends it.
 struct Head {
   Revision revision = 0;  // the last archived one
@@ -39,13 +54,32 @@ struct Head {
   std::string writer_id;               // of the process; "" after a clean shutdown
   MemberId writer_member;
   std::string writer_name;
+  // A checksum of the writer's Raft term, leader and members; "" on other backends. It and the
+  // following fields have their defaults in a head that release 11f7a95 wrote.
+  std::string raft_state;
+  absl::Time created = absl::InfiniteFuture();
+  std::optional<Parent> parent;
+  std::vector<TimeGap> time_gaps;  // ascending
+  // A file is lost, so no full backup up to this time leads to the head.
+  absl::Time broken_at = absl::InfinitePast();
 
+  // Merges the oldest gaps if there are many, which overstates them.
+  void add_time_gap(const TimeGap& gap);
   // The next change is dated after this, even if another member's clock is behind.
   absl::Time latest_time() const { return segment ? std::max(time, segment->time) : time; }
 };
 absl::StatusOr<Head> read_head(objects::ObjectStore& objects, const std::string& timeline);
 absl::Status write_head(objects::ObjectStore& objects, const std::string& timeline,
                         const Head& head);
+
+// A timeline has a file for the location of each store that is known to hold its history. A copy of
+// such a store has another location. See Options::location.
+absl::StatusOr<bool> has_writer(objects::ObjectStore& objects, const std::string& timeline,
+                                const std::string& location);
+absl::Status add_writer(objects::ObjectStore& objects, const std::string& timeline,
+                        const std::string& location, const std::string& member_name);
+absl::StatusOr<std::vector<std::string>> list_writer_files(objects::ObjectStore& objects,
+                                                           const std::string& timeline);
 
 // One entry per DEK seed: the IDs of the KEKs of which any one decrypts it.
 using NeededKeys = std::vector<std::vector<std::string>>;
@@ -56,6 +90,8 @@ struct Manifest {
   std::string sha256;  // of the whole file, in hex
   NeededKeys keys;
   std::string encryption;  // see encryption_mark()
+  // The segments up to this time were archived before the snapshot was taken.
+  absl::Time after_segments = absl::InfinitePast();
 };
 // Changes when other resources are encrypted, or another KEK encrypts them.
 std::string encryption_mark(const crypt::Keyring& keyring);
@@ -76,5 +112,9 @@ absl::Status missing_file(const std::string& path);
 absl::Status damaged_file(const std::string& path, const std::string& detail);
 // Whether `status` is one of these two, rather than a failure of the destination.
 bool is_missing_or_damaged(const absl::Status& status);
+// Likewise, and also if permission is denied or the disk reports an I/O error.
+bool is_unreadable(const absl::Status& status);
+// Likewise, and also for a file of a newer release. It must not stop the use of other timelines.
+bool is_unusable(const absl::Status& status);
 
 }  // namespace keelson::backup

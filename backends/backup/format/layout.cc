@@ -71,6 +71,13 @@ std::optional<ClusterId> cluster_of_timeline(const std::string& name) {
   return std::nullopt;
 }
 
+std::optional<absl::Time> time_of_timeline(const std::string& name) {
+  absl::Time out;
+  if (cluster_of_timeline(name) && parse_compact_time(name.substr(0, name.find('-')), out))
+    return out;
+  return std::nullopt;
+}
+
 std::string head_path(const std::string& timeline) {
   return timeline + "/head.json";
 }
@@ -81,6 +88,10 @@ std::string full_folder(const std::string& timeline) {
 
 std::string segment_folder(const std::string& timeline) {
   return timeline + "/changes";
+}
+
+std::string writer_folder(const std::string& timeline) {
+  return timeline + "/writers";
 }
 
 std::string FullName::snapshot_path(const std::string& timeline) const {

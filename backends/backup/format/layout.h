@@ -14,22 +14,28 @@
 
 namespace keelson::backup {
 
+// Clocks that differ by more than this cannot write the same timeline, whose times only increase.
+inline constexpr absl::Duration kMaxClockSkew = absl::Minutes(5);
+
 // All stored times have microsecond resolution.
 absl::Time wall_time(const base::Clock& clock);
 // RFC 3339 in UTC.
 std::string time_text(absl::Time time);
 
-// A timeline is the folder of one history of one cluster. Its name sorts by creation time.
+// A timeline is the folder of one history of one cluster. Its name sorts by creation time, and
+// after its parent's even if a clock was wrong.
 std::string timeline_name(absl::Time created, ClusterId cluster, uint32_t random);
 // Names have whole seconds, so a new timeline needs a second that none of `existing` has. Returns
 // `now`, or the first such second after it.
 absl::Time unused_timeline_time(absl::Time now, std::span<const std::string> existing);
-// Nothing if `name` is not the name of a timeline.
+// Both return nothing if `name` is not the name of a timeline.
 std::optional<ClusterId> cluster_of_timeline(const std::string& name);
+std::optional<absl::Time> time_of_timeline(const std::string& name);
 
 std::string head_path(const std::string& timeline);
 std::string full_folder(const std::string& timeline);
 std::string segment_folder(const std::string& timeline);
+std::string writer_folder(const std::string& timeline);
 
 // A full backup: an etcd snapshot, and a manifest that is written once the snapshot is verified.
 struct FullName {

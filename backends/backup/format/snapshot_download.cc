@@ -29,4 +29,13 @@ absl::Status download_snapshot(objects::ObjectStore& objects, const std::string&
   return damaged_file(path, "its SHA-256 differs from the one in its manifest");
 }
 
+absl::StatusOr<Manifest> check_snapshot(objects::ObjectStore& objects, const std::string& timeline,
+                                        const FullEntry& full, base::Digests& digests) {
+  KEELSON_ASSIGN_OR_RETURN(Manifest manifest, check_manifest(objects, timeline, full));
+  KEELSON_RETURN_IF_ERROR(download_snapshot(objects, full.name.snapshot_path(timeline), manifest,
+                                            digests,
+                                            [](std::string_view) { return absl::OkStatus(); }));
+  return manifest;
+}
+
 }  // namespace keelson::backup

@@ -6,7 +6,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "api/base/digest.h"
-#include "backends/backup/format/documents.h"
+#include "backends/backup/format/catalog.h"
 #include "backends/objects/object_store.h"
 
 namespace keelson::backup {
@@ -16,6 +16,10 @@ namespace keelson::backup {
 absl::Status download_snapshot(objects::ObjectStore& objects, const std::string& path,
                                const Manifest& manifest, base::Digests& digests,
                                absl::FunctionRef<absl::Status(std::string_view)> take);
+
+// Like check_manifest(), but also reads the snapshot and compares it.
+absl::StatusOr<Manifest> check_snapshot(objects::ObjectStore& objects, const std::string& timeline,
+                                        const FullEntry& full, base::Digests& digests);
 
 // Finishes `digest`.
 std::string hex_digest(base::Sha256& digest);

@@ -19,10 +19,8 @@ std::string describe(const NeededKeys& keys) {
 }
 
 absl::StatusOr<std::unique_ptr<native::CheckpointFile>> BackupReader::fetch_full(
-    const std::string& timeline, const FullName& name) {
+    const std::string& timeline, const FullName& name, const Manifest& manifest) {
   const std::string path = name.snapshot_path(timeline);
-  KEELSON_ASSIGN_OR_RETURN(const Manifest manifest,
-                           read_manifest(objects_, name.manifest_path(timeline)));
   const auto temp_error = [](const base::IoError& error) {
     if (error.ok()) return absl::OkStatus();
     return absl::FailedPreconditionError("cannot keep a temporary copy of the snapshot: " +

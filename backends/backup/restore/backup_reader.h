@@ -38,7 +38,8 @@ class BackupReader {
 
   // The snapshot, in a temporary file that has no name.
   absl::StatusOr<std::unique_ptr<native::CheckpointFile>> fetch_full(const std::string& timeline,
-                                                                     const FullName& name);
+                                                                     const FullName& name,
+                                                                     const Manifest& manifest);
   // Calls `visit` with each segment or its error, in order, until it fails. Downloads several at
   // a time.
   using SegmentVisitor =

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_format.h"
@@ -10,26 +11,6 @@
 #include "backends/crypt/envelope/encrypted_rows.h"
 
 namespace keelson::backup {
-
-namespace {
-
-std::vector<SegmentName> segments_for(const RestorePoint& point, const RestoreRange& range) {
-  const std::vector<SegmentName>& chain = point.timeline->chain;
-  std::vector<SegmentName> out;
-  // Users and roles are dated early, so they may be newer than a full backup that follows them.
-  for (size_t i = range.begin; i > 0 && out.empty(); --i) {
-    if (chain[i - 1].holds_auth()) out.push_back(chain[i - 1]);
-  }
-  for (size_t i = range.begin; i < range.end; ++i) {
-    const SegmentName& name = chain[i];
-    const bool needed = name.holds_auth() ? name.last <= point.revision && name.time <= point.time
-                                          : std::max(name.first, range.first + 1) <= point.revision;
-    if (needed) out.push_back(name);
-  }
-  return out;
-}
-
-}  // namespace
 
 absl::Status BackupSource::load(migrate::State& state) {
   KEELSON_ASSIGN_OR_RETURN(const std::vector<Timeline> timelines,
@@ -50,9 +31,11 @@ absl::Status BackupSource::load(migrate::State& state) {
         failure.Update(explain_end(reader_.objects(), timeline, range));
       break;
     }
-    const auto snapshot = reader_.fetch_full(timeline.name, full->name);
-    if (snapshot.ok()) return replay(point, full->name, **snapshot, state);
-    if (!is_missing_or_damaged(snapshot.status())) return snapshot.status();
+    const auto manifest = read_manifest(reader_.objects(), full->name.manifest_path(timeline.name));
+    const auto snapshot = manifest.ok() ? reader_.fetch_full(timeline.name, full->name, *manifest)
+                                        : manifest.status();
+    if (snapshot.ok()) return replay(point, full->name, *manifest, **snapshot, state);
+    if (!is_unreadable(snapshot.status())) return snapshot.status();
     report_.notes.push_back("skipped a full backup: " + base::error_text(snapshot.status()));
     failure.Update(snapshot.status());
   }
@@ -65,12 +48,17 @@ absl::Status BackupSource::load(migrate::State& state) {
 absl::StatusOr<int64_t> BackupSource::choose_bump(const RestorePoint& point) {
   if (options_.bump) return *options_.bump;
   KEELSON_ASSIGN_OR_RETURN(const auto names, list_timelines(reader_.objects()));
-  Revision highest = newest_revision(*point.timeline);
+  Revision highest = extent_of(*point.timeline).last;
   for (const std::string& name : names) {
     if (name <= point.timeline->name) continue;
     const absl::StatusOr<Head> head = read_head(reader_.objects(), name);
-    if (!head.ok() && !is_missing_or_damaged(head.status())) return head.status();
-    if (head.ok()) highest = std::max(highest, head->revision);
+    if (!head.ok() && !is_unusable(head.status())) return head.status();
+    if (head.ok()) {
+      highest = std::max(highest, head->revision);
+    } else {
+      report_.notes.push_back("the bump ignores the revisions of a later timeline: " +
+                              base::error_text(head.status()));
+    }
   }
   const int64_t enough =
       ((highest - point.revision + kDefaultBump / 2) / kDefaultBump + 1) * kDefaultBump;
@@ -83,33 +71,44 @@ absl::StatusOr<int64_t> BackupSource::choose_bump(const RestorePoint& point) {
 }
 
 absl::Status BackupSource::replay(const RestorePoint& point, const FullName& full,
-                                  native::CheckpointFile& snapshot, migrate::State& state) {
+                                  const Manifest& manifest, native::CheckpointFile& snapshot,
+                                  migrate::State& state) {
   const Timeline& timeline = *point.timeline;
   report_.full_path = full.snapshot_path(timeline.name);
   KEELSON_ASSIGN_OR_RETURN(auto newest_keys, reader_.keys_of(snapshot, report_.full_path));
-  crypt::DecryptingReader base(snapshot, newest_keys);
-  RestoredRows rows(base, {full.revision, point.revision, point.revision + report_.bump,
-                           options_.mark_compacted, options_.max_bytes / 2});
-  const std::vector<SegmentName> segments = segments_for(point, range_from(timeline, full));
-  report_.segments = segments.size();
-  const auto add = [&](const SegmentName& name, absl::StatusOr<Segment>& segment) -> absl::Status {
-    if (!segment.ok() && is_missing_or_damaged(segment.status())) {
-      return {segment.status().code(), base::error_text(segment.status()) +
-                                           "; the last restore point before it is revision " +
-                                           std::to_string(std::max(name.first - 1, full.revision))};
-    }
-    KEELSON_RETURN_IF_ERROR(segment.status());
-    if (name.holds_auth()) {
-      if (segment->index() > snapshot.index()) rows.set_auth(*segment);
-      return absl::OkStatus();
-    }
-    KEELSON_ASSIGN_OR_RETURN(const auto keys, reader_.keys_of(*segment));
-    if (keys->encrypts()) newest_keys = keys;
-    crypt::DecryptingReader decrypted(*segment, keys);
-    return base::with_context(segment->header().path, rows.add_changes(decrypted));
+  Revision newest_keys_at = 0;
+  absl::Time applied = full.time;
+  const auto read = [&](const std::vector<SegmentName>& names, RestoredRows::SegmentVisitor visit) {
+    return read_segments(point, full, names, [&](const SegmentName& name, Segment& segment) {
+      const BackupReader::KeysOrError keys = reader_.keys_of(segment);
+      if (!keys.ok()) return keys.status();
+      if ((*keys)->encrypts() && name.last > newest_keys_at)
+        std::tie(newest_keys, newest_keys_at) = std::pair(*keys, name.last);
+      for (const Stamp& stamp : segment.header().stamps) {
+        if (stamp.revision <= point.revision) applied = std::max(applied, stamp.time);
+      }
+      crypt::DecryptingReader decrypted(segment, *keys);
+      return base::with_context(segment.header().path, visit(decrypted));
+    });
   };
-  KEELSON_RETURN_IF_ERROR(reader_.for_each_segment(timeline.name, segments, add));
+  crypt::DecryptingReader base(snapshot, newest_keys);
+  RestoredRows rows(base,
+                    {timeline.name, full.revision, point.revision, point.revision + report_.bump,
+                     options_.mark_compacted},
+                    read);
+  std::vector<SegmentName> changes, auth;
+  for (const auto& name : segments_to_restore(timeline, full, manifest, point.revision, point.time))
+    (name.holds_auth() ? auth : changes).push_back(name);
+  report_.segments = changes.size() + auth.size();
+  KEELSON_RETURN_IF_ERROR(read_segments(point, full, auth, [&](const auto&, Segment& segment) {
+    if (segment.index() > snapshot.index()) rows.set_auth(segment);
+    return absl::OkStatus();
+  }));
+  KEELSON_RETURN_IF_ERROR(rows.scan(std::move(changes)));
   KEELSON_RETURN_IF_ERROR(base::with_context(report_.full_path, state.install(rows)));
+  report_.time = options_.target.revision
+                     ? applied
+                     : options_.target.time.value_or(extent_of(timeline).last_time);
   report_.encrypted = newest_keys->encrypts();
   if (!report_.encrypted && reader_.has_keys()) {
     report_.notes.emplace_back(
@@ -118,6 +117,20 @@ absl::Status BackupSource::replay(const RestorePoint& point, const FullName& ful
   }
   state.encrypt_with(newest_keys);
   return absl::OkStatus();
+}
+
+absl::Status BackupSource::read_segments(const RestorePoint& point, const FullName& full,
+                                         const std::vector<SegmentName>& names,
+                                         SegmentVisitor visit) {
+  const auto check = [&](const SegmentName& name, absl::StatusOr<Segment>& segment) {
+    if (segment.ok()) return visit(name, *segment);
+    if (!is_unreadable(segment.status()) || name.last < full.revision) return segment.status();
+    return absl::Status(segment.status().code(),
+                        base::error_text(segment.status()) +
+                            "; the last restore point before it is revision " +
+                            std::to_string(std::max(name.first - 1, full.revision)));
+  };
+  return reader_.for_each_segment(point.timeline->name, names, check);
 }
 
 }  // namespace keelson::backup

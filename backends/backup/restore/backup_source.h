@@ -15,19 +15,19 @@ namespace keelson::backup {
 inline constexpr int64_t kDefaultBump = 1'000'000'000;
 
 struct RestoreOptions {
-  std::string timeline;  // "": the only one that reaches the target
+  std::string timeline;  // "": see choose_timeline()
   Target target;
   // Nothing: kDefaultBump, or a multiple of it if a later timeline has already passed that.
   std::optional<int64_t> bump;
   // Each member is restored separately, so any other bump than the default must be given.
   bool several_members = false;
   bool mark_compacted = true;
-  int64_t max_bytes = 0;  // of memory; 0: no limit
 };
 
 struct RestoreReport {
   std::string timeline;
   Revision revision = 0;  // before the bump
+  absl::Time time;        // at which the source had this state
   int64_t bump = 0;
   std::string full_path;
   size_t segments = 0;
@@ -46,9 +46,13 @@ class BackupSource final : public migrate::Source {
   absl::Status load(migrate::State& state) override;
 
  private:
+  using SegmentVisitor = absl::FunctionRef<absl::Status(const SegmentName&, Segment&)>;
+
   absl::StatusOr<int64_t> choose_bump(const RestorePoint& point);
-  absl::Status replay(const RestorePoint& point, const FullName& full,
+  absl::Status replay(const RestorePoint& point, const FullName& full, const Manifest& manifest,
                       native::CheckpointFile& snapshot, migrate::State& state);
+  absl::Status read_segments(const RestorePoint& point, const FullName& full,
+                             const std::vector<SegmentName>& names, SegmentVisitor visit);
 
   BackupReader& reader_;
   const RestoreOptions options_;

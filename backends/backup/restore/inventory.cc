@@ -18,7 +18,7 @@ void merge_keys(const NeededKeys& keys, NeededKeys& out) {
 }
 
 absl::Status note_problem(const absl::Status& status, Inventory& out) {
-  if (!is_missing_or_damaged(status)) return status;
+  if (!is_unreadable(status)) return status;
   out.problems.push_back(base::error_text(status));
   return absl::OkStatus();
 }
@@ -34,6 +34,7 @@ absl::StatusOr<crypt::Keyring> read_segment_keyring(objects::ObjectStore& object
 
 absl::StatusOr<Inventory> take_inventory(objects::ObjectStore& objects, const Timeline& timeline) {
   Inventory out;
+  if (!timeline.failure.ok()) return Inventory{{}, {}, {base::error_text(timeline.failure)}};
   if (!timeline.head.ok()) KEELSON_RETURN_IF_ERROR(note_problem(timeline.head.status(), out));
   Timeline usable = timeline;
   usable.fulls.clear();

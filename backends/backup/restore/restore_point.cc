@@ -12,50 +12,6 @@ namespace keelson::backup {
 
 namespace {
 
-// From the oldest full backup to the newest file, ignoring what is missing in between.
-// REQUIRES: there is a full backup.
-RestoreRange extent_of(const Timeline& timeline) {
-  const FullName& oldest = timeline.fulls.front().name;
-  RestoreRange out{oldest.revision, newest_revision(timeline), oldest.time,
-                   timeline.fulls.back().name.time};
-  if (!timeline.chain.empty()) out.last_time = std::max(out.last_time, timeline.chain.back().time);
-  if (timeline.head.ok()) out.last_time = std::max(out.last_time, timeline.head->time);
-  return out;
-}
-
-bool reaches(const RestoreRange& range, const Target& target) {
-  if (target.revision) return range.first <= *target.revision && *target.revision <= range.last;
-  return !target.time || (range.first_time <= *target.time && *target.time <= range.last_time);
-}
-
-std::string describe_extent(const Timeline& timeline) {
-  const RestoreRange extent = extent_of(timeline);
-  return absl::StrFormat("\n  %s: revisions %d to %d, from %s to %s", timeline.name, extent.first,
-                         extent.last, time_text(extent.first_time), time_text(extent.last_time));
-}
-
-absl::StatusOr<const Timeline*> choose_timeline(std::span<const Timeline> timelines,
-                                                const Target& target) {
-  std::vector<const Timeline*> matches;
-  std::string all, matching, unverified;
-  for (const Timeline& timeline : timelines) {
-    for (const FullName& name : timeline.unverified)
-      unverified += "\n  " + describe_unverified(timeline, name);
-    if (timeline.fulls.empty()) continue;
-    all += describe_extent(timeline);
-    if (!reaches(extent_of(timeline), target)) continue;
-    matches.push_back(&timeline);
-    matching += describe_extent(timeline);
-  }
-  if (matches.size() == 1) return matches.front();
-  if (!matches.empty())
-    return absl::FailedPreconditionError("choose a timeline with --timeline:" + matching);
-  if (all.empty()) return absl::NotFoundError("there is no verified full backup" + unverified);
-  const std::string wanted =
-      target.time ? time_text(*target.time) : "revision " + std::to_string(*target.revision);
-  return absl::OutOfRangeError(wanted + " is outside the backups, which hold:" + all);
-}
-
 absl::StatusOr<RestorePoint> point_at_time(objects::ObjectStore& objects, const Timeline& timeline,
                                            absl::Time time) {
   const auto full = std::find_if(timeline.fulls.rbegin(), timeline.fulls.rend(),
@@ -76,11 +32,11 @@ absl::StatusOr<RestorePoint> point_at_time(objects::ObjectStore& objects, const 
     const auto later = std::ranges::upper_bound(stamps, time, {}, &Stamp::time);
     if (later == stamps.end()) return damaged_file(name.path(timeline.name), "its times are wrong");
     out.revision = std::max(later->revision - 1, range.first);
-    if (!later->exact) {
+    if (!later->exact || time_gap_at(timeline, time)) {
       out.note = absl::StrFormat(
           "revision %d is left out, but may have been committed before %s: the member that "
-          "archived it was down, "
-          "paused or behind. Use --to-revision to include it",
+          "archived it was down, paused or behind, or its clock was wrong. Use --to-revision to "
+          "include it",
           out.revision + 1, time_text(time));
     }
     break;
@@ -90,12 +46,6 @@ absl::StatusOr<RestorePoint> point_at_time(objects::ObjectStore& objects, const 
 
 }  // namespace
 
-Revision newest_revision(const Timeline& timeline) {
-  return std::max({timeline.fulls.empty() ? 0 : timeline.fulls.back().name.revision,
-                   timeline.chain.empty() ? 0 : timeline.chain.back().last,
-                   timeline.head.ok() ? timeline.head->revision : 0});
-}
-
 absl::StatusOr<RestorePoint> find_restore_point(objects::ObjectStore& objects,
                                                 std::span<const Timeline> timelines,
                                                 const Target& target) {
@@ -104,7 +54,7 @@ absl::StatusOr<RestorePoint> find_restore_point(objects::ObjectStore& objects,
   if (target.time) return point_at_time(objects, *timeline, *target.time);
   RestorePoint out;
   out.timeline = timeline;
-  out.revision = target.revision.value_or(newest_revision(*timeline));
+  out.revision = target.revision.value_or(extent_of(*timeline).last);
   if (!target.revision && !timeline->head.ok())
     out.note = base::error_text(timeline->head.status()) + ", so newer files may be missing too";
   return out;

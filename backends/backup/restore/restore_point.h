@@ -2,19 +2,12 @@
 // the destination. Thread-safe.
 #pragma once
 
-#include <optional>
 #include <span>
 #include <string>
 
-#include "backends/backup/format/catalog.h"
+#include "backends/backup/restore/timeline_choice.h"
 
 namespace keelson::backup {
-
-// At most one is set. Neither means the newest point.
-struct Target {
-  std::optional<Revision> revision;
-  std::optional<absl::Time> time;
-};
 
 struct RestorePoint {
   const Timeline* timeline = nullptr;
@@ -23,13 +16,11 @@ struct RestorePoint {
   std::string note;                          // for the operator; may be empty
 };
 
-// Fails if no timeline or several reach the target. The result points into `timelines`.
+// Fails like choose_timeline(), or if the point is not archived.
+// The result points into `timelines`.
 absl::StatusOr<RestorePoint> find_restore_point(objects::ObjectStore& objects,
                                                 std::span<const Timeline> timelines,
                                                 const Target& target);
-
-// The newest revision that the timeline has reached, whether or not it can be restored.
-Revision newest_revision(const Timeline& timeline);
 
 // Why `range` ends before the next segment: NotFound naming the missing file, or OutOfRange if the
 // server could not archive those revisions. REQUIRES: range.end < timeline.chain.size().

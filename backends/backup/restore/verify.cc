@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "absl/container/flat_hash_set.h"
 #include "api/base/status.h"
 #include "backends/backup/restore/restore_point.h"
 #include "backends/crypt/envelope/encrypted_rows.h"
@@ -19,25 +20,27 @@ class Verifier {
   absl::Status run() {
     for (const FullName& name : timeline_.unverified)
       out_.notes.push_back(describe_unverified(timeline_, name));
-    // Its first backup is still running, or its writer joined another timeline before that.
     if (timeline_.fulls.empty()) return absl::OkStatus();
     if (!timeline_.head.ok()) add_problem(timeline_.head.status());
     for (const FullEntry& full : timeline_.fulls) KEELSON_RETURN_IF_ERROR(check_full(full.name));
-    const size_t first = range_from(timeline_, timeline_.fulls.front().name).begin;
-    KEELSON_RETURN_IF_ERROR(check_chain(first));
+    KEELSON_RETURN_IF_ERROR(check_chain(range_from(timeline_, timeline_.fulls.front().name).begin));
+    std::vector<SegmentName> segments = timeline_.chain;
+    std::erase_if(segments, [&](const SegmentName& each) { return !needed_.contains(key(each)); });
     return reader_.for_each_segment(
-        timeline_.name, std::span(timeline_.chain).subspan(first),
+        timeline_.name, segments,
         [&](const SegmentName& name, auto& segment) { return check_segment(name, segment); });
   }
 
  private:
+  static std::pair<Revision, uint32_t> key(const SegmentName& name) { return {name.last, name.id}; }
+
   void add_problem(const absl::Status& status) {
     out_.problems.push_back(base::error_text(status));
   }
 
   // The server may apply retention meanwhile, so a file is missing only if it is still needed.
   absl::Status add_failure(const absl::Status& status, const FullName& needed_by) {
-    if (!is_missing_or_damaged(status)) return status;
+    if (!is_unreadable(status)) return status;
     if (absl::IsNotFound(status)) {
       KEELSON_ASSIGN_OR_RETURN(const auto fulls, list_fulls(reader_.objects(), timeline_.name));
       const auto needs = [&](const FullEntry& each) {
@@ -69,7 +72,11 @@ class Verifier {
 
   absl::Status check_full(const FullName& name) {
     const std::string path = name.snapshot_path(timeline_.name);
-    const auto snapshot = reader_.fetch_full(timeline_.name, name);
+    const auto manifest = read_manifest(reader_.objects(), name.manifest_path(timeline_.name));
+    if (!manifest.ok()) return add_failure(manifest.status(), name);
+    for (const SegmentName& each : segments_to_restore(timeline_, name, *manifest))
+      needed_.insert(key(each));
+    const auto snapshot = reader_.fetch_full(timeline_.name, name, *manifest);
     if (!snapshot.ok()) return add_failure(snapshot.status(), name);
     if (decrypt(**snapshot, reader_.keys_of(**snapshot, path), path)) ++out_.fulls;
     return absl::OkStatus();
@@ -104,12 +111,25 @@ class Verifier {
   BackupReader& reader_;
   const Timeline& timeline_;
   Verification& out_;
+  absl::flat_hash_set<std::pair<Revision, uint32_t>> needed_;  // the segments that restores read
 };
 
 }  // namespace
 
-absl::Status verify_timeline(BackupReader& reader, const Timeline& timeline, Verification& out) {
-  return Verifier(reader, timeline, out).run();
+absl::StatusOr<Verification> verify_timelines(BackupReader& reader,
+                                              std::span<const Timeline> timelines) {
+  Verification out;
+  for (const Timeline& timeline : timelines) {
+    KEELSON_RETURN_IF_ERROR(Verifier(reader, timeline, out).run());
+    if (!timeline.failure.ok()) {
+      out.problems.push_back(base::error_text(timeline.failure));
+    } else if (timeline.fulls.empty()) {
+      (is_superseded(timelines, timeline) ? out.notes : out.problems)
+          .push_back("timeline " + timeline.name +
+                     " has no verified full backup, so nothing can be restored from it");
+    }
+  }
+  return out;
 }
 
 }  // namespace keelson::backup

@@ -1,6 +1,7 @@
-// Reads every file that a restore point of a timeline needs. Blocks; one thread.
+// Reads every file that a restore point needs. Blocks; one thread.
 #pragma once
 
+#include <span>
 #include <string>
 #include <vector>
 
@@ -15,7 +16,8 @@ struct Verification {
   std::vector<std::string> notes;     // gaps in the archive, and unfinished full backups
 };
 
-// Adds to `out`. Fails only if the destination or the temporary directory does.
-absl::Status verify_timeline(BackupReader& reader, const Timeline& timeline, Verification& out);
+// Fails only if the destination or the temporary directory does.
+absl::StatusOr<Verification> verify_timelines(BackupReader& reader,
+                                              std::span<const Timeline> timelines);
 
 }  // namespace keelson::backup

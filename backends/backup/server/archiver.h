@@ -9,11 +9,11 @@
 #include <set>
 #include <string>
 
-#include "backends/backup/server/timeline_writer.h"
+#include "backends/backup/server/timeline_search.h"
 
 namespace keelson::backup {
 
-// One thread, except for keep_time(); the calls block on the destination.
+// One thread, except for keep_time() and hurry(); the calls block on the destination.
 class Archiver {
  public:
   // Call it on the thread that owns the runtime's random source.
@@ -26,7 +26,12 @@ class Archiver {
   // Passes a read barrier and samples users and roles, so that changes are dated closely. Call it
   // twice a second, from a thread that never waits for the destination.
   void keep_time();
-  // For shutdown: archives what is left and releases the timeline, if this member is its writer.
+  // The next head that this member writes has at least this Head::broken_at.
+  void set_broken_at(absl::Time time) { broken_at_ = time; }
+  // Call it when the shutdown begins. See LocalHistory::hurry().
+  void hurry() { history_.hurry(); }
+  // The last call: archives what this member has beyond the head, whoever the writer is, and
+  // releases the timeline.
   absl::Status finish();
 
   // Nothing until a timeline is found or created.
@@ -34,24 +39,24 @@ class Archiver {
   bool active() const { return tip_ && tip_->head.writer_id == writer_.id(); }
 
  private:
-  struct Search {
-    std::optional<Tip> found;
-    bool undecided = false;  // a timeline may be this cluster's, but that cannot be shown
-  };
   // Looks for the newest timeline of this history that is newer than the current one.
-  absl::StatusOr<Search> search();
+  absl::StatusOr<SearchResult> search();
   absl::Status follow(bool force);
   absl::Status join_or_create(bool force);
   void join(Tip tip);
-  void leave(const std::string& reason);
+  // `same_history`: this member has all changes of the head that it saw last.
+  void leave(const std::string& reason, bool same_history);
   // Also prevents joining it again, although it holds a prefix of this history.
   void abandon(const std::string& reason);
   // False if the writer keeps archiving all that it has, but not this member's changes.
   bool observe(Head head, const Position& position);
+  // REQUIRES: the head holds this member's history.
+  absl::StatusOr<bool> is_own_timeline(const Position& position);
   absl::Status write_if_due(const Position& position, bool force);
+  absl::Status handle_future_head(bool force);
   bool should_take_over(const Position& position, bool elected) const;
   bool vacant() const { return outdated_ || tip_->head.writer_id.empty(); }
-  bool written_by_peer() const;
+  bool alone() const { return context_.cluster.members().size() <= 1; }
   // 0 for the member that should write; the others wait longer, each by a different amount.
   int rank() const;
   bool leads() const;
@@ -63,7 +68,13 @@ class Archiver {
   LocalHistory history_;
   AuthHistory auth_;
   TimelineWriter writer_;
+  std::string location_;
   std::optional<Tip> tip_;
+  std::optional<Parent> parent_;  // the timeline that this member has left, until it has another
+  std::optional<Revision> joined_at_;  // this member's first current revision on the timeline
+  bool recorded_ = false;              // the timeline has a file for location_
+  bool finishing_ = false;
+  absl::Time broken_at_ = absl::InfinitePast();
   // When the writer last made progress, or since when there has been no timeline.
   base::MonotonicTime waiting_since_;
   Revision owed_ = 0;         // a revision of this member that the writer has yet to archive

@@ -1,7 +1,7 @@
 // What the parts of a server's backup service share.
 #pragma once
 
-#include <atomic>
+#include <functional>
 #include <string>
 
 #include "api/base/runtime.h"
@@ -19,6 +19,9 @@ struct Options {
   std::string url;  // for messages
   std::string member_name;
   bool has_leader = true;  // false on the SQL backends, where every instance calls itself leader
+  // Tells this store from its copies, in hex digits: equal after a restart, and for all instances
+  // on one database. Called on the archiver's thread until it succeeds; may block.
+  std::function<absl::StatusOr<std::string>()> location;
   Schedule schedule;
   Retention retention;
   base::Duration archive_interval = std::chrono::seconds(5);

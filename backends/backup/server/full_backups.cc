@@ -1,5 +1,6 @@
 #include "backends/backup/server/full_backups.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -11,14 +12,20 @@
 
 namespace keelson::backup {
 
-absl::StatusOr<FullEntry> take_full_backup(const Context& context, const std::string& timeline) {
+absl::StatusOr<FullEntry> take_full_backup(const Context& context, const Tip& tip,
+                                           absl::Time previous) {
+  const std::string& timeline = tip.timeline;
   std::shared_ptr<const crypt::Keys> keys = context.key_manager.keys();
   crypt::Keyring keyring;
   FullName name;
   SnapshotUpload upload(context.objects, context.runtime);
   KEELSON_RETURN_IF_ERROR(context.state.read_state(
       [&](const backends::CheckpointSource& state, auto interrupted) -> absl::Status {
-        name = {state.revision(), wall_time(context.runtime.clock)};
+        const absl::Time now = wall_time(context.runtime.clock);
+        name = {state.revision(),
+                std::max({now, tip.head.latest_time(), previous + absl::Microseconds(1)})};
+        if (name.time > now + kMaxClockSkew)
+          return absl::UnavailableError("the clock has been set back; try again");
         // After the state is pinned, so that the rules are at least as new as its values.
         if (context.key_manager.configured())
           KEELSON_RETURN_IF_ERROR(context.key_manager.export_keys(keys, keyring));
@@ -29,6 +36,7 @@ absl::StatusOr<FullEntry> take_full_backup(const Context& context, const std::st
   KEELSON_ASSIGN_OR_RETURN(Manifest manifest, upload.finish());
   manifest.keys = needed_keys(keyring);
   manifest.encryption = encryption_mark(keyring);
+  if (tip.head.segment) manifest.after_segments = tip.head.segment->time;
   context.counters.uploaded_bytes.add(manifest.size);
   absl::Status status =
       download_snapshot(context.objects, name.snapshot_path(timeline), manifest,
@@ -41,49 +49,34 @@ absl::StatusOr<FullEntry> take_full_backup(const Context& context, const std::st
   return status;
 }
 
-absl::Status check_restorable(const Context& context, const std::string& timeline) {
-  KEELSON_ASSIGN_OR_RETURN(const Timeline found, load_timeline(context.objects, timeline));
-  if (found.fulls.empty()) return missing_file(full_folder(timeline));
-  KEELSON_RETURN_IF_ERROR(check_manifest(context.objects, timeline, found.fulls.back()).status());
-  const RestoreRange range = range_from(found, found.fulls.back().name);
-  if (range.begin == found.chain.size()) return absl::OkStatus();
-  if (range.end < found.chain.size())
-    return missing_file("a file of " + segment_folder(timeline) + " after revision " +
-                        std::to_string(range.last));
-  // The head's segment is part of the chain even if it is not listed.
-  return Segment::read(context.objects, timeline, found.chain.back()).status();
-}
-
-absl::StatusOr<RetentionPlan> delete_expired_fulls(const Context& context,
-                                                   const std::string& timeline,
-                                                   const FullName& verified) {
-  KEELSON_ASSIGN_OR_RETURN(const auto fulls, list_fulls(context.objects, timeline));
-  RetentionPlan plan = plan_retention(fulls, verified, context.options.retention);
-  for (const FullName& name : plan.expired) {
-    // The manifest goes first, so that an interruption leaves nothing that looks damaged.
-    KEELSON_RETURN_IF_ERROR(context.objects.remove(name.manifest_path(timeline)));
-    KEELSON_RETURN_IF_ERROR(context.objects.remove(name.snapshot_path(timeline)));
-    KEELSON_LOG(context.runtime.logger, kInfo, "deleted an expired full backup",
-                {"path", name.snapshot_path(timeline)});
+absl::StatusOr<Damage> check_newest_point(const Context& context, const std::string& timeline,
+                                          bool content, absl::FunctionRef<bool()> proceed) {
+  const auto damage = [](absl::Status status,
+                         std::optional<FullName> full = {}) -> absl::StatusOr<Damage> {
+    if (!is_unreadable(status)) return status;
+    return Damage{std::move(status), full};
+  };
+  objects::ObjectStore& objects = context.objects;
+  KEELSON_ASSIGN_OR_RETURN(const Timeline found, load_timeline(objects, timeline));
+  if (found.fulls.empty()) return damage(missing_file(full_folder(timeline)));
+  const FullEntry& full = found.fulls.back();
+  const absl::StatusOr<Manifest> manifest =
+      content ? check_snapshot(objects, timeline, full, context.runtime.digests)
+              : check_manifest(objects, timeline, full);
+  if (!manifest.ok()) return damage(manifest.status(), full.name);
+  if (const RestoreRange range = range_from(found, full.name); range.end < found.chain.size()) {
+    return damage(missing_file("a file of " + segment_folder(timeline) + " after revision " +
+                               std::to_string(range.last)));
   }
-  return plan;
-}
-
-absl::Status delete_expired_segments(const Context& context, const std::string& timeline,
-                                     const RetentionPlan& plan, absl::FunctionRef<bool()> proceed) {
-  KEELSON_ASSIGN_OR_RETURN(const auto segments, list_segments(context.objects, timeline));
-  // Users and roles are dated early, so the last of them may be newer than the oldest backup.
-  const SegmentName* auth = nullptr;
-  for (const SegmentName& segment : segments) {
-    if (segment.holds_auth() && plan.expires(segment) && (!auth || segment.time > auth->time))
-      auth = &segment;
+  const std::vector<SegmentName> segments = segments_to_restore(found, full.name, *manifest);
+  for (const SegmentName& name : segments) {
+    // The head's segment is part of the chain even if it is not listed.
+    if (!content && name != segments.back()) continue;
+    if (!proceed()) return absl::CancelledError();
+    const absl::StatusOr<Segment> segment = Segment::read(objects, timeline, name);
+    if (!segment.ok()) return damage(segment.status());
   }
-  for (const SegmentName& segment : segments) {
-    if (!proceed()) return absl::OkStatus();
-    if (plan.expires(segment) && &segment != auth)
-      KEELSON_RETURN_IF_ERROR(context.objects.remove(segment.path(timeline)));
-  }
-  return context.objects.abort_stale_uploads(timeline, std::chrono::hours(24));
+  return Damage();
 }
 
 }  // namespace keelson::backup

@@ -1,29 +1,29 @@
-// Takes full backups and applies the retention limits. The functions block on the destination, and
-// only ever touch the given timeline. Thread-safe.
+// Takes full backups and checks the newest restore point. The functions block on the destination,
+// and only ever touch the given timeline. Thread-safe.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "absl/functional/function_ref.h"
 #include "backends/backup/format/catalog.h"
-#include "backends/backup/server/context.h"
+#include "backends/backup/server/timeline_writer.h"
 
 namespace keelson::backup {
 
 // Uploads the published state, encrypted as it is at rest, reads it back and writes its manifest.
-absl::StatusOr<FullEntry> take_full_backup(const Context& context, const std::string& timeline);
+// It is dated after the head and after `previous`, even if the clock has been set back.
+absl::StatusOr<FullEntry> take_full_backup(const Context& context, const Tip& tip,
+                                           absl::Time previous);
 
-// NotFound or DataLoss unless, according to the listings, the newest full backup is whole and the
-// segments lead from it to the head.
-absl::Status check_restorable(const Context& context, const std::string& timeline);
+struct Damage {
+  absl::Status status;           // names the file
+  std::optional<FullName> full;  // if that belongs to this full backup
+};
 
-// Deletes the full backups that `verified` has made unnecessary.
-absl::StatusOr<RetentionPlan> delete_expired_fulls(const Context& context,
-                                                   const std::string& timeline,
-                                                   const FullName& verified);
-// Deletes the segments that no full backup needs after `plan`, and abandoned uploads. Stops early
-// if `proceed` returns false.
-absl::Status delete_expired_segments(const Context& context, const std::string& timeline,
-                                     const RetentionPlan& plan, absl::FunctionRef<bool()> proceed);
+// Checks the files that a restore of the newest point reads: that all are listed and, with
+// `content`, that they are intact. Cancelled once `proceed` returns false.
+absl::StatusOr<Damage> check_newest_point(const Context& context, const std::string& timeline,
+                                          bool content, absl::FunctionRef<bool()> proceed);
 
 }  // namespace keelson::backup

@@ -10,14 +10,19 @@
 namespace keelson::backup {
 
 Position LocalHistory::synchronize() {
-  constexpr base::Duration kBarrierTimeout = std::chrono::seconds(3);
+  constexpr base::Duration kSlice = std::chrono::milliseconds(250);
+  constexpr int kSlices = 12;
   Position out;
   out.time = wall_time(context_.runtime.clock);
+  out.monotonic = context_.runtime.clock.now();
   const auto passed = std::make_shared<std::promise<bool>>();
   std::future<bool> result = passed->get_future();
   context_.store.read_barrier(
       [passed](model::Error error) { passed->set_value(error == model::Error::kNone); });
-  out.current = result.wait_for(kBarrierTimeout) == std::future_status::ready && result.get();
+  bool ready = false;
+  for (int i = 0; i < kSlices && !ready && (i == 0 || !hurry_); ++i)
+    ready = result.wait_for(kSlice) == std::future_status::ready;
+  out.current = ready && result.get();
   if (out.current) buffer_.confirm(out.time);
   out.revision = buffer_.last_revision();
   out.index = context_.store.status().applied;

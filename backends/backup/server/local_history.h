@@ -2,6 +2,7 @@
 // compare with a timeline. Thread-safe.
 #pragma once
 
+#include <atomic>
 #include <optional>
 #include <vector>
 
@@ -13,8 +14,9 @@ namespace keelson::backup {
 
 // The state of this member after a read barrier.
 struct Position {
-  bool current = false;  // the barrier succeeded; otherwise the member may be behind
-  absl::Time time;       // before the barrier
+  bool current = false;           // the barrier succeeded; otherwise the member may be behind
+  absl::Time time;                // before the barrier
+  base::MonotonicTime monotonic;  // likewise
   Revision revision = 0;
   Index index;
 };
@@ -25,6 +27,8 @@ class LocalHistory {
 
   // Blocks for a few seconds at most.
   Position synchronize();
+  // For shutdown, when the quorum may be gone: running and later barriers give up soon.
+  void hurry() { hurry_ = true; }
 
   // Whole revisions from `from` to at most `to`, until they exceed `max_bytes`. Nothing if `from`
   // has been compacted, or not applied yet.
@@ -49,6 +53,7 @@ class LocalHistory {
 
   const Context& context_;
   ChangeBuffer& buffer_;
+  std::atomic<bool> hurry_{false};
 };
 
 }  // namespace keelson::backup

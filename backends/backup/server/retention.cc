@@ -4,29 +4,36 @@
 
 namespace keelson::backup {
 
-RetentionPlan plan_retention(const std::vector<FullEntry>& fulls, const FullName& verified,
-                             const Retention& retention) {
-  // Another member may still be verifying a snapshot that has no manifest.
-  constexpr absl::Duration kAbandonedAfter = absl::Hours(24);
-  RetentionPlan out{{}, verified.revision};
+absl::Duration BackupAge::of(absl::Time time) const {
+  absl::Duration out = now - time;
+  for (const TimeGap& gap : gaps)
+    out -= std::max(std::min(gap.to, now) - std::max(gap.from, time), absl::ZeroDuration());
+  return std::max(out, absl::ZeroDuration());
+}
+
+RetentionPlan plan_retention(const std::vector<FullEntry>& fulls,
+                             const std::optional<FullName>& verified, const RetentionRules& rules) {
+  const Retention& limits = rules.limits;
+  RetentionPlan out;
   uint64_t kept = 1;
-  absl::Time oldest_time = verified.time;
+  FullName oldest = verified.value_or(FullName());
   for (auto full = fulls.rbegin(); full != fulls.rend(); ++full) {
-    if (!(full->name < verified)) continue;
+    if (!full->has_manifest) {
+      if (rules.age.of(full->name.time) >= rules.unverified_age) out.expired.push_back(*full);
+      continue;
+    }
+    if (!verified || !(full->name < *verified)) continue;
     // The first backup beyond the age limit stays: the oldest restore points start from it.
     const bool too_old =
-        retention.age != absl::ZeroDuration() && oldest_time <= verified.time - retention.age;
-    const bool wanted = !too_old && (retention.count == 0 || kept < retention.count);
-    if (!full->has_manifest) {
-      if (full->name.time < verified.time - kAbandonedAfter) out.expired.push_back(full->name);
-    } else if (!wanted) {
-      out.expired.push_back(full->name);
+        limits.age != absl::ZeroDuration() && rules.age.of(oldest.time) >= limits.age;
+    if (too_old || (limits.count != 0 && kept >= limits.count)) {
+      out.expired.push_back(*full);
     } else if (full->has_snapshot) {
       ++kept;
-      oldest_time = full->name.time;
-      out.oldest_revision = full->name.revision;
+      oldest = full->name;
     }
   }
+  out.oldest_revision = oldest.revision;
   std::ranges::reverse(out.expired);
   return out;
 }

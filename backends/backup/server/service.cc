@@ -100,9 +100,11 @@ void Service::start_thread(const char* name, void (Service::*body)()) {
 bool Service::stop() {
   base::Lock lock(mutex_);
   if (std::exchange(stopping_, true)) return running_ == 0;
+  archiver_.hurry();
   for (auto* wake : {&wake_archiver_, &wake_full_, &wake_on_stop_}) wake->notify_all();
-  lock.wait_for(wake_on_stop_, kShutdownGrace,
-                [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !archiving_; });
+  lock.wait_for(wake_on_stop_, kShutdownGrace, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return !archiving_ && !owes_full_;
+  });
   context_.objects.cancel();
   const bool ended =
       lock.wait_for(wake_on_stop_, kShutdownGrace,
@@ -170,11 +172,18 @@ void Service::run_archiver() {
     KEELSON_LOG(context_.runtime.logger, kWarn, "failed to archive the last changes",
                 {"error", base::error_text(status)});
   }
+  const std::optional<Tip>& tip = archiver_.tip();
+  const bool owes_full = tip && tip->head.writer_member == context_.cluster.local_id() &&
+                         tip->confirmed && !scheduler_.has_backup(*tip);
   lock.lock();
+  tip_ = tip;
+  owes_full_ = owes_full;
   archiving_ = false;
+  wake_full_.notify_all();
 }
 
 void Service::archive(std::vector<Request>& waiting) {
+  if (archiver_.tip()) archiver_.set_broken_at(scheduler_.broken_at(archiver_.tip()->timeline));
   const absl::Status status = archiver_.step(!waiting.empty());
   base::Lock lock(mutex_);
   const absl::Status before = std::exchange(archive_status_, status);
@@ -209,7 +218,7 @@ void Service::run_full_backups() {
   for (;;) {
     base::Lock lock(mutex_);
     while (!stopping_ && !stepped_) lock.wait(wake_full_);
-    if (stopping_) return;
+    if (stopping_) break;
     stepped_ = false;
     std::vector<Request> requests = std::exchange(ready_requests_, {});
     const std::optional<Tip> tip = tip_;
@@ -222,7 +231,21 @@ void Service::run_full_backups() {
     };
     if (status.ok()) scheduler_.step({*tip, active, !requests.empty(), respond, idle});
     if (!status.ok()) respond(status);
+    if (absl::IsResourceExhausted(status) && tip && tip->confirmed)
+      scheduler_.make_room(*tip, idle);
   }
+  finish_full_backups();
+}
+
+void Service::finish_full_backups() {
+  base::Lock lock(mutex_);
+  while (archiving_) lock.wait(wake_full_);
+  if (!owes_full_) return;
+  const Tip tip = *tip_;
+  lock.unlock();
+  scheduler_.step({tip, true, false, [](const auto&) {}, [] { return false; }});
+  lock.lock();
+  owes_full_ = false;
 }
 
 base::Duration Service::age(int64_t time_ms) const {

@@ -28,9 +28,9 @@ class Service final : public model::Backups {
   model::EventSink& sink() { return buffer_; }
   // REQUIRES: the store has recovered.
   void start();
-  // Archives the last changes, unless that takes more than a few seconds, and abandons a full
-  // backup. Call it before the store stops. Idempotent. False if a thread hangs in the file system:
-  // the destructor would then wait for it, so the process should exit instead.
+  // Archives the last changes, unless that takes more than a few seconds. Abandons a full backup
+  // unless they need it. Call it before the store stops. Idempotent. False if a thread hangs in the
+  // file system: the destructor would then wait for it, so the process should exit instead.
   bool stop();
 
   model::BackupStatus status() const override;
@@ -47,6 +47,7 @@ class Service final : public model::Backups {
   // Leaves the requests in `waiting` until this member is the writer.
   void archive(std::vector<Request>& waiting);
   void run_full_backups();
+  void finish_full_backups();
   // Since a time in a BackupStatus, or since the start if that is 0.
   base::Duration age(int64_t time_ms) const;
 
@@ -60,6 +61,7 @@ class Service final : public model::Backups {
   std::condition_variable wake_archiver_, wake_full_, wake_on_stop_;
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   bool archiving_ ABSL_GUARDED_BY(mutex_) = false;  // its thread has not ended
+  bool owes_full_ ABSL_GUARDED_BY(mutex_) = false;  // at shutdown, for the changes to be restorable
   int running_ ABSL_GUARDED_BY(mutex_) = 0;         // threads
   bool filled_ ABSL_GUARDED_BY(mutex_) = false;     // the buffer holds a whole segment
   bool stepped_ ABSL_GUARDED_BY(mutex_) = false;    // the archiver, since the scheduler's last step

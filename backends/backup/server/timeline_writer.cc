@@ -4,9 +4,11 @@
 #include <utility>
 
 #include "api/base/bytes.h"
+#include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/backup/format/catalog.h"
 #include "backends/backup/server/segment_rows.h"
+#include "backends/backup/server/timeline_search.h"
 #include "backends/crypt/envelope/encrypted_rows.h"
 
 namespace keelson::backup {
@@ -38,7 +40,7 @@ TimelineWriter::TimelineWriter(const Context& context, LocalHistory& history, Ch
       random_(context.runtime.random.next()),
       id_(base::hex16(random_.next())) {}
 
-absl::StatusOr<Tip> TimelineWriter::create(const Position& position) {
+absl::StatusOr<Tip> TimelineWriter::create(const Position& position, Parent parent) {
   const auto records = history_.read(position.revision, position.revision, 0);
   if (!records) return absl::UnavailableError("the current revision was compacted meanwhile");
   Head head;
@@ -50,39 +52,72 @@ absl::StatusOr<Tip> TimelineWriter::create(const Position& position) {
     head.auth = state->mark;
     head.auth_index = state->index;
   }
+  absl::Time name_time = head.created = position.time;
+  if (const std::optional<absl::Time> parent_time = time_of_timeline(parent.timeline)) {
+    name_time = std::max(name_time, *parent_time + absl::Seconds(1));
+    const absl::StatusOr<Head> last = read_head(context_.objects, parent.timeline);
+    if (!last.ok() && !is_unusable(last.status())) return last.status();
+    if (last.ok()) parent.heartbeats = last->heartbeats;
+    head.parent = std::move(parent);
+  }
   KEELSON_ASSIGN_OR_RETURN(const auto existing, list_timelines(context_.objects));
-  Tip tip{timeline_name(unused_timeline_time(position.time, existing),
-                        context_.cluster.cluster_id(), static_cast<uint32_t>(random_.next())),
-          {}};
+  Tip tip{timeline_name(unused_timeline_time(name_time, existing), context_.cluster.cluster_id(),
+                        static_cast<uint32_t>(random_.next())),
+          {},
+          true,
+          position.monotonic};
   KEELSON_RETURN_IF_ERROR(commit(tip, std::move(head)));
   return tip;
 }
 
-absl::Status TimelineWriter::catch_up(Tip& tip, Head& head, Revision to) {
-  while (head.revision < to) {
-    KEELSON_RETURN_IF_ERROR(append_changes(tip.timeline, head, to));
-    // Shows the other members that a backlog is being worked off.
-    if (head.revision < to) KEELSON_RETURN_IF_ERROR(commit(tip, head));
+absl::Status TimelineWriter::append(const std::string& timeline, Head& head, Revision to,
+                                    absl::FunctionRef<absl::Status()> between) {
+  const auto catch_up = [&](Revision last) -> absl::Status {
+    while (head.revision < last) {
+      KEELSON_RETURN_IF_ERROR(append_changes(timeline, head, last));
+      if (head.revision < last) KEELSON_RETURN_IF_ERROR(between());
+    }
+    return absl::OkStatus();
+  };
+  // After the position was taken, so that no later sample dates a change before it.
+  KEELSON_RETURN_IF_ERROR(auth_.sample());
+  for (const auto& state : auth_.after(head.auth_index)) {
+    if (state->mark == head.auth) continue;
+    KEELSON_RETURN_IF_ERROR(catch_up(std::min(state->revision, to)));
+    KEELSON_RETURN_IF_ERROR(append_auth(timeline, head, *state));
   }
-  return absl::OkStatus();
+  return catch_up(to);
 }
 
 absl::Status TimelineWriter::advance(Tip& tip, const Position& position) {
-  // After the position was taken, so that no later sample dates a change before it.
-  KEELSON_RETURN_IF_ERROR(auth_.sample());
+  constexpr absl::Duration kMinTimeGap = absl::Minutes(1);
+  KEELSON_CHECK(tip.confirmed, "a copy of a store does not write the timeline of its original");
   Head head = tip.head;
-  for (const auto& state : auth_.after(head.auth_index)) {
-    if (state->mark == head.auth) continue;
-    KEELSON_RETURN_IF_ERROR(catch_up(tip, head, std::min(state->revision, position.revision)));
-    KEELSON_RETURN_IF_ERROR(append_auth(tip.timeline, head, *state));
-  }
-  KEELSON_RETURN_IF_ERROR(catch_up(tip, head, position.revision));
+  const absl::Time expected = head.time + absl::FromChrono(position.monotonic - tip.time_seen);
+  if (position.time > expected + kMinTimeGap) head.add_time_gap({expected, position.time});
+  // The commits show the other members that a backlog is being worked off.
+  KEELSON_RETURN_IF_ERROR(
+      append(tip.timeline, head, position.revision, [&] { return commit(tip, head); }));
   if (position.current) {
     head.time = std::max(head.time, position.time);
     ++head.heartbeats;
   }
   if (context_.runtime.clock.now() > keep_buffer_until_) std::string().swap(encoded_);
-  return commit(tip, std::move(head));
+  KEELSON_RETURN_IF_ERROR(commit(tip, std::move(head)));
+  if (position.current) tip.time_seen = position.monotonic;
+  return absl::OkStatus();
+}
+
+absl::Status TimelineWriter::append_only(const Tip& tip, const Position& position) {
+  KEELSON_CHECK(tip.confirmed, "a copy of a store does not write the timeline of its original");
+  Head head = tip.head;
+  return append(tip.timeline, head, position.revision, [] { return absl::OkStatus(); });
+}
+
+bool TimelineWriter::has_changes(const Head& head) {
+  if (buffer_.last_revision() > head.revision || !auth_.sample().ok()) return true;
+  return std::ranges::any_of(auth_.after(head.auth_index),
+                             [&](const auto& state) { return state->mark != head.auth; });
 }
 
 absl::Status TimelineWriter::release(Tip& tip) {
@@ -93,6 +128,7 @@ absl::Status TimelineWriter::release(Tip& tip) {
 absl::Status TimelineWriter::commit(Tip& tip, Head head) {
   head.index = std::max(head.index, context_.store.status().applied);
   head.writer_id = id_;
+  head.raft_state = raft_state(context_);
   head.writer_member = context_.cluster.local_id();
   head.writer_name = context_.options.member_name;
   KEELSON_RETURN_IF_ERROR(write_head(context_.objects, tip.timeline, head));
@@ -131,7 +167,7 @@ absl::Status TimelineWriter::append_changes(const std::string& timeline, Head& h
   }
   ChangeRows rows(*records);
   KEELSON_RETURN_IF_ERROR(rows.add_leases(context_.state));
-  encode({timeline, head}, name, std::move(header), rows);
+  encode(timeline, head, name, std::move(header), rows);
   head.digest = history_.digest(last_revision_of(*records));
   return upload(timeline, name, head);
 }
@@ -145,21 +181,21 @@ absl::Status TimelineWriter::append_auth(const std::string& timeline, Head& head
   SegmentHeader header;
   header.index = head.auth_index = state.index;
   head.auth = state.mark;
-  encode({timeline, head}, name, std::move(header), state.rows);
+  encode(timeline, head, name, std::move(header), state.rows);
   return upload(timeline, name, head);
 }
 
-void TimelineWriter::encode(const Tip& tip, SegmentName& name, SegmentHeader header,
-                            const backends::CheckpointSource& rows) {
+void TimelineWriter::encode(const std::string& timeline, const Head& head, SegmentName& name,
+                            SegmentHeader header, const backends::CheckpointSource& rows) {
   const std::shared_ptr<const crypt::Keys> keys = context_.key_manager.keys();
   if (keys->encrypts()) header.keyring = crypt::encode(keys->portable_keyring());
   name.keys = keyring_checksum(header.keyring);
   name.id = static_cast<uint32_t>(1 + random_.below(UINT32_MAX));
-  if (tip.head.segment) {
-    name.parent = tip.head.segment->id;
-    header.parent_file = tip.head.segment->file();
+  if (head.segment) {
+    name.parent = head.segment->id;
+    header.parent_file = head.segment->file();
   }
-  header.path = name.path(tip.timeline);
+  header.path = name.path(timeline);
   if (!keys->encrypts()) return encode_segment(header, rows, encoded_);
   encode_segment(header, crypt::EncryptingSource(rows, keys), encoded_);
 }

@@ -15,6 +15,8 @@ namespace keelson::backup {
 struct Tip {
   std::string timeline;
   Head head;
+  bool confirmed = false;         // it is known to be this store's, and not that of its original
+  base::MonotonicTime time_seen;  // when this process wrote or first read Head::time
 };
 
 class TimelineWriter {
@@ -26,24 +28,30 @@ class TimelineWriter {
   // The value of Head::writer_id for this process.
   const std::string& id() const { return id_; }
 
-  // Starts a timeline at `position`. REQUIRES: position.current.
-  absl::StatusOr<Tip> create(const Position& position);
+  // Starts a timeline at `position`. `parent` names none if its timeline is ""; its heartbeats are
+  // read here. REQUIRES: position.current.
+  absl::StatusOr<Tip> create(const Position& position, Parent parent);
   // Archives the changes up to `position` and makes this process the writer.
-  // REQUIRES: the timeline holds this member's history.
+  // REQUIRES: the timeline holds this member's history, and tip.confirmed.
   absl::Status advance(Tip& tip, const Position& position);
+  // Likewise, but leaves the head to its writer. A restore finds these segments nevertheless.
+  absl::Status append_only(const Tip& tip, const Position& position);
+  // Whether this member has changes of keys, users or roles that `head` lacks.
+  bool has_changes(const Head& head);
   // Lets another member take over without waiting.
   absl::Status release(Tip& tip);
 
   static size_t segment_bytes(const Options& options) { return options.buffer_bytes / 8; }
 
  private:
-  // Appends to `head` up to revision `to`, and commits every segment but the last.
-  absl::Status catch_up(Tip& tip, Head& head, Revision to);
+  // Appends to `head` up to revision `to`. Calls `between` after each segment of a backlog.
+  absl::Status append(const std::string& timeline, Head& head, Revision to,
+                      absl::FunctionRef<absl::Status()> between);
   absl::Status append_changes(const std::string& timeline, Head& head, Revision to);
   absl::Status append_auth(const std::string& timeline, Head& head, const AuthState& state);
   // Encodes a segment that follows `head` into encoded_, and gives `name` its IDs.
-  void encode(const Tip& tip, SegmentName& name, SegmentHeader header,
-              const backends::CheckpointSource& rows);
+  void encode(const std::string& timeline, const Head& head, SegmentName& name,
+              SegmentHeader header, const backends::CheckpointSource& rows);
   absl::Status upload(const std::string& timeline, const SegmentName& name, Head& head);
   absl::Status commit(Tip& tip, Head head);
 

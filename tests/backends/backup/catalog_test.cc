@@ -79,6 +79,12 @@ TEST(Chain, IncludesWhatWasWrittenAfterTheHead) {
   EXPECT_THAT(chain_ids(all, all[0]), testing::ElementsAre(1, 2, 3));
 }
 
+TEST(Chain, FollowsTheFurthestOfTwoContinuations) {
+  const std::vector<SegmentName> all = {link_of(2, 5, 1, 0), link_of(6, 8, 2, 1),
+                                        link_of(6, 7, 3, 1), link_of(9, 9, 4, 2)};
+  EXPECT_THAT(chain_ids(all, all[0]), testing::ElementsAre(1, 2, 4));
+}
+
 TEST(Chain, IncludesAMissingHeadSegment) {
   EXPECT_THAT(chain_ids({link_of(2, 5, 1, 0)}, link_of(6, 8, 2, 1)), testing::ElementsAre(1, 2));
 }
@@ -95,6 +101,27 @@ TEST(RestoreRanges, EndAtGapsAndMissingFiles) {
   timeline.fulls.push_back(complete_full(30));
   timeline.fulls.push_back(complete_full(40));
   EXPECT_EQ(ranges_text(timeline), "1-9 22-35 40-40 ");
+}
+
+TEST(SegmentsToRestore, LeaveOutUsersThatTheFullBackupHas) {
+  const Timeline timeline{"t",
+                          missing_file("head"),
+                          {complete_full(7)},
+                          {link_of(2, 5, 1, 0), link_of(6, 5, 2, 1), link_of(6, 6, 3, 2),
+                           link_of(7, 9, 4, 3), link_of(10, 9, 5, 4), link_of(10, 12, 6, 5)}};
+  const auto ids = [&](absl::Time after_segments, Revision revision) {
+    Manifest manifest;
+    manifest.after_segments = after_segments;
+    std::vector<uint32_t> out;
+    for (const auto& name :
+         segments_to_restore(timeline, complete_full(7).name, manifest, revision))
+      out.push_back(name.id);
+    return out;
+  };
+  EXPECT_THAT(ids(second(4), 12), testing::ElementsAre(2, 4, 5, 6));
+  EXPECT_THAT(ids(second(5), 12), testing::ElementsAre(4, 5, 6));
+  EXPECT_THAT(ids(second(5), 8), testing::ElementsAre(4));
+  EXPECT_THAT(ids(second(5), 7), testing::IsEmpty());
 }
 
 TEST(RestoreRanges, LastUntilTheHeadOfAnIdleStore) {

@@ -26,5 +26,19 @@ TEST(Documents, AFloatIsDamage) {
   EXPECT_TRUE(absl::IsDataLoss(read_manifest_of_size("1e300")));
 }
 
+TEST(Documents, MergedTimeGapsStillCoverEveryGap) {
+  Head head;
+  const auto second = [](int64_t count) { return absl::FromUnixSeconds(count); };
+  for (int64_t i = 0; i < 1000; i += 10) {
+    head.add_time_gap({second(i), second(i + 2)});
+    head.add_time_gap({second(i + 1), second(i + 4)});
+  }
+  ASSERT_EQ(head.time_gaps.size(), 64U);
+  EXPECT_EQ(head.time_gaps.front().from, second(0));
+  EXPECT_EQ(head.time_gaps.front().to, second(364));
+  EXPECT_EQ(head.time_gaps[1].from, second(370));
+  EXPECT_EQ(head.time_gaps.back().to, second(994));
+}
+
 }  // namespace
 }  // namespace keelson::backup

@@ -15,10 +15,11 @@ FullEntry full_at(Revision hour, bool snapshot = true, bool manifest = true) {
 }
 
 std::vector<Revision> expired(const std::vector<FullEntry>& fulls, Revision verified,
-                              const Retention& retention) {
+                              const Retention& retention, const std::vector<TimeGap>& gaps = {}) {
+  const FullName name = full_at(verified).name;
   std::vector<Revision> out;
-  for (const FullName& name : plan_retention(fulls, full_at(verified).name, retention).expired)
-    out.push_back(name.revision);
+  for (const FullEntry& full : plan_retention(fulls, name, {retention, {name.time, gaps}}).expired)
+    out.push_back(full.name.revision);
   return out;
 }
 
@@ -40,6 +41,24 @@ TEST(Retention, KeepsTheBackupThatTheOldestRestorePointNeeds) {
   EXPECT_THAT(expired(kFiveFulls, 50, {9, absl::Seconds(1)}), ElementsAre(10, 20, 30));
 }
 
+TEST(Retention, DoesNotCountTimeGaps) {
+  const auto gap = [](int from, int to) {
+    return TimeGap{full_at(from).name.time, full_at(to).name.time};
+  };
+  EXPECT_THAT(expired(kFiveFulls, 50, {0, absl::Hours(15)}, {gap(41, 50)}), ElementsAre(10));
+  EXPECT_THAT(expired(kFiveFulls, 50, {0, absl::Hours(15)}, {gap(21, 49)}), IsEmpty());
+  EXPECT_THAT(expired(kFiveFulls, 50, {0, absl::Hours(15)}, {gap(0, 30), gap(50, 900)}),
+              ElementsAre(10, 20));
+}
+
+TEST(Retention, DeletesOnlyUnfinishedBackupsIfNoneIsVerified) {
+  const RetentionPlan plan = plan_retention({full_at(10), full_at(20), full_at(30, true, false)},
+                                            std::nullopt, {{1, {}}, {}, absl::ZeroDuration()});
+  ASSERT_EQ(plan.expired.size(), 1U);
+  EXPECT_EQ(plan.expired[0].name.revision, 30);
+  EXPECT_FALSE(plan.expires({1, 1, {}}));
+}
+
 TEST(Retention, KeepsTheVerifiedBackupWhateverIsNewer) {
   EXPECT_THAT(expired(kFiveFulls, 30, {1, absl::Seconds(1)}), ElementsAre(10, 20));
 }
@@ -52,7 +71,7 @@ TEST(Retention, DoesNotCountIncompleteBackups) {
 }
 
 TEST(Retention, KeepsTheSegmentsFromTheOldestBackup) {
-  const RetentionPlan plan = plan_retention(kFiveFulls, full_at(50).name, {2, {}});
+  const RetentionPlan plan = plan_retention(kFiveFulls, full_at(50).name, {{2, {}}, {}});
   EXPECT_TRUE(plan.expires({35, 39, {}}));
   EXPECT_FALSE(plan.expires({35, 41, {}}));
   EXPECT_FALSE(plan.expires({41, 40, {}}));

@@ -36,6 +36,9 @@ void backup_seeds(const Sink& sink) {
   backup::Head head;
   head.revision = 2;
   head.segment = name;
+  head.parent = {"parent", 1, 2, true};
+  head.broken_at = absl::UnixEpoch();
+  head.add_time_gap({absl::UnixEpoch(), absl::FromUnixSeconds(100)});
   if (backup::write_head(store, "t", head).ok()) sink("fuzz_backup", store.bytes);
   if (backup::write_manifest(store, "m", {100, "ab", {{"k1", "k2"}}, "cd"}).ok())
     sink("fuzz_backup", store.bytes);

@@ -1,0 +1,40 @@
+// Finds the timeline that a member should continue. Equal data does not show that, because a copy
+// of the store has it too. Thread-safe; the calls block on the destination. See
+// docs/decisions/0014-backup-timelines.md.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+
+#include "backends/backup/server/timeline_writer.h"
+
+namespace keelson::backup {
+
+// The value of Head::raft_state. A copy of a cluster holds an election of its own, or has other
+// members, so an equal value shows that the writer is a peer.
+std::string raft_state(const Context& context);
+bool has_same_raft_state(const Context& context, const Head& head);
+// Whether the ID of the writer is that of another member. A copy of a cluster has the same IDs.
+bool written_by_peer(const Context& context, const Head& head);
+
+struct SearchScope {
+  std::string location;                    // of this member's store
+  std::string after;                       // older timelines are skipped; "": none is
+  const std::set<std::string>& abandoned;  // these are skipped too
+  bool unconfirmed = true;                 // also find those that may be of a copy
+};
+
+struct SearchResult {
+  std::optional<Tip> found;  // the newest one that holds a prefix of this history
+  std::string previous;      // otherwise the newest one that this store is known to have written
+  bool undecided = false;    // one may be this cluster's, but its last revision is compacted
+};
+
+absl::StatusOr<SearchResult> search_timelines(const Context& context, LocalHistory& history,
+                                              const SearchScope& scope);
+
+// The timeline that `keelson restore` created this store from; "" if none.
+absl::StatusOr<std::string> restored_from(const Context& context);
+
+}  // namespace keelson::backup

@@ -1,0 +1,195 @@
+package backup
+
+import (
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"keelson/compat/harness"
+)
+
+const asks = "choose a timeline with --timeline"
+
+// TestSharedDestination restores to a time that only another cluster has reached, whose data used to be the result.
+func TestSharedDestination(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	production, client := d.serve(harness.Native)
+	staging, stagingClient := d.serve(harness.Native, "--backup-retention-count=1")
+	own := d.list()[0]
+	revision := put(t, client, "owner", "production")
+	awaitArchived(t, production, revision)
+	wanted := readKeys(t, client)
+	production.Kill()
+	put(t, stagingClient, "owner", "staging")
+	d.backUp(staging)
+	later := put(t, stagingClient, "owner", "staging")
+	alarm := time.Now()
+	d.awaitTime(alarm)
+
+	production.Flags = nil
+	harness.Must(t, production.Start())
+	for _, target := range []string{toTime(alarm), toRevision(later), "--write-out=table"} {
+		expectText(t, d.fail("restore", "--data-dir", t.TempDir(), target), asks, own.Name)
+		expectText(t, d.fail("restore", "--prefix=owner", "--endpoint="+production.ClientURL, target), asks)
+	}
+	expectText(t, d.fail("backup", "prune", "--backup-retention-count=1"), asks)
+	expectKeys(t, client, wanted)
+	r := d.expectRestore(harness.Native, wanted, "--timeline="+own.Name, toRevision(revision))
+	if r.Cluster != own.Cluster || r.Timeline != own.Name || r.Time.Before(own.Restorable[0].FirstTime) || r.Time.After(alarm) {
+		t.Fatalf("the source is given as %+v", r)
+	}
+	for _, to := range [][]string{{"--data-dir", t.TempDir()}, {"--only-key=owner", "--endpoint=" + production.ClientURL}} {
+		out := d.run(append([]string{"restore", "--timeline=" + own.Name}, to...)...)
+		expectText(t, out.stdout+out.stderr, "revision 2 of timeline "+own.Name+": cluster "+own.Cluster+" at 20")
+	}
+}
+
+// TestLineOfDescent restores from backend to backend, and never needs --timeline until a store branches off.
+func TestLineOfDescent(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	server, client := d.serve(harness.Native)
+	states := map[time.Time]keys{}
+	restoreAndServe := func(kind harness.Kind) {
+		server = d.restore(d.options(kind)).Server
+		harness.Must(t, server.Start())
+		client = connect(t, server)
+		awaitArchived(t, server, 1)
+	}
+	for _, kind := range []harness.Kind{harness.Postgres, harness.SQLite, harness.Native} {
+		put(t, client, "before", string(kind))
+		states[time.Now()] = readKeys(t, client)
+		harness.Must(t, server.Stop())
+		restoreAndServe(kind)
+	}
+	awaitArchived(t, server, put(t, client, "last", ""))
+	all := d.list()
+	for i, each := range all[1:] {
+		if len(all) != 4 || each.Parent != all[i].Name {
+			t.Fatalf("expected a line of four timelines: %+v", all)
+		}
+	}
+	d.expectRestore(harness.Native, readKeys(t, client))
+	for at, state := range states {
+		d.expectRestore(harness.Native, state, toTime(at))
+	}
+
+	production := server
+	restoreAndServe(harness.Native)
+	awaitArchived(t, production, put(t, connect(t, production), "beside", "the drill"))
+	production.Kill()
+	alarm := time.Now()
+	d.awaitTime(alarm)
+	expectText(t, d.fail("restore", "--data-dir", t.TempDir()), asks)
+	expectText(t, d.fail("restore", "--data-dir", t.TempDir(), toTime(alarm)), asks)
+	for at, state := range states {
+		d.expectRestore(harness.Native, state, toTime(at))
+	}
+}
+
+// TestNewestTimelineIsUnusable used to restore its parent without a word, and `verify` found no fault.
+func TestNewestTimelineIsUnusable(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	server, client := d.serve(harness.Native)
+	put(t, client, "key", "old")
+	old := readKeys(t, client)
+	harness.Must(t, server.Stop())
+	server = d.restore(d.options(harness.Native)).Server
+	harness.Must(t, server.Start())
+	awaitArchived(t, server, put(t, connect(t, server), "key", "new"))
+	server.Kill()
+	all := d.list()
+	harness.Must(t, os.RemoveAll(filepath.Join(d.url, all[1].Name, "full")))
+	expectText(t, d.fail("restore", "--data-dir", t.TempDir()), asks, all[1].Name+": no verified full backup")
+	expectText(t, d.fail("backup", "verify"), all[1].Name)
+	expectText(t, d.fail("backup", "prune", "--remove-timeline="+all[0].Name), "newest verified full backup")
+	d.expectRestore(harness.Native, old, "--timeline="+all[0].Name)
+}
+
+// copyStore returns a server, not started, on a copy of a stopped one's data.
+func copyStore(t *testing.T, original *harness.Server, options harness.Options) *harness.Server {
+	t.Helper()
+	copied := harness.PrepareForTest(t, options)
+	if original.Kind != harness.Postgres {
+		harness.Must(t, exec.Command("cp", "-a", original.DataDir, copied.DataDir).Run())
+		return copied
+	}
+	database, name := harness.MustValue(harness.SharedPostgres())(t), harness.DatabaseOf(copied.Database)
+	dump := harness.MustValue(database.Dump(harness.DatabaseOf(original.Database), "keelson"))(t)
+	harness.MustValue(database.Exec(name, "CREATE SCHEMA keelson AUTHORIZATION keelson"))(t)
+	harness.Must(t, database.Load(name, "keelson", dump, true))
+	return copied
+}
+
+// TestCopyOfAStoppedStore starts the copy first. It used to take the timeline over and delete the original's backups.
+func TestCopyOfAStoppedStore(t *testing.T) {
+	t.Parallel()
+	for _, kind := range durableKinds {
+		for _, name := range []string{"default", "staging"} {
+			t.Run(string(kind)+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				d := newDirectory(t)
+				original, client := d.serve(kind)
+				put(t, client, "owner", "original")
+				d.backUp(original)
+				harness.Must(t, original.Stop())
+				own := d.unbroken().Name
+				files := d.files(own)
+
+				options := d.options(kind, "--backup-retention-count=1")
+				options.Name = name
+				copied := copyStore(t, original, options)
+				harness.Must(t, copied.Start())
+				d.backUp(copied)
+				if name == original.Name { // it may have been moved
+					awaitArchived(t, copied, put(t, connect(t, copied), "owner", "copy"))
+					d.expectRestore(harness.Native, readKeys(t, connect(t, copied)))
+				} else {
+					expectText(t, d.fail("restore", "--data-dir", t.TempDir()), asks)
+				}
+				if all := d.list(); len(all) != 2 || all[1].Parent != own || !maps.Equal(d.files(own), files) {
+					t.Fatalf("the copy has changed the original's timeline, or has none of its own: %+v", all)
+				}
+
+				harness.Must(t, original.Start())
+				awaitArchived(t, original, put(t, client, "owner", "original again"))
+				expectText(t, d.fail("restore", "--data-dir", t.TempDir()), asks)
+				d.expectRestore(harness.Native, readKeys(t, client), "--timeline="+own)
+			})
+		}
+	}
+}
+
+// TestMovedMembersKeepTheTimeline gives each member of a running cluster a copy of its directory, and then restarts all.
+func TestMovedMembersKeepTheTimeline(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	members := harness.StartCluster(t, d.options(harness.Native), 3)
+	awaitArchived(t, members[0], 1)
+	name := d.unbroken().Name
+	for i, member := range members {
+		harness.Must(t, member.Stop())
+		harness.Must(t, exec.Command("cp", "-a", member.DataDir, member.DataDir+".moved").Run())
+		member.DataDir += ".moved"
+		harness.Must(t, member.Start())
+		harness.Await(t, "a file of the new location", func() bool {
+			writers, _ := os.ReadDir(filepath.Join(d.url, name, "writers"))
+			return len(writers) > i+1 && strings.Contains(member.Log(), "found a backup timeline") &&
+				d.run("backup", "now", "--endpoint="+member.ClientURL).code == 0
+		})
+	}
+	for _, member := range members {
+		member.Kill()
+	}
+	harness.Must(t, harness.StartAll(members[:2]...))
+	client := connect(t, members[:2]...)
+	awaitArchived(t, members[0], put(t, client, "key", ""))
+	d.unbroken()
+	d.expectRestore(harness.Native, readKeys(t, client))
+}

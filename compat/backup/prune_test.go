@@ -1,0 +1,122 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"keelson/compat/harness"
+)
+
+// newSmallDirectory returns a destination on a file system of its own, and the mount point of that.
+func newSmallDirectory(t *testing.T, mebibytes int) (destination, string) {
+	mount := t.TempDir()
+	harness.Must(t, syscall.Mount("tmpfs", mount, "tmpfs", 0, fmt.Sprintf("size=%dm", mebibytes)))
+	t.Cleanup(func() { _ = syscall.Unmount(mount, syscall.MNT_DETACH) })
+	return destination{t: t, url: filepath.Join(mount, "backups")}, mount
+}
+
+// fill takes all free space, and returns the function that frees it.
+func fill(t *testing.T, mount string) func() {
+	filler := filepath.Join(mount, "filler")
+	if err := os.WriteFile(filler, make([]byte, 16<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("expected a full disk: %v", err)
+	}
+	return func() { harness.Must(t, os.Remove(filler)) }
+}
+
+func flipByte(t *testing.T, path string) {
+	t.Helper()
+	content := harness.MustValue(os.ReadFile(path))(t)
+	content[len(content)/2] ^= 1
+	harness.Must(t, os.WriteFile(path, content, 0o600))
+}
+
+// TestBackupsFillTheDestination used to stay full after the retention was lowered, because only a new backup deleted any.
+func TestBackupsFillTheDestination(t *testing.T) {
+	t.Parallel()
+	d, mount := newSmallDirectory(t, 4)
+	server, client := d.serve(harness.Native)
+	put(t, client, "large", strings.Repeat("x", 800<<10))
+	for d.run("backup", "now", "--endpoint="+server.ClientURL).code == 0 {
+		put(t, client, "small", "")
+	}
+	fill(t, mount)
+	server.Kill()
+	before := len(d.unbroken().Full)
+
+	// There is no room for a backup beyond this limit either.
+	limit := before - 1
+	server.Flags = append(server.Flags, fmt.Sprint("--backup-retention-count=", limit))
+	harness.Must(t, server.Start())
+	awaitArchived(t, server, put(t, client, "later", ""))
+	for range 3 {
+		d.backUp(server)
+	}
+	if fulls := d.unbroken().Full; len(fulls) != limit || limit < 2 {
+		t.Fatalf("expected %d full backups: %+v", limit, fulls)
+	}
+	d.verify()
+	d.expectRestore(harness.Native, readKeys(t, client))
+}
+
+type pruned struct {
+	Full      []string
+	Changes   int
+	Timelines []string
+}
+
+func TestPrune(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	server, _ := d.serve(harness.Native)
+	harness.Must(t, server.Stop())
+	server = d.restore(d.options(harness.Native)).Server
+	harness.Must(t, server.Start())
+	client := connect(t, server)
+	var fulls []string
+	for i := range 3 {
+		awaitArchived(t, server, put(t, client, "key", fmt.Sprint(i)))
+		fulls = append(fulls, d.backUp(server).Path)
+	}
+	wanted, all := readKeys(t, client), d.list()
+	old, current := all[0].Name, all[1].Name
+	prune := func(flags ...string) (out pruned) {
+		t.Helper()
+		d.decode(&out, append([]string{"backup", "prune"}, flags...)...)
+		return out
+	}
+	expectText(t, d.fail("backup", "prune", "--remove-timeline="+current), "newest verified full backup")
+	harness.Must(t, server.Stop())
+
+	flipByte(t, filepath.Join(d.url, fulls[2]))
+	files := d.files("")
+	planned := prune("--backup-retention-count=1", "--dry-run")
+	prune("--remove-timeline="+old, "--dry-run")
+	prune("--backup-retention-age=1h")
+	prune()
+	expectText(t, d.fail("backup", "prune", "--remove-timeline="+old, "--remove-timeline=misspelt"), "there is no timeline")
+	if !maps.Equal(d.files(""), files) {
+		t.Fatal("files were deleted")
+	}
+	done := prune("--backup-retention-count=1")
+	if all = d.list(); fmt.Sprint(done) != fmt.Sprint(planned) || len(done.Full) != 2 || len(all) != 2 ||
+		len(all[1].Full) != 2 || all[1].Full[0].Path != fulls[1] {
+		t.Fatalf("the newest intact backup must stay. Planned %+v, deleted %+v, left %+v", planned, done, all)
+	}
+	d.expectRestore(harness.Native, wanted)
+
+	prune("--remove-timeline=" + old)
+	if _, err := os.Stat(filepath.Join(d.url, old)); !os.IsNotExist(err) {
+		t.Fatalf("the folder of the removed timeline: %v", err)
+	}
+	d.expectRestore(harness.Native, wanted)
+
+	d.serve(harness.Memory)
+	expectText(t, d.fail("backup", "prune", "--remove-timeline="+d.list()[1].Name), "stop that server first")
+}

@@ -1,0 +1,67 @@
+#include "shim/main/store_location.h"
+
+#include <map>
+#include <memory>
+
+#include "api/base/status.h"
+#include "backends/backup/format/snapshot_download.h"
+#include "backends/postgres/postgres_database.h"
+#include "shim/config/conninfo.h"
+#include "shim/config/url.h"
+#include "shim/os/identity.h"
+
+namespace keelson::main {
+
+namespace {
+
+// Instances come and go, so only the database counts. A copy of its files is at another address,
+// and a copy by pg_dump or from a template has other OIDs.
+absl::StatusOr<std::string> database_location(const SqlOptions& options) {
+  std::map<std::string, std::string> parameters;
+  KEELSON_RETURN_IF_ERROR(base::to_status(config::read_conninfo(options.url, parameters)));
+  std::string out;
+  for (const char* name : {"host", "hostaddr", "port", "service"}) out += parameters[name] + "\n";
+  const postgres::PostgresDatabase database({options.url, options.schema, false});
+  std::unique_ptr<sql::Session> session;
+  KEELSON_RETURN_IF_ERROR(database.connect(false, session).status());
+  const auto add = [&](const sql::Row& row) { out += std::to_string(row.integer(0)) + "\n"; };
+  for (const char* query :
+       {"SELECT oid::bigint FROM pg_database WHERE datname = current_database()",
+        "SELECT tableoid::bigint FROM {s}log_head",
+        "SELECT system_identifier FROM pg_control_system()"}) {
+    const sql::SqlError error = session->execute(database.expand(query), {}, add);
+    // Some providers forbid the last one.
+    if (error.failure != sql::Failure::kRefused) KEELSON_RETURN_IF_ERROR(error.status());
+  }
+  return out;
+}
+
+// A copy by a tool has another inode, and a copy of the disk is on another machine or path.
+absl::StatusOr<std::string> local_location(const ServeOptions& options, const base::Clock& clock) {
+  std::string machine = os::machine_identity() + "\n" + options.name + "\n";
+  if (options.backend == "memory")
+    return machine + std::to_string(clock.wall().since_epoch.count());
+  for (const std::string& text : options.peer_urls) {
+    config::Url url;
+    if (config::parse_url(text, url).empty()) machine += url.host + "\n";
+  }
+  KEELSON_ASSIGN_OR_RETURN(
+      const std::string file,
+      os::file_identity(options.backend == "sqlite" ? options.sql.url
+                                                    : options.data_dir + "/member"));
+  return machine + file;
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> store_location(const ServeOptions& options, const Runtime& runtime) {
+  constexpr size_t kHexDigits = 32;
+  KEELSON_ASSIGN_OR_RETURN(const std::string location,
+                           options.backend == "postgres" ? database_location(options.sql)
+                                                         : local_location(options, runtime.clock));
+  const std::unique_ptr<base::Sha256> digest = runtime.digests.sha256();
+  digest->update(os::pod_namespace() + "\n" + location);
+  return backup::hex_digest(*digest).substr(0, kHexDigits);
+}
+
+}  // namespace keelson::main
