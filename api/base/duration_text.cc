@@ -17,9 +17,15 @@ std::string with_fraction(uint64_t value, int digits) {
   return out;
 }
 
-constexpr std::pair<std::string_view, uint64_t> kUnits[] = {
-    {"ns", 1},         {"us", 1000},         {"\xc2\xb5s", 1000},   {"\xce\xbcs", 1000},
-    {"ms", 1'000'000}, {"s", 1'000'000'000}, {"m", 60'000'000'000}, {"h", 3'600'000'000'000}};
+constexpr std::pair<std::string_view, uint64_t> kUnits[] = {{"ns", 1},
+                                                            {"us", 1000},
+                                                            {"\xc2\xb5s", 1000},
+                                                            {"\xce\xbcs", 1000},
+                                                            {"ms", 1'000'000},
+                                                            {"s", 1'000'000'000},
+                                                            {"m", 60'000'000'000},
+                                                            {"h", 3'600'000'000'000},
+                                                            {"d", 86'400'000'000'000}};
 
 // Takes the unit at the front of `text`: everything up to a digit or a point. 0 when unknown.
 uint64_t take_unit(std::string_view& text) {

@@ -13,9 +13,9 @@ namespace keelson::base {
 // zero.
 std::string duration_text(Duration duration);
 
-// As Go's time.ParseDuration: signed decimal numbers, each with an optional fraction and a unit
-// (ns, us, µs, ms, s, m, h); a bare "0" is allowed. Nothing when malformed or beyond 64 bits of
-// nanoseconds.
+// As Go's time.ParseDuration, plus days of 24 hours: signed decimal numbers, each with an optional
+// fraction and a unit (ns, us, µs, ms, s, m, h, d); a bare "0" is allowed. Nothing when malformed
+// or beyond 64 bits of nanoseconds.
 std::optional<Duration> parse_duration(std::string_view text);
 
 }  // namespace keelson::base

@@ -304,7 +304,7 @@ func TestMistakes(t *testing.T) {
 		}
 	}
 	expectText(t, d.fail("backup", "list"), d.url, "found no backups")
-	for _, flag := range []string{"--backup-schedule=7d", "--backup-archive-interval=0", "--backup-url=s3://", "--backup-retention-age=-1h"} {
+	for _, flag := range []string{"--backup-schedule=7x", "--backup-archive-interval=0", "--backup-url=s3://", "--backup-retention-age=-1h"} {
 		name, _, _ := strings.Cut(flag, "=")
 		_, err := harness.New(harness.Options{Kind: harness.Memory, Dir: t.TempDir(), Flags: []string{flag}})
 		expectText(t, fmt.Sprint(err), `"error":"`+name)

@@ -79,7 +79,7 @@ absl::StatusOr<Schedule> Schedule::parse(const std::string& text) {
       absl::StrSplit(expression, absl::ByAnyChar(" \t"), absl::SkipEmpty());
   if (fields.size() != 5) {
     return absl::InvalidArgumentError(
-        "expected an interval such as 6h or 24h, or five cron fields such as \"0 */6 * * *\"");
+        "expected an interval such as 6h or 7d, or five cron fields such as \"0 */6 * * *\"");
   }
   KEELSON_ASSIGN_OR_RETURN(out.minutes_, parse_field(fields[0], kMinuteField));
   KEELSON_ASSIGN_OR_RETURN(out.hours_, parse_field(fields[1], kHourField));

@@ -41,6 +41,7 @@ TEST(DurationText, Parses) {
                                                    {"10\xce\xbcs", 10000},
                                                    {"3h30m", 12600000000000},
                                                    {"1h1h", 7200000000000},
+                                                   {"1.5d1h", 133200000000000},
                                                    {"0.3333333333333333333h", 1200000000000},
                                                    {"9223372036854775807ns", INT64_MAX}};
   for (const auto& [text, count] : cases) {
@@ -49,7 +50,7 @@ TEST(DurationText, Parses) {
 }
 
 TEST(DurationText, Refuses) {
-  for (const char* text : {"", "3", "-", "s", ".", "-.", ".s", "+.s", "1d", "5 s", "1e3s", "5S",
+  for (const char* text : {"", "3", "-", "s", ".", "-.", ".s", "+.s", "1w", "5 s", "1e3s", "5S",
                            "9223372036854775808ns", "3000000h", "1h-1m", "\xff", "1s5"}) {
     EXPECT_FALSE(parse_duration(text)) << text;
   }

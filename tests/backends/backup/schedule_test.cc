@@ -21,6 +21,7 @@ std::string next_after(const std::string& schedule, const std::string& time = "2
 TEST(Schedule, AddsAnInterval) {
   EXPECT_EQ(next_after("6h"), "2026-01-31 20:05");
   EXPECT_EQ(next_after("1h30m"), "2026-01-31 15:35");
+  EXPECT_EQ(next_after("7d"), "2026-02-07 14:05");
 }
 
 TEST(Schedule, FollowsCron) {
@@ -43,7 +44,7 @@ TEST(Schedule, TakesEitherDayIfBothAreRestricted) {
 TEST(Schedule, NamesTheMistake) {
   using testing::HasSubstr;
   EXPECT_THAT(next_after("0"), HasSubstr("at least 1s"));
-  EXPECT_THAT(next_after("1d"), HasSubstr("such as 6h"));
+  EXPECT_THAT(next_after("1w"), HasSubstr("such as 6h"));
   EXPECT_THAT(next_after("0 0 * * * *"), HasSubstr("five cron fields"));
   EXPECT_EQ(next_after("60 * * * *"), "invalid minute \"60\"");
   EXPECT_EQ(next_after("* 5-2 * * *"), "invalid hour \"5-2\"");
