@@ -46,7 +46,7 @@ func TestRejectedValues(t *testing.T) {
 		"tls.client.secret=a":          "'secret' not allowed",
 		"replicas=0":                   "/replicas",
 		"backend=sqlite":               "/backend",
-		"backup.retentionAge=7d":       "/backup/retentionAge",
+		"backup.retentionAge=7":        "/backup/retentionAge",
 		"backend=postgres":             "requires postgres.urlSecret",
 		"postgres.urlSecret=a":         "require backend=postgres",
 		"backup.url=/backups":          "set backup.existingClaim",
@@ -72,6 +72,14 @@ func TestRejectedValues(t *testing.T) {
 		if output, err := helm(t, os.DevNull, "template", chart, "--set="+values); err == nil || !strings.Contains(output, message) {
 			t.Errorf("%s: expected %q, got %v\n%.500s", values, message, err, output)
 		}
+	}
+}
+
+func TestDurationsInDays(t *testing.T) {
+	t.Parallel()
+	output, err := helm(t, os.DevNull, "template", chart, "--set=backup.url=s3://a,backup.retentionAge=30d,backup.schedule=7d")
+	if err != nil || !strings.Contains(output, "--backup-retention-age=30d") || !strings.Contains(output, "--backup-schedule=7d") {
+		t.Errorf("%v\n%s", err, output)
 	}
 }
 

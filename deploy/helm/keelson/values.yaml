@@ -72,10 +72,10 @@ backup:
   webIdentity:
     roleArn: ""
     audience: sts.amazonaws.com
-  schedule: 6h  # a duration, or five cron fields in UTC
+  schedule: 6h  # a duration such as 6h or 7d, or five cron fields in UTC
   archiveInterval: 5s
   retentionCount: 30  # 0 for no limit
-  retentionAge: 168h  # 0s for no limit
+  retentionAge: 168h  # or 7d; 0s for no limit
 
 # While enabled, no server runs, and Jobs restore a backup into the empty volumes or the empty schema.
 restore:
