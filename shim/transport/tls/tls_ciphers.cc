@@ -58,7 +58,8 @@ bool map_cipher_suites(const std::vector<std::string>& names, std::string& opens
   openssl_list.clear();
   for (const std::string& name : names) {
     if (is_known(name)) continue;
-    error = "unexpected TLS cipher suite " + go_quote(name);
+    error = "unexpected TLS cipher suite " + go_quote(name) +
+            "; expected an IANA name such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256";
     return false;
   }
   for (const Suite& suite : kSuites) {

@@ -46,6 +46,10 @@ std::string check_readable(const std::string& file) {
   return "open " + file + ": " + reason;
 }
 
+std::string flag_name(const TlsOptions& options, const char* name) {
+  return (options.peer_endpoint ? "--peer-" : "--") + std::string(name);
+}
+
 // Instead of the question for a pass phrase on the terminal, which would hold up the server.
 int no_pass_phrase(char*, int, int, void*) {
   return -1;
@@ -105,14 +109,19 @@ int TlsContext::Loaded::verify(int ok, X509_STORE_CTX* store) {
 
 std::string TlsContext::Loaded::load_keys() {
   const TlsOptions& want = *options;
-  for (const std::string& file : {want.cert_file, want.key_file}) {
-    if (std::string wrong = check_readable(file); !wrong.empty()) return wrong;
-  }
+  const std::string cert = flag_name(want, "cert-file"), key = flag_name(want, "key-file");
+  if (std::string wrong = check_readable(want.cert_file); !wrong.empty())
+    return cert + ": " + wrong;
+  if (std::string wrong = check_readable(want.key_file); !wrong.empty()) return key + ": " + wrong;
   SSL_CTX_set_default_passwd_cb(context, &no_pass_phrase);
   if (SSL_CTX_use_certificate_chain_file(context, want.cert_file.c_str()) != 1)
-    return "cert-file " + want.cert_file + ": " + openssl_error();
-  if (SSL_CTX_use_PrivateKey_file(context, want.key_file.c_str(), SSL_FILETYPE_PEM) != 1)
-    return "key-file " + want.key_file + ": " + openssl_error();
+    return cert + " " + want.cert_file + ": expected a certificate in PEM (" + openssl_error() +
+           ")";
+  if (SSL_CTX_use_PrivateKey_file(context, want.key_file.c_str(), SSL_FILETYPE_PEM) != 1 ||
+      SSL_CTX_check_private_key(context) != 1) {
+    return key + " " + want.key_file + ": expected the private key of " + want.cert_file +
+           ", in PEM and without a passphrase (" + openssl_error() + ")";
+  }
   return "";
 }
 
@@ -122,9 +131,12 @@ std::string TlsContext::Loaded::load_clients() {
   if (want.trusted_ca_file.empty()) {
     SSL_CTX_set_default_verify_paths(context);
   } else {
-    if (std::string wrong = check_readable(want.trusted_ca_file); !wrong.empty()) return wrong;
+    const std::string ca = flag_name(want, "trusted-ca-file");
+    if (std::string wrong = check_readable(want.trusted_ca_file); !wrong.empty())
+      return ca + ": " + wrong;
     if (SSL_CTX_load_verify_file(context, want.trusted_ca_file.c_str()) != 1)
-      return "trusted-ca-file " + want.trusted_ca_file + ": " + openssl_error();
+      return ca + " " + want.trusted_ca_file + ": expected certificates in PEM (" +
+             openssl_error() + ")";
     SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(want.trusted_ca_file.c_str()));
   }
   // Go takes any certificate of the pool as a root.
@@ -151,12 +163,12 @@ TlsContext::~TlsContext() = default;
 std::unique_ptr<TlsContext> TlsContext::make(const TlsOptions& options, base::Clock& clock,
                                              base::Logger& logger, std::string& error) {
   if (options.cert_file.empty() || options.key_file.empty()) {
-    error = "KeyFile and CertFile must both be present[key: " + options.key_file +
-            ", cert: " + options.cert_file + "]";
+    error = "an https URL requires both " + flag_name(options, "cert-file") + " and " +
+            flag_name(options, "key-file");
     return nullptr;
   }
   if (!options.allowed_common_names.empty() && !options.allowed_hostnames.empty()) {
-    error = "AllowedCNs and AllowedHostnames are mutually exclusive";
+    error = "certificates can be restricted by allowed-cn or by allowed-hostname, but not by both";
     return nullptr;
   }
   std::unique_ptr<TlsContext> made(new TlsContext(options, clock, logger));

@@ -127,7 +127,7 @@ TEST_F(Tls, CipherSuites) {
   client.ciphers = "ECDHE-ECDSA-AES128-GCM-SHA256";
   EXPECT_EQ(ask(port(), client).body, "");
   o.cipher_suites = {"TLS_FANCY"};
-  EXPECT_EQ(serve(o), "unexpected TLS cipher suite \"TLS_FANCY\"");
+  EXPECT_TRUE(serve(o).starts_with("unexpected TLS cipher suite \"TLS_FANCY\"; expected"));
 }
 
 // A list of suites of TLS 1.3 alone opened all that OpenSSL has for TLS 1.2.
@@ -165,16 +165,17 @@ TEST_F(Tls, OffersWhatGoOffers) {
 
 TEST_F(Tls, FilesAreNeeded) {
   TlsOptions o;
-  EXPECT_EQ(serve(o), "KeyFile and CertFile must both be present[key: , cert: ]");
+  EXPECT_EQ(serve(o), "an https URL requires both --cert-file and --key-file");
   o = options();
   o.cert_file = folder_.path() / "missing.pem";
-  EXPECT_EQ(serve(o), "open " + o.cert_file + ": no such file or directory");
+  EXPECT_EQ(serve(o), "--cert-file: open " + o.cert_file + ": no such file or directory");
   o = options();
   o.key_file = alice_.key_file;
   EXPECT_NE(serve(o), "");
   o = options();
   o.trusted_ca_file = folder_.path() / "missing.pem";
-  EXPECT_EQ(serve(o), "open " + o.trusted_ca_file + ": no such file or directory");
+  EXPECT_EQ(serve(o),
+            "--trusted-ca-file: open " + o.trusted_ca_file + ": no such file or directory");
   o = options();
   o.client_cert_auth = true;
   o.crl_file = folder_.path() / "missing.pem";
@@ -273,7 +274,8 @@ TEST_F(Tls, AllowedNames) {
   EXPECT_EQ(ask(port(), alice).body, "");
   EXPECT_EQ(ask(port(), bob).body, kBody);
   o.allowed_common_names = {"alice"};
-  EXPECT_EQ(serve(o), "AllowedCNs and AllowedHostnames are mutually exclusive");
+  EXPECT_EQ(serve(o),
+            "certificates can be restricted by allowed-cn or by allowed-hostname, but not by both");
 }
 
 // OpenSSL lets a * stand for a part of a label, and a host that begins with a dot for all below it.
