@@ -40,8 +40,15 @@ std::string_view placeholder(const config::FlagSpec& spec) {
     case FlagType::kUint32:
     case FlagType::kInt64:
     case FlagType::kUint64:
+    case FlagType::kYears:
       return "N";
+    case FlagType::kBytes:
+    case FlagType::kSignedBytes:
+    case FlagType::kMebibytes:
+      return "SIZE";
     case FlagType::kDuration:
+    case FlagType::kMilliseconds:
+    case FlagType::kSeconds:
       return "DURATION";
     case FlagType::kUrls:
     case FlagType::kOrigins:

@@ -1,5 +1,7 @@
 #include "shim/config/arguments.h"
 
+#include "shim/config/mask.h"
+#include "shim/config/spelling.h"
 #include "shim/config/text.h"
 
 namespace keelson::config {
@@ -20,7 +22,7 @@ ArgumentsResult parse_arguments(const std::vector<std::string>& arguments, Value
     }
     std::string name = argument.substr(argument[1] == '-' ? 2 : 1);
     if (name.empty() || name[0] == '-' || name[0] == '=')
-      return fail("bad flag syntax: " + argument);
+      return fail("bad flag syntax: " + masked(argument) + "; expected --name=value");
     size_t equals = name.find('=');
     bool has_value = equals != std::string::npos;
     std::string value = has_value ? name.substr(equals + 1) : "";
@@ -31,7 +33,10 @@ ArgumentsResult parse_arguments(const std::vector<std::string>& arguments, Value
         result.help = true;
         return result;
       }
-      return fail("flag provided but not defined: -" + name);
+      const FlagSpec* similar = similar_flag(name);
+      const bool suggest = similar != nullptr && !similar->name.starts_with("yaml:");
+      return fail("flag provided but not defined: -" + name +
+                  (suggest ? "\nDid you mean --" + std::string(similar->name) + "?" : ""));
     }
     const FlagSpec& spec = flag_table()[static_cast<size_t>(flag)];
     bool is_bool = spec.type == FlagType::kBool;
@@ -43,8 +48,9 @@ ArgumentsResult parse_arguments(const std::vector<std::string>& arguments, Value
     }
     std::string error = values.set(flag, value);
     if (error.empty()) continue;
-    return fail(is_bool ? "invalid boolean value " + quoted(value) + " for -" + name + ": " + error
-                        : "invalid value " + quoted(value) + " for flag -" + name + ": " + error);
+    return fail(
+        masked(is_bool ? "invalid boolean value " + quoted(value) + " for -" + name + ": " + error
+                       : "invalid value " + quoted(value) + " for flag -" + name + ": " + error));
   }
   result.positional.assign(arguments.begin() + static_cast<ptrdiff_t>(i), arguments.end());
   return result;

@@ -16,7 +16,7 @@ struct AutoCompaction {
 };
 
 // Reads the pair as etcd does: a bare number is hours in the mode "periodic" and revisions in the
-// mode "revision"; anything else is a duration. Returns "" or what is wrong, in etcd's words.
+// mode "revision"; anything else is a duration. Returns "" or what is wrong.
 std::string parse_auto_compaction(std::string_view mode, std::string_view retention,
                                   AutoCompaction& out);
 

@@ -19,12 +19,6 @@ std::string canonical(const std::string& url) {
   return out;
 }
 
-std::string go_list(const std::vector<std::string>& items) {
-  std::string out = "[";
-  for (const std::string& item : items) out.append(out.size() > 1 ? " " : "").append(quoted(item));
-  return out + "]";
-}
-
 // "a=url,a=url,b=url" by name, addresses sorted.
 std::string read_cluster(const std::string& text,
                          std::map<std::string, std::vector<std::string>>& out) {
@@ -34,7 +28,10 @@ std::string read_cluster(const std::string& text,
     std::string_view address = equals == std::string_view::npos ? "" : piece.substr(equals + 1);
     Url url;
     std::string error = parse_url(address, url);
-    if (!error.empty()) return "error setting up initial cluster: " + error;
+    if (!error.empty())
+      return "invalid --initial-cluster entry " + quoted(piece) + ": " +
+             (address.empty() ? "it has no URL" : error) +
+             "; expected NAME=URL, such as m1=https://10.0.0.1:2380";
     out[name].push_back(url.text);
   }
   for (auto& [name, urls] : out) std::sort(urls.begin(), urls.end());
@@ -67,7 +64,7 @@ std::string check_bootstrap(
   auto own = members.find(config.name);
   if (own == members.end() || config.name.empty()) {
     return "couldn't find local name " + quoted(config.name) +
-           " in the initial cluster configuration";
+           " in the initial cluster configuration; --initial-cluster must list --name";
   }
   if (members.size() > 1 && config.backend != "native") {
     return "--initial-cluster with " + std::to_string(members.size()) +
@@ -88,17 +85,12 @@ std::string check_bootstrap(
       if (std::find(advertised.begin(), advertised.end(), url) != advertised.end()) continue;
       extra.append(extra.empty() ? "" : ",").append(config.name + "=" + url);
     }
-    std::string lengths =
-        given.size() == advertised.size()
-            ? ""
-            : " (len(" + go_list(advertised) + ") != len(" + go_list(given) + "))";
     if (extra.empty()) {
       return "--initial-advertise-peer-urls has " + absl::StrJoin(advertised, ",") +
-             " but missing from --initial-cluster=" + config.initial_cluster + lengths;
+             " but missing from --initial-cluster=" + config.initial_cluster;
     }
     return "--initial-cluster has " + extra +
-           " but missing from --initial-advertise-peer-urls=" + absl::StrJoin(advertised, ",") +
-           lengths;
+           " but missing from --initial-advertise-peer-urls=" + absl::StrJoin(advertised, ",");
   }
   out.clear();
   for (auto& [name, urls] : members) out.push_back({name, urls});

@@ -1,5 +1,5 @@
 // The configuration of one server, and how it comes about: flags, ETCD_* variables and a YAML file
-// with etcd's precedence, checks, texts and exit codes.
+// with etcd's precedence, checks and exit codes.
 #pragma once
 
 #include <functional>
@@ -101,7 +101,17 @@ struct Note {
   base::LogLevel level;
   std::string message;
   std::vector<std::pair<std::string_view, std::string>> fields;
+  // What the operator should do. `keelson doctor` reports the notes that have it.
+  std::string advice = {};
+  bool may_be_intended = false;  // then the doctor only informs
 };
+
+// A warning for the log and the doctor. `subject` is a field that names the setting; it must hold
+// no secret.
+inline Note problem(std::string message, std::pair<std::string_view, std::string> subject,
+                    std::string advice) {
+  return {base::LogLevel::kWarn, std::move(message), {std::move(subject)}, std::move(advice)};
+}
 
 struct Sources {
   std::vector<std::string> arguments;                            // without the program's name

@@ -24,7 +24,7 @@ constexpr FlagSpec kFlags[] = {
      "No effect: free pages of the database file are never reused."},
     {"data-dir", kString, "", "data-dir", kBuilt, kMember,
      "Data directory. If empty, NAME.etcd is used, where NAME is the value of --name."},
-    {"election-timeout", kUint, "1000", "election-timeout", kBuilt, kMember,
+    {"election-timeout", kMilliseconds, "1000", "election-timeout", kBuilt, kMember,
      "Raft election timeout in milliseconds. It must be at least 5 heartbeat intervals and at most "
      "50000. The minimum lease TTL is 1.5 times this value, rounded up to seconds."},
     {"enable-grpc-gateway", kBool, "true", "enable-grpc-gateway", kBuilt, kMember,
@@ -41,7 +41,7 @@ constexpr FlagSpec kFlags[] = {
      "Minimum interval allowed between a client's keepalive pings."},
     {"grpc-keepalive-timeout", kDuration, "20s", "grpc-keepalive-timeout", kBuilt, kMember,
      "Time to wait for the response to a keepalive ping before closing the connection."},
-    {"heartbeat-interval", kUint, "100", "heartbeat-interval", kBuilt, kMember,
+    {"heartbeat-interval", kMilliseconds, "100", "heartbeat-interval", kBuilt, kMember,
      "Raft heartbeat interval in milliseconds."},
     {"initial-election-tick-advance", kBool, "true", "initial-election-tick-advance", kBuilt,
      kMember,
@@ -57,7 +57,7 @@ constexpr FlagSpec kFlags[] = {
      "it cannot bind them."},
     {"max-concurrent-streams", kUint32, "4294967295", "max-concurrent-streams", kBuilt, kMember,
      "Maximum number of concurrent HTTP/2 streams per connection. 0 means no limit."},
-    {"max-request-bytes", kUint, "1572864", "max-request-bytes", kBuilt, kMember,
+    {"max-request-bytes", kBytes, "1572864", "max-request-bytes", kBuilt, kMember,
      "Maximum size of a write request in bytes."},
     {"max-snapshots", kUint, "5", "max-snapshots", kBuilt, kMember,
      "Maximum number of .snap files to retain (native backend). They are written only while the "
@@ -73,7 +73,7 @@ constexpr FlagSpec kFlags[] = {
      "reused, but not returned to the kernel. Without CAP_IPC_LOCK or an unlimited RLIMIT_MEMLOCK, "
      "the server logs a warning and locks nothing."},
     {"name", kString, "default", "name", kBuilt, kMember, "Name of this member."},
-    {"quota-backend-bytes", kInt64, "0", "quota-backend-bytes", kBuilt, kMember,
+    {"quota-backend-bytes", kSignedBytes, "0", "quota-backend-bytes", kBuilt, kMember,
      "Storage quota in bytes for all uncompacted revisions. Exceeding it raises the NOSPACE alarm. "
      "If 0 or negative, only --memory-limit-bytes applies."},
     {"raft-read-timeout", kDuration, "5s", "", kBuilt, kMember,
@@ -100,7 +100,7 @@ constexpr FlagSpec kFlags[] = {
      "Automatic compaction mode: periodic (by age) or revision (by number of revisions)."},
     {"auto-compaction-retention", kString, "0", "auto-compaction-retention", kBuilt, kCluster,
      "History that automatic compaction retains. In periodic mode, a number of hours or a duration "
-     "such as 30m; in revision mode, a number of revisions. 0 disables automatic compaction."},
+     "such as 7d; in revision mode, a number of revisions. 0 disables automatic compaction."},
     {"discovery-cacert", kString, "", "discovery-config.client.secure.cacert", kBuilt, kCluster,
      "CA bundle for verifying the discovery endpoints."},
     {"discovery-cert", kString, "", "discovery-config.client.secure.cert", kBuilt, kCluster,
@@ -161,12 +161,12 @@ constexpr FlagSpec kFlags[] = {
     {"v2-deprecation", kChoice, "write-only", "v2-deprecation", kBuilt, kCluster,
      "Deprecated. As in etcd, write-only applies regardless of the value.",
      "write-only|write-only-skip-check|write-only-drop-data|gone"},
-    {"yaml:discovery-max-request-bytes", kInt, "0", "discovery-config.client.max-request-bytes",
-     kWarned, kCluster,
+    {"yaml:discovery-max-request-bytes", kSignedBytes, "0",
+     "discovery-config.client.max-request-bytes", kWarned, kCluster,
      "No effect: discovery exchanges only member names and URLs, far below any message size "
      "limit."},
-    {"yaml:discovery-max-recv-bytes", kInt, "0", "discovery-config.client.max-recv-bytes", kWarned,
-     kCluster,
+    {"yaml:discovery-max-recv-bytes", kSignedBytes, "0", "discovery-config.client.max-recv-bytes",
+     kWarned, kCluster,
      "No effect: discovery exchanges only member names and URLs, far below any message size "
      "limit."},
     {"yaml:discovery-secure.server-name", kString, "", "discovery-config.client.secure.server-name",
@@ -223,7 +223,7 @@ constexpr FlagSpec kFlags[] = {
      "Do not check a peer's address against its certificate's SANs."},
     {"peer-trusted-ca-file", kString, "", "peer-transport-security.trusted-ca-file", kBuilt,
      kSecurity, "CA bundle for verifying peer certificates."},
-    {"self-signed-cert-validity", kUint, "1", "self-signed-cert-validity", kBuilt, kSecurity,
+    {"self-signed-cert-validity", kYears, "1", "self-signed-cert-validity", kBuilt, kSecurity,
      "Validity in years of the certificates generated by --auto-tls and --peer-auto-tls."},
     {"tls-max-version", kString, "", "tls-max-version", kBuilt, kSecurity,
      "Maximum TLS version: TLS1.2 or TLS1.3. If empty, the newest version is allowed."},
@@ -240,7 +240,7 @@ constexpr FlagSpec kFlags[] = {
     {"auth-token", kString, "simple", "auth-token", kBuilt, kAuth,
      "Type of auth tokens: simple, or "
      "jwt,sign-method=ALGORITHM,priv-key=FILE,pub-key=FILE,ttl=DURATION."},
-    {"auth-token-ttl", kUint, "300", "auth-token-ttl", kBuilt, kAuth,
+    {"auth-token-ttl", kSeconds, "300", "auth-token-ttl", kBuilt, kAuth,
      "Lifetime of a simple token in seconds. 0 means the default."},
     {"bcrypt-cost", kUint, "10", "bcrypt-cost", kBuilt, kAuth,
      "Cost of hashing a new password with bcrypt, from 4 to 31."},
@@ -266,8 +266,9 @@ constexpr FlagSpec kFlags[] = {
      "Additional URLs to listen on for metrics and health checks."},
     {"metrics", kString, "basic", "metrics", kBuilt, kMetrics,
      "Metrics detail: basic, or extensive to add gRPC latency histograms."},
-    {"bootstrap-defrag-threshold-megabytes", kUint, "0", "bootstrap-defrag-threshold-megabytes",
-     kWarned, kTuning, "No effect: the database file does not become fragmented."},
+    {"bootstrap-defrag-threshold-megabytes", kMebibytes, "0",
+     "bootstrap-defrag-threshold-megabytes", kWarned, kTuning,
+     "No effect: the database file does not become fragmented."},
     {"compact-hash-check-time", kDuration, "1m0s", "compact-hash-check-time", kBuilt, kTuning,
      "Interval at which the leader compares the members' compaction hashes. Requires the "
      "CompactHashCheck feature gate."},
@@ -332,13 +333,13 @@ constexpr FlagSpec kFlags[] = {
     {"backend-listen", kBool, "true", "backend-listen", kBuilt, kKeelson,
      "Use PostgreSQL's LISTEN/NOTIFY to learn of new writes. Set it to false behind a "
      "transaction-mode connection pooler; the server then polls every 50 ms."},
-    {"memory-limit-bytes", kUint64, "0", "memory-limit-bytes", kBuilt, kKeelson,
+    {"memory-limit-bytes", kBytes, "0", "memory-limit-bytes", kBuilt, kKeelson,
      "Memory limit in bytes for the index and the value cache. An index that exceeds it raises the "
      "NOSPACE alarm. 0 means 70% of the machine's or cgroup's memory."},
-    {"memory-start-limit-bytes", kUint64, "0", "memory-start-limit-bytes", kBuilt, kKeelson,
+    {"memory-start-limit-bytes", kBytes, "0", "memory-start-limit-bytes", kBuilt, kKeelson,
      "Refuse to start if the index needs more bytes of memory than this. 0 means 90% of the "
      "machine's or cgroup's memory, and at least --memory-limit-bytes."},
-    {"value-cache-bytes", kUint64, "0", "value-cache-bytes", kBuilt, kKeelson,
+    {"value-cache-bytes", kBytes, "0", "value-cache-bytes", kBuilt, kKeelson,
      "Keep at most this many bytes of values in memory, and read the others from disk. 0 means as "
      "many as --memory-limit-bytes has room for."},
     {"value-cache-dir", kString, "", "value-cache-dir", kBuilt, kKeelson,
@@ -363,7 +364,7 @@ constexpr FlagSpec kFlags[] = {
     {"backup-url", kString, "", "backup-url", kBuilt, kKeelson,
      "Destination of backups: a directory or s3://BUCKET/PREFIX. Set it on all members."},
     {"backup-schedule", kString, "6h", "backup-schedule", kBuilt, kKeelson,
-     "When to take full backups: an interval such as 6h, or five cron fields in UTC."},
+     "When to take full backups: an interval such as 6h or 7d, or five cron fields in UTC."},
     {"backup-archive-interval", kDuration, "5s", "backup-archive-interval", kBuilt, kKeelson,
      "Interval at which changes are archived between full backups."},
     {"backup-retention-count", kUint, "30", "backup-retention-count", kBuilt, kKeelson,
@@ -424,7 +425,7 @@ constexpr FlagSpec kFlags[] = {
      "No effect: watches are served from memory, not by polling a table of revisions."},
     {"config-file", kString, "", "", kBuilt, kOther,
      "YAML configuration file. If set, all other flags and their environment variables are "
-     "ignored."},
+     "ignored, with a warning for each."},
     {"version", kBool, "false", "", kBuilt, kOther, "Print the version and exit."},
     {"cluster-active-size", kIgnored, "", "", kWarned, kOther, kObsolete},
     {"cluster-remove-delay", kIgnored, "", "", kWarned, kOther, kObsolete},

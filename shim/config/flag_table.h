@@ -16,6 +16,13 @@ enum class FlagType {
   kInt64,
   kUint64,
   kDuration,
+  // Whole numbers of a unit. They may also be given as a size or a duration, which is converted.
+  kBytes,
+  kSignedBytes,
+  kMebibytes,
+  kMilliseconds,
+  kSeconds,
+  kYears,    // of 365 days
   kUrls,     // comma-separated, unique; "" keeps the default
   kOrigins,  // the same with "*" allowed (cors)
   kList,     // comma-separated; a list in YAML

@@ -1,6 +1,7 @@
 // Precedence: a file alone if one is named; else flags, then ETCD_* variables, then defaults.
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "api/base/etcd_version.h"
 #include "api/base/status.h"
@@ -9,8 +10,10 @@
 #include "shim/config/kine.h"
 #include "shim/config/mask.h"
 #include "shim/config/removed_flags.h"
+#include "shim/config/spelling.h"
 #include "shim/config/text.h"
 #include "shim/config/validate.h"
+#include "shim/config/warnings.h"
 #include "shim/config/yaml_file.h"
 
 namespace keelson::config {
@@ -30,6 +33,20 @@ const std::string* find_variable(const Sources& sources, std::string_view name) 
     if (key == name) return &value;
   }
   return nullptr;
+}
+
+Note unrecognized_variable(const std::string& key, const std::string& value) {
+  constexpr char kMessage[] = "unrecognized environment variable";
+  // Most are unrelated, such as those that Kubernetes sets for a Service named etcd.
+  const FlagSpec* similar = similar_flag(key.substr(std::string_view("ETCD_").size()));
+  if (similar == nullptr || similar->name.starts_with("yaml:") ||
+      similar->group == FlagGroup::kKine || env_name(similar->name) == key) {
+    return {LogLevel::kWarn,
+            kMessage,
+            {{"environment-variable", key + "=" + masked_value(key, value)}}};
+  }
+  return problem(kMessage, {"environment-variable", key},
+                 "Did you mean " + env_name(similar->name) + "?");
 }
 
 // etcd takes values from the environment flag by flag in the order of their names, keeps the last
@@ -57,7 +74,7 @@ std::string read_environment(const Sources& sources, std::span<const FlagSpec> t
     used.push_back(key);
     std::string wrong = values.set(flag, *value);
     if (!wrong.empty()) {
-      error = "invalid value " + quoted(*value) + " for " + key + ": " + wrong;
+      error = masked("invalid value " + quoted(*value) + " for " + key + ": " + wrong);
     } else {
       outcome.notes.push_back(
           {LogLevel::kInfo,
@@ -79,34 +96,57 @@ std::string read_environment(const Sources& sources, std::span<const FlagSpec> t
                                {{"environment-variable", key}}});
       return "";
     }
-    if (key.starts_with("ETCD_")) {
-      outcome.notes.push_back({LogLevel::kWarn,
-                               "unrecognized environment variable",
-                               {{"environment-variable", key + "=" + masked_value(key, value)}}});
-    }
+    if (key.starts_with("ETCD_")) outcome.notes.push_back(unrecognized_variable(key, value));
   }
   return error;
 }
 
-// Keeps what the flags said about the file and nothing else.
+// Names each flag and variable that the file overrides, but not its value, which may be secret.
+void note_ignored(const Sources& sources, const Values& arguments, Outcome& outcome) {
+  const Values& used = outcome.config.values;
+  for (const FlagSpec& spec : flag_table()) {
+    if (spec.name == "version" || spec.name.starts_with("yaml:")) continue;
+    const auto note = [&](std::string_view kind, std::string name, const std::string& value) {
+      Values wanted;
+      const bool same = wanted.set(find_flag(spec.name), value).empty() &&
+                        wanted.text(spec.name) == used.text(spec.name);
+      if (spec.name == "config-file" && value == arguments.text(spec.name)) return;
+      outcome.notes.push_back(
+          problem(std::string(kind == "flag" ? "flag" : "environment variable") +
+                      " is ignored because a configuration file is used",
+                  {kind, std::move(name)},
+                  same ? "Remove it. The server uses the same value anyway."
+                  : spec.yaml.empty()
+                      ? "Remove it, or do without --config-file: the file has no key for it."
+                      : "Remove it, and set " + std::string(spec.yaml) + " in the file."));
+      outcome.notes.back().may_be_intended = same;
+    };
+    if (arguments.is_set(spec.name))
+      note("flag", "--" + std::string(spec.name), arguments.text(spec.name));
+    if (spec.name == "config-file" && arguments.text(spec.name).empty()) continue;
+    const std::string etcd_name = spec.group == FlagGroup::kKine ? "" : env_name(spec.name);
+    for (const std::string& key : {etcd_name, kine_env_name(spec)}) {
+      const std::string* value = key.empty() ? nullptr : find_variable(sources, key);
+      if (value != nullptr && !value->empty()) note("environment-variable", key, *value);
+    }
+  }
+}
+
+// Replaces the values of the command line with those of the file.
 std::string read_config_file(const Sources& sources, const std::string& path,
                              std::span<const FlagSpec> table, Outcome& outcome) {
-  outcome.config.values = Values();
+  const Values arguments = std::exchange(outcome.config.values, Values());
   std::string contents;
-  std::string error = sources.read_file(path, contents);
-  std::vector<std::string> unknown;
-  if (error.empty()) error = read_yaml(contents, outcome.config.values, unknown, table);
-  if (!error.empty()) return error;
+  if (std::string error = sources.read_file(path, contents); !error.empty())
+    return "cannot read the configuration file: " + error;
+  const absl::Status status = read_yaml(contents, outcome.config.values, outcome.notes, table);
+  if (!status.ok()) return masked(base::error_text(base::with_context(path, status)));
   outcome.notes.push_back(
       {LogLevel::kInfo,
        "loaded server configuration, other configuration command line flags and "
        "environment variables will be ignored if provided",
        {{"path", path}}});
-  for (std::string& key : unknown) {
-    outcome.notes.push_back({LogLevel::kWarn,
-                             "unknown key in the configuration file is ignored",
-                             {{"key", std::move(key)}}});
-  }
+  note_ignored(sources, arguments, outcome);
   return "";
 }
 
@@ -147,11 +187,19 @@ void note_special_flags(Outcome& outcome) {
   }
 }
 
-std::string describe_positional(const std::string& argument) {
-  if (argument != "grpc-proxy" && argument != "gateway")
-    return quoted(argument) + " is not a valid flag";
-  return "Keelson has no " + argument + " command; run 'etcd " + argument +
-         " start' with Keelson's client URLs as --endpoints";
+// `previous` is the argument before it, or "".
+std::string describe_positional(const std::string& argument, const std::string& previous) {
+  if (argument == "grpc-proxy" || argument == "gateway") {
+    return "Keelson has no " + argument + " command; run 'etcd " + argument +
+           " start' with Keelson's client URLs as --endpoints";
+  }
+  const std::string error = quoted(argument) + " is not a valid flag";
+  if (previous.empty()) return error + " or command; 'keelson --help' lists them";
+  bool value = false;
+  if (parse_bool(argument, value) && previous.starts_with('-') &&
+      previous.find('=') == std::string::npos)
+    return error + "; write " + previous + "=" + argument;
+  return error + "; expected --name=value, with quotes around a value that contains spaces";
 }
 
 // True when there is nothing more to do: help, version or a bad command line.
@@ -166,7 +214,8 @@ bool read_arguments(const Sources& sources, Outcome& outcome) {
     outcome.exit_code = 2;
   } else if (!parsed.positional.empty()) {
     const size_t first = sources.arguments.size() - parsed.positional.size();
-    fail(outcome, describe_positional(masked(sources.arguments)[first]));
+    const std::vector<std::string> shown = masked(sources.arguments);
+    fail(outcome, describe_positional(shown[first], first == 0 ? "" : shown[first - 1]));
   } else if (outcome.config.values.boolean("version")) {
     outcome.out =
         "Keelson Version: " KEELSON_VERSION "\netcd Version: " + std::string(base::kEtcdVersion) +
@@ -202,7 +251,8 @@ Outcome load_flags(const Sources& sources, std::span<const FlagSpec> table) {
   base::LogLevel level;
   const std::string& level_text = outcome.config.values.text("log-level");
   if (!parse_log_level(level_text, level)) {
-    outcome.err = "panic: unrecognized level: " + quoted(level_text) + "\n";
+    outcome.err = "invalid value " + quoted(level_text) +
+                  " for --log-level: expected debug, info, warn, error, panic or fatal\n";
     outcome.exit_code = 2;
     return outcome;
   }
@@ -211,6 +261,7 @@ Outcome load_flags(const Sources& sources, std::span<const FlagSpec> table) {
     fail(outcome, error);
   } else {
     note_special_flags(outcome);
+    warn_about_settings(outcome.config, outcome.notes);
   }
   return outcome;
 }
@@ -235,7 +286,7 @@ Outcome load(const Sources& sources) {
   lenient.notes.push_back({LogLevel::kWarn,
                            "ignoring all variables and keys of flags that etcd 3.7 removed, "
                            "because one is invalid or conflicts with another setting",
-                           outcome.notes.back().fields});
+                           outcome.notes.back().fields, "Replace or remove the old settings."});
   return lenient;
 }
 

@@ -34,7 +34,7 @@ constexpr FlagSpec v2_flag(std::string_view name, FlagType type) {
 }
 
 constexpr FlagSpec kRemovedFlags[] = {
-    renamed_flag("experimental-bootstrap-defrag-threshold-megabytes", FlagType::kUint),
+    renamed_flag("experimental-bootstrap-defrag-threshold-megabytes", FlagType::kMebibytes),
     renamed_flag("experimental-compact-hash-check-time", FlagType::kDuration),
     renamed_flag("experimental-compaction-batch-limit", FlagType::kInt),
     renamed_flag("experimental-compaction-sleep-interval", FlagType::kDuration),
@@ -66,11 +66,11 @@ constexpr FlagSpec kRemovedFlags[] = {
     v2_flag("enable-v2", FlagType::kBool),
     v2_flag("experimental-enable-v2v3", FlagType::kString),
     v2_flag("discovery-proxy", FlagType::kString),
-    v2_flag("proxy-dial-timeout", FlagType::kUint),
-    v2_flag("proxy-failure-wait", FlagType::kUint),
-    v2_flag("proxy-read-timeout", FlagType::kUint),
-    v2_flag("proxy-refresh-interval", FlagType::kUint),
-    v2_flag("proxy-write-timeout", FlagType::kUint),
+    v2_flag("proxy-dial-timeout", FlagType::kMilliseconds),
+    v2_flag("proxy-failure-wait", FlagType::kMilliseconds),
+    v2_flag("proxy-read-timeout", FlagType::kMilliseconds),
+    v2_flag("proxy-refresh-interval", FlagType::kMilliseconds),
+    v2_flag("proxy-write-timeout", FlagType::kMilliseconds),
     // Ignoring these would bootstrap a separate cluster.
     {"discovery", FlagType::kString, "", "discovery", Handling::kRefused, FlagGroup::kRemoved,
      "etcd has removed v2 discovery; drop the flag if the member has data, or else use "

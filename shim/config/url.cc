@@ -12,7 +12,7 @@ namespace keelson::config {
 namespace {
 
 std::string parse_error(std::string_view text, std::string_view why) {
-  return "parse " + quoted(text) + ": " + std::string(why);
+  return "invalid URL " + quoted(text) + ": " + std::string(why);
 }
 
 // Cuts the scheme off. False with `why` set when what stands there can be none.
@@ -83,19 +83,13 @@ std::string parse_url(std::string_view input, Url& out) {
   out.text = text;
   for (unsigned char c : text) {
     if (c < 0x20 || c == 0x7f) {
-      return parse_error(text, "net/url: invalid control character in URL");
+      return parse_error(text, "it contains a control character");
     }
   }
   std::string_view rest = text;
   std::string why;
   if (!take_scheme(rest, out.scheme, why)) return parse_error(text, why);
   bool has_authority = rest.starts_with("//");
-  if (out.scheme.empty() && !has_authority) {
-    size_t colon = rest.find(':');
-    if (colon != std::string_view::npos && rest.find('/') > colon) {
-      return parse_error(text, "first path segment in URL cannot contain colon");
-    }
-  }
   std::string_view authority, path;
   if (has_authority) {
     rest.remove_prefix(2);

@@ -21,7 +21,9 @@ using std::chrono::milliseconds;
 std::string check_bind(const std::vector<Url>& urls) {
   for (const Url& url : urls) {
     if (url.socket_file() || url.host == "localhost") continue;
-    if (!is_ip(url.host)) return "expected IP in URL for binding (" + url.text + ")";
+    if (!is_ip(url.host))
+      return "expected IP in URL for binding (" + url.text +
+             "); a listen URL takes an IP address, localhost, or 0.0.0.0 for all addresses";
   }
   return "";
 }
@@ -105,7 +107,9 @@ std::string check_tls(const Values& values) {
 // The members of a flat JSON object of numbers and booleans, as --log-rotation-config-json is.
 std::string read_rotation(std::string text, LogConfig& log) {
   std::erase_if(text, [](unsigned char c) { return std::isspace(c) != 0; });
-  std::string wrong = "invalid log rotation config: " + quoted(text);
+  std::string wrong = "invalid --log-rotation-config-json " + quoted(text) +
+                      "; expected a JSON object with the numbers maxsize (MiB), maxage (days) and "
+                      "maxbackups, and the booleans localtime and compress";
   if (text.size() < 2 || text.front() != '{' || text.back() != '}') return wrong;
   std::string_view body = std::string_view(text).substr(1, text.size() - 2);
   if (body.empty()) return "";
@@ -137,7 +141,7 @@ std::string read_rotation(std::string text, LogConfig& log) {
 
 std::string read_log(const Values& values, LogConfig& log) {
   if (values.text("logger") != "zap")
-    return "unknown logger option " + quoted(values.text("logger"));
+    return "unknown logger option " + quoted(values.text("logger")) + "; expected zap";
   const std::string& format = values.text("log-format");
   if (format != "json" && format != "console") {
     return "unknown log format: " + format + ", supported values json, console";
@@ -151,13 +155,13 @@ std::string read_log(const Values& values, LogConfig& log) {
     return std::find(log.outputs.begin(), log.outputs.end(), name) != log.outputs.end();
   };
   if (log.outputs.size() > 1 && has("default")) {
-    return "multi logoutput for \"default\" is not supported yet";
+    return "--log-outputs cannot combine \"default\" with other outputs; use stderr instead";
   }
   log.rotate = values.boolean("enable-log-rotation");
   if (!log.rotate) return "";
   if (log.outputs.size() > 1 || has("default") || has("stderr") || has("stdout") ||
       has("systemd/journal")) {
-    return "--log-outputs requires a single file path when --log-rotate-config-json is defined";
+    return "--log-outputs requires a single file path when --enable-log-rotation is set";
   }
   return read_rotation(values.text("log-rotation-config-json"), log);
 }

@@ -17,8 +17,8 @@ class Values {
  public:
   Values();
 
-  // Checks `text` by the flag's type and keeps it. Returns "" or Go's words for what is wrong
-  // ("parse error", "value out of range", ...); then nothing changes. Feature gates accumulate.
+  // Checks `text` by the flag's type and keeps it. Returns "", or an error that lists the valid
+  // forms; then nothing changes. Feature gates accumulate.
   std::string set(int flag, std::string_view text);
   void clear(std::string_view name);  // to the default, as if never set
   bool is_set(std::string_view name) const { return set_[at(name)]; }
@@ -41,6 +41,9 @@ class Values {
   std::vector<std::string> text_;
   std::vector<bool> set_;
 };
+
+// What the flag takes, to follow "expected " in a message.
+std::string valid_forms(const FlagSpec& spec);
 
 // Go's strconv.ParseBool and the integers of its flag package (base prefixes, underscores).
 bool parse_bool(std::string_view text, bool& out);

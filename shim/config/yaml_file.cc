@@ -3,12 +3,21 @@
 #include <yaml-cpp/yaml.h>
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <cmath>
 #include <cstdlib>
+#include <set>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "api/base/duration_text.h"
+#include "api/base/status.h"
+#include "shim/config/bare_numbers.h"
+#include "shim/config/mask.h"
+#include "shim/config/spelling.h"
 #include "shim/config/text.h"
+#include "shim/config/yaml_text.h"
 
 namespace keelson::config {
 
@@ -50,43 +59,15 @@ Kind kind_of(const YAML::Node& node) {
   return is_number(text) ? Kind::kNumber : Kind::kString;
 }
 
-std::string_view kind_name(Kind kind) {
-  constexpr std::string_view kNames[] = {"null", "bool", "number", "string", "array", "object"};
-  return kNames[static_cast<int>(kind)];
+absl::Status error_at(const YAML::Mark& mark, const std::string& message) {
+  return absl::InvalidArgumentError(absl::StrCat("line ", mark.line + 1, ": ", message));
 }
 
-std::string_view go_type(FlagType type) {
-  switch (type) {
-    case FlagType::kBool:
-      return "bool";
-    case FlagType::kInt:
-      return "int";
-    case FlagType::kUint:
-      return "uint";
-    case FlagType::kUint32:
-      return "uint32";
-    case FlagType::kInt64:
-      return "int64";
-    case FlagType::kUint64:
-      return "uint64";
-    case FlagType::kDuration:
-      return "time.Duration";
-    case FlagType::kList:
-      return "[]string";
-    default:
-      return "string";
-  }
-}
-
-std::string mismatch(std::string_view what, const FlagSpec& spec) {
-  return "error unmarshaling JSON: while decoding JSON: json: cannot unmarshal " +
-         std::string(what) + " into Go struct field configYAML.Config." + std::string(spec.yaml) +
-         " of type " + std::string(go_type(spec.type));
-}
-
-bool is_integer(FlagType type) {
-  return type == FlagType::kInt || type == FlagType::kUint || type == FlagType::kUint32 ||
-         type == FlagType::kInt64 || type == FlagType::kUint64 || type == FlagType::kDuration;
+bool is_numeric(FlagType type) {
+  using enum FlagType;
+  return std::ranges::count(std::array{kInt, kUint, kUint32, kInt64, kUint64, kDuration, kBytes,
+                                       kSignedBytes, kMebibytes, kMilliseconds, kSeconds, kYears},
+                            type) != 0;
 }
 
 // A whole number as digits: JSON has one kind of number, so 1e2 is 100. False when it is none.
@@ -107,57 +88,51 @@ bool whole_number(const std::string& text, std::string& out) {
   return true;
 }
 
-std::string set_integer(const FlagSpec& spec, int flag, const std::string& text, Values& values) {
-  std::string digits;
-  if (!whole_number(text, digits)) return mismatch("number " + text, spec);
-  if (spec.type == FlagType::kDuration) {
-    int64_t nanoseconds = 0;
-    if (parse_signed(digits, nanoseconds) != ParseStatus::kOk)
-      return mismatch("number " + text, spec);
-    return values.set(flag, base::duration_text(base::Duration(nanoseconds)));
-  }
-  return values.set(flag, digits).empty() ? "" : mismatch("number " + text, spec);
-}
-
-std::string set_list(const FlagSpec& spec, int flag, const YAML::Node& node, Values& values) {
+absl::StatusOr<std::string> list_text(const FlagSpec& spec, const YAML::Node& node) {
+  using enum FlagType;
+  if (std::ranges::count(std::array{kList, kNames, kUrls, kOrigins, kGates}, spec.type) == 0)
+    return absl::InvalidArgumentError("expected " + valid_forms(spec) + ", not a list");
   std::string joined;
   for (const YAML::Node& item : node) {
-    Kind kind = kind_of(item);
-    if (kind != Kind::kString && kind != Kind::kNull) return mismatch(kind_name(kind), spec);
+    if (item.IsSequence() || item.IsMap())
+      return absl::InvalidArgumentError("expected a list of strings");
     if (!joined.empty()) joined.push_back(',');
-    if (kind == Kind::kString) joined.append(item.Scalar());
+    if (kind_of(item) != Kind::kNull) joined.append(item.Scalar());
   }
-  return values.set(flag, joined);
+  return joined;
 }
 
-std::string set_string(const FlagSpec& spec, int flag, const std::string& text, Values& values) {
-  std::string error = values.set(flag, text);
-  if (error.empty() || spec.type == FlagType::kGates) return error;
-  if (spec.type == FlagType::kChoice) {
-    return "invalid value " + quoted(text) + " for " + std::string(spec.yaml);
+// The value as its flag would be given.
+absl::StatusOr<std::string> flag_text(const FlagSpec& spec, const YAML::Node& node) {
+  const Kind kind = kind_of(node);
+  if (kind == Kind::kArray) return list_text(spec, node);
+  if (kind == Kind::kObject)
+    return absl::InvalidArgumentError("expected " + valid_forms(spec) + ", not a mapping");
+  const std::string& text = node.Scalar();
+  if (kind == Kind::kBool) {
+    if (spec.type == FlagType::kBool) return one_of(text, {"true", "yes", "on"}) ? "true" : "false";
+    // "backup-url: off" does not name a directory.
+    return absl::InvalidArgumentError("expected " + valid_forms(spec) +
+                                      ", but YAML reads this word as a boolean");
   }
-  return "unexpected error setting up " + std::string(spec.yaml) + ": " + error;
+  std::string digits;
+  if (!is_numeric(spec.type) || !is_number(text) || !whole_number(text, digits)) return text;
+  int64_t number = 0;
+  if (parse_signed(digits, number) != ParseStatus::kOk) return digits;
+  KEELSON_RETURN_IF_ERROR(check_bare_number(spec, number));
+  return spec.type == FlagType::kDuration ? base::duration_text(base::Duration(number)) : digits;
 }
 
-std::string set_one(int flag, const YAML::Node& node, Values& values) {
+absl::Status set_one(int flag, const YAML::Node& node, Values& values) {
+  if (kind_of(node) == Kind::kNull) return absl::OkStatus();
   const FlagSpec& spec = flag_table()[static_cast<size_t>(flag)];
-  Kind kind = kind_of(node);
-  if (kind == Kind::kNull) return "";
-  Kind wanted = spec.type == FlagType::kBool   ? Kind::kBool
-                : spec.type == FlagType::kList ? Kind::kArray
-                : is_integer(spec.type)        ? Kind::kNumber
-                                               : Kind::kString;
-  if (kind != wanted) return mismatch(kind_name(kind), spec);
-  switch (kind) {
-    case Kind::kBool:
-      return values.set(flag, one_of(node.Scalar(), {"true", "yes", "on"}) ? "true" : "false");
-    case Kind::kNumber:
-      return set_integer(spec, flag, node.Scalar(), values);
-    case Kind::kArray:
-      return set_list(spec, flag, node, values);
-    default:
-      return set_string(spec, flag, node.Scalar(), values);
-  }
+  const absl::StatusOr<std::string> text = flag_text(spec, node);
+  const std::string error = text.ok() ? values.set(flag, *text) : base::error_text(text.status());
+  if (error.empty()) return absl::OkStatus();
+  const std::string shown =
+      node.IsScalar() ? quoted(masked_value(spec.name, node.Scalar())) + " " : "";
+  return error_at(node.Mark(),
+                  "invalid value " + shown + "for " + std::string(spec.yaml) + ": " + error);
 }
 
 // The last value of `key` in the map, whatever its case; an undefined node without one.
@@ -182,57 +157,96 @@ KeyKind kind_of_key(std::string_view path) {
   return KeyKind::kUnknown;
 }
 
+std::string unknown_key_advice(const std::string& path, const std::string& key) {
+  if (key == "<<") return "Merge keys are not supported. Write the settings out.";
+  if (key.find_first_of(":=") != std::string::npos)
+    return "Write a colon and a space after the key.";
+  const FlagSpec* similar = similar_flag(path);
+  if (similar == nullptr)
+    similar = similar_flag(
+        std::string_view(key).substr(std::min(key.find_first_not_of('-'), key.size())));
+  if (similar == nullptr) return "Remove it, or look up the key in the flag reference.";
+  if (similar->yaml.empty())
+    return "The file has no key for --" + std::string(similar->name) + "; it only works as a flag.";
+  const size_t dot = similar->yaml.rfind('.');
+  if (dot == std::string_view::npos)
+    return "Did you mean " + std::string(similar->yaml) + ", at the top level?";
+  return "Did you mean " + std::string(similar->yaml.substr(dot + 1)) + ", indented under " +
+         std::string(similar->yaml.substr(0, dot)) + "?";
+}
+
 // Follows sections of the table only, so what an alias repeats is not walked again and again.
-void find_unknown(const YAML::Node& map, const std::string& prefix,
-                  std::vector<std::string>& unknown) {
+void note_ignored_keys(const YAML::Node& map, const std::string& prefix, std::vector<Note>& notes) {
+  std::set<std::string> seen;
   for (const auto& pair : map) {
     if (!pair.first.IsScalar()) continue;
-    const std::string path = prefix + pair.first.Scalar();
-    const KeyKind kind = kind_of_key(path);
-    if (kind == KeyKind::kUnknown) unknown.push_back(path);
-    if (kind == KeyKind::kSection && pair.second.IsMap()) {
-      find_unknown(pair.second, path + ".", unknown);
+    const std::string& key = pair.first.Scalar();
+    const std::string path = prefix + key;
+    const KeyKind kind = key.find('.') == std::string::npos ? kind_of_key(path) : KeyKind::kUnknown;
+    if (kind == KeyKind::kUnknown) {
+      // Without a space after its colon, a key includes the value, which may be secret.
+      const std::string shown = path.substr(0, path.find_first_of(":="));
+      notes.push_back(problem("unknown key in the configuration file is ignored", {"key", shown},
+                              unknown_key_advice(path, key)));
+    } else if (!seen.insert(absl::AsciiStrToLower(key)).second) {
+      notes.push_back(problem("key is repeated in the configuration file", {"key", path},
+                              "Only the last one counts. Merge them."));
+    } else if (kind == KeyKind::kSection && member(map, key).IsMap()) {
+      note_ignored_keys(member(map, key), path + ".", notes);
     }
   }
 }
 
-std::string read_document(const YAML::Node& root, Values& values, std::vector<std::string>& unknown,
-                          std::span<const FlagSpec> table) {
-  Kind kind = kind_of(root);
-  if (kind == Kind::kNull) return "";
-  if (kind != Kind::kObject) {
-    return "error unmarshaling JSON: while decoding JSON: json: cannot unmarshal " +
-           std::string(kind_name(kind)) + " into Go value of type embed.configYAML";
+absl::Status read_document(const YAML::Node& root, Values& values, std::vector<Note>& notes,
+                           std::span<const FlagSpec> table) {
+  if (kind_of(root) == Kind::kNull) {
+    notes.push_back(problem("the configuration file has no settings", {"flag", "--config-file"},
+                            "The server uses the defaults. Check that this is the right file."));
+    return absl::OkStatus();
   }
+  if (!root.IsMap())
+    return error_at(root.Mark(), "expected lines of the form \"key: value\", such as \"name: m1\"");
   for (size_t i = 0; i < table.size(); ++i) {
     if (table[i].yaml.empty()) continue;
     YAML::Node node;
     node.reset(root);
+    std::string section;
     for (std::string_view part : split(table[i].yaml, '.')) {
-      Kind outer = kind_of(node);
-      if (outer == Kind::kNull) break;
-      if (outer != Kind::kObject) return mismatch(kind_name(outer), table[i]);
+      if (kind_of(node) == Kind::kNull) break;
+      if (!node.IsMap()) {
+        return error_at(node.Mark(),
+                        "expected indented lines of the form \"key: value\" under " + section);
+      }
+      section = part;
       node.reset(member(node, part));
       if (!node.IsDefined()) break;
     }
-    if (!node.IsDefined()) continue;
-    std::string error = set_one(static_cast<int>(i), node, values);
-    if (!error.empty()) return error;
+    if (node.IsDefined()) KEELSON_RETURN_IF_ERROR(set_one(static_cast<int>(i), node, values));
   }
-  find_unknown(root, "", unknown);
-  return "";
+  note_ignored_keys(root, "", notes);
+  return absl::OkStatus();
 }
 
 }  // namespace
 
-std::string read_yaml(const std::string& text, Values& values, std::vector<std::string>& unknown,
-                      std::span<const FlagSpec> table) {
+absl::Status read_yaml(const std::string& text, Values& values, std::vector<Note>& notes,
+                       std::span<const FlagSpec> table) {
+  KEELSON_ASSIGN_OR_RETURN(const std::string yaml, normalize_yaml(text));
   // The library reports by exceptions; they end here.
   try {
-    return read_document(YAML::Load(text), values, unknown, table);
+    KEELSON_RETURN_IF_ERROR(read_document(YAML::Load(yaml), values, notes, table));
   } catch (const YAML::Exception& error) {
-    return "error converting YAML to JSON: yaml: " + std::string(error.what());
+    return error_at(error.mark, "invalid YAML (" + error.msg +
+                                    "); expected \"key: value\" lines that are indented with "
+                                    "spaces, with quotes around values that contain special "
+                                    "characters");
   }
+  if (has_more_documents(yaml)) {
+    notes.push_back(problem("only the first YAML document of the configuration file is read",
+                            {"flag", "--config-file"},
+                            "Remove the --- between them, and indent all top-level keys alike."));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::config

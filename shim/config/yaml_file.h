@@ -1,18 +1,21 @@
 // The configuration file (--config-file): YAML, of which JSON is a part.
 #pragma once
 
+#include <span>
 #include <string>
 #include <vector>
 
-#include "shim/config/values.h"
+#include "absl/status/status.h"
+#include "shim/config/config.h"
 
 namespace keelson::config {
 
-// Sets every value that the text names. Keys match without regard to case and unknown ones are
-// ignored, as etcd does, and given back as dotted paths; durations are integers of nanoseconds,
-// address lists are strings with commas. Returns "" or an error in etcd's words. Any bytes are
-// safe. Pure. Only the keys of `table`, a prefix of flag_table(), are read.
-std::string read_yaml(const std::string& text, Values& values, std::vector<std::string>& unknown,
-                      std::span<const FlagSpec> table = flag_table());
+// Sets every value that the text names. A value may have the form that etcd's file requires, in
+// which a duration is a number of nanoseconds, or any form that its flag takes. As in etcd, keys
+// match without regard to case, and unknown keys, repeated keys and further documents are ignored;
+// `notes` gets a warning for each. Only the keys of `table`, a prefix of flag_table(), are read.
+// Errors are InvalidArgument and name the line. Any bytes are safe. Pure.
+absl::Status read_yaml(const std::string& text, Values& values, std::vector<Note>& notes,
+                       std::span<const FlagSpec> table = flag_table());
 
 }  // namespace keelson::config

@@ -37,7 +37,7 @@ std::string add_listeners(const std::vector<config::Url>& urls, bool grpc, bool 
       uint64_t port = 0;
       for (char c : url.port)
         port = port > 65535 ? port : port * 10 + static_cast<uint64_t>(c - '0');
-      if (port > 65535) return "listen tcp: address " + url.port + ": invalid port";
+      if (port > 65535) return "invalid port in " + url.text + "; expected 0 to 65535";
       listen.port = static_cast<uint16_t>(port);
     }
     out.push_back(std::move(listen));

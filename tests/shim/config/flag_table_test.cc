@@ -45,6 +45,9 @@ std::string other_value(const FlagSpec& spec) {
     case FlagType::kUint32:
     case FlagType::kInt64:
     case FlagType::kUint64:
+    case FlagType::kSignedBytes:
+    case FlagType::kMebibytes:
+    case FlagType::kMilliseconds:
       return "7";
     case FlagType::kDuration:
       return "7s";

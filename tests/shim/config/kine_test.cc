@@ -177,7 +177,7 @@ TEST(Kine, Variables) {
   EXPECT_EQ(outcome.config.tls.cert_file, "");
   EXPECT_TRUE(has_note(outcome, "unrecognized environment variable", "ETCD_DEBUG=true"));
   EXPECT_EQ(error_of(run({{}, {{"KINE_ENDPOINT", "sqlite"}, {"KINE_DEBUG", "x"}}, ""})),
-            "invalid value for KINE_DEBUG: parse error");
+            "invalid value for KINE_DEBUG: expected true or false");
 }
 
 }  // namespace

@@ -24,8 +24,8 @@ TEST(RemovedFlags, EverySourceSetsTheSuccessor) {
     const bool gate = gates.contains(suffix);
     std::string value = spec.type == FlagType::kString ? "x" : "7";
     if (spec.type == FlagType::kBool) value = gate ? "false" : "true";
+    if (spec.type == FlagType::kDuration) value += "s";
     const std::string yaml = std::string(spec.yaml) + ": " + value;
-    if (spec.type == FlagType::kDuration) value += "ns";
     for (const Outcome& outcome : {run({{"--" + name + "=" + value}, {}, ""}),
                                    run({{}, {{env_name(name), value}}, ""}), from_file(yaml)}) {
       ASSERT_EQ(outcome.exit_code, -1) << name;

@@ -1,0 +1,132 @@
+// Settings that are ignored or that make clients fail are named at startup.
+#include <gmock/gmock.h>
+
+#include "tests/shim/config/run.h"
+
+namespace keelson::config {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+using testing::UnorderedElementsAre;
+
+// Each note with advice, as "SUBJECT: MESSAGE. ADVICE", after "info " if it may be intended.
+std::vector<std::string> problems(const Outcome& outcome) {
+  EXPECT_EQ(outcome.exit_code, -1) << outcome.err;
+  std::vector<std::string> out;
+  for (const Note& note : outcome.notes) {
+    if (note.advice.empty()) continue;
+    EXPECT_EQ(note.level, base::LogLevel::kWarn);
+    out.push_back((note.may_be_intended ? "info " : "") + note.fields.at(0).second + ": " +
+                  note.message + ". " + note.advice);
+  }
+  return out;
+}
+
+// --encryption-config and --backup-url were ignored without a word.
+TEST(Warnings, NameEachFlagAndVariableBesideTheFile) {
+  const Outcome outcome = run({{"--encryption-config=/e", "--config-file=/config.yaml", "--name=a",
+                                "--discovery-password=hunter2", "--client-crl-file=/crl"},
+                               {{"ETCD_BACKUP_URL", "/hunter2"},
+                                {"ETCD_CONFIG_FILE", "/other"},
+                                {"ETCD_DATA_DIR", ""},
+                                {"ETCD_SERVICE_HOST", "x"},
+                                {"KINE_ENDPOINT", "postgres://u:hunter2@h/d"}},
+                               "name: a"});
+  EXPECT_EQ(outcome.config.encryption_file, "");
+  using testing::StartsWith;
+  EXPECT_THAT(problems(outcome),
+              UnorderedElementsAre(
+                  "--encryption-config: flag is ignored because a configuration file is used. "
+                  "Remove it, and set encryption-config in the file.",
+                  StartsWith("info --name: "), StartsWith("--discovery-password: "),
+                  testing::AllOf(StartsWith("--client-crl-file: "), HasSubstr("no key for it")),
+                  StartsWith("ETCD_BACKUP_URL: environment variable is ignored"),
+                  StartsWith("ETCD_CONFIG_FILE: "), StartsWith("KINE_ENDPOINT: ")));
+  EXPECT_THAT(problems(outcome), testing::Each(testing::Not(HasSubstr("hunter2"))));
+  EXPECT_THAT(problems(run({{}, {{"ETCD_CONFIG_FILE", "/config.yaml"}}, "name: a"})), IsEmpty());
+}
+
+TEST(Warnings, NameWhatTheFileSaysInVain) {
+  const std::string cases[][2] = {
+      {"backup_url: /b", "Did you mean backup-url, at the top level?"},
+      {"--data-dir: /d", "Did you mean data-dir,"},
+      {"encrytion-config: /e", "Did you mean encryption-config,"},
+      {"cert-file: c", "cert-file, indented under client-transport-security?"},
+      {"client-transport-security.cert-file: c", "indented under client-transport-security?"},
+      {"peer-transport-security: {certfile: c}", "indented under peer-transport-security?"},
+      {"client-transport-security: {backup-url: /b}", "backup-url, at the top level?"},
+      {"client-crl-file: c", "only works as a flag"},
+      {"name: a\npassword:hunter2\n", "password: unknown key"},
+      {"colour: red", "colour: unknown key"},
+      {"socket-options: {reuse-port: true}\nSocket-Options: {}", "key is repeated"},
+      {"name: a\n---\nbackup-url: /b", "only the first YAML document"},
+      {"  name: a\nbackup-url: /b", "only the first YAML document"},
+      {"# name: a", "has no settings"}};
+  for (const auto& [text, warning] : cases) {
+    EXPECT_THAT(problems(from_file(text)), ElementsAre(HasSubstr(warning))) << text;
+  }
+  for (const char* text : {"---\nname: a\n...\n", "name: a\n---\n", "name: a\n---\n# end\n"}) {
+    EXPECT_THAT(problems(from_file(text)), IsEmpty()) << text;
+  }
+}
+
+TEST(Warnings, SuggestTheSpellingOfFlagsAndVariables) {
+  EXPECT_THAT(run({{"--bakup-url=/b"}, {}, ""}).err, HasSubstr("\nDid you mean --backup-url?\n"));
+  EXPECT_THAT(problems(run({{}, {{"ETCD_BACKUPURL", "/b"}, {"ETCD_PORT", "1"}}, ""})),
+              ElementsAre(HasSubstr("Did you mean ETCD_BACKUP_URL?")));
+}
+
+TEST(Warnings, CompareAdvertisedUrlsWithListeners) {
+  const std::string cases[][3] = {
+      {"http://127.0.0.1:1", "http://localhost:1", ""},
+      {"http://0.0.0.0:1", "http://10.0.0.1:1", ""},
+      {"http://10.0.0.1:1", "http://m1.example:1", ""},
+      {"http://127.0.0.1:1,https://10.0.0.1:1", "https://m1.example:1", ""},
+      {"unix:///s", "unix:///s", ""},
+      {"unix:///s", "unix:///t", "^unix:///t: the server does not listen"},
+      {"https://0.0.0.0:1", "http://10.0.0.1:1", "^http://10.0.0.1:1: .* another scheme"},
+      {"http://127.0.0.1:1", "http://127.0.0.1:2", "^http://127.0.0.1:2: .* does not listen"},
+      {"http://127.0.0.1:1", "http://10.0.0.1:1", "^http://10.0.0.1:1: .* does not listen"},
+      {"http://10.0.0.1:1", "http://localhost:1", "^http://localhost:1: .* does not listen"},
+      {"http://0.0.0.0:1", "http://proxy.example:2", "^info .* does not listen"},
+      {"http://0.0.0.0:1", "http://0.0.0.0:1", "^info .* other machines cannot use"}};
+  for (const auto& [listen, advertise, warning] : cases) {
+    const auto found = problems(
+        run({{"--listen-client-urls=" + listen, "--advertise-client-urls=" + advertise}, {}, ""}));
+    ASSERT_EQ(found.size(), warning.empty() ? 0u : 1u) << listen << " " << advertise;
+    EXPECT_THAT(found, testing::Each(testing::ContainsRegex(warning)));
+  }
+  // The file, unlike the command line, may leave the advertised URL at its default.
+  EXPECT_THAT(
+      problems(from_file("listen-client-urls: http://10.0.0.1:2379")),
+      ElementsAre(testing::StartsWith("http://localhost:2379: the server does not listen")));
+}
+
+TEST(Warnings, NameSettingsThatMakeClientsFail) {
+  const std::pair<std::vector<std::string>, const char*> cases[] = {
+      {{"--listen-client-urls=https://127.0.0.1:1", "--advertise-client-urls=https://127.0.0.1:1",
+        "--client-cert-auth"},
+       "Set --trusted-ca-file"},
+      {{"--listen-peer-urls=https://127.0.0.1:1", "--peer-client-cert-auth"},
+       "Set --peer-trusted-ca-file"},
+      {{"--initial-advertise-peer-urls=https://127.0.0.1:2380"}, "peer URL has another scheme"},
+      {{"--max-request-bytes=10"}, "--max-request-bytes=10: a limit is so low"},
+      {{"--quota-backend-bytes=8"}, "--quota-backend-bytes=8: a limit is so low"},
+      {{"--memory-limit-bytes=512"}, "--memory-limit-bytes=512: a limit is so low"},
+      {{"--max-txn-ops=0"}, "rejects every transaction"},
+      {{"--max-concurrent-streams=1"}, "hold a stream"},
+      {{"--grpc-keepalive-min-time=1m"}, "disconnects clients"},
+      {{"--auto-compaction-mode=revision", "--auto-compaction-retention=1h"}, "disables automatic"},
+      {{"--backup-url=/b", "--backup-retention-age=6m"}, "m means minutes"},
+      {{"--metrics=all"}, "basic or extensive"}};
+  for (const auto& [flags, warning] : cases) {
+    EXPECT_THAT(problems(run({flags, {}, ""})), ElementsAre(HasSubstr(warning)));
+  }
+  EXPECT_THAT(problems(run({})), IsEmpty());
+  EXPECT_THAT(problems(run({{"--endpoint=sqlite"}, {}, ""})), IsEmpty());
+}
+
+}  // namespace
+}  // namespace keelson::config
