@@ -18,6 +18,7 @@
 #include "backends/value_store.h"
 #include "shim/cluster/options.h"
 #include "shim/config/auto_compaction.h"
+#include "shim/diagnostics/doctor_report.h"
 #include "shim/http/router.h"
 #include "shim/transport/server.h"
 
@@ -129,6 +130,7 @@ struct ServeOptions {
   bool lock_memory = false;
   bool prioritize_revokes = false;  // --feature-gates=PriorityRequest=true
   std::string status_version{base::kEtcdVersion};
+  std::vector<diagnostics::Finding> config_findings;  // for the doctor
 
   // A value that is larger than the whole cache is evicted, however small it is.
   size_t min_evicted_value_bytes() const {
