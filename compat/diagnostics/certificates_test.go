@@ -104,7 +104,7 @@ func TestCertificateExpiry(t *testing.T) {
 	}, flags...).expect("connection", "critical", "--insecure-skip-tls-verify")
 	doctor(t, endpoint(server), "--insecure-skip-tls-verify").expect("certificates", "critical", "expired 3 days ago")
 
-	install(300 * day)
+	install(300*day - time.Hour)
 	writeFile(t, bundle, newCA.cert)
 	awaitReport(t, healthy, flags...).expect("certificates", "ok", "expires in 299 days")
 }

@@ -84,10 +84,10 @@ func healthy(r doctorReport) bool {
 
 func TestDoctorOnEachBackend(t *testing.T) {
 	checks := map[harness.Kind]string{
-		harness.Native:   "availability quorum alarms fsync memory quota disk certificates backups encryption",
-		harness.SQLite:   "availability alarms fsync memory quota disk certificates backups encryption",
-		harness.Postgres: "availability instances alarms fsync memory quota postgres certificates backups encryption",
-		harness.Memory:   "availability alarms fsync memory quota certificates backups",
+		harness.Native:   "availability quorum alarms fsync memory quota compaction disk certificates backups encryption configuration",
+		harness.SQLite:   "availability alarms fsync memory quota compaction disk certificates backups encryption configuration",
+		harness.Postgres: "availability instances alarms fsync memory quota compaction postgres certificates backups encryption configuration",
+		harness.Memory:   "availability alarms fsync memory quota compaction certificates backups configuration",
 	}
 	forEachBackend(t, func(t *testing.T, server *harness.Server) {
 		writeKnownData(connect(t, server))

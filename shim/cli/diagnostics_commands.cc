@@ -60,9 +60,9 @@ constexpr Command kDiagnosticsCommands[] = {
     {.path = "doctor",
      .summary = "Check a running server and say what to fix",
      .description =
-         "Checks availability, quorum, peers, alarms, fsync latency, memory, quota, disk space, "
-         "PostgreSQL settings, certificates, backups and encryption, as one member sees them. "
-         "Changes nothing.\n"
+         "Checks availability, quorum, peers, alarms, fsync latency, memory, quota, compaction, "
+         "disk space, PostgreSQL settings, certificates, backups, encryption and the "
+         "configuration, as one member sees them. Changes nothing.\n"
          "Exits with 1 if a finding is at least as severe as --fail-on. A server that cannot be "
          "checked is a critical finding.",
      .flags = kDoctorFlags,

@@ -3,7 +3,7 @@
 #include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
-#include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <ctime>
@@ -13,6 +13,7 @@
 #include "absl/hash/hash.h"
 #include "api/base/status.h"
 #include "shim/diagnostics/text.h"
+#include "shim/transport/tls/host_names.h"
 
 namespace keelson::diagnostics {
 
@@ -74,6 +75,16 @@ bool key_matches(const X509& certificate, const std::string& pem) {
   return key != nullptr && X509_check_private_key(&certificate, key.get()) == 1;
 }
 
+void check_server_use(X509& certificate, const std::vector<std::string>& hosts, Validity& out) {
+  for (const std::string& host : hosts) {
+    if (!transport::is_for_host(&certificate, host)) out.missing_hosts.push_back(host);
+  }
+  // A certificate without the extension has all bits.
+  const uint32_t usages = X509_get_extended_key_usage(&certificate);
+  out.lacks_server_usage =
+      !hosts.empty() && (usages & (XKU_SSL_SERVER | XKU_SGC | XKU_ANYEKU)) == 0;
+}
+
 absl::StatusOr<Validity> parse_validity(const PemFiles& pem, const CertificateFile& source) {
   KEELSON_RETURN_IF_ERROR(pem.status);
   const absl::Cleanup clear_errors = [] { ERR_clear_error(); };
@@ -86,8 +97,13 @@ absl::StatusOr<Validity> parse_validity(const PemFiles& pem, const CertificateFi
     }
     const int64_t not_after = unix_seconds(X509_get0_notAfter(each.get()));
     const int64_t last = out ? std::max(out->last_not_after, not_after) : not_after;
-    if (!out || not_after < out->not_after)
-      out = {subject_of(*each), unix_seconds(X509_get0_notBefore(each.get())), not_after};
+    const bool first = !out;
+    if (first) check_server_use(*each, source.hosts, out.emplace());
+    if (first || not_after < out->not_after) {
+      out->subject = subject_of(*each);
+      out->not_before = unix_seconds(X509_get0_notBefore(each.get()));
+      out->not_after = not_after;
+    }
     out->last_not_after = last;
   }
   if (!out) return absl::InvalidArgumentError("the file contains no PEM certificate");

@@ -19,12 +19,16 @@ struct CertificateFile {
   std::string key_file = {};  // if set, it must match the first certificate
   bool is_ca = false;
   bool self_signed = false;  // the server generates it if it needs one, so it may be missing
+  std::vector<std::string> hosts = {};  // the first certificate serves TLS under these names
 };
 
 struct Validity {
   std::string subject;                    // of the certificate that expires first
   int64_t not_before = 0, not_after = 0;  // of that certificate
   int64_t last_not_after = 0;             // of the one that expires last
+  // Why a client would reject the first certificate, if the source has hosts.
+  std::vector<std::string> missing_hosts = {};
+  bool lacks_server_usage = false;
 };
 
 struct CertificateStatus {

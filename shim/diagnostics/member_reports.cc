@@ -82,7 +82,7 @@ void MemberReports::maintain_metrics() {
     if (tick % kCertificateTicks == 0) certificates_.refresh();
     // Each failure is temporary, such as a snapshot install, and the next tick tries again.
     resources_.refresh(state_, tick % kRebalanceTicks == 0).IgnoreError();
-    if (tick % kLatencyTicks == 0) collector_.sample_latency();
+    if (tick % kLatencyTicks == 0) collector_.sample();
   }
 }
 

@@ -3,7 +3,9 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "backends/postgres/server_settings.h"
+#include "shim/diagnostics/doctor/checks.h"
 #include "shim/diagnostics/member_reports.h"
 #include "shim/diagnostics/service.h"
 #include "shim/main/options.h"
@@ -12,9 +14,26 @@ namespace keelson::main {
 
 namespace {
 
+// The names under which the other side verifies the certificate.
+std::vector<std::string> https_hosts(const std::vector<std::string>& advertised) {
+  std::vector<std::string> out;
+  for (const std::string& text : advertised) {
+    config::Url url;
+    if (!config::parse_url(text, url).empty() || url.scheme != "https") continue;
+    if (url.host != "0.0.0.0" && url.host != "::") out.push_back(url.host);
+  }
+  return out;
+}
+
 diagnostics::CertificateFile listener_certificate(const char* usage,
-                                                  const transport::TlsOptions& tls) {
-  if (tls.self_signed_dir.empty()) return {usage, tls.cert_file, tls.key_file};
+                                                  const transport::TlsOptions& tls,
+                                                  const std::vector<std::string>& advertised) {
+  if (tls.self_signed_dir.empty()) {
+    return {.usage = usage,
+            .file = tls.cert_file,
+            .key_file = tls.key_file,
+            .hosts = https_hosts(advertised)};
+  }
   return {.usage = usage,
           .file = tls.self_signed_dir + "/cert.pem",
           .key_file = tls.self_signed_dir + "/key.pem",
@@ -27,11 +46,13 @@ diagnostics::CertificateFile ca_certificate(const char* usage, const std::string
 
 std::vector<diagnostics::CertificateFile> certificate_files(const ServeOptions& options) {
   std::vector<diagnostics::CertificateFile> out = {
-      listener_certificate("server", options.tls),
+      listener_certificate("server", options.tls, options.client_urls),
       ca_certificate("client-ca", options.tls.trusted_ca_file)};
   if (options.backend == "native") {
     const transport::ClientTls& outgoing = options.peer_client_tls;
-    out.push_back(listener_certificate("peer", options.peer_tls));
+    const bool by_host = outgoing.verify && outgoing.server_name.empty();
+    out.push_back(listener_certificate("peer", options.peer_tls,
+                                       by_host ? options.peer_urls : std::vector<std::string>()));
     if (outgoing.cert_file != options.peer_tls.cert_file)
       out.push_back({"peer-client", outgoing.cert_file, outgoing.key_file});
     out.push_back(ca_certificate("peer-ca", options.peer_tls.trusted_ca_file));
@@ -53,7 +74,10 @@ diagnostics::CollectorOptions collector_options(const ServeOptions& options) {
                   .quota_bytes = options.quota_bytes,
                   .memory_limit_bytes = options.memory_limit_bytes,
                   .unsafe_no_fsync = options.unsafe_no_fsync,
-                  .session_state = options.sql.listen};
+                  .session_state = options.sql.listen,
+                  .compaction_period = options.auto_compaction.period,
+                  .compaction_revisions = options.auto_compaction.revisions,
+                  .config_findings = options.config_findings};
   out.peers = cluster_options(options);
   if (options.backend == "native") {
     out.data_dir = options.data_dir;
@@ -65,6 +89,37 @@ diagnostics::CollectorOptions collector_options(const ServeOptions& options) {
 }
 
 }  // namespace
+
+std::vector<diagnostics::Finding> config_findings(const std::vector<config::Note>& notes) {
+  using enum diagnostics::Severity;
+  std::vector<diagnostics::Finding> out;
+  for (const config::Note& note : notes) {
+    if (note.advice.empty()) continue;
+    std::string summary = note.message;
+    summary[0] = absl::ascii_toupper(static_cast<unsigned char>(summary[0]));
+    for (const auto& [name, value] : note.fields) summary += ": " + value;
+    diagnostics::Check(out, "configuration")
+        .add(note.may_be_intended ? kInfo : kWarning, summary + ".", note.advice);
+  }
+  return out;
+}
+
+void warn_about_certificates(const ServeOptions& options, base::FileSystem& files,
+                             base::Clock& clock, base::Logger& logger) {
+  const int64_t now = clock.wall().since_epoch / std::chrono::seconds(1);
+  std::vector<diagnostics::Finding> findings;
+  for (const diagnostics::CertificateFile& source : certificate_files(options)) {
+    if (source.file.empty()) continue;
+    // A file that is needed and unusable is reported by the code that loads it.
+    const diagnostics::CertificateStatus status = diagnostics::read_certificate(files, source);
+    if (status.validity) diagnostics::check_certificate(status, now, findings);
+  }
+  for (const diagnostics::Finding& finding : findings) {
+    if (finding.severity < diagnostics::Severity::kWarning) continue;
+    KEELSON_LOG(logger, kWarn, "a certificate needs attention", {"problem", finding.summary},
+                {"advice", finding.advice});
+  }
+}
 
 Diagnostics::Diagnostics(const Components& components, model::Backups& backups)
     : reports_(std::make_unique<diagnostics::MemberReports>(

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <memory>
+#include <vector>
 
 #include "api/model/backup.h"
+#include "shim/config/config.h"
 #include "shim/diagnostics/reports.h"
 #include "shim/main/components.h"
 
@@ -12,6 +14,13 @@ class MemberReports;
 }
 
 namespace keelson::main {
+
+// The notes that the doctor reports.
+std::vector<diagnostics::Finding> config_findings(const std::vector<config::Note>& notes);
+
+// Logs what the doctor would say about the certificates: a client that rejects one cannot ask it.
+void warn_about_certificates(const ServeOptions& options, base::FileSystem& files,
+                             base::Clock& clock, base::Logger& logger);
 
 // Constructed before the store starts, and destroyed after it and the servers have stopped.
 class Diagnostics {

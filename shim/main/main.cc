@@ -16,6 +16,7 @@
 #include "shim/cli/cli.h"
 #include "shim/config/config.h"
 #include "shim/config/mask.h"
+#include "shim/main/diagnostics.h"
 #include "shim/main/discover.h"
 #include "shim/main/options.h"
 #include "shim/main/process_metrics.h"
@@ -67,7 +68,8 @@ config::Sources sources(int argc, char** argv) {
 void write_notes(const std::vector<config::Note>& notes, base::Logger& logger) {
   constexpr std::string_view kCaller = "config/load.cc:1";
   for (const config::Note& note : notes) {
-    const auto& f = note.fields;
+    auto f = note.fields;
+    if (!note.advice.empty()) f.emplace_back("advice", note.advice);
     if (f.empty()) {
       logger.write(note.level, kCaller, note.message, {});
     } else if (f.size() == 1) {
@@ -84,9 +86,9 @@ void log_arguments(int argc, char** argv, base::Logger& logger) {
               "Running: ", {"args", config::masked(std::vector<std::string>(argv, argv + argc))});
 }
 
-// etcd's word for a start that failed, whatever the reason.
-int fail_start(const std::string& error, base::Logger& logger) {
-  KEELSON_LOG(logger, kFatal, "discovery failed", {"error", config::masked(error)});
+int fail_start(const std::string& error, base::Logger& logger, bool in_discovery = false) {
+  KEELSON_LOG(logger, kFatal, in_discovery ? "discovery failed" : "failed to start the server",
+              {"error", config::masked(error)});
   return 1;
 }
 
@@ -132,7 +134,8 @@ void log_settings(const config::Config& config, const ServeOptions& options, bas
 }
 
 // Serves until a signal. Returns the exit code, or minus the signal to die by.
-int run(const config::Config& config, base::Clock& clock, base::Logger& logger) {
+int run(const config::Outcome& outcome, base::Clock& clock, base::Logger& logger) {
+  const config::Config& config = outcome.config;
   auto files = os::make_posix_file_system();
   bool initialized = false;
   if (config.backend == "native") {
@@ -145,8 +148,10 @@ int run(const config::Config& config, base::Clock& clock, base::Logger& logger) 
   std::string error = serve_options(config, initialized, os::memory_bound(), options);
   if (!error.empty()) return fail_start(error, logger);
   bound_connections(os::descriptor_limit(), options);
+  options.config_findings = config_findings(outcome.notes);
 
   log_settings(config, options, logger);
+  warn_about_certificates(options, *files, clock, logger);
 
   os::SystemThreads threads("log");
   auto random = os::make_system_random();
@@ -158,7 +163,12 @@ int run(const config::Config& config, base::Clock& clock, base::Logger& logger) 
   std::optional<os::Signals> signals;
   int signal = 0;
   Lifecycle lifecycle;
-  lifecycle.discover = [&](ServeOptions& out) { return discover(config, digests, logger, out); };
+  bool discovery_failed = false;
+  lifecycle.discover = [&](ServeOptions& out) {
+    absl::Status found = discover(config, digests, logger, out);
+    discovery_failed = !found.ok() && config.discovery.asked_for();
+    return found;
+  };
   lifecycle.before_ready = [&] { signals.emplace(); };
   lifecycle.ready = [&] { notify_ready(logger); };
   lifecycle.wait_for_stop = [&] {
@@ -167,7 +177,7 @@ int run(const config::Config& config, base::Clock& clock, base::Logger& logger) 
                 {"signal", os::Signals::name_of(signal)});
   };
   const absl::Status status = serve(std::move(options), runtime, lifecycle);
-  if (!status.ok()) return fail_start(base::error_text(status), logger);
+  if (!status.ok()) return fail_start(base::error_text(status), logger, discovery_failed);
   return -signal;
 }
 
@@ -196,7 +206,7 @@ int start(int argc, char** argv) {
   }
   log_arguments(argc, argv, *chosen);
   write_notes(outcome.notes, *chosen);
-  int result = run(outcome.config, clock, *chosen);
+  int result = run(outcome, clock, *chosen);
   return result;
 }
 

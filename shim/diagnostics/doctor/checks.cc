@@ -12,6 +12,11 @@ DoctorReport diagnose(const Facts& facts) {
   check_storage(facts, report.findings);
   check_postgres(facts, report.findings);
   check_protection(facts, report.findings);
+  report.findings.insert(report.findings.end(), settings.config_findings.begin(),
+                         settings.config_findings.end());
+  if (settings.config_findings.empty())
+    Check(report.findings, "configuration")
+        .ok("No setting is ignored or likely to make clients fail.");
   return report;
 }
 

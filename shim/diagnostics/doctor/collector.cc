@@ -45,8 +45,17 @@ Collector::Collector(CollectorOptions options, const MemberDeps& deps,
       certificates_(certificates),
       commits_("etcd_disk_wal_fsync_duration_seconds", deps.runtime.clock.now()) {}
 
-void Collector::sample_latency() {
+void Collector::sample() {
   commits_.sample(MetricsPage(deps_.runtime.metrics.text()), deps_.runtime.clock.now());
+  time_since_compaction();
+}
+
+base::Duration Collector::time_since_compaction() {
+  const base::Lock lock(mutex_);
+  const Revision revision = deps_.store.status().compact_revision;
+  const base::MonotonicTime now = deps_.runtime.clock.now();
+  if (std::exchange(compact_revision_, revision) != revision) compacted_at_ = now;
+  return now - compacted_at_;
 }
 
 Facts Collector::collect() {
@@ -63,6 +72,7 @@ Facts Collector::collect() {
         postgres::read_server_settings(options_.postgres_url, runtime.threads, kDatabaseTimeout);
   }
   facts.status = deps_.store.status();
+  facts.since_compaction = time_since_compaction();
   const MetricsPage metrics(runtime.metrics.text());
   facts.commits = commits_.recent(metrics, runtime.clock.now());
   facts.memory_bytes = static_cast<int64_t>(metrics.sum("keelson_memory_data_bytes"));

@@ -2,9 +2,11 @@
 // so it also works without a leader or a database.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "api/base/mutex.h"
 #include "api/base/runtime.h"
 #include "backends/crypt/keys/key_manager.h"
 #include "backends/log.h"
@@ -41,7 +43,7 @@ class Collector {
             CertificateMonitor& certificates);
 
   // Call it about twice a minute.
-  void sample_latency();
+  void sample();
   // Blocks for some seconds if a peer or the database does not respond.
   Facts collect();
   // Shortens the waits of collect(), whose facts are then incomplete.
@@ -49,6 +51,7 @@ class Collector {
 
  private:
   absl::Status linearizable_read();
+  base::Duration time_since_compaction();
   void collect_peers(Facts& facts);
   void collect_disks(Facts& facts) const;
   void collect_encryption(const MetricsPage& metrics, EncryptionFacts& out) const;
@@ -59,6 +62,9 @@ class Collector {
   CertificateMonitor& certificates_;
   LatencyWindow commits_;
   cluster::Waiter waiter_;
+  base::Mutex mutex_;
+  std::optional<Revision> compact_revision_ ABSL_GUARDED_BY(mutex_);
+  base::MonotonicTime compacted_at_ ABSL_GUARDED_BY(mutex_);  // when that value was first seen
 };
 
 }  // namespace keelson::diagnostics

@@ -14,6 +14,7 @@
 #include "backends/postgres/server_settings.h"
 #include "shim/diagnostics/certificates.h"
 #include "shim/diagnostics/doctor/latency_window.h"
+#include "shim/diagnostics/doctor_report.h"
 
 namespace keelson::diagnostics {
 
@@ -24,6 +25,10 @@ struct MemberSettings {
   int64_t quota_bytes = 0, memory_limit_bytes = 0;
   bool unsafe_no_fsync = false;
   bool session_state = true;  // PostgreSQL: --backend-listen
+  // What automatic compaction retains. It is off if both are 0.
+  base::Duration compaction_period{0};
+  int64_t compaction_revisions = 0;
+  std::vector<Finding> config_findings = {};  // the warnings about the configuration at startup
 };
 
 // The response of a peer to a new connection.
@@ -65,6 +70,7 @@ struct Facts {
   std::vector<model::Member> members;  // including this one
   std::vector<PeerFacts> peers;        // Raft only
 
+  base::Duration since_compaction{0};  // or since the start, if that was later
   Latencies commits;
   int64_t memory_bytes = 0;  // keelson_memory_data_bytes
   int64_t file_bytes = 0;    // of the checkpoint

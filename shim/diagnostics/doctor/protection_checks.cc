@@ -3,6 +3,7 @@
 #include <chrono>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "api/base/status.h"
 #include "shim/diagnostics/doctor/checks.h"
 #include "shim/diagnostics/text.h"
@@ -143,7 +144,21 @@ void check_certificate(const CertificateStatus& certificate, int64_t now_seconds
                   " cannot be used: " + certificate.error + ".",
               "Fix the file. A running server keeps the previous one, but cannot restart.");
   }
-  if (certificate.validity) check_validity(source, *certificate.validity, now_seconds, check);
+  if (!certificate.validity) return;
+  const Validity& validity = *certificate.validity;
+  check_validity(source, validity, now_seconds, check);
+  const std::string name = "The " + source.usage + " certificate in " + source.file;
+  if (!validity.missing_hosts.empty()) {
+    check.add(kWarning,
+              name + " is not valid for the advertised " +
+                  absl::StrJoin(validity.missing_hosts, ", ") + ".",
+              "Connections to that URL fail. Reissue the certificate with it as a subject "
+              "alternative name (SAN), or advertise a name that it has.");
+  }
+  if (validity.lacks_server_usage) {
+    check.add(kCritical, name + " is not for servers, so connections to this member fail.",
+              "Reissue it with the extended key usage serverAuth.");
+  }
 }
 
 void check_protection(const Facts& facts, std::vector<Finding>& out) {

@@ -1,4 +1,5 @@
-// Whether the member has the speed and the room that it needs: fsync, memory, quota and disk.
+// Whether the member has the speed and the room that it needs: fsync, memory, quota, compaction
+// and disk.
 #include <algorithm>
 #include <cmath>
 #include <iterator>
@@ -22,6 +23,13 @@ constexpr int64_t kMinSlowCommits = 5;
 constexpr int64_t kWarningPercent = 80, kCriticalPercent = 95;
 // For the WAL, which grows by two segments of 64 MB at once.
 constexpr int64_t kMinFreeBytes = int64_t{256} << 20, kLowFreeBytes = int64_t{1} << 30;
+
+// History of either size is worth a warning if nothing compacts it.
+constexpr int64_t kMuchHistoryRevisions = 10'000;
+constexpr double kMuchHistoryBytes = 64 << 20;
+constexpr base::Duration kCompactionOverdue = std::chrono::hours(25);  // allows for a daily job
+// A retention that no store reaches, such as a duration that was read as a number of revisions.
+constexpr int64_t kEndlessRevisions = 1'000'000'000;
 
 std::string format_seconds(double seconds) {
   return format_duration(
@@ -84,6 +92,37 @@ void check_limit(int64_t used, int64_t limit, const LimitText& text, Check check
                          text.remedy, "."));
 }
 
+void check_compaction(const Facts& facts, Check check) {
+  const MemberSettings& settings = facts.settings;
+  const model::StoreStatus& status = facts.status;
+  const bool ever = status.compact_revision > 0;
+  const int64_t kept = status.revision - (ever ? status.compact_revision : 0);
+  const std::string summary =
+      (ever ? absl::StrCat("The store was last compacted at revision ", status.compact_revision)
+            : "The store has never been compacted") +
+      ", and keeps " + counted(kept, "revision") + ".";
+  if (settings.compaction_period.count() > 0) {
+    return check.ok(summary + " Automatic compaction retains " +
+                    format_duration(settings.compaction_period) + ".");
+  }
+  if (settings.compaction_revisions > 0 && settings.compaction_revisions < kEndlessRevisions) {
+    return check.ok(summary + " Automatic compaction retains " +
+                    counted(settings.compaction_revisions, "revision") + ".");
+  }
+  // An estimate without a scan: one version per revision, all of the same size.
+  const int64_t history = std::max<int64_t>(ever ? kept : kept - 1 - status.keys, 0);
+  const double share =
+      static_cast<double>(history) / static_cast<double>(history + status.keys + 1);
+  const bool much = history >= kMuchHistoryRevisions ||
+                    share * static_cast<double>(status.db_size) >= kMuchHistoryBytes;
+  if (ever && !(much && facts.since_compaction >= kCompactionOverdue)) return check.ok(summary);
+  check.add(much ? kWarning : kInfo,
+            ever ? summary + " That was over " + format_duration(facts.since_compaction) + " ago."
+                 : summary,
+            "History grows until the store is full. Set --auto-compaction-retention, for example "
+            "to 1h, unless a client compacts: kube-apiserver starts within 10 minutes.");
+}
+
 void check_disk(const Facts& facts, const DiskFacts& disk, Check& check) {
   if (!disk.free_bytes.ok()) {
     return check.add(kWarning,
@@ -108,6 +147,7 @@ void check_storage(const Facts& facts, std::vector<Finding>& out) {
   check_fsync(facts, {out, "fsync"});
   check_limit(facts.memory_bytes, facts.settings.memory_limit_bytes, kMemoryText, {out, "memory"});
   check_limit(facts.status.db_size, facts.settings.quota_bytes, kQuotaText, {out, "quota"});
+  check_compaction(facts, {out, "compaction"});
   Check disks(out, "disk");
   if (facts.disk_full) {
     disks.add(kCritical, "The disk is full, so this member rejects writes.",

@@ -21,6 +21,7 @@ Facts healthy_member() {
   Facts facts;
   facts.settings = {.name = "m1", .backend = "native", .memory_limit_bytes = 100 * kGiB};
   facts.now_seconds = kNow;
+  facts.status.revision = facts.status.compact_revision = 100;
   facts.self = facts.status.leader = MemberId(1);
   for (uint64_t id = 1; id <= 3; ++id) {
     facts.members.push_back({MemberId(id), "m" + std::to_string(id), {"http://peer"}, {}});
@@ -121,6 +122,45 @@ TEST_F(Doctor, JudgesSpace) {
   expect("disk", kCritical, "10.0 GiB free");
   facts.disk_full = true;
   expect("disk", kCritical, "is full");
+}
+
+TEST_F(Doctor, JudgesCompaction) {
+  const auto history = [&](Revision revision, Revision compacted) {
+    facts.status.revision = revision;
+    facts.status.compact_revision = compacted;
+  };
+  history(10'000, -1);
+  expect("compaction", kInfo, "never been compacted");
+  history(10'001, -1);
+  expect("compaction", kWarning, "keeps 10001 revisions");
+  history(50'001, -1);
+  facts.status.keys = 50'000;
+  facts.status.db_size = kGiB;
+  expect("compaction", kInfo, "never been compacted");
+  history(100, -1);
+  facts.status.db_size = kGiB;
+  expect("compaction", kWarning, "--auto-compaction-retention");
+  history(50'000, -1);
+  facts.settings.compaction_period = 8h;
+  expect("compaction", kOk, "retains 8 h");
+  history(50'000, -1);
+  facts.settings.compaction_revisions = base::Duration(1h).count();
+  expect("compaction", kWarning, "never been compacted");
+  history(50'000, 7);
+  facts.since_compaction = 24h;
+  expect("compaction", kOk, "last compacted at revision 7");
+  history(50'000, 7);
+  facts.since_compaction = 25h;
+  expect("compaction", kWarning, "over 25 h ago");
+  facts.since_compaction = 100h;
+  expect("compaction", kOk, "keeps 0 revisions");
+}
+
+TEST_F(Doctor, JudgesWhatACertificateIsFor) {
+  facts.certificates[0].validity->missing_hosts = {"a.example", "10.0.0.1"};
+  expect("certificates", kWarning, "not valid for the advertised a.example, 10.0.0.1");
+  facts.certificates[0].validity->lacks_server_usage = true;
+  expect("certificates", kCritical, "serverAuth");
 }
 
 TEST_F(Doctor, JudgesOnlyRecentLatencies) {

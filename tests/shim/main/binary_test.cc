@@ -43,8 +43,12 @@ TEST(Binary, ExitCodesOfTheCommandLine) {
     const char* out;
   } const cases[] = {
       {{"--bogus"}, {}, 2, "flag provided but not defined: -bogus\nUsage:\n", ""},
-      {{"--max-txn-ops=x"}, {}, 2, "invalid value \"x\" for flag -max-txn-ops: parse error\n", ""},
-      {{"--log-level=bogus"}, {}, 2, "panic: unrecognized level: \"bogus\"\n", ""},
+      {{"--max-txn-ops=x"},
+       {},
+       2,
+       "invalid value \"x\" for flag -max-txn-ops: expected a whole",
+       ""},
+      {{"--log-level=bogus"}, {}, 2, "for --log-level: expected debug, info", ""},
       {{"--help"}, {}, 0, "", "--listen-client-urls"},
       {{"-h"}, {}, 0, "", "Usage:\n"},
       {{"--version"}, {}, 0, "", "\netcd Version: 3.7.4\n"},
@@ -52,10 +56,10 @@ TEST(Binary, ExitCodesOfTheCommandLine) {
       {{"pos"},
        {},
        1,
-       R"("msg":"failed to verify flags","error":"\"pos\" is not a valid flag")",
+       R"("msg":"failed to verify flags","error":"\"pos\" is not a valid flag)",
        ""},
       {{"--name=a"}, {{"ETCD_NAME", "a"}}, 1, R"("level":"fatal")", ""},
-      {{}, {{"ETCD_MAX_TXN_OPS", "zz"}}, 1, "for ETCD_MAX_TXN_OPS: parse error", ""},
+      {{}, {{"ETCD_MAX_TXN_OPS", "zz"}}, 1, "for ETCD_MAX_TXN_OPS: expected a whole", ""},
       {{"--config-file=/nope"}, {}, 1, "open /nope: no such file or directory", ""},
       // A folder was an empty file, and the server started with the defaults.
       {{"--config-file=/proc"}, {}, 1, "read /proc: is a directory", ""},
@@ -92,10 +96,11 @@ TEST(Binary, StartsThatFailEndWithOne) {
       {{"--listen-client-urls=" + url, "--advertise-client-urls=" + url},
        "listen tcp " + taken.address() + ": bind: address already in use"},
       {{"--listen-client-urls=http://127.0.0.1:99999", "--advertise-client-urls=http://a:1"},
-       "listen tcp: address 99999: invalid port"},
+       "invalid port in http://127.0.0.1:99999"},
       {secure({}), "TLS key/cert (--cert-file, --key-file) must be provided for client url"},
       {secure({"--cert-file=bad.pem", "--key-file=bad.pem"}), "bad.pem"},
-      {secure({"--cert-file=/nope", "--key-file=/nope"}), "/nope: no such file or directory"},
+      {secure({"--cert-file=/nope", "--key-file=/nope"}),
+       "--cert-file: open /nope: no such file or directory"},
       {with({"--data-dir=/proc/x"}), "/proc/x"},
       {with({"--data-dir=file"}), "file"},
       {with({"--initial-cluster=a=http://x:1"}), "couldn't find local name"},
@@ -105,7 +110,7 @@ TEST(Binary, StartsThatFailEndWithOne) {
     std::string err;
     EXPECT_EQ(run_child({arguments, {}, folder}, &err), 1) << err;
     EXPECT_THAT(err, HasSubstr(R"("level":"fatal")"));
-    EXPECT_THAT(err, HasSubstr(R"("msg":"discovery failed")"));
+    EXPECT_THAT(err, HasSubstr(R"("msg":"failed to start the server")"));
     EXPECT_THAT(err, HasSubstr(text));
   }
 }
@@ -225,7 +230,7 @@ TEST(Binary, AFolderIsServedByOneProcess) {
   ASSERT_NE(first.wait_line("ready to serve client requests"), "") << first.err();
   std::string err;
   EXPECT_EQ(run_child({with({}), {}, folder}, &err), 1);
-  EXPECT_THAT(err, HasSubstr("discovery failed"));
+  EXPECT_THAT(err, HasSubstr("failed to start the server"));
   // The folder is whole and free again once the first has ended.
   first.signal(SIGTERM);
   EXPECT_EQ(first.wait(), -SIGTERM);
