@@ -1,3 +1,4 @@
+// Sizes with decimal and binary units.
 #include "api/base/size_text.h"
 
 #include <gtest/gtest.h>
