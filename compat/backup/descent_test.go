@@ -112,6 +112,21 @@ func TestNewestTimelineIsUnusable(t *testing.T) {
 	d.expectRestore(harness.Native, old, "--timeline="+all[0].Name)
 }
 
+// TestStoreEmptiedInPlace keeps the folder `member`, and thus the location. The empty store is no successor.
+func TestStoreEmptiedInPlace(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	server, client := d.serve(harness.Native)
+	put(t, client, "key", "")
+	harness.Must(t, server.Stop())
+	for _, folder := range []string{"wal", "snap"} {
+		harness.Must(t, os.RemoveAll(filepath.Join(server.DataDir, "member", folder)))
+	}
+	harness.Must(t, server.Start())
+	d.backUp(server)
+	expectText(t, d.fail("restore", "--data-dir", t.TempDir()), asks)
+}
+
 // copyStore returns a server, not started, on a copy of a stopped one's data.
 func copyStore(t *testing.T, original *harness.Server, options harness.Options) *harness.Server {
 	t.Helper()

@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"os/exec"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -31,8 +32,10 @@ func rollingUpgrade(t *testing.T, kind harness.Kind, size int, encrypted bool) {
 	harness.Must(t, err)
 	config := filepath.Join(t.TempDir(), "encryption.yaml")
 	harness.Must(t, harness.WriteEncryptionConfig(config, loadKeys, "key1"))
+	backups := "--backup-url=" + filepath.Join(t.TempDir(), "backups")
 	f := cluster.NewCustom(t, kind, size, func(_ int, s *harness.Server) {
 		s.Binary = previous
+		s.Flags = append(s.Flags, backups, "--backup-archive-interval=500ms")
 		if encrypted {
 			s.Flags = append(s.Flags, "--encryption-config="+config)
 		}
@@ -74,4 +77,13 @@ func rollingUpgrade(t *testing.T, kind harness.Kind, size int, encrypted bool) {
 			restart(s, current)
 		}
 	})
+	// Both releases have written the backups, and both must read them.
+	harness.Must(t, harness.WriteEncryptionConfig(config, loadKeys, "key3", "key2", "key1"))
+	for _, command := range [][]string{{previous, "backup", "verify"}, {current, "backup", "verify"},
+		{current, "restore", "--to=native:" + t.TempDir()}} {
+		output, err := exec.Command(command[0], append(command[1:], backups, "--encryption-config="+config)...).CombinedOutput()
+		if err != nil {
+			t.Errorf("%q: %v\n%s", command, err, output)
+		}
+	}
 }

@@ -55,6 +55,10 @@ absl::StatusOr<RestorePoint> find_restore_point(objects::ObjectStore& objects,
   RestorePoint out;
   out.timeline = timeline;
   out.revision = target.revision.value_or(extent_of(*timeline).last);
+  if (!target.revision && timelines.size() > 1 && timeline->head.ok() && timeline->head->parent) {
+    out.note = "this is the newest timeline; to go back to the one before it, pass --timeline=" +
+               timeline->head->parent->timeline;
+  }
   if (!target.revision && !timeline->head.ok())
     out.note = base::error_text(timeline->head.status()) + ", so newer files may be missing too";
   return out;

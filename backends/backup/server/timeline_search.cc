@@ -37,6 +37,7 @@ absl::StatusOr<SearchResult> search_timelines(const Context& context, LocalHisto
                                               const SearchScope& scope) {
   KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, list_timelines(context.objects));
   SearchResult out;
+  bool seen_own = false;
   for (auto name = names.rbegin(); name != names.rend() && *name > scope.after; ++name) {
     if (cluster_of_timeline(*name) != context.cluster.cluster_id() ||
         scope.abandoned.contains(*name))
@@ -51,10 +52,11 @@ absl::StatusOr<SearchResult> search_timelines(const Context& context, LocalHisto
     const bool of_peer = written_by_peer(context, *head);
     // A newer one that no peer writes is of a copy of this store.
     if (own) out.found.reset();
-    if (own && out.previous.empty()) out.previous = *name;
+    // A store that was emptied in place does not descend from its earlier self.
+    if (own && !seen_own && match == LocalHistory::Match::kUnknown) out.previous = *name;
+    seen_own = seen_own || own;
     if (match != LocalHistory::Match::kSame) continue;
-    if (!confirmed && (!scope.unconfirmed || (!of_peer && (out.found || !out.previous.empty()))))
-      continue;
+    if (!confirmed && (!scope.unconfirmed || (!of_peer && (out.found || seen_own)))) continue;
     out.found = Tip{*name, *std::move(head), confirmed, context.runtime.clock.now()};
     if (confirmed || of_peer) break;
   }

@@ -27,7 +27,7 @@ struct SearchScope {
 
 struct SearchResult {
   std::optional<Tip> found;  // the newest one that holds a prefix of this history
-  std::string previous;      // otherwise the newest one that this store is known to have written
+  std::string previous;      // otherwise this store's last one, if its last revision is compacted
   bool undecided = false;    // one may be this cluster's, but its last revision is compacted
 };
 

@@ -65,27 +65,34 @@ TEST(Segment, RejectsAnotherTimelinesFileAndMissingRevisions) {
       testing::HasSubstr("lacks revisions"));
 }
 
-std::string replay_text(const ReplayOptions& options) {
+std::string replay_text(Revision revision, Revision bumped, bool compact = true, int reads = 2) {
   Segment base = segment_of({put_record(2, "old", "")});
   Segment changes =
       segment_of({put_record(2, "old", ""), put_record(3, "temporary", ""), delete_record(4, "old"),
                   delete_record(5, "temporary"), put_record(6, "old", ""), delete_record(7, "old"),
                   put_record(8, "new", ""), put_record(9, "new", "", 2)});
-  RestoredRows rows(base, options);
-  const absl::Status status = rows.add_changes(changes);
-  return status.ok() ? key_rows_text(rows) : error_message(status);
+  const auto read = [&](const std::vector<SegmentName>& names, RestoredRows::SegmentVisitor visit) {
+    if (names.empty()) return absl::OkStatus();
+    return reads-- > 0 ? visit(changes) : absl::NotFoundError("it is missing");
+  };
+  RestoredRows rows(base, {"t", 2, revision, bumped, compact}, read);
+  EXPECT_TRUE(rows.scan({{2, 9, {}}}).ok());
+  const std::string text = key_rows_text(rows);
+  return rows.failure().ok() ? text : error_message(rows.failure());
 }
 
 TEST(RestoredRows, KeepsOnlyWhatTheCompactedStoreNeeds) {
-  EXPECT_EQ(replay_text({2, 9, 100}), "2+old 7-old 9+new 100+ ");
-  EXPECT_EQ(replay_text({2, 5, 5}), "2+old 4-old 5-temporary ");
-  EXPECT_EQ(replay_text({2, 2, 2}), "2+old ");
+  EXPECT_EQ(replay_text(9, 100), "2+old 7-old 9+new 100+ ");
+  EXPECT_EQ(replay_text(5, 5), "2+old 4-old 5-temporary ");
+  EXPECT_EQ(replay_text(2, 2), "2+old ");
 }
 
-TEST(RestoredRows, KeepsHistoryWithinTheMemoryLimit) {
-  EXPECT_EQ(replay_text({2, 6, 6, false}), "2+old 3+temporary 4-old 5-temporary 6+old ");
-  EXPECT_THAT(replay_text({2, 9, 9, false, 1000}), testing::HasSubstr("of memory"));
-  EXPECT_EQ(replay_text({2, 9, 9, true, 1000}), "2+old 7-old 9+new ");
+TEST(RestoredRows, KeepsHistory) {
+  EXPECT_EQ(replay_text(6, 6, false), "2+old 3+temporary 4-old 5-temporary 6+old ");
+}
+
+TEST(RestoredRows, FailsIfAFileVanishesBetweenTheTwoReads) {
+  EXPECT_THAT(replay_text(9, 100, true, 1), testing::HasSubstr("it is missing"));
 }
 
 }  // namespace
