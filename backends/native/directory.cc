@@ -6,6 +6,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/status.h"
+#include "backends/native/unfinished.h"
 #include "raft/wal/segment.h"
 
 namespace keelson::native {
@@ -41,6 +42,7 @@ absl::Status Directory::open(const std::string& metadata) {
   if (parts_.files.exists(options_.data_dir + "/proxy")) {
     return absl::FailedPreconditionError(name() + " belongs to an etcd proxy");
   }
+  KEELSON_RETURN_IF_ERROR(refuse_unfinished(options_.data_dir, parts_.files));
   bool has_wal = false;
   IoError error = wal::Wal::exists(parts_.files, log_, has_wal);
   if (!error.ok()) return error.status();
