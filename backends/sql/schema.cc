@@ -1,6 +1,7 @@
 #include "backends/sql/schema.h"
 
 #include "api/base/status.h"
+#include "backends/sql/text.h"
 
 namespace keelson::sql {
 
@@ -15,10 +16,14 @@ class Preparation {
   absl::Status run() {
     bool exists = false;
     int64_t version = 0;
-    KEELSON_RETURN_IF_ERROR(explain(lock_and_read(exists, version)));
+    // A restore that is still running holds the lock.
+    SqlError error = read_version(exists, version);
+    if (error.ok() && version != kBeingFilled) error = lock_and_read(exists, version);
+    KEELSON_RETURN_IF_ERROR(explain(error));
     if (version == kBeingFilled) {
       return absl::FailedPreconditionError(
-          "a migration into this database was not finished: run `keelson migrate` again");
+          "a migration into this database was not finished: wait for `keelson migrate` or "
+          "`keelson restore`, or run it again");
     }
     if (version > kEncryptedVersion) {
       return absl::FailedPreconditionError("the database has schema version " +
@@ -42,7 +47,12 @@ class Preparation {
     bool taken = false;
     SqlError error = session_.begin();
     if (error.ok()) error = session_.lock(true, taken);
-    if (error.ok()) error = session_.has_table("schema_version", exists);
+    return error.ok() ? read_version(exists, version) : error;
+  }
+
+  SqlError read_version(bool& exists, int64_t& version) {
+    version = 0;
+    SqlError error = session_.has_table("schema_version", exists);
     if (!error.ok() || !exists) return error;
     return session_.execute(database_.expand(statements::kSchemaVersionOf), {},
                             [&](const Row& row) { version = row.integer(0); });
@@ -97,6 +107,20 @@ absl::Status prepare_schema(const Database& database, Session& session, base::Ra
   absl::Status status = Preparation(database, session, random, first_version).run();
   session.rollback();
   return status;
+}
+
+SqlError drop_tables(const Database& database, Session& session) {
+  for (const std::string_view create : {"CREATE VIEW ", "CREATE TABLE "}) {
+    for (const Migration& migration : migrations()) {
+      for (const std::string_view sql : migration.statements) {
+        if (!sql.starts_with(create)) continue;
+        const std::string_view head = sql.substr(0, sql.find(' ', create.size()));
+        SqlError error = session.execute(database.expand(replaced(head, {{"CREATE", "DROP"}})));
+        if (!error.ok()) return error;
+      }
+    }
+  }
+  return {};
 }
 
 absl::Status refuse_kine(Session& session) {

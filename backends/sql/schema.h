@@ -21,6 +21,9 @@ inline constexpr int64_t kBeingFilled = 1'000'000'000;
 absl::Status prepare_schema(const Database& database, Session& session, base::Random& random,
                             int64_t first_version = kSchemaVersion);
 
+// Drops what prepare_schema() created, in the open transaction.
+SqlError drop_tables(const Database& database, Session& session);
+
 // FailedPrecondition if the database holds kine's table and no tables of ours: an empty
 // store in the place of kine's would look to Kubernetes like a cluster that lost everything.
 absl::Status refuse_kine(Session& session);
