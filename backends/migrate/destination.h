@@ -14,11 +14,14 @@
 
 namespace keelson::migrate {
 
-// One thread. After an error the destination must be destroyed, which rolls back what was written.
+// One thread. After an error the destination must be destroyed. Before write(), that leaves the
+// place as it was found; afterwards it rolls back the data and leaves the place marked as
+// unfinished.
 class Destination {
  public:
   virtual ~Destination() = default;
-  // Looks whether the place is empty, before anything is read.
+  // Checks that the place is empty, and durably marks it as unfinished, so that no server starts on
+  // it until finish(). Called before the source is opened.
   virtual absl::Status prepare() = 0;
   virtual bool leaderless() const { return false; }
   // What the store can hold of `state`; all of it unless it says otherwise.

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 
@@ -22,10 +23,14 @@ enum class Kind : uint8_t {
 struct Endpoint {
   Kind kind = Kind::kSnapshot;
   std::string place;  // a path, a URL, an address; may hold a password
+  // If the URL can mean several places: all of them, until locate() has set `place`.
+  std::vector<std::string> places = {};
+  std::string schema = {};  // of Keelson's tables, if the URL names one
   friend bool operator==(const Endpoint&, const Endpoint&) = default;
 };
 
-// The error does not repeat `text`, which may contain a password.
+// Splits KIND:PLACE or KIND://PLACE. A database's URL as users write it needs
+// cli::parse_store_url(). The error does not repeat `text`, which may contain a password.
 absl::Status parse(std::string_view text, Endpoint& out);
 
 std::string_view name_of(Kind kind);

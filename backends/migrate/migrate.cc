@@ -69,8 +69,8 @@ class Migration {
           "--to=etcd: requires --live; otherwise migrate to snapshot:FILE and restore it with "
           "etcdutl snapshot restore");
     }
-    KEELSON_RETURN_IF_ERROR(source_->open());
     KEELSON_RETURN_IF_ERROR(destination_->prepare());
+    KEELSON_RETURN_IF_ERROR(source_->open());
     KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<State> state, load());
     KEELSON_RETURN_IF_ERROR(check(*state, destination_->expect(*state, report_.destination)));
     if (!destination_->note().empty()) report_.notes.push_back(destination_->note());
@@ -155,8 +155,9 @@ class Migration {
   const Parts& parts_;
   const ProgressFn& progress_;
   Report& report_;
-  std::unique_ptr<Source> source_;
   std::unique_ptr<Destination> destination_;
+  // Closed before the destination is written or released: both may be in one SQLite file.
+  std::unique_ptr<Source> source_;
 };
 
 }  // namespace

@@ -44,7 +44,8 @@ std::unique_ptr<State> make_state(const Options& options, const Parts& parts,
                                   Phase phase = Phase::kRead);
 
 // Runs on the calling thread. OK means that the destination is complete and equal to the source;
-// after an error it is unchanged. Messages may contain the endpoints: the caller masks passwords.
+// after an error it is unchanged or, once writing has begun, marked as unfinished. Messages may
+// contain the endpoints: the caller masks passwords.
 absl::Status migrate(const Options& options, const Parts& parts, const ProgressFn& progress,
                      Report& out);
 

@@ -1,14 +1,17 @@
 // A data directory for one member, as `etcdutl snapshot restore` makes it.
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include "api/base/bytes.h"
 #include "api/base/status.h"
 #include "backends/member_json.h"
+#include "backends/migrate/claim.h"
 #include "backends/migrate/destination.h"
 #include "backends/migrate/outgoing.h"
 #include "backends/migrate/snapshot_file.h"
 #include "backends/native/seed.h"
+#include "backends/native/unfinished.h"
 
 namespace keelson::migrate {
 
@@ -16,30 +19,33 @@ namespace {
 
 using base::IoError;
 
-constexpr const char* kBuilding = "member.migrating";
-
-// The member is built under another name in the directory itself, which may be a mount.
+// The member is built under another name in the directory itself, which may be a mount. The lock on
+// its database file keeps other commands out.
 class NativeDestination final : public Destination {
  public:
   NativeDestination(std::string folder, native::SeedMember member, const Parts& parts)
       : folder_(std::move(folder)),
-        building_(folder_ + "/" + kBuilding),
+        building_(folder_ + "/" + native::kUnfinishedMember),
         member_(std::move(member)),
-        parts_(parts) {}
+        parts_(parts),
+        created_(parts) {}
   ~NativeDestination() override {
-    if (!whole_ && written_) warn_if_not_removed(parts_, remove_building());
+    if (file_ != nullptr && written_) warn_if_not_removed(parts_, discard_data());
+    created_.remove();
   }
 
   absl::Status prepare() override {
-    if (!parts_.files.exists(folder_)) return absl::OkStatus();
-    std::vector<std::string> names;
-    IoError error = parts_.files.list(folder_, names);
-    // A new file system has the latter.
-    std::erase_if(names, [](const std::string& n) { return n == kBuilding || n == "lost+found"; });
-    if (error.ok() && !names.empty()) {
-      return absl::AlreadyExistsError(folder_ + " is not empty: it contains " + names.front());
+    KEELSON_RETURN_IF_ERROR(check_empty());
+    created_.add(database());
+    IoError error = base::make_folders(parts_.files, building_ + "/snap");
+    if (error.ok()) error = lock_new_file(parts_.files, database(), file_);
+    if (error.code == EWOULDBLOCK) {
+      created_.keep();
+      return claimed_error(folder_);
     }
-    return error.status();
+    KEELSON_RETURN_IF_ERROR(error.status());
+    // A server or another command may have been faster.
+    return check_empty();
   }
 
   absl::Status expect(const State& state, Fingerprint& out) override {
@@ -50,17 +56,15 @@ class NativeDestination final : public Destination {
   }
 
   absl::Status write(const State& state, const ProgressFn& progress) override {
-    IoError error = make_building();
-    if (!error.ok()) return error.status();
+    created_.keep();
     written_ = true;
+    IoError error = discard_data();  // of a run that was killed
     const std::unique_ptr<backends::CheckpointSource> rows = state.rows();
     Outgoing outgoing(*rows, own());
     outgoing.tell(progress, static_cast<uint64_t>(state.engine().live_row_bytes()));
-    std::unique_ptr<base::File> file;
     uint64_t size = 0;
-    error = parts_.files.open(database(), base::OpenMode::kCreate, 0600, file);
-    if (error.ok()) error = write_database(outgoing, state.keys(), *file, size);
-    if (error.ok()) error = file->sync_all();
+    if (error.ok()) error = write_database(outgoing, state.keys(), *file_, size);
+    if (error.ok()) error = file_->sync_all();
     if (!error.ok()) return error.status();
     return native::write_seed_log(parts_.files, building_ + "/wal", plan_);
   }
@@ -75,7 +79,7 @@ class NativeDestination final : public Destination {
       if (error.ok()) error = parts_.files.sync_dir(building_ + folder);
     }
     if (error.ok()) error = parts_.files.rename(building_, folder_ + "/member");
-    whole_ = error.ok();
+    if (error.ok()) file_.reset();
     if (error.ok()) error = parts_.files.sync_dir(folder_);
     return error.status();
   }
@@ -95,20 +99,22 @@ class NativeDestination final : public Destination {
     return out;
   }
 
-  // What a killed run left is removed.
-  IoError make_building() {
-    IoError error = base::make_folders(parts_.files, folder_);
-    if (error.ok()) error = remove_building();
-    for (const std::string& dir : {building_, building_ + "/snap"}) {
-      if (error.ok()) error = parts_.files.make_dir(dir, 0700);
+  absl::Status check_empty() {
+    if (!parts_.files.exists(folder_)) return absl::OkStatus();
+    std::vector<std::string> names;
+    IoError error = parts_.files.list(folder_, names);
+    std::erase(names, native::kUnfinishedMember);
+    std::erase(names, "lost+found");  // of a new file system
+    if (error.ok() && !names.empty()) {
+      return absl::AlreadyExistsError(folder_ + " is not empty: it contains " + names.front());
     }
-    return error;
+    return error.status();
   }
 
-  IoError remove_building() {
-    if (!parts_.files.exists(building_)) return {};
-    IoError error;
-    for (const char* below : {"/wal", "/wal.tmp", "/snap", ""}) {
+  // Keeps the marker and the locked file.
+  IoError discard_data() {
+    IoError error = file_->truncate(0);
+    for (const char* below : {"/wal", "/wal.tmp"}) {
       const std::string dir = building_ + below;
       if (!error.ok() || !parts_.files.exists(dir)) continue;
       std::vector<std::string> names;
@@ -125,7 +131,9 @@ class NativeDestination final : public Destination {
   const native::SeedMember member_;
   native::BootstrapPlan plan_;  // from expect() on
   const Parts parts_;
-  bool written_ = false, whole_ = false;
+  NewPaths created_;
+  std::unique_ptr<base::File> file_;  // database(), locked from prepare() to finish()
+  bool written_ = false;
 };
 
 }  // namespace

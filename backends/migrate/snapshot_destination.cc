@@ -1,7 +1,9 @@
 // A snapshot file that `etcdutl snapshot restore` takes.
+#include <cerrno>
 #include <utility>
 
 #include "api/base/status.h"
+#include "backends/migrate/claim.h"
 #include "backends/migrate/destination.h"
 #include "backends/migrate/outgoing.h"
 #include "backends/migrate/snapshot_file.h"
@@ -15,12 +17,16 @@ class SnapshotDestination final : public Destination {
   SnapshotDestination(std::string path, const Parts& parts)
       : path_(std::move(path)), part_(path_ + ".part"), parts_(parts) {}
   ~SnapshotDestination() override {
-    if (written_) warn_if_not_removed(parts_, parts_.files.remove(part_));
+    if (file_ != nullptr) warn_if_not_removed(parts_, parts_.files.remove(part_));
   }
 
   absl::Status prepare() override {
     if (parts_.files.exists(path_)) return absl::AlreadyExistsError(path_ + " already exists");
-    return absl::OkStatus();
+    const base::IoError error = lock_new_file(parts_.files, part_, file_);
+    if (error.code == EWOULDBLOCK) return claimed_error(path_);
+    // Another command may have finished in the meantime.
+    if (parts_.files.exists(path_)) return absl::AlreadyExistsError(path_ + " already exists");
+    return error.status();
   }
 
   absl::Status write(const State& state, const ProgressFn& progress) override {
@@ -30,15 +36,13 @@ class SnapshotDestination final : public Destination {
     own.term = std::max(own.term, rows->term());
     Outgoing outgoing(*rows, std::move(own));
     outgoing.tell(progress, static_cast<uint64_t>(state.engine().live_row_bytes()));
-    std::unique_ptr<base::File> file;
     uint64_t size = 0;
-    base::IoError error = parts_.files.open(part_, base::OpenMode::kCreate, 0600, file);
-    written_ = error.ok();
-    if (error.ok()) error = write_database(outgoing, state.keys(), *file, size);
+    base::IoError error = file_->truncate(0);
+    if (error.ok()) error = write_database(outgoing, state.keys(), *file_, size);
     std::string digest;
-    if (error.ok()) error = digest_of(*file, size, parts_.digests, digest);
-    if (error.ok()) error = file->write_at(size, digest);
-    if (error.ok()) error = file->sync_all();
+    if (error.ok()) error = digest_of(*file_, size, parts_.digests, digest);
+    if (error.ok()) error = file_->write_at(size, digest);
+    if (error.ok()) error = file_->sync_all();
     return error.status();
   }
 
@@ -51,7 +55,7 @@ class SnapshotDestination final : public Destination {
     const size_t slash = path_.rfind('/');
     const std::string folder = slash == std::string::npos ? "." : path_.substr(0, slash + 1);
     if (error.ok()) {
-      written_ = false;
+      file_.reset();
       error = parts_.files.sync_dir(folder);
     }
     return error.status();
@@ -60,7 +64,7 @@ class SnapshotDestination final : public Destination {
  private:
   const std::string path_, part_;
   const Parts parts_;
-  bool written_ = false;
+  std::unique_ptr<base::File> file_;  // part_, locked
 };
 
 }  // namespace

@@ -21,8 +21,12 @@ class SnapshotSource final : public Source {
         parts_(parts),
         key_manager_(encryption, key_manager_deps(parts)) {}
 
-  // Decrypts with `keys` instead of the configuration. REQUIRES: before open().
-  void use_keys(std::shared_ptr<const crypt::Keys> keys) { keys_ = std::move(keys); }
+  // For a file that the caller has written and still locks: decrypts with `keys` instead of the
+  // configuration. REQUIRES: before open().
+  void read_back_with(std::shared_ptr<const crypt::Keys> keys) {
+    keys_ = std::move(keys);
+    reading_back_ = true;
+  }
 
   absl::Status open() override {
     if (!parts_.files.exists(path_)) return absl::NotFoundError(path_ + " does not exist");
@@ -32,7 +36,7 @@ class SnapshotSource final : public Source {
     // A server holds its database file against this lock; other readers do not. Where files cannot
     // be locked, no server runs.
     if (error.ok()) error = parts_.files.open(path_, base::OpenMode::kRead, 0, lock_);
-    if (error.ok() && lock_->lock_shared().code == EWOULDBLOCK) {
+    if (error.ok() && !reading_back_ && lock_->lock_shared().code == EWOULDBLOCK) {
       return absl::FailedPreconditionError(path_ + " is in use by another process");
     }
     if (error.ok()) error = file->size(size);
@@ -79,6 +83,7 @@ class SnapshotSource final : public Source {
   const Parts parts_;
   crypt::KeyManager key_manager_;
   std::shared_ptr<const crypt::Keys> keys_;
+  bool reading_back_ = false;
   std::unique_ptr<base::File> lock_;
   std::unique_ptr<native::CheckpointFile> rows_;
 };
@@ -88,7 +93,7 @@ class SnapshotSource final : public Source {
 absl::Status read_back_database(const std::string& path, bool with_trailer, const Parts& parts,
                                 State& state) {
   SnapshotSource source(path, !with_trailer, {}, parts);
-  source.use_keys(state.keys());
+  source.read_back_with(state.keys());
   KEELSON_RETURN_IF_ERROR(source.open());
   return source.load(state);
 }

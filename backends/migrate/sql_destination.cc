@@ -8,7 +8,7 @@
 #include "api/base/status.h"
 #include "backends/migrate/destination.h"
 #include "backends/migrate/outgoing.h"
-#include "backends/migrate/sql_place.h"
+#include "backends/migrate/sql_claim.h"
 #include "backends/sql/key_row.h"
 #include "backends/sql/keyring_fence.h"
 #include "backends/sql/keyring_table.h"
@@ -36,30 +36,11 @@ constexpr std::string_view kSetHead =
 class SqlDestination final : public Destination {
  public:
   SqlDestination(Endpoint to, std::string schema, const Parts& parts)
-      : to_(std::move(to)), schema_(std::move(schema)), parts_(parts) {}
-  ~SqlDestination() override {
-    if (at_.session != nullptr) at_.session->rollback();
-  }
+      : to_(std::move(to)), parts_(parts), claim_(to_, std::move(schema), parts) {}
 
   bool leaderless() const override { return true; }
 
-  // Makes nothing yet: a server must not find empty tables where a migration was refused.
-  absl::Status prepare() override {
-    KEELSON_ASSIGN_OR_RETURN(at_, open_sql(to_, schema_, true, parts_));
-    bool there = false;
-    SqlError error = at_.session->has_table("schema_version", there);
-    if (error.ok() && there) {
-      error = at_.session->execute(at_.sql(statements::kSchemaVersionOf), {}, [&](const Row& row) {
-        marked_ = row.integer(0) == sql::kBeingFilled;
-      });
-    }
-    if (!error.ok()) return with_endpoint(error.status());
-    if (there && !marked_) {
-      KEELSON_RETURN_IF_ERROR(
-          with_endpoint(sql::prepare_schema(*at_.database, *at_.session, parts_.random)));
-    }
-    return there ? check_empty() : absl::OkStatus();
-  }
+  absl::Status prepare() override { return claim_.acquire(); }
 
   absl::Status write(const State& state, const ProgressFn& progress) override {
     const std::unique_ptr<backends::CheckpointSource> rows = state.rows();
@@ -68,14 +49,8 @@ class SqlDestination final : public Destination {
     own.extensions = true;
     Outgoing outgoing(*rows, std::move(own));
     outgoing.tell(progress, static_cast<uint64_t>(state.engine().live_row_bytes()));
-    KEELSON_RETURN_IF_ERROR(make_tables());
-    bool taken = false;
-    SqlError error = at_.session->begin();
-    if (error.ok()) error = at_.session->lock(true, taken);
-    // Waits for a server that appends; it finds the new head afterwards, and loads.
-    if (error.ok()) error = at_.session->execute(at_.sql(statements::kLockHead));
-    if (!error.ok()) return with_endpoint(error.status());
-    KEELSON_RETURN_IF_ERROR(check_empty());
+    KEELSON_RETURN_IF_ERROR(claim_.begin_write());
+    SqlError error;
     if (state.keys()->encrypts()) error = write_keyring(state.keys()->portable_keyring());
     if (error.ok()) error = write_keys(outgoing, *state.keys());
     if (error.ok()) error = write_buckets(outgoing);
@@ -83,7 +58,8 @@ class SqlDestination final : public Destination {
     // A server with keys that was stopped before its first entry leaves seeds.
     bool seeds = false;
     if (error.ok()) error = at_.session->has_table("seeds", seeds);
-    if (error.ok()) error = set_version(seeds ? sql::kEncryptedVersion : sql::kSchemaVersion);
+    if (error.ok())
+      error = claim_.set_version(seeds ? sql::kEncryptedVersion : sql::kSchemaVersion);
     return with_endpoint(error.status());
   }
 
@@ -96,6 +72,7 @@ class SqlDestination final : public Destination {
   }
 
   absl::Status finish() override {
+    KEELSON_RETURN_IF_ERROR(claim_.before_commit());
     SqlError error = at_.session->commit();
     if (error.failure == sql::Failure::kLost) {
       error.text +=
@@ -108,33 +85,6 @@ class SqlDestination final : public Destination {
  private:
   absl::Status with_endpoint(const absl::Status& status) const {
     return base::with_context(shown(to_), status);
-  }
-
-  // The tables, marked as unfinished until the commit: new ones from the moment they are there.
-  absl::Status make_tables() {
-    if (marked_) return absl::OkStatus();
-    KEELSON_RETURN_IF_ERROR(with_endpoint(
-        sql::prepare_schema(*at_.database, *at_.session, parts_.random, sql::kBeingFilled)));
-    KEELSON_RETURN_IF_ERROR(check_empty());
-    SqlError error = set_version(sql::kBeingFilled);
-    return with_endpoint(error.status());
-  }
-
-  SqlError set_version(int64_t version) {
-    const Param to = version;
-    return at_.session->execute(at_.sql(statements::kSetVersion), {&to, 1});
-  }
-
-  absl::Status check_empty() {
-    int64_t seq = -1;
-    sql::CheckpointHeader header;
-    SqlError error = at_.session->execute(at_.sql("SELECT seq FROM {s}log_head"), {},
-                                          [&](const Row& row) { seq = row.integer(0); });
-    if (error.ok()) error = sql::read_header(*at_.database, *at_.session, header);
-    if (!error.ok()) return with_endpoint(error.status());
-    if (seq == 0 && header.applied_index == 0) return absl::OkStatus();
-    return absl::AlreadyExistsError(shown(to_) +
-                                    " already contains data; the destination must be empty");
   }
 
   SqlError write_keyring(const crypt::Keyring& keyring) {
@@ -216,10 +166,9 @@ class SqlDestination final : public Destination {
   }
 
   const Endpoint to_;
-  const std::string schema_;
   const Parts parts_;
-  SqlPlace at_;
-  bool marked_ = false;  // a run that was killed has begun
+  SqlClaim claim_;
+  const SqlPlace& at_ = claim_.place();
 };
 
 }  // namespace

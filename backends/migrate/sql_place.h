@@ -18,9 +18,13 @@ struct SqlPlace {
   std::string sql(std::string_view statement) const { return database->expand(statement); }
 };
 
-// Of Keelson's own tables. An SQLite file is locked for as long as the database lives; `create`:
-// one that is not there is made.
-absl::StatusOr<SqlPlace> open_sql(const Endpoint& at, const std::string& schema, bool create,
+// Does not connect yet. Its sessions keep no state, so they work behind any pooler.
+std::unique_ptr<sql::Database> make_postgres_database(const std::string& url,
+                                                      const std::string& schema);
+
+// Of Keelson's own tables. An SQLite file must exist, and is locked for as long as the database
+// lives.
+absl::StatusOr<SqlPlace> open_sql(const Endpoint& at, const std::string& schema,
                                   const Parts& parts);
 
 }  // namespace keelson::migrate

@@ -32,7 +32,7 @@ class SqlSource final : public Source {
   bool leaderless() const override { return true; }
 
   absl::Status open() override {
-    KEELSON_ASSIGN_OR_RETURN(at_, open_sql(from_, schema_, false, parts_));
+    KEELSON_ASSIGN_OR_RETURN(at_, open_sql(from_, schema_, parts_));
     bool there = false;
     SqlError error = at_.session->has_table("schema_version", there);
     if (error.ok() && !there) return absl::NotFoundError(shown(from_) + " has no Keelson tables");

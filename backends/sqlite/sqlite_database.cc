@@ -25,6 +25,12 @@ SqlError SqliteDatabase::connect(bool, std::unique_ptr<sql::Session>& out) const
   return error;
 }
 
+SqlError SqliteDatabase::connect_read_only(std::unique_ptr<sql::Session>& out) const {
+  constexpr std::string_view kPragmas[] = {"PRAGMA query_only = ON"};
+  return SqliteSession::open(file_.path(), {writer_, digests_, *this}, {.statements = kPragmas},
+                             out);
+}
+
 std::string SqliteDatabase::expand(std::string_view text) const {
   return sql::replaced(text,
                        {{"{s}", ""},

@@ -27,6 +27,8 @@ class SqliteDatabase final : public sql::Database {
                                                               base::Digests& digests);
 
   sql::SqlError connect(bool listen, std::unique_ptr<sql::Session>& out) const override;
+  // Unlike connect(), leaves the file's journal mode as it is.
+  sql::SqlError connect_read_only(std::unique_ptr<sql::Session>& out) const;
   bool exclusive() const override { return true; }
   bool notifies() const override { return false; }
   std::string expand(std::string_view text) const override;

@@ -1,10 +1,11 @@
-// kine's table in SQLite or PostgreSQL, made and filled in one transaction. kine adds its indexes
+// kine's table in SQLite or PostgreSQL, filled in one transaction. kine adds its indexes
 // when it starts.
 #include <functional>
 #include <utility>
 #include <vector>
 
 #include "api/base/status.h"
+#include "backends/migrate/claim.h"
 #include "backends/migrate/destination.h"
 #include "backends/migrate/kine/kine_table.h"
 
@@ -16,11 +17,22 @@ constexpr size_t kWriteBatchBytes = size_t{1} << 20;
 
 class KineDestination final : public Destination {
  public:
-  KineDestination(Endpoint to, const Parts& parts) : to_(std::move(to)), parts_(parts) {}
+  KineDestination(Endpoint to, const Parts& parts)
+      : to_(std::move(to)), parts_(parts), created_(parts) {}
+  ~KineDestination() override {
+    if (!must_unmark_) return;
+    absl::StatusOr<std::unique_ptr<KineTable>> table = open_kine(to_, KineUse::kCreate, parts_);
+    const absl::Status status = table.ok() ? (*table)->abandon(new_table_) : table.status();
+    if (status.ok()) created_.remove();
+    warn_if_still_marked(parts_, status);
+  }
 
+  // Disconnects again, because the source may be in the same SQLite file.
   absl::Status prepare() override {
-    KEELSON_ASSIGN_OR_RETURN(table_, open_kine(to_, KineUse::kCreate, parts_));
-    return base::with_context(shown(to_), check_table());
+    if (to_.kind == Kind::kKineSqlite) created_.add(to_.place);
+    KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<KineTable> table,
+                             open_kine(to_, KineUse::kCreate, parts_));
+    return base::with_context(shown(to_), claim(*table));
   }
 
   absl::Status expect(const State& state, Fingerprint& out) override {
@@ -42,6 +54,8 @@ class KineDestination final : public Destination {
   std::string note() const override { return note_; }
 
   absl::Status write(const State& state, const ProgressFn& progress) override {
+    KEELSON_ASSIGN_OR_RETURN(table_, open_kine(to_, KineUse::kCreate, parts_));
+    must_unmark_ = false;
     return base::with_context(shown(to_), write_rows(state, progress));
   }
 
@@ -53,10 +67,14 @@ class KineDestination final : public Destination {
   absl::Status finish() override { return base::with_context(shown(to_), table_->commit()); }
 
  private:
-  absl::Status check_table() {
-    KEELSON_RETURN_IF_ERROR(table_->check_unused());
-    KEELSON_ASSIGN_OR_RETURN(const bool exists, table_->exists());
-    return exists ? table_->check_empty() : absl::OkStatus();
+  absl::Status claim(KineTable& table) {
+    KEELSON_RETURN_IF_ERROR(table.check_unused());
+    KEELSON_ASSIGN_OR_RETURN(const bool exists, table.exists());
+    KEELSON_ASSIGN_OR_RETURN(const bool marked, table.is_unfinished());
+    KEELSON_RETURN_IF_ERROR(table.mark_unfinished());
+    new_table_ = !exists;
+    must_unmark_ = !marked;
+    return absl::OkStatus();
   }
 
   absl::Status write_rows(const State& state, const ProgressFn& progress) {
@@ -64,6 +82,7 @@ class KineDestination final : public Destination {
     KEELSON_RETURN_IF_ERROR(writer.plan(note_));
     KEELSON_RETURN_IF_ERROR(table_->begin_write());
     KEELSON_RETURN_IF_ERROR(table_->check_empty());
+    KEELSON_RETURN_IF_ERROR(table_->set_unfinished(false));
     Progress done{Phase::kWrite, 0, 0, static_cast<uint64_t>(state.engine().live_row_bytes())};
     std::vector<KineRow> batch;
     uint64_t flushed_bytes = 0;
@@ -86,7 +105,9 @@ class KineDestination final : public Destination {
 
   const Endpoint to_;
   const Parts parts_;
-  std::unique_ptr<KineTable> table_;
+  NewPaths created_;
+  bool new_table_ = false, must_unmark_ = false;
+  std::unique_ptr<KineTable> table_;  // from write() on
   std::string note_;
 };
 

@@ -59,6 +59,16 @@ class PostgresKineTable final : public KineTable {
     return tables != 0;
   }
 
+  // If Keelson's schema has the role's name, creating it moves kine's table to second place in the
+  // search path.
+  absl::StatusOr<bool> readable() override {
+    KEELSON_ASSIGN_OR_RETURN(
+        const int64_t displaced,
+        query_integer("SELECT count(*) FROM pg_tables WHERE tablename = 'log_head' "
+                      "AND schemaname = current_schema() AND to_regclass('kine') IS NOT NULL"));
+    return displaced != 0 ? true : exists();
+  }
+
   // kine polls its table every second, so the table appears in the last statement of its
   // connections. Autovacuum workers are excluded. Other roles' statements may be hidden.
   absl::Status check_unused() override {
@@ -134,12 +144,35 @@ class PostgresKineTable final : public KineTable {
     // This also fails in an aborted transaction, where COMMIT would roll back without an error.
     KEELSON_RETURN_IF_ERROR(
         execute("SELECT setval(pg_get_serial_sequence('kine', 'id'), (SELECT max(id) FROM kine))"));
-    return connection_.run([&] { std::exchange(transaction_, nullptr)->commit(); });
+    return commit_transaction();
   }
   void rollback() override { transaction_.reset(); }
 
+  absl::StatusOr<bool> is_unfinished() override {
+    KEELSON_ASSIGN_OR_RETURN(
+        const int64_t constraints,
+        query_integer("SELECT count(*) FROM pg_constraint WHERE conrelid = to_regclass('kine') "
+                      "AND conname = '" +
+                      std::string(kKineUnfinished) + "'"));
+    return constraints != 0;
+  }
+
+  // A role that may fill the table need not own it. The table then stays unmarked.
+  absl::Status set_unfinished(bool unfinished) override {
+    KEELSON_ASSIGN_OR_RETURN(const bool marked, is_unfinished());
+    if (marked == unfinished) return absl::OkStatus();
+    const std::string constraint = "CONSTRAINT \"" + std::string(kKineUnfinished) + "\"";
+    if (!unfinished) return execute("ALTER TABLE kine DROP " + constraint);
+    return execute("DO $$ BEGIN ALTER TABLE kine ADD " + constraint +
+                   " CHECK (false); EXCEPTION WHEN insufficient_privilege THEN NULL; END $$");
+  }
+
  private:
   using Transaction = std::unique_ptr<pqxx::transaction_base>;
+
+  absl::Status commit_transaction() override {
+    return connection_.run([&] { std::exchange(transaction_, nullptr)->commit(); });
+  }
 
   Transaction new_snapshot() {
     Transaction snapshot = std::make_unique<pqxx::work>(connection_.native());

@@ -24,8 +24,10 @@ class KineSource final : public Source {
 
  private:
   absl::Status check_table() {
-    KEELSON_ASSIGN_OR_RETURN(const bool exists, table_->exists());
+    KEELSON_ASSIGN_OR_RETURN(const bool exists, table_->readable());
     if (!exists) return absl::NotFoundError("table kine does not exist");
+    KEELSON_ASSIGN_OR_RETURN(const bool unfinished, table_->is_unfinished());
+    if (unfinished) return absl::FailedPreconditionError(std::string(kKineUnfinished));
     return in_use_ ? absl::OkStatus() : table_->check_unused();
   }
 

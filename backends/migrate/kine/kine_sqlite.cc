@@ -87,12 +87,29 @@ class SqliteKineTable final : public KineTable {
   }
 
   absl::Status commit() override {
-    KEELSON_RETURN_IF_ERROR(session_->commit().status());
+    KEELSON_RETURN_IF_ERROR(commit_transaction());
     return execute("PRAGMA journal_mode = WAL");  // kine's default
   }
   void rollback() override { session_->rollback(); }
 
+  absl::StatusOr<bool> is_unfinished() override {
+    KEELSON_ASSIGN_OR_RETURN(
+        const int64_t triggers,
+        query_integer("SELECT count(*) FROM sqlite_master WHERE name = 'keelson_unfinished'"));
+    return triggers != 0;
+  }
+
+  absl::Status set_unfinished(bool unfinished) override {
+    if (!unfinished) return execute("DROP TRIGGER IF EXISTS keelson_unfinished");
+    return execute(
+        "CREATE TRIGGER IF NOT EXISTS keelson_unfinished BEFORE INSERT ON kine BEGIN "
+        "SELECT RAISE(ABORT, '" +
+        std::string(kKineUnfinished) + "'); END");
+  }
+
  private:
+  absl::Status commit_transaction() override { return session_->commit().status(); }
+
   absl::Status query(const std::string& statement, std::span<const int64_t> params,
                      sql::RowFn visit) override {
     const std::vector<sql::Param> values(params.begin(), params.end());
@@ -137,7 +154,8 @@ absl::StatusOr<std::unique_ptr<KineTable>> open_kine_sqlite(const std::string& p
   auto table = std::make_unique<SqliteKineTable>(path, use, parts.digests);
   const sql::SqlError error = table->connect();
   if (is_busy(error)) {
-    return absl::FailedPreconditionError(path + " is in use by another process; stop kine first");
+    return absl::FailedPreconditionError(
+        path + " is in use by another process; stop kine or Keelson first");
   }
   if (!error.ok()) return error.status();
   return table;

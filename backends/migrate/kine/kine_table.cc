@@ -51,6 +51,20 @@ absl::Status KineTable::fill_old_values() {
       "WHERE prev_revision <> 0 AND name <> 'compact_rev_key'");
 }
 
+absl::Status KineTable::mark_unfinished() {
+  KEELSON_RETURN_IF_ERROR(begin_write());
+  KEELSON_RETURN_IF_ERROR(check_empty());
+  KEELSON_RETURN_IF_ERROR(set_unfinished(true));
+  return commit_transaction();
+}
+
+absl::Status KineTable::abandon(bool drop_table) {
+  KEELSON_RETURN_IF_ERROR(begin_write());
+  KEELSON_RETURN_IF_ERROR(check_empty());
+  KEELSON_RETURN_IF_ERROR(drop_table ? execute("DROP TABLE kine") : set_unfinished(false));
+  return commit_transaction();
+}
+
 absl::Status KineTable::check_empty() {
   KEELSON_ASSIGN_OR_RETURN(const int64_t rows,
                            query_integer("SELECT count(*) FROM (SELECT 1 FROM kine LIMIT 1) one"));

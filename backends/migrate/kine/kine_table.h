@@ -23,13 +23,20 @@ inline constexpr std::array<std::string_view, 8> kKineColumns = {
     "id", "name", "created", "deleted", "create_revision", "prev_revision", "lease", "value"};
 std::array<sql::Param, kKineColumns.size()> columns_of(const KineRow& row);
 
+// Also the name of a PostgreSQL constraint, so at most 63 bytes.
+inline constexpr std::string_view kKineUnfinished =
+    "keelson migrate was not finished: wait, or run it again";
+
 // Not thread-safe. Never reconnects: after kUnavailable the caller may retry with a new object.
 // Errors do not name the endpoint. The destructor rolls back an open transaction.
 class KineTable {
  public:
   virtual ~KineTable() = default;
 
+  // Whether the table exists where kine would create it.
   virtual absl::StatusOr<bool> exists() = 0;
+  // Whether there is a table to read.
+  virtual absl::StatusOr<bool> readable() { return exists(); }
   // FailedPrecondition if kine is connected, or may be.
   virtual absl::Status check_unused() = 0;
 
@@ -46,6 +53,16 @@ class KineTable {
   // Does nothing outside a transaction.
   virtual void rollback() = 0;
 
+  // In a transaction of its own, creates the table if it is missing, and makes it reject rows with
+  // the message kKineUnfinished. kine inserts a row when it starts, so it exits. Fails if the table
+  // has rows.
+  absl::Status mark_unfinished();
+  // Undoes that in a transaction of its own, unless the table has been filled since.
+  absl::Status abandon(bool drop_table);
+  virtual absl::StatusOr<bool> is_unfinished() = 0;
+  // REQUIRES: begin_write() succeeded.
+  virtual absl::Status set_unfinished(bool unfinished) = 0;
+
   absl::Status check_empty();
   // 0 for an empty table.
   absl::StatusOr<int64_t> last_id();
@@ -61,6 +78,7 @@ class KineTable {
   absl::Status walk_contiguous(bool values, const KineVisitor& visit);
 
  protected:
+  virtual absl::Status commit_transaction() = 0;
   // Runs one statement, in the open transaction or on its own. `params` are $1, $2, ...
   virtual absl::Status query(const std::string& statement, std::span<const int64_t> params,
                              sql::RowFn visit) = 0;

@@ -1,7 +1,9 @@
 // What goes wrong: every refusal has its sentence, and nothing half written is taken for a store.
 #include <mutex>
+#include <set>
 
 #include "backends/native/native_log.h"
+#include "backends/native/unfinished.h"
 #include "backends/sqlite/sqlite_session.h"
 #include "tests/backends/migrate/migrate_harness.h"
 #include "tests/support/seed.h"
@@ -267,7 +269,8 @@ TEST_F(Failures, TablesThatAreHalfMadeAreNoStore) {
     ASSERT_TRUE(file->connect(false, session).ok());
     ASSERT_OK(sql::prepare_schema(*file, *session, *shop_.random, sql::kBeingFilled));
     EXPECT_EQ(error_message(sql::prepare_schema(*file, *session, *shop_.random)),
-              "a migration into this database was not finished: run `keelson migrate` again");
+              "a migration into this database was not finished: wait for `keelson migrate` or "
+              "`keelson restore`, or run it again");
   }
   EXPECT_EQ(shop_.migrate("sqlite:s", "snapshot:y"),
             "a migration into sqlite:" + full("s") + " was not finished: it contains no data");
@@ -289,8 +292,61 @@ TEST_F(Failures, ARefusalLeavesNoTables) {
   migrate::Options options;
   options.max_bytes = 20'000;
   EXPECT_NE(shop_.migrate("snapshot:b", "sqlite:s", options), "");
-  EXPECT_EQ(shop_.migrate("sqlite:s", "snapshot:y"),
-            "sqlite:" + full("s") + " has no Keelson tables");
+  EXPECT_EQ(shop_.migrate("sqlite:s", "snapshot:y"), full("s") + " does not exist");
+}
+
+TEST_F(Failures, AnErrorBeforeWritingLeavesNothing) {
+  for (const char* to : {"native:d/e/n", "sqlite:d/e/s", "kine-sqlite:k", "snapshot:y"}) {
+    EXPECT_EQ(shop_.migrate("snapshot:x", to), full("x") + " does not exist");
+  }
+  std::vector<std::string> names;
+  ASSERT_TRUE(shop_.files->list(shop_.folder, names).ok());
+  std::erase_if(names,
+                [](const auto& n) { return n.starts_with("look-") || n.starts_with("engine-"); });
+  EXPECT_EQ(names, std::vector<std::string>{"a"});
+}
+
+// The second command used to truncate or remove the first one's files.
+TEST_F(Failures, ASecondCommandIsRefusedInEveryPhase) {
+  for (const char* to : {"native:n", "sqlite:s", "snapshot:y"}) {
+    migrate::Options options;
+    options.from = shop_.at("snapshot:a");
+    options.to = shop_.at(to);
+    options.member = {"m1", {"http://localhost:2380"}, "t"};
+    std::set<migrate::Phase> phases;
+    const auto second_command = [&](const migrate::Progress& progress) {
+      if (!phases.insert(progress.phase).second) return;
+      EXPECT_NE(shop_.migrate("snapshot:a", to).find("another"), std::string::npos) << to;
+    };
+    migrate::Report report;
+    EXPECT_OK(migrate::migrate(options, shop_.parts(), second_command, report));
+    EXPECT_EQ(phases.size(), 3u) << to;
+    EXPECT_EQ(look_at(shop_, to), wanted_) << to;
+  }
+}
+
+// Whatever a power failure leaves in the data directory, the server must not take it for a new one.
+TEST_F(Failures, AnUnfinishedDataDirectoryIsRefusedUntilItIsComplete) {
+  SimDisk disk(run_seed());
+  save_on(disk, "/a");
+  int refused = 0;
+  for (uint64_t n = 1; !disk.exists("/d/member"); ++n) {
+    migrate::Report report;
+    disk.die_after(n);
+    migrate_on(disk, "snapshot:/a", "native:/d", report);
+    disk.crash();
+    if (disk.exists("/d/member")) break;
+    const bool marked = !native::refuse_unfinished("/d", disk).ok();
+    std::vector<std::string> names;
+    if (disk.exists("/d")) {
+      ASSERT_TRUE(disk.list("/d", names).ok());
+    }
+    ASSERT_EQ(marked, !names.empty()) << n;
+    ASSERT_TRUE(marked || refused == 0) << "a repeated command lost the marker at " << n;
+    refused += marked;
+  }
+  EXPECT_GE(refused, 4);
+  EXPECT_OK(native::refuse_unfinished("/d", disk));
 }
 
 TEST_F(Failures, AStateThatDoesNotFitIsRefused) {

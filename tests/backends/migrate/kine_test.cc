@@ -310,7 +310,7 @@ TEST_F(Kine, AFileThatSomebodyHasOpenIsRefused) {
     ASSERT_TRUE(file->connect(false, session).ok());
     ASSERT_TRUE(session->execute("SELECT * FROM kine").ok());
     EXPECT_EQ(shop_.migrate("kine-sqlite:k", "snapshot:b"),
-              shop_.path("k") + " is in use by another process; stop kine first");
+              shop_.path("k") + " is in use by another process; stop kine or Keelson first");
   }
   EXPECT_EQ(shop_.migrate("kine-sqlite:k", "snapshot:b"), "");
   EXPECT_EQ(shop_.migrate("snapshot:b", "kine-sqlite:k"),
