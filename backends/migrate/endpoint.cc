@@ -26,17 +26,11 @@ std::string_view name_of(Kind kind) {
 
 absl::Status parse(std::string_view text, Endpoint& out) {
   const size_t colon = text.find(':');
-  std::string_view name = text.substr(0, colon);
-  // The other scheme of PostgreSQL's URLs.
-  if (name.ends_with("postgresql")) name.remove_suffix(2);
+  const std::string_view name = text.substr(0, colon);
   for (const auto& [known, kind] : kKinds) {
     if (colon == std::string_view::npos || name != known) continue;
-    out.kind = kind;
-    out.place = text.substr(colon + 1);
-    const bool database = kind == Kind::kPostgres || kind == Kind::kKinePostgres;
-    if (out.place.starts_with("//") && kind != Kind::kEtcd) {
-      out.place = database ? "postgres:" + out.place : out.place.substr(2);
-    }
+    out = {kind, std::string(text.substr(colon + 1))};
+    if (out.place.starts_with("//") && kind != Kind::kEtcd) out.place.erase(0, 2);
     if (!out.place.empty()) return absl::OkStatus();
     return absl::InvalidArgumentError("missing path or address after " + std::string(known) + ":");
   }
@@ -47,7 +41,7 @@ absl::Status parse(std::string_view text, Endpoint& out) {
 
 std::string shown(const Endpoint& endpoint) {
   const std::string kind(name_of(endpoint.kind));
-  // The kind doubles as the URL's scheme, as in parse().
+  // The kind doubles as the URL's scheme.
   if (kind.ends_with("postgres") && endpoint.place.starts_with("postgres://")) {
     return kind + base::mask_passwords(endpoint.place.substr(endpoint.place.find(':')));
   }

@@ -34,7 +34,7 @@ absl::Status run_inspect(const FlagValues& values) {
     KEELSON_RETURN_IF_ERROR(base::with_context("--keys " + flags.keys_file,
                                                read_keys(flags, parts.files, keys.emplace())));
   }
-  configure_access(flags.source, flags.source_client);
+  KEELSON_RETURN_IF_ERROR(configure_access(flags.source, flags.source_client));
   ProgressLine line(parts.clock);
   const auto store = migrate::read_store(flags.source, parts, report_progress(line));
   line.end();

@@ -17,7 +17,7 @@ absl::Status run_migrate(const FlagValues& values) {
   Runtime runtime;
   KEELSON_RETURN_IF_ERROR(runtime.start());
   const migrate::Parts parts = runtime.parts();
-  configure_access(flags.options, flags.source_client);
+  KEELSON_RETURN_IF_ERROR(configure_access(flags.options, flags.source_client));
   ProgressLine line(parts.clock);
   migrate::Report report;
   absl::Status status = migrate::migrate(flags.options, parts, report_progress(line), report);

@@ -151,7 +151,7 @@ absl::Status run_restore(const FlagValues& values) {
   KEELSON_ASSIGN_OR_RETURN(RestoreFlags flags, parse_restore_flags(values, process_environment));
   BackupAccess access;
   KEELSON_RETURN_IF_ERROR(access.open(values, true));
-  configure_access(flags.destination, {});
+  KEELSON_RETURN_IF_ERROR(configure_access(flags.destination, {}));
   if (flags.keys) return restore_keys(values, flags, access);
   return restore_store(flags, access, wants_json(values));
 }

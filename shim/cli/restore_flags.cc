@@ -100,7 +100,8 @@ absl::StatusOr<migrate::Options> parse_restore_destination(const FlagValues& val
   if (text.empty())
     return usage_error("--to or --prefix is required, or --only-key or --namespace");
   migrate::Options out;
-  const absl::Status parsed = migrate::parse(text, out.to);
+  const absl::StatusOr<migrate::Endpoint> parsed = parse_store_url(text, values);
+  if (parsed.ok()) out.to = *parsed;
   if (!parsed.ok() || is_kine(out.to) || out.to.kind == migrate::Kind::kEtcd) {
     return usage_error(
         "--to must be native:DIR, sqlite:FILE, postgres:URL or snapshot:FILE; for a running "

@@ -32,7 +32,7 @@ absl::StatusOr<SpaceReport> scan_store(migrate::Options source, const ClientFlag
   Runtime runtime;
   KEELSON_RETURN_IF_ERROR(runtime.start());
   const migrate::Parts parts = runtime.parts();
-  configure_access(source, client_flags);
+  KEELSON_RETURN_IF_ERROR(configure_access(source, client_flags));
   ProgressLine line(parts.clock);
   const auto store = migrate::read_store(source, parts, report_progress(line));
   line.end();

@@ -1,7 +1,10 @@
 #include "shim/cli/store_access.h"
 
+#include "backends/migrate/locate.h"
 #include "shim/cli/runtime.h"
 #include "shim/client/fetch_snapshot.h"
+#include "shim/config/store_url.h"
+#include "shim/os/posix_file.h"
 #include "shim/os/process.h"
 
 namespace keelson::cli {
@@ -34,10 +37,17 @@ migrate::EtcdAccess snapshot_access(const ClientFlags& flags) {
   return access;
 }
 
-void configure_access(migrate::Options& options, const ClientFlags& flags) {
+absl::Status configure_access(migrate::Options& options, const ClientFlags& flags) {
   options.access = snapshot_access(flags);
   options.temp_directory = options.access.folder;
   options.max_bytes = static_cast<int64_t>(os::memory_bound().bytes / 100 * kMemoryPercent);
+  if (options.to.kind == migrate::Kind::kPostgres) {
+    const absl::Status status = config::check_schema(options.postgres_schema);
+    if (!status.ok()) return usage_error(base::error_text(status));
+  }
+  const auto files = os::make_posix_file_system();
+  KEELSON_RETURN_IF_ERROR(migrate::locate(options.from, options.postgres_schema, *files));
+  return migrate::locate(options.to, options.postgres_schema, *files);
 }
 
 migrate::ProgressFn report_progress(ProgressLine& line) {

@@ -9,8 +9,9 @@ namespace keelson::cli {
 
 // How a snapshot is downloaded, and where it is stored temporarily ($TMPDIR).
 migrate::EtcdAccess snapshot_access(const ClientFlags& flags);
-// Sets that and the memory limit.
-void configure_access(migrate::Options& options, const ClientFlags& flags);
+// Sets that and the memory limit, and chooses the place of a URL that can mean several. Refuses a
+// destination's schema that no server would accept.
+absl::Status configure_access(migrate::Options& options, const ClientFlags& flags);
 
 // Shows progress on `line`, which outlives it.
 migrate::ProgressFn report_progress(ProgressLine& line);

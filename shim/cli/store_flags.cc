@@ -1,7 +1,6 @@
 #include "shim/cli/store_flags.h"
 
-#include "shim/config/conninfo.h"
-#include "shim/config/kine.h"
+#include "shim/config/store_url.h"
 
 namespace keelson::cli {
 
@@ -14,6 +13,38 @@ bool is_kine(const migrate::Endpoint& store) {
   return store.kind == migrate::Kind::kKineSqlite || store.kind == migrate::Kind::kKinePostgres;
 }
 
+absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text,
+                                                  const FlagValues& flags) {
+  using migrate::Kind;
+  constexpr std::string_view kKine = "kine-", kLitestream = "kine-litestream";
+  const bool kine = text.starts_with(kKine);
+  std::string rest = text.substr(kine ? kKine.size() : 0);
+  // Litestream replicates an ordinary SQLite file of kine.
+  if (text.starts_with(kLitestream)) rest = "sqlite" + text.substr(kLitestream.size());
+  const absl::StatusOr<config::StoreUrl> url = config::parse_store_url(rest, "default.etcd");
+  migrate::Endpoint out;
+  if (absl::IsNotFound(url.status())) {
+    KEELSON_RETURN_IF_ERROR(migrate::parse(text, out));
+    return out;
+  }
+  if (absl::IsUnimplemented(url.status())) {
+    return absl::InvalidArgumentError(base::error_text(url.status()) + "; the store " +
+                                      base::error_text(migrate::parse(text, out)));
+  }
+  KEELSON_RETURN_IF_ERROR(url.status());
+  if (url->backend == "memory") {
+    return absl::InvalidArgumentError("an in-memory database exists only inside its server");
+  }
+  const bool sqlite = url->backend == "sqlite";
+  if (kine)
+    return migrate::Endpoint{sqlite ? Kind::kKineSqlite : Kind::kKinePostgres, url->kine_place};
+  out.kind = sqlite ? Kind::kSqlite : Kind::kPostgres;
+  out.place = sqlite ? url->kine_place : url->places.back();
+  if (url->places.size() > 1) out.places = url->places;
+  if (!flags.is_set("backend-schema")) out.schema = url->schema;
+  return out;
+}
+
 absl::StatusOr<migrate::Endpoint> parse_store(const FlagValues& flags,
                                               const Environment& environment,
                                               std::string_view name) {
@@ -21,15 +52,8 @@ absl::StatusOr<migrate::Endpoint> parse_store(const FlagValues& flags,
   const std::string variable = name == "from" ? "KEELSON_MIGRATE_FROM" : "KEELSON_MIGRATE_TO";
   const std::string text = flags.is_set(name) ? flags.text(name) : environment(variable);
   if (text.empty()) return usage_error(flag + " is required");
-  migrate::Endpoint out;
-  if (const absl::Status status = migrate::parse(text, out); !status.ok()) {
-    return usage_error(flag + ": " + base::error_text(status));
-  }
-  // Users paste kine's --endpoint, so interpret it as kine does.
-  if (out.kind == migrate::Kind::kKineSqlite) out.place = config::kine_file(out.place);
-  if (out.kind == migrate::Kind::kKinePostgres && config::is_postgres_uri(out.place)) {
-    out.place = config::kine_database(out.place);
-  }
+  absl::StatusOr<migrate::Endpoint> out = parse_store_url(text, flags);
+  if (!out.ok()) return usage_error(flag + ": " + base::error_text(out.status()));
   return out;
 }
 

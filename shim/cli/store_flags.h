@@ -1,5 +1,4 @@
-// The flags that select a store, shared by `migrate` and `encryption inspect`. No I/O; all errors
-// are usage errors.
+// The flags that select a store, shared by the subcommands. No I/O; all errors are usage errors.
 #pragma once
 
 #include <string>
@@ -14,6 +13,9 @@ namespace keelson::cli {
 std::string without_trailing_slashes(std::string text);
 bool is_kine(const migrate::Endpoint& store);
 
+// Parses a STORE, with the server's parser for a database. The caller adds the flag's name to an
+// error. `flags` must have --backend-schema.
+absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text, const FlagValues& flags);
 // Parses --from or --to (`name`), falling back to KEELSON_MIGRATE_FROM or KEELSON_MIGRATE_TO.
 absl::StatusOr<migrate::Endpoint> parse_store(const FlagValues& flags,
                                               const Environment& environment,

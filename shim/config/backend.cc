@@ -4,7 +4,10 @@
 #include <cctype>
 #include <map>
 
+#include "api/base/status.h"
 #include "shim/config/conninfo.h"
+#include "shim/config/mask.h"
+#include "shim/config/store_url.h"
 #include "shim/config/text.h"
 
 namespace keelson::config {
@@ -31,23 +34,6 @@ std::string check_foreign(const Values& values, const std::string& backend) {
   return "";
 }
 
-std::string check_schema(const std::string& name) {
-  bool valid = !name.empty() && name.size() <= 63 &&
-               (std::islower(static_cast<unsigned char>(name[0])) != 0 || name[0] == '_') &&
-               std::all_of(name.begin(), name.end(), [](unsigned char c) {
-                 return std::islower(c) != 0 || std::isdigit(c) != 0 || c == '_';
-               });
-  if (!valid) {
-    return "--backend-schema=" + quoted(name) +
-           " must consist of 1 to 63 lower-case letters, digits and underscores, and must not "
-           "start with a digit";
-  }
-  if (name.starts_with("pg_")) {
-    return "--backend-schema=" + quoted(name) + " is invalid: PostgreSQL reserves the prefix pg_";
-  }
-  return "";
-}
-
 // "scheme" of "scheme://..."; "" without one.
 std::string scheme_of(std::string_view url) {
   size_t end = url.find("://");
@@ -58,28 +44,30 @@ std::string scheme_of(std::string_view url) {
   return valid ? std::string(scheme) : "";
 }
 
-std::string read_sqlite(Config& config) {
-  const std::string& url = config.values.text("backend-url");
-  if (url.empty()) {
-    config.sql.url = config.data_dir + "/keelson.sqlite";
-    return "";
+std::string read_sqlite(Config& config, std::vector<Note>& notes) {
+  const std::string& text = config.values.text("backend-url");
+  const absl::StatusOr<StoreUrl> url = parse_store_url(text, config.data_dir);
+  if (!url.ok() || url->backend != "sqlite") {
+    return "with --backend=sqlite, --backend-url must have the form sqlite:///path/to/file";
   }
-  constexpr std::string_view kPrefix = "sqlite://";
-  constexpr std::string_view kForm =
-      "with --backend=sqlite, --backend-url must have the form sqlite:///path/to/file";
-  if (!url.starts_with(kPrefix)) return std::string(kForm);
-  std::string path = url.substr(kPrefix.size());
-  if (path.find('?') != std::string::npos) return std::string(kForm) + ", without parameters";
-  if (path.empty() || path.ends_with('/') || path == ":memory:" || path.starts_with("file:")) {
-    return std::string(kForm);
+  const bool as_kine = config.values.is_set("endpoint");
+  if (!url->ignored.empty()) {
+    notes.push_back(
+        {base::LogLevel::kWarn,
+         std::string("ignoring SQLite parameters in ") + (as_kine ? "--endpoint" : "--backend-url"),
+         {{"parameters", masked(url->ignored)}}});
   }
-  config.sql.url = path;
+  config.sql.url = url->default_file ? url->places.front() : url->kine_place;
+  // Without any URL, kine's default file is of no concern.
+  if (!text.empty() || as_kine) config.sql.places = url->places;
   return "";
 }
 
 // Joins the TLS files with the address, so that nothing behind this has to know of them.
-std::string add_tls(const Values& values, std::map<std::string, std::string>& parameters,
-                    std::string& url) {
+std::string add_tls(const Values& values, std::string& url) {
+  std::map<std::string, std::string> parameters;
+  const std::string error = read_conninfo(url, parameters);
+  if (!error.empty()) return "cannot parse --backend-url: " + error;
   constexpr std::pair<std::string_view, std::string_view> kFiles[] = {
       {"backend-ca-file", "sslrootcert"},
       {"backend-cert-file", "sslcert"},
@@ -116,23 +104,29 @@ std::string add_tls(const Values& values, std::map<std::string, std::string>& pa
 
 std::string read_postgres(Config& config) {
   const Values& values = config.values;
-  std::string url = values.text("backend-url");
-  if (url.empty()) {
+  const std::string& text = values.text("backend-url");
+  if (text.empty()) {
     return "--backend=postgres requires --backend-url=postgres://user:password@host:port/database";
   }
-  std::string scheme = scheme_of(url);
-  if (!scheme.empty() && !is_postgres_uri(url)) {
+  std::string scheme = scheme_of(text);
+  if (!scheme.empty() && !is_postgres_uri(text)) {
     return "--backend-url starts with " + scheme +
            "://, but --backend=postgres requires postgres://";
   }
-  std::map<std::string, std::string> parameters;
-  std::string error = read_conninfo(url, parameters);
-  if (!error.empty()) return "cannot parse --backend-url: " + error;
-  error = add_tls(values, parameters, url);
+  const bool as_kine = values.is_set("endpoint");
+  absl::StatusOr<StoreUrl> url = parse_store_url(as_kine ? text : "postgres:" + text, "");
+  if (!url.ok()) return base::error_text(url.status());
+  std::string error = add_tls(values, url->kine_place);
+  for (std::string& place : url->places) {
+    if (error.empty()) error = add_tls(values, place);
+  }
   if (!error.empty()) return error;
-  config.sql.url = std::move(url);
-  config.sql.schema = values.text("backend-schema");
-  error = check_schema(config.sql.schema);
+  config.sql.url = as_kine ? url->kine_place : url->places.back();
+  config.sql.places = url->places;
+  if (!as_kine) std::ranges::reverse(config.sql.places);
+  const bool from_url = !values.is_set("backend-schema") && !url->schema.empty();
+  config.sql.schema = from_url ? url->schema : values.text("backend-schema");
+  error = base::error_text(check_schema(config.sql.schema));
   if (!error.empty()) return error;
   // Never more are made, so there is nothing that a larger number could bound.
   const uint64_t connections = values.number("backend-max-connections");
@@ -147,11 +141,11 @@ std::string read_postgres(Config& config) {
 
 }  // namespace
 
-std::string read_backend(Config& config) {
+std::string read_backend(Config& config, std::vector<Note>& notes) {
   config.backend = config.values.text("backend");
   std::string error = check_foreign(config.values, config.backend);
   if (!error.empty()) return error;
-  if (config.backend == "sqlite") return read_sqlite(config);
+  if (config.backend == "sqlite") return read_sqlite(config, notes);
   if (config.backend == "postgres") return read_postgres(config);
   return "";
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "shim/config/config.h"
 
@@ -9,6 +10,6 @@ namespace keelson::config {
 
 // Fills `config.backend` and `config.sql` from the values. Returns "" or a sentence for the
 // operator that holds no password. REQUIRES: `config.data_dir` has its final value.
-std::string read_backend(Config& config);
+std::string read_backend(Config& config, std::vector<Note>& notes);
 
 }  // namespace keelson::config

@@ -55,6 +55,8 @@ struct SqlConfig {
   std::string url;
   std::string schema;  // of PostgreSQL; a plain identifier
   bool listen = true;  // NOTIFY wakes readers; else they poll
+  // What the URL can mean, `url` included, in order of preference; see store_url.h.
+  std::vector<std::string> places;
 };
 
 struct Config {

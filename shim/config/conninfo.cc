@@ -9,8 +9,6 @@
 
 namespace keelson::config {
 
-namespace {
-
 std::string percent_encode(std::string_view text) {
   constexpr char kDigits[] = "0123456789ABCDEF";
   std::string out;
@@ -23,8 +21,6 @@ std::string percent_encode(std::string_view text) {
   }
   return out;
 }
-
-}  // namespace
 
 bool is_postgres_uri(std::string_view text) {
   return text.starts_with("postgres://") || text.starts_with("postgresql://");

@@ -14,6 +14,9 @@ bool is_postgres_uri(std::string_view text);
 // Returns "" or an error, which never contains a parameter's value.
 std::string read_conninfo(std::string_view text, std::map<std::string, std::string>& out);
 
+// Escapes `text` for use as the value of a URI's parameter.
+std::string percent_encode(std::string_view text);
+
 // `text` with one more parameter, whatever its form.
 std::string with_parameter(std::string_view text, std::string_view name, std::string_view value);
 

@@ -1,10 +1,9 @@
 #include "shim/config/kine.h"
 
 #include <algorithm>
-#include <cctype>
 
-#include "shim/config/conninfo.h"
-#include "shim/config/mask.h"
+#include "api/base/status.h"
+#include "shim/config/store_url.h"
 #include "shim/config/text.h"
 
 namespace keelson::config {
@@ -41,52 +40,20 @@ std::string check_conflicts(const Values& values) {
   return "";
 }
 
-std::string use_sqlite(std::string_view path, Values& values, std::vector<Note>& notes) {
-  size_t query = path.find('?');
-  if (query != std::string_view::npos) {
-    notes.push_back({base::LogLevel::kWarn,
-                     "ignoring SQLite parameters in --endpoint",
-                     {{"parameters", masked(path.substr(query + 1))}}});
+// read_backend() parses the URL again, once the data directory is known.
+std::string read_endpoint(Values& values) {
+  const std::string text = values.text("endpoint");
+  const absl::StatusOr<StoreUrl> url = parse_store_url(text, "");
+  if (absl::IsNotFound(url.status())) {
+    return "--endpoint must be postgres://user:password@host:port/database, sqlite or "
+           "sqlite://path";
   }
-  const std::string file = kine_file(path);
-  std::string error = put(values, "backend", "sqlite");
-  if (!error.empty() || file.empty()) return error;
-  return put(values, "backend-url", "sqlite://" + file);
-}
-
-// What kine stores in and Keelson does not.
-std::string refuse(std::string_view scheme) {
-  constexpr std::pair<std::string_view, std::string_view> kOthers[] = {{"mysql", "MySQL"},
-                                                                       {"nats", "NATS"},
-                                                                       {"jetstream", "NATS"},
-                                                                       {"dqlite", "dqlite"},
-                                                                       {"t4", "t4"},
-                                                                       {"litestream", "Litestream"},
-                                                                       {"http", "another etcd"},
-                                                                       {"https", "another etcd"},
-                                                                       {"unix", "another etcd"},
-                                                                       {"unixs", "another etcd"}};
-  constexpr std::string_view kHas = "; use postgres:// or sqlite://";
-  for (const auto& [theirs, name] : kOthers) {
-    if (scheme != theirs) continue;
-    return "--endpoint=" + std::string(scheme) +
-           "://... is not supported: Keelson cannot store data in " + std::string(name) +
-           std::string(kHas);
+  if (absl::IsUnimplemented(url.status())) {
+    return "--endpoint=" + base::error_text(url.status()) + "; use postgres:// or sqlite://";
   }
-  return "--endpoint must be postgres://user:password@host:port/database, sqlite or "
-         "sqlite://path";
-}
-
-std::string read_endpoint(Values& values, std::vector<Note>& notes) {
-  const std::string url = values.text("endpoint");
-  size_t end = url.find("://");
-  std::string_view scheme = std::string_view(url).substr(0, end == std::string::npos ? 0 : end);
-  if (url.empty() || url == "sqlite") return use_sqlite("", values, notes);
-  if (scheme == "sqlite") return use_sqlite(std::string_view(url).substr(end + 3), values, notes);
-  if (scheme == "memory") return put(values, "backend", "memory");
-  if (!is_postgres_uri(url)) return refuse(scheme);
-  std::string error = put(values, "backend", "postgres");
-  return error.empty() ? put(values, "backend-url", kine_database(url)) : error;
+  if (!url.ok()) return "--endpoint: " + base::error_text(url.status());
+  std::string error = put(values, "backend", url->backend);
+  return !error.empty() || url->backend == "memory" ? error : put(values, "backend-url", text);
 }
 
 // What kine calls a certificate is the database's; etcd's clients see the other pair.
@@ -173,26 +140,7 @@ std::string move_rest(Values& values) {
 
 }  // namespace
 
-std::string kine_database(const std::string& url) {
-  size_t start = url.find("://") + 3;
-  size_t query = std::min(url.find('?', start), url.size());
-  size_t slash = url.find('/', start);
-  // A slash before the last @ would be part of a password.
-  size_t at = url.substr(0, query).rfind('@');
-  if (at != std::string::npos && slash < at) slash = url.find('/', at);
-  std::string head = url.substr(0, std::min(slash, query));
-  std::string path = slash < query ? url.substr(slash + 1, query - slash - 1) : "";
-  for (char& c : path) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return head + "/" + (path.empty() ? "kubernetes" : path) + url.substr(query);
-}
-
-std::string kine_file(std::string_view path) {
-  path = path.substr(0, path.find('?'));
-  if (path.starts_with("file:")) path.remove_prefix(5);
-  return std::string(path);
-}
-
-std::string translate_kine(Values& values, std::vector<Note>& notes) {
+std::string translate_kine(Values& values) {
   if (!values.is_set("endpoint")) {
     for (const FlagSpec& spec : flag_table()) {
       if (spec.group == FlagGroup::kKine && values.is_set(spec.name)) {
@@ -202,7 +150,7 @@ std::string translate_kine(Values& values, std::vector<Note>& notes) {
     return "";
   }
   std::string error = check_conflicts(values);
-  if (error.empty()) error = read_endpoint(values, notes);
+  if (error.empty()) error = read_endpoint(values);
   if (error.empty()) error = move_certificates(values);
   if (error.empty()) error = move_addresses(values);
   if (error.empty()) error = move_rest(values);

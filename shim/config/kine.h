@@ -2,8 +2,6 @@
 #pragma once
 
 #include <string>
-#include <string_view>
-#include <vector>
 
 #include "shim/config/config.h"
 
@@ -13,18 +11,12 @@ namespace keelson::config {
 // --key-file belong to the connection to the database, and it listens on 0.0.0.0:2379 unless told
 // otherwise. Puts what they say into our own flags. Without --endpoint, kine's other flags are
 // errors. Returns "" or a sentence for the operator that holds no password. Pure.
-std::string translate_kine(Values& values, std::vector<Note>& notes);
+std::string translate_kine(Values& values);
 
 // The KINE_* variable that sets the flag, or "" if kine has no such flag.
 std::string kine_env_name(const FlagSpec& spec);
 
 // Takes the KINE_* variables of flags that are not set, if --endpoint or KINE_ENDPOINT is there.
 std::string read_kine_environment(const Sources& sources, Values& values);
-
-// The database that kine opens for a URL: its name in lower case, and "kubernetes" where there is
-// none. REQUIRES: is_postgres_uri(url).
-std::string kine_database(const std::string& url);
-// The file that kine opens for what stands behind "sqlite://".
-std::string kine_file(std::string_view path);
 
 }  // namespace keelson::config

@@ -243,7 +243,7 @@ Outcome load_flags(const Sources& sources, std::span<const FlagSpec> table) {
   if (error.empty())
     error = base::error_text(translate_renamed(outcome.config.values, outcome.notes));
   if (error.empty() && path.empty()) error = read_kine_environment(sources, outcome.config.values);
-  if (error.empty()) error = translate_kine(outcome.config.values, outcome.notes);
+  if (error.empty()) error = translate_kine(outcome.config.values);
   if (!error.empty()) {
     fail(outcome, error);
     return outcome;

@@ -442,7 +442,7 @@ std::string validate(bool from_file, Config& config, std::vector<Note>& notes) {
   note_gates(config.gates, notes);
   note_tls(config, notes);
   fill_defaults(config, notes);
-  return read_backend(config);
+  return read_backend(config, notes);
 }
 
 }  // namespace keelson::config

@@ -230,6 +230,7 @@ std::string serve_options(const config::Config& config, bool initialized,
                           const os::MemoryBound& memory, ServeOptions& out) {
   out.backend = config.backend;
   out.sql = {config.sql.url, config.sql.schema, config.sql.listen};
+  out.sql.places = config.sql.places;
   out.initialized = initialized;
   out.name = config.name;
   out.data_dir = config.data_dir;

@@ -22,6 +22,7 @@
 #include "shim/concurrency/services.h"
 #include "shim/gateway/gateway.h"
 #include "shim/main/buffer_limits.h"
+#include "shim/main/locate_store.h"
 #include "shim/main/make_log.h"
 #include "shim/main/make_server.h"
 #include "shim/main/member_options.h"
@@ -399,6 +400,7 @@ void review_options(ServeOptions& options, base::Logger& logger) {
 }  // namespace
 
 absl::Status serve(ServeOptions options, const Runtime& runtime, const Lifecycle& lifecycle) {
+  KEELSON_RETURN_IF_ERROR(locate_store(options, runtime));
   review_options(options, runtime.logger);
   if (options.lock_memory) lock_memory(runtime.logger);
   check_directory_permissions(options.data_dir, runtime);

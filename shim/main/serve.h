@@ -32,7 +32,8 @@ struct SqlOptions {
   std::string schema = "keelson";  // of PostgreSQL; a plain identifier
   bool listen = true;              // NOTIFY wakes readers; else they poll every 50 ms
   sql::TimingOptions timing = {};
-  base::Duration poll_interval{0};  // 0: the default of the log
+  base::Duration poll_interval{0};       // 0: the default of the log
+  std::vector<std::string> places = {};  // see config::SqlConfig
 };
 
 struct TracingOptions {

@@ -113,13 +113,27 @@ TEST(MigrateFlags, AnEndpointOfKineLeadsWhereItLeadsKine) {
       {"kine-postgres:host=h dbname=D", "host=h dbname=D"},
       {"kine-sqlite://./db/state.db?_journal=WAL&cache=shared", "./db/state.db"},
       {"kine-sqlite:file:/var/state.db?mode=rw", "/var/state.db"},
-      {"sqlite:/a?b", "/a?b"},
+      {"kine-sqlite://", "./db/state.db"},
+      {"kine-litestream:///a?b", "/a"},
+      {"sqlite:/a?b", "/a"},
+      {"sqlite://file:/a%3Fb?c", "/a?b"},
+      {"postgresql://u@db/k", "postgres://u@db/k"},
+      {"postgres:postgres://u@db/k", "postgres://u@db/k"},
+      {"postgres:host=db user=k", "host=db user=k"},
   };
   for (const auto& [given, place] : cases) {
     const Outcome outcome = parse({std::string("--from=") + given, "--to=native:/d"});
     EXPECT_EQ(outcome.error, "") << given;
     EXPECT_EQ(outcome.flags.options.from.place, place);
   }
+}
+
+TEST(MigrateFlags, StoresThatCannotBeCopiedAreNamed) {
+  EXPECT_THAT(
+      error_with({"--from=kine-mysql://u:secret@h/k"}),
+      StartsWith("--from: mysql://... is not supported: Keelson cannot store data in MySQL"));
+  EXPECT_EQ(error_with({"--to=sqlite://:memory:"}),
+            "--to: an in-memory database exists only inside its server");
 }
 
 TEST(MigrateFlags, TheLogOfADataDirectoryMayLieElsewhere) {

@@ -81,6 +81,9 @@ TEST(Backend, Sqlite) {
   EXPECT_EQ(outcome.config.sql.url, "/var/k.db");
   outcome = with_backend({"--backend=sqlite", "--backend-url=sqlite://db/k.db"});
   EXPECT_EQ(outcome.config.sql.url, "db/k.db");
+  outcome = with_backend({"--backend=sqlite", "--backend-url=sqlite://file:/k%20.db?mode=rwc"});
+  EXPECT_EQ(outcome.config.sql.url, "/k .db");
+  EXPECT_TRUE(has_note(outcome, "ignoring SQLite parameters in --backend-url", "mode=rwc"));
 }
 
 TEST(Backend, SentencesOfWrongAddresses) {
@@ -103,11 +106,8 @@ TEST(Backend, SentencesOfWrongAddresses) {
       {{"--backend=postgres", "--backend-url=postgres://h/d?sslmode=%zz"},
        "cannot parse --backend-url: invalid percent-encoding in the URI; write % as %25"},
       {{"--backend=sqlite", "--backend-url=/f"}, sqlite},
-      {{"--backend=sqlite", "--backend-url=sqlite://"}, sqlite},
       {{"--backend=sqlite", "--backend-url=sqlite:///d/"}, sqlite},
       {{"--backend=sqlite", "--backend-url=sqlite://:memory:"}, sqlite},
-      {{"--backend=sqlite", "--backend-url=sqlite://file:x"}, sqlite},
-      {{"--backend=sqlite", "--backend-url=sqlite:///f?mode=ro"}, sqlite + ", without parameters"},
       {{"--backend=sqlite", "--backend-url=postgres://h/d"}, sqlite},
       {{"--backend-url=postgres://h/d"},
        "--backend-url requires --backend=postgres or sqlite, but the backend is native"},

@@ -44,17 +44,18 @@ TEST(Kine, ACommandLineOfKamaji) {
 TEST(Kine, Endpoints) {
   const std::pair<const char*, std::pair<const char*, const char*>> cases[] = {
       {"postgres://h/d", {"postgres", "postgres://h/d"}},
-      {"postgresql://h/D?sslmode=require", {"postgres", "postgresql://h/d?sslmode=require"}},
+      {"postgresql://h/D?sslmode=require", {"postgres", "postgres://h/d?sslmode=require"}},
       {"postgres://u:p@h:1", {"postgres", "postgres://u:p@h:1/kubernetes"}},
       {"postgres://u:p@h:1/?options=b", {"postgres", "postgres://u:p@h:1/kubernetes?options=b"}},
       {"postgres://u:p@h?options=b/c", {"postgres", "postgres://u:p@h/kubernetes?options=b/c"}},
-      {"postgres://", {"postgres", "postgres:///kubernetes"}},
+      {"postgres://", {"postgres", "postgres://postgres:postgres@localhost/kubernetes"}},
       {"", {"sqlite", "default.etcd/keelson.sqlite"}},
       {"sqlite", {"sqlite", "default.etcd/keelson.sqlite"}},
       {"sqlite://", {"sqlite", "default.etcd/keelson.sqlite"}},
       {"sqlite:///var/s.db", {"sqlite", "/var/s.db"}},
       {"sqlite://./db/s.db?_journal=WAL&cache=shared", {"sqlite", "./db/s.db"}},
       {"sqlite://file:/s.db", {"sqlite", "/s.db"}},
+      {"sqlite://file::memory:?cache=shared", {"memory", ""}},
       {"memory://", {"memory", ""}},
   };
   for (const auto& [endpoint, wanted] : cases) {

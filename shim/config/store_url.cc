@@ -1,0 +1,240 @@
+#include "shim/config/store_url.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "shim/config/conninfo.h"
+#include "shim/config/text.h"
+
+namespace keelson::config {
+
+namespace {
+
+constexpr size_t kNoMatch = std::string_view::npos;
+
+std::string_view up_to_any(std::string_view text, std::string_view delimiters) {
+  return text.substr(0, text.find_first_of(delimiters));
+}
+
+bool consume(std::string_view& text, std::string_view prefix) {
+  if (!text.starts_with(prefix)) return false;
+  text.remove_prefix(prefix.size());
+  return true;
+}
+
+std::string in_lower_case(std::string_view text) {
+  return absl::AsciiStrToLower(std::string(text));
+}
+
+// As in SQLite, a % without two hex digits stands for itself, and %00 ends the text.
+std::string unescape_uri(std::string_view text) {
+  std::string out;
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '%' && i + 2 < text.size() && absl::ascii_isxdigit(text[i + 1]) &&
+        absl::ascii_isxdigit(text[i + 2])) {
+      out += static_cast<char>(std::stoi(std::string(text.substr(i + 1, 2)), nullptr, 16));
+      i += 2;
+    } else {
+      out += text[i];
+    }
+  }
+  return out.substr(0, out.find('\0'));
+}
+
+void add_place(StoreUrl& url, std::string_view place) {
+  if (std::ranges::find(url.places, place) == url.places.end()) url.places.emplace_back(place);
+}
+
+// go-sqlite3 cuts the parameters off a plain name, and passes a file: URI on to SQLite
+// (https://www.sqlite.org/uri.html).
+std::string file_of_dsn(std::string_view dsn) {
+  if (dsn.empty()) return "./db/state.db";
+  if (!consume(dsn, "file:")) return std::string(dsn.substr(0, dsn.find('?', 1)));
+  if (dsn.starts_with("///")) dsn.remove_prefix(2);
+  if (dsn.starts_with("//localhost/")) consume(dsn, "//localhost");
+  return unescape_uri(up_to_any(dsn, "?#"));
+}
+
+absl::StatusOr<StoreUrl> parse_sqlite_dsn(std::string_view dsn, const std::string& data_dir) {
+  StoreUrl out;
+  out.kine_place = file_of_dsn(dsn);
+  out.backend = out.kine_place.empty() || out.kine_place == ":memory:" ? "memory" : "sqlite";
+  if (out.backend == "memory") return out;
+  if (out.kine_place.ends_with('/')) {
+    return absl::InvalidArgumentError("an SQLite URL must name a file, not a directory");
+  }
+  if (const size_t query = dsn.find('?'); query != kNoMatch) out.ignored = dsn.substr(query + 1);
+  // Earlier servers did not decode a URI, and earlier subcommands took the whole text for the name.
+  std::string_view undecoded = up_to_any(dsn, "?");
+  consume(undecoded, "file:");
+  out.default_file = undecoded.empty();
+  add_place(out, out.default_file ? data_dir + "/keelson.sqlite" : std::string(undecoded));
+  add_place(out, out.kine_place);
+  if (!dsn.empty()) add_place(out, dsn);
+  return out;
+}
+
+// The length of "user:password@", or 0. kine allows @ in a password, and libpq allows ?.
+size_t credentials_length(std::string_view dsn) {
+  std::string_view authority = up_to_any(dsn, "/");
+  const std::string_view head = up_to_any(authority, "?");
+  const size_t colon = head.rfind(':');
+  const bool head_is_address = colon == kNoMatch || head.ends_with(']') ||
+                               head.find_first_not_of("0123456789", colon + 1) == kNoMatch;
+  const bool has_query = authority.find('=', head.size()) < authority.find('@', head.size());
+  if (head.find('@') != kNoMatch || (head_is_address && has_query)) authority = head;
+  const size_t at = authority.rfind('@');
+  return at == kNoMatch ? 0 : at + 1;
+}
+
+// kine's driver, pgx, sends a parameter that it does not know to the server as a setting. Names
+// that cannot be settings, such as a misspelt sslmode, are left for libpq to refuse.
+bool is_server_setting(std::string_view name) {
+  constexpr std::string_view kOneWord[] = {"timezone", "datestyle", "intervalstyle",
+                                           "role",     "jit",       "geqo"};
+  // Options of pgx and of newer versions of libpq.
+  if (name == "require_auth" || name.ends_with("_protocol_version")) return false;
+  const std::string lower = in_lower_case(name);
+  if (lower.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_.") != kNoMatch) return false;
+  if (lower.find_first_of("_.") == kNoMatch) return std::ranges::count(kOneWord, lower) > 0;
+  std::map<std::string, std::string> parsed;
+  return !read_conninfo(std::string(name) + "=x", parsed).empty();
+}
+
+std::string schema_of_search_path(std::string_view path) {
+  std::string_view first = trimmed(up_to_any(path, ","));
+  const bool in_quotes = consume(first, "\"");
+  const std::string name = in_quotes ? std::string(up_to_any(first, "\"")) : in_lower_case(first);
+  return check_schema(name).ok() ? name : "";
+}
+
+struct LibpqQuery {
+  std::string text;  // "" or "?..."
+  bool names_database = false;
+  std::string schema;
+};
+
+LibpqQuery translate_query(std::string_view query) {
+  constexpr std::string_view kPgxTuning[] = {"default_query_exec_mode", "statement_cache_capacity",
+                                             "description_cache_capacity", "statement_cache_mode",
+                                             "prefer_simple_protocol"};
+  LibpqQuery out;
+  std::vector<std::string> kept;
+  std::string options, settings;
+  for (const std::string_view item : split(query, '&')) {
+    const std::string_view name = up_to_any(item, "=");
+    const std::string_view value = item.substr(std::min(item.size(), name.size() + 1));
+    if (item.empty() || std::ranges::count(kPgxTuning, name) > 0) continue;
+    if (name == "database" || name == "dbname") {
+      out.names_database = true;
+      kept.push_back("dbname=" + std::string(value));
+    } else if (name != item && is_server_setting(name)) {
+      const std::string plain = unescape_uri(value);
+      if (name == "search_path") out.schema = schema_of_search_path(plain);
+      settings += " -c " + std::string(name) + "=" +
+                  absl::StrReplaceAll(plain, {{"\\", "\\\\"}, {" ", "\\ "}});
+    } else {
+      if (name == "options") options = unescape_uri(value);
+      kept.emplace_back(item);
+    }
+  }
+  if (!settings.empty()) {
+    std::erase_if(kept, [](const std::string& item) { return item.starts_with("options="); });
+    kept.push_back("options=" + percent_encode(trimmed(options + settings)));
+  }
+  if (!kept.empty()) out.text = "?" + absl::StrJoin(kept, "&");
+  return out;
+}
+
+// kine converts the database's name to lower case, and defaults to "kubernetes". libpq keeps the
+// case, and defaults to the user's name.
+StoreUrl parse_postgres_dsn(std::string_view dsn) {
+  StoreUrl out;
+  out.backend = "postgres";
+  const bool empty = dsn.empty();
+  std::string server = "postgres://";
+  if (const size_t length = credentials_length(dsn); length > 0) {
+    server += absl::StrReplaceAll(std::string(dsn.substr(0, length - 1)), {{"@", "%40"}}) + "@";
+    dsn.remove_prefix(length);
+  }
+  const std::string_view address = up_to_any(dsn, "?"), hosts = up_to_any(address, "/");
+  const std::string_view path = address.substr(hosts.size());
+  const LibpqQuery query = translate_query(dsn.substr(std::min(dsn.size(), address.size() + 1)));
+  server += hosts;
+  add_place(out, server + (path.size() > 1 ? in_lower_case(path) : "/kubernetes") + query.text);
+  out.kine_place = empty ? "postgres://postgres:postgres@localhost/kubernetes" : out.places[0];
+  add_place(out, out.kine_place);
+  if (!query.names_database) {
+    // Without the slash, libpq takes an @ in the parameters for the end of a password.
+    const bool slash = path.empty() && query.text.find('@') != kNoMatch;
+    add_place(out, server + std::string(slash ? "/" : path) + query.text);
+  }
+  out.schema = query.schema;
+  return out;
+}
+
+absl::Status refuse_scheme(std::string_view scheme) {
+  constexpr std::pair<std::string_view, std::string_view> kOthers[] = {{"mysql", "MySQL"},
+                                                                       {"nats", "NATS"},
+                                                                       {"jetstream", "NATS"},
+                                                                       {"dqlite", "dqlite"},
+                                                                       {"t4", "t4"},
+                                                                       {"litestream", "Litestream"},
+                                                                       {"http", "another etcd"},
+                                                                       {"https", "another etcd"},
+                                                                       {"unix", "another etcd"},
+                                                                       {"unixs", "another etcd"}};
+  for (const auto& [theirs, name] : kOthers) {
+    if (scheme != theirs) continue;
+    return absl::UnimplementedError(std::string(scheme) +
+                                    "://... is not supported: Keelson cannot store data in " +
+                                    std::string(name));
+  }
+  return absl::NotFoundError("unknown scheme");
+}
+
+}  // namespace
+
+absl::StatusOr<StoreUrl> parse_store_url(std::string_view text, const std::string& data_dir) {
+  if (text.empty() || text == "sqlite") text = "sqlite://";
+  const std::string_view scheme = up_to_any(text, ":");
+  if (scheme == text) return refuse_scheme("");
+  std::string_view rest = text.substr(scheme.size() + 1);
+  const bool slashes = consume(rest, "//");
+  const bool postgres = scheme == "postgres" || scheme == "postgresql";
+  StoreUrl out;
+  if (scheme == "memory" && slashes) {
+    out.backend = "memory";
+    return out;
+  }
+  if (scheme != "sqlite" && !postgres) return refuse_scheme(scheme);
+  if (!slashes && rest.empty()) {
+    return absl::InvalidArgumentError("missing path or address after " + std::string(scheme) + ":");
+  }
+  if (!postgres) return parse_sqlite_dsn(rest, data_dir);
+  if (slashes) return parse_postgres_dsn(rest);
+  if (is_postgres_uri(rest)) return parse_postgres_dsn(rest.substr(rest.find("//") + 2));
+  out.backend = "postgres";  // libpq's keyword=value form
+  out.kine_place = rest;
+  out.places = {out.kine_place};
+  return out;
+}
+
+absl::Status check_schema(std::string_view name) {
+  if (name.empty() || name.size() > 63 || absl::ascii_isdigit(name[0]) ||
+      name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") != kNoMatch) {
+    return absl::InvalidArgumentError(
+        "--backend-schema=" + quoted(name) +
+        " must consist of 1 to 63 lower-case letters, digits and underscores, and must not start "
+        "with a digit");
+  }
+  if (!name.starts_with("pg_")) return absl::OkStatus();
+  return absl::InvalidArgumentError("--backend-schema=" + quoted(name) +
+                                    " is invalid: PostgreSQL reserves the prefix pg_");
+}
+
+}  // namespace keelson::config

@@ -1,0 +1,37 @@
+// The parser of database URLs, shared by the server (--endpoint, --backend-url) and the
+// subcommands (--from, --to). It takes the forms of kine 0.17 for SQLite and PostgreSQL. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+
+namespace keelson::config {
+
+inline constexpr std::string_view kDefaultSchema = "keelson";
+
+// A place is a file name for SQLite, and a libpq connection string, with its password, for
+// PostgreSQL.
+struct StoreUrl {
+  std::string backend;     // sqlite, postgres or memory
+  std::string kine_place;  // what kine opens
+  // Every place that the URL can mean to kine, libpq or an earlier release, without duplicates;
+  // backends/migrate/locate.h chooses among them. The first is where --endpoint has always kept its
+  // data. For PostgreSQL, the last is libpq's reading. Empty only for memory.
+  std::vector<std::string> places;
+  bool default_file = false;  // an SQLite URL without a path
+  std::string schema;         // the first schema of search_path; "" if there is none
+  std::string ignored;        // SQLite's parameters
+};
+
+// `data_dir` holds the default SQLite file. Errors never contain a password: NotFound for an
+// unknown scheme, Unimplemented for an engine of kine that Keelson lacks, else InvalidArgument.
+absl::StatusOr<StoreUrl> parse_store_url(std::string_view text, const std::string& data_dir);
+
+// InvalidArgument unless a server accepts `name` as --backend-schema.
+absl::Status check_schema(std::string_view name);
+
+}  // namespace keelson::config

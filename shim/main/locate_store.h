@@ -1,0 +1,14 @@
+// Keeps a server from starting empty next to the data that it was meant to serve.
+#pragma once
+
+#include "absl/status/status.h"
+#include "shim/main/serve.h"
+
+namespace keelson::main {
+
+// Sets `options.sql.url` to the place that holds the store. FailedPrecondition if a restore or
+// migration is unfinished, or wrote the store for other flags than these. Call it before anything
+// is written to the data directory. Blocks while it connects to PostgreSQL.
+absl::Status locate_store(ServeOptions& options, const Runtime& runtime);
+
+}  // namespace keelson::main
