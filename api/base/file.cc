@@ -14,6 +14,15 @@ std::string IoError::text() const {
   return what + ": " + std::strerror(code);
 }
 
+IoError FileSystem::stat(const std::string& path, FileInfo& out) {
+  out = {.kind = FileInfo::Kind::kFolder};
+  if (std::vector<std::string> names; list(path, names).ok()) return {};
+  out.kind = FileInfo::Kind::kFile;
+  std::unique_ptr<File> file;
+  IoError error = open(path, OpenMode::kRead, 0, file);
+  return error.ok() ? file->size(out.size) : error;
+}
+
 void free_in_steps(File& file) {
   uint64_t left = 0, names = 0;
   if (!file.names(names).ok() || names > 0 || !file.size(left).ok()) return;

@@ -84,6 +84,13 @@ enum class OpenMode {
   kCreateNew /* fails if there */
 };
 
+struct FileInfo {
+  enum class Kind { kFile, kFolder, kOther /* a FIFO, socket or device */ };
+  Kind kind = Kind::kOther;
+  uint64_t size = 0;  // bytes of a kFile
+  bool link = false;  // the path's last name is a symbolic link to it
+};
+
 // Thread-safe.
 class FileSystem {
  public:
@@ -96,6 +103,9 @@ class FileSystem {
   virtual IoError rename(const std::string& from, const std::string& to) = 0;
   virtual IoError remove(const std::string& path) = 0;  // file or empty folder
   virtual bool exists(const std::string& path) = 0;
+  // What a path leads to. Unlike open(), it needs no permission to read and does not wait at a
+  // FIFO. The default suits the tests' file systems, which have only files and folders.
+  virtual IoError stat(const std::string& path, FileInfo& out);
   // fsync of a folder: entries created, renamed and removed in it are durable on return.
   virtual IoError sync_dir(const std::string& path) = 0;
   // The file system that a path is on, by a number that no other has. Tests have one.

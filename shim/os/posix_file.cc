@@ -212,6 +212,17 @@ class PosixFileSystem : public base::FileSystem {
   }
   bool exists(const std::string& path) override { return ::access(path.c_str(), F_OK) == 0; }
 
+  IoError stat(const std::string& path, base::FileInfo& out) override {
+    using enum base::FileInfo::Kind;
+    struct stat info {};
+    if (::lstat(path.c_str(), &info) != 0) return failed("stat", path);
+    out.link = S_ISLNK(info.st_mode);
+    if (out.link && ::stat(path.c_str(), &info) != 0) return failed("stat", path);
+    out.kind = S_ISREG(info.st_mode) ? kFile : S_ISDIR(info.st_mode) ? kFolder : kOther;
+    out.size = static_cast<uint64_t>(info.st_size);
+    return {};
+  }
+
   IoError sync_dir(const std::string& path) override {
     int fd = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) return failed("open", path);
