@@ -22,10 +22,16 @@ constexpr size_t kFileChunkBytes = 256 << 10;
 constexpr uint64_t kBytesPerSync = 8 << 20;
 constexpr int kCreateAttempts = 8;
 
-// NotFound is reserved for a missing object in read().
+using FileKind = base::FileInfo::Kind;
+
+// NotFound is reserved for a missing object in read(), and ResourceExhausted for a full disk, which
+// a lack of descriptors or memory is not.
 absl::Status file_status(const base::IoError& error) {
-  if (error.code == ENOENT || error.code == ESTALE) return absl::UnavailableError(error.text());
   const absl::Status status = error.status();
+  if (error.code == ENOSPC || error.code == EDQUOT) return status;
+  if (error.code == ENOENT || error.code == ESTALE || absl::IsResourceExhausted(status)) {
+    return absl::UnavailableError(error.text());
+  }
   return absl::IsNotFound(status) ? absl::FailedPreconditionError(error.text()) : status;
 }
 
@@ -61,19 +67,14 @@ class DirectoryStore final : public ObjectStore {
                     absl::FunctionRef<absl::Status(std::string_view)> take) override {
     KEELSON_RETURN_IF_ERROR(check_path(path));
     KEELSON_RETURN_IF_ERROR(check_running());
-    std::unique_ptr<base::File> file;
-    const base::IoError opened = files_.open(host_path(path), base::OpenMode::kRead, 0, file);
-    if (opened.code == ENOENT) return opened.status();
-    KEELSON_RETURN_IF_ERROR(file_status(opened));
+    KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file, open_object(host_path(path)));
     uint64_t size = 0;
     KEELSON_RETURN_IF_ERROR(file_status(file->size(size)));
     std::string chunk;
     for (uint64_t offset = 0; offset < size; offset += chunk.size()) {
       KEELSON_RETURN_IF_ERROR(check_running());
       const size_t wanted = std::min<uint64_t>(kFileChunkBytes, size - offset);
-      const base::IoError error = file->read_at(offset, wanted, chunk);
-      if (error.code == EISDIR) return absl::NotFoundError(error.text());
-      KEELSON_RETURN_IF_ERROR(file_status(error));
+      KEELSON_RETURN_IF_ERROR(file_status(file->read_at(offset, wanted, chunk)));
       if (chunk.empty()) return absl::AbortedError(host_path(path) + " shrank while it was read");
       KEELSON_RETURN_IF_ERROR(take(chunk));
     }
@@ -87,9 +88,7 @@ class DirectoryStore final : public ObjectStore {
     for (const std::string& name : names) {
       if (is_hidden_file(name)) continue;
       KEELSON_RETURN_IF_ERROR(check_running());
-      const base::IoError error = add_entry(host_path(join_path(folder, name)), name, listing);
-      // Another process may have removed it since.
-      if (error.code != ENOENT && error.code != ESTALE) KEELSON_RETURN_IF_ERROR(file_status(error));
+      KEELSON_RETURN_IF_ERROR(add_entry(host_path(join_path(folder, name)), name, listing));
     }
     return listing;
   }
@@ -111,10 +110,17 @@ class DirectoryStore final : public ObjectStore {
     absl::Status status;
     for (const std::string& name : names) {
       const std::string path = join_path(folder, name);
+      base::FileInfo info;
+      // A link may lead in a circle, or to a tree of any size.
+      if (!files_.stat(host_path(path), info).ok() || info.link) continue;
+      const std::optional<std::chrono::seconds> started = temporary_file_time(name);
       std::vector<std::string> inside;
-      if (const auto started = temporary_file_time(name)) {
-        if (clock_.wall().since_epoch - *started >= age) status.Update(remove(path));
-      } else if (!is_hidden_file(name) && files_.list(host_path(path), inside).ok()) {
+      if (info.kind == FileKind::kFile && started && clock_.wall().since_epoch - *started >= age) {
+        if (const absl::Status removed = remove(path); !absl::IsPermissionDenied(removed)) {
+          status.Update(removed);
+        }
+      } else if (info.kind == FileKind::kFolder && !is_hidden_file(name) &&
+                 files_.list(host_path(path), inside).ok()) {
         status.Update(abort_stale_uploads(path, age));
       }
     }
@@ -135,21 +141,55 @@ class DirectoryStore final : public ObjectStore {
     std::vector<std::string> names;
     const base::IoError error = files_.list(host_path(folder), names);
     if (error.code != ENOENT) KEELSON_RETURN_IF_ERROR(file_status(error));
+    std::erase_if(names, [](const std::string& name) { return !check_path(name).ok(); });
     return names;
   }
 
-  base::IoError add_entry(const std::string& path, const std::string& name, Listing& listing) {
-    std::vector<std::string> inside;
-    base::IoError error = files_.list(path, inside);
-    // A folder that is closed to us fails when it is listed itself.
-    if (!inside.empty() || error.code == EACCES) listing.folders.push_back(name);
-    if (error.ok() || error.code == EACCES) return {};
+  absl::StatusOr<std::unique_ptr<base::File>> open_object(const std::string& path) {
+    base::FileInfo info;
     std::unique_ptr<base::File> file;
-    uint64_t size = 0;
-    error = files_.open(path, base::OpenMode::kRead, 0, file);
-    if (error.ok()) error = file->size(size);
-    if (error.ok()) listing.objects.push_back({name, size});
-    return error;
+    base::IoError error = files_.stat(path, info);
+    if (error.ok() && info.kind == FileKind::kFolder) {
+      return absl::NotFoundError(path + " is a folder");
+    }
+    // Opening a FIFO would wait for a writer.
+    if (error.ok() && info.kind == FileKind::kOther) {
+      return absl::FailedPreconditionError(path + " is not a regular file");
+    }
+    if (error.ok()) error = files_.open(path, base::OpenMode::kRead, 0, file);
+    if (error.code == ENOENT) return error.status();
+    KEELSON_RETURN_IF_ERROR(file_status(error));
+    return file;
+  }
+
+  // An entry that is closed to us fails when it is read or listed itself.
+  absl::Status add_entry(const std::string& path, const std::string& name, Listing& listing) {
+    base::FileInfo info;
+    switch (const base::IoError error = files_.stat(path, info); error.code) {
+      case 0:
+        break;
+      case ENOENT:  // removed since, or a link that leads nowhere
+      case ESTALE:
+      case ELOOP:
+      case ENOTDIR:
+      case ENAMETOOLONG:
+        return absl::OkStatus();
+      case EACCES:  // such as a link into a closed folder, or a dead FUSE mount: it could be either
+      case EPERM:
+      case ENOTCONN:
+        listing.objects.push_back({name, 0});
+        listing.folders.push_back(name);
+        return absl::OkStatus();
+      default:
+        return file_status(error);
+    }
+    if (info.kind == FileKind::kFile) listing.objects.push_back({name, info.size});
+    if (info.kind != FileKind::kFolder) return absl::OkStatus();
+    std::vector<std::string> inside;
+    const base::IoError error = files_.list(path, inside);
+    const bool empty = error.ok() ? inside.empty() : error.code == ENOENT || error.code == ESTALE;
+    if (!empty) listing.folders.push_back(name);
+    return absl::OkStatus();
   }
 
   // Creates a temporary file beside `path`, and its folders if they are missing.

@@ -2,7 +2,8 @@
 //
 // A path is relative to the store's root, with '/' between names. A name is not empty, "." or "..";
 // other paths fail with InvalidArgument. Folders exist only through the objects in them.
-// Errors name the object and the cause, and never contain a secret.
+// Errors name the object and the cause, and never contain a secret. ResourceExhausted means that
+// the destination is full or over its quota, and nothing else.
 #pragma once
 
 #include <cstdint>
@@ -66,14 +67,19 @@ class ObjectStore {
   virtual absl::Status read(const std::string& path,
                             absl::FunctionRef<absl::Status(std::string_view chunk)> take) = 0;
 
-  // "" is the root. A folder that does not exist is empty.
+  // "" is the root. A folder that does not exist is empty. Leaves out what cannot be an object,
+  // such as a FIFO, a broken link or an invalid name. What may not be read is listed, and reading
+  // or listing it gives PermissionDenied; if even its kind is hidden, it is listed both as a folder
+  // and as an empty object.
   virtual absl::StatusOr<Listing> list(const std::string& folder) = 0;
 
-  // OK if the object does not exist.
+  // OK if the object does not exist. In a versioned bucket it frees no space. PermissionDenied if
+  // the server's retention protects the object.
   virtual absl::Status remove(const std::string& path) = 0;
 
   // Discards the multipart uploads and temporary files, at any depth below `folder`, that were
   // started at least `age` ago, as a killed process leaves them. One that still runs then fails.
+  // Follows no links, and leaves what it is not permitted to discard, which is someone else's.
   virtual absl::Status abort_stale_uploads(const std::string& folder, base::Duration age) = 0;
 
   // Makes running and later calls, also of uploads, fail promptly with Cancelled. For shutdown.

@@ -1,5 +1,10 @@
 // The directory store: the contract on real files, and power failures and a full disk on simulated
 // ones.
+#include <linux/capability.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
 #include <filesystem>
 #include <fstream>
 #include <thread>
@@ -65,6 +70,67 @@ TEST_F(RealDirectory, AFileInPlaceOfTheRootIsAnErrorButNotAMissingObject) {
   EXPECT_THAT(read_all(*store_, "a"), error);
 }
 
+// list() failed at a link to itself or an odd name, and hung at a FIFO. abort_stale_uploads() did
+// not end at two links to their own folder.
+TEST_F(RealDirectory, IgnoresWhatCannotBeAnObject) {
+  ASSERT_OK(store_->put("a/b", "x"));
+  ASSERT_EQ(mkfifo((root_ + "/fifo").c_str(), 0600), 0);
+  ASSERT_EQ(mknod((root_ + "/socket").c_str(), S_IFSOCK | 0600, 0), 0);
+  fs::create_symlink("/dev/null", root_ + "/device");
+  fs::create_symlink("nowhere", root_ + "/dangling");
+  fs::create_symlink("loop", root_ + "/loop");
+  fs::create_symlink("a/b/c", root_ + "/below-a-file");
+  fs::create_symlink(".", root_ + "/here");
+  fs::create_symlink(".", root_ + "/there");
+  fs::create_directories(root_ + "/two\nlines/x");
+  fs::create_directories(root_ + "/.keelson-upload-1-folder/x");
+  std::ofstream(root_ + "/tab\t") << "x";
+  std::ofstream(root_ + "/\xff") << "x";
+  std::ofstream(root_ + "/a/.keelson-upload-1-0") << "x";
+
+  const Listing listing = store_->list("").value();
+  EXPECT_THAT(listing.objects, testing::ElementsAre(ObjectInfo{"\xff", 1}));
+  EXPECT_THAT(listing.folders, testing::ElementsAre("a", "here", "there"));
+  EXPECT_OK(store_->abort_stale_uploads("", std::chrono::hours(1)));
+  EXPECT_FALSE(fs::exists(root_ + "/a/.keelson-upload-1-0"));
+  for (const char* name : {"fifo", "socket", "device"}) {
+    EXPECT_THAT(read_all(*store_, name), Fails(absl::StatusCode::kFailedPrecondition, "regular"));
+  }
+}
+
+// Runs `body` on a thread to which permissions apply, even under root.
+void without_capabilities(const std::function<void()>& body) {
+  std::thread([&] {
+    __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+    __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {};
+    ASSERT_EQ(syscall(SYS_capset, &header, none), 0);
+    body();
+  }).join();
+}
+
+// One file that the server could not open made every listing fail.
+TEST_F(RealDirectory, ListsWhatItMayNotRead) {
+  for (const char* path : {"file", "closed/x", "read-only/x"}) ASSERT_OK(store_->put(path, "abc"));
+  std::ofstream(root_ + "/read-only/.keelson-upload-1-0") << "x";
+  fs::create_symlink("closed/x", root_ + "/link");
+  fs::permissions(root_ + "/file", fs::perms::none);
+  fs::permissions(root_ + "/closed", fs::perms::none);
+  fs::permissions(root_ + "/read-only", fs::perms(0500));
+  without_capabilities([&] {
+    constexpr auto kDenied = absl::StatusCode::kPermissionDenied;
+    const absl::StatusOr<Listing> listing = store_->list("");
+    ASSERT_OK(listing);
+    EXPECT_THAT(listing->objects,
+                testing::ElementsAre(ObjectInfo{"file", 3}, ObjectInfo{"link", 0}));
+    EXPECT_THAT(listing->folders, testing::ElementsAre("closed", "link", "read-only"));
+    EXPECT_THAT(read_all(*store_, "file"), Fails(kDenied, root_ + "/file"));
+    EXPECT_THAT(read_all(*store_, "link"), Fails(kDenied, root_ + "/link"));
+    EXPECT_THAT(store_->list("closed").status(), Fails(kDenied, root_ + "/closed"));
+    EXPECT_OK(store_->abort_stale_uploads("", std::chrono::hours(1)));
+  });
+  for (const char* name : {"/closed", "/read-only"}) fs::permissions(root_ + name, fs::perms(0700));
+}
+
 TEST_F(RealDirectory, TwoWritersNeverMixTheirBytes) {
   const auto write = [this](char letter) {
     const auto store = open_real_store(root_, environment_of({}));
@@ -110,6 +176,27 @@ TEST(SimulatedDirectory, AFullDiskOrAFailedSyncLeavesNoTemporaryFile) {
   ASSERT_TRUE(disk.list("/backups", names).ok());
   EXPECT_THAT(names, testing::ElementsAre("kept"));
   EXPECT_EQ(read_all(*store, "kept").value(), "old");
+}
+
+// Backups are deleted to make room after ResourceExhausted.
+TEST(SimulatedDirectory, OnlyALackOfSpaceIsResourceExhausted) {
+  struct FailingDisk : tests::SimDisk {
+    using SimDisk::SimDisk;
+    base::IoError open(const std::string&, base::OpenMode, uint32_t,
+                       std::unique_ptr<base::File>&) override {
+      return {error, "open"};
+    }
+    int error = 0;
+  } disk(1);
+  const tests::ManualClock clock;
+  for (const int error : {ENOSPC, EDQUOT, EMFILE, ENFILE, ENOMEM}) {
+    disk.error = error;
+    const absl::Status status = make_directory_store("/backups", disk, clock, 1)->put("a", "x");
+    EXPECT_EQ(status.code(), error == ENOSPC || error == EDQUOT
+                                 ? absl::StatusCode::kResourceExhausted
+                                 : absl::StatusCode::kUnavailable)
+        << status;
+  }
 }
 
 TEST(SimulatedDirectory, AnUploadIsStaleOnlyAfterItsAge) {
