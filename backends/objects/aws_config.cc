@@ -93,11 +93,34 @@ Endpoint aws_endpoint(const std::string& service, const std::string& region) {
   return {"https", service + "." + region + "." + domain, ""};
 }
 
-// AWS's wildcard certificate covers one label, so a name with a dot cannot be part of the host.
-bool is_host_label(std::string_view bucket) {
-  return bucket.size() <= 63 && std::ranges::all_of(bucket, [](char c) {
-           return absl::ascii_islower(c) || absl::ascii_isdigit(c) || c == '-';
-         });
+bool is_host_label(std::string_view label) {
+  return !label.empty() && label.size() <= 63 && std::ranges::all_of(label, [](char c) {
+    return absl::ascii_islower(c) || absl::ascii_isdigit(c) || c == '-';
+  });
+}
+
+// Whether the bucket is part of the host name rather than the path.
+absl::StatusOr<bool> is_virtual_hosted(const S3Url& url, const Profile& profile,
+                                       const Endpoint& server, bool custom) {
+  const std::string_view host = server.host_name();
+  const bool is_address =
+      host.starts_with('[') || host.find_first_not_of("0123456789.") == host.npos;
+  const bool possible = !is_address && std::ranges::all_of(split(url.bucket, '.'), is_host_label);
+  if (url.addressing_style == "virtual") {
+    if (possible) return true;
+    return absl::InvalidArgumentError(
+        "addressing-style=virtual needs an endpoint with a host name, not an IP address, and a "
+        "bucket name of lower-case letters, digits, hyphens and dots");
+  }
+  std::string style = url.addressing_style;
+  if (style.empty()) style = profile["s3.addressing_style"];
+  if (style.empty()) style = "auto";
+  KEELSON_RETURN_IF_ERROR(base::with_context("addressing_style of the AWS profile " + profile.name,
+                                             check_addressing_style(style)));
+  // A profile serves many buckets, so it is only a preference. A wildcard certificate covers one
+  // label, and so no name with a dot.
+  const bool certified = server.scheme == "http" || is_host_label(url.bucket);
+  return possible && certified && (style == "virtual" || (style == "auto" && !custom));
 }
 
 }  // namespace
@@ -148,7 +171,9 @@ absl::StatusOr<S3Address> resolve_address(const S3Url& url, const Environment& e
     KEELSON_ASSIGN_OR_RETURN(custom, configured_endpoint("s3", environment, profile));
   }
   Endpoint bucket = custom.value_or(aws_endpoint("s3", region));
-  if (!custom && is_host_label(url.bucket)) {
+  KEELSON_ASSIGN_OR_RETURN(const bool by_host,
+                           is_virtual_hosted(url, profile, bucket, custom.has_value()));
+  if (by_host) {
     bucket.host = url.bucket + "." + bucket.host;
   } else {
     bucket.path += "/" + url.bucket;

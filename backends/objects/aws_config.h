@@ -37,7 +37,8 @@ struct S3Address {
 };
 
 // Takes the region and the endpoint from the URL, else the environment, else the profile. The
-// default is AWS's us-east-1. InvalidArgument names a malformed setting.
+// default is AWS's us-east-1. Takes the addressing style from the URL, else the profile.
+// InvalidArgument names a malformed setting.
 absl::StatusOr<S3Address> resolve_address(const S3Url& url, const Environment& environment,
                                           const Profile& profile);
 

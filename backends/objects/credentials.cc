@@ -75,17 +75,34 @@ absl::StatusOr<Credentials> CredentialSource::from_profile() {
         source + " uses " + setting +
         ", but only access keys and web identity tokens are supported");
   }
+  KEELSON_ASSIGN_OR_RETURN(const auto container, container_endpoint(environment_));
+  if (container) return from_container(*container);
   if (!profile.unreadable.ok()) {
     return absl::UnauthenticatedError("cannot read " + source + ": " +
                                       base::error_text(profile.unreadable));
   }
   return absl::UnauthenticatedError(
       "no AWS credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
-      "AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN, or add keys to " +
+      "AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN, or AWS_CONTAINER_CREDENTIALS_FULL_URI, or add "
+      "keys to " +
       source + " in the shared credentials file");
 }
 
 absl::StatusOr<Credentials> CredentialSource::from_web_identity(const WebIdentity& identity) {
+  return from_session(identity.token_file + "\n" + identity.role_arn + "\n" + identity.session_name,
+                      "AssumeRoleWithWebIdentity at " + sts_.host,
+                      [&] { return assume_role(identity); });
+}
+
+absl::StatusOr<Credentials> CredentialSource::from_container(const ContainerEndpoint& endpoint) {
+  return from_session(endpoint.url, "container credentials at " + endpoint.host, [&] {
+    return fetch_container_credentials(endpoint, environment_, files_, transport_, clock_.wall());
+  });
+}
+
+absl::StatusOr<Credentials> CredentialSource::from_session(
+    const std::string& identity, const std::string& issuer,
+    absl::FunctionRef<absl::StatusOr<TemporaryCredentials>()> issue) {
   base::Lock lock(mutex_);
   const auto usable = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     return session_ && session_->identity == identity &&
@@ -97,18 +114,23 @@ absl::StatusOr<Credentials> CredentialSource::from_web_identity(const WebIdentit
     session_->refresh_at = {now + kRefreshRetryInterval};
   }
   lock.unlock();
-  absl::StatusOr<Session> fresh = assume_role(identity);
+  const absl::StatusOr<TemporaryCredentials> fresh = issue();
+  absl::Status status =
+      fresh.ok() ? validated(fresh->credentials, "the response").status() : fresh.status();
+  // The issuer's quota must not be taken for a full bucket.
+  if (absl::IsResourceExhausted(status)) status = absl::UnavailableError(status.message());
   lock.lock();
-  if (fresh.ok()) {
-    session_ = *std::move(fresh);
+  if (status.ok()) {
+    const base::Duration now = clock_.wall().since_epoch;
+    const base::WallTime refresh_at{now + (fresh->expires_at.since_epoch - now) / 2};
+    session_ = {identity, fresh->credentials, refresh_at, fresh->expires_at};
   } else if (!usable()) {
-    return base::with_context("AssumeRoleWithWebIdentity at " + sts_.host, fresh.status());
+    return base::with_context(issuer, status);
   }
   return session_->credentials;
 }
 
-absl::StatusOr<CredentialSource::Session> CredentialSource::assume_role(
-    const WebIdentity& identity) {
+absl::StatusOr<TemporaryCredentials> CredentialSource::assume_role(const WebIdentity& identity) {
   if (identity.role_arn.empty()) {
     return absl::UnauthenticatedError("a web identity token needs AWS_ROLE_ARN or role_arn");
   }
@@ -134,15 +156,11 @@ absl::StatusOr<CredentialSource::Session> CredentialSource::assume_role(
   KEELSON_RETURN_IF_ERROR(reply.status);
 
   const XmlElement& issued = reply.xml["AssumeRoleWithWebIdentityResult"]["Credentials"];
-  KEELSON_ASSIGN_OR_RETURN(Credentials credentials,
-                           validated({issued["AccessKeyId"].text, issued["SecretAccessKey"].text,
-                                      issued["SessionToken"].text},
-                                     "STS"));
   const std::optional<base::WallTime> expiry = issued["Expiration"].as_time();
   if (!expiry) return absl::UnauthenticatedError("STS gave no valid expiration time");
-  const base::Duration now = clock_.wall().since_epoch;
-  return Session{
-      identity, std::move(credentials), {now + (expiry->since_epoch - now) / 2}, *expiry};
+  return TemporaryCredentials{
+      {issued["AccessKeyId"].text, issued["SecretAccessKey"].text, issued["SessionToken"].text},
+      *expiry};
 }
 
 }  // namespace keelson::objects

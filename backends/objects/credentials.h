@@ -1,14 +1,17 @@
 // Finds AWS credentials, in this order: access keys in the environment, a web identity token named
-// by the environment, the profile. It never asks an instance or container metadata service.
+// by the environment, the profile, a container's endpoint named by the environment. It never asks
+// the instance metadata service.
 #pragma once
 
 #include <optional>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "api/base/clock.h"
 #include "api/base/file.h"
 #include "api/base/mutex.h"
+#include "backends/objects/container_credentials.h"
 #include "backends/objects/environment.h"
 #include "backends/objects/http.h"
 #include "backends/objects/sigv4.h"
@@ -22,9 +25,10 @@ class CredentialSource {
   CredentialSource(Environment environment, base::FileSystem& files, const base::Clock& clock,
                    HttpTransport& transport, Endpoint sts);
 
-  // Reads the files on every call, so that rotated keys are used at once. Exchanges a web identity
-  // token with STS, in one attempt, when half of the last session's lifetime has passed; if that
-  // fails, it keeps using the session until it expires. Unavailable if a retry may succeed.
+  // Reads the files on every call, so that rotated keys are used at once. Gets a session from STS
+  // or the container's endpoint, in one attempt, when half of the last session's lifetime has
+  // passed; if that fails, it keeps using the session until it expires. Unavailable if a retry may
+  // succeed.
   absl::StatusOr<Credentials> get();
 
   // Drops the session, which the server has rejected. False if there was none.
@@ -35,10 +39,9 @@ class CredentialSource {
     std::string token_file;
     std::string role_arn;
     std::string session_name;
-    friend bool operator==(const WebIdentity&, const WebIdentity&) = default;
   };
   struct Session {
-    WebIdentity identity;
+    std::string identity;  // what it was issued for
     Credentials credentials;
     base::WallTime refresh_at;
     base::WallTime expires_at;
@@ -46,7 +49,12 @@ class CredentialSource {
 
   absl::StatusOr<Credentials> from_profile();
   absl::StatusOr<Credentials> from_web_identity(const WebIdentity& identity);
-  absl::StatusOr<Session> assume_role(const WebIdentity& identity);
+  absl::StatusOr<Credentials> from_container(const ContainerEndpoint& endpoint);
+  // The session of `identity`, which `issue` renews when that is due. Errors name `issuer`.
+  absl::StatusOr<Credentials> from_session(
+      const std::string& identity, const std::string& issuer,
+      absl::FunctionRef<absl::StatusOr<TemporaryCredentials>()> issue);
+  absl::StatusOr<TemporaryCredentials> assume_role(const WebIdentity& identity);
 
   const Environment environment_;
   base::FileSystem& files_;

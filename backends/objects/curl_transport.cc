@@ -82,6 +82,7 @@ class Transfer {
     curl_easy_setopt(easy_, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
     curl_easy_setopt(easy_, CURLOPT_CA_CACHE_TIMEOUT, kCaCacheSeconds);
     proxy_ = request_.url.starts_with("https:") ? options.https_proxy : options.http_proxy;
+    if (request_.direct) proxy_.clear();
     const std::string direct =
         options.no_proxy == "*" ? "*" : "localhost,127.0.0.0/8,::1," + options.no_proxy;
     curl_easy_setopt(easy_, CURLOPT_PROXY, proxy_.c_str());

@@ -45,6 +45,7 @@ struct HttpRequest {
   std::string_view body;  // of PUT and POST
   BodySink sink;          // optional; used only for a 2xx response
   Timeouts timeouts;
+  bool direct = false;  // never through a proxy
 };
 
 // Thread-safe.

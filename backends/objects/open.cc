@@ -39,7 +39,8 @@ absl::StatusOr<std::unique_ptr<ObjectStore>> open_store(const std::string& url,
   const Profile profile = read_profile(runtime.files, environment);
   KEELSON_ASSIGN_OR_RETURN(S3Address address, resolve_address(s3, environment, profile));
   auto transport = make_curl_transport(curl_options(environment, profile), runtime.clock);
-  S3ClientOptions options{s3.bucket, std::move(address), std::move(environment), seed};
+  S3ClientOptions options{s3.bucket, std::move(address), std::move(environment), seed,
+                          s3.encryption};
   return make_s3_store(std::make_unique<S3Client>(std::move(options), std::move(transport),
                                                   runtime.files, runtime.clock),
                        s3.prefix);

@@ -1,5 +1,5 @@
 // Opens the object store that a URL names: a path, file:///PATH, or
-// s3://BUCKET/PREFIX?endpoint=URL&region=REGION. See docs/operating/s3.md.
+// s3://BUCKET/PREFIX?PARAMETERS. See docs/operating/s3.md.
 #pragma once
 
 #include <memory>
@@ -19,7 +19,7 @@ absl::Status check_url(std::string_view url);
 // Does no network I/O and creates nothing, so it succeeds while the destination is down or the
 // credentials are not there yet. Takes one seed from `runtime.random` on the calling thread. The
 // store keeps using the runtime's clock and file system. InvalidArgument for a malformed URL, or a
-// malformed region or endpoint in the AWS configuration.
+// malformed setting in the AWS configuration.
 absl::StatusOr<std::unique_ptr<ObjectStore>> open_store(const std::string& url,
                                                         const base::Runtime& runtime,
                                                         Environment environment);

@@ -21,12 +21,19 @@ struct KnownError {
   std::string_view advice = "";
 };
 
+constexpr std::string_view kLockedAdvice =
+    "the bucket's retention protects the object: keep backups at least that long";
+
 constexpr KnownError kKnownErrors[] = {
     // Transient, though their HTTP status is 200 or 4xx at times.
     {"InternalError", Code::kUnavailable},
     {"ServiceUnavailable", Code::kUnavailable},
     {"SlowDown", Code::kUnavailable},
     {"Throttling", Code::kUnavailable},
+    {"ThrottlingException", Code::kUnavailable},
+    {"KMS.ThrottlingException", Code::kUnavailable},
+    {"RequestLimitExceeded", Code::kUnavailable},
+    {"BadDigest", Code::kUnavailable},
     {"RequestTimeout", Code::kUnavailable},
     {"OperationAborted", Code::kUnavailable},
     {"IncompleteBody", Code::kUnavailable},
@@ -47,7 +54,20 @@ constexpr KnownError kKnownErrors[] = {
     {"InvalidIdentityToken", Code::kUnauthenticated,
      "check the web identity token's audience and the identity provider"},
     {"AccessDenied", Code::kPermissionDenied, "check the permissions of these credentials"},
+
+    // Servers that refuse to delete a locked object, where S3 adds a delete marker.
+    {"ObjectLocked", Code::kPermissionDenied, kLockedAdvice},
+    {"ObjectLockedByBucketPolicy", Code::kPermissionDenied, kLockedAdvice},
+    {"RetentionPolicyNotMet", Code::kPermissionDenied, kLockedAdvice},
+    {"FileImmutable", Code::kPermissionDenied, kLockedAdvice},
+
+    // No space, though their HTTP status is 400 or 403 at times.
     {"QuotaExceeded", Code::kResourceExhausted},
+    {"BucketQuotaExceeded", Code::kResourceExhausted},
+    {"StorageQuotaExceeded", Code::kResourceExhausted},
+    {"InsufficientStorage", Code::kResourceExhausted},
+    {"XMinioStorageFull", Code::kResourceExhausted},
+    {"XMinioAdminBucketQuotaExceeded", Code::kResourceExhausted},
 };
 
 Code code_of_http_status(int status) {
@@ -109,6 +129,10 @@ absl::Status server_error(const HttpResponse& http, const XmlElement& error,
     code = known->code;
     advice = known->advice;
   }
+  // With these statuses, the quota is one of requests. Callers delete backups to make room.
+  if (code == Code::kResourceExhausted && (http.status == 429 || http.status == 503)) {
+    code = Code::kUnavailable;
+  }
   std::string text = "HTTP " + std::to_string(http.status);
   if (!name.empty()) text += " " + name;
   if (!error["Message"].text.empty()) text += ": " + error["Message"].text;
@@ -139,6 +163,13 @@ Reply read_reply(absl::StatusOr<HttpResponse> response, std::string_view root,
     reply.status = absl::UnavailableError(unexpected_response(root).message());
   }
   return reply;
+}
+
+absl::Status container_error(const HttpResponse& http, std::string_view token) {
+  const bool transient = code_of_http_status(http.status) == Code::kUnavailable;
+  const std::string body = http.body.empty() ? "" : ": " + http.body;
+  return {transient ? Code::kUnavailable : Code::kUnauthenticated,
+          sanitize("HTTP " + std::to_string(http.status) + body, {token})};
 }
 
 absl::Status unexpected_response(std::string_view what) {

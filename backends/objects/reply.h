@@ -26,6 +26,9 @@ struct Reply {
 Reply read_reply(absl::StatusOr<HttpResponse> response, std::string_view root,
                  const std::vector<std::string_view>& secrets);
 
+// The error for a response other than 2xx from a container's credentials endpoint, without `token`.
+absl::Status container_error(const HttpResponse& http, std::string_view token);
+
 // The error for a 2xx response that lacks `what`.
 absl::Status unexpected_response(std::string_view what);
 

@@ -13,6 +13,7 @@ S3Client::S3Client(S3ClientOptions options, std::unique_ptr<HttpTransport> trans
                    base::FileSystem& files, const base::Clock& clock)
     : bucket_(std::move(options.bucket)),
       address_(std::move(options.address)),
+      encryption_(std::move(options.encryption)),
       transport_(std::move(transport)),
       clock_(clock),
       credentials_(std::move(options.environment), files, clock, *transport_, address_.sts),
@@ -58,6 +59,12 @@ Reply S3Client::attempt(const S3Request& request, const std::string& payload_sha
     plain.path += "/" + percent_encode_path(request.key);
   }
   plain.headers["host"] = bucket.host;
+  if (request.creates_object && !encryption_.algorithm.empty()) {
+    plain.headers["x-amz-server-side-encryption"] = encryption_.algorithm;
+  }
+  if (request.creates_object && !encryption_.kms_key_id.empty()) {
+    plain.headers["x-amz-server-side-encryption-aws-kms-key-id"] = encryption_.kms_key_id;
+  }
   // Without it libcurl would declare a form, which S3 rejects.
   if (plain.method == "PUT" || plain.method == "POST") {
     plain.headers.emplace("content-type", "application/octet-stream");
@@ -75,6 +82,12 @@ Reply S3Client::attempt(const S3Request& request, const std::string& payload_sha
   if (absl::IsUnauthenticated(reply.status) && credentials_.forget_session() &&
       reply.error_code == "ExpiredToken") {
     reply.status = absl::UnavailableError(reply.status.message());
+  }
+  if (request.creates_object && reply.error_code == "AccessDenied") {
+    reply.status = {
+        reply.status.code(),
+        base::error_text(reply.status) +
+            ", and whether the bucket's policy requires sse= or sse-kms-key-id= in the URL"};
   }
   return reply;
 }

@@ -31,6 +31,7 @@ struct S3Request {
   std::string_view result;  // the root element of a successful response, if that is XML
   BodySink sink;
   Timeouts timeouts;
+  bool creates_object = false;  // S3 rejects the encryption headers on any other request
 };
 
 struct S3ClientOptions {
@@ -38,6 +39,7 @@ struct S3ClientOptions {
   S3Address address;
   Environment environment;  // for credentials
   uint64_t seed = 0;        // differs between processes
+  ServerSideEncryption encryption = {};
 };
 
 // Thread-safe. Calls block. `files` and `clock` outlive it.
@@ -66,6 +68,7 @@ class S3Client {
 
   const std::string bucket_;
   const S3Address address_;
+  const ServerSideEncryption encryption_;
   const std::unique_ptr<HttpTransport> transport_;
   const base::Clock& clock_;
   CredentialSource credentials_;

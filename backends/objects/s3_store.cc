@@ -19,27 +19,18 @@ constexpr size_t kMaxSinglePutBytes = 64 << 20;
 
 // A key or prefix in a page of a listing. Some servers ignore encoding-type=url, so the page says
 // whether it is encoded. S3 then writes a space as '+'.
-absl::StatusOr<std::string> listed_key(const XmlElement& page, const XmlElement& key) {
+std::string listed_key(const XmlElement& page, const XmlElement& key) {
   if (page["EncodingType"].text != "url") return key.text;
-  std::optional<std::string> decoded = percent_decode(replace_all(key.text, "+", " "));
-  if (!decoded) return unexpected_response(key.name);
-  return *std::move(decoded);
-}
-
-// Like listed_key(), for a key that must be below `prefix`: callers delete what they list.
-absl::StatusOr<std::string> listed_key_below(const std::string& prefix, const XmlElement& page,
-                                             const XmlElement& key) {
-  KEELSON_ASSIGN_OR_RETURN(std::string decoded, listed_key(page, key));
-  if (!decoded.starts_with(prefix)) return unexpected_response(key.name);
-  return decoded;
+  return percent_decode(replace_all(key.text, "+", " ")).value_or(key.text);
 }
 
 absl::Status add_listed(const std::string& prefix, const XmlElement& page, Listing& listing) {
   for (const XmlElement& entry : page.children) {
     const bool folder = entry.name == "CommonPrefixes";
     if (!folder && entry.name != "Contents") continue;
-    KEELSON_ASSIGN_OR_RETURN(const std::string key,
-                             listed_key_below(prefix, page, entry[folder ? "Prefix" : "Key"]));
+    const char* const field = folder ? "Prefix" : "Key";
+    const std::string key = listed_key(page, entry[field]);
+    if (!key.starts_with(prefix)) return unexpected_response(field);  // callers delete what we list
     std::string name = key.substr(prefix.size());
     if (folder && name.ends_with('/')) name.pop_back();
     // Skips what no path can name, such as the empty object that consoles create for a folder.
@@ -115,7 +106,8 @@ class S3Store final : public ObjectStore {
     KEELSON_ASSIGN_OR_RETURN(const auto stale, stale_uploads(prefix_of(folder), age));
     for (const auto& [key, id] : stale) {
       const Reply reply = client_->call(abort_request(key, id));
-      if (reply.error_code != "NoSuchUpload") KEELSON_RETURN_IF_ERROR(reply.status);
+      if (reply.error_code == "NoSuchUpload" || absl::IsPermissionDenied(reply.status)) continue;
+      KEELSON_RETURN_IF_ERROR(reply.status);
     }
     return absl::OkStatus();
   }
@@ -160,17 +152,17 @@ class S3Store final : public ObjectStore {
     const auto visit = [&](const XmlElement& page, Query& next) -> absl::Status {
       for (const XmlElement& upload : page.children) {
         if (upload.name != "Upload") continue;
-        KEELSON_ASSIGN_OR_RETURN(std::string key, listed_key(page, upload["Key"]));
+        std::string key = listed_key(page, upload["Key"]);
         const std::string& id = upload["UploadId"].text;
         // Without an ID, the request to abort would delete the object.
-        if (!key.starts_with(prefix) || id.empty()) continue;
+        if (!key.starts_with(prefix) || !check_path(key).ok() || id.empty()) continue;
         std::optional<base::WallTime> started = upload["Initiated"].as_time();
         if (!started) started = time_of_first_part(key, id);
         // An upload of unknown age may still be running.
         const base::Duration elapsed = now.since_epoch - started.value_or(now).since_epoch;
         if (std::max(elapsed, base::Duration(0)) >= age) stale.emplace(std::move(key), id);
       }
-      KEELSON_ASSIGN_OR_RETURN(next["key-marker"], listed_key(page, page["NextKeyMarker"]));
+      next["key-marker"] = listed_key(page, page["NextKeyMarker"]);
       next["upload-id-marker"] = page["NextUploadIdMarker"].text;
       return absl::OkStatus();
     };

@@ -21,10 +21,15 @@ constexpr const char* kUploadTagHeader = "x-amz-meta-keelson-upload";
 // Completing can take minutes, during which S3 sends only an occasional space.
 constexpr Timeouts kCompleteTimeouts{std::chrono::seconds(60), 1, std::chrono::minutes(15)};
 
-// A server that is not S3, such as a web console, may answer any request with status 200.
-absl::StatusOr<std::string> call_for_etag(S3Client& client, const S3Request& request) {
+// Sends an object or a part, and returns its ETag.
+absl::StatusOr<std::string> send_data(S3Client& client, S3Request request, std::string_view bytes) {
+  request.body = bytes;
+  // Object Lock requires a checksum. Many servers do not know the newer x-amz-checksum headers.
+  if (std::string md5 = md5_base64(bytes); !md5.empty())
+    request.headers["content-md5"] = std::move(md5);
   const Reply reply = client.call(request);
   KEELSON_RETURN_IF_ERROR(reply.status);
+  // A server that is not S3, such as a web console, may answer any request with status 200.
   std::string etag = reply.http.header("etag");
   if (etag.empty()) return client.annotate(request, unexpected_response("ETag"));
   return etag;
@@ -96,6 +101,7 @@ class S3Upload final : public Upload {
     S3Request request("CreateMultipartUpload", "POST", key_);
     request.query["uploads"] = "";
     request.headers[kUploadTagHeader] = tag_;
+    request.creates_object = true;
     request.result = "InitiateMultipartUploadResult";
     const Reply reply = client_.call(request);
     KEELSON_RETURN_IF_ERROR(reply.status);
@@ -109,8 +115,7 @@ class S3Upload final : public Upload {
     const std::string number = std::to_string(++parts_);
     S3Request request("UploadPart", "PUT", key_);
     request.query = {{"partNumber", number}, {"uploadId", upload_id_}};
-    request.body = bytes;
-    KEELSON_ASSIGN_OR_RETURN(const std::string etag, call_for_etag(client_, request));
+    KEELSON_ASSIGN_OR_RETURN(const std::string etag, send_data(client_, std::move(request), bytes));
     parts_xml_ += "<Part><PartNumber>" + number + "</PartNumber><ETag>" +
                   replace_all(replace_all(etag, "&", "&amp;"), "<", "&lt;") + "</ETag></Part>";
     return absl::OkStatus();
@@ -164,8 +169,8 @@ absl::StatusOr<uint64_t> part_size_for(uint64_t size) {
 
 absl::Status put_object(S3Client& client, const std::string& key, std::string_view bytes) {
   S3Request request("PutObject", "PUT", key);
-  request.body = bytes;
-  return call_for_etag(client, request).status();
+  request.creates_object = true;
+  return send_data(client, std::move(request), bytes).status();
 }
 
 absl::StatusOr<std::unique_ptr<Upload>> start_s3_upload(S3Client& client, const std::string& key,

@@ -1,9 +1,11 @@
 #include "backends/objects/sigv4.h"
 
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 
+#include "absl/strings/escaping.h"
 #include "absl/time/time.h"
 #include "api/base/bytes.h"
 #include "api/base/check.h"
@@ -40,6 +42,16 @@ std::string sha256_hex(std::string_view bytes) {
                  nullptr, EVP_sha256(), nullptr);
   KEELSON_CHECK(done == 1, "OpenSSL has no SHA-256");
   return base::hex_bytes(digest);
+}
+
+std::string md5_base64(std::string_view bytes) {
+  unsigned char digest[EVP_MAX_MD_SIZE];
+  unsigned size = 0;
+  if (EVP_Digest(bytes.data(), bytes.size(), digest, &size, EVP_md5(), nullptr) != 1) {
+    ERR_clear_error();
+    return "";
+  }
+  return absl::Base64Escape({reinterpret_cast<const char*>(digest), size});
 }
 
 Headers sign(const RequestToSign& request, const Credentials& credentials,

@@ -26,6 +26,9 @@ std::string encode_query(const Query& query);
 // In lower-case hex.
 std::string sha256_hex(std::string_view bytes);
 
+// The value of a Content-MD5 header, or "" if OpenSSL is restricted to FIPS algorithms.
+std::string md5_base64(std::string_view bytes);
+
 struct RequestToSign {
   std::string method;
   std::string path;   // percent-encoded, as it is sent

@@ -1,6 +1,9 @@
 #include "backends/objects/text.h"
 
+#include <algorithm>
+
 #include "absl/strings/ascii.h"
+#include "absl/time/time.h"
 #include "api/base/check.h"
 
 namespace keelson::objects {
@@ -50,6 +53,13 @@ std::string replace_all(std::string text, std::string_view from, std::string_vie
     text.replace(at, from.size(), to);
   }
   return text;
+}
+
+std::optional<base::WallTime> parse_time(const std::string& text) {
+  absl::Time parsed;
+  if (!absl::ParseTime(absl::RFC3339_full, text, &parsed, nullptr)) return std::nullopt;
+  return base::WallTime{
+      absl::ToChronoNanoseconds(std::max(parsed, absl::UnixEpoch()) - absl::UnixEpoch())};
 }
 
 std::string percent_encode(std::string_view text) {

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "api/base/clock.h"
+
 namespace keelson::objects {
 
 // The text before and after the first `separator`; all of it and "" if there is none.
@@ -27,6 +29,9 @@ std::optional<Number> parse_number(std::string_view text, int base = 10) {
   if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
   return number;
 }
+
+// An RFC 3339 time, limited to the range of WallTime.
+std::optional<base::WallTime> parse_time(const std::string& text);
 
 // Percent-encodes all but the unreserved characters of RFC 3986, as SigV4 requires.
 std::string percent_encode(std::string_view text);

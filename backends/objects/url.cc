@@ -1,6 +1,7 @@
 #include "backends/objects/url.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/ascii.h"
 #include "api/base/status.h"
@@ -49,25 +50,55 @@ bool is_host_and_port(std::string_view host) {
   return ipv6 ? is_word(host.substr(1, host.size() - 2), ":.") : is_word(host, ".-_");
 }
 
-absl::Status parse_s3_parameter(std::string_view parameter, S3Url& url) {
-  const auto [name, encoded] = cut(parameter, '=');
-  if (name != "endpoint" && name != "region") {
-    const bool printable = name.size() < parameter.size() && is_word(name, "-_");
-    return absl::InvalidArgumentError(
-        "unknown parameter" + (printable ? " \"" + std::string(name) + "\"" : "") +
-        ": an s3:// URL takes only endpoint=URL and region=REGION, and credentials come from the "
-        "standard AWS variables and files");
+constexpr std::string_view kS3Parameters[] = {"endpoint", "region", "addressing-style", "sse",
+                                              "sse-kms-key-id"};
+
+absl::Status set_s3_parameter(std::string_view name, const std::string& value, S3Url& url) {
+  if (name == "endpoint") {
+    KEELSON_ASSIGN_OR_RETURN(url.endpoint, parse_endpoint(value));
+    return absl::OkStatus();
   }
-  if (name == "region" ? !url.region.empty() : url.endpoint.has_value()) {
-    return absl::InvalidArgumentError("the parameter " + std::string(name) + " is given twice");
-  }
-  KEELSON_ASSIGN_OR_RETURN(const std::string value, decode_url_part(encoded));
   if (name == "region") {
     url.region = value;
     return check_region(value);
   }
-  KEELSON_ASSIGN_OR_RETURN(url.endpoint, parse_endpoint(value));
-  return absl::OkStatus();
+  if (name == "addressing-style") {
+    url.addressing_style = value;
+    return check_addressing_style(value);
+  }
+  if (name == "sse") {
+    url.encryption.algorithm = value;
+    if (value == "AES256" || value == "aws:kms" || value == "aws:kms:dsse") return absl::OkStatus();
+    return absl::InvalidArgumentError("sse must be AES256, aws:kms or aws:kms:dsse");
+  }
+  url.encryption.kms_key_id = value;
+  if (is_word(value, "-_:/.")) return absl::OkStatus();
+  return absl::InvalidArgumentError("sse-kms-key-id must be the ID, ARN or alias of a KMS key");
+}
+
+absl::Status parse_s3_parameters(std::string_view query, S3Url& url) {
+  std::set<std::string_view> given;
+  for (const std::string_view parameter : split(query, '&')) {
+    if (parameter.empty()) continue;
+    const auto [name, encoded] = cut(parameter, '=');
+    if (std::ranges::count(kS3Parameters, name) == 0) {
+      const bool printable = name.size() < parameter.size() && is_word(name, "-_");
+      return absl::InvalidArgumentError(
+          "unknown parameter" + (printable ? " \"" + std::string(name) + "\"" : "") +
+          ": an s3:// URL takes only endpoint, region, addressing-style, sse and sse-kms-key-id, "
+          "and credentials come from the standard AWS variables and files");
+    }
+    if (!given.insert(name).second) {
+      return absl::InvalidArgumentError("the parameter " + std::string(name) + " is given twice");
+    }
+    KEELSON_ASSIGN_OR_RETURN(const std::string value, decode_url_part(encoded));
+    KEELSON_RETURN_IF_ERROR(set_s3_parameter(name, value, url));
+  }
+  auto& [algorithm, kms_key_id] = url.encryption;
+  if (kms_key_id.empty()) return absl::OkStatus();
+  if (algorithm.empty()) algorithm = "aws:kms";
+  if (algorithm != "AES256") return absl::OkStatus();
+  return absl::InvalidArgumentError("sse-kms-key-id needs sse=aws:kms or sse=aws:kms:dsse");
 }
 
 absl::StatusOr<StoreUrl> parse_s3_url(std::string_view rest) {
@@ -90,9 +121,7 @@ absl::StatusOr<StoreUrl> parse_s3_url(std::string_view rest) {
   if (!check_folder(url.prefix).ok()) {
     return absl::InvalidArgumentError(R"(a name in the prefix must not be empty, "." or "..")");
   }
-  for (const std::string_view parameter : split(query, '&')) {
-    if (!parameter.empty()) KEELSON_RETURN_IF_ERROR(parse_s3_parameter(parameter, url));
-  }
+  KEELSON_RETURN_IF_ERROR(parse_s3_parameters(query, url));
   return url;
 }
 
@@ -106,6 +135,10 @@ absl::StatusOr<StoreUrl> parse_file_url(std::string_view rest) {
 }
 
 }  // namespace
+
+std::string_view Endpoint::host_name() const {
+  return std::string_view(host).substr(0, host.ends_with(']') ? kNowhere : host.rfind(':'));
+}
 
 absl::StatusOr<StoreUrl> parse_store_url(std::string_view url) {
   const auto [written_scheme, rest] = cut(url, ':');
@@ -138,6 +171,11 @@ absl::StatusOr<Endpoint> parse_endpoint(std::string_view url) {
 absl::Status check_region(std::string_view region) {
   if (is_word(region, "-_") && region.size() <= 63) return absl::OkStatus();
   return absl::InvalidArgumentError("invalid region: expected a name such as eu-west-1");
+}
+
+absl::Status check_addressing_style(std::string_view style) {
+  if (style == "virtual" || style == "path" || style == "auto") return absl::OkStatus();
+  return absl::InvalidArgumentError("the addressing style must be virtual, path or auto");
 }
 
 }  // namespace keelson::objects

@@ -7,8 +7,8 @@
 #include <memory>
 #include <utility>
 
-#include "absl/time/time.h"
 #include "api/base/check.h"
+#include "api/base/utf8.h"
 #include "backends/objects/text.h"
 
 namespace keelson::objects {
@@ -44,22 +44,7 @@ struct TreeBuilder {
   }
 };
 
-}  // namespace
-
-const XmlElement& XmlElement::operator[](std::string_view child) const {
-  static const XmlElement* const none = new XmlElement;
-  const auto found = std::ranges::find(children, child, &XmlElement::name);
-  return found == children.end() ? *none : *found;
-}
-
-std::optional<base::WallTime> XmlElement::as_time() const {
-  absl::Time parsed;
-  if (!absl::ParseTime(absl::RFC3339_full, text, &parsed, nullptr)) return std::nullopt;
-  return base::WallTime{
-      absl::ToChronoNanoseconds(std::max(parsed, absl::UnixEpoch()) - absl::UnixEpoch())};
-}
-
-std::optional<XmlElement> parse_xml(std::string_view document) {
+std::optional<XmlElement> parse_strictly(std::string_view document) {
   // S3 sends white space to keep a slow response alive, which is invalid before "<?xml".
   document = trim(document);
   if (document.empty() || document.size() > INT_MAX) return std::nullopt;
@@ -75,6 +60,47 @@ std::optional<XmlElement> parse_xml(std::string_view document) {
   if (XML_Parse(parser.get(), document.data(), size, XML_TRUE) != XML_STATUS_OK)
     return std::nullopt;
   return std::move(builder.open.front().children.front());
+}
+
+// https://www.w3.org/TR/xml/#charsets
+bool is_xml_character(uint32_t c) {
+  return c == '\t' || c == '\n' || c == '\r' || (c >= 0x20 && c < 0xd800) ||
+         (c >= 0xe000 && c < 0xfffe) || (c >= 0x10000 && c < 0x110000);
+}
+
+std::string without_forbidden_characters(std::string_view text) {
+  constexpr size_t kMaxReferenceBytes = 12;
+  std::string out;
+  for (size_t size = 0; !text.empty(); text.remove_prefix(size)) {
+    size = base::utf8_length(text);
+    bool allowed = size == 1
+                       ? is_xml_character(static_cast<unsigned char>(text[0]))
+                       : size > 0 && !text.starts_with("\ufffe") && !text.starts_with("\uffff");
+    const size_t end = text.starts_with("&#") ? text.substr(0, kMaxReferenceBytes).find(';') : 0;
+    if (end > 0 && end != std::string_view::npos) {
+      const size_t digits = text[2] == 'x' ? 3 : 2;
+      const auto number =
+          parse_number<uint32_t>(text.substr(digits, end - digits), digits == 3 ? 16 : 10);
+      allowed = is_xml_character(number.value_or(0));
+      size = end + 1;
+    }
+    size = std::max<size_t>(size, 1);
+    out += allowed ? text.substr(0, size) : "\x7f";
+  }
+  return out;
+}
+
+}  // namespace
+
+const XmlElement& XmlElement::operator[](std::string_view child) const {
+  static const XmlElement* const none = new XmlElement;
+  const auto found = std::ranges::find(children, child, &XmlElement::name);
+  return found == children.end() ? *none : *found;
+}
+
+std::optional<XmlElement> parse_xml(std::string_view document) {
+  std::optional<XmlElement> root = parse_strictly(document);
+  return root ? root : parse_strictly(without_forbidden_characters(document));
 }
 
 }  // namespace keelson::objects

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/base/clock.h"
+#include "backends/objects/text.h"
 
 namespace keelson::objects {
 
@@ -17,12 +18,12 @@ struct XmlElement {
 
   // The first child of that name, or an empty element.
   const XmlElement& operator[](std::string_view child) const;
-  // The text as an RFC 3339 time, limited to the range of WallTime.
-  std::optional<base::WallTime> as_time() const;
+  std::optional<base::WallTime> as_time() const { return parse_time(text); }
 };
 
 // The root element. Empty if the document is malformed, has a DTD, or is far deeper or larger than
-// any response.
+// any response. A character that XML forbids becomes DEL: a server that does not encode keys lists
+// whatever others have stored, and one such key must not hide the rest.
 std::optional<XmlElement> parse_xml(std::string_view document);
 
 }  // namespace keelson::objects

@@ -4,6 +4,8 @@ package s3
 
 import (
 	"encoding/pem"
+	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
@@ -14,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"keelson/compat/harness"
 )
@@ -63,6 +66,12 @@ func TestServers(t *testing.T) {
 func testMoto(t *testing.T) {
 	server := harness.StartMoto(t)
 	testServer(t, server)
+	t.Run("VirtualHosted", func(t *testing.T) {
+		// libcurl takes every name below localhost for loopback.
+		byName := strings.Replace(server.URL("virtual"), "127.0.0.1", "localhost", 1)
+		run(t, "Server.RoundTrip", byName+"&addressing-style=virtual&sse=AES256", server.Env()...)
+		expectRoundTrip(t, server, "virtual")
+	})
 	t.Run("WebIdentity", func(t *testing.T) {
 		run(t, "Server.RoundTrip", server.URL("identity"), "AWS_ENDPOINT_URL_STS="+server.Endpoint,
 			"AWS_WEB_IDENTITY_TOKEN_FILE="+writeFile(t, "header.claims.signature\n"),
@@ -103,11 +112,29 @@ func testServer(t *testing.T, server *harness.S3) {
 				"\naws_secret_access_key = "+harness.S3SecretKey+"\n"))
 		expectRoundTrip(t, server, "profile")
 	})
+	t.Run("Container", func(t *testing.T) { testContainer(t, server) })
 	t.Run("MissingBucket", func(t *testing.T) {
 		run(t, "Server.ReadFails", "s3://missing?endpoint="+server.Endpoint,
 			append(server.Env(), "KEELSON_S3_ERROR=FAILED_PRECONDITION.*NoSuchBucket.*create the bucket")...)
 	})
 	t.Run("TLS", func(t *testing.T) { testTLS(t, server) })
+}
+
+func testContainer(t *testing.T, server *harness.S3) {
+	agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Authorization") != "pod-token" || r.URL.Path != "/v1/credentials" {
+			http.Error(w, "unknown pod", http.StatusUnauthorized)
+			return
+		}
+		_, _ = fmt.Fprintf(w, `{"AccessKeyId":%q,"SecretAccessKey":%q,"Expiration":%q}`,
+			harness.S3AccessKey, harness.S3SecretKey, time.Now().Add(time.Hour).Format(time.RFC3339))
+	}))
+	defer agent.Close()
+	uri := "AWS_CONTAINER_CREDENTIALS_FULL_URI=" + agent.URL + "/v1/credentials"
+	run(t, "Server.ReadFails", server.URL("container"), uri, "KEELSON_S3_ERROR=UNAUTHENTICATED.*401: unknown pod")
+	run(t, "Server.RoundTrip", server.URL("container"), uri,
+		"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE="+writeFile(t, "pod-token\n"))
+	expectRoundTrip(t, server, "container")
 }
 
 func testTLS(t *testing.T, server *harness.S3) {

@@ -1,4 +1,5 @@
-// Which credentials sign a request: variables, shared files and web identity.
+// Which credentials sign a request: variables, shared files, web identity and a container's
+// endpoint.
 #include "absl/time/time.h"
 #include "tests/backends/objects/scripted_s3.h"
 
@@ -137,6 +138,103 @@ TEST_F(Credential, ARejectedSessionIsReplaced) {
   write_file("/run/token", "jwt");
   script_ = {session("one"), error_answer(400, "ExpiredToken"), session("two")};
   EXPECT_EQ(signer(*open()), "two t-two");
+}
+
+constexpr char kFullUri[] = "AWS_CONTAINER_CREDENTIALS_FULL_URI";
+constexpr char kRelativeUri[] = "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI";
+
+// The URL, or the error. Contacts nothing.
+std::string container_url(const Variables& variables) {
+  const auto endpoint = container_endpoint(environment_of(variables));
+  return endpoint.ok() ? endpoint->value().url : error_message(endpoint);
+}
+
+TEST(ContainerEndpoint, PlainHttpIsOnlyForLoopbackAndTheAddressesOfEcsAndEks) {
+  for (const char* url :
+       {"http://localhost:81/a/", "http://127.1.2.3?id=a%40b", "http://[::1]:81/a",
+        "http://169.254.170.2/v2", "http://169.254.170.23/v1/credentials",
+        "http://[fd00:ec2::23]/v1", "https://agent.test/a"}) {
+    EXPECT_EQ(container_url({{kFullUri, url}}), url);
+  }
+  for (const std::string host : {"agent.test", "10.0.0.1", "169.254.170.3", "127.0.0.1.test",
+                                 "127.0.0.256", "127.0.0.08", "localhost.test", "[::2]"}) {
+    EXPECT_THAT(container_url({{kFullUri, "http://" + host + "/a"}}),
+                testing::HasSubstr("needs https://"));
+  }
+  for (const char* url : {"localhost/a", "ftp://localhost/a", "http://localhost@agent.test/",
+                          "http://agent.test#.localhost", "http://localhost/a b"}) {
+    EXPECT_THAT(container_url({{kFullUri, url}}), testing::HasSubstr("must be http://HOST"));
+  }
+}
+
+TEST(ContainerEndpoint, ARelativeUriComesFirstAndCannotChangeTheHost) {
+  EXPECT_EQ(container_url({{kRelativeUri, "/v2/id"}, {kFullUri, "https://agent.test"}}),
+            "http://169.254.170.2/v2/id");
+  for (const char* path : {"@agent.test/", ".test/", "3/v1"})
+    EXPECT_THAT(container_url({{kRelativeUri, path}}), testing::HasSubstr("starts with /"));
+}
+
+class ContainerCredential : public Credential {
+ protected:
+  ContainerCredential() {
+    variables_ = {{kFullUri, "http://localhost:81/v1"},
+                  {"AWS_CONTAINER_AUTHORIZATION_TOKEN", "fixed"}};
+  }
+
+  // Keys that last an hour from now.
+  Answer keys(const std::string& id) {
+    const absl::Time expiry = absl::UnixEpoch() + absl::FromChrono(clock_.wall().since_epoch + 1h);
+    return {200, R"({"AccessKeyId":")" + id + R"(","SecretAccessKey":"s","Token":"t-)" + id +
+                     R"(","Expiration":")" + absl::FormatTime(expiry, absl::UTCTimeZone()) + "\"}"};
+  }
+};
+
+TEST_F(ContainerCredential, IsRefreshedWithTheCurrentTokenAndOutlastsAnOutage) {
+  variables_["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] = "/run/token";
+  const auto store = open();
+  EXPECT_THAT(signer(*store), testing::HasSubstr("cannot read the authorization token"));
+  write_file("/run/token", "first\n");
+  script_ = {{500}, keys("one")};
+  EXPECT_EQ(signer(*store), "one t-one");
+  EXPECT_EQ(sent_[1].line, "GET http://localhost:81/v1");
+  EXPECT_EQ(sent_[1].headers["authorization"], "first");
+  EXPECT_TRUE(sent_[1].direct && !sent_[2].direct);
+  clock_.advance(29min);
+  EXPECT_EQ(signer(*store), "one t-one");
+
+  clock_.advance(2min);
+  write_file("/run/token", "second");
+  script_ = {{0}};
+  EXPECT_EQ(signer(*store), "one t-one");
+  clock_.advance(2min);
+  script_ = {keys("two"), error_answer(400, "ExpiredToken"), keys("three")};
+  EXPECT_EQ(signer(*store), "three t-three");
+  EXPECT_EQ(sent_[sent_.size() - 2].headers["authorization"], "second");
+}
+
+TEST_F(ContainerCredential, ComesAfterTheProfile) {
+  variables_["AWS_CONFIG_FILE"] = "/etc/config";
+  write_file("/etc/config", "[default]\nregion = r\n");
+  script_ = {{200, R"({"AccessKeyId":"lasting","SecretAccessKey":"s"})"}};
+  EXPECT_EQ(signer(*open()), "lasting ");
+  EXPECT_EQ(sent_[0].headers["authorization"], "fixed");
+  write_file("/etc/config", "[default]\naws_access_key_id=profile\naws_secret_access_key=s");
+  EXPECT_EQ(signer(*open()), "profile ");
+}
+
+TEST_F(ContainerCredential, ErrorsNameTheCauseButNoSecret) {
+  const std::pair<Answer, const char*> cases[] = {
+      {{401, "fixed is unknown\n"}, "at localhost:81: HTTP 401: [redacted] is unknown"},
+      {{507}, "HTTP 507"},  // not a full bucket
+      {{200, "<html>"}, "not a JSON object"},
+      {{200, R"({"AccessKeyId":1})"}, "must give both"},
+      {{200, R"({"Expiration":"soon"})"}, "expiration time"}};
+  for (const auto& [answer, text] : cases) {
+    script_ = {answer};
+    EXPECT_THAT(open()->put("a", "x"), Fails(absl::StatusCode::kUnauthenticated, text));
+  }
+  variables_["AWS_CONTAINER_AUTHORIZATION_TOKEN"] = "two\nlines";
+  EXPECT_THAT(signer(*open()), testing::HasSubstr("unprintable"));
 }
 
 }  // namespace

@@ -72,6 +72,50 @@ TEST_F(ScriptedS3, PermanentErrorsSayWhatToDoAndAreNotRetried) {
   }
 }
 
+// Backups are deleted to make room after ResourceExhausted.
+TEST_F(ScriptedS3, AFullBucketIsResourceExhaustedButThrottlingIsNot) {
+  for (const Answer& full :
+       {Answer{507}, error_answer(507, "XMinioStorageFull"),
+        error_answer(400, "XMinioAdminBucketQuotaExceeded"), error_answer(403, "QuotaExceeded")}) {
+    script_ = {full};
+    EXPECT_THAT(open()->put("a", "x"), Fails(Code::kResourceExhausted, "PutObject"));
+  }
+  for (const Answer& throttled :
+       {Answer{429}, error_answer(429, "QuotaExceeded"), error_answer(503, "QuotaExceeded"),
+        error_answer(503, "SlowDown"), error_answer(400, "KMS.ThrottlingException")}) {
+    script_.assign(5, throttled);
+    EXPECT_THAT(open()->put("a", "x"), Fails(Code::kUnavailable, "PutObject"));
+  }
+}
+
+TEST_F(ScriptedS3, APutHasAChecksumAndTheConfiguredEncryptionHeaders) {
+  script_ = {error_answer(403, "AccessDenied"), error_answer(400, "BadDigest"), {}};
+  EXPECT_THAT(open()->put("a", "abc"), Fails(Code::kPermissionDenied, "requires sse="));
+  EXPECT_FALSE(sent_[0].headers.contains("x-amz-server-side-encryption"));
+  ASSERT_OK(open("s3://b?endpoint=http://s3.test&sse=AES256")->put("a", "abc"));
+  Headers& headers = sent_.back().headers;
+  EXPECT_EQ(headers["content-md5"], "kAFQmDzST7DWlj99KOF/cg==");  // the example of RFC 1321
+  EXPECT_EQ(headers["x-amz-server-side-encryption"], "AES256");
+  EXPECT_FALSE(headers.contains("x-amz-server-side-encryption-aws-kms-key-id"));
+}
+
+TEST_F(ScriptedS3, SaysWhyALockedObjectStays) {
+  script_ = {error_answer(409, "FileImmutable")};
+  EXPECT_THAT(open()->remove("a"), Fails(Code::kPermissionDenied, "the bucket's retention"));
+}
+
+// A server that does not encode keys lists them in malformed XML.
+TEST_F(ScriptedS3, ForeignKeysDoNotSpoilAListing) {
+  std::string page;
+  for (const std::string key :
+       {"a\x01", "b&#x1;", "c&#0;", "d\xff", "e\uffff", "..", "/", "&#228;%"})
+    page += "<Contents><Key>p/" + key + "</Key><Size>1</Size></Contents>";
+  for (const std::string encoding : {"", "<EncodingType>url</EncodingType>"}) {
+    script_ = {{200, "<ListBucketResult>" + encoding + page + "</ListBucketResult>"}};
+    EXPECT_THAT(open()->list("").value().objects, ElementsAre(ObjectInfo{"\u00e4%", 1}));
+  }
+}
+
 TEST_F(ScriptedS3, ErrorsAreOneShortLineWithoutSecrets) {
   variables_["AWS_SESSION_TOKEN"] = "my/token";
   script_ = {error_answer(
@@ -178,7 +222,7 @@ class Multipart : public ScriptedS3 {
                {200, "", {{"etag", "\"e1\""}}},
                {200, "", {{"etag", "\"e2\""}}}};
     script_.insert(script_.end(), answers.begin(), answers.end());
-    const auto store = open();
+    const auto store = open("s3://b/p?endpoint=http://s3.test&sse-kms-key-id=alias/k");
     const auto object = store->upload("a", kSize).value();
     KEELSON_RETURN_IF_ERROR(object->append(std::string(kSize, 'x')));
     return object->commit();
@@ -195,6 +239,16 @@ TEST_F(Multipart, RetriesACompletionThatFailsAfterStatus200) {
   EXPECT_THAT(sent_.back().body,
               HasSubstr("<Part><PartNumber>1</PartNumber><ETag>\"e1\"</ETag></Part>"
                         "<Part><PartNumber>2</PartNumber><ETag>\"e2\"</ETag></Part>"));
+}
+
+TEST_F(Multipart, AsksForEncryptionAtTheStartAndSendsAChecksumWithEachPart) {
+  ASSERT_OK(upload({{200, "<CompleteMultipartUploadResult/>"}}));
+  EXPECT_EQ(sent_[0].headers["x-amz-server-side-encryption"], "aws:kms");
+  EXPECT_EQ(sent_[0].headers["x-amz-server-side-encryption-aws-kms-key-id"], "alias/k");
+  EXPECT_EQ(sent_[1].headers["content-md5"], md5_base64(sent_[1].body));
+  EXPECT_EQ(sent_[2].headers["content-md5"], "9WGq9u8L8U1CCLtGpMyzrQ==");
+  for (size_t i = 1; i < sent_.size(); ++i)
+    EXPECT_FALSE(sent_[i].headers.contains("x-amz-server-side-encryption")) << sent_[i].line;
 }
 
 TEST_F(Multipart, IsAbortedAfterAPermanentErrorInsideStatus200) {
@@ -244,13 +298,15 @@ TEST_F(ScriptedS3, AbortsOnlyOldUploadsOnEveryPage) {
                           "DELETE http://s3.test/b/p/c?uploadId=3"));
 }
 
-TEST_F(ScriptedS3, ErrorsEscapeAKeyFromAListing) {
-  script_ = {{200, "<ListMultipartUploadsResult><EncodingType>url</EncodingType>" +
-                       listed_upload("p/a%0Ab", "1", "2001-01-01T00:00:00Z") +
-                       "</ListMultipartUploadsResult>"},
-             error_answer(403, "AccessDenied")};
-  EXPECT_THAT(open()->abort_stale_uploads("", 1h),
-              Fails(Code::kPermissionDenied, "s3://b/p/a\\nb"));
+TEST_F(ScriptedS3, LeavesTheUploadsOfOthers) {
+  std::string page = "<ListMultipartUploadsResult><EncodingType>url</EncodingType>";
+  for (const char* key : {"p/a%0Ab", "p/../a", "p/denied", "p/z%FF"})
+    page += listed_upload(key, "1", "2001-01-01T00:00:00Z");
+  script_ = {
+      {200, page + "</ListMultipartUploadsResult>"}, error_answer(403, "AccessDenied"), {204}};
+  EXPECT_OK(open()->abort_stale_uploads("", 1h));
+  EXPECT_THAT(request_lines(),
+              ElementsAre(testing::_, HasSubstr("p/denied?"), HasSubstr("p/z%FF?")));
 }
 
 TEST(Xml, RejectsEntitiesDeepNestingAndTruncation) {

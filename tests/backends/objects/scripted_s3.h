@@ -30,6 +30,7 @@ struct SentRequest {
   std::string line;  // "METHOD URL"
   Headers headers;
   std::string body;
+  bool direct;
 };
 
 class ScriptedS3 : public testing::Test {
@@ -41,10 +42,10 @@ class ScriptedS3 : public testing::Test {
     const Environment environment = environment_of(variables_);
     const S3Address address =
         resolve_address(s3, environment, read_profile(disk_, environment)).value();
-    return make_s3_store(
-        std::make_unique<S3Client>(S3ClientOptions{s3.bucket, address, environment, 7},
-                                   std::make_unique<Transport>(*this), disk_, clock_),
-        s3.prefix);
+    return make_s3_store(std::make_unique<S3Client>(
+                             S3ClientOptions{s3.bucket, address, environment, 7, s3.encryption},
+                             std::make_unique<Transport>(*this), disk_, clock_),
+                         s3.prefix);
   }
 
   std::vector<std::string> request_lines() const {
@@ -80,8 +81,8 @@ class ScriptedS3 : public testing::Test {
   };
 
   absl::StatusOr<HttpResponse> answer(const HttpRequest& request) {
-    sent_.push_back(
-        {request.method + " " + request.url, request.headers, std::string(request.body)});
+    sent_.push_back({request.method + " " + request.url, request.headers, std::string(request.body),
+                     request.direct});
     on_request_();
     if (script_.empty()) {
       ADD_FAILURE() << "unexpected request " << sent_.back().line;

@@ -53,6 +53,11 @@ TEST(Url, ErrorsNameTheCauseButNoSecret) {
       {"s3://b?region=", "invalid region"},
       {"s3://b?region=a.b/c", "invalid region"},
       {"s3://b?region=a&region=b", "twice"},
+      {"s3://b?addressing-style=dns", "virtual, path or auto"},
+      {"s3://b?sse=kms", "AES256, aws:kms or aws:kms:dsse"},
+      {"s3://b?sse-kms-key-id=", "ID, ARN or alias"},
+      {"s3://b?sse-kms-key-id=a%20b", "ID, ARN or alias"},
+      {"s3://b?sse-kms-key-id=a&sse=AES256", "needs sse=aws:kms"},
       {"s3://b?endpoint=host:9000", "https://HOST"},
       {"s3://b?endpoint=http://", "https://HOST"},
       {"s3://b?endpoint=http://host:65536", "https://HOST"},
@@ -96,6 +101,28 @@ TEST(Address, TheUrlOverridesTheEnvironmentWhichOverridesTheProfile) {
   EXPECT_EQ(address_of("s3://b", variables, profile), "r2 https://e2:80/b sts");
   EXPECT_EQ(address_of("s3://b?region=r1&endpoint=https://e1:443/s3", variables, profile),
             "r1 https://e1/s3/b sts");
+}
+
+TEST(Address, StyleOfTheUrlOrTheProfile) {
+  const std::tuple<const char*, const char*, const char*> cases[] = {
+      {"b?endpoint=http://e:90/s3&addressing-style=virtual", "path", " http://b.e:90/s3 "},
+      {"b.c?endpoint=https://e&addressing-style=virtual", "", " https://b.c.e "},
+      {"b?endpoint=https://e", "virtual", " https://b.e "},
+      {"b.c?endpoint=http://e", "virtual", " http://b.c.e "},
+      {"b?endpoint=https://e&addressing-style=auto", "virtual", " https://e/b "},
+      {"b?addressing-style=path", "virtual", " https://s3.us-east-1.amazonaws.com/b "},
+      {"b", "path", " https://s3.us-east-1.amazonaws.com/b "},
+      // The profile's style gives way where it cannot work; the URL's is refused.
+      {"b?endpoint=http://127.0.0.1:90", "virtual", " http://127.0.0.1:90/b "},
+      {"b.c?endpoint=https://e", "virtual", " https://e/b.c "},
+      {"B_?endpoint=http://e", "virtual", " http://e/B_ "},
+      {"b?endpoint=http://[::1]:90&addressing-style=virtual", "", "not an IP address"},
+      {"b..c?endpoint=http://e&addressing-style=virtual", "", "bucket name"},
+      {"b", "dns", "addressing_style of the AWS profile default: the addressing style must be"}};
+  for (const auto& [url, style, expected] : cases) {
+    EXPECT_THAT(address_of(std::string("s3://") + url, {}, {{"s3.addressing_style", style}}),
+                testing::HasSubstr(expected));
+  }
 }
 
 TEST(Address, NamesAMalformedVariable) {
