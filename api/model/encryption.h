@@ -29,7 +29,9 @@ struct EncryptionReport {
   Revision revision = 0;
   // All stored data, including the log, matches the configuration.
   bool matches_config = false;
-  std::string warning;  // why the configuration is not fully applied, and any KMS outage
+  bool enabled = false;        // the server has a configuration; without one, nothing matches
+  std::string pending_reason;  // what has to happen before the data matches; "" if nothing
+  std::string warning;         // why the configuration is not fully applied, and any KMS outage
 };
 
 // Thread-safe. `done` runs on a background thread, or before the call returns if the request is

@@ -33,6 +33,8 @@ constexpr base::Duration kRequestInterval = std::chrono::milliseconds(40);
 // took. One that only returns space or repairs the file also waits for the delay.
 constexpr int kRewriteRetryFactor = 10;
 constexpr base::Duration kRewriteRetryDelay = std::chrono::seconds(30);
+// How long re-encryption waits for its empty entry before it proposes another.
+constexpr base::Duration kExtensionInterval = std::chrono::seconds(1);
 // How long a stop waits for the store to apply what is committed.
 constexpr base::Duration kApplyTimeout = std::chrono::seconds(5);
 
@@ -221,6 +223,7 @@ IoError Checkpointer::rewrite() {
   rewriting_ = true;
   IoError error = parts_.database.rewrite(saved, [this] { return while_rewriting(); });
   rewriting_ = false;
+  if (!is_interruption(error)) rewrite_error_ = error.text();
   if (error.ok()) {
     next_rewrite_ = next_optional_rewrite_ = {};
     on_saved(started, wal_bytes, &saved);
@@ -357,21 +360,64 @@ void Checkpointer::reencrypt() {
                 {"error", base::error_text(next.status())});
   }
   reencryption_status_ = next.status();
-  switch (next.value_or(LogEncryption::Step::kWait)) {
+  parts_.encryption.report_progress(next.ok() ? take_step(*next, begins)
+                                              : "old WAL segments cannot be removed: " +
+                                                    base::error_text(next.status()));
+}
+
+std::string Checkpointer::take_step(LogEncryption::Step step, bool begins) {
+  switch (step) {
     case LogEncryption::Step::kNone:
-    case LogEncryption::Step::kWait:
-      return;
-    case LogEncryption::Step::kCheckpoint:
-      if (parts_.system.clock.now() < next_rewrite_ || !rewrite_and_log().ok()) return;
-      parts_.database.close_replaced_at_once();  // it holds what must be gone when this is reported
-      parts_.encryption.on_checkpoint_saved();
-      return;
+      break;
     case LogEncryption::Step::kEndSegment:
       if (begins) {
         KEELSON_LOG(parts_.system.logger, kInfo, "re-encrypting stored data with the current keys");
       }
       parts_.end_segment();
+      next_extension_ = parts_.system.clock.now() + kExtensionInterval;
+      return "a new WAL segment has to be started, which needs free disk space";
+    case LogEncryption::Step::kCommitEntry:
+      return commit_segment_start();
+    case LogEncryption::Step::kCheckpoint:
+      return rewrite_with_current_keys();
+    case LogEncryption::Step::kRemoveSegments: {
+      // After a failure, nothing else tries again until the next checkpoint.
+      bool more = false;
+      const IoError error = parts_.files.remove_released(more);
+      if (!error.ok()) return "old WAL segments cannot be removed: " + error.text();
+      return "old WAL segments are being removed, which first needs disk space for a WAL record";
+    }
   }
+  return "";
+}
+
+// A proposal is lost without a leader or disk space, and an idle cluster makes no other.
+std::string Checkpointer::commit_segment_start() {
+  if (!parts_.has_leader())
+    return "this member has no leader; re-encryption continues when it is part of a quorum again";
+  const Index first = parts_.encryption.segment_start();
+  if (const base::MonotonicTime now = parts_.system.clock.now(); now >= next_extension_) {
+    next_extension_ = now + kExtensionInterval;
+    parts_.extend_log(first);
+  }
+  return "log entry " + std::to_string(first.value()) +
+         " has to be committed and applied, which needs a quorum with free disk space";
+}
+
+std::string Checkpointer::rewrite_with_current_keys() {
+  const auto progress = [this] {
+    return rewrite_error_.empty() ? "the database file is being rewritten"
+                                  : "the database file cannot be rewritten: " + rewrite_error_;
+  };
+  if (parts_.system.clock.now() < next_rewrite_) return progress();
+  parts_.encryption.report_progress(progress());  // it may take minutes
+  const IoError error = rewrite_and_log();
+  if (error.code == EAGAIN)
+    return "the database file is rewritten when the running compaction ends";
+  if (!error.ok()) return progress();
+  parts_.database.close_replaced_at_once();  // it holds what must be gone when this is reported
+  parts_.encryption.on_checkpoint_saved();
+  return progress();
 }
 
 }  // namespace keelson::native

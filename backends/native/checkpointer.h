@@ -11,6 +11,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "api/base/clock.h"
@@ -30,10 +31,13 @@ struct CheckpointParts {
   LogEncryption& encryption;
   DatabaseWriter& database;
   wal::Wal& files;  // only the methods that allow another thread
-  // Requests to the log thread: record a saved checkpoint; start a new segment.
+  // Requests to the log thread: record a saved checkpoint; start a new segment; propose empty
+  // entries until the log reaches an index.
   std::function<void(wal::SnapshotRecord)> saved;
   std::function<void()> end_segment;
+  std::function<void(Index)> extend_log;
   std::function<Index()> applied;
+  std::function<bool()> has_leader;
 };
 
 // Thread-safe but for start(), stop(), save() and save_at_stop().
@@ -92,6 +96,10 @@ class Checkpointer {
   void rewrite_if_useful();
   void reclaim_now();
   void reencrypt();
+  // These return what re-encryption is then doing or waiting for.
+  std::string take_step(LogEncryption::Step step, bool begins);
+  std::string commit_segment_start();
+  std::string rewrite_with_current_keys();
 
   const CheckpointParts parts_;
   CheckpointSchedule schedule_;
@@ -99,7 +107,9 @@ class Checkpointer {
   uint64_t spare_retry_at_ = 0;  // wal_bytes_ at which a failed preallocation is retried
   bool rewriting_ = false;       // checkpoints are only appended meanwhile
   base::MonotonicTime next_waste_check_, next_rewrite_, next_optional_rewrite_;
-  absl::Status reencryption_status_;  // of the last step, so that a lasting error is logged once
+  absl::Status reencryption_status_;    // of the last step, so that a lasting error is logged once
+  base::MonotonicTime next_extension_;  // when extend_log may be asked for again
+  std::string rewrite_error_;           // of the last rewrite, if that failed
   std::atomic<base::MonotonicTime> current_at_{parts_.system.clock.now()};  // of the file
   std::atomic<uint64_t> wal_bytes_;       // since the database file that the start found
   std::atomic<uint64_t> wal_batches_{0};  // since the last tend_segments()

@@ -179,9 +179,9 @@ absl::StatusOr<LogEncryption::Step> LogEncryption::next_step(Index applied, Inde
   }
   const Index segment_start(segment_start_);
   if (segment_start == Index()) return Step::kEndSegment;  // retry: the disk may have been full
-  if (applied < segment_start) return Step::kWait;
+  if (applied < segment_start) return Step::kCommitEntry;
   if (!checkpoint_saved_) return Step::kCheckpoint;
-  if (oldest < segment_start) return Step::kWait;
+  if (oldest < segment_start) return Step::kRemoveSegments;
   if (target_->encrypts()) KEELSON_RETURN_IF_ERROR(keyring_.remove_broken_segments().status());
   key_manager_->finish_reencryption(*target_);
   // The checkpoint never had the seeds that were retired just now.

@@ -1,7 +1,8 @@
 // Encryption at rest (backends/crypt) for the native log. Entries are encrypted when they are
 // written to the WAL and decrypted on replay. When the keys change, stored data is re-encrypted:
 //
-//   1. The log thread starts a new WAL segment with an empty entry.
+//   1. The log thread starts a new WAL segment with an empty entry, which is proposed again until
+//      it is committed.
 //   2. The checkpoint thread saves a checkpoint that includes that entry.
 //   3. All earlier segments are released and removed.
 //
@@ -12,6 +13,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -63,7 +65,7 @@ class LogEncryption {
   // Fails if a plaintext entry should have been encrypted, and so must not be replayed.
   absl::Status check_plaintext(const wal::EntryPlace& place, std::string_view data) const;
 
-  enum class Step : uint8_t { kNone, kEndSegment, kCheckpoint, kWait };
+  enum class Step : uint8_t { kNone, kEndSegment, kCommitEntry, kCheckpoint, kRemoveSegments };
   // The next step of re-encryption. `oldest` is the first index that a segment on disk may hold.
   // After an error, call it again to retry. Checkpoint thread only.
   absl::StatusOr<Step> next_step(Index applied, Index oldest);
@@ -72,6 +74,10 @@ class LogEncryption {
     uint64_t none = 0;  // a repeated request must not move the goal past a saved checkpoint
     segment_start_.compare_exchange_strong(none, first.value());
   }
+  // The entry that kCommitEntry waits for. Thread-safe.
+  Index segment_start() const { return Index(segment_start_); }
+  // See crypt::KeyManager::report_progress(). REQUIRES: configured().
+  void report_progress(std::string progress) { key_manager_->report_progress(std::move(progress)); }
   // Reports that kCheckpoint is done.
   void on_checkpoint_saved() { checkpoint_saved_ = true; }
   // While true, a checkpoint releases all earlier segments, even those normally retained.

@@ -147,13 +147,16 @@ void NativeLog::make_checkpointer(const Recovery& recovery) {
   database_writer_ = std::make_unique<DatabaseWriter>(
       DatabaseWriterParts{options_, parts_, metrics_, directory_, encryption_, *listener_, fatal},
       database_, recovery.checkpoint_index(), recovery.checkpoint_bytes());
-  CheckpointParts parts{options_,          parts_, directory_, encryption_, *database_writer_,
-                        storage_->files(), {},     {},         {}};
+  CheckpointParts parts{
+      options_, parts_, directory_, encryption_, *database_writer_, storage_->files(), {},
+      {},       {},     {},         {}};
   parts.saved = [this](wal::SnapshotRecord record) {
     inbox_.run([this, record = std::move(record)]() mutable { saved_ = std::move(record); });
   };
   parts.end_segment = [this] { inbox_.run([this] { end_segment(); }); };
+  parts.extend_log = [this](Index until) { inbox_.run([this, until] { extend_log(until); }); };
   parts.applied = [this] { return Index(applied_); };
+  parts.has_leader = [this] { return leader_ != 0; };
   checkpointer_ =
       std::make_unique<Checkpointer>(std::move(parts), recovery.bytes_after_checkpoint());
 }
@@ -410,6 +413,14 @@ void NativeLog::end_segment() {
   if (!storage_->begin_segment() || storage_->files().segment_start() != first) return;
   encryption_.on_segment_started(first);
   node_->propose({});
+}
+
+// More than one entry is missing if a new leader has replaced the end of this member's log.
+void NativeLog::extend_log(Index until) {
+  constexpr uint64_t kMaxEntries = 1024;
+  const Index last = node_->raft().log().last().index;
+  if (last >= until) return;
+  inbox_.propose(std::vector<node::Proposal>(std::min(until.value() - last.value(), kMaxEntries)));
 }
 
 bool NativeLog::accept_conf_change(const core::Entry& entry, core::ConfChange& change) {

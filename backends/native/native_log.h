@@ -94,6 +94,7 @@ class NativeLog final : public backends::Log, private node::Application {
   void turn(node::Inputs& work);
   void propose(backends::ProposalId id, const model::MembershipChange& change);
   void end_segment();
+  void extend_log(Index until);
   void note_alone();
   void report_disk_space();
   backends::MembersView members_view();

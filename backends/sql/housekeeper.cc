@@ -175,6 +175,7 @@ void Housekeeper::measure(Session& session) {
 }
 
 void Housekeeper::log_failure(std::string_view what, const SqlError& error) {
+  reencryption_.report_failure(what, error);
   if (!failures_.is_due(error.text, parts_.clock.now())) return;
   KEELSON_LOG(parts_.logger, kWarn, "database maintenance failed", {"what", what},
               {"error", error.text});
@@ -225,7 +226,7 @@ SqlError Housekeeper::heartbeat() {
 SqlError Housekeeper::read_live(Session& session) {
   std::vector<model::Member> members;
   int64_t lowest = INT64_MAX;
-  bool agree = true, first = true;
+  Reencryption::Instances instances;
   std::string live_keys;
   const std::string mark = parts_.encryption.writing()->rules_digest();
   const uint64_t joined = joined_.load();
@@ -238,14 +239,14 @@ SqlError Housekeeper::read_live(Session& session) {
         member.peer_urls = parted(row.text(2), '\n');
         member.client_urls = parted(row.text(3), '\n');
         lowest = std::min(lowest, row.integer(4));
-        if (members.empty()) first = row.integer(7) == options_.instance;
+        if (members.empty() && row.integer(7) != options_.instance) instances.worker = member.name;
         const KeyStatus key_status = decode_key_status(row.null(6) ? "" : row.text(6));
         if (!row.null(6)) live_keys += row.text(6);
-        agree = agree && key_status.writes == mark;
+        if (key_status.writes != mark) instances.differing = member.name;
         members.push_back(std::move(member));
       });
   if (!error.ok()) return error;
-  if (!parts_.database.exclusive()) reencryption_.observe_instances(agree, first);
+  if (!parts_.database.exclusive()) reencryption_.observe_instances(std::move(instances));
   // This one may not be able to write that it lives.
   const auto own = std::lower_bound(members.begin(), members.end(), member(),
                                     [](const auto& one, MemberId id) { return one.id < id; });

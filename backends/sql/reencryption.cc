@@ -1,5 +1,6 @@
 #include "backends/sql/reencryption.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 #include <vector>
@@ -18,14 +19,58 @@ constexpr base::Duration kCheckpointPollInterval = std::chrono::seconds(1);
 
 }  // namespace
 
-void Reencryption::observe_instances(bool agree, bool first) {
-  agree_ = agree;
-  first_ = first;
+void Reencryption::observe_instances(Instances instances) {
   // Another instance may have added DEK seeds.
-  if (!agree && encryption_.configured()) encryption_.key_manager()->refresh_soon();
+  if (instances.differing && encryption_.configured()) encryption_.key_manager()->refresh_soon();
+  base::Lock lock(mutex_);
+  instances_ = std::move(instances);
 }
 
 SqlError Reencryption::advance(Session& session, base::MonotonicTime now, bool& more) {
+  SqlError error = take_step(session, now, more);
+  if (error.ok() && encryption_.configured())
+    encryption_.key_manager()->report_progress(progress());
+  return error;
+}
+
+void Reencryption::report_failure(std::string_view what, const SqlError& error) {
+  if (!encryption_.configured()) return;
+  encryption_.key_manager()->report_progress("database maintenance failed (" + std::string(what) +
+                                             "): " + error.text);
+}
+
+std::string Reencryption::obstacle() const {
+  if (!encryption_.writing()->same_rules(*encryption_.keys()))
+    return "this instance does not write with the new keys yet";
+  base::Lock lock(mutex_);
+  if (instances_.differing)
+    return "instance " + *instances_.differing + " does not write with the same keys yet";
+  if (instances_.worker)
+    return "instance " + *instances_.worker + " does the re-encryption; see its status";
+  return "";
+}
+
+std::string Reencryption::progress() const {
+  if (blocked_ > 0) return "a long read transaction keeps old data in the database's WAL";
+  if (encryption_.keys()->reencrypted()) return "";
+  if (std::string text = obstacle(); !text.empty()) return text;
+  switch (stage_) {
+    case Stage::kNone:
+      break;
+    case Stage::kRows:
+      return "stored values are being rewritten, now at revision " +
+             std::to_string(std::max<int64_t>(after_.main, 0));
+    case Stage::kLog:
+      return "the log has to be truncated, which needs a checkpoint and every instance to catch up";
+    case Stage::kWal:
+    case Stage::kScrub:
+    case Stage::kFinish:
+      return "old values are being removed from the database's files";
+  }
+  return "";
+}
+
+SqlError Reencryption::take_step(Session& session, base::MonotonicTime now, bool& more) {
   more = false;
   SqlError error;
   if (!begin(session, error)) return error.ok() ? scrub_erased_keys(session) : error;
@@ -59,9 +104,8 @@ bool Reencryption::begin(Session& session, SqlError& error) {
     return false;
   }
   const std::shared_ptr<const crypt::Keys> current = encryption_.writing();
-  if (!agree_ || !current->same_rules(*key_manager->keys())) return false;
-  if (!first_) {
-    key_manager->refresh_soon();  // the other instance may have finished
+  if (!obstacle().empty() || !current->same_rules(*key_manager->keys())) {
+    key_manager->refresh_soon();  // another instance may have finished
     return false;
   }
   if (stage_ != Stage::kNone && target_->same_rules(*current)) return true;

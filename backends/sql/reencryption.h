@@ -6,12 +6,14 @@
 // interrupted, the next attempt finds the remaining rows in the tables.
 #pragma once
 
-#include <atomic>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "api/base/clock.h"
 #include "api/base/log.h"
+#include "api/base/mutex.h"
 #include "backends/sql/encryption.h"
 #include "backends/sql/key_row.h"
 #include "backends/sql/session.h"
@@ -24,9 +26,12 @@ class Reencryption {
   Reencryption(const Database& database, Encryption& encryption, base::Logger& logger)
       : database_(database), encryption_(encryption), logger_(logger) {}
 
-  // `agree`: all live instances write with the same keys. `first`: this instance has the lowest
-  // member ID among them, and so does the work.
-  void observe_instances(bool agree, bool first);
+  // The live instances, by name.
+  struct Instances {
+    std::optional<std::string> differing;  // one that does not write with this instance's keys
+    std::optional<std::string> worker;  // the one with the lowest member ID, unless it is this one
+  };
+  void observe_instances(Instances instances);
 
   // Whether it is waiting for a checkpoint and a log truncation.
   bool needs_checkpoint(base::MonotonicTime now) const {
@@ -34,6 +39,8 @@ class Reencryption {
   }
   // Does one batch of work. Sets `more` if the next one can start at once.
   SqlError advance(Session& session, base::MonotonicTime now, bool& more);
+  // Tells `status` that maintenance failed, which holds up re-encryption until the next advance().
+  void report_failure(std::string_view what, const SqlError& error);
   // Forgets the progress so far.
   void restart() { stage_ = Stage::kNone; }
 
@@ -41,6 +48,10 @@ class Reencryption {
   enum class Stage : uint8_t { kNone, kRows, kLog, kWal, kScrub, kFinish };
 
   std::string sql(std::string_view statement) const { return database_.expand(statement); }
+  SqlError take_step(Session& session, base::MonotonicTime now, bool& more);
+  // Why this instance must not re-encrypt now; "" if it may.
+  std::string obstacle() const;
+  std::string progress() const;
   bool begin(Session& session, SqlError& error);
   SqlError rewrite_rows(Session& session);
   SqlError rewrite(Session& session, const RowRevision& row, const std::string& key);
@@ -53,7 +64,8 @@ class Reencryption {
   const Database& database_;
   Encryption& encryption_;
   base::Logger& logger_;
-  std::atomic<bool> agree_{true}, first_{true};
+  mutable base::Mutex mutex_;
+  Instances instances_ ABSL_GUARDED_BY(mutex_);
   Stage stage_ = Stage::kNone;
   std::shared_ptr<const crypt::Keys> target_;
   RowRevision after_;

@@ -13,7 +13,7 @@ int64_t count_of(const CountsBySeed& counts, SeedId seed, int64_t ValueCount::*f
   return at == counts.end() ? 0 : at->second.*field;
 }
 
-ReportOrError make_report(const absl::StatusOr<KeyStatus>& key_status) {
+ReportOrError make_report(const absl::StatusOr<KeyStatus>& key_status, bool enabled) {
   if (!key_status.ok()) return key_status.status();
   const ScanResult& scan_result = key_status->scan_result;
   model::EncryptionReport report;
@@ -29,7 +29,9 @@ ReportOrError make_report(const absl::StatusOr<KeyStatus>& key_status) {
   report.plain_bytes = count_of(scan_result.by_seed, SeedId(), &ValueCount::bytes);
   report.revision = scan_result.revision;
   report.exposed_values = scan_result.exposed;
-  report.matches_config = key_status->matches_config;
+  report.matches_config = enabled && key_status->matches_config;
+  report.enabled = enabled;
+  report.pending_reason = key_status->pending_reason;
   report.warning = key_status->warning;
   return report;
 }
@@ -58,12 +60,15 @@ void Control::run_async(base::Done<Response> done, std::function<Response()> wor
 }
 
 void Control::report(base::Done<ReportOrError> done) {
-  run_async<ReportOrError>(std::move(done),
-                           [this] { return make_report(key_manager_.key_status()); });
+  run_async<ReportOrError>(std::move(done), [this] {
+    return make_report(key_manager_.key_status(), key_manager_.configured());
+  });
 }
 
 void Control::verify(base::Done<ReportOrError> done) {
-  run_async<ReportOrError>(std::move(done), [this] { return make_report(key_manager_.verify()); });
+  run_async<ReportOrError>(std::move(done), [this] {
+    return make_report(key_manager_.verify(), key_manager_.configured());
+  });
 }
 
 void Control::rotate(base::Done<absl::Status> done) {

@@ -152,7 +152,10 @@ absl::Status KeyManager::load(std::string_view text, LoadMode mode) {
     const std::shared_ptr<const Keys> stored = keys();
     if (stored->writes_as_configured() && stored->reencrypted()) status = absl::OkStatus();
   }
-  if (status.ok()) kms_.commit_load(next->configuration);
+  KEELSON_RETURN_IF_ERROR(status);
+  kms_.commit_load(next->configuration);
+  base::Lock lock(mutex_);
+  loaded_hash_ = hash(text);
   return status;
 }
 
@@ -207,6 +210,7 @@ void KeyManager::activate(std::shared_ptr<const ConfiguredKeys> next, Keys keys)
     KEELSON_LOG(deps_.logger, kWarn, retained_warning(keys));
   if (keys_->found_plaintext()) stale_ = reencrypt_ = true;
   pending_.set(keys.reencrypted() && keys.scrubbed() && keys.writes_as_configured() ? 0 : 1);
+  if (keys.reencrypted() && keys.scrubbed()) amend_status_ = absl::OkStatus();
   configured_ = std::move(next);
   keys_ = std::make_shared<const Keys>(std::move(keys));
 }
@@ -231,6 +235,11 @@ bool KeyManager::reencryption_pending() const {
   return !keys()->reencrypted();
 }
 
+void KeyManager::report_progress(std::string progress) {
+  base::Lock lock(mutex_);
+  progress_ = std::move(progress);
+}
+
 bool KeyManager::amend(const Keys& keys, absl::FunctionRef<void(Keyring&)> change) {
   base::Lock change_lock(change_mutex_);
   absl::StatusOr<Keys> result;
@@ -244,6 +253,10 @@ bool KeyManager::amend(const Keys& keys, absl::FunctionRef<void(Keyring&)> chang
     }
     return result.status();
   });
+  {
+    base::Lock lock(mutex_);
+    amend_status_ = stored;
+  }
   if (!stored.ok()) {
     KEELSON_LOG(deps_.logger, kError, "failed to update the stored keyring",
                 {"error", base::error_text(stored)});

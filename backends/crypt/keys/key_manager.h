@@ -45,6 +45,7 @@ struct KeyStatus {
   std::shared_ptr<const Keys> keys = std::make_shared<const Keys>();
   ScanResult scan_result;
   bool matches_config = false;
+  std::string pending_reason;  // from key_status(): "" exactly if matches_config
   std::string warning;
 };
 
@@ -68,6 +69,8 @@ class KeyManager {
 
   // Whether stored data has yet to be re-encrypted to match the active keys.
   bool reencryption_pending() const;
+  // The log says what its re-encryption is doing or waiting for, for `status`; "" if nothing.
+  void report_progress(std::string progress);
   // The log calls this once all its data matches `keys`. Removes the seeds that are no longer used.
   // Ignored if the stored rules have changed since `keys`.
   void finish_reencryption(const Keys& keys);
@@ -123,6 +126,9 @@ class KeyManager {
   void release_vacant_prefixes();
   absl::StatusOr<KeyStatus> scan(ScanDepth depth, UnwrapFn unwrap);
   std::shared_ptr<const ConfiguredKeys> configured_keys() const;
+  // Why the file with this hash is not in use, and why the data does not match the one that is.
+  std::string file_pending_reason(const std::string& file_hash) const;
+  std::string data_pending_reason(const KeyStatus& status) const;
   std::string format_warning(const absl::Status& kms_health) const;
   bool read_only() const { return store_ == &copy_; }
   int64_t now_ms() const;
@@ -147,7 +153,10 @@ class KeyManager {
   std::shared_ptr<const Keys> keys_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<const ConfiguredKeys> configured_ ABSL_GUARDED_BY(mutex_) =
       std::make_shared<const ConfiguredKeys>();
-  std::string file_hash_ ABSL_GUARDED_BY(mutex_);  // of the file last loaded or rejected
+  std::string file_hash_ ABSL_GUARDED_BY(mutex_);    // of the file last loaded or rejected
+  std::string loaded_hash_ ABSL_GUARDED_BY(mutex_);  // of the file in use
+  std::string progress_ ABSL_GUARDED_BY(mutex_);
+  absl::Status amend_status_ ABSL_GUARDED_BY(mutex_);  // of the last amend()
   absl::Status poll_status_ ABSL_GUARDED_BY(mutex_);
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   std::condition_variable wake_;

@@ -26,23 +26,44 @@ absl::StatusOr<KeyStatus> KeyManager::scan(ScanDepth depth, UnwrapFn unwrap) {
   return keyring.status();
 }
 
+std::string KeyManager::file_pending_reason(const std::string& file_hash) const {
+  base::Lock lock(mutex_);
+  if (file_hash == loaded_hash_) return "";
+  return file_hash == file_hash_ ? "the configuration file could not be applied; see the warning"
+                                 : "the configuration file has changed and is not loaded yet";
+}
+
+std::string KeyManager::data_pending_reason(const KeyStatus& status) const {
+  const Keys& stored = *status.keys;
+  base::Lock lock(mutex_);
+  if (!stored.writes_as_configured()) {
+    return stored.postponed().empty() ? "the stored keyring is not updated yet"
+                                      : stored.postponed();
+  }
+  if (!stored.reencrypted() || !stored.scrubbed()) {
+    if (!amend_status_.ok())
+      return "the stored keyring cannot be updated: " + base::error_text(amend_status_);
+    return progress_.empty() ? "re-encryption is about to start" : progress_;
+  }
+  if (keys_->found_plaintext()) return "plaintext was found, and is about to be encrypted";
+  if (status.scan_result.exposed == 0) return "";
+  return "plaintext was stored after encryption had finished; see \"Plaintext in an encrypted "
+         "store\" in encryption.md";
+}
+
 absl::StatusOr<KeyStatus> KeyManager::key_status() {
   Wiped text;
   const bool readable =
       configured() && read_configuration_file(deps_.files, options_.file, text).ok();
-  const std::string digest = hash(text.text);
-  base::Lock lock(mutex_);
-  const bool unseen_edit = readable && digest != file_hash_;
-  const std::shared_ptr<const ConfiguredKeys> in_use = configured_;
-  lock.unlock();
+  // Before the scan, which must not vouch for a file that was loaded after it began.
+  const std::string file_reason = readable ? file_pending_reason(hash(text.text)) : "";
+  const std::shared_ptr<const ConfiguredKeys> in_use = configured_keys();
   absl::StatusOr<KeyStatus> out = scan(ScanDepth::kCheckpoint, [&](const Keyring& keyring) {
     return unwrap_keyring(*in_use, *keys(), keyring);
   });
   if (!out.ok()) return out;
-  const Keys& stored = *out->keys;
-  out->matches_config = !unseen_edit && stored.writes_as_configured() && stored.reencrypted() &&
-                        stored.scrubbed() && out->scan_result.exposed == 0 &&
-                        !keys()->found_plaintext();
+  out->pending_reason = file_reason.empty() ? data_pending_reason(*out) : file_reason;
+  out->matches_config = out->pending_reason.empty();
   out->warning = format_warning(kms_.probe());
   return out;
 }

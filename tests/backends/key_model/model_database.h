@@ -14,6 +14,7 @@ namespace keelson::tests {
 struct DatabaseFaults {
   bool skip_keyring_check = false;  // the injected bug
   int calls_until_crash = -1;       // at 0 every call fails; negative: never
+  bool reader_holds_wal = false;
 };
 
 // Its clock stands still, so an instance is live until the test resets its heartbeat.
@@ -72,6 +73,10 @@ class ModelDatabase::Pooled final : public sql::Session {
     return session_->size(total, in_use);
   }
   sql::SqlError tidy() override { return {}; }
+  sql::SqlError truncate_wal(bool& blocked) override {
+    blocked = database_.faults_.reader_holds_wal;
+    return {};
+  }
 
  private:
   bool crashed() {

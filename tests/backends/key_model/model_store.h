@@ -166,6 +166,7 @@ class ModelInstance {
   }
 
   crypt::KeyManager& key_manager() { return key_manager_; }
+  sql::Reencryption& reencryption() { return reencryption_; }
 
  private:
   ModelStore& store_;

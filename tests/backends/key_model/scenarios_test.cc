@@ -193,6 +193,37 @@ TEST_F(KeyScenario, PlantedPlaintextIsRefusedUnlessIdentityIsListed) {
   EXPECT_EQ(restore("a"), "");
 }
 
+TEST_F(KeyScenario, StatusSaysWhatReencryptionWaitsFor) {
+  const auto a = start("a");
+  const auto reason_after = [&](uint64_t rounds) {
+    a->reencrypt(rounds);
+    return status(*a).pending_reason;
+  };
+  EXPECT_EQ(reason_after(1), "");
+  ASSERT_OK(a->key_manager().rotate());
+  EXPECT_THAT(reason_after(0), HasSubstr("about to start"));
+  a->reencryption().observe_instances({"b", "c"});
+  EXPECT_THAT(reason_after(12), HasSubstr("instance b does not write with the same keys"));
+  a->reencryption().observe_instances({std::nullopt, "c"});
+  EXPECT_THAT(reason_after(12), HasSubstr("instance c does the re-encryption"));
+  a->reencryption().observe_instances({});
+  EXPECT_THAT(reason_after(1), HasSubstr("values are being rewritten"));
+  EXPECT_THAT(reason_after(1), HasSubstr("the log has to be truncated"));
+  a->reencryption().report_failure("checkpoint", {sql::Failure::kNoWrites, "disk is full"});
+  EXPECT_THAT(reason_after(0), HasSubstr("(checkpoint): disk is full"));
+  store.faults.reader_holds_wal = true;
+  EXPECT_THAT(reason_after(12), HasSubstr("a long read transaction"));
+  store.faults.reader_holds_wal = false;
+  EXPECT_EQ(reason_after(12), "");
+
+  plant_plaintext();
+  EXPECT_THAT(reason_after(0), HasSubstr("plaintext was stored"));
+  write_file(store.disk, "/etc/a", encryption_file("b"));
+  EXPECT_THAT(reason_after(0), HasSubstr("is not loaded yet"));
+  EXPECT_FALSE(a->reload());
+  EXPECT_THAT(reason_after(0), HasSubstr("could not be applied"));
+}
+
 TEST_F(KeyScenario, PlaintextAdmittedAtALoadIsEncrypted) {
   const auto a = start("a-");
   plant_plaintext();
