@@ -29,6 +29,8 @@ EncryptionStatusResponse to_response(const EncryptionReport& report) {
   response.set_plaintext_bytes(report.plain_bytes);
   response.set_revision(report.revision);
   response.set_matches_config(report.matches_config);
+  response.set_disabled(!report.enabled);
+  response.set_pending_reason(report.pending_reason);
   response.set_warning(report.warning);
   response.set_exposed_values(report.exposed_values);
   return response;
