@@ -274,6 +274,7 @@ func TestABadFileStaysOutOfForce(t *testing.T) {
 	r.awaitSettled()
 	r.configure(NewKey("aesgcm", "key2"))
 	harness.Must(t, r.server.AwaitLog("keeping the previous one", harness.Timeout))
+	r.awaitReason("the configuration file could not be applied")
 	r.put("still", 10)
 	r.expectFound(canary, false)
 	page, err := get(r.server.ClientURL + "/readyz?verbose")

@@ -9,6 +9,11 @@
 namespace keelson::cli {
 
 std::string status_table(const EncryptionStatusResponse& status) {
+  if (status.disabled()) {
+    return std::string(kEncryptionIsOff) +
+           "To enable it, set --encryption-config, or encryption-config in the file if the server\n"
+           "has --config-file.\n";
+  }
   std::vector<std::vector<std::string>> rows = {
       {"KEY", "SEED CREATED (UTC)", "NEW WRITES", "VALUES", "BYTES"}};
   bool encrypts = false;
@@ -27,6 +32,9 @@ std::string status_table(const EncryptionStatusResponse& status) {
                     std::to_string(status.revision()) + ") and exclude later writes.\n";
   out += status.matches_config() ? "All stored data matches the encryption configuration.\n"
                                  : "Stored data does not match the encryption configuration yet.\n";
+  // Also what an earlier release reports when it has no configuration.
+  if (status.seeds().empty()) out += "No value is encrypted.\n";
+  if (!status.pending_reason().empty()) out += "Reason: " + escaped(status.pending_reason()) + "\n";
   if (status.exposed_values() > 0) {
     out += "Plaintext values that should be encrypted: " + std::to_string(status.exposed_values()) +
            "\n";
@@ -51,6 +59,8 @@ std::string status_json(const EncryptionStatusResponse& status) {
   out["conforms"] = status.matches_config();
   out["complaint"] = status.warning();
   out["exposed"] = status.exposed_values();
+  out["enabled"] = !status.disabled();
+  out["pending_reason"] = status.pending_reason();
   return out.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 

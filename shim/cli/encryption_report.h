@@ -7,6 +7,9 @@
 
 namespace keelson::cli {
 
+inline constexpr char kEncryptionIsOff[] =
+    "Encryption at rest is off: the server runs without an encryption configuration.\n";
+
 // A row for each DEK seed, followed by pending work and warnings.
 std::string status_table(const EncryptionStatusResponse& status);
 // {"seeds":[{"id","key","made_ms","writes","values","bytes"}],"plain":{"values","bytes"},

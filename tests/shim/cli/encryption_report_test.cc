@@ -20,6 +20,7 @@ EncryptionStatusResponse pending_status() {
   status.set_exposed_values(3);
   status.set_revision(6);
   status.set_warning("a\nb");
+  status.set_pending_reason("no leader");
   return status;
 }
 
@@ -27,7 +28,8 @@ TEST(EncryptionReport, JsonKeepsItsReleasedFields) {
   EXPECT_EQ(status_json(pending_status()),
             R"({"seeds":[{"id":"18446744073709551615","key":"aesgcm/k","made_ms":60000,)"
             R"("writes":true,"values":1,"bytes":2}],"plain":{"values":4,"bytes":5},)"
-            R"("revision":6,"conforms":false,"complaint":"a\nb","exposed":3})"
+            R"("revision":6,"conforms":false,"complaint":"a\nb","exposed":3,)"
+            R"("enabled":true,"pending_reason":"no leader"})"
             "\n");
 }
 
@@ -38,6 +40,7 @@ TEST(EncryptionReport, TableShowsPendingWork) {
             "plaintext                      other resources       4  5\n\n"
             "Counts are from the last checkpoint (revision 6) and exclude later writes.\n"
             "Stored data does not match the encryption configuration yet.\n"
+            "Reason: no leader\n"
             "Plaintext values that should be encrypted: 3\n"
             "Warning: a\\nb\n");
 }
