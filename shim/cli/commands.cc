@@ -71,6 +71,14 @@ constexpr Flag kInspectFlags[] = {
     kJwt,
 };
 
+constexpr Flag kEncryptionReportFlags[] = {
+    kEndpointsToRead, kEndpoint, kCluster, kWriteOut, kCaCert, kCert, kKey, kUser, kPassword, kJwt,
+};
+constexpr Flag kRotateFlags[] = {
+    kEndpointsToChange, kEndpoint, kCluster, kWriteOut, kCaCert, kCert, kKey, kUser,
+    kPassword,          kJwt,
+};
+
 constexpr Command kCommands[] = {
     {.path = "migrate",
      .summary = "Copy a store between etcd, kine and Keelson's backends",
@@ -90,20 +98,21 @@ constexpr Command kCommands[] = {
     {.path = "encryption status",
      .summary = "Show which keys encrypt the data of a running server",
      .description = "Counts the values in the last checkpoint by key, and reports whether "
-                    "re-encryption is pending.",
-     .flags = kEndpointFlags,
+                    "encryption is off, or what a pending re-encryption is waiting for.",
+     .flags = kEncryptionReportFlags,
      .handler = run_encryption_status},
     {.path = "encryption rotate",
      .summary = "Rotate the data encryption keys of a running server",
      .description = "Creates new seeds for the data encryption keys (DEKs) and re-encrypts stored "
-                    "values in the background. In a native cluster, run it against every member.",
-     .flags = kEndpointFlags,
+                    "values in the background. In a native cluster, each member has its own seeds: "
+                    "add --cluster.",
+     .flags = kRotateFlags,
      .handler = run_encryption_rotate},
     {.path = "encryption verify",
      .summary = "Check that a restarted server could decrypt all data",
      .description = "The server rereads its encryption configuration and decrypts the checkpoint "
                     "and the log with it. The exit code is 1 if that fails.",
-     .flags = kEndpointFlags,
+     .flags = kEncryptionReportFlags,
      .handler = run_encryption_verify},
     {.path = "encryption inspect",
      .summary = "Show which values kube-apiserver has encrypted, and with which keys",

@@ -54,17 +54,24 @@ inline constexpr Flag kJwt =
 inline constexpr Flag kWriteOut = {"write-out", "table|json",
                                    "Output format. Short forms: -w and -o.", "table"};
 
+// See endpoint.h. A command lists kEndpoint and one of the two forms of --endpoints.
+inline constexpr Flag kEndpoint = {"endpoint", "URL", "Like --endpoints with one URL.",
+                                   "http://127.0.0.1:2379"};
+inline constexpr Flag kEndpointsToRead = {
+    "endpoints", "URLS",
+    "Client URLs of servers, separated by commas. Defaults to ETCDCTL_ENDPOINTS, then to "
+    "--endpoint. Connections that are not over loopback require --cert."};
+inline constexpr Flag kEndpointsToChange = {
+    "endpoints", "URLS",
+    "Client URLs of servers, separated by commas. ETCDCTL_ENDPOINTS is not used; if it names "
+    "another server, this flag is required. Connections that are not over loopback require "
+    "--cert."};
+inline constexpr Flag kCluster = {"cluster", "",
+                                  "Run against every member in the cluster's member list."};
+
+// For a command that calls endpoint_target().
 inline constexpr Flag kEndpointFlags[] = {
-    {"endpoint", "URL",
-     "Client URL of the server. Connections that are not over loopback require --cert.",
-     "http://127.0.0.1:2379"},
-    kWriteOut,
-    kCaCert,
-    kCert,
-    kKey,
-    kUser,
-    kPassword,
-    kJwt,
+    kEndpointsToChange, kEndpoint, kWriteOut, kCaCert, kCert, kKey, kUser, kPassword, kJwt,
 };
 
 }  // namespace keelson::cli

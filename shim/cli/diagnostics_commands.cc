@@ -8,10 +8,10 @@ namespace keelson::cli {
 
 namespace {
 
-constexpr Flag kDiagnosedEndpoint = kEndpointFlags[0];
-
 constexpr Flag kSpaceFlags[] = {
-    kDiagnosedEndpoint,
+    kEndpointsToRead,
+    kEndpoint,
+    kCluster,
     kFrom,
     {"top", "N", "Rows of each list, from 1 to 1000. The rest is summed up as \"other\".", "20"},
     kWriteOut,
@@ -30,7 +30,9 @@ constexpr Flag kSpaceFlags[] = {
 };
 
 constexpr Flag kDoctorFlags[] = {
-    kDiagnosedEndpoint,
+    kEndpointsToRead,
+    kEndpoint,
+    kCluster,
     {"fail-on", "warning|critical", "Lowest severity that exits with 1.", "warning"},
     kWriteOut,
     kCaCert,
@@ -47,7 +49,7 @@ constexpr Flag kDoctorFlags[] = {
 constexpr Command kDiagnosticsCommands[] = {
     {.path = "inspect",
      .summary = "Show what fills a store",
-     .usage = "[--endpoint URL | --from STORE] [flags]",
+     .usage = "[--endpoints URLS | --from STORE] [flags]",
      .description =
          "Shows live data and history by Kubernetes resource and namespace, the largest keys, and "
          "the keys with the most puts and deletes since the last compaction. Prints no values.\n"
@@ -62,7 +64,7 @@ constexpr Command kDiagnosticsCommands[] = {
      .description =
          "Checks availability, quorum, peers, alarms, fsync latency, memory, quota, compaction, "
          "disk space, PostgreSQL settings, certificates, backups, encryption and the "
-         "configuration, as one member sees them. Changes nothing.\n"
+         "configuration, as each of the given members sees them. Changes nothing.\n"
          "Exits with 1 if a finding is at least as severe as --fail-on. A server that cannot be "
          "checked is a critical finding.",
      .flags = kDoctorFlags,

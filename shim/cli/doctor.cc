@@ -60,7 +60,7 @@ std::string connection_advice(const absl::Status& error, const client::Target& t
   if (mentions("invalid gRPC request content-type"))
     return "This port does not serve clients. Pass one of the server's --listen-client-urls.";
   if (mentions("Connection refused")) {
-    return "Check --endpoint, and start the server. If it exits, its log says why; see "
+    return "Check --endpoints, and start the server. If it exits, its log says why; see "
            "troubleshooting.md.";
   }
   return "A server that is loading its data, or has had no quorum since it started, serves only "
@@ -103,14 +103,16 @@ DoctorReport examine(const client::Target& target) {
 }  // namespace
 
 absl::Status run_doctor(const FlagValues& flags) {
-  KEELSON_ASSIGN_OR_RETURN(client::Target target, endpoint_target(flags));
-  target.verify = !flags.boolean("insecure-skip-tls-verify");
-  const DoctorReport report = examine(target);
-  print_result(wants_json(flags) ? json_line(nlohmann::json(report)) : doctor_table(report));
+  KEELSON_ASSIGN_OR_RETURN(const ClientFlags client_flags, read_client_flags(flags, true));
   const Severity limit =
       flags.text("fail-on") == "critical" ? Severity::kCritical : Severity::kWarning;
-  // No message: the report lists the findings.
-  return report.severity() < limit ? absl::OkStatus() : absl::FailedPreconditionError("");
+  const auto check = [&](const Endpoint& server, std::string& output) {
+    const DoctorReport report = examine(server.target);
+    output = wants_json(flags) ? json_line(nlohmann::json(report)) : doctor_table(report);
+    // No message: the report lists the findings.
+    return report.severity() < limit ? absl::OkStatus() : absl::FailedPreconditionError("");
+  };
+  return run_on_servers(flags, client_flags, EndpointUse::kReadEach, check);
 }
 
 }  // namespace keelson::cli

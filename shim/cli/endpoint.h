@@ -1,6 +1,11 @@
-// The flags of commands that call one running server. Main thread only.
+// Which servers a command calls: --endpoints, --endpoint, ETCDCTL_ENDPOINTS and --cluster.
+// Main thread only.
 #pragma once
 
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
 #include "shim/cli/client_flags.h"
 #include "shim/cli/flags.h"
 #include "shim/client/connection.h"
@@ -10,11 +15,38 @@ namespace keelson::cli {
 // The TLS flags, and with `calls_server` the credentials. May prompt for a password.
 absl::StatusOr<ClientFlags> read_client_flags(const FlagValues& flags, bool calls_server);
 
-// The server that --endpoint names. Returns a usage error if it is not one URL.
-absl::StatusOr<client::Target> endpoint_target(const FlagValues& flags,
-                                               const ClientFlags& client_flags);
+struct Endpoint {
+  std::string url;  // with a scheme
+  client::Target target;
+};
 
-// The server that --endpoint and the client flags name. May prompt for a password.
+enum class EndpointUse {
+  kReadEach,  // every server has its own answer
+  kReadAny,   // the first server that responds will do, unless --cluster is given
+  // A variable that was exported for another task must not choose what is changed. Nor may the
+  // default, while the operator believes that the variable applies.
+  kChange,
+};
+
+// Whether the command line chooses servers.
+bool has_endpoint_flag(const FlagValues& flags);
+
+// The servers that the flags or the variable name; at least one. Errors are usage errors. No I/O.
+absl::StatusOr<std::vector<Endpoint>> parse_endpoints(const FlagValues& flags,
+                                                      const ClientFlags& client_flags,
+                                                      const Environment& environment,
+                                                      EndpointUse use);
+
+// For a command that changes a cluster through any one member: the first server that responds.
+// May prompt for a password.
 absl::StatusOr<client::Target> endpoint_target(const FlagValues& flags);
+
+// Sets `output` to a table or a JSON object, as --write-out asks. It may do so and also fail.
+using ServerCommand = absl::FunctionRef<absl::Status(const Endpoint& server, std::string& output)>;
+
+// Runs `command` for each server in turn and prints the output. With --cluster or several servers,
+// that is a section for each or a JSON array, and a failure at one does not stop the others.
+absl::Status run_on_servers(const FlagValues& flags, const ClientFlags& client_flags,
+                            EndpointUse use, ServerCommand command);
 
 }  // namespace keelson::cli

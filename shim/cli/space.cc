@@ -58,29 +58,26 @@ absl::StatusOr<SpaceReport> request_space_report(const client::Target& target,
   return diagnostics::parse_space_report(response.report_json());
 }
 
-absl::StatusOr<SpaceReport> scan_endpoint(const FlagValues& flags, const ClientFlags& client_flags,
+absl::StatusOr<SpaceReport> scan_endpoint(const Endpoint& server, const ClientFlags& client_flags,
                                           const SpaceLimits& limits) {
-  KEELSON_ASSIGN_OR_RETURN(const client::Target target, endpoint_target(flags, client_flags));
-  absl::StatusOr<SpaceReport> report = request_space_report(target, limits);
+  absl::StatusOr<SpaceReport> report = request_space_report(server.target, limits);
   if (!absl::IsUnimplemented(report.status())) return report;
   print_message("The server is etcd or an older Keelson; downloading a snapshot instead.");
   migrate::Options source;
-  source.from = {migrate::Kind::kEtcd, flags.text("endpoint")};
+  source.from = {migrate::Kind::kEtcd, server.url};
   return scan_store(source, client_flags, limits);
 }
 
-absl::StatusOr<SpaceReport> make_space_report(const FlagValues& flags, const SpaceLimits& limits) {
-  if (flags.is_set("endpoint") && flags.is_set("from"))
-    return usage_error("--endpoint and --from cannot be combined");
+// Empty if the report is about a running server.
+absl::StatusOr<std::optional<migrate::Options>> store_to_scan(const FlagValues& flags) {
+  if (has_endpoint_flag(flags) && flags.is_set("from"))
+    return usage_error("--from cannot be combined with --endpoints, --endpoint or --cluster");
   std::optional<migrate::Options> source;
   if (flags.is_set("from") ||
-      (!flags.is_set("endpoint") && !process_environment("KEELSON_MIGRATE_FROM").empty())) {
+      (!has_endpoint_flag(flags) && !process_environment("KEELSON_MIGRATE_FROM").empty())) {
     KEELSON_ASSIGN_OR_RETURN(source, parse_source(flags, process_environment));
   }
-  const bool calls_server = !source || source->from.kind == migrate::Kind::kEtcd;
-  KEELSON_ASSIGN_OR_RETURN(const ClientFlags client_flags, read_client_flags(flags, calls_server));
-  return source ? scan_store(*source, client_flags, limits)
-                : scan_endpoint(flags, client_flags, limits);
+  return source;
 }
 
 }  // namespace
@@ -91,9 +88,24 @@ absl::Status run_space_report(const FlagValues& flags) {
     return usage_error("--top must be a number from 1 to " +
                        std::to_string(diagnostics::kMaxListLength));
   }
-  KEELSON_ASSIGN_OR_RETURN(const SpaceReport report, make_space_report(flags, {top, top, top}));
-  print_result(wants_json(flags) ? json_line(nlohmann::json(report)) : space_tables(report, top));
-  return absl::OkStatus();
+  const SpaceLimits limits{top, top, top};
+  const auto format = [&](const SpaceReport& report) {
+    return wants_json(flags) ? json_line(nlohmann::json(report)) : space_tables(report, top);
+  };
+  KEELSON_ASSIGN_OR_RETURN(const std::optional<migrate::Options> source, store_to_scan(flags));
+  const bool calls_server = !source || source->from.kind == migrate::Kind::kEtcd;
+  KEELSON_ASSIGN_OR_RETURN(const ClientFlags client_flags, read_client_flags(flags, calls_server));
+  if (source) {
+    KEELSON_ASSIGN_OR_RETURN(const SpaceReport report, scan_store(*source, client_flags, limits));
+    print_result(format(report));
+    return absl::OkStatus();
+  }
+  const auto scan = [&](const Endpoint& server, std::string& output) {
+    const absl::StatusOr<SpaceReport> report = scan_endpoint(server, client_flags, limits);
+    if (report.ok()) output = format(*report);
+    return report.status();
+  };
+  return run_on_servers(flags, client_flags, EndpointUse::kReadAny, scan);
 }
 
 }  // namespace keelson::cli
