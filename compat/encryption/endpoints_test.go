@@ -61,10 +61,8 @@ func TestCommandsReachEveryMember(t *testing.T) {
 		t.Errorf("doctor: %+v", got)
 	}
 	expectOutput(t, 0, `{"`, "inspect", "-w", "json")
-	// Should a command go on, the invalid token stops it before it connects to the default server.
-	for _, command := range []string{"encryption rotate", "backup now"} {
-		expectOutput(t, 2, "ETCDCTL_ENDPOINTS is set", append(strings.Fields(command), "--auth-jwt-token=\x01")...)
-	}
+	// Should it go on, the empty destination stops it before it connects to the default server.
+	expectOutput(t, 2, "ETCDCTL_ENDPOINTS is set", "restore", "--prefix=/", "--backup-url="+t.TempDir())
 }
 
 // Instances that advertise the same URL, as they do by default, must not be reported as each other.

@@ -12,7 +12,8 @@ namespace keelson::cli {
 
 absl::Status run_backup_now(const FlagValues& flags) {
   constexpr base::Duration kBackupTimeout = std::chrono::hours(24);
-  KEELSON_ASSIGN_OR_RETURN(const client::Target target, endpoint_target(flags));
+  KEELSON_ASSIGN_OR_RETURN(const client::Target target,
+                           endpoint_target(flags, EndpointUse::kChange));
   KEELSON_ASSIGN_OR_RETURN(const auto connection, client::Connection::open(target, kBackupTimeout));
   BackupNowResponse response;
   KEELSON_RETURN_IF_ERROR(connection->call([&](grpc::ClientContext* context) {

@@ -63,8 +63,8 @@ inline constexpr Flag kEndpointsToRead = {
     "--endpoint. Connections that are not over loopback require --cert."};
 inline constexpr Flag kEndpointsToChange = {
     "endpoints", "URLS",
-    "Client URLs of servers, separated by commas. ETCDCTL_ENDPOINTS is not used; if it names "
-    "another server, this flag is required. Connections that are not over loopback require "
+    "Client URLs of servers, separated by commas. ETCDCTL_ENDPOINTS is not used. Connections that "
+    "are not over loopback require "
     "--cert."};
 inline constexpr Flag kCluster = {"cluster", "",
                                   "Run against every member in the cluster's member list."};

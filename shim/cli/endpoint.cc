@@ -217,19 +217,21 @@ absl::StatusOr<std::vector<Endpoint>> parse_endpoints(const FlagValues& flags,
     return usage_error("--endpoint takes one URL; use --endpoints for a list");
   if (flags.is_set("endpoint") || variable.empty()) return parse("--endpoint", single);
   absl::StatusOr<std::vector<Endpoint>> listed = parse(kEndpointsVariable, variable);
-  if (use != EndpointUse::kChange) return listed;
-  if (listed.ok() && std::ranges::all_of(*listed, is_default_server))
-    return parse("--endpoint", single);
-  return usage_error(
-      "ETCDCTL_ENDPOINTS is set, but a command that changes something does not use it: name the "
-      "server, for example with --endpoints=\"$ETCDCTL_ENDPOINTS\"");
+  if (use == EndpointUse::kReadEach || use == EndpointUse::kReadAny) return listed;
+  if (!listed.ok() || !std::ranges::all_of(*listed, is_default_server)) {
+    const std::string unused =
+        "ETCDCTL_ENDPOINTS is set, but a command that changes something does not use it: name the "
+        "server, for example with --endpoints=\"$ETCDCTL_ENDPOINTS\"";
+    if (use == EndpointUse::kOverwrite) return usage_error(unused);
+    print_message("warning: " + unused + ". Calling " + single);
+  }
+  return parse("--endpoint", single);
 }
 
-absl::StatusOr<client::Target> endpoint_target(const FlagValues& flags) {
+absl::StatusOr<client::Target> endpoint_target(const FlagValues& flags, EndpointUse use) {
   KEELSON_ASSIGN_OR_RETURN(const ClientFlags client_flags, read_client_flags(flags, true));
-  KEELSON_ASSIGN_OR_RETURN(
-      const std::vector<Endpoint> endpoints,
-      parse_endpoints(flags, client_flags, process_environment, EndpointUse::kChange));
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<Endpoint> endpoints,
+                           parse_endpoints(flags, client_flags, process_environment, use));
   KEELSON_ASSIGN_OR_RETURN(Endpoint endpoint, any_of_endpoints(endpoints));
   return std::move(endpoint.target);
 }

@@ -23,15 +23,17 @@ struct Endpoint {
 enum class EndpointUse {
   kReadEach,  // every server has its own answer
   kReadAny,   // the first server that responds will do, unless --cluster is given
-  // A variable that was exported for another task must not choose what is changed. Nor may the
-  // default, while the operator believes that the variable applies.
+  // A variable that was exported for another task must not choose what is changed. If it names
+  // another server than the default, there is a warning.
   kChange,
+  kOverwrite,  // likewise, but it is an error, because the wrong server would lose data
 };
 
 // Whether the command line chooses servers.
 bool has_endpoint_flag(const FlagValues& flags);
 
-// The servers that the flags or the variable name; at least one. Errors are usage errors. No I/O.
+// The servers that the flags or the variable name; at least one. Errors are usage errors.
+// Contacts nothing.
 absl::StatusOr<std::vector<Endpoint>> parse_endpoints(const FlagValues& flags,
                                                       const ClientFlags& client_flags,
                                                       const Environment& environment,
@@ -39,7 +41,7 @@ absl::StatusOr<std::vector<Endpoint>> parse_endpoints(const FlagValues& flags,
 
 // For a command that changes a cluster through any one member: the first server that responds.
 // May prompt for a password.
-absl::StatusOr<client::Target> endpoint_target(const FlagValues& flags);
+absl::StatusOr<client::Target> endpoint_target(const FlagValues& flags, EndpointUse use);
 
 // Sets `output` to a table or a JSON object, as --write-out asks. It may do so and also fail.
 using ServerCommand = absl::FunctionRef<absl::Status(const Endpoint& server, std::string& output)>;

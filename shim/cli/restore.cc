@@ -123,7 +123,8 @@ std::string prefix_warning(const std::string& prefix, const std::vector<std::str
 absl::Status restore_keys(const FlagValues& values, const RestoreFlags& flags,
                           BackupAccess& access) {
   constexpr base::Duration kRequestTimeout = std::chrono::minutes(1);
-  KEELSON_ASSIGN_OR_RETURN(const client::Target target, endpoint_target(values));
+  KEELSON_ASSIGN_OR_RETURN(const client::Target target,
+                           endpoint_target(values, EndpointUse::kOverwrite));
   backup::RestoreReport point;
   const std::unique_ptr<migrate::State> state = migrate::make_state(
       flags.destination, access.runtime().parts(), report_progress(access.progress()), false);

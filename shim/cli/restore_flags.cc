@@ -152,7 +152,8 @@ absl::StatusOr<RestoreFlags> parse_restore_flags(const FlagValues& values,
     out.source.bump = 0;
   }
   if (out.keys) return out;
-  KEELSON_RETURN_IF_ERROR(reject_flags(values, {"dry-run", "skip-existing", "endpoint"},
+  KEELSON_RETURN_IF_ERROR(reject_flags(values,
+                                       {"dry-run", "skip-existing", "endpoint", "endpoints"},
                                        "requires --prefix, --only-key or --namespace"));
   KEELSON_ASSIGN_OR_RETURN(out.destination, parse_restore_destination(values, environment));
   if (values.is_set("bump-revision")) {

@@ -50,9 +50,11 @@ TEST(Endpoints, MistakesNameTheirSource) {
 TEST(Endpoints, OnlyCommandsThatReadUseTheVariable) {
   EXPECT_EQ(servers(kReadEach, {}, "a:1,b:2"), "http a:1, http b:2");
   EXPECT_EQ(servers(kReadAny, {}, "a:1"), "http a:1");
-  for (const char* other : {"a:1", "127.0.0.1:2379,a:1", "https://127.0.0.1:2379", "nonsense"})
-    EXPECT_THAT(servers(kChange, {}, other), HasSubstr("ETCDCTL_ENDPOINTS is set")) << other;
-  EXPECT_EQ(servers(kChange, {}, "http://localhost:2379"), "http 127.0.0.1:2379");
+  for (const char* other : {"a:1", "127.0.0.1:2379,a:1", "https://127.0.0.1:2379", "nonsense"}) {
+    EXPECT_THAT(servers(EndpointUse::kOverwrite, {}, other), HasSubstr("ETCDCTL_ENDPOINTS is set"));
+    EXPECT_EQ(servers(kChange, {}, other), "http 127.0.0.1:2379");
+  }
+  EXPECT_EQ(servers(EndpointUse::kOverwrite, {}, "http://localhost:2379"), "http 127.0.0.1:2379");
   for (const EndpointUse use : {kReadEach, kChange}) {
     EXPECT_EQ(servers(use, {"--endpoint=b:2"}, "a:1"), "http b:2");
     EXPECT_EQ(servers(use, {"--endpoints=b:2"}, "nonsense"), "http b:2");
