@@ -29,6 +29,13 @@ bool auth_enabled(Checkpoint& checkpoint) {
   return enabled;
 }
 
+// Of bucket `meta`: the values of --force-disable-auth that the store ignores, in decimal and
+// separated by commas. Absent if there are none.
+inline constexpr std::string_view kIgnoredForceDisableKey = "keelsonIgnoredForceDisableAuth";
+// An Alarm GET with this user in its header adds the header's auth revision to those values. In
+// etcd and in older releases that entry changes nothing.
+inline constexpr std::string_view kIgnoreForceDisableUser = "keelson --force-disable-auth ignored";
+
 // Of bucket `meta`, where it sorts last; only while auth is enabled. Without the row, writes are
 // checked in a Raft log and unchecked in an SQL log, to which no etcd writes.
 inline constexpr std::string_view kUncheckedWritesKey = "uncheckedWrites";

@@ -96,8 +96,8 @@ Error StateMachine::dispatch(const model::Command& command, base::MonotonicTime 
                           apply_checkpoint(r);
                           return Error::kNone;
                         },
-                        [&](const model::AlarmRequest& r) {
-                          apply_alarm(r, out);
+                        [&](const model::AlarmRequest&) {
+                          apply_alarm(command, out);
                           return Error::kNone;
                         },
                         [&](const model::LeaseKeepAliveRequest& r) {
@@ -178,9 +178,9 @@ auto StateMachine::change_tables(Change change) {
   return result;
 }
 
-void StateMachine::apply_alarm(const model::AlarmRequest& request, std::string& out) {
+void StateMachine::apply_alarm(const model::Command& command, std::string& out) {
   std::vector<model::AlarmMember> answer;
-  change_tables([&](Tables& tables) { return tables.change_alarm(request, answer); });
+  change_tables([&](Tables& tables) { return tables.change_alarm(command, answer); });
   for (const model::AlarmMember& alarm : answer) {
     wire::append_message(out, 2, encode_alarm(alarm));
   }

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "absl/functional/function_ref.h"
+#include "absl/strings/str_join.h"
 #include "api/base/check.h"
 #include "api/base/version.h"
 #include "api/base/wire.h"
@@ -179,6 +180,8 @@ class Source final : public backends::CheckpointSource, public backends::KeyVers
       rows.emplace(backends::kUncheckedWritesKey,
                    tables_->unchecked_writes ? backends::unchecked_writes_value(index_) : "no");
     }
+    if (const auto& ignored = tables_->ignored_force_disable; !ignored.empty())
+      rows.emplace(backends::kIgnoredForceDisableKey, absl::StrJoin(ignored, ","));
     return rows;
   }
 

@@ -68,6 +68,9 @@ const absl::Status& Engine::halted() const {
 AuthStatus Engine::auth_status() const {
   return state_->machine->auth_status();
 }
+bool Engine::ignores_force_disable(uint64_t value) const {
+  return state_->machine->tables().ignored_force_disable.contains(value);
+}
 std::span<const model::RevisionEvents> Engine::unpublished_events() const {
   return state_->machine->unpublished_events();
 }
@@ -266,7 +269,7 @@ std::vector<LeaseId> Engine::lease_ids() const {
 }
 
 std::shared_ptr<const model::AuthRules> Engine::applied_auth_rules() const {
-  return state_->machine->auth();
+  return state_->machine->tables().auth;
 }
 std::shared_ptr<const model::AuthRules> Engine::auth_rules() const {
   Epochs::Pin pin = state_->machine->pin();

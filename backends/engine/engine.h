@@ -94,6 +94,7 @@ class Engine {
   const absl::Status& halted() const;
   // As of the last applied entry, published or not.
   AuthStatus auth_status() const;
+  bool ignores_force_disable(uint64_t value) const;  // see backends/auth_rows.h
   std::shared_ptr<const model::AuthRules> applied_auth_rules() const;
 
   // Events since the last publish(), one element per revision. The span stays valid over that

@@ -149,9 +149,10 @@ model::HashReply StateMachine::hash() const {
       continue;
     }
     source->rows(bucket, [&](std::string_view key, std::string_view value) {
-      bool local = bucket == backends::Bucket::kMeta &&
-                   (key == "term" || key == "consistent_index" || key == "storageVersion" ||
-                    key == backends::kUncheckedWritesKey);
+      bool local =
+          bucket == backends::Bucket::kMeta &&
+          (key == "term" || key == "consistent_index" || key == "storageVersion" ||
+           key == backends::kUncheckedWritesKey || key == backends::kIgnoredForceDisableKey);
       if (!local) crc = base::crc32c(base::crc32c(crc, key), value);
       return true;
     });

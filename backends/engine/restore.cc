@@ -1,6 +1,8 @@
 // The state from the rows of a database file.
 #include <algorithm>
 
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
 #include "api/base/bytes.h"
 #include "api/base/wire.h"
 #include "api/model/key_row.h"
@@ -85,6 +87,7 @@ class RestoreRun {
            [&](auto key, auto value) { return tables->take_row(bucket, key, value); });
     }
     tables->auth = read_auth(reader);
+    tables->ignored_force_disable = ignored_force_disable_;
     tables->unchecked_writes =
         tables->auth->enabled() && unchecked_writes_.value_or(machine_.options_.leaderless);
     if (machine_.options_.leaderless) tables->settings = settings_;
@@ -132,6 +135,14 @@ class RestoreRun {
   }
 
   absl::Status meta_row(std::string_view key, std::string_view value) {
+    if (key == backends::kIgnoredForceDisableKey) {
+      for (const auto text : absl::StrSplit(std::string(value), ',')) {
+        uint64_t number = 0;
+        if (!absl::SimpleAtoi(text, &number))
+          return corrupt_row(Bucket::kMeta, "cannot parse the values of --force-disable-auth");
+        ignored_force_disable_.insert(number);
+      }
+    }
     if (key == backends::kUncheckedWritesKey) {
       unchecked_writes_ = value == backends::unchecked_writes_value(machine_.index_);
     }
@@ -254,6 +265,7 @@ class RestoreRun {
   Revision scheduled_ = -1, finished_ = -1;
   std::optional<model::SettingsRequest> settings_;
   std::optional<bool> unchecked_writes_;
+  std::set<uint64_t> ignored_force_disable_;
   model::RowId next_row_;
   bool removes_ = false;  // compacted rows as they come
 };

@@ -57,7 +57,7 @@ class StateMachine final : public TxnHost {
   AuthStatus auth_status() const {
     return {tables_->auth->enabled(), tables_->unchecked_writes, tables_->auth->revision()};
   }
-  const std::shared_ptr<const AuthState>& auth() const { return tables_->auth; }
+  const Tables& tables() const { return *tables_; }
   Revision publish();
   bool work_slice(size_t max_entries);
   bool reclaim_slice(size_t max_entries) { return reclaim(max_entries) == max_entries; }
@@ -135,7 +135,7 @@ class StateMachine final : public TxnHost {
   void apply_keep_alive(const model::LeaseKeepAliveRequest& request, base::MonotonicTime now,
                         std::string& out);
   model::Error apply_expire(const model::LeaseExpireRequest& request);
-  void apply_alarm(const model::AlarmRequest& request, std::string& out);
+  void apply_alarm(const model::Command& command, std::string& out);
   model::Error apply_tables(const model::Command& command);
   template <class Change>
   auto change_tables(Change change);

@@ -5,6 +5,7 @@
 #include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "api/proto/stored.pb.h"
+#include "backends/auth_rows.h"
 #include "backends/engine/parse_row.h"
 #include "backends/member_json.h"
 #include "backends/restored_from.h"
@@ -28,8 +29,8 @@ bool Tables::alarm_active(model::AlarmType type) const {
                      [type](const model::AlarmMember& alarm) { return alarm.type == type; });
 }
 
-bool Tables::change_alarm(const model::AlarmRequest& request,
-                          std::vector<model::AlarmMember>& answer) {
+bool Tables::change_alarm(const model::Command& command, std::vector<model::AlarmMember>& answer) {
+  const auto& request = std::get<model::AlarmRequest>(command.body);
   model::AlarmMember alarm{request.member, request.alarm};
   switch (request.action) {
     case model::AlarmAction::kGet:
@@ -38,7 +39,8 @@ bool Tables::change_alarm(const model::AlarmRequest& request,
           answer.push_back(a);
         }
       }
-      return false;
+      return command.caller.user == backends::kIgnoreForceDisableUser &&
+             ignored_force_disable.insert(command.caller.auth_revision).second;
     case model::AlarmAction::kActivate:
       if (request.alarm == model::AlarmType::kNone) return false;
       answer.push_back(alarm);

@@ -32,14 +32,16 @@ struct Tables : backends::Roster {
   std::string restored_from;  // see backends::kRestoredFromKey
   std::set<model::AlarmMember, OrderAlarms> alarms;
   std::optional<model::SettingsRequest> settings;
-  std::shared_ptr<const AuthState> auth;  // never null; shared because it may be large
-  bool unchecked_writes = false;          // see backends/auth_rows.h; only while auth is enabled
+  std::shared_ptr<const AuthState> auth;     // never null; shared because it may be large
+  bool unchecked_writes = false;             // see backends/auth_rows.h; only while auth is enabled
+  std::set<uint64_t> ignored_force_disable;  // see backends/auth_rows.h
 
   Tables();
   bool alarm_active(model::AlarmType type) const;
 
   // The alarms of the answer, or nothing to change: true when the tables changed.
-  bool change_alarm(const model::AlarmRequest& request, std::vector<model::AlarmMember>& answer);
+  // REQUIRES: the command is an AlarmRequest.
+  bool change_alarm(const model::Command& command, std::vector<model::AlarmMember>& answer);
 
   // All rows of one of the buckets that these tables hold, ascending.
   Rows rows(backends::Bucket bucket) const;
