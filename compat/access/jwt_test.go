@@ -146,3 +146,15 @@ func TestJWTClaims(t *testing.T) {
 		}
 	})
 }
+
+// Any `typ` but "JWT" was rejected, such as that of an OAuth access token (RFC 9068).
+func TestJWTHeaderCountsOnlyForItsAlgorithm(t *testing.T) {
+	forEach(t, etcdAndNative, func(t *testing.T, kind harness.Kind) {
+		f := newFixture(t, kind, tokenType("jwt").flag(t, time.Hour))
+		claims := strings.Split(f.login("owner").token, ".")[1]
+		for _, rest := range []string{``, `,"typ":"at+jwt"`, `,"typ":"application/at+jwt","kid":"1"`, `,"typ":""`, `,"typ":1`, `,"typ":null`} {
+			token := signHS256([]byte(hmacKey), jwtPart(`{"alg":"HS256"`+rest+`}`)+"."+claims)
+			expectEqual(t, rest, f.anonymous.withToken(token).call(getKey).err, success)
+		}
+	})
+}

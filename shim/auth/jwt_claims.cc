@@ -14,7 +14,7 @@ namespace {
 
 using nlohmann::json;
 
-constexpr size_t kMaxJwtBytes = 8192;  // libjwt copies parts of a token to the stack
+constexpr size_t kMaxJwtBytes = 8192;  // bounds the work for an anonymous client, and the cache
 constexpr double kMaxSeconds = 9e9;    // fits a Duration
 constexpr double kMaxRevision = 9e18;  // below kAnyAuthRevision
 

@@ -1,14 +1,15 @@
 #include "shim/auth/jwt_signer.h"
 
-#include <jwt.h>
+#include <openssl/crypto.h>
+#include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
+#include <openssl/hmac.h>
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <string_view>
 #include <utility>
 
@@ -26,105 +27,125 @@ struct Deleter {
 using BioPtr = std::unique_ptr<BIO, Deleter<BIO_free>>;
 using KeyPtr = std::unique_ptr<EVP_PKEY, Deleter<EVP_PKEY_free>>;
 using DigestPtr = std::unique_ptr<EVP_MD_CTX, Deleter<EVP_MD_CTX_free>>;
-using JwtPtr = std::unique_ptr<jwt_t, Deleter<jwt_free>>;
+using EcdsaPtr = std::unique_ptr<ECDSA_SIG, Deleter<ECDSA_SIG_free>>;
 
+// RFC 7518, section 3, and RFC 8037.
 struct SignMethod {
   std::string_view name;
-  jwt_alg_t algorithm;             // JWT_ALG_INVAL if libjwt lacks it
+  const EVP_MD* (*digest)();       // null if the key's algorithm has its own
   const char* key_type = nullptr;  // null for a shared secret
   int curve_bits = 0;
-  const EVP_MD* (*pss_digest)() = nullptr;
 };
 
 constexpr std::array<SignMethod, 13> kSignMethods = {{
-    {"HS256", JWT_ALG_HS256},
-    {"HS384", JWT_ALG_HS384},
-    {"HS512", JWT_ALG_HS512},
-    {"RS256", JWT_ALG_RS256, "RSA"},
-    {"RS384", JWT_ALG_RS384, "RSA"},
-    {"RS512", JWT_ALG_RS512, "RSA"},
-    {"ES256", JWT_ALG_ES256, "EC", 256},
-    {"ES384", JWT_ALG_ES384, "EC", 384},
-    {"ES512", JWT_ALG_ES512, "EC", 521},
-    {"PS256", JWT_ALG_INVAL, "RSA", 0, EVP_sha256},
-    {"PS384", JWT_ALG_INVAL, "RSA", 0, EVP_sha384},
-    {"PS512", JWT_ALG_INVAL, "RSA", 0, EVP_sha512},
-    {"EdDSA", JWT_ALG_INVAL, "ED25519"},
+    {"HS256", EVP_sha256},
+    {"HS384", EVP_sha384},
+    {"HS512", EVP_sha512},
+    {"RS256", EVP_sha256, "RSA"},
+    {"RS384", EVP_sha384, "RSA"},
+    {"RS512", EVP_sha512, "RSA"},
+    {"ES256", EVP_sha256, "EC", 256},
+    {"ES384", EVP_sha384, "EC", 384},
+    {"ES512", EVP_sha512, "EC", 521},
+    {"PS256", EVP_sha256, "RSA"},
+    {"PS384", EVP_sha384, "RSA"},
+    {"PS512", EVP_sha512, "RSA"},
+    {"EdDSA", nullptr, "ED25519"},
 }};
 
-const unsigned char* bytes_of(const std::string& text) {
+const unsigned char* bytes_of(std::string_view text) {
   return reinterpret_cast<const unsigned char*>(text.data());
 }
 
-class LibjwtSigner final : public JwtSigner {
+unsigned char* buffer_of(std::string& text) {
+  return reinterpret_cast<unsigned char*>(text.data());
+}
+
+// OpenSSL has an ECDSA signature in DER, and a JWT has its two numbers with `width` bytes each.
+// Both conversions return "" on an error.
+std::string ecdsa_from_der(std::string_view der, int width) {
+  const unsigned char* in = bytes_of(der);
+  const EcdsaPtr numbers(d2i_ECDSA_SIG(nullptr, &in, static_cast<long>(der.size())));
+  std::string out(2 * static_cast<size_t>(width), '\0');
+  const bool ok =
+      numbers && BN_bn2binpad(ECDSA_SIG_get0_r(numbers.get()), buffer_of(out), width) == width &&
+      BN_bn2binpad(ECDSA_SIG_get0_s(numbers.get()), buffer_of(out) + width, width) == width;
+  return ok ? out : "";
+}
+
+std::string ecdsa_to_der(std::string_view signature, int width) {
+  const EcdsaPtr numbers(ECDSA_SIG_new());
+  if (!numbers || signature.size() != 2 * static_cast<size_t>(width)) return "";
+  BIGNUM* r = BN_bin2bn(bytes_of(signature), width, nullptr);
+  BIGNUM* s = BN_bin2bn(bytes_of(signature) + width, width, nullptr);
+  if (ECDSA_SIG_set0(numbers.get(), r, s) != 1) {
+    BN_free(r);
+    BN_free(s);
+    return "";
+  }
+  std::string der(static_cast<size_t>(std::max(0, i2d_ECDSA_SIG(numbers.get(), nullptr))), '\0');
+  unsigned char* out = buffer_of(der);
+  return !der.empty() && i2d_ECDSA_SIG(numbers.get(), &out) > 0 ? der : "";
+}
+
+class HmacSigner final : public JwtSigner {
  public:
-  LibjwtSigner(jwt_alg_t algorithm, std::string sign_key, std::string verify_key)
-      : algorithm_(algorithm), sign_key_(std::move(sign_key)), verify_key_(std::move(verify_key)) {}
-
-  std::optional<std::string> sign(const std::string& claims) const override {
-    jwt_t* jwt = nullptr;
-    if (jwt_new(&jwt) != 0) return std::nullopt;
-    const JwtPtr owner(jwt);
-    if (jwt_add_grants_json(jwt, claims.c_str()) != 0 ||
-        jwt_set_alg(jwt, algorithm_, bytes_of(sign_key_), static_cast<int>(sign_key_.size())) !=
-            0) {
-      return std::nullopt;
-    }
-    const std::unique_ptr<char, Deleter<free>> token(jwt_encode_str(jwt));
-    if (token == nullptr) return std::nullopt;
-    return token.get();
-  }
-
-  bool verify(const std::string& token) const override {
-    jwt_t* jwt = nullptr;
-    const int key_size = static_cast<int>(verify_key_.size());
-    if (jwt_decode(&jwt, token.c_str(), bytes_of(verify_key_), key_size) != 0) return false;
-    const JwtPtr owner(jwt);
-    // libjwt uses the algorithm that the token names, even HMAC with a public key as the secret.
-    return jwt_get_alg(jwt) == algorithm_;
-  }
+  HmacSigner(const SignMethod& method, std::string secret)
+      : JwtSigner(method.name), digest_(method.digest()), secret_(std::move(secret)) {}
 
  private:
-  const jwt_alg_t algorithm_;
-  const std::string sign_key_, verify_key_;  // the secret, or PEM
+  std::string signature_of(std::string_view text) const override {
+    std::string mac(static_cast<size_t>(EVP_MD_get_size(digest_)), '\0');
+    const bool ok = HMAC(digest_, secret_.data(), static_cast<int>(secret_.size()), bytes_of(text),
+                         text.size(), buffer_of(mac), nullptr) != nullptr;
+    return ok ? mac : "";
+  }
+
+  bool matches(std::string_view text, std::string signature) const override {
+    const std::string mac = signature_of(text);
+    return !mac.empty() && mac.size() == signature.size() &&
+           CRYPTO_memcmp(mac.data(), signature.data(), mac.size()) == 0;
+  }
+
+  const EVP_MD* const digest_;
+  const std::string secret_;
 };
 
-class OpenSslSigner final : public JwtSigner {
+class KeyPairSigner final : public JwtSigner {
  public:
-  OpenSslSigner(const SignMethod& method, KeyPtr key) : method_(method), key_(std::move(key)) {}
-
-  std::optional<std::string> sign(const std::string& claims) const override {
-    const std::string header = R"({"alg":")" + std::string(method_.name) + R"(","typ":"JWT"})";
-    const std::string text =
-        absl::WebSafeBase64Escape(header) + "." + absl::WebSafeBase64Escape(claims);
-    size_t size = EVP_PKEY_get_size(key_.get());
-    std::string signature(size, '\0');
-    auto* out = reinterpret_cast<unsigned char*>(signature.data());
-    const DigestPtr digest = begin(EVP_DigestSignInit, RSA_PSS_SALTLEN_DIGEST);
-    if (!digest || EVP_DigestSign(digest.get(), out, &size, bytes_of(text), text.size()) != 1) {
-      return std::nullopt;
-    }
-    signature.resize(size);
-    return text + "." + absl::WebSafeBase64Escape(signature);
-  }
-
-  bool verify(const std::string& token) const override {
-    const size_t dot = token.rfind('.');
-    std::string signature;
-    if (!absl::WebSafeBase64Unescape(token.substr(dot + 1), &signature)) return false;
-    const DigestPtr digest = begin(EVP_DigestVerifyInit, RSA_PSS_SALTLEN_AUTO);
-    return digest && EVP_DigestVerify(digest.get(), bytes_of(signature), signature.size(),
-                                      bytes_of(token), dot) == 1;
-  }
+  KeyPairSigner(const SignMethod& method, KeyPtr key)
+      : JwtSigner(method.name), method_(method), key_(std::move(key)) {}
 
  private:
+  std::string signature_of(std::string_view text) const override {
+    size_t size = EVP_PKEY_get_size(key_.get());
+    std::string signature(size, '\0');
+    const DigestPtr digest = begin(EVP_DigestSignInit, RSA_PSS_SALTLEN_DIGEST);
+    if (!digest || EVP_DigestSign(digest.get(), buffer_of(signature), &size, bytes_of(text),
+                                  text.size()) != 1) {
+      return "";
+    }
+    signature.resize(size);
+    return curve_bytes() != 0 ? ecdsa_from_der(signature, curve_bytes()) : signature;
+  }
+
+  bool matches(std::string_view text, std::string signature) const override {
+    if (curve_bytes() != 0) signature = ecdsa_to_der(signature, curve_bytes());
+    const DigestPtr digest = begin(EVP_DigestVerifyInit, RSA_PSS_SALTLEN_AUTO);
+    return digest && EVP_DigestVerify(digest.get(), bytes_of(signature), signature.size(),
+                                      bytes_of(text), text.size()) == 1;
+  }
+
+  int curve_bytes() const { return (method_.curve_bits + 7) / 8; }
+
   DigestPtr begin(decltype(&EVP_DigestSignInit) init, int salt_length) const {
     DigestPtr digest(EVP_MD_CTX_new());
-    const EVP_MD* pss = method_.pss_digest != nullptr ? method_.pss_digest() : nullptr;
+    const EVP_MD* type = method_.digest != nullptr ? method_.digest() : nullptr;
     EVP_PKEY_CTX* context = nullptr;
-    if (!digest || init(digest.get(), &context, pss, nullptr, key_.get()) != 1) return nullptr;
-    if (pss != nullptr && (EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_PSS_PADDING) <= 0 ||
-                           EVP_PKEY_CTX_set_rsa_pss_saltlen(context, salt_length) <= 0)) {
+    if (!digest || init(digest.get(), &context, type, nullptr, key_.get()) != 1) return nullptr;
+    if (method_.name.starts_with("PS") &&
+        (EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_PSS_PADDING) <= 0 ||
+         EVP_PKEY_CTX_set_rsa_pss_saltlen(context, salt_length) <= 0)) {
       return nullptr;
     }
     return digest;
@@ -166,17 +187,23 @@ absl::StatusOr<KeyPtr> read_key_pair(const TokenOptions& options) {
   return key;
 }
 
-absl::StatusOr<std::string> public_pem(const EVP_PKEY* key) {
-  const BioPtr out(BIO_new(BIO_s_mem()));
-  if (!out || PEM_write_bio_PUBKEY(out.get(), key) != 1) {
-    return absl::InternalError("OpenSSL cannot encode the public key");
-  }
-  char* data = nullptr;
-  const auto size = static_cast<size_t>(BIO_get_mem_data(out.get(), &data));
-  return std::string(data, size);
+}  // namespace
+
+std::optional<std::string> JwtSigner::sign(const std::string& claims) const {
+  const std::string header = R"({"alg":")" + std::string(name_) + R"(","typ":"JWT"})";
+  const std::string text =
+      absl::WebSafeBase64Escape(header) + "." + absl::WebSafeBase64Escape(claims);
+  const std::string signature = signature_of(text);
+  if (signature.empty()) return std::nullopt;
+  return text + "." + absl::WebSafeBase64Escape(signature);
 }
 
-}  // namespace
+bool JwtSigner::verify(const std::string& token) const {
+  const size_t dot = token.rfind('.');
+  std::string signature;
+  return absl::WebSafeBase64Unescape(token.substr(dot + 1), &signature) &&
+         matches(std::string_view(token).substr(0, dot), std::move(signature));
+}
 
 absl::StatusOr<std::unique_ptr<JwtSigner>> JwtSigner::make(const TokenOptions& options) {
   // This thread goes on to load TLS files, and must not report these errors as theirs.
@@ -190,7 +217,7 @@ absl::StatusOr<std::unique_ptr<JwtSigner>> JwtSigner::make(const TokenOptions& o
   if (method->key_type == nullptr) {
     const std::string& secret = options.private_key;
     if (secret.empty()) return absl::InvalidArgumentError("missing key data: set priv-key");
-    return std::make_unique<LibjwtSigner>(method->algorithm, secret, secret);
+    return std::make_unique<HmacSigner>(*method, secret);
   }
   KEELSON_ASSIGN_OR_RETURN(KeyPtr key, read_key_pair(options));
   if (EVP_PKEY_is_a(key.get(), method->key_type) != 1) {
@@ -200,11 +227,7 @@ absl::StatusOr<std::unique_ptr<JwtSigner>> JwtSigner::make(const TokenOptions& o
     return absl::InvalidArgumentError(name + " needs the curve P-" +
                                       std::to_string(method->curve_bits));
   }
-  if (method->algorithm == JWT_ALG_INVAL)
-    return std::make_unique<OpenSslSigner>(*method, std::move(key));
-  KEELSON_ASSIGN_OR_RETURN(std::string verify_key, public_pem(key.get()));
-  return std::make_unique<LibjwtSigner>(method->algorithm, options.private_key,
-                                        std::move(verify_key));
+  return std::make_unique<KeyPairSigner>(*method, std::move(key));
 }
 
 }  // namespace keelson::auth
