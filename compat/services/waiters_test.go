@@ -195,4 +195,5 @@ func TestWaitOutlivesTheTokenButNotThePermission(t *testing.T) {
 	try(c.etcd.UserRevokeRole(root, "app", "app")).ok(t)
 	try(c.Unlock(root, held.Key)).ok(t)
 	(<-third).fails(t, codes.Unknown, denied)
+	equal(t, try(pb.NewKVClient(c.Conn).Range(root, &pb.RangeRequest{Key: []byte("job/"), RangeEnd: []byte("job0")})).ok(t).Count, 0)
 }

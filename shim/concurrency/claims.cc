@@ -43,10 +43,12 @@ void Claims::leave(const std::string& key, Worker::Task left) {
 void Claims::remove(const std::string& key, int attempts_left) {
   const Claim& claim = claims_.at(key);
   const auto on_response = [this, key, attempts_left](const auto& response) {
-    // Only overload is retried, as when a connection with many waiters closes. After an outage the
-    // client may have won with this key through another member.
-    if (response.status() == status_of(model::Error::kRequestTooManyRequests) &&
-        attempts_left > 0) {
+    // Overload is retried, as when a connection with many waiters closes, and so is a removal that
+    // AuthEnable overtook. After an outage the client may have won with this key through another
+    // member.
+    const bool transient = response.status() == status_of(model::Error::kRequestTooManyRequests) ||
+                           response.status() == status_of(model::Error::kUserEmpty);
+    if (transient && attempts_left > 0) {
       return worker_.retry([this, key, attempts_left] { remove(key, attempts_left - 1); });
     }
     if (!response.ok()) {
@@ -57,7 +59,8 @@ void Claims::remove(const std::string& key, int attempts_left) {
     }
     release(key);
   };
-  claim.client->txn(delete_if_created(key, claim.waiting), on_response);
+  // The caller may have lost the permission, and its key would then win with nobody to use it.
+  claim.client->txn_as_server(delete_if_created(key, claim.waiting), on_response);
 }
 
 void Claims::release(const std::string& key) {

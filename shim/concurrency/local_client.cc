@@ -67,6 +67,12 @@ void LocalClient::keep_user() {
   if (!identity.user.empty()) user_->auth_revision = model::kAnyAuthRevision;
 }
 
+bool LocalClient::forget_anonymous_user(const absl::Status& error) {
+  if (!user_ || !user_->user.empty() || error != status_of(model::Error::kUserEmpty)) return false;
+  user_.reset();
+  return true;
+}
+
 template <class Response>
 std::shared_ptr<LocalClient::Request> LocalClient::prepare(const google::protobuf::Message& message,
                                                            Callback<Response> done) {
@@ -104,9 +110,22 @@ void LocalClient::txn(const etcdserverpb::TxnRequest& request,
                       Callback<etcdserverpb::TxnResponse> done) {
   const std::shared_ptr<Request> call = prepare(request, std::move(done));
   if (!user_) return call_method("/etcdserverpb.KV/Txn", call);
+  propose_txn(call, *user_);
+}
+
+void LocalClient::txn_as_server(const etcdserverpb::TxnRequest& request,
+                                Callback<etcdserverpb::TxnResponse> done) {
+  // A user in the entry would end the anonymous access that --force-disable-auth can give.
+  auth::Identity server;
+  if (context_.store.auth_required())
+    server = {.user = std::string(model::kRootUser), .auth_revision = model::kAnyAuthRevision};
+  propose_txn(prepare(request, std::move(done)), server);
+}
+
+void LocalClient::propose_txn(const std::shared_ptr<Request>& call, const auth::Identity& user) {
   model::Command command;
   const std::string_view message =
-      rpc::init_command(command, *call, *user_, std::move(call->message));
+      rpc::init_command(command, *call, user, std::move(call->message));
   KEELSON_CHECK(model::decode(message, command.body.emplace<model::TxnRequest>()),
                 "Protobuf encoded the request");
   context_.store.propose(std::move(command), on_reply(call));

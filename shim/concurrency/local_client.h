@@ -34,9 +34,15 @@ class LocalClient {
 
   // REQUIRES: a request has succeeded, and later ones are valid: their fields are not checked.
   void keep_user();
+  // True if `error` came from auth being enabled after keep_user() had found it disabled. Requests
+  // then present the caller's credentials again, and the failed one can be repeated.
+  bool forget_anonymous_user(const absl::Status& error);
 
   void range(const etcdserverpb::RangeRequest& request, Callback<etcdserverpb::RangeResponse> done);
   void txn(const etcdserverpb::TxnRequest& request, Callback<etcdserverpb::TxnResponse> done);
+  // Needs no permission, so it is only for undoing what the call itself has written.
+  void txn_as_server(const etcdserverpb::TxnRequest& request,
+                     Callback<etcdserverpb::TxnResponse> done);
   void remove(const std::string& key, Callback<etcdserverpb::DeleteRangeResponse> done);
   void grant(int64_t ttl_seconds, Callback<etcdserverpb::LeaseGrantResponse> done);
 
@@ -46,6 +52,7 @@ class LocalClient {
   template <class Response>
   std::shared_ptr<Request> prepare(const google::protobuf::Message& message,
                                    Callback<Response> done);
+  void propose_txn(const std::shared_ptr<Request>& call, const auth::Identity& user);
   void call_method(std::string_view path, const std::shared_ptr<Request>& request);
   base::Done<model::Reply> on_reply(std::shared_ptr<Request> request);
 

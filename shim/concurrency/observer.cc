@@ -26,7 +26,6 @@ void Observer::fail(const absl::Status& status) {
 void Observer::run() {
   stop_watching();
   read(first_, [this](const etcdserverpb::RangeResponse& response) {
-    client_->keep_user();
     if (!response.kvs().empty()) return follow(response.header(), response.kvs(0));
     has_leader_ = false;
     const Revision next = response.header().revision() + 1;

@@ -98,6 +98,8 @@ void Operation::read(const etcdserverpb::RangeRequest& request,
                      std::function<void(const etcdserverpb::RangeResponse&)> next) {
   if (finished_) return;
   client_->range(request, [self = shared_from_this(), request, next](const auto& response) {
+    if (self->client_->forget_anonymous_user(response.status())) return self->read(request, next);
+    if (response.ok()) self->client_->keep_user();
     const bool transient = absl::IsUnavailable(response.status()) ||
                            response.status() == status_of(model::Error::kRequestTooManyRequests);
     if (!transient || self->requires_leader()) return self->then(next)(response);

@@ -67,7 +67,8 @@ class Operation : public std::enable_shared_from_this<Operation> {
   }
   // Passes on `lease` or, if that is 0, a new lease, as etcd's sessions do.
   void with_lease(LeaseId lease, std::function<void(LeaseId)> next);
-  // A range that outlasts elections and outages, unless the client requires a leader.
+  // A range that outlasts elections and outages, unless the client requires a leader, and
+  // the enabling of auth. Once it has succeeded, the call no longer depends on its token.
   void read(const etcdserverpb::RangeRequest& request,
             std::function<void(const etcdserverpb::RangeResponse&)> next);
   // Replaces the current watches. REQUIRES: the caller was just permitted to read these keys.
