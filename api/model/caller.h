@@ -26,7 +26,7 @@ struct Caller {
   // In the log, as etcd's RequestHeader has them.
   std::string_view user;       // "": nobody who has logged in
   uint64_t auth_revision = 0;  // of the rules by which the user was let in
-  // Not in the log. A read that an auth change overtook goes on if this token is still valid.
+  // Not in the log. A request that an auth change overtook goes on if this token is still valid.
   std::string_view simple_token = {};
 };
 

@@ -20,7 +20,7 @@ ReplicatedStore::ReplicatedStore(StoreOptions options, const StoreParts& parts)
       membership_(common_, reads_, proposals_.proposer()),
       leases_(common_, reads_, proposals_.proposer(),
               auth_.as_root(proposals_.proposer_as_leader())),
-      introduction_(common_, proposals_.proposer()),
+      introduction_(common_, auth_, proposals_.proposer()),
       removal_(common_, space_, [this] { loop_.wake(); }),
       hashes_(common_, removal_, [this] { loop_.wake(); }),
       snapshots_(common_, removal_),

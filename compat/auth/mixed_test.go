@@ -233,3 +233,22 @@ func TestForceDisableWaitsForEveryMember(t *testing.T) {
 		harness.Eventually(t, func() error { return c.hasKeys(c.anonymous, "k") })
 	}
 }
+
+// One member has seen the value not match. The other ran etcd then, which does not keep that, and learns of it later.
+func TestForceDisableIsIgnoredByTheWholeCluster(t *testing.T) {
+	t.Parallel()
+	etcd, keelson := startMixed(t)
+	restart(t, keelson, "--force-disable-auth=3") // at that revision, but not enabled yet
+	theirs := dial(t, etcd)
+	harness.Must(t, theirs.put(theirs.enable(), "k"))
+
+	replaceByKeelson(t, etcd)
+	restart(t, etcd, "--force-disable-auth=3").expectRejected()
+	restart(t, keelson, "--force-disable-auth=3").expectRejected()
+	for _, member := range []*harness.Server{etcd, keelson} {
+		harness.Must(t, member.AwaitLog("restart all members with --force-disable-auth=1000000003", harness.Timeout))
+	}
+	restart(t, etcd, "--force-disable-auth=1000000003").expectRejected()
+	c := restart(t, keelson, "--force-disable-auth=1000000003")
+	harness.Eventually(t, func() error { return c.hasKeys(c.anonymous, "k") })
+}

@@ -169,6 +169,36 @@ func TestForceDisableLeftOnDoesNotDisableAgain(t *testing.T) {
 	restart(t, server, "--force-disable-auth=3").expectRejected()
 }
 
+// A forgotten flag disabled authentication as soon as a new store reached its auth revision.
+func TestForgottenForceDisableStaysIgnored(t *testing.T) {
+	t.Parallel()
+	const forgotten, substitute = "--force-disable-auth=3", "--force-disable-auth=1000000003"
+	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres} {
+		t.Run(string(kind), func(t *testing.T) {
+			t.Parallel()
+			server := prepare(t, harness.Options{Kind: kind})
+			c := restart(t, server, forgotten)
+			c.addRoot()
+			harness.Must(t, c.put(c.enable(), "k"))
+			c.expectRejected()
+			harness.Must(t, server.Stop())
+			restart(t, server, forgotten).expectRejected()
+			harness.Must(t, server.Stop())
+
+			// A copy has only the checkpoint to know it from.
+			server = migrateTo(t, storeOf(server), kind, "authentication stays enabled")
+			restart(t, server, forgotten).expectRejected()
+			expectText(t, server.Log(), "restart all members with "+substitute)
+			harness.Must(t, server.Stop())
+			c = restart(t, server, substitute)
+			harness.Must(t, c.hasKeys(c.anonymous, "k"))
+			c.enable()
+			harness.Must(t, server.Stop())
+			restart(t, server, substitute).expectRejected()
+		})
+	}
+}
+
 // Release 90ca7ac made the stores in testdata: it migrated a store like protectedEtcd's, acknowledged
 // an anonymous put of "old", and was killed, so the put is only in the log.
 func TestAnonymousWritesOfAnEarlierReleaseSurvive(t *testing.T) {

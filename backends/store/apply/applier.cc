@@ -75,7 +75,6 @@ base::Duration Applier::move(std::vector<Work>& work) {
     tell_halted(work);
     return kTick;
   }
-  // First, so that a sole member has disabled auth by the time it is ready.
   moved_.auth.tick();
   if (!moved_.introduction.done()) moved_.introduction.go_on();
   const bool more = slice();
@@ -191,6 +190,12 @@ void Applier::apply_entry(Work& work, base::MonotonicTime& now) {
   if (std::holds_alternative<model::MembershipChange>(command.body)) members_changed_ = true;
   if (!command.caller.user.empty()) moved_.auth.on_applied(command, now);
   if (!work.pending.done) return;
+  if (applied.error == model::Error::kAuthOldRevision && !command.caller.simple_token.empty()) {
+    Pending& write = work.pending;
+    answers_.push_back(
+        {moved_.auth.retry_with_token(std::move(write.command), std::move(write.done)), {}});
+    return;
+  }
   metrics.requested(command, true, base::seconds(end - work.pending.started));
   Answer answer{std::move(work.pending.done), model::Reply{.error = applied.error,
                                                            .revision = applied.revision,

@@ -11,8 +11,8 @@
 
 namespace keelson::store {
 
-Introduction::Introduction(Common& common, Propose propose)
-    : common_(common), propose_(std::move(propose)) {}
+Introduction::Introduction(Common& common, AuthGuard& auth, Propose propose)
+    : common_(common), auth_(auth), propose_(std::move(propose)) {}
 
 void Introduction::take(std::atomic<Step>& step, model::Command::Body body) {
   if (step == Step::kProposed) return;
@@ -32,8 +32,11 @@ void Introduction::go_on() {
   if (common_.leader == 0 || common_.member == 0) return;
   engine::Engine& engine = common_.slot.writer();
   if (!(common_.leaderless ? settings(engine) : attributes(engine))) return;
-  if (!engine.cluster_version().empty()) return finish();
-  if (common_.leads) version();
+  if (engine.cluster_version().empty()) {
+    if (common_.leads) version();
+  } else if (auth_.on_caught_up()) {
+    finish();
+  }
 }
 
 void Introduction::version() {

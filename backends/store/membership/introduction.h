@@ -14,6 +14,7 @@
 #include "api/model/requests.h"
 #include "backends/engine/engine.h"
 #include "backends/store/apply/turn.h"
+#include "backends/store/auth_guard.h"
 #include "backends/store/common.h"
 #include "backends/store/write/propose.h"
 
@@ -21,7 +22,7 @@ namespace keelson::store {
 
 class Introduction {
  public:
-  Introduction(Common& common, Propose propose);
+  Introduction(Common& common, AuthGuard& auth, Propose propose);
 
   // --- thread-safe ---
 
@@ -48,6 +49,7 @@ class Introduction {
   void finish();
 
   Common& common_;
+  AuthGuard& auth_;
   const Propose propose_;
   std::atomic<Step> settings_{Step::kWaiting}, attributes_{Step::kWaiting};
   std::atomic<Step> version_{Step::kWaiting};

@@ -1,6 +1,7 @@
 // Access control in stores that share a log.
 #include <gtest/gtest.h>
 
+#include "backends/auth_rows.h"
 #include "tests/backends/store/harness.h"
 #include "tests/backends/store/shared_log.h"
 
@@ -67,6 +68,28 @@ TEST(AuthGuard, WritesNoAuthEntryWhileAMemberLacksTheFlag) {
     return !with_flag.store().auth_required();
   });
   EXPECT_EQ(with_flag.put("k", "v").error, Error::kNone);
+}
+
+// The instance that recorded the value had started earlier, but could not write at first.
+TEST(AuthGuard, DisarmsWhenAnotherInstanceHasSeenTheValueNotMatch) {
+  SharedLog shared;
+  enable_auth(shared);
+  SharedLog::Process other_log(shared, MemberId(1)), armed_log(shared, MemberId(2));
+  StoreOptions options = plain_options();
+  options.force_disable_auth = 3;
+  Harness other(other_log), armed(armed_log, options);
+  other.start();
+  armed.start();
+  model::Command record = command_of(model::AlarmRequest{model::AlarmAction::kGet, MemberId(1)});
+  record.caller = {.user = backends::kIgnoreForceDisableUser, .auth_revision = 3};
+  shared.append_command(record);
+  other.running->stop();
+  for (int i = 0; i < 5; ++i) {
+    armed.clock.advance(std::chrono::seconds(1));
+    armed.turn();
+  }
+  EXPECT_EQ(shared.count<model::AuthRequest>(), 3);
+  EXPECT_TRUE(armed.store().auth_required());
 }
 
 TEST(AuthGuard, WaitsForInstancesToReconnectAfterADatabaseOutage) {

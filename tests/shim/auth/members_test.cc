@@ -220,6 +220,26 @@ TEST(Members, AReadIsCheckedAgainstTheStateAfterItsBarrier) {
   }
 }
 
+// Any auth change that the member had not applied yet failed the write.
+TEST(Members, AWriteIsCheckedAgainstTheStateAtItsPlaceInTheLog) {
+  struct Case {
+    const char *method, *request, *error;
+  };
+  for (const Case& each : {Case{"Auth/RoleAdd", "name:'unrelated'", ""},
+                           {"Auth/RoleDelete", "role:'a'", "etcdserver: permission denied"},
+                           {"Auth/UserChangePassword", "name:'ann' password:'new'", kInvalidToken},
+                           {"Auth/UserDelete", "name:'ann'", kInvalidToken}}) {
+    TwoMembers cluster;
+    const std::string token = cluster.enable_and_login();
+    cluster.second.lag();
+    cluster.first.as_root(each.method, each.request);
+    const CallPtr put = cluster.second.start(with_token(token), "KV/Put", "key:'a'");
+    cluster.second.log.go_on();
+    EXPECT_EQ(put->wait().message, each.error) << each.method;
+    EXPECT_EQ(cluster.second.harness.store().published_revision(), *each.error == 0 ? 2 : 1);
+  }
+}
+
 TEST(Members, ALoginThatAPasswordChangeOvertakesGetsNoToken) {
   TwoMembers cluster;
   cluster.enable_and_login();
