@@ -70,15 +70,21 @@ struct AlarmMember {
   friend bool operator==(const AlarmMember&, const AlarmMember&) = default;
 };
 
+// In StoreStatus::errors.
+inline constexpr std::string_view kInvalidAuthTokenFault =
+    "keelson: --auth-token is invalid, so nobody can log in; see the log";
+
 // Figures for Status, health and metrics. Sizes in bytes.
 struct StoreStatus {
   Revision revision = 0;
   Revision compact_revision = -1;
   Term term;
   Index committed, applied;
-  MemberId leader;          // 0: none known
-  bool is_learner = false;  // this member has no vote yet
-  bool fresh = true;        // false: linearizable reads would fail now
+  MemberId leader;           // 0: none known
+  bool is_learner = false;   // this member has no vote yet
+  bool fresh = true;         // false: linearizable reads would fail now
+  bool leader_lost = false;  // none for three election timeouts, so this is no ordinary election
+  bool invalid_auth_token = false;  // --auth-token is unusable; a fault while auth is required
   // A write waited for longer than a request may, and the log has moved nothing since: its disk
   // hangs. Reads are still right.
   bool stuck = false;

@@ -60,7 +60,8 @@ struct Common {
   // process.
   std::atomic<uint64_t> leader{0};
   std::atomic<bool> leads{false};
-  std::atomic<bool> learner{false};  // this member has no vote, by what was applied
+  std::atomic<bool> leader_lost{false};  // see LeaderWatch
+  std::atomic<bool> learner{false};      // this member has no vote, by what was applied
   std::atomic<uint64_t> leader_term{0};
   // How often it was told. The deadlines of leases are good once all of it was applied.
   std::atomic<uint64_t> leaderships_told{0};

@@ -70,8 +70,8 @@ struct StoreOptions {
   // aborts. What recovery meets is answered by start() instead.
   std::function<void(const std::string& sentence)> fatal;
   MemberOptions members;
-  // --force-disable-auth: the auth revision at which auth is to be disabled; 0: none.
-  uint64_t force_disable_auth = 0;
+  uint64_t force_disable_auth = 0;               // the flag's value (auth_guard.h); 0: none
+  bool invalid_auth_token = false;               // for StoreStatus
   model::SimpleTokens* simple_tokens = nullptr;  // must outlive the store; null: none are kept
   WriteGate gate;                                // of clients' writes; empty: all are taken
   // Runs no thread: whoever holds the store calls RunningStore::step(), and what would have a

@@ -195,6 +195,7 @@ model::StoreStatus ReplicatedStore::status() {
   status.leader = MemberId(common_.leader.load());
   status.is_learner = common_.learner;
   status.fresh = status.leader.value() != 0 && !common_.stopped;
+  status.leader_lost = status.leader.value() == 0 && common_.leader_lost;
   status.stuck = proposals_.stuck();
   // What the quota counts. An empty store has the size of etcd's, for etcdctl divides by it.
   constexpr int64_t kEmptyFile = 16 << 10;
@@ -202,6 +203,9 @@ model::StoreStatus ReplicatedStore::status() {
   status.keys = engine->live_keys();
   status.pending_proposals = static_cast<int64_t>(proposals_.waiting());
   if (log.disk_full) status.errors.emplace_back("keelson: the disk is full");
+  status.invalid_auth_token = common_.options.invalid_auth_token;
+  if (status.invalid_auth_token && common_.auth_required)
+    status.errors.emplace_back(model::kInvalidAuthTokenFault);
   status.alarms = engine->alarms();
   status.storage_version = engine->storage_version();
   return status;

@@ -76,6 +76,13 @@ Health::Health(model::Store& store, base::Logger& logger, base::Registry& metric
                 }};
   live_ = {serializable};
   ready_ = {corruption, serializable, linearizable, learner};
+  // etcd does not start with such a flag, and so has no such check.
+  if (store_.status().invalid_auth_token) {
+    ready_.push_back({"auth_token", [this](auto done) {
+                        done(store_.auth_required() ? std::string(model::kInvalidAuthTokenFault)
+                                                    : "");
+                      }});
+  }
   auto register_checks = [&](const std::string& type, const std::vector<Named>& checks) {
     for (const Named& named : checks) {
       base::Labels gauge{{"name", named.name}, {"type", type}};

@@ -79,6 +79,7 @@ store::StoreOptions store_options(const ServeOptions& options, const Runtime& ru
   out.heap = &os::process_heap();
   limit_buffers(options, out);
   out.simple_tokens = authenticator.simple_tokens();
+  out.invalid_auth_token = authenticator.has_invalid_options();
   out.force_disable_auth = options.force_disable_auth;
   out.slow_apply = options.slow_apply;
   for (uint8_t& byte : out.hash_key) byte = static_cast<uint8_t>(runtime.random.next());

@@ -23,8 +23,8 @@ class LeaderWatch {
       absent_since_ = now;
     }
     const bool lost = !present && now - *absent_since_ >= 3 * common_.options.election_timeout;
-    if (lost == told_lost_ || (!lost && !present)) return present;
-    told_lost_ = lost;
+    if (lost == common_.leader_lost || (!lost && !present)) return present;
+    common_.leader_lost = lost;
     if (common_.sink != nullptr) common_.sink->on_leader(!lost);
     return present;
   }
@@ -32,7 +32,6 @@ class LeaderWatch {
  private:
   Common& common_;
   std::optional<base::MonotonicTime> absent_since_;
-  bool told_lost_ = false;
 };
 
 }  // namespace keelson::store
