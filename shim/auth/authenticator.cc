@@ -46,6 +46,7 @@ struct Authenticator::Lookup {
 Authenticator::Authenticator(Options options, const base::Runtime& runtime)
     : options_(std::move(options)),
       runtime_(runtime),
+      local_tokens_(options_.auth_token_ttl, runtime.clock),
       lookups_(runtime.threads, "auth", 1),
       passwords_(runtime.threads, "bcrypt", kPasswordThreads) {
   const absl::Status loaded = load_provider();
@@ -61,15 +62,29 @@ Authenticator::~Authenticator() = default;
 absl::Status Authenticator::load_provider() {
   KEELSON_ASSIGN_OR_RETURN(const TokenOptions tokens,
                            load_token_options(options_.auth_token, runtime_.files));
-  if (!tokens.unknown.empty()) {
-    KEELSON_LOG(runtime_.logger, kWarn, "unknown JWT options", {"keys", tokens.unknown});
-  }
   if (tokens.type == TokenOptions::Type::kSimple) {
     provider_ = make_simple_provider(options_.auth_token_ttl, runtime_.clock);
   } else if (tokens.type == TokenOptions::Type::kJwt) {
     KEELSON_ASSIGN_OR_RETURN(provider_, make_jwt_provider(tokens, runtime_.clock));
   }
+  warn_about(tokens);
   return absl::OkStatus();
+}
+
+// Options that etcd accepts, but with which a client that has a password fails.
+void Authenticator::warn_about(const TokenOptions& tokens) {
+  base::Logger& logger = runtime_.logger;
+  if (!tokens.unknown.empty())
+    KEELSON_LOG(logger, kWarn, "unknown JWT options", {"keys", tokens.unknown});
+  if (!provider_) {
+    KEELSON_LOG(logger, kWarn, "--auth-token is empty, so nobody can log in with a password");
+  } else if (provider_->verify_only()) {
+    KEELSON_LOG(logger, kWarn,
+                "--auth-token has no priv-key, so nobody can log in with a password");
+  } else if (tokens.type == TokenOptions::Type::kJwt && tokens.ttl <= std::chrono::seconds(1)) {
+    KEELSON_LOG(logger, kWarn, "the ttl of --auth-token is so short that tokens may expire at once",
+                {"ttl", tokens.ttl});
+  }
 }
 
 model::SimpleTokens* Authenticator::simple_tokens() {
@@ -81,6 +96,22 @@ void Authenticator::stop() {
   passwords_.stop();
 }
 
+Error Authenticator::find_token(std::string_view token, bool local_read, Identity& out) {
+  // The revision is read first: a change that revokes the token meanwhile also outdates it.
+  const uint64_t revision = store_->auth_revision();
+  if (provider_ && provider_->find(token, revision, out)) return Error::kNone;
+  std::optional<LocalTokens::Grant> grant = local_tokens_.find(token, revision);
+  if (!grant) return Error::kInvalidAuthToken;
+  if (grant->unconfirmed) {
+    // The client logs in again, and its password is then checked against the cluster's state.
+    if (store_->status().leader != MemberId()) return Error::kInvalidAuthToken;
+    if (!local_read) return Error::kNoLeader;
+  }
+  out.user = std::move(grant->user);
+  out.auth_revision = revision;
+  return Error::kNone;
+}
+
 Identity Authenticator::identify(const Credentials& credentials, Requirement requirement) {
   Identity identity;
   const std::string_view token = without_scheme(credentials.token.value_or(""));
@@ -90,11 +121,8 @@ Identity Authenticator::identify(const Credentials& credentials, Requirement req
     if (identity.ahead || !store_->auth_required()) return identity;
   }
   if (credentials.token) {
-    // The revision is read first: a change that revokes the token meanwhile also outdates it.
-    if (!provider_ || !provider_->find(token, store_->auth_revision(), identity)) {
-      identity.error = Error::kInvalidAuthToken;
-      return identity;
-    }
+    identity.error = find_token(token, credentials.local_read, identity);
+    if (identity.error != Error::kNone) return identity;
   } else if (options_.client_cert_auth && !credentials.common_name.empty()) {
     identity.user = credentials.common_name;
     identity.auth_revision = model::kAnyAuthRevision;

@@ -13,11 +13,13 @@
 #include "api/base/runtime.h"
 #include "api/model/store.h"
 #include "shim/auth/identity.h"
+#include "shim/auth/local_tokens.h"
 #include "shim/auth/work_queue.h"
 
 namespace keelson::auth {
 
 class TokenProvider;
+struct TokenOptions;
 
 // The flags of the same names.
 struct Options {
@@ -30,6 +32,7 @@ struct Options {
 struct PasswordRequest {
   std::string user, password;
   std::function<bool()> cancelled;  // thread-safe; true saves the cost of bcrypt
+  std::string connection = {};      // the client's address
 };
 
 struct HashedPassword {
@@ -63,7 +66,9 @@ class Authenticator {
   // resolve() for a token that another member forwards.
   void require_root(std::string token, base::Done<model::Error> done);
 
-  // The reply's body is that of an AuthenticateResponse.
+  // The reply's body is that of an AuthenticateResponse. If the log rejects the login, the token
+  // may work only on this member. If there is no leader to confirm the password, it also works only
+  // for Credentials::local_read, and only until there is one.
   void login(PasswordRequest request, base::Done<model::Reply> done);
   void hash(PasswordRequest request, base::Done<HashedPassword> done);
 
@@ -72,15 +77,19 @@ class Authenticator {
   struct Login;
 
   absl::Status load_provider();
+  void warn_about(const TokenOptions& tokens);
+  model::Error find_token(std::string_view token, bool local_read, Identity& out);
   void catch_up(std::unique_ptr<Lookup> lookup);
   void finish(Lookup& lookup, model::Error barrier_error);
   void queue_login(std::unique_ptr<Login> attempt);
   void check_login(std::unique_ptr<Login> attempt);
+  void issue_without_log(Login& attempt);
 
   const Options options_;
   const base::Runtime runtime_;
   model::Store* store_ = nullptr;
   std::unique_ptr<TokenProvider> provider_;  // null: no token is valid
+  LocalTokens local_tokens_;
   bool invalid_options_ = false;
   // Separate, so that a burst of logins does not delay clients that have a token.
   WorkQueue lookups_, passwords_;

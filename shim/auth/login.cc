@@ -23,6 +23,10 @@ Error check_password(const std::optional<model::UserInfo>& user, const std::stri
                                                                  : Error::kAuthFailed;
 }
 
+bool is_outage(Error error) {
+  return error == Error::kNoLeader || error == Error::kTimeout;
+}
+
 bool has_hash(const model::AuthRules& rules, const std::string& name, const std::string& hash) {
   const std::optional<model::UserInfo> user = rules.find_user(name);
   return user && user->password_hash == hash;
@@ -34,8 +38,14 @@ struct Authenticator::Login {
   PasswordRequest request;
   WorkQueue::Reservation reservation;
   base::Done<model::Reply> done;
+  bool unconfirmed = false;  // this member's users may be out of date
+  // The password was checked at this auth revision, in a state at or after this index.
+  uint64_t auth_revision = 0;
+  Index applied = {};
 
   void fail(Error error) { std::move(done)(model::Reply::failed(error)); }
+  // Another member may know better, so the client of an unconfirmed login should try one.
+  void reject(Error error) { fail(unconfirmed ? Error::kNoLeader : error); }
 };
 
 void Authenticator::login(PasswordRequest request, base::Done<model::Reply> done) {
@@ -43,16 +53,21 @@ void Authenticator::login(PasswordRequest request, base::Done<model::Reply> done
   auto attempt = std::make_unique<Login>(
       Login{std::move(request), passwords_.reserve(bytes), std::move(done)});
   if (!attempt->reservation) return attempt->fail(Error::kRequestTooManyRequests);
+  // The barrier would take longer to fail than etcdctl waits.
+  attempt->unconfirmed = store_->status().leader_lost;
+  if (attempt->unconfirmed) return queue_login(std::move(attempt));
   store_->read_barrier([this, attempt = std::move(attempt)](Error error) mutable {
-    if (error != Error::kNone) return attempt->fail(error);
+    attempt->unconfirmed = is_outage(error) && store_->status().leader == MemberId();
+    if (error != Error::kNone && !attempt->unconfirmed) return attempt->fail(error);
     queue_login(std::move(attempt));
   });
 }
 
 void Authenticator::queue_login(std::unique_ptr<Login> attempt) {
-  if (!store_->auth_required()) return attempt->fail(Error::kAuthNotEnabled);
+  if (!store_->auth_required()) return attempt->reject(Error::kAuthNotEnabled);
   if (!provider_)
     return attempt->fail(invalid_options_ ? Error::kBadTokenOptions : Error::kAuthFailed);
+  if (attempt->unconfirmed && provider_->verify_only()) return attempt->fail(Error::kVerifyOnly);
   passwords_.post([this, attempt = std::move(attempt)](Error stopped) mutable {
     if (stopped != Error::kNone) return attempt->fail(stopped);
     if (attempt->request.cancelled()) return attempt->fail(Error::kCanceled);
@@ -62,16 +77,24 @@ void Authenticator::queue_login(std::unique_ptr<Login> attempt) {
 
 void Authenticator::check_login(std::unique_ptr<Login> attempt) {
   const std::string name = attempt->request.user;
-  const std::optional<model::UserInfo> user = store_->auth_rules()->find_user(name);
+  const model::StoreStatus status = store_->status();
+  const auto checked_rules = store_->auth_rules();
+  attempt->applied = status.applied;
+  attempt->auth_revision = checked_rules->revision();
+  const std::optional<model::UserInfo> user = checked_rules->find_user(name);
   if (const Error error = check_password(user, attempt->request.password); error != Error::kNone) {
     KEELSON_LOG(runtime_.logger, kWarn, "invalid authentication was requested",
                 {"user", name.substr(0, kMaxLoggedNameBytes)}, {"error", text_of(error)});
-    return attempt->fail(error);
+    return attempt->reject(error);
   }
   const auto rules = store_->auth_rules();
-  if (!rules->enabled()) return attempt->fail(Error::kAuthNotEnabled);
+  if (!rules->enabled()) return attempt->reject(Error::kAuthNotEnabled);
+  // An unconfirmed login gets no JWT either, because the other members would accept that.
+  if (attempt->unconfirmed || (provider_->simple_tokens() != nullptr && status.stuck))
+    return issue_without_log(*attempt);
   auto issued = [this, checked = user->password_hash,
                  attempt = std::move(attempt)](model::Reply reply) mutable {
+    if (is_outage(reply.error)) return issue_without_log(*attempt);
     // A password change during bcrypt came too early to revoke this token, so nobody gets it.
     if (reply.error == Error::kNone &&
         !has_hash(*store_->auth_rules(), attempt->request.user, checked)) {
@@ -80,6 +103,29 @@ void Authenticator::check_login(std::unique_ptr<Login> attempt) {
     std::move(attempt->done)(std::move(reply));
   };
   provider_->issue(name, rules->revision(), *store_, std::move(issued));
+}
+
+void Authenticator::issue_without_log(Login& attempt) {
+  const PasswordRequest& request = attempt.request;
+  const uint64_t auth_revision = attempt.auth_revision;
+  // etcd's client logs in for each stream, and would lose a token that works on all its endpoints.
+  if (!attempt.unconfirmed) {
+    const std::string shared = provider_->logged_token(request.user, attempt.applied);
+    if (!shared.empty()) return std::move(attempt.done)(token_reply(shared, *store_));
+  }
+  const std::optional<std::string> prefix = random_token_prefix();
+  if (!prefix) return attempt.fail(Error::kAuthCryptoFailed);
+  // A simple token's form, with an index that no other member waits for before it rejects it.
+  const std::string token = *prefix + ".0";
+  if (store_->auth_revision() != auth_revision ||
+      !local_tokens_.add(token,
+                         {request.user, auth_revision, attempt.unconfirmed, request.connection})) {
+    return attempt.fail(Error::kNoLeader);
+  }
+  KEELSON_LOG(runtime_.logger, kInfo, "issued a token that only this member accepts",
+              {"user", request.user},
+              {"reason", attempt.unconfirmed ? "no leader" : "the log does not accept writes"});
+  std::move(attempt.done)(token_reply(token, *store_));
 }
 
 void Authenticator::hash(PasswordRequest request, base::Done<HashedPassword> done) {

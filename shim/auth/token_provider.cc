@@ -25,17 +25,6 @@ using model::Error;
 // Keeps the sum of a time and a TTL within a Duration.
 constexpr base::Duration kMaxTtl = std::chrono::years(100);
 
-// Sixteen letters, as in etcd: 91 bits.
-std::optional<std::string> random_token_prefix() {
-  std::string prefix;
-  while (prefix.size() < 16) {
-    unsigned char byte = 0;
-    if (RAND_bytes(&byte, 1) != 1) return std::nullopt;
-    if (absl::ascii_isalpha(byte)) prefix.push_back(static_cast<char>(byte));
-  }
-  return prefix;
-}
-
 class SimpleProvider final : public TokenProvider, private model::SimpleTokens {
  public:
   SimpleProvider(base::Duration ttl, const base::Clock& clock)
@@ -52,12 +41,16 @@ class SimpleProvider final : public TokenProvider, private model::SimpleTokens {
     return true;
   }
 
-  // The suffix is the index of the entry before the login.
   bool is_ahead(std::string_view token, model::Store& store) override {
-    token.remove_prefix(token.find('.') + 1);
-    uint64_t index = 0;
-    std::from_chars(token.data(), token.data() + token.size(), index);
-    return index >= store.status().applied.value();
+    return is_after(token, store.status().applied);
+  }
+
+  std::string logged_token(std::string_view user, Index applied) override {
+    const std::string token = table_.longest_lived([&](const TokenTable::Entry& entry) {
+      return entry.user == user && !is_after(entry.token, applied);
+    });
+    Identity unused;
+    return find(token, 0, unused) ? token : "";
   }
 
   void issue(const std::string& user, uint64_t, model::Store& store,
@@ -78,6 +71,14 @@ class SimpleProvider final : public TokenProvider, private model::SimpleTokens {
  private:
   // A busy token's expiry is written this often, so that threads can share its cache line.
   static constexpr base::Duration kRenewalStep = std::chrono::milliseconds(100);
+
+  // The suffix is the index of the entry before the login.
+  static bool is_after(std::string_view token, Index applied) {
+    token.remove_prefix(token.find('.') + 1);
+    uint64_t index = 0;
+    std::from_chars(token.data(), token.data() + token.size(), index);
+    return index >= applied.value();
+  }
 
   base::Duration now() const { return clock_.now().since_start; }
   void add(std::string_view token, std::string_view user) override {
@@ -134,11 +135,10 @@ class JwtProvider final : public TokenProvider {
     const std::optional<std::string> token = signer_->sign(encode_claims(claims));
     if (!token) return std::move(done)(model::Reply::failed(Error::kAuthCryptoFailed));
     verified_.add(*token, claims, now());
-    etcdserverpb::AuthenticateResponse response;
-    response.set_token(*token);
-    const model::StoreStatus status = store.status();
-    std::move(done)({Error::kNone, status.revision, status.term, response.SerializeAsString()});
+    std::move(done)(token_reply(*token, store));
   }
+
+  bool verify_only() const override { return verify_only_; }
 
  private:
   static constexpr size_t kCachedTokens = 20'000;  // an evicted one is verified again
@@ -154,6 +154,24 @@ class JwtProvider final : public TokenProvider {
 };
 
 }  // namespace
+
+// Sixteen letters, as in etcd: 91 bits.
+std::optional<std::string> random_token_prefix() {
+  std::string prefix;
+  while (prefix.size() < 16) {
+    unsigned char byte = 0;
+    if (RAND_bytes(&byte, 1) != 1) return std::nullopt;
+    if (absl::ascii_isalpha(byte)) prefix.push_back(static_cast<char>(byte));
+  }
+  return prefix;
+}
+
+model::Reply token_reply(const std::string& token, model::Store& store) {
+  etcdserverpb::AuthenticateResponse response;
+  response.set_token(token);
+  const model::StoreStatus status = store.status();
+  return {Error::kNone, status.revision, status.term, response.SerializeAsString()};
+}
 
 std::unique_ptr<TokenProvider> make_simple_provider(base::Duration ttl, const base::Clock& clock) {
   return std::make_unique<SimpleProvider>(ttl, clock);

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -29,9 +30,17 @@ class TokenProvider {
   // The reply's body is that of an AuthenticateResponse. REQUIRES: the password was checked.
   virtual void issue(const std::string& user, uint64_t auth_revision, model::Store& store,
                      base::Done<model::Reply> done) = 0;
+  // A valid token of the user from a login at or before `applied`, renewed; "" if there is none.
+  virtual std::string logged_token(std::string_view /*user*/, Index /*applied*/) { return ""; }
+  virtual bool verify_only() const { return false; }  // issue() always fails
   // For the store to update; null if the tokens do not come from the log.
   virtual model::SimpleTokens* simple_tokens() { return nullptr; }
 };
+
+// The secret part of a simple token; empty if there is no randomness.
+std::optional<std::string> random_token_prefix();
+// The reply to a login that writes no log entry.
+model::Reply token_reply(const std::string& token, model::Store& store);
 
 // Random tokens that reach the other members in a log entry. One expires on a member after `ttl`
 // without a use there.

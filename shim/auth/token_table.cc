@@ -54,6 +54,16 @@ void TokenTable::make_room(base::Duration now) {
   next_sweep_ = std::min(capacity_, 2 * entries_.size());
 }
 
+std::string TokenTable::longest_lived(absl::FunctionRef<bool(const Entry&)> matches) {
+  base::Lock lock(mutex_);
+  const Entry* best = nullptr;
+  for (const auto& [token, entry] : entries_) {
+    if (matches(*entry) && (best == nullptr || best->expiry.load() < entry->expiry.load()))
+      best = entry.get();
+  }
+  return best == nullptr ? "" : best->token;
+}
+
 void TokenTable::remove_user(std::string_view user) {
   base::Lock lock(mutex_);
   remove_if([user](const Entry& entry) { return entry.user == user; });

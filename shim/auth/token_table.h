@@ -39,6 +39,8 @@ class TokenTable {
   // Null if the token is unknown or expired. Valid until this thread's next find() in any table.
   Entry* find(std::string_view token, base::Duration now);
   void add(std::string_view token, Claims claims, base::Duration now);
+  // Of the entries that match, the token that expires last; "" if there is none. Scans them all.
+  std::string longest_lived(absl::FunctionRef<bool(const Entry&)> matches);
   void remove_user(std::string_view user);
   void clear();
 

@@ -56,7 +56,8 @@ void enable_auth(ServiceContext& context, CallPtr call, const pb::AuthEnableRequ
 
 template <class Request>
 auth::PasswordRequest password_request(const CallPtr& call, const Request& request) {
-  return {request.name(), request.password(), [call] { return call->cancelled(); }};
+  return {request.name(), request.password(), [call] { return call->cancelled(); },
+          call->peer().address};
 }
 
 // Proposes `logged` with the hash of the password. A password itself never reaches the log.

@@ -49,7 +49,8 @@ class GatedStream final : public transport::StreamHandler {
     state_->held_bytes += bytes;
     lock.unlock();
     if (waiting) return;
-    gate_.resolve(call_, bytes, [state = state_](const auth::Identity&) { state->release(); });
+    gate_.resolve(call_, bytes, gate_.is_local_read(""),
+                  [state = state_](const auth::Identity&) { state->release(); });
   }
   void on_half_close() override {
     base::Lock lock(state_->mutex);

@@ -31,6 +31,11 @@ auth::Requirement requirement_of(AccessRule rule) {
   return rule == AccessRule::kRoot ? auth::Requirement::kRoot : auth::Requirement::kUser;
 }
 
+bool is_serializable_range(std::string_view path, std::string_view message) {
+  model::RangeRequest range;
+  return path == "/etcdserverpb.KV/Range" && model::decode(message, range) && range.serializable;
+}
+
 }  // namespace
 
 bool answered_by_learners(std::string_view path, std::string_view message) {
@@ -38,12 +43,14 @@ bool answered_by_learners(std::string_view path, std::string_view message) {
   if (path == "/etcdserverpb.Maintenance/Snapshot") return true;
   if (path.starts_with("/keelson.Encryption/")) return true;  // a learner has encrypted files too
   if (path.starts_with("/keelson.Diagnostics/") || path == "/keelson.Backup/Now") return true;
-  model::RangeRequest range;
-  return path == "/etcdserverpb.KV/Range" && model::decode(message, range) && range.serializable;
+  return path == "/etcdserverpb.Auth/Authenticate" || is_serializable_range(path, message);
 }
 
-RequestGate::RequestGate(ServiceContext& context, Kind kind, AccessRule access)
-    : context_(context), waits_for_leader_(kind == Kind::kWaitingStream), access_(access) {
+RequestGate::RequestGate(ServiceContext& context, Kind kind, MethodPath path)
+    : context_(context),
+      waits_for_leader_(kind == Kind::kWaitingStream),
+      path_(path.text()),
+      access_(path.rule()) {
   for (size_t i = 0; i < kVersions.size(); ++i) {
     counters_[i] =
         &context.metrics.counter("etcd_server_client_requests_total", "Requests by client version.",
@@ -68,7 +75,19 @@ auth::Identity RequestGate::identify(const transport::Call& call) const {
   return rpc::identify(context_, call, requirement_of(access_));
 }
 
-void RequestGate::resolve(const transport::CallPtr& call, size_t bytes,
+// No Watch: it is checked only once, and would go on after the member has caught up.
+bool RequestGate::is_local_read(std::string_view message) const {
+  static constexpr std::string_view kPaths[] = {
+      "/etcdserverpb.Maintenance/Status",     "/etcdserverpb.Maintenance/Snapshot",
+      "/etcdserverpb.Maintenance/Hash",       "/etcdserverpb.Maintenance/HashKV",
+      "/etcdserverpb.Maintenance/Defragment", "/etcdserverpb.Cluster/MemberList",
+      "/keelson.Encryption/Status",           "/keelson.Encryption/Verify",
+      "/keelson.Diagnostics/Inspect",         "/keelson.Diagnostics/Doctor"};
+  return std::ranges::find(kPaths, path_) != std::end(kPaths) ||
+         is_serializable_range(path_, message);
+}
+
+void RequestGate::resolve(const transport::CallPtr& call, size_t bytes, bool local_read,
                           absl::AnyInvocable<void(const auth::Identity&) &&> proceed) const {
   auto decide = [call, rule = access_,
                  proceed = std::move(proceed)](const auth::Identity& identity) mutable {
@@ -80,8 +99,9 @@ void RequestGate::resolve(const transport::CallPtr& call, size_t bytes,
     std::move(proceed)(identity);
   };
   if (context_.authenticator == nullptr) return decide(identify(*call));
-  context_.authenticator->resolve(credentials_of(*call), requirement_of(access_), bytes,
-                                  std::move(decide));
+  auth::Credentials credentials = credentials_of(*call);
+  credentials.local_read = local_read;
+  context_.authenticator->resolve(credentials, requirement_of(access_), bytes, std::move(decide));
 }
 
 void add_stream(transport::MethodTable& table, ServiceContext& context, const StreamMethod& stream,
@@ -91,7 +111,7 @@ void add_stream(transport::MethodTable& table, ServiceContext& context, const St
   method.client_streaming = stream.client_streaming;
   method.server_streaming = stream.server_streaming;
   method.endless = stream.endless;
-  method.open = [&context, gate = RequestGate(context, stream.kind, stream.path.rule()),
+  method.open = [&context, gate = RequestGate(context, stream.kind, stream.path),
                  path = stream.path, open = std::move(open)](
                     const transport::CallPtr& call) -> std::unique_ptr<transport::StreamHandler> {
     model::Error error = gate.admit(*call);

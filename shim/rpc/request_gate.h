@@ -18,7 +18,7 @@
 namespace keelson::rpc {
 
 // What a member without a vote answers by itself, of etcd's methods: Status, serializable ranges
-// and snapshots. `message` is that of a unary method.
+// and snapshots, and the logins that those need. `message` is that of a unary method.
 bool answered_by_learners(std::string_view path, std::string_view message);
 
 // Counts the request by its client's version (metadata client-api-version), refuses a version that
@@ -30,16 +30,18 @@ class RequestGate {
   enum class Kind { kUnary, kStream, kWaitingStream };
 
   // REQUIRES: start-up, as the counters are registered here.
-  RequestGate(ServiceContext& context, Kind kind, AccessRule access);
+  RequestGate(ServiceContext& context, Kind kind, MethodPath path);
 
   // kNone: the call may go on.
   model::Error admit(const transport::Call& call) const;
 
   // The caller as far as it is known without waiting. Unless it is accepted(), call resolve().
   auth::Identity identify(const transport::Call& call) const;
+  // See auth::Credentials::local_read.
+  bool is_local_read(std::string_view message) const;
   // Ends the call if the rule rejects it; otherwise calls `proceed`, possibly on another thread.
   // `bytes` is the memory that `proceed` holds.
-  void resolve(const transport::CallPtr& call, size_t bytes,
+  void resolve(const transport::CallPtr& call, size_t bytes, bool local_read,
                absl::AnyInvocable<void(const auth::Identity&) &&> proceed) const;
 
  private:
@@ -50,6 +52,7 @@ class RequestGate {
 
   ServiceContext& context_;
   const bool waits_for_leader_;
+  const std::string_view path_;
   const AccessRule access_;
   std::array<base::Counter*, kVersions.size()> counters_;
 };

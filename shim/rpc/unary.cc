@@ -38,7 +38,7 @@ void add_unary(transport::MethodTable& table, ServiceContext& context, MethodPat
   method.may_list = lists;
   method.path = path.text();
   method.unary = [&context, run = std::move(run), path,
-                  gate = RequestGate(context, RequestGate::Kind::kUnary, path.rule())](
+                  gate = RequestGate(context, RequestGate::Kind::kUnary, path)](
                      transport::CallPtr call, std::string message) {
     model::Error error = gate.admit(*call);
     if (context.cluster.is_learner() && !answered_by_learners(path.text(), message)) [[unlikely]]
@@ -48,8 +48,9 @@ void add_unary(transport::MethodTable& table, ServiceContext& context, MethodPat
     if (const auth::Identity known = gate.identify(*call); known.accepted()) [[likely]]
       return run(context, std::move(call), std::move(message), known);
     const size_t bytes = message.size();
+    const bool local_read = gate.is_local_read(message);
     gate.resolve(
-        call, bytes,
+        call, bytes, local_read,
         [&context, run, call, held = std::move(message)](const auth::Identity& identity) mutable {
           run(context, std::move(call), std::move(held), identity);
         });

@@ -34,7 +34,9 @@ model::Error authorized_read(const Common& common, const engine::Engine& engine,
   const bool jwt = caller != nullptr && caller->auth_revision != 0 &&
                    caller->auth_revision != model::kAnyAuthRevision && caller->simple_token.empty();
   if (jwt && common.auth_required && caller->auth_revision != common.auth_revision) {
-    return model::Error::kAuthOldRevision;
+    // Then it is this member that is out of date, and a new login would not help.
+    const bool cut_off = caller->auth_revision > common.auth_revision && common.leader == 0;
+    return cut_off ? model::Error::kNoLeader : model::Error::kAuthOldRevision;
   }
   read();
   // The read may have seen a newer state, in which the permission is revoked or auth is enabled.
