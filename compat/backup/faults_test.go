@@ -218,15 +218,18 @@ func TestPausedWriterAdmitsLateTimes(t *testing.T) {
 	expectText(t, strings.Join(r.Notes, ""), fmt.Sprintf("revision %d is left out", revision))
 }
 
-// TestShutdownWhileTheDirectoryHangs uses a FIFO in place of a hard NFS mount.
+// TestShutdownWhileTheDirectoryHangs uses a file lease in place of a hard NFS mount: by default, open() waits 45 s for it.
 func TestShutdownWhileTheDirectoryHangs(t *testing.T) {
 	t.Parallel()
 	d := newDirectory(t)
 	server, client := d.serve(harness.Native)
 	head := filepath.Join(d.url, d.unbroken().Name, "head.json")
 	harness.Must(t, server.Stop())
-	harness.Must(t, os.Remove(head))
-	harness.Must(t, syscall.Mkfifo(head, 0o600))
+	leased := harness.MustValue(os.Open(head))(t)
+	defer leased.Close()
+	if _, _, errno := syscall.Syscall(syscall.SYS_FCNTL, leased.Fd(), syscall.F_SETLEASE, syscall.F_WRLCK); errno != 0 {
+		t.Fatalf("lease on %s: %v", head, errno)
+	}
 	harness.Must(t, server.Start())
 	put(t, client, "served", "meanwhile")
 	server.Signal(syscall.SIGTERM)
