@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "api/base/bytes.h"
 #include "api/proto/rpc.grpc.pb.h"
 #include "shim/cli/columns.h"
@@ -210,7 +211,7 @@ absl::StatusOr<std::vector<Endpoint>> parse_endpoints(const FlagValues& flags,
   if (flags.is_set("endpoints")) {
     if (flags.is_set("endpoint"))
       return usage_error("--endpoint and --endpoints cannot be combined");
-    return parse("--endpoints", flags.text("endpoints"));
+    return parse("--endpoints", absl::StrJoin(flags.all("endpoints"), ","));
   }
   const std::string single = flags.text("endpoint"), variable = environment(kEndpointsVariable);
   if (single.find(',') != std::string::npos)

@@ -35,6 +35,7 @@ TEST(Endpoints, TakeTheFormsOfEtcdctl) {
   EXPECT_EQ(servers(kChange, {"--endpoints=https://a:1, b:2,unix:///run/s,unix://c:3,"}),
             "https a:1, http b:2, unix /run/s, unix c:3");
   EXPECT_EQ(servers(kChange, {"--endpoints=a:1,http://b:2", "--cacert=ca"}), "https a:1, http b:2");
+  EXPECT_EQ(servers(kChange, {"--endpoints=a:1", "--endpoints=b:2"}), "http a:1, http b:2");
   EXPECT_EQ(servers(kChange, {"--endpoint=a:1", "--cacert=ca"}), "http a:1");
   EXPECT_EQ(servers(kChange, {"--cacert=ca"}), "http 127.0.0.1:2379");
 }
