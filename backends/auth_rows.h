@@ -29,8 +29,8 @@ bool auth_enabled(Checkpoint& checkpoint) {
   return enabled;
 }
 
-// Of bucket `meta`: the values of --force-disable-auth that the store ignores, in decimal and
-// separated by commas. Absent if there are none.
+// Of bucket `meta`: the values of --force-disable-auth that the store ignores, as big-endian
+// numbers of 8 bytes. Absent if there are none.
 inline constexpr std::string_view kIgnoredForceDisableKey = "keelsonIgnoredForceDisableAuth";
 // An Alarm GET with this user in its header adds the header's auth revision to those values. In
 // etcd and in older releases that entry changes nothing.

@@ -3,7 +3,6 @@
 #include <optional>
 
 #include "absl/functional/function_ref.h"
-#include "absl/strings/str_join.h"
 #include "api/base/check.h"
 #include "api/base/version.h"
 #include "api/base/wire.h"
@@ -180,8 +179,8 @@ class Source final : public backends::CheckpointSource, public backends::KeyVers
       rows.emplace(backends::kUncheckedWritesKey,
                    tables_->unchecked_writes ? backends::unchecked_writes_value(index_) : "no");
     }
-    if (const auto& ignored = tables_->ignored_force_disable; !ignored.empty())
-      rows.emplace(backends::kIgnoredForceDisableKey, absl::StrJoin(ignored, ","));
+    for (const uint64_t value : tables_->ignored_force_disable)
+      rows[std::string(backends::kIgnoredForceDisableKey)] += be64(value);
     return rows;
   }
 

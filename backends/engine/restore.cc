@@ -1,8 +1,6 @@
 // The state from the rows of a database file.
 #include <algorithm>
 
-#include "absl/strings/numbers.h"
-#include "absl/strings/str_split.h"
 #include "api/base/bytes.h"
 #include "api/base/wire.h"
 #include "api/model/key_row.h"
@@ -136,12 +134,10 @@ class RestoreRun {
 
   absl::Status meta_row(std::string_view key, std::string_view value) {
     if (key == backends::kIgnoredForceDisableKey) {
-      for (const auto text : absl::StrSplit(std::string(value), ',')) {
-        uint64_t number = 0;
-        if (!absl::SimpleAtoi(text, &number))
-          return corrupt_row(Bucket::kMeta, "cannot parse the values of --force-disable-auth");
-        ignored_force_disable_.insert(number);
-      }
+      if (value.size() % 8 != 0)
+        return corrupt_row(Bucket::kMeta, "cannot parse the values of --force-disable-auth");
+      for (size_t at = 0; at < value.size(); at += 8)
+        ignored_force_disable_.insert(base::load_be64(value.data() + at));
     }
     if (key == backends::kUncheckedWritesKey) {
       unchecked_writes_ = value == backends::unchecked_writes_value(machine_.index_);
