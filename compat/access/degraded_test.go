@@ -164,11 +164,10 @@ func TestLoginOnAPartitionedMember(t *testing.T) {
 			Username: "owner", Password: passwordOf("owner"), DialTimeout: timeout})
 		harness.Must(t, err)
 		defer library.Close()
-		for range 5 {
-			harness.Retry(t, func(ctx context.Context) error {
-				_, err := library.Get(ctx, "/app/key", clientv3.WithSerializable())
-				return err
-			})
+		root := healthy.withToken(healthy.run(loginCommand("root", "new")).field("token").String())
+		for range 8 {
+			harness.MustValue(library.Get(timeoutContext(t), "/app/key", clientv3.WithSerializable()))(t)
+			root.run(resetPassword("owner")) // the client has to log in again
 		}
 
 		network.Heal()

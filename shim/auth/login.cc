@@ -44,7 +44,7 @@ struct Authenticator::Login {
   Index applied = {};
 
   void fail(Error error) { std::move(done)(model::Reply::failed(error)); }
-  // Another member may know better, so the client of an unconfirmed login should try one.
+  // Another member may know a newer password, so an unconfirmed login is never called wrong.
   void reject(Error error) { fail(unconfirmed ? Error::kNoLeader : error); }
 };
 
@@ -117,11 +117,10 @@ void Authenticator::issue_without_log(Login& attempt) {
   if (!prefix) return attempt.fail(Error::kAuthCryptoFailed);
   // A simple token's form, with an index that no other member waits for before it rejects it.
   const std::string token = *prefix + ".0";
-  if (store_->auth_revision() != auth_revision ||
-      !local_tokens_.add(token,
-                         {request.user, auth_revision, attempt.unconfirmed, request.connection})) {
-    return attempt.fail(Error::kNoLeader);
-  }
+  if (store_->auth_revision() != auth_revision) return attempt.fail(Error::kNoLeader);
+  if (!local_tokens_.add(token,
+                         {request.user, auth_revision, attempt.unconfirmed, request.connection}))
+    return attempt.fail(Error::kLogInElsewhere);
   KEELSON_LOG(runtime_.logger, kInfo, "issued a token that only this member accepts",
               {"user", request.user},
               {"reason", attempt.unconfirmed ? "no leader" : "the log does not accept writes"});
