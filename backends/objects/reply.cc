@@ -22,7 +22,8 @@ struct KnownError {
 };
 
 constexpr std::string_view kLockedAdvice =
-    "the bucket's retention protects the object: keep backups at least that long";
+    "the bucket's retention protects the object: keep backups at least that long; a bucket that "
+    "also refuses to replace head.json cannot be used";
 
 constexpr KnownError kKnownErrors[] = {
     // Transient, though their HTTP status is 200 or 4xx at times.

@@ -82,6 +82,7 @@ func TestWrongClock(t *testing.T) {
 			if c.offset > 0 {
 				awaitFulls(t, server, 5)
 			}
+			d.awaitTime(time.Now()) // until the next heartbeat, the time of the jump is not known
 			put(t, client, "key", "after")
 			at := time.Now()
 			states[at] = readKeys(t, client)

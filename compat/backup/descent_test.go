@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -181,6 +182,46 @@ func TestCopyOfAStoppedStore(t *testing.T) {
 	}
 }
 
+// move gives a stopped server a copy of its directory.
+func move(t *testing.T, server *harness.Server) {
+	harness.Must(t, exec.Command("cp", "-a", server.DataDir, server.DataDir+".moved").Run())
+	server.DataDir += ".moved"
+}
+
+// TestCopyOfAClusterInTheSameTerm has a copy and its original each elect the same leader once. That was taken for proof
+// that they are one cluster.
+func TestCopyOfAClusterInTheSameTerm(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	members := harness.StartCluster(t, d.options(harness.Native), 3)
+	awaitArchived(t, members[0], 1)
+	own := d.unbroken().Name
+	for _, member := range members {
+		member.Kill()
+	}
+	for i, member := range members {
+		move(t, member)
+		member.DataDir = strings.TrimSuffix(member.DataDir, ".moved")
+		if i > 0 {
+			member.Flags = append(slices.Clone(member.Flags), "--election-timeout=20000", "--initial-election-tick-advance=false")
+		}
+	}
+	harness.Must(t, harness.StartAll(members...))
+	d.backUp(members[0])
+	for _, member := range members {
+		member.Kill()
+		member.DataDir += ".moved"
+	}
+	files := d.files(own)
+	harness.Must(t, harness.StartAll(members...))
+	harness.Await(t, "a backup of the copy", func() bool {
+		return d.run("backup", "now", "--endpoint="+members[1].ClientURL).code == 0
+	})
+	if !maps.Equal(d.files(own), files) {
+		t.Fatalf("the copy has changed the original's timeline: %+v", d.list())
+	}
+}
+
 // TestMovedMembersKeepTheTimeline gives each member of a running cluster a copy of its directory, and then restarts all.
 func TestMovedMembersKeepTheTimeline(t *testing.T) {
 	t.Parallel()
@@ -190,8 +231,7 @@ func TestMovedMembersKeepTheTimeline(t *testing.T) {
 	name := d.unbroken().Name
 	for i, member := range members {
 		harness.Must(t, member.Stop())
-		harness.Must(t, exec.Command("cp", "-a", member.DataDir, member.DataDir+".moved").Run())
-		member.DataDir += ".moved"
+		move(t, member)
 		harness.Must(t, member.Start())
 		harness.Await(t, "a file of the new location", func() bool {
 			writers, _ := os.ReadDir(filepath.Join(d.url, name, "writers"))

@@ -39,7 +39,8 @@ func TestOnlyKeyAndNamespace(t *testing.T) {
 			t.Fatalf("%v: %+v", flags, r)
 		}
 	}
-	creates(others[7:], "--dry-run", "--namespace=shop", "--etcd-prefix=/other/")
+	creates(others[7:], "--dry-run", "--namespace=shop", "--etcd-prefix=other/")
+	creates([]string{others[7], others[6]}, "--dry-run", "--prefix=/registry-2/", "--prefix=/other/")
 	creates([]string{shop[0], others[2]}, "--dry-run", "--only-key="+others[2], "--only-key="+shop[0])
 	expectText(t, restore("--dry-run", "--prefix="+shop[0]).stderr, "also matches "+others[0])
 	expectText(t, restore("--namespace=shop", "--namespace=specs").stderr, "no namespace specs")

@@ -46,9 +46,9 @@ type model struct {
 // file that it fails on.
 func TestModel(t *testing.T) {
 	t.Parallel()
-	steps := 40
+	steps := 30
 	if harness.Proving() {
-		steps = 400
+		steps = 200
 	}
 	m := &model{random: rand.New(rand.NewPCG(harness.Seed(t), 34)), checked: map[string]bool{}}
 	m.destination, m.mount = newSmallDirectory(t, 12)

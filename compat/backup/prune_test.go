@@ -65,6 +65,27 @@ func TestBackupsFillTheDestination(t *testing.T) {
 	d.expectRestore(harness.Native, readKeys(t, client))
 }
 
+// TestFullDestinationAndACompaction restarts into a new timeline, which only fits if the earlier one is pruned.
+func TestFullDestinationAndACompaction(t *testing.T) {
+	t.Parallel()
+	d, mount := newSmallDirectory(t, 4)
+	server, client := d.serve(harness.Native)
+	put(t, client, "large", strings.Repeat("x", 500<<10))
+	for range 3 {
+		d.backUp(server)
+	}
+	server.Kill()
+	fill(t, mount)
+	harness.Must(t, server.Start())
+	put(t, client, "small", "")
+	compact(t, client, put(t, client, "small", ""))
+	server.Flags = append(server.Flags, "--backup-retention-count=2")
+	harness.Must(t, server.Restart())
+	awaitArchived(t, server, put(t, client, "later", ""))
+	d.verify()
+	d.expectRestore(harness.Native, readKeys(t, client))
+}
+
 type pruned struct {
 	Full      []string
 	Changes   int
@@ -117,6 +138,8 @@ func TestPrune(t *testing.T) {
 	}
 	d.expectRestore(harness.Native, wanted)
 
-	d.serve(harness.Memory)
-	expectText(t, d.fail("backup", "prune", "--remove-timeline="+d.list()[1].Name), "stop that server first")
+	for i, interval := range []string{"100ms", "1h"} {
+		d.serve(harness.SQLite, "--backup-archive-interval="+interval)
+		expectText(t, d.fail("backup", "prune", "--remove-timeline="+d.list()[i+1].Name), "stop that server first")
+	}
 }

@@ -135,6 +135,25 @@ func TestAuthIsRestored(t *testing.T) {
 	d.backUp(server, "--user=root:secret")
 }
 
+// TestForgottenForceFlagStaysIgnored restores a store that has seen the flag not match since its last full backup.
+func TestForgottenForceFlagStaysIgnored(t *testing.T) {
+	t.Parallel()
+	const flag = "--force-disable-auth=3"
+	d := newDirectory(t)
+	server, client := d.serve(harness.Native, "--bcrypt-cost=4")
+	server.Flags = append(server.Flags, flag)
+	harness.Must(t, server.Restart())
+	harness.MustValue(client.UserAdd(bounded(t), "root", "secret"))(t)
+	harness.MustValue(client.UserGrantRole(bounded(t), "root", "root"))(t)
+	harness.MustValue(client.AuthEnable(bounded(t)))(t)
+	harness.Must(t, server.Stop())
+	r := d.restore(harness.Options{Kind: harness.Native, Flags: []string{flag}})
+	harness.Must(t, r.Start())
+	if status := harness.MustValue(logIn(t, r.Server).AuthStatus(bounded(t)))(t); !status.Enabled || status.AuthRevision != 3 {
+		t.Fatalf("authentication is %+v", status)
+	}
+}
+
 func restoreWithEtcdutl(t *testing.T, snapshot string, server *harness.Server) {
 	t.Helper()
 	etcdutl, err := harness.Tool("etcdutl")

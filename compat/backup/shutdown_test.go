@@ -106,6 +106,44 @@ func TestMembersStopTogether(t *testing.T) {
 	}
 }
 
+// TestClusterStopsWithoutAWriter stops a cluster that has been moved, while its members still wait for one that is known to
+// the timeline. That used to leave the last writes out.
+func TestClusterStopsWithoutAWriter(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	members := serveThree(t, d, harness.Native)
+	for _, member := range members {
+		harness.Must(t, member.Stop())
+		move(t, member)
+	}
+	harness.Must(t, harness.StartAll(members...))
+	client := connect(t, members[0])
+	put(t, client, "late", "")
+	wanted := readKeys(t, client)
+	for _, member := range members {
+		harness.Must(t, member.Stop())
+	}
+	d.expectRestore(harness.Native, wanted)
+}
+
+// TestForcedMemberStops restarts a follower in place as a cluster of its own. Its last writes must not go into the timeline
+// of the others.
+func TestForcedMemberStops(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	members := serveThree(t, d, harness.Native)
+	writer, own := awaitWriter(t, members), d.unbroken().Name
+	forced := members[(slices.Index(members, writer)+1)%len(members)]
+	harness.Must(t, forced.Stop())
+	wanted := readKeys(t, connect(t, writer))
+	port := harness.MustValue(harness.FreePort())(t)
+	forced.Flags = append(slices.Clone(forced.Flags), "--force-new-cluster", fmt.Sprint("--listen-peer-urls=http://127.0.0.1:", port))
+	harness.Must(t, forced.Start())
+	put(t, connect(t, forced), "test", "")
+	harness.Must(t, forced.Stop())
+	d.expectRestore(harness.Native, wanted, "--timeline="+own)
+}
+
 // TestStopRightAfterTheStart must not leave changes without a full backup.
 func TestStopRightAfterTheStart(t *testing.T) {
 	t.Parallel()

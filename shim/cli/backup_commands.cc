@@ -58,7 +58,8 @@ constexpr Flag kRestoreFlags[] = {
     {"disable-auth", "", "Disable authentication in the destination, keeping users and roles."},
     kBackupKeys,
     kBackupPrefix,
-    {"prefix", "PREFIX", "Write the keys with this prefix into the running server at --endpoint."},
+    {"prefix", "PREFIX",
+     "Write the keys with this prefix into the running server. May be repeated."},
     {"only-key", "KEY", "Write exactly this key into the running server. May be repeated."},
     {"namespace", "NAME",
      "Write this Kubernetes namespace and all its objects into the running server. May be "

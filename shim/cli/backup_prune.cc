@@ -102,15 +102,20 @@ class PruneRun {
                                                    }}};
   }
 
-  // A writer that was killed is still named in the head, so it is watched for two default
-  // intervals.
+  // A writer that was killed is still named in the head, so the head is watched for a heartbeat.
   absl::Status check_stopped(const Timeline& timeline) {
     constexpr base::Duration kPoll = std::chrono::milliseconds(250);
-    constexpr int kPolls = 44;
-    if (!timeline.head.ok() || timeline.head->writer_id.empty() ||
-        backup::wall_time(runtime_.clock) - timeline.head->time > backup::kMaxClockSkew)
-      return absl::OkStatus();
-    for (int i = 0; i < kPolls; ++i) {
+    if (!timeline.head.ok() || timeline.head->writer_id.empty()) return absl::OkStatus();
+    const absl::Duration silence = 2 * timeline.head->interval + absl::Seconds(2);
+    if (silence > absl::Seconds(30)) {
+      if (backup::wall_time(runtime_.clock) > timeline.head->time + silence)
+        return absl::OkStatus();
+      return absl::FailedPreconditionError(
+          timeline.name + " may still be written by " + timeline.head->writer_name +
+          "; stop that server first, or if it has failed, try again in " +
+          absl::FormatDuration(silence));
+    }
+    for (absl::Duration waited; waited < silence; waited += absl::FromChrono(kPoll)) {
       os::sleep(kPoll);
       KEELSON_ASSIGN_OR_RETURN(const backup::Head head, backup::read_head(objects_, timeline.name));
       if (head.heartbeats == timeline.head->heartbeats) continue;

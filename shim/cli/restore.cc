@@ -111,13 +111,14 @@ class KeyReport {
   nlohmann::ordered_json keys_ = nlohmann::ordered_json::array();
 };
 
-std::string prefix_warning(const std::string& prefix, const std::vector<std::string>& keys) {
+void warn_about_siblings(const std::string& prefix, const std::vector<std::string>& keys) {
   const auto sibling = std::ranges::find_if(keys, [&](const std::string& key) {
     return key.starts_with(prefix) && key.size() > prefix.size() && key[prefix.size()] != '/';
   });
   if (prefix.ends_with('/') || sibling == keys.end() || std::ranges::count(keys, prefix) == 0)
-    return "";
-  return "warning: --prefix also matches " + escaped(*sibling) + "; --only-key selects one key";
+    return;
+  print_message("warning: --prefix also matches " + escaped(*sibling) +
+                "; --only-key selects one key");
 }
 
 absl::Status restore_keys(const FlagValues& values, const RestoreFlags& flags,
@@ -134,8 +135,7 @@ absl::Status restore_keys(const FlagValues& values, const RestoreFlags& flags,
   print_message("Restoring from " + point_text(point) + ".");
   print_notes(point.notes);
   KEELSON_ASSIGN_OR_RETURN(const auto keys, backup::select_keys(*state, *flags.keys));
-  if (const std::string warning = prefix_warning(flags.keys->prefix, keys); !warning.empty())
-    print_message(warning);
+  for (const std::string& prefix : flags.keys->prefixes) warn_about_siblings(prefix, keys);
   KEELSON_ASSIGN_OR_RETURN(const auto server, client::dial_to(target)(kRequestTimeout));
   KeyReport report(wants_json(values), flags.keys->dry_run);
   for (const std::string& key : keys) {

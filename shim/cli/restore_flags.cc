@@ -119,9 +119,10 @@ absl::StatusOr<migrate::Options> parse_restore_destination(const FlagValues& val
 }
 
 absl::StatusOr<backup::KeyOptions> parse_key_options(const FlagValues& values) {
-  const std::string etcd_prefix =
+  std::string etcd_prefix =
       values.text(values.is_set("etcd-prefix") ? "etcd-prefix" : "encryption-prefix");
-  backup::KeyOptions out{values.text("prefix"),     values.all("only-key"),
+  if (!etcd_prefix.starts_with('/')) etcd_prefix.insert(0, "/");  // as kube-apiserver does
+  backup::KeyOptions out{values.all("prefix"),      values.all("only-key"),
                          values.all("namespace"),   without_trailing_slashes(etcd_prefix),
                          values.boolean("dry-run"), values.boolean("skip-existing")};
   for (const std::string& name : out.namespaces) {

@@ -43,6 +43,8 @@ absl::Status Backups::open() {
   options.url = flags.url;
   options.member_name = components_.options.name;
   options.has_leader = !backends::leaderless(components_.log.kind());
+  options.shared = components_.options.backend == "postgres";
+  options.started_empty = options.has_leader && !components_.options.initialized;
   options.location = [this] { return store_location(components_.options, components_.runtime); };
   KEELSON_ASSIGN_OR_RETURN(options.schedule, backup::Schedule::parse(flags.schedule));
   options.retention = {flags.retention_count, absl::FromChrono(flags.retention_age)};

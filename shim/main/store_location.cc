@@ -21,6 +21,11 @@ absl::StatusOr<std::string> database_location(const SqlOptions& options) {
   KEELSON_RETURN_IF_ERROR(base::to_status(config::read_conninfo(options.url, parameters)));
   std::string out;
   for (const char* name : {"host", "hostaddr", "port", "service"}) out += parameters[name] + "\n";
+  // Every machine has such an address. Pods, whose names change, are told apart by their namespace.
+  const std::string host = parameters[parameters["hostaddr"].empty() ? "host" : "hostaddr"];
+  const bool local = host.empty() || host.starts_with('/') || host.starts_with('@') ||
+                     host.starts_with("127.") || host == "localhost" || host == "::1";
+  if (local && os::pod_namespace().empty()) out += os::machine_identity();
   const postgres::PostgresDatabase database({options.url, options.schema, false});
   std::unique_ptr<sql::Session> session;
   KEELSON_RETURN_IF_ERROR(database.connect(false, session).status());

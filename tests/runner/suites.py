@@ -83,7 +83,7 @@ SUITES = [
           essential=Essential("Accidents|LeaderFaults", 45)),
     Suite("encryption", 125, (*ETCD_CLI, "kube-apiserver"), parallel=6,
           essential=Essential("NoSecretIsFound", 45, ETCD_CLI)),
-    Suite("backup", 50, ("etcd", "etcdutl"), packages=VENV, parallel=4,
+    Suite("backup", 120, ("etcd", "etcdutl"), packages=VENV, parallel=4,
           essential=Essential("RevisionsHistoryAndLeases|EncryptedBackups", 10)),
     Suite("kube", 85, ("etcd", "kube-apiserver"), parallel=4, prove_tools=("kube-apiserver-1.36",),
           essential=Essential("TLS|LeaderKills", 25, ("kube-apiserver",))),

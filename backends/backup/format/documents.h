@@ -57,6 +57,7 @@ struct Head {
   // A checksum of the writer's Raft term, leader and members; "" on other backends. It and the
   // following fields have their defaults in a head that release 11f7a95 wrote.
   std::string raft_state;
+  absl::Duration interval = absl::Seconds(5);  // between the heartbeats of the writer
   absl::Time created = absl::InfiniteFuture();
   std::optional<Parent> parent;
   std::vector<TimeGap> time_gaps;  // ascending

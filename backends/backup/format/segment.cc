@@ -22,7 +22,14 @@ constexpr size_t kChecksumBytes = 4;
 // A revision is never split, and one request can delete every key.
 constexpr size_t kMaxSegmentBytes = size_t{16} << 30;
 
-enum Field : uint32_t { kPath = 1, kParentFile, kKeyring, kIndex, kStamp };
+enum Field : uint32_t {
+  kPath = 1,
+  kParentFile,
+  kKeyring,
+  kIndex,
+  kStamp,
+  kIgnoredForceDisable = 11
+};
 constexpr std::pair<Bucket, uint32_t> kRowFields[] = {{Bucket::kKey, 6},
                                                       {Bucket::kLease, 7},
                                                       {Bucket::kAuth, 8},
@@ -67,6 +74,7 @@ void encode_segment(const SegmentHeader& header, const backends::CheckpointSourc
   wire::append_bytes(out, kParentFile, header.parent_file);
   wire::append_bytes(out, kKeyring, header.keyring);
   wire::append_uint(out, kIndex, header.index.value());
+  wire::append_bytes(out, kIgnoredForceDisable, header.ignored_force_disable);
   for (const Stamp& stamp : header.stamps) append_stamp(stamp, out);
   for (const auto& each : kRowFields) {
     rows.rows(each.first, [&](std::string_view key, std::string_view value) {
@@ -119,6 +127,7 @@ bool Segment::parse_header() {
     if (reader.field() == kParentFile) header_.parent_file = reader.bytes();
     if (reader.field() == kKeyring) header_.keyring = reader.bytes();
     if (reader.field() == kIndex) header_.index = Index(reader.uint());
+    if (reader.field() == kIgnoredForceDisable) header_.ignored_force_disable = reader.bytes();
     if (reader.field() == kStamp) header_.stamps.push_back(parse_stamp(reader.bytes()));
   }
   return reader.ok();

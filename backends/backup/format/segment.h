@@ -27,11 +27,12 @@ struct Stamp {
 };
 
 struct SegmentHeader {
-  std::string path;           // its own, so that a misplaced file is noticed
-  std::string parent_file;    // to name it if it is missing; "" without a parent
-  std::string keyring;        // crypt::encode(); "" if nothing is encrypted
-  Index index;                // of the state that the users and roles are from
-  std::vector<Stamp> stamps;  // ascending, from the first revision
+  std::string path;                        // its own, so that a misplaced file is noticed
+  std::string parent_file;                 // to name it if it is missing; "" without a parent
+  std::string keyring;                     // crypt::encode(); "" if nothing is encrypted
+  Index index;                             // of the state that the users and roles are from
+  std::vector<Stamp> stamps;               // ascending, from the first revision
+  std::string ignored_force_disable = {};  // with users and roles: the row of auth_rows.h
 };
 
 inline constexpr backends::Bucket kAuthBuckets[] = {

@@ -87,9 +87,9 @@ absl::StatusOr<std::vector<std::string>> select_keys(const migrate::State& state
     });
     return read.ok() ? status : read;
   };
-  if (!options.prefix.empty()) {
-    KEELSON_RETURN_IF_ERROR(
-        select("key with this prefix", {options.prefix, prefix_end(options.prefix)}, ""));
+  for (const std::string& prefix : options.prefixes) {
+    KEELSON_RETURN_IF_ERROR(select("key with this prefix (" + absl::CEscape(prefix) + ")",
+                                   {prefix, prefix_end(prefix)}, ""));
   }
   for (const std::string& key : options.keys)
     KEELSON_RETURN_IF_ERROR(select("key " + absl::CEscape(key), {key, ""}, ""));

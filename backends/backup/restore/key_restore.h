@@ -10,9 +10,9 @@
 
 namespace keelson::backup {
 
-// Selects the union of `prefix`, `keys` and `namespaces`.
+// Selects the union of `prefixes`, `keys` and `namespaces`.
 struct KeyOptions {
-  std::string prefix;  // "": none
+  std::vector<std::string> prefixes;
   std::vector<std::string> keys;
   std::vector<std::string> namespaces;  // of Kubernetes, with their objects
   std::string etcd_prefix;              // kube-apiserver's, without a slash at the end

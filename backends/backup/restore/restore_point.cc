@@ -32,14 +32,19 @@ absl::StatusOr<RestorePoint> point_at_time(objects::ObjectStore& objects, const 
     const auto later = std::ranges::upper_bound(stamps, time, {}, &Stamp::time);
     if (later == stamps.end()) return damaged_file(name.path(timeline.name), "its times are wrong");
     out.revision = std::max(later->revision - 1, range.first);
-    if (!later->exact || time_gap_at(timeline, time)) {
+    if (!later->exact) {
       out.note = absl::StrFormat(
           "revision %d is left out, but may have been committed before %s: the member that "
-          "archived it was down, paused or behind, or its clock was wrong. Use --to-revision to "
-          "include it",
+          "archived it was down, paused or behind. Use --to-revision to include it",
           out.revision + 1, time_text(time));
     }
     break;
+  }
+  if (const std::optional<TimeGap> gap = time_gap_at(timeline, time)) {
+    out.note = absl::StrFormat(
+        "no server was running from %s to %s, or its clock jumped. If a clock was wrong, revision "
+        "%d is not the state of that time: use --to-revision",
+        time_text(gap->from), time_text(gap->to), out.revision);
   }
   return out;
 }

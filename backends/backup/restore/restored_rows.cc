@@ -6,6 +6,7 @@
 #include "api/base/status.h"
 #include "api/base/wire.h"
 #include "api/model/key_value.h"
+#include "backends/auth_rows.h"
 #include "backends/migrate/bump.h"
 #include "backends/restored_from.h"
 
@@ -83,7 +84,8 @@ void RestoredRows::add_lease(LeaseId lease, const Rows& archived) {
   base::wire::append_int(row, 2, kUnknownLeaseTtlSeconds);
 }
 
-void RestoredRows::set_auth(backends::CheckpointReader& segment) {
+void RestoredRows::set_auth(Segment& segment) {
+  ignored_force_disable_ = segment.header().ignored_force_disable;
   auth_.clear();
   for (Bucket bucket : kAuthBuckets) collect(segment, bucket, auth_[bucket]);
 }
@@ -118,6 +120,8 @@ void RestoredRows::rows(Bucket bucket, const backends::RowVisitor& visit) {
   }
   if (bucket == Bucket::kMeta && options_.compact)
     all["scheduledCompactRev"] = migrate::revision_key(options_.bumped);
+  if (bucket == Bucket::kMeta && !ignored_force_disable_.empty())
+    all[std::string(backends::kIgnoredForceDisableKey)] = ignored_force_disable_;
   if (bucket == Bucket::kCluster) all[std::string(backends::kRestoredFromKey)] = options_.timeline;
   for (const auto& [key, value] : all) {
     if (!visit(key, value)) return;

@@ -41,7 +41,7 @@ class RestoredRows final : public backends::CheckpointReader {
   // Finds the changes that belong to the restore point. Revisions outside (base, revision] are
   // skipped. Call it once, before rows().
   absl::Status scan(std::vector<SegmentName> segments);
-  void set_auth(backends::CheckpointReader& segment);
+  void set_auth(Segment& segment);
 
   Index index() const override { return base_.index(); }
   Term term() const override { return base_.term(); }
@@ -71,6 +71,7 @@ class RestoredRows final : public backends::CheckpointReader {
   std::vector<RowId> last_rows_;       // of each changed key, ascending
   Rows leases_;
   std::map<backends::Bucket, Rows> auth_;  // empty: as in the full backup
+  std::string ignored_force_disable_;      // likewise
   absl::Status failure_;
 };
 

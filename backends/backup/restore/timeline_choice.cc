@@ -64,23 +64,15 @@ class TimelineChoice {
     for (const Timeline& timeline : timelines_) {
       if (!timeline.fulls.empty() && reaches(timeline)) matches.push_back(&timeline);
     }
-    if (matches.empty()) {
-      return absl::OutOfRangeError((target_.time
-                                        ? time_text(*target_.time)
-                                        : "revision " + std::to_string(*target_.revision)) +
-                                   " is outside the backups, which hold:" + listing());
-    }
+    if (matches.empty()) return no_match();
     const Timeline& chosen = target_.revision ? *matches.front() : *matches.back();
     for (const Timeline* other : matches) {
       if (other != &chosen && !stands_for(chosen, *other))
         return ask("several timelines have such a point");
     }
     for (const Timeline* at = &chosen; const Timeline* parent = parent_of(*at); at = parent) {
-      // A store that was stopped cleanly after its successor had started has been retired. The
-      // newest point is still in doubt, because the successor may be a test of the backups.
-      const bool retired = (target_.time || target_.revision) && !parent_record(*at)->renamed &&
-                           parent->head.ok() && parent->head->writer_id.empty();
-      if (is_branch(*at) && !retired) return ask(at->name + " may be of a copy of the store");
+      if (is_branch(*at) && !has_replaced(*at, *parent))
+        return ask(at->name + " may be of a copy of the store");
     }
     return &chosen;
   }
@@ -113,14 +105,36 @@ class TimelineChoice {
     for (const Timeline& timeline : timelines_) {
       if (!timeline.failure.ok()) return ask(timeline.name + " cannot be read");
       if (is_unused(timelines_, timeline)) continue;
+      if (timeline.fulls.empty() && !is_superseded(timelines_, timeline))
+        return ask("the newest timeline of a store has no verified full backup");
       for (const Timeline* earlier = timelines_.data(); earlier != &timeline; ++earlier) {
         if (overlap(*earlier, timeline) && !descends(timeline, *earlier) &&
             !is_unused(timelines_, *earlier))
           return ask("several stores have written to this destination at the same time");
       }
     }
-    if (!timelines_.back().fulls.empty()) return absl::OkStatus();
-    return ask("the newest timeline has no verified full backup");
+    return absl::OkStatus();
+  }
+
+  // Whether the parent was stopped cleanly soon after the restored store had started, and before
+  // the target. The newest point stays in doubt, because that store may be a test of the backups.
+  bool has_replaced(const Timeline& timeline, const Timeline& parent) const {
+    constexpr absl::Duration kMaxHandover = absl::Hours(1);
+    const RestoreRange extent = extent_of(parent);
+    const bool later = target_.time ? *target_.time > extent.last_time
+                                    : target_.revision.value_or(0) > extent.last;
+    return later && !parent_record(timeline)->renamed && parent.head.ok() &&
+           parent.head->writer_id.empty() && extent.last_time <= start_of(timeline) + kMaxHandover;
+  }
+
+  absl::Status no_match() const {
+    const auto skipped = [&](const Timeline& each) { return skips(each, *target_.time); };
+    const char* cause = target_.time && std::ranges::any_of(timelines_, skipped)
+                            ? ", or a wrong clock has skipped it; they hold:"
+                            : ", which hold:";
+    return absl::OutOfRangeError((target_.time ? time_text(*target_.time)
+                                               : "revision " + std::to_string(*target_.revision)) +
+                                 " is outside the backups" + cause + listing());
   }
 
   bool reaches(const Timeline& timeline) const {
@@ -131,13 +145,12 @@ class TimelineChoice {
                              *target_.time <= extent.last_time && !skips(timeline, *target_.time));
   }
 
-  // Whether a wrong clock made `timeline` jump over a time that its store spent on another one.
+  // Whether `timeline` jumped over `time`, and its parent or child shows that the clock was wrong.
   bool skips(const Timeline& timeline, absl::Time time) const {
     const std::optional<TimeGap> gap = time_gap_at(timeline, time);
     if (!gap) return false;
     if (const Timeline* parent = parent_of(timeline); parent != nullptr && !is_branch(timeline)) {
-      const absl::Time end = extent_of(*parent).last_time;
-      if (gap->contains(end) && time <= end) return true;
+      if (gap->contains(extent_of(*parent).last_time)) return true;
     }
     return std::ranges::any_of(timelines_, [&](const Timeline& child) {
       return parent_of(child) == &timeline && !is_branch(child) && gap->contains(start_of(child)) &&

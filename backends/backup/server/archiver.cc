@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/base/status.h"
+#include "backends/backup/format/catalog.h"
 
 namespace keelson::backup {
 
@@ -17,6 +18,9 @@ constexpr int kCreateIntervals = 4;
 constexpr int kUndecidedIntervals = 12;
 // Members that created timelines at the same time agree on the newest one after this long.
 constexpr int kSearchIntervals = 12;
+
+// How long a request for a backup waits for a heartbeat that would confirm the timeline.
+constexpr base::Duration kMaxRequestWait = std::chrono::seconds(15);
 
 // The barriers of the first two may have begun before this member applied its change.
 constexpr int kMissedHeartbeats = 3;
@@ -39,6 +43,11 @@ Archiver::Archiver(const Context& context, ChangeBuffer& buffer)
 absl::Status Archiver::step(bool force) {
   if (failed_) waiting_since_ = context_.runtime.clock.now();
   if (location_.empty()) {
+    if (!context_.options.started_empty) {
+      KEELSON_ASSIGN_OR_RETURN(const auto names, list_timelines(context_.objects));
+      earlier_ = {names.begin(), names.end()};
+    }
+    first_step_ = context_.runtime.clock.now();
     KEELSON_ASSIGN_OR_RETURN(location_, context_.options.location());
   }
   if (buffer_.take_went_back()) {
@@ -65,7 +74,9 @@ void Archiver::keep_time() {
 absl::Status Archiver::finish() {
   finishing_ = true;
   if (tip_ && !active() && !writer_.has_changes(tip_->head)) return absl::OkStatus();
+  next_search_ = {};
   KEELSON_RETURN_IF_ERROR(step(false));
+  if (!tip_ && buffer_.bytes() > 0) return absl::UnavailableError("this member has no timeline");
   return active() ? writer_.release(*tip_) : absl::OkStatus();
 }
 
@@ -123,7 +134,8 @@ absl::StatusOr<bool> Archiver::is_own_timeline(const Position& position) {
   if (position.current && !joined_at_) joined_at_ = position.revision;
   // Only a peer can archive a change that was committed after this member had started.
   const bool has_later_change = joined_at_ && head.revision > *joined_at_;
-  if (has_same_raft_state(context_, head) || (has_later_change && written_by_peer(context_, head)))
+  if ((moved_ && has_same_raft_state(context_, head)) ||
+      (has_later_change && written_by_peer(context_, head)))
     return true;
   return has_writer(context_.objects, tip_->timeline, location_);
 }
@@ -135,16 +147,15 @@ absl::Status Archiver::write_if_due(const Position& position, bool force) {
   const bool elected = leads() && leader_ == head.writer_member && of_peer;
   if (const MemberId leader = context_.store.status().leader; leader != MemberId())
     leader_ = leader;
-  if (head.latest_time() > position.time + kMaxClockSkew) return handle_future_head(force);
-  if (active()) return writer_.advance(*tip_, position);
-  // This member may have acknowledged writes that the writer will never see.
-  const bool last_chance = finishing_ && writer_.has_changes(head) &&
-                           position.revision >= head.revision && (tip_->confirmed || alone()) &&
-                           history_.first_available() <= head.revision + 1;
-  if (last_chance && tip_->confirmed && !vacant()) return writer_.append_only(*tip_, position);
-  const bool wanted = last_chance || (force && (vacant() || (of_peer && tip_->confirmed)));
+  const bool future = head.latest_time() > position.time + kMaxClockSkew;
+  if (active() && !future) return writer_.advance(*tip_, position);
+  if (finishing_) return save_last_changes(position, future);
+  if (future) return handle_future_head(force);
+  const bool wanted = force && (vacant() || (of_peer && tip_->confirmed));
   if (!wanted && !should_take_over(position, elected)) {
-    if (!force || !moved_ || missed_ > 0 || waited() > intervals(1)) return absl::OkStatus();
+    const bool running = moved_ && missed_ == 0 && waited() <= intervals(1);
+    const bool too_slow = !tip_->confirmed && std::min(waited(), intervals(1)) > kMaxRequestWait;
+    if (!force || !(running || too_slow)) return absl::OkStatus();
     return absl::FailedPreconditionError(
         "timeline " + tip_->timeline + " is being written by " + head.writer_name +
         ", which is not known to be a peer of this member; ask that server for the backup, or give "
@@ -159,12 +170,28 @@ absl::Status Archiver::write_if_due(const Position& position, bool force) {
   return writer_.advance(*tip_, position);
 }
 
+// This member may have acknowledged writes that no other will archive.
+absl::Status Archiver::save_last_changes(const Position& position, bool future) {
+  const Head& head = tip_->head;
+  if (position.revision < head.revision || !writer_.has_changes(head)) return absl::OkStatus();
+  const bool of_peer = written_by_peer(context_, head);
+  if (tip_->confirmed && !future) {
+    if (vacant()) return writer_.advance(*tip_, position);
+    if (of_peer || head.writer_member == context_.cluster.local_id()) {
+      return history_.first_available() > head.revision + 1 ? absl::OkStatus()
+                                                            : writer_.append_only(*tip_, position);
+    }
+  }
+  if (!of_peer || vacant() || !moved_ || waited() >= intervals(kTakeoverIntervals))
+    abandon("this member is stopping, and cannot add its last changes to it");
+  return absl::OkStatus();
+}
+
 // It may be this member's clock that is wrong, so the others get time to continue the timeline.
 absl::Status Archiver::handle_future_head(bool force) {
   const std::string reason =
       "it is dated " + time_text(tip_->head.latest_time()) + ", so a clock is or was wrong";
-  const auto members = static_cast<int>(context_.cluster.members().size());
-  if (alone() || waited() >= intervals(members + 2 * kTakeoverIntervals)) {
+  if (waited() >= intervals(takeover_by_others())) {
     abandon(reason);
     return absl::OkStatus();
   }
@@ -186,21 +213,25 @@ bool Archiver::should_take_over(const Position& position, bool elected) const {
   if (elected && well_placed && tip_->confirmed) return true;
   int order = rank() + (vacant() ? 0 : kTakeoverIntervals);
   if (!alone() && !well_placed) order += 2 * kTakeoverIntervals;
-  if (!alone() && !tip_->confirmed) order += kUndecidedIntervals;
+  if (!tip_->confirmed) order += takeover_by_others();
   return waited() >= intervals(order);
 }
 
 absl::StatusOr<SearchResult> Archiver::search() {
-  KEELSON_ASSIGN_OR_RETURN(
-      SearchResult out,
-      search_timelines(context_, history_,
-                       {location_, tip_ ? tip_->timeline : "", abandoned_, !tip_ && !parent_}));
+  const bool confirmed = tip_ && tip_->confirmed;
+  const SearchScope scope{location_, tip_ ? tip_->timeline : "", abandoned_,
+                          earlier_,  !tip_ && !parent_,          finishing_ && !confirmed};
+  KEELSON_ASSIGN_OR_RETURN(SearchResult out, search_timelines(context_, history_, scope));
   next_search_ = context_.runtime.clock.now() + intervals(kSearchIntervals);
   return out;
 }
 
 absl::Status Archiver::join_or_create(bool force) {
   KEELSON_ASSIGN_OR_RETURN(SearchResult result, search());
+  // It may be this store's timeline, behind a bucket policy that is being changed.
+  if (!(result.found && result.found->confirmed) &&
+      context_.runtime.clock.now() - first_step_ < intervals(kUndecidedIntervals))
+    KEELSON_RETURN_IF_ERROR(result.denied);
   if (result.found) {
     join(*std::move(result.found));
     return follow(force);
@@ -208,10 +239,13 @@ absl::Status Archiver::join_or_create(bool force) {
   const Position position = history_.synchronize();
   // The time that the barrier waited for an election must not count against the new leader.
   if (!std::exchange(was_current_, position.current)) waiting_since_ = context_.runtime.clock.now();
-  if (!position.current) return force ? no_quorum() : absl::OkStatus();
   const bool compacted = result.undecided && !parent_;
+  // Without a quorum, only a timeline that it has just left shows that this member is not stale.
+  const bool last_chance =
+      finishing_ && (parent_ || (position.current && !compacted && buffer_.bytes() > 0));
+  if (!position.current && !last_chance) return force ? no_quorum() : absl::OkStatus();
   const int delay = rank() * kCreateIntervals + (compacted && !alone() ? kUndecidedIntervals : 0);
-  if (!force && waited() < intervals(delay)) return absl::OkStatus();
+  if (!force && !last_chance && waited() < intervals(delay)) return absl::OkStatus();
   Parent parent = parent_.value_or(Parent{result.previous});
   if (parent.timeline.empty()) {
     KEELSON_ASSIGN_OR_RETURN(parent.timeline, restored_from(context_));
@@ -249,10 +283,12 @@ void Archiver::leave(const std::string& reason, bool same_history) {
   KEELSON_LOG(context_.runtime.logger, kWarn, "leaving the backup timeline",
               {"timeline", tip_->timeline}, {"reason", reason});
   const Head& head = tip_->head;
-  const bool renamed =
-      head.writer_name != context_.options.member_name &&
-      !(context_.options.has_leader && written_by_peer(context_, head) &&
-        std::ranges::count(context_.cluster.members(), head.writer_name, &model::Member::name) > 0);
+  const bool of_member =
+      context_.options.has_leader && written_by_peer(context_, head) &&
+      std::ranges::count(context_.cluster.members(), head.writer_name, &model::Member::name) > 0;
+  // After an upgrade, any instance may be the first to start.
+  const bool upgraded = context_.options.shared && head.created == absl::InfiniteFuture();
+  const bool renamed = head.writer_name != context_.options.member_name && !of_member && !upgraded;
   parent_ = {tip_->timeline, 0, same_history ? head.revision : 0, renamed && !tip_->confirmed};
   waiting_since_ = context_.runtime.clock.now();
   owed_ = 0;
@@ -262,6 +298,10 @@ void Archiver::leave(const std::string& reason, bool same_history) {
 void Archiver::abandon(const std::string& reason) {
   abandoned_.insert(tip_->timeline);
   leave(reason, true);
+}
+
+int Archiver::takeover_by_others() const {
+  return alone() ? 0 : static_cast<int>(context_.cluster.members().size()) + 2 * kTakeoverIntervals;
 }
 
 bool Archiver::leads() const {

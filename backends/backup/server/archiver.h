@@ -36,6 +36,8 @@ class Archiver {
 
   // Nothing until a timeline is found or created.
   const std::optional<Tip>& tip() const { return tip_; }
+  // Options::location, or "" until it is known.
+  const std::string& location() const { return location_; }
   bool active() const { return tip_ && tip_->head.writer_id == writer_.id(); }
 
  private:
@@ -53,12 +55,15 @@ class Archiver {
   // REQUIRES: the head holds this member's history.
   absl::StatusOr<bool> is_own_timeline(const Position& position);
   absl::Status write_if_due(const Position& position, bool force);
+  absl::Status save_last_changes(const Position& position, bool future);
   absl::Status handle_future_head(bool force);
   bool should_take_over(const Position& position, bool elected) const;
   bool vacant() const { return outdated_ || tip_->head.writer_id.empty(); }
   bool alone() const { return context_.cluster.members().size() <= 1; }
   // 0 for the member that should write; the others wait longer, each by a different amount.
   int rank() const;
+  // In intervals: by then every other member that can write the timeline has taken it over.
+  int takeover_by_others() const;
   bool leads() const;
   base::Duration intervals(int count) const;
   base::Duration waited() const { return context_.runtime.clock.now() - waiting_since_; }
@@ -84,8 +89,8 @@ class Archiver {
   MemberId leader_;           // the last one that this member has seen
   bool failed_ = true;        // the previous step, so that the wait starts anew
   bool was_current_ = false;  // at the previous step without a timeline
-  std::set<std::string> abandoned_;
-  base::MonotonicTime next_search_;
+  std::set<std::string> abandoned_, earlier_;  // see SearchScope
+  base::MonotonicTime first_step_, next_search_;
 };
 
 }  // namespace keelson::backup

@@ -26,6 +26,10 @@ void read_auth(const backends::CheckpointSource& source, AuthState& out) {
       return true;
     });
   }
+  source.rows(Bucket::kMeta, [&](std::string_view key, std::string_view value) {
+    if (key == backends::kIgnoredForceDisableKey) out.ignored_force_disable = value;
+    return true;
+  });
   out.mark = auth_mark(revision, backends::auth_enabled(source));
   out.index = source.index();
 }

@@ -22,6 +22,7 @@ struct AuthState {
   Revision revision = 0;
   absl::Time time;
   CopiedRows rows;
+  std::string ignored_force_disable;  // see SegmentHeader
 };
 
 // Thread-safe. Beyond a few MiB it forgets the oldest states.

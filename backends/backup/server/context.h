@@ -19,6 +19,8 @@ struct Options {
   std::string url;  // for messages
   std::string member_name;
   bool has_leader = true;  // false on the SQL backends, where every instance calls itself leader
+  bool shared = false;     // several instances may run on one database
+  bool started_empty = false;  // this member had no data, so it is not a copy
   // Tells this store from its copies, in hex digits: equal after a restart, and for all instances
   // on one database. Called on the archiver's thread until it succeeds; may block.
   std::function<absl::StatusOr<std::string>()> location;

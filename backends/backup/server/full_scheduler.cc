@@ -6,6 +6,7 @@
 #include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/backup/server/full_backups.h"
+#include "backends/backup/server/timeline_search.h"
 
 namespace keelson::backup {
 
@@ -126,6 +127,7 @@ void FullScheduler::note_failure(const absl::Status& status) {
 
 void FullScheduler::back_up(const Step& step) {
   const Tip& tip = step.tip;
+  KEELSON_CHECK(tip.confirmed, "a copy of a store does not prune the timeline of its original");
   const base::MonotonicTime begun = context_.runtime.clock.now();
   if (step.requested) refresh(tip.timeline).IgnoreError();  // the backup reports an outage
   base::Lock lock(mutex_);
@@ -138,7 +140,7 @@ void FullScheduler::back_up(const Step& step) {
   prune(tip, {limits, BackupAge::at(previous, tip.head)}, step.idle).IgnoreError();
   absl::StatusOr<FullEntry> full = take_full_backup(context_, tip, previous);
   if (absl::IsResourceExhausted(full.status())) {
-    make_room(tip, step.idle);
+    make_room(step.location, step.idle);
     full = take_full_backup(context_, tip, previous);
   }
   if (!full.ok()) {
@@ -164,13 +166,15 @@ void FullScheduler::back_up(const Step& step) {
   note_retention(pruned.ok() ? expired.prune_segments() : pruned);
 }
 
-void FullScheduler::make_room(const Tip& tip, absl::FunctionRef<bool()> idle) {
-  KEELSON_CHECK(tip.confirmed, "a copy of a store does not prune the timeline of its original");
+void FullScheduler::make_room(const std::string& location, absl::FunctionRef<bool()> idle) {
+  const absl::StatusOr<std::vector<Tip>> tips = own_timelines(context_, location);
+  if (!tips.ok()) return note_retention(tips.status());
   Retention limits = context_.options.retention;
   if (limits.count > 1) --limits.count;
   const absl::Time now = wall_time(context_.runtime.clock);
-  note_retention(prune(tip, {limits, BackupAge::at(now, tip.head), absl::ZeroDuration()}, idle));
-  refresh(tip.timeline).IgnoreError();
+  for (const Tip& tip : *tips)
+    note_retention(prune(tip, {limits, BackupAge::at(now, tip.head), absl::ZeroDuration()}, idle));
+  next_refresh_ = {};
 }
 
 Pruner FullScheduler::pruner(const Tip& tip, absl::FunctionRef<bool()> idle) const {

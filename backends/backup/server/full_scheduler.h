@@ -21,8 +21,9 @@ class FullScheduler {
 
   struct Step {
     const Tip& tip;
-    bool active;     // this member writes the timeline
-    bool requested;  // a backup is taken even if none is due
+    const std::string& location;  // see Options::location
+    bool active;                  // this member writes the timeline
+    bool requested;               // a backup is taken even if none is due
     // Called if a backup was taken or has failed, before the slow part of retention.
     absl::FunctionRef<void(const absl::StatusOr<model::FullBackup>&)> on_result;
     absl::FunctionRef<bool()> idle;  // retention is postponed once this is false
@@ -30,8 +31,8 @@ class FullScheduler {
   void step(const Step& step);
 
   // For a destination that is full: applies the retention limits as if one more backup had been
-  // taken, and deletes unfinished ones. REQUIRES: tip.confirmed.
-  void make_room(const Tip& tip, absl::FunctionRef<bool()> idle);
+  // taken, and deletes unfinished ones. That includes the store's earlier timelines.
+  void make_room(const std::string& location, absl::FunctionRef<bool()> idle);
 
   // Whether every point from the newest full backup to the head can be restored.
   bool has_backup(const Tip& tip) const;

@@ -177,6 +177,7 @@ void Service::run_archiver() {
                          tip->confirmed && !scheduler_.has_backup(*tip);
   lock.lock();
   tip_ = tip;
+  location_ = archiver_.location();
   owes_full_ = owes_full;
   archiving_ = false;
   wake_full_.notify_all();
@@ -189,6 +190,7 @@ void Service::archive(std::vector<Request>& waiting) {
   const absl::Status before = std::exchange(archive_status_, status);
   tip_ = archiver_.tip();
   active_ = archiver_.active();
+  location_ = archiver_.location();
   if (status.ok()) last_contact_ = context_.runtime.clock.now();
   if (status.ok() && active_) {
     for (Request& request : std::exchange(waiting, {}))
@@ -223,16 +225,17 @@ void Service::run_full_backups() {
     std::vector<Request> requests = std::exchange(ready_requests_, {});
     const std::optional<Tip> tip = tip_;
     const bool active = active_;
+    const std::string location = location_;
     absl::Status status = archive_status_;
     lock.unlock();
     if (!tip) status.Update(absl::UnavailableError("the timeline has changed; try again"));
     const auto respond = [&](const absl::StatusOr<model::FullBackup>& result) {
       respond_to_all(requests, result);
     };
-    if (status.ok()) scheduler_.step({*tip, active, !requests.empty(), respond, idle});
+    if (status.ok()) scheduler_.step({*tip, location, active, !requests.empty(), respond, idle});
     if (!status.ok()) respond(status);
-    if (absl::IsResourceExhausted(status) && tip && tip->confirmed)
-      scheduler_.make_room(*tip, idle);
+    if (absl::IsResourceExhausted(status) && !location.empty())
+      scheduler_.make_room(location, idle);
   }
   finish_full_backups();
 }
@@ -242,8 +245,9 @@ void Service::finish_full_backups() {
   while (archiving_) lock.wait(wake_full_);
   if (!owes_full_) return;
   const Tip tip = *tip_;
+  const std::string location = location_;
   lock.unlock();
-  scheduler_.step({tip, true, false, [](const auto&) {}, [] { return false; }});
+  scheduler_.step({tip, location, true, false, [](const auto&) {}, [] { return false; }});
   lock.lock();
   owes_full_ = false;
 }

@@ -43,12 +43,14 @@ absl::StatusOr<SearchResult> search_timelines(const Context& context, LocalHisto
         scope.abandoned.contains(*name))
       continue;
     absl::StatusOr<Head> head = read_head(context.objects, *name);
+    if (absl::IsPermissionDenied(head.status())) out.denied = head.status();
     if (is_unusable(head.status())) continue;
     KEELSON_RETURN_IF_ERROR(head.status());
     const LocalHistory::Match match = history.match(*head, history.synchronize());
     if (match == LocalHistory::Match::kUnknown) out.undecided = true;
     KEELSON_ASSIGN_OR_RETURN(const bool own, has_writer(context.objects, *name, scope.location));
-    const bool confirmed = own || has_same_raft_state(context, *head);
+    const bool confirmed =
+        own || (!scope.earlier.contains(*name) && has_same_raft_state(context, *head));
     const bool of_peer = written_by_peer(context, *head);
     // A newer one that no peer writes is of a copy of this store.
     if (own) out.found.reset();
@@ -56,9 +58,27 @@ absl::StatusOr<SearchResult> search_timelines(const Context& context, LocalHisto
     if (own && !seen_own && match == LocalHistory::Match::kUnknown) out.previous = *name;
     seen_own = seen_own || own;
     if (match != LocalHistory::Match::kSame) continue;
-    if (!confirmed && (!scope.unconfirmed || (!of_peer && (out.found || seen_own)))) continue;
+    const bool wanted = of_peer ? scope.unconfirmed || scope.unconfirmed_of_peers
+                                : scope.unconfirmed && !out.found && !seen_own;
+    if (!confirmed && !wanted) continue;
     out.found = Tip{*name, *std::move(head), confirmed, context.runtime.clock.now()};
     if (confirmed || of_peer) break;
+  }
+  return out;
+}
+
+absl::StatusOr<std::vector<Tip>> own_timelines(const Context& context,
+                                               const std::string& location) {
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, list_timelines(context.objects));
+  std::vector<Tip> out;
+  for (const std::string& name : names) {
+    if (cluster_of_timeline(name) != context.cluster.cluster_id()) continue;
+    absl::StatusOr<Head> head = read_head(context.objects, name);
+    if (!head.ok() || !has_writer(context.objects, name, location).value_or(false)) continue;
+    // The instance that wrote it last need not exist any more.
+    if (context.options.shared || head->writer_member == context.cluster.local_id() ||
+        written_by_peer(context, *head))
+      out.push_back({name, *std::move(head), true, {}});
   }
   return out;
 }

@@ -128,6 +128,7 @@ absl::Status TimelineWriter::release(Tip& tip) {
 absl::Status TimelineWriter::commit(Tip& tip, Head head) {
   head.index = std::max(head.index, context_.store.status().applied);
   head.writer_id = id_;
+  head.interval = absl::FromChrono(context_.options.archive_interval);
   head.raft_state = raft_state(context_);
   head.writer_member = context_.cluster.local_id();
   head.writer_name = context_.options.member_name;
@@ -180,6 +181,7 @@ absl::Status TimelineWriter::append_auth(const std::string& timeline, Head& head
   name.time = std::max(head.latest_time(), state.time) + absl::Microseconds(1);
   SegmentHeader header;
   header.index = head.auth_index = state.index;
+  header.ignored_force_disable = state.ignored_force_disable;
   head.auth = state.mark;
   encode(timeline, head, name, std::move(header), state.rows);
   return upload(timeline, name, head);

@@ -29,7 +29,7 @@ class TimelineWriter {
   const std::string& id() const { return id_; }
 
   // Starts a timeline at `position`. `parent` names none if its timeline is ""; its heartbeats are
-  // read here. REQUIRES: position.current.
+  // read here.
   absl::StatusOr<Tip> create(const Position& position, Parent parent);
   // Archives the changes up to `position` and makes this process the writer.
   // REQUIRES: the timeline holds this member's history, and tip.confirmed.

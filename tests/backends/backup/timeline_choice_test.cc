@@ -72,6 +72,32 @@ TEST_F(ChooseTimeline, AParentThatWentOnMustHaveBeenStoppedCleanly) {
   EXPECT_EQ(choice(), "ask");
 }
 
+TEST_F(ChooseTimeline, AStoreThatRanBesideItsParentForLongHasNotReplacedIt) {
+  Head& production = add(10, 500);
+  production.heartbeats = 1;
+  production.writer_id.clear();
+  timelines_[0].fulls[0].name = {400, minute(400)};
+  add(30, 600, 0);
+  EXPECT_EQ(at(100), "ask");
+  EXPECT_EQ(at(550), "ask");
+}
+
+TEST_F(ChooseTimeline, NoTimeIsTrustedThatAClockWhichWasBehindHasSkipped) {
+  add(100, 200);
+  add(10, 400, 0).time_gaps = {{minute(20), minute(300)}};
+  EXPECT_EQ(at(150), "0");
+  EXPECT_EQ(at(250), "outside");
+  EXPECT_EQ(at(350), "1");
+}
+
+TEST_F(ChooseTimeline, AnUnusableOneCountsWhateverItsName) {
+  add(30, 40);
+  timelines_[0].fulls.clear();
+  timelines_[0].chain = {{31, 40, minute(40)}};
+  add(10, 20);
+  EXPECT_EQ(choice(), "ask");
+}
+
 TEST_F(ChooseTimeline, ACopyThatRanWhileTheOriginalWasStoppedIsNotItsHistory) {
   Head& original = add(10, 90);
   original.heartbeats = 1;
