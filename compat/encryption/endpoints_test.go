@@ -79,3 +79,21 @@ func TestClusterChecksWhoResponds(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+// A learner does not answer MemberList, with which the commands look for a server that responds.
+func TestEndpointsWithOnlyALearner(t *testing.T) {
+	t.Parallel()
+	voter := harness.Start(t, harness.Options{Kind: harness.Native, Name: "voter"})
+	learner := harness.PrepareForTest(t, harness.Options{Kind: harness.Native, Name: "learner"})
+	client := harness.MustValue(voter.Client())(t)
+	t.Cleanup(func() { _ = client.Close() })
+	harness.MustValue(client.MemberAddAsLearner(t.Context(), []string{learner.PeerURL}))(t)
+	learner.Flags = append(learner.Flags, "--initial-cluster-state=existing",
+		"--initial-cluster="+harness.InitialCluster([]*harness.Server{voter, learner}))
+	harness.Must(t, learner.Start())
+	both := "--endpoints=" + learner.ClientURL + "," + voter.ClientURL
+	onSeveral(t, 0, 2, "encryption", "status", "--cluster", both)
+	voter.Kill()
+	expectOutput(t, 0, `{"`, "inspect", "-w", "json", both)
+	expectOutput(t, 1, "is a learner, and no voting member responded", "doctor", "--cluster", both)
+}

@@ -60,12 +60,13 @@ inline constexpr Flag kEndpoint = {"endpoint", "URL", "Like --endpoints with one
 inline constexpr Flag kEndpointsToRead = {
     "endpoints", "URLS",
     "Client URLs of servers, separated by commas. Defaults to ETCDCTL_ENDPOINTS, then to "
-    "--endpoint. Connections that are not over loopback require --cert."};
+    "--endpoint. Except over loopback or a Unix socket, pass --cert or, if authentication is "
+    "enabled, a root user's credentials."};
 inline constexpr Flag kEndpointsToChange = {
     "endpoints", "URLS",
-    "Client URLs of servers, separated by commas. ETCDCTL_ENDPOINTS is not used. Connections that "
-    "are not over loopback require "
-    "--cert."};
+    "Client URLs of servers, separated by commas. ETCDCTL_ENDPOINTS is not used. Except over "
+    "loopback or a Unix socket, pass --cert or, if authentication is enabled, a root user's "
+    "credentials."};
 inline constexpr Flag kCluster = {"cluster", "",
                                   "Run against every member in the cluster's member list."};
 

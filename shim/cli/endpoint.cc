@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_join.h"
@@ -14,6 +15,7 @@
 #include "shim/cli/output.h"
 #include "shim/cli/password_prompt.h"
 #include "shim/cli/runtime.h"
+#include "shim/client/call_status.h"
 #include "shim/config/mask.h"
 #include "shim/config/text.h"
 
@@ -92,22 +94,29 @@ absl::StatusOr<MemberListResponse> list_members(const client::Target& target) {
   return response;
 }
 
+// A learner does not list the members and takes no writes, so it is chosen only if no voting member
+// responds. `members` then stays empty.
 absl::StatusOr<Endpoint> first_responding(const std::vector<Endpoint>& endpoints,
-                                          MemberListResponse& members) {
+                                          std::optional<MemberListResponse>& members) {
   std::string errors;
+  const Endpoint* learner = nullptr;
   for (const Endpoint& endpoint : endpoints) {
     absl::StatusOr<MemberListResponse> listed = list_members(endpoint.target);
     if (listed.ok()) {
       members = *std::move(listed);
       return endpoint;
     }
+    if (learner == nullptr &&
+        client::is_etcd_error(listed.status(), {model::Error::kNotSupportedForLearner}))
+      learner = &endpoint;
     errors += (errors.empty() ? "" : "; ") + base::error_text(listed.status());
   }
+  if (learner != nullptr) return *learner;
   return absl::UnavailableError(errors);
 }
 
 absl::StatusOr<Endpoint> any_of_endpoints(const std::vector<Endpoint>& endpoints) {
-  MemberListResponse unused;
+  std::optional<MemberListResponse> unused;
   return endpoints.size() == 1 ? endpoints.front() : first_responding(endpoints, unused);
 }
 
@@ -138,9 +147,16 @@ absl::StatusOr<std::vector<Server>> find_servers(const FlagValues& flags,
                            parse_endpoints(flags, client_flags, process_environment, use));
   std::vector<Server> out;
   if (is_enabled(flags, "cluster")) {
-    MemberListResponse listed;
-    const absl::StatusOr<Endpoint> asked = first_responding(endpoints, listed);
+    std::optional<MemberListResponse> members;
+    const absl::StatusOr<Endpoint> asked = first_responding(endpoints, members);
     if (!asked.ok()) return base::with_context("cannot list the members", asked.status());
+    if (!members) {
+      return absl::FailedPreconditionError(
+          "cannot list the members: " + config::masked(asked->url) +
+          " is a learner, and no voting member responded; add one to --endpoints, or omit "
+          "--cluster");
+    }
+    const MemberListResponse& listed = *members;
     for (const etcdserverpb::Member& member : listed.members()) {
       out.push_back(member.id() == listed.header().member_id()
                         ? Server{member.name(), *asked, {}}
