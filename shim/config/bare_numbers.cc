@@ -39,9 +39,9 @@ absl::Status check_bare_number(const FlagSpec& spec, int64_t number) {
       spec.type == FlagType::kDuration       ? std::pair("nanoseconds", "500ms, 30s, 168h or 7d")
       : spec.type == FlagType::kMilliseconds ? std::pair("milliseconds", "500ms or 5s")
                                              : std::pair("bytes", "512MiB or 8GB");
-  return absl::InvalidArgumentError(absl::StrCat("a number without a unit means ", unit,
-                                                 ", so this is too small; add a unit, such as ",
-                                                 examples));
+  return absl::OutOfRangeError(absl::StrCat("a number without a unit means ", unit,
+                                            ", so this is too small; add a unit, such as ",
+                                            examples));
 }
 
 }  // namespace keelson::config

@@ -9,7 +9,7 @@
 
 namespace keelson::config {
 
-// InvalidArgument, with the valid forms, if `number` is positive and too small to be meant.
+// OutOfRange, with the valid forms, if `number` is positive and too small to be meant.
 absl::Status check_bare_number(const FlagSpec& spec, int64_t number);
 
 }  // namespace keelson::config

@@ -123,7 +123,10 @@ void warn_about_limits(const Config& config, std::vector<Note>& notes) {
   const base::Duration age = values.duration("backup-retention-age");
   if (!values.text("backup-url").empty() && age > 0s && age < 1h) {
     warn("restore points are kept for less than an hour", "backup-retention-age",
-         "The unit m means minutes. For months, use days, such as 180d.");
+         age < 1min ? "In the configuration file, a number without a unit means nanoseconds. Give "
+                      "a longer time with a unit, such as 30d."
+                    : "The unit m means minutes, and a number without a unit in the configuration "
+                      "file means nanoseconds. For months, use days, such as 180d.");
     notes.back().may_be_intended = true;
   }
   if (values.text("metrics") != "basic" && values.text("metrics") != "extensive")

@@ -123,10 +123,17 @@ absl::StatusOr<std::string> flag_text(const FlagSpec& spec, const YAML::Node& no
   return spec.type == FlagType::kDuration ? base::duration_text(base::Duration(number)) : digits;
 }
 
-absl::Status set_one(int flag, const YAML::Node& node, Values& values) {
+absl::Status set_one(int flag, const YAML::Node& node, Values& values, std::vector<Note>& notes) {
   if (kind_of(node) == Kind::kNull) return absl::OkStatus();
   const FlagSpec& spec = flag_table()[static_cast<size_t>(flag)];
   const absl::StatusOr<std::string> text = flag_text(spec, node);
+  // An error would make load() drop the keys of all removed flags, which earlier releases applied.
+  if (absl::IsOutOfRange(text.status()) && spec.handling == Handling::kRenamed) {
+    notes.push_back(problem("key in the configuration file is ignored",
+                            {"key", std::string(spec.yaml)},
+                            "Correct the value: " + base::error_text(text.status()) + "."));
+    return absl::OkStatus();
+  }
   const std::string error = text.ok() ? values.set(flag, *text) : base::error_text(text.status());
   if (error.empty()) return absl::OkStatus();
   const std::string shown =
@@ -221,7 +228,8 @@ absl::Status read_document(const YAML::Node& root, Values& values, std::vector<N
       node.reset(member(node, part));
       if (!node.IsDefined()) break;
     }
-    if (node.IsDefined()) KEELSON_RETURN_IF_ERROR(set_one(static_cast<int>(i), node, values));
+    if (node.IsDefined())
+      KEELSON_RETURN_IF_ERROR(set_one(static_cast<int>(i), node, values, notes));
   }
   note_ignored_keys(root, "", notes);
   return absl::OkStatus();

@@ -120,6 +120,7 @@ TEST(Warnings, NameSettingsThatMakeClientsFail) {
       {{"--grpc-keepalive-min-time=1m"}, "disconnects clients"},
       {{"--auto-compaction-mode=revision", "--auto-compaction-retention=1h"}, "disables automatic"},
       {{"--backup-url=/b", "--backup-retention-age=6m"}, "m means minutes"},
+      {{"--backup-url=/b", "--backup-retention-age=2.592s"}, "means nanoseconds"},
       {{"--metrics=all"}, "basic or extensive"}};
   for (const auto& [flags, warning] : cases) {
     EXPECT_THAT(problems(run({flags, {}, ""})), ElementsAre(HasSubstr(warning)));
