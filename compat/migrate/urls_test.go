@@ -98,6 +98,39 @@ func TestTheServerFindsTheCopyOrRefuses(t *testing.T) {
 		onServer(t, two, wanted)
 		harness.Start(t, options) // a second cluster beside one that is in service
 	})
+	t.Run("the default file", func(t *testing.T) {
+		dir, data := t.TempDir(), t.TempDir()
+		t.Chdir(dir)
+		options := withEndpoint(t, dir, "sqlite://")
+		options.Flags = []string{"--data-dir=" + data}
+		harness.Must(t, harness.Start(t, options).Stop())
+		harness.Must(t, os.Mkdir("db", 0o700))
+		mustMigrate(t, snapshot, "sqlite://")
+		expectNoStart(t, options, "name the file to serve")
+		t.Setenv("ETCD_DATA_DIR", data)
+		expectFailure(t, snapshot, "sqlite://", "both exist")
+	})
+	t.Run("search_path in options", func(t *testing.T) {
+		url := harness.KinePostgres(newDatabase(t)) + "&options=-csearch_path%3Da"
+		options := withBackendURL(t, url)
+		expectFailure(t, snapshot, url, "pass --backend-schema")
+		expectNoStart(t, options, "pass --backend-schema")
+		mustMigrate(t, snapshot, url, "--backend-schema=keelson") // where earlier releases wrote
+		mustMigrate(t, url, "snapshot:"+t.TempDir()+"/copy.db")
+		s := harness.Start(t, options)
+		harness.Must(t, s.AwaitLog("does not separate clusters", limit))
+		harness.Must(t, s.Stop())
+		onServer(t, options, wanted)
+	})
+	t.Run("a default database of another role", func(t *testing.T) {
+		p := harness.StartPostgres(t)
+		for _, statement := range []string{"CREATE ROLE plain LOGIN PASSWORD 'p'", "CREATE DATABASE kubernetes", "CREATE DATABASE plain OWNER plain"} {
+			harness.MustValue(p.Exec("postgres", statement))(t)
+		}
+		url := p.URL("") + "&user=plain&password=p"
+		mustMigrate(t, snapshot, url)
+		onServer(t, withBackendURL(t, url), wanted)
+	})
 	t.Run("another default database", func(t *testing.T) {
 		p := harness.StartPostgres(t)
 		for _, name := range []string{"kubernetes", "keelson"} {

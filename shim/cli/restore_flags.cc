@@ -100,7 +100,9 @@ absl::StatusOr<migrate::Options> parse_restore_destination(const FlagValues& val
   if (text.empty())
     return usage_error("--to or --prefix is required, or --only-key or --namespace");
   migrate::Options out;
-  const absl::StatusOr<migrate::Endpoint> parsed = parse_store_url(text, values);
+  const absl::StatusOr<migrate::Endpoint> parsed = parse_store_url(text, values, environment, true);
+  if (!parsed.ok() && text.starts_with("postgres"))
+    return usage_error("--to: " + base::error_text(parsed.status()));
   if (parsed.ok()) out.to = *parsed;
   if (!parsed.ok() || is_kine(out.to) || out.to.kind == migrate::Kind::kEtcd) {
     return usage_error(

@@ -4,6 +4,16 @@
 
 namespace keelson::cli {
 
+namespace {
+
+// The data directory of a server that has the same environment and no flag for it.
+std::string default_data_dir(const Environment& environment) {
+  const std::string directory = environment("ETCD_DATA_DIR"), name = environment("ETCD_NAME");
+  return !directory.empty() ? directory : (name.empty() ? "default" : name) + ".etcd";
+}
+
+}  // namespace
+
 std::string without_trailing_slashes(std::string text) {
   while (text.ends_with('/')) text.pop_back();
   return text;
@@ -13,15 +23,17 @@ bool is_kine(const migrate::Endpoint& store) {
   return store.kind == migrate::Kind::kKineSqlite || store.kind == migrate::Kind::kKinePostgres;
 }
 
-absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text,
-                                                  const FlagValues& flags) {
+absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text, const FlagValues& flags,
+                                                  const Environment& environment,
+                                                  bool is_destination) {
   using migrate::Kind;
   constexpr std::string_view kKine = "kine-", kLitestream = "kine-litestream";
   const bool kine = text.starts_with(kKine);
   std::string rest = text.substr(kine ? kKine.size() : 0);
   // Litestream replicates an ordinary SQLite file of kine.
   if (text.starts_with(kLitestream)) rest = "sqlite" + text.substr(kLitestream.size());
-  const absl::StatusOr<config::StoreUrl> url = config::parse_store_url(rest, "default.etcd");
+  const absl::StatusOr<config::StoreUrl> url =
+      config::parse_store_url(rest, default_data_dir(environment));
   migrate::Endpoint out;
   if (absl::IsNotFound(url.status())) {
     KEELSON_RETURN_IF_ERROR(migrate::parse(text, out));
@@ -32,7 +44,7 @@ absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text,
                                       base::error_text(migrate::parse(text, out)));
   }
   KEELSON_RETURN_IF_ERROR(url.status());
-  if (url->backend == "memory") {
+  if (url->backend == "memory" || (kine && url->kine_place.empty())) {
     return absl::InvalidArgumentError("an in-memory database exists only inside its server");
   }
   const bool sqlite = url->backend == "sqlite";
@@ -40,8 +52,12 @@ absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text,
     return migrate::Endpoint{sqlite ? Kind::kKineSqlite : Kind::kKinePostgres, url->kine_place};
   out.kind = sqlite ? Kind::kSqlite : Kind::kPostgres;
   out.place = sqlite ? url->kine_place : url->places.back();
+  if (out.place.empty()) out.place = url->places.front();
   if (url->places.size() > 1) out.places = url->places;
-  if (!flags.is_set("backend-schema")) out.schema = url->schema;
+  if (url->schema.empty() || flags.is_set("backend-schema")) return out;
+  // Like the server, read the store that an earlier release created with this URL.
+  if (url->schema_in_options && !is_destination) return out;
+  KEELSON_ASSIGN_OR_RETURN(out.schema, config::default_schema(*url));
   return out;
 }
 
@@ -52,7 +68,7 @@ absl::StatusOr<migrate::Endpoint> parse_store(const FlagValues& flags,
   const std::string variable = name == "from" ? "KEELSON_MIGRATE_FROM" : "KEELSON_MIGRATE_TO";
   const std::string text = flags.is_set(name) ? flags.text(name) : environment(variable);
   if (text.empty()) return usage_error(flag + " is required");
-  absl::StatusOr<migrate::Endpoint> out = parse_store_url(text, flags);
+  absl::StatusOr<migrate::Endpoint> out = parse_store_url(text, flags, environment, name == "to");
   if (!out.ok()) return usage_error(flag + ": " + base::error_text(out.status()));
   return out;
 }

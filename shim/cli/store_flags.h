@@ -15,7 +15,9 @@ bool is_kine(const migrate::Endpoint& store);
 
 // Parses a STORE, with the server's parser for a database. The caller adds the flag's name to an
 // error. `flags` must have --backend-schema.
-absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text, const FlagValues& flags);
+absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text, const FlagValues& flags,
+                                                  const Environment& environment,
+                                                  bool is_destination);
 // Parses --from or --to (`name`), falling back to KEELSON_MIGRATE_FROM or KEELSON_MIGRATE_TO.
 absl::StatusOr<migrate::Endpoint> parse_store(const FlagValues& flags,
                                               const Environment& environment,

@@ -57,7 +57,8 @@ std::string read_sqlite(Config& config, std::vector<Note>& notes) {
          std::string("ignoring SQLite parameters in ") + (as_kine ? "--endpoint" : "--backend-url"),
          {{"parameters", masked(url->ignored)}}});
   }
-  config.sql.url = url->default_file ? url->places.front() : url->kine_place;
+  config.sql.url =
+      url->default_file || url->kine_place.empty() ? url->places.front() : url->kine_place;
   // Without any URL, kine's default file is of no concern.
   if (!text.empty() || as_kine) config.sql.places = url->places;
   return "";
@@ -102,7 +103,28 @@ std::string add_tls(const Values& values, std::string& url) {
   return "";
 }
 
-std::string read_postgres(Config& config) {
+absl::Status read_schema(const StoreUrl& url, Config& config, std::vector<Note>& notes) {
+  if (config.values.is_set("backend-schema")) {
+    config.sql.schema = config.values.text("backend-schema");
+    return check_schema(config.sql.schema);
+  }
+  if (!url.schema_in_options) {
+    KEELSON_ASSIGN_OR_RETURN(config.sql.schema, default_schema(url));
+    return absl::OkStatus();
+  }
+  // Without a schema, main::locate_store() accepts only a store that an earlier release may have
+  // created with this URL.
+  config.sql.schema.clear();
+  notes.push_back(problem(
+      "the search_path in the URL's options does not separate clusters, which all use the schema "
+      "keelson",
+      {"search-path", url.schema},
+      "If that schema holds this cluster's store, pass --backend-schema=keelson. Give every other "
+      "cluster in the database its own --backend-schema."));
+  return absl::OkStatus();
+}
+
+std::string read_postgres(Config& config, std::vector<Note>& notes) {
   const Values& values = config.values;
   const std::string& text = values.text("backend-url");
   if (text.empty()) {
@@ -124,9 +146,7 @@ std::string read_postgres(Config& config) {
   config.sql.url = as_kine ? url->kine_place : url->places.back();
   config.sql.places = url->places;
   if (!as_kine) std::ranges::reverse(config.sql.places);
-  const bool from_url = !values.is_set("backend-schema") && !url->schema.empty();
-  config.sql.schema = from_url ? url->schema : values.text("backend-schema");
-  error = base::error_text(check_schema(config.sql.schema));
+  error = base::error_text(read_schema(*url, config, notes));
   if (!error.empty()) return error;
   // Never more are made, so there is nothing that a larger number could bound.
   const uint64_t connections = values.number("backend-max-connections");
@@ -146,7 +166,7 @@ std::string read_backend(Config& config, std::vector<Note>& notes) {
   std::string error = check_foreign(config.values, config.backend);
   if (!error.empty()) return error;
   if (config.backend == "sqlite") return read_sqlite(config, notes);
-  if (config.backend == "postgres") return read_postgres(config);
+  if (config.backend == "postgres") return read_postgres(config, notes);
   return "";
 }
 

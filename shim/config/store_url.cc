@@ -52,7 +52,7 @@ void add_place(StoreUrl& url, std::string_view place) {
 // go-sqlite3 cuts the parameters off a plain name, and passes a file: URI on to SQLite
 // (https://www.sqlite.org/uri.html).
 std::string file_of_dsn(std::string_view dsn) {
-  if (dsn.empty()) return "./db/state.db";
+  if (dsn.empty()) return std::string(kKineDefaultFile);
   if (!consume(dsn, "file:")) return std::string(dsn.substr(0, dsn.find('?', 1)));
   if (dsn.starts_with("///")) dsn.remove_prefix(2);
   if (dsn.starts_with("//localhost/")) consume(dsn, "//localhost");
@@ -61,19 +61,21 @@ std::string file_of_dsn(std::string_view dsn) {
 
 absl::StatusOr<StoreUrl> parse_sqlite_dsn(std::string_view dsn, const std::string& data_dir) {
   StoreUrl out;
-  out.kine_place = file_of_dsn(dsn);
-  out.backend = out.kine_place.empty() || out.kine_place == ":memory:" ? "memory" : "sqlite";
-  if (out.backend == "memory") return out;
-  if (out.kine_place.ends_with('/')) {
-    return absl::InvalidArgumentError("an SQLite URL must name a file, not a directory");
-  }
-  if (const size_t query = dsn.find('?'); query != kNoMatch) out.ignored = dsn.substr(query + 1);
   // Earlier servers did not decode a URI, and earlier subcommands took the whole text for the name.
   std::string_view undecoded = up_to_any(dsn, "?");
   consume(undecoded, "file:");
+  // Every other name has been a file, even if SQLite takes it for a temporary database.
+  out.backend = undecoded == ":memory:" ? "memory" : "sqlite";
+  if (out.backend == "memory") return out;
+  if (undecoded.ends_with('/')) {
+    return absl::InvalidArgumentError("an SQLite URL must name a file, not a directory");
+  }
+  if (const size_t query = dsn.find('?'); query != kNoMatch) out.ignored = dsn.substr(query + 1);
+  out.kine_place = file_of_dsn(dsn);
+  if (out.kine_place == ":memory:" || out.kine_place.ends_with('/')) out.kine_place.clear();
   out.default_file = undecoded.empty();
   add_place(out, out.default_file ? data_dir + "/keelson.sqlite" : std::string(undecoded));
-  add_place(out, out.kine_place);
+  if (!out.kine_place.empty()) add_place(out, out.kine_place);
   if (!dsn.empty()) add_place(out, dsn);
   return out;
 }
@@ -109,7 +111,38 @@ std::string schema_of_search_path(std::string_view path) {
   std::string_view first = trimmed(up_to_any(path, ","));
   const bool in_quotes = consume(first, "\"");
   const std::string name = in_quotes ? std::string(up_to_any(first, "\"")) : in_lower_case(first);
-  return check_schema(name).ok() ? name : "";
+  return name == "$user" ? "" : name;  // as in PostgreSQL's default path
+}
+
+// PostgreSQL splits the options at unescaped spaces, and takes -c NAME=VALUE and --NAME=VALUE.
+std::string search_path_in_options(std::string_view options) {
+  std::vector<std::string> words(1);
+  for (size_t i = 0; i < options.size(); ++i) {
+    if (absl::ascii_isspace(options[i])) {
+      words.emplace_back();
+      continue;
+    }
+    if (options[i] == '\\' && i + 1 < options.size()) ++i;
+    words.back() += options[i];
+  }
+  std::string path;
+  for (std::string_view word : words) {
+    if (!consume(word, "-c")) consume(word, "--");
+    const std::string name = in_lower_case(word.substr(0, word.find('=') + 1));
+    if (name == "search_path=" || name == "search-path=") path = word.substr(name.size());
+  }
+  return path;
+}
+
+void read_schema_in_options(StoreUrl& url) {
+  std::map<std::string, std::string> parameters;
+  // A malformed string is reported when it is used.
+  if (!url.schema.empty() || !read_conninfo(url.places.back(), parameters).empty()) return;
+  const std::string schema = schema_of_search_path(search_path_in_options(parameters["options"]));
+  // These lead where a URL without a search_path does.
+  if (schema.empty() || schema == "public" || schema == kDefaultSchema) return;
+  url.schema = schema;
+  url.schema_in_options = true;
 }
 
 struct LibpqQuery {
@@ -122,6 +155,10 @@ LibpqQuery translate_query(std::string_view query) {
   constexpr std::string_view kPgxTuning[] = {"default_query_exec_mode", "statement_cache_capacity",
                                              "description_cache_capacity", "statement_cache_mode",
                                              "prefer_simple_protocol"};
+  // Options of pgx and of newer versions of libpq, with the value that every version behaves as.
+  constexpr std::string_view kDefaults[] = {"sslnegotiation=postgres",
+                                            "require_auth=", "min_protocol_version=3.0",
+                                            "max_protocol_version=3.0"};
   LibpqQuery out;
   std::vector<std::string> kept;
   std::string options, settings;
@@ -129,12 +166,13 @@ LibpqQuery translate_query(std::string_view query) {
     const std::string_view name = up_to_any(item, "=");
     const std::string_view value = item.substr(std::min(item.size(), name.size() + 1));
     if (item.empty() || std::ranges::count(kPgxTuning, name) > 0) continue;
+    if (std::ranges::count(kDefaults, item) > 0) continue;
     if (name == "database" || name == "dbname") {
       out.names_database = true;
       kept.push_back("dbname=" + std::string(value));
     } else if (name != item && is_server_setting(name)) {
       const std::string plain = unescape_uri(value);
-      if (name == "search_path") out.schema = schema_of_search_path(plain);
+      if (in_lower_case(name) == "search_path") out.schema = schema_of_search_path(plain);
       settings += " -c " + std::string(name) + "=" +
                   absl::StrReplaceAll(plain, {{"\\", "\\\\"}, {" ", "\\ "}});
     } else {
@@ -174,6 +212,7 @@ StoreUrl parse_postgres_dsn(std::string_view dsn) {
     add_place(out, server + std::string(slash ? "/" : path) + query.text);
   }
   out.schema = query.schema;
+  read_schema_in_options(out);
   return out;
 }
 
@@ -221,7 +260,18 @@ absl::StatusOr<StoreUrl> parse_store_url(std::string_view text, const std::strin
   out.backend = "postgres";  // libpq's keyword=value form
   out.kine_place = rest;
   out.places = {out.kine_place};
+  read_schema_in_options(out);
   return out;
+}
+
+absl::StatusOr<std::string> default_schema(const StoreUrl& url) {
+  if (url.schema.empty()) return std::string(kDefaultSchema);
+  if (!url.schema_in_options && check_schema(url.schema).ok()) return url.schema;
+  return absl::InvalidArgumentError(
+      "the URL's search_path starts with " + quoted(url.schema) + ", which " +
+      (url.schema_in_options ? "does not select Keelson's schema when it is set in options"
+                             : "is not a valid name for Keelson's schema") +
+      ": pass --backend-schema, with a different name for each cluster in the database");
 }
 
 absl::Status check_schema(std::string_view name) {

@@ -4,6 +4,8 @@
 #include "backends/migrate/locate.h"
 #include "backends/native/unfinished.h"
 #include "backends/sqlite/unfinished.h"
+#include "shim/config/store_url.h"
+#include "shim/main/diagnostics.h"
 
 namespace keelson::main {
 
@@ -16,6 +18,30 @@ absl::Status other_backend_error(const ServeOptions& options, const std::string&
       ", copy the store with `keelson migrate`, or use another --data-dir");
 }
 
+void report_problem(const config::Note& note, ServeOptions& options, const Runtime& runtime) {
+  const auto& [name, value] = note.fields.front();
+  KEELSON_LOG(runtime.logger, kWarn, note.message, {name, value}, {"advice", note.advice});
+  options.config_findings.push_back(config_findings({note}).front());
+}
+
+// A migration within kine's database leaves its table behind.
+void warn_about_kine_tables(ServeOptions& options, const Runtime& runtime) {
+  const migrate::Endpoint store{
+      .kind = options.backend == "sqlite" ? migrate::Kind::kSqlite : migrate::Kind::kPostgres,
+      .place = options.sql.url,
+      .schema = options.sql.schema};
+  for (const std::string& table :
+       migrate::find_kine_tables(store, runtime.files, runtime.digests)) {
+    report_problem(
+        config::problem(
+            "kine's table is still in the database, and --encryption-config does not encrypt it",
+            {"table", table},
+            "If this cluster was migrated from it, it holds the Secrets as kine stored them. "
+            "Remove it as from_kine.md describes, and restart the server."),
+        options, runtime);
+  }
+}
+
 absl::Status locate_sqlite(ServeOptions& options, const Runtime& runtime) {
   std::string& path = options.sql.url;
   const std::vector<std::string> found = migrate::existing_files(options.sql.places, runtime.files);
@@ -24,16 +50,26 @@ absl::Status locate_sqlite(ServeOptions& options, const Runtime& runtime) {
                 {"path", found[0]}, {"instead-of", path});
     path = found[0];
   }
-  // Earlier releases served the first, so this must not prevent a start.
+  const bool default_file = path == options.data_dir + "/keelson.sqlite";
   for (size_t i = 1; i < found.size(); ++i) {
-    KEELSON_LOG(runtime.logger, kWarn,
-                "ignoring another SQLite file that the URL can mean; if it has the data, move it "
-                "and its -wal file to the path in use while the server is stopped",
-                {"path", path}, {"ignored", found[i]});
+    // A subcommand cannot know --data-dir, so it writes sqlite:// to kine's default file.
+    if (default_file && found[i] == config::kKineDefaultFile &&
+        migrate::has_unserved_copy(found[i], runtime.files, runtime.digests)) {
+      return absl::FailedPreconditionError(
+          "the URL can mean " + path + " or " + found[i] +
+          ", and a restore or migration wrote to the second, which no server has used: name the "
+          "file to serve, as in sqlite://" +
+          found[i]);
+    }
+    // Earlier releases served the first, so nothing else may prevent a start.
+    report_problem(
+        config::problem("ignoring another SQLite file that the URL can mean", {"ignored", found[i]},
+                        "If it has the data, move it and its -wal file to " + path +
+                            " while the server is stopped. Otherwise rename it."),
+        options, runtime);
   }
   KEELSON_RETURN_IF_ERROR(sqlite::refuse_unfinished(path, runtime.files));
-  const bool beside_native = runtime.files.exists(options.data_dir + "/member") &&
-                             path == options.data_dir + "/keelson.sqlite";
+  const bool beside_native = default_file && runtime.files.exists(options.data_dir + "/member");
   if (beside_native && !runtime.files.exists(path)) return other_backend_error(options, "native");
   return absl::OkStatus();
 }
@@ -51,8 +87,16 @@ absl::Status locate_store(ServeOptions& options, const Runtime& runtime) {
     const bool bootstraps = options.backend == "native" && !options.initialized && !options.joins;
     if (bootstraps && runtime.files.exists(file)) return other_backend_error(options, "sqlite");
   }
-  if (options.backend != "postgres") return absl::OkStatus();
-  return migrate::locate_database(options.sql.url, options.sql.places, options.sql.schema);
+  if (options.backend == "postgres") {
+    SqlOptions& database = options.sql;
+    const bool must_exist = database.schema.empty();
+    if (must_exist) database.schema = config::kDefaultSchema;
+    KEELSON_RETURN_IF_ERROR(
+        migrate::locate_database(database.url, database.places, database.schema, must_exist));
+  }
+  const bool is_sql = options.backend == "sqlite" || options.backend == "postgres";
+  if (is_sql && !options.encryption_file.empty()) warn_about_kine_tables(options, runtime);
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::main

@@ -49,6 +49,9 @@ TEST(StoreUrl, WhatKineAcceptsIsTranslatedForLibpq) {
       {"h/d?default_query_exec_mode=exec&sslmode=require", "h/d?sslmode=require"},
       {"h/d?options=-ca%3Db&TimeZone=UTC", "h/d?options=-ca%3Db%20-c%20TimeZone%3DUTC"},
       {"h/d?search_path=a,%20b", "h/d?options=-c%20search_path%3Da%2C%5C%20b"},
+      {"h/d?sslnegotiation=postgres&require_auth=", "h/d"},
+      {"h/d?sslnegotiation=direct&require_auth=none",
+       "h/d?sslnegotiation=direct&require_auth=none"},
       {"h/d?sslmod=require&require_auth=md5", "h/d?sslmod=require&require_auth=md5"},
   };
   for (const auto& [given, wanted] : cases) {
@@ -62,6 +65,44 @@ TEST(StoreUrl, SearchPathIsTheDefaultSchema) {
   const std::string endpoint = "--endpoint=postgres://h/d?search_path=One,public";
   EXPECT_EQ(run({{endpoint}, {}, ""}).config.sql.schema, "one");
   EXPECT_EQ(run({{endpoint, "--backend-schema=two"}, {}, ""}).config.sql.schema, "two");
+}
+
+TEST(StoreUrl, SearchPathThatIsNoValidSchemaRequiresTheFlag) {
+  for (const std::string path : {"%22tenant-a%22", "%22TenantA%22,public"}) {
+    const std::string endpoint = "--endpoint=postgres://h/d?search_path=" + path;
+    EXPECT_THAT(error_of(run({{endpoint}, {}, ""})), testing::HasSubstr("pass --backend-schema"));
+    EXPECT_EQ(run({{endpoint, "--backend-schema=a"}, {}, ""}).config.sql.schema, "a");
+  }
+}
+
+TEST(StoreUrl, SearchPathIsFoundInOptions) {
+  for (const char* text : {"postgres://h/d?options=-csearch_path%3Da",
+                           "postgres://h/d?options=-c%20SEARCH_PATH%3DA,b&TimeZone=UTC",
+                           "postgres:options='-csearch_path=b --search-path=a'"}) {
+    EXPECT_EQ(store_url(text).schema, "a") << text;
+    EXPECT_FALSE(default_schema(store_url(text)).ok()) << text;
+  }
+  for (const std::string query :
+       {"options=-csearch_path%3Dpublic", "search_path=%22$user%22,public",
+        "options=-capplication_name%3Dx%5C%20search_path%3Da"}) {
+    EXPECT_EQ(default_schema(store_url("postgres://h/d?" + query)).value_or(""), "keelson")
+        << query;
+  }
+}
+
+TEST(StoreUrl, WhatWasAFileDoesNotBecomeMemory) {
+  const std::pair<std::string, const char*> cases[] = {{"file:", "d/keelson.sqlite"},
+                                                       {"file:?_journal=WAL", "d/keelson.sqlite"},
+                                                       {"file:#a", "#a"},
+                                                       {"file:%00", "%00"},
+                                                       {"file:%3Amemory:", "%3Amemory:"},
+                                                       {"file:a/#b", "a/#b"}};
+  for (const auto& [dsn, file] : cases) {
+    const Config config = run({{"--endpoint=sqlite://" + dsn, "--data-dir=d"}, {}, ""}).config;
+    EXPECT_EQ(config.backend, "sqlite") << dsn;
+    EXPECT_EQ(config.sql.url, file) << dsn;
+  }
+  EXPECT_EQ(store_url("sqlite://file::memory:?cache=shared").backend, "memory");
 }
 
 }  // namespace
