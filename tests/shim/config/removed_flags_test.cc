@@ -60,9 +60,9 @@ TEST(RemovedFlags, VariablesAndKeysNeverPreventAStart) {
 
 TEST(RemovedFlags, TooSmallNumberCostsOnlyItsOwnKey) {
   const Outcome outcome =
-      from_file("experimental-corrupt-check-time: 5\nexperimental-max-learners: 3");
+      from_file("experimental-corrupt-check-time: 5\nexperimental-compaction-batch-limit: 3");
   ASSERT_EQ(outcome.exit_code, -1);
-  EXPECT_EQ(outcome.config.values.text("max-learners"), "3");
+  EXPECT_EQ(outcome.config.values.text("compaction-batch-limit"), "3");
   EXPECT_TRUE(has_note(outcome, "key in the configuration file is ignored",
                        "experimental-corrupt-check-time"));
 }
