@@ -1,6 +1,7 @@
 package access
 
 import (
+	"fmt"
 	"testing"
 
 	"keelson/compat/harness"
@@ -49,4 +50,43 @@ func TestWaitersAcrossEnablingAndDisabling(t *testing.T) {
 		for string(observer.receive().field("kv.key").Bytes()) != won {
 		}
 	})
+}
+
+// The server removed the key of a denied waiter although a call at another member had won with it.
+func TestADeniedWaiterLeavesASharedKey(t *testing.T) {
+	t.Parallel()
+	first := harness.Start(t, harness.Options{Kind: harness.Postgres, Name: "a", Flags: []string{"--bcrypt-cost=4"}})
+	second := harness.Start(t, harness.Options{Kind: harness.Postgres, Name: "b", Database: first.Database})
+	a, b := dial(t, first.ClientURL, nil), dial(t, second.ClientURL, nil)
+	a.run(setup...)
+	root, ctx := a.login("root"), timeoutContext(t)
+	const queue = `KV.Range key:"/app/job/" range_end:"/app/job0"`
+	for _, method := range []string{"Lock.Lock", "Election.Campaign"} {
+		for _, order := range [][]string{{"old", "owner"}, {"owner", "old"}, {"old", "old"}} {
+			root.run(addUser("old", "owner")...)
+			root.run(`Lock.Lock name:"/app/job" lease:1`)
+			clients := map[string]client{"old": b.login("old"), "owner": a.login("owner")}
+			calls := map[string][]stream{}
+			for i, user := range order {
+				calls[user] = append(calls[user], clients[user].open(ctx, method+` name:"/app/job" lease:3`))
+				harness.Await(t, "the call waits", func() bool {
+					const watchers = "etcd_debugging_mvcc_watcher_total"
+					return harness.MustValue(first.Metric(watchers))(t)+harness.MustValue(second.Metric(watchers))(t) == float64(2*(i+1))
+				})
+			}
+			root.run(`Auth.UserDelete name:"old"`, `Lock.Unlock key:"/app/job/1"`)
+			for user, want := range map[string]string{"old": "Unknown: etcdserver: permission denied", "owner": success} {
+				for _, call := range calls[user] {
+					expectEqual(t, user, call.receive().err, want)
+				}
+			}
+			expectEqual(t, fmt.Sprint("keys after ", method, order), root.run(queue).field("count").Int(), int64(len(calls["owner"])))
+			root.run(`Lock.Unlock key:"/app/job/3"`)
+			for _, server := range []*harness.Server{first, second} {
+				harness.Await(t, "the watches end", func() bool {
+					return harness.MustValue(server.Metric("etcd_debugging_mvcc_watcher_total"))(t) == 0
+				})
+			}
+		}
+	}
 }

@@ -1,12 +1,23 @@
 #include "shim/concurrency/claims.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "api/base/status.h"
 #include "shim/concurrency/queue_keys.h"
 
 namespace keelson::concurrency {
+namespace {
+
+bool is_denied(const absl::Status& status) {
+  using model::Error;
+  return std::ranges::any_of(std::array{Error::kPermissionDenied, Error::kUserEmpty,
+                                        Error::kInvalidAuthToken, Error::kAuthOldRevision},
+                             [&status](Error error) { return status == status_of(error); });
+}
+
+}  // namespace
 
 void Claims::enter(const std::string& key, Worker::Task entered) {
   const auto [position, is_new] = claims_.try_emplace(key);
@@ -17,6 +28,15 @@ void Claims::enter(const std::string& key, Worker::Task entered) {
   }
   ++claim.calls;
   entered();
+}
+
+void Claims::count_join(const std::string& key, Revision created) {
+  Claim& claim = claims_.at(key);
+  if (created > claim.joined) {
+    claim.joined = created;
+    claim.joins = 0;
+  }
+  if (created == claim.joined) ++claim.joins;
 }
 
 void Claims::set_waiting(const std::string& key, Revision created,
@@ -37,19 +57,21 @@ void Claims::leave(const std::string& key, Worker::Task left) {
   if (--claim.calls > 0) return left();
   claim.after_removal.push_back(std::move(left));
   if (claim.waiting <= claim.won) return release(key);
-  remove(key, kRemovalAttempts);
+  remove(key, /*as_server=*/false, kRemovalAttempts);
 }
 
-void Claims::remove(const std::string& key, int attempts_left) {
+void Claims::remove(const std::string& key, bool as_server, int attempts_left) {
   const Claim& claim = claims_.at(key);
-  const auto on_response = [this, key, attempts_left](const auto& response) {
+  const auto on_response = [this, key, as_server, attempts_left](const auto& response) {
+    if (!as_server && is_denied(response.status())) return remove(key, true, attempts_left);
     // Overload is retried, as when a connection with many waiters closes, and so is a removal that
     // AuthEnable overtook. After an outage the client may have won with this key through another
     // member.
     const bool transient = response.status() == status_of(model::Error::kRequestTooManyRequests) ||
                            response.status() == status_of(model::Error::kUserEmpty);
     if (transient && attempts_left > 0) {
-      return worker_.retry([this, key, attempts_left] { remove(key, attempts_left - 1); });
+      return worker_.retry(
+          [this, key, as_server, attempts_left] { remove(key, as_server, attempts_left - 1); });
     }
     if (!response.ok()) {
       KEELSON_LOG(logger_, kWarn,
@@ -59,8 +81,13 @@ void Claims::remove(const std::string& key, int attempts_left) {
     }
     release(key);
   };
-  // The caller may have lost the permission, and its key would then win with nobody to use it.
-  claim.client->txn_as_server(delete_if_created(key, claim.waiting), on_response);
+  etcdserverpb::TxnRequest txn = delete_if_created(key, claim.waiting);
+  if (!as_server) return claim.client->txn(txn, on_response);
+  etcdserverpb::Compare& unshared = *txn.add_compare();
+  unshared.set_key(key);
+  unshared.set_target(etcdserverpb::Compare::VERSION);
+  unshared.set_version(claim.joins);
+  claim.client->txn_as_server(txn, on_response);
 }
 
 void Claims::release(const std::string& key) {

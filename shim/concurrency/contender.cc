@@ -48,11 +48,19 @@ void Contender::fail(const absl::Status& status) {
 void Contender::join() {
   state_ = State::kJoining;
   if (cancelled_) return fail(status_of(model::Error::kStopped));
-  etcdserverpb::TxnRequest txn = put_if_created(key_, 0, value_, lease_);
-  txn.add_failure()->mutable_request_range()->set_key(key_);
+  etcdserverpb::TxnRequest txn = put_if_created(key_, 0, std::exchange(value_, {}), lease_);
   // Saves a read when there is no contention, and rejects a caller who may not read the queue.
   *txn.add_success()->mutable_request_range() = first_in_queue(name_);
-  *txn.add_failure() = txn.success(1);
+  etcdserverpb::RangeRequest& own = *txn.add_success()->mutable_request_range();
+  own.set_key(key_);
+  own.set_keys_only(true);
+  // Unlike in etcd, a repeated call always puts the key too: see claims.h. Lock keeps the value.
+  if (is_lock_) {
+    *txn.mutable_failure() = txn.success();
+    txn.mutable_failure(0)->mutable_request_put()->set_ignore_value(true);
+  } else {
+    txn.clear_compare();
+  }
   client_->txn(txn, then([this](const auto& response) { on_joined(response); }));
 }
 
@@ -60,18 +68,13 @@ void Contender::on_joined(const etcdserverpb::TxnResponse& response) {
   state_ = State::kWaiting;
   client_->keep_user();
   joined_ = response.header();
-  const std::string value = std::exchange(value_, {});
-  const mvccpb::KeyValue* existing =
-      response.succeeded() ? nullptr : &response.responses(0).response_range().kvs(0);
-  created_ = existing != nullptr ? existing->create_revision() : joined_.revision();
+  created_ = response.responses(2).response_range().kvs(0).create_revision();
+  environment_.claims.count_join(key_, created_);
   const bool first = response.responses(1).response_range().kvs(0).create_revision() == created_;
   // An older key at the front may be held already; cancelling this call must not release it.
-  if (existing == nullptr || !first) environment_.claims.set_waiting(key_, created_, client_);
+  if (created_ == joined_.revision() || !first)
+    environment_.claims.set_waiting(key_, created_, client_);
   if (cancelled_) return cancel();
-  if (!is_lock_ && existing != nullptr && existing->value() != value) {
-    return client_->txn(put_if_created(key_, created_, value, lease_),
-                        then([this](const auto&) { check_position(); }));
-  }
   if (first) return win(joined_);
   check_position();
 }
