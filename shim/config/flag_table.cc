@@ -351,7 +351,7 @@ constexpr FlagSpec kFlags[] = {
      "Raise cluster version 3.6 to 3.7 once all members support it, as etcd does. A rollback to "
      "etcd 3.6 then needs `etcdctl downgrade`."},
     {"force-disable-auth", kUint64, "0", "force-disable-auth", kBuilt, kKeelson,
-     "Disable authentication if it is enabled at this auth revision. Set it on all members."},
+     "Disable authentication if this auth revision matches at startup. Set it on all members."},
     {"encryption-config", kString, "", "encryption-config", kBuilt, kKeelson,
      "Kubernetes EncryptionConfiguration file that selects the resources and keys for encryption "
      "at rest."},
