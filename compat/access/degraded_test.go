@@ -5,6 +5,7 @@ package access
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"os/exec"
 	"path/filepath"
@@ -155,8 +156,9 @@ func TestLoginOnAPartitionedMember(t *testing.T) {
 		expectText(t, expectOperatorAccess(t, members[2].ClientURL), "no leader")
 		cutOff.expect(noLeader, loginCommand("root", "new")) // so that its client tries another member
 		stale := cutOff.login("root")
-		stale.run(getLocal, "Maintenance.HashKV", "Cluster.MemberList")
-		stale.expect(noLeader, getKey, putKey, watchKey, resetPassword("root"), "Lease.LeaseKeepAlive ID:1", "Auth.AuthDisable")
+		stale.run(getLocal, `KV.RangeStream key:"/app/key" serializable:true`, "Maintenance.HashKV", "Cluster.MemberList")
+		stale.expect(noLeader, getKey, putKey, watchKey, resetPassword("root"), "Lease.LeaseKeepAlive ID:1", "Auth.AuthDisable",
+			`KV.RangeStream key:"/app/key"`, `Election.Observe name:"/app/election"`)
 		healthy.withToken(stale.token).expect(invalidToken, getLocal, "Auth.UserList")
 
 		// With two endpoints, etcd's client can send all its logins to one and all its requests to the other.
@@ -203,7 +205,19 @@ func TestLoginWhileTheDatabaseFails(t *testing.T) {
 		proxy.Cut()
 		awaitRestrictedLogin(t, server)
 		expectText(t, expectOperatorAccess(t, server.ClientURL), "no leader")
-		c.login("reader").expect(noLeader, getKey, watchKey)
+		restricted := c.login("reader")
+		restricted.expect(noLeader, getKey, watchKey)
+		restricted.run(getLocal)
+
+		// The token worked again in the next outage.
+		proxy.Refuse(false)
+		harness.Await(t, "the instance has reconnected", func() bool {
+			return harness.MustValue(server.Metric("etcd_server_has_leader"))(t) == 1
+		})
+		proxy.Refuse(true)
+		proxy.Cut()
+		awaitRestrictedLogin(t, server)
+		restricted.expect(invalidToken, getLocal)
 	})
 }
 
@@ -213,6 +227,17 @@ func TestAMemberThatRejectsAllLoginsIsNotReady(t *testing.T) {
 	f := newFixture(t, harness.Native)
 	harness.Must(t, f.Stop())
 	f.Flags = append(f.Flags, "--auth-token=jwt,sign-method=RS256,priv-key="+filepath.Join(t.TempDir(), "absent"))
+	systemd := harness.MustValue(net.ListenPacket("unixgram", filepath.Join(t.TempDir(), "n")))(t)
+	defer systemd.Close()
+	f.Env = append(f.Env, "NOTIFY_SOCKET="+systemd.LocalAddr().String())
+	notification := func() string {
+		harness.Must(t, systemd.SetReadDeadline(time.Now().Add(timeout)))
+		message := make([]byte, 256)
+		n, _, err := systemd.ReadFrom(message)
+		harness.Must(t, err)
+		return string(message[:n])
+	}
+	const serving, notServing = 1, 2
 	f.start()
 	probe := func(want int, path string) string {
 		return f.anonymous.expectStatus(want, f.anonymous.httpRequest("GET", path, nil))
@@ -221,10 +246,14 @@ func TestAMemberThatRejectsAllLoginsIsNotReady(t *testing.T) {
 	expectText(t, probe(http.StatusServiceUnavailable, "/readyz"), "[-]auth_token failed: keelson: "+cause)
 	expectText(t, probe(http.StatusServiceUnavailable, "/health"), cause)
 	expectText(t, f.admin.run("Maintenance.Status").field("errors").List().Get(0).String(), cause)
+	expectEqual(t, "notification", notification(), "STATUS=keelson: "+cause+", so nobody can log in; see the log")
+	expectEqual(t, "gRPC health", f.anonymous.run("Health.Check").field("status").Enum(), notServing)
 	probe(http.StatusOK, "/livez")
 	probe(http.StatusOK, "/health?serializable=true")
 
 	f.admin.run("Auth.AuthDisable")
+	expectEqual(t, "notification", notification(), "READY=1\nSTATUS=")
+	expectEqual(t, "gRPC health", f.anonymous.run("Health.Check").field("status").Enum(), serving)
 	probe(http.StatusOK, "/readyz")
 	probe(http.StatusOK, "/health")
 }

@@ -120,6 +120,31 @@ func TestTokenOnLaggingMember(t *testing.T) {
 	})
 }
 
+// With such a token, the holder of a leaked password could set it again.
+func TestARevokedTokenCannotAdministerThroughALaggingMember(t *testing.T) {
+	t.Parallel()
+	network := harness.NewLines()
+	t.Cleanup(network.Close)
+	members := harness.StartCluster(t, memberOptions(), 3,
+		func(_ int, member *harness.Server) error { return network.Connect(member) })
+	leader, follower := dial(t, members[0].ClientURL, nil), dial(t, members[2].ClientURL, nil)
+	leader.run(setup...)
+	revoked, ctx := follower.login("root"), timeoutContext(t)
+
+	network.Hold(members[0], members[2])
+	leader.login("root").run(`Auth.UserChangePassword name:"root" password:"new"`)
+	calls := map[string]stream{}
+	for _, command := range []string{resetPassword("root"), `Auth.RoleAdd name:"new"`, "Auth.UserList", "Auth.AuthDisable",
+		"Cluster.MemberRemove ID:1", "KV.Compact revision:2", "Maintenance.Alarm action:ACTIVATE memberID:1 alarm:NOSPACE"} {
+		calls[command] = revoked.open(ctx, command)
+	}
+	revoked.run("Maintenance.Status") // needs no leader, and follows the requests on their connection
+	network.Heal()
+	for command, call := range calls {
+		expectEqual(t, command, call.receive().err, invalidToken)
+	}
+}
+
 func TestRestart(t *testing.T) {
 	forEachTokenType(t, func(t *testing.T, tokens tokenType) {
 		forEach(t, []harness.Kind{harness.Native, harness.SQLite, harness.Postgres}, func(t *testing.T, kind harness.Kind) {

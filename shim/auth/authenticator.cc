@@ -38,6 +38,7 @@ struct Authenticator::Lookup {
   Requirement requirement;
   WorkQueue::Reservation reservation;
   base::Done<Identity> done;
+  bool confirm;
 
   std::string_view token() const { return without_scheme(credentials.token.value_or("")); }
   void fail(Error error) { std::move(done)({.error = error}); }
@@ -104,7 +105,8 @@ Error Authenticator::find_token(std::string_view token, bool local_read, Identit
   if (!grant) return Error::kInvalidAuthToken;
   if (grant->unconfirmed) {
     // The client logs in again, and its password is then checked against the cluster's state.
-    if (store_->status().leader != MemberId()) return Error::kInvalidAuthToken;
+    if (grant->outage != ended_outages_ || store_->status().leader != MemberId())
+      return Error::kInvalidAuthToken;
     if (!local_read) return Error::kNoLeader;
   }
   out.user = std::move(grant->user);
@@ -136,23 +138,25 @@ Identity Authenticator::identify(const Credentials& credentials, Requirement req
 }
 
 void Authenticator::resolve(const Credentials& credentials, Requirement requirement, size_t bytes,
-                            base::Done<Identity> done) {
+                            base::Done<Identity> done, bool confirm) {
   bytes += credentials.token.value_or("").size();
   auto lookup = std::make_unique<Lookup>(
-      Lookup{credentials, requirement, lookups_.reserve(bytes), std::move(done)});
+      Lookup{credentials, requirement, lookups_.reserve(bytes), std::move(done), confirm});
   if (!lookup->reservation) return lookup->fail(Error::kRequestTooManyRequests);
   lookups_.post([this, lookup = std::move(lookup)](Error stopped) mutable {
     if (stopped != Error::kNone) return lookup->fail(stopped);
     if (provider_) provider_->verify(lookup->token());
     Identity identity = identify(lookup->credentials, lookup->requirement);
-    if (identity.accepted()) return std::move(lookup->done)(std::move(identity));
+    if (identity.accepted() && !lookup->confirm)
+      return std::move(lookup->done)(std::move(identity));
+    if (!identity.accepted() && store_->status().leader == MemberId())
+      return finish(*lookup, Error::kNoLeader);
     catch_up(std::move(lookup));
   });
 }
 
-// Another member may have acknowledged a login, a grant or AuthDisable that is not applied here.
+// Another member may have acknowledged a login or an auth change that is not applied here.
 void Authenticator::catch_up(std::unique_ptr<Lookup> lookup) {
-  if (store_->status().leader == MemberId()) return finish(*lookup, Error::kNoLeader);
   store_->read_barrier([this, lookup = std::move(lookup)](Error error) mutable {
     // The request's handler must not run on the store's threads.
     lookups_.post([this, error, lookup = std::move(lookup)](Error stopped) {
@@ -164,6 +168,8 @@ void Authenticator::catch_up(std::unique_ptr<Lookup> lookup) {
 
 void Authenticator::finish(Lookup& lookup, Error barrier_error) {
   Identity identity = identify(lookup.credentials, lookup.requirement);
+  if (lookup.confirm && identity.error == Error::kNone && barrier_error != Error::kNone)
+    return lookup.fail(barrier_error);
   if (identity.error == Error::kInvalidAuthToken) {
     // The token may be valid: the client should try another member, not log in again.
     if (barrier_error != Error::kNone && provider_ &&

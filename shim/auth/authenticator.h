@@ -2,8 +2,10 @@
 // is the store's decision.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -55,14 +57,19 @@ class Authenticator {
   // Ends the threads. Call it before the store or the services are destroyed.
   void stop();
   bool has_invalid_options() const { return invalid_options_; }
+  // Clients must authenticate, and no token is valid. The member is then not ready.
+  bool rejects_all_logins() const { return invalid_options_ && store_->auth_required(); }
+  // Call it whenever StoreStatus::leader_lost has become false. It ends the restricted tokens.
+  void on_leader_found() { ++ended_outages_; }
 
   // Decides by what this member knows now. Cheap. Unless the result is accepted(), ask resolve().
   Identity identify(const Credentials& credentials, Requirement requirement);
   // Verifies the token's signature and, if necessary, catches up with the cluster; only the
   // result's `error` then counts. `done` runs on the `auth` thread unless the queue is full or
   // stopped. `credentials` must stay valid until then; `bytes` is the memory that `done` holds.
+  // With `confirm` it also catches up before it accepts, and fails if that is not possible.
   void resolve(const Credentials& credentials, Requirement requirement, size_t bytes,
-               base::Done<Identity> done);
+               base::Done<Identity> done, bool confirm = false);
   // resolve() for a token that another member forwards.
   void require_root(std::string token, base::Done<model::Error> done);
 
@@ -91,6 +98,7 @@ class Authenticator {
   std::unique_ptr<TokenProvider> provider_;  // null: no token is valid
   LocalTokens local_tokens_;
   bool invalid_options_ = false;
+  std::atomic<uint64_t> ended_outages_{0};
   // Separate, so that a burst of logins does not delay clients that have a token.
   WorkQueue lookups_, passwords_;
 };

@@ -24,6 +24,7 @@ class LocalTokens {
     // The member had no leader, so the cluster may have changed the password already.
     bool unconfirmed = false;
     std::string connection = {};  // the client's address
+    uint64_t outage = 0;          // of an unconfirmed grant: how many outages had ended before it
   };
 
   // A token expires after `ttl` without a use.

@@ -39,6 +39,7 @@ struct Authenticator::Login {
   WorkQueue::Reservation reservation;
   base::Done<model::Reply> done;
   bool unconfirmed = false;  // this member's users may be out of date
+  uint64_t outage = 0;       // see LocalTokens::Grant
   // The password was checked at this auth revision, in a state at or after this index.
   uint64_t auth_revision = 0;
   Index applied = {};
@@ -53,11 +54,13 @@ void Authenticator::login(PasswordRequest request, base::Done<model::Reply> done
   auto attempt = std::make_unique<Login>(
       Login{std::move(request), passwords_.reserve(bytes), std::move(done)});
   if (!attempt->reservation) return attempt->fail(Error::kRequestTooManyRequests);
+  attempt->outage = ended_outages_;
   // The barrier would take longer to fail than etcdctl waits.
   attempt->unconfirmed = store_->status().leader_lost;
   if (attempt->unconfirmed) return queue_login(std::move(attempt));
   store_->read_barrier([this, attempt = std::move(attempt)](Error error) mutable {
-    attempt->unconfirmed = is_outage(error) && store_->status().leader == MemberId();
+    attempt->outage = ended_outages_;
+    attempt->unconfirmed = is_outage(error) && store_->status().leader_lost;
     if (error != Error::kNone && !attempt->unconfirmed) return attempt->fail(error);
     queue_login(std::move(attempt));
   });
@@ -118,8 +121,8 @@ void Authenticator::issue_without_log(Login& attempt) {
   // A simple token's form, with an index that no other member waits for before it rejects it.
   const std::string token = *prefix + ".0";
   if (store_->auth_revision() != auth_revision) return attempt.fail(Error::kNoLeader);
-  if (!local_tokens_.add(token,
-                         {request.user, auth_revision, attempt.unconfirmed, request.connection}))
+  if (!local_tokens_.add(token, {request.user, auth_revision, attempt.unconfirmed,
+                                 request.connection, attempt.outage}))
     return attempt.fail(Error::kLogInElsewhere);
   KEELSON_LOG(runtime_.logger, kInfo, "issued a token that only this member accepts",
               {"user", request.user},

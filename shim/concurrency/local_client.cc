@@ -67,6 +67,10 @@ void LocalClient::keep_user() {
   if (!identity.user.empty()) user_->auth_revision = model::kAnyAuthRevision;
 }
 
+bool LocalClient::has_restricted_token() const {
+  return !user_ && rpc::identify(context_, *caller_).error == model::Error::kNoLeader;
+}
+
 bool LocalClient::forget_anonymous_user(const absl::Status& error) {
   if (!user_ || !user_->user.empty() || error != status_of(model::Error::kUserEmpty)) return false;
   user_.reset();

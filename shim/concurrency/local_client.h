@@ -37,6 +37,8 @@ class LocalClient {
   // True if `error` came from auth being enabled after keep_user() had found it disabled. Requests
   // then present the caller's credentials again, and the failed one can be repeated.
   bool forget_anonymous_user(const absl::Status& error);
+  // True if the caller logged in while this member had no leader. Its token ends with the outage.
+  bool has_restricted_token() const;
 
   void range(const etcdserverpb::RangeRequest& request, Callback<etcdserverpb::RangeResponse> done);
   void txn(const etcdserverpb::TxnRequest& request, Callback<etcdserverpb::TxnResponse> done);

@@ -102,7 +102,8 @@ void Operation::read(const etcdserverpb::RangeRequest& request,
     if (response.ok()) self->client_->keep_user();
     const bool transient = absl::IsUnavailable(response.status()) ||
                            response.status() == status_of(model::Error::kRequestTooManyRequests);
-    if (!transient || self->requires_leader()) return self->then(next)(response);
+    if (!transient || self->requires_leader() || self->client_->has_restricted_token())
+      return self->then(next)(response);
     self->environment_.worker->retry([self, request, next] { self->read(request, next); });
   });
 }

@@ -92,17 +92,25 @@ int fail_start(const std::string& error, base::Logger& logger, bool in_discovery
   return 1;
 }
 
-void notify_ready(base::Logger& logger) {
+void notify_ready(bool clear_status, base::Logger& logger) {
   KEELSON_LOG(logger, kInfo, "notifying init daemon");
   const char* address = std::getenv("NOTIFY_SOCKET");
   if (address) {
-    std::string error = os::notify(address, "READY=1");
+    std::string error = os::notify(address, clear_status ? "READY=1\nSTATUS=" : "READY=1");
     if (!error.empty()) {
       KEELSON_LOG(logger, kError, "failed to notify systemd for readiness", {"error", error});
       return;
     }
   }
   KEELSON_LOG(logger, kInfo, "successfully notified init daemon");
+}
+
+void notify_not_ready(std::string_view cause, base::Logger& logger) {
+  KEELSON_LOG(logger, kError, "not reporting readiness to the init daemon", {"cause", cause});
+  const char* address = std::getenv("NOTIFY_SOCKET");
+  if (address == nullptr) return;
+  const std::string error = os::notify(address, "STATUS=" + std::string(cause));
+  if (!error.empty()) KEELSON_LOG(logger, kError, "failed to notify systemd", {"error", error});
 }
 
 // One record of what the server runs with, under etcd's names.
@@ -170,7 +178,12 @@ int run(const config::Outcome& outcome, base::Clock& clock, base::Logger& logger
     return found;
   };
   lifecycle.before_ready = [&] { signals.emplace(); };
-  lifecycle.ready = [&] { notify_ready(logger); };
+  bool has_status = false;
+  lifecycle.not_ready = [&](std::string_view cause) {
+    has_status = true;
+    notify_not_ready(cause, logger);
+  };
+  lifecycle.ready = [&] { notify_ready(has_status, logger); };
   lifecycle.wait_for_stop = [&] {
     signal = signals->wait();
     KEELSON_LOG(logger, kInfo, "received signal; shutting down",

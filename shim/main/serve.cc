@@ -231,7 +231,43 @@ struct Backend {
   backends::Log& log;
   store::RunningStore& store;
   concurrency::Services& locks;
+  const auth::Authenticator& authenticator;
 };
+
+// Passes the end of an outage on to the authenticator.
+class LeaderSink final : public model::EventSink {
+ public:
+  explicit LeaderSink(auth::Authenticator& authenticator) : authenticator_(authenticator) {}
+  void on_leader(bool present) override {
+    if (present) authenticator_.on_leader_found();
+  }
+  void on_events(std::span<const model::RevisionEvents>, Revision) override {}
+  void on_compacted(Revision) override {}
+  void on_reset(Revision, Revision, bool) override {}
+
+ private:
+  auth::Authenticator& authenticator_;
+};
+
+// Reports readiness as soon as clients can log in, so that a rolling restart stops at a member with
+// an invalid --auth-token. Returns when it is time to close.
+void report_ready_until_stop(const Runtime& runtime, const Lifecycle& lifecycle,
+                             const auth::Authenticator& authenticator) {
+  std::promise<void> stop;
+  std::unique_ptr<base::Thread> poller;
+  if (authenticator.rejects_all_logins()) {
+    lifecycle.not_ready(model::kInvalidAuthTokenFault);
+    poller = runtime.threads.start("readiness", [&, stopped = stop.get_future().share()] {
+      while (stopped.wait_for(std::chrono::milliseconds(200)) == std::future_status::timeout) {
+        if (!authenticator.rejects_all_logins()) return lifecycle.ready();
+      }
+    });
+  } else {
+    lifecycle.ready();
+  }
+  lifecycle.wait_for_stop();
+  stop.set_value();
+}
 
 // Clients of a cluster do not wait for an election when its leader ends in good order.
 void transfer_leadership(backends::Log& log, base::Duration timeout) {
@@ -261,8 +297,7 @@ absl::Status run_front_end(const ServeOptions& options, const Runtime& runtime,
   front_end.http.on_ready(store.store(), store.cluster());
   front_end.clients->start();
   log_serving(options, *front_end.clients, runtime.logger);
-  lifecycle.ready();
-  lifecycle.wait_for_stop();
+  report_ready_until_stop(runtime, lifecycle, backend.authenticator);
   log_closing("closing etcd server", options, runtime.logger);
   backend.locks.stop();
   transfer_leadership(backend.log, timeout);
@@ -311,8 +346,10 @@ absl::Status run_store(const ServeOptions& options, const Runtime& runtime,
   watch::Hub hub({store->store(), store->cluster(), runtime.clock, runtime.random, runtime.metrics,
                   scope.get()},
                  hub_options(options));
+  LeaderSink leader_sink(authenticator);
   EventSinks sinks;
   sinks.add(hub);
+  sinks.add(leader_sink);
   store->set_event_sink(&sinks);
   rpc::ServiceContext context{
       store->store(), store->cluster(), options.limits,  runtime.clock,
@@ -342,7 +379,7 @@ absl::Status run_store(const ServeOptions& options, const Runtime& runtime,
   operations.start();
   auto monitor = std::make_unique<cluster::Monitor>(member, runtime, *store, peers.get());
   absl::Status status =
-      run_front_end(options, runtime, lifecycle, {*log, *store, locks}, front_end);
+      run_front_end(options, runtime, lifecycle, {*log, *store, locks, authenticator}, front_end);
   monitor.reset();
   operations.stop();
   authenticator.stop();

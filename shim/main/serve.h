@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -149,7 +150,9 @@ using base::Runtime;
 struct Lifecycle {
   // Completes the options with the initial members. May block: probes are served meanwhile.
   std::function<absl::Status(ServeOptions&)> discover;
-  std::function<void()> before_ready;   // the member is published, clients are not yet served
+  std::function<void()> before_ready;  // the member is published, clients are not yet served
+  // Clients are served, but cannot use the member. `ready` may follow later, on another thread.
+  std::function<void(std::string_view cause)> not_ready;
   std::function<void()> ready;          // clients are served
   std::function<void()> wait_for_stop;  // returns when it is time to close
 };

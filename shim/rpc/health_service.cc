@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/proto/health.pb.h"
+#include "shim/auth/authenticator.h"
 #include "shim/rpc/answer.h"
 #include "shim/rpc/request_gate.h"
 #include "shim/rpc/typed_method.h"
@@ -25,14 +26,23 @@ healthpb::HealthCheckResponse health_of(const std::string& service) {
   return response;
 }
 
-void check_health(ServiceContext&, CallPtr call, const healthpb::HealthCheckRequest& request) {
-  if (!request.service().empty()) return fail(*call, Error::kHealthUnknownService);
-  respond(*call, health_of(""));
+// Not for Watch: its clients would drop the connection over which a certificate can disable auth.
+healthpb::HealthCheckResponse current_health(const ServiceContext& context) {
+  healthpb::HealthCheckResponse response = health_of("");
+  if (context.authenticator != nullptr && context.authenticator->rejects_all_logins())
+    response.set_status(healthpb::HealthCheckResponse::NOT_SERVING);
+  return response;
 }
 
-void list_health(ServiceContext&, CallPtr call, const healthpb::HealthListRequest&) {
+void check_health(ServiceContext& context, CallPtr call,
+                  const healthpb::HealthCheckRequest& request) {
+  if (!request.service().empty()) return fail(*call, Error::kHealthUnknownService);
+  respond(*call, current_health(context));
+}
+
+void list_health(ServiceContext& context, CallPtr call, const healthpb::HealthListRequest&) {
   healthpb::HealthListResponse response;
-  (*response.mutable_statuses())[""] = health_of("");
+  (*response.mutable_statuses())[""] = current_health(context);
   respond(*call, response);
 }
 

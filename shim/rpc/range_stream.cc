@@ -7,6 +7,7 @@
 
 #include "api/base/wire.h"
 #include "api/model/kv_codec.h"
+#include "shim/auth/authenticator.h"
 #include "shim/rpc/answer.h"
 #include "shim/rpc/caller.h"
 #include "shim/rpc/kv_checks.h"
@@ -27,19 +28,17 @@ constexpr size_t kQueueLimit = 1024 * 1024;  // queued bytes from which on we wa
 class RangeStream : public std::enable_shared_from_this<RangeStream> {
  public:
   RangeStream(ServiceContext& context, transport::CallPtr call, std::string message)
-      : context_(context),
-        call_(std::move(call)),
-        identity_(identify(context, *call_)),
-        caller_(identity_.caller(&call_->peer())),
-        message_(std::move(message)) {}
+      : context_(context), call_(std::move(call)), message_(std::move(message)) {}
 
   void start() {
     if (!model::decode(message_, request_)) return fail(*call_, Error::kMalformedMessage);
     if (Error error = check_stream(request_); error != Error::kNone) return fail(*call_, error);
-    if (identity_.error != Error::kNone) return fail(*call_, identity_.error);
-    request_.caller = &caller_;
     // Who asks for a leader is not given what a member without one remembers: it waits.
     if (lacks_leader()) request_.serializable = false;
+    identity_ = identify_reader();
+    if (identity_.error != Error::kNone) return fail(*call_, identity_.error);
+    caller_ = identity_.caller(&call_->peer());
+    request_.caller = &caller_;
     context_.store.range_stream(request_,
                                 [self = shared_from_this()](model::Store::CursorReply reply) {
                                   if (reply.error != Error::kNone) return self->refuse(reply.error);
@@ -71,6 +70,13 @@ class RangeStream : public std::enable_shared_from_this<RangeStream> {
   }
 
  private:
+  auth::Identity identify_reader() const {
+    if (context_.authenticator == nullptr) return identify(context_, *call_);
+    auth::Credentials credentials = credentials_of(*call_);
+    credentials.local_read = request_.serializable;
+    return context_.authenticator->identify(credentials, auth::Requirement::kUser);
+  }
+
   void on_read(model::RangeCursor::Chunk chunk) {
     {
       std::lock_guard lock(mutex_);
@@ -118,8 +124,8 @@ class RangeStream : public std::enable_shared_from_this<RangeStream> {
 
   ServiceContext& context_;
   transport::CallPtr call_;
-  const auth::Identity identity_;
-  const model::Caller caller_;
+  auth::Identity identity_;
+  model::Caller caller_;
   std::string message_;
   model::RangeRequest request_;  // points to the two before it
   std::mutex mutex_;

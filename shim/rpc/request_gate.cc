@@ -31,9 +31,20 @@ auth::Requirement requirement_of(AccessRule rule) {
   return rule == AccessRule::kRoot ? auth::Requirement::kRoot : auth::Requirement::kUser;
 }
 
-bool is_serializable_range(std::string_view path, std::string_view message) {
+// Methods that act on the whole cluster. Unlike with requests on keys, the store does not notice if
+// their token was revoked by a change that this member had not applied yet.
+bool administers_cluster(MethodPath method) {
+  const std::string_view path = method.text();
+  if (path.starts_with("/etcdserverpb.Auth/")) return method.rule() != AccessRule::kOptional;
+  if (path.starts_with("/etcdserverpb.Cluster/")) return method.rule() == AccessRule::kRoot;
+  return path == "/etcdserverpb.KV/Compact" || path == "/etcdserverpb.Maintenance/Alarm" ||
+         path == "/etcdserverpb.Maintenance/MoveLeader" ||
+         path == "/etcdserverpb.Maintenance/Downgrade";
+}
+
+bool is_serializable(std::string_view message) {
   model::RangeRequest range;
-  return path == "/etcdserverpb.KV/Range" && model::decode(message, range) && range.serializable;
+  return model::decode(message, range) && range.serializable;
 }
 
 }  // namespace
@@ -43,14 +54,16 @@ bool answered_by_learners(std::string_view path, std::string_view message) {
   if (path == "/etcdserverpb.Maintenance/Snapshot") return true;
   if (path.starts_with("/keelson.Encryption/")) return true;  // a learner has encrypted files too
   if (path.starts_with("/keelson.Diagnostics/") || path == "/keelson.Backup/Now") return true;
-  return path == "/etcdserverpb.Auth/Authenticate" || is_serializable_range(path, message);
+  return path == "/etcdserverpb.Auth/Authenticate" ||
+         (path == "/etcdserverpb.KV/Range" && is_serializable(message));
 }
 
 RequestGate::RequestGate(ServiceContext& context, Kind kind, MethodPath path)
     : context_(context),
       waits_for_leader_(kind == Kind::kWaitingStream),
       path_(path.text()),
-      access_(path.rule()) {
+      access_(path.rule()),
+      administers_(administers_cluster(path)) {
   for (size_t i = 0; i < kVersions.size(); ++i) {
     counters_[i] =
         &context.metrics.counter("etcd_server_client_requests_total", "Requests by client version.",
@@ -72,7 +85,13 @@ model::Error RequestGate::admit(const transport::Call& call) const {
 
 auth::Identity RequestGate::identify(const transport::Call& call) const {
   if (!checks_credentials(access_)) return {};
-  return rpc::identify(context_, call, requirement_of(access_));
+  auth::Identity identity = rpc::identify(context_, call, requirement_of(access_));
+  if (must_confirm(call)) identity.ahead = true;
+  return identity;
+}
+
+bool RequestGate::must_confirm(const transport::Call& call) const {
+  return administers_ && context_.store.auth_required() && credentials_of(call).token;
 }
 
 // No Watch: it is checked only once, and would go on after the member has caught up.
@@ -83,8 +102,9 @@ bool RequestGate::is_local_read(std::string_view message) const {
       "/etcdserverpb.Maintenance/Defragment", "/etcdserverpb.Cluster/MemberList",
       "/keelson.Encryption/Status",           "/keelson.Encryption/Verify",
       "/keelson.Diagnostics/Inspect",         "/keelson.Diagnostics/Doctor"};
-  return std::ranges::find(kPaths, path_) != std::end(kPaths) ||
-         is_serializable_range(path_, message);
+  if (path_ == "/etcdserverpb.KV/Range" || path_ == "/etcdserverpb.KV/RangeStream")
+    return is_serializable(message);
+  return std::ranges::find(kPaths, path_) != std::end(kPaths);
 }
 
 void RequestGate::resolve(const transport::CallPtr& call, size_t bytes, bool local_read,
@@ -101,7 +121,8 @@ void RequestGate::resolve(const transport::CallPtr& call, size_t bytes, bool loc
   if (context_.authenticator == nullptr) return decide(identify(*call));
   auth::Credentials credentials = credentials_of(*call);
   credentials.local_read = local_read;
-  context_.authenticator->resolve(credentials, requirement_of(access_), bytes, std::move(decide));
+  context_.authenticator->resolve(credentials, requirement_of(access_), bytes, std::move(decide),
+                                  must_confirm(*call));
 }
 
 void add_stream(transport::MethodTable& table, ServiceContext& context, const StreamMethod& stream,

@@ -45,6 +45,8 @@ class RequestGate {
                absl::AnyInvocable<void(const auth::Identity&) &&> proceed) const;
 
  private:
+  bool must_confirm(const transport::Call& call) const;
+
   // The versions that clients of etcd 3 send. Any other counts as unknown: a client must not be
   // able to make series.
   static constexpr std::array<std::string_view, 9> kVersions = {
@@ -54,6 +56,7 @@ class RequestGate {
   const bool waits_for_leader_;
   const std::string_view path_;
   const AccessRule access_;
+  const bool administers_;
   std::array<base::Counter*, kVersions.size()> counters_;
 };
 
