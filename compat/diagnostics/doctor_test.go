@@ -290,5 +290,5 @@ func TestDoctorWithAuthAndNoQuorum(t *testing.T) {
 
 	flags := []string{endpoint(members[0]), "--cacert=" + root.CAFile, "--cert=" + root.ClientCert, "--key=" + root.ClientKey}
 	awaitFinding(t, "quorum", "critical", flags...).expect("certificates", "ok", "client-ca")
-	doctor(t, append(flags, "--user=root:password")...).expect("connection", "critical", "Logging in needs a leader")
+	awaitFinding(t, "quorum", "critical", append(flags, "--user=root:password")...)
 }

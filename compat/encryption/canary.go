@@ -127,5 +127,9 @@ func Find(folder, canary string) ([]string, error) {
 		}
 		return err
 	})
+	// A running server has renamed or removed a file, whose content may now be under a name that was already read.
+	if _, exists := os.Stat(folder); exists == nil && os.IsNotExist(err) {
+		return Find(folder, canary)
+	}
 	return found, err
 }

@@ -56,10 +56,20 @@ func TestStatusNamesTheInstanceThatIsWaitedFor(t *testing.T) {
 	harness.Await(t, "b has announced its keys", func() bool { _, err := a.server.Encryption("rotate"); return err == nil })
 	waitFor(t, a, key)
 	waitFor(t, b, key)
-	b.server.Signal(syscall.SIGSTOP)
-	a.ask("rotate")
-	a.awaitReason("instance b does not write with the same keys")
-	b.server.Signal(syscall.SIGCONT)
-	waitFor(t, a, key)
-	waitFor(t, b, key)
+	// The wait ends when the paused instance's heartbeat expires, which may be before a status is taken.
+	harness.Await(t, "a status that names b", func() bool {
+		b.server.Signal(syscall.SIGSTOP)
+		named := false
+		if _, err := a.server.Encryption("rotate"); err == nil {
+			harness.Await(t, "the reason, or the end of the wait", func() bool {
+				report := a.ask("status")
+				named = strings.Contains(report, "yet.\nReason: instance b does not write with the same keys")
+				return named || strings.Contains(report, "All stored data matches")
+			})
+		}
+		b.server.Signal(syscall.SIGCONT)
+		waitFor(t, a, key)
+		waitFor(t, b, key)
+		return named
+	})
 }

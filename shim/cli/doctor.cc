@@ -40,8 +40,8 @@ std::string connection_advice(const absl::Status& error, const client::Target& t
   const auto mentions = [&](const char* text) { return absl::StrContains(error.message(), text); };
   using enum model::Error;
   if (client::is_etcd_error(error, {kNoLeader, kTimeout, kTimeoutDueToLeaderFail})) {
-    return "Logging in needs a leader, so the quorum or the database is probably lost. For "
-           "details, use --cert with a certificate of a root user instead of --user.";
+    return "The member has no leader, so the quorum or the database is probably lost. Check the "
+           "password and try again in a few seconds, or use --cert with a root user's certificate.";
   }
   if (!credentials_hint(error).empty())
     return "Pass the credentials of a user with the root role: --user, --cert or --auth-jwt-token.";

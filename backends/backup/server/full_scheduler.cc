@@ -154,10 +154,12 @@ void FullScheduler::back_up(const Step& step) {
   KEELSON_LOG(context_.runtime.logger, kInfo, "saved and verified a full backup",
               {"path", result.path}, {"revision", result.revision}, {"size-bytes", result.bytes},
               {"took", context_.runtime.clock.now() - begun});
-  // A backup that a jump of the clock may have made due does not replace an older one.
+  // A backup that a jump of the clock may have made due does not replace an older one. The head has
+  // no gap yet if the clock has only just jumped.
   const std::vector<TimeGap>& gaps = tip.head.time_gaps;
-  if (!step.requested && limits.count != 0 && !gaps.empty() && gaps.back().to > previous)
-    ++limits.count;
+  const bool jumped =
+      (!gaps.empty() && gaps.back().to > previous) || full->name.time > tip.head.time + kMinTimeGap;
+  if (!step.requested && limits.count != 0 && jumped) ++limits.count;
   Pruner expired = pruner(tip, step.idle);
   const absl::Status pruned =
       expired.prune_fulls({limits, BackupAge::at(full->name.time, tip.head)}, full->name);

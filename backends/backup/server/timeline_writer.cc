@@ -90,7 +90,6 @@ absl::Status TimelineWriter::append(const std::string& timeline, Head& head, Rev
 }
 
 absl::Status TimelineWriter::advance(Tip& tip, const Position& position) {
-  constexpr absl::Duration kMinTimeGap = absl::Minutes(1);
   KEELSON_CHECK(tip.confirmed, "a copy of a store does not write the timeline of its original");
   Head head = tip.head;
   const absl::Time expected = head.time + absl::FromChrono(position.monotonic - tip.time_seen);

@@ -11,6 +11,9 @@
 
 namespace keelson::backup {
 
+// A shorter jump of the clock, or stop, is no TimeGap.
+inline constexpr absl::Duration kMinTimeGap = absl::Minutes(1);
+
 // A timeline and its head, as last read or written.
 struct Tip {
   std::string timeline;
