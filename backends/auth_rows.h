@@ -21,12 +21,7 @@ inline constexpr std::string_view kAuthRevisionKey = "authRevision";
 // `checkpoint` is a CheckpointSource or a CheckpointReader.
 template <class Checkpoint>
 bool auth_enabled(Checkpoint& checkpoint) {
-  bool enabled = false;
-  checkpoint.rows(Bucket::kAuth, [&](std::string_view key, std::string_view value) {
-    if (key == kAuthEnabledKey) enabled = value == "\1";
-    return true;
-  });
-  return enabled;
+  return find_row(checkpoint, Bucket::kAuth, kAuthEnabledKey) == "\1";
 }
 
 // Of bucket `meta`: the values of --force-disable-auth that the store ignores, as big-endian

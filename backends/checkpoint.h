@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -87,5 +88,16 @@ class CheckpointReader {
   // are not the whole state.
   virtual absl::Status failure() const { return absl::OkStatus(); }
 };
+
+// The value of one row of a small bucket. `checkpoint` is a CheckpointSource or a CheckpointReader.
+template <class Checkpoint>
+std::optional<std::string> find_row(Checkpoint& checkpoint, Bucket bucket, std::string_view key) {
+  std::optional<std::string> out;
+  checkpoint.rows(bucket, [&](std::string_view each, std::string_view value) {
+    if (each == key) out = value;
+    return true;
+  });
+  return out;
+}
 
 }  // namespace keelson::backends

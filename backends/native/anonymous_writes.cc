@@ -37,12 +37,9 @@ bool written_by_bbolt(base::FileSystem& files, const std::string& path) {
 bool auth_enforcement_unknown(backends::CheckpointReader& checkpoint, base::FileSystem& files,
                               const std::string& path) {
   if (!backends::auth_enabled(checkpoint)) return false;
-  bool unchecked = false;
-  checkpoint.rows(backends::Bucket::kMeta, [&](std::string_view key, std::string_view value) {
-    unchecked = key == backends::kUncheckedWritesKey &&
-                value == backends::unchecked_writes_value(checkpoint.index());
-    return !unchecked;
-  });
+  const bool unchecked =
+      backends::find_row(checkpoint, backends::Bucket::kMeta, backends::kUncheckedWritesKey) ==
+      backends::unchecked_writes_value(checkpoint.index());
   return !unchecked && written_by_bbolt(files, path);
 }
 

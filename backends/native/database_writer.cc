@@ -32,13 +32,8 @@ IoError superseded() {
 }
 
 bool is_compacting(const backends::CheckpointSource& source) {
-  std::string scheduled, finished;
-  source.rows(backends::Bucket::kMeta, [&](std::string_view key, std::string_view value) {
-    if (key == kScheduledCompactionRow) scheduled = value;
-    if (key == kFinishedCompactionRow) finished = value;
-    return true;
-  });
-  return scheduled != finished;
+  return backends::find_row(source, backends::Bucket::kMeta, kScheduledCompactionRow) !=
+         backends::find_row(source, backends::Bucket::kMeta, kFinishedCompactionRow);
 }
 }  // namespace
 

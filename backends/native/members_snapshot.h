@@ -16,12 +16,7 @@ namespace keelson::native {
 // "" until the cluster has agreed on a version. Takes a CheckpointSource or a CheckpointReader.
 template <class Checkpoint>
 std::string cluster_version(Checkpoint& checkpoint) {
-  std::string out;
-  checkpoint.rows(backends::Bucket::kCluster, [&](std::string_view key, std::string_view value) {
-    if (key == "clusterVersion") out = value;
-    return true;
-  });
-  return out;
+  return backends::find_row(checkpoint, backends::Bucket::kCluster, "clusterVersion").value_or("");
 }
 
 // The Raft snapshot that describes `state`.

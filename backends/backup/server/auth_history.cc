@@ -26,10 +26,8 @@ void read_auth(const backends::CheckpointSource& source, AuthState& out) {
       return true;
     });
   }
-  source.rows(Bucket::kMeta, [&](std::string_view key, std::string_view value) {
-    if (key == backends::kIgnoredForceDisableKey) out.ignored_force_disable = value;
-    return true;
-  });
+  out.ignored_force_disable =
+      backends::find_row(source, Bucket::kMeta, backends::kIgnoredForceDisableKey).value_or("");
   out.mark = auth_mark(revision, backends::auth_enabled(source));
   out.index = source.index();
 }
