@@ -222,6 +222,28 @@ func TestCopyOfAClusterInTheSameTerm(t *testing.T) {
 	}
 }
 
+// TestEqualTermProvesNothingInAnOlderTimeline shows a member what an idle copy of a cluster can see in an isolated network: the head
+// moves, with the same addresses, term and leader. Such a copy used to delete the original's backups.
+func TestEqualTermProvesNothingInAnOlderTimeline(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	members := harness.StartCluster(t, d.options(harness.Native), 3)
+	for _, member := range members {
+		awaitArchived(t, member, 1)
+	}
+	copied := members[2]
+	harness.Must(t, copied.Stop())
+	move(t, copied)
+	harness.Must(t, copied.Start())
+	harness.Eventually(t, func() error {
+		r := d.run("backup", "now", "--endpoint="+copied.ClientURL)
+		if r.code == 0 {
+			t.Fatal("a member on a copy has taken the timeline over without proof")
+		}
+		return harness.Expect(strings.Contains(r.stderr, "not known to be a peer"), "backup now: %s", r.stderr)
+	})
+}
+
 // TestMovedMembersKeepTheTimeline gives each member of a running cluster a copy of its directory, and then restarts all.
 func TestMovedMembersKeepTheTimeline(t *testing.T) {
 	t.Parallel()
@@ -233,7 +255,9 @@ func TestMovedMembersKeepTheTimeline(t *testing.T) {
 		harness.Must(t, member.Stop())
 		move(t, member)
 		harness.Must(t, member.Start())
+		client := connect(t, member)
 		harness.Await(t, "a file of the new location", func() bool {
+			_, _ = client.Put(bounded(t), "proof", "")
 			writers, _ := os.ReadDir(filepath.Join(d.url, name, "writers"))
 			return len(writers) > i+1 && strings.Contains(member.Log(), "found a backup timeline") &&
 				d.run("backup", "now", "--endpoint="+member.ClientURL).code == 0
@@ -247,4 +271,35 @@ func TestMovedMembersKeepTheTimeline(t *testing.T) {
 	awaitArchived(t, members[0], put(t, client, "key", ""))
 	d.unbroken()
 	d.expectRestore(harness.Native, readKeys(t, client))
+}
+
+// TestFollowersReachTheDestinationLate kills the only member that has seen the timeline. The others were in its term, and
+// have the changes that it did not archive.
+func TestFollowersReachTheDestinationLate(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	link := func(member *harness.Server) string { return filepath.Join(member.Dir, "link") }
+	members := harness.StartCluster(t, d.options(harness.Native), 3, func(_ int, member *harness.Server) error {
+		member.Flags = append(member.Flags, "--backup-url="+filepath.Join(link(member), filepath.Base(d.url)))
+		return os.Symlink(link(member), link(member)) // a loop
+	})
+	mount := func(member *harness.Server) {
+		harness.Must(t, os.Symlink(filepath.Dir(d.url), link(member)+".new"))
+		harness.Must(t, os.Rename(link(member)+".new", link(member)))
+	}
+	mount(members[0])
+	awaitArchived(t, members[0], 1)
+	for _, follower := range members[1:] {
+		const failures = `keelson_backup_failures_total{operation="archive"}`
+		awaitMetric(t, follower, failures, metric(follower, failures)+2)
+	}
+	members[0].Kill()
+	client := connect(t, leaderOf(t, members[1:]))
+	put(t, client, "key", "compacted")
+	last := put(t, client, "key", "last")
+	compact(t, client, last)
+	mount(members[1])
+	mount(members[2])
+	awaitArchived(t, members[1], last)
+	d.unbroken()
 }

@@ -63,7 +63,9 @@ func TestRestoresUnderFaults(t *testing.T) {
 			}
 		}
 	})
-	awaitArchived(t, members[0], 1)
+	for _, member := range members {
+		awaitArchived(t, member, 1)
+	}
 	l := startLoad(t, connect(t, members...), seed)
 	for round := range rounds {
 		l.awaitRevision(t, l.revision()+100)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -93,8 +92,7 @@ func TestCopyDiverges(t *testing.T) {
 	original, client := d.serve(harness.Native)
 	put(t, client, "shared", "")
 	harness.Must(t, original.Stop())
-	copied := harness.PrepareForTest(t, harness.Options{Kind: harness.Native})
-	harness.Must(t, exec.Command("cp", "-a", original.DataDir, copied.DataDir).Run())
+	copied := copyStore(t, original, harness.Options{Kind: harness.Native})
 	harness.Must(t, original.Start())
 	awaitWriter(t, []*harness.Server{original})
 	name := d.unbroken().Name

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"testing"
 	"time"
@@ -67,6 +68,8 @@ func startS3(t testing.TB, server s3Server) *S3 {
 	return s
 }
 
+var successfulRequest = regexp.MustCompile(`(?m)^.*" 2\d\d -\n`)
+
 // run starts the server's process, which is killed when the test ends.
 func (server s3Server) run(t testing.TB, port int) *Daemon {
 	t.Helper()
@@ -88,6 +91,7 @@ func (server s3Server) run(t testing.TB, port int) *Daemon {
 			}
 		}
 		if log, err := os.ReadFile(logFile); err == nil && t.Failed() {
+			log = successfulRequest.ReplaceAll(log, nil) // they would push the test's own message out of sight
 			t.Logf("end of the log of %s:\n%s", server.name, log[max(0, len(log)-2000):])
 		}
 	})

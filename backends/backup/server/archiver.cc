@@ -38,17 +38,15 @@ Archiver::Archiver(const Context& context, ChangeBuffer& buffer)
       buffer_(buffer),
       history_(context, buffer),
       auth_(context),
-      writer_(context, history_, buffer, auth_) {}
+      writer_(context, history_, buffer, auth_),
+      ownership_(context) {}
 
 absl::Status Archiver::step(bool force) {
   if (failed_) waiting_since_ = context_.runtime.clock.now();
-  if (location_.empty()) {
-    if (!context_.options.started_empty) {
-      KEELSON_ASSIGN_OR_RETURN(const auto names, list_timelines(context_.objects));
-      earlier_ = {names.begin(), names.end()};
-    }
+  ownership_.sample_raft_state();
+  if (location().empty()) {
+    KEELSON_RETURN_IF_ERROR(ownership_.locate());
     first_step_ = context_.runtime.clock.now();
-    KEELSON_ASSIGN_OR_RETURN(location_, context_.options.location());
   }
   if (buffer_.take_went_back()) {
     auth_.clear();
@@ -56,12 +54,7 @@ absl::Status Archiver::step(bool force) {
   }
   absl::Status status = tip_ ? follow(force) : absl::OkStatus();
   if (status.ok() && !tip_) status = join_or_create(force);
-  // Once more, if that timeline turned out to be a copy's.
-  if (status.ok() && !tip_ && parent_) status = join_or_create(force);
-  if (status.ok() && tip_ && tip_->confirmed && !recorded_) {
-    status = add_writer(context_.objects, tip_->timeline, location_, context_.options.member_name);
-    recorded_ = status.ok();
-  }
+  if (status.ok() && tip_ && tip_->confirmed) status = ownership_.record(*tip_);
   failed_ = !status.ok();
   return status;
 }
@@ -69,6 +62,7 @@ absl::Status Archiver::step(bool force) {
 void Archiver::keep_time() {
   auth_.sample().IgnoreError();  // the next sample dates the change just as early
   history_.synchronize();
+  ownership_.sample_raft_state();
 }
 
 absl::Status Archiver::finish() {
@@ -76,7 +70,11 @@ absl::Status Archiver::finish() {
   if (tip_ && !active() && !writer_.has_changes(tip_->head)) return absl::OkStatus();
   next_search_ = {};
   KEELSON_RETURN_IF_ERROR(step(false));
-  if (!tip_ && buffer_.bytes() > 0) return absl::UnavailableError("this member has no timeline");
+  if (!tip_ && buffer_.bytes() > 0) {
+    return absl::UnavailableError(
+        "this member has not found or started a timeline yet; another member, or this one after "
+        "its next start, has to archive them");
+  }
   return active() ? writer_.release(*tip_) : absl::OkStatus();
 }
 
@@ -103,7 +101,7 @@ absl::Status Archiver::follow(bool force) {
     return absl::OkStatus();
   }
   if (!tip_->confirmed && match == LocalHistory::Match::kSame) {
-    KEELSON_ASSIGN_OR_RETURN(tip_->confirmed, is_own_timeline(position));
+    KEELSON_ASSIGN_OR_RETURN(tip_->confirmed, ownership_.is_own(*tip_, position));
   }
   return write_if_due(position, force);
 }
@@ -123,21 +121,10 @@ bool Archiver::observe(Head head, const Position& position) {
   } else if (head.heartbeats > before.heartbeats) {
     ++missed_;
   }
+  head.broken_at = std::max(head.broken_at, before.broken_at);
   tip_->head = std::move(head);
-  tip_->head.broken_at = std::max(tip_->head.broken_at, broken_at_);
   buffer_.trim(tip_->head.revision);
   return missed_ < kMissedHeartbeats;
-}
-
-absl::StatusOr<bool> Archiver::is_own_timeline(const Position& position) {
-  const Head& head = tip_->head;
-  if (position.current && !joined_at_) joined_at_ = position.revision;
-  // Only a peer can archive a change that was committed after this member had started.
-  const bool has_later_change = joined_at_ && head.revision > *joined_at_;
-  if ((moved_ && has_same_raft_state(context_, head)) ||
-      (has_later_change && written_by_peer(context_, head)))
-    return true;
-  return has_writer(context_.objects, tip_->timeline, location_);
 }
 
 absl::Status Archiver::write_if_due(const Position& position, bool force) {
@@ -158,8 +145,8 @@ absl::Status Archiver::write_if_due(const Position& position, bool force) {
     if (!force || !(running || too_slow)) return absl::OkStatus();
     return absl::FailedPreconditionError(
         "timeline " + tip_->timeline + " is being written by " + head.writer_name +
-        ", which is not known to be a peer of this member; ask that server for the backup, or give "
-        "a copy of a store its own --backup-url");
+        ", which is not known to be a peer of this member until it has archived a new write; ask "
+        "that server for the backup, or give a copy of a store its own --backup-url");
   }
   if (!tip_->confirmed) {
     abandon("this store was copied or moved, or has not written it since an upgrade");
@@ -219,23 +206,32 @@ bool Archiver::should_take_over(const Position& position, bool elected) const {
 
 absl::StatusOr<SearchResult> Archiver::search() {
   const bool confirmed = tip_ && tip_->confirmed;
-  const SearchScope scope{location_, tip_ ? tip_->timeline : "", abandoned_,
-                          earlier_,  !tip_ && !parent_,          finishing_ && !confirmed};
-  KEELSON_ASSIGN_OR_RETURN(SearchResult out, search_timelines(context_, history_, scope));
+  using enum SearchScope::Unconfirmed;
+  SearchScope scope{tip_ ? tip_->timeline : "", abandoned_, kNone};
+  if (finishing_ && !confirmed) scope.unconfirmed = kWrittenByPeer;
+  if (!tip_ && !parent_) scope.unconfirmed = kAll;
+  KEELSON_ASSIGN_OR_RETURN(SearchResult out,
+                           search_timelines(context_, history_, ownership_, scope));
   next_search_ = context_.runtime.clock.now() + intervals(kSearchIntervals);
   return out;
 }
 
 absl::Status Archiver::join_or_create(bool force) {
-  KEELSON_ASSIGN_OR_RETURN(SearchResult result, search());
-  // It may be this store's timeline, behind a bucket policy that is being changed.
-  if (!(result.found && result.found->confirmed) &&
-      context_.runtime.clock.now() - first_step_ < intervals(kUndecidedIntervals))
-    KEELSON_RETURN_IF_ERROR(result.denied);
-  if (result.found) {
+  // The second attempt follows a timeline that has turned out to be a copy's.
+  for (int attempt = 0; attempt < 2 && !tip_; ++attempt) {
+    KEELSON_ASSIGN_OR_RETURN(SearchResult result, search());
+    // It may be this store's timeline, behind a bucket policy that is being changed.
+    if (!(result.found && result.found->confirmed) &&
+        context_.runtime.clock.now() - first_step_ < intervals(kUndecidedIntervals))
+      KEELSON_RETURN_IF_ERROR(result.denied);
+    if (!result.found) return create_if_due(result, force);
     join(*std::move(result.found));
-    return follow(force);
+    KEELSON_RETURN_IF_ERROR(follow(force));
   }
+  return absl::OkStatus();
+}
+
+absl::Status Archiver::create_if_due(const SearchResult& result, bool force) {
   const Position position = history_.synchronize();
   // The time that the barrier waited for an election must not count against the new leader.
   if (!std::exchange(was_current_, position.current)) waiting_since_ = context_.runtime.clock.now();
@@ -252,7 +248,7 @@ absl::Status Archiver::join_or_create(bool force) {
   }
   KEELSON_ASSIGN_OR_RETURN(tip_, writer_.create(position, parent));
   parent_.reset();
-  recorded_ = false;
+  ownership_.on_new_timeline();
   KEELSON_LOG(context_.runtime.logger, kInfo, "started a new backup timeline",
               {"timeline", tip_->timeline}, {"revision", position.revision},
               {"parent", parent.timeline});
@@ -272,9 +268,8 @@ void Archiver::join(Tip tip) {
               absl::FromChrono(intervals(kTakeoverIntervals + 1));
   waiting_since_ = context_.runtime.clock.now();
   owed_ = 0;
-  moved_ = recorded_ = false;
-  joined_at_.reset();
-  broken_at_ = absl::InfinitePast();
+  moved_ = false;
+  ownership_.on_new_timeline();
   parent_.reset();
   tip_ = std::move(tip);
 }

@@ -5,6 +5,7 @@
 // head was overwritten stands down. See docs/decisions/0014-backup-timelines.md.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <set>
 #include <string>
@@ -27,7 +28,9 @@ class Archiver {
   // twice a second, from a thread that never waits for the destination.
   void keep_time();
   // The next head that this member writes has at least this Head::broken_at.
-  void set_broken_at(absl::Time time) { broken_at_ = time; }
+  void set_broken_at(absl::Time time) {
+    if (tip_) tip_->head.broken_at = std::max(tip_->head.broken_at, time);
+  }
   // Call it when the shutdown begins. See LocalHistory::hurry().
   void hurry() { history_.hurry(); }
   // The last call: archives what this member has beyond the head, whoever the writer is, and
@@ -37,7 +40,7 @@ class Archiver {
   // Nothing until a timeline is found or created.
   const std::optional<Tip>& tip() const { return tip_; }
   // Options::location, or "" until it is known.
-  const std::string& location() const { return location_; }
+  const std::string& location() const { return ownership_.location(); }
   bool active() const { return tip_ && tip_->head.writer_id == writer_.id(); }
 
  private:
@@ -45,6 +48,7 @@ class Archiver {
   absl::StatusOr<SearchResult> search();
   absl::Status follow(bool force);
   absl::Status join_or_create(bool force);
+  absl::Status create_if_due(const SearchResult& result, bool force);
   void join(Tip tip);
   // `same_history`: this member has all changes of the head that it saw last.
   void leave(const std::string& reason, bool same_history);
@@ -52,8 +56,6 @@ class Archiver {
   void abandon(const std::string& reason);
   // False if the writer keeps archiving all that it has, but not this member's changes.
   bool observe(Head head, const Position& position);
-  // REQUIRES: the head holds this member's history.
-  absl::StatusOr<bool> is_own_timeline(const Position& position);
   absl::Status write_if_due(const Position& position, bool force);
   absl::Status save_last_changes(const Position& position, bool future);
   absl::Status handle_future_head(bool force);
@@ -73,13 +75,10 @@ class Archiver {
   LocalHistory history_;
   AuthHistory auth_;
   TimelineWriter writer_;
-  std::string location_;
+  Ownership ownership_;
   std::optional<Tip> tip_;
   std::optional<Parent> parent_;  // the timeline that this member has left, until it has another
-  std::optional<Revision> joined_at_;  // this member's first current revision on the timeline
-  bool recorded_ = false;              // the timeline has a file for location_
   bool finishing_ = false;
-  absl::Time broken_at_ = absl::InfinitePast();
   // When the writer last made progress, or since when there has been no timeline.
   base::MonotonicTime waiting_since_;
   Revision owed_ = 0;         // a revision of this member that the writer has yet to archive
@@ -89,7 +88,7 @@ class Archiver {
   MemberId leader_;           // the last one that this member has seen
   bool failed_ = true;        // the previous step, so that the wait starts anew
   bool was_current_ = false;  // at the previous step without a timeline
-  std::set<std::string> abandoned_, earlier_;  // see SearchScope
+  std::set<std::string> abandoned_;  // see SearchScope
   base::MonotonicTime first_step_, next_search_;
 };
 

@@ -137,7 +137,10 @@ void FullScheduler::back_up(const Step& step) {
   lock.unlock();
   Retention limits = context_.options.retention;
   // The limits may have been lowered since, to make room for this backup. A failure recurs below.
-  prune(tip, {limits, BackupAge::at(previous, tip.head)}, step.idle).IgnoreError();
+  Pruner expired = pruner(tip, step.idle);
+  if (expired.prune_fulls({limits, BackupAge::at(previous, tip.head)}).ok() &&
+      expired.has_expired_fulls())
+    expired.prune_segments().IgnoreError();
   absl::StatusOr<FullEntry> full = take_full_backup(context_, tip, previous);
   if (absl::IsResourceExhausted(full.status())) {
     make_room(step.location, step.idle);
@@ -160,7 +163,6 @@ void FullScheduler::back_up(const Step& step) {
   const bool jumped =
       (!gaps.empty() && gaps.back().to > previous) || full->name.time > tip.head.time + kMinTimeGap;
   if (!step.requested && limits.count != 0 && jumped) ++limits.count;
-  Pruner expired = pruner(tip, step.idle);
   const absl::Status pruned =
       expired.prune_fulls({limits, BackupAge::at(full->name.time, tip.head)}, full->name);
   if (refresh(tip.timeline).ok()) is_due(tip);  // otherwise the next step repeats it
@@ -174,8 +176,12 @@ void FullScheduler::make_room(const std::string& location, absl::FunctionRef<boo
   Retention limits = context_.options.retention;
   if (limits.count > 1) --limits.count;
   const absl::Time now = wall_time(context_.runtime.clock);
-  for (const Tip& tip : *tips)
-    note_retention(prune(tip, {limits, BackupAge::at(now, tip.head), absl::ZeroDuration()}, idle));
+  for (const Tip& tip : *tips) {
+    Pruner expired = pruner(tip, idle);
+    const absl::Status pruned =
+        expired.prune_fulls({limits, BackupAge::at(now, tip.head), absl::ZeroDuration()});
+    note_retention(pruned.ok() ? expired.prune_segments() : pruned);
+  }
   next_refresh_ = {};
 }
 
@@ -184,13 +190,6 @@ Pruner FullScheduler::pruner(const Tip& tip, absl::FunctionRef<bool()> idle) con
     KEELSON_LOG(context_.runtime.logger, kInfo, "deleted an expired full backup", {"path", path});
   };
   return {context_.objects, context_.runtime.digests, tip.timeline, {false, log, idle}};
-}
-
-absl::Status FullScheduler::prune(const Tip& tip, const RetentionRules& rules,
-                                  absl::FunctionRef<bool()> idle) {
-  Pruner expired = pruner(tip, idle);
-  KEELSON_RETURN_IF_ERROR(expired.prune_fulls(rules));
-  return expired.prune_segments();
 }
 
 void FullScheduler::note_retention(const absl::Status& status) {

@@ -51,7 +51,6 @@ class FullScheduler {
   std::optional<absl::Time> newest_time() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void back_up(const Step& step);
   Pruner pruner(const Tip& tip, absl::FunctionRef<bool()> idle) const;
-  absl::Status prune(const Tip& tip, const RetentionRules& rules, absl::FunctionRef<bool()> idle);
   void note_retention(const absl::Status& status);
   void note_failure(const absl::Status& status);
 

@@ -82,6 +82,7 @@ LocalHistory::Match LocalHistory::match(const Head& head, const Position& positi
   // A restore restarts the log, so the index tells even if the keys are the same.
   if (position.index < head.index || context_.store.published_revision() < head.revision)
     return position.current ? Match::kDifferent : Match::kUnknown;
+  if (head.revision == 1) return Match::kSame;  // every history starts with this empty revision
   const auto records = read(head.revision, head.revision, 0);
   if (!records) return Match::kUnknown;
   const bool same = sha256(*records, head.digest.with_values) == head.digest.sha256;

@@ -39,6 +39,7 @@ class Pruner {
   absl::Status prune_segments();
   absl::Status remove_timeline();
 
+  bool has_expired_fulls() const { return !plan_.expired.empty(); }
   size_t deleted_segments() const { return deleted_segments_; }
 
  private:

@@ -1,31 +1,23 @@
-// Finds the timeline that a member should continue. Equal data does not show that, because a copy
-// of the store has it too. Thread-safe; the calls block on the destination. See
-// docs/decisions/0014-backup-timelines.md.
+// Finds the timeline that a member should continue. The calls block on the destination.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "backends/backup/server/timeline_writer.h"
+#include "backends/backup/server/ownership.h"
 
 namespace keelson::backup {
 
-// The value of Head::raft_state. A copy of a cluster may reach an equal one, so that shows the
-// writer to be a peer only in a head that was written while this member was running.
-std::string raft_state(const Context& context);
-bool has_same_raft_state(const Context& context, const Head& head);
-// Whether the ID of the writer is that of another member. A copy of a cluster has the same IDs.
-bool written_by_peer(const Context& context, const Head& head);
-
 struct SearchScope {
-  std::string location;                    // of this member's store
+  // Which timelines are found although they may be of a copy of this store.
+  enum class Unconfirmed : uint8_t { kNone, kWrittenByPeer, kAll };
+
   std::string after;                       // older timelines are skipped; "": none is
   const std::set<std::string>& abandoned;  // these are skipped too
-  const std::set<std::string>& earlier;    // those that existed when this member started
-  bool unconfirmed = true;                 // also find those that may be of a copy
-  bool unconfirmed_of_peers = false;       // likewise, if written_by_peer()
+  Unconfirmed unconfirmed;
 };
 
 struct SearchResult {
@@ -36,7 +28,7 @@ struct SearchResult {
 };
 
 absl::StatusOr<SearchResult> search_timelines(const Context& context, LocalHistory& history,
-                                              const SearchScope& scope);
+                                              const Ownership& ownership, const SearchScope& scope);
 
 // The timelines that the store at `location` is on or has left, and that no other has taken over.
 absl::StatusOr<std::vector<Tip>> own_timelines(const Context& context, const std::string& location);

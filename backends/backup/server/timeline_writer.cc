@@ -7,8 +7,8 @@
 #include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/backup/format/catalog.h"
+#include "backends/backup/server/ownership.h"
 #include "backends/backup/server/segment_rows.h"
-#include "backends/backup/server/timeline_search.h"
 #include "backends/crypt/envelope/encrypted_rows.h"
 
 namespace keelson::backup {
