@@ -23,6 +23,7 @@ func TestKineTableIsReported(t *testing.T) {
 		expectOutput(t, 0, "verified", "migrate", "--from=kine-"+url, "--to="+url)
 		s := harness.Start(t, options)
 		expectOutput(t, 1, warning, "doctor", "-w", "json", "--endpoints="+s.ClientURL)
+		expectOutput(t, 0, warning, "encryption", "status", "--endpoints="+s.ClientURL)
 		harness.Must(t, s.Stop())
 	}
 	harness.MustValue(postgres.Exec("kine", "DELETE FROM kine"))(t)

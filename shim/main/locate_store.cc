@@ -32,10 +32,11 @@ void warn_about_kine_tables(ServeOptions& options, const Runtime& runtime) {
       .schema = options.sql.schema};
   for (const std::string& table :
        migrate::find_kine_tables(store, runtime.files, runtime.digests)) {
+    options.encryption_warning =
+        "kine's table is still in the database, and --encryption-config does not encrypt it";
     report_problem(
         config::problem(
-            "kine's table is still in the database, and --encryption-config does not encrypt it",
-            {"table", table},
+            options.encryption_warning, {"table", table},
             "If this cluster was migrated from it, it holds the Secrets as kine stored them. "
             "Remove it as from_kine.md describes, and restart the server."),
         options, runtime);

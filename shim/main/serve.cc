@@ -356,7 +356,7 @@ absl::Status run_store(const ServeOptions& options, const Runtime& runtime,
       runtime.logger, runtime.metrics,  runtime.digests, options.shown_quota_bytes()};
   context.authenticator = &authenticator;
   context.status_version = options.status_version;
-  crypt::Control encryption(key_manager, runtime.threads);
+  crypt::Control encryption(key_manager, runtime.threads, options.encryption_warning);
   add_methods(front_end.methods, context, hub, encryption);
   concurrency::Services locks(front_end.methods, context, hub, runtime.threads);
   Operations operations({options, runtime, *log, *store, sinks, hub, authenticator, key_manager,

@@ -133,6 +133,7 @@ struct ServeOptions {
   bool prioritize_revokes = false;  // --feature-gates=PriorityRequest=true
   std::string status_version{base::kEtcdVersion};
   std::vector<diagnostics::Finding> config_findings;  // for the doctor
+  std::string encryption_warning;                     // for `keelson encryption status`
 
   // A value that is larger than the whole cache is evicted, however small it is.
   size_t min_evicted_value_bytes() const {

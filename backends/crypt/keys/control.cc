@@ -13,7 +13,8 @@ int64_t count_of(const CountsBySeed& counts, SeedId seed, int64_t ValueCount::*f
   return at == counts.end() ? 0 : at->second.*field;
 }
 
-ReportOrError make_report(const absl::StatusOr<KeyStatus>& key_status, bool enabled) {
+ReportOrError make_report(const absl::StatusOr<KeyStatus>& key_status, bool enabled,
+                          const std::string& warning) {
   if (!key_status.ok()) return key_status.status();
   const ScanResult& scan_result = key_status->scan_result;
   model::EncryptionReport report;
@@ -33,6 +34,7 @@ ReportOrError make_report(const absl::StatusOr<KeyStatus>& key_status, bool enab
   report.enabled = enabled;
   report.pending_reason = key_status->pending_reason;
   report.warning = key_status->warning;
+  if (!warning.empty()) report.warning += (report.warning.empty() ? "" : "; ") + warning;
   return report;
 }
 
@@ -61,13 +63,13 @@ void Control::run_async(base::Done<Response> done, std::function<Response()> wor
 
 void Control::report(base::Done<ReportOrError> done) {
   run_async<ReportOrError>(std::move(done), [this] {
-    return make_report(key_manager_.key_status(), key_manager_.configured());
+    return make_report(key_manager_.key_status(), key_manager_.configured(), warning_);
   });
 }
 
 void Control::verify(base::Done<ReportOrError> done) {
   run_async<ReportOrError>(std::move(done), [this] {
-    return make_report(key_manager_.verify(), key_manager_.configured());
+    return make_report(key_manager_.verify(), key_manager_.configured(), warning_);
   });
 }
 

@@ -3,6 +3,8 @@
 
 #include <functional>
 #include <memory>
+#include <string>
+#include <utility>
 
 #include "api/base/mutex.h"
 #include "api/base/threads.h"
@@ -13,9 +15,9 @@ namespace keelson::crypt {
 
 class Control final : public model::Encryption {
  public:
-  // Both must outlive this object.
-  Control(KeyManager& key_manager, base::Threads& threads)
-      : key_manager_(key_manager), threads_(threads) {}
+  // The references must outlive this object. `warning`, unless empty, is added to every report.
+  Control(KeyManager& key_manager, base::Threads& threads, std::string warning)
+      : key_manager_(key_manager), threads_(threads), warning_(std::move(warning)) {}
 
   // One request runs at a time; others fail with Unavailable.
   void report(base::Done<absl::StatusOr<model::EncryptionReport>> done) override;
@@ -30,6 +32,7 @@ class Control final : public model::Encryption {
 
   KeyManager& key_manager_;
   base::Threads& threads_;
+  const std::string warning_;
   base::Mutex mutex_;
   bool busy_ ABSL_GUARDED_BY(mutex_) = false;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
