@@ -47,6 +47,9 @@ absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text, const
   if (url->backend == "memory" || (kine && url->kine_place.empty())) {
     return absl::InvalidArgumentError("an in-memory database exists only inside its server");
   }
+  // A server would look in its data directory, or at kine's default file.
+  if (is_destination && url->default_file && url->kine_place != config::kKineDefaultFile)
+    return absl::InvalidArgumentError("an SQLite URL with parameters must name a file");
   const bool sqlite = url->backend == "sqlite";
   if (kine)
     return migrate::Endpoint{sqlite ? Kind::kKineSqlite : Kind::kKinePostgres, url->kine_place};

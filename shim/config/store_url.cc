@@ -171,13 +171,22 @@ LibpqQuery translate_query(std::string_view query) {
       out.names_database = true;
       kept.push_back("dbname=" + std::string(value));
     } else if (name != item && is_server_setting(name)) {
-      const std::string plain = unescape_uri(value);
+      // Only kine has accepted these, and it reads + as a space.
+      const std::string plain = unescape_uri(absl::StrReplaceAll(std::string(value), {{"+", " "}}));
       if (in_lower_case(name) == "search_path") out.schema = schema_of_search_path(plain);
       settings += " -c " + std::string(name) + "=" +
                   absl::StrReplaceAll(plain, {{"\\", "\\\\"}, {" ", "\\ "}});
-    } else {
-      if (name == "options") options = unescape_uri(value);
+    } else if (name == item) {
       kept.emplace_back(item);
+    } else {
+      // Unlike kine, libpq refuses = in a value and keeps +, as a time zone or password may need.
+      std::string escaped = absl::StrReplaceAll(std::string(value), {{"=", "%3D"}});
+      if (name == "options") {
+        absl::StrReplaceAll({{"+-", "%20-"}}, &escaped);
+        absl::StrReplaceAll({{"-c+", "-c%20"}}, &escaped);
+        options = unescape_uri(escaped);
+      }
+      kept.push_back(std::string(name) + "=" + escaped);
     }
   }
   if (!settings.empty()) {

@@ -109,8 +109,10 @@ absl::StatusOr<std::string> flag_text(const FlagSpec& spec, const YAML::Node& no
   if (kind == Kind::kObject)
     return absl::InvalidArgumentError("expected " + valid_forms(spec) + ", not a mapping");
   const std::string& text = node.Scalar();
+  if (spec.type == FlagType::kOrigins && text.empty()) return std::string(spec.fallback);
+  if (spec.type == FlagType::kBool && (kind == Kind::kBool || one_of(text, {"y", "n"})))
+    return one_of(text, {"true", "yes", "y", "on"}) ? "true" : "false";
   if (kind == Kind::kBool) {
-    if (spec.type == FlagType::kBool) return one_of(text, {"true", "yes", "on"}) ? "true" : "false";
     // "backup-url: off" does not name a directory.
     return absl::InvalidArgumentError("expected " + valid_forms(spec) +
                                       ", but YAML reads this word as a boolean");

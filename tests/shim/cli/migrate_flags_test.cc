@@ -134,6 +134,8 @@ TEST(MigrateFlags, StoresThatCannotBeCopiedAreNamed) {
       StartsWith("--from: mysql://... is not supported: Keelson cannot store data in MySQL"));
   EXPECT_EQ(error_with({"--to=sqlite://:memory:"}),
             "--to: an in-memory database exists only inside its server");
+  for (const char* url : {"--to=sqlite://?_journal=WAL", "--to=sqlite://file:?cache=shared"})
+    EXPECT_EQ(error_with({url}), "--to: an SQLite URL with parameters must name a file");
 }
 
 TEST(MigrateFlags, TheLogOfADataDirectoryMayLieElsewhere) {

@@ -82,6 +82,8 @@ TEST(Yaml, TakesTheFormsOfFlagsToo) {
 name: 007
 max-txn-ops: "5"
 pre-vote: "false"
+enable-grpc-gateway: n
+cors: ''
 log-outputs: stderr
 listen-client-urls: [http://127.0.0.1:1, http://127.0.0.1:2]
 )");
@@ -89,6 +91,8 @@ listen-client-urls: [http://127.0.0.1:1, http://127.0.0.1:2]
   EXPECT_EQ(outcome.config.name, "007");
   EXPECT_EQ(outcome.config.limits.max_txn_ops, 5u);
   EXPECT_FALSE(outcome.config.values.boolean("pre-vote"));
+  EXPECT_FALSE(outcome.config.values.boolean("enable-grpc-gateway"));
+  EXPECT_EQ(outcome.config.values.text("cors"), "*");
   EXPECT_EQ(outcome.config.log.outputs, std::vector<std::string>{"stderr"});
   EXPECT_EQ(outcome.config.listen_client.size(), 2u);
 }
