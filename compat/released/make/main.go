@@ -36,15 +36,8 @@ func release(binary, folder string) error {
 	if err != nil {
 		return err
 	}
-	for _, store := range released.Stores {
-		served, err := write(store, binary, folder)
-		if err != nil {
-			return fmt.Errorf("%s: %w", store.Name, err)
-		}
-		surface = append(surface, served...)
-	}
-	for _, store := range released.BackedUp {
-		served, err := writeBackups(store, binary, folder)
+	for i, store := range slices.Concat(released.Stores, released.BackedUp) {
+		served, err := write(store, i >= len(released.Stores), binary, folder)
 		if err != nil {
 			return fmt.Errorf("%s: %w", store.Name, err)
 		}
@@ -61,8 +54,8 @@ func save(folder, name string, lines []string) error {
 	return os.WriteFile(filepath.Join(folder, name+".txt"), []byte(strings.Join(lines, "\n")+"\n"), 0o644)
 }
 
-// write makes one store and gives what its server serves.
-func write(store released.Store, binary, folder string) ([]string, error) {
+// write makes one store or its backups, and returns what its server serves.
+func write(store released.Store, backups bool, binary, folder string) ([]string, error) {
 	work, err := os.MkdirTemp("", "keelson-released-")
 	if err != nil {
 		return nil, err
@@ -73,11 +66,21 @@ func write(store released.Store, binary, folder string) ([]string, error) {
 		return nil, err
 	}
 	options.Binary = binary
+	if backups {
+		options.Flags = append(options.Flags, released.BackupFlag(work), "--backup-archive-interval=10ms")
+	}
 	server, err := harness.New(options)
 	if err != nil {
 		return nil, err
 	}
 	defer server.Kill()
+	if backups {
+		return writeBackups(store, server, work, folder)
+	}
+	return writeStore(store, server, folder)
+}
+
+func writeStore(store released.Store, server *harness.Server, folder string) ([]string, error) {
 	if err := released.Write(server, store.Saved); err != nil {
 		return nil, err
 	}
@@ -104,24 +107,7 @@ func write(store released.Store, binary, folder string) ([]string, error) {
 	return served, store.Pack(server, folder)
 }
 
-// writeBackups makes one store with its backups, and returns what its server serves.
-func writeBackups(store released.Store, binary, folder string) ([]string, error) {
-	work, err := os.MkdirTemp("", "keelson-released-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(work)
-	options, err := store.Options(work)
-	if err != nil {
-		return nil, err
-	}
-	options.Binary = binary
-	options.Flags = append(options.Flags, released.BackupFlag(work), "--backup-archive-interval=10ms")
-	server, err := harness.New(options)
-	if err != nil {
-		return nil, err
-	}
-	defer server.Kill()
+func writeBackups(store released.Store, server *harness.Server, work, folder string) ([]string, error) {
 	served, err := released.Served(server)
 	if err != nil {
 		return nil, err
@@ -129,7 +115,7 @@ func writeBackups(store released.Store, binary, folder string) ([]string, error)
 	if err := store.WriteBackups(server, folder); err != nil {
 		return nil, err
 	}
-	view, err := store.RestoredView(binary, work)
+	view, err := store.RestoredView(server.Binary, work)
 	if err != nil {
 		return nil, err
 	}
