@@ -93,6 +93,26 @@ func TestLineOfDescent(t *testing.T) {
 	}
 }
 
+// TestUndoneRestore goes back to the original directory after a restored store has served.
+func TestUndoneRestore(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	original, client := d.serve(harness.Native)
+	put(t, client, "owner", "original")
+	harness.Must(t, original.Stop())
+	restored := d.restore(d.options(harness.Native), toRevision(1)).Server
+	harness.Must(t, restored.Start())
+	awaitArchived(t, restored, put(t, connect(t, restored), "owner", "restored"))
+	harness.Must(t, restored.Stop())
+
+	harness.Must(t, original.Start())
+	awaitArchived(t, original, put(t, client, "owner", "original again"))
+	expectText(t, d.fail("restore", "--data-dir", t.TempDir()), asks)
+	d.decode(new(any), "backup", "prune", "--remove-timeline="+d.list()[1].Name)
+	d.unbroken()
+	d.expectRestore(harness.Native, readKeys(t, client))
+}
+
 // TestNewestTimelineIsUnusable used to restore its parent without a word, and `verify` found no fault.
 func TestNewestTimelineIsUnusable(t *testing.T) {
 	t.Parallel()
