@@ -34,6 +34,8 @@ class ABSL_SCOPED_LOCKABLE Lock {
   void unlock() ABSL_UNLOCK_FUNCTION() { lock_.unlock(); }
   // Lets go until somebody notifies, or for no reason.
   void wait(std::condition_variable& wake) { wake.wait(lock_); }
+  // Likewise, but no longer than `limit`.
+  void wait_for(std::condition_variable& wake, Duration limit) { wake.wait_for(lock_, limit); }
   // Until the condition holds, but no longer than `limit`: false if it does not hold then.
   template <class Condition>
   bool wait_for(std::condition_variable& wake, Duration limit, Condition condition) {

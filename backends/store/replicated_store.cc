@@ -47,10 +47,7 @@ absl::Status ReplicatedStore::start() {
   common_.cluster = cluster.value();
   common_.member = member.value();
   proposals_.begin_ids(member);
-  if (!common_.options.stepped) {
-    hashes_.start();
-    reads_.start();
-  }
+  hashes_.start();
   loop_.start();
   return absl::OkStatus();
 }

@@ -11,7 +11,7 @@ constexpr size_t kMaxSnapshotsPerPeer = 2;
 
 }  // namespace
 
-Peer::Peer(const Context& context, BackgroundTasks& tasks, MemberId member, bool provisional)
+Peer::Peer(const Context& context, base::Executor& tasks, MemberId member, bool provisional)
     : provisional_(provisional),
       state_(std::make_shared<PeerState>(context, member)),
       pipeline_(std::make_shared<Pipeline>(state_)),
@@ -37,16 +37,17 @@ void Peer::send(const core::Message& message) {
 void Peer::send_snapshot(node::OutgoingSnapshot snapshot) {
   const Index index = snapshot.message.snapshot->index;
   const auto sender = std::make_shared<SnapshotSender>(state_, std::move(snapshot));
-  {
-    const base::Lock lock(mutex_);
-    std::erase_if(snapshots_, [](const auto& weak) { return weak.expired(); });
-    if (!stopped_ && snapshots_.size() < kMaxSnapshotsPerPeer &&
-        tasks_.start("snapshot-out", [sender] { sender->run(); })) {
-      snapshots_.push_back(sender);
-      return;
-    }
-  }
-  state_->context.filter.node().on_snapshot_sent(state_->id, index, false);
+  const auto job = [sender, state = state_, index](base::JobStatus status) {
+    if (status == base::JobStatus::kRun) return sender->run();
+    state->context.filter.node().on_snapshot_sent(state->id, index, false);
+  };
+  base::Lock lock(mutex_);
+  std::erase_if(snapshots_, [](const auto& weak) { return weak.expired(); });
+  const bool admitted = !stopped_ && snapshots_.size() < kMaxSnapshotsPerPeer;
+  if (admitted) snapshots_.push_back(sender);
+  lock.unlock();
+  if (!admitted) return job(base::JobStatus::kQueueFull);
+  tasks_.post(job);
 }
 
 base::MonotonicTime Peer::tick(base::MonotonicTime now) {

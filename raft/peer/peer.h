@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "api/base/executor.h"
 #include "raft/node/network.h"
-#include "raft/peer/background_tasks.h"
 #include "raft/peer/peer_state.h"
 #include "raft/peer/pipeline.h"
 #include "raft/peer/prober.h"
@@ -22,7 +22,7 @@ class Peer {
   // A `provisional` peer (a "remote" in etcd) knows this member but is not yet in the local
   // configuration. It has no streams; responses go through the pipeline, so that it can bring this
   // member up to date. Snapshots are sent on `tasks`.
-  Peer(const Context& context, BackgroundTasks& tasks, MemberId member, bool provisional);
+  Peer(const Context& context, base::Executor& tasks, MemberId member, bool provisional);
   ~Peer() { stop(); }
 
   bool provisional() const { return provisional_; }
@@ -51,7 +51,7 @@ class Peer {
   const std::shared_ptr<StreamWriter> messages_out_, appends_out_;
   const std::shared_ptr<StreamReader> messages_in_, appends_in_;
   const std::shared_ptr<Prober> prober_;
-  BackgroundTasks& tasks_;
+  base::Executor& tasks_;
   base::Mutex mutex_;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
   std::vector<std::weak_ptr<SnapshotSender>> snapshots_ ABSL_GUARDED_BY(mutex_);

@@ -31,7 +31,8 @@ class PeerNetwork::Impl {
                  deps.metrics,
                  filter_,
                  [this] { wake(); }},
-        tasks_(deps.threads, kMaxOutgoingSnapshots),
+        tasks_(deps.threads, deps.clock,
+               {.name = "snapshot-out", .max_threads = kMaxOutgoingSnapshots, .max_queued = 0}),
         peers_(context_, tasks_),
         handlers_(context_, peers_, deps.threads) {}
 
@@ -81,7 +82,7 @@ class PeerNetwork::Impl {
   base::Threads& threads_;
   MessageFilter filter_;
   Context context_;
-  BackgroundTasks tasks_;  // for outgoing snapshots
+  base::Executor tasks_;  // for outgoing snapshots
   PeerSet peers_;
   RaftHandlers handlers_;
   std::atomic<bool> running_{false};

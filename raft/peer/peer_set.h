@@ -13,7 +13,7 @@ namespace keelson::peer {
 // Thread-safe.
 class PeerSet {
  public:
-  PeerSet(const Context& context, BackgroundTasks& tasks) : context_(context), tasks_(tasks) {}
+  PeerSet(const Context& context, base::Executor& tasks) : context_(context), tasks_(tasks) {}
 
   void set(MemberId member, std::vector<std::string> peer_urls);
   void remove(MemberId member);
@@ -30,7 +30,7 @@ class PeerSet {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const Context& context_;
-  BackgroundTasks& tasks_;
+  base::Executor& tasks_;
   mutable base::Mutex mutex_;
   absl::flat_hash_map<MemberId, std::shared_ptr<Peer>> peers_ ABSL_GUARDED_BY(mutex_);
 };

@@ -46,6 +46,12 @@ class SnapshotReceiver::Transfer {
     changed_.notify_all();
   }
 
+  // In place of run().
+  void reject() {
+    send_response(*responder_, context_.identity.cluster, 500,
+                  "failed to process raft message (too many concurrent snapshots)");
+  }
+
   // Runs on the writer thread.
   void run() {
     const std::string from = base::hex_id(message_.from.value());
@@ -157,8 +163,8 @@ class SnapshotReceiver::Receiver final : public base::HttpReceiver {
           500, "failed to process raft message (unknown or removed sender, or wrong recipient)");
     const std::string rest = std::exchange(prefix_, {}).substr(8 + size);
     auto transfer = std::make_shared<Transfer>(peer->state(), responder_, std::move(message));
-    if (!owner_.start(transfer))
-      return reject(500, "failed to process raft message (too many concurrent snapshots)");
+    rejected_ = !owner_.start(transfer);
+    if (rejected_) return true;
     transfer_ = std::move(transfer);
     return rest.empty() || transfer_->add(rest);
   }
@@ -178,7 +184,10 @@ class SnapshotReceiver::Receiver final : public base::HttpReceiver {
 
 SnapshotReceiver::SnapshotReceiver(const Context& context, const PeerSet& peers,
                                    base::Threads& threads)
-    : context_(context), peers_(peers), tasks_(threads, kMaxIncomingSnapshots) {}
+    : context_(context),
+      peers_(peers),
+      tasks_(threads, context.clock,
+             {.name = "snapshot-in", .max_threads = kMaxIncomingSnapshots, .max_queued = 0}) {}
 
 std::unique_ptr<base::HttpReceiver> SnapshotReceiver::open(
     std::shared_ptr<base::HttpAnswer> responder) {
@@ -188,7 +197,11 @@ std::unique_ptr<base::HttpReceiver> SnapshotReceiver::open(
 bool SnapshotReceiver::start(const std::shared_ptr<Transfer>& transfer) {
   const base::Lock lock(mutex_);
   std::erase_if(transfers_, [](const auto& weak) { return weak.expired(); });
-  if (stopped_ || !tasks_.start("snapshot-in", [transfer] { transfer->run(); })) return false;
+  const auto job = [transfer](base::JobStatus status) {
+    status == base::JobStatus::kRun ? transfer->run() : transfer->reject();
+  };
+  if (stopped_) transfer->reject();
+  if (stopped_ || !tasks_.post(job)) return false;
   transfers_.push_back(transfer);
   return true;
 }

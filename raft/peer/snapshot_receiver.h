@@ -5,8 +5,8 @@
 #include <memory>
 #include <vector>
 
+#include "api/base/executor.h"
 #include "api/base/http_stream.h"
-#include "raft/peer/background_tasks.h"
 #include "raft/peer/peer_set.h"
 
 namespace keelson::peer {
@@ -23,11 +23,12 @@ class SnapshotReceiver {
  private:
   class Transfer;
   class Receiver;
+  // False if it has rejected the transfer, with a response.
   bool start(const std::shared_ptr<Transfer>& transfer);
 
   const Context& context_;
   const PeerSet& peers_;
-  BackgroundTasks tasks_;
+  base::Executor tasks_;
   base::Mutex mutex_;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
   std::vector<std::weak_ptr<Transfer>> transfers_ ABSL_GUARDED_BY(mutex_);

@@ -8,6 +8,7 @@
 #include "api/base/bytes.h"
 #include "api/base/status.h"
 #include "api/model/auth.h"
+#include "api/model/job_error.h"
 #include "shim/auth/token_provider.h"
 
 namespace keelson::auth {
@@ -36,7 +37,7 @@ std::string fingerprint(std::string_view token, base::Digests& digests) {
 struct Authenticator::Lookup {
   Credentials credentials;
   Requirement requirement;
-  WorkQueue::Reservation reservation;
+  RequestBudget::Reservation reservation;
   base::Done<Identity> done;
   bool confirm;
 
@@ -48,8 +49,9 @@ Authenticator::Authenticator(Options options, const base::Runtime& runtime)
     : options_(std::move(options)),
       runtime_(runtime),
       local_tokens_(options_.auth_token_ttl, runtime.clock),
-      lookups_(runtime.threads, "auth", 1),
-      passwords_(runtime.threads, "bcrypt", kPasswordThreads) {
+      lookups_(runtime.threads, runtime.clock, {.name = "auth"}),
+      passwords_(runtime.threads, runtime.clock,
+                 {.name = "bcrypt", .max_threads = kPasswordThreads}) {
   const absl::Status loaded = load_provider();
   if (loaded.ok()) return;
   invalid_options_ = true;
@@ -141,10 +143,10 @@ void Authenticator::resolve(const Credentials& credentials, Requirement requirem
                             base::Done<Identity> done, bool confirm) {
   bytes += credentials.token.value_or("").size();
   auto lookup = std::make_unique<Lookup>(
-      Lookup{credentials, requirement, lookups_.reserve(bytes), std::move(done), confirm});
+      Lookup{credentials, requirement, lookup_budget_.reserve(bytes), std::move(done), confirm});
   if (!lookup->reservation) return lookup->fail(Error::kRequestTooManyRequests);
-  lookups_.post([this, lookup = std::move(lookup)](Error stopped) mutable {
-    if (stopped != Error::kNone) return lookup->fail(stopped);
+  lookups_.post([this, lookup = std::move(lookup)](base::JobStatus status) mutable {
+    if (status != base::JobStatus::kRun) return lookup->fail(model::error_of(status));
     if (provider_) provider_->verify(lookup->token());
     Identity identity = identify(lookup->credentials, lookup->requirement);
     if (identity.accepted() && !lookup->confirm)
@@ -159,8 +161,8 @@ void Authenticator::resolve(const Credentials& credentials, Requirement requirem
 void Authenticator::catch_up(std::unique_ptr<Lookup> lookup) {
   store_->read_barrier([this, lookup = std::move(lookup)](Error error) mutable {
     // The request's handler must not run on the store's threads.
-    lookups_.post([this, error, lookup = std::move(lookup)](Error stopped) {
-      if (stopped != Error::kNone) return lookup->fail(stopped);
+    lookups_.post([this, error, lookup = std::move(lookup)](base::JobStatus status) {
+      if (status != base::JobStatus::kRun) return lookup->fail(model::error_of(status));
       finish(*lookup, error);
     });
   });

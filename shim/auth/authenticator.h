@@ -12,11 +12,12 @@
 
 #include "absl/status/status.h"
 #include "api/base/done.h"
+#include "api/base/executor.h"
 #include "api/base/runtime.h"
 #include "api/model/store.h"
 #include "shim/auth/identity.h"
 #include "shim/auth/local_tokens.h"
-#include "shim/auth/work_queue.h"
+#include "shim/auth/request_budget.h"
 
 namespace keelson::auth {
 
@@ -100,7 +101,8 @@ class Authenticator {
   bool invalid_options_ = false;
   std::atomic<uint64_t> ended_outages_{0};
   // Separate, so that a burst of logins does not delay clients that have a token.
-  WorkQueue lookups_, passwords_;
+  RequestBudget lookup_budget_, password_budget_;
+  base::Executor lookups_, passwords_;
 };
 
 }  // namespace keelson::auth

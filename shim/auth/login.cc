@@ -6,6 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "api/model/auth.h"
+#include "api/model/job_error.h"
 #include "shim/auth/authenticator.h"
 #include "shim/auth/password.h"
 #include "shim/auth/token_provider.h"
@@ -36,7 +37,7 @@ bool has_hash(const model::AuthRules& rules, const std::string& name, const std:
 
 struct Authenticator::Login {
   PasswordRequest request;
-  WorkQueue::Reservation reservation;
+  RequestBudget::Reservation reservation;
   base::Done<model::Reply> done;
   bool unconfirmed = false;  // this member's users may be out of date
   uint64_t outage = 0;       // see LocalTokens::Grant
@@ -52,7 +53,7 @@ struct Authenticator::Login {
 void Authenticator::login(PasswordRequest request, base::Done<model::Reply> done) {
   const size_t bytes = request.user.size() + request.password.size();
   auto attempt = std::make_unique<Login>(
-      Login{std::move(request), passwords_.reserve(bytes), std::move(done)});
+      Login{std::move(request), password_budget_.reserve(bytes), std::move(done)});
   if (!attempt->reservation) return attempt->fail(Error::kRequestTooManyRequests);
   attempt->outage = ended_outages_;
   // The barrier would take longer to fail than etcdctl waits.
@@ -71,8 +72,8 @@ void Authenticator::queue_login(std::unique_ptr<Login> attempt) {
   if (!provider_)
     return attempt->fail(invalid_options_ ? Error::kBadTokenOptions : Error::kAuthFailed);
   if (attempt->unconfirmed && provider_->verify_only()) return attempt->fail(Error::kVerifyOnly);
-  passwords_.post([this, attempt = std::move(attempt)](Error stopped) mutable {
-    if (stopped != Error::kNone) return attempt->fail(stopped);
+  passwords_.post([this, attempt = std::move(attempt)](base::JobStatus status) mutable {
+    if (status != base::JobStatus::kRun) return attempt->fail(model::error_of(status));
     if (attempt->request.cancelled()) return attempt->fail(Error::kCanceled);
     check_login(std::move(attempt));
   });
@@ -133,11 +134,11 @@ void Authenticator::issue_without_log(Login& attempt) {
 void Authenticator::hash(PasswordRequest request, base::Done<HashedPassword> done) {
   const Error invalid = check_new_password(request.password);
   if (invalid != Error::kNone) return std::move(done)({invalid});
-  WorkQueue::Reservation reservation = passwords_.reserve(request.user.size());
+  RequestBudget::Reservation reservation = password_budget_.reserve(request.user.size());
   if (!reservation) return std::move(done)({Error::kRequestTooManyRequests});
   passwords_.post([this, request = std::move(request), keep = std::move(reservation),
-                   done = std::move(done)](Error stopped) mutable {
-    if (stopped != Error::kNone) return std::move(done)({stopped});
+                   done = std::move(done)](base::JobStatus status) mutable {
+    if (status != base::JobStatus::kRun) return std::move(done)({model::error_of(status)});
     if (request.cancelled()) return std::move(done)({Error::kCanceled});
     const std::optional<std::string> hashed = hash_password(request.password, options_.bcrypt_cost);
     if (!hashed) return std::move(done)({Error::kAuthCryptoFailed});

@@ -19,7 +19,7 @@ bool is_denied(const absl::Status& status) {
 
 }  // namespace
 
-void Claims::enter(const std::string& key, Worker::Task entered) {
+void Claims::enter(const std::string& key, Task entered) {
   const auto [position, is_new] = claims_.try_emplace(key);
   Claim& claim = position->second;
   if (!is_new && claim.calls == 0) {
@@ -51,7 +51,7 @@ void Claims::set_won(const std::string& key, Revision created) {
   claim.won = std::max(claim.won, created);
 }
 
-void Claims::leave(const std::string& key, Worker::Task left) {
+void Claims::leave(const std::string& key, Task left) {
   constexpr int kRemovalAttempts = 50;
   Claim& claim = claims_.at(key);
   if (--claim.calls > 0) return left();
@@ -70,8 +70,11 @@ void Claims::remove(const std::string& key, bool as_server, int attempts_left) {
     const bool transient = response.status() == status_of(model::Error::kRequestTooManyRequests) ||
                            response.status() == status_of(model::Error::kUserEmpty);
     if (transient && attempts_left > 0) {
-      return worker_.retry(
-          [this, key, as_server, attempts_left] { remove(key, as_server, attempts_left - 1); });
+      post(
+          worker_,
+          [this, key, as_server, attempts_left] { remove(key, as_server, attempts_left - 1); },
+          kRetryDelay);
+      return;
     }
     if (!response.ok()) {
       KEELSON_LOG(logger_, kWarn,
@@ -92,7 +95,7 @@ void Claims::remove(const std::string& key, bool as_server, int attempts_left) {
 
 void Claims::release(const std::string& key) {
   const auto claim = claims_.extract(key);
-  for (const Worker::Task& task : claim.mapped().after_removal) task();
+  for (const Task& task : claim.mapped().after_removal) task();
 }
 
 }  // namespace keelson::concurrency

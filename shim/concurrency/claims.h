@@ -24,17 +24,17 @@ namespace keelson::concurrency {
 // Worker thread only. Callbacks may run at once.
 class Claims {
  public:
-  Claims(Worker& worker, base::Logger& logger) : worker_(worker), logger_(logger) {}
+  Claims(base::Executor& worker, base::Logger& logger) : worker_(worker), logger_(logger) {}
 
   // Runs `entered` once no removal of `key` is in flight. The other methods require that.
-  void enter(const std::string& key, Worker::Task entered);
+  void enter(const std::string& key, Task entered);
   // A call has put the key that has this create revision.
   void count_join(const std::string& key, Revision created);
   // No client holds the key with this create revision yet, so `client` may remove it.
   void set_waiting(const std::string& key, Revision created, std::shared_ptr<LocalClient> client);
   void set_won(const std::string& key, Revision created);
   // Runs `left` after the removal, if one is due.
-  void leave(const std::string& key, Worker::Task left);
+  void leave(const std::string& key, Task left);
 
  private:
   struct Claim {
@@ -42,13 +42,13 @@ class Claims {
     Revision joined = 0, waiting = 0, won = 0;  // create revisions
     int64_t joins = 0;                          // with the key that `joined` names
     std::shared_ptr<LocalClient> client;
-    std::vector<Worker::Task> after_removal;
+    std::vector<Task> after_removal;
   };
 
   void remove(const std::string& key, bool as_server, int attempts_left);
   void release(const std::string& key);
 
-  Worker& worker_;
+  base::Executor& worker_;
   base::Logger& logger_;
   std::map<std::string, Claim> claims_;
 };

@@ -36,8 +36,8 @@ class LocalClient::Request final : public transport::Call {
     if (done_ == nullptr) return;
     const auto code = static_cast<absl::StatusCode>(status.code);
     if (code != absl::StatusCode::kOk) result_ = absl::Status(code, status.message);
-    worker_->post(
-        [done = std::exchange(done_, nullptr), result = std::move(result_)] { done(result); });
+    post(*worker_,
+         [done = std::exchange(done_, nullptr), result = std::move(result_)] { done(result); });
   }
 
   std::string message;
@@ -46,14 +46,14 @@ class LocalClient::Request final : public transport::Call {
   model::RangeRequest range;
 
  private:
-  const std::shared_ptr<Worker> worker_;
+  const std::shared_ptr<base::Executor> worker_;
   const transport::CallPtr outer_;
   Callback<std::string> done_;
   absl::StatusOr<std::string> result_;
 };
 
 LocalClient::LocalClient(rpc::ServiceContext& context, const transport::MethodTable& methods,
-                         std::shared_ptr<Worker> worker, transport::CallPtr caller)
+                         std::shared_ptr<base::Executor> worker, transport::CallPtr caller)
     : context_(context),
       methods_(methods),
       worker_(std::move(worker)),

@@ -30,7 +30,7 @@ class LocalClient {
   using Callback = std::function<void(const absl::StatusOr<Response>&)>;
 
   LocalClient(rpc::ServiceContext& context, const transport::MethodTable& methods,
-              std::shared_ptr<Worker> worker, transport::CallPtr caller);
+              std::shared_ptr<base::Executor> worker, transport::CallPtr caller);
 
   // REQUIRES: a request has succeeded, and later ones are valid: their fields are not checked.
   void keep_user();
@@ -60,7 +60,7 @@ class LocalClient {
 
   rpc::ServiceContext& context_;
   const transport::MethodTable& methods_;
-  const std::shared_ptr<Worker> worker_;
+  const std::shared_ptr<base::Executor> worker_;
   const transport::CallPtr caller_;
   std::optional<auth::Identity> user_;  // anonymous if auth was disabled
 };

@@ -43,14 +43,14 @@ class Operation::Sink final : public watch::StreamSink, public std::enable_share
 
  private:
   void deliver(std::function<void(Operation&)> task) {
-    worker_->post([self = shared_from_this(), task = std::move(task)] {
+    post(*worker_, [self = shared_from_this(), task = std::move(task)] {
       const std::shared_ptr<Operation> owner = self->owner_.lock();
       if (owner != nullptr && owner->sink_ == self) task(*owner);
     });
   }
 
   const std::weak_ptr<Operation> owner_;
-  const std::shared_ptr<Worker> worker_;
+  const std::shared_ptr<base::Executor> worker_;
   std::atomic<size_t> queued_{0};
 };
 
@@ -104,7 +104,9 @@ void Operation::read(const etcdserverpb::RangeRequest& request,
                            response.status() == status_of(model::Error::kRequestTooManyRequests);
     if (!transient || self->requires_leader() || self->client_->has_restricted_token())
       return self->then(next)(response);
-    self->environment_.worker->retry([self, request, next] { self->read(request, next); });
+    post(
+        *self->environment_.worker, [self, request, next] { self->read(request, next); },
+        kRetryDelay);
   });
 }
 

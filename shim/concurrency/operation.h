@@ -24,12 +24,12 @@ struct Environment {
   rpc::ServiceContext& context;
   watch::Hub& hub;
   const transport::MethodTable methods;
-  const std::shared_ptr<Worker> worker;
+  const std::shared_ptr<base::Executor> worker;
   std::atomic<size_t> backlog_bytes = 0;  // of requests posted to the worker
   // Worker thread only:
   Claims claims{*worker, context.logger};
   std::set<std::shared_ptr<Operation>> active = {};
-  Worker::Task on_drained = nullptr;  // set at shutdown; runs when `active` becomes empty
+  Task on_drained = nullptr;  // set at shutdown; runs when `active` becomes empty
 };
 
 // The error of a contender whose election key is gone.

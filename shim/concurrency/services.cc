@@ -41,22 +41,23 @@ class Handler final : public transport::StreamHandler {
     operation_ = std::make_shared<Implementation>(environment_, call_, request);
     const size_t bytes = message.size() + kOverheadBytes;
     backlog += bytes;
-    const bool posted = environment_.worker->post([&backlog, bytes, operation = operation_] {
-      backlog -= bytes;
-      operation->start();
-    });
-    if (!posted) call_->finish(transport::server_stopped());
+    environment_.worker->post(
+        [&backlog, bytes, operation = operation_, call = call_](base::JobStatus status) {
+          backlog -= bytes;
+          if (status != base::JobStatus::kRun) return call->finish(transport::server_stopped());
+          operation->start();
+        });
   }
   void on_half_close() override {
     if (operation_ == nullptr) rpc::fail(*call_, model::Error::kNoRequestMessage);
   }
-  void on_writable() override { post(&Operation::on_writable); }
-  void on_end() override { post(&Operation::cancel); }
+  void on_writable() override { notify(&Operation::on_writable); }
+  void on_end() override { notify(&Operation::cancel); }
 
  private:
-  void post(void (Operation::*event)()) {
+  void notify(void (Operation::*event)()) {
     if (operation_ == nullptr) return;
-    environment_.worker->post([operation = operation_, event] { ((*operation).*event)(); });
+    post(*environment_.worker, [operation = operation_, event] { ((*operation).*event)(); });
   }
 
   Environment& environment_;
@@ -83,7 +84,9 @@ void add_method(transport::MethodTable& table, Environment& environment, rpc::Me
 Services::Services(transport::MethodTable& table, rpc::ServiceContext& context, watch::Hub& hub,
                    base::Threads& threads)
     : environment_(
-          new Environment{context, hub, table, std::make_shared<Worker>(threads, context.clock)}) {
+          new Environment{context, hub, table,
+                          std::make_shared<base::Executor>(
+                              threads, context.clock, base::Executor::Options{.name = "locks"})}) {
   namespace election = v3electionpb;
   Environment& shared = *environment_;
   add_method<v3lockpb::LockRequest, Contender>(table, shared, "/v3lockpb.Lock/Lock");
@@ -105,7 +108,7 @@ void Services::stop() {
   Environment& environment = *environment_;
   const auto drained = std::make_shared<std::promise<void>>();
   const std::future<void> done = drained->get_future();
-  const bool running = environment.worker->post([&environment, drained] {
+  const bool running = post(*environment.worker, [&environment, drained] {
     environment.on_drained = [drained] { drained->set_value(); };
     if (environment.active.empty()) return environment.on_drained();
     // A copy, as operations remove themselves.

@@ -5,8 +5,8 @@
 #include <condition_variable>
 #include <utility>
 
+#include "api/base/executor.h"
 #include "api/base/status.h"
-#include "shim/auth/work_queue.h"
 #include "shim/console/access.h"
 #include "shim/console/assets.h"
 #include "shim/console/key_browser.h"
@@ -74,12 +74,19 @@ bool is_from_other_site(const base::HttpRequest& request) {
   return site != "none" && site != "same-origin";
 }
 
-void run_on(auth::WorkQueue& queue, std::function<JsonOrError()> work, Respond respond) {
-  auto slot = queue.reserve(auth::WorkQueue::kMaxBytes / kMaxWaitingRequests);
-  if (!slot) return respond(error_response(429, "the console is busy; try again shortly"));
-  queue.post([slot, work = std::move(work), respond = std::move(respond)](model::Error stopped) {
-    respond(json_response(stopped == model::Error::kNone ? work() : store_status(stopped)));
+void run_on(base::Executor& executor, std::function<JsonOrError()> work, Respond respond) {
+  executor.post([work = std::move(work), respond = std::move(respond)](base::JobStatus status) {
+    if (status == base::JobStatus::kQueueFull)
+      return respond(error_response(429, "the console is busy; try again shortly"));
+    respond(json_response(status == base::JobStatus::kRun ? work()
+                                                          : store_status(model::Error::kStopped)));
   });
+}
+
+base::Executor make_executor(const base::Runtime& runtime, const char* name, size_t threads) {
+  return {runtime.threads,
+          runtime.clock,
+          {.name = name, .max_threads = threads, .max_queued = kMaxWaitingRequests - threads}};
 }
 
 class Router final : public Console {
@@ -91,9 +98,9 @@ class Router final : public Console {
                 sources_.runtime.logger),
         latency_(sources_.runtime.metrics, sources_.runtime.clock),
         routes_(make_routes(latency_)),
-        fast_(sources_.runtime.threads, "console", 2),
-        slow_(sources_.runtime.threads, "console-slow", 4),
-        logins_(sources_.runtime.threads, "console-login", 1) {}
+        fast_(make_executor(sources_.runtime, "console", 2)),
+        slow_(make_executor(sources_.runtime, "console-slow", 4)),
+        logins_(make_executor(sources_.runtime, "console-login", 1)) {}
   ~Router() override { stop(); }
 
   base::HttpHandler handler(Trust trust) override {
@@ -115,7 +122,7 @@ class Router final : public Console {
     }
     wake_.notify_all();
     sampler_.reset();
-    for (auth::WorkQueue* queue : {&fast_, &slow_, &logins_}) queue->stop();
+    for (base::Executor* executor : {&fast_, &slow_, &logins_}) executor->stop();
   }
 
  private:
@@ -187,7 +194,7 @@ class Router final : public Console {
   const std::vector<Route> routes_;
   std::atomic<bool> started_{false}, caught_up_{false}, stopping_{false};
   // Logins are anonymous, so they must not take the place of operators' requests.
-  auth::WorkQueue fast_, slow_, logins_;
+  base::Executor fast_, slow_, logins_;
   base::Mutex mutex_;
   std::condition_variable wake_;
   std::unique_ptr<base::Thread> sampler_;

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "api/model/job_error.h"
 #include "backends/store/read/authorize.h"
 
 namespace keelson::store {
@@ -14,6 +15,21 @@ namespace {
 constexpr size_t kKeyReaders = 16, kRangeReaders = 2;
 // kube-apiserver's own timeout. When it starts, it lists every resource at once.
 constexpr base::Duration kMaxReadQueueTime = std::chrono::minutes(1);
+constexpr size_t kMaxQueuedReads = 20'000;
+
+base::Executor make_readers(const Common& common, const char* name, size_t threads,
+                            std::function<void()> after_job) {
+  return {common.parts.threads,
+          common.parts.clock,
+          {name, threads, kMaxQueuedReads, common.options.stepped, std::move(after_job)}};
+}
+
+// If `job` gets an error, it must fail its request with that and not touch the disk.
+void post_read(base::Executor& readers, base::Duration timeout, auto job) {
+  readers.post({.timeout = timeout}, [job = std::move(job)](base::JobStatus status) mutable {
+    std::move(job)(model::error_of(status));
+  });
+}
 
 template <class Request, class Evaluate>
 model::Reply reply_from(Common& common, engine::Engine& engine, const model::Caller* caller,
@@ -78,7 +94,7 @@ class OpenRead {
 class HeldCursor final : public model::RangeCursor {
  public:
   HeldCursor(std::shared_ptr<EngineLoan> loan, std::unique_ptr<model::RangeCursor> cursor,
-             base::Gauge& open, ReadTimer& timer, ReadPool& readers)
+             base::Gauge& open, ReadTimer& timer, base::Executor& readers)
       : open_(open),
         loan_(std::move(loan)),
         cursor_(std::move(cursor)),
@@ -89,16 +105,17 @@ class HeldCursor final : public model::RangeCursor {
     return timed([&] { return cursor_->next(max_keys, max_bytes); });
   }
   void next_from_disk(size_t max_keys, size_t max_bytes, base::Done<Chunk> done) override {
-    readers_.post(kMaxReadQueueTime, [this, max_keys, max_bytes,
-                                      done = std::move(done)](model::Error error) mutable {
-      std::move(done)(timed([&] {
-        Chunk chunk;
-        chunk.error = error;
-        if (error != model::Error::kNone) return chunk;
-        cursor_->next_from_disk(max_keys, max_bytes, [&](Chunk read) { chunk = std::move(read); });
-        return chunk;
-      }));
-    });
+    post_read(readers_, kMaxReadQueueTime,
+              [this, max_keys, max_bytes, done = std::move(done)](model::Error error) mutable {
+                std::move(done)(timed([&] {
+                  Chunk chunk;
+                  chunk.error = error;
+                  if (error != model::Error::kNone) return chunk;
+                  cursor_->next_from_disk(max_keys, max_bytes,
+                                          [&](Chunk read) { chunk = std::move(read); });
+                  return chunk;
+                }));
+              });
   }
 
  private:
@@ -116,7 +133,7 @@ class HeldCursor final : public model::RangeCursor {
   std::shared_ptr<EngineLoan> loan_;
   std::unique_ptr<model::RangeCursor> cursor_;
   ReadTimer& timer_;
-  ReadPool& readers_;
+  base::Executor& readers_;
   base::Duration spent_{0};
   bool last_ = false;
 };
@@ -130,15 +147,10 @@ void answer(std::vector<WaitingRead> reads, model::Error error) {
 Reads::Reads(Common& common, const std::function<void()>& wake)
     : common_(common),
       timer_(common.parts.clock, common.parts.metrics),
-      cached_readers_(common.parts.threads, common.parts.clock, "store-read", kRangeReaders, [] {}),
-      key_readers_(common.parts.threads, common.parts.clock, "disk-get", kKeyReaders, wake),
-      range_readers_(common.parts.threads, common.parts.clock, "disk-list", kRangeReaders, wake) {}
+      cached_readers_(make_readers(common, "store-read", kRangeReaders, nullptr)),
+      key_readers_(make_readers(common, "disk-get", kKeyReaders, wake)),
+      range_readers_(make_readers(common, "disk-list", kRangeReaders, wake)) {}
 
-void Reads::start() {
-  cached_readers_.start();
-  key_readers_.start();
-  range_readers_.start();
-}
 void Reads::stop() {
   cached_readers_.stop();
   key_readers_.stop();
@@ -189,26 +201,28 @@ template <class Request>
 void Reads::respond(Request request, ReadTimer::Read read, base::Done<model::Reply> done) {
   model::Reply reply = evaluate(request, read, engine::Evicted::kFail);
   if (reply.error != model::Error::kValueEvicted) return std::move(done)(std::move(reply));
-  ReadPool& readers = reads_one_key(request) ? key_readers_ : range_readers_;
-  readers.post(kMaxReadQueueTime, [this, request = std::move(request), read,
-                                   done = std::move(done)](model::Error error) mutable {
-    std::move(done)(error != model::Error::kNone ? model::Reply::failed(error)
-                                                 : evaluate(request, read, engine::Evicted::kLoad));
-  });
+  base::Executor& readers = reads_one_key(request) ? key_readers_ : range_readers_;
+  post_read(readers, kMaxReadQueueTime,
+            [this, request = std::move(request), read,
+             done = std::move(done)](model::Error error) mutable {
+              std::move(done)(error != model::Error::kNone
+                                  ? model::Reply::failed(error)
+                                  : evaluate(request, read, engine::Evicted::kLoad));
+            });
 }
 
 void Reads::preload(model::Command command,
                     absl::AnyInvocable<void(model::Command, model::Error) &&> then) {
   const base::Duration timeout = common_.request_timeout();
-  key_readers_.post(
-      timeout, [this, deadline = common_.parts.clock.now() + timeout, command = std::move(command),
-                then = std::move(then)](model::Error error) mutable {
-        if (error == model::Error::kNone) error = common_.slot.share()->preload(command);
-        // A write is not proposed once its client has given up.
-        if (error == model::Error::kNone && common_.parts.clock.now() > deadline)
-          error = model::Error::kTimeout;
-        std::move(then)(std::move(command), error);
-      });
+  post_read(key_readers_, timeout,
+            [this, deadline = common_.parts.clock.now() + timeout, command = std::move(command),
+             then = std::move(then)](model::Error error) mutable {
+              if (error == model::Error::kNone) error = common_.slot.share()->preload(command);
+              // A write is not proposed once its client has given up.
+              if (error == model::Error::kNone && common_.parts.clock.now() > deadline)
+                error = model::Error::kTimeout;
+              std::move(then)(std::move(command), error);
+            });
 }
 
 // Calls `done` with kNone once everything acknowledged before is visible. Where that has to wait,
@@ -230,7 +244,7 @@ void Reads::after_barrier(auto done, bool heavy) {
     if (heavy) {
       later = [this, inner = std::move(later)](model::Error error) mutable {
         if (error != model::Error::kNone) return std::move(inner)(error);
-        cached_readers_.post(kMaxReadQueueTime, std::move(inner));
+        post_read(cached_readers_, kMaxReadQueueTime, std::move(inner));
       };
     }
     if (visible) return std::move(later)(model::Error::kNone);
@@ -332,12 +346,11 @@ void Reads::range_stream(const model::RangeRequest& request,
       return std::move(done)(model::Store::CursorReply{error, nullptr});
     if (request.sort_target != model::SortTarget::kValue)
       return open_stream(request, std::move(done));
-    range_readers_.post(kMaxReadQueueTime,
-                        [this, request, done = std::move(done)](model::Error late) mutable {
-                          if (late == model::Error::kNone)
-                            return open_stream(request, std::move(done));
-                          std::move(done)(model::Store::CursorReply{late, nullptr});
-                        });
+    post_read(range_readers_, kMaxReadQueueTime,
+              [this, request, done = std::move(done)](model::Error late) mutable {
+                if (late == model::Error::kNone) return open_stream(request, std::move(done));
+                std::move(done)(model::Store::CursorReply{late, nullptr});
+              });
   };
   if (request.serializable && !common_.slot.read()->is_placeholder())
     return std::move(open)(model::Error::kNone);

@@ -6,11 +6,11 @@
 #include "absl/functional/any_invocable.h"
 #include "api/base/clock.h"
 #include "api/base/done.h"
+#include "api/base/executor.h"
 #include "api/model/requests.h"
 #include "api/model/store.h"
 #include "backends/store/apply/turn.h"
 #include "backends/store/common.h"
-#include "backends/store/read/read_pool.h"
 #include "backends/store/read/read_timer.h"
 #include "backends/store/read/read_waiters.h"
 
@@ -21,8 +21,7 @@ class Reads {
   // `wake` makes the apply thread look at the values that were read from disk.
   Reads(Common& common, const std::function<void()>& wake);
 
-  void start();    // the threads for ranges that wait for their barrier or for the disk
-  void stop();     // ends them
+  void stop();     // ends the threads for ranges that wait for their barrier or for the disk
   void end_all();  // answers who still waits, once no thread of the store runs
 
   // --- thread-safe; as model::Store has them ---
@@ -62,8 +61,8 @@ class Reads {
   Common& common_;
   ReadTimer timer_;
   ReadWaiters waiters_;
-  ReadPool cached_readers_;               // for ranges that waited for a barrier; these never block
-  ReadPool key_readers_, range_readers_;  // apart, so that lists do not delay gets
+  base::Executor cached_readers_;  // for ranges that waited for a barrier; these never block
+  base::Executor key_readers_, range_readers_;  // apart, so that lists do not delay gets
 };
 
 }  // namespace keelson::store

@@ -3,72 +3,68 @@
 #include <utility>
 
 #include "api/base/seconds.h"
+#include "api/model/job_error.h"
 
 namespace keelson::store {
 
+namespace {
+// A client that does not wait for its response leaves the work here all the same.
+constexpr size_t kMaxQueuedHashes = 1000;
+}  // namespace
+
 Hashes::Hashes(Common& common, Removal& removal, std::function<void()> wake)
-    : common_(common), removal_(removal), wake_(std::move(wake)) {}
+    : common_(common),
+      removal_(removal),
+      wake_(std::move(wake)),
+      executor_(common.parts.threads, common.parts.clock,
+                {.name = "store-slow",
+                 .max_queued = kMaxQueuedHashes,
+                 .run_inline = common.options.stepped}) {}
 
-void Hashes::start() {
-  worker_.start(common_.parts.threads, "store-slow");
-}
-void Hashes::stop() {
-  worker_.stop();
-}
-
-// Whoever asks and does not wait for the answer leaves the work here all the same.
-bool Hashes::refuse_more(base::Done<model::HashReply>& done) const {
-  constexpr size_t kMostWaiting = 1000;
-  if (worker_.waiting() < kMostWaiting) return false;
-  model::HashReply refused;
-  refused.error = model::Error::kRequestTooManyRequests;
-  std::move(done)(refused);
-  return true;
-}
-
-// Runs what pins rows, then lets removal have its turn.
-void Hashes::post(Worker::Job job) {
-  worker_.post([this, job = std::move(job)]() mutable {
+void Hashes::post(std::function<model::HashReply(engine::Engine&)> compute,
+                  base::Histogram& seconds, base::Done<model::HashReply> done) {
+  auto job = [this, compute = std::move(compute), &seconds,
+              done = std::move(done)](base::JobStatus status) mutable {
+    model::HashReply reply;
+    reply.error = model::error_of(status);
+    if (reply.error != model::Error::kNone) return std::move(done)(reply);
     {
-      RemovalGate::Pinned pinned(removal_.gate());
-      std::move(job)();
+      const RemovalGate::Pinned pinned(removal_.gate());
+      const base::MonotonicTime start = common_.parts.clock.now();
+      const std::shared_ptr<engine::Engine> engine = common_.slot.share();
+      reply = compute(*engine);
+      reply.term = engine->applied_term();
+      seconds.observe(base::seconds(common_.parts.clock.now() - start));
+      std::move(done)(reply);
     }
     removal_.give_turn();
-  });
+  };
+  if (!started_) return job(base::JobStatus::kRun);
+  executor_.post(std::move(job));
 }
 
 void Hashes::hash(base::Done<model::HashReply> done) {
-  if (refuse_more(done)) return;
-  post([this, done = std::move(done)]() mutable {
-    const base::MonotonicTime start = common_.parts.clock.now();
-    std::shared_ptr<engine::Engine> engine = common_.slot.share();
-    model::HashReply reply = engine->hash();
-    reply.term = engine->applied_term();
-    common_.metrics.hash_seconds.observe(base::seconds(common_.parts.clock.now() - start));
-    std::move(done)(reply);
-  });
+  post([](engine::Engine& engine) { return engine.hash(); }, common_.metrics.hash_seconds,
+       std::move(done));
 }
 
 void Hashes::hash_kv(Revision revision, base::Done<model::HashReply> done) {
-  if (refuse_more(done)) return;
-  post([this, revision, done = std::move(done)]() mutable {
-    const base::MonotonicTime start = common_.parts.clock.now();
-    std::shared_ptr<engine::Engine> engine = common_.slot.share();
-    model::HashReply reply = engine->hash_kv(revision);
-    reply.term = engine->applied_term();
-    common_.metrics.hash_rev_seconds.observe(base::seconds(common_.parts.clock.now() - start));
-    std::move(done)(reply);
-  });
+  post([revision](engine::Engine& engine) { return engine.hash_kv(revision); },
+       common_.metrics.hash_rev_seconds, std::move(done));
 }
 
 void Hashes::begin_compaction() {
   if (!common_.slot.writer().compaction_hash_pending() || of_compaction_.exchange(true)) return;
-  worker_.post_first([this, held = common_.slot.share()]() mutable {
-    held->compute_compaction_hash();
-    held.reset();
+  auto job = [this, engine = common_.slot.share()](base::JobStatus status) mutable {
+    if (status != base::JobStatus::kRun) return;
+    engine->compute_compaction_hash();
+    engine.reset();
     of_compaction_ = false;
     wake_();
-  });
+  };
+  if (!started_) return job(base::JobStatus::kRun);
+  // A compaction must not depend on how many hashes clients request.
+  executor_.post({.urgent = true}, std::move(job));
 }
 
 }  // namespace keelson::store

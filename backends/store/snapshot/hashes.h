@@ -5,11 +5,11 @@
 #include <functional>
 
 #include "api/base/done.h"
+#include "api/base/executor.h"
 #include "api/model/store.h"
 #include "backends/store/apply/turn.h"
 #include "backends/store/common.h"
 #include "backends/store/compaction/removal.h"
-#include "backends/store/worker.h"
 
 namespace keelson::store {
 
@@ -18,8 +18,9 @@ class Hashes {
   // `wake` makes the apply thread look for work.
   Hashes(Common& common, Removal& removal, std::function<void()> wake);
 
-  void start();
-  void stop();  // after those that were asked for
+  // Until then hashes are computed inline, so that the initial corruption check cannot time out.
+  void start() { started_ = true; }
+  void stop() { executor_.stop(); }
 
   // Thread-safe; as model::Store has them.
   void hash(base::Done<model::HashReply> done);
@@ -29,14 +30,15 @@ class Hashes {
   void begin_compaction() KEELSON_WITH_TURN;
 
  private:
-  bool refuse_more(base::Done<model::HashReply>& done) const;
-  void post(Worker::Job job);
+  void post(std::function<model::HashReply(engine::Engine&)> compute, base::Histogram& seconds,
+            base::Done<model::HashReply> done);
 
   Common& common_;
   Removal& removal_;
   const std::function<void()> wake_;
-  Worker worker_;
   std::atomic<bool> of_compaction_{false};  // is being made
+  std::atomic<bool> started_{false};
+  base::Executor executor_;
 };
 
 }  // namespace keelson::store

@@ -5,6 +5,7 @@
 
 #include "api/base/seconds.h"
 #include "api/base/status.h"
+#include "api/model/job_error.h"
 #include "backends/store/snapshot/pinned_state.h"
 
 namespace keelson::store {
@@ -74,17 +75,23 @@ class PacedTaker final : public backends::CheckpointTaker {
 }  // namespace
 
 Snapshots::Snapshots(Common& common, Removal& removal)
-    : common_(common), removal_(removal), threads_(common.parts.threads) {}
+    : common_(common),
+      removal_(removal),
+      executor_(common.parts.threads, common.parts.clock,
+                {.name = "snapshot",
+                 .max_threads = base::Executor::kUnlimited,
+                 .run_inline = common.options.stepped}) {}
 
 void Snapshots::stop() {
-  threads_.stop();
+  executor_.stop();
 }
 
 void Snapshots::give(std::shared_ptr<model::SnapshotReceiver> receiver) {
-  const bool able = !common_.stopped && common_.options.write_snapshot;
-  if (able && common_.options.stepped) return run(*receiver);
-  if (!able || !threads_.start([this, receiver] { run(*receiver); }))
-    receiver->end(Error::kStopped);
+  if (common_.stopped || !common_.options.write_snapshot) return receiver->end(Error::kStopped);
+  executor_.post([this, receiver = std::move(receiver)](base::JobStatus status) {
+    if (status != base::JobStatus::kRun) return receiver->end(model::error_of(status));
+    run(*receiver);
+  });
 }
 
 bool Snapshots::with_pinned_state(PinnedVisitor visit) {

@@ -6,11 +6,11 @@
 
 #include <memory>
 
+#include "api/base/executor.h"
 #include "api/model/store.h"
 #include "backends/state_reader.h"
 #include "backends/store/common.h"
 #include "backends/store/compaction/removal.h"
-#include "backends/store/snapshot/snapshot_threads.h"
 
 namespace keelson::store {
 
@@ -34,7 +34,7 @@ class Snapshots final : public backends::StateReader {
 
   Common& common_;
   Removal& removal_;
-  SnapshotThreads threads_;
+  base::Executor executor_;  // a thread for each snapshot, since it waits for its client
 };
 
 }  // namespace keelson::store

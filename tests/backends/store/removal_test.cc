@@ -20,7 +20,9 @@ class SavingLog final : public backends::Log {
   backends::LogKind kind() const override { return log_.kind(); }
   absl::Status start(backends::LogListener& listener) override {
     listener_ = &listener;
-    return log_.start(listener);
+    const absl::Status started = log_.start(listener);
+    if (after_recovery) after_recovery();
+    return started;
   }
   backends::Identity identity() const override { return log_.identity(); }
   void append(std::vector<backends::Proposal> proposals) override {
@@ -36,6 +38,8 @@ class SavingLog final : public backends::Log {
     if (saver_.joinable()) saver_.join();
     log_.stop();
   }
+
+  std::function<void()> after_recovery;
 
   void start_saving(tests::ManualClock& clock) {
     saver_ = std::thread([this, &clock] {
@@ -58,6 +62,23 @@ class SavingLog final : public backends::Log {
   std::atomic<bool> ending_{false};
   std::atomic<int> saved_{0};
 };
+
+// The initial corruption check asks then, and would give up on a large store if it had to wait.
+TEST(Hashes, AreComputedInlineWhileTheLogStarts) {
+  os::SystemThreads threads;
+  tests::ManualClock clock;
+  tests::QuietLogger logger;
+  base::Registry metrics;
+  SavingLog log(threads);
+  const auto running = make_store({}, {log, clock, threads, logger, metrics});
+  Awaited<std::thread::id> thread;
+  log.after_recovery = [&] {
+    running->store().hash_kv(
+        0, [&](const model::HashReply&) { thread.done()(std::this_thread::get_id()); });
+  };
+  ASSERT_OK(running->start());
+  EXPECT_EQ(thread.get(), std::this_thread::get_id());
+}
 
 class RemovalTest : public ::testing::Test {
  protected:
