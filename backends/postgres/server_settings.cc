@@ -2,10 +2,10 @@
 
 #include <libpq-fe.h>
 
-#include <future>
 #include <memory>
 
 #include "api/base/status.h"
+#include "api/base/waiter.h"
 #include "backends/postgres/primary.h"
 
 namespace keelson::postgres {
@@ -61,11 +61,14 @@ absl::StatusOr<ServerSettings> read_server_settings(const std::string& url, base
                                                     base::Duration timeout) {
   // libpq waits for ever for a frozen server, so this thread breaks the other one's socket.
   const auto sockets = std::make_shared<Lines>();
-  std::promise<absl::StatusOr<ServerSettings>> promise;
-  auto result = promise.get_future();
-  const auto thread =
-      threads.start("pg-settings", [&] { promise.set_value(query_settings(url, sockets)); });
-  if (result.wait_for(timeout) == std::future_status::ready) return result.get();
+  using Result = absl::StatusOr<ServerSettings>;
+  base::Done<Result> done;
+  std::unique_ptr<base::Thread> thread;
+  std::optional<Result> result = base::Waiter().get<Result>(timeout, [&](auto callback) {
+    done = std::move(callback);
+    thread = threads.start("pg-settings", [&] { std::move(done)(query_settings(url, sockets)); });
+  });
+  if (result) return *std::move(result);
   sockets->cut();
   return absl::DeadlineExceededError("the database is not responding");
 }

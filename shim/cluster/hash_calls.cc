@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "api/base/bytes.h"
+#include "api/base/waiter.h"
 #include "raft/peer/headers.h"
 #include "raft/peer/request.h"
 #include "raft/peer/responses.h"
-#include "shim/cluster/await.h"
 
 namespace keelson::cluster {
 
@@ -106,7 +106,8 @@ base::HttpHandler hash_page(model::Store& store, model::Cluster& cluster,
 
 void ask_for_hashes(base::HttpClient& client, const std::vector<model::Member>& members,
                     const HashQuestion& question, base::Done<std::vector<MemberHash>> done) {
-  std::vector<base::Done<MemberHash>> each = gather<MemberHash>(members.size(), std::move(done));
+  std::vector<base::Done<MemberHash>> each =
+      base::gather<MemberHash>(members.size(), std::move(done));
   for (size_t i = 0; i < members.size(); ++i) {
     peer::Request out;
     out.path = kPath;

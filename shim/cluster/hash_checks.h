@@ -11,9 +11,9 @@
 #include "api/base/clock.h"
 #include "api/base/done.h"
 #include "api/base/log.h"
+#include "api/base/waiter.h"
 #include "api/model/cluster.h"
 #include "api/model/store.h"
-#include "shim/cluster/await.h"
 #include "shim/cluster/hash_calls.h"
 
 namespace keelson::cluster {
@@ -26,7 +26,7 @@ struct HashCheckParts {
   model::Store& store;
   model::Cluster& cluster;
   AskHashes others;
-  Waiter& waiter;
+  base::Waiter& waiter;
   base::Logger& logger;
   base::Duration patience;  // of one question, to this member or to others
 };

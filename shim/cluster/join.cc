@@ -9,10 +9,10 @@
 #include "absl/strings/str_join.h"
 #include "api/base/bytes.h"
 #include "api/base/status.h"
+#include "api/base/waiter.h"
 #include "backends/native/old_etcd.h"
 #include "raft/peer/headers.h"
 #include "raft/peer/request.h"
-#include "shim/cluster/await.h"
 #include "shim/cluster/peer_reports.h"
 #include "shim/cluster/startup_client.h"
 #include "shim/cluster/versions.h"
@@ -48,7 +48,7 @@ class InitialPeers {
       KEELSON_LOG(runtime_.logger, kWarn, "waiting for the members of --initial-cluster",
                   {"reason", reason}, {"errors", last_.errors});
     }
-    waiter_.rest(kRetryInterval);
+    waiter_.sleep(kRetryInterval);
   }
 
   // Of those that run in `cluster`. Fails if one of them is too old.
@@ -97,7 +97,7 @@ class InitialPeers {
   StartupClient startup_;
   Members peers_;
   PeerReports last_;
-  Waiter waiter_;
+  base::Waiter waiter_;
   base::MonotonicTime next_log_ = runtime_.clock.now() + std::chrono::seconds(1);
 };
 
@@ -164,7 +164,7 @@ absl::Status check_not_dialled(const Options& options, const PeerServer& server,
   };
   if (std::ranges::all_of(options.peer_urls, is_local)) return absl::OkStatus();
   KEELSON_RETURN_IF_ERROR(server.listen_status());
-  Waiter().rest(kDialWait);
+  base::Waiter().sleep(kDialWait);
   const MemberId dialled = server.dialled_as();
   if (dialled == MemberId()) return absl::OkStatus();
   if (dialled == self) return native::lost_data_error(self);

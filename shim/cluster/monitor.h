@@ -23,7 +23,7 @@ class Monitor {
 
   const base::Runtime& runtime_;
   model::Cluster& cluster_;
-  Waiter waiter_;
+  base::Waiter waiter_;
   HashChecks hashes_;
   VersionWatch versions_;
   Rounds rounds_;  // last: uses all above

@@ -7,10 +7,10 @@
 
 #include "absl/status/statusor.h"
 #include "api/base/status.h"
+#include "api/base/waiter.h"
 #include "backends/member_json.h"
 #include "raft/peer/headers.h"
 #include "raft/peer/request.h"
-#include "shim/cluster/await.h"
 
 namespace keelson::cluster {
 
@@ -55,11 +55,12 @@ PeerReports fetch_peer_reports(base::HttpClient& client, const std::vector<model
   peer::Request request;
   request.path = "/members";
   request.timeout = kTimeout;
-  const auto results = Waiter().get<std::vector<base::HttpResult>>(4 * kTimeout, [&](auto done) {
-    auto each = gather<base::HttpResult>(urls.size(), std::move(done));
-    for (size_t i = 0; i < urls.size(); ++i)
-      peer::request_with_failover(client, {urls[i].second}, request, std::move(each[i]));
-  });
+  const auto results =
+      base::Waiter().get<std::vector<base::HttpResult>>(4 * kTimeout, [&](auto done) {
+        auto each = base::gather<base::HttpResult>(urls.size(), std::move(done));
+        for (size_t i = 0; i < urls.size(); ++i)
+          peer::request_with_failover(client, {urls[i].second}, request, std::move(each[i]));
+      });
   PeerReports out{std::vector<native::PeerReport>(peers.size()), {}};
   for (size_t i = 0; i < urls.size(); ++i) {
     absl::StatusOr<native::PeerReport> report =

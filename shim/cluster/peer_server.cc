@@ -174,7 +174,7 @@ std::vector<model::Member> PeerServer::others() const {
 absl::Status PeerServer::compare_data(const backends::Identity& identity) {
   StartupClient startup(options_, runtime_);
   KEELSON_RETURN_IF_ERROR(startup.status());
-  Waiter waiter;
+  base::Waiter waiter;
   const auto ask = [&](Revision revision, base::Done<std::vector<MemberHash>> done) {
     ask_for_hashes(startup.client(), others(),
                    {identity.cluster, revision, options_.request_timeout()}, std::move(done));

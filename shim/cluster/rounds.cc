@@ -5,7 +5,7 @@
 
 namespace keelson::cluster {
 
-Rounds::Rounds(std::vector<Round> rounds, Waiter& waiter, const base::Clock& clock,
+Rounds::Rounds(std::vector<Round> rounds, base::Waiter& waiter, const base::Clock& clock,
                base::Threads& threads)
     : rounds_(std::move(rounds)), waiter_(waiter), clock_(clock) {
   thread_ = threads.start("members", [this] { run(); });
@@ -30,7 +30,7 @@ void Rounds::run() {
       }
       rest = std::min(rest, due[i] - clock_.now());
     }
-    if (!waiter_.rest(std::max(rest, base::Duration::zero()))) return;
+    if (!waiter_.sleep(std::max(rest, base::Duration::zero()))) return;
   }
 }
 

@@ -7,7 +7,7 @@
 
 #include "api/base/clock.h"
 #include "api/base/threads.h"
-#include "shim/cluster/await.h"
+#include "api/base/waiter.h"
 
 namespace keelson::cluster {
 
@@ -20,7 +20,7 @@ struct Round {
 class Rounds {
  public:
   // `waiter` is the one that the rounds wait with; it is stopped here. All outlive the rounds.
-  Rounds(std::vector<Round> rounds, Waiter& waiter, const base::Clock& clock,
+  Rounds(std::vector<Round> rounds, base::Waiter& waiter, const base::Clock& clock,
          base::Threads& threads);
   ~Rounds();
 
@@ -28,7 +28,7 @@ class Rounds {
   void run();
 
   const std::vector<Round> rounds_;
-  Waiter& waiter_;
+  base::Waiter& waiter_;
   const base::Clock& clock_;
   std::unique_ptr<base::Thread> thread_;  // last: uses all above
 };

@@ -7,9 +7,9 @@
 
 #include "absl/status/status.h"
 #include "api/base/log.h"
+#include "api/base/waiter.h"
 #include "api/model/cluster.h"
 #include "api/model/store.h"
-#include "shim/cluster/await.h"
 #include "shim/cluster/versions.h"
 
 namespace keelson::cluster {
@@ -22,7 +22,7 @@ struct VersionWatchParts {
   model::Store& store;
   model::Cluster& cluster;
   AskVersions versions;
-  Waiter& waiter;
+  base::Waiter& waiter;
   base::Logger& logger;
   base::Duration patience;  // of one question or proposal
   bool upgrade = false;     // see next_version()

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "api/base/etcd_version.h"
+#include "api/base/waiter.h"
 #include "raft/peer/request.h"
-#include "shim/cluster/await.h"
 
 namespace keelson::cluster {
 
@@ -54,7 +54,7 @@ MemberVersion own_version(model::Cluster& cluster) {
 void ask_for_versions(base::HttpClient& client, const std::vector<model::Member>& members,
                       base::Duration patience, base::Done<std::vector<MemberVersion>> done) {
   std::vector<base::Done<MemberVersion>> each =
-      gather<MemberVersion>(members.size(), std::move(done));
+      base::gather<MemberVersion>(members.size(), std::move(done));
   for (size_t i = 0; i < members.size(); ++i) {
     peer::Request question;
     question.path = "/version";

@@ -61,7 +61,7 @@ Operation::Operation(Environment& environment, transport::CallPtr call)
                                             environment.worker, call_)) {}
 
 void Operation::start() {
-  if (environment_.on_drained) return finish(status_of(model::Error::kStopped));
+  if (environment_.draining) return finish(status_of(model::Error::kStopped));
   environment_.active.insert(shared_from_this());
   run();
 }
@@ -72,7 +72,7 @@ void Operation::finish(const absl::Status& status) {
   call_->finish({status.raw_code(), std::string(status.message())});
   const bool last =
       environment_.active.erase(shared_from_this()) > 0 && environment_.active.empty();
-  if (last && environment_.on_drained) environment_.on_drained();
+  if (last && environment_.draining) environment_.drained.stop();
 }
 
 // etcd's services return the errors of its Go client, which have no gRPC code. A shutdown keeps

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "api/base/waiter.h"
 #include "api/proto/rpc.pb.h"
 #include "shim/concurrency/claims.h"
 #include "shim/concurrency/local_client.h"
@@ -29,7 +30,8 @@ struct Environment {
   // Worker thread only:
   Claims claims{*worker, context.logger};
   std::set<std::shared_ptr<Operation>> active = {};
-  Task on_drained = nullptr;  // set at shutdown; runs when `active` becomes empty
+  bool draining = false;      // from the shutdown on
+  base::Waiter drained = {};  // stopped when `active` is empty then; waited for on any thread
 };
 
 // The error of a contender whose election key is gone.

@@ -1,7 +1,6 @@
 #include "shim/concurrency/services.h"
 
 #include <atomic>
-#include <future>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -106,16 +105,14 @@ Services::~Services() {
 
 void Services::stop() {
   Environment& environment = *environment_;
-  const auto drained = std::make_shared<std::promise<void>>();
-  const std::future<void> done = drained->get_future();
-  const bool running = post(*environment.worker, [&environment, drained] {
-    environment.on_drained = [drained] { drained->set_value(); };
-    if (environment.active.empty()) return environment.on_drained();
+  const bool running = post(*environment.worker, [&environment] {
+    environment.draining = true;
+    if (environment.active.empty()) return environment.drained.stop();
     // A copy, as operations remove themselves.
     for (const auto& operation : std::set(environment.active)) operation->cancel();
   });
   if (!running) return;
-  (void)done.wait_for(kStopTimeout);
+  environment.drained.sleep(kStopTimeout);
   environment.worker->stop();
   for (const auto& operation : std::exchange(environment.active, {})) {
     operation->finish(status_of(model::Error::kStopped));

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "api/base/status.h"
-#include "shim/console/pending.h"
 
 namespace keelson::console {
 namespace {
@@ -64,7 +63,7 @@ void Access::check(const base::HttpRequest& request, Trust trust,
       });
 }
 
-JsonOrError Access::log_in(const base::HttpRequest& request, const std::atomic<bool>& stopping) {
+JsonOrError Access::log_in(const base::HttpRequest& request, const base::Waiter& waiter) {
   // Another site's form cannot send this type.
   if (!find_header(request, "content-type").value_or("").starts_with("application/json"))
     return absl::InvalidArgumentError("the content type must be application/json");
@@ -73,9 +72,8 @@ JsonOrError Access::log_in(const base::HttpRequest& request, const std::atomic<b
     return absl::InvalidArgumentError(R"(expected {"user": "...", "password": "..."})");
   if (store_.status().leader != MemberId()) {
     // Another member may have just acknowledged a new password. Without a quorum, ours must do.
-    const Pending<model::Error> barrier;
-    store_.read_barrier(barrier.callback());
-    barrier.wait(kCatchUpTimeout, stopping);
+    waiter.get<model::Error>(kCatchUpTimeout,
+                             [this](auto done) { store_.read_barrier(std::move(done)); });
   }
   if (!store_.auth_required()) return store_status(model::Error::kAuthNotEnabled);
   const auto user = body["user"].get<std::string>();

@@ -2,13 +2,13 @@
 // enabled or a role revoked while a page is open.
 #pragma once
 
-#include <atomic>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "api/base/done.h"
 #include "api/base/http.h"
 #include "api/base/log.h"
+#include "api/base/waiter.h"
 #include "api/model/store.h"
 #include "shim/auth/authenticator.h"
 #include "shim/console/messages.h"
@@ -31,7 +31,7 @@ class Access {
              base::Done<absl::StatusOr<std::string>> done);
 
   // Takes {"user", "password"} and returns {"token"}. Blocks.
-  JsonOrError log_in(const base::HttpRequest& request, const std::atomic<bool>& stopping);
+  JsonOrError log_in(const base::HttpRequest& request, const base::Waiter& waiter);
   void log_out(const base::HttpRequest& request);
 
  private:

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <condition_variable>
 #include <utility>
 
 #include "api/base/executor.h"
@@ -116,20 +115,14 @@ class Router final : public Console {
   }
 
   void stop() override {
-    {
-      base::Lock lock(mutex_);
-      stopping_ = true;
-    }
-    wake_.notify_all();
+    waiter_.stop();
     sampler_.reset();
     for (base::Executor* executor : {&fast_, &slow_, &logins_}) executor->stop();
   }
 
  private:
   void keep_sampling() {
-    base::Lock lock(mutex_);
-    while (!lock.wait_for(wake_, LatencyHistory::kInterval, [this] { return stopping_.load(); }))
-      latency_.sample();
+    while (waiter_.sleep(LatencyHistory::kInterval)) latency_.sample();
   }
 
   void serve(base::HttpRequest request, Trust trust, Respond respond) {
@@ -146,13 +139,13 @@ class Router final : public Console {
     if (!request.path.starts_with("/api/")) return respond(asset_response(request.path));
     if (is_from_other_site(request))
       return respond(error_response(403, "other sites may not call the console"));
-    if (stopping_) return respond(json_response(store_status(model::Error::kStopped)));
+    if (waiter_.stopped()) return respond(json_response(store_status(model::Error::kStopped)));
     if (!caught_up_ && !(started_ && sources_.caught_up()))
       return respond(error_response(503, "the server is starting; see its log for progress"));
     caught_up_ = true;
     if (request.path == "/api/login") {
       const auto log_in = [this, request = std::move(request)] {
-        return access_.log_in(request, stopping_);
+        return access_.log_in(request, waiter_);
       };
       return run_on(logins_, log_in, std::move(respond));
     }
@@ -182,7 +175,7 @@ class Router final : public Console {
     const auto route = std::ranges::find(routes_, path, &Route::path);
     if (route == routes_.end()) return respond(error_response(404, "no such route"));
     const auto read = [this, route, query] {
-      return route->read({sources_, http::Query(query), stopping_});
+      return route->read({sources_, http::Query(query), waiter_});
     };
     run_on(route->slow ? slow_ : fast_, read, respond);
   }
@@ -192,11 +185,10 @@ class Router final : public Console {
   Access access_;
   LatencyHistory latency_;
   const std::vector<Route> routes_;
-  std::atomic<bool> started_{false}, caught_up_{false}, stopping_{false};
+  std::atomic<bool> started_{false}, caught_up_{false};
+  base::Waiter waiter_;
   // Logins are anonymous, so they must not take the place of operators' requests.
   base::Executor fast_, slow_, logins_;
-  base::Mutex mutex_;
-  std::condition_variable wake_;
   std::unique_ptr<base::Thread> sampler_;
 };
 

@@ -9,9 +9,9 @@
 
 #include "api/base/bytes.h"
 #include "api/base/status.h"
+#include "api/base/waiter.h"
 #include "api/base/wire.h"
 #include "api/model/key_value.h"
-#include "shim/console/pending.h"
 #include "shim/console/value_policy.h"
 #include "shim/console/value_text.h"
 #include "shim/diagnostics/text.h"
@@ -46,17 +46,17 @@ struct RangeHead {
 // For a range whose value is on disk, or that waits for a snapshot to be installed.
 model::Reply await_range(model::Store& store, model::RangeRequest request) {
   constexpr base::Duration kTimeout = std::chrono::seconds(5);
-  static const std::atomic<bool> never{false};
   // The store may use the keys after the timeout.
   const auto keys =
       std::make_shared<std::pair<std::string, std::string>>(request.key, request.range_end);
   request.key = keys->first;
   request.range_end = keys->second;
-  Pending<model::Reply> pending;
-  store.range(request,
-              [keys, done = pending.callback()](model::Reply reply) { done(std::move(reply)); });
-  return pending.wait(kTimeout, never) ? pending.take()
-                                       : model::Reply::failed(model::Error::kTimeout);
+  std::optional<model::Reply> reply = base::Waiter().get<model::Reply>(kTimeout, [&](auto done) {
+    store.range(request, [keys, done = std::move(done)](model::Reply result) mutable {
+      std::move(done)(std::move(result));
+    });
+  });
+  return reply ? *std::move(reply) : model::Reply::failed(model::Error::kTimeout);
 }
 
 absl::StatusOr<RangeHead> read_head(model::Store& store, model::KeyRange range, Revision revision) {

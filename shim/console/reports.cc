@@ -9,7 +9,6 @@
 #include "api/base/seconds.h"
 #include "api/base/status.h"
 #include "shim/console/key_browser.h"
-#include "shim/console/pending.h"
 #include "shim/diagnostics/metrics_page.h"
 #include "shim/diagnostics/text.h"
 
@@ -24,19 +23,16 @@ constexpr size_t kMaxWatches = 5000, kLeasesPerPage = 50, kMaxLeaseKeys = 500, k
 constexpr size_t kMaxLeaseKeyBytes = 256 << 10;
 constexpr diagnostics::SpaceLimits kSpaceLimits{.resources = 100, .namespaces = 50, .keys = 200};
 
-template <class T>
-absl::StatusOr<T> await_result(Pending<T>& pending, base::Duration limit, const RouteCall& call) {
-  if (pending.wait(limit, call.stopping)) return pending.take();
-  return store_status(call.stopping ? model::Error::kStopped : model::Error::kTimeout);
+// Runs `start`, which takes a callback for a T, and waits for it.
+template <class T, class Result = absl::StatusOr<T>>
+Result await_result(const RouteCall& call, base::Duration timeout, const auto& start) {
+  if (std::optional<T> result = call.waiter.get<T>(timeout, start)) return *std::move(result);
+  return store_status(call.waiter.stopped() ? model::Error::kStopped : model::Error::kTimeout);
 }
 
-// Runs `start`, which takes a callback for a StatusOr<Report>, and waits for it.
-template <class Report, class Start>
-absl::StatusOr<Report> await_scan(const RouteCall& call, const Start& start) {
-  Pending<absl::StatusOr<Report>> pending;
-  start(pending.callback());
-  if (pending.wait(kScanTimeout, call.stopping)) return pending.take();
-  return store_status(call.stopping ? model::Error::kStopped : model::Error::kTimeout);
+template <class Report>
+absl::StatusOr<Report> await_scan(const RouteCall& call, const auto& start) {
+  return await_result<absl::StatusOr<Report>, absl::StatusOr<Report>>(call, kScanTimeout, start);
 }
 
 Json describe_members(const Sources& sources, MemberId leader, const MetricsPage& metrics) {
@@ -95,11 +91,29 @@ absl::StatusOr<uint64_t> lease_parameter(const http::Query& query, const std::st
   return absl::InvalidArgumentError(name + " must be a lease ID of up to 16 hexadecimal digits");
 }
 
-absl::StatusOr<model::LeaseInfo> await_lease(Pending<model::LeaseReply>& pending,
-                                             const RouteCall& call) {
-  KEELSON_ASSIGN_OR_RETURN(model::LeaseReply reply, await_result(pending, kQueryTimeout, call));
-  KEELSON_RETURN_IF_ERROR(store_status(reply.error));
-  return std::move(reply.lease);
+// Only the leader knows the deadlines, and asking without one would wait for an election.
+absl::Status check_leader(model::Store& store) {
+  return store_status(store.status().leader == MemberId() ? model::Error::kNoLeader
+                                                          : model::Error::kNone);
+}
+
+absl::StatusOr<std::vector<model::LeaseInfo>> read_leases(const std::vector<uint64_t>& ids,
+                                                          bool keys, const RouteCall& call) {
+  model::Store& store = call.sources.store;
+  KEELSON_RETURN_IF_ERROR(check_leader(store));
+  const auto start = [&](auto done) {
+    auto each = base::gather<model::LeaseReply>(ids.size(), std::move(done));
+    for (size_t i = 0; i < ids.size(); ++i)
+      store.lease_time_to_live(static_cast<LeaseId>(ids[i]), keys, std::move(each[i]));
+  };
+  KEELSON_ASSIGN_OR_RETURN(
+      auto replies, await_result<std::vector<model::LeaseReply>>(call, kQueryTimeout, start));
+  std::vector<model::LeaseInfo> out;
+  for (model::LeaseReply& reply : replies) {
+    KEELSON_RETURN_IF_ERROR(store_status(reply.error));
+    out.push_back(std::move(reply.lease));
+  }
+  return out;
 }
 
 Json describe_lease(const model::LeaseInfo& lease) {
@@ -108,22 +122,10 @@ Json describe_lease(const model::LeaseInfo& lease) {
           {"remaining_seconds", lease.remaining_ttl}};
 }
 
-// Only the leader knows the deadlines, and asking without one would wait for an election.
-absl::Status check_leader(model::Store& store) {
-  return store_status(store.status().leader == MemberId() ? model::Error::kNoLeader
-                                                          : model::Error::kNone);
-}
-
 absl::StatusOr<Json> read_lease_times(const std::vector<uint64_t>& ids, const RouteCall& call) {
-  KEELSON_RETURN_IF_ERROR(check_leader(call.sources.store));
-  std::vector<Pending<model::LeaseReply>> replies(ids.size());
-  for (size_t i = 0; i < ids.size(); ++i) {
-    call.sources.store.lease_time_to_live(static_cast<LeaseId>(ids[i]), false,
-                                          replies[i].callback());
-  }
+  KEELSON_ASSIGN_OR_RETURN(const auto all, read_leases(ids, false, call));
   Json leases = Json::array();
-  for (Pending<model::LeaseReply>& reply : replies) {
-    KEELSON_ASSIGN_OR_RETURN(const model::LeaseInfo lease, await_lease(reply, call));
+  for (const model::LeaseInfo& lease : all) {
     if (lease.remaining_ttl >= 0) leases.push_back(describe_lease(lease));
   }
   return leases;
@@ -162,10 +164,13 @@ JsonOrError report_status(const RouteCall& call) {
 }
 
 JsonOrError report_watches(const RouteCall& call) {
-  Pending<watch::Listing> pending;
-  call.sources.hub.list(kMaxWatches, pending.callback());
-  KEELSON_ASSIGN_OR_RETURN(const watch::Listing listing,
-                           await_result(pending, kQueryTimeout, call));
+  const auto list = [&](auto done) {
+    const auto shared = std::make_shared<decltype(done)>(std::move(done));  // the hub copies it
+    call.sources.hub.list(
+        kMaxWatches, [shared](watch::Listing result) { std::move (*shared)(std::move(result)); });
+  };
+  KEELSON_ASSIGN_OR_RETURN(const auto listing,
+                           await_result<watch::Listing>(call, kQueryTimeout, list));
   Json listed = Json::array();
   for (const watch::WatchInfo& each : listing.listed) {
     listed.push_back({{"stream", each.stream},
@@ -203,10 +208,8 @@ JsonOrError report_leases(const RouteCall& call) {
 
 JsonOrError report_lease(const RouteCall& call) {
   KEELSON_ASSIGN_OR_RETURN(const uint64_t id, lease_parameter(call.query, "id"));
-  KEELSON_RETURN_IF_ERROR(check_leader(call.sources.store));
-  Pending<model::LeaseReply> pending;
-  call.sources.store.lease_time_to_live(static_cast<LeaseId>(id), true, pending.callback());
-  KEELSON_ASSIGN_OR_RETURN(const model::LeaseInfo lease, await_lease(pending, call));
+  KEELSON_ASSIGN_OR_RETURN(const auto found, read_leases({id}, true, call));
+  const model::LeaseInfo& lease = found.front();
   if (lease.remaining_ttl < 0) return absl::NotFoundError("the lease has expired or was revoked");
   Json keys = Json::array();
   size_t bytes = 0;

@@ -1,9 +1,8 @@
 // The routes that describe the server rather than its keys. None returns a stored value.
-// Thread-safe. All may block, but give up soon after `stopping` is set.
+// Thread-safe. All may block, but give up soon after `waiter` stops.
 #pragma once
 
-#include <atomic>
-
+#include "api/base/waiter.h"
 #include "shim/console/messages.h"
 #include "shim/console/sources.h"
 
@@ -12,7 +11,7 @@ namespace keelson::console {
 struct RouteCall {
   const Sources& sources;
   const http::Query& query;
-  const std::atomic<bool>& stopping;
+  const base::Waiter& waiter;
 };
 
 // Health, size and members, as this member sees them.

@@ -78,7 +78,7 @@ absl::StatusOr<SpaceReport> MemberReports::compute_space_report(const SpaceLimit
 }
 
 void MemberReports::maintain_metrics() {
-  for (uint64_t tick = 0; tick == 0 || waiter_.rest(kTick); ++tick) {
+  for (uint64_t tick = 0; tick == 0 || waiter_.sleep(kTick); ++tick) {
     if (tick % kCertificateTicks == 0) certificates_.refresh();
     // Each failure is temporary, such as a snapshot install, and the next tick tries again.
     resources_.refresh(state_, tick % kRebalanceTicks == 0).IgnoreError();

@@ -37,17 +37,17 @@ class MemberReports final : public Reports {
   // Interrupts its readers once this object stops, which is earlier than the store does.
   class StoppableReader final : public backends::StateReader {
    public:
-    StoppableReader(backends::StateReader& state, const cluster::Waiter& waiter)
+    StoppableReader(backends::StateReader& state, const base::Waiter& waiter)
         : state_(state), waiter_(waiter) {}
     absl::Status read_state(Visitor visit) override;
 
    private:
     backends::StateReader& state_;
-    const cluster::Waiter& waiter_;
+    const base::Waiter& waiter_;
   };
 
   const base::Runtime& runtime_;
-  cluster::Waiter waiter_;  // of the background thread
+  base::Waiter waiter_;  // of the background thread
   StoppableReader state_;
   ResourceMetrics resources_;
   CertificateMonitor certificates_;

@@ -43,7 +43,7 @@ absl::Status by_registry(config::Config& config, const LocalMember& self, base::
   std::string entry;
   for (const std::string& url : urls) entry += (entry.empty() ? "" : ",") + config.name + "=" + url;
   const MemberId id = self.make_id(urls, options.token);
-  cluster::Waiter waiter;
+  base::Waiter waiter;
   const absl::StatusOr<std::string> members =
       Registry(std::move(registry), waiter, logger).join(base::hex_id(id.value()), entry);
   if (!members.ok()) {

@@ -56,7 +56,7 @@ absl::Status Registry::retry(const Rpc& rpc) {
         std::chrono::seconds(1) * (1 << std::min(attempt, kMaxDoublings));
     KEELSON_LOG(logger_, kWarn, "retry connecting to discovery service",
                 {"reason", base::error_text(status)}, {"backoff", backoff});
-    if (!waiter_.rest(backoff)) return status;
+    if (!waiter_.sleep(backoff)) return status;
   }
 }
 
@@ -118,7 +118,7 @@ void Registry::wait_for_more(const State& now) {
     });
   };
   try_endpoints(watch, options_.silence).IgnoreError();  // the caller reads the registry again
-  if (!changed) (void)waiter_.rest(std::chrono::seconds(1));
+  if (!changed) (void)waiter_.sleep(std::chrono::seconds(1));
 }
 
 absl::StatusOr<std::string> Registry::join(const std::string& id, const std::string& urls) {

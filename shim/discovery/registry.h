@@ -14,8 +14,8 @@
 
 #include "api/base/clock.h"
 #include "api/base/log.h"
+#include "api/base/waiter.h"
 #include "backends/migrate/live/server.h"
-#include "shim/cluster/await.h"
 
 namespace keelson::discovery {
 
@@ -35,7 +35,7 @@ struct RegisteredMember {
 class Registry {
  public:
   // Both outlive it; `waiter` is where it rests before it tries again.
-  Registry(RegistryOptions options, cluster::Waiter& waiter, base::Logger& logger)
+  Registry(RegistryOptions options, base::Waiter& waiter, base::Logger& logger)
       : options_(std::move(options)), waiter_(waiter), logger_(logger) {}
 
   // Registers the member `id` (hexadecimal) with its URLs as --initial-cluster has them, and blocks
@@ -62,7 +62,7 @@ class Registry {
   absl::Status try_endpoints(const Rpc& rpc, base::Duration timeout);
 
   const RegistryOptions options_;
-  cluster::Waiter& waiter_;
+  base::Waiter& waiter_;
   base::Logger& logger_;
 };
 

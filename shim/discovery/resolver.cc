@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "api/base/waiter.h"
 #include "raft/peer/headers.h"
-#include "shim/cluster/await.h"
 
 namespace keelson::discovery {
 
@@ -15,7 +15,7 @@ absl::StatusOr<std::string> Resolver::address(const std::string& host, uint16_t 
     const std::string error(found.status().message());
     KEELSON_LOG(logger_, kWarn, "failed to resolve URL Host", {"host", host},
                 {"retry-interval", options_.retry_interval}, {"error", error});
-    cluster::Waiter().rest(options_.retry_interval);
+    base::Waiter().sleep(options_.retry_interval);
   }
 }
 

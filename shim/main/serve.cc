@@ -3,12 +3,12 @@
 #include <unistd.h>
 
 #include <functional>
-#include <future>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
 #include "api/base/bytes.h"
 #include "api/base/status.h"
+#include "api/base/waiter.h"
 #include "backends/crypt/envelope/encrypted_snapshot.h"
 #include "backends/crypt/keys/control.h"
 #include "backends/native/bootstrap.h"
@@ -253,12 +253,12 @@ class LeaderSink final : public model::EventSink {
 // an invalid --auth-token. Returns when it is time to close.
 void report_ready_until_stop(const Runtime& runtime, const Lifecycle& lifecycle,
                              const auth::Authenticator& authenticator) {
-  std::promise<void> stop;
+  base::Waiter waiter;
   std::unique_ptr<base::Thread> poller;
   if (authenticator.rejects_all_logins()) {
     lifecycle.not_ready(model::kInvalidAuthTokenFault);
-    poller = runtime.threads.start("readiness", [&, stopped = stop.get_future().share()] {
-      while (stopped.wait_for(std::chrono::milliseconds(200)) == std::future_status::timeout) {
+    poller = runtime.threads.start("readiness", [&] {
+      while (waiter.sleep(std::chrono::milliseconds(200))) {
         if (!authenticator.rejects_all_logins()) return lifecycle.ready();
       }
     });
@@ -266,14 +266,12 @@ void report_ready_until_stop(const Runtime& runtime, const Lifecycle& lifecycle,
     lifecycle.ready();
   }
   lifecycle.wait_for_stop();
-  stop.set_value();
+  waiter.stop();
 }
 
 // Clients of a cluster do not wait for an election when its leader ends in good order.
 void transfer_leadership(backends::Log& log, base::Duration timeout) {
-  const auto done = std::make_shared<std::promise<void>>();
-  log.step_down([done](model::Error) { done->set_value(); });
-  (void)done->get_future().wait_for(timeout);
+  base::Waiter().get<model::Error>(timeout, [&log](auto done) { log.step_down(std::move(done)); });
 }
 
 // Serves clients from the recovered store until shutdown.

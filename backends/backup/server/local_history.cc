@@ -1,7 +1,6 @@
 #include "backends/backup/server/local_history.h"
 
 #include <algorithm>
-#include <future>
 #include <memory>
 
 #include "api/base/wire.h"
@@ -10,19 +9,17 @@
 namespace keelson::backup {
 
 Position LocalHistory::synchronize() {
-  constexpr base::Duration kSlice = std::chrono::milliseconds(250);
-  constexpr int kSlices = 12;
+  constexpr base::Duration kTimeout = std::chrono::seconds(3),
+                           kShutdownTimeout = std::chrono::milliseconds(250);
   Position out;
   out.time = wall_time(context_.runtime.clock);
   out.monotonic = context_.runtime.clock.now();
-  const auto passed = std::make_shared<std::promise<bool>>();
-  std::future<bool> result = passed->get_future();
-  context_.store.read_barrier(
-      [passed](model::Error error) { passed->set_value(error == model::Error::kNone); });
-  bool ready = false;
-  for (int i = 0; i < kSlices && !ready && (i == 0 || !hurry_); ++i)
-    ready = result.wait_for(kSlice) == std::future_status::ready;
-  out.current = ready && result.get();
+  const auto barrier = [this](auto done) { context_.store.read_barrier(std::move(done)); };
+  std::optional<model::Error> error;
+  if (!waiter_.stopped()) error = waiter_.get<model::Error>(kTimeout, barrier);
+  if (!error && waiter_.stopped())
+    error = base::Waiter().get<model::Error>(kShutdownTimeout, barrier);
+  out.current = error == model::Error::kNone;
   if (out.current) buffer_.confirm(out.time);
   out.revision = buffer_.last_revision();
   out.index = context_.store.status().applied;

@@ -2,10 +2,10 @@
 // compare with a timeline. Thread-safe.
 #pragma once
 
-#include <atomic>
 #include <optional>
 #include <vector>
 
+#include "api/base/waiter.h"
 #include "backends/backup/format/documents.h"
 #include "backends/backup/server/change_buffer.h"
 #include "backends/backup/server/context.h"
@@ -28,7 +28,7 @@ class LocalHistory {
   // Blocks for a few seconds at most.
   Position synchronize();
   // For shutdown, when the quorum may be gone: running and later barriers give up soon.
-  void hurry() { hurry_ = true; }
+  void hurry() { waiter_.stop(); }
 
   // Whole revisions from `from` to at most `to`, until they exceed `max_bytes`. Nothing if `from`
   // has been compacted, or not applied yet.
@@ -53,7 +53,7 @@ class LocalHistory {
 
   const Context& context_;
   ChangeBuffer& buffer_;
-  std::atomic<bool> hurry_{false};
+  base::Waiter waiter_;
 };
 
 }  // namespace keelson::backup

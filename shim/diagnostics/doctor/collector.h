@@ -8,10 +8,10 @@
 
 #include "api/base/mutex.h"
 #include "api/base/runtime.h"
+#include "api/base/waiter.h"
 #include "backends/crypt/keys/key_manager.h"
 #include "backends/log.h"
 #include "backends/state_reader.h"
-#include "shim/cluster/await.h"
 #include "shim/cluster/options.h"
 #include "shim/diagnostics/doctor/facts.h"
 #include "shim/diagnostics/resource_metrics.h"
@@ -61,7 +61,7 @@ class Collector {
   const ResourceMetrics& resources_;
   CertificateMonitor& certificates_;
   LatencyWindow commits_;
-  cluster::Waiter waiter_;
+  base::Waiter waiter_;
   base::Mutex mutex_;
   std::optional<Revision> compact_revision_ ABSL_GUARDED_BY(mutex_);
   base::MonotonicTime compacted_at_ ABSL_GUARDED_BY(mutex_);  // when that value was first seen

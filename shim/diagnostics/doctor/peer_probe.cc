@@ -22,11 +22,11 @@ struct TimedResponse {
 
 // Sends a GET to each peer whose probe has not failed. The result has an element for every peer.
 std::vector<TimedResponse> get_from_all(base::HttpClient& client, const base::Clock& clock,
-                                        cluster::Waiter& waiter,
-                                        const std::vector<PeerFacts>& peers, const char* path) {
+                                        base::Waiter& waiter, const std::vector<PeerFacts>& peers,
+                                        const char* path) {
   // Members have few peer URLs, which are tried in turn.
   auto responses = waiter.get<std::vector<TimedResponse>>(4 * kProbeTimeout, [&](auto done) {
-    auto each = cluster::gather<TimedResponse>(peers.size(), std::move(done));
+    auto each = base::gather<TimedResponse>(peers.size(), std::move(done));
     for (size_t i = 0; i < peers.size(); ++i) {
       if (!peers[i].probe.ok()) {
         std::move(each[i])({peers[i].probe.status(), {}, {}});
@@ -70,7 +70,7 @@ void note_round_trip(const TimedResponse& response, PeerProbe& probe) {
 }  // namespace
 
 void probe_peers(const cluster::Options& options, const base::Runtime& runtime,
-                 cluster::Waiter& waiter, std::vector<PeerFacts>& peers) {
+                 base::Waiter& waiter, std::vector<PeerFacts>& peers) {
   if (peers.empty()) return;
   base::Registry unused_metrics;
   cluster::StartupClient client(

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "api/base/runtime.h"
-#include "shim/cluster/await.h"
+#include "api/base/waiter.h"
 #include "shim/cluster/options.h"
 #include "shim/diagnostics/doctor/facts.h"
 
@@ -14,6 +14,6 @@ namespace keelson::diagnostics {
 // All peers are asked at once; blocks for some seconds if one does not respond, or until `waiter`
 // is stopped.
 void probe_peers(const cluster::Options& options, const base::Runtime& runtime,
-                 cluster::Waiter& waiter, std::vector<PeerFacts>& peers);
+                 base::Waiter& waiter, std::vector<PeerFacts>& peers);
 
 }  // namespace keelson::diagnostics

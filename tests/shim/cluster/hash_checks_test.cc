@@ -60,7 +60,7 @@ class HashChecksTest : public testing::Test {
 
   tests::MembersLog log_;
   store::Harness own_;
-  Waiter waiter_;
+  base::Waiter waiter_;
   std::vector<Change> changes_;
   std::vector<Revision> asked_;
   HashChecks checks_;

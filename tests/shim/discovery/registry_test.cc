@@ -74,7 +74,7 @@ class RegistryTest : public testing::Test {
     // The first endpoint is nobody's.
     options.endpoints = {[](base::Duration) { return absl::UnavailableError("refused"); },
                          migrate::live::dial_fake(store_)};
-    cluster::Waiter waiter;
+    base::Waiter waiter;
     const auto joined = Registry(options, waiter, logger_).join(id, "m" + id + "=http://" + id);
     cluster = joined.value_or("");
     return base::error_text(joined.status());
