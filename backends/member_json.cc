@@ -3,64 +3,44 @@
 #include <algorithm>
 #include <cstdint>
 #include <nlohmann/json.hpp>
+#include <utility>
 #include <vector>
+
+#include "api/base/bytes.h"
+#include "api/base/utf8.h"
 
 namespace keelson::backends {
 
 namespace {
 
-// One UTF-8 sequence at the front of `text`: its length, or 0 when it is malformed.
-size_t utf8_length(std::string_view text, uint32_t& code) {
-  auto byte = [&](size_t i) { return static_cast<uint8_t>(text[i]); };
-  uint8_t first = byte(0);
-  size_t n = first < 0x80       ? 1
-             : first >> 5 == 6  ? 2
-             : first >> 4 == 14 ? 3
-             : first >> 3 == 30 ? 4
-                                : 0;
-  if (n == 0 || n > text.size()) return 0;
-  code = n == 1 ? first : first & (0x7fu >> n);
-  for (size_t i = 1; i < n; ++i) {
-    if (byte(i) >> 6 != 2) return 0;
-    code = code << 6 | (byte(i) & 0x3fu);
-  }
-  constexpr uint32_t kLeast[] = {0, 0, 0x80, 0x800, 0x10000};
-  bool surrogate = code >= 0xd800 && code < 0xe000;
-  return code < kLeast[n] || code > 0x10ffff || surrogate ? 0 : n;
-}
-
-void append_escaped(std::string& out, uint32_t code) {
-  constexpr char kHex[] = "0123456789abcdef";
-  out += "\\u";
-  for (int shift = 12; shift >= 0; shift -= 4) out += kHex[code >> shift & 15];
-}
-
 // Go escapes <, > and & for HTML, U+2028 and U+2029 for JavaScript, and replaces bad UTF-8.
 void append_string(std::string& out, std::string_view text) {
+  constexpr std::pair<std::string_view, std::string_view> kEscapes[] = {{"\"", "\\\""},
+                                                                        {"\\", "\\\\"},
+                                                                        {"\n", "\\n"},
+                                                                        {"\r", "\\r"},
+                                                                        {"\t", "\\t"},
+                                                                        {"\b", "\\b"},
+                                                                        {"\f", "\\f"},
+                                                                        {"<", "\\u003c"},
+                                                                        {">", "\\u003e"},
+                                                                        {"&", "\\u0026"},
+                                                                        {"\xe2\x80\xa8", "\\u2028"},
+                                                                        {"\xe2\x80\xa9", "\\u2029"},
+                                                                        {"", "\\ufffd"}};
   out += '"';
   while (!text.empty()) {
-    uint32_t code = 0;
-    size_t n = utf8_length(text, code);
-    if (n == 0) {
-      out += "\\ufffd";
-      n = 1;
-    } else if (code == '"' || code == '\\') {
-      out += '\\';
-      out += static_cast<char>(code);
-    } else if (code == '\n' || code == '\r' || code == '\t' || code == '\b' || code == '\f') {
-      out += '\\';
-      out += code == '\n'   ? 'n'
-             : code == '\r' ? 'r'
-             : code == '\t' ? 't'
-             : code == '\b' ? 'b'
-                            : 'f';
-    } else if (code < 0x20 || code == '<' || code == '>' || code == '&' || code == 0x2028 ||
-               code == 0x2029) {
-      append_escaped(out, code);
+    const std::string_view character = text.substr(0, base::utf8_length(text));
+    const auto* escape =
+        std::ranges::find_if(kEscapes, [&](const auto& each) { return each.first == character; });
+    if (escape != std::end(kEscapes)) {
+      out += escape->second;
+    } else if (static_cast<uint8_t>(character[0]) < 0x20) {
+      out += "\\u00" + base::hex_bytes(character);
     } else {
-      out.append(text.substr(0, n));
+      out += character;
     }
-    text.remove_prefix(n);
+    text.remove_prefix(std::max<size_t>(character.size(), 1));
   }
   out += '"';
 }
@@ -80,8 +60,7 @@ using Json = nlohmann::json;
 std::string replace_invalid_utf8(std::string_view text) {
   std::string out;
   while (!text.empty()) {
-    uint32_t code = 0;
-    const size_t length = utf8_length(text, code);
+    const size_t length = base::utf8_length(text);
     out += length == 0 ? "\xef\xbf\xbd" : text.substr(0, length);
     text.remove_prefix(std::max<size_t>(length, 1));
   }
@@ -141,6 +120,16 @@ std::string member_to_json(const model::Member& member) {
     append_strings(out, member.client_urls);
   }
   return out + "}";
+}
+
+std::string change_to_json(const model::MembershipChange& change) {
+  using Kind = model::MembershipChange::Kind;
+  std::string out = member_to_json({change.member, change.name, change.peer_urls,
+                                    change.client_urls, change.kind == Kind::kAddLearner});
+  // Go writes a list that was never made as null. This is the first list in the text.
+  if (change.peer_urls.empty()) out.replace(out.find("[]"), 2, "null");
+  if (change.kind == Kind::kPromote) out.insert(out.size() - 1, ",\"isPromote\":true");
+  return out;
 }
 
 bool member_from_json(std::string_view json, model::Member& out) {

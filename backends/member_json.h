@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "api/model/cluster.h"
+#include "api/model/requests.h"
 
 namespace keelson::backends {
 
@@ -15,6 +16,8 @@ namespace keelson::backends {
 // the last three are left out when false or empty.
 std::string member_to_json(const model::Member& member);
 bool member_from_json(std::string_view json, model::Member& out);
+// Likewise, as the context of a Raft configuration change.
+std::string change_to_json(const model::MembershipChange& change);
 
 // {"target-version":"3.6.0","enabled":true}
 std::string downgrade_to_json(bool enabled, std::string_view target);

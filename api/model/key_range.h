@@ -1,6 +1,7 @@
 // A range of keys as etcd writes it: [key, end).
 #pragma once
 
+#include <string>
 #include <string_view>
 
 namespace keelson::model {
@@ -20,5 +21,13 @@ struct KeyRange {
   bool empty() const { return !single() && !open_ended() && end <= key; }
   friend bool operator==(const KeyRange&, const KeyRange&) = default;
 };
+
+// The `end` of the range of all keys that start with `prefix`.
+inline std::string prefix_end(std::string prefix) {
+  while (prefix.ends_with('\xff')) prefix.pop_back();
+  if (prefix.empty()) return std::string(1, '\0');
+  prefix.back() = static_cast<char>(static_cast<unsigned char>(prefix.back()) + 1);
+  return prefix;
+}
 
 }  // namespace keelson::model

@@ -26,7 +26,7 @@ bool read_role_row(std::string_view row, live::AuthData::Role& out) {
   for (const engine::Permission& permission : role.permissions) {
     // Old versions of etcd stored these. They match no key, and no server accepts them today.
     if (permission.key.empty() || permission.range().empty()) continue;
-    const live::PermissionRange range(permission.key, permission.range_end);
+    const model::PermissionRange range(permission.key, permission.range_end);
     const bool both = permission.access == engine::Access::kReadWrite;
     if (both || permission.access == engine::Access::kRead) out[range].read = true;
     if (both || permission.access == engine::Access::kWrite) out[range].write = true;

@@ -2,32 +2,10 @@
 
 #include <nlohmann/json.hpp>
 
+#include "backends/member_json.h"
+
 namespace keelson::native {
 
-namespace {
-// Go's encoder escapes these in every string, and no JSON text has them outside of one.
-std::string escape_as_go(const std::string& json) {
-  std::string out;
-  for (size_t i = 0; i < json.size(); ++i) {
-    const std::string_view rest = std::string_view(json).substr(i);
-    if (rest[0] == '<') {
-      out += "\\u003c";
-    } else if (rest[0] == '>') {
-      out += "\\u003e";
-    } else if (rest[0] == '&') {
-      out += "\\u0026";
-    } else if (rest.starts_with("\xe2\x80\xa8") || rest.starts_with("\xe2\x80\xa9")) {
-      out += rest[2] == '\xa8' ? "\\u2028" : "\\u2029";
-      i += 2;
-    } else {
-      out += rest[0];
-    }
-  }
-  return out;
-}
-}  // namespace
-
-// The fields in the order of etcd's Member.
 core::ConfChange encode_change(const model::MembershipChange& change) {
   using Kind = model::MembershipChange::Kind;
   core::ConfChange out;
@@ -36,19 +14,9 @@ core::ConfChange encode_change(const model::MembershipChange& change) {
     out.type = core::ConfChangeType::kRemoveNode;
     return out;
   }
-  nlohmann::ordered_json json;
-  json["id"] = change.member.value();
-  json["peerURLs"] = nullptr;  // as Go writes a list that was never made
-  if (!change.peer_urls.empty()) json["peerURLs"] = change.peer_urls;
-  if (change.kind == Kind::kAddLearner) {
-    out.type = core::ConfChangeType::kAddLearnerNode;
-    json["isLearner"] = true;
-  }
+  if (change.kind == Kind::kAddLearner) out.type = core::ConfChangeType::kAddLearnerNode;
   if (change.kind == Kind::kUpdate) out.type = core::ConfChangeType::kUpdateNode;
-  if (!change.name.empty()) json["name"] = change.name;
-  if (!change.client_urls.empty()) json["clientURLs"] = change.client_urls;
-  if (change.kind == Kind::kPromote) json["isPromote"] = true;
-  out.context = escape_as_go(json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+  out.context = backends::change_to_json(change);
   return out;
 }
 

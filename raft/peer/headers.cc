@@ -5,6 +5,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/etcd_version.h"
+#include "api/base/url.h"
 #include "api/base/version.h"
 
 namespace keelson::peer {
@@ -73,18 +74,15 @@ std::optional<MemberId> parse_id(std::string_view text) {
 
 std::optional<base::HttpTarget> parse_url(std::string_view url) {
   base::HttpTarget out;
-  out.tls = url.starts_with("https://");
-  if (!out.tls && !url.starts_with("http://")) return std::nullopt;
-  url.remove_prefix(out.tls ? 8 : 7);
+  const std::optional<std::string_view> scheme = base::take_url_scheme(url);
+  out.tls = scheme == "https";
+  if (!out.tls && scheme != "http") return std::nullopt;
   if (url.ends_with('/')) url.remove_suffix(1);
-  const size_t colon = url.rfind(':');
-  if (colon == std::string_view::npos || !parse_all(url.substr(colon + 1), out.port) ||
-      out.port == 0)
+  const std::optional<base::HostPort> address = base::split_host_port(url);
+  if (!address || !parse_all(address->port, out.port) || out.port == 0 || address->host.empty() ||
+      address->host.find_first_of("/?#@[] ") != std::string_view::npos)
     return std::nullopt;
-  std::string_view host = url.substr(0, colon);
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  if (host.empty() || host.find_first_of("/?#@[] ") != std::string_view::npos) return std::nullopt;
-  out.host = host;
+  out.host = address->host;
   return out;
 }
 

@@ -14,7 +14,7 @@ namespace keelson::client {
 namespace {
 
 using AuthStub = etcdserverpb::Auth::Stub;
-using migrate::live::AuthChange;
+using model::AuthChange;
 
 template <class Request, class Response, class Fill>
 absl::Status call_auth(Connection& connection,
@@ -35,7 +35,7 @@ std::string random_password() {
   return absl::Base64Escape(std::string(std::begin(bytes), std::end(bytes)));
 }
 
-authpb::Permission::Type permission_type(const migrate::live::RangeAccess& access) {
+authpb::Permission::Type permission_type(const model::RangeAccess& access) {
   if (access.read && access.write) return authpb::Permission::READWRITE;
   return access.read ? authpb::Permission::READ : authpb::Permission::WRITE;
 }

@@ -1,5 +1,7 @@
 #include "shim/client/client_target.h"
 
+#include "api/base/url.h"
+
 namespace keelson::client {
 
 std::string Target::address() const {
@@ -10,21 +12,17 @@ std::string Target::address() const {
 
 absl::StatusOr<Target> parse_target(std::string_view endpoint, const ClientFiles& files) {
   Target out;
-  out.tls = endpoint.starts_with("https://");
-  if (out.tls || endpoint.starts_with("http://")) endpoint.remove_prefix(out.tls ? 8 : 7);
-  if (endpoint.find("://") != std::string_view::npos)
+  const std::string_view scheme = base::take_url_scheme(endpoint).value_or("http");
+  out.tls = scheme == "https";
+  if ((!out.tls && scheme != "http") || base::take_url_scheme(endpoint))
     return absl::InvalidArgumentError("unsupported URL scheme; use http:// or https://");
   while (endpoint.ends_with('/')) endpoint.remove_suffix(1);
-  const size_t colon = endpoint.rfind(':');
-  if (colon == std::string_view::npos || colon == 0 || colon + 1 == endpoint.size() ||
-      endpoint.find('/') != std::string_view::npos || endpoint.starts_with("[]")) {
+  const std::optional<base::HostPort> address = base::split_host_port(endpoint);
+  if (!address || address->host.empty() || address->port.empty() ||
+      endpoint.find('/') != std::string_view::npos || endpoint.starts_with("[]"))
     return absl::InvalidArgumentError("the address is not host:port");
-  }
-  out.host = endpoint.substr(0, colon);
-  out.port = endpoint.substr(colon + 1);
-  if (out.host.starts_with('[') && out.host.ends_with(']')) {
-    out.host = out.host.substr(1, out.host.size() - 2);
-  }
+  out.host = address->host;
+  out.port = address->port;
   out.files = files;
   return out;
 }

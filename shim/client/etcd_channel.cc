@@ -16,10 +16,9 @@ namespace keelson::client {
 
 namespace {
 
-namespace live = migrate::live;
 namespace pb = ::etcdserverpb;
 
-class EtcdChannel final : public live::Channel {
+class EtcdChannel final : public model::Channel {
  public:
   explicit EtcdChannel(std::unique_ptr<Connection> connection)
       : connection_(std::move(connection)) {}
@@ -56,12 +55,12 @@ class EtcdChannel final : public live::Channel {
   absl::Status call(const pb::AuthStatusRequest& in, pb::AuthStatusResponse& out) override {
     return connection_->call([&](auto* context) { return auth_.AuthStatus(context, in, &out); });
   }
-  absl::Status change_auth(const live::AuthChange& change) override {
+  absl::Status change_auth(const model::AuthChange& change) override {
     return send_auth_change(*connection_, change);
   }
 
   absl::Status watch(const pb::WatchRequest& request,
-                     const live::OnResponse<pb::WatchResponse>& on_response) override {
+                     const model::OnResponse<pb::WatchResponse>& on_response) override {
     return connection_->call_without_deadline([&](grpc::ClientContext* context) {
       StreamRunner runner(context, connection_->timeout());
       return runner.exchange(*watch_.PrepareAsyncWatch(context, runner.queue()),
@@ -70,7 +69,7 @@ class EtcdChannel final : public live::Channel {
   }
   absl::Status keep_alive(
       const std::vector<pb::LeaseKeepAliveRequest>& requests,
-      const live::OnResponse<pb::LeaseKeepAliveResponse>& on_response) override {
+      const model::OnResponse<pb::LeaseKeepAliveResponse>& on_response) override {
     return connection_->call_without_deadline([&](grpc::ClientContext* context) {
       StreamRunner runner(context, connection_->timeout());
       return runner.exchange(*lease_.PrepareAsyncLeaseKeepAlive(context, runner.queue()),
@@ -91,8 +90,8 @@ class EtcdChannel final : public live::Channel {
 
 }  // namespace
 
-live::Dial dial_to(const Target& target) {
-  return [target](base::Duration timeout) -> absl::StatusOr<std::unique_ptr<live::Channel>> {
+model::Dial dial_to(const Target& target) {
+  return [target](base::Duration timeout) -> absl::StatusOr<std::unique_ptr<model::Channel>> {
     KEELSON_ASSIGN_OR_RETURN(auto connection, Connection::open(target, timeout));
     return std::make_unique<EtcdChannel>(std::move(connection));
   };

@@ -1,12 +1,12 @@
 // etcd's API over gRPC, for live migration and discovery.
 #pragma once
 
-#include "backends/migrate/live/server.h"
+#include "api/model/etcd_channel.h"
 #include "shim/client/client_target.h"
 
 namespace keelson::client {
 
 // The result is thread-safe and does no I/O until it is called.
-migrate::live::Dial dial_to(const Target& target);
+model::Dial dial_to(const Target& target);
 
 }  // namespace keelson::client

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "api/base/url.h"
 #include "shim/config/text.h"
 
 namespace keelson::config {
@@ -59,22 +60,6 @@ std::string check_authority(std::string_view authority) {
   return valid ? "" : "invalid port " + quoted(port) + " after host";
 }
 
-// "host:port" or "[host]:port"; false when there is no port.
-bool split_host_port(std::string_view authority, Url& out) {
-  size_t colon = authority.rfind(':');
-  if (colon == std::string_view::npos) return false;
-  std::string_view host = authority.substr(0, colon);
-  if (!host.empty() && host.front() == '[') {
-    if (host.back() != ']') return false;
-    host = host.substr(1, host.size() - 2);
-  } else if (host.find(':') != std::string_view::npos) {
-    return false;
-  }
-  out.host = host;
-  out.port = authority.substr(colon + 1);
-  return true;
-}
-
 }  // namespace
 
 std::string parse_url(std::string_view input, Url& out) {
@@ -107,9 +92,13 @@ std::string parse_url(std::string_view input, Url& out) {
   if (out.scheme != "http" && out.scheme != "https") {
     return "URL scheme must be http, https, unix, or unixs: " + out.text;
   }
-  if (!split_host_port(authority, out)) {
+  const std::optional<base::HostPort> address = base::split_host_port(authority);
+  if (!address || (!address->bracketed && (address->host.starts_with('[') ||
+                                           address->host.find(':') != std::string_view::npos))) {
     return "URL address does not have the form \"host:port\": " + out.text;
   }
+  out.host = address->host;
+  out.port = address->port;
   return path.empty() ? "" : "URL must not contain a path: " + out.text;
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "api/base/url.h"
 
 namespace keelson::console {
 
@@ -14,8 +15,7 @@ bool is_loopback(std::string_view host) {
 }
 
 std::string host_of(std::string_view address) {
-  if (const size_t scheme = address.find("://"); scheme != std::string_view::npos)
-    address.remove_prefix(scheme + 3);
+  base::take_url_scheme(address);
   if (address.starts_with('[')) {
     address = address.substr(1, address.find(']') - 1);
   } else if (std::ranges::count(address, ':') == 1) {

@@ -11,6 +11,7 @@
 #include "api/base/status.h"
 #include "api/base/waiter.h"
 #include "api/base/wire.h"
+#include "api/model/key_range.h"
 #include "api/model/key_value.h"
 #include "shim/console/value_policy.h"
 #include "shim/console/value_text.h"
@@ -162,18 +163,11 @@ absl::StatusOr<std::string> required_key(const http::Query& query) {
 
 }  // namespace
 
-std::string prefix_end(std::string prefix) {
-  while (prefix.ends_with('\xff')) prefix.pop_back();
-  if (prefix.empty()) return std::string(kNoEnd);
-  prefix.back() = static_cast<char>(static_cast<unsigned char>(prefix.back()) + 1);
-  return prefix;
-}
-
 JsonOrError list_keys(model::Store& store, const http::Query& query) {
   KEELSON_ASSIGN_OR_RETURN(const std::string prefix, key_parameter(query, "prefix"));
   KEELSON_ASSIGN_OR_RETURN(std::string from, key_parameter(query, "from"));
   from = std::max(from, prefix);
-  const std::string end = prefix_end(prefix);
+  const std::string end = model::prefix_end(prefix);
   KEELSON_ASSIGN_OR_RETURN(const RangeHead all, read_head(store, {prefix, end}, 0));
   Json page{{"prefix", printable(prefix)}, {"keys", all.count}, {"next", ""}};
   Json entries = Json::array();
@@ -188,7 +182,7 @@ JsonOrError list_keys(model::Store& store, const http::Query& query) {
     bytes += key.size();
     if (const size_t slash = key.find('/', prefix.size()); slash != std::string::npos) {
       const std::string directory = key.substr(0, slash + 1);
-      from = prefix_end(directory);
+      from = model::prefix_end(directory);
       KEELSON_ASSIGN_OR_RETURN(const RangeHead below, read_head(store, {directory, from}, 0));
       entries.push_back({{"key", printable(directory)}, {"keys", below.count}});
     } else {

@@ -11,9 +11,6 @@
 
 namespace keelson::console {
 
-// The end of the range of keys that start with `prefix`, in the convention of model::KeyRange.
-std::string prefix_end(std::string prefix);
-
 // One page of what is directly below ?prefix, starting at ?from: keys, and directories, which end
 // at the next slash. The cost does not depend on how many keys a directory has.
 JsonOrError list_keys(model::Store& store, const http::Query& query);

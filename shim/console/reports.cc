@@ -8,6 +8,7 @@
 #include "api/base/bytes.h"
 #include "api/base/seconds.h"
 #include "api/base/status.h"
+#include "api/model/key_range.h"
 #include "shim/console/key_browser.h"
 #include "shim/diagnostics/metrics_page.h"
 #include "shim/diagnostics/text.h"
@@ -177,7 +178,7 @@ JsonOrError report_watches(const RouteCall& call) {
                       {"client", each.client},
                       {"key", diagnostics::printable(each.key)},
                       {"end", diagnostics::printable(each.end)},
-                      {"prefix", each.end == prefix_end(each.key)},
+                      {"prefix", each.end == model::prefix_end(each.key)},
                       {"state", name_of(each.state)},
                       {"revisions_behind", each.behind},
                       {"queued_bytes", each.queued_bytes}});

@@ -14,8 +14,7 @@ namespace keelson::discovery {
 
 namespace {
 
-absl::StatusOr<migrate::live::Dial> make_dial(const config::Discovery& options,
-                                              std::string endpoint) {
+absl::StatusOr<model::Dial> make_dial(const config::Discovery& options, std::string endpoint) {
   if (options.tls && endpoint.find("://") == std::string::npos) endpoint = "https://" + endpoint;
   absl::StatusOr<client::Target> target =
       client::parse_target(endpoint, {options.ca_file, options.cert_file, options.key_file});

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "api/model/key_range.h"
 #include "api/proto/rpc.pb.h"
 
 namespace keelson::discovery {
@@ -13,19 +14,13 @@ namespace keelson::discovery {
 namespace {
 
 namespace pb = ::etcdserverpb;
-using migrate::live::Channel;
+using model::Channel;
 
 std::string folder(const std::string& token) {
   return "/_etcd/registry/" + token;
 }
 std::string members_of(const std::string& token) {
   return folder(token) + "/members";
-}
-
-// The end of all keys that begin so. REQUIRES: the last byte is a letter.
-std::string after(std::string prefix) {
-  ++prefix.back();
-  return prefix;
 }
 
 std::string_view trimmed(std::string_view text) {
@@ -39,7 +34,7 @@ std::string_view trimmed(std::string_view text) {
 
 absl::Status Registry::try_endpoints(const Rpc& rpc, base::Duration timeout) {
   absl::Status status = absl::UnavailableError("no discovery endpoint is configured");
-  for (const migrate::live::Dial& dial : options_.endpoints) {
+  for (const model::Dial& dial : options_.endpoints) {
     const absl::StatusOr<std::unique_ptr<Channel>> channel = dial(timeout);
     status = channel.ok() ? rpc(**channel) : channel.status();
     if (status.ok()) break;
@@ -75,7 +70,7 @@ absl::Status Registry::read_size(State& out) {
 absl::Status Registry::read_members(State& out) {
   pb::RangeRequest request;
   request.set_key(members_of(options_.token));
-  request.set_range_end(after(request.key()));
+  request.set_range_end(model::prefix_end(request.key()));
   pb::RangeResponse response;
   KEELSON_RETURN_IF_ERROR(retry([&](Channel& channel) { return channel.call(request, response); }));
   out.revision = response.header().revision();
@@ -108,7 +103,7 @@ void Registry::wait_for_more(const State& now) {
   pb::WatchRequest request;
   pb::WatchCreateRequest& create = *request.mutable_create_request();
   create.set_key(members_of(options_.token));
-  create.set_range_end(after(create.key()));
+  create.set_range_end(model::prefix_end(create.key()));
   create.set_start_revision(now.revision + 1);
   bool changed = false;
   const auto watch = [&](Channel& channel) {

@@ -15,13 +15,13 @@
 #include "api/base/clock.h"
 #include "api/base/log.h"
 #include "api/base/waiter.h"
-#include "backends/migrate/live/server.h"
+#include "api/model/etcd_channel.h"
 
 namespace keelson::discovery {
 
 struct RegistryOptions {
   std::string token;
-  std::vector<migrate::live::Dial> endpoints;        // at least one; each is tried
+  std::vector<model::Dial> endpoints;                // at least one; each is tried
   base::Duration request = std::chrono::seconds(5);  // the longest wait for an answer
   // While nobody comes: a connection that was silent for so long is taken for dead.
   base::Duration silence = std::chrono::seconds(8);
@@ -50,7 +50,7 @@ class Registry {
     int64_t revision = 0;                   // of the registry's store
   };
 
-  using Rpc = std::function<absl::Status(migrate::live::Channel&)>;
+  using Rpc = std::function<absl::Status(model::Channel&)>;
 
   absl::Status read_state(const std::string& self, State& out);
   absl::Status read_size(State& out);

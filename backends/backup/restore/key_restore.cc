@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
 #include "api/base/status.h"
+#include "api/model/key_range.h"
 #include "api/proto/rpc.pb.h"
 
 namespace keelson::backup {
@@ -15,15 +16,8 @@ namespace {
 
 namespace pb = ::etcdserverpb;
 
-std::string prefix_end(std::string prefix) {
-  while (!prefix.empty() && prefix.back() == '\xff') prefix.pop_back();
-  if (prefix.empty()) return std::string(1, '\0');
-  ++prefix.back();
-  return prefix;
-}
-
 // A key without its lease would never expire.
-absl::Status ensure_lease(const migrate::State& state, LeaseId id, migrate::live::Channel& server) {
+absl::Status ensure_lease(const migrate::State& state, LeaseId id, model::Channel& server) {
   pb::LeaseGrantRequest request;
   request.set_id(id);
   request.set_ttl(state.engine().lease_info(id, false, {}).granted_ttl);
@@ -33,7 +27,7 @@ absl::Status ensure_lease(const migrate::State& state, LeaseId id, migrate::live
 }
 
 absl::StatusOr<KeyOutcome> write_key(const migrate::State& state, const model::KeyValue& kv,
-                                     const KeyOptions& options, migrate::live::Channel& server) {
+                                     const KeyOptions& options, model::Channel& server) {
   pb::RangeRequest get;
   get.set_key(std::string(kv.key));
   pb::RangeResponse current;
@@ -89,14 +83,14 @@ absl::StatusOr<std::vector<std::string>> select_keys(const migrate::State& state
   };
   for (const std::string& prefix : options.prefixes) {
     KEELSON_RETURN_IF_ERROR(select("key with this prefix (" + absl::CEscape(prefix) + ")",
-                                   {prefix, prefix_end(prefix)}, ""));
+                                   {prefix, model::prefix_end(prefix)}, ""));
   }
   for (const std::string& key : options.keys)
     KEELSON_RETURN_IF_ERROR(select("key " + absl::CEscape(key), {key, ""}, ""));
   const std::string root = options.etcd_prefix + "/";
   for (const std::string& name : options.namespaces) {
     KEELSON_RETURN_IF_ERROR(
-        select("namespace " + name + " below " + root, {root, prefix_end(root)}, name));
+        select("namespace " + name + " below " + root, {root, model::prefix_end(root)}, name));
   }
   std::vector<std::string> out;
   while (!selected.empty())
@@ -105,7 +99,7 @@ absl::StatusOr<std::vector<std::string>> select_keys(const migrate::State& state
 }
 
 absl::StatusOr<KeyOutcome> restore_key(const migrate::State& state, const std::string& key,
-                                       const KeyOptions& options, migrate::live::Channel& server) {
+                                       const KeyOptions& options, model::Channel& server) {
   absl::StatusOr<KeyOutcome> outcome;
   KEELSON_RETURN_IF_ERROR(state.each_key({key, ""}, [&](const model::KeyValue& kv) {
     outcome = write_key(state, kv, options, server);

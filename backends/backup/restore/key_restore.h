@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "backends/migrate/live/server.h"
+#include "api/model/etcd_channel.h"
 #include "backends/migrate/state.h"
 
 namespace keelson::backup {
@@ -38,6 +38,6 @@ absl::StatusOr<std::vector<std::string>> select_keys(const migrate::State& state
 
 // Writes one key in a revision of its own, as Kubernetes expects. REQUIRES: `state` has it.
 absl::StatusOr<KeyOutcome> restore_key(const migrate::State& state, const std::string& key,
-                                       const KeyOptions& options, migrate::live::Channel& server);
+                                       const KeyOptions& options, model::Channel& server);
 
 }  // namespace keelson::backup

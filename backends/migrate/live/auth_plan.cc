@@ -4,10 +4,11 @@ namespace keelson::migrate::live {
 
 namespace {
 
-using AuthKind = AuthChange::Kind;
-using AuthPlan = std::vector<AuthChange>;
+using AuthKind = model::AuthChange::Kind;
+using AuthPlan = std::vector<model::AuthChange>;
 
-bool has_permission(const AuthData::Role& role, const PermissionRange& range, RangeAccess access) {
+bool has_permission(const AuthData::Role& role, const model::PermissionRange& range,
+                    model::RangeAccess access) {
   const auto found = role.find(range);
   return found != role.end() && found->second == access;
 }
@@ -77,7 +78,7 @@ void plan_grants(AuthData& current, const AuthData& wanted, AuthPlan& plan) {
 
 }  // namespace
 
-std::vector<AuthChange> plan_auth_changes(AuthData current, const AuthData& wanted) {
+std::vector<model::AuthChange> plan_auth_changes(AuthData current, const AuthData& wanted) {
   AuthPlan plan;
   // First, because root cannot be deleted while auth is enabled.
   if (current.status.enabled && !wanted.status.enabled) plan.push_back({AuthKind::kDisable});

@@ -5,8 +5,9 @@
 #include <map>
 #include <set>
 #include <string>
-#include <utility>
 #include <vector>
+
+#include "api/model/etcd_channel.h"
 
 namespace keelson::migrate::live {
 
@@ -14,13 +15,6 @@ struct AuthStatus {
   bool enabled = false;
   uint64_t revision = 0;  // 0: no Auth service; 1: there has never been a user or role
   bool operator==(const AuthStatus&) const = default;
-};
-
-using PermissionRange = std::pair<std::string, std::string>;  // key and range_end
-
-struct RangeAccess {
-  bool read = false, write = false;
-  bool operator==(const RangeAccess&) const = default;
 };
 
 struct AuthData {
@@ -31,38 +25,15 @@ struct AuthData {
     bool operator==(const User&) const = default;
   };
   // Without the permissions that permit nothing. Those for the same range are merged.
-  using Role = std::map<PermissionRange, RangeAccess>;
+  using Role = std::map<model::PermissionRange, model::RangeAccess>;
 
   AuthStatus status;
   std::map<std::string, User> users;
   std::map<std::string, Role> roles;
 };
 
-// One request to the Auth service.
-struct AuthChange {
-  enum class Kind : uint8_t {
-    kEnable,
-    kDisable,
-    kAddUser,  // who cannot log in until kSetPassword
-    kDeleteUser,
-    kSetPassword,
-    kGrantRole,
-    kRevokeRole,
-    kAddRole,
-    kDeleteRole,
-    kGrantPermission,
-    kRevokePermission,
-  };
-  Kind kind = Kind::kEnable;
-  std::string user = {}, role = {};
-  PermissionRange range = {};
-  RangeAccess access = {};
-  std::string password_hash = {};
-  bool no_password = false;
-};
-
 // The changes that turn `current` into `wanted`, apart from the auth revision. Removals come first,
 // so that no intermediate state permits what neither of the two permits.
-std::vector<AuthChange> plan_auth_changes(AuthData current, const AuthData& wanted);
+std::vector<model::AuthChange> plan_auth_changes(AuthData current, const AuthData& wanted);
 
 }  // namespace keelson::migrate::live

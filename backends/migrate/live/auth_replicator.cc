@@ -100,15 +100,15 @@ absl::Status AuthReplicator::copy(AuthStatus destination) {
   return absl::OkStatus();
 }
 
-absl::Status AuthReplicator::apply(const std::vector<AuthChange>& plan) {
+absl::Status AuthReplicator::apply(const std::vector<model::AuthChange>& plan) {
   bool updated = false;
-  for (const AuthChange& change : plan) {
+  for (const model::AuthChange& change : plan) {
     KEELSON_RETURN_IF_ERROR(to_.change_auth(change));
-    if (change.kind == AuthChange::Kind::kEnable) {
+    if (change.kind == model::AuthChange::Kind::kEnable) {
       options_.note(
           "enabled authentication at the destination, as at the source; until now it served all "
           "clients");
-    } else if (change.kind == AuthChange::Kind::kDisable) {
+    } else if (change.kind == model::AuthChange::Kind::kDisable) {
       options_.note("disabled authentication at the destination, as at the source");
     } else {
       updated = true;

@@ -45,7 +45,7 @@ class AuthReplicator {
  private:
   absl::Status replicate(bool may_defer);
   absl::Status copy(AuthStatus destination);
-  absl::Status apply(const std::vector<AuthChange>& plan);
+  absl::Status apply(const std::vector<model::AuthChange>& plan);
 
   const AuthOptions options_;
   Origin& from_;

@@ -25,16 +25,10 @@ absl::Status ignore_error(absl::string_view text, const absl::Status& status) {
 
 }  // namespace
 
-bool is_transient(const absl::Status& status) {
-  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
-         (absl::IsResourceExhausted(status) &&
-          absl::StrContains(status.message(), "too many requests"));
-}
-
-absl::Status EtcdClient::with_channel(const std::function<absl::Status(Channel&)>& rpc) {
+absl::Status EtcdClient::with_channel(const std::function<absl::Status(model::Channel&)>& rpc) {
   KEELSON_RETURN_IF_ERROR(connect());
   absl::Status status = rpc(*channel_);
-  if (is_transient(status)) {
+  if (model::is_transient(status)) {
     std::lock_guard lock(mutex_);
     channel_.reset();
   }
@@ -43,12 +37,12 @@ absl::Status EtcdClient::with_channel(const std::function<absl::Status(Channel&)
 
 template <class Request, class Response>
 absl::Status EtcdClient::call(const Request& request, Response& response) {
-  return with_channel([&](Channel& channel) { return channel.call(request, response); });
+  return with_channel([&](model::Channel& channel) { return channel.call(request, response); });
 }
 
 absl::Status EtcdClient::connect() {
   if (channel_ != nullptr) return absl::OkStatus();
-  absl::StatusOr<std::unique_ptr<Channel>> channel = dial_(timeout_);
+  absl::StatusOr<std::unique_ptr<model::Channel>> channel = dial_(timeout_);
   // Always transient: even the TLS files may be in the middle of a renewal.
   if (!channel.ok()) return absl::UnavailableError(channel.status().message());
   std::lock_guard lock(mutex_);
@@ -64,8 +58,8 @@ void EtcdClient::shut() {
 }
 
 absl::Status EtcdClient::watch(const pb::WatchRequest& request,
-                               const OnResponse<pb::WatchResponse>& on_response) {
-  return with_channel([&](Channel& channel) { return channel.watch(request, on_response); });
+                               const model::OnResponse<pb::WatchResponse>& on_response) {
+  return with_channel([&](model::Channel& channel) { return channel.watch(request, on_response); });
 }
 
 absl::Status EtcdClient::probe(Revision at, Revision& now) {
@@ -90,8 +84,8 @@ absl::Status EtcdClient::auth_status(AuthStatus& out) {
   return absl::IsUnimplemented(status) ? absl::OkStatus() : status;
 }
 
-absl::Status EtcdClient::change_auth(const AuthChange& change) {
-  return with_channel([&](Channel& channel) { return channel.change_auth(change); });
+absl::Status EtcdClient::change_auth(const model::AuthChange& change) {
+  return with_channel([&](model::Channel& channel) { return channel.change_auth(change); });
 }
 
 absl::Status EtcdClient::barrier() {
@@ -241,7 +235,7 @@ absl::Status EtcdClient::renew(std::span<const LeaseId> ids, std::vector<LeaseId
   std::vector<pb::LeaseKeepAliveRequest> requests;
   requests.reserve(ids.size());
   for (LeaseId id : ids) requests.emplace_back().set_id(id);
-  return with_channel([&](Channel& channel) {
+  return with_channel([&](model::Channel& channel) {
     return channel.keep_alive(requests, [&](const pb::LeaseKeepAliveResponse& response) {
       if (response.ttl() <= 0) gone.push_back(response.id());
       return true;

@@ -10,11 +10,13 @@
 #include <vector>
 
 #include "api/base/ids.h"
+#include "api/model/etcd_channel.h"
 #include "api/model/key_value.h"
 #include "backends/migrate/live/auth_plan.h"
-#include "backends/migrate/live/server.h"
 
 namespace keelson::migrate::live {
+
+namespace pb = ::etcdserverpb;
 
 struct Hash {
   uint32_t hash = 0;
@@ -33,7 +35,7 @@ class EtcdClient {
  public:
   // HashKV reads the whole store before it answers.
   static constexpr base::Duration kTimeout = std::chrono::minutes(5);
-  explicit EtcdClient(Dial dial, base::Duration timeout = kTimeout)
+  explicit EtcdClient(model::Dial dial, base::Duration timeout = kTimeout)
       : dial_(std::move(dial)), timeout_(timeout) {}
   // Any thread: ends a call under way, and lets all later ones fail.
   void shut();
@@ -48,7 +50,7 @@ class EtcdClient {
   absl::Status hash(Revision at, Hash& out);
   // A server without the Auth service counts as one with auth disabled.
   absl::Status auth_status(AuthStatus& out);
-  absl::Status change_auth(const AuthChange& change);
+  absl::Status change_auth(const model::AuthChange& change);
   // Whether `at` can still be read.
   absl::Status readable(Revision at, bool& out);
   // Keys in [first, end).
@@ -64,7 +66,7 @@ class EtcdClient {
 
   // Blocks until `on_response` returns false or the server ends the watch.
   absl::Status watch(const pb::WatchRequest& request,
-                     const OnResponse<pb::WatchResponse>& on_response);
+                     const model::OnResponse<pb::WatchResponse>& on_response);
 
   // All leases, and a revision at which that was so.
   absl::Status leases(std::vector<LeaseId>& out, Revision& at);
@@ -77,7 +79,7 @@ class EtcdClient {
 
  private:
   // Runs `rpc` on the channel, which is opened on demand and dropped after a transient error.
-  absl::Status with_channel(const std::function<absl::Status(Channel&)>& rpc);
+  absl::Status with_channel(const std::function<absl::Status(model::Channel&)>& rpc);
   template <class Request, class Response>
   absl::Status call(const Request& request, Response& response);
   // Reads at revision `at` (0: the latest) and returns the server's revision in `now`.
@@ -87,10 +89,10 @@ class EtcdClient {
 
   absl::Status connect();
 
-  const Dial dial_;
+  const model::Dial dial_;
   const base::Duration timeout_;
-  std::mutex mutex_;                  // of what follows; only shut() looks from another thread
-  std::unique_ptr<Channel> channel_;  // null: none
+  std::mutex mutex_;  // of what follows; only shut() looks from another thread
+  std::unique_ptr<model::Channel> channel_;  // null: none
   bool shut_ = false;
 };
 

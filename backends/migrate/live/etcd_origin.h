@@ -11,7 +11,7 @@ namespace keelson::migrate::live {
 
 class EtcdOrigin final : public Origin {
  public:
-  EtcdOrigin(Dial dial, base::Threads& threads)
+  EtcdOrigin(model::Dial dial, base::Threads& threads)
       : dial_(std::move(dial)), threads_(threads), client_(dial_) {}
 
   absl::Status revision(Revision& out) override { return client_.revision(out); }
@@ -27,7 +27,7 @@ class EtcdOrigin final : public Origin {
   absl::Status carry_compaction(EtcdClient& to, Revision replayed) override;
 
  private:
-  const Dial dial_;
+  const model::Dial dial_;
   base::Threads& threads_;
   EtcdClient client_;
   std::unique_ptr<Tail> tail_;

@@ -54,7 +54,7 @@ class Follower {
       return true;
     }
     const absl::Status error = base::with_context(who, status);
-    if (!is_transient(status)) {
+    if (!model::is_transient(status)) {
       end(error);
       return false;
     }

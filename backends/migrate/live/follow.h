@@ -13,9 +13,9 @@
 #include "api/base/clock.h"
 #include "api/base/ids.h"
 #include "api/base/threads.h"
+#include "api/model/etcd_channel.h"
 #include "backends/migrate/live/auth_replicator.h"
 #include "backends/migrate/live/origin.h"
-#include "backends/migrate/live/server.h"
 
 namespace keelson::migrate::live {
 
@@ -46,7 +46,7 @@ class Operator {
 };
 
 struct Options {
-  Dial to;
+  model::Dial to;
   std::string from_name, to_name;  // in sentences
   AuthOptions auth;
 };

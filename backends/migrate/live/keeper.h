@@ -17,7 +17,7 @@ namespace keelson::migrate::live {
 // Thread-safe, but for round().
 class Keeper {
  public:
-  Keeper(Dial to, const base::Clock& clock) : to_(std::move(to)), clock_(clock) {}
+  Keeper(model::Dial to, const base::Clock& clock) : to_(std::move(to)), clock_(clock) {}
   // Ends the thread, and a call that it waits for.
   ~Keeper();
 

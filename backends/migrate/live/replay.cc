@@ -82,7 +82,7 @@ absl::Status Replay::send(const Transaction& transaction) {
   if (status.ok()) {
     if (found != at_ + 1) return unexpected_revision(found, at_ + 1);
     at_ = found;
-  } else if (is_transient(status)) {
+  } else if (model::is_transient(status)) {
     doubt_ = true;
   } else if (absl::StrContains(status.message(), "requested lease not found")) {
     leases_.forget(transaction);

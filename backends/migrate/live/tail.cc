@@ -14,7 +14,7 @@ constexpr base::Duration kWatchTimeout = std::chrono::hours(1);  // the source m
 
 }  // namespace
 
-Tail::Tail(Dial dial, Revision from, base::Threads& threads)
+Tail::Tail(model::Dial dial, Revision from, base::Threads& threads)
     : client_(std::move(dial), kWatchTimeout), from_(from) {
   thread_ = threads.start("follow-watch", [this] { watch(); });
 }

@@ -18,7 +18,7 @@ namespace keelson::migrate::live {
 // One thread asks. Holds at most 32 MiB and one answer; the source waits when that is full.
 class Tail {
  public:
-  Tail(Dial dial, Revision from, base::Threads& threads);
+  Tail(model::Dial dial, Revision from, base::Threads& threads);
   ~Tail();
   Tail(const Tail&) = delete;
   Tail& operator=(const Tail&) = delete;

@@ -5,9 +5,11 @@
 #include <vector>
 
 #include "api/base/ids.h"
-#include "backends/migrate/live/server.h"
+#include "api/model/etcd_channel.h"
 
 namespace keelson::migrate::live {
+
+namespace pb = ::etcdserverpb;
 
 struct Change {
   bool removed = false;

@@ -153,7 +153,7 @@ TEST_F(KineOrigins, AFileThatIsGoneIsWorthAnotherAttempt) {
   migrate::KineOrigin gone(shop_.at("kine-sqlite:none"), parts_, [](base::Duration) {});
   Revision revision = 0;
   const absl::Status status = gone.revision(revision);
-  EXPECT_TRUE(migrate::live::is_transient(status));
+  EXPECT_TRUE(model::is_transient(status));
   EXPECT_NE(error_message(status).find("does not exist"), std::string::npos);
   gone.follow(1);
   migrate::live::Transaction next;

@@ -48,7 +48,7 @@ class Store {
     return absl::OkStatus();
   }
   absl::Status serve(const pb::WatchRequest& request,
-                     const migrate::live::OnResponse<pb::WatchResponse>& on_response) {
+                     const model::OnResponse<pb::WatchResponse>& on_response) {
     const int64_t from = request.create_request().start_revision();
     std::unique_lock lock(mutex_);
     if (!changed_.wait_for(lock, std::chrono::seconds(10), [&] { return revision_ >= from; }))

@@ -53,7 +53,7 @@ TEST(AuthPlan, ConvergesAfterAnyInterruptionAndNeverPermitsMore) {
     std::set<std::string> allowed = grants_of(current);
     allowed.merge(grants_of(wanted));
     for (const bool interrupted : {true, false}) {
-      for (const AuthChange& change : plan_auth_changes(current, wanted)) {
+      for (const model::AuthChange& change : plan_auth_changes(current, wanted)) {
         if (interrupted && random.chance(10)) break;
         apply_change(change, current);
         for (const std::string& grant : grants_of(current))

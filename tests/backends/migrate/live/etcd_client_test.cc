@@ -90,7 +90,7 @@ TEST_F(EachKey, OneThatNoAnswerHoldsIsRefusedWithTheLimit) {
   add(100, "a", 10);
   add(1, "b", Keys::kMost);
   const absl::Status status = read();
-  EXPECT_FALSE(is_transient(status));
+  EXPECT_FALSE(model::is_transient(status));
   EXPECT_EQ(status.message(),
             "the key after a99 is too large to read: grpc: received message larger than max "
             "(N vs. 67108864)");

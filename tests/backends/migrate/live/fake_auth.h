@@ -7,8 +7,8 @@
 
 namespace keelson::migrate::live {
 
-inline bool try_change(const AuthChange& change, AuthData& data) {
-  using enum AuthChange::Kind;
+inline bool try_change(const model::AuthChange& change, AuthData& data) {
+  using enum model::AuthChange::Kind;
   switch (change.kind) {
     case kEnable:
       return !std::exchange(data.status.enabled, true) && data.users["root"].roles.contains("root");
@@ -42,9 +42,9 @@ inline bool try_change(const AuthChange& change, AuthData& data) {
   return false;
 }
 
-inline void apply_change(const AuthChange& change, AuthData& data) {
+inline void apply_change(const model::AuthChange& change, AuthData& data) {
   EXPECT_TRUE(try_change(change, data)) << "kind " << static_cast<int>(change.kind);
-  if (change.kind != AuthChange::Kind::kEnable) ++data.status.revision;
+  if (change.kind != model::AuthChange::Kind::kEnable) ++data.status.revision;
 }
 
 inline AuthData only_root(bool enabled) {

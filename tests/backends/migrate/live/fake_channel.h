@@ -1,4 +1,4 @@
-// Connects a live::Channel to a fake server in the same process.
+// Connects a model::Channel to a fake server in the same process.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -6,15 +6,17 @@
 #include <memory>
 #include <vector>
 
+#include "api/model/etcd_channel.h"
 #include "api/proto/rpc.pb.h"
 #include "backends/migrate/live/auth_plan.h"
-#include "backends/migrate/live/server.h"
 
 namespace keelson::migrate::live {
 
+namespace pb = ::etcdserverpb;
+
 // Forwards each call to the matching overload of Server::serve(). Any other call fails the test.
 template <class Server>
-class FakeChannel final : public Channel {
+class FakeChannel final : public model::Channel {
  public:
   explicit FakeChannel(Server& server) : server_(server) {}
 
@@ -49,13 +51,13 @@ class FakeChannel final : public Channel {
   absl::Status call(const pb::AuthStatusRequest& in, pb::AuthStatusResponse& out) override {
     return forward(in, out);
   }
-  absl::Status change_auth(const AuthChange& in) override { return forward(in); }
+  absl::Status change_auth(const model::AuthChange& in) override { return forward(in); }
   absl::Status watch(const pb::WatchRequest& in,
-                     const OnResponse<pb::WatchResponse>& out) override {
+                     const model::OnResponse<pb::WatchResponse>& out) override {
     return forward(in, out);
   }
   absl::Status keep_alive(const std::vector<pb::LeaseKeepAliveRequest>& in,
-                          const OnResponse<pb::LeaseKeepAliveResponse>& out) override {
+                          const model::OnResponse<pb::LeaseKeepAliveResponse>& out) override {
     return forward(in, out);
   }
   void shut() override {}
@@ -75,7 +77,7 @@ class FakeChannel final : public Channel {
 };
 
 template <class Server>
-Dial dial_fake(Server& server) {
+model::Dial dial_fake(Server& server) {
   return [&server](base::Duration) { return std::make_unique<FakeChannel<Server>>(server); };
 }
 

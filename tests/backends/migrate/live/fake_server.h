@@ -33,7 +33,7 @@ class FakeServer {
   absl::Status refusal;            // of the next transaction, unless it is ok
   AuthData auth{{false, 1}, {}, {}};
 
-  Dial dial() { return dial_fake(*this); }
+  model::Dial dial() { return dial_fake(*this); }
 
   absl::Status serve(const pb::RangeRequest&, pb::RangeResponse& out) {
     return run("Range", [&] {
@@ -58,7 +58,7 @@ class FakeServer {
       return absl::OkStatus();
     });
   }
-  absl::Status serve(const AuthChange& change) {
+  absl::Status serve(const model::AuthChange& change) {
     return run("AuthChange", [&] {
       apply_change(change, auth);
       return absl::OkStatus();
@@ -92,7 +92,7 @@ class FakeServer {
     });
   }
   absl::Status serve(const std::vector<pb::LeaseKeepAliveRequest>& requests,
-                     const OnResponse<pb::LeaseKeepAliveResponse>& on_response) {
+                     const model::OnResponse<pb::LeaseKeepAliveResponse>& on_response) {
     return run("LeaseKeepAlive", [&] {
       for (const pb::LeaseKeepAliveRequest& request : requests) {
         pb::LeaseKeepAliveResponse response;

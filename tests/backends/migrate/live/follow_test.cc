@@ -45,7 +45,7 @@ class FollowTest : public testing::Test {
     return of;
   }
   void add_user(const std::string& name) {
-    apply_change({AuthChange::Kind::kAddUser, name}, source_.auth);
+    apply_change({model::AuthChange::Kind::kAddUser, name}, source_.auth);
   }
 
   int snapshots_ = 0;
@@ -136,14 +136,14 @@ TEST_F(FollowTest, DisablesAuthOnlyAfterSeeingTheSourceDoSo) {
   EXPECT_THAT(notes_, testing::HasSubstr("keeps its own users"));
   source_.auth.status.enabled = true;
   person_.following = false;
-  person_.then = [&] { apply_change({AuthChange::Kind::kDisable}, source_.auth); };
+  person_.then = [&] { apply_change({model::AuthChange::Kind::kDisable}, source_.auth); };
   EXPECT_EQ(run(), "");
   EXPECT_FALSE(server_.auth.status.enabled);
 }
 
 TEST_F(FollowTest, EnablesAuthAgainIfSomebodyDisablesItAtTheDestination) {
   source_.auth = server_.auth = only_root(true);
-  person_.then = [&] { apply_change({AuthChange::Kind::kDisable}, server_.auth); };
+  person_.then = [&] { apply_change({model::AuthChange::Kind::kDisable}, server_.auth); };
   EXPECT_EQ(run(), "");
   EXPECT_TRUE(server_.auth.status.enabled);
 }

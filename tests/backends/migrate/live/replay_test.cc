@@ -32,12 +32,12 @@ TEST_F(ReplayTest, MakesOneRevisionAfterTheOther) {
   const absl::Status gap = replay_.apply(transaction_of(15, {put_of("c")}));
   EXPECT_EQ(gap.message(),
             "cannot replay a history with gaps: expected revision 13 from the source, got 15");
-  EXPECT_FALSE(is_transient(gap));
+  EXPECT_FALSE(model::is_transient(gap));
 }
 
 TEST_F(ReplayTest, WhatWasLostBeforeItHappenedIsSentAgain) {
   server_.fates = {Fate::kLostBefore};
-  EXPECT_TRUE(is_transient(apply({put_of("a")})));
+  EXPECT_TRUE(model::is_transient(apply({put_of("a")})));
   EXPECT_TRUE(apply({put_of("a")}).ok());
   EXPECT_EQ(replay_.at(), 11);
   EXPECT_EQ(server_.transactions.size(), 1u);
@@ -45,8 +45,8 @@ TEST_F(ReplayTest, WhatWasLostBeforeItHappenedIsSentAgain) {
 
 TEST_F(ReplayTest, WhatHappenedBeforeItsAnswerWasLostIsNotSentAgain) {
   server_.fates = {Fate::kLostAfter, Fate::kLostBefore};
-  EXPECT_TRUE(is_transient(apply({put_of("a")})));
-  EXPECT_TRUE(is_transient(apply({put_of("a")}))) << "the question got lost";
+  EXPECT_TRUE(model::is_transient(apply({put_of("a")})));
+  EXPECT_TRUE(model::is_transient(apply({put_of("a")}))) << "the question got lost";
   EXPECT_TRUE(apply({put_of("a")}).ok());
   EXPECT_EQ(replay_.at(), 11);
   EXPECT_EQ(server_.transactions.size(), 1u);
@@ -67,7 +67,7 @@ TEST_F(ReplayTest, WhatAPredecessorSentIsNotMadeTwice) {
 TEST_F(ReplayTest, AnotherWriterIsNoticed) {
   server_.revision = 11;
   absl::Status status = apply({put_of("a")});
-  EXPECT_FALSE(is_transient(status));
+  EXPECT_FALSE(model::is_transient(status));
   EXPECT_EQ(status.message(),
             "revision is 12 instead of 11: another client has written to the destination, or a "
             "lease expired there");
@@ -75,10 +75,10 @@ TEST_F(ReplayTest, AnotherWriterIsNoticed) {
 
 TEST_F(ReplayTest, AnotherWriterIsNoticedInDoubtToo) {
   server_.fates = {Fate::kLostBefore};
-  EXPECT_TRUE(is_transient(apply({put_of("a")})));
+  EXPECT_TRUE(model::is_transient(apply({put_of("a")})));
   server_.revision = 14;
   absl::Status status = apply({put_of("a")});
-  EXPECT_FALSE(is_transient(status));
+  EXPECT_FALSE(model::is_transient(status));
   EXPECT_NE(status.message().find("revision is 14 instead of 11"), std::string::npos);
 }
 
@@ -86,7 +86,7 @@ TEST_F(ReplayTest, ARefusalNamesTheRevision) {
   server_.refusal = absl::InvalidArgumentError("etcdserver: request is too large");
   EXPECT_EQ(apply({put_of("a")}).message(), "revision 11: etcdserver: request is too large");
   server_.refusal = absl::UnavailableError("etcdserver: no leader");
-  EXPECT_TRUE(is_transient(apply({put_of("a")})));
+  EXPECT_TRUE(model::is_transient(apply({put_of("a")})));
 }
 
 TEST_F(ReplayTest, LeasesAreGrantedWithTheSourcesTtlBeforeTheyAreNeeded) {
@@ -102,7 +102,7 @@ TEST_F(ReplayTest, ALeaseThatExpiredIsGrantedAgain) {
   EXPECT_TRUE(apply({put_of("a", 7)}).ok());
   server_.leases.clear();
   server_.refusal = absl::NotFoundError("etcdserver: requested lease not found");
-  EXPECT_TRUE(is_transient(apply({put_of("b", 7)})));
+  EXPECT_TRUE(model::is_transient(apply({put_of("b", 7)})));
   EXPECT_TRUE(apply({put_of("b", 7)}).ok());
   EXPECT_TRUE(server_.leases.contains(7));
 }
