@@ -31,7 +31,7 @@ class MemoryLog final : public backends::Log {
   MemoryLog(MemoryLogOptions options, base::Threads& threads);
   ~MemoryLog() override;
 
-  backends::LogKind kind() const override { return backends::LogKind::kMember; }
+  bool sole_writer() const override { return true; }
   absl::Status start(backends::LogListener& listener) override;
   backends::Identity identity() const override { return {options_.cluster, options_.member}; }
   void append(std::vector<backends::Proposal> proposals) override;

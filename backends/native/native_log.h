@@ -42,12 +42,14 @@
 
 namespace keelson::native {
 
-class NativeLog final : public backends::Log, private node::Application {
+class NativeLog final : public backends::Log,
+                        public backends::RaftMembership,
+                        private node::Application {
  public:
   NativeLog(NativeOptions options, NativeParts parts);
   ~NativeLog() override;
 
-  backends::LogKind kind() const override { return backends::LogKind::kCluster; }
+  backends::RaftMembership* raft_membership() override { return this; }
   bool sole_writer() const override {
     return applied_.load(std::memory_order_acquire) >= alone_since_.load(std::memory_order_acquire);
   }

@@ -76,16 +76,15 @@ struct SqlParts {
   crypt::KeyManager* key_manager = nullptr;  // null: nothing is encrypted
 };
 
-class SqlLog final : public backends::Log {
+class SqlLog final : public backends::Log, public backends::SharedDatabase {
  public:
   // Without `spill`, all values stay in memory.
   SqlLog(SqlOptions options, std::unique_ptr<Database> database, SqlParts parts,
          std::unique_ptr<values::SpillWriter> spill = nullptr);
   ~SqlLog() override;
 
-  backends::LogKind kind() const override {
-    return database_->exclusive() ? backends::LogKind::kFile : backends::LogKind::kDatabase;
-  }
+  backends::SharedDatabase* shared_database() override { return this; }
+  bool sole_writer() const override { return database_->exclusive(); }
   absl::Status start(backends::LogListener& listener) override;
   backends::Identity identity() const override { return {cluster_id_, housekeeper_.member()}; }
   std::shared_ptr<backends::ValueStore> values() override {

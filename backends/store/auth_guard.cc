@@ -130,7 +130,7 @@ void AuthGuard::log_ignored() {
 // The IDs of the members that are not known to run with the flag.
 std::vector<std::string> AuthGuard::missing_members(base::MonotonicTime now) {
   const std::vector<model::Member> members =
-      common_.leaderless ? common_.parts.log.live_members() : common_.slot.writer().members();
+      common_.leaderless ? common_.database->live_members() : common_.slot.writer().members();
   std::erase_if(last_announcement_,
                 [now](const auto& each) { return now - each.second > kAnnouncementLifetime; });
   std::vector<std::string> missing;

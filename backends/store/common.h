@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "api/base/check.h"
 #include "api/base/clock.h"
 #include "api/base/ids.h"
 #include "api/base/request_timeout.h"
@@ -25,10 +26,14 @@ struct Common {
   Common(StoreOptions with, const StoreParts& from)
       : options(std::move(with)),
         parts(from),
-        leaderless(backends::leaderless(from.log.kind())),
+        raft(from.log.raft_membership()),
+        database(from.log.shared_database()),
+        leaderless(database != nullptr),
         metrics(from.metrics),
         unreadable(from.clock, from.logger),
-        slot(new_engine()) {}
+        slot(new_engine()) {
+    KEELSON_CHECK(raft == nullptr || database == nullptr, "a log is of one kind");
+  }
 
   // For the state that the log delivers next.
   std::shared_ptr<engine::Engine> new_engine() {
@@ -44,7 +49,9 @@ struct Common {
 
   const StoreOptions options;
   const StoreParts parts;
-  const bool leaderless;  // what kind of log it is
+  backends::RaftMembership* const raft;      // null unless the log has one
+  backends::SharedDatabase* const database;  // likewise
+  const bool leaderless;                     // it has a `database`
   StoreMetrics metrics;
   UnreadableValues unreadable;
   EngineSlot slot;

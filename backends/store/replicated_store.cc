@@ -177,7 +177,7 @@ model::Downgrade ReplicatedStore::downgrade() {
   return common_.slot.read()->downgrade();
 }
 std::vector<model::Member> ReplicatedStore::members() {
-  return common_.leaderless ? common_.parts.log.live_members() : common_.slot.read()->members();
+  return common_.leaderless ? common_.database->live_members() : common_.slot.read()->members();
 }
 
 model::StoreStatus ReplicatedStore::status() {

@@ -42,7 +42,7 @@ absl::Status Backups::open() {
   backup::Options options;
   options.url = flags.url;
   options.member_name = components_.options.name;
-  options.has_leader = !backends::leaderless(components_.log.kind());
+  options.has_leader = components_.log.shared_database() == nullptr;
   options.shared = components_.options.backend == "postgres";
   options.started_empty = options.has_leader && !components_.options.initialized;
   options.location = [this] { return store_location(components_.options, components_.runtime); };

@@ -271,7 +271,10 @@ void report_ready_until_stop(const Runtime& runtime, const Lifecycle& lifecycle,
 
 // Clients of a cluster do not wait for an election when its leader ends in good order.
 void transfer_leadership(backends::Log& log, base::Duration timeout) {
-  base::Waiter().get<model::Error>(timeout, [&log](auto done) { log.step_down(std::move(done)); });
+  backends::RaftMembership* raft = log.raft_membership();
+  if (raft == nullptr) return;
+  base::Waiter().get<model::Error>(timeout,
+                                   [raft](auto done) { raft->step_down(std::move(done)); });
 }
 
 // Serves clients from the recovered store until shutdown.

@@ -37,14 +37,14 @@ class DrivenLog final : public backends::Log {
   DrivenLog(DrivenOptions options, base::Threads& threads);
   ~DrivenLog() override;
 
-  backends::LogKind kind() const override { return log_.kind(); }
+  backends::SharedDatabase* shared_database() override { return log_.shared_database(); }
+  bool sole_writer() const override { return false; }
   absl::Status start(backends::LogListener& listener) override;
   backends::Identity identity() const override { return log_.identity(); }
   void append(std::vector<backends::Proposal> proposals) override;
   void read_barrier(base::Done<backends::BarrierReply> done) override;
   void on_applied(Index index) override { log_.on_applied(index); }
   backends::LogStatus status() override { return log_.status(); }
-  std::vector<model::Member> live_members() override { return log_.live_members(); }
   void stop() override;
 
  private:

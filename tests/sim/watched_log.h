@@ -12,12 +12,14 @@
 
 namespace keelson::sim {
 
-class WatchedLog final : public backends::Log, private backends::LogListener {
+class WatchedLog final : public backends::Log,
+                         private backends::RaftMembership,
+                         private backends::LogListener {
  public:
   WatchedLog(native::NativeOptions options, const native::NativeParts& parts, Truth& truth)
       : truth_(truth), log_(std::move(options), parts) {}
 
-  backends::LogKind kind() const override { return log_.kind(); }
+  backends::RaftMembership* raft_membership() override { return this; }
   bool sole_writer() const override { return log_.sole_writer(); }
   absl::Status start(backends::LogListener& listener) override {
     store_ = &listener;
@@ -41,6 +43,10 @@ class WatchedLog final : public backends::Log, private backends::LogListener {
   void view_members(base::Done<backends::MembersView> done) override {
     asked_ = true;
     log_.view_members(std::move(done));
+  }
+  void step_down(base::Done<model::Error> done) override {
+    asked_ = true;
+    log_.step_down(std::move(done));
   }
   void on_applied(Index index) override { log_.on_applied(index); }
   backends::LogStatus status() override { return log_.status(); }

@@ -51,16 +51,18 @@ struct HostileOptions {
   std::function<void(const HostileEntry&)> on_commit = {};
 };
 
-class HostileLog final : public backends::Log {
+class HostileLog final : public backends::Log, public backends::SharedDatabase {
  public:
   using Entry = HostileEntry;
 
   explicit HostileLog(HostileOptions options);
   ~HostileLog() override;
 
-  backends::LogKind kind() const override {
-    return options_.leaderless ? backends::LogKind::kDatabase : backends::LogKind::kCluster;
+  backends::SharedDatabase* shared_database() override {
+    return options_.leaderless ? this : nullptr;
   }
+  bool sole_writer() const override { return false; }
+  uint64_t level() const override { return 0; }
   absl::Status start(backends::LogListener& listener) override;
   backends::Identity identity() const override { return {options_.cluster, options_.member}; }
   void append(std::vector<backends::Proposal> proposals) override;

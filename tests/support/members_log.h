@@ -13,7 +13,7 @@
 namespace keelson::tests {
 
 // The member is 1 and leads at first. Thread-safe but for what the test sets before it asks.
-class MembersLog final : public backends::Log {
+class MembersLog final : public backends::Log, public backends::RaftMembership {
  public:
   explicit MembersLog(bool learner = false) : learner_(learner) {}
 
@@ -34,7 +34,8 @@ class MembersLog final : public backends::Log {
     return changes_;
   }
 
-  backends::LogKind kind() const override { return backends::LogKind::kCluster; }
+  backends::RaftMembership* raft_membership() override { return this; }
+  bool sole_writer() const override { return false; }
   absl::Status start(backends::LogListener& listener) override {
     listener_ = &listener;
     model::MembershipChange self;
@@ -68,6 +69,7 @@ class MembersLog final : public backends::Log {
     moved_to = to;
     std::move(done)(moved);
   }
+  void step_down(base::Done<model::Error> done) override { std::move(done)(model::Error::kNone); }
   void on_applied(Index) override {}
   backends::LogStatus status() override {
     std::scoped_lock lock(state_);

@@ -248,7 +248,7 @@ void Leases::begin_term(Term term, base::MonotonicTime now) {
 base::Duration Leases::delay() {
   if (!common_.leaderless) return base::Duration(0);
   int rank = 0;
-  for (const model::Member& member : common_.parts.log.live_members()) {
+  for (const model::Member& member : common_.database->live_members()) {
     if (member.id < common_.self()) ++rank;
   }
   return std::min(rank, kMaxRank) * kStep;

@@ -53,7 +53,7 @@ void Introduction::version() {
 }
 
 bool Introduction::settings(engine::Engine& engine) {
-  const uint64_t level = std::max(engine::kFirstLevel, common_.parts.log.level());
+  const uint64_t level = std::max(engine::kFirstLevel, common_.database->level());
   const std::optional<model::SettingsRequest> now = engine.settings();
   if (now && now->level >= level) return true;
   const engine::EngineOptions defaults;

@@ -50,7 +50,9 @@ void Membership::change(model::MembershipChange change, base::Done<model::Member
   if (Error error = read(request->change); error != Error::kNone) {
     return refuse(std::move(request), error);
   }
-  common_.parts.log.view_members(
+  if (common_.raft == nullptr)
+    return judge(std::move(request), {false, true, {}, {{common_.self(), Index(1)}}});
+  common_.raft->view_members(
       [this, request = std::move(request)](const backends::MembersView& view) mutable {
         judge(std::move(request), view);
       });
@@ -193,7 +195,9 @@ void Membership::move_leadership(MemberId to, base::Done<Error> done) {
   const std::vector<model::Member> members = common_.slot.read()->members();
   const model::Member* target = find(members, to);
   if (target == nullptr || target->is_learner) return std::move(done)(Error::kBadLeaderTransferee);
-  common_.parts.log.move_leadership(to, [done = std::move(done)](Error error) mutable {
+  if (common_.raft == nullptr)
+    return std::move(done)(to == common_.self() ? Error::kNone : Error::kBadLeaderTransferee);
+  common_.raft->move_leadership(to, [done = std::move(done)](Error error) mutable {
     std::move(done)(error == Error::kTimeout ? Error::kLeaderTransferTooLong : error);
   });
 }

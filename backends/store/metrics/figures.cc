@@ -86,7 +86,7 @@ void register_figures(Common& common, const Proposals& proposals, model::Store& 
          });
   figure("keelson_file_bytes", "Size of the data on disk or in the SQL database.", false,
          [&common] { return static_cast<double>(common.parts.log.status().db_size); });
-  if (common.parts.log.kind() == backends::LogKind::kCluster) {
+  if (common.raft != nullptr) {
     figure("keelson_checkpoint_age_seconds",
            "Age of the oldest write that is not yet in member/snap/db.", false, [&common] {
              const auto since = common.parts.log.status().unsaved_since;

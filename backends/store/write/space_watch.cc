@@ -65,7 +65,7 @@ bool SpaceWatch::own_alarm_raised() const {
 
 bool SpaceWatch::answers_for(MemberId member) const {
   if (member == common_.self() || !common_.leaderless) return member == common_.self();
-  const std::vector<model::Member> live = common_.parts.log.live_members();
+  const std::vector<model::Member> live = common_.database->live_members();
   return std::none_of(live.begin(), live.end(),
                       [&](const model::Member& each) { return each.id == member; });
 }
@@ -147,7 +147,8 @@ void SpaceWatch::look() {
     return;
   }
   backends::Log& log = common_.parts.log;
-  const bool alone = log.sole_writer() || (common_.leaderless && log.live_members().size() == 1);
+  const bool alone =
+      log.sole_writer() || (common_.leaderless && common_.database->live_members().size() == 1);
   if (member == common_.self() && alone) {
     const base::MonotonicTime now = common_.parts.clock.now();
     if (!obsolete_.exchange(true)) keep_until_ = now + kKeepObsoleteAlarm;

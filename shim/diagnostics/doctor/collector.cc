@@ -66,7 +66,7 @@ Facts Collector::collect() {
   facts.linearizable_read = linearizable_read();
   facts.members = deps_.cluster.members();
   std::ranges::stable_sort(facts.members, {}, &model::Member::name);
-  if (deps_.log.kind() == backends::LogKind::kCluster) collect_peers(facts);
+  if (deps_.log.raft_membership() != nullptr) collect_peers(facts);
   if (!options_.postgres_url.empty()) {
     facts.postgres =
         postgres::read_server_settings(options_.postgres_url, runtime.threads, kDatabaseTimeout);
@@ -101,7 +101,8 @@ void Collector::collect_peers(Facts& facts) {
   const uint64_t committed = deps_.log.status().committed.value();
   probe_peers(options_.peers, deps_.runtime, waiter_, facts.peers);
   const std::optional<backends::MembersView> view = waiter_.get<backends::MembersView>(
-      kStoreTimeout, [this](auto done) { deps_.log.view_members(std::move(done)); });
+      kStoreTimeout,
+      [this](auto done) { deps_.log.raft_membership()->view_members(std::move(done)); });
   for (PeerFacts& peer : facts.peers) {
     // If this member's Raft loop hangs, the probe is all that is known.
     peer.connected = view ? view->heard_since.contains(peer.member.id) : peer.probe.ok();

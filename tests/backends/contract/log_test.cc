@@ -58,7 +58,7 @@ class Answer {
 // One life of a log.
 class Running {
  public:
-  explicit Running(Place& place) : log(place.open()), kind(log->kind()), witness(kind) {}
+  explicit Running(Place& place) : log(place.open()), witness(log->shared_database() != nullptr) {}
   ~Running() { stop(); }
 
   absl::Status start() { return log->start(witness); }
@@ -111,7 +111,6 @@ class Running {
   }
 
   const std::shared_ptr<backends::Log> log;
-  const backends::LogKind kind;
   Witness witness;
 
  private:
@@ -230,12 +229,16 @@ TEST_P(AnyLog, AnswersEachReclaimOnce) {
 
 TEST_P(AnyLog, IsOfOneKindForAllItsLife) {
   Running life(*place_);
+  const auto kind = [&] {
+    return std::pair(life.log->raft_membership(), life.log->shared_database());
+  };
+  const auto first = kind();
+  EXPECT_TRUE(first.first == nullptr || first.second == nullptr);
   ASSERT_OK(life.start());
-  EXPECT_EQ(life.log->kind(), life.kind);
   life.settle_one();
-  EXPECT_EQ(life.log->kind(), life.kind);
+  EXPECT_EQ(kind(), first);
   life.stop();
-  EXPECT_EQ(life.log->kind(), life.kind);
+  EXPECT_EQ(kind(), first);
 }
 
 TEST_P(AnyLog, LeavesNoProposalWithoutAnOutcome) {
@@ -333,18 +336,24 @@ TEST_P(SoleMemberLog, RefusesAChangeThatOthersWouldVoteOn) {
   }
 }
 
-TEST_P(SoleMemberLog, HandsLeadershipToNobodyElse) {
+INSTANTIATE_TEST_SUITE_P(Contract, SoleMemberLog, testing::Values(kMemory, kInlineMemory, kNative),
+                         name_of);
+
+// --- Logs on Raft ---
+
+using RaftLog = LogTest;
+
+TEST_P(RaftLog, MovesLeadershipOnlyToAMember) {
   Running life(*place_);
   ASSERT_OK(life.start());
   Answer<Error> to_itself, to_another;
-  life.log->move_leadership(life.log->identity().member, to_itself.done());
-  life.log->move_leadership(MemberId(7), to_another.done());
+  life.log->raft_membership()->move_leadership(life.log->identity().member, to_itself.done());
+  life.log->raft_membership()->move_leadership(MemberId(7), to_another.done());
   EXPECT_EQ(to_itself.get(), Error::kNone);
   EXPECT_EQ(to_another.get(), Error::kBadLeaderTransferee);
 }
 
-INSTANTIATE_TEST_SUITE_P(Contract, SoleMemberLog, testing::Values(kMemory, kInlineMemory, kNative),
-                         name_of);
+INSTANTIATE_TEST_SUITE_P(Contract, RaftLog, testing::Values(kNative), name_of);
 
 // --- Logs that save checkpoints ---
 
@@ -407,7 +416,7 @@ using LeaderlessLog = LogTest;
 TEST_P(LeaderlessLog, TellsThatItMakesProgressAfterEveryGap) {
   Running life(*place_);
   ASSERT_OK(life.start());
-  ASSERT_TRUE(leaderless(life.kind));
+  ASSERT_NE(life.log->shared_database(), nullptr);
   for (int gap = 0; gap < 3; ++gap) {
     ASSERT_TRUE(life.witness.wait([](Witness& w) { return w.leadership().is_leader; }));
     place_->cut_off(true);

@@ -45,7 +45,7 @@ class Witness final : public backends::LogListener {
  public:
   using Rows = std::map<std::string, std::string>;
 
-  explicit Witness(backends::LogKind kind) : kind_(kind) { begin_state(); }
+  explicit Witness(bool leaderless) : leaderless_(leaderless) { begin_state(); }
 
   void on_committed(std::span<const backends::LogEntry> entries) override {
     const Call call(*this);
@@ -76,7 +76,7 @@ class Witness final : public backends::LogListener {
   }
   void on_leadership(const backends::Leadership& leadership) override {
     const Call call(*this);
-    if (leaderless(kind_)) {
+    if (leaderless_) {
       EXPECT_EQ(leadership.term, Term(1));
       EXPECT_EQ(leadership.is_leader, leadership.leader != MemberId()) << "itself or nobody";
     }
@@ -182,7 +182,7 @@ class Witness final : public backends::LogListener {
 
   void begin_state() {
     engine::EngineOptions options;
-    options.leaderless = leaderless(kind_);
+    options.leaderless = leaderless_;
     states_.push_back(std::make_unique<engine::Engine>(options));
   }
   void apply(const backends::LogEntry& entry) {
@@ -197,7 +197,7 @@ class Witness final : public backends::LogListener {
     states_.back()->publish();
   }
 
-  const backends::LogKind kind_;
+  const bool leaderless_;
   std::atomic<bool> called_{false};
   std::mutex mutex_;  // of all below
   std::condition_variable wake_;

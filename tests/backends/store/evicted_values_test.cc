@@ -17,7 +17,7 @@ using model::Error;
 // The memory log, with values that the test stores.
 class LogWithValues final : public backends::Log {
  public:
-  backends::LogKind kind() const override { return log_.kind(); }
+  bool sole_writer() const override { return true; }
   absl::Status start(backends::LogListener& listener) override {
     listener_ = &listener;
     return log_.start(listener);

@@ -17,7 +17,7 @@ using std::chrono::milliseconds;
 class SavingLog final : public backends::Log {
  public:
   explicit SavingLog(base::Threads& threads) : log_({}, threads) {}
-  backends::LogKind kind() const override { return log_.kind(); }
+  bool sole_writer() const override { return true; }
   absl::Status start(backends::LogListener& listener) override {
     listener_ = &listener;
     const absl::Status started = log_.start(listener);

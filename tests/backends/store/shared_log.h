@@ -21,14 +21,16 @@ class SharedLog {
  public:
   explicit SharedLog(bool leaderless = true) : leaderless_(leaderless) {}
 
-  class Process final : public backends::Log {
+  class Process final : public backends::Log, public backends::SharedDatabase {
    public:
     Process(SharedLog& shared, MemberId id) : shared_(shared), self_(id) {}
     ~Process() override { stop(); }
 
-    backends::LogKind kind() const override {
-      return shared_.leaderless_ ? backends::LogKind::kDatabase : backends::LogKind::kCluster;
+    backends::SharedDatabase* shared_database() override {
+      return shared_.leaderless_ ? this : nullptr;
     }
+    bool sole_writer() const override { return false; }
+    uint64_t level() const override { return 0; }
     absl::Status start(backends::LogListener& listener) override {
       std::scoped_lock lock(shared_.mutex_);
       listener_ = &listener;
