@@ -41,6 +41,8 @@ func TestSQLite(t *testing.T) { runAll(t, harness.SQLite) }
 
 func TestPostgres(t *testing.T) { runAll(t, harness.Postgres) }
 
+func TestExample(t *testing.T) { runAll(t, harness.Example) }
+
 // TestGRPC shows that the answers are the services' and not our transport's.
 func TestGRPC(t *testing.T) { runAll(t, harness.GRPC) }
 

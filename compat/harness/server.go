@@ -38,6 +38,8 @@ const (
 	// Hostile is Keelson on the hostile log of the tests (tests/hostile): it does all that a log may
 	// do and no client may notice, by the seed in KEELSON_SEED. It keeps what it has at a restart.
 	Hostile Kind = "hostile"
+	// Example is Keelson on the example log of docs/howto.md (tests/example_log).
+	Example Kind = "example"
 	// Kine is the peer on SQL, kine 0.17.6; Options.Database is its endpoint.
 	Kine Kind = "kine"
 	// GRPC is Memory with gRPC C++ as its front end in place of our transport: plaintext, no HTTP.
@@ -146,6 +148,8 @@ func serverBinary(kind Kind) (string, error) {
 		return Tool("kine")
 	case Hostile:
 		return TestBinary("tests/hostile/hostile_server")
+	case Example:
+		return TestBinary("tests/example_log/example_server")
 	case GRPC:
 		return TestBinary("tests/grpc_server/grpc_server")
 	default:
@@ -166,7 +170,7 @@ func (s *Server) arguments() []string {
 	}
 	switch s.Kind {
 	case Etcd:
-	case Hostile, GRPC: // what sets them apart is built in
+	case Hostile, Example, GRPC: // what sets them apart is built in
 		out = append(out, "--backend="+string(Memory))
 	default:
 		out = append(out, "--backend="+string(s.Kind))

@@ -76,8 +76,8 @@ SUITES = [
     Suite("unit", 160, kind="ctest", targets=("all_tests",), command=("-E", "^sim_test$")),
     Suite("sim", 65, kind="ctest", targets=("sim_test",), command=("-L", "^tests/sim$"),
           prove={"KEELSON_SEEDS": "10000"}),
-    Suite("conformance", 135, ("etcd",), parallel=4,  # they mostly wait
-          targets=("installed", "hostile_server", "grpc_server"),
+    Suite("conformance", 150, ("etcd",), parallel=4,  # they mostly wait
+          targets=("installed", "hostile_server", "example_server", "grpc_server"),
           essential=Essential("Etcd|Memory|Native|SQLite|Postgres", 80, ("etcd",))),
     Suite("cluster", 130, (*ETCD_CLI, "etcd-3.5", "etcd-3.6", "kube-apiserver", "informer"), parallel=6,
           essential=Essential("Accidents|LeaderFaults", 45)),

@@ -29,8 +29,9 @@ void PrintTo(const Candidate& one, std::ostream* out) {
 }
 
 const Candidate kMemory{"Memory", memory_place}, kInlineMemory{"InlineMemory", inline_memory_place},
-    kNative{"Native", native_place}, kSqlite{"Sqlite", sqlite_place},
-    kShared{"Shared", shared_place}, kHostile{"Hostile", hostile_place},
+    kExample{"Example", example_place}, kNative{"Native", native_place},
+    kSqlite{"Sqlite", sqlite_place}, kShared{"Shared", shared_place},
+    kHostile{"Hostile", hostile_place},
     kLeaderlessHostile{"LeaderlessHostile", leaderless_hostile_place},
     kFaulty{"Faulty", faulty_place}, kLeaderlessFaulty{"LeaderlessFaulty", leaderless_faulty_place};
 
@@ -270,8 +271,8 @@ TEST_P(AnyLog, CallsNobodyAfterItHasStopped) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Contract, AnyLog,
-                         testing::Values(kMemory, kInlineMemory, kNative, kSqlite, kShared,
-                                         kHostile, kLeaderlessHostile),
+                         testing::Values(kMemory, kInlineMemory, kExample, kNative, kSqlite,
+                                         kShared, kHostile, kLeaderlessHostile),
                          name_of);
 
 // --- Logs that last ---
@@ -298,7 +299,8 @@ TEST_P(LastingLog, HasEverythingAgainAfterANewStart) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Contract, LastingLog,
-                         testing::Values(kNative, kSqlite, kShared, kHostile, kLeaderlessHostile),
+                         testing::Values(kExample, kNative, kSqlite, kShared, kHostile,
+                                         kLeaderlessHostile),
                          name_of);
 
 // --- Logs of one member ---

@@ -4,11 +4,14 @@
 
 #include "absl/status/status.h"
 #include "backends/memory/memory_log.h"
+#include "shim/os/posix_file.h"
 #include "tests/backends/native/native_harness.h"
 #include "tests/backends/sql/flaky_database.h"
 #include "tests/backends/sql/sql_harness.h"
+#include "tests/example_log/file_log.h"
 #include "tests/hostile/driven_log.h"
 #include "tests/support/seed.h"
+#include "tests/support/temp_folder.h"
 
 namespace keelson::tests {
 namespace {
@@ -23,6 +26,20 @@ class MemoryPlace final : public Place {
  private:
   os::SystemThreads threads_;
   memory::MemoryLogOptions options_;
+};
+
+class ExamplePlace final : public Place {
+ public:
+  std::shared_ptr<backends::Log> open() override {
+    return std::make_shared<example::FileLog>(folder_, std::vector<std::string>{"http://one:2380"},
+                                              *files_, threads_, clock_);
+  }
+
+ private:
+  const std::string folder_ = temp_folder("example");
+  const std::unique_ptr<base::FileSystem> files_ = os::make_posix_file_system();
+  os::SystemThreads threads_;
+  os::SystemClock clock_;
 };
 
 class NativePlace final : public Place {
@@ -124,6 +141,9 @@ std::unique_ptr<Place> memory_place() {
 }
 std::unique_ptr<Place> inline_memory_place() {
   return std::make_unique<MemoryPlace>(true);
+}
+std::unique_ptr<Place> example_place() {
+  return std::make_unique<ExamplePlace>();
 }
 std::unique_ptr<Place> native_place() {
   return std::make_unique<NativePlace>();

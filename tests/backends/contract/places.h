@@ -27,6 +27,7 @@ using MakePlace = std::function<std::unique_ptr<Place>()>;
 
 std::unique_ptr<Place> memory_place();
 std::unique_ptr<Place> inline_memory_place();  // commits on the thread that appends
+std::unique_ptr<Place> example_place();
 std::unique_ptr<Place> native_place();
 std::unique_ptr<Place> sqlite_place();
 // What the log does on PostgreSQL: its database is an SQLite file that processes share.

@@ -1,0 +1,17 @@
+// Replaces the server's choice of a log with the example, whatever --backend says.
+#include "shim/main/make_log.h"
+
+#include "api/base/status.h"
+#include "tests/example_log/file_log.h"
+
+namespace keelson::main {
+
+absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const ServeOptions& options,
+                                                        const Runtime& runtime, crypt::KeyManager&,
+                                                        native::Connect) {
+  KEELSON_RETURN_IF_ERROR(runtime.files.make_dir(options.data_dir, 0700).status());
+  return std::make_unique<example::FileLog>(options.data_dir, options.peer_urls, runtime.files,
+                                            runtime.threads, runtime.clock);
+}
+
+}  // namespace keelson::main
