@@ -146,7 +146,7 @@ model::Command AuthGuard::next_disabling_step(base::MonotonicTime now) {
   const std::vector<std::string> missing = missing_members(now);
   model::Command command;
   // A follower's member list can be out of date until its own announcement has come back.
-  if (missing.empty() && (announced_ || common_.leads)) {
+  if (missing.empty() && (announced_ || common_.log_state.leader().is_leader)) {
     command.body = model::AuthRequest{model::AuthRequest::Kind::kDisable, {}};
     command.caller = {.user = model::kRootUser, .auth_revision = status_.revision};
     return command;
@@ -172,7 +172,7 @@ void AuthGuard::tick() {
   if (std::exchange(log_due_, false)) log_state();
   if (!disabling() && !must_record_value() && record_again_ == 0) return;
   const base::MonotonicTime now = common_.parts.clock.now();
-  if (common_.leader == 0) {
+  if (!common_.log_state.leader().has_leader()) {
     // A database outage expires all heartbeats, also those of instances that still run.
     if (common_.leaderless && !logged_missing_.empty()) next_proposal_ = now + kReconnectTimeout;
     return;

@@ -16,6 +16,7 @@
 #include "api/model/event_sink.h"
 #include "backends/log.h"
 #include "backends/store/apply/engine_slot.h"
+#include "backends/store/log_state.h"
 #include "backends/store/make_store.h"
 #include "backends/store/metrics/store_metrics.h"
 #include "backends/store/values/cache_options.h"
@@ -55,6 +56,7 @@ struct Common {
   StoreMetrics metrics;
   UnreadableValues unreadable;
   EngineSlot slot;
+  LogState log_state{options.election_timeout};
   model::EventSink* sink = nullptr;  // set before the start, and called by the apply thread
 
   std::atomic<uint64_t> cluster{0}, member{0};  // 0: not known yet
@@ -62,19 +64,7 @@ struct Common {
   // Set by AuthGuard, before readers can see the state that they describe.
   std::atomic<bool> auth_required{false}, unchecked_writes{false};
   std::atomic<uint64_t> auth_revision{1};
-
-  // Leadership as the log told it last: who leads, 0 while nobody does, and whether it is this
-  // process.
-  std::atomic<uint64_t> leader{0};
-  std::atomic<bool> leads{false};
-  std::atomic<bool> leader_lost{false};  // see LeaderWatch
-  std::atomic<bool> learner{false};      // this member has no vote, by what was applied
-  std::atomic<uint64_t> leader_term{0};
-  // How often it was told. The deadlines of leases are good once all of it was applied.
-  std::atomic<uint64_t> leaderships_told{0};
-  // States that the log has installed, and those that are the published one by now. What the log
-  // says after an installation is not about the state that readers still see before its exchange.
-  std::atomic<uint64_t> installs_told{0}, installs_done{0};
+  std::atomic<bool> learner{false};  // this member has no vote, by what was applied
 };
 
 }  // namespace keelson::store

@@ -189,10 +189,11 @@ model::StoreStatus ReplicatedStore::status() {
   status.term = log.term;
   status.committed = log.committed;
   status.applied = engine->applied_index();
-  status.leader = MemberId(common_.leader.load());
+  const LeaderState leader = common_.log_state.leader();
+  status.leader = leader.leader;
   status.is_learner = common_.learner;
-  status.fresh = status.leader.value() != 0 && !common_.stopped;
-  status.leader_lost = status.leader.value() == 0 && common_.leader_lost;
+  status.fresh = leader.has_leader() && !common_.stopped;
+  status.leader_lost = !leader.has_leader() && leader.lost;
   status.stuck = proposals_.stuck();
   // What the quota counts. An empty store has the size of etcd's, for etcdctl divides by it.
   constexpr int64_t kEmptyFile = 16 << 10;

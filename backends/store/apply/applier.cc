@@ -22,8 +22,7 @@ constexpr base::Duration kTick = std::chrono::milliseconds(500);  // as etcd's l
 
 }  // namespace
 
-Applier::Applier(Common& common, const Moved& moved)
-    : common_(common), moved_(moved), leader_watch_(common) {}
+Applier::Applier(Common& common, const Moved& moved) : common_(common), moved_(moved) {}
 
 absl::Status Applier::recover(std::vector<Work>& work) {
   apply_all(work);
@@ -104,12 +103,16 @@ void Applier::tick(base::MonotonicTime now) {
   moved_.space.look();
   if (now < moved_.compaction_timer.next()) return;
   const engine::Engine& engine = common_.slot.writer();
-  moved_.compaction_timer.tick(now, {engine.revision(), engine.compact_revision(), common_.leads,
-                                     moved_.leases.delay() == base::Duration(0)});
+  moved_.compaction_timer.tick(
+      now, {engine.revision(), engine.compact_revision(), common_.log_state.leader().is_leader,
+            moved_.leases.delay() == base::Duration(0)});
 }
 
 void Applier::watch_leader(base::MonotonicTime now) {
-  if (leader_watch_.look(now)) moved_.reads.leader_is_there();
+  const bool changed = common_.log_state.check_leader(now);
+  const LeaderState state = common_.log_state.leader();
+  if (changed && common_.sink != nullptr) common_.sink->on_leader(!state.lost);
+  if (state.has_leader()) moved_.reads.leader_is_there();
 }
 
 bool Applier::slice() {
@@ -219,7 +222,7 @@ void Applier::install(Work& work) {
   engine::Engine& engine = common_.slot.writer();
   engine.publish();
   applied_ = engine.applied_index();
-  ++common_.installs_done;
+  common_.log_state.publish_install();
   note_members();
   moved_.removal.begin_at(engine.compact_revision());
   moved_.leases.try_again();

@@ -19,7 +19,6 @@
 #include "backends/store/compaction/removal.h"
 #include "backends/store/lease/leases.h"
 #include "backends/store/membership/introduction.h"
-#include "backends/store/membership/leader_watch.h"
 #include "backends/store/read/reads.h"
 #include "backends/store/snapshot/hashes.h"
 #include "backends/store/values/value_watch.h"
@@ -82,7 +81,6 @@ class Applier {
 
   Common& common_;
   const Moved moved_;
-  LeaderWatch leader_watch_;
   bool begun_ KEELSON_OF_TURN = false;
   std::vector<Answer> answers_ KEELSON_OF_TURN;
   Index applied_ KEELSON_OF_TURN;

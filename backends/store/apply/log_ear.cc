@@ -64,12 +64,7 @@ void LogEar::on_failed(std::span<const backends::ProposalId> proposals,
 }
 
 void LogEar::on_leadership(const backends::Leadership& leadership) {
-  uint64_t leader = leadership.leader.value();
-  if (common_.leader.exchange(leader) != leader && leader != 0)
-    common_.metrics.leader_changes.add();
-  ++common_.leaderships_told;
-  common_.leader_term = leadership.term.value();
-  common_.leads = leadership.is_leader;
+  if (common_.log_state.set_leadership(leadership)) common_.metrics.leader_changes.add();
   Work work;
   work.kind = Work::Kind::kLeadership;
   work.leadership = leadership;
@@ -83,7 +78,7 @@ void LogEar::release_old_state() {
               "freeing the current state to load a snapshot; reads wait until it is loaded",
               {"resident-bytes", old->resident_bytes()});
   released_ = true;
-  ++common_.installs_told;  // from here on, read barriers wait for the new state
+  common_.log_state.announce_install();  // from here on, read barriers wait for the new state
   Work work;
   work.kind = Work::Kind::kReleaseKeys;
   enqueue(std::move(work));
@@ -113,20 +108,20 @@ void LogEar::on_install(backends::CheckpointReader& source, bool went_back) {
   }
   proposals_.heard();
   newest_ = work.engine;
-  if (!std::exchange(released_, false)) ++common_.installs_told;
+  if (!std::exchange(released_, false)) common_.log_state.announce_install();
   enqueue(std::move(work));
 }
 
 std::unique_ptr<backends::CheckpointSource> LogEar::checkpoint() {
   if (loop_.running()) {
-    if (common_.installs_told != common_.installs_done) return nullptr;
+    if (common_.log_state.installs().pending()) return nullptr;
     if (removal_.gate().closed() && common_.slot.read()->removal_due()) return nullptr;
   }
   return pin_state(common_.slot.share(), removal_.gate());
 }
 
 std::unique_ptr<backends::CheckpointSource> LogEar::unpinned_checkpoint() {
-  if (loop_.running() && common_.installs_told != common_.installs_done) return nullptr;
+  if (loop_.running() && common_.log_state.installs().pending()) return nullptr;
   return unpinned_state(common_.slot.share());
 }
 

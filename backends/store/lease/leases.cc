@@ -46,7 +46,8 @@ void Leases::time_to_live(LeaseId id, bool keys, base::Done<model::LeaseReply> d
 void Leases::route(LeaseCall call) {
   if (common_.stopped) return fail(std::move(call), model::Error::kStopped);
   if (common_.leaderless) return serve_leaderless(std::move(call));
-  const uint64_t leadership = common_.leaderships_told;
+  const LeaderState state = common_.log_state.leader();
+  const uint64_t leadership = state.reports;
   if (std::exchange(call.leadership, leadership) != leadership) call.confirmed = false;
   if (leaderships_applied_ != leadership) {
     // A new leader's deadlines are stale until lead() has reset them.
@@ -55,9 +56,9 @@ void Leases::route(LeaseCall call) {
     if (leaderships_applied_ >= leadership) retry_now(id);
     return;
   }
-  if (common_.leader == 0) return retry_later(std::move(call));
-  if (common_.leads) {
-    call.term = Term(common_.leader_term);
+  if (!state.has_leader()) return retry_later(std::move(call));
+  if (state.is_leader) {
+    call.term = state.term;
     if (call.confirmed || common_.parts.log.sole_writer()) return serve(std::move(call));
     return confirm_leadership(std::move(call));
   }
@@ -97,8 +98,8 @@ void Leases::confirm_leadership(LeaseCall call) {
 // Queues the call for the next try_again(), or fails it if the request timeout has passed.
 void Leases::retry_later(LeaseCall call) {
   if (common_.parts.clock.now() - call.started >= common_.request_timeout()) {
-    return fail(std::move(call),
-                common_.leader == 0 ? model::Error::kNoLeader : model::Error::kTimeout);
+    return fail(std::move(call), common_.log_state.leader().has_leader() ? model::Error::kTimeout
+                                                                         : model::Error::kNoLeader);
   }
   const LeaseId id = call.request.id;
   const uint64_t leadership = call.leadership;
@@ -129,9 +130,10 @@ void Leases::serve(LeaseCall call) {
 
 // "No leader" here means that the database is unavailable, which no election will change.
 void Leases::serve_leaderless(LeaseCall call) {
-  if (common_.leader == 0) return fail(std::move(call), model::Error::kNoLeader);
+  const LeaderState state = common_.log_state.leader();
+  if (!state.has_leader()) return fail(std::move(call), model::Error::kNoLeader);
   if (!call.request.renew) return read_after_barrier(std::move(call));
-  if (!common_.leads) return fail(std::move(call), model::Error::kNotPrimaryLessor);
+  if (!state.is_leader) return fail(std::move(call), model::Error::kNotPrimaryLessor);
   keep_alive_in_log(call.request.id, std::move(call.done));
 }
 
@@ -196,7 +198,7 @@ void Leases::clear_remainder(model::LeaseReply reply, LeaseCall call) {
 }
 
 std::optional<model::Member> Leases::other_leader() const {
-  const MemberId leader(common_.leader.load());
+  const MemberId leader = common_.log_state.leader().leader;
   for (const model::Member& member : common_.slot.read()->members()) {
     if (member.id == leader && leader != common_.self()) return member;
   }
@@ -242,7 +244,7 @@ void Leases::lead(const backends::Leadership& leadership, base::MonotonicTime no
 
 void Leases::begin_term(Term term, base::MonotonicTime now) {
   if (std::exchange(begun_, term) == term) return;
-  if (common_.leads) rearm(now);
+  if (common_.log_state.leader().is_leader) rearm(now);
 }
 
 base::Duration Leases::delay() {
@@ -255,8 +257,9 @@ base::Duration Leases::delay() {
 }
 
 void Leases::expire(base::MonotonicTime now) {
-  const Term term(common_.leader_term);
-  if (!common_.leads || leaderships_applied_ != common_.leaderships_told) return;
+  const LeaderState state = common_.log_state.leader();
+  if (!state.is_leader || leaderships_applied_ != state.reports) return;
+  const Term term = state.term;
   checkpoints_.tick(now, term);
   const base::Duration later = delay();
   if (now.since_start < later) return;

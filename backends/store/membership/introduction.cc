@@ -29,11 +29,11 @@ void Introduction::propose(std::atomic<Step>& step, model::Command command) {
 }
 
 void Introduction::go_on() {
-  if (common_.leader == 0 || common_.member == 0) return;
+  if (!common_.log_state.leader().has_leader() || common_.member == 0) return;
   engine::Engine& engine = common_.slot.writer();
   if (!(common_.leaderless ? settings(engine) : attributes(engine))) return;
   if (engine.cluster_version().empty()) {
-    if (common_.leads) version();
+    if (common_.log_state.leader().is_leader) version();
   } else if (auth_.on_caught_up()) {
     finish();
   }

@@ -103,7 +103,7 @@ void Membership::judge(RequestPtr request, const backends::MembersView& view) {
 
 void Membership::promote_there(RequestPtr request) {
   const std::vector<model::Member> members = common_.slot.read()->members();
-  const model::Member* leader = find(members, MemberId(common_.leader.load()));
+  const model::Member* leader = find(members, common_.log_state.leader().leader);
   if (leader == nullptr) return refuse(std::move(request), Error::kNoLeader);
   const auto& ask = common_.options.members.promote_there;
   if (!ask || leader->id == common_.self()) return refuse(std::move(request), Error::kNotLeader);
@@ -132,7 +132,8 @@ void Membership::propose(RequestPtr request, bool open) {
   propose_(std::move(command), [this, request = std::move(request)](model::Reply reply) mutable {
     if (reply.error == Error::kNone) return answer(std::move(request));
     // The log has surely not taken it, though somebody leads.
-    const bool overtaken = reply.error == Error::kNoLeader && common_.leader != 0;
+    const bool overtaken =
+        reply.error == Error::kNoLeader && common_.log_state.leader().has_leader();
     refuse(std::move(request), overtaken ? Error::kChangeNotTaken : reply.error);
   });
 }
@@ -191,7 +192,7 @@ void Membership::move_leadership(MemberId to, base::Done<Error> done) {
   if (common_.leaderless) {
     return std::move(done)(to == common_.self() ? Error::kNone : Error::kMembersAreProcesses);
   }
-  if (!common_.leads) return std::move(done)(Error::kNotLeader);
+  if (!common_.log_state.leader().is_leader) return std::move(done)(Error::kNotLeader);
   const std::vector<model::Member> members = common_.slot.read()->members();
   const model::Member* target = find(members, to);
   if (target == nullptr || target->is_learner) return std::move(done)(Error::kBadLeaderTransferee);

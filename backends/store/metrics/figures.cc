@@ -54,9 +54,9 @@ void register_figures(Common& common, const Proposals& proposals, model::Store& 
     r.computed(name, help, counter, std::move(read));
   };
   figure("etcd_server_has_leader", "1 when a leader is known.", false,
-         [&common] { return common.leader != 0 ? 1.0 : 0.0; });
+         [&common] { return common.log_state.leader().has_leader() ? 1.0 : 0.0; });
   figure("etcd_server_is_leader", "1 when this member is the leader.", false,
-         [&common] { return common.leads ? 1.0 : 0.0; });
+         [&common] { return common.log_state.leader().is_leader ? 1.0 : 0.0; });
   figure("etcd_server_proposals_pending", "Pending proposals.", false,
          [&proposals] { return static_cast<double>(proposals.waiting()); });
   figure("etcd_server_proposals_committed_total", "Index of the last committed entry.", false,

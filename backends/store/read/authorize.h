@@ -35,7 +35,8 @@ model::Error authorized_read(const Common& common, const engine::Engine& engine,
                    caller->auth_revision != model::kAnyAuthRevision && caller->simple_token.empty();
   if (jwt && common.auth_required && caller->auth_revision != common.auth_revision) {
     // Then it is this member that is out of date, and a new login would not help.
-    const bool cut_off = caller->auth_revision > common.auth_revision && common.leader == 0;
+    const bool cut_off =
+        caller->auth_revision > common.auth_revision && !common.log_state.leader().has_leader();
     return cut_off ? model::Error::kNoLeader : model::Error::kAuthOldRevision;
   }
   read();

@@ -161,7 +161,7 @@ void Reads::end_all() {
 }
 
 void Reads::published(Index applied) {
-  answer(waiters_.take(applied, common_.installs_done), model::Error::kNone);
+  answer(waiters_.take(applied, common_.log_state.installs().published), model::Error::kNone);
 }
 void Reads::leader_is_there() {
   answer(waiters_.take_held(), model::Error::kNone);
@@ -234,10 +234,9 @@ void Reads::after_barrier(auto done, bool heavy) {
       common_.metrics.read_indexes_failed.add();
       return std::move(done)(reply.error);
     }
-    // In this order: with all of them done, the engine is the one that the reply is about.
-    const uint64_t installs = common_.installs_told;
-    const bool visible =
-        common_.installs_done >= installs && common_.slot.read()->applied_index() >= reply.index;
+    // With no installation pending, the engine is the one that the reply is about.
+    const Installs installs = common_.log_state.installs();
+    const bool visible = !installs.pending() && common_.slot.read()->applied_index() >= reply.index;
     if (visible && (!heavy || common_.parts.log.sole_writer())) [[likely]]
       return std::move(done)(model::Error::kNone);
     absl::AnyInvocable<void(model::Error)&&> later = std::move(done);
@@ -248,9 +247,9 @@ void Reads::after_barrier(auto done, bool heavy) {
       };
     }
     if (visible) return std::move(later)(model::Error::kNone);
-    waiters_.add({reply.index, installs, common_.parts.clock.now(), std::move(later)});
+    waiters_.add({reply.index, installs.announced, common_.parts.clock.now(), std::move(later)});
     // The apply thread may have passed the index between the look above and the addition.
-    const uint64_t installed = common_.installs_done;
+    const uint64_t installed = common_.log_state.installs().published;
     answer(waiters_.take(common_.slot.read()->applied_index(), installed), model::Error::kNone);
     if (common_.stopped) [[unlikely]]
       answer(waiters_.take_all(), model::Error::kStopped);

@@ -21,8 +21,7 @@ bool ValueWatch::holds_entries() {
   if (limit == 0 || engine.resident_bytes() <= limit) [[likely]]
     return false;
   // No checkpoint is saved while a snapshot waits behind these entries.
-  if (common_.stopped || common_.options.stepped ||
-      common_.installs_told != common_.installs_done) {
+  if (common_.stopped || common_.options.stepped || common_.log_state.installs().pending()) {
     return false;
   }
   const backends::ValueStore* values = engine.values();

@@ -124,7 +124,9 @@ void SpaceWatch::enforce_limits() {
   const Occupied now{engine.live_row_bytes(), engine.required_bytes()};
   if ((quota_ == 0 || now.rows < quota_) && (memory_ == 0 || now.memory < memory_)) return;
   // A sole writer sees every command in admits().
-  if (common_.parts.log.sole_writer() || common_.leader == 0 || engine.is_placeholder()) return;
+  if (common_.parts.log.sole_writer() || !common_.log_state.leader().has_leader() ||
+      engine.is_placeholder())
+    return;
   if (backing_off_ || own_alarm_raised() || busy_.exchange(true)) return;
   room_below_ = kAnyRows;
   KEELSON_LOG(
