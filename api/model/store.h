@@ -173,9 +173,15 @@ class Store {
   // are the caller's (shim/rpc). A linearizable range waits for the log's read barrier. `body`
   // holds kvs, more and count.
   virtual void range(const RangeRequest& request, base::Done<Reply> done) = 0;
-  // The same at once, on the calling thread, without a callback to keep: false, and nothing done,
-  // where something has to be waited for.
-  virtual bool range_now(const RangeRequest&, Reply&) { return false; }
+  // What a range has to wait for.
+  enum class Wait : uint8_t { kNothing, kBarrier, kDisk };
+  // Serves a range on the calling thread if that needs no waiting. Otherwise the reply is not
+  // valid: call range() after kBarrier, and range_from_disk() after kDisk.
+  virtual Wait range_now(const RangeRequest&, Reply&) { return Wait::kBarrier; }
+  // As range(), without the barrier and without another attempt in memory.
+  virtual void range_from_disk(const RangeRequest& request, base::Done<Reply> done) {
+    range(request, std::move(done));
+  }
   // Pins the revision (after a barrier unless serializable). `done` gets null and an error, or a
   // cursor.
   struct CursorReply {

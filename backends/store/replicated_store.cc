@@ -128,7 +128,11 @@ model::Error ReplicatedStore::check_lease(const model::Caller& caller, model::Ac
 void ReplicatedStore::range(const model::RangeRequest& request, ReplyDone done) {
   reads_.range(request, std::move(done));
 }
-bool ReplicatedStore::range_now(const model::RangeRequest& request, model::Reply& reply) {
+void ReplicatedStore::range_from_disk(const model::RangeRequest& request, ReplyDone done) {
+  reads_.range_from_disk(request, std::move(done));
+}
+model::Store::Wait ReplicatedStore::range_now(const model::RangeRequest& request,
+                                              model::Reply& reply) {
   return reads_.range_now(request, reply);
 }
 void ReplicatedStore::range_stream(const model::RangeRequest& request,

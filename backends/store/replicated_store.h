@@ -60,7 +60,8 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
   std::shared_ptr<const model::AuthRules> auth_rules() override;
   model::Error check_lease(const model::Caller& caller, model::Access access, LeaseId id) override;
   void range(const model::RangeRequest& request, ReplyDone done) override;
-  bool range_now(const model::RangeRequest& request, model::Reply& reply) override;
+  Wait range_now(const model::RangeRequest& request, model::Reply& reply) override;
+  void range_from_disk(const model::RangeRequest& request, ReplyDone done) override;
   void range_stream(const model::RangeRequest& request, base::Done<CursorReply> done) override;
   void read_barrier(base::Done<model::Error> done) override;
   void propose(model::Command command, ReplyDone done) override;

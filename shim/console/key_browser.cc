@@ -69,7 +69,8 @@ absl::StatusOr<RangeHead> read_head(model::Store& store, model::KeyRange range, 
   request.serializable = true;
   request.caller = &kConsoleCaller;
   model::Reply reply;
-  if (!store.range_now(request, reply)) reply = await_range(store, request);
+  if (store.range_now(request, reply) != model::Store::Wait::kNothing)
+    reply = await_range(store, request);
   KEELSON_RETURN_IF_ERROR(store_status(reply.error));
   RangeHead head;
   for (base::wire::Reader reader(reply.body); reader.next();) {

@@ -18,27 +18,30 @@ namespace {
 using model::Error;
 using transport::CallPtr;
 
-// A Range that waits for a barrier, and what it points to.
+// A Range that waits for a barrier or the disk, and what it points to.
 struct WaitingRange {
-  std::string message;
+  std::string keys;
   auth::Identity identity;
   model::Caller caller;
   model::RangeRequest request;
 };
 
-void range_later(ServiceContext& context, CallPtr call, std::string message,
-                 const auth::Identity& identity) {
+void range_later(ServiceContext& context, CallPtr call, const model::RangeRequest& decoded,
+                 const auth::Identity& identity, model::Store::Wait wait) {
   auto waiting = std::make_unique<WaitingRange>();
-  waiting->message = std::move(message);
-  model::decode(waiting->message, waiting->request);
+  waiting->keys.append(decoded.key).append(decoded.range_end);
   waiting->identity = identity;
   waiting->caller = waiting->identity.caller(&call->peer());
-  waiting->request.caller = &waiting->caller;
-  const model::RangeRequest& request = waiting->request;
-  context.store.range(
-      request, [&context, call = std::move(call), keep = std::move(waiting)](model::Reply reply) {
-        answer(*call, context, std::move(reply));
-      });
+  model::RangeRequest& request = waiting->request = decoded;
+  request.key = std::string_view(waiting->keys).substr(0, decoded.key.size());
+  request.range_end = std::string_view(waiting->keys).substr(decoded.key.size());
+  request.caller = &waiting->caller;
+  auto done = [&context, call = std::move(call), keep = std::move(waiting)](model::Reply reply) {
+    answer(*call, context, std::move(reply));
+  };
+  if (wait == model::Store::Wait::kDisk)
+    return context.store.range_from_disk(request, std::move(done));
+  context.store.range(request, std::move(done));
 }
 
 void range(ServiceContext& context, CallPtr call, std::string message,
@@ -50,8 +53,9 @@ void range(ServiceContext& context, CallPtr call, std::string message,
   const model::Caller caller = identity.caller(&call->peer());
   request.caller = &caller;
   model::Reply reply;
-  if (!context.store.range_now(request, reply))
-    return range_later(context, std::move(call), std::move(message), identity);
+  const model::Store::Wait wait = context.store.range_now(request, reply);
+  if (wait != model::Store::Wait::kNothing)
+    return range_later(context, std::move(call), request, identity, wait);
   answer(*call, context, std::move(reply));
 }
 

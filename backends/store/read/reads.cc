@@ -201,6 +201,12 @@ template <class Request>
 void Reads::respond(Request request, ReadTimer::Read read, base::Done<model::Reply> done) {
   model::Reply reply = evaluate(request, read, engine::Evicted::kFail);
   if (reply.error != model::Error::kValueEvicted) return std::move(done)(std::move(reply));
+  respond_from_disk(std::move(request), read, std::move(done));
+}
+
+template <class Request>
+void Reads::respond_from_disk(Request request, ReadTimer::Read read,
+                              base::Done<model::Reply> done) {
   base::Executor& readers = reads_one_key(request) ? key_readers_ : range_readers_;
   post_read(readers, kMaxReadQueueTime,
             [this, request = std::move(request), read,
@@ -274,11 +280,17 @@ void Reads::after_held_barrier(base::MonotonicTime asked, base::Done<model::Erro
   after_barrier(std::move(answered), true);
 }
 
-bool Reads::range_now(const model::RangeRequest& request, model::Reply& reply) {
-  if (!request.serializable && (!common_.parts.log.sole_writer() || common_.stopped)) return false;
+model::Store::Wait Reads::range_now(const model::RangeRequest& request, model::Reply& reply) {
+  using enum model::Store::Wait;
+  if (!request.serializable && (!common_.parts.log.sole_writer() || common_.stopped))
+    return kBarrier;
   reply = evaluate(request, timer_.ask(request.range().single()), engine::Evicted::kFail);
-  // After the first, a barrier waits for the new state.
-  return reply.error != engine::kKeysReleased && reply.error != model::Error::kValueEvicted;
+  if (reply.error == engine::kKeysReleased) return kBarrier;  // which waits for the new state
+  return reply.error == model::Error::kValueEvicted ? kDisk : kNothing;
+}
+
+void Reads::range_from_disk(const model::RangeRequest& request, base::Done<model::Reply> done) {
+  respond_from_disk(request, timer_.ask(request.range().single()), std::move(done));
 }
 
 void Reads::range(const model::RangeRequest& request, base::Done<model::Reply> done) {

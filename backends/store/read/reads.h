@@ -26,7 +26,8 @@ class Reads {
 
   // --- thread-safe; as model::Store has them ---
 
-  bool range_now(const model::RangeRequest& request, model::Reply& reply);
+  model::Store::Wait range_now(const model::RangeRequest& request, model::Reply& reply);
+  void range_from_disk(const model::RangeRequest& request, base::Done<model::Reply> done);
   void range(const model::RangeRequest& request, base::Done<model::Reply> done);
   void range_stream(const model::RangeRequest& request, base::Done<model::Store::CursorReply> done);
   // REQUIRES: the command is a transaction that only reads.
@@ -54,6 +55,8 @@ class Reads {
   // Responds at once, or from a thread that waits for the disk.
   template <class Request>
   void respond(Request request, ReadTimer::Read read, base::Done<model::Reply> done);
+  template <class Request>
+  void respond_from_disk(Request request, ReadTimer::Read read, base::Done<model::Reply> done);
   void open_stream(const model::RangeRequest& request, base::Done<model::Store::CursorReply> done);
   void after_barrier(auto done, bool heavy);
   void after_held_barrier(base::MonotonicTime asked, base::Done<model::Error> done);

@@ -64,7 +64,9 @@ TEST(EvictedValues, AStuckDiskDelaysOnlyTheRequestsThatNeedIt) {
   harness.put("cold", "old value");
   log.store_values();
   model::Reply reply;
-  Harness::eventually([&] { return !harness.store().range_now(request_for("cold"), reply); });
+  Harness::eventually([&] {
+    return harness.store().range_now(request_for("cold"), reply) == model::Store::Wait::kDisk;
+  });
 
   Awaited<model::Reply> get = harness.range(request_for("cold"));
   model::Command update = put_command("cold", "new value");
@@ -90,7 +92,9 @@ TEST(EvictedValues, AWriteIsNotProposedAfterItsTimeout) {
   harness.put("cold", "old value");
   log.store_values();
   model::Reply reply;
-  Harness::eventually([&] { return !harness.store().range_now(request_for("cold"), reply); });
+  Harness::eventually([&] {
+    return harness.store().range_now(request_for("cold"), reply) == model::Store::Wait::kDisk;
+  });
   model::Command update = put_command("cold", "new value");
   std::get<model::PutRequest>(update.body).prev_kv = true;
   Awaited<model::Reply> put = harness.propose(std::move(update));
