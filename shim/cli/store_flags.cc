@@ -44,13 +44,13 @@ absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text, const
                                       base::error_text(migrate::parse(text, out)));
   }
   KEELSON_RETURN_IF_ERROR(url.status());
-  if (url->backend == "memory" || (kine && url->kine_place.empty())) {
+  if (!base::traits(url->backend).durable || (kine && url->kine_place.empty())) {
     return absl::InvalidArgumentError("an in-memory database exists only inside its server");
   }
   // A server would look in its data directory, or at kine's default file.
   if (is_destination && url->default_file && url->kine_place != config::kKineDefaultFile)
     return absl::InvalidArgumentError("an SQLite URL with parameters must name a file");
-  const bool sqlite = url->backend == "sqlite";
+  const bool sqlite = url->backend == base::Backend::kSqlite;
   if (kine)
     return migrate::Endpoint{sqlite ? Kind::kKineSqlite : Kind::kKinePostgres, url->kine_place};
   out.kind = sqlite ? Kind::kSqlite : Kind::kPostgres;

@@ -17,19 +17,20 @@ namespace {
 constexpr uint64_t kLeastConnections = 4, kMostConnections = 1000;
 
 // Flags of one backend beside another are mistakes: they would have no effect.
-std::string check_foreign(const Values& values, const std::string& backend) {
+std::string check_foreign(const Values& values, const base::BackendTraits& backend) {
   constexpr std::string_view kPostgresOnly[] = {"backend-schema",   "backend-max-connections",
                                                 "backend-ca-file",  "backend-cert-file",
                                                 "backend-key-file", "backend-listen"};
-  if (backend == "postgres") return "";
+  if (backend.remote) return "";
   for (std::string_view flag : kPostgresOnly) {
     if (values.is_set(flag)) {
       return "--" + std::string(flag) + " requires --backend=postgres, but the backend is " +
-             backend;
+             backend.name;
     }
   }
-  if (values.is_set("backend-url") && !values.text("backend-url").empty() && backend != "sqlite") {
-    return "--backend-url requires --backend=postgres or sqlite, but the backend is " + backend;
+  if (values.is_set("backend-url") && !values.text("backend-url").empty() && !backend.sql) {
+    return "--backend-url requires --backend=postgres or sqlite, but the backend is " +
+           std::string(backend.name);
   }
   return "";
 }
@@ -47,7 +48,7 @@ std::string scheme_of(std::string_view url) {
 std::string read_sqlite(Config& config, std::vector<Note>& notes) {
   const std::string& text = config.values.text("backend-url");
   const absl::StatusOr<StoreUrl> url = parse_store_url(text, config.data_dir);
-  if (!url.ok() || url->backend != "sqlite") {
+  if (!url.ok() || url->backend != base::Backend::kSqlite) {
     return "with --backend=sqlite, --backend-url must have the form sqlite:///path/to/file";
   }
   const bool as_kine = config.values.is_set("endpoint");
@@ -162,11 +163,17 @@ std::string read_postgres(Config& config, std::vector<Note>& notes) {
 }  // namespace
 
 std::string read_backend(Config& config, std::vector<Note>& notes) {
-  config.backend = config.values.text("backend");
-  std::string error = check_foreign(config.values, config.backend);
+  std::string error = check_foreign(config.values, base::traits(config.backend));
   if (!error.empty()) return error;
-  if (config.backend == "sqlite") return read_sqlite(config, notes);
-  if (config.backend == "postgres") return read_postgres(config, notes);
+  switch (config.backend) {
+    case base::Backend::kSqlite:
+      return read_sqlite(config, notes);
+    case base::Backend::kPostgres:
+      return read_postgres(config, notes);
+    case base::Backend::kNative:
+    case base::Backend::kMemory:
+      break;
+  }
   return "";
 }
 

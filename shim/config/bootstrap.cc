@@ -54,7 +54,7 @@ std::string check_bootstrap(
     const Config& config, std::vector<InitialMember>& out,
     const std::function<bool(const std::vector<std::string>& urls)>& is_own) {
   const bool joins = config.values.text("initial-cluster-state") == "existing";
-  if (joins && config.backend != "native") {
+  if (joins && !base::traits(config.backend).raft) {
     return "--initial-cluster-state=existing requires --backend=native; other backends do not form "
            "Raft clusters";
   }
@@ -66,7 +66,7 @@ std::string check_bootstrap(
     return "couldn't find local name " + quoted(config.name) +
            " in the initial cluster configuration; --initial-cluster must list --name";
   }
-  if (members.size() > 1 && config.backend != "native") {
+  if (members.size() > 1 && !base::traits(config.backend).raft) {
     return "--initial-cluster with " + std::to_string(members.size()) +
            " members requires --backend=native; other backends do not form Raft clusters";
   }

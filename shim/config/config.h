@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/base/backend.h"
 #include "api/base/clock.h"
 #include "api/base/limits.h"
 #include "api/base/log.h"
@@ -59,10 +60,10 @@ struct SqlConfig {
   std::vector<std::string> places;
 };
 
+// A flag has a field here only if this module derives or adjusts it. Read the others from `values`.
 struct Config {
   std::string name, data_dir;
-  std::string wal_dir;             // of the native log; "": below data_dir
-  std::string backend = "native";  // native, postgres, sqlite or memory
+  base::Backend backend = base::Backend::kNative;
   SqlConfig sql;
   std::vector<Url> listen_client, listen_client_http, listen_metrics, listen_peer, listen_console;
   std::vector<Url> advertise_client, advertise_peer;
@@ -70,26 +71,13 @@ struct Config {
   Discovery discovery;
   base::Duration heartbeat{0}, election_timeout{0};
   base::Limits limits;
-  base::Duration keepalive_min_time{0}, keepalive_interval{0}, keepalive_timeout{0};
   base::Duration watch_progress_interval{0};  // never 0
   ClientTls tls;
   PeerTls peer_tls;
   LogConfig log;
-  std::vector<std::string> cors, host_whitelist;
-  bool reuse_address = false, reuse_port = false;
-  int64_t quota_backend_bytes = 0;  // 0 or negative: none
   AutoCompaction auto_compaction;
-  std::string value_cache_dir;            // "": the backend's default
-  uint64_t value_cache_bytes = 0;         // 0: no limit of its own
-  uint64_t memory_limit_bytes = 0;        // 0: a share of what there is
-  uint64_t memory_start_limit_bytes = 0;  // likewise
-  int io_threads = 0;
-  std::string encryption_file;    // "": nothing is encrypted
-  std::string encryption_prefix;  // without a slash at its end
-  bool seal_snapshots = false;
-  uint64_t force_disable_auth = 0;                  // an auth revision; 0: none
   std::vector<std::pair<std::string, bool>> gates;  // all of them, resolved, as in gate_table()
-  Values values;                                    // as given, for the log
+  Values values;
 
   bool gate(std::string_view which) const;
   // --auto-tls has something to do: an https address, and no certificate for it.

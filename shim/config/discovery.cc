@@ -49,7 +49,7 @@ std::string read_discovery(const Values& values, Discovery& out) {
   if (std::ranges::find(out.endpoints, "") != out.endpoints.end()) {
     return "--discovery-endpoints must not contain empty endpoints";
   }
-  if (out.asked_for() && values.text("backend") != "native") {
+  if (out.asked_for() && !base::traits(values.backend()).raft) {
     return "--discovery-* flags require --backend=native; other backends do not form Raft clusters";
   }
   if (out.asked_for() && values.text("initial-cluster-state") == "existing") {

@@ -52,8 +52,9 @@ std::string read_endpoint(Values& values) {
     return "--endpoint=" + base::error_text(url.status()) + "; use postgres:// or sqlite://";
   }
   if (!url.ok()) return "--endpoint: " + base::error_text(url.status());
-  std::string error = put(values, "backend", url->backend);
-  return !error.empty() || url->backend == "memory" ? error : put(values, "backend-url", text);
+  std::string error = put(values, "backend", base::traits(url->backend).name);
+  return !error.empty() || !base::traits(url->backend).sql ? error
+                                                           : put(values, "backend-url", text);
 }
 
 // What kine calls a certificate is the database's; etcd's clients see the other pair.
@@ -64,7 +65,7 @@ std::string move_certificates(Values& values) {
       {"key-file", "backend-key-file"}};
   for (const auto& [theirs, ours] : kMoves) {
     if (!values.is_set(theirs)) continue;
-    if (values.text("backend") != "postgres") {
+    if (!base::traits(values.backend()).remote) {
       return "--" + std::string(theirs) +
              " applies to the database connection when --endpoint is set, and requires PostgreSQL; "
              "to serve clients over TLS, use "
@@ -120,7 +121,7 @@ std::string move_addresses(Values& values) {
 
 std::string move_rest(Values& values) {
   int64_t connections = values.integer("datastore-max-open-connections");
-  if (connections > 0 && values.text("backend") == "postgres") {
+  if (connections > 0 && base::traits(values.backend()).remote) {
     if (connections < 4) {
       return "--datastore-max-open-connections=" + std::to_string(connections) +
              " is too low: Keelson needs 4 connections";

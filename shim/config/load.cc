@@ -153,13 +153,13 @@ std::string read_config_file(const Sources& sources, const std::string& path,
 void note_special_flags(Outcome& outcome) {
   const Config& config = outcome.config;
   if (config.values.boolean("unsafe-no-fsync")) {
-    const bool applies = config.backend == "native" || config.backend == "sqlite";
+    const bool applies = base::traits(config.backend).has_files();
     outcome.notes.push_back(
         {LogLevel::kWarn,
          applies ? "UNSAFE: --unsafe-no-fsync is set; a power failure or kernel crash WILL LOSE "
                    "acknowledged writes. Do not use it in production"
                  : "--unsafe-no-fsync has no effect: this backend writes no files",
-         {{"backend", config.backend}}});
+         {{"backend", base::traits(config.backend).name}}});
   }
   if (config.values.number("bootstrap-defrag-threshold-megabytes") != 0) {
     outcome.notes.push_back({LogLevel::kInfo,

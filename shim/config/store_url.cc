@@ -65,8 +65,8 @@ absl::StatusOr<StoreUrl> parse_sqlite_dsn(std::string_view dsn, const std::strin
   std::string_view undecoded = up_to_any(dsn, "?");
   consume(undecoded, "file:");
   // Every other name has been a file, even if SQLite takes it for a temporary database.
-  out.backend = undecoded == ":memory:" ? "memory" : "sqlite";
-  if (out.backend == "memory") return out;
+  out.backend = undecoded == ":memory:" ? base::Backend::kMemory : base::Backend::kSqlite;
+  if (out.backend == base::Backend::kMemory) return out;
   if (undecoded.ends_with('/')) {
     return absl::InvalidArgumentError("an SQLite URL must name a file, not a directory");
   }
@@ -201,7 +201,7 @@ LibpqQuery translate_query(std::string_view query) {
 // case, and defaults to the user's name.
 StoreUrl parse_postgres_dsn(std::string_view dsn) {
   StoreUrl out;
-  out.backend = "postgres";
+  out.backend = base::Backend::kPostgres;
   const bool empty = dsn.empty();
   std::string server = "postgres://";
   if (const size_t length = credentials_length(dsn); length > 0) {
@@ -256,7 +256,7 @@ absl::StatusOr<StoreUrl> parse_store_url(std::string_view text, const std::strin
   const bool postgres = scheme == "postgres" || scheme == "postgresql";
   StoreUrl out;
   if (scheme == "memory" && slashes) {
-    out.backend = "memory";
+    out.backend = base::Backend::kMemory;
     return out;
   }
   if (scheme != "sqlite" && !postgres) return refuse_scheme(scheme);
@@ -266,7 +266,7 @@ absl::StatusOr<StoreUrl> parse_store_url(std::string_view text, const std::strin
   if (!postgres) return parse_sqlite_dsn(rest, data_dir);
   if (slashes) return parse_postgres_dsn(rest);
   if (is_postgres_uri(rest)) return parse_postgres_dsn(rest.substr(rest.find("//") + 2));
-  out.backend = "postgres";  // libpq's keyword=value form
+  out.backend = base::Backend::kPostgres;  // libpq's keyword=value form
   out.kine_place = rest;
   out.places = {out.kine_place};
   read_schema_in_options(out);

@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "api/base/backend.h"
 
 namespace keelson::config {
 
@@ -17,7 +18,7 @@ inline constexpr std::string_view kKineDefaultFile = "./db/state.db";
 // A place is a file name for SQLite, and a libpq connection string, with its password, for
 // PostgreSQL.
 struct StoreUrl {
-  std::string backend;     // sqlite, postgres or memory
+  base::Backend backend = base::Backend::kMemory;
   std::string kine_place;  // what kine opens; "" for an SQLite URI that gives kine no file
   // Every place that the URL can mean to kine, libpq or an earlier release, without duplicates;
   // backends/migrate/locate.h chooses among them. The first is where --endpoint has always kept its

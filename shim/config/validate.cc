@@ -322,8 +322,7 @@ void fill(Config& config) {
   const Values& values = config.values;
   config.name = values.text("name");
   config.data_dir = values.text("data-dir");
-  config.wal_dir = values.text("wal-dir");
-  config.backend = values.text("backend");
+  config.backend = values.backend();
   config.listen_client = values.urls("listen-client-urls");
   config.listen_client_http = values.urls("listen-client-http-urls");
   config.listen_metrics = values.urls("listen-metrics-urls");
@@ -338,32 +337,13 @@ void fill(Config& config) {
   config.limits.max_txn_ops = values.number("max-txn-ops");
   config.limits.max_request_bytes = values.number("max-request-bytes");
   config.limits.max_concurrent_streams = streams(values);
-  config.keepalive_min_time = values.duration("grpc-keepalive-min-time");
-  config.keepalive_interval = values.duration("grpc-keepalive-interval");
-  config.keepalive_timeout = values.duration("grpc-keepalive-timeout");
-  config.cors = values.list("cors");
-  config.host_whitelist = values.list("host-whitelist");
-  config.reuse_address = values.boolean("socket-reuse-address");
-  config.reuse_port = values.boolean("socket-reuse-port");
-  config.quota_backend_bytes = values.integer("quota-backend-bytes");
-  config.value_cache_dir = values.text("value-cache-dir");
-  config.value_cache_bytes = values.number("value-cache-bytes");
-  config.memory_limit_bytes = values.number("memory-limit-bytes");
-  config.memory_start_limit_bytes = values.number("memory-start-limit-bytes");
-  config.force_disable_auth = values.number("force-disable-auth");
-  config.io_threads = static_cast<int>(values.number("io-threads"));
-  config.encryption_file = values.text("encryption-config");
-  config.seal_snapshots = values.boolean("encryption-seal-snapshots");
-  config.encryption_prefix = values.text("encryption-prefix");
-  while (config.encryption_prefix.ends_with('/')) config.encryption_prefix.pop_back();
   config.gates = resolve_gates(values.text("feature-gates"));
   read_tls(values, config.tls);
   read_peer_tls(values, config.peer_tls);
 }
 
 void fill_defaults(Config& config, std::vector<Note>& notes) {
-  bool on_disk =
-      config.backend == "native" || config.backend == "sqlite" || config.makes_certificate();
+  bool on_disk = base::traits(config.backend).has_files() || config.makes_certificate();
   if (on_disk && config.data_dir.empty()) {
     config.data_dir = config.name + ".etcd";
     notes.push_back({base::LogLevel::kWarn,

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "api/base/backend.h"
 #include "api/base/clock.h"
 #include "shim/config/flag_table.h"
 #include "shim/config/url.h"
@@ -34,6 +35,7 @@ class Values {
   base::Duration duration(std::string_view name) const;
   std::vector<Url> urls(std::string_view name) const;
   std::vector<std::string> list(std::string_view name) const;  // kList, kNames, kOrigins
+  base::Backend backend() const { return base::parse_backend(text("backend")).value(); }
 
  private:
   static size_t at(std::string_view name);

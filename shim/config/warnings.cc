@@ -109,7 +109,7 @@ void warn_about_limits(const Config& config, std::vector<Note>& notes) {
          "A client's watches and lease renewals each hold a stream, and its other requests wait "
          "for them. Raise it, or use 0 for no limit.");
   }
-  if (config.keepalive_min_time > 30s) {
+  if (config.values.duration("grpc-keepalive-min-time") > 30s) {
     warn("the server disconnects clients that send keepalive pings at the usual rate",
          "grpc-keepalive-min-time", "kube-apiserver pings every 30s. The default is 5s.");
     notes.back().may_be_intended = true;
@@ -138,7 +138,7 @@ void warn_about_limits(const Config& config, std::vector<Note>& notes) {
 void warn_about_settings(const Config& config, std::vector<Note>& notes) {
   warn_about_client_urls(config, notes);
   warn_about_client_ca(config.tls, config.listen_client, "--", notes);
-  if (config.backend == "native") {
+  if (base::traits(config.backend).raft) {
     for (const Url& url : config.advertise_peer) {
       // The default is unused once the member has data.
       if (config.values.is_set("initial-advertise-peer-urls"))

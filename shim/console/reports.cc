@@ -37,7 +37,7 @@ absl::StatusOr<Report> await_scan(const RouteCall& call, const auto& start) {
 }
 
 Json describe_members(const Sources& sources, MemberId leader, const MetricsPage& metrics) {
-  const bool raft = sources.backend == "native";
+  const bool raft = base::traits(sources.backend).raft;
   Json members = Json::array();
   std::vector<model::Member> all = sources.cluster.members();
   std::ranges::stable_sort(all, {}, &model::Member::name);
@@ -65,7 +65,7 @@ std::vector<std::string> find_problems(const Sources& sources, const model::Stor
   std::vector<std::string> problems = status.errors;
   if (status.leader == MemberId()) {
     problems.emplace_back(
-        sources.backend == "native"
+        base::traits(sources.backend).raft
             ? "There is no leader, so writes and linearizable reads fail."
             : "The database is unreachable, so writes and linearizable reads fail.");
   }
@@ -140,7 +140,7 @@ JsonOrError report_status(const RouteCall& call) {
   const MetricsPage metrics(sources.runtime.metrics.text());
   const double now = base::seconds(sources.runtime.clock.wall().since_epoch);
   return Json{{"name", sources.name},
-              {"backend", sources.backend},
+              {"backend", base::traits(sources.backend).name},
               {"version", KEELSON_VERSION},
               {"cluster_id", base::hex_id(sources.cluster.cluster_id().value())},
               {"cluster_version", sources.cluster.cluster_version()},

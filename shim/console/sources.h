@@ -5,6 +5,7 @@
 #include <functional>
 #include <string>
 
+#include "api/base/backend.h"
 #include "api/base/runtime.h"
 #include "api/model/backup.h"
 #include "api/model/cluster.h"
@@ -32,7 +33,8 @@ struct Sources {
   // and is not called before Console::start().
   std::function<bool()> caught_up;
 
-  std::string name, backend;       // as the flags give them
+  std::string name;
+  base::Backend backend;
   int64_t quota_bytes = 0;         // 0: none
   int64_t memory_limit_bytes = 0;  // likewise
 };

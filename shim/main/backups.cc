@@ -13,15 +13,17 @@
 
 namespace keelson::main {
 
-absl::Status check_backup_options(const BackupOptions& options) {
+absl::Status check_backup_flags(const config::Values& flags) {
   using std::chrono::milliseconds, std::chrono::minutes;
-  if (!options.url.empty())
-    KEELSON_RETURN_IF_ERROR(base::with_context("--backup-url", objects::check_url(options.url)));
-  KEELSON_RETURN_IF_ERROR(base::with_context("--backup-schedule \"" + options.schedule + "\"",
-                                             backup::Schedule::parse(options.schedule).status()));
-  if (options.archive_interval < milliseconds(10) || options.archive_interval > minutes(60))
+  const std::string &url = flags.text("backup-url"), &schedule = flags.text("backup-schedule");
+  if (!url.empty())
+    KEELSON_RETURN_IF_ERROR(base::with_context("--backup-url", objects::check_url(url)));
+  KEELSON_RETURN_IF_ERROR(base::with_context("--backup-schedule \"" + schedule + "\"",
+                                             backup::Schedule::parse(schedule).status()));
+  const base::Duration interval = flags.duration("backup-archive-interval");
+  if (interval < milliseconds(10) || interval > minutes(60))
     return absl::InvalidArgumentError("--backup-archive-interval must be between 10ms and 1h");
-  if (options.retention_age.count() < 0)
+  if (flags.duration("backup-retention-age").count() < 0)
     return absl::InvalidArgumentError("--backup-retention-age must not be negative");
   return absl::OkStatus();
 }
@@ -37,21 +39,25 @@ Backups::~Backups() {
 }
 
 absl::Status Backups::open() {
-  const BackupOptions& flags = components_.options.backup;
-  if (flags.url.empty()) return absl::OkStatus();
+  const Startup& startup = components_.startup;
+  const config::Values& flags = startup.flags();
+  const std::string& url = flags.text("backup-url");
+  if (url.empty()) return absl::OkStatus();
   backup::Options options;
-  options.url = flags.url;
-  options.member_name = components_.options.name;
+  options.url = url;
+  options.member_name = startup.config.name;
   options.has_leader = components_.log.shared_database() == nullptr;
-  options.shared = components_.options.backend == "postgres";
-  options.started_empty = options.has_leader && !components_.options.initialized;
-  options.location = [this] { return store_location(components_.options, components_.runtime); };
-  KEELSON_ASSIGN_OR_RETURN(options.schedule, backup::Schedule::parse(flags.schedule));
-  options.retention = {flags.retention_count, absl::FromChrono(flags.retention_age)};
-  options.archive_interval = flags.archive_interval;
-  limit_buffers(components_.options, options);
+  options.shared = startup.backend().remote;
+  options.started_empty = options.has_leader && !startup.initialized;
+  options.location = [this] { return store_location(components_.startup, components_.runtime); };
+  KEELSON_ASSIGN_OR_RETURN(options.schedule,
+                           backup::Schedule::parse(flags.text("backup-schedule")));
+  options.retention = {flags.number("backup-retention-count"),
+                       absl::FromChrono(flags.duration("backup-retention-age"))};
+  options.archive_interval = flags.duration("backup-archive-interval");
+  limit_buffers(startup, options);
   KEELSON_ASSIGN_OR_RETURN(objects_,
-                           objects::open_store(flags.url, components_.runtime, cli::find_variable));
+                           objects::open_store(url, components_.runtime, cli::find_variable));
   store::RunningStore& store = components_.store;
   service_ = std::make_unique<backup::Service>(
       std::move(options),

@@ -36,6 +36,6 @@ class Backups final : public model::Backups {
 };
 
 // Checks the --backup-* flags without I/O.
-absl::Status check_backup_options(const BackupOptions& options);
+absl::Status check_backup_flags(const config::Values& flags);
 
 }  // namespace keelson::main

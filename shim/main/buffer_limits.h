@@ -8,17 +8,17 @@
 #include "backends/backup/server/context.h"
 #include "backends/native/options.h"
 #include "backends/store/make_store.h"
-#include "shim/main/serve.h"
+#include "shim/main/startup.h"
 #include "shim/transport/server.h"
 #include "shim/watch/fanout.h"
 
 namespace keelson::main {
 
-void limit_buffers(const ServeOptions& options, native::NativeOptions& out);
-void limit_buffers(const ServeOptions& options, store::StoreOptions& out);
-void limit_buffers(const ServeOptions& options, watch::HubOptions& out);
+void limit_buffers(const Startup& startup, native::NativeOptions& out);
+void limit_buffers(const Startup& startup, store::StoreOptions& out);
+void limit_buffers(const Startup& startup, watch::HubOptions& out);
 // For the client server only: a peer may send larger messages than this member's clients.
-void limit_buffers(const ServeOptions& options, backup::Options& out);
-void limit_buffers(const ServeOptions& options, transport::ServerOptions& out);
+void limit_buffers(const Startup& startup, backup::Options& out);
+void limit_buffers(const Startup& startup, transport::ServerOptions& out);
 
 }  // namespace keelson::main

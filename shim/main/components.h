@@ -7,15 +7,16 @@
 #include "backends/store/make_store.h"
 #include "shim/auth/authenticator.h"
 #include "shim/main/event_sinks.h"
-#include "shim/main/serve.h"
+#include "shim/main/startup.h"
 #include "shim/rpc/context.h"
+#include "shim/transport/service.h"
 #include "shim/watch/hub.h"
 
 namespace keelson::main {
 
 // Owns nothing; everything outlives the users of this struct.
 struct Components {
-  const ServeOptions& options;
+  const Startup& startup;
   const Runtime& runtime;
   backends::Log& log;
   store::RunningStore& store;

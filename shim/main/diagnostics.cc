@@ -8,7 +8,7 @@
 #include "shim/diagnostics/doctor/checks.h"
 #include "shim/diagnostics/member_reports.h"
 #include "shim/diagnostics/service.h"
-#include "shim/main/options.h"
+#include "shim/main/network_options.h"
 
 namespace keelson::main {
 
@@ -44,47 +44,50 @@ diagnostics::CertificateFile ca_certificate(const char* usage, const std::string
   return {.usage = usage, .file = file, .is_ca = true};
 }
 
-std::vector<diagnostics::CertificateFile> certificate_files(const ServeOptions& options) {
+std::vector<diagnostics::CertificateFile> certificate_files(const Startup& startup) {
+  const transport::TlsOptions tls = client_tls(startup.config);
   std::vector<diagnostics::CertificateFile> out = {
-      listener_certificate("server", options.tls, options.client_urls),
-      ca_certificate("client-ca", options.tls.trusted_ca_file)};
-  if (options.backend == "native") {
-    const transport::ClientTls& outgoing = options.peer_client_tls;
+      listener_certificate("server", tls, startup.client_urls()),
+      ca_certificate("client-ca", tls.trusted_ca_file)};
+  if (startup.backend().raft) {
+    const cluster::Options peers = cluster_options(startup);
+    const transport::ClientTls& outgoing = peers.peer_client_tls;
     const bool by_host = outgoing.verify && outgoing.server_name.empty();
-    out.push_back(listener_certificate("peer", options.peer_tls,
-                                       by_host ? options.peer_urls : std::vector<std::string>()));
-    if (outgoing.cert_file != options.peer_tls.cert_file)
+    out.push_back(listener_certificate("peer", peers.peer_tls,
+                                       by_host ? startup.peer_urls : std::vector<std::string>()));
+    if (outgoing.cert_file != peers.peer_tls.cert_file)
       out.push_back({"peer-client", outgoing.cert_file, outgoing.key_file});
-    out.push_back(ca_certificate("peer-ca", options.peer_tls.trusted_ca_file));
+    out.push_back(ca_certificate("peer-ca", peers.peer_tls.trusted_ca_file));
   }
-  if (options.backend == "postgres") {
+  if (startup.config.backend == base::Backend::kPostgres) {
     // The key is not checked, because libpq also accepts encrypted and DER keys.
-    const postgres::TlsFiles files = postgres::tls_files(options.sql.url);
+    const postgres::TlsFiles files = postgres::tls_files(startup.config.sql.url);
     out.push_back({"database-client", files.cert_file});
     out.push_back(ca_certificate("database-ca", files.ca_file));
   }
   return out;
 }
 
-diagnostics::CollectorOptions collector_options(const ServeOptions& options) {
+diagnostics::CollectorOptions collector_options(const Startup& startup) {
   diagnostics::CollectorOptions out;
-  out.settings = {.name = options.name,
-                  .backend = options.backend,
-                  .election_timeout = options.election_timeout,
-                  .quota_bytes = options.quota_bytes,
-                  .memory_limit_bytes = options.memory_limit_bytes,
-                  .unsafe_no_fsync = options.unsafe_no_fsync,
-                  .session_state = options.sql.listen,
-                  .compaction_period = options.auto_compaction.period,
-                  .compaction_revisions = options.auto_compaction.revisions,
-                  .config_findings = options.config_findings};
-  out.peers = cluster_options(options);
-  if (options.backend == "native") {
-    out.data_dir = options.data_dir;
-    out.wal_dir = options.wal_dir;
+  out.settings = {.name = startup.config.name,
+                  .backend = startup.config.backend,
+                  .election_timeout = startup.config.election_timeout,
+                  .quota_bytes = startup.quota_bytes(),
+                  .memory_limit_bytes = startup.memory.data,
+                  .unsafe_no_fsync = startup.flags().boolean("unsafe-no-fsync"),
+                  .session_state = startup.config.sql.listen,
+                  .compaction_period = startup.config.auto_compaction.period,
+                  .compaction_revisions = startup.config.auto_compaction.revisions,
+                  .config_findings = startup.findings};
+  out.peers = cluster_options(startup);
+  if (startup.backend().raft) {
+    out.data_dir = startup.config.data_dir;
+    out.wal_dir = startup.flags().text("wal-dir");
   }
-  if (options.backend == "sqlite") out.data_dir = base::folder_of(options.sql.url);
-  if (options.backend == "postgres") out.postgres_url = options.sql.url;
+  if (startup.config.backend == base::Backend::kSqlite)
+    out.data_dir = base::folder_of(startup.config.sql.url);
+  if (startup.config.backend == base::Backend::kPostgres) out.postgres_url = startup.config.sql.url;
   return out;
 }
 
@@ -104,11 +107,11 @@ std::vector<diagnostics::Finding> config_findings(const std::vector<config::Note
   return out;
 }
 
-void warn_about_certificates(const ServeOptions& options, base::FileSystem& files,
-                             base::Clock& clock, base::Logger& logger) {
+void warn_about_certificates(const Startup& startup, base::FileSystem& files, base::Clock& clock,
+                             base::Logger& logger) {
   const int64_t now = clock.wall().since_epoch / std::chrono::seconds(1);
   std::vector<diagnostics::Finding> findings;
-  for (const diagnostics::CertificateFile& source : certificate_files(options)) {
+  for (const diagnostics::CertificateFile& source : certificate_files(startup)) {
     if (source.file.empty()) continue;
     // A file that is needed and unusable is reported by the code that loads it.
     const diagnostics::CertificateStatus status = diagnostics::read_certificate(files, source);
@@ -123,7 +126,7 @@ void warn_about_certificates(const ServeOptions& options, base::FileSystem& file
 
 Diagnostics::Diagnostics(const Components& components, model::Backups& backups)
     : reports_(std::make_unique<diagnostics::MemberReports>(
-          collector_options(components.options), certificate_files(components.options),
+          collector_options(components.startup), certificate_files(components.startup),
           diagnostics::MemberDeps{components.runtime, components.store.store(),
                                   components.store.cluster(), components.store.state_reader(),
                                   components.log, components.key_manager, backups})) {

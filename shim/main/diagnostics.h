@@ -19,8 +19,8 @@ namespace keelson::main {
 std::vector<diagnostics::Finding> config_findings(const std::vector<config::Note>& notes);
 
 // Logs what the doctor would say about the certificates: a client that rejects one cannot ask it.
-void warn_about_certificates(const ServeOptions& options, base::FileSystem& files,
-                             base::Clock& clock, base::Logger& logger);
+void warn_about_certificates(const Startup& startup, base::FileSystem& files, base::Clock& clock,
+                             base::Logger& logger);
 
 // Constructed before the store starts, and destroyed after it and the servers have stopped.
 class Diagnostics {

@@ -1,7 +1,6 @@
 #include "shim/main/discover.h"
 
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "api/base/status.h"
@@ -10,21 +9,20 @@
 
 namespace keelson::main {
 
-absl::Status discover(config::Config config, base::Digests& digests, base::Logger& logger,
-                      ServeOptions& out) {
+absl::Status discover(base::Digests& digests, base::Logger& logger, Startup& out) {
   const auto make_id = [&](const std::vector<std::string>& urls, const std::string& token) {
     return native::bootstrap_member_id(urls, token, digests);
   };
   const discovery::LocalMember self{out.initialized, out.peer_urls, make_id};
   KEELSON_ASSIGN_OR_RETURN(const discovery::Bootstrap found,
-                           discovery::bootstrap(std::move(config), self, logger));
+                           discovery::bootstrap(out.config, self, logger));
   for (const config::InitialMember& member : found.members) {
     out.initial_members.push_back({{}, member.name, member.peer_urls, {}, false});
   }
   out.joins = found.joins;
   out.peer_urls = found.peer_urls;
-  out.cluster_token = found.cluster_token;
-  out.peer_client_tls.server_name = found.peer_server_name;
+  out.config.cluster_token = found.cluster_token;
+  out.config.peer_tls.server_name = found.peer_server_name;
   return absl::OkStatus();
 }
 

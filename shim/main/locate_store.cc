@@ -11,47 +11,50 @@ namespace keelson::main {
 
 namespace {
 
-absl::Status other_backend_error(const ServeOptions& options, const std::string& found) {
+absl::Status other_backend_error(const Startup& startup, const std::string& found) {
   return absl::FailedPreconditionError(
-      "the server would start empty with --backend=" + options.backend + ", but data directory " +
-      options.data_dir + " has a " + found + " store: pass --backend=" + found +
+      "the server would start empty with --backend=" + std::string(startup.backend().name) +
+      ", but data directory " + startup.config.data_dir + " has a " + found +
+      " store: pass --backend=" + found +
       ", copy the store with `keelson migrate`, or use another --data-dir");
 }
 
-void report_problem(const config::Note& note, ServeOptions& options, const Runtime& runtime) {
+void report_problem(const config::Note& note, Startup& startup, const Runtime& runtime) {
   const auto& [name, value] = note.fields.front();
   KEELSON_LOG(runtime.logger, kWarn, note.message, {name, value}, {"advice", note.advice});
-  options.config_findings.push_back(config_findings({note}).front());
+  startup.findings.push_back(config_findings({note}).front());
 }
 
 // A migration within kine's database leaves its table behind.
-void warn_about_kine_tables(ServeOptions& options, const Runtime& runtime) {
-  const migrate::Endpoint store{
-      .kind = options.backend == "sqlite" ? migrate::Kind::kSqlite : migrate::Kind::kPostgres,
-      .place = options.sql.url,
-      .schema = options.sql.schema};
+void warn_about_kine_tables(Startup& startup, const Runtime& runtime) {
+  const migrate::Endpoint store{.kind = startup.config.backend == base::Backend::kSqlite
+                                            ? migrate::Kind::kSqlite
+                                            : migrate::Kind::kPostgres,
+                                .place = startup.config.sql.url,
+                                .schema = startup.config.sql.schema};
   for (const std::string& table :
        migrate::find_kine_tables(store, runtime.files, runtime.digests)) {
-    options.encryption_warning =
+    startup.encryption_warning =
         "kine's table is still in the database, and --encryption-config does not encrypt it";
     report_problem(
         config::problem(
-            options.encryption_warning, {"table", table},
+            startup.encryption_warning, {"table", table},
             "If this cluster was migrated from it, it holds the Secrets as kine stored them. "
             "Remove it as from_kine.md describes, and restart the server."),
-        options, runtime);
+        startup, runtime);
   }
 }
 
-absl::Status locate_sqlite(ServeOptions& options, const Runtime& runtime) {
-  std::string& path = options.sql.url;
-  const std::vector<std::string> found = migrate::existing_files(options.sql.places, runtime.files);
+absl::Status locate_sqlite(Startup& startup, const Runtime& runtime) {
+  std::string& path = startup.config.sql.url;
+  const std::vector<std::string> found =
+      migrate::existing_files(startup.config.sql.places, runtime.files);
   if (!found.empty() && found[0] != path) {
     KEELSON_LOG(runtime.logger, kWarn, "using an existing SQLite file that the URL can also mean",
                 {"path", found[0]}, {"instead-of", path});
     path = found[0];
   }
-  const bool default_file = path == options.data_dir + "/keelson.sqlite";
+  const bool default_file = path == startup.config.data_dir + "/keelson.sqlite";
   for (size_t i = 1; i < found.size(); ++i) {
     // A subcommand cannot know --data-dir, so it writes sqlite:// to kine's default file.
     if (default_file && found[i] == config::kKineDefaultFile &&
@@ -67,36 +70,38 @@ absl::Status locate_sqlite(ServeOptions& options, const Runtime& runtime) {
         config::problem("ignoring another SQLite file that the URL can mean", {"ignored", found[i]},
                         "If it has the data, move it and its -wal file to " + path +
                             " while the server is stopped. Otherwise rename it."),
-        options, runtime);
+        startup, runtime);
   }
   KEELSON_RETURN_IF_ERROR(sqlite::refuse_unfinished(path, runtime.files));
-  const bool beside_native = default_file && runtime.files.exists(options.data_dir + "/member");
-  if (beside_native && !runtime.files.exists(path)) return other_backend_error(options, "native");
+  const bool beside_native =
+      default_file && runtime.files.exists(startup.config.data_dir + "/member");
+  if (beside_native && !runtime.files.exists(path)) return other_backend_error(startup, "native");
   return absl::OkStatus();
 }
 
 }  // namespace
 
-absl::Status locate_store(ServeOptions& options, const Runtime& runtime) {
-  if (options.backend == "sqlite") KEELSON_RETURN_IF_ERROR(locate_sqlite(options, runtime));
-  if (!options.data_dir.empty()) {
-    const std::string file = options.data_dir + "/keelson.sqlite";
-    KEELSON_RETURN_IF_ERROR(native::refuse_unfinished(options.data_dir, runtime.files));
-    if (!options.initialized) {
+absl::Status locate_store(Startup& startup, const Runtime& runtime) {
+  if (startup.config.backend == base::Backend::kSqlite)
+    KEELSON_RETURN_IF_ERROR(locate_sqlite(startup, runtime));
+  if (!startup.config.data_dir.empty()) {
+    const std::string file = startup.config.data_dir + "/keelson.sqlite";
+    KEELSON_RETURN_IF_ERROR(native::refuse_unfinished(startup.config.data_dir, runtime.files));
+    if (!startup.initialized) {
       KEELSON_RETURN_IF_ERROR(sqlite::refuse_unfinished(file, runtime.files));
     }
-    const bool bootstraps = options.backend == "native" && !options.initialized && !options.joins;
-    if (bootstraps && runtime.files.exists(file)) return other_backend_error(options, "sqlite");
+    const bool bootstraps = startup.backend().raft && !startup.initialized;
+    if (bootstraps && runtime.files.exists(file)) return other_backend_error(startup, "sqlite");
   }
-  if (options.backend == "postgres") {
-    SqlOptions& database = options.sql;
+  if (startup.config.backend == base::Backend::kPostgres) {
+    config::SqlConfig& database = startup.config.sql;
     const bool must_exist = database.schema.empty();
     if (must_exist) database.schema = config::kDefaultSchema;
     KEELSON_RETURN_IF_ERROR(
         migrate::locate_database(database.url, database.places, database.schema, must_exist));
   }
-  const bool is_sql = options.backend == "sqlite" || options.backend == "postgres";
-  if (is_sql && !options.encryption_file.empty()) warn_about_kine_tables(options, runtime);
+  if (startup.backend().sql && !startup.flags().text("encryption-config").empty())
+    warn_about_kine_tables(startup, runtime);
   return absl::OkStatus();
 }
 

@@ -2,15 +2,15 @@
 #pragma once
 
 #include "absl/status/status.h"
-#include "shim/main/serve.h"
+#include "shim/main/startup.h"
 
 namespace keelson::main {
 
-// Sets `options.sql.url` to the place that holds the store. FailedPrecondition if a restore or
+// Sets `config.sql.url` to the place that holds the store. FailedPrecondition if a restore or
 // migration is unfinished, or wrote the store for other flags than these. Call it before anything
-// is written to the data directory. An empty `options.sql.schema` becomes the default schema, which
-// must then have a store. Logs what else it finds there, and adds it to `options.config_findings`.
+// is written to the data directory. An empty `config.sql.schema` becomes the default schema, which
+// must then have a store. Logs what else it finds there, and adds it to `findings`.
 // Blocks while it connects to PostgreSQL.
-absl::Status locate_store(ServeOptions& options, const Runtime& runtime);
+absl::Status locate_store(Startup& startup, const Runtime& runtime);
 
 }  // namespace keelson::main

@@ -114,28 +114,30 @@ void notify_not_ready(std::string_view cause, base::Logger& logger) {
 }
 
 // One record of what the server runs with, under etcd's names.
-void log_settings(const config::Config& config, const ServeOptions& options, base::Logger& logger) {
+void log_settings(const Startup& startup, base::Logger& logger) {
+  const config::Config& config = startup.config;
   const config::Values& values = config.values;
   KEELSON_LOG(logger, kInfo, "starting an etcd server", {"etcd-version", base::kEtcdVersion},
-              {"keelson-version", KEELSON_VERSION}, {"backend", options.backend},
-              {"member-initialized", options.initialized}, {"name", config.name},
+              {"keelson-version", KEELSON_VERSION}, {"backend", startup.backend().name},
+              {"member-initialized", startup.initialized}, {"name", config.name},
               {"data-dir", config.data_dir}, {"heartbeat-interval", config.heartbeat},
               {"election-timeout", config.election_timeout},
               {"snapshot-count", values.number("snapshot-count")},
               {"snapshot-catchup-entries", values.number("snapshot-catchup-entries")},
               {"initial-advertise-peer-urls", config::texts_of(config.advertise_peer)},
               {"listen-peer-urls", config::texts_of(config.listen_peer)},
-              {"advertise-client-urls", options.client_urls},
-              {"listen-client-urls", options.listen_client_urls},
-              {"listen-metrics-urls", options.listen_metrics_urls}, {"cors", config.cors},
-              {"host-whitelist", config.host_whitelist},
+              {"advertise-client-urls", startup.client_urls()},
+              {"listen-client-urls", config::texts_of(startup.config.listen_client)},
+              {"listen-metrics-urls", config::texts_of(startup.config.listen_metrics)},
+              {"cors", config.values.list("cors")},
+              {"host-whitelist", config.values.list("host-whitelist")},
               {"initial-cluster", config.initial_cluster},
               {"initial-cluster-state", values.text("initial-cluster-state")},
               {"initial-cluster-token", config.cluster_token},
               {"quota-backend-bytes", values.integer("quota-backend-bytes")},
               {"auto-compaction-mode", values.text("auto-compaction-mode")},
               {"auto-compaction-retention", values.text("auto-compaction-retention")},
-              {"memory-limit-bytes", options.memory_limit_bytes},
+              {"memory-limit-bytes", startup.memory.data},
               {"max-request-bytes", static_cast<uint64_t>(config.limits.max_request_bytes)},
               {"max-concurrent-streams", uint64_t{config.limits.max_concurrent_streams}},
               {"feature-gates", values.text("feature-gates")}, {"v2-deprecation", "write-only"});
@@ -146,34 +148,33 @@ int run(const config::Outcome& outcome, base::Clock& clock, base::Logger& logger
   const config::Config& config = outcome.config;
   auto files = os::make_posix_file_system();
   bool initialized = false;
-  if (config.backend == "native") {
-    const std::string wal =
-        config.wal_dir.empty() ? config.data_dir + "/member/wal" : config.wal_dir;
-    (void)wal::Wal::exists(*files, wal, initialized);  // what is wrong there the start tells
+  if (base::traits(config.backend).raft) {
+    std::string wal = config.values.text("wal-dir");
+    if (wal.empty()) wal = config.data_dir + "/member/wal";
+    (void)wal::Wal::exists(*files, wal, initialized);  // opening the log reports an error there
   }
-  ServeOptions options;
   os::OpenSslDigests digests;
-  std::string error = serve_options(config, initialized, os::memory_bound(), options);
-  if (!error.empty()) return fail_start(error, logger);
-  bound_connections(os::descriptor_limit(), options);
-  options.config_findings = config_findings(outcome.notes);
+  absl::StatusOr<Startup> made =
+      make_startup(config, initialized, os::memory_bound(), os::descriptor_limit());
+  if (!made.ok()) return fail_start(base::error_text(made.status()), logger);
+  Startup startup = *std::move(made);
+  startup.findings = config_findings(outcome.notes);
 
-  log_settings(config, options, logger);
-  warn_about_certificates(options, *files, clock, logger);
+  log_settings(startup, logger);
+  warn_about_certificates(startup, *files, clock, logger);
 
   os::SystemThreads threads("log");
   auto random = os::make_system_random();
   base::Registry registry;
-  add_process_metrics(config, options, registry);
-  options.http.vars = process_vars;
+  add_process_metrics(startup, registry);
   Runtime runtime{clock, threads, digests, *files, *random, logger, registry};
 
   std::optional<os::Signals> signals;
   int signal = 0;
   Lifecycle lifecycle;
   bool discovery_failed = false;
-  lifecycle.discover = [&](ServeOptions& out) {
-    absl::Status found = discover(config, digests, logger, out);
+  lifecycle.discover = [&](Startup& out) {
+    absl::Status found = discover(digests, logger, out);
     discovery_failed = !found.ok() && config.discovery.asked_for();
     return found;
   };
@@ -189,7 +190,7 @@ int run(const config::Outcome& outcome, base::Clock& clock, base::Logger& logger
     KEELSON_LOG(logger, kInfo, "received signal; shutting down",
                 {"signal", os::Signals::name_of(signal)});
   };
-  const absl::Status status = serve(std::move(options), runtime, lifecycle);
+  const absl::Status status = serve(std::move(startup), runtime, lifecycle);
   if (!status.ok()) return fail_start(base::error_text(status), logger, discovery_failed);
   return -signal;
 }

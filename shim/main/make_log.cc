@@ -9,10 +9,12 @@
 #include "backends/native/native_log.h"
 #include "backends/postgres/postgres_database.h"
 #include "backends/sql/sql_log.h"
+#include "backends/sql/timed_database.h"
 #include "backends/sqlite/sqlite_database.h"
 #include "backends/values/spill_writer.h"
 #include "shim/cluster/join.h"
 #include "shim/discovery/resolver.h"
+#include "shim/main/network_options.h"
 #include "shim/main/options.h"
 #include "shim/os/posix_file.h"
 
@@ -22,21 +24,21 @@ namespace {
 
 using LogPtr = std::unique_ptr<backends::Log>;
 
-LogPtr make_memory(const ServeOptions& options, const Runtime& runtime) {
+LogPtr make_memory(const Startup& startup, const Runtime& runtime) {
   memory::MemoryLogOptions log_options;
-  log_options.peer_urls = options.peer_urls;
+  log_options.peer_urls = startup.peer_urls;
   return std::make_unique<memory::MemoryLog>(std::move(log_options), runtime.threads);
 }
 
-absl::StatusOr<LogPtr> make_native(const ServeOptions& options, const Runtime& runtime,
+absl::StatusOr<LogPtr> make_native(const Startup& startup, const Runtime& runtime,
                                    crypt::KeyManager& key_manager, native::Connect connect) {
-  native::NativeOptions log_options = native_options(options);
+  native::NativeOptions log_options = native_options(startup);
   log_options.seed = runtime.random.next();
-  if (options.joins) {
+  if (startup.joins) {
     discovery::Resolver resolver(runtime.logger);
     const auto same_urls = [&](const auto& a, const auto& b) { return resolver.same_urls(a, b); };
     KEELSON_ASSIGN_OR_RETURN(log_options.joins,
-                             cluster::join_existing(cluster_options(options), runtime, same_urls));
+                             cluster::join_existing(cluster_options(startup), runtime, same_urls));
   }
   return std::make_unique<native::NativeLog>(
       std::move(log_options),
@@ -44,84 +46,97 @@ absl::StatusOr<LogPtr> make_native(const ServeOptions& options, const Runtime& r
                           runtime.logger, runtime.metrics, &key_manager, std::move(connect)});
 }
 
-values::SpillOptions spill_options(const ServeOptions& options) {
+values::SpillOptions spill_options(const Startup& startup) {
   values::SpillOptions out;
-  out.directory = options.value_cache_dir;
-  if (out.directory.empty() && options.backend == "sqlite") {
-    out.directory = base::folder_of(options.sql.url);
+  out.directory = startup.flags().text("value-cache-dir");
+  if (out.directory.empty() && startup.backend().has_files()) {
+    out.directory = base::folder_of(startup.config.sql.url);
   } else if (out.directory.empty()) {
     // Nothing else needs a data directory with PostgreSQL, so it may not be set or exist yet.
-    out.directory = options.data_dir.empty() ? options.name + ".etcd" : options.data_dir;
+    out.directory =
+        startup.config.data_dir.empty() ? startup.config.name + ".etcd" : startup.config.data_dir;
     out.create_directory = true;
   }
   out.directory_in_memory = os::on_tmpfs(out.directory);
-  out.min_value_bytes = options.min_evicted_value_bytes();
-  out.max_load_bytes = options.memory_refuse_bytes;
+  out.min_value_bytes = startup.min_evicted_value_bytes();
+  out.max_load_bytes = startup.memory.start;
   return out;
 }
 
-LogPtr make_sql(const ServeOptions& options, const Runtime& runtime, crypt::KeyManager& key_manager,
+LogPtr make_sql(const Startup& startup, const Runtime& runtime, crypt::KeyManager& key_manager,
                 std::unique_ptr<sql::Database> database) {
   sql::SqlOptions log_options;
-  log_options.housekeeping.name = options.name;
-  log_options.housekeeping.peer_urls = options.peer_urls;
-  log_options.housekeeping.client_urls = options.client_urls;
+  log_options.housekeeping.name = startup.config.name;
+  log_options.housekeeping.peer_urls = startup.peer_urls;
+  log_options.housekeeping.client_urls = startup.client_urls();
   // What the log holds cannot be followed any further, and nothing may be acknowledged any more.
   log_options.fatal = [](const std::string&) { _exit(1); };
   // Steps of SQLite hold up its one writer, so they are small.
   if (database->exclusive()) log_options.housekeeping.step_bytes = uint64_t{4} << 20;
-  if (options.sql.poll_interval.count() > 0 && !database->exclusive()) {
-    log_options.poll = log_options.poll_beside_notifications = options.sql.poll_interval;
+  const config::Values& flags = startup.flags();
+  const base::Duration poll = flags.duration("datastore-poll-interval");
+  if (flags.is_set("datastore-poll-interval") && poll.count() > 0 && !database->exclusive())
+    log_options.poll = log_options.poll_beside_notifications = poll;
+  sql::TimingOptions timing;
+  if (flags.is_set("endpoint")) {
+    timing = {flags.duration("slow-sql-threshold"), flags.duration("slow-sql-warning-threshold"),
+              flags.duration("datastore-connection-max-lifetime")};
   }
   log_options.max_unapplied_bytes = size_t{16} << 20;
-  database =
-      sql::with_timing(std::move(database), options.sql.timing, runtime.clock, runtime.logger);
+  database = sql::with_timing(std::move(database), timing, runtime.clock, runtime.logger);
   return std::make_unique<sql::SqlLog>(
       std::move(log_options), std::move(database),
       sql::SqlParts{runtime.digests, runtime.clock, runtime.threads, runtime.random, runtime.logger,
                     runtime.metrics, &key_manager},
       std::make_unique<values::SpillWriter>(
-          spill_options(options),
+          spill_options(startup),
           values::SpillParts{runtime.files, runtime.clock, runtime.logger, runtime.metrics}));
 }
 
-absl::StatusOr<LogPtr> make_sqlite(const ServeOptions& options, const Runtime& runtime,
+absl::StatusOr<LogPtr> make_sqlite(const Startup& startup, const Runtime& runtime,
                                    crypt::KeyManager& key_manager) {
   KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<sqlite::SqliteDatabase> database,
-                           sqlite::SqliteDatabase::open({options.sql.url, options.unsafe_no_fsync},
-                                                        runtime.files, runtime.digests));
+                           sqlite::SqliteDatabase::open(
+                               {startup.config.sql.url, startup.flags().boolean("unsafe-no-fsync")},
+                               runtime.files, runtime.digests));
   if (!database->warning().empty()) {
-    KEELSON_LOG(runtime.logger, kWarn, database->warning(), {"path", options.sql.url});
+    KEELSON_LOG(runtime.logger, kWarn, database->warning(), {"path", startup.config.sql.url});
   }
-  return make_sql(options, runtime, key_manager, std::move(database));
+  return make_sql(startup, runtime, key_manager, std::move(database));
 }
 
-LogPtr make_postgres(const ServeOptions& options, const Runtime& runtime,
+LogPtr make_postgres(const Startup& startup, const Runtime& runtime,
                      crypt::KeyManager& key_manager) {
-  postgres::PostgresOptions database{options.sql.url, options.sql.schema, options.sql.listen};
-  return make_sql(options, runtime, key_manager,
+  postgres::PostgresOptions database{startup.config.sql.url, startup.config.sql.schema,
+                                     startup.config.sql.listen};
+  return make_sql(startup, runtime, key_manager,
                   std::make_unique<postgres::PostgresDatabase>(std::move(database)));
 }
 
 }  // namespace
 
-[[gnu::weak]] absl::StatusOr<LogPtr> make_log(const ServeOptions& options, const Runtime& runtime,
+[[gnu::weak]] absl::StatusOr<LogPtr> make_log(const Startup& startup, const Runtime& runtime,
                                               crypt::KeyManager& key_manager,
                                               native::Connect connect) {
-  if (!options.encryption_file.empty() && options.backend == "memory") {
+  if (!startup.flags().text("encryption-config").empty() && !startup.backend().durable) {
     return absl::InvalidArgumentError(
         "--encryption-config cannot be used with --backend=memory, which stores nothing at rest");
   }
-  if (options.force_new_cluster && options.backend != "native") {
+  if (startup.flags().boolean("force-new-cluster") && !startup.backend().raft) {
     return absl::InvalidArgumentError(
         "--force-new-cluster requires --backend=native: other backends have no Raft membership");
   }
-  if (options.backend == "native")
-    return make_native(options, runtime, key_manager, std::move(connect));
-  if (options.backend == "postgres") return make_postgres(options, runtime, key_manager);
-  if (options.backend == "sqlite") return make_sqlite(options, runtime, key_manager);
-  if (options.backend == "memory") return make_memory(options, runtime);
-  return absl::InvalidArgumentError("unknown backend " + options.backend);
+  switch (startup.config.backend) {
+    case base::Backend::kNative:
+      return make_native(startup, runtime, key_manager, std::move(connect));
+    case base::Backend::kPostgres:
+      return make_postgres(startup, runtime, key_manager);
+    case base::Backend::kSqlite:
+      return make_sqlite(startup, runtime, key_manager);
+    case base::Backend::kMemory:
+      break;
+  }
+  return make_memory(startup, runtime);
 }
 
 }  // namespace keelson::main

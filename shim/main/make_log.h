@@ -7,13 +7,13 @@
 #include "backends/crypt/keys/key_manager.h"
 #include "backends/log.h"
 #include "backends/native/options.h"
-#include "shim/main/serve.h"
+#include "shim/main/startup.h"
 
 namespace keelson::main {
 
 // `key_manager` outlives the log, as does everything that `connect` refers to. Blocks while a
 // member joins an existing cluster.
-absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const ServeOptions& options,
+absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const Startup& startup,
                                                         const Runtime& runtime,
                                                         crypt::KeyManager& key_manager,
                                                         native::Connect connect);

@@ -4,13 +4,13 @@
 #include <memory>
 
 #include "shim/http/router.h"
-#include "shim/main/serve.h"
+#include "shim/main/startup.h"
 #include "shim/transport/server.h"
 
 namespace keelson::main {
 
 // Everything handed in outlives the server.
-std::unique_ptr<transport::Server> make_client_server(const ServeOptions& options,
+std::unique_ptr<transport::Server> make_client_server(const Startup& startup,
                                                       const Runtime& runtime,
                                                       const transport::MethodTable& methods,
                                                       const http::Handlers& handlers);

@@ -10,11 +10,11 @@
 
 namespace keelson::main {
 
-store::MemberOptions member_options(const ServeOptions& options, const Runtime& runtime,
+store::MemberOptions member_options(const Startup& startup, const Runtime& runtime,
                                     cluster::PeerServer* peers) {
   store::MemberOptions out;
-  out.strict = options.strict_reconfig_check;
-  out.max_learners = options.max_learners;
+  out.strict = startup.flags().boolean("strict-reconfig-check");
+  out.max_learners = startup.flags().number("max-learners");
   out.read_url = [](std::string& text) {
     config::Url url;
     if (!config::parse_url(text, url).empty()) return false;
@@ -26,12 +26,12 @@ store::MemberOptions member_options(const ServeOptions& options, const Runtime& 
   out.make_id = [&digests = runtime.digests](const auto& peer_urls, int64_t seconds) {
     return native::bootstrap_member_id(peer_urls, std::to_string(seconds), digests);
   };
-  if (options.lease_checkpoints) {
+  if (startup.config.gate("LeaseCheckpoint")) {
     out.lease_checkpoint_interval = std::chrono::minutes(5);  // as in etcd
-    if (options.backend == "postgres" || options.backend == "sqlite") {
+    if (startup.backend().sql) {
       KEELSON_LOG(runtime.logger, kWarn,
                   "the LeaseCheckpoint feature gate has no effect on this backend",
-                  {"backend", options.backend});
+                  {"backend", startup.backend().name});
     }
   }
   if (peers == nullptr) return out;

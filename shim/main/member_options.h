@@ -3,12 +3,12 @@
 
 #include "backends/store/membership/member_options.h"
 #include "shim/cluster/peer_server.h"
-#include "shim/main/serve.h"
+#include "shim/main/startup.h"
 
 namespace keelson::main {
 
 // `runtime` and `peers` (null: there can be no other members) outlive the store.
-store::MemberOptions member_options(const ServeOptions& options, const Runtime& runtime,
+store::MemberOptions member_options(const Startup& startup, const Runtime& runtime,
                                     cluster::PeerServer* peers);
 
 }  // namespace keelson::main

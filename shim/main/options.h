@@ -1,36 +1,22 @@
-// From the configuration's words to what the modules take.
+// The options of the modules, from the flags. network_options.h has those of listeners and peers.
 #pragma once
 
-#include <cstdint>
-#include <string>
-
-#include "backends/native/native_log.h"
+#include "backends/native/options.h"
 #include "backends/store/make_store.h"
-#include "shim/config/config.h"
-#include "shim/main/serve.h"
+#include "shim/main/startup.h"
 #include "shim/os/logger.h"
-#include "shim/os/process.h"
+#include "shim/watch/hub.h"
 
 namespace keelson::main {
 
 os::LogOptions log_options(const config::LogConfig& config);
 
-// "" or why the server cannot start as configured: addresses without certificates, ports that are
-// none, a memory limit beyond what there is.
-// `initialized`: the data folder holds a member already, whose ids no flag changes any more.
-std::string serve_options(const config::Config& config, bool initialized,
-                          const os::MemoryBound& memory, ServeOptions& out);
-
-// Bounds the connections of all listeners so that descriptors are left for the log, whose files
-// must open when they are due; etcd keeps as many. `descriptors` is the limit of the process.
-void bound_connections(uint64_t descriptors, ServeOptions& out);
-
-cluster::Options cluster_options(const ServeOptions& options);
-
-// Sets the options of compaction and of the proposal queue. `random` supplies the jitter.
-void tune_store(const ServeOptions& options, base::Random& random, store::StoreOptions& out);
+// Without the callbacks into other modules. `random` supplies the hash key and compaction's jitter.
+store::StoreOptions store_options(const Startup& startup, base::Random& random);
 
 // The process ends when the native log can write no more.
-native::NativeOptions native_options(const ServeOptions& options);
+native::NativeOptions native_options(const Startup& startup);
+
+watch::HubOptions hub_options(const Startup& startup);
 
 }  // namespace keelson::main

@@ -40,8 +40,7 @@ void add_process(base::Registry& registry) {
 
 }  // namespace
 
-void add_process_metrics(const config::Config& config, const ServeOptions& options,
-                         base::Registry& registry) {
+void add_process_metrics(const Startup& startup, base::Registry& registry) {
   registry
       .gauge("etcd_server_version", "The version, in the label; always 1.",
              {{"server_version", std::string(base::kEtcdVersion)}})
@@ -49,12 +48,12 @@ void add_process_metrics(const config::Config& config, const ServeOptions& optio
   registry
       .gauge("etcd_server_quota_backend_bytes",
              "Backend quota in bytes; writes are rejected above it.")
-      .set(options.shown_quota_bytes());
+      .set(startup.shown_quota_bytes());
   registry
       .gauge("keelson_memory_limit_bytes",
              "Memory limit for data in bytes; writes are rejected above it.")
-      .set(options.memory_limit_bytes);
-  for (const auto& [name, on] : config.gates) {
+      .set(startup.memory.data);
+  for (const auto& [name, on] : startup.config.gates) {
     for (const config::GateSpec& gate : config::gate_table()) {
       if (gate.name != name) continue;
       registry

@@ -4,16 +4,14 @@
 #include "api/base/ids.h"
 #include "api/base/metrics.h"
 #include "api/model/cluster.h"
-#include "shim/config/config.h"
 #include "shim/http/debug_vars.h"
-#include "shim/main/serve.h"
+#include "shim/main/startup.h"
 
 namespace keelson::main {
 
 // Registers what is known at start: etcd_server_version, feature gates, descriptors, process_*, the
 // bounds of the data. REQUIRES: before anything shows the registry.
-void add_process_metrics(const config::Config& config, const ServeOptions& options,
-                         base::Registry& registry);
+void add_process_metrics(const Startup& startup, base::Registry& registry);
 
 // The same for /debug/vars: the command line, the descriptors' limit and what Go would call
 // memstats, as far as it has a meaning here.

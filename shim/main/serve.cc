@@ -21,11 +21,11 @@
 #include "shim/cluster/peer_server.h"
 #include "shim/concurrency/services.h"
 #include "shim/gateway/gateway.h"
-#include "shim/main/buffer_limits.h"
 #include "shim/main/locate_store.h"
 #include "shim/main/make_log.h"
 #include "shim/main/make_server.h"
 #include "shim/main/member_options.h"
+#include "shim/main/network_options.h"
 #include "shim/main/operations.h"
 #include "shim/main/options.h"
 #include "shim/main/process_metrics.h"
@@ -61,33 +61,20 @@ absl::Status write_encrypted_snapshot(crypt::KeyManager& key_manager,
   return native::give_checkpoint(crypt::EncryptedSnapshot(source, keys, keyring), taker);
 }
 
-store::StoreOptions store_options(const ServeOptions& options, const Runtime& runtime,
-                                  crypt::KeyManager& key_manager, cluster::PeerServer* peers,
-                                  auth::Authenticator& authenticator) {
-  store::StoreOptions out;
-  out.name = options.name;
-  out.client_urls = options.client_urls;
-  out.limits = options.limits;
-  out.election_timeout = options.election_timeout;
-  out.min_lease_ttl_seconds = options.min_lease_ttl_seconds;
-  out.members = member_options(options, runtime, peers);
-  out.quota_bytes = options.quota_bytes;
-  tune_store(options, runtime.random, out);
-  out.memory_limit_bytes = options.memory_limit_bytes;
-  out.memory_refuse_bytes = options.memory_refuse_bytes;
-  out.value_cache_bytes = options.value_cache_bytes;
+// Adds what connects the store to other modules.
+store::StoreOptions wired_store_options(const Startup& startup, const Runtime& runtime,
+                                        crypt::KeyManager& key_manager, cluster::PeerServer* peers,
+                                        auth::Authenticator& authenticator) {
+  store::StoreOptions out = store_options(startup, runtime.random);
+  out.members = member_options(startup, runtime, peers);
   out.heap = &os::process_heap();
-  limit_buffers(options, out);
   out.simple_tokens = authenticator.simple_tokens();
   out.invalid_auth_token = authenticator.has_invalid_options();
-  out.force_disable_auth = options.force_disable_auth;
-  out.slow_apply = options.slow_apply;
-  for (uint8_t& byte : out.hash_key) byte = static_cast<uint8_t>(runtime.random.next());
   out.write_snapshot = native::give_checkpoint;
   if (key_manager.configured()) {
     out.gate = [&key_manager](std::string_view key) { return key_manager.check_writable(key); };
   }
-  if (options.seal_snapshots) {
+  if (startup.flags().boolean("encryption-seal-snapshots")) {
     out.write_snapshot = [&key_manager](const auto& source, auto& taker) {
       return write_encrypted_snapshot(key_manager, source, taker);
     };
@@ -104,12 +91,9 @@ store::StoreOptions store_options(const ServeOptions& options, const Runtime& ru
   return out;
 }
 
-watch::HubOptions hub_options(const ServeOptions& options) {
-  watch::HubOptions out;
-  out.progress_interval = options.progress_interval;
-  out.fragment_bytes = options.limits.max_message_bytes();
-  limit_buffers(options, out);
-  return out;
+auth::Options auth_options(const config::Values& flags) {
+  return {flags.text("auth-token"), std::chrono::seconds(flags.integer("auth-token-ttl")),
+          static_cast<int>(flags.number("bcrypt-cost")), flags.boolean("client-cert-auth")};
 }
 
 void add_methods(transport::MethodTable& table, rpc::ServiceContext& context, watch::Hub& hub,
@@ -126,15 +110,18 @@ void add_methods(transport::MethodTable& table, rpc::ServiceContext& context, wa
 
 // Adds what applies to all methods, so it comes after the last service.
 void complete_methods(transport::MethodTable& table, rpc::ServiceContext& context,
-                      const ServeOptions& options, const Runtime& runtime) {
+                      const Startup& startup, const Runtime& runtime) {
   rpc::add_reflection_methods(table, context);
-  table = tracing::with_slow_request_log(table, options.slow_request, runtime);
-  const TracingOptions& flags = options.tracing;
-  if (!flags.enabled) return;
-  const std::string url = options.client_urls.empty() ? "" : options.client_urls.front();
+  const config::Values& flags = startup.flags();
+  table = tracing::with_slow_request_log(table, flags.duration("warning-unary-request-duration"),
+                                         runtime);
+  if (!flags.boolean("enable-distributed-tracing")) return;
+  const std::vector<std::string> urls = startup.client_urls();
   table = tracing::with_tracing(
       table,
-      {flags.address, flags.service_name, flags.instance_id, flags.sampling_rate_per_million, url},
+      {flags.text("distributed-tracing-address"), flags.text("distributed-tracing-service-name"),
+       flags.text("distributed-tracing-instance-id"),
+       flags.integer("distributed-tracing-sampling-rate"), urls.empty() ? "" : urls.front()},
       runtime);
 }
 
@@ -160,23 +147,20 @@ absl::Status listen_all(transport::Server& server, const std::vector<transport::
 }
 
 // Binds the addresses before the log is opened, so that a port in use does not cost a recovery.
-absl::Status make_front_end(const ServeOptions& options, const Runtime& runtime, FrontEnd& out) {
+absl::Status make_front_end(const Startup& startup, const Runtime& runtime, FrontEnd& out) {
   static const transport::MethodTable kNoMethods;
   KEELSON_LOG(runtime.logger, kInfo, "configuring client listeners",
-              {"listen-client-urls", options.listen_client_urls});
-  transport::TlsOptions tls = options.tls;
+              {"listen-client-urls", config::texts_of(startup.config.listen_client)});
+  transport::TlsOptions tls = client_tls(startup.config);
   KEELSON_RETURN_IF_ERROR(base::to_status(
       transport::provide_self_signed(tls, runtime.files, runtime.clock, runtime.logger)));
-  out.clients = make_client_server(options, runtime, out.methods, out.http);
-  KEELSON_RETURN_IF_ERROR(listen_all(*out.clients, options.client_listeners, tls));
-  if (options.metrics_listeners.empty()) return absl::OkStatus();
-  transport::ServerOptions one_thread = options.transport;
-  one_thread.io_threads = 1;
-  one_thread.max_connections = options.metrics_connections;
-  out.metrics =
-      transport::Server::make(one_thread, {kNoMethods, out.http.metrics, runtime.threads,
-                                           runtime.clock, runtime.logger, runtime.metrics});
-  return listen_all(*out.metrics, options.metrics_listeners, tls);
+  out.clients = make_client_server(startup, runtime, out.methods, out.http);
+  KEELSON_RETURN_IF_ERROR(listen_all(*out.clients, client_listeners(startup.config), tls));
+  if (metrics_listeners(startup.config).empty()) return absl::OkStatus();
+  out.metrics = transport::Server::make(metrics_server_options(startup),
+                                        {kNoMethods, out.http.metrics, runtime.threads,
+                                         runtime.clock, runtime.logger, runtime.metrics});
+  return listen_all(*out.metrics, metrics_listeners(startup.config), tls);
 }
 
 // `port` is the one that was taken, also where the address asked for any.
@@ -186,11 +170,11 @@ std::string address_of(const transport::Listen& listener, uint16_t port) {
   return (v6 ? "[" + listener.host + "]" : listener.host) + ":" + std::to_string(port);
 }
 
-void log_serving(const ServeOptions& options, const transport::Server& clients,
-                 base::Logger& logger) {
+void log_serving(const Startup& startup, const transport::Server& clients, base::Logger& logger) {
   std::vector<uint16_t> ports = clients.ports();
+  const std::vector<transport::Listen> listeners = client_listeners(startup.config);
   for (size_t i = 0; i < ports.size(); ++i) {
-    const transport::Listen& listener = options.client_listeners[i];
+    const transport::Listen& listener = listeners[i];
     std::string address = address_of(listener, ports[i]);
     std::string traffic = listener.grpc && listener.http ? "grpc+http"
                           : listener.grpc                ? "grpc"
@@ -204,27 +188,27 @@ void log_serving(const ServeOptions& options, const transport::Server& clients,
                   {"traffic", traffic}, {"address", address});
     }
   }
-  for (const std::string& url : options.listen_metrics_urls) {
+  for (const std::string& url : config::texts_of(startup.config.listen_metrics)) {
     KEELSON_LOG(logger, kInfo, "serving metrics", {"address", url});
   }
   KEELSON_LOG(logger, kInfo, "grpc service status changed", {"service", ""}, {"status", "SERVING"});
 }
 
-void log_member(const ServeOptions& options, store::RunningStore& store, base::Logger& logger) {
+void log_member(const Startup& startup, store::RunningStore& store, base::Logger& logger) {
   model::Cluster& cluster = store.cluster();
   std::string cluster_id = base::hex_id(cluster.cluster_id().value());
   std::string member_id = base::hex_id(cluster.local_id().value());
   KEELSON_LOG(logger, kInfo, "published local member to cluster through raft",
-              {"local-member-id", member_id}, {"local-member-attributes", options.name},
-              {"cluster-id", cluster_id}, {"client-urls", options.client_urls});
+              {"local-member-id", member_id}, {"local-member-attributes", startup.config.name},
+              {"cluster-id", cluster_id}, {"client-urls", startup.client_urls()});
   KEELSON_LOG(logger, kInfo, "set initial cluster version",
               {"cluster-version", cluster.cluster_version()});
 }
 
-void log_closing(const char* message, const ServeOptions& options, base::Logger& logger) {
-  KEELSON_LOG(logger, kInfo, message, {"name", options.name}, {"data-dir", options.data_dir},
-              {"advertise-peer-urls", options.peer_urls},
-              {"advertise-client-urls", options.client_urls});
+void log_closing(const char* message, const Startup& startup, base::Logger& logger) {
+  KEELSON_LOG(logger, kInfo, message, {"name", startup.config.name},
+              {"data-dir", startup.config.data_dir}, {"advertise-peer-urls", startup.peer_urls},
+              {"advertise-client-urls", startup.client_urls()});
 }
 
 struct Backend {
@@ -278,28 +262,28 @@ void transfer_leadership(backends::Log& log, base::Duration timeout) {
 }
 
 // Serves clients from the recovered store until shutdown.
-absl::Status run_front_end(const ServeOptions& options, const Runtime& runtime,
+absl::Status run_front_end(const Startup& startup, const Runtime& runtime,
                            const Lifecycle& lifecycle, const Backend& backend,
                            FrontEnd& front_end) {
   store::RunningStore& store = backend.store;
   // etcd's own limit for a graceful end: that of a request.
-  const base::Duration timeout = base::request_timeout(options.election_timeout);
+  const base::Duration timeout = base::request_timeout(startup.config.election_timeout);
   while (!store.wait_ready(kReadyTimeout)) {
-    if (options.backend != "native") {
+    if (!startup.backend().raft) {
       return absl::DeadlineExceededError(
           "timed out publishing the member attributes; check that the database accepts writes");
     }
     KEELSON_LOG(runtime.logger, kWarn,
                 "waiting for a leader; check that a quorum of members is running and reachable");
   }
-  log_member(options, store, runtime.logger);
+  log_member(startup, store, runtime.logger);
   add_member_metrics(store.cluster(), runtime.metrics);
   lifecycle.before_ready();
   front_end.http.on_ready(store.store(), store.cluster());
   front_end.clients->start();
-  log_serving(options, *front_end.clients, runtime.logger);
+  log_serving(startup, *front_end.clients, runtime.logger);
   report_ready_until_stop(runtime, lifecycle, backend.authenticator);
-  log_closing("closing etcd server", options, runtime.logger);
+  log_closing("closing etcd server", startup, runtime.logger);
   backend.locks.stop();
   transfer_leadership(backend.log, timeout);
   front_end.drain(timeout);
@@ -307,12 +291,12 @@ absl::Status run_front_end(const ServeOptions& options, const Runtime& runtime,
 }
 
 // Recovers the store, with the cluster's checks before and after. `peers` may be null.
-absl::Status start_store(const ServeOptions& options, const Runtime& runtime,
-                         store::RunningStore& store, const cluster::PeerServer* peers) {
-  if (peers != nullptr && !options.initialized && !options.joins) {
+absl::Status start_store(const Startup& startup, const Runtime& runtime, store::RunningStore& store,
+                         const cluster::PeerServer* peers) {
+  if (peers != nullptr && !startup.initialized && !startup.joins) {
     const native::Metadata self =
-        native::plan_bootstrap(native_options(options), runtime.digests).metadata;
-    KEELSON_RETURN_IF_ERROR(cluster::await_bootstrap(cluster_options(options), runtime, *peers,
+        native::plan_bootstrap(native_options(startup), runtime.digests).metadata;
+    KEELSON_RETURN_IF_ERROR(cluster::await_bootstrap(cluster_options(startup), runtime, *peers,
                                                      {self.cluster, self.member}));
   }
   const absl::Status started = store.start();
@@ -323,46 +307,44 @@ absl::Status start_store(const ServeOptions& options, const Runtime& runtime,
 }
 
 // Starts the store behind a front end that serves probes already, and stops both.
-absl::Status run_store(const ServeOptions& options, const Runtime& runtime,
-                       const Lifecycle& lifecycle, crypt::KeyManager& key_manager,
-                       FrontEnd& front_end) {
-  const cluster::Options member = cluster_options(options);
-  auth::Authenticator authenticator(
-      {options.auth_token, options.auth_token_ttl, options.bcrypt_cost, options.client_cert_auth},
-      runtime);
+absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lifecycle& lifecycle,
+                       crypt::KeyManager& key_manager, FrontEnd& front_end) {
+  const cluster::Options member = cluster_options(startup);
+  auth::Authenticator authenticator(auth_options(startup.flags()), runtime);
   std::unique_ptr<cluster::PeerServer> peers;
-  if (options.backend == "native") peers = std::make_unique<cluster::PeerServer>(member, runtime);
+  if (startup.backend().raft) peers = std::make_unique<cluster::PeerServer>(member, runtime);
   const auto connect = [&peers](const backends::Identity& identity, node::Inbound& inbound) {
     return peers->connect(identity, inbound);
   };
   KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<backends::Log> log,
-                           make_log(options, runtime, key_manager, connect));
-  auto store =
-      store::make_store(store_options(options, runtime, key_manager, peers.get(), authenticator),
-                        {*log, runtime.clock, runtime.threads, runtime.logger, runtime.metrics});
+                           make_log(startup, runtime, key_manager, connect));
+  auto store = store::make_store(
+      wired_store_options(startup, runtime, key_manager, peers.get(), authenticator),
+      {*log, runtime.clock, runtime.threads, runtime.logger, runtime.metrics});
   authenticator.set_store(store->store());
   if (peers)
     peers->set_store(*store, std::bind_front(&auth::Authenticator::require_root, &authenticator));
   auto scope = rpc::make_turn_scope();
   watch::Hub hub({store->store(), store->cluster(), runtime.clock, runtime.random, runtime.metrics,
                   scope.get()},
-                 hub_options(options));
+                 hub_options(startup));
   LeaderSink leader_sink(authenticator);
   EventSinks sinks;
   sinks.add(hub);
   sinks.add(leader_sink);
   store->set_event_sink(&sinks);
   rpc::ServiceContext context{
-      store->store(), store->cluster(), options.limits,  runtime.clock,
-      runtime.logger, runtime.metrics,  runtime.digests, options.shown_quota_bytes()};
+      store->store(), store->cluster(), startup.config.limits, runtime.clock,
+      runtime.logger, runtime.metrics,  runtime.digests,       startup.shown_quota_bytes()};
   context.authenticator = &authenticator;
-  context.status_version = options.status_version;
-  crypt::Control encryption(key_manager, runtime.threads, options.encryption_warning);
+  if (startup.flags().is_set("emulated-etcd-version"))
+    context.status_version = startup.flags().text("emulated-etcd-version");
+  crypt::Control encryption(key_manager, runtime.threads, startup.encryption_warning);
   add_methods(front_end.methods, context, hub, encryption);
   concurrency::Services locks(front_end.methods, context, hub, runtime.threads);
-  Operations operations({options, runtime, *log, *store, sinks, hub, authenticator, key_manager,
+  Operations operations({startup, runtime, *log, *store, sinks, hub, authenticator, key_manager,
                          encryption, context, front_end.methods});
-  complete_methods(front_end.methods, context, options, runtime);
+  complete_methods(front_end.methods, context, startup, runtime);
   // Handlers and metrics refer to everything above, so the servers end first.
   const absl::Cleanup close_front_end = [&] {
     operations.stop();
@@ -372,7 +354,7 @@ absl::Status run_store(const ServeOptions& options, const Runtime& runtime,
     store->stop();  // after a failed start it may still be calling the sinks
   };
   KEELSON_RETURN_IF_ERROR(operations.open());
-  KEELSON_RETURN_IF_ERROR(start_store(options, runtime, *store, peers.get()));
+  KEELSON_RETURN_IF_ERROR(start_store(startup, runtime, *store, peers.get()));
   KEELSON_LOG(runtime.logger, kInfo, "kvstore restored",
               {"current-rev", store->store().published_revision()});
   hub.start(runtime.threads);
@@ -380,7 +362,7 @@ absl::Status run_store(const ServeOptions& options, const Runtime& runtime,
   operations.start();
   auto monitor = std::make_unique<cluster::Monitor>(member, runtime, *store, peers.get());
   absl::Status status =
-      run_front_end(options, runtime, lifecycle, {*log, *store, locks, authenticator}, front_end);
+      run_front_end(startup, runtime, lifecycle, {*log, *store, locks, authenticator}, front_end);
   monitor.reset();
   operations.stop();
   authenticator.stop();
@@ -388,7 +370,7 @@ absl::Status run_store(const ServeOptions& options, const Runtime& runtime,
   hub.stop();
   store->stop();
   key_manager.stop();
-  if (status.ok()) log_closing("closed etcd server", options, runtime.logger);
+  if (status.ok()) log_closing("closed etcd server", startup, runtime.logger);
   return status;
 }
 
@@ -410,60 +392,70 @@ void lock_memory(base::Logger& logger) {
 }
 
 // Otherwise a mistake would show only once the store outgrows its memory.
-void check_value_cache_dir(const ServeOptions& options, const Runtime& runtime) {
-  if (options.value_cache_dir.empty()) return;
-  if (options.backend == "native" || options.backend == "memory") {
+void check_value_cache_dir(const Startup& startup, const Runtime& runtime) {
+  const std::string& directory = startup.flags().text("value-cache-dir");
+  if (directory.empty()) return;
+  if (!startup.backend().sql) {
     KEELSON_LOG(runtime.logger, kWarn, "--value-cache-dir has no effect on this backend",
-                {"backend", options.backend});
-  } else if (!runtime.files.exists(options.value_cache_dir)) {
+                {"backend", startup.backend().name});
+  } else if (!runtime.files.exists(directory)) {
     KEELSON_LOG(runtime.logger, kWarn, "--value-cache-dir does not exist, so values stay in memory",
-                {"directory", options.value_cache_dir});
+                {"directory", directory});
   }
 }
 
-void review_options(ServeOptions& options, base::Logger& logger) {
-  if (options.backend == "memory" && options.memory_limit_bytes != 0 &&
-      options.quota_bytes > options.memory_limit_bytes) {
+void warn_about_unused_flags(const Startup& startup, base::Logger& logger) {
+  if (!startup.backend().durable && startup.memory.data != 0 &&
+      startup.quota_bytes() > startup.memory.data) {
     KEELSON_LOG(logger, kWarn, "the backend quota exceeds the memory limit, which applies first",
-                {"quota-size-bytes", options.quota_bytes},
-                {"memory-limit-bytes", options.memory_limit_bytes});
+                {"quota-size-bytes", startup.quota_bytes()},
+                {"memory-limit-bytes", startup.memory.data});
   }
-  cluster::CheckOptions& checks = options.checks;
-  if (options.backend != "native" &&
-      (checks.data_every.count() > 0 || checks.compactions_every.count() > 0)) {
+  const bool checks = startup.flags().duration("corrupt-check-time").count() > 0 ||
+                      startup.config.gate("CompactHashCheck");
+  if (checks && !startup.backend().raft) {
     KEELSON_LOG(logger, kWarn, "periodic corruption checks are disabled: this backend has no peers",
-                {"backend", options.backend});
-    checks.data_every = checks.compactions_every = base::Duration::zero();
+                {"backend", startup.backend().name});
   }
 }
+
+std::string encryption_prefix(const config::Values& flags) {
+  const std::string& prefix = flags.text("encryption-prefix");
+  return prefix.substr(0, prefix.find_last_not_of('/') + 1);
+}
+
 }  // namespace
 
-absl::Status serve(ServeOptions options, const Runtime& runtime, const Lifecycle& lifecycle) {
-  KEELSON_RETURN_IF_ERROR(locate_store(options, runtime));
-  review_options(options, runtime.logger);
-  if (options.lock_memory) lock_memory(runtime.logger);
-  check_directory_permissions(options.data_dir, runtime);
-  check_directory_permissions(options.wal_dir, runtime);
-  check_value_cache_dir(options, runtime);
+absl::Status serve(Startup startup, const Runtime& runtime, const Lifecycle& lifecycle) {
+  KEELSON_RETURN_IF_ERROR(locate_store(startup, runtime));
+  warn_about_unused_flags(startup, runtime.logger);
+  if (startup.flags().boolean("memory-mlock")) lock_memory(runtime.logger);
+  check_directory_permissions(startup.config.data_dir, runtime);
+  check_directory_permissions(startup.flags().text("wal-dir"), runtime);
+  check_value_cache_dir(startup, runtime);
   client::KmsConnector kms;
   crypt::KeyManager key_manager(
-      {.file = options.encryption_file, .storage_prefix = options.encryption_prefix},
+      {.file = startup.flags().text("encryption-config"),
+       .storage_prefix = encryption_prefix(startup.flags())},
       {runtime.files, runtime.digests, runtime.clock, runtime.logger, runtime.metrics, &kms});
-  http::HttpOptions http_options = options.http;
+  http::HttpOptions http_options;
+  http_options.cors = startup.flags().list("cors");
+  http_options.host_whitelist = startup.flags().list("host-whitelist");
+  http_options.vars = process_vars;
   http_options.encryption_fault = [&key_manager] { return key_manager.warning(); };
   FrontEnd front_end;
-  http_options.client_cert_auth = options.client_cert_auth;
-  if (options.enable_gateway) {
+  http_options.client_cert_auth = startup.flags().boolean("client-cert-auth");
+  if (startup.flags().boolean("enable-grpc-gateway")) {
     http_options.gateway =
         gateway::make_handler(front_end.methods, runtime.metrics, runtime.digests);
   }
   front_end.http = http::make_handlers(runtime.logger, runtime.metrics, std::move(http_options));
-  KEELSON_RETURN_IF_ERROR(make_front_end(options, runtime, front_end));
+  KEELSON_RETURN_IF_ERROR(make_front_end(startup, runtime, front_end));
   // Everything after this may take minutes, and a liveness probe must not kill it.
   front_end.clients->start_http();
   if (front_end.metrics) front_end.metrics->start();
-  KEELSON_RETURN_IF_ERROR(lifecycle.discover(options));
-  return run_store(options, runtime, lifecycle, key_manager, front_end);
+  KEELSON_RETURN_IF_ERROR(lifecycle.discover(startup));
+  return run_store(startup, runtime, lifecycle, key_manager, front_end);
 }
 
 }  // namespace keelson::main

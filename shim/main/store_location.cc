@@ -16,9 +16,9 @@ namespace {
 
 // Instances come and go, so only the database counts. A copy of its files is at another address,
 // and a copy by pg_dump or from a template has other OIDs.
-absl::StatusOr<std::string> database_location(const SqlOptions& options) {
+absl::StatusOr<std::string> database_location(const config::SqlConfig& sql) {
   std::map<std::string, std::string> parameters;
-  KEELSON_RETURN_IF_ERROR(base::to_status(config::read_conninfo(options.url, parameters)));
+  KEELSON_RETURN_IF_ERROR(base::to_status(config::read_conninfo(sql.url, parameters)));
   std::string out;
   for (const char* name : {"host", "hostaddr", "port", "service"}) out += parameters[name] + "\n";
   // Every machine has such an address. Pods, whose names change, are told apart by their namespace.
@@ -26,7 +26,7 @@ absl::StatusOr<std::string> database_location(const SqlOptions& options) {
   const bool local = host.empty() || host.starts_with('/') || host.starts_with('@') ||
                      host.starts_with("127.") || host == "localhost" || host == "::1";
   if (local && os::pod_namespace().empty()) out += os::machine_identity();
-  const postgres::PostgresDatabase database({options.url, options.schema, false});
+  const postgres::PostgresDatabase database({sql.url, sql.schema, false});
   std::unique_ptr<sql::Session> session;
   KEELSON_RETURN_IF_ERROR(database.connect(false, session).status());
   const auto add = [&](const sql::Row& row) { out += std::to_string(row.integer(0)) + "\n"; };
@@ -42,28 +42,27 @@ absl::StatusOr<std::string> database_location(const SqlOptions& options) {
 }
 
 // A copy by a tool has another inode, and a copy of the disk is on another machine or path.
-absl::StatusOr<std::string> local_location(const ServeOptions& options, const base::Clock& clock) {
-  std::string machine = os::machine_identity() + "\n" + options.name + "\n";
-  if (options.backend == "memory")
-    return machine + std::to_string(clock.wall().since_epoch.count());
-  for (const std::string& text : options.peer_urls) {
+absl::StatusOr<std::string> local_location(const Startup& startup, const base::Clock& clock) {
+  std::string machine = os::machine_identity() + "\n" + startup.config.name + "\n";
+  if (!startup.backend().durable) return machine + std::to_string(clock.wall().since_epoch.count());
+  for (const std::string& text : startup.peer_urls) {
     config::Url url;
     if (config::parse_url(text, url).empty()) machine += url.host + "\n";
   }
   KEELSON_ASSIGN_OR_RETURN(
       const std::string file,
-      os::file_identity(options.backend == "sqlite" ? options.sql.url
-                                                    : options.data_dir + "/member"));
+      os::file_identity(startup.backend().sql ? startup.config.sql.url
+                                              : startup.config.data_dir + "/member"));
   return machine + file;
 }
 
 }  // namespace
 
-absl::StatusOr<std::string> store_location(const ServeOptions& options, const Runtime& runtime) {
+absl::StatusOr<std::string> store_location(const Startup& startup, const Runtime& runtime) {
   constexpr size_t kHexDigits = 32;
   KEELSON_ASSIGN_OR_RETURN(const std::string location,
-                           options.backend == "postgres" ? database_location(options.sql)
-                                                         : local_location(options, runtime.clock));
+                           startup.backend().remote ? database_location(startup.config.sql)
+                                                    : local_location(startup, runtime.clock));
   const std::unique_ptr<base::Sha256> digest = runtime.digests.sha256();
   digest->update(os::pod_namespace() + "\n" + location);
   return backup::hex_digest(*digest).substr(0, kHexDigits);

@@ -4,11 +4,11 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "shim/main/serve.h"
+#include "shim/main/startup.h"
 
 namespace keelson::main {
 
 // See backup::Options::location. Connects to PostgreSQL. REQUIRES: the store has been opened.
-absl::StatusOr<std::string> store_location(const ServeOptions& options, const Runtime& runtime);
+absl::StatusOr<std::string> store_location(const Startup& startup, const Runtime& runtime);
 
 }  // namespace keelson::main

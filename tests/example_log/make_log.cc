@@ -6,12 +6,12 @@
 
 namespace keelson::main {
 
-absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const ServeOptions& options,
+absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const Startup& startup,
                                                         const Runtime& runtime, crypt::KeyManager&,
                                                         native::Connect) {
-  KEELSON_RETURN_IF_ERROR(runtime.files.make_dir(options.data_dir, 0700).status());
-  return std::make_unique<example::FileLog>(options.data_dir, options.peer_urls, runtime.files,
-                                            runtime.threads, runtime.clock);
+  KEELSON_RETURN_IF_ERROR(runtime.files.make_dir(startup.config.data_dir, 0700).status());
+  return std::make_unique<example::FileLog>(startup.config.data_dir, startup.peer_urls,
+                                            runtime.files, runtime.threads, runtime.clock);
 }
 
 }  // namespace keelson::main

@@ -43,7 +43,7 @@ class GrpcFrontEnd : public transport::Server {
 };
 }  // namespace
 
-std::unique_ptr<transport::Server> make_client_server(const ServeOptions&, const Runtime& runtime,
+std::unique_ptr<transport::Server> make_client_server(const Startup&, const Runtime& runtime,
                                                       const transport::MethodTable& methods,
                                                       const http::Handlers&) {
   return std::make_unique<GrpcFrontEnd>(methods, runtime.clock);

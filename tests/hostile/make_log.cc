@@ -21,17 +21,17 @@ uint64_t seed_from_environment() {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const ServeOptions& options,
+absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const Startup& startup,
                                                         const Runtime& runtime, crypt::KeyManager&,
                                                         native::Connect) {
-  std::filesystem::create_directories(options.data_dir);
+  std::filesystem::create_directories(startup.config.data_dir);
   tests::DrivenOptions driven;
   driven.seed = seed_from_environment();
   driven.leaderless = std::getenv("KEELSON_LEADERLESS") != nullptr;
-  driven.name = options.name;
-  driven.peer_urls = options.peer_urls;
-  driven.client_urls = options.client_urls;
-  driven.journal = options.data_dir + "/journal";
+  driven.name = startup.config.name;
+  driven.peer_urls = startup.peer_urls;
+  driven.client_urls = startup.client_urls();
+  driven.journal = startup.config.data_dir + "/journal";
   driven.report = [&logger = runtime.logger,
                    seed = driven.seed](const tests::HostileLog::Counts& counts) {
     KEELSON_LOG(logger, kInfo, "hostile log ends", {"seed", seed}, {"commits", counts.commits},

@@ -6,8 +6,11 @@ namespace keelson::diagnostics {
 
 DoctorReport diagnose(const Facts& facts) {
   const MemberSettings& settings = facts.settings;
-  DoctorReport report{
-      printable(settings.name), settings.backend, KEELSON_VERSION, facts.now_seconds * 1000, {}};
+  DoctorReport report{printable(settings.name),
+                      base::traits(settings.backend).name,
+                      KEELSON_VERSION,
+                      facts.now_seconds * 1000,
+                      {}};
   check_cluster(facts, report.findings);
   check_storage(facts, report.findings);
   check_postgres(facts, report.findings);

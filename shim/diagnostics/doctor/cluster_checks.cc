@@ -31,7 +31,7 @@ std::string member_name(const Facts& facts, MemberId id) {
 }
 
 void report_no_leader(const Facts& facts, Check& check) {
-  if (facts.settings.backend == "native") {
+  if (base::traits(facts.settings.backend).raft) {
     check.add(kCritical, "This member has no leader, so writes and linearizable reads fail.",
               "Restore the quorum: see the findings on peers and disks. During an election, this "
               "passes within seconds.");
@@ -63,7 +63,7 @@ void check_availability(const Facts& facts, Check check) {
   }
   if (check.has_findings()) return;
   std::string summary = absl::StrCat("Serving at revision ", status.revision, ".");
-  if (facts.settings.backend == "native")
+  if (base::traits(facts.settings.backend).raft)
     summary += " The leader is " + member_name(facts, status.leader) + ".";
   check.ok(summary);
 }
@@ -191,8 +191,8 @@ void check_alarms(const Facts& facts, Check check) {
 
 void check_cluster(const Facts& facts, std::vector<Finding>& out) {
   check_availability(facts, {out, "availability"});
-  if (facts.settings.backend == "native") check_quorum(facts, {out, "quorum"});
-  if (facts.settings.backend == "postgres") check_instances(facts, {out, "instances"});
+  if (base::traits(facts.settings.backend).raft) check_quorum(facts, {out, "quorum"});
+  if (base::traits(facts.settings.backend).remote) check_instances(facts, {out, "instances"});
   for (const PeerFacts& peer : facts.peers) check_peer(facts, peer, {out, "peers"});
   check_alarms(facts, {out, "alarms"});
 }

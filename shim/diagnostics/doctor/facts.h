@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "api/base/backend.h"
 #include "api/base/clock.h"
 #include "api/model/backup.h"
 #include "api/model/cluster.h"
@@ -20,7 +21,8 @@ namespace keelson::diagnostics {
 
 // From the server's flags. A limit of 0 means none.
 struct MemberSettings {
-  std::string name, backend;
+  std::string name;
+  base::Backend backend = base::Backend::kNative;
   base::Duration election_timeout = std::chrono::seconds(1);
   int64_t quota_bytes = 0, memory_limit_bytes = 0;
   bool unsafe_no_fsync = false;

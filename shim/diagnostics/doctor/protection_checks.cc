@@ -170,7 +170,8 @@ void check_protection(const Facts& facts, std::vector<Finding>& out) {
              "Enable TLS, unless only this machine can reach the server. See tls.md.");
   }
   check_backups(facts, {out, "backups"});
-  if (facts.settings.backend != "memory") check_encryption(facts.encryption, {out, "encryption"});
+  if (base::traits(facts.settings.backend).durable)
+    check_encryption(facts.encryption, {out, "encryption"});
 }
 
 }  // namespace keelson::diagnostics

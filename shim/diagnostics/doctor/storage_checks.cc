@@ -48,18 +48,18 @@ bool often_slower(const Latencies& latencies, double seconds) {
 }
 
 void check_fsync(const Facts& facts, Check check) {
-  const std::string& backend = facts.settings.backend;
-  if (backend == "memory") {
+  const base::BackendTraits& backend = base::traits(facts.settings.backend);
+  if (!backend.durable) {
     return check.add(kInfo, "The memory backend loses all data when the server stops.",
                      "Use another --backend for data that matters.");
   }
-  const bool remote = backend == "postgres";
+  const bool remote = backend.remote;
   if (facts.settings.unsafe_no_fsync && !remote) {
     return check.add(kCritical, "fsync is disabled, so a power failure can corrupt the data.",
                      "Remove --unsafe-no-fsync, unless this is a test.");
   }
   const Latencies& commits = facts.commits;
-  std::string summary = counted(commits.count(), backend == "native" ? "WAL fsync" : "commit") +
+  std::string summary = counted(commits.count(), backend.raft ? "WAL fsync" : "commit") +
                         " in the last " + format_duration(commits.window);
   if (commits.count() == 0) return check.ok(summary + ".");
   summary += ": the median took " + format_quantile(commits, 0.5) + ", the 99th percentile " +
@@ -130,7 +130,7 @@ void check_disk(const Facts& facts, const DiskFacts& disk, Check& check) {
                      "Check that " + disk.directory + " exists and is mounted.");
   }
   // A checkpoint is written beside the previous one.
-  const bool copies = disk.holds_checkpoint && facts.settings.backend == "native";
+  const bool copies = disk.holds_checkpoint && base::traits(facts.settings.backend).raft;
   const int64_t checkpoint = copies ? std::max(facts.file_bytes, facts.status.db_size) : 0;
   const auto free = static_cast<int64_t>(*disk.free_bytes);
   const std::string summary = disk.directory + " has " + format_bytes(free) + " free.";

@@ -41,7 +41,7 @@ TEST(AutoCompaction, StandsInTheConfigurationBesideTheQuota) {
                          {},
                          {}});
   EXPECT_EQ(outcome.exit_code, -1) << outcome.err;
-  EXPECT_EQ(outcome.config.quota_backend_bytes, 8589934592);
+  EXPECT_EQ(outcome.config.values.integer("quota-backend-bytes"), 8589934592);
   EXPECT_EQ(outcome.config.auto_compaction.revisions, 1000);
   EXPECT_EQ(run({{"--auto-compaction-retention= 0"}, {}, {}}).exit_code, 1);
 }

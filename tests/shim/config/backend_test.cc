@@ -21,7 +21,7 @@ Outcome postgres(std::vector<std::string> more, const std::string& url = kUrl) {
 TEST(Backend, PostgresByUri) {
   Outcome outcome = postgres({});
   ASSERT_EQ(outcome.exit_code, -1);
-  EXPECT_EQ(outcome.config.backend, "postgres");
+  EXPECT_EQ(outcome.config.backend, base::Backend::kPostgres);
   EXPECT_EQ(outcome.config.sql.url, kUrl);
   EXPECT_EQ(outcome.config.sql.schema, "keelson");
   EXPECT_TRUE(outcome.config.sql.listen);

@@ -23,7 +23,7 @@ TEST(Kine, ACommandLineOfKamaji) {
        "--watch-progress-notify-interval=5s"});
   ASSERT_EQ(outcome.exit_code, -1) << error_of(outcome);
   const Config& config = outcome.config;
-  EXPECT_EQ(config.backend, "postgres");
+  EXPECT_EQ(config.backend, base::Backend::kPostgres);
   EXPECT_EQ(config.sql.url,
             "postgres://k:pw@pg:5432/tenant_1?sslrootcert=/certs/ca.crt&sslcert=/certs/server.crt"
             "&sslkey=/certs/server.key&sslmode=verify-full");
@@ -61,7 +61,7 @@ TEST(Kine, Endpoints) {
   for (const auto& [endpoint, wanted] : cases) {
     Outcome outcome = with_kine({std::string("--endpoint=") + endpoint});
     ASSERT_EQ(outcome.exit_code, -1) << endpoint << error_of(outcome);
-    EXPECT_EQ(outcome.config.backend, wanted.first) << endpoint;
+    EXPECT_EQ(base::traits(outcome.config.backend).name, wanted.first) << endpoint;
     EXPECT_EQ(outcome.config.sql.url, wanted.second) << endpoint;
     EXPECT_EQ(texts_of(outcome.config.listen_client),
               std::vector<std::string>{"http://0.0.0.0:2379"});

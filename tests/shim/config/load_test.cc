@@ -16,7 +16,7 @@ TEST(Load, Defaults) {
   const Config& config = outcome.config;
   EXPECT_EQ(config.name, "default");
   EXPECT_EQ(config.data_dir, "default.etcd");
-  EXPECT_EQ(config.backend, "native");
+  EXPECT_EQ(config.backend, base::Backend::kNative);
   EXPECT_EQ(texts_of(config.listen_client), std::vector<std::string>{"http://localhost:2379"});
   EXPECT_EQ(texts_of(config.advertise_peer), std::vector<std::string>{"http://localhost:2380"});
   EXPECT_EQ(config.initial_cluster, "default=http://localhost:2380");
@@ -24,10 +24,10 @@ TEST(Load, Defaults) {
   EXPECT_EQ(config.limits.max_message_bytes(), 2u << 20);
   EXPECT_EQ(config.min_lease_ttl_seconds(), 2);
   EXPECT_EQ(config.watch_progress_interval, std::chrono::minutes(10));
-  EXPECT_EQ(config.keepalive_interval, std::chrono::hours(2));
+  EXPECT_EQ(config.values.duration("grpc-keepalive-interval"), std::chrono::hours(2));
   EXPECT_EQ(config.tls.min_version, "TLS1.2");
   EXPECT_EQ(config.log.outputs, std::vector<std::string>{"default"});
-  EXPECT_EQ(config.cors, std::vector<std::string>{"*"});
+  EXPECT_EQ(config.values.list("cors"), std::vector<std::string>{"*"});
   EXPECT_TRUE(has_note(outcome, "'data-dir' was empty; using default", "default.etcd"));
 }
 
@@ -93,7 +93,7 @@ TEST(Load, Variables) {
   ASSERT_EQ(outcome.exit_code, -1);
   EXPECT_EQ(outcome.config.name, "default");
   EXPECT_EQ(outcome.config.limits.max_txn_ops, 77u);
-  EXPECT_EQ(outcome.config.backend, "memory");
+  EXPECT_EQ(outcome.config.backend, base::Backend::kMemory);
   EXPECT_TRUE(has_note(outcome, "unrecognized environment variable", "ETCD_FOO=x"));
   EXPECT_TRUE(has_note(outcome, "cannot set special environment variable", "ETCD_VERSION"));
   EXPECT_FALSE(has_note(outcome, "unrecognized environment variable", "ETCD_UNSUPPORTED_ARCH=arm"));
@@ -244,23 +244,23 @@ TEST(Load, SettingsArrive) {
   EXPECT_EQ(config.listen_client_http.size(), 1u);
   EXPECT_EQ(config.initial_cluster, "n=http://localhost:2380");
   EXPECT_EQ(config.min_lease_ttl_seconds(), 5);  // 6 ticks, so 9 ticks of 500 ms
-  EXPECT_EQ(config.keepalive_min_time, std::chrono::seconds(7));
+  EXPECT_EQ(config.values.duration("grpc-keepalive-min-time"), std::chrono::seconds(7));
   EXPECT_EQ(config.watch_progress_interval, std::chrono::milliseconds(100));
   EXPECT_TRUE(config.tls.client_cert_auth);
   EXPECT_EQ(config.tls.crl_file, "crl");
   EXPECT_EQ(config.tls.allowed_hostnames, (std::vector<std::string>{"h1", "h2"}));
   EXPECT_EQ(config.tls.cipher_suites, (std::vector<std::string>{"A", "B"}));
-  EXPECT_EQ(config.host_whitelist, (std::vector<std::string>{"x", "y"}));
-  EXPECT_EQ(config.cors, std::vector<std::string>{"http://o:1"});
+  EXPECT_EQ(config.values.list("host-whitelist"), (std::vector<std::string>{"x", "y"}));
+  EXPECT_EQ(config.values.list("cors"), std::vector<std::string>{"http://o:1"});
   EXPECT_EQ(config.log.level, base::LogLevel::kDebug);
   EXPECT_TRUE(config.log.console);
   EXPECT_EQ(config.log.outputs, (std::vector<std::string>{"a.log", "b.log"}));
-  EXPECT_TRUE(config.reuse_port);
-  EXPECT_FALSE(config.reuse_address);
-  EXPECT_EQ(config.memory_limit_bytes, 1000u);
-  EXPECT_EQ(config.memory_start_limit_bytes, 2000u);
-  EXPECT_EQ(config.io_threads, 3);
-  EXPECT_EQ(config.backend, "memory");
+  EXPECT_TRUE(config.values.boolean("socket-reuse-port"));
+  EXPECT_FALSE(config.values.boolean("socket-reuse-address"));
+  EXPECT_EQ(config.values.number("memory-limit-bytes"), 1000u);
+  EXPECT_EQ(config.values.number("memory-start-limit-bytes"), 2000u);
+  EXPECT_EQ(config.values.number("io-threads"), 3);
+  EXPECT_EQ(config.backend, base::Backend::kMemory);
   for (const auto& [name, on] : config.gates) {
     if (name == "PriorityRequest") {
       EXPECT_FALSE(on);
@@ -277,8 +277,9 @@ TEST(Load, SealedSnapshotsNeedKeys) {
               HasSubstr("requires --encryption-config"));
   const Outcome outcome = run({{"--encryption-seal-snapshots", "--encryption-config=/e"}, {}, ""});
   ASSERT_EQ(outcome.exit_code, -1);
-  EXPECT_TRUE(outcome.config.seal_snapshots);
-  EXPECT_FALSE(run({{"--encryption-config=/e"}, {}, ""}).config.seal_snapshots);
+  EXPECT_TRUE(outcome.config.values.boolean("encryption-seal-snapshots"));
+  EXPECT_FALSE(
+      run({{"--encryption-config=/e"}, {}, ""}).config.values.boolean("encryption-seal-snapshots"));
 }
 
 TEST(Load, LogRotation) {

@@ -102,10 +102,10 @@ TEST(StoreUrl, WhatWasAFileDoesNotBecomeMemory) {
                                                        {"file:a/#b", "a/#b"}};
   for (const auto& [dsn, file] : cases) {
     const Config config = run({{"--endpoint=sqlite://" + dsn, "--data-dir=d"}, {}, ""}).config;
-    EXPECT_EQ(config.backend, "sqlite") << dsn;
+    EXPECT_EQ(config.backend, base::Backend::kSqlite) << dsn;
     EXPECT_EQ(config.sql.url, file) << dsn;
   }
-  EXPECT_EQ(store_url("sqlite://file::memory:?cache=shared").backend, "memory");
+  EXPECT_EQ(store_url("sqlite://file::memory:?cache=shared").backend, base::Backend::kMemory);
 }
 
 }  // namespace

@@ -34,7 +34,7 @@ TEST(Warnings, NameEachFlagAndVariableBesideTheFile) {
                                 {"ETCD_SERVICE_HOST", "x"},
                                 {"KINE_ENDPOINT", "postgres://u:hunter2@h/d"}},
                                "name: a"});
-  EXPECT_EQ(outcome.config.encryption_file, "");
+  EXPECT_EQ(outcome.config.values.text("encryption-config"), "");
   using testing::StartsWith;
   EXPECT_THAT(problems(outcome),
               UnorderedElementsAre(

@@ -34,15 +34,15 @@ backend: memory
   const Config& config = outcome.config;
   EXPECT_EQ(config.name, "from-yaml");
   EXPECT_EQ(config.limits.max_txn_ops, 100u);
-  EXPECT_EQ(config.keepalive_interval, std::chrono::seconds(5));
+  EXPECT_EQ(config.values.duration("grpc-keepalive-interval"), std::chrono::seconds(5));
   EXPECT_EQ(config.heartbeat, std::chrono::milliseconds(50));
   EXPECT_EQ(config.log.outputs, std::vector<std::string>{"stderr"});
-  EXPECT_EQ(config.host_whitelist, (std::vector<std::string>{"a", "b"}));
+  EXPECT_EQ(config.values.list("host-whitelist"), (std::vector<std::string>{"a", "b"}));
   EXPECT_EQ(config.tls.cert_file, "c");
   EXPECT_TRUE(config.tls.client_cert_auth);
   EXPECT_EQ(config.tls.allowed_common_names, (std::vector<std::string>{"x", "y"}));
-  EXPECT_TRUE(config.reuse_port);
-  EXPECT_EQ(config.backend, "memory");
+  EXPECT_TRUE(config.values.boolean("socket-reuse-port"));
+  EXPECT_EQ(config.backend, base::Backend::kMemory);
   EXPECT_FALSE(config.values.boolean("strict-reconfig-check"));
   EXPECT_TRUE(has_note(outcome,
                        "loaded server configuration, other configuration command line flags and "

@@ -19,7 +19,8 @@ constexpr int64_t kDay = 86400, kNow = 20'000 * kDay, kGiB = int64_t{1} << 30;
 // A leader of three on which every check passes.
 Facts healthy_member() {
   Facts facts;
-  facts.settings = {.name = "m1", .backend = "native", .memory_limit_bytes = 100 * kGiB};
+  facts.settings = {
+      .name = "m1", .backend = base::Backend::kNative, .memory_limit_bytes = 100 * kGiB};
   facts.now_seconds = kNow;
   facts.status.revision = facts.status.compact_revision = 100;
   facts.self = facts.status.leader = MemberId(1);
@@ -55,7 +56,7 @@ class Doctor : public testing::Test {
   }
 
   postgres::ServerSettings& use_postgres() {
-    facts.settings.backend = "postgres";
+    facts.settings.backend = base::Backend::kPostgres;
     facts.peers.clear();
     facts.postgres = postgres::ServerSettings();
     (*facts.postgres)->values = {{"default_transaction_isolation", "read committed"}};

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "shim/main/discover.h"
+#include "shim/main/network_options.h"
 #include "shim/os/system.h"
 #include "tests/shim/config/run.h"
 #include "tests/support/quiet_logger.h"
@@ -11,23 +12,24 @@
 namespace keelson::main {
 namespace {
 
+Startup startup_from(const std::vector<std::string>& flags, bool initialized = false) {
+  const config::Outcome outcome = config::run({flags, {}, {}});
+  EXPECT_EQ(outcome.exit_code, -1);
+  return make_startup(outcome.config, initialized, {uint64_t{8} << 30, "machine"}, 1150).value();
+}
+
 std::vector<std::string> initial_members(const std::string& cluster, const std::string& state,
                                          bool initialized) {
-  const config::Outcome outcome =
-      config::run({{"--name=a", "--listen-peer-urls=http://127.0.0.1:1",
+  Startup startup =
+      startup_from({"--name=a", "--listen-peer-urls=http://127.0.0.1:1",
                     "--initial-advertise-peer-urls=http://127.0.0.1:1",
                     "--initial-cluster=" + cluster, "--initial-cluster-state=" + state},
-                   {},
-                   {}});
-  EXPECT_EQ(outcome.exit_code, -1);
-  ServeOptions options;
-  EXPECT_EQ(serve_options(outcome.config, initialized, {uint64_t{8} << 30, "machine"}, options),
-            "");
+                   initialized);
   os::OpenSslDigests digests;
   tests::QuietLogger logger;
-  EXPECT_EQ(discover(outcome.config, digests, logger, options), absl::OkStatus());
+  EXPECT_EQ(discover(digests, logger, startup), absl::OkStatus());
   std::vector<std::string> out;
-  for (const model::Member& member : options.initial_members) out.push_back(member.name);
+  for (const model::Member& member : startup.initial_members) out.push_back(member.name);
   return out;
 }
 
@@ -42,37 +44,35 @@ TEST(Options, TheFirstMembersAreKnownAtLaterStarts) {
   EXPECT_TRUE(initial_members(two, "existing", true).empty());
 }
 
-ServeOptions options_from_flags(const std::vector<std::string>& flags) {
-  const config::Outcome outcome = config::run({flags, {}, {}});
-  EXPECT_EQ(outcome.exit_code, -1);
-  ServeOptions options;
-  EXPECT_EQ(serve_options(outcome.config, false, {uint64_t{8} << 30, "machine"}, options), "");
-  return options;
-}
-
 // The tests of each module show the effects.
 TEST(Options, TuningFlagsReachTheirModules) {
-  const ServeOptions options = options_from_flags(
+  const Startup startup = startup_from(
       {"--initial-election-tick-advance", "--max-snapshots=2", "--raft-write-timeout=9s",
        "--feature-gates=SetMemberLocalAddr=true,PriorityRequest=true",
        "--initial-advertise-peer-urls=http://127.0.0.1:1,http://192.0.2.1:1"});
-  EXPECT_TRUE(native_options(options).initial_tick_advance);
-  EXPECT_EQ(native_options(options).max_snapshots, 2u);
-  EXPECT_EQ(cluster_options(options).io_timeouts.write, std::chrono::seconds(9));
-  EXPECT_EQ(cluster_options(options).local_address, "192.0.2.1");
+  EXPECT_TRUE(native_options(startup).initial_tick_advance);
+  EXPECT_EQ(native_options(startup).max_snapshots, 2u);
+  EXPECT_EQ(cluster_options(startup).io_timeouts.write, std::chrono::seconds(9));
+  EXPECT_EQ(cluster_options(startup).local_address, "192.0.2.1");
   base::SeededRandom random(1);
-  store::StoreOptions tuned;
-  tune_store(options, random, tuned);
-  EXPECT_TRUE(tuned.prioritize_revokes);
+  EXPECT_TRUE(store_options(startup, random).prioritize_revokes);
 }
 
 TEST(Options, SomeFlagsApplyOnlyIfSet) {
-  const ServeOptions options = options_from_flags({"--endpoint=sqlite"});
-  EXPECT_FALSE(options.raft.initial_tick_advance);
-  EXPECT_EQ(options.raft.snapshot_count, 0u);
-  EXPECT_EQ(options.compaction.batch_limit, 0u);
-  EXPECT_EQ(options.compaction.min_retain, 0);
-  EXPECT_EQ(options.status_version, base::kEtcdVersion);
+  const Startup startup = startup_from({"--endpoint=sqlite"});
+  EXPECT_FALSE(native_options(startup).initial_tick_advance);
+  EXPECT_EQ(native_options(startup).snapshot_count, 0u);
+  base::SeededRandom random(1);
+  EXPECT_EQ(store_options(startup, random).compaction_batch_limit, 0u);
+  const auto [period, revisions, min_retain] = store_options(startup, random).retention;
+  EXPECT_EQ(min_retain, 0);
+}
+
+TEST(Options, ClientsLeaveDescriptorsForTheLogAndTheMetrics) {
+  EXPECT_EQ(server_options(startup_from({})).max_connections, 1000u);
+  const Startup startup = startup_from({"--listen-metrics-urls=http://127.0.0.1:1"});
+  EXPECT_EQ(server_options(startup).max_connections, 872u);
+  EXPECT_EQ(metrics_server_options(startup).max_connections, 128u);
 }
 
 // The resolver reads 127.1 as 127.0.0.1 without asking a name server.

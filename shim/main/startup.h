@@ -1,0 +1,55 @@
+// A server's flags, and what it finds out about its machine and data while it starts. Each module's
+// options are built from this, where the module is constructed.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "api/base/runtime.h"
+#include "api/model/cluster.h"
+#include "shim/config/config.h"
+#include "shim/diagnostics/doctor_report.h"
+#include "shim/os/process.h"
+
+namespace keelson::main {
+
+using base::Runtime;
+
+// In bytes, after the defaults that depend on the machine. 0: no limit.
+struct MemoryLimits {
+  int64_t data = 0;         // NOSPACE above it
+  int64_t start = 0;        // a saved state that needs more is refused
+  int64_t value_cache = 0;  // of the values that can be evicted
+};
+
+// Changed only by the main thread, and only before the store is constructed.
+struct Startup {
+  config::Config config;     // locate_store() may change `sql`
+  bool initialized = false;  // the data directory has a write-ahead log
+  MemoryLimits memory;
+  uint64_t descriptor_limit = 0;
+
+  // As the flags give them, until discover() has run.
+  std::vector<std::string> peer_urls;
+  std::vector<model::Member> initial_members;  // which this member bootstraps with, or joins
+  bool joins = false;
+
+  std::vector<diagnostics::Finding> findings;  // about the configuration, for the doctor
+  std::string encryption_warning;              // for `keelson encryption status`
+
+  const config::Values& flags() const { return config.values; }
+  const base::BackendTraits& backend() const { return base::traits(config.backend); }
+  std::vector<std::string> client_urls() const { return config::texts_of(config.advertise_client); }
+  int64_t quota_bytes() const;  // 0: none
+  // The quota in Status and the metrics: without one, the memory limit.
+  int64_t shown_quota_bytes() const { return quota_bytes() != 0 ? quota_bytes() : memory.data; }
+  size_t min_evicted_value_bytes() const;
+};
+
+// InvalidArgument if the server cannot start with these flags on this machine. Does no I/O.
+absl::StatusOr<Startup> make_startup(config::Config config, bool initialized,
+                                     const os::MemoryBound& memory, uint64_t descriptor_limit);
+
+}  // namespace keelson::main
