@@ -1,15 +1,24 @@
-keelson_module(backends DEPS api_base api_model LIBS nlohmann_json::nlohmann_json)
-add_subdirectory(bbolt)
-add_subdirectory(crypt)
-add_subdirectory(values)
-add_subdirectory(engine)
-add_subdirectory(store)
+# What a backend implements.
+add_subdirectory(contract)
+
+# The backends. postgres and sqlite share the log in sql.
 add_subdirectory(memory)
 add_subdirectory(native)
+add_subdirectory(postgres)
 add_subdirectory(sql)
 add_subdirectory(sqlite)
-add_subdirectory(postgres)
-add_subdirectory(migrate/live)
-add_subdirectory(migrate)
-add_subdirectory(objects)
-add_subdirectory(backup)
+
+# The state machine that every log drives.
+add_subdirectory(state/engine)
+add_subdirectory(state/store)
+
+# Files and encryption.
+add_subdirectory(storage/bbolt)
+add_subdirectory(storage/crypt)
+add_subdirectory(storage/values)
+
+# Copies of a store.
+add_subdirectory(transfer/backup)
+add_subdirectory(transfer/migrate)
+add_subdirectory(transfer/migrate/live)
+add_subdirectory(transfer/objects)

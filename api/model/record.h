@@ -9,7 +9,7 @@
 // database row is key only (`row()`).
 //
 // An evicted record has the value's size and checksum instead of its bytes, which are on disk
-// (backends/value_store.h). Asking it for bytes that include the value fails a check.
+// (backends/contract/value_store.h). Asking it for bytes that include the value fails a check.
 #pragma once
 
 #include <atomic>

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "api/base/check.h"
-#include "backends/sole_member.h"
+#include "backends/contract/sole_member.h"
 
 namespace keelson::memory {
 namespace {

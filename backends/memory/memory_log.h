@@ -11,7 +11,7 @@
 
 #include "absl/status/status.h"
 #include "api/base/threads.h"
-#include "backends/log.h"
+#include "backends/contract/log.h"
 
 namespace keelson::memory {
 

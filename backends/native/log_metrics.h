@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "api/base/metrics.h"
-#include "backends/values/file_values.h"
+#include "backends/storage/values/file_values.h"
 
 namespace keelson::native {
 

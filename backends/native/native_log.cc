@@ -9,8 +9,8 @@
 #include "api/base/check.h"
 #include "api/base/request_timeout.h"
 #include "api/base/status.h"
-#include "backends/native/conf_change_json.h"
-#include "backends/request_ids.h"
+#include "backends/contract/formats/request_ids.h"
+#include "backends/native/entries/conf_change_json.h"
 #include "raft/core/codec.h"
 
 namespace keelson::native {

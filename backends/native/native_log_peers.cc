@@ -9,8 +9,8 @@
 #include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/native/native_log.h"
-#include "backends/native/sent_snapshot.h"
-#include "backends/native/voter_check.h"
+#include "backends/native/replication/sent_snapshot.h"
+#include "backends/native/startup/voter_check.h"
 
 namespace keelson::native {
 

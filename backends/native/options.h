@@ -16,8 +16,8 @@
 #include "api/base/metrics.h"
 #include "api/base/threads.h"
 #include "api/model/cluster.h"
-#include "backends/crypt/keys/key_manager.h"
-#include "backends/log.h"
+#include "backends/contract/log.h"
+#include "backends/storage/crypt/keys/key_manager.h"
 #include "raft/core/injected_bug.h"
 #include "raft/node/network.h"
 

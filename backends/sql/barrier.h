@@ -8,7 +8,7 @@
 
 #include "api/base/clock.h"
 #include "api/base/threads.h"
-#include "backends/log.h"
+#include "backends/contract/log.h"
 #include "backends/sql/head.h"
 #include "backends/sql/mailbox.h"
 #include "backends/sql/session.h"

@@ -8,8 +8,8 @@
 
 #include "api/base/digest.h"
 #include "api/base/ids.h"
-#include "backends/crypt/envelope/envelope.h"
 #include "backends/sql/session.h"
+#include "backends/storage/crypt/envelope/envelope.h"
 
 namespace keelson::sql {
 

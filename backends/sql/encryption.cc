@@ -4,9 +4,9 @@
 
 #include "api/base/status.h"
 #include "api/base/wire.h"
-#include "backends/engine/engine.h"
-#include "backends/engine/extensions.h"
 #include "backends/sql/keyring_fence.h"
+#include "backends/state/engine/engine.h"
+#include "backends/state/engine/extensions.h"
 
 namespace keelson::sql {
 

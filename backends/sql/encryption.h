@@ -1,4 +1,4 @@
-// Encryption at rest for the SQL log (see backends/crypt): encrypts batches before they are
+// Encryption at rest for the SQL log (see backends/storage/crypt): encrypts batches before they are
 // appended to table `log`, and decrypts them when they are read.
 //
 // Instances that share a database load new keys at different times. A key is used only after every
@@ -14,10 +14,10 @@
 
 #include "absl/status/status.h"
 #include "api/base/mutex.h"
-#include "backends/crypt/keys/key_manager.h"
 #include "backends/sql/batch.h"
 #include "backends/sql/keyring_table.h"
 #include "backends/sql/session.h"
+#include "backends/storage/crypt/keys/key_manager.h"
 
 namespace keelson::sql {
 

@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "api/base/seconds.h"
-#include "backends/engine/engine.h"
 #include "backends/sql/loader.h"
 #include "backends/sql/statements.h"
 #include "backends/sql/step.h"
 #include "backends/sql/text.h"
+#include "backends/state/engine/engine.h"
 
 namespace keelson::sql {
 

@@ -16,7 +16,7 @@
 #include "api/base/threads.h"
 #include "api/model/cluster.h"
 #include "api/model/errors.h"
-#include "backends/log.h"
+#include "backends/contract/log.h"
 #include "backends/sql/encryption.h"
 #include "backends/sql/mailbox.h"
 #include "backends/sql/reencryption.h"

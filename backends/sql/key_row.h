@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "backends/crypt/keys/keys.h"
 #include "backends/sql/session.h"
+#include "backends/storage/crypt/keys/keys.h"
 
 namespace keelson::sql {
 

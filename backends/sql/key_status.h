@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "backends/crypt/keys/key.h"
+#include "backends/storage/crypt/keys/key.h"
 
 namespace keelson::sql {
 

@@ -8,8 +8,8 @@
 
 #include <string_view>
 
-#include "backends/crypt/keys/keys.h"
 #include "backends/sql/session.h"
+#include "backends/storage/crypt/keys/keys.h"
 
 namespace keelson::sql {
 

@@ -9,9 +9,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "api/base/mutex.h"
-#include "backends/crypt/keys/keyring_store.h"
 #include "backends/sql/key_status.h"
 #include "backends/sql/session.h"
+#include "backends/storage/crypt/keys/keyring_store.h"
 
 namespace keelson::sql {
 

@@ -8,12 +8,12 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "backends/checkpoint.h"
-#include "backends/crypt/keys/keys.h"
-#include "backends/crypt/keys/scan_result.h"
+#include "backends/contract/checkpoint.h"
 #include "backends/sql/batch.h"
 #include "backends/sql/key_row.h"
 #include "backends/sql/session.h"
+#include "backends/storage/crypt/keys/keys.h"
+#include "backends/storage/crypt/keys/scan_result.h"
 
 namespace keelson::sql {
 

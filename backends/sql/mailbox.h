@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "api/base/clock.h"
-#include "backends/log.h"
+#include "backends/contract/log.h"
 #include "backends/sql/session.h"
 
 namespace keelson::sql {

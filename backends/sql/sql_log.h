@@ -33,7 +33,7 @@
 #include "absl/status/status.h"
 #include "api/base/digest.h"
 #include "api/base/random.h"
-#include "backends/log.h"
+#include "backends/contract/log.h"
 #include "backends/sql/backlog.h"
 #include "backends/sql/barrier.h"
 #include "backends/sql/batch.h"
@@ -44,7 +44,7 @@
 #include "backends/sql/mailbox.h"
 #include "backends/sql/repeated.h"
 #include "backends/sql/session.h"
-#include "backends/values/spill_writer.h"
+#include "backends/storage/values/spill_writer.h"
 
 namespace keelson::sql {
 

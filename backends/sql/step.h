@@ -5,10 +5,10 @@
 #include <cstdint>
 #include <string>
 
-#include "backends/checkpoint.h"
-#include "backends/crypt/keys/keys.h"
+#include "backends/contract/checkpoint.h"
 #include "backends/sql/loader.h"
 #include "backends/sql/session.h"
+#include "backends/storage/crypt/keys/keys.h"
 
 namespace keelson::sql {
 

@@ -5,12 +5,12 @@
 
 #include "api/base/check.h"
 #include "api/base/status.h"
-#include "backends/engine/extensions.h"
 #include "backends/sql/loader.h"
 #include "backends/sql/member.h"
 #include "backends/sql/schema.h"
 #include "backends/sql/sql_log.h"
 #include "backends/sql/statements.h"
+#include "backends/state/engine/extensions.h"
 
 namespace keelson::sql {
 

@@ -24,7 +24,7 @@ var still = map[string]string{
 	"etcd_network_known_peers":                     "one member knows itself",
 	"keelson_encryption_pending":                   "nothing is encrypted; compat/encryption looks at it",
 	"keelson_encryption_config_refused":            "no configuration is at fault; compat/encryption has one that is",
-	"keelson_encryption_kms_failing":               "no plugin is configured; tests/backends/crypt has one that fails",
+	"keelson_encryption_kms_failing":               "no plugin is configured; tests/backends/storage/crypt has one that fails",
 	"keelson_value_read_duration_seconds":          "all values fit in memory; compat/scale reads evicted ones",
 	"keelson_disk_full":                            "the disk has space; compat/cluster fills one",
 	"keelson_memory_limit_bytes":                   "set at start",

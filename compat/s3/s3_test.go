@@ -1,4 +1,4 @@
-// Package s3 runs the C++ tests of backends/objects that need an S3 server: against moto and, in the long
+// Package s3 runs the C++ tests of backends/transfer/objects that need an S3 server: against moto and, in the long
 // form, against SeaweedFS, which checks signatures.
 package s3
 
@@ -26,7 +26,7 @@ var somePassed = regexp.MustCompile(`\[  PASSED  \] [1-9]`)
 // run runs the C++ tests that match filter on the store at storeURL, with only the given environment.
 func run(t *testing.T, filter, storeURL string, env ...string) {
 	t.Helper()
-	binary, err := harness.TestBinary("tests/backends/objects/objects_s3_client")
+	binary, err := harness.TestBinary("tests/backends/transfer/objects/objects_s3_client")
 	harness.Must(t, err)
 	command := exec.CommandContext(t.Context(), binary, "--gtest_filter="+filter)
 	command.Env = append([]string{"KEELSON_S3_URL=" + storeURL}, env...)

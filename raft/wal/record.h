@@ -19,7 +19,8 @@ enum class RecordType : int64_t {
   kState = 3,
   kCrc = 4,
   kSnapshot = 5,
-  // An entry whose data are sealed (backends/crypt). etcd ends at a type that it does not know.
+  // An entry whose data are sealed (backends/storage/crypt). etcd ends at a type that it does not
+  // know.
   kSealedEntry = 20001,
 };
 

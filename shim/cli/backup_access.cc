@@ -1,6 +1,6 @@
 #include "shim/cli/backup_access.h"
 
-#include "backends/objects/open.h"
+#include "backends/transfer/objects/open.h"
 #include "shim/cli/store_flags.h"
 
 namespace keelson::cli {

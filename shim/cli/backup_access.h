@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "backends/backup/restore/backup_reader.h"
+#include "backends/transfer/backup/restore/backup_reader.h"
 #include "shim/cli/flags.h"
 #include "shim/cli/progress_line.h"
 #include "shim/cli/runtime.h"

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "api/model/backup.h"
-#include "backends/backup/restore/inventory.h"
-#include "backends/backup/restore/verify.h"
+#include "backends/transfer/backup/restore/inventory.h"
+#include "backends/transfer/backup/restore/verify.h"
 
 namespace keelson::cli {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "backends/migrate/migrate.h"
+#include "backends/transfer/migrate/migrate.h"
 #include "shim/cli/client_flags.h"
 #include "shim/cli/store_flags.h"
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "api/base/ids.h"
-#include "backends/crypt/kube/kube_scan.h"
+#include "backends/storage/crypt/kube/kube_scan.h"
 
 namespace keelson::cli {
 

@@ -1,7 +1,7 @@
 // Validates the flags of `keelson migrate`. No I/O; all errors are usage errors.
 #pragma once
 
-#include "backends/migrate/migrate.h"
+#include "backends/transfer/migrate/migrate.h"
 #include "shim/cli/client_flags.h"
 #include "shim/cli/store_flags.h"
 

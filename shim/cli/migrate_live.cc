@@ -6,10 +6,10 @@
 #include <memory>
 #include <mutex>
 
-#include "backends/migrate/fetch_auth.h"
-#include "backends/migrate/kine/kine_origin.h"
-#include "backends/migrate/live/etcd_origin.h"
-#include "backends/migrate/live/follow.h"
+#include "backends/transfer/migrate/fetch_auth.h"
+#include "backends/transfer/migrate/kine/kine_origin.h"
+#include "backends/transfer/migrate/live/etcd_origin.h"
+#include "backends/transfer/migrate/live/follow.h"
 #include "shim/cli/output.h"
 #include "shim/cli/password_prompt.h"
 #include "shim/cli/progress_line.h"

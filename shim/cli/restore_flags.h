@@ -3,9 +3,9 @@
 
 #include <optional>
 
-#include "backends/backup/restore/backup_source.h"
-#include "backends/backup/restore/key_restore.h"
-#include "backends/migrate/migrate.h"
+#include "backends/transfer/backup/restore/backup_source.h"
+#include "backends/transfer/backup/restore/key_restore.h"
+#include "backends/transfer/migrate/migrate.h"
 #include "shim/cli/client_flags.h"
 
 namespace keelson::cli {

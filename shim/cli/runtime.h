@@ -7,7 +7,7 @@
 
 #include "api/base/runtime.h"
 #include "api/base/status.h"
-#include "backends/migrate/parts.h"
+#include "backends/transfer/migrate/parts.h"
 #include "shim/client/kms_connector.h"
 #include "shim/os/logger.h"
 #include "shim/os/posix_file.h"

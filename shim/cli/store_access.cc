@@ -1,6 +1,6 @@
 #include "shim/cli/store_access.h"
 
-#include "backends/migrate/locate.h"
+#include "backends/transfer/migrate/locate.h"
 #include "shim/cli/runtime.h"
 #include "shim/client/fetch_snapshot.h"
 #include "shim/config/store_url.h"

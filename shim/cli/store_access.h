@@ -1,7 +1,7 @@
-// Connects backends/migrate to this process's network, memory limit and terminal.
+// Connects backends/transfer/migrate to this process's network, memory limit and terminal.
 #pragma once
 
-#include "backends/migrate/migrate.h"
+#include "backends/transfer/migrate/migrate.h"
 #include "shim/cli/client_flags.h"
 #include "shim/cli/progress_line.h"
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "backends/migrate/migrate.h"
+#include "backends/transfer/migrate/migrate.h"
 #include "shim/cli/client_flags.h"
 #include "shim/cli/flags.h"
 

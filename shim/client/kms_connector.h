@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "api/base/mutex.h"
-#include "backends/crypt/kms/kms_connection.h"
+#include "backends/storage/crypt/kms/kms_connection.h"
 #include "shim/os/process.h"
 
 namespace keelson::client {

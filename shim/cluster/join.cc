@@ -10,7 +10,7 @@
 #include "api/base/bytes.h"
 #include "api/base/status.h"
 #include "api/base/waiter.h"
-#include "backends/native/old_etcd.h"
+#include "backends/native/startup/old_etcd.h"
 #include "raft/peer/headers.h"
 #include "raft/peer/request.h"
 #include "shim/cluster/peer_reports.h"

@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "api/base/runtime.h"
-#include "backends/log.h"
+#include "backends/contract/log.h"
 #include "shim/cluster/options.h"
 #include "shim/cluster/peer_server.h"
 

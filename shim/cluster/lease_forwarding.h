@@ -7,7 +7,7 @@
 #include "api/base/http_client.h"
 #include "api/model/cluster.h"
 #include "api/model/store.h"
-#include "backends/store/membership/member_options.h"
+#include "backends/state/store/membership/member_options.h"
 
 namespace keelson::cluster {
 

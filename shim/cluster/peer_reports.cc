@@ -8,7 +8,7 @@
 #include "absl/status/statusor.h"
 #include "api/base/status.h"
 #include "api/base/waiter.h"
-#include "backends/member_json.h"
+#include "backends/contract/formats/member_json.h"
 #include "raft/peer/headers.h"
 #include "raft/peer/request.h"
 

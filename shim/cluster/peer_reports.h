@@ -7,7 +7,7 @@
 
 #include "api/base/http_client.h"
 #include "api/model/cluster.h"
-#include "backends/native/bootstrap_check.h"
+#include "backends/native/startup/bootstrap_check.h"
 
 namespace keelson::cluster {
 

@@ -4,7 +4,7 @@
 
 #include "api/base/check.h"
 #include "api/base/status.h"
-#include "backends/member_json.h"
+#include "backends/contract/formats/member_json.h"
 #include "raft/peer/headers.h"
 #include "raft/peer/info_handler.h"
 #include "shim/cluster/hash_checks.h"

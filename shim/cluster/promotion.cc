@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "api/base/bytes.h"
-#include "backends/member_json.h"
+#include "backends/contract/formats/member_json.h"
 #include "raft/peer/headers.h"
 #include "raft/peer/request.h"
 #include "raft/peer/responses.h"

@@ -21,8 +21,8 @@ struct StoreUrl {
   base::Backend backend = base::Backend::kMemory;
   std::string kine_place;  // what kine opens; "" for an SQLite URI that gives kine no file
   // Every place that the URL can mean to kine, libpq or an earlier release, without duplicates;
-  // backends/migrate/locate.h chooses among them. The first is where --endpoint has always kept its
-  // data. For PostgreSQL, the last is libpq's reading. Empty only for memory.
+  // backends/transfer/migrate/locate.h chooses among them. The first is where --endpoint has always
+  // kept its data. For PostgreSQL, the last is libpq's reading. Empty only for memory.
   std::vector<std::string> places;
   bool default_file = false;  // an SQLite URL without a path
   // The first schema of search_path, which may be what separates two clusters of kine; "" if there

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "api/model/store.h"
-#include "backends/crypt/keys/keys.h"
+#include "backends/storage/crypt/keys/keys.h"
 #include "shim/console/messages.h"
 
 namespace keelson::console {

@@ -11,7 +11,7 @@
 #include "api/model/cluster.h"
 #include "api/model/encryption.h"
 #include "api/model/store.h"
-#include "backends/crypt/keys/key_manager.h"
+#include "backends/storage/crypt/keys/key_manager.h"
 #include "shim/auth/authenticator.h"
 #include "shim/diagnostics/reports.h"
 #include "shim/watch/hub.h"

@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "backends/crypt/keys/keys.h"
+#include "backends/storage/crypt/keys/keys.h"
 
 namespace keelson::console {
 

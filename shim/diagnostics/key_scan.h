@@ -7,8 +7,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "backends/key_versions.h"
-#include "backends/state_reader.h"
+#include "backends/contract/key_versions.h"
+#include "backends/contract/state_reader.h"
 
 namespace keelson::diagnostics {
 

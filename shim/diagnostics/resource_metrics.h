@@ -15,7 +15,7 @@
 #include "api/base/metrics.h"
 #include "api/base/mutex.h"
 #include "api/model/event_sink.h"
-#include "backends/state_reader.h"
+#include "backends/contract/state_reader.h"
 #include "shim/diagnostics/resource_table.h"
 
 namespace keelson::diagnostics {

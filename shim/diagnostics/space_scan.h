@@ -2,7 +2,7 @@
 #pragma once
 
 #include "absl/status/statusor.h"
-#include "backends/state_reader.h"
+#include "backends/contract/state_reader.h"
 #include "shim/diagnostics/space_report.h"
 
 namespace keelson::diagnostics {

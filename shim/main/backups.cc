@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "api/base/status.h"
-#include "backends/backup/server/service.h"
-#include "backends/objects/open.h"
+#include "backends/transfer/backup/server/service.h"
+#include "backends/transfer/objects/open.h"
 #include "shim/cli/runtime.h"
 #include "shim/main/buffer_limits.h"
 #include "shim/main/store_location.h"

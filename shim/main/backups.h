@@ -1,4 +1,5 @@
-// Connects backends/backup to a server. Called on the main thread, except for model::Backups.
+// Connects backends/transfer/backup to a server. Called on the main thread, except for
+// model::Backups.
 #pragma once
 
 #include <memory>

@@ -5,9 +5,9 @@
 // nothing. docs/operating/memory.md has the table. Thread-safe.
 #pragma once
 
-#include "backends/backup/server/context.h"
 #include "backends/native/options.h"
-#include "backends/store/make_store.h"
+#include "backends/state/store/make_store.h"
+#include "backends/transfer/backup/server/context.h"
 #include "shim/main/startup.h"
 #include "shim/transport/server.h"
 #include "shim/watch/fanout.h"

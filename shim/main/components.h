@@ -2,9 +2,9 @@
 #pragma once
 
 #include "api/model/encryption.h"
-#include "backends/crypt/keys/key_manager.h"
-#include "backends/log.h"
-#include "backends/store/make_store.h"
+#include "backends/contract/log.h"
+#include "backends/state/store/make_store.h"
+#include "backends/storage/crypt/keys/key_manager.h"
 #include "shim/auth/authenticator.h"
 #include "shim/main/event_sinks.h"
 #include "shim/main/startup.h"

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "api/base/status.h"
-#include "backends/native/member_id.h"
+#include "backends/native/startup/member_id.h"
 #include "shim/discovery/bootstrap.h"
 
 namespace keelson::main {

@@ -1,9 +1,9 @@
 #include "shim/main/locate_store.h"
 
 #include "api/base/status.h"
-#include "backends/migrate/locate.h"
-#include "backends/native/unfinished.h"
+#include "backends/native/startup/unfinished.h"
 #include "backends/sqlite/unfinished.h"
+#include "backends/transfer/migrate/locate.h"
 #include "shim/config/store_url.h"
 #include "shim/main/diagnostics.h"
 

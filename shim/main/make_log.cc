@@ -11,7 +11,7 @@
 #include "backends/sql/sql_log.h"
 #include "backends/sql/timed_database.h"
 #include "backends/sqlite/sqlite_database.h"
-#include "backends/values/spill_writer.h"
+#include "backends/storage/values/spill_writer.h"
 #include "shim/cluster/join.h"
 #include "shim/discovery/resolver.h"
 #include "shim/main/network_options.h"

@@ -4,9 +4,9 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
-#include "backends/crypt/keys/key_manager.h"
-#include "backends/log.h"
+#include "backends/contract/log.h"
 #include "backends/native/options.h"
+#include "backends/storage/crypt/keys/key_manager.h"
 #include "shim/main/startup.h"
 
 namespace keelson::main {

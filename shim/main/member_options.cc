@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "backends/native/member_id.h"
+#include "backends/native/startup/member_id.h"
 #include "shim/config/url.h"
 
 namespace keelson::main {

@@ -1,7 +1,7 @@
 // What the store needs of the outside to change the members.
 #pragma once
 
-#include "backends/store/membership/member_options.h"
+#include "backends/state/store/membership/member_options.h"
 #include "shim/cluster/peer_server.h"
 #include "shim/main/startup.h"
 

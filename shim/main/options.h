@@ -2,7 +2,7 @@
 #pragma once
 
 #include "backends/native/options.h"
-#include "backends/store/make_store.h"
+#include "backends/state/store/make_store.h"
 #include "shim/main/startup.h"
 #include "shim/os/logger.h"
 #include "shim/watch/hub.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "api/base/status.h"
-#include "backends/value_store.h"
+#include "backends/contract/value_store.h"
 #include "shim/main/backups.h"
 #include "shim/main/network_options.h"
 

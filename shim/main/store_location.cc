@@ -4,8 +4,8 @@
 #include <memory>
 
 #include "api/base/status.h"
-#include "backends/backup/format/snapshot_download.h"
 #include "backends/postgres/postgres_database.h"
+#include "backends/transfer/backup/format/snapshot_download.h"
 #include "shim/config/conninfo.h"
 #include "shim/config/url.h"
 #include "shim/os/identity.h"

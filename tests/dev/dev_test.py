@@ -97,14 +97,14 @@ class Tiers(unittest.TestCase):
                         self.assertTrue(f"func Test{name}(" in source, f"{selection.package}: Test{name}")
 
     def test_paths(self):
-        for path, name in (("backends/engine", "tests/backends/engine"), ("tests/raft/wal/", "tests/raft/wal"),
-                           ("backends/store/read/reads.cc", "tests/backends/store"), ("raft", "tests/raft"),
+        for path, name in (("backends/state/engine", "tests/backends/state/engine"), ("tests/raft/wal/", "tests/raft/wal"),
+                           ("backends/state/store/read/reads.cc", "tests/backends/state/store"), ("raft", "tests/raft"),
                            ("compat/packaging", "package"), ("tests/tidy", "tests/tidy"), ("sql", "sql"),
                            ("deploy", "deploy"), ("deploy/monitoring", "monitoring"), ("api/proto", "tests/api/model"),
                            ("deploy/image/build", None), ("LICENSE", None), ("no/such", None), ("..", None)):
             suite = modules.suite_named(path)
             self.assertEqual(name, suite and suite.name, path)
-        self.assertEqual(("engine_test",), modules.suite_named("backends/engine").targets)
+        self.assertEqual(("engine_test",), modules.suite_named("backends/state/engine").targets)
 
 
 class TimeLimit(unittest.TestCase):

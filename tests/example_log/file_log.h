@@ -10,7 +10,7 @@
 
 #include "api/base/executor.h"
 #include "api/base/file.h"
-#include "backends/log.h"
+#include "backends/contract/log.h"
 
 namespace keelson::example {
 

@@ -5,10 +5,10 @@
 #include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "api/base/digest.h"
-#include "backends/backup/format/documents.h"
-#include "backends/backup/format/segment.h"
-#include "backends/backup/server/schedule.h"
-#include "backends/backup/server/segment_rows.h"
+#include "backends/transfer/backup/format/documents.h"
+#include "backends/transfer/backup/format/segment.h"
+#include "backends/transfer/backup/server/schedule.h"
+#include "backends/transfer/backup/server/segment_rows.h"
 #include "tests/fuzz/one_object.h"
 
 namespace backup = keelson::backup;

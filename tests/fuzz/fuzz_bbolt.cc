@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <string>
 
-#include "backends/bbolt/format.h"
-#include "backends/bbolt/reader.h"
+#include "backends/storage/bbolt/format.h"
+#include "backends/storage/bbolt/reader.h"
 #include "tests/fuzz/valid_meta.h"
 #include "tests/support/memory_file.h"
 

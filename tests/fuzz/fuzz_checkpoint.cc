@@ -8,9 +8,9 @@
 #include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "api/base/digest.h"
-#include "backends/bbolt/format.h"
-#include "backends/engine/engine.h"
-#include "backends/native/checkpoint_file.h"
+#include "backends/native/database/checkpoint_file.h"
+#include "backends/state/engine/engine.h"
+#include "backends/storage/bbolt/format.h"
 #include "tests/support/memory_file.h"
 
 namespace {

@@ -6,10 +6,10 @@
 #include <string_view>
 
 #include "api/base/status.h"
-#include "backends/crypt/config/configuration.h"
-#include "backends/crypt/config/resources.h"
-#include "backends/crypt/keys/keyring_store.h"
-#include "backends/crypt/kube/kube_values.h"
+#include "backends/storage/crypt/config/configuration.h"
+#include "backends/storage/crypt/config/resources.h"
+#include "backends/storage/crypt/keys/keyring_store.h"
+#include "backends/storage/crypt/kube/kube_values.h"
 
 using namespace keelson::crypt;
 

@@ -5,10 +5,10 @@
 #include <string_view>
 
 #include "api/base/check.h"
-#include "backends/engine/command_codec.h"
-#include "backends/engine/extensions.h"
-#include "backends/member_json.h"
-#include "backends/native/conf_change_json.h"
+#include "backends/contract/formats/member_json.h"
+#include "backends/native/entries/conf_change_json.h"
+#include "backends/state/engine/command_codec.h"
+#include "backends/state/engine/extensions.h"
 #include "raft/core/codec.h"
 #include "raft/wal/record.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "backends/objects/object_store.h"
+#include "backends/transfer/objects/object_store.h"
 
 namespace keelson::fuzz {
 

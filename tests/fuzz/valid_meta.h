@@ -6,7 +6,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/digest.h"
-#include "backends/bbolt/format.h"
+#include "backends/storage/bbolt/format.h"
 
 namespace keelson::fuzz {
 

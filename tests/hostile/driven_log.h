@@ -12,7 +12,7 @@
 
 #include "absl/status/status.h"
 #include "api/base/threads.h"
-#include "backends/log.h"
+#include "backends/contract/log.h"
 #include "tests/hostile/journal.h"
 #include "tests/support/hostile_log.h"
 

@@ -4,8 +4,8 @@
 #include <span>
 #include <string>
 
-#include "backends/engine/command_codec.h"
-#include "backends/log.h"
+#include "backends/contract/log.h"
+#include "backends/state/engine/command_codec.h"
 
 namespace keelson::sim {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "backends/engine/command_codec.h"
+#include "backends/state/engine/command_codec.h"
 
 namespace keelson::sim {
 

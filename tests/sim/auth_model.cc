@@ -4,7 +4,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/check.h"
-#include "backends/auth_rows.h"
+#include "backends/contract/formats/auth_rows.h"
 
 namespace keelson::sim {
 

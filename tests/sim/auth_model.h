@@ -7,8 +7,8 @@
 #include <string>
 
 #include "api/model/requests.h"
-#include "backends/checkpoint.h"
-#include "backends/engine/auth_messages.h"
+#include "backends/contract/checkpoint.h"
+#include "backends/state/engine/auth_messages.h"
 
 namespace keelson::sim {
 

@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "api/base/check.h"
-#include "backends/native/bootstrap_check.h"
+#include "backends/native/startup/bootstrap_check.h"
 #include "tests/sim/machine.h"
 
 namespace keelson::sim {

@@ -2,7 +2,7 @@
 // network. Requests and responses are lost, delayed and partitioned like Raft messages.
 #pragma once
 
-#include "backends/store/membership/member_options.h"
+#include "backends/state/store/membership/member_options.h"
 #include "tests/sim/machine.h"
 
 namespace keelson::sim {

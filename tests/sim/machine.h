@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "api/base/metrics.h"
-#include "backends/store/make_store.h"
+#include "backends/state/store/make_store.h"
 #include "shim/os/system.h"
 #include "shim/watch/hub.h"
 #include "tests/sim/machine_clock.h"

@@ -18,7 +18,7 @@
 
 #include "api/model/event.h"
 #include "api/model/store.h"
-#include "backends/log.h"
+#include "backends/contract/log.h"
 #include "tests/sim/trace.h"
 
 namespace keelson::sim {

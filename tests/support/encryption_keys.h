@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "backends/crypt/keys/reconcile.h"
+#include "backends/storage/crypt/keys/reconcile.h"
 
 namespace keelson::tests {
 

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "api/model/key_row.h"
-#include "backends/checkpoint.h"
-#include "backends/value_store.h"
+#include "backends/contract/checkpoint.h"
+#include "backends/contract/value_store.h"
 
 namespace keelson::tests {
 

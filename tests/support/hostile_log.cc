@@ -5,7 +5,7 @@
 
 #include "api/base/check.h"
 #include "api/base/status.h"
-#include "backends/engine/command_codec.h"
+#include "backends/state/engine/command_codec.h"
 
 namespace keelson::tests {
 namespace {

@@ -19,8 +19,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "backends/engine/engine.h"
-#include "backends/log.h"
+#include "backends/contract/log.h"
+#include "backends/state/engine/engine.h"
 
 namespace keelson::tests {
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "api/base/status.h"
-#include "backends/log.h"
+#include "backends/contract/log.h"
 
 namespace keelson::tests {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "backends/memory/memory_log.h"
-#include "backends/store/make_store.h"
+#include "backends/state/store/make_store.h"
 #include "shim/auth/authenticator.h"
 #include "shim/os/posix_file.h"
 #include "shim/os/system.h"

@@ -51,7 +51,7 @@ class Layers(unittest.TestCase):
 
     def fenced(self, header):
         """The real table keeps the engine from this header."""
-        return layers.read_table().violations("backends/engine/x.cc", "#include " + header)
+        return layers.read_table().violations("backends/state/engine/x.cc", "#include " + header)
 
     def test_catches(self):
         table = layers.Table("a:\nb: a\n<net/: b\n<thread: b\n<sys/: b\n<unistd.h: b")

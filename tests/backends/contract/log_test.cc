@@ -1,6 +1,6 @@
-// The rules of backends/log.h, to which every log is held.
+// The rules of backends/contract/log.h, to which every log is held.
 
-#include "backends/log.h"
+#include "backends/contract/log.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "backends/log.h"
+#include "backends/contract/log.h"
 
 namespace keelson::tests {
 

@@ -1,5 +1,5 @@
-// The listener that holds a log to the rules of backends/log.h: those that every call must keep are
-// looked at in each; the others are asked for by the tests.
+// The listener that holds a log to the rules of backends/contract/log.h: those that every call must
+// keep are looked at in each; the others are asked for by the tests.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -15,9 +15,9 @@
 #include <utility>
 #include <vector>
 
-#include "backends/engine/command_codec.h"
-#include "backends/engine/engine.h"
-#include "backends/log.h"
+#include "backends/contract/log.h"
+#include "backends/state/engine/command_codec.h"
+#include "backends/state/engine/engine.h"
 #include "tests/support/status.h"
 
 namespace keelson::tests {

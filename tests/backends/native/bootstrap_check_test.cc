@@ -1,5 +1,5 @@
 // A member with a wiped directory took its old ID and voted, and acknowledged writes were lost.
-#include "backends/native/bootstrap_check.h"
+#include "backends/native/startup/bootstrap_check.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

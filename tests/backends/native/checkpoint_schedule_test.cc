@@ -1,5 +1,5 @@
 // When the database file is brought up to date, and when the WAL records that.
-#include "backends/native/checkpoint_schedule.h"
+#include "backends/native/database/checkpoint_schedule.h"
 
 #include <gtest/gtest.h>
 

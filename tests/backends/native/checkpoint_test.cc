@@ -1,9 +1,9 @@
 // A checkpoint as it is given away is the one that is written to a file, byte for byte.
 #include <gtest/gtest.h>
 
-#include "backends/bbolt/writer.h"
-#include "backends/native/checkpoint_file.h"
-#include "backends/native/read_roster.h"
+#include "backends/native/database/checkpoint_file.h"
+#include "backends/native/entries/read_roster.h"
+#include "backends/storage/bbolt/writer.h"
 #include "tests/backends/native/native_harness.h"
 #include "tests/support/memory_file.h"
 #include "tests/support/status.h"

@@ -6,7 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "api/base/wire.h"
-#include "backends/native/received_snapshot.h"
+#include "backends/native/replication/received_snapshot.h"
 #include "tests/backends/native/native_harness.h"
 #include "tests/support/status.h"
 

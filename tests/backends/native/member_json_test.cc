@@ -1,5 +1,5 @@
-// Limits of the member JSON parser. The formats are tested in tests/backends/engine.
-#include "backends/member_json.h"
+// Limits of the member JSON parser. The formats are tested in tests/backends/state/engine.
+#include "backends/contract/formats/member_json.h"
 
 #include <gtest/gtest.h>
 

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "api/base/bytes.h"
-#include "backends/member_json.h"
+#include "backends/contract/formats/member_json.h"
+#include "backends/contract/roster.h"
 #include "backends/native/native_log.h"
-#include "backends/roster.h"
 #include "shim/os/system.h"
 #include "tests/support/manual_clock.h"
 #include "tests/support/quiet_logger.h"

@@ -1,5 +1,5 @@
 // The sync latency that a checkpoint reports does not grow with the size of the file.
-#include "backends/native/paced_file.h"
+#include "backends/native/database/paced_file.h"
 
 #include <gtest/gtest.h>
 

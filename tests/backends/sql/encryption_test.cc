@@ -6,8 +6,8 @@
 #include "backends/sql/loader.h"
 #include "backends/sql/schema.h"
 #include "backends/sql/step.h"
-#include "tests/backends/engine/engine_support.h"
 #include "tests/backends/sql/sql_harness.h"
+#include "tests/backends/state/engine/engine_support.h"
 #include "tests/support/encryption_keys.h"
 #include "tests/support/status.h"
 

@@ -8,7 +8,7 @@
 
 #include "api/base/status.h"
 #include "api/proto/rpc.pb.h"
-#include "backends/store/make_store.h"
+#include "backends/state/store/make_store.h"
 #include "tests/backends/sql/flaky_database.h"
 #include "tests/backends/sql/sql_harness.h"
 

@@ -5,7 +5,7 @@
 #include <future>
 
 #include "backends/sqlite/sqlite_session.h"
-#include "backends/store/make_store.h"
+#include "backends/state/store/make_store.h"
 #include "tests/backends/sql/sql_harness.h"
 #include "tests/support/status.h"
 

@@ -1,8 +1,8 @@
 // A segment, a head, a manifest, file names and schedules.
 #include "api/base/bytes.h"
-#include "backends/backup/format/documents.h"
-#include "backends/backup/format/segment.h"
-#include "backends/backup/server/segment_rows.h"
+#include "backends/transfer/backup/format/documents.h"
+#include "backends/transfer/backup/format/segment.h"
+#include "backends/transfer/backup/server/segment_rows.h"
 #include "tests/fuzz/one_object.h"
 #include "tests/fuzz/seeds/seeds.h"
 

@@ -1,6 +1,6 @@
 // Configurations, keyrings, resource names, and values as kube-apiserver encrypts them.
-#include "backends/crypt/envelope/ciphers.h"
-#include "backends/crypt/keys/keyring_store.h"
+#include "backends/storage/crypt/envelope/ciphers.h"
+#include "backends/storage/crypt/keys/keyring_store.h"
 #include "tests/fuzz/seeds/seeds.h"
 
 namespace keelson::fuzz {

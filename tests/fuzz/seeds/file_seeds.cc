@@ -1,9 +1,9 @@
 // Database files of a state that has something in every bucket, sound and damaged.
 #include "api/base/bytes.h"
 #include "api/base/check.h"
-#include "backends/bbolt/format.h"
-#include "backends/engine/engine.h"
-#include "backends/native/checkpoint_file.h"
+#include "backends/native/database/checkpoint_file.h"
+#include "backends/state/engine/engine.h"
+#include "backends/storage/bbolt/format.h"
 #include "tests/fuzz/seeds/seeds.h"
 #include "tests/support/memory_file.h"
 

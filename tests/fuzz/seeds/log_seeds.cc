@@ -2,9 +2,9 @@
 #include <string>
 #include <vector>
 
-#include "backends/engine/command_codec.h"
-#include "backends/member_json.h"
-#include "backends/native/conf_change_json.h"
+#include "backends/contract/formats/member_json.h"
+#include "backends/native/entries/conf_change_json.h"
+#include "backends/state/engine/command_codec.h"
 #include "raft/core/codec.h"
 #include "raft/wal/record.h"
 #include "tests/fuzz/seeds/seeds.h"

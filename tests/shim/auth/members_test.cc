@@ -12,14 +12,14 @@
 #include <utility>
 
 #include "api/proto/rpc.pb.h"
-#include "backends/engine/engine.h"
+#include "backends/state/engine/engine.h"
 #include "shim/auth/authenticator.h"
 #include "shim/os/posix_file.h"
 #include "shim/rpc/auth_service.h"
 #include "shim/rpc/kv_service.h"
 #include "shim/rpc/lease_service.h"
-#include "tests/backends/store/harness.h"
-#include "tests/backends/store/shared_log.h"
+#include "tests/backends/state/store/harness.h"
+#include "tests/backends/state/store/shared_log.h"
 #include "tests/support/fake_call.h"
 #include "tests/support/temp_folder.h"
 
@@ -285,7 +285,7 @@ TEST(Members, NeitherReplayNorEnablingAgainRevivesASimpleToken) {
 }
 
 // A store from etcd with auth enabled, in which only root may write the key of lease 7. An SQL log
-// loads it with unchecked writes (backends/auth_rows.h).
+// loads it with unchecked writes (backends/contract/formats/auth_rows.h).
 class MigratedRows final : public backends::CheckpointReader {
  public:
   explicit MigratedRows(Index last) {

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "tests/backends/store/harness.h"
+#include "tests/backends/state/store/harness.h"
 #include "tests/support/members_log.h"
 #include "tests/support/page_client.h"
 

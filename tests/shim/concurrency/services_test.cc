@@ -11,7 +11,7 @@
 #include "api/proto/v3election.pb.h"
 #include "api/proto/v3lock.pb.h"
 #include "backends/memory/memory_log.h"
-#include "backends/store/make_store.h"
+#include "backends/state/store/make_store.h"
 #include "shim/os/system.h"
 #include "shim/rpc/kv_service.h"
 #include "shim/rpc/lease_service.h"

@@ -9,7 +9,7 @@
 
 #include "shim/diagnostics/metrics_page.h"
 #include "shim/diagnostics/space_scan.h"
-#include "tests/backends/engine/engine_support.h"
+#include "tests/backends/state/engine/engine_support.h"
 #include "tests/support/seed.h"
 #include "tests/support/status.h"
 

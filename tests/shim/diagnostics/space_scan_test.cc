@@ -9,7 +9,7 @@
 #include <random>
 
 #include "shim/diagnostics/key_group.h"
-#include "tests/backends/engine/engine_support.h"
+#include "tests/backends/state/engine/engine_support.h"
 #include "tests/support/seed.h"
 #include "tests/support/status.h"
 

@@ -9,7 +9,7 @@
 
 #include "backends/native/native_log.h"
 #include "shim/os/posix_file.h"
-#include "tests/backends/store/harness.h"
+#include "tests/backends/state/store/harness.h"
 #include "tests/shim/main/child.h"
 
 namespace keelson::main {

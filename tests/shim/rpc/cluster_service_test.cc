@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "api/proto/rpc.pb.h"
-#include "backends/store/make_store.h"
+#include "backends/state/store/make_store.h"
 #include "shim/os/system.h"
 #include "shim/rpc/kv_service.h"
 #include "shim/rpc/lease_service.h"

@@ -1,0 +1,162 @@
+#include "backends/contract/formats/member_json.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <nlohmann/json.hpp>
+#include <utility>
+#include <vector>
+
+#include "api/base/bytes.h"
+#include "api/base/utf8.h"
+
+namespace keelson::backends {
+
+namespace {
+
+// Go escapes <, > and & for HTML, U+2028 and U+2029 for JavaScript, and replaces bad UTF-8.
+void append_string(std::string& out, std::string_view text) {
+  constexpr std::pair<std::string_view, std::string_view> kEscapes[] = {{"\"", "\\\""},
+                                                                        {"\\", "\\\\"},
+                                                                        {"\n", "\\n"},
+                                                                        {"\r", "\\r"},
+                                                                        {"\t", "\\t"},
+                                                                        {"\b", "\\b"},
+                                                                        {"\f", "\\f"},
+                                                                        {"<", "\\u003c"},
+                                                                        {">", "\\u003e"},
+                                                                        {"&", "\\u0026"},
+                                                                        {"\xe2\x80\xa8", "\\u2028"},
+                                                                        {"\xe2\x80\xa9", "\\u2029"},
+                                                                        {"", "\\ufffd"}};
+  out += '"';
+  while (!text.empty()) {
+    const std::string_view character = text.substr(0, base::utf8_length(text));
+    const auto* escape =
+        std::ranges::find_if(kEscapes, [&](const auto& each) { return each.first == character; });
+    if (escape != std::end(kEscapes)) {
+      out += escape->second;
+    } else if (static_cast<uint8_t>(character[0]) < 0x20) {
+      out += "\\u00" + base::hex_bytes(character);
+    } else {
+      out += character;
+    }
+    text.remove_prefix(std::max<size_t>(character.size(), 1));
+  }
+  out += '"';
+}
+
+void append_strings(std::string& out, const std::vector<std::string>& list) {
+  out += '[';
+  for (size_t i = 0; i < list.size(); ++i) {
+    if (i > 0) out += ',';
+    append_string(out, list[i]);
+  }
+  out += ']';
+}
+
+using Json = nlohmann::json;
+
+// Go's decoder replaces each invalid byte with U+FFFD, whereas nlohmann rejects the document.
+std::string replace_invalid_utf8(std::string_view text) {
+  std::string out;
+  while (!text.empty()) {
+    const size_t length = base::utf8_length(text);
+    out += length == 0 ? "\xef\xbf\xbd" : text.substr(0, length);
+    text.remove_prefix(std::max<size_t>(length, 1));
+  }
+  return out;
+}
+
+// Parses an object of scalars and arrays of scalars; null for anything else. Deeper values are
+// never built.
+Json parse_flat_object(std::string_view text) {
+  if (text.find('\0') != std::string_view::npos) return nullptr;  // nlohmann would stop there
+  bool flat = true;
+  const auto limit_depth = [&flat](int depth, Json::parse_event_t event, Json&) {
+    if (event == Json::parse_event_t::object_start && depth != 0) flat = false;
+    if (event == Json::parse_event_t::array_start && depth != 1) flat = false;
+    return flat;
+  };
+  Json json = Json::parse(replace_invalid_utf8(text), limit_depth, /*allow_exceptions=*/false);
+  if (!flat || !json.is_object()) return nullptr;
+  return json;
+}
+
+// False if `value` has another type.
+template <class T>
+bool read_value(const Json& value, T& out) {
+  const T* typed = value.get_ptr<const T*>();
+  if (typed != nullptr) out = *typed;
+  return typed != nullptr;
+}
+
+bool read_value(const Json& value, std::vector<std::string>& out) {
+  if (!value.is_array()) return value.is_null();  // Go writes a nil slice as null
+  for (const Json& item : value) {
+    if (!read_value(item, out.emplace_back())) return false;
+  }
+  return true;
+}
+
+// Moves field `name` from `object` to `out`. A field of another type stays in the object.
+template <class T>
+void take_field(Json& object, const char* name, T& out) {
+  const auto field = object.find(name);
+  if (field != object.end() && read_value(*field, out)) object.erase(field);
+}
+
+}  // namespace
+
+std::string member_to_json(const model::Member& member) {
+  std::string out = "{\"id\":" + std::to_string(member.id.value()) + ",\"peerURLs\":";
+  append_strings(out, member.peer_urls);
+  if (member.is_learner) out += ",\"isLearner\":true";
+  if (!member.name.empty()) {
+    out += ",\"name\":";
+    append_string(out, member.name);
+  }
+  if (!member.client_urls.empty()) {
+    out += ",\"clientURLs\":";
+    append_strings(out, member.client_urls);
+  }
+  return out + "}";
+}
+
+std::string change_to_json(const model::MembershipChange& change) {
+  using Kind = model::MembershipChange::Kind;
+  std::string out = member_to_json({change.member, change.name, change.peer_urls,
+                                    change.client_urls, change.kind == Kind::kAddLearner});
+  // Go writes a list that was never made as null. This is the first list in the text.
+  if (change.peer_urls.empty()) out.replace(out.find("[]"), 2, "null");
+  if (change.kind == Kind::kPromote) out.insert(out.size() - 1, ",\"isPromote\":true");
+  return out;
+}
+
+bool member_from_json(std::string_view json, model::Member& out) {
+  out = {};
+  Json object = parse_flat_object(json);
+  uint64_t id = 0;
+  take_field(object, "id", id);
+  out.id = MemberId(id);
+  take_field(object, "peerURLs", out.peer_urls);
+  take_field(object, "isLearner", out.is_learner);
+  take_field(object, "name", out.name);
+  take_field(object, "clientURLs", out.client_urls);
+  return object.is_object() && object.empty();
+}
+
+std::string downgrade_to_json(bool enabled, std::string_view target) {
+  std::string out = "{\"target-version\":";
+  append_string(out, target);
+  out += enabled ? ",\"enabled\":true}" : ",\"enabled\":false}";
+  return out;
+}
+
+bool downgrade_from_json(std::string_view json, bool& enabled, std::string& target) {
+  Json object = parse_flat_object(json);
+  take_field(object, "target-version", target);
+  take_field(object, "enabled", enabled);
+  return object.is_object() && object.empty();
+}
+
+}  // namespace keelson::backends

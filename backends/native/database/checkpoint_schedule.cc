@@ -1,0 +1,48 @@
+#include "backends/native/database/checkpoint_schedule.h"
+
+#include <algorithm>
+
+namespace keelson::native {
+
+namespace {
+constexpr uint64_t kRetryBytes = uint64_t{8} << 20;
+}  // namespace
+
+CheckpointSchedule::CheckpointSchedule(const Limits& limits, uint64_t recorded)
+    : limits_(limits), recorded_(recorded), record_at_bytes_(limits.record_bytes) {}
+
+CheckpointSchedule::Due CheckpointSchedule::due(base::MonotonicTime now, const Observation& state) {
+  const auto age = [now](std::optional<base::MonotonicTime>& since, bool holds) {
+    since = holds ? std::optional(since.value_or(now)) : std::nullopt;
+    return now - since.value_or(now);
+  };
+  const base::Duration stale = age(stale_since_, state.applied > state.saved);
+  const base::Duration unrecorded = age(unrecorded_since_, state.applied > recorded_);
+  if (state.wal_bytes > record_at_bytes_) return Due::kSaveAndRecord;
+  if (now < retry_at_) return Due::kNothing;
+  const bool many =
+      limits_.record_entries != 0 && state.applied >= recorded_ + limits_.record_entries;
+  if (limits_.by_time && (many || unrecorded >= kMaxRecordAge)) return Due::kSaveAndRecord;
+  if (limits_.by_time && stale >= kMaxAge) return Due::kSave;
+  return state.requested && now >= next_request_at_ ? Due::kSave : Due::kNothing;
+}
+
+void CheckpointSchedule::on_saved(base::MonotonicTime started) {
+  stale_since_ = started;
+  next_request_at_ = started + limits_.request_interval;
+  retry_at_ = {};
+}
+
+void CheckpointSchedule::on_recorded(base::MonotonicTime now, uint64_t index, uint64_t wal_bytes) {
+  recorded_ = index;
+  unrecorded_since_ = now;
+  record_at_bytes_ = wal_bytes + std::min(limits_.record_bytes, UINT64_MAX - wal_bytes);
+}
+
+void CheckpointSchedule::on_failed(base::MonotonicTime now, uint64_t wal_bytes) {
+  retry_at_ = now + kRetryDelay;
+  record_at_bytes_ =
+      std::max(record_at_bytes_, wal_bytes + std::min(limits_.record_bytes, kRetryBytes));
+}
+
+}  // namespace keelson::native

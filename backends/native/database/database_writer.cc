@@ -1,0 +1,317 @@
+#include "backends/native/database/database_writer.h"
+
+#include <utility>
+
+#include "absl/strings/str_replace.h"
+#include "api/base/check.h"
+#include "api/base/seconds.h"
+#include "api/base/status.h"
+#include "backends/native/entries/log_members.h"
+#include "backends/native/entries/read_roster.h"
+#include "backends/native/replication/members_snapshot.h"
+
+namespace keelson::native {
+
+using base::IoError;
+
+namespace {
+// What a row takes in the file besides its bytes, with some to spare for an envelope.
+constexpr uint64_t kRowOverhead = 64;
+// A new file is renamed once a round of catching up has added less than this, or after the last.
+constexpr uint64_t kCaughtUpBytes = uint64_t{16} << 20;
+constexpr int kMaxCatchUpRounds = 8;
+// For an open() that looked up the name just before the file was replaced.
+constexpr base::Duration kLateOpenTime = std::chrono::seconds(1);
+
+IoError state_unavailable() {
+  return {EAGAIN, "reading the state for a checkpoint"};
+}
+
+IoError superseded() {
+  return {EAGAIN, "a newer snapshot was installed during the checkpoint"};
+}
+
+bool is_compacting(const backends::CheckpointSource& source) {
+  return backends::find_row(source, backends::Bucket::kMeta, kScheduledCompactionRow) !=
+         backends::find_row(source, backends::Bucket::kMeta, kFinishedCompactionRow);
+}
+}  // namespace
+
+DatabaseWriter::DatabaseWriter(DatabaseWriterParts parts, std::shared_ptr<Database> database,
+                               Index saved_index, uint64_t saved_bytes)
+    : parts_(std::move(parts)),
+      saved_index_(saved_index.value()),
+      saved_bytes_(saved_bytes),
+      database_(std::move(database)) {
+  database_->values->set_delays_removal(parts_.options.keep_database_current);
+}
+
+// The source comes first: if it is not older than the last snapshot, that one is loaded.
+DatabaseWriter::State DatabaseWriter::with_database(
+    std::unique_ptr<backends::CheckpointSource> source) {
+  const base::Lock lock(naming_);
+  if (source == nullptr || source->index() < adopted_ || sync_failed_) return {};
+  KEELSON_CHECK(source->index() >= saved_index(), "the database file never goes back");
+  return {std::move(source), database_};
+}
+
+bool DatabaseWriter::is_current(const Database& database) {
+  const base::Lock lock(naming_);
+  return database_.get() == &database;
+}
+
+// The log needs room on its own disk, which need not be this one.
+std::optional<RoomToLeave> DatabaseWriter::room_to_leave() const {
+  base::FileSystem& files = parts_.system.files;
+  const std::string folder = parts_.directory.snapshots();
+  uint64_t here = 0, log = 0;
+  const bool told =
+      files.device(folder, here).ok() && files.device(parts_.directory.log(), log).ok();
+  if (told && here != log) return std::nullopt;
+  return RoomToLeave{files, folder, kRoomToLeave};
+}
+
+// For `bytes` more, besides what is left to the log.
+IoError DatabaseWriter::check_room(uint64_t bytes) const {
+  const std::optional<RoomToLeave> room = room_to_leave();
+  const uint64_t needed = bytes + (room ? room->bytes : 0);
+  return RoomToLeave{parts_.system.files, parts_.directory.snapshots(), needed}.check();
+}
+
+// False if somebody has removed the file, moved it away or put another in its place.
+bool DatabaseWriter::has_name(const DatabaseFile& file) const {
+  std::unique_ptr<base::File> named;
+  const IoError error =
+      parts_.system.files.open(parts_.directory.database(), base::OpenMode::kRead, 0, named);
+  // A lack of descriptors says nothing about the name.
+  return error.ok() ? file.is_visible_in(*named) : error.code != ENOENT;
+}
+
+// A backup by hard links must keep its content.
+bool DatabaseWriter::is_linked(const DatabaseFile& file) {
+  uint64_t names = 0;
+  const bool linked = !file.rows()->file().names(names).ok() || names > 1;
+  if (!std::exchange(linked_, linked) && linked) {
+    KEELSON_LOG(parts_.system.logger, kWarn,
+                "the database file has another hard link; writing a new one",
+                {"path", parts_.directory.database()});
+  }
+  return linked;
+}
+
+IoError DatabaseWriter::prepare_record(const backends::CheckpointSource& source,
+                                       wal::SnapshotRecord& record) const {
+  record = {source.index(), source.term(), true, conf_state(roster_of(source))};
+  return maybe_write_snap_file(parts_.system.files, parts_.directory.snapshots(), source);
+}
+
+void DatabaseWriter::on_saved(const State& state, Index index) {
+  const DatabaseFile& file = *state.database->file;
+  last_saved_ = state.database;
+  saved_index_ = index.value();
+  saved_bytes_ = file.contents()->pages.layout.size();
+  state.database->values->set_stored(file.rows(), file.contents()->revision);
+}
+
+IoError DatabaseWriter::append(wal::SnapshotRecord* record) {
+  const base::MonotonicTime started = parts_.system.clock.now();
+  const State state = with_database(parts_.listener.unpinned_checkpoint());
+  if (state.source == nullptr) return state_unavailable();
+  const backends::CheckpointSource& source = *state.source;
+  const std::shared_ptr<const crypt::Keys> keys = parts_.encryption.keys();
+  DatabaseFile* file = state.database->file.get();
+  IoError cannot_append{kCannotAppend, "appending to " + parts_.directory.database()};
+  if (file == nullptr || !file->can_append(source, *keys) || is_linked(*file)) return cannot_append;
+  const bool changed = source.index() != saved_index();
+  // Pacing looks at the room only after many bytes. A small file may use it, as its rewrite does.
+  if (changed && saved_bytes_ > kSyncEvery) {
+    if (IoError error = check_room(0); !error.ok()) return error;
+  }
+  PacedFile paced(file->rows()->file(), kSyncEvery, room_to_leave(), &parts_.system.clock);
+  IoError error = changed ? file->append(source, keys, paced, [] { return true; })
+                          : file->confirm(source, paced);
+  // The descriptor still has the name that the file was created under.
+  if (!error.ok()) {
+    error.what = absl::StrReplaceAll(
+        error.what, {{parts_.directory.temp_database(), parts_.directory.database()}});
+  }
+  if (paced.sync_failed()) {
+    sync_failed_ = true;
+    parts_.fatal("cannot sync the database file: " + error.text());
+  }
+  if (!error.ok()) return error;
+  {
+    const base::Lock lock(naming_);
+    if (database_ != state.database) return superseded();
+    if (!has_name(*file)) {
+      KEELSON_LOG(parts_.system.logger, kWarn,
+                  "the database file was removed or replaced; writing it again",
+                  {"path", parts_.directory.database()});
+      file->set_contents(std::nullopt);
+      return cannot_append;
+    }
+    on_saved(state, source.index());
+  }
+  if (changed) {
+    parts_.metrics.checkpoint_sync_seconds.observe(base::seconds(paced.longest_sync()));
+    parts_.metrics.checkpoint_seconds.observe(base::seconds(parts_.system.clock.now() - started));
+  }
+  return record == nullptr ? IoError{} : prepare_record(source, *record);
+}
+
+// Writes the pinned state, and then what was applied meanwhile. The pin keeps those rows too.
+IoError DatabaseWriter::fill(DatabaseFile& file, const State& pinned,
+                             std::unique_ptr<backends::CheckpointSource>& newest,
+                             absl::FunctionRef<bool()> go_on) {
+  const std::shared_ptr<const crypt::Keys> keys = parts_.encryption.keys();
+  PacedFile paced(file.rows()->file(), kSyncEvery, room_to_leave(), &parts_.system.clock);
+  const auto wanted = [&] { return is_current(*pinned.database) && go_on(); };
+  IoError error = file.append(*pinned.source, keys, paced, wanted);
+  Index written = pinned.source->index();
+  bool last = false;
+  for (int round = 1; error.ok() && written < saved_index(); ++round) {
+    State next = with_database(parts_.listener.unpinned_checkpoint());
+    if (next.database != pinned.database) return superseded();
+    newest = std::move(next.source);
+    written = newest->index();
+    const uint64_t before = file.contents()->pages.layout.size();
+    // The old file must not get ahead again in the last round.
+    error = file.append(*newest, keys, paced, [&] { return last || wanted(); });
+    last = error.ok() && (round >= kMaxCatchUpRounds ||
+                          file.contents()->pages.layout.size() - before < kCaughtUpBytes);
+  }
+  parts_.metrics.checkpoint_sync_seconds.observe(base::seconds(paced.longest_sync()));
+  return error.ok() || is_current(*pinned.database) ? error : superseded();
+}
+
+IoError DatabaseWriter::write_and_rename(const State& pinned, wal::SnapshotRecord& record,
+                                         absl::FunctionRef<bool()> go_on) {
+  base::FileSystem& files = parts_.system.files;
+  const std::string path = parts_.directory.temp_database();
+  std::unique_ptr<base::File> created, to_lock;
+  IoError error = files.open(path, base::OpenMode::kCreate, 0600, created);
+  if (error.ok()) error = base::open_to_lock(files, path, to_lock);
+  if (!error.ok()) return error;
+  auto file = std::make_unique<DatabaseFile>(std::move(created), parts_.directory.database(),
+                                             parts_.options.min_evicted_value_bytes);
+  file->set_contents(FileContents());
+  std::unique_ptr<backends::CheckpointSource> newest;
+  error = fill(*file, pinned, newest, go_on);
+  if (error.ok()) error = prepare_record(newest ? *newest : *pinned.source, record);
+  if (!error.ok()) return error;
+  std::unique_ptr<DatabaseFile>& current = pinned.database->file;
+  const base::Lock lock(naming_);
+  if (database_ != pinned.database) return superseded();
+  error = parts_.directory.install_database(path, std::move(to_lock));
+  if (!error.ok()) {
+    // The old file may have lost its name, so nothing more is appended to it.
+    if (current != nullptr) current->set_contents(std::nullopt);
+    return error;
+  }
+  if (current != nullptr) replaced_.push_back({current->rows(), parts_.system.clock.now()});
+  current = std::move(file);
+  on_saved(pinned, record.index);
+  return {};
+}
+
+IoError DatabaseWriter::rewrite(wal::SnapshotRecord& record, absl::FunctionRef<bool()> go_on) {
+  const base::MonotonicTime started = parts_.system.clock.now();
+  const State pinned = with_database(parts_.listener.checkpoint());
+  if (pinned.source == nullptr) return state_unavailable();
+  close_replaced_at_once();  // the new file may need the space
+  const uint64_t bytes_before = saved_bytes_;
+  const auto least_bytes = static_cast<uint64_t>(pinned.source->key_totals().bytes);
+  IoError error = least_bytes > kSyncEvery ? check_room(least_bytes) : IoError{};
+  if (error.ok()) error = write_and_rename(pinned, record, go_on);
+  if (!error.ok()) {
+    // Gives the space back, which the log may need.
+    (void)parts_.system.files.remove(parts_.directory.temp_database());
+    return error;
+  }
+  const base::Duration took = parts_.system.clock.now() - started;
+  parts_.metrics.checkpoint_seconds.observe(base::seconds(took));
+  parts_.metrics.rewrites.add();
+  KEELSON_LOG(parts_.system.logger, kInfo, "rewrote the database file",
+              {"previous-bytes", bytes_before}, {"bytes", saved_bytes()}, {"took", took});
+  return {};
+}
+
+bool DatabaseWriter::wasteful() {
+  const uint64_t slack = parts_.options.rewrite_slack_bytes;
+  if (saved_bytes_ <= slack) return false;
+  const State state = with_database(parts_.listener.unpinned_checkpoint());
+  if (state.source == nullptr || is_compacting(*state.source)) return false;
+  const DatabaseFile* file = state.database->file.get();
+  if (file == nullptr || file->contents() == nullptr) return false;
+  const backends::RowTotals keys = state.source->key_totals();
+  const uint64_t live = static_cast<uint64_t>(keys.bytes) +
+                        static_cast<uint64_t>(keys.rows) * kRowOverhead +
+                        file->contents()->pages.bucket_bytes();
+  const uint64_t size = saved_bytes_ - slack;
+  if (size <= live + live / 2) return false;
+  if (size > 2 * live) return true;
+  // Sooner if the new file fits now, but would not by then.
+  uint64_t free = 0;
+  return parts_.system.files.free_bytes(parts_.directory.snapshots(), free).ok() &&
+         free > live + kRoomToLeave && free < 2 * live;
+}
+
+bool DatabaseWriter::scrub() {
+  const std::shared_ptr<Database> database = last_saved_.lock();
+  const DatabaseFile* file = database && is_current(*database) ? database->file.get() : nullptr;
+  if (file == nullptr || file->contents() == nullptr) return false;
+  if (damaged_.lock() == file->rows()) return true;
+  const absl::Status status = scrubber_.step(*file, parts_.system.clock.now());
+  if (status.ok()) return false;
+  damaged_ = file->rows();
+  KEELSON_LOG(parts_.system.logger, kError, "the database file is corrupt; writing it again",
+              {"path", parts_.directory.database()}, {"error", base::error_text(status)});
+  return true;
+}
+
+void DatabaseWriter::set_failing(bool failing) {
+  {
+    const base::Lock lock(naming_);
+    database_->values->set_failing(failing);
+  }
+  parts_.listener.on_values_stored();
+}
+
+void DatabaseWriter::close_replaced_at_once() {
+  std::erase_if(replaced_, [](const Replaced& each) { return each.rows.use_count() == 1; });
+}
+
+void DatabaseWriter::close_replaced() {
+  std::erase_if(replaced_, [now = parts_.system.clock.now()](const Replaced& each) {
+    if (each.rows.use_count() > 1) return false;
+    // A backup job may still be reading the file. Its close then frees the space.
+    if (!each.rows->file().is_only_handle()) return true;
+    if (now - each.since < kLateOpenTime) return false;
+    base::free_in_steps(each.rows->file());
+    return true;
+  });
+}
+
+absl::StatusOr<std::unique_ptr<CheckpointFile>> DatabaseWriter::adopt(
+    Index index, std::shared_ptr<Database> next) {
+  base::FileSystem& files = parts_.system.files;
+  const std::string path = parts_.directory.received(index);
+  std::unique_ptr<base::File> to_lock, file;
+  uint64_t size = 0;
+  IoError error = base::open_to_lock(files, path, to_lock);
+  if (error.ok()) error = base::open_to_lock(files, path, file);
+  if (error.ok()) error = file->size(size);
+  KEELSON_RETURN_IF_ERROR(error.status());
+  KEELSON_ASSIGN_OR_RETURN(auto checkpoint, CheckpointFile::open(std::move(file)));
+  const base::Lock lock(naming_);
+  KEELSON_CHECK(index >= saved_index(), "the database file never goes back");
+  adopted_ = index;
+  database_ = std::move(next);
+  database_->values->set_delays_removal(parts_.options.keep_database_current);
+  KEELSON_RETURN_IF_ERROR(parts_.directory.install_database(path, std::move(to_lock)).status());
+  saved_index_ = index.value();
+  saved_bytes_ = size;
+  return checkpoint;
+}
+
+}  // namespace keelson::native

@@ -1,0 +1,35 @@
+// Verifies the checksum of the database file in use, a little at a time.
+//
+// Damage to a compacted row, or to one whose value is in memory, would otherwise show only at the
+// next start, when it is too late to write the file again.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "api/base/clock.h"
+#include "backends/native/database/database_file.h"
+
+namespace keelson::native {
+
+// One thread.
+class Scrubber {
+ public:
+  static constexpr base::Duration kPassInterval = std::chrono::hours(1);
+
+  // Reads a few megabytes if that is due. An error means that the file is damaged. A new file
+  // starts the interval anew. REQUIRES: file.contents().
+  absl::Status step(const DatabaseFile& file, base::MonotonicTime now);
+
+ private:
+  std::weak_ptr<values::RowFile> file_;
+  base::MonotonicTime next_step_;
+  bbolt::Layout goal_;   // of the pass under way; the file only grows beyond it
+  uint64_t offset_ = 0;  // 0: between passes
+  uint32_t sum_ = 0;
+};
+
+}  // namespace keelson::native

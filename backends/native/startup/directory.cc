@@ -1,0 +1,191 @@
+#include "backends/native/startup/directory.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "api/base/bytes.h"
+#include "api/base/status.h"
+#include "backends/native/startup/unfinished.h"
+#include "raft/wal/segment.h"
+
+namespace keelson::native {
+
+using base::IoError;
+
+namespace {
+std::string log_folder(const NativeOptions& options) {
+  if (options.wal_dir.empty()) return options.data_dir + "/member/wal";
+  std::string out = options.wal_dir;
+  while (out.size() > 1 && out.ends_with('/')) out.pop_back();
+  return out;
+}
+}  // namespace
+
+Directory::Directory(const NativeOptions& options, const NativeParts& parts)
+    : options_(options), parts_(parts), log_(log_folder(options)) {}
+
+std::string Directory::received(Index index) const {
+  return snapshots() + "/" + base::hex16(index.value()) + ".snap.db";
+}
+
+wal::WalOptions Directory::wal_options() const {
+  wal::WalOptions out;
+  out.dir = log_;
+  out.segment_bytes = options_.segment_bytes;
+  out.min_segments = options_.max_wals == 0 ? SIZE_MAX : options_.max_wals;
+  out.unsafe_no_fsync = options_.unsafe_no_fsync;
+  return out;
+}
+
+absl::Status Directory::open(const std::string& metadata) {
+  if (parts_.files.exists(options_.data_dir + "/proxy")) {
+    return absl::FailedPreconditionError(name() + " belongs to an etcd proxy");
+  }
+  KEELSON_RETURN_IF_ERROR(refuse_unfinished(options_.data_dir, parts_.files));
+  bool has_wal = false;
+  IoError error = wal::Wal::exists(parts_.files, log_, has_wal);
+  if (!error.ok()) return error.status();
+  KEELSON_RETURN_IF_ERROR(check_wal_location(has_wal));
+  error = base::make_folders(parts_.files, snapshots());
+  if (error.ok()) error = base::make_folders(parts_.files, base::folder_of(log_));
+  if (!error.ok()) return error.status();
+  KEELSON_LOG(parts_.logger, kInfo,
+              has_wal ? "server has already been initialized" : "Initialize and start etcd server",
+              {"data-dir", options_.data_dir}, {"dir-type", has_wal ? "member" : "empty"});
+  if (!has_wal) error = wal::Wal::create(parts_.files, wal_options(), metadata);
+  if (error.code == EWOULDBLOCK) return in_use_error();
+  // An earlier process may have been killed before it synced these directories.
+  if (error.ok()) error = base::make_folders(parts_.files, log_);
+  for (const std::string& dir : {snapshots(), member()}) {
+    if (error.ok()) error = parts_.files.sync_dir(dir);
+  }
+  return error.status();
+}
+
+absl::Status Directory::find() const {
+  bool has_wal = false;
+  const IoError error = wal::Wal::exists(parts_.files, log_, has_wal);
+  if (!error.ok()) return error.status();
+  if (has_wal) return absl::OkStatus();
+  return parts_.files.exists(database())
+             ? missing_wal_error()
+             : absl::NotFoundError("there is no data directory at " + options_.data_dir);
+}
+
+// Creating a new WAL next to old data, or using the wrong WAL, would lose acknowledged writes.
+absl::Status Directory::check_wal_location(bool has_wal) {
+  const std::string usual = member() + "/wal";
+  std::string folder, own, other;
+  bool has_default_wal = false;
+  IoError error = parts_.files.resolve(log_, own);
+  if (error.ok()) error = parts_.files.resolve(member(), folder);
+  if (error.ok()) error = parts_.files.resolve(usual, other);
+  if (error.ok() && own != other) error = wal::Wal::exists(parts_.files, usual, has_default_wal);
+  if (!error.ok()) return error.status();
+  elsewhere_ = own != folder + "/wal";
+  if (has_default_wal) {
+    return absl::FailedPreconditionError(
+        name() + " has a write-ahead log in " + usual + ", but --wal-dir is " + log_ +
+        (has_wal ? ", which also contains one: remove the older of the two"
+                 : ": move the log to that directory, or start without --wal-dir"));
+  }
+  return !has_wal && parts_.files.exists(database()) ? missing_wal_error() : absl::OkStatus();
+}
+
+absl::Status Directory::missing_wal_error() const {
+  return absl::FailedPreconditionError(
+      name() + " has a database file, but there is no write-ahead log in " + log_ +
+      ": set --wal-dir to the directory that contains the log");
+}
+
+absl::Status Directory::in_use_error() const {
+  return absl::UnavailableError(name() + " is in use by another process");
+}
+
+absl::Status Directory::lock(wal::Wal::Use use, std::vector<wal::HeldSegment>& held) {
+  IoError error = wal::Wal::lock(parts_.files, wal_options(), use, held);
+  if (error.ok() && held.empty())
+    return absl::DataLossError("no write-ahead log segment found in " + log_);
+  if (error.ok() && parts_.files.exists(database())) {
+    error = base::open_to_lock(parts_.files, database(), db_lock_);
+    if (error.ok()) error = db_lock_->lock_flock();
+  }
+  return error.code == EWOULDBLOCK ? in_use_error() : error.status();
+}
+
+IoError Directory::install_database(const std::string& path, std::unique_ptr<base::File> file) {
+  IoError error = file->lock_flock();
+  if (error.ok()) error = parts_.files.rename(path, database());
+  if (!error.ok()) return error;
+  // The old file is only closed: a backup job may still be reading it.
+  db_lock_ = std::move(file);
+  return parts_.files.sync_dir(snapshots());
+}
+
+absl::Status Directory::install_received(Index index) {
+  std::unique_ptr<base::File> file;
+  IoError error = base::open_to_lock(parts_.files, received(index), file);
+  if (error.ok()) error = install_database(received(index), std::move(file));
+  return error.status();
+}
+
+absl::Status Directory::remove_received(Index until) const {
+  std::vector<std::string> names;
+  absl::Status status = parts_.files.list(snapshots(), names).status();
+  const std::string last = received(until);
+  for (const std::string& name : names) {
+    const std::string path = snapshots() + "/" + name;
+    const bool old = name.ends_with(".snap.db") && path.size() == last.size() && path <= last;
+    if (old) status.Update(parts_.files.remove(path).status());
+  }
+  return status;
+}
+
+void Directory::remove_leftovers() const {
+  std::vector<std::string> names;
+  absl::Status status = parts_.files.list(snapshots(), names).status();
+  for (const std::string& name : names) {
+    if (name.starts_with("db.tmp") || name.starts_with("tmp")) {
+      status.Update(parts_.files.remove(snapshots() + "/" + name).status());
+    }
+  }
+  if (status.ok()) return;
+  KEELSON_LOG(parts_.logger, kWarn, "failed to remove a temporary file",
+              {"error", base::error_text(status)});
+}
+
+// Unknown files are never removed. etcd logs the same warning for its WAL directory.
+void Directory::warn_about_unknown_files() const {
+  const struct {
+    const char* message;
+    std::string dir;
+    bool (*known)(std::string_view name);
+  } folders[] = {
+      {"ignored file in member directory", member(),
+       [](std::string_view name) {
+         return name == "wal" || name == "snap" || name == "wal.tmp" || name == "seeds.json";
+       }},
+      {"ignored file in WAL directory", log_,
+       [](std::string_view name) {
+         wal::SegmentName segment;
+         return wal::parse_segment_name(name, segment);
+       }},
+      {"ignored file in snapshot directory", snapshots(),
+       [](std::string_view name) {
+         return name == "db" || name.ends_with(".snap") || name.ends_with(".snap.db");
+       }},
+  };
+  for (const auto& folder : folders) {
+    std::vector<std::string> names;
+    if (!parts_.files.list(folder.dir, names).ok()) continue;
+    std::sort(names.begin(), names.end());
+    for (const std::string& name : names) {
+      const std::string path = folder.dir + "/" + name;
+      if (folder.known(name) || path == log_) continue;
+      KEELSON_LOG(parts_.logger, kWarn, folder.message, {"path", path});
+    }
+  }
+}
+
+}  // namespace keelson::native

@@ -1,0 +1,321 @@
+#include "backends/native/startup/recovery.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "api/base/bytes.h"
+#include "api/base/check.h"
+#include "api/base/status.h"
+#include "backends/native/entries/read_roster.h"
+#include "backends/native/replication/members_snapshot.h"
+#include "backends/native/startup/anonymous_writes.h"
+#include "backends/native/startup/old_etcd.h"
+#include "backends/native/startup/voter_check.h"
+
+namespace keelson::native {
+
+namespace {
+using base::IoError;
+
+constexpr size_t kReplayBytes = size_t{1} << 20;
+constexpr uint64_t kReplayOverhead = 40;  // about what frames add to an entry
+// Limits the applied entries that are reloaded at startup for lagging followers.
+constexpr uint64_t kKeptBytes = uint64_t{16} << 20;
+
+std::string number(Index index) {
+  return std::to_string(index.value());
+}
+
+}  // namespace
+
+absl::Status Recovery::read() {
+  KEELSON_RETURN_IF_ERROR(read_parts(directory_.database()));
+  KEELSON_RETURN_IF_ERROR(find_received());
+  KEELSON_RETURN_IF_ERROR(check_identity());
+  if (checkpoint_ == nullptr) return check_history({});
+  const absl::StatusOr<backends::Roster> roster = read_roster(*checkpoint_);
+  if (!roster.ok()) return base::with_context(directory_.database(), roster.status());
+  KEELSON_RETURN_IF_ERROR(check_member(*roster));
+  return check_history(*roster);
+}
+
+absl::Status Recovery::check_membership() {
+  KEELSON_CHECK(metadata_.member != MemberId() && !delivered_, "after read(), before deliver()");
+  if (checkpoint_ == nullptr) return absl::OkStatus();
+  if (known_plaintext()) {
+    absl::Status status =
+        refuse_old_directory(parts_.files, directory_.log(), log_, *checkpoint_, metadata_.member);
+    if (!status.ok()) return status;
+  }
+  const absl::StatusOr<core::ConfState> state =
+      recover_conf_state(parts_.files, directory_.log(), log_, *checkpoint_);
+  if (!state.ok()) return state.status();
+  return reconcile_voters(*state, *checkpoint_, parts_.logger);
+}
+
+absl::Status Recovery::explain(absl::Status error) {
+  if (checkpoint_ == nullptr || delivered_) return error;
+  const absl::Status mismatch = checkpoint_->check_pages();
+  if (mismatch.ok()) return error;
+  return {mismatch.code(), directory_.database() + ": " + base::error_text(mismatch) + " (" +
+                               base::error_text(error) + ")"};
+}
+
+absl::Status Recovery::read_parts(const std::string& database) {
+  KEELSON_RETURN_IF_ERROR(open_checkpoint(database));
+  last_delivered_ = at_ = checkpoint_ ? checkpoint_->index() : Index();
+  return wal::recover(parts_.files, directory_.log(), at_, log_);
+}
+
+// After a crash, the WAL may record a received snapshot whose file has not been renamed yet.
+absl::Status Recovery::find_received() {
+  for (const wal::SnapshotRecord& snapshot : log_.snapshots) {
+    const bool counts = snapshot.index > at_ && snapshot.index <= log_.state.commit;
+    if (counts && parts_.files.exists(directory_.received(snapshot.index))) {
+      received_ = snapshot.index;
+    }
+  }
+  return received_ == Index() ? absl::OkStatus() : read_parts(directory_.received(received_));
+}
+
+absl::Status Recovery::finish(Directory& directory) {
+  KEELSON_CHECK(delivered_, "nothing is changed before the whole state is loaded");
+  if (log_.torn) KEELSON_LOG(parts_.logger, kWarn, "repaired WAL", {"path", directory_.log()});
+  if (received_ != Index()) {
+    KEELSON_RETURN_IF_ERROR(directory.install_received(received_));
+  }
+  if (!ahead_) return absl::OkStatus();
+  return maybe_write_snap_file(parts_.files, directory_.snapshots(), *checkpoint_);
+}
+
+absl::Status Recovery::open_checkpoint(const std::string& path) {
+  if (!parts_.files.exists(path)) return absl::OkStatus();
+  base::MonotonicTime started = parts_.clock.now();
+  std::unique_ptr<base::File> file;
+  IoError error = base::open_to_lock(parts_.files, path, file);
+  if (error.ok()) error = file->size(checkpoint_bytes_);
+  if (!error.ok()) return error.status();
+  auto opened = CheckpointFile::open(std::move(file));
+  if (!opened.ok()) return base::with_context(path, opened.status());
+  checkpoint_ = *std::move(opened);
+  KEELSON_RETURN_IF_ERROR(base::with_context(path, checkpoint_->check_buckets()));
+  KEELSON_LOG(parts_.logger, kInfo, "opened backend db", {"path", path},
+              {"took", parts_.clock.now() - started});
+  return absl::OkStatus();
+}
+
+absl::Status Recovery::check_identity() {
+  if (!decode(log_.metadata, metadata_))
+    return absl::DataLossError("the write-ahead log's metadata is malformed");
+  if (metadata_.member == MemberId())
+    return absl::DataLossError("the write-ahead log's metadata has no member ID");
+  return absl::OkStatus();
+}
+
+bool Recovery::known_plaintext() const {
+  return !metadata_.ours && !parts_.files.exists(directory_.keyring_file()) &&
+         !(checkpoint_ && checkpoint_->sealed());
+}
+
+// --wal-dir can easily point to the WAL of another member.
+absl::Status Recovery::check_member(const backends::Roster& roster) const {
+  const std::string id = base::hex_id(metadata_.member.value());
+  if (roster.members.empty() || roster.members.contains(metadata_.member)) return absl::OkStatus();
+  if (roster.removed.contains(metadata_.member)) {
+    return absl::FailedPreconditionError(
+        "member " + id + " was removed from its cluster: run `etcdctl member add`, then clear " +
+        directory_.name() + " and start again");
+  }
+  return absl::FailedPreconditionError("the database file " + directory_.database() +
+                                       " does not belong to member " + id +
+                                       ", which wrote the write-ahead log in " + directory_.log() +
+                                       ": check --data-dir and --wal-dir");
+}
+
+// The WAL must contain every entry after the database file, from the same history. Where etcd has
+// the same check, the error begins with etcd's text, which recovery guides quote.
+absl::Status Recovery::check_history(const backends::Roster& roster) {
+  const std::vector<wal::EntryPlace>& entries = log_.entries;
+  const std::string at = " (index " + number(at_) + ")";
+  // A record of a later checkpoint than the file: the file was lost, or replaced by an older one.
+  for (const wal::SnapshotRecord& snapshot : log_.snapshots) {
+    if (snapshot.index > at_ && snapshot.index <= log_.state.commit) {
+      return absl::DataLossError(
+          "failed to find database snapshot file (snap: snapshot file doesn't exist): "
+          "member/snap/db is missing or older" +
+          at + " than the write-ahead log's snapshot record (index " + number(snapshot.index) +
+          ")");
+    }
+  }
+  if (!entries.empty() && entries.front().index > at_.next()) {
+    return absl::DataLossError(
+        "the write-ahead log begins after the database file: entries from index " +
+        number(at_.next()) + " on are missing");
+  }
+  if (log_.state.commit > log_.last) {
+    return absl::DataLossError("the write-ahead log ends at index " + number(log_.last) +
+                               ", before the commit index " + number(log_.state.commit));
+  }
+  if (log_.last < at_) {
+    if (metadata_.ours || roster.members.size() < 2) {
+      return absl::DataLossError(
+          "adjusted commit index is ahead of the last WAL entry: the write-ahead log ends at "
+          "index " +
+          number(log_.last) + ", before the database file" + at);
+    }
+    restart_after_checkpoint(roster);
+    return absl::OkStatus();
+  }
+  if (entries.empty() || at_ == Index() || entries.front().index > at_) return absl::OkStatus();
+  const Term term = entries[at_.value() - entries.front().index.value()].term;
+  // An etcd that began with the log alone has a term in its file only later.
+  if (term == checkpoint_->term() || checkpoint_->term() == Term()) return absl::OkStatus();
+  return absl::DataLossError("the database file and the write-ahead log have different histories" +
+                             at);
+}
+
+// An etcd follower applies committed entries while it is still writing them to its WAL, so after a
+// kill its database file may be ahead.
+void Recovery::restart_after_checkpoint(const backends::Roster& roster) {
+  ahead_ = {at_, checkpoint_->term(), true, conf_state(roster)};
+  log_.entries.clear();
+  log_.last = log_.state.commit = at_;
+  if (log_.state.term < checkpoint_->term()) {
+    log_.state.term = checkpoint_->term();
+    log_.state.vote = MemberId();
+  }
+}
+
+absl::Status Recovery::deliver_uncommitted(backends::LogListener& listener, LogMembers& members) {
+  KEELSON_CHECK(delivered_, "the committed entries come first");
+  return replay(log_.last, listener, members);
+}
+
+absl::Status Recovery::deliver(backends::LogListener& listener, LogMembers& members) {
+  KEELSON_CHECK(metadata_.member != MemberId() && !delivered_, "once, after read()");
+  delivered_ = true;
+  if (checkpoint_) {
+    const std::string path = directory_.database();
+    const LoadParts load{options_, parts_, path, database_};
+    KEELSON_RETURN_IF_ERROR(
+        base::with_context(path, install(*checkpoint_, encryption_, load, listener, members)));
+    KEELSON_RETURN_IF_ERROR(check_anonymous_writes());
+  }
+  KEELSON_RETURN_IF_ERROR(replay(log_.state.commit, listener, members));
+  if (!members.sole_voter(metadata_.member)) return absl::OkStatus();
+  log_.state.commit = std::max(log_.state.commit, log_.last);
+  return replay(log_.last, listener, members);
+}
+
+// Release 90ca7ac served with auth enabled only if Keelson had created the WAL.
+absl::Status Recovery::check_anonymous_writes() const {
+  if (!metadata_.ours || received_ != Index() ||
+      !auth_enforcement_unknown(*checkpoint_, parts_.files, directory_.database())) {
+    return base::with_context(directory_.database(), checkpoint_->failure());
+  }
+  AuthEvidence found = AuthEvidence::kNone;
+  for (size_t i = position(at_); i < log_.entries.size() && found == AuthEvidence::kNone; ++i) {
+    std::vector<core::Entry> entry;
+    KEELSON_RETURN_IF_ERROR(read_some(i, i + 1, entry));
+    if (entry[0].type == core::EntryType::kNormal) found = auth_evidence(entry[0].data);
+  }
+  if (found != AuthEvidence::kAnonymousWrite) return absl::OkStatus();
+  return absl::FailedPreconditionError(directory_.database() + ": " + kAmbiguousWrites);
+}
+
+absl::Status install(CheckpointFile& checkpoint, const LogEncryption& encryption,
+                     const LoadParts& parts, backends::LogListener& listener, LogMembers& members) {
+  DatabaseLoader loader(checkpoint, encryption.keys(), parts);
+  absl::Status roster = members.load(checkpoint);
+  if (roster.ok()) listener.on_install(loader, false);
+  KEELSON_RETURN_IF_ERROR(loader.finish());
+  return roster;
+}
+
+absl::Status Recovery::replay(Index to, backends::LogListener& listener, LogMembers& members) {
+  const std::vector<wal::EntryPlace>& places = log_.entries;
+  size_t begin = position(last_delivered_);
+  while (begin < places.size() && places[begin].index <= to) {
+    size_t end = begin, bytes = 0;
+    while (end < places.size() && places[end].index <= to && bytes < kReplayBytes) {
+      bytes += places[end++].data_size;
+    }
+    std::vector<core::Entry> entries;
+    KEELSON_RETURN_IF_ERROR(read_some(begin, end, entries));
+    std::vector<backends::LogEntry> batch;
+    std::vector<MemberChange> changes;
+    changes.reserve(entries.size());  // so that none moves
+    for (const core::Entry& entry : entries) {
+      const bool change = entry.type != core::EntryType::kNormal;
+      if (change) KEELSON_RETURN_IF_ERROR(members.apply(entry, changes.emplace_back()));
+      batch.push_back(log_entry(entry, change ? &changes.back().change : nullptr));
+    }
+    listener.on_committed(batch);
+    last_delivered_ = batch.back().index;
+    begin = end;
+  }
+  return absl::OkStatus();
+}
+
+// Decrypts where necessary. The entries share one buffer.
+absl::Status Recovery::read_some(size_t begin, size_t end, std::vector<core::Entry>& out) const {
+  size_t bytes = 0;
+  for (size_t i = begin; i < end; ++i) bytes += log_.entries[i].data_size;
+  const auto data = std::make_shared<std::string>();
+  data->reserve(bytes);  // never reallocates: plaintext is shorter than its envelope
+  std::string decrypted;
+  const auto take = [&](const wal::EntryPlace& place, std::string_view stored) {
+    KEELSON_RETURN_IF_ERROR(place.sealed ? encryption_.decrypt(place, stored, decrypted)
+                                         : encryption_.check_plaintext(place, stored));
+    const std::string_view plain = place.sealed ? std::string_view(decrypted) : stored;
+    const size_t at = data->size();
+    data->append(plain);
+    out.push_back(
+        {place.term, place.index, place.type, std::string_view(*data).substr(at), false, data});
+    return absl::OkStatus();
+  };
+  return wal::read_entries(parts_.files, directory_.log(), log_, {begin, end}, take);
+}
+
+size_t Recovery::position(Index index) const {
+  const std::vector<wal::EntryPlace>& places = log_.entries;
+  if (places.empty() || places.front().index > index) return 0;
+  return std::min<size_t>(places.size(), index.value() - places.front().index.value() + 1);
+}
+
+uint64_t Recovery::bytes_after_checkpoint() const {
+  uint64_t out = 0;
+  for (size_t i = position(at_); i < log_.entries.size(); ++i) {
+    out += log_.entries[i].data_size + kReplayOverhead;
+  }
+  return out;
+}
+
+absl::Status Recovery::restore(const LogMembers& members, uint64_t catchup_entries,
+                               core::RestoredState& out) const {
+  KEELSON_CHECK(delivered_, "Raft continues after the delivered entries");
+  const std::vector<wal::EntryPlace>& places = log_.entries;
+  size_t begin = position(last_delivered_);
+  if (members.roster().members.size() > 1) {
+    const size_t end = begin;
+    for (uint64_t bytes = 0; begin > 1 && end - begin < catchup_entries && bytes < kKeptBytes;) {
+      bytes += places[--begin].data_size;
+    }
+  }
+  out.state = log_.state;
+  out.members = core::Members(conf_state(members.roster()));
+  out.applied = last_delivered_;
+  if (begin > 0) {
+    out.before = {places[begin - 1].index, places[begin - 1].term};
+  } else if (checkpoint_) {
+    out.before = {checkpoint_->index(), checkpoint_->term()};
+  }
+  // The hard state may be older than the checkpoint or, after a torn write, than the entries.
+  out.state.commit = std::max(out.state.commit, last_delivered_);
+  if (!places.empty() && places.back().term > out.state.term) {
+    out.state = {places.back().term, MemberId(), out.state.commit};
+  }
+  return read_some(begin, places.size(), out.entries);
+}
+
+}  // namespace keelson::native

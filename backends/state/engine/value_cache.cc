@@ -1,0 +1,85 @@
+#include "backends/state/engine/value_cache.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "backends/state/engine/allocation.h"
+
+namespace keelson::engine {
+namespace {
+
+// Offers beyond this are dropped until the writer has taken the others.
+constexpr int64_t kMaxOfferedBytes = int64_t{4} << 20;
+
+}  // namespace
+
+ValueCache::ValueCache(CacheOptions options)
+    : options_(std::move(options)),
+      min_value_bytes_(options_.values ? options_.values->min_value_bytes() : SIZE_MAX) {}
+
+void ValueCache::offer(const model::RecordRef& loaded, bool hot) {
+  const auto size = static_cast<int64_t>(loaded->memory_size());
+  const int64_t offered = offered_bytes_.load(std::memory_order_relaxed);
+  const bool fits = options_.value_bytes == 0 || size <= options_.value_bytes;
+  const bool has_room = offered + size < room_.load(std::memory_order_relaxed);
+  if (!fits || offered >= kMaxOfferedBytes || !(hot || has_room)) return;
+  const base::Lock lock(mutex_);
+  offers_.push_back(loaded);
+  offered_bytes_ += size;
+}
+
+std::vector<model::RecordRef> ValueCache::take_offers() {
+  const base::Lock lock(mutex_);
+  offered_bytes_ = 0;
+  return std::exchange(offers_, {});
+}
+
+int64_t ValueCache::evictable_bytes(const model::Record& record) const {
+  if (record.value_size() < min_value_bytes_ || record.evicted()) return 0;
+  const auto freed = static_cast<int64_t>(allocated_bytes(record)) -
+                     static_cast<int64_t>(allocated_bytes(record.evicted_size()));
+  return std::max(freed, static_cast<int64_t>(record.value_size()));
+}
+
+void ValueCache::add(const model::Record& record) {
+  if (record.evicted()) {
+    if (evicted_rows_++ == 0) has_evicted_.store(true);
+    return;
+  }
+  const int64_t size = evictable_bytes(record);
+  if (size == 0) return;
+  bytes_ += size;
+  ++added_;
+}
+
+void ValueCache::remove(const model::Record& record) {
+  if (record.evicted() && --evicted_rows_ == 0) has_evicted_.store(false);
+  bytes_ -= evictable_bytes(record);
+}
+
+int64_t ValueCache::excess(int64_t state_bytes) const {
+  int64_t most = std::numeric_limits<int64_t>::min() / 2;
+  if (options_.memory_bytes != 0) most = state_bytes - options_.memory_bytes;
+  if (options_.value_bytes != 0) most = std::max(most, bytes_ - options_.value_bytes);
+  return most;
+}
+
+void ValueCache::publish(int64_t state_bytes) {
+  published_bytes_.store(bytes_, std::memory_order_relaxed);
+  room_.store(-excess(state_bytes), std::memory_order_relaxed);
+}
+
+void ValueCache::push_hot(const model::Record& record) {
+  hot_.push_back({record.mod(), record.sub(), static_cast<uint32_t>(evictable_bytes(record))});
+  hot_bytes_ += hot_.back().bytes;
+}
+
+model::RowId ValueCache::pop_hot() {
+  const Hot first = hot_.front();
+  hot_.pop_front();
+  hot_bytes_ -= first.bytes;
+  return {first.main, first.sub};
+}
+
+}  // namespace keelson::engine

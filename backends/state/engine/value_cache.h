@@ -1,0 +1,80 @@
+// Decides which values stay in memory. The Evictor replaces the records (eviction.h).
+//
+// A sweep follows the revision log and evicts values from the oldest write on. A value that was
+// read since it was written, or was read back from disk, joins the hot queue instead. It leaves
+// from the front of that queue, unless it was read again. The hot queue may take half of the cache
+// from the recent writes, so neither a scan nor a burst of writes displaces everything.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <vector>
+
+#include "api/base/mutex.h"
+#include "api/model/key_row.h"
+#include "backends/state/engine/engine_options.h"
+
+namespace keelson::engine {
+
+// Sizes are in bytes.
+class ValueCache {
+ public:
+  explicit ValueCache(CacheOptions options);
+
+  // --- any thread ---
+
+  const CacheOptions& options() const { return options_; }
+  // As of the last publish().
+  int64_t published_bytes() const { return published_bytes_.load(std::memory_order_relaxed); }
+  // Whether any record may be evicted; set before a reader can meet one.
+  bool has_evicted() const { return has_evicted_.load(std::memory_order_relaxed); }
+  // Proposes a loaded record for the cache. One that is not `hot` is taken only if there is room.
+  void offer(const model::RecordRef& loaded, bool hot);
+
+  // --- [writer] ---
+
+  // What evicting the record would free; 0 if it is evicted or too small.
+  int64_t evictable_bytes(const model::Record& record) const;
+  // Count a record that enters or leaves the state.
+  void add(const model::Record& record);
+  void remove(const model::Record& record);
+  int64_t bytes() const { return bytes_; }
+  // How far a state of `state_bytes` is above the limits; negative if there is room.
+  int64_t excess(int64_t state_bytes) const;
+  void publish(int64_t state_bytes);
+
+  bool has_offers() const { return offered_bytes_.load(std::memory_order_relaxed) != 0; }
+  std::vector<model::RecordRef> take_offers();
+
+  // The evictable records that were added since the last slice of eviction ended.
+  size_t added() const { return added_; }
+  void end_slice() { added_ = 0; }
+  // The next row of the sweep.
+  model::RowId& sweep() { return sweep_; }
+  void push_hot(const model::Record& record);
+  bool has_hot() const { return !hot_.empty(); }
+  bool hot_exceeds_share() const { return hot_bytes_ > bytes_ / 2; }
+  // The row may have been evicted or removed since it was pushed. REQUIRES: has_hot().
+  model::RowId pop_hot();
+
+ private:
+  struct Hot {
+    Revision main;
+    uint32_t sub, bytes;
+  };
+
+  const CacheOptions options_;
+  const size_t min_value_bytes_;
+  int64_t bytes_ = 0, hot_bytes_ = 0, evicted_rows_ = 0;
+  size_t added_ = 0;
+  model::RowId sweep_;
+  std::deque<Hot> hot_;
+
+  std::atomic<int64_t> published_bytes_{0}, room_{0}, offered_bytes_{0};
+  std::atomic<bool> has_evicted_{false};
+  base::Mutex mutex_;
+  std::vector<model::RecordRef> offers_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace keelson::engine

@@ -1,0 +1,80 @@
+#include "backends/state/store/snapshot/key_release.h"
+
+#include <chrono>
+#include <condition_variable>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "api/base/bytes.h"
+#include "api/base/check.h"
+#include "api/base/mutex.h"
+
+namespace keelson::store {
+namespace {
+
+constexpr int64_t kSmallStateBytes = int64_t{32} << 20;
+constexpr base::Duration kPollInterval = std::chrono::milliseconds(5);
+
+// Whether this state, beside a new one at the memory limit, could exhaust the container.
+bool memory_is_short(const Common& common, const engine::Engine& state) {
+  const int64_t limit = common.options.memory_limit_bytes;
+  return limit != 0 && state.resident_bytes() > limit / 8;
+}
+
+// All rows of a state except its keys.
+class RowsWithoutKeys final : public backends::CheckpointReader {
+ public:
+  explicit RowsWithoutKeys(const engine::Engine& state) : source_(state.checkpoint()) {}
+  Index index() const override { return source_->index(); }
+  Term term() const override { return source_->term(); }
+  void rows(backends::Bucket bucket, const backends::RowVisitor& visit) override {
+    if (bucket != backends::Bucket::kKey) return source_->rows(bucket, visit);
+    // An empty row carries the revision, as after `etcdutl snapshot restore --bump-revision`.
+    std::string key(17, '\0');
+    base::store_be64(key.data(), static_cast<uint64_t>(source_->revision()));
+    key[8] = '_';
+    visit(key, "");
+  }
+
+ private:
+  const std::unique_ptr<backends::CheckpointSource> source_;
+};
+
+}  // namespace
+
+bool should_release_keys(const Common& common, const engine::Engine& state) {
+  if (common.options.stepped || state.live_row_bytes() == 0) return false;
+  return state.resident_bytes() > kSmallStateBytes || memory_is_short(common, state);
+}
+
+void release_keys(Common& common) {
+  const engine::Engine& old = common.slot.writer();
+  std::shared_ptr<engine::Engine> placeholder = old.make_placeholder();
+  {
+    RowsWithoutKeys rows(old);
+    const absl::Status restored = placeholder->restore(rows, common.parts.clock.now());
+    KEELSON_CHECK(restored.ok(), "an engine can restore the rows that it writes");
+  }
+  const bool revoke = memory_is_short(common, old);
+  const std::shared_ptr<EngineLoan> loan = common.slot.lend();
+  common.slot.replace(std::move(placeholder));
+  if (revoke) loan->revoke();
+}
+
+void free_when_unused(const Common& common, std::shared_ptr<engine::Engine> state) {
+  base::Duration left = std::chrono::seconds(memory_is_short(common, *state) ? 30 : 1);
+  // Users only drop their reference, so there is no signal to wait for.
+  base::Mutex mutex;
+  std::condition_variable never;
+  base::Lock lock(mutex);
+  const auto done = [&] { return state.use_count() == 1 || common.stopped; };
+  for (; left > base::Duration(0); left -= kPollInterval) {
+    if (lock.wait_for(never, kPollInterval, done)) return;
+  }
+  KEELSON_LOG(common.parts.logger, kWarn,
+              "the previous state is still being read; loading the new state beside it",
+              {"previous-state-bytes", state->resident_bytes()});
+}
+
+}  // namespace keelson::store

@@ -1,0 +1,28 @@
+// Frees the keys of the current state before a snapshot is loaded, so that the process never holds
+// two large states.
+//
+// Until the new state is installed, a placeholder (engine::EngineOptions::placeholder) has the old
+// state's revision, members, alarms, leases and access control, and fails every read of keys.
+#pragma once
+
+#include <memory>
+
+#include "backends/state/engine/engine.h"
+#include "backends/state/store/apply/turn.h"
+#include "backends/state/store/common.h"
+
+namespace keelson::store {
+
+// False for a state so small that it may keep serving reads during the load, and in stepped mode,
+// where nothing can wait for the release. Thread-safe.
+bool should_release_keys(const Common& common, const engine::Engine& state);
+
+// Replaces the current state with its placeholder. If memory is short, also ends the range streams
+// and snapshot downloads that read it. REQUIRES: everything applied is published.
+void release_keys(Common& common) KEELSON_WITH_TURN;
+
+// Blocks until all other users of `state` (the slot, checkpoints, hashes) are done, then frees it.
+// After a timeout it leaves that to the last user. Any thread but the apply thread.
+void free_when_unused(const Common& common, std::shared_ptr<engine::Engine> state);
+
+}  // namespace keelson::store

@@ -1,0 +1,73 @@
+#include "backends/storage/bbolt/writer.h"
+
+#include <utility>
+
+#include "api/base/check.h"
+#include "backends/storage/bbolt/format.h"
+
+namespace keelson::bbolt {
+
+std::string head_pages(uint64_t txid, const Layout& layout) {
+  KEELSON_CHECK(txid > 0, "page 1 carries the transaction before");
+  return meta_page(txid, layout, 0) + meta_page(txid - 1, layout, 1);
+}
+
+base::IoError write_sum(base::File& file, uint32_t sum) {
+  base::IoError error = write_sum(file, 0, sum);
+  return error.ok() ? write_sum(file, 1, sum) : error;
+}
+
+std::string inline_bucket(const PageBuilder& leaf) {
+  KEELSON_CHECK(leaf.size() <= kMaxInlineBucket, "only a small bucket is inline");
+  std::string value = bucket_header(0);
+  leaf.append_image(0, value);
+  return value;
+}
+
+BulkWriter::BulkWriter(Output output)
+    : leaf_(kLeafFlag, /*sizes_only=*/!output), pages_(std::move(output)) {}
+
+base::IoError BulkWriter::begin_bucket(std::string_view name) {
+  KEELSON_CHECK(!in_bucket_, "bucket within a bucket");
+  KEELSON_CHECK(bucket_.empty() || std::string_view(bucket_) < name, "buckets out of order");
+  in_bucket_ = true;
+  bucket_ = std::string(name);
+  last_key_.clear();
+  branches_ = {};
+  leaf_.clear();
+  return pages_.error();
+}
+
+base::IoError BulkWriter::add(std::string_view key, std::string_view value) {
+  KEELSON_CHECK(in_bucket_, "row outside a bucket");
+  if (leaf_.count() > 0 && !leaf_.fits(key.size() + value.size(), kLeafLimit)) flush_leaf();
+  leaf_.add(key, value);
+  KEELSON_CHECK(std::string_view(last_key_) < key, "rows out of order");
+  last_key_.assign(key);
+  return pages_.error();
+}
+
+void BulkWriter::flush_leaf() {
+  branches_.add_leaf({leaf_.first_key(), pages_.write(leaf_)});
+  leaf_.clear();
+}
+
+base::IoError BulkWriter::end_bucket() {
+  KEELSON_CHECK(in_bucket_, "end without a bucket");
+  in_bucket_ = false;
+  if (branches_.empty() && leaf_.size() <= kMaxInlineBucket) {
+    root_.add(bucket_, inline_bucket(leaf_), kBucketElement);
+    return pages_.error();
+  }
+  if (leaf_.count() > 0) flush_leaf();
+  root_.add(bucket_, bucket_header(branches_.write(pages_)), kBucketElement);
+  return pages_.error();
+}
+
+base::IoError BulkWriter::finish(Layout& layout) {
+  KEELSON_CHECK(!in_bucket_, "finish within a bucket");
+  layout = pages_.finish(pages_.write(root_));
+  return pages_.error();
+}
+
+}  // namespace keelson::bbolt

@@ -1,0 +1,93 @@
+#include "backends/storage/crypt/envelope/encrypted_temp_file.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "api/base/bytes.h"
+#include "api/base/check.h"
+#include "backends/storage/crypt/envelope/ciphers.h"
+
+namespace keelson::crypt {
+
+namespace {
+using base::IoError;
+
+constexpr size_t kChunkBytes = size_t{64} << 10;
+constexpr size_t kEncryptedChunkBytes = kChunkBytes + kGcmNonceBytes + kTagBytes;
+
+std::string chunk_context(uint64_t index) {
+  std::string out(8, '\0');
+  base::store_be64(out.data(), index);
+  return out;
+}
+}  // namespace
+
+EncryptedTempFile::EncryptedTempFile(std::unique_ptr<base::File> file)
+    : file_(std::move(file)), key_(Secret::random(32)) {}
+
+IoError EncryptedTempFile::unsupported() {
+  return {ENOTSUP, "resize an encrypted temporary file"};
+}
+
+IoError EncryptedTempFile::write_at(uint64_t offset, std::string_view bytes) {
+  KEELSON_CHECK(offset == size_, "an encrypted temporary file is written sequentially");
+  while (!bytes.empty()) {
+    const size_t count = std::min(bytes.size(), kChunkBytes - chunk_.size());
+    chunk_.append(bytes.substr(0, count));
+    bytes.remove_prefix(count);
+    size_ += count;
+    if (chunk_.size() < kChunkBytes) continue;
+    if (IoError error = flush(); !error.ok()) return error;
+  }
+  return {};
+}
+
+IoError EncryptedTempFile::flush() {
+  const uint64_t index = (size_ - chunk_.size()) / kChunkBytes;
+  std::string ciphertext;
+  seal_gcm(key_.view(), chunk_context(index), chunk_, ciphertext);
+  wipe(chunk_);
+  chunk_.clear();
+  return file_->write_at(index * kEncryptedChunkBytes, ciphertext);
+}
+
+IoError EncryptedTempFile::finish() {
+  return chunk_.empty() ? IoError{} : flush();
+}
+
+IoError EncryptedTempFile::load(uint64_t index) {
+  if (index == loaded_) return {};
+  std::string ciphertext;
+  if (IoError error =
+          file_->read_at(index * kEncryptedChunkBytes, kEncryptedChunkBytes, ciphertext);
+      !error.ok()) {
+    return error;
+  }
+  loaded_ = UINT64_MAX;
+  if (!open_gcm(key_.view(), chunk_context(index), ciphertext, chunk_)) {
+    return {EIO, "an encrypted temporary file is corrupt"};
+  }
+  loaded_ = index;
+  return {};
+}
+
+IoError EncryptedTempFile::read_at(uint64_t offset, size_t size, std::string& out) {
+  out.clear();
+  const uint64_t end = std::min(size_, offset + size);
+  while (offset < end) {
+    if (IoError error = load(offset / kChunkBytes); !error.ok()) return error;
+    const size_t from = offset % kChunkBytes;
+    const size_t count = std::min<uint64_t>(end - offset, kChunkBytes - from);
+    out.append(chunk_, from, count);
+    offset += count;
+  }
+  return {};
+}
+
+IoError EncryptedTempFile::size(uint64_t& out) {
+  out = size_;
+  return {};
+}
+
+}  // namespace keelson::crypt

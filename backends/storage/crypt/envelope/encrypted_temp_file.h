@@ -1,0 +1,48 @@
+// A temporary file that only the writing process can read, because its key exists only in memory.
+// It holds data that must go to disk before it is known which values need encryption.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "api/base/file.h"
+#include "backends/storage/crypt/keys/secret.h"
+
+namespace keelson::crypt {
+
+// Stored in chunks of 64 KiB, each encrypted with AES-GCM and bound to its index. Not thread-safe.
+class EncryptedTempFile final : public base::File {
+ public:
+  // REQUIRES: `file` is empty.
+  explicit EncryptedTempFile(std::unique_ptr<base::File> file);
+  ~EncryptedTempFile() override { wipe(chunk_); }
+
+  // Appends. REQUIRES: offset == size().
+  base::IoError write_at(uint64_t offset, std::string_view bytes) override;
+  // Writes the last chunk. Call it after the last write and before the first read.
+  base::IoError finish();
+  base::IoError read_at(uint64_t offset, size_t size, std::string& out) override;
+  base::IoError size(uint64_t& out) override;
+
+  base::IoError sync_data() override { return file_->sync_data(); }
+  base::IoError sync_all() override { return file_->sync_all(); }
+  base::IoError truncate(uint64_t) override { return unsupported(); }
+  base::IoError allocate(uint64_t) override { return unsupported(); }
+  base::IoError lock_ofd() override { return file_->lock_ofd(); }
+  base::IoError lock_flock() override { return file_->lock_flock(); }
+
+ private:
+  static base::IoError unsupported();
+  base::IoError flush();
+  base::IoError load(uint64_t index);
+
+  const std::unique_ptr<base::File> file_;
+  const Secret key_;
+  uint64_t size_ = 0;
+  std::string chunk_;             // the chunk being written, or the one last read
+  uint64_t loaded_ = UINT64_MAX;  // the index of the chunk last read
+};
+
+}  // namespace keelson::crypt

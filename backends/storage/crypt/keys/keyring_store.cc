@@ -1,0 +1,68 @@
+#include "backends/storage/crypt/keys/keyring_store.h"
+
+#include "api/base/status.h"
+
+namespace keelson::crypt {
+
+using base::IoError;
+using base::OpenMode;
+
+absl::StatusOr<Keyring> MemoryKeyringStore::read() {
+  base::Lock lock(mutex_);
+  return keyring_;
+}
+
+absl::Status MemoryKeyringStore::update(absl::FunctionRef<absl::Status(Keyring& keyring)> change) {
+  base::Lock lock(mutex_);
+  Keyring keyring = keyring_;
+  KEELSON_RETURN_IF_ERROR(change(keyring));
+  keyring_ = std::move(keyring);
+  return absl::OkStatus();
+}
+
+absl::Status KeyringFile::update(absl::FunctionRef<absl::Status(Keyring& keyring)> change) {
+  base::Lock lock(mutex_);
+  Keyring keyring;
+  KEELSON_RETURN_IF_ERROR(load(keyring));
+  const Keyring before = keyring;
+  KEELSON_RETURN_IF_ERROR(change(keyring));
+  const bool durable = !unsynced_ && (keyring.seeds.empty() || files_.exists(path_));
+  return keyring == before && durable ? absl::OkStatus() : write(keyring);
+}
+
+absl::StatusOr<Keyring> KeyringFile::read() {
+  base::Lock lock(mutex_);
+  if (unsynced_) return absl::UnavailableError(path_ + " could not be synced");
+  Keyring keyring;
+  KEELSON_RETURN_IF_ERROR(load(keyring));
+  return keyring;
+}
+
+absl::Status KeyringFile::load(Keyring& out) {
+  out = {};
+  if (!files_.exists(path_)) return read_initial(out);
+  std::unique_ptr<base::File> file;
+  uint64_t size = 0;
+  std::string text;
+  IoError error = files_.open(path_, OpenMode::kRead, 0, file);
+  if (error.ok()) error = file->size(size);
+  if (error.ok()) error = file->read_at(0, size, text);
+  if (!error.ok()) return error.status();
+  if (decode(text, out)) return absl::OkStatus();
+  return absl::DataLossError("keyring " + path_ + " is corrupt, or was written by a newer release");
+}
+
+absl::Status KeyringFile::write(const Keyring& keyring) {
+  const std::string temp_path = path_ + ".tmp";
+  std::unique_ptr<base::File> file;
+  IoError error = files_.open(temp_path, OpenMode::kCreate, 0600, file);
+  if (error.ok()) error = file->write_at(0, encode(keyring));
+  if (error.ok()) error = file->sync_all();
+  if (error.ok()) error = files_.rename(temp_path, path_);
+  if (!error.ok()) return error.status();
+  error = files_.sync_dir(base::folder_of(path_));
+  unsynced_ = !error.ok();
+  return error.status();
+}
+
+}  // namespace keelson::crypt

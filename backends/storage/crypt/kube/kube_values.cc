@@ -1,0 +1,78 @@
+#include "backends/storage/crypt/kube/kube_values.h"
+
+#include <algorithm>
+
+#include "api/proto/kms.pb.h"
+#include "backends/storage/crypt/envelope/ciphers.h"
+
+namespace keelson::crypt {
+namespace {
+
+constexpr std::string_view kKubePrefix = "k8s:enc:";
+// Longer than any real name. A header with no colon within this length is malformed.
+constexpr size_t kMaxNameBytes = 1024;
+
+// Consumes `rest` up to and including the next colon.
+bool take_name(std::string_view& rest, std::string& out) {
+  const size_t colon = rest.substr(0, kMaxNameBytes + 1).find(':');
+  if (colon == std::string_view::npos) return false;
+  out = rest.substr(0, colon);
+  rest.remove_prefix(colon + 1);
+  return true;
+}
+
+// Returns "" if `bytes` is not a valid EncryptedObject.
+std::string key_id_of(std::string_view bytes) {
+  v2::EncryptedObject object;
+  if (!object.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return "";
+  return object.key_id().size() <= kMaxNameBytes ? object.key_id() : "";
+}
+
+bool decrypt_with(ProviderKind kind, const Secret& secret, std::string_view aad,
+                  std::string_view body, std::string& out) {
+  if (kind == ProviderKind::kAesGcm) return open_gcm(secret.view(), aad, body, out);
+  if (kind == ProviderKind::kAesCbc) return decrypt_cbc(secret.view(), body, out);
+  return kind == ProviderKind::kSecretbox && open_box(secret.view(), body, out);
+}
+
+}  // namespace
+
+std::optional<KubeHeader> parse_kube_header(std::string_view value) {
+  if (!value.starts_with(kKubePrefix)) return std::nullopt;
+  std::string_view rest = value.substr(kKubePrefix.size());
+  KubeHeader out;
+  if (!take_name(rest, out.provider) || !take_name(rest, out.version) || !take_name(rest, out.key))
+    return KubeHeader();
+  if (out.provider == "kms" && out.version == "v2") out.key_id = key_id_of(rest);
+  return out;
+}
+
+KubeDecryptResult decrypt_kube_value(const Configuration& configuration, std::string_view key,
+                                     std::string_view value, KubeHeader& header, std::string& out) {
+  out.clear();
+  if (header.provider == name_of(ProviderKind::kKms)) return KubeDecryptResult::kNotTried;
+  const PrefixEntry* entry = configuration.find(key);
+  if (entry == nullptr) return KubeDecryptResult::kFailed;
+  for (const size_t each : entry->providers) {
+    const Provider& provider = configuration.providers[each];
+    for (const Provider::Key& candidate : provider.keys) {
+      const std::string prefix = std::string(kKubePrefix) + std::string(name_of(provider.kind)) +
+                                 ":v1:" + candidate.name + ":";
+      if (!value.starts_with(prefix) ||
+          !decrypt_with(provider.kind, candidate.secret, key, value.substr(prefix.size()), out))
+        continue;
+      header.key = candidate.name;
+      return KubeDecryptResult::kDecrypted;
+    }
+  }
+  return KubeDecryptResult::kFailed;
+}
+
+bool accepts_plaintext(const Configuration& configuration, std::string_view key) {
+  const PrefixEntry* entry = configuration.find(key);
+  return entry == nullptr || std::ranges::any_of(entry->providers, [&](size_t each) {
+           return configuration.providers[each].kind == ProviderKind::kIdentity;
+         });
+}
+
+}  // namespace keelson::crypt

@@ -1,0 +1,205 @@
+#include "backends/transfer/backup/format/catalog.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "absl/strings/str_join.h"
+#include "api/base/status.h"
+
+namespace keelson::backup {
+
+namespace {
+
+// A parent always sorts before its child.
+bool chain_order(const SegmentName& a, const SegmentName& b) {
+  return std::tuple(a.last, a.holds_auth(), a.time, a.id) <
+         std::tuple(b.last, b.holds_auth(), b.time, b.id);
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<std::string>> list_timelines(objects::ObjectStore& objects) {
+  KEELSON_ASSIGN_OR_RETURN(objects::Listing listing, objects.list(""));
+  std::erase_if(listing.folders,
+                [](const std::string& name) { return !cluster_of_timeline(name); });
+  return std::move(listing.folders);
+}
+
+absl::StatusOr<std::vector<FullEntry>> list_fulls(objects::ObjectStore& objects,
+                                                  const std::string& timeline) {
+  KEELSON_ASSIGN_OR_RETURN(const objects::Listing listing, objects.list(full_folder(timeline)));
+  std::map<FullName, FullEntry> entries;
+  for (const objects::ObjectInfo& object : listing.objects) {
+    const std::optional<FullName> name = parse_full_name(object.name);
+    if (!name) continue;
+    FullEntry& entry = entries[*name];
+    entry.name = *name;
+    const bool snapshot = object.name.ends_with(".db");
+    (snapshot ? entry.has_snapshot : entry.has_manifest) = true;
+    if (snapshot) entry.size = object.size;
+  }
+  std::vector<FullEntry> out;
+  for (const auto& [name, entry] : entries) out.push_back(entry);
+  return out;
+}
+
+absl::StatusOr<std::vector<SegmentName>> list_segments(objects::ObjectStore& objects,
+                                                       const std::string& timeline) {
+  KEELSON_ASSIGN_OR_RETURN(const objects::Listing listing, objects.list(segment_folder(timeline)));
+  std::vector<SegmentName> out;
+  for (const objects::ObjectInfo& object : listing.objects) {
+    if (const auto name = parse_segment_name(object.name)) out.push_back(*name);
+  }
+  return out;
+}
+
+bool continues(const SegmentName& previous, const SegmentName& segment) {
+  return segment.parent == previous.id && segment.first - 1 == previous.last;
+}
+
+std::vector<SegmentName> select_chain(std::vector<SegmentName> segments,
+                                      const std::optional<SegmentName>& head) {
+  if (head && std::ranges::find(segments, *head) == segments.end()) segments.push_back(*head);
+  if (segments.empty()) return {};
+  std::ranges::sort(segments, chain_order);
+  auto at = head ? std::ranges::find(segments, *head) : segments.end() - 1;
+  std::set<std::pair<uint32_t, Revision>> reached = {{at->id, at->last}};
+  for (auto next = at + 1; next != segments.end(); ++next) {
+    if (!reached.contains({next->parent, next->first - 1})) continue;
+    reached.emplace(next->id, next->last);
+    at = next;
+  }
+  std::vector<SegmentName> out;
+  for (;;) {
+    const SegmentName& child = out.emplace_back(*at);
+    const auto earlier = std::make_reverse_iterator(at);
+    const auto before_child = [&](const SegmentName& each) { return each.last < child.first; };
+    const auto nearest = std::find_if(earlier, segments.rend(), before_child);
+    if (nearest == segments.rend()) break;
+    auto parent = nearest;
+    while (parent != segments.rend() && parent->last == nearest->last && !continues(*parent, child))
+      ++parent;
+    const bool found = parent != segments.rend() && continues(*parent, child);
+    at = std::prev((found ? parent : nearest).base());
+  }
+  std::ranges::reverse(out);
+  return out;
+}
+
+// The head is read first, so that a running server's segment is listed if the head names it.
+absl::StatusOr<Timeline> load_timeline(objects::ObjectStore& objects, const std::string& name) {
+  Timeline out{name, read_head(objects, name), {}, {}};
+  if (!out.head.ok() && !is_unreadable(out.head.status())) return out.head.status();
+  KEELSON_ASSIGN_OR_RETURN(std::vector<SegmentName> segments, list_segments(objects, name));
+  // Of members that stop together, the last to write the head need not have the last changes.
+  const auto beyond_head = [&](const SegmentName& each) { return each.last > out.head->revision; };
+  const bool follow_head = out.head.ok() && (!out.head->writer_id.empty() ||
+                                             std::ranges::none_of(segments, beyond_head));
+  out.chain = select_chain(std::move(segments), follow_head ? out.head->segment : std::nullopt);
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<FullEntry> fulls, list_fulls(objects, name));
+  for (const FullEntry& full : fulls) {
+    if (full.has_manifest) {
+      out.fulls.push_back(full);
+    } else {
+      out.unverified.push_back(full.name);
+    }
+  }
+  return out;
+}
+
+absl::StatusOr<Manifest> check_manifest(objects::ObjectStore& objects, const std::string& timeline,
+                                        const FullEntry& full) {
+  const std::string path = full.name.snapshot_path(timeline);
+  if (!full.has_snapshot) return missing_file(path);
+  KEELSON_ASSIGN_OR_RETURN(Manifest out, read_manifest(objects, full.name.manifest_path(timeline)));
+  KEELSON_RETURN_IF_ERROR(check_size(path, full.size, out));
+  return out;
+}
+
+std::string describe_unverified(const Timeline& timeline, const FullName& name) {
+  return name.manifest_path(timeline.name) +
+         " is missing, so its snapshot is not used; it may still be being verified";
+}
+
+absl::StatusOr<std::vector<Timeline>> load_timelines(objects::ObjectStore& objects,
+                                                     const std::string& only) {
+  KEELSON_ASSIGN_OR_RETURN(std::vector<std::string> names, list_timelines(objects));
+  if (names.empty())
+    return absl::NotFoundError("found no backups; the URL must be the server's --backup-url");
+  if (!only.empty() && std::ranges::find(names, only) == names.end()) {
+    return absl::NotFoundError("there is no timeline " + only + "; the timelines are " +
+                               absl::StrJoin(names, ", "));
+  }
+  std::vector<Timeline> out;
+  for (const std::string& name : names) {
+    if (!only.empty() && name != only) continue;
+    absl::StatusOr<Timeline> timeline = load_timeline(objects, name);
+    const absl::Status status = timeline.status();
+    if (!status.ok() && !is_unusable(status)) return status;
+    out.push_back(status.ok() ? *std::move(timeline) : Timeline{name, status, {}, {}, {}, status});
+  }
+  if (std::ranges::none_of(out, &absl::Status::ok, &Timeline::failure)) return out.back().failure;
+  return out;
+}
+
+RestoreRange range_from(const Timeline& timeline, const FullName& full) {
+  const std::vector<SegmentName>& chain = timeline.chain;
+  const auto covered = [&](const SegmentName& each) {
+    return each.last < full.revision || (each.last == full.revision && !each.holds_auth());
+  };
+  const auto begin =
+      static_cast<size_t>(std::ranges::partition_point(chain, covered) - chain.begin());
+  RestoreRange out{full.revision, full.revision, full.time, full.time, begin, begin};
+  for (; out.end < chain.size(); ++out.end) {
+    const SegmentName& next = chain[out.end];
+    const bool follows =
+        next.first - 1 <= full.revision || (out.end > begin && continues(chain[out.end - 1], next));
+    if (!follows) break;
+    out.last = next.last;
+    out.last_time = std::max(out.last_time, next.time);
+  }
+  if (out.end == chain.size() && timeline.head.ok() && timeline.head->revision <= out.last)
+    out.last_time = std::max(out.last_time, timeline.head->time);
+  return out;
+}
+
+std::vector<SegmentName> segments_to_restore(const Timeline& timeline, const FullName& full,
+                                             const Manifest& manifest, Revision revision,
+                                             absl::Time time) {
+  const std::vector<SegmentName>& chain = timeline.chain;
+  const RestoreRange range = range_from(timeline, full);
+  // Users and roles are dated early, so they may be newer than a full backup that follows them.
+  size_t begin = range.begin;
+  while (begin > 0 && !chain[begin - 1].holds_auth()) --begin;
+  std::vector<SegmentName> out;
+  if (begin > 0 && chain[begin - 1].time > manifest.after_segments) out.push_back(chain[begin - 1]);
+  for (const SegmentName& name : std::span(chain).first(range.end).subspan(range.begin)) {
+    const bool needed = name.holds_auth() ? name.time > manifest.after_segments &&
+                                                name.last <= revision && name.time <= time
+                                          : std::max(name.first, range.first + 1) <= revision;
+    if (needed) out.push_back(name);
+  }
+  return out;
+}
+
+std::vector<RestoreRange> restore_ranges(const Timeline& timeline) {
+  std::vector<RestoreRange> out;
+  for (const FullEntry& full : timeline.fulls) {
+    if (!full.complete()) continue;
+    const RestoreRange range = range_from(timeline, full.name);
+    if (out.empty() || range.first > out.back().last) {
+      out.push_back(range);
+      continue;
+    }
+    RestoreRange& merged = out.back();
+    merged.last = std::max(merged.last, range.last);
+    merged.last_time = std::max(merged.last_time, range.last_time);
+    merged.end = std::max(merged.end, range.end);
+  }
+  return out;
+}
+
+}  // namespace keelson::backup

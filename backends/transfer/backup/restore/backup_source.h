@@ -1,0 +1,62 @@
+// A restore point as the source of a migration, which writes and verifies the new store.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "backends/transfer/backup/restore/backup_reader.h"
+#include "backends/transfer/backup/restore/restore_point.h"
+#include "backends/transfer/migrate/source.h"
+
+namespace keelson::backup {
+
+// Far more than a cluster writes between a restore point and its failure.
+inline constexpr int64_t kDefaultBump = 1'000'000'000;
+
+struct RestoreOptions {
+  std::string timeline;  // "": see choose_timeline()
+  Target target;
+  // Nothing: kDefaultBump, or a multiple of it if a later timeline has already passed that.
+  std::optional<int64_t> bump;
+  // Each member is restored separately, so any other bump than the default must be given.
+  bool several_members = false;
+  bool mark_compacted = true;
+};
+
+struct RestoreReport {
+  std::string timeline;
+  Revision revision = 0;  // before the bump
+  absl::Time time;        // at which the source had this state
+  int64_t bump = 0;
+  std::string full_path;
+  size_t segments = 0;
+  bool encrypted = false;
+  std::vector<std::string> notes;  // sentences for the operator
+};
+
+// One thread. If the newest suitable full backup is damaged, it starts from an older one.
+class BackupSource final : public migrate::Source {
+ public:
+  // `reader` and `report` must outlive it. load() fills the report.
+  BackupSource(BackupReader& reader, RestoreOptions options, RestoreReport& report)
+      : reader_(reader), options_(std::move(options)), report_(report) {}
+
+  absl::Status open() override { return absl::OkStatus(); }
+  absl::Status load(migrate::State& state) override;
+
+ private:
+  using SegmentVisitor = absl::FunctionRef<absl::Status(const SegmentName&, Segment&)>;
+
+  absl::StatusOr<int64_t> choose_bump(const RestorePoint& point);
+  absl::Status replay(const RestorePoint& point, const FullName& full, const Manifest& manifest,
+                      native::CheckpointFile& snapshot, migrate::State& state);
+  absl::Status read_segments(const RestorePoint& point, const FullName& full,
+                             const std::vector<SegmentName>& names, SegmentVisitor visit);
+
+  BackupReader& reader_;
+  const RestoreOptions options_;
+  RestoreReport& report_;
+};
+
+}  // namespace keelson::backup

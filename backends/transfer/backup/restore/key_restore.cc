@@ -1,0 +1,112 @@
+#include "backends/transfer/backup/restore/key_restore.h"
+
+#include <set>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_split.h"
+#include "api/base/status.h"
+#include "api/model/key_range.h"
+#include "api/proto/rpc.pb.h"
+
+namespace keelson::backup {
+
+namespace {
+
+namespace pb = ::etcdserverpb;
+
+// A key without its lease would never expire.
+absl::Status ensure_lease(const migrate::State& state, LeaseId id, model::Channel& server) {
+  pb::LeaseGrantRequest request;
+  request.set_id(id);
+  request.set_ttl(state.engine().lease_info(id, false, {}).granted_ttl);
+  pb::LeaseGrantResponse response;
+  const absl::Status status = server.call(request, response);
+  return absl::StrContains(status.message(), "lease already exists") ? absl::OkStatus() : status;
+}
+
+absl::StatusOr<KeyOutcome> write_key(const migrate::State& state, const model::KeyValue& kv,
+                                     const KeyOptions& options, model::Channel& server) {
+  pb::RangeRequest get;
+  get.set_key(std::string(kv.key));
+  pb::RangeResponse current;
+  KEELSON_RETURN_IF_ERROR(server.call(get, current));
+  const bool exists = current.kvs_size() > 0;
+  if (exists && current.kvs(0).value() == kv.value) return KeyOutcome::kUnchanged;
+  if (exists && options.skip_existing) return KeyOutcome::kSkipped;
+  const KeyOutcome outcome = exists ? KeyOutcome::kReplaced : KeyOutcome::kCreated;
+  if (options.dry_run) return outcome;
+  if (kv.lease != 0) KEELSON_RETURN_IF_ERROR(ensure_lease(state, kv.lease, server));
+  pb::TxnRequest txn;
+  pb::Compare& unchanged = *txn.add_compare();
+  unchanged.set_key(get.key());
+  unchanged.set_target(pb::Compare::MOD);
+  unchanged.set_mod_revision(exists ? current.kvs(0).mod_revision() : 0);
+  pb::PutRequest& put = *txn.add_success()->mutable_request_put();
+  put.set_key(get.key());
+  put.set_value(std::string(kv.value));
+  put.set_lease(kv.lease);
+  pb::TxnResponse response;
+  KEELSON_RETURN_IF_ERROR(server.call(txn, response));
+  return response.succeeded() ? outcome : KeyOutcome::kConflict;
+}
+
+}  // namespace
+
+// Below the prefix come the resource, the namespace and the name. The resource has two segments
+// for Services and Endpoints, and for custom resources, whose group always contains a dot.
+std::string_view namespace_of(std::string_view key, std::string_view etcd_prefix) {
+  if (!key.starts_with(etcd_prefix) || !key.substr(etcd_prefix.size()).starts_with('/')) return {};
+  const std::vector<std::string> path =
+      absl::StrSplit(std::string(key.substr(etcd_prefix.size() + 1)), '/');
+  if (path.size() == 2 && path[0] == "namespaces") return key.substr(key.rfind('/') + 1);
+  const size_t resource = path[0] == "services" || absl::StrContains(path[0], '.') ? 2 : 1;
+  if (path.size() != resource + 2) return {};
+  return key.substr(key.rfind('/') - path[resource].size(), path[resource].size());
+}
+
+absl::StatusOr<std::vector<std::string>> select_keys(const migrate::State& state,
+                                                     const KeyOptions& options) {
+  // Kubernetes' garbage collector would delete an object that came back before its owner.
+  const bool by_creation = !options.namespaces.empty();
+  std::set<std::pair<Revision, std::string>> selected;
+  const auto select = [&](const std::string& what, model::KeyRange range, std::string_view space) {
+    absl::Status status = absl::NotFoundError("the backup has no " + what + " at that point");
+    const absl::Status read = state.each_key(range, [&](const model::KeyValue& kv) {
+      if (!space.empty() && namespace_of(kv.key, options.etcd_prefix) != space) return true;
+      selected.emplace(by_creation ? kv.create : 0, kv.key);
+      status = absl::OkStatus();
+      return true;
+    });
+    return read.ok() ? status : read;
+  };
+  for (const std::string& prefix : options.prefixes) {
+    KEELSON_RETURN_IF_ERROR(select("key with this prefix (" + absl::CEscape(prefix) + ")",
+                                   {prefix, model::prefix_end(prefix)}, ""));
+  }
+  for (const std::string& key : options.keys)
+    KEELSON_RETURN_IF_ERROR(select("key " + absl::CEscape(key), {key, ""}, ""));
+  const std::string root = options.etcd_prefix + "/";
+  for (const std::string& name : options.namespaces) {
+    KEELSON_RETURN_IF_ERROR(
+        select("namespace " + name + " below " + root, {root, model::prefix_end(root)}, name));
+  }
+  std::vector<std::string> out;
+  while (!selected.empty())
+    out.push_back(std::move(selected.extract(selected.begin()).value().second));
+  return out;
+}
+
+absl::StatusOr<KeyOutcome> restore_key(const migrate::State& state, const std::string& key,
+                                       const KeyOptions& options, model::Channel& server) {
+  absl::StatusOr<KeyOutcome> outcome;
+  KEELSON_RETURN_IF_ERROR(state.each_key({key, ""}, [&](const model::KeyValue& kv) {
+    outcome = write_key(state, kv, options, server);
+    return false;
+  }));
+  if (outcome.ok()) return outcome;
+  return base::with_context("cannot restore " + absl::CEscape(key), outcome.status());
+}
+
+}  // namespace keelson::backup

@@ -1,0 +1,43 @@
+// Writes keys of a restore point into a running server, through the etcd API. Blocks; one thread.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "api/model/etcd_channel.h"
+#include "backends/transfer/migrate/state.h"
+
+namespace keelson::backup {
+
+// Selects the union of `prefixes`, `keys` and `namespaces`.
+struct KeyOptions {
+  std::vector<std::string> prefixes;
+  std::vector<std::string> keys;
+  std::vector<std::string> namespaces;  // of Kubernetes, with their objects
+  std::string etcd_prefix;              // kube-apiserver's, without a slash at the end
+  bool dry_run = false;
+  bool skip_existing = false;  // only create the keys that are missing
+};
+
+enum class KeyOutcome : uint8_t {
+  kCreated,
+  kReplaced,
+  kUnchanged,  // it has the value of the backup already
+  kSkipped,    // by KeyOptions::skip_existing
+  kConflict,   // a client changed it between the read and the write, and that change stays
+};
+
+// The namespace of the object at `key`, or the name of a Namespace; "" for all other keys.
+std::string_view namespace_of(std::string_view key, std::string_view etcd_prefix);
+
+// The selected keys of `state` in the order in which to write them: as they were created if a
+// namespace is selected, and otherwise ascending. NotFound if a selection has no key.
+absl::StatusOr<std::vector<std::string>> select_keys(const migrate::State& state,
+                                                     const KeyOptions& options);
+
+// Writes one key in a revision of its own, as Kubernetes expects. REQUIRES: `state` has it.
+absl::StatusOr<KeyOutcome> restore_key(const migrate::State& state, const std::string& key,
+                                       const KeyOptions& options, model::Channel& server);
+
+}  // namespace keelson::backup

@@ -1,0 +1,59 @@
+// The changes of this member, from the change buffer or else from the store's history, and how they
+// compare with a timeline. Thread-safe.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "api/base/waiter.h"
+#include "backends/transfer/backup/format/documents.h"
+#include "backends/transfer/backup/server/change_buffer.h"
+#include "backends/transfer/backup/server/context.h"
+
+namespace keelson::backup {
+
+// The state of this member after a read barrier.
+struct Position {
+  bool current = false;           // the barrier succeeded; otherwise the member may be behind
+  absl::Time time;                // before the barrier
+  base::MonotonicTime monotonic;  // likewise
+  Revision revision = 0;
+  Index index;
+};
+
+class LocalHistory {
+ public:
+  LocalHistory(const Context& context, ChangeBuffer& buffer) : context_(context), buffer_(buffer) {}
+
+  // Blocks for a few seconds at most.
+  Position synchronize();
+  // For shutdown, when the quorum may be gone: running and later barriers give up soon.
+  void hurry() { waiter_.stop(); }
+
+  // Whole revisions from `from` to at most `to`, until they exceed `max_bytes`. Nothing if `from`
+  // has been compacted, or not applied yet.
+  std::optional<std::vector<model::RecordRef>> read(Revision from, Revision to,
+                                                    size_t max_bytes) const;
+  // The oldest revision that read() can return.
+  Revision first_available() const;
+
+  // `records` are all changes of one revision.
+  RevisionDigest digest(std::span<const model::RecordRef> records) const;
+
+  enum class Match : uint8_t {
+    kSame,       // the timeline holds a prefix of this history
+    kDifferent,  // it is of another cluster, or this one was restored or copied
+    kUnknown,    // the head's revision is compacted, or this member is behind
+  };
+  // REQUIRES: `position` was taken after `head` was read.
+  Match match(const Head& head, const Position& position) const;
+
+ private:
+  std::string sha256(std::span<const model::RecordRef> records, bool with_values) const;
+
+  const Context& context_;
+  ChangeBuffer& buffer_;
+  base::Waiter waiter_;
+};
+
+}  // namespace keelson::backup

@@ -1,0 +1,86 @@
+#include "backends/transfer/backup/server/ownership.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "api/base/bytes.h"
+#include "api/base/check.h"
+#include "api/base/digest.h"
+#include "api/base/status.h"
+#include "backends/transfer/backup/format/catalog.h"
+
+namespace keelson::backup {
+
+std::string raft_state(const Context& context) {
+  const model::StoreStatus status = context.store.status();
+  if (!context.options.has_leader || status.leader == MemberId()) return "";
+  std::string state = absl::StrFormat("%d %d", status.term.value(), status.leader.value());
+  for (const model::Member& member : context.cluster.members())
+    state += absl::StrFormat(" %d=%s", member.id.value(), absl::StrJoin(member.peer_urls, ","));
+  return base::hex_id(base::crc32c(0, state));
+}
+
+bool written_by_peer(const Context& context, const Head& head) {
+  return head.writer_member != context.cluster.local_id() &&
+         std::ranges::count(context.cluster.members(), head.writer_member, &model::Member::id) > 0;
+}
+
+absl::Status Ownership::locate() {
+  if (!context_.options.started_empty) {
+    KEELSON_ASSIGN_OR_RETURN(const auto names, list_timelines(context_.objects));
+    earlier_ = {names.begin(), names.end()};
+  }
+  KEELSON_ASSIGN_OR_RETURN(location_, context_.options.location());
+  return absl::OkStatus();
+}
+
+void Ownership::sample_raft_state() {
+  std::string state = raft_state(context_);
+  base::Lock lock(mutex_);
+  if (sampling_) past_raft_states_.insert(std::move(state));
+}
+
+absl::StatusOr<bool> Ownership::is_recorded(const std::string& timeline) const {
+  KEELSON_CHECK(!location_.empty(), "locate() has succeeded");
+  return has_writer(context_.objects, timeline, location_);
+}
+
+bool Ownership::is_new_and_of_peer(const std::string& timeline, const Head& head) const {
+  if (earlier_.contains(timeline) || !written_by_peer(context_, head) || head.raft_state.empty())
+    return false;
+  if (head.raft_state == raft_state(context_)) return true;
+  base::Lock lock(mutex_);
+  return past_raft_states_.contains(head.raft_state);
+}
+
+void Ownership::on_new_timeline() {
+  joined_at_.reset();
+  recorded_ = false;
+}
+
+absl::StatusOr<bool> Ownership::is_own(const Tip& tip, const Position& position) {
+  if (position.current && !joined_at_) joined_at_ = position.revision;
+  // Only a peer can archive a change that was committed after this member had started.
+  const bool has_later_change = joined_at_ && tip.head.revision > *joined_at_;
+  if (is_new_and_of_peer(tip.timeline, tip.head) ||
+      (has_later_change && written_by_peer(context_, tip.head)))
+    return true;
+  return is_recorded(tip.timeline);
+}
+
+absl::Status Ownership::record(const Tip& tip) {
+  KEELSON_CHECK(tip.confirmed, "a copy of a store does not claim the timeline of its original");
+  if (recorded_) return absl::OkStatus();
+  base::Lock lock(mutex_);
+  sampling_ = false;
+  past_raft_states_.clear();
+  lock.unlock();
+  KEELSON_RETURN_IF_ERROR(
+      add_writer(context_.objects, tip.timeline, location_, context_.options.member_name));
+  recorded_ = true;
+  return absl::OkStatus();
+}
+
+}  // namespace keelson::backup

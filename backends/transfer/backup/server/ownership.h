@@ -1,0 +1,59 @@
+// Decides whether a timeline is this store's own. Equal data does not show that, because a copy of
+// the store has it too. See docs/decisions/0014-backup-timelines.md.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+
+#include "api/base/mutex.h"
+#include "backends/transfer/backup/server/timeline_writer.h"
+
+namespace keelson::backup {
+
+// The value of Head::raft_state. A copy of a cluster may reach an equal one, so that shows the
+// writer to be a peer only in a timeline that was created while this member was running.
+std::string raft_state(const Context& context);
+// Whether the ID of the writer is that of another member. A copy of a cluster has the same IDs.
+bool written_by_peer(const Context& context, const Head& head);
+
+// One thread, except for sample_raft_state(). Calls that can fail block on the destination.
+class Ownership {
+ public:
+  explicit Ownership(const Context& context) : context_(context) {}
+
+  // Finds the location of this store. It must succeed before the calls that take a timeline.
+  absl::Status locate();
+  // Options::location, or "" until it is known.
+  const std::string& location() const { return location_; }
+  // Call it often. A member that reaches the destination only after an election still has to
+  // recognize what the previous leader wrote.
+  void sample_raft_state();
+
+  // Whether the timeline has a file for this store's location.
+  absl::StatusOr<bool> is_recorded(const std::string& timeline) const;
+  // Whether a peer has created the timeline since this member started.
+  bool is_new_and_of_peer(const std::string& timeline, const Head& head) const;
+
+  // This member has joined or created a timeline. The following calls are about that one.
+  void on_new_timeline();
+  // REQUIRES: the head holds this member's history.
+  absl::StatusOr<bool> is_own(const Tip& tip, const Position& position);
+  // Writes the file for this store's location, once. REQUIRES: tip.confirmed.
+  absl::Status record(const Tip& tip);
+
+ private:
+  const Context& context_;
+  std::string location_;
+  std::set<std::string> earlier_;      // the timelines that existed when this member started
+  std::optional<Revision> joined_at_;  // this member's first current revision on the timeline
+  bool recorded_ = false;
+
+  mutable base::Mutex mutex_;
+  // Kept only until this member has a timeline: a copy of an older backup passes through past
+  // terms.
+  std::set<std::string> past_raft_states_ ABSL_GUARDED_BY(mutex_);
+  bool sampling_ ABSL_GUARDED_BY(mutex_) = true;
+};
+
+}  // namespace keelson::backup

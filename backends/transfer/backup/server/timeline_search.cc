@@ -1,0 +1,73 @@
+#include "backends/transfer/backup/server/timeline_search.h"
+
+#include <utility>
+#include <vector>
+
+#include "api/base/status.h"
+#include "backends/contract/formats/restored_from.h"
+#include "backends/transfer/backup/format/catalog.h"
+
+namespace keelson::backup {
+
+absl::StatusOr<SearchResult> search_timelines(const Context& context, LocalHistory& history,
+                                              const Ownership& ownership,
+                                              const SearchScope& scope) {
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, list_timelines(context.objects));
+  using enum SearchScope::Unconfirmed;
+  SearchResult out;
+  bool seen_own = false;
+  for (auto name = names.rbegin(); name != names.rend() && *name > scope.after; ++name) {
+    if (cluster_of_timeline(*name) != context.cluster.cluster_id() ||
+        scope.abandoned.contains(*name))
+      continue;
+    absl::StatusOr<Head> head = read_head(context.objects, *name);
+    if (absl::IsPermissionDenied(head.status())) out.denied = head.status();
+    if (is_unusable(head.status())) continue;
+    KEELSON_RETURN_IF_ERROR(head.status());
+    const LocalHistory::Match match = history.match(*head, history.synchronize());
+    if (match == LocalHistory::Match::kUnknown) out.undecided = true;
+    KEELSON_ASSIGN_OR_RETURN(const bool own, ownership.is_recorded(*name));
+    const bool confirmed = own || ownership.is_new_and_of_peer(*name, *head);
+    const bool of_peer = written_by_peer(context, *head);
+    // A newer one that no peer writes is of a copy of this store.
+    if (own) out.found.reset();
+    // A store that was emptied in place does not descend from its earlier self.
+    if (own && !seen_own && match == LocalHistory::Match::kUnknown) out.previous = *name;
+    seen_own = seen_own || own;
+    if (match != LocalHistory::Match::kSame) continue;
+    const bool wanted =
+        of_peer ? scope.unconfirmed != kNone : scope.unconfirmed == kAll && !out.found && !seen_own;
+    if (!confirmed && !wanted) continue;
+    out.found = Tip{*name, *std::move(head), confirmed, context.runtime.clock.now()};
+    if (confirmed || of_peer) break;
+  }
+  return out;
+}
+
+absl::StatusOr<std::vector<Tip>> own_timelines(const Context& context,
+                                               const std::string& location) {
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, list_timelines(context.objects));
+  std::vector<Tip> out;
+  for (const std::string& name : names) {
+    if (cluster_of_timeline(name) != context.cluster.cluster_id()) continue;
+    absl::StatusOr<Head> head = read_head(context.objects, name);
+    if (!head.ok() || !has_writer(context.objects, name, location).value_or(false)) continue;
+    // The instance that wrote it last need not exist any more.
+    if (context.options.shared || head->writer_member == context.cluster.local_id() ||
+        written_by_peer(context, *head))
+      out.push_back({name, *std::move(head), true, {}});
+  }
+  return out;
+}
+
+absl::StatusOr<std::string> restored_from(const Context& context) {
+  std::string out;
+  KEELSON_RETURN_IF_ERROR(context.state.read_state([&](const auto& source, auto) {
+    out = backends::find_row(source, backends::Bucket::kCluster, backends::kRestoredFromKey)
+              .value_or("");
+    return absl::OkStatus();
+  }));
+  return out;
+}
+
+}  // namespace keelson::backup

@@ -1,0 +1,164 @@
+// kine's table in an SQLite file.
+#include <algorithm>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "api/base/status.h"
+#include "backends/sqlite/held_file.h"
+#include "backends/sqlite/sqlite_session.h"
+#include "backends/transfer/migrate/kine/kine_table.h"
+
+namespace keelson::migrate {
+namespace {
+
+// kine's file, for one session at a time.
+class KineFile final : public sql::Database {
+ public:
+  KineFile(std::string path, KineUse use, base::Digests& digests)
+      : path_(std::move(path)), use_(use), digests_(digests) {}
+
+  sql::SqlError connect(bool, std::unique_ptr<sql::Session>& out) const override {
+    // In WAL mode only the exclusive lock shows whether another process has the file open.
+    constexpr std::string_view kExclusive[] = {"PRAGMA locking_mode = EXCLUSIVE",
+                                               "PRAGMA synchronous = FULL", "BEGIN EXCLUSIVE",
+                                               "COMMIT"};
+    constexpr std::string_view kReadOnly[] = {"PRAGMA query_only = ON"};
+    std::span<const std::string_view> setup = kExclusive;
+    if (use_ == KineUse::kShared) setup = kReadOnly;
+    return sqlite::SqliteSession::open(path_, {writer_, digests_, *this},
+                                       {setup, 500, use_ == KineUse::kCreate}, out);
+  }
+  bool exclusive() const override { return true; }
+  bool notifies() const override { return false; }
+  std::string expand(std::string_view sql) const override { return std::string(sql); }
+
+ private:
+  const std::string path_;
+  const KineUse use_;
+  base::Digests& digests_;
+  mutable std::mutex writer_;
+};
+
+// SQLITE_BUSY has no sql::Failure of its own.
+bool is_busy(const sql::SqlError& error) {
+  return error.text.ends_with("database is locked");
+}
+
+// A running kine locks the file now and then, which is worth a retry.
+absl::Status read_status(const sql::SqlError& error) {
+  return is_busy(error) ? absl::UnavailableError(error.text) : error.status();
+}
+
+class SqliteKineTable final : public KineTable {
+ public:
+  SqliteKineTable(std::string path, KineUse use, base::Digests& digests)
+      : file_(std::move(path), use, digests) {}
+  sql::SqlError connect() { return file_.connect(false, session_); }
+
+  absl::StatusOr<bool> exists() override {
+    bool found = false;
+    KEELSON_RETURN_IF_ERROR(read_status(session_->has_table("kine", found)));
+    return found;
+  }
+  // The exclusive lock that connect() took keeps kine out.
+  absl::Status check_unused() override { return absl::OkStatus(); }
+
+  absl::Status begin_snapshot() override {
+    return read_status(session_->begin(sql::Isolation::kSnapshot));
+  }
+
+  absl::Status begin_write() override {
+    KEELSON_RETURN_IF_ERROR(session_->begin().status());
+    return execute(
+        "CREATE TABLE IF NOT EXISTS kine (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT, "
+        "created INTEGER, deleted INTEGER, create_revision INTEGER, prev_revision INTEGER, "
+        "lease INTEGER, value BLOB, old_value BLOB)");
+  }
+
+  absl::Status insert(std::span<const KineRow> rows) override {
+    auto row = rows.begin();
+    const auto next = [&](std::span<sql::Param> columns) {
+      if (row == rows.end()) return false;
+      std::ranges::copy(columns_of(*row++), columns.begin());
+      return true;
+    };
+    return session_->insert_rows("kine", kKineColumns, next).status();
+  }
+
+  absl::Status commit() override {
+    KEELSON_RETURN_IF_ERROR(commit_transaction());
+    return execute("PRAGMA journal_mode = WAL");  // kine's default
+  }
+  void rollback() override { session_->rollback(); }
+
+  absl::StatusOr<bool> is_unfinished() override {
+    KEELSON_ASSIGN_OR_RETURN(
+        const int64_t triggers,
+        query_integer("SELECT count(*) FROM sqlite_master WHERE name = 'keelson_unfinished'"));
+    return triggers != 0;
+  }
+
+  absl::Status set_unfinished(bool unfinished) override {
+    if (!unfinished) return execute("DROP TRIGGER IF EXISTS keelson_unfinished");
+    return execute(
+        "CREATE TRIGGER IF NOT EXISTS keelson_unfinished BEFORE INSERT ON kine BEGIN "
+        "SELECT RAISE(ABORT, '" +
+        std::string(kKineUnfinished) + "'); END");
+  }
+
+ private:
+  absl::Status commit_transaction() override { return session_->commit().status(); }
+
+  absl::Status query(const std::string& statement, std::span<const int64_t> params,
+                     sql::RowFn visit) override {
+    const std::vector<sql::Param> values(params.begin(), params.end());
+    return read_status(session_->execute(statement, values, visit));
+  }
+
+  const KineFile file_;
+  std::unique_ptr<sql::Session> session_;
+};
+
+// SQLite itself would create the file readable by all users.
+absl::Status create_private_file(const std::string& path, const Parts& parts) {
+  std::unique_ptr<base::File> file;
+  KEELSON_RETURN_IF_ERROR(sqlite::open_or_make(path, parts.files, file).status());
+  return sqlite::refuse_names(path, *file);
+}
+
+// kine's latest writes are in the WAL next to the path that kine opened. A file that is in use but
+// has no WAL here was opened under another path.
+absl::Status check_wal_visible(const std::string& path, const Parts& parts) {
+  std::string resolved;
+  KEELSON_RETURN_IF_ERROR(parts.files.resolve(path, resolved).status());
+  if (parts.files.exists(resolved + "-wal") ||
+      !is_busy(SqliteKineTable(path, KineUse::kRead, parts.digests).connect())) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      path + " is in use under another path, and its WAL " + resolved +
+      "-wal is missing: use the same path as kine; in a container, mount the whole directory");
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<KineTable>> open_kine_sqlite(const std::string& path, KineUse use,
+                                                            const Parts& parts) {
+  if (use == KineUse::kCreate) {
+    KEELSON_RETURN_IF_ERROR(create_private_file(path, parts));
+  } else if (!parts.files.exists(path)) {
+    return absl::NotFoundError(path + " does not exist");
+  }
+  if (use == KineUse::kShared) KEELSON_RETURN_IF_ERROR(check_wal_visible(path, parts));
+  auto table = std::make_unique<SqliteKineTable>(path, use, parts.digests);
+  const sql::SqlError error = table->connect();
+  if (is_busy(error)) {
+    return absl::FailedPreconditionError(
+        path + " is in use by another process; stop kine or Keelson first");
+  }
+  if (!error.ok()) return error.status();
+  return table;
+}
+
+}  // namespace keelson::migrate

@@ -1,0 +1,206 @@
+#include "backends/transfer/migrate/locate.h"
+
+#include <set>
+
+#include "api/base/status.h"
+#include "backends/sql/schema.h"
+#include "backends/sql/text.h"
+#include "backends/sqlite/sqlite_database.h"
+#include "backends/sqlite/unfinished.h"
+#include "backends/transfer/migrate/sql_place.h"
+
+namespace keelson::migrate {
+
+namespace {
+
+// In ascending order of evidence that a database is the one that is meant.
+enum class Contents : uint8_t { kUnreachable, kNoPrivilege, kNothing, kKineTable, kStore };
+
+struct Probe {
+  Contents contents = Contents::kUnreachable;
+  int64_t cluster = 0;  // of a store
+  SqlPlace at;
+  sql::SqlError error;  // of connecting
+};
+
+bool may_create_tables(sql::Session& session, const std::string& schema) {
+  bool allowed = true;
+  const sql::Param name = sql::Text{schema};
+  (void)session.execute(
+      "SELECT 1 WHERE NOT coalesce((SELECT has_schema_privilege(oid, 'CREATE') FROM pg_namespace "
+      "WHERE CAST(nspname AS TEXT) = CAST($1 AS TEXT)), "
+      "has_database_privilege(current_database(), 'CREATE'))",
+      {&name, 1}, [&](const sql::Row&) { allowed = false; });
+  return allowed;
+}
+
+// Where the role may not look, it finds nothing.
+Probe probe(const std::string& url, const std::string& schema) {
+  Probe out;
+  out.at.database = make_postgres_database(url, schema);
+  out.error = out.at.database->connect(false, out.at.session);
+  if (!out.error.ok()) return out;
+  sql::Session& session = *out.at.session;
+  bool found = false;
+  if (session.has_table("schema_version", found).ok() && found) {
+    out.contents = Contents::kStore;
+    (void)session.execute(out.at.sql(sql::statements::kIdentity), {},
+                          [&](const sql::Row& row) { out.cluster = row.integer(0); });
+  } else if (!may_create_tables(session, schema)) {
+    out.contents = Contents::kNoPrivilege;
+  } else {
+    const bool kine = session.has_table_anywhere("kine", found).ok() && found;
+    out.contents = kine ? Contents::kKineTable : Contents::kNothing;
+  }
+  return out;
+}
+
+std::string shown_database(const std::string& url) {
+  return shown({Kind::kPostgres, url});
+}
+
+constexpr const char* kNameTheDatabase = "name the database in the URL with the parameter dbname=";
+
+absl::Status choose_database(Endpoint& store, const std::string& schema) {
+  Contents best = Contents::kUnreachable;
+  int64_t cluster = 0;
+  for (const std::string& url : store.places) {
+    const Probe found = probe(url, schema);
+    if (found.contents > best) {
+      best = found.contents;
+      cluster = found.cluster;
+      store.place = url;
+    } else if (found.contents == Contents::kStore && found.cluster != cluster) {
+      return absl::FailedPreconditionError("the URL can mean " + shown_database(store.place) +
+                                           " or " + shown_database(url) +
+                                           ", and both have a store: " + kNameTheDatabase);
+    }
+  }
+  return absl::OkStatus();
+}
+
+// `prefix` qualifies the names of the tables.
+bool is_unserved(sql::Session& session, const std::string& prefix) {
+  const sql::Param unfinished = sql::kBeingFilled;
+  bool unserved = false;
+  (void)session.execute(
+      sql::replaced("SELECT 1 FROM {s}log_head, {s}schema_version WHERE version = $1 OR "
+                    "(seq = 1 AND NOT EXISTS (SELECT 1 FROM {s}log))",
+                    {{"{s}", prefix}}),
+      {&unfinished, 1}, [&](const sql::Row&) { unserved = true; });
+  return unserved;
+}
+
+// Has no session if the file is missing, in use or unreadable.
+SqlPlace open_read_only(const std::string& path, base::FileSystem& files, base::Digests& digests) {
+  SqlPlace out;
+  if (!files.exists(path)) return out;
+  auto database = sqlite::SqliteDatabase::open({path}, files, digests);
+  if (!database.ok()) return out;
+  if (!(*database)->connect_read_only(out.session).ok()) out.session.reset();
+  out.database = *std::move(database);
+  return out;
+}
+
+// A schema that a restore or migration has written to, and no server since; "" if there is none.
+// Only a mix-up with the default schema is likely. Creating `schema` beforehand shows intent.
+std::string find_unserved_schema(const SqlPlace& at, const std::string& schema) {
+  std::vector<std::string> others;
+  const sql::Param own = sql::Text{schema};
+  (void)at.session->execute(
+      "SELECT CAST(schemaname AS TEXT) FROM pg_tables WHERE tablename = 'log_head' AND "
+      "'keelson' IN (CAST(schemaname AS TEXT), CAST($1 AS TEXT)) AND NOT EXISTS "
+      "(SELECT 1 FROM pg_namespace WHERE CAST(nspname AS TEXT) = CAST($1 AS TEXT))",
+      {&own, 1}, [&](const sql::Row& row) { others.emplace_back(row.text(0)); });
+  for (const std::string& other : others) {
+    const std::string prefix = "\"" + sql::replaced(other, {{"\"", "\"\""}}) + "\".";
+    if (is_unserved(*at.session, prefix)) return other;
+  }
+  return "";
+}
+
+}  // namespace
+
+std::vector<std::string> existing_files(const std::vector<std::string>& names,
+                                        base::FileSystem& files) {
+  std::vector<std::string> out;
+  std::set<std::string> seen;
+  for (const std::string& name : names) {
+    std::string resolved;
+    if (!files.resolve(name, resolved).ok()) continue;
+    const bool exists = files.exists(name) || files.exists(sqlite::unfinished_marker(name, files));
+    if (exists && seen.insert(resolved).second) out.push_back(name);
+  }
+  return out;
+}
+
+absl::Status locate(Endpoint& store, const std::string& schema, base::FileSystem& files) {
+  if (store.kind == Kind::kPostgres) {
+    return choose_database(store, store.schema.empty() ? schema : store.schema);
+  }
+  const std::vector<std::string> found = existing_files(store.places, files);
+  if (found.size() > 1) {
+    return absl::FailedPreconditionError(
+        "the URL can mean the file " + found[0] + " or " + found[1] +
+        ", and both exist: rename one of them, together with its -wal file");
+  }
+  if (!found.empty()) store.place = found[0];
+  return absl::OkStatus();
+}
+
+absl::Status locate_database(std::string& url, const std::vector<std::string>& places,
+                             const std::string& schema, bool must_exist) {
+  const std::string preferred = places.empty() ? url : places.front();
+  Probe own = probe(preferred, schema);
+  if (own.error.ok()) url = preferred;
+  if (url != preferred) own = probe(url, schema);
+  if (!own.error.ok() || own.contents == Contents::kStore) return own.error.status();
+  for (const std::string& other : places) {
+    if (other == url || probe(other, schema).contents != Contents::kStore) continue;
+    // Both may be one database, whose tables another instance has just created.
+    if (probe(url, schema).contents == Contents::kStore) return absl::OkStatus();
+    return absl::FailedPreconditionError("the server would start empty on " + shown_database(url) +
+                                         ", but the URL can also mean " + shown_database(other) +
+                                         ", which has a store: " + kNameTheDatabase);
+  }
+  if (must_exist) {
+    return absl::FailedPreconditionError(
+        "the server would start empty in the schema " + schema +
+        ", which clusters with another search_path would share: pass --backend-schema, with a "
+        "different name for each cluster in the database");
+  }
+  const std::string other = find_unserved_schema(own.at, schema);
+  if (other.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the server would start empty in the schema " + schema +
+      ", but a restore or migration wrote to the schema " + other +
+      ", which no server has used: pass --backend-schema=" + other +
+      ", or to start empty, first run CREATE SCHEMA " + schema);
+}
+
+bool has_unserved_copy(const std::string& path, base::FileSystem& files, base::Digests& digests) {
+  const SqlPlace at = open_read_only(path, files, digests);
+  return at.session != nullptr && is_unserved(*at.session, "");
+}
+
+std::vector<std::string> find_kine_tables(const Endpoint& store, base::FileSystem& files,
+                                          base::Digests& digests) {
+  const bool postgres = store.kind == Kind::kPostgres;
+  const SqlPlace at =
+      postgres ? probe(store.place, store.schema).at : open_read_only(store.place, files, digests);
+  std::vector<std::string> tables;
+  if (at.session == nullptr) return tables;
+  (void)at.session->execute(
+      postgres ? "SELECT quote_ident(schemaname) || '.kine' FROM pg_tables WHERE tablename = 'kine'"
+               : "SELECT name FROM sqlite_master WHERE type = 'table' AND name = 'kine'",
+      {}, [&](const sql::Row& row) { tables.emplace_back(row.text(0)); });
+  std::erase_if(tables, [&](const std::string& table) {
+    bool empty = true;
+    const sql::SqlError error = at.session->execute("SELECT 1 FROM " + table + " LIMIT 1", {},
+                                                    [&](const sql::Row&) { empty = false; });
+    return error.ok() && empty;  // the table may belong to kine's own role
+  });
+  return tables;
+}
+
+}  // namespace keelson::migrate

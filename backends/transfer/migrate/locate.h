@@ -1,0 +1,42 @@
+// Chooses among the places that a database URL can mean (shim/config/store_url.h), so that a server
+// opens the store that a subcommand wrote, or refuses to start. Creates nothing. The functions
+// block on the database, and their errors contain no password.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "api/base/digest.h"
+#include "api/base/file.h"
+#include "backends/transfer/migrate/endpoint.h"
+
+namespace keelson::migrate {
+
+// The distinct files among `names` that exist or that a restore has claimed, in the same order.
+std::vector<std::string> existing_files(const std::vector<std::string>& names,
+                                        base::FileSystem& files);
+
+// For a subcommand: sets `store.place` to the one of `store.places` that is in use, if there is
+// one. FailedPrecondition if several are.
+absl::Status locate(Endpoint& store, const std::string& schema, base::FileSystem& files);
+
+// For a server on PostgreSQL, which never moves to another database or schema by itself, because
+// that may be another cluster's. Sets `url` to the first of `places` if that accepts connections.
+// FailedPrecondition if the server would create an empty store although the data is in another of
+// `places`, or was copied with another --backend-schema, or if `must_exist` and `schema` has no
+// store.
+absl::Status locate_database(std::string& url, const std::vector<std::string>& places,
+                             const std::string& schema, bool must_exist);
+
+// Whether a restore or migration has written to the SQLite file, and no server since. False if the
+// file cannot be read.
+bool has_unserved_copy(const std::string& path, base::FileSystem& files, base::Digests& digests);
+
+// The names of kine's tables in the SQLite file or PostgreSQL database of `store`, except those
+// that are known to be empty. None if it cannot be opened. REQUIRES: this process does not have the
+// file open.
+std::vector<std::string> find_kine_tables(const Endpoint& store, base::FileSystem& files,
+                                          base::Digests& digests);
+
+}  // namespace keelson::migrate

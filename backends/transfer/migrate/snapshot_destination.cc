@@ -1,0 +1,77 @@
+// A snapshot file that `etcdutl snapshot restore` takes.
+#include <cerrno>
+#include <utility>
+
+#include "api/base/status.h"
+#include "backends/transfer/migrate/claim.h"
+#include "backends/transfer/migrate/destination.h"
+#include "backends/transfer/migrate/outgoing.h"
+#include "backends/transfer/migrate/snapshot_file.h"
+
+namespace keelson::migrate {
+
+namespace {
+
+class SnapshotDestination final : public Destination {
+ public:
+  SnapshotDestination(std::string path, const Parts& parts)
+      : path_(std::move(path)), part_(path_ + ".part"), parts_(parts) {}
+  ~SnapshotDestination() override {
+    if (file_ != nullptr) warn_if_not_removed(parts_, parts_.files.remove(part_));
+  }
+
+  absl::Status prepare() override {
+    if (parts_.files.exists(path_)) return absl::AlreadyExistsError(path_ + " already exists");
+    const base::IoError error = lock_new_file(parts_.files, part_, file_);
+    if (error.code == EWOULDBLOCK) return claimed_error(path_);
+    // Another command may have finished in the meantime.
+    if (parts_.files.exists(path_)) return absl::AlreadyExistsError(path_ + " already exists");
+    return error.status();
+  }
+
+  absl::Status write(const State& state, const ProgressFn& progress) override {
+    const std::unique_ptr<backends::CheckpointSource> rows = state.rows();
+    Outgoing::Own own;
+    own.index = std::max(own.index, rows->index());
+    own.term = std::max(own.term, rows->term());
+    Outgoing outgoing(*rows, std::move(own));
+    outgoing.tell(progress, static_cast<uint64_t>(state.engine().live_row_bytes()));
+    uint64_t size = 0;
+    base::IoError error = file_->truncate(0);
+    if (error.ok()) error = write_database(outgoing, state.keys(), *file_, size);
+    std::string digest;
+    if (error.ok()) error = digest_of(*file_, size, parts_.digests, digest);
+    if (error.ok()) error = file_->write_at(size, digest);
+    if (error.ok()) error = file_->sync_all();
+    return error.status();
+  }
+
+  absl::Status read_back(State& state) override {
+    return read_back_database(part_, true, parts_, state);
+  }
+
+  absl::Status finish() override {
+    base::IoError error = parts_.files.rename(part_, path_);
+    const size_t slash = path_.rfind('/');
+    const std::string folder = slash == std::string::npos ? "." : path_.substr(0, slash + 1);
+    if (error.ok()) {
+      file_.reset();
+      error = parts_.files.sync_dir(folder);
+    }
+    return error.status();
+  }
+
+ private:
+  const std::string path_, part_;
+  const Parts parts_;
+  std::unique_ptr<base::File> file_;  // part_, locked
+};
+
+}  // namespace
+
+std::unique_ptr<Destination> make_snapshot_destination(const std::string& file,
+                                                       const Parts& parts) {
+  return std::make_unique<SnapshotDestination>(file, parts);
+}
+
+}  // namespace keelson::migrate

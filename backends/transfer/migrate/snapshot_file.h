@@ -1,0 +1,32 @@
+// etcd's snapshot file: a database file with the SHA-256 of its bytes behind it.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "api/base/digest.h"
+#include "api/base/file.h"
+#include "backends/contract/checkpoint.h"
+#include "backends/transfer/migrate/state.h"
+
+namespace keelson::migrate {
+
+inline constexpr uint64_t kTrailer = 32;
+
+// Whether the size shows a digest: pages are multiples of 512 bytes.
+constexpr bool has_trailer(uint64_t size) {
+  return size % 512 == kTrailer;
+}
+
+// The digest of the first `size` bytes.
+base::IoError digest_of(base::File& file, uint64_t size, base::Digests& digests, std::string& out);
+
+// Writes `rows` into the empty `file`, encrypted with `keys`. Not durable until synced.
+base::IoError write_database(const backends::CheckpointSource& rows,
+                             const std::shared_ptr<const crypt::Keys>& keys, base::File& file,
+                             uint64_t& size);
+// Reads such a file into `state`, with the keys of `state`.
+absl::Status read_back_database(const std::string& path, bool with_trailer, const Parts& parts,
+                                State& state);
+
+}  // namespace keelson::migrate

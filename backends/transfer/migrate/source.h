@@ -1,0 +1,51 @@
+// Where a state comes from.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "backends/storage/crypt/keys/key_manager.h"
+#include "backends/transfer/migrate/endpoint.h"
+#include "backends/transfer/migrate/parts.h"
+#include "backends/transfer/migrate/state.h"
+
+namespace keelson::migrate {
+
+// One thread. Holds what keeps others out of the store for as long as it lives.
+class Source {
+ public:
+  virtual ~Source() = default;
+  // Checks that the store exists and is not in use.
+  virtual absl::Status open() = 0;
+  // Its log has no leader; see State.
+  virtual bool leaderless() const { return false; }
+  // Fills an empty state. REQUIRES: open() succeeded.
+  virtual absl::Status load(State& state) = 0;
+};
+
+// How a running server is reached: the process knows, this module has no network.
+struct EtcdAccess {
+  // Takes a snapshot into an empty file, with its digest.
+  std::function<absl::Status(const std::string& endpoint, base::File& file)> fetch;
+  std::string folder = "/tmp";  // of the file, which is removed at the end
+};
+
+// `encryption` names the configuration that decrypts an encrypted source.
+std::unique_ptr<Source> make_snapshot_source(const std::string& file, bool skip_hash_check,
+                                             const crypt::KeyManagerOptions& encryption,
+                                             const Parts& parts);
+std::unique_ptr<Source> make_etcd_source(const std::string& endpoint, const EtcdAccess& access,
+                                         const crypt::KeyManagerOptions& encryption,
+                                         const Parts& parts);
+// `wal_dir` is where its write-ahead log lies, "" if that is in the folder itself.
+std::unique_ptr<Source> make_native_source(const std::string& folder, const std::string& wal_dir,
+                                           const crypt::KeyManagerOptions& encryption,
+                                           const Parts& parts);
+std::unique_ptr<Source> make_sql_source(const Endpoint& from, const std::string& schema,
+                                        const crypt::KeyManagerOptions& encryption,
+                                        const Parts& parts);
+std::unique_ptr<Source> make_kine_source(const Endpoint& from, bool in_use, const Parts& parts);
+
+}  // namespace keelson::migrate

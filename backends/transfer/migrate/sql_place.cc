@@ -1,0 +1,41 @@
+#include "backends/transfer/migrate/sql_place.h"
+
+#include <utility>
+
+#include "api/base/status.h"
+#include "backends/postgres/postgres_database.h"
+#include "backends/sqlite/sqlite_database.h"
+#include "backends/sqlite/unfinished.h"
+
+namespace keelson::migrate {
+
+std::unique_ptr<sql::Database> make_postgres_database(const std::string& url,
+                                                      const std::string& schema) {
+  postgres::PostgresOptions options;
+  options.url = url;
+  options.schema = schema;
+  options.listen = false;
+  // Transactions are idle while hashes are computed.
+  options.idle_limit = "0";
+  return std::make_unique<postgres::PostgresDatabase>(std::move(options));
+}
+
+absl::StatusOr<SqlPlace> open_sql(const Endpoint& at, const std::string& schema,
+                                  const Parts& parts) {
+  SqlPlace out;
+  if (at.kind == Kind::kSqlite) {
+    KEELSON_RETURN_IF_ERROR(sqlite::refuse_unfinished(at.place, parts.files));
+    if (!parts.files.exists(at.place)) {
+      return absl::NotFoundError(at.place + " does not exist");
+    }
+    KEELSON_ASSIGN_OR_RETURN(out.database,
+                             sqlite::SqliteDatabase::open({at.place}, parts.files, parts.digests));
+  } else {
+    out.database = make_postgres_database(at.place, at.schema.empty() ? schema : at.schema);
+  }
+  sql::SqlError error = out.database->connect(false, out.session);
+  if (!error.ok()) return base::with_context("cannot connect to " + shown(at), error.status());
+  return out;
+}
+
+}  // namespace keelson::migrate

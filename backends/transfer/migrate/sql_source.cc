@@ -1,0 +1,189 @@
+// Keelson's tables in SQLite or PostgreSQL: the checkpoint and the log behind it, in one snapshot.
+#include <utility>
+#include <vector>
+
+#include "api/base/status.h"
+#include "backends/sql/batch.h"
+#include "backends/sql/encryption.h"
+#include "backends/sql/loader.h"
+#include "backends/sql/schema.h"
+#include "backends/sql/statements.h"
+#include "backends/transfer/migrate/source.h"
+#include "backends/transfer/migrate/sql_place.h"
+
+namespace keelson::migrate {
+
+using sql::Param;
+using sql::Row;
+using sql::SqlError;
+namespace statements = sql::statements;
+
+namespace {
+
+class SqlSource final : public Source {
+ public:
+  SqlSource(Endpoint from, std::string schema, const crypt::KeyManagerOptions& encryption,
+            const Parts& parts)
+      : from_(std::move(from)),
+        schema_(std::move(schema)),
+        parts_(parts),
+        key_manager_(encryption, key_manager_deps(parts)) {}
+
+  bool leaderless() const override { return true; }
+
+  absl::Status open() override {
+    KEELSON_ASSIGN_OR_RETURN(at_, open_sql(from_, schema_, parts_));
+    bool there = false;
+    SqlError error = at_.session->has_table("schema_version", there);
+    if (error.ok() && !there) return absl::NotFoundError(shown(from_) + " has no Keelson tables");
+    int64_t version = 0;
+    if (error.ok()) {
+      error = at_.session->execute(at_.sql(statements::kSchemaVersionOf), {},
+                                   [&](const Row& row) { version = row.integer(0); });
+    }
+    if (!error.ok()) return with_endpoint(error.status());
+    if (version == sql::kBeingFilled) {
+      return absl::FailedPreconditionError("a migration into " + shown(from_) +
+                                           " was not finished: it contains no data");
+    }
+    if (version != sql::kSchemaVersion && version != sql::kEncryptedVersion) {
+      return absl::FailedPreconditionError(
+          shown(from_) + " has schema version " + std::to_string(version) +
+          ", but this release migrates only versions " + std::to_string(sql::kSchemaVersion) +
+          " and " + std::to_string(sql::kEncryptedVersion) +
+          "; to upgrade an older schema, start a server on it");
+    }
+    if (version == sql::kEncryptedVersion) KEELSON_RETURN_IF_ERROR(load_keyring());
+    return check_unused();
+  }
+
+  absl::Status load(State& state) override {
+    SqlError error = at_.session->begin(sql::Isolation::kSnapshot);
+    sql::CheckpointHeader header;
+    if (error.ok()) error = sql::read_header(*at_.database, *at_.session, header);
+    if (error.ok()) error = sql::check_whole(*at_.database, *at_.session, header);
+    if (!error.ok()) return with_endpoint(error.status());
+    if (header.applied_index != 0) {
+      sql::Loader rows(*at_.database, *at_.session, header, key_manager_.keys());
+      KEELSON_RETURN_IF_ERROR(with_endpoint(state.install(rows)));
+    }
+    KEELSON_RETURN_IF_ERROR(replay(header.at, state));
+    at_.session->rollback();
+    // A supervisor may have restarted a server in the meantime.
+    return check_unused();
+  }
+
+ private:
+  absl::Status with_endpoint(const absl::Status& status) const {
+    return base::with_context(shown(from_), status);
+  }
+  absl::Status corrupt(const std::string& detail) const {
+    return absl::DataLossError(shown(from_) + " is corrupt: " + detail);
+  }
+
+  // Works on a copy, because the source must not be modified.
+  absl::Status load_keyring() {
+    crypt::Keyring keyring;
+    bool good = true;
+    SqlError error = at_.session->execute(at_.sql(statements::kKeyring), {}, [&](const Row& row) {
+      good = crypt::decode(row.text(0), keyring);
+    });
+    if (!error.ok()) return with_endpoint(error.status());
+    if (!good) return corrupt("table seeds does not contain a valid keyring");
+    crypt::MemoryKeyringStore seeds(std::move(keyring));
+    return with_endpoint(key_manager_.open_read_only(seeds));
+  }
+
+  // What other processes append from now on would be lost.
+  absl::Status check_unused() {
+    std::string names;
+    const Param age = sql::kLiveMilliseconds;
+    SqlError error = at_.session->execute(
+        at_.sql(statements::kLive), {&age, 1},
+        [&](const Row& row) { names.append(names.empty() ? "" : ", ").append(row.text(1)); });
+    if (!error.ok()) return with_endpoint(error.status());
+    if (names.empty()) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        "stop the servers on " + shown(from_) + " first: " + names +
+        "; if they were killed, or this is a copy of their database, wait " +
+        std::to_string(sql::kLiveMilliseconds / 1000) + " s and retry");
+  }
+
+  absl::Status replay(sql::Position at, State& state) {
+    sql::Encryption encryption(&key_manager_, *at_.database, 0);
+    for (bool more = true; more;) {
+      std::vector<sql::LogRow> rows;
+      const Param after = at.seq;
+      SqlError error =
+          at_.session->execute(at_.sql(statements::kTail), {&after, 1}, [&](const Row& row) {
+            sql::LogRow& out = rows.emplace_back();
+            out.after.seq = row.integer(0);
+            out.id = {row.integer(1), row.integer(2)};
+            out.first_index = static_cast<uint64_t>(row.integer(3));
+            out.entries = row.integer(4);
+            out.after.hash = row.bytes(5);
+            out.commands = row.bytes(6);
+          });
+      if (!error.ok()) return with_endpoint(error.status());
+      for (const sql::LogRow& row : rows) {
+        KEELSON_RETURN_IF_ERROR(follow(row, encryption, at, state));
+      }
+      more = !rows.empty();
+    }
+    return check_head(at);
+  }
+
+  absl::Status follow(const sql::LogRow& row, sql::Encryption& encryption, sql::Position& at,
+                      State& state) {
+    std::string_view plain;
+    std::vector<std::string_view> commands;
+    const std::string hash =
+        sql::chain_hash(parts_.digests, at.hash, row.id, row.first_index, row.commands);
+    const bool next =
+        row.after.seq == at.seq + 1 && row.first_index == at.next_index && hash == row.after.hash;
+    if (next) KEELSON_RETURN_IF_ERROR(with_endpoint(encryption.open(row, plain)));
+    if (!next || !sql::split_commands(plain, row.entries, commands)) {
+      return corrupt("log batch " + std::to_string(row.after.seq) +
+                     " does not follow the previous batch");
+    }
+    for (std::string_view command : commands) {
+      backends::LogEntry entry;
+      entry.index = Index(at.next_index++);
+      entry.term = Term(1);
+      entry.data = command;
+      KEELSON_RETURN_IF_ERROR(with_endpoint(state.apply(entry)));
+    }
+    at.seq = row.after.seq;
+    at.hash = row.after.hash;
+    return absl::OkStatus();
+  }
+
+  absl::Status check_head(const sql::Position& at) {
+    sql::Position head;
+    const Param seq = at.seq;
+    SqlError error =
+        at_.session->execute(at_.sql(statements::kLook), {&seq, 1}, [&](const Row& row) {
+          head = {row.integer(0), static_cast<uint64_t>(row.integer(1)), std::string(row.bytes(2))};
+        });
+    if (!error.ok()) return with_endpoint(error.status());
+    if (head == at) return absl::OkStatus();
+    return corrupt("the log ends at batch " + std::to_string(at.seq) + ", but log_head is at " +
+                   std::to_string(head.seq));
+  }
+
+  const Endpoint from_;
+  const std::string schema_;
+  const Parts parts_;
+  SqlPlace at_;
+  crypt::KeyManager key_manager_;
+};
+
+}  // namespace
+
+std::unique_ptr<Source> make_sql_source(const Endpoint& from, const std::string& schema,
+                                        const crypt::KeyManagerOptions& encryption,
+                                        const Parts& parts) {
+  return std::make_unique<SqlSource>(from, schema, encryption, parts);
+}
+
+}  // namespace keelson::migrate
