@@ -1,25 +1,29 @@
 #include "tests/example_log/file_log.h"
 
 #include <latch>
-#include <utility>
 
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "api/base/digest.h"
 #include "api/base/status.h"
+#include "backends/contract/sole_member.h"
 
 namespace keelson::example {
 
 namespace {
 constexpr Term kTerm{1};
-// A record is a CRC-32C of its remaining bytes, the size of the command, and the command.
+// A record is a CRC-32C of its remaining bytes, the size of its body, and the body: a type
+// followed by a command or by this member's peer URLs.
 constexpr size_t kHeaderBytes = 8;
+constexpr char kCommand = 'c', kAdd = 'a', kUpdate = 'u';
 }  // namespace
 
-FileLog::FileLog(std::string directory, std::vector<std::string> peer_urls, base::FileSystem& files,
-                 base::Threads& threads, const base::Clock& clock)
+FileLog::FileLog(std::string directory, const std::vector<std::string>& peer_urls,
+                 base::FileSystem& files, base::Threads& threads, const base::Clock& clock)
     : directory_(std::move(directory)),
-      peer_urls_(std::move(peer_urls)),
+      peer_urls_(absl::StrJoin(peer_urls, ",")),
       files_(files),
       writer_(threads, clock, {.name = "log"}) {}
 
@@ -33,9 +37,7 @@ absl::Status FileLog::start(backends::LogListener& listener) {
   KEELSON_RETURN_IF_ERROR(files_.sync_dir(directory_).status());
   listener.on_leadership({identity().member, true, kTerm});
   // The first entry adds this member. It follows from the flags, so it is not saved.
-  deliver({0, "",
-           std::make_shared<model::MembershipChange>(model::MembershipChange{
-               model::MembershipChange::Kind::kAdd, identity().member, peer_urls_, "", {}})});
+  deliver(kAdd + peer_urls_, 0);
   KEELSON_RETURN_IF_ERROR(replay());
   KEELSON_RETURN_IF_ERROR(listener.refusal());
   KEELSON_RETURN_IF_ERROR(file_->truncate(size_).status());
@@ -52,7 +54,7 @@ absl::Status FileLog::replay() {
   for (std::string_view rest = bytes; rest.size() >= kHeaderBytes;) {
     const std::string_view record = rest.substr(0, kHeaderBytes + base::load_le32(&rest[4]));
     if (base::crc32c(0, record.substr(4)) != base::load_le32(record.data())) break;
-    deliver({0, std::string(record.substr(kHeaderBytes))});
+    deliver(record.substr(kHeaderBytes), 0);
     size_ += record.size();
     rest.remove_prefix(record.size());
   }
@@ -66,29 +68,38 @@ void FileLog::append(std::vector<backends::Proposal> proposals) {
 }
 
 void FileLog::commit(std::vector<backends::Proposal> proposals) {
-  for (const backends::Proposal& proposal : proposals) {
-    if (stopped_ || proposal.change != nullptr) {
-      using enum backends::AppendFailure;
-      listener_->on_failed({&proposal.id, 1}, stopped_ ? kUnknown : kRefused);
+  using enum backends::AppendFailure;
+  const auto refused = backends::take_out_votes(proposals, identity().member);
+  if (!refused.empty()) listener_->on_failed(refused, kRefused);
+  for (const auto& [id, data, change, only_in] : proposals) {
+    if (stopped_) {
+      listener_->on_failed({&id, 1}, kUnknown);
       continue;
     }
-    std::string record = std::string(kHeaderBytes, '\0') + proposal.data;
-    base::store_le32(&record[4], static_cast<uint32_t>(proposal.data.size()));
+    const std::string body =
+        change ? kUpdate + absl::StrJoin(change->peer_urls, ",") : kCommand + data;
+    std::string record = std::string(kHeaderBytes, '\0') + body;
+    base::store_le32(&record[4], static_cast<uint32_t>(body.size()));
     base::store_le32(record.data(), base::crc32c(0, std::string_view(record).substr(4)));
     // After a failed sync nobody knows what the disk holds, so the process must end.
     KEELSON_CHECK(file_->write_at(size_, record).ok() && file_->sync_data().ok(),
                   "cannot write the log");
     size_ += record.size();
-    deliver(proposal);
+    deliver(body, id);
   }
 }
 
-void FileLog::deliver(const backends::Proposal& proposal) {
+void FileLog::deliver(std::string_view body, backends::ProposalId id) {
   last_ = last_.load().next();
-  const auto kind =
-      proposal.change ? backends::EntryKind::kMembership : backends::EntryKind::kCommand;
-  const backends::LogEntry entry{last_,      kTerm, kind, proposal.data, proposal.change.get(),
-                                 proposal.id};
+  backends::LogEntry entry{last_, kTerm, backends::EntryKind::kCommand, body.substr(1), {}, id};
+  model::MembershipChange change;
+  if (body[0] != kCommand) {
+    if (body[0] == kUpdate) change.kind = model::MembershipChange::Kind::kUpdate;
+    change.member = identity().member;
+    change.peer_urls = absl::StrSplit(std::string(entry.data), ',');
+    entry.kind = backends::EntryKind::kMembership;
+    entry.membership = &change;
+  }
   listener_->on_committed({&entry, 1});
 }
 

@@ -4,9 +4,6 @@
 #pragma once
 
 #include <atomic>
-#include <memory>
-#include <string>
-#include <vector>
 
 #include "api/base/executor.h"
 #include "api/base/file.h"
@@ -17,12 +14,12 @@ namespace keelson::example {
 class FileLog final : public backends::Log {
  public:
   // The directory must exist. The references must outlive the log.
-  FileLog(std::string directory, std::vector<std::string> peer_urls, base::FileSystem& files,
+  FileLog(std::string directory, const std::vector<std::string>& peer_urls, base::FileSystem& files,
           base::Threads& threads, const base::Clock& clock);
 
   absl::Status start(backends::LogListener& listener) override;
   void stop() override;
-  backends::Identity identity() const override { return {ClusterId(1), MemberId(1)}; }
+  backends::Identity identity() const override { return {ClusterId(0xc1), MemberId(0xa1)}; }
   backends::LogStatus status() override;
   void append(std::vector<backends::Proposal> proposals) override;
   void on_applied(Index index) override { applied_ = index; }
@@ -32,10 +29,10 @@ class FileLog final : public backends::Log {
  private:
   absl::Status replay();
   void commit(std::vector<backends::Proposal> proposals);
-  void deliver(const backends::Proposal& proposal);
+  void deliver(std::string_view body, backends::ProposalId id);
 
   const std::string directory_;
-  const std::vector<std::string> peer_urls_;
+  const std::string peer_urls_;
   base::FileSystem& files_;
   backends::LogListener* listener_ = nullptr;
   std::unique_ptr<base::File> file_;

@@ -312,7 +312,7 @@ TEST_P(SoleMemberLog, CommitsAChangeOfItself) {
   for (int start = 0; start < 2; ++start) {
     Running life(*place_);
     ASSERT_OK(life.start());
-    const bool lasts = GetParam().name == kNative.name;
+    const bool lasts = GetParam().name == kNative.name || GetParam().name == kExample.name;
     EXPECT_EQ(life.witness.look([](Witness& w) { return w.members().at(0).peer_urls; }) == urls,
               lasts && start == 1);
     const ProposalId update = life.settle_change(
@@ -338,8 +338,8 @@ TEST_P(SoleMemberLog, RefusesAChangeThatOthersWouldVoteOn) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Contract, SoleMemberLog, testing::Values(kMemory, kInlineMemory, kNative),
-                         name_of);
+INSTANTIATE_TEST_SUITE_P(Contract, SoleMemberLog,
+                         testing::Values(kMemory, kInlineMemory, kExample, kNative), name_of);
 
 // --- Logs on Raft ---
 
