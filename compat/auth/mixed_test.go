@@ -103,11 +103,19 @@ func TestTokensWorkOnBothKindsOfMember(t *testing.T) {
 	etcd, keelson := startMixed(t)
 	theirs, ours := dial(t, etcd), dial(t, keelson)
 	ours.enable()
+	login := func(issuer *client, user string) context.Context {
+		ctx := issuer.login(user)
+		if issuer == ours {
+			// etcd waits only for the entry before a token's login, so it rejects tokens that it has yet to apply.
+			theirs.login(user)
+		}
+		return ctx
+	}
 	for name, pair := range map[string][2]*client{"ann": {theirs, ours}, "bob": {ours, theirs}} {
 		here, there := pair[0], pair[1]
-		here.addTenant(there.login("root"), name)
+		here.addTenant(login(there, "root"), name)
 		there.expectConfined(name, password)
-		harness.Must(t, there.put(here.login(name), name))
+		harness.Must(t, there.put(login(here, name), name))
 	}
 	disableAndCompare(t, theirs, ours)
 }
