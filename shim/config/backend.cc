@@ -17,11 +17,12 @@ namespace {
 constexpr uint64_t kLeastConnections = 4, kMostConnections = 1000;
 
 // Flags of one backend beside another are mistakes: they would have no effect.
-std::string check_foreign(const Values& values, const base::BackendTraits& backend) {
+std::string check_foreign(const Values& values) {
+  const base::BackendTraits& backend = base::traits(values.backend());
   constexpr std::string_view kPostgresOnly[] = {"backend-schema",   "backend-max-connections",
                                                 "backend-ca-file",  "backend-cert-file",
                                                 "backend-key-file", "backend-listen"};
-  if (backend.remote) return "";
+  if (values.backend() == base::Backend::kPostgres) return "";
   for (std::string_view flag : kPostgresOnly) {
     if (values.is_set(flag)) {
       return "--" + std::string(flag) + " requires --backend=postgres, but the backend is " +
@@ -163,7 +164,7 @@ std::string read_postgres(Config& config, std::vector<Note>& notes) {
 }  // namespace
 
 std::string read_backend(Config& config, std::vector<Note>& notes) {
-  std::string error = check_foreign(config.values, base::traits(config.backend));
+  std::string error = check_foreign(config.values);
   if (!error.empty()) return error;
   switch (config.backend) {
     case base::Backend::kSqlite:

@@ -65,7 +65,7 @@ std::string move_certificates(Values& values) {
       {"key-file", "backend-key-file"}};
   for (const auto& [theirs, ours] : kMoves) {
     if (!values.is_set(theirs)) continue;
-    if (!base::traits(values.backend()).remote) {
+    if (values.backend() != base::Backend::kPostgres) {
       return "--" + std::string(theirs) +
              " applies to the database connection when --endpoint is set, and requires PostgreSQL; "
              "to serve clients over TLS, use "
@@ -121,7 +121,7 @@ std::string move_addresses(Values& values) {
 
 std::string move_rest(Values& values) {
   int64_t connections = values.integer("datastore-max-open-connections");
-  if (connections > 0 && base::traits(values.backend()).remote) {
+  if (connections > 0 && values.backend() == base::Backend::kPostgres) {
     if (connections < 4) {
       return "--datastore-max-open-connections=" + std::to_string(connections) +
              " is too low: Keelson needs 4 connections";

@@ -25,13 +25,25 @@ void report_problem(const config::Note& note, Startup& startup, const Runtime& r
   startup.findings.push_back(config_findings({note}).front());
 }
 
+std::optional<migrate::Kind> kind_shared_with_kine(base::Backend backend) {
+  switch (backend) {
+    case base::Backend::kSqlite:
+      return migrate::Kind::kSqlite;
+    case base::Backend::kPostgres:
+      return migrate::Kind::kPostgres;
+    case base::Backend::kNative:
+    case base::Backend::kMemory:
+      break;
+  }
+  return std::nullopt;
+}
+
 // A migration within kine's database leaves its table behind.
 void warn_about_kine_tables(Startup& startup, const Runtime& runtime) {
-  const migrate::Endpoint store{.kind = startup.config.backend == base::Backend::kSqlite
-                                            ? migrate::Kind::kSqlite
-                                            : migrate::Kind::kPostgres,
-                                .place = startup.config.sql.url,
-                                .schema = startup.config.sql.schema};
+  const std::optional<migrate::Kind> kind = kind_shared_with_kine(startup.config.backend);
+  if (!kind) return;
+  const migrate::Endpoint store{
+      .kind = *kind, .place = startup.config.sql.url, .schema = startup.config.sql.schema};
   for (const std::string& table :
        migrate::find_kine_tables(store, runtime.files, runtime.digests)) {
     startup.encryption_warning =
@@ -100,8 +112,7 @@ absl::Status locate_store(Startup& startup, const Runtime& runtime) {
     KEELSON_RETURN_IF_ERROR(
         migrate::locate_database(database.url, database.places, database.schema, must_exist));
   }
-  if (startup.backend().sql && !startup.flags().text("encryption-config").empty())
-    warn_about_kine_tables(startup, runtime);
+  if (!startup.flags().text("encryption-config").empty()) warn_about_kine_tables(startup, runtime);
   return absl::OkStatus();
 }
 

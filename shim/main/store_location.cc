@@ -42,27 +42,37 @@ absl::StatusOr<std::string> database_location(const config::SqlConfig& sql) {
 }
 
 // A copy by a tool has another inode, and a copy of the disk is on another machine or path.
-absl::StatusOr<std::string> local_location(const Startup& startup, const base::Clock& clock) {
+absl::StatusOr<std::string> file_location(const Startup& startup, const std::string& path) {
   std::string machine = os::machine_identity() + "\n" + startup.config.name + "\n";
-  if (!startup.backend().durable) return machine + std::to_string(clock.wall().since_epoch.count());
   for (const std::string& text : startup.peer_urls) {
     config::Url url;
     if (config::parse_url(text, url).empty()) machine += url.host + "\n";
   }
-  KEELSON_ASSIGN_OR_RETURN(
-      const std::string file,
-      os::file_identity(startup.backend().sql ? startup.config.sql.url
-                                              : startup.config.data_dir + "/member"));
+  KEELSON_ASSIGN_OR_RETURN(const std::string file, os::file_identity(path));
   return machine + file;
+}
+
+absl::StatusOr<std::string> backend_location(const Startup& startup, const base::Clock& clock) {
+  const config::Config& config = startup.config;
+  switch (config.backend) {
+    case base::Backend::kNative:
+      return file_location(startup, config.data_dir + "/member");
+    case base::Backend::kSqlite:
+      return file_location(startup, config.sql.url);
+    case base::Backend::kPostgres:
+      return database_location(config.sql);
+    case base::Backend::kMemory:
+      break;
+  }
+  return os::machine_identity() + "\n" + config.name + "\n" +
+         std::to_string(clock.wall().since_epoch.count());
 }
 
 }  // namespace
 
 absl::StatusOr<std::string> store_location(const Startup& startup, const Runtime& runtime) {
   constexpr size_t kHexDigits = 32;
-  KEELSON_ASSIGN_OR_RETURN(const std::string location,
-                           startup.backend().remote ? database_location(startup.config.sql)
-                                                    : local_location(startup, runtime.clock));
+  KEELSON_ASSIGN_OR_RETURN(const std::string location, backend_location(startup, runtime.clock));
   const std::unique_ptr<base::Sha256> digest = runtime.digests.sha256();
   digest->update(os::pod_namespace() + "\n" + location);
   return backup::hex_digest(*digest).substr(0, kHexDigits);
