@@ -1,10 +1,8 @@
-// The store as everything that faces outward sees it: one interface over every backend.
+// The store's interface for the services in shim/, which is the same for every backend.
+// backends/state/store/replicated_store.h implements it, and describes the path of a request.
 //
-// Thread-safe unless said otherwise; nothing here blocks. Answers come through Done callbacks,
-// which may run before the call returns or later on a thread of the store (see base/done.h).
-//
-// Replies carry ready bytes: `body` is the encoded protobuf response without its header field,
-// which the caller adds from `revision` and its own ids (protobuf fields may come in any order).
+// Thread-safe and non-blocking unless noted. A Done callback may run before the call returns, or
+// later on a thread of the store or the log (api/base/done.h).
 #pragma once
 
 #include <cstdint>
@@ -30,10 +28,10 @@ struct Reply {
   Error error = Error::kNone;
   Revision revision = 0;  // for the response header
   Term term;              // of the last applied entry
-  // The answer without its header, which is put in front: a store that reserves kHeaderRoom bytes
-  // more saves a copy of it into a larger block. Without meaning on error, but that of
-  // kPluginFails is the text for the client.
+  // The encoded protobuf response without its header, which the service prepends. Reserving
+  // kHeaderRoom more bytes saves a copy there. Not valid after an error.
   std::string body;
+  std::string error_text = {};  // for the client, in place of the error's usual text
   static constexpr size_t kHeaderRoom = 48;
 
   static Reply failed(Error error) {
@@ -74,7 +72,7 @@ struct AlarmMember {
 inline constexpr std::string_view kInvalidAuthTokenFault =
     "keelson: --auth-token is invalid, so nobody can log in; see the log";
 
-// Figures for Status, health and metrics. Sizes in bytes.
+// For Status, health and metrics. Sizes in bytes.
 struct StoreStatus {
   Revision revision = 0;
   Revision compact_revision = -1;
@@ -159,64 +157,60 @@ class Store {
  public:
   virtual ~Store() = default;
 
-  // --- auth; the defaults are those of a store without users ---
-  // Whether clients must authenticate. Cheap: the RPC layer asks for every request. The store
-  // checks the caller of each range, put, delete, transaction, lease revoke and auth change.
+  // The defaults of these four are for a store without users. The store itself checks the caller
+  // of each range, put, delete, transaction, lease revoke and auth change.
+
+  // Whether clients must authenticate. This and auth_revision() are cheap enough for every request.
   virtual bool auth_required() const { return false; }
-  virtual uint64_t auth_revision() const { return 1; }                       // cheap too
+  virtual uint64_t auth_revision() const { return 1; }
   virtual std::shared_ptr<const AuthRules> auth_rules() { return nullptr; }  // as published
   // kNone if the caller may access every key of the lease, or there is no such lease.
   virtual Error check_lease(const Caller&, Access, LeaseId) { return Error::kNone; }
 
-  // --- reads ---
-  // `request` views must stay valid until `done` was called. Field checks (empty key, sort options)
-  // are the caller's (shim/rpc). A linearizable range waits for the log's read barrier. `body`
-  // holds kvs, more and count.
+  // Reads. The service checks a request's fields (empty key, sort options), and keeps the bytes
+  // that the request refers to until `done` is called.
+
+  // Serves any range; a linearizable one after a read barrier. `body` holds kvs, more and count.
   virtual void range(const RangeRequest& request, base::Done<Reply> done) = 0;
-  // What a range has to wait for.
+  // What a range has to wait for: the log, or the disk, because a value is evicted from memory.
   enum class Wait : uint8_t { kNothing, kBarrier, kDisk };
-  // Serves a range on the calling thread if that needs no waiting. Otherwise the reply is not
+  // The fast path of range(), on the calling thread. Unless it returns kNothing, the reply is not
   // valid: call range() after kBarrier, and range_from_disk() after kDisk.
   virtual Wait range_now(const RangeRequest&, Reply&) { return Wait::kBarrier; }
   // As range(), without the barrier and without another attempt in memory.
   virtual void range_from_disk(const RangeRequest& request, base::Done<Reply> done) {
     range(request, std::move(done));
   }
-  // Pins the revision (after a barrier unless serializable). `done` gets null and an error, or a
-  // cursor.
   struct CursorReply {
     Error error = Error::kNone;
-    std::unique_ptr<RangeCursor> cursor;
+    std::unique_ptr<RangeCursor> cursor;  // null after an error
   };
+  // Opens a cursor at one revision, after a read barrier unless the range is serializable.
   virtual void range_stream(const RangeRequest& request, base::Done<CursorReply> done) = 0;
-  // Returns when it is proved that everything acknowledged before the call is visible to `range`.
+  // Completes once every write that was acknowledged before the call is visible to reads.
   virtual void read_barrier(base::Done<Error> done) = 0;
 
-  // --- commands ---
-  // Puts the command through the log: put, delete range, transaction with writes, compaction, lease
-  // grant and revoke, alarm, membership change (kNotCapable where processes come and go by
-  // themselves; clients' ones pass Cluster::change_members()). A transaction without writes is
-  // evaluated on the current state after a barrier (none if all its ranges are serializable).
-  // Checks of a request's own fields are the caller's; what depends on state is decided at apply.
-  // `body` holds the response's own fields. With `physical`, a compaction is answered after
-  // removal. kRequestTooLarge and kRequestTooManyRequests are decided here.
+  // Appends the command to the log, and responds once it is applied here; to a physical compaction
+  // once its rows are removed. A transaction without writes is served as a read. The service checks
+  // the request's fields; whatever depends on the state is decided when the command is applied.
+  // After kTimeout or kStopped the command may still take effect. Membership changes of clients go
+  // through Cluster::change_members().
   virtual void propose(Command command, base::Done<Reply> done) = 0;
 
-  // --- leases (local where there is a leader; without one, renewals go through the log) ---
+  // Leases. The leader serves these; on a shared database, renewals go through the log.
+
   // Renews; remaining_ttl -1 and no error when the lease does not exist.
   virtual void lease_keep_alive(LeaseId id, base::Done<LeaseReply> done) = 0;
   virtual void lease_time_to_live(LeaseId id, bool keys, base::Done<LeaseReply> done) = 0;
-  virtual std::vector<LeaseId> leases() = 0;  // as etcd lists them: order without meaning
+  virtual std::vector<LeaseId> leases() = 0;  // in any order
 
-  // --- watch support ---
-  // These two may wait for the disk, so I/O threads must not call them.
+  // For watches. The first two may wait for the disk, so I/O threads must not call them.
   virtual HistoryChunk history(const HistoryRequest& request) = 0;
   // An evicted record with its value, or null if that is not available; history() tells why.
   virtual RecordRef load_value(const Record&) { return {}; }
   virtual Revision published_revision() = 0;
   virtual Revision compacted_revision() = 0;  // -1 before any compaction
 
-  // --- maintenance ---
   virtual StoreStatus status() = 0;
   virtual void hash(base::Done<HashReply> done) = 0;
   virtual void hash_kv(Revision revision, base::Done<HashReply> done) = 0;

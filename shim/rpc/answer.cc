@@ -43,8 +43,8 @@ void append_header(std::string& out, const ServiceContext& context, Revision rev
 }
 
 void answer(transport::Call& call, const ServiceContext& context, model::Reply reply) {
-  if (reply.error == model::Error::kPluginFails) {
-    call.finish({model::code_of(reply.error), std::move(reply.body)});
+  if (!reply.error_text.empty()) {
+    call.finish({model::code_of(reply.error), std::move(reply.error_text)});
     return;
   }
   if (reply.error != model::Error::kNone) {

@@ -90,7 +90,7 @@ void ReplicatedStore::propose(model::Command command, ReplyDone done) {
     const absl::Status admitted = refusal_of(command, common_.options.gate);
     if (!admitted.ok()) {
       model::Reply refused = model::Reply::failed(model::Error::kPluginFails);
-      refused.body = std::string(admitted.message());
+      refused.error_text = std::string(admitted.message());
       return std::move(done)(std::move(refused));
     }
   }

@@ -64,7 +64,7 @@ TEST(WriteGate, TheWriterIsToldWhy) {
   harness.start();
   const model::Reply refused = harness.put("b", "value");
   EXPECT_EQ(refused.error, model::Error::kPluginFails);
-  EXPECT_EQ(refused.body, "b is not taken");
+  EXPECT_EQ(refused.error_text, "b is not taken");
   EXPECT_EQ(harness.put("a", "value").error, model::Error::kNone);
 }
 
