@@ -2,8 +2,6 @@
 // enum without a default, so that the compiler names every place that a new backend must touch.
 #pragma once
 
-#include <array>
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -23,21 +21,24 @@ struct BackendTraits {
   constexpr bool has_files() const { return durable && !remote; }
 };
 
-// In the order of the enum.
-inline constexpr std::array<BackendTraits, 4> kBackends = {{
-    {.name = "native", .raft = true, .sql = false, .remote = false, .durable = true},
-    {.name = "postgres", .raft = false, .sql = true, .remote = true, .durable = true},
-    {.name = "sqlite", .raft = false, .sql = true, .remote = false, .durable = true},
-    {.name = "memory", .raft = false, .sql = false, .remote = false, .durable = false},
-}};
-
-constexpr const BackendTraits& traits(Backend backend) {
-  return kBackends.at(static_cast<size_t>(backend));
+// The name is null for a value that is not a backend.
+constexpr BackendTraits traits(Backend backend) {
+  switch (backend) {
+    case Backend::kNative:
+      return {.name = "native", .raft = true, .sql = false, .remote = false, .durable = true};
+    case Backend::kPostgres:
+      return {.name = "postgres", .raft = false, .sql = true, .remote = true, .durable = true};
+    case Backend::kSqlite:
+      return {.name = "sqlite", .raft = false, .sql = true, .remote = false, .durable = true};
+    case Backend::kMemory:
+      return {.name = "memory", .raft = false, .sql = false, .remote = false, .durable = false};
+  }
+  return {};
 }
 
 constexpr std::optional<Backend> parse_backend(std::string_view name) {
-  for (size_t i = 0; i < kBackends.size(); ++i) {
-    if (kBackends[i].name == name) return static_cast<Backend>(i);
+  for (uint8_t i = 0; traits(Backend{i}).name != nullptr; ++i) {
+    if (traits(Backend{i}).name == name) return Backend{i};
   }
   return std::nullopt;
 }

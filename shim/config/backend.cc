@@ -5,6 +5,7 @@
 #include <map>
 
 #include "api/base/status.h"
+#include "api/base/url.h"
 #include "shim/config/conninfo.h"
 #include "shim/config/mask.h"
 #include "shim/config/store_url.h"
@@ -18,7 +19,7 @@ constexpr uint64_t kLeastConnections = 4, kMostConnections = 1000;
 
 // Flags of one backend beside another are mistakes: they would have no effect.
 std::string check_foreign(const Values& values) {
-  const base::BackendTraits& backend = base::traits(values.backend());
+  const base::BackendTraits backend = base::traits(values.backend());
   constexpr std::string_view kPostgresOnly[] = {"backend-schema",   "backend-max-connections",
                                                 "backend-ca-file",  "backend-cert-file",
                                                 "backend-key-file", "backend-listen"};
@@ -38,8 +39,7 @@ std::string check_foreign(const Values& values) {
 
 // "scheme" of "scheme://..."; "" without one.
 std::string scheme_of(std::string_view url) {
-  size_t end = url.find("://");
-  std::string_view scheme = url.substr(0, end == std::string_view::npos ? 0 : end);
+  const std::string_view scheme = base::take_url_scheme(url).value_or("");
   bool valid = std::all_of(scheme.begin(), scheme.end(), [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '+' || c == '-' || c == '.';
   });

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/numbers.h"
+
 namespace keelson::main {
 
 namespace {
@@ -17,9 +19,7 @@ constexpr uint32_t kMaxPort = 65535;
 
 uint32_t port_of(const config::Url& url) {
   uint32_t port = 0;
-  for (const char c : url.port)
-    port = port > kMaxPort ? port : port * 10 + static_cast<uint32_t>(c - '0');
-  return port;
+  return url.port.empty() || absl::SimpleAtoi(url.port, &port) ? port : kMaxPort + 1;
 }
 
 // A listener on one address comes first, so that 0.0.0.0 beside it gets the rest.

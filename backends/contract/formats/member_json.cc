@@ -105,11 +105,14 @@ void take_field(Json& object, const char* name, T& out) {
   if (field != object.end() && read_value(*field, out)) object.erase(field);
 }
 
-}  // namespace
-
-std::string member_to_json(const model::Member& member) {
+// The object without its closing brace. Go writes a nil list as null, and an empty one as [].
+std::string open_member(const model::Member& member, bool nil_peer_urls) {
   std::string out = "{\"id\":" + std::to_string(member.id.value()) + ",\"peerURLs\":";
-  append_strings(out, member.peer_urls);
+  if (nil_peer_urls) {
+    out += "null";
+  } else {
+    append_strings(out, member.peer_urls);
+  }
   if (member.is_learner) out += ",\"isLearner\":true";
   if (!member.name.empty()) {
     out += ",\"name\":";
@@ -119,17 +122,21 @@ std::string member_to_json(const model::Member& member) {
     out += ",\"clientURLs\":";
     append_strings(out, member.client_urls);
   }
-  return out + "}";
+  return out;
+}
+
+}  // namespace
+
+std::string member_to_json(const model::Member& member) {
+  return open_member(member, false) + "}";
 }
 
 std::string change_to_json(const model::MembershipChange& change) {
   using Kind = model::MembershipChange::Kind;
-  std::string out = member_to_json({change.member, change.name, change.peer_urls,
-                                    change.client_urls, change.kind == Kind::kAddLearner});
-  // Go writes a list that was never made as null. This is the first list in the text.
-  if (change.peer_urls.empty()) out.replace(out.find("[]"), 2, "null");
-  if (change.kind == Kind::kPromote) out.insert(out.size() - 1, ",\"isPromote\":true");
-  return out;
+  const model::Member member{change.member, change.name, change.peer_urls, change.client_urls,
+                             change.kind == Kind::kAddLearner};
+  return open_member(member, change.peer_urls.empty()) +
+         (change.kind == Kind::kPromote ? ",\"isPromote\":true}" : "}");
 }
 
 bool member_from_json(std::string_view json, model::Member& out) {

@@ -48,7 +48,7 @@ bool often_slower(const Latencies& latencies, double seconds) {
 }
 
 void check_fsync(const Facts& facts, Check check) {
-  const base::BackendTraits& backend = base::traits(facts.settings.backend);
+  const base::BackendTraits backend = base::traits(facts.settings.backend);
   if (!backend.durable) {
     return check.add(kInfo, "The memory backend loses all data when the server stops.",
                      "Use another --backend for data that matters.");
