@@ -19,7 +19,7 @@
 #include "backends/state/store/log_state.h"
 #include "backends/state/store/make_store.h"
 #include "backends/state/store/metrics/store_metrics.h"
-#include "backends/state/store/values/cache_options.h"
+#include "backends/state/store/values/make_engine.h"
 
 namespace keelson::store {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "backends/state/store/metrics/figures.h"
-#include "backends/state/store/read/authorize.h"
+#include "backends/state/store/auth/authorizer.h"
+#include "backends/state/store/metrics/computed_metrics.h"
 
 namespace keelson::store {
 

@@ -19,21 +19,21 @@
 
 #include "backends/state/store/apply/applier.h"
 #include "backends/state/store/apply/apply_loop.h"
-#include "backends/state/store/apply/log_ear.h"
-#include "backends/state/store/auth_guard.h"
+#include "backends/state/store/apply/log_listener.h"
+#include "backends/state/store/auth/auth_guard.h"
 #include "backends/state/store/common.h"
 #include "backends/state/store/compaction/compaction_timer.h"
 #include "backends/state/store/compaction/removal.h"
 #include "backends/state/store/lease/leases.h"
 #include "backends/state/store/make_store.h"
-#include "backends/state/store/membership/introduction.h"
+#include "backends/state/store/membership/member_publisher.h"
 #include "backends/state/store/membership/membership.h"
 #include "backends/state/store/read/reads.h"
 #include "backends/state/store/snapshot/hashes.h"
 #include "backends/state/store/snapshot/snapshots.h"
-#include "backends/state/store/values/value_watch.h"
+#include "backends/state/store/values/eviction.h"
 #include "backends/state/store/write/proposals.h"
-#include "backends/state/store/write/space_watch.h"
+#include "backends/state/store/write/quota.h"
 
 namespace keelson::store {
 

@@ -9,7 +9,7 @@
 #include "api/base/seconds.h"
 #include "api/base/status.h"
 #include "api/model/auth.h"
-#include "backends/state/store/apply/auth_effects.h"
+#include "backends/state/store/auth/auth_effects.h"
 #include "backends/state/store/snapshot/key_release.h"
 
 namespace keelson::store {

@@ -10,7 +10,7 @@
 
 #include "api/base/mutex.h"
 #include "backends/state/engine/engine.h"
-#include "backends/state/store/apply/turn.h"
+#include "backends/state/store/apply/apply_lock.h"
 
 namespace keelson::store {
 

@@ -6,7 +6,7 @@
 
 #include "api/base/clock.h"
 #include "api/base/log.h"
-#include "backends/state/store/apply/turn.h"
+#include "backends/state/store/apply/apply_lock.h"
 #include "backends/state/store/compaction/auto_compactor.h"
 #include "backends/state/store/write/propose.h"
 

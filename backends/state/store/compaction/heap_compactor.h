@@ -5,7 +5,7 @@
 
 #include "api/base/clock.h"
 #include "backends/state/engine/engine.h"
-#include "backends/state/store/apply/turn.h"
+#include "backends/state/store/apply/apply_lock.h"
 #include "backends/state/store/common.h"
 
 namespace keelson::store {

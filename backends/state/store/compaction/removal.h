@@ -7,14 +7,14 @@
 
 #include "api/base/clock.h"
 #include "api/base/ids.h"
-#include "backends/state/store/apply/turn.h"
+#include "backends/state/store/apply/apply_lock.h"
 #include "backends/state/store/apply/work.h"
 #include "backends/state/store/common.h"
 #include "backends/state/store/compaction/heap_compactor.h"
 #include "backends/state/store/compaction/removal_gate.h"
 #include "backends/state/store/compaction/removal_waiters.h"
 #include "backends/state/store/snapshot/held_memory.h"
-#include "backends/state/store/write/space_watch.h"
+#include "backends/state/store/write/quota.h"
 
 namespace keelson::store {
 

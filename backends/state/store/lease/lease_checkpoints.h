@@ -8,7 +8,7 @@
 
 #include "api/base/clock.h"
 #include "api/base/ids.h"
-#include "backends/state/store/apply/turn.h"
+#include "backends/state/store/apply/apply_lock.h"
 #include "backends/state/store/common.h"
 #include "backends/state/store/write/propose.h"
 

@@ -13,7 +13,7 @@
 #include "api/base/done.h"
 #include "api/model/store.h"
 #include "backends/state/engine/engine.h"
-#include "backends/state/store/apply/turn.h"
+#include "backends/state/store/apply/apply_lock.h"
 #include "backends/state/store/common.h"
 #include "backends/state/store/lease/lease_checkpoints.h"
 #include "backends/state/store/lease/renewal_waiters.h"

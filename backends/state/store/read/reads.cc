@@ -6,7 +6,7 @@
 #include <variant>
 
 #include "api/model/job_error.h"
-#include "backends/state/store/read/authorize.h"
+#include "backends/state/store/auth/authorizer.h"
 
 namespace keelson::store {
 namespace {

@@ -9,7 +9,7 @@
 #include "api/base/executor.h"
 #include "api/model/requests.h"
 #include "api/model/store.h"
-#include "backends/state/store/apply/turn.h"
+#include "backends/state/store/apply/apply_lock.h"
 #include "backends/state/store/common.h"
 #include "backends/state/store/read/read_timer.h"
 #include "backends/state/store/read/read_waiters.h"

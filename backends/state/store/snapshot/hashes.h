@@ -7,7 +7,7 @@
 #include "api/base/done.h"
 #include "api/base/executor.h"
 #include "api/model/store.h"
-#include "backends/state/store/apply/turn.h"
+#include "backends/state/store/apply/apply_lock.h"
 #include "backends/state/store/common.h"
 #include "backends/state/store/compaction/removal.h"
 

@@ -8,7 +8,7 @@
 #include <memory>
 
 #include "backends/state/engine/engine.h"
-#include "backends/state/store/apply/turn.h"
+#include "backends/state/store/apply/apply_lock.h"
 #include "backends/state/store/common.h"
 
 namespace keelson::store {

@@ -8,7 +8,7 @@
 #include "api/base/done.h"
 #include "api/model/requests.h"
 #include "backends/contract/log.h"
-#include "backends/state/store/apply/turn.h"
+#include "backends/state/store/apply/apply_lock.h"
 #include "backends/state/store/common.h"
 #include "backends/state/store/write/pending_table.h"
 #include "backends/state/store/write/propose.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "backends/memory/memory_log.h"
-#include "backends/state/store/write/space_watch.h"
+#include "backends/state/store/write/quota.h"
 #include "tests/backends/state/store/harness.h"
 
 namespace keelson::store {

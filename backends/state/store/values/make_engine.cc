@@ -1,4 +1,4 @@
-#include "backends/state/store/values/cache_options.h"
+#include "backends/state/store/values/make_engine.h"
 
 #include <algorithm>
 #include <utility>

@@ -13,8 +13,8 @@
 #include "api/base/mutex.h"
 #include "api/model/requests.h"
 #include "backends/state/engine/engine.h"
-#include "backends/state/store/apply/turn.h"
-#include "backends/state/store/auth_guard.h"
+#include "backends/state/store/apply/apply_lock.h"
+#include "backends/state/store/auth/auth_guard.h"
 #include "backends/state/store/common.h"
 #include "backends/state/store/write/propose.h"
 

@@ -1,4 +1,4 @@
-#include "backends/state/store/apply/log_ear.h"
+#include "backends/state/store/apply/log_listener.h"
 
 #include <optional>
 #include <string>

@@ -1,4 +1,4 @@
-#include "backends/state/store/auth_guard.h"
+#include "backends/state/store/auth/auth_guard.h"
 
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "backends/state/store/metrics/figures.h"
+#include "backends/state/store/metrics/computed_metrics.h"
 
 #include <algorithm>
 #include <functional>

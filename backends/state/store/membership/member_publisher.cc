@@ -1,4 +1,4 @@
-#include "backends/state/store/membership/introduction.h"
+#include "backends/state/store/membership/member_publisher.h"
 
 #include <algorithm>
 #include <memory>

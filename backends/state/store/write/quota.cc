@@ -1,4 +1,4 @@
-#include "backends/state/store/write/space_watch.h"
+#include "backends/state/store/write/quota.h"
 
 #include <algorithm>
 #include <limits>

@@ -1,4 +1,4 @@
-#include "backends/state/store/apply/auth_effects.h"
+#include "backends/state/store/auth/auth_effects.h"
 
 #include <string>
 #include <string_view>

@@ -1,4 +1,4 @@
-#include "backends/state/store/values/value_watch.h"
+#include "backends/state/store/values/eviction.h"
 
 #include <algorithm>
 #include <chrono>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "api/base/clock.h"
-#include "backends/state/store/apply/turn.h"
+#include "backends/state/store/apply/apply_lock.h"
 #include "backends/state/store/common.h"
 #include "backends/state/store/write/propose.h"
 
