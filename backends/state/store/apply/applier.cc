@@ -69,7 +69,7 @@ void Applier::note_members() {
 base::Duration Applier::move(std::vector<Work>& work) {
   // Before anything is removed: was the store full when it was stopped?
   if (next_tick_ == base::MonotonicTime()) moved_.space.look();
-  if (!work.empty()) apply_all(work);
+  if (!work.empty() && halted_.ok()) apply_all(work);
   if (!halted_.ok()) [[unlikely]] {
     tell_halted(work);
     return kTick;

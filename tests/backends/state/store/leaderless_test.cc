@@ -292,6 +292,16 @@ TEST_F(LeaderlessTest, AnUnknownCommandEndsTheProcessWithASentence) {
   EXPECT_NE(a.told_fatal()[0].find("contains a command that this version"), std::string::npos);
 }
 
+// Applying it would skip the unknown command, and a checkpoint could then save that state.
+TEST_F(LeaderlessTest, NoEntryIsAppliedAfterAnUnknownCommand) {
+  start();
+  shared.append_bytes({"\xa2\x06\x02\x08\x01\xa2\xe2\x09\x00", 9});
+  Harness::eventually([&] { return a.told_fatal().size() == 1; });
+  const Revision revision = a.harness.store().published_revision();
+  EXPECT_EQ(a.harness.put("k", "v").error, Error::kStopped);
+  EXPECT_EQ(a.harness.store().published_revision(), revision);
+}
+
 // On a log with a leader an extension is just that: etcd's members could not apply it.
 TEST(LogWithALeader, HoldsNoExtensions) {
   SharedLog log(false);
