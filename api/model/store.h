@@ -192,8 +192,8 @@ class Store {
 
   // Appends the command to the log, and responds once it is applied here; to a physical compaction
   // once its rows are removed. A transaction without writes is served as a read. The service checks
-  // the request's fields; whatever depends on the state is decided when the command is applied.
-  // After kTimeout or kStopped the command may still take effect. Membership changes of clients go
+  // the request's fields. After kTimeout, kStopped, kValueUnreadable or kResponseExceedsMemory the
+  // command may have taken effect; after other errors it has not. Membership changes of clients go
   // through Cluster::change_members().
   virtual void propose(Command command, base::Done<Reply> done) = 0;
 

@@ -17,7 +17,7 @@
 // A log is one of three kinds:
 //   - One member that always leads. It implements only Log. Its first entry adds that member, and
 //     it refuses all changes but an update of it (sole_member.h). tests/example_log is one.
-//   - A Raft cluster, which also has a RaftMembership.
+//   - A Raft cluster, even of one member, which also has a RaftMembership.
 //   - Instances without a leader on one database, which also have a SharedDatabase.
 //
 // The store copes with proposals whose outcome is unknown, barriers that fail or wait, changes of
@@ -167,8 +167,8 @@ class Log {
   // kTimeout, kNoLeader, kLeaderChanged or kStopped.
   virtual void read_barrier(base::Done<BarrierReply> done) = 0;
   // Whether no other process can write, and all that others wrote earlier is applied. Reads may
-  // then skip the barrier, which must respond inline with the index of the last on_applied(). On
-  // a Raft cluster this changes with the membership.
+  // then skip read_barrier(). If it is called anyway, it must respond inline with the index of the
+  // last on_applied(). On a Raft cluster this changes with the membership.
   virtual bool sole_writer() const = 0;
 
   // The rest is optional.
