@@ -84,9 +84,9 @@ store::StoreOptions wired_store_options(const Startup& startup, const Runtime& r
     KEELSON_LOG(logger, kFatal, "failed to apply the log; exiting", {"error", sentence});
     _exit(1);
   };
-  out.answer_batch = [](absl::FunctionRef<void()> answers) {
+  out.respond_batch = [](absl::FunctionRef<void()> respond) {
     transport::AnswerBatch batch;
-    answers();
+    respond();
   };
   return out;
 }

@@ -15,8 +15,14 @@ bool LogState::set_leadership(const backends::Leadership& leadership) {
   KEELSON_CHECK(!leadership.is_leader || leadership.leader != MemberId(), "a leader has an ID");
   const base::Lock lock(mutex_);
   const MemberId previous = leader_.leader;
-  leader_ = {leadership, leader_.reports + 1, leader_.lost};
+  leader_ = {leadership, leader_.reports + 1, leader_.reports_applied, leader_.lost};
   return leader_.has_leader() && leader_.leader != previous;
+}
+
+void LogState::mark_leadership_applied() {
+  const base::Lock lock(mutex_);
+  KEELSON_CHECK(!leader_.settled(), "a leadership is reported before it is applied");
+  ++leader_.reports_applied;
 }
 
 void LogState::publish_install() {

@@ -1,9 +1,13 @@
-// What the log has reported about its leader and about checkpoints that replace the state.
+// What the log has reported about its leader, and about installations: checkpoints that replace the
+// state, as Raft's InstallSnapshot does.
+//
+// The store takes the leadership only from here, also for Status.
 //
 // Readers get values whose fields belong together, so they need no rule for the order of reading.
 // Invariants, all checked:
 //   1. A member that leads knows itself as the leader.
-//   2. An installation is announced before it is published.
+//   2. A leadership is reported before it is applied.
+//   3. An installation is announced before it is published.
 #pragma once
 
 #include <atomic>
@@ -18,10 +22,13 @@ namespace keelson::store {
 
 // As last reported, which may be ahead of the applied entries.
 struct LeaderState : backends::Leadership {
-  uint64_t reports = 0;  // counts on_leadership(); lease deadlines are valid once all are applied
-  bool lost = false;     // there has been no leader for three election timeouts
+  uint64_t reports = 0;          // counts on_leadership()
+  uint64_t reports_applied = 0;  // how many of those the apply thread has reached
+  bool lost = false;             // there has been no leader for three election timeouts
 
   bool has_leader() const { return leader != MemberId(); }
+  // Only then are the lease deadlines valid.
+  bool settled() const { return reports_applied == reports; }
 };
 
 // Counts of installed checkpoints. From its announcement on, the log's indexes refer to the new
@@ -48,9 +55,11 @@ class LogState {
   bool set_leadership(const backends::Leadership& leadership);
   void announce_install() { installs_ += uint64_t{1} << 32; }
 
-  // By the apply thread, once readers see the new state.
+  // By the applier, in the log's order: once it has reset the lease deadlines, and once readers see
+  // the new state.
+  void mark_leadership_applied();
   void publish_install();
-  // By the apply thread, periodically. Returns whether LeaderState::lost has changed.
+  // By the applier, periodically. Returns whether LeaderState::lost has changed.
   bool check_leader(base::MonotonicTime now);
 
  private:

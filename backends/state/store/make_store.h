@@ -1,5 +1,5 @@
-// The store of every backend: the engine moved by a Log. Made by main, with the Log as the part
-// that differs.
+// Creates the store on a Log, for the server's main(), tests and simulations. replicated_store.h
+// describes how it works.
 #pragma once
 
 #include <array>
@@ -50,41 +50,39 @@ struct StoreOptions {
   uint64_t compaction_batch_limit = 0;
   base::Duration compaction_sleep{0};
   bool prioritize_revokes = false;  // see PendingLimits
-  // The same for the memory of the data that cannot be evicted. Values that can are kept within it
-  // too. 0: no limit. Main sets 70 % of what the machine or cgroup has.
+  // Like the quota, for the memory of the data that cannot be evicted. Cached values are kept
+  // within it too. 0: no limit. The server sets 70 % of the memory of the machine or cgroup.
   int64_t memory_limit_bytes = 0;
   // A saved state that needs more than this is refused at start-up; above memory_limit_bytes, so
-  // that a full store can be started and compacted. 0: no limit. Main sets 90 %.
+  // that a full store can be started and compacted. 0: no limit. The server sets 90 %.
   int64_t memory_refuse_bytes = 0;
   // A limit of its own for the values that can be evicted; 0: none.
   int64_t value_cache_bytes = 0;
-  // Defragmented after compactions; must outlive the store. Null: records never move.
+  // Defragmented after compactions; must outlive the store. Null: records are never relocated.
   base::Heap* heap = nullptr;
   base::Duration slow_apply = std::chrono::milliseconds(100);  // --warning-apply-duration
   std::array<uint8_t, 16> hash_key = {};                       // see EngineOptions
-  SnapshotWriter write_snapshot;                               // without it there are none
-  // Told once, with a sentence for the operator, when the log brings something after which this
-  // process must not go on: settings or a command of a newer version, a checkpoint that cannot be
-  // read. Nothing is applied any more, so it is to end the process soon; called on the apply
-  // thread, from which stop() must not be called. Empty: the sentence is logged and the process
-  // aborts. What recovery meets is answered by start() instead.
-  std::function<void(const std::string& sentence)> fatal;
+  SnapshotWriter write_snapshot;                               // empty: snapshot requests fail
+  // Called once, on the apply thread, with a message for the operator, if the log delivers an entry
+  // or a checkpoint that cannot be applied. Nothing is applied afterwards, so it must end the
+  // process soon, but not by calling stop(). Empty: the process aborts. During recovery, start()
+  // returns such an error instead.
+  std::function<void(const std::string& message)> fatal;
   MemberOptions members;
-  uint64_t force_disable_auth = 0;               // the flag's value (auth_guard.h); 0: none
+  uint64_t force_disable_auth = 0;               // the flag's value (AuthGuard); 0: none
   bool invalid_auth_token = false;               // for StoreStatus
   model::SimpleTokens* simple_tokens = nullptr;  // must outlive the store; null: none are kept
-  WriteGate gate;                                // of clients' writes; empty: all are taken
-  // Runs no thread: whoever holds the store calls RunningStore::step(), and what would have a
-  // thread of its own (hashes, long reads, snapshots) is done where it is asked for. For
-  // simulations.
+  WriteGate gate;                                // for clients' writes; empty: all are admitted
+  // For simulations: the store starts no threads. Its owner calls RunningStore::step(), and hashes,
+  // disk reads and snapshots run on the caller's thread.
   bool stepped = false;
-  // Calls its argument, which answers many requests in a row. Main brackets it so that each io
+  // Must call `respond`, which sends many responses in a row. The server wraps it so that each I/O
   // thread is woken once. Empty: called directly.
-  std::function<void(absl::FunctionRef<void()> answers)> answer_batch;
+  std::function<void(absl::FunctionRef<void()> respond)> respond_batch;
 };
 
-// Everything must outlive the store.
-struct StoreParts {
+// Each must outlive the store.
+struct StoreDependencies {
   backends::Log& log;
   base::Clock& clock;
   base::Threads& threads;
@@ -92,28 +90,29 @@ struct StoreParts {
   base::Registry& metrics;
 };
 
+// The owner's interface. start() and stop() are called by one thread at a time.
 class RunningStore {
  public:
   virtual ~RunningStore() = default;
   virtual model::Store& store() = 0;                  // thread-safe, from start() to stop()
   virtual model::Cluster& cluster() = 0;              // likewise
   virtual backends::StateReader& state_reader() = 0;  // likewise
-  // Where committed changes go. REQUIRES: before start().
+  // The receiver of published changes: the watch hub. REQUIRES: before start().
   virtual void set_event_sink(model::EventSink* sink) = 0;
-  // Recovers the log and starts to serve. An error is worded for the operator.
+  // Recovers the log and starts to serve. An error is worded for the operator. REQUIRES: called
+  // once.
   virtual absl::Status start() = 0;
-  // Waits until the member has published itself (without a leader: until the log holds the
-  // settings) and the cluster version is decided. False when
-  // `timeout` passes first or the store was stopped.
+  // Waits until the member may serve clients (MemberPublisher). False if `timeout` passes first or
+  // the store stops. Thread-safe.
   virtual bool wait_ready(base::Duration timeout) = 0;
-  // Does what is due. Returns for how long there is nothing to do unless the log or a caller brings
-  // something. REQUIRES: StoreOptions::stepped, and one thread for all calls.
+  // Does the work that is due, and returns the time until more is, unless the log or a request
+  // brings some. REQUIRES: StoreOptions::stepped, and one thread for all calls.
   virtual base::Duration step() = 0;
-  // Ends the log and the threads; everything open is answered with kStopped or kTimeout. Requests
-  // that come later are answered with kStopped. Idempotent; called by the destructor too.
+  // Stops the log and the threads. Pending requests fail with kStopped or kTimeout, and later ones
+  // with kStopped. Idempotent; the destructor calls it too.
   virtual void stop() = 0;
 };
 
-std::unique_ptr<RunningStore> make_store(StoreOptions options, StoreParts parts);
+std::unique_ptr<RunningStore> make_store(StoreOptions options, const StoreDependencies& deps);
 
 }  // namespace keelson::store

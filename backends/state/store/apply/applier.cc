@@ -15,25 +15,24 @@
 namespace keelson::store {
 namespace {
 
-// A batch is published at the latest after so many commands, to bound the wait of the first.
+// A longer batch is published in several steps, to bound the wait of its first command.
 constexpr size_t kMaxBatch = 512;
-constexpr size_t kRecoverySlice = 4096;  // of removal, while nobody waits for the thread
+constexpr size_t kRecoverySlice = 4096;  // of removal, while no request waits for the thread
 constexpr base::Duration kTick = std::chrono::milliseconds(500);  // as etcd's lease scan
 
 }  // namespace
 
-Applier::Applier(Common& common, const Moved& moved) : common_(common), moved_(moved) {}
-
-absl::Status Applier::recover(std::vector<Work>& work) {
-  apply_all(work);
-  return halted_.ok() ? check_memory() : halted_;
+absl::Status Applier::recover(std::vector<Work>& batch) {
+  KEELSON_CHECK(!begun_, "recovery ends with begin()");
+  apply_batch(batch);
+  return halt_.ok() ? check_memory() : halt_;
 }
 
-// What the log's entries add to the checkpoint is bounded like the checkpoint itself. What their
-// compactions remove would go in begin(); it goes at once where it matters.
+// The replayed entries count toward the same limit as the checkpoint. Their compactions normally
+// run in begin(), but here if that makes the state fit.
 absl::Status Applier::check_memory() {
-  const int64_t limit = common_.options.memory_refuse_bytes;
-  engine::Engine& engine = common_.slot.writer();
+  const int64_t limit = env_.options.memory_refuse_bytes;
+  engine::Engine& engine = deps_.slot.writer();
   engine.cache_slice();
   if (limit == 0 || engine.resident_bytes() <= limit) return absl::OkStatus();
   engine.forget_compaction_hashes();
@@ -47,238 +46,241 @@ absl::Status Applier::check_memory() {
 }
 
 void Applier::begin() {
-  engine::Engine& engine = common_.slot.writer();
-  if (common_.sink != nullptr) {
-    common_.sink->on_reset(engine.revision(), engine.compact_revision(), false);
-  }
-  moved_.removal.begin_at(engine.compact_revision());
+  engine::Engine& engine = deps_.slot.writer();
+  if (sink_ != nullptr) sink_->on_reset(engine.revision(), engine.compact_revision(), false);
+  deps_.removal.reset(engine.compact_revision());
   engine.forget_compaction_hashes();
   // A physical compaction may have been acknowledged, so its rows must not reappear in a hash.
   while (engine.work_slice(kRecoverySlice)) {
   }
-  note_members();
+  update_learner();
   begun_ = true;
 }
 
-void Applier::note_members() {
-  const std::vector<model::Member> members = common_.slot.writer().members();
-  const auto self = std::ranges::find(members, common_.self(), &model::Member::id);
-  common_.learner = self != members.end() && self->is_learner;
+void Applier::update_learner() {
+  const std::vector<model::Member> members = deps_.slot.writer().members();
+  const auto self = std::ranges::find(members, deps_.member.id(), &model::Member::id);
+  learner_ = self != members.end() && self->is_learner;
 }
 
-base::Duration Applier::move(std::vector<Work>& work) {
-  // Before anything is removed: was the store full when it was stopped?
-  if (next_tick_ == base::MonotonicTime()) moved_.space.look();
-  if (!work.empty() && halted_.ok()) apply_all(work);
-  if (!halted_.ok()) [[unlikely]] {
-    tell_halted(work);
+base::Duration Applier::run_round(std::vector<Work>& batch) {
+  KEELSON_CHECK(begun_, "rounds follow the recovery");
+  // The first check must precede any removal, to see whether the store was full when it stopped.
+  if (next_tick_ == base::MonotonicTime()) deps_.quota.check_alarm();
+  if (!batch.empty() && halt_.ok()) apply_batch(batch);
+  if (!halt_.ok()) [[unlikely]] {
+    report_halt(batch);
     return kTick;
   }
-  moved_.auth.tick();
-  if (!moved_.introduction.done()) moved_.introduction.go_on();
-  const bool more = slice();
-  const base::MonotonicTime now = common_.parts.clock.now();
+  deps_.auth.tick();
+  deps_.publisher.tick();
+  const bool more = run_slice();
+  const base::MonotonicTime now = env_.clock.now();
   if (now >= next_tick_) {
     tick(now);
-    next_tick_ = std::min(now + kTick, moved_.compaction_timer.next());
+    next_tick_ = std::min(now + kTick, deps_.compaction_timer.next());
   }
   const base::MonotonicTime next =
-      std::min(next_tick_, moved_.removal.paused_until().value_or(next_tick_));
+      std::min(next_tick_, deps_.removal.paused_until().value_or(next_tick_));
   return more ? base::Duration(0) : std::clamp(next - now, base::Duration(0), kTick);
 }
 
-bool Applier::apply_small(std::vector<Work>& work) {
-  apply_all(work);
-  KEELSON_CHECK(halted_.ok(), "a command on keys in memory never ends the store");
-  return slice();
+bool Applier::can_apply_now(const std::vector<Work>& batch) {
+  // Until the member is published, each batch needs a full round to continue that.
+  if (!halt_.ok() || !deps_.publisher.done() || needs_memory()) return false;
+  const engine::Engine& engine = deps_.slot.writer();
+  return std::ranges::none_of(
+      batch, [&](const Work& work) { return engine.touches_evicted(work.pending.command); });
+}
+
+bool Applier::apply_now(std::vector<Work>& batch) {
+  apply_batch(batch);
+  KEELSON_CHECK(halt_.ok(), "a command on keys in memory never halts the store");
+  return run_slice();
 }
 
 void Applier::tick(base::MonotonicTime now) {
-  moved_.proposals.expire(now);
-  moved_.reads.expire(now);
-  watch_leader(now);
-  moved_.leases.expire(now);
-  moved_.leases.try_again();
-  moved_.removal.expire(now);
-  moved_.space.look();
-  if (now < moved_.compaction_timer.next()) return;
-  const engine::Engine& engine = common_.slot.writer();
-  moved_.compaction_timer.tick(
-      now, {engine.revision(), engine.compact_revision(), common_.log_state.leader().is_leader,
-            moved_.leases.delay() == base::Duration(0)});
+  deps_.proposals.expire(now);
+  deps_.barriers.expire(now);
+  check_leader(now);
+  deps_.leases.expire(now);
+  deps_.leases.retry_all();
+  deps_.removal.expire(now);
+  deps_.quota.check_alarm();
+  if (now < deps_.compaction_timer.next()) return;
+  const engine::Engine& engine = deps_.slot.writer();
+  deps_.compaction_timer.tick(
+      now, {engine.revision(), engine.compact_revision(), deps_.log_state.leader().is_leader,
+            deps_.leases.backoff() == base::Duration(0)});
 }
 
-void Applier::watch_leader(base::MonotonicTime now) {
-  const bool changed = common_.log_state.check_leader(now);
-  const LeaderState state = common_.log_state.leader();
-  if (changed && common_.sink != nullptr) common_.sink->on_leader(!state.lost);
-  if (state.has_leader()) moved_.reads.leader_is_there();
+void Applier::check_leader(base::MonotonicTime now) {
+  const bool changed = deps_.log_state.check_leader(now);
+  const LeaderState state = deps_.log_state.leader();
+  if (changed && sink_ != nullptr) sink_->on_leader(!state.lost);
+  if (state.has_leader()) deps_.barriers.retry_failed();
 }
 
-bool Applier::slice() {
-  const bool evicting = moved_.values.slice();
-  moved_.space.enforce_limits();
-  moved_.hashes.begin_compaction();
-  return moved_.removal.slice() || evicting;
+bool Applier::run_slice() {
+  const bool evicting = deps_.eviction.run_slice();
+  deps_.quota.enforce_limits();
+  deps_.hashes.hash_pending_compaction();
+  return deps_.removal.run_slice() || evicting;
 }
 
-void Applier::apply_all(std::vector<Work>& batch) {
-  base::MonotonicTime now = common_.parts.clock.now();
+void Applier::apply_batch(std::vector<Work>& batch) {
+  KEELSON_CHECK(halt_.ok(), "nothing is applied after a halt");
+  base::MonotonicTime now = env_.clock.now();
   size_t unpublished = 0;
   for (Work& work : batch) {
     if (work.kind == Work::Kind::kInstall || unpublished == kMaxBatch) {
       publish();
       unpublished = 0;
     }
-    apply_one(work, now);
-    if (!halted_.ok()) [[unlikely]]
+    apply(work, now);
+    if (!halt_.ok()) [[unlikely]]
       break;
     ++unpublished;
   }
   publish();
 }
 
-void Applier::apply_one(Work& work, base::MonotonicTime& now) {
+void Applier::apply(Work& work, base::MonotonicTime& now) {
   switch (work.kind) {
     case Work::Kind::kEntry:
       return apply_entry(work, now);
     case Work::Kind::kEmpty:
-      common_.slot.writer().apply(model::Command{}, work.index, work.term, now);
+      deps_.slot.writer().apply(model::Command{}, work.index, work.term, now);
       applied_ = work.index;
-      return moved_.leases.begin_term(work.term, now);
+      return deps_.leases.on_empty_entry(work.term, now);
     case Work::Kind::kReleaseKeys:
       publish();
-      return release_keys(common_);
+      return release_keys(env_, deps_.slot);
     case Work::Kind::kInstall:
       return install(work);
     case Work::Kind::kLeadership:
-      moved_.leases.lead(work.leadership, now);
-      watch_leader(now);
-      if (common_.leaderless) moved_.introduction.begin_anew();
-      return moved_.leases.try_again();
+      if (work.leadership.is_leader) deps_.leases.reset_deadlines(now);
+      deps_.log_state.mark_leadership_applied();
+      check_leader(now);
+      if (deps_.member.leaderless()) deps_.publisher.restart();
+      return deps_.leases.retry_all();
     case Work::Kind::kHalt:
-      halted_ = *work.error;
-      return;
-    case Work::Kind::kTurn:
+      halt_ = work.error;
       return;
   }
 }
 
 void Applier::apply_entry(Work& work, base::MonotonicTime& now) {
   const model::Command& command = work.pending.command;
-  StoreMetrics& metrics = common_.metrics;
-  engine::Engine& engine = common_.slot.writer();
+  engine::Engine& engine = deps_.slot.writer();
+  KEELSON_CHECK(!engine.is_placeholder(), "an installation follows the release of the keys");
   const bool new_auth_entry =
       std::holds_alternative<model::AuthRequest>(command.body) && begun_ && work.index > applied_;
   const auto evicted = work.pending.done ? engine::Evicted::kLoad : engine::Evicted::kOmit;
   engine::Applied applied = new_auth_entry
-                                ? apply_auth_entry(common_, work, now)
+                                ? apply_auth_entry(env_, engine, work, now)
                                 : engine.apply(command, work.index, work.term, now, evicted);
   if (!engine.halted().ok()) [[unlikely]] {
-    halted_ = engine.halted();
+    halt_ = engine.halted();
     return;
   }
   applied_ = work.index;
-  // One look at the clock per command serves its duration and the next one's start.
-  const base::MonotonicTime end = common_.parts.clock.now();
-  const base::Duration took = end - now;
-  now = end;
-  metrics.applied(command, applied.error == model::Error::kNone, base::seconds(took));
-  if (took > common_.options.slow_apply) [[unlikely]] {
-    metrics.slow_apply.add();
-    KEELSON_LOG(common_.parts.logger, kWarn, "apply request took too long", {"took", took},
-                {"expected-duration", common_.options.slow_apply});
+  // One reading of the clock ends this command's duration and starts the next one's.
+  const base::MonotonicTime start = std::exchange(now, env_.clock.now());
+  const base::Duration took = now - start;
+  env_.metrics.applied(command, applied.error == model::Error::kNone, base::seconds(took));
+  if (took > env_.options.slow_apply) [[unlikely]] {
+    env_.metrics.slow_apply.add();
+    KEELSON_LOG(env_.logger, kWarn, "apply request took too long", {"took", took},
+                {"expected-duration", env_.options.slow_apply});
   }
-  if (std::holds_alternative<model::LeaseRevokeRequest>(command.body)) revoked_ = true;
+  if (std::holds_alternative<model::LeaseRevokeRequest>(command.body)) lease_revoked_ = true;
   if (std::holds_alternative<model::MembershipChange>(command.body)) members_changed_ = true;
-  if (!command.caller.user.empty()) moved_.auth.on_applied(command, now);
-  if (!work.pending.done) return;
+  if (!command.caller.user.empty()) deps_.auth.on_applied(command, now);
+  if (work.pending.done) queue_response(work, std::move(applied), now);
+}
+
+void Applier::queue_response(Work& work, engine::Applied applied, base::MonotonicTime now) {
+  auto& [command, done, started, bytes] = work.pending;
   if (applied.error == model::Error::kAuthOldRevision && !command.caller.simple_token.empty()) {
-    Pending& write = work.pending;
-    answers_.push_back(
-        {moved_.auth.retry_with_token(std::move(write.command), std::move(write.done)), {}});
+    responses_.push_back({deps_.auth.retry_with_token(std::move(command), std::move(done)), {}});
     return;
   }
-  metrics.requested(command, true, base::seconds(end - work.pending.started));
-  Answer answer{std::move(work.pending.done), model::Reply{.error = applied.error,
-                                                           .revision = applied.revision,
-                                                           .term = work.term,
-                                                           .body = std::move(applied.body)}};
+  env_.metrics.requested(command, true, base::seconds(now - started));
+  model::Reply reply{applied.error, applied.revision, work.term, std::move(applied.body)};
   const auto* compaction = std::get_if<model::CompactionRequest>(&command.body);
-  // Also one that comes second waits for the removal (etcd: compactBarrier).
-  bool removal = applied.error == model::Error::kNone || applied.error == model::Error::kCompacted;
-  if (compaction != nullptr && compaction->physical && removal) {
-    moved_.removal.await_physical(compaction->revision, std::move(answer));
+  // As in etcd, a physical compaction also waits if an earlier one has covered its revision.
+  const bool covered =
+      reply.error == model::Error::kNone || reply.error == model::Error::kCompacted;
+  if (compaction != nullptr && compaction->physical && covered) {
+    deps_.removal.respond_when_removed(compaction->revision, std::move(reply), std::move(done));
   } else {
-    answers_.push_back(std::move(answer));
+    responses_.push_back({std::move(done), std::move(reply)});
   }
 }
 
 void Applier::install(Work& work) {
   // The entries that the snapshot skips may have revoked any token.
-  if (model::SimpleTokens* tokens = common_.options.simple_tokens) tokens->revoke_all();
-  moved_.auth.update(work.engine->auth_status());
-  common_.slot.replace(std::move(work.engine));
-  engine::Engine& engine = common_.slot.writer();
+  if (model::SimpleTokens* tokens = env_.options.simple_tokens) tokens->revoke_all();
+  deps_.auth.update(work.engine->auth_status());
+  deps_.slot.replace(std::move(work.engine));
+  engine::Engine& engine = deps_.slot.writer();
   engine.publish();
   applied_ = engine.applied_index();
-  common_.log_state.publish_install();
-  note_members();
-  moved_.removal.begin_at(engine.compact_revision());
-  moved_.leases.try_again();
-  moved_.removal.end_all(model::Error::kNone);
-  // A history that went back may be one from before this process introduced itself.
-  if (common_.leaderless) moved_.introduction.begin_anew();
-  if (common_.sink != nullptr && begun_) {
-    common_.sink->on_reset(engine.revision(), engine.compact_revision(), work.went_back);
-  }
+  deps_.log_state.publish_install();
+  update_learner();
+  deps_.leases.retry_all();
+  deps_.removal.on_install(engine.compact_revision());
+  // A history that went back may lack what this instance has published.
+  if (deps_.member.leaderless()) deps_.publisher.restart();
+  if (sink_ != nullptr && begun_)
+    sink_->on_reset(engine.revision(), engine.compact_revision(), work.went_back);
 }
 
-// What was to be applied after it stays without effect here, and its outcome unknown.
-void Applier::tell_halted(std::vector<Work>& batch) {
+// The writes that were not applied are committed, so their outcome is unknown to their clients.
+void Applier::report_halt(std::vector<Work>& batch) {
   for (Work& work : batch) {
     if (work.pending.done)
       std::move(work.pending.done)(model::Reply::failed(model::Error::kStopped));
   }
-  const base::MonotonicTime now = common_.parts.clock.now();
-  moved_.proposals.expire(now);
-  moved_.reads.expire(now);
-  if (std::exchange(halt_told_, true)) return;
-  const std::string error = base::error_text(halted_);
-  KEELSON_LOG(common_.parts.logger, kError, "cannot apply further log entries", {"error", error});
-  KEELSON_CHECK(common_.options.fatal, "cannot apply further log entries; see the previous error");
-  common_.options.fatal(error);
+  const base::MonotonicTime now = env_.clock.now();
+  deps_.proposals.expire(now);
+  deps_.barriers.expire(now);
+  if (std::exchange(halt_reported_, true)) return;
+  const std::string error = base::error_text(halt_);
+  KEELSON_LOG(env_.logger, kError, "cannot apply further log entries", {"error", error});
+  KEELSON_CHECK(env_.options.fatal, "cannot apply further log entries; see the previous error");
+  env_.options.fatal(error);
 }
 
-// Shows what was applied to readers, then to watchers, then answers.
 void Applier::publish() {
-  engine::Engine& engine = common_.slot.writer();
-  model::EventSink* sink = begun_ ? common_.sink : nullptr;
-  std::span<const model::RevisionEvents> events = engine.unpublished_events();
-  moved_.auth.update(engine.auth_status());
+  engine::Engine& engine = deps_.slot.writer();
+  model::EventSink* sink = begun_ ? sink_ : nullptr;
+  const std::span<const model::RevisionEvents> events = engine.unpublished_events();
+  deps_.auth.update(engine.auth_status());
   const Revision revision = engine.publish();
   if (std::exchange(members_changed_, false)) [[unlikely]]
-    note_members();
-  if (!events.empty()) common_.metrics.published(events);
+    update_learner();
+  if (!events.empty()) env_.metrics.published(events);
   if (sink != nullptr && !events.empty()) sink->on_events(events, revision);
   const Revision compacted = engine.compact_revision();
-  if (moved_.removal.note(compacted) && sink != nullptr) sink->on_compacted(compacted);
-  if (applied_.value() != 0) common_.parts.log.on_applied(applied_);
-  for (Answer& answer : answers_) {
-    if (answer.reply.revision == 0) answer.reply.revision = revision;
+  if (deps_.removal.on_published(compacted) && sink != nullptr) sink->on_compacted(compacted);
+  if (applied_.value() != 0) deps_.log.on_applied(applied_);
+  for (Response& response : responses_) {
+    if (response.reply.revision == 0) response.reply.revision = revision;
   }
-  if (!common_.options.answer_batch || answers_.empty()) {
-    answer_all();
+  if (!env_.options.respond_batch || responses_.empty()) {
+    respond();
   } else {
-    common_.options.answer_batch([this]() KEELSON_WITH_TURN { answer_all(); });
+    env_.options.respond_batch([this]() KEELSON_APPLY_LOCKED { respond(); });
   }
-  moved_.reads.published(applied_);
-  if (std::exchange(revoked_, false)) moved_.leases.try_again();
+  deps_.barriers.on_published(applied_);
+  if (std::exchange(lease_revoked_, false)) deps_.leases.retry_all();
 }
 
-void Applier::answer_all() {
-  for (Answer& answer : answers_) std::move(answer.done)(std::move(answer.reply));
-  answers_.clear();
+void Applier::respond() {
+  for (Response& response : responses_) std::move(response.done)(std::move(response.reply));
+  responses_.clear();
 }
 
 }  // namespace keelson::store

@@ -1,25 +1,39 @@
-// Moves the engine: applies what the log has committed in batches, shows it to readers, then to
-// watchers, and answers. After each batch it removes a slice of what is compacted, and from time to
-// time it moves the parts that have something to do.
+// Applies committed entries to the engine, and runs the store's periodic work between batches.
 //
-// There is no thread, no lock and no waiting in here: work goes in, and its effects are there when
-// the call returns. So a simulation can run whole servers on one thread; apply_loop.h is the thin
-// layer of threads above.
+// It has no thread of its own and waits for nothing but evicted values that an entry needs, so a
+// simulation can run whole servers on one thread. ApplyLoop calls it.
+//
+// After each batch it does these steps in order, so that a client that has its response can read
+// its write:
+//   1. publishes the state: reads see the whole batch from now on, and none of it before;
+//   2. passes the events to the watch hub (model::EventSink);
+//   3. calls Log::on_applied();
+//   4. responds to the writes that this process proposed;
+//   5. releases the reads whose barrier index is now applied.
+//
+// Invariants, checked:
+//   1. Recovery comes before begin(), and rounds after it.
+//   2. No entry is applied while the keys are released, nor after a halt.
 #pragma once
 
+#include <atomic>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "api/base/clock.h"
-#include "backends/state/store/apply/apply_lock.h"
+#include "api/model/event_sink.h"
+#include "backends/contract/log.h"
+#include "backends/state/store/apply/engine_slot.h"
 #include "backends/state/store/apply/work.h"
 #include "backends/state/store/auth/auth_guard.h"
-#include "backends/state/store/common.h"
 #include "backends/state/store/compaction/compaction_timer.h"
 #include "backends/state/store/compaction/removal.h"
+#include "backends/state/store/environment.h"
 #include "backends/state/store/lease/leases.h"
+#include "backends/state/store/local_member.h"
+#include "backends/state/store/log_state.h"
 #include "backends/state/store/membership/member_publisher.h"
-#include "backends/state/store/read/reads.h"
+#include "backends/state/store/read/barriers.h"
 #include "backends/state/store/snapshot/hashes.h"
 #include "backends/state/store/values/eviction.h"
 #include "backends/state/store/write/proposals.h"
@@ -29,66 +43,79 @@ namespace keelson::store {
 
 class Applier {
  public:
-  // The parts that it moves.
-  struct Moved {
+  struct Dependencies {
+    backends::Log& log;
+    const LocalMember& member;
+    LogState& log_state;
+    EngineSlot& slot;
+    // The components that have work to do under the apply lock. None of them calls the applier.
     Proposals& proposals;
-    Reads& reads;
+    Barriers& barriers;
     Leases& leases;
-    Introduction& introduction;
+    MemberPublisher& publisher;
     Removal& removal;
     Hashes& hashes;
-    SpaceWatch& space;
+    Quota& quota;
     CompactionTimer& compaction_timer;
     AuthGuard& auth;
-    ValueWatch& values;
+    Eviction& eviction;
   };
-  Applier(Common& common, const Moved& moved);
+  Applier(const Environment& env, const Dependencies& deps) : env_(env), deps_(deps) {}
 
-  // --- while the log recovers ---
+  void set_event_sink(model::EventSink* sink) { sink_ = sink; }  // REQUIRES: before recovery
 
-  // An error means that the recovered state cannot be served.
-  absl::Status recover(std::vector<Work>& work) KEELSON_WITH_TURN;
-  // All of it has come; from here on watchers are told.
-  void begin() KEELSON_WITH_TURN;
+  // Applies work that the log replays at startup; watchers get no events for it. An error means
+  // that the recovered state cannot be served.
+  absl::Status recover(std::vector<Work>& batch) KEELSON_APPLY_LOCKED;
+  void begin() KEELSON_APPLY_LOCKED;  // ends the recovery
 
-  // --- then ---
+  // One round: the batch, which may be empty, a slice of eviction and compaction, and the timers
+  // that are due. Returns the time until the next round is due.
+  base::Duration run_round(std::vector<Work>& batch) KEELSON_APPLY_LOCKED;
+  // Whether the batch can be applied without waiting for the disk or for memory.
+  bool can_apply_now(const std::vector<Work>& batch) KEELSON_APPLY_LOCKED;
+  // A round without the timers. True if another round is due at once. REQUIRES: can_apply_now().
+  bool apply_now(std::vector<Work>& batch) KEELSON_APPLY_LOCKED;
+  // Entries must wait until rounds without any have evicted values.
+  bool needs_memory() KEELSON_APPLY_LOCKED { return halt_.ok() && deps_.eviction.must_wait(); }
 
-  // One round: this work, and whatever is due by now. Returns for how long there is nothing to do
-  // unless work comes.
-  base::Duration move(std::vector<Work>& work) KEELSON_WITH_TURN;
-  // The work and a slice of removal only. True: there is more to remove. REQUIRES: commands on
-  // keys whose values are in memory, not halted().
-  bool apply_small(std::vector<Work>& work) KEELSON_WITH_TURN;
-  // Something came after which nothing may be applied any more.
-  bool halted() const KEELSON_WITH_TURN { return !halted_.ok(); }
-  // Entries must wait for memory; move() without work makes room.
-  bool holds_entries() KEELSON_WITH_TURN { return !halted() && moved_.values.holds_entries(); }
-  bool introduced() const { return moved_.introduction.done(); }  // thread-safe
+  bool is_learner() const { return learner_; }  // as published; thread-safe
 
  private:
-  void apply_all(std::vector<Work>& batch) KEELSON_WITH_TURN;
-  void apply_one(Work& work, base::MonotonicTime& now) KEELSON_WITH_TURN;
-  void apply_entry(Work& work, base::MonotonicTime& now) KEELSON_WITH_TURN;
-  void install(Work& work) KEELSON_WITH_TURN;
-  void publish() KEELSON_WITH_TURN;
-  void answer_all() KEELSON_WITH_TURN;
-  bool slice() KEELSON_WITH_TURN;
-  void tick(base::MonotonicTime now) KEELSON_WITH_TURN;
-  void watch_leader(base::MonotonicTime now) KEELSON_WITH_TURN;
-  void tell_halted(std::vector<Work>& batch) KEELSON_WITH_TURN;
-  absl::Status check_memory() KEELSON_WITH_TURN;
-  void note_members() KEELSON_WITH_TURN;
+  struct Response {
+    base::Done<model::Reply> done;
+    model::Reply reply;
+  };
 
-  Common& common_;
-  const Moved moved_;
-  bool begun_ KEELSON_OF_TURN = false;
-  std::vector<Answer> answers_ KEELSON_OF_TURN;
-  Index applied_ KEELSON_OF_TURN;
-  bool revoked_ KEELSON_OF_TURN = false;          // a lease, since the last publish
-  bool members_changed_ KEELSON_OF_TURN = false;  // likewise
-  base::MonotonicTime next_tick_ KEELSON_OF_TURN;
-  absl::Status halted_ KEELSON_OF_TURN;  // why nothing is applied any more
-  bool halt_told_ KEELSON_OF_TURN = false;
+  void apply_batch(std::vector<Work>& batch) KEELSON_APPLY_LOCKED;
+  void apply(Work& work, base::MonotonicTime& now) KEELSON_APPLY_LOCKED;
+  void apply_entry(Work& work, base::MonotonicTime& now) KEELSON_APPLY_LOCKED;
+  void queue_response(Work& work, engine::Applied applied,
+                      base::MonotonicTime now) KEELSON_APPLY_LOCKED;
+  void install(Work& work) KEELSON_APPLY_LOCKED;
+  void publish() KEELSON_APPLY_LOCKED;
+  void respond() KEELSON_APPLY_LOCKED;
+  bool run_slice() KEELSON_APPLY_LOCKED;
+  void tick(base::MonotonicTime now) KEELSON_APPLY_LOCKED;
+  void check_leader(base::MonotonicTime now) KEELSON_APPLY_LOCKED;
+  void report_halt(std::vector<Work>& batch) KEELSON_APPLY_LOCKED;
+  absl::Status check_memory() KEELSON_APPLY_LOCKED;
+  void update_learner() KEELSON_APPLY_LOCKED;
+
+  const Environment env_;
+  const Dependencies deps_;
+  model::EventSink* sink_ = nullptr;
+  std::atomic<bool> learner_{false};
+  bool begun_ ABSL_GUARDED_BY(apply_lock) = false;
+  Index applied_ ABSL_GUARDED_BY(apply_lock);
+  // Since the last publication:
+  std::vector<Response> responses_ ABSL_GUARDED_BY(apply_lock);
+  bool lease_revoked_ ABSL_GUARDED_BY(apply_lock) = false;
+  bool members_changed_ ABSL_GUARDED_BY(apply_lock) = false;
+
+  base::MonotonicTime next_tick_ ABSL_GUARDED_BY(apply_lock);
+  absl::Status halt_ ABSL_GUARDED_BY(apply_lock);  // why nothing is applied any more
+  bool halt_reported_ ABSL_GUARDED_BY(apply_lock) = false;
 };
 
 }  // namespace keelson::store

@@ -1,8 +1,8 @@
-// Small commits are applied by the thread that committed them.
+// Applies small batches on the log's thread.
 //
-// To wake the apply thread for one put costs more than to apply it, and on an idle store the
-// wake-up is a part of the put's latency. What is larger goes to the apply thread, so that the Log
-// syncs the next batch beside it.
+// Waking the apply thread costs more than applying one put, and on an idle store it adds to the
+// put's latency. Larger batches go to the apply thread, so that the log syncs the next one
+// meanwhile.
 #include <algorithm>
 
 #include "backends/state/store/apply/apply_loop.h"
@@ -10,12 +10,12 @@
 namespace keelson::store {
 namespace {
 
-// Together some 100 microseconds at most: about a sync.
+// Such a batch takes at most about 100 microseconds, like a sync.
 constexpr size_t kMaxCommands = 16;
 constexpr size_t kMaxBytes = size_t{64} << 10;
 constexpr size_t kMaxOperations = 8;  // of a transaction
 
-// Does it look at single keys only? Ranges may hold any number of them.
+// A range may contain any number of keys.
 bool is_small(const model::RequestOp& op) {
   if (std::holds_alternative<model::PutRequest>(op)) return true;
   if (const auto* range = std::get_if<model::RangeRequest>(&op)) return range->range_end.empty();
@@ -41,41 +41,37 @@ bool is_small(const model::Command& command) {
 
 }  // namespace
 
-// False: nothing was done, the apply thread is to do it. A leaderless log keeps locks across this
-// call, and its commits take far longer than a wake-up.
-bool ApplyLoop::apply_here(std::vector<Work>& work) {
-  if (work.size() > kMaxCommands || common_.leaderless || !applier_.introduced()) return false;
+bool ApplyLoop::apply_here(std::vector<Work>& batch) {
+  if (batch.size() > kMaxCommands) return false;
   size_t bytes = 0;
-  for (const Work& each : work) {
-    bytes += each.pending.bytes;
-    if (each.kind != Work::Kind::kEntry || !is_small(each.pending.command)) return false;
+  for (const Work& work : batch) {
+    bytes += work.pending.bytes;
+    if (work.kind != Work::Kind::kEntry || !is_small(work.pending.command)) return false;
   }
-  if (bytes > kMaxBytes || !running_) return false;
+  if (bytes > kMaxBytes) return false;
   {
-    base::Lock lock(queue_mutex_);
-    // What is queued comes first, and a waiting apply thread is not to wait for ever.
-    if (applying_ || turn_wanted_ || stopping_ || !queue_.empty()) return false;
-    const HasTurn free_for_now;
-    if (applier_.halted() || applier_.holds_entries()) return false;
-    // The log's thread never waits for a value: it also sends the heartbeats.
-    const engine::Engine& engine = common_.slot.writer();
-    for (const Work& each : work) {
-      if (engine.touches_evicted(each.pending.command)) return false;
-    }
-    applying_ = true;
+    const base::Lock lock(mutex_);
+    // Queued work comes first, and the apply thread must not starve.
+    if (locked_ || lock_wanted_ || stopping_ || !queue_.empty()) return false;
+    locked_ = true;
   }
-  const HasTurn taken;
-  const bool more = applier_.apply_small(work);
-  bool wake = more;
+  bool applied = false, more = false;
   {
-    base::Lock lock(queue_mutex_);
-    applying_ = false;
-    if (more) sleeping_ = false;
-    wake = wake || turn_wanted_;
+    const ApplyScope scope(slot_);
+    // The log's thread must not wait, since it also sends the heartbeats.
+    applied = applier_.can_apply_now(batch);
+    if (applied) more = applier_.apply_now(batch);
   }
-  if (wake) queue_wake_.notify_one();
-  work.clear();
-  return true;
+  bool notify = more;
+  {
+    const base::Lock lock(mutex_);
+    locked_ = false;
+    round_due_ = round_due_ || more;
+    notify = notify || lock_wanted_;
+  }
+  if (notify) changed_.notify_one();
+  if (applied) batch.clear();
+  return applied;
 }
 
 }  // namespace keelson::store

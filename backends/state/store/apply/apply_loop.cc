@@ -4,119 +4,117 @@
 #include <chrono>
 #include <utility>
 
+#include "api/base/check.h"
+
 namespace keelson::store {
 
 absl::Status ApplyLoop::recovery_error() {
-  base::Lock lock(recovery_mutex_);
+  const base::Lock lock(recovery_mutex_);
   return recovery_error_;
 }
 
 void ApplyLoop::start() {
   {
-    base::Lock lock(recovery_mutex_);
-    const HasTurn recovery_is_over;
-    applier_.begin();
+    const base::Lock lock(recovery_mutex_);
+    KEELSON_CHECK(!running_, "the loop starts once");
+    {
+      const ApplyScope scope(slot_);
+      applier_.begin();
+    }
     running_ = true;
   }
-  if (!common_.options.stepped) {
-    thread_ = common_.parts.threads.start("apply", [this] { run(); });
-  }
+  if (!env_.options.stepped) thread_ = env_.threads.start("apply", [this] { run(); });
 }
 
 void ApplyLoop::stop() {
   {
-    base::Lock lock(queue_mutex_);
+    const base::Lock lock(mutex_);
     stopping_ = true;
-    queue_wake_.notify_one();
+    changed_.notify_one();
   }
   thread_.reset();
 }
 
-void ApplyLoop::enqueue(std::vector<Work>& work) {
+void ApplyLoop::enqueue(std::vector<Work>& batch) {
   if (!running_.load(std::memory_order_acquire)) [[unlikely]] {
-    base::Lock lock(recovery_mutex_);
+    const base::Lock lock(recovery_mutex_);
     if (!running_) {
-      const HasTurn nobody_else_runs;
-      if (recovery_error_.ok()) recovery_error_ = applier_.recover(work);
-      return;
+      const ApplyScope scope(slot_);
+      if (recovery_error_.ok()) recovery_error_ = applier_.recover(batch);
+      return batch.clear();
     }
   }
-  bool wake = false;
+  bool notify = false;
   {
-    base::Lock lock(queue_mutex_);
+    const base::Lock lock(mutex_);
     if (queue_.empty()) {
-      queue_.swap(work);
+      queue_.swap(batch);
     } else {
-      for (Work& each : work) queue_.push_back(std::move(each));
+      for (Work& work : batch) queue_.push_back(std::move(work));
     }
-    wake = std::exchange(sleeping_, false);
+    notify = std::exchange(sleeping_, false);
   }
-  if (wake) queue_wake_.notify_one();
-  work.clear();
+  if (notify) changed_.notify_one();
+  batch.clear();
 }
 
 void ApplyLoop::wake() {
-  base::Lock lock(queue_mutex_);
-  sleeping_ = false;
-  queue_wake_.notify_one();
+  const base::Lock lock(mutex_);
+  round_due_ = true;
+  if (std::exchange(sleeping_, false)) changed_.notify_one();
 }
 
-void ApplyLoop::take_turn() {
-  std::vector<Work> turn(1);
-  turn.front().kind = Work::Kind::kTurn;
-  enqueue(turn);
-}
-
-// Gives the turn back, waits for work, no longer than `rest`, and takes the turn again. False when
-// the store stops.
-bool ApplyLoop::take_work(std::vector<Work>& batch, base::Duration rest) {
+// Releases the apply lock, waits up to `timeout` for work, and acquires the lock again. False once
+// the loop has stopped and the queue is empty.
+bool ApplyLoop::take_batch(std::vector<Work>& batch, base::Duration timeout) {
   batch.clear();
-  base::Lock lock(queue_mutex_);
-  applying_ = false;
-  if (queue_.empty() && !stopping_ && rest > base::Duration(0)) {
-    sleeping_ = true;
-    lock.wait_for(queue_wake_, rest, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(queue_mutex_) {
-      return !queue_.empty() || stopping_ || !sleeping_;
+  base::Lock lock(mutex_);
+  locked_ = false;
+  if (timeout > base::Duration(0)) {
+    lock.wait_for(changed_, timeout, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+      sleeping_ = queue_.empty() && !stopping_ && !round_due_;
+      return !sleeping_;
     });
     sleeping_ = false;
   }
-  turn_wanted_ = true;
-  while (applying_) lock.wait(queue_wake_);
-  turn_wanted_ = false;
-  applying_ = true;
+  lock_wanted_ = true;
+  while (locked_) lock.wait(changed_);
+  lock_wanted_ = round_due_ = false;
+  locked_ = true;
   batch.swap(queue_);
   return !batch.empty() || !stopping_;
 }
 
-// Does everything but apply entries until there is memory for them.
+// Runs rounds without entries until there is memory for them.
 void ApplyLoop::wait_for_memory() {
   constexpr base::Duration kPollInterval = std::chrono::milliseconds(2);
   std::vector<Work> none;
-  while (applier_.holds_entries()) {
-    const base::Duration rest = std::min(applier_.move(none), kPollInterval);
-    base::Lock lock(queue_mutex_);
-    lock.wait_for(queue_wake_, rest, [] { return false; });
+  while (applier_.needs_memory()) {
+    const base::Duration pause = std::min(applier_.run_round(none), kPollInterval);
+    base::Lock lock(mutex_);
+    lock.wait_for(changed_, pause, [] { return false; });
   }
 }
 
 void ApplyLoop::run() {
   std::vector<Work> batch;
-  base::Duration rest{0};
-  while (take_work(batch, rest)) {
-    const HasTurn taken;
+  base::Duration idle{0};
+  while (take_batch(batch, idle)) {
+    const ApplyScope scope(slot_);
     if (!batch.empty()) wait_for_memory();
-    rest = applier_.move(batch);
+    idle = applier_.run_round(batch);
   }
 }
 
 base::Duration ApplyLoop::step() {
+  KEELSON_CHECK(env_.options.stepped, "only a store without threads is stepped");
   std::vector<Work> batch;
-  take_work(batch, base::Duration(0));
-  const HasTurn taken;
-  const base::Duration rest = applier_.move(batch);
-  base::Lock lock(queue_mutex_);
-  applying_ = false;
-  return queue_.empty() ? rest : base::Duration(0);
+  take_batch(batch, base::Duration(0));
+  const ApplyScope scope(slot_);
+  const base::Duration idle = applier_.run_round(batch);
+  const base::Lock lock(mutex_);
+  locked_ = false;
+  return queue_.empty() && !round_due_ ? idle : base::Duration(0);
 }
 
 }  // namespace keelson::store

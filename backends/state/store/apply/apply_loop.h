@@ -1,8 +1,13 @@
-// The threads that move the applier (applier.h), and what the log hands over to them.
+// The queue from the log to the Applier, and the thread "apply" that empties it.
 //
-// One thread at a time has the turn. That is the thread "apply"; a small commit is applied by the
-// thread that committed it, if nobody has the turn (apply_here.cc). While the log recovers it is
-// the thread that reads it. A store without threads (StoreOptions::stepped) is moved by step().
+// This class decides who holds the apply lock:
+//   - during recovery, the thread that replays the log;
+//   - afterwards the apply thread, or step()'s caller in a simulation;
+//   - for a small batch, the log's own thread, if the apply thread is idle and nothing is queued.
+//     That saves a wake-up on an idle store (apply_here.cc).
+//
+// Work is applied in the order of submission. Checked: one thread at a time holds the lock (by
+// EngineSlot), and the loop starts once.
 #pragma once
 
 #include <atomic>
@@ -14,55 +19,59 @@
 #include "api/base/mutex.h"
 #include "api/base/threads.h"
 #include "backends/state/store/apply/applier.h"
+#include "backends/state/store/apply/engine_slot.h"
 #include "backends/state/store/apply/work.h"
-#include "backends/state/store/common.h"
+#include "backends/state/store/environment.h"
 
 namespace keelson::store {
 
 class ApplyLoop {
  public:
-  ApplyLoop(Common& common, Applier& applier) : common_(common), applier_(applier) {}
+  ApplyLoop(const Environment& env, EngineSlot& slot, Applier& applier)
+      : env_(env), slot_(slot), applier_(applier) {}
 
-  // Until start(), while the log recovers, work is applied where it comes. An error means that
-  // the recovered state cannot be served.
+  // For the store's owner.
+
+  void start();  // ends the recovery
+  // Applies what is queued, and ends the thread. REQUIRES: the log has stopped.
+  void stop();
+  base::Duration step();  // see RunningStore::step()
+
+  // For the log's listener, one call at a time. Both take the work out of `batch`.
+
+  void enqueue(std::vector<Work>& batch);
+  // Applies the batch on the calling thread. False, without any effect, if it must be enqueued.
+  bool apply_here(std::vector<Work>& batch);
+
+  // Thread-safe.
+
+  // Why the recovered state cannot be served.
   absl::Status recovery_error();
-  void start();
-  void stop();  // once the log tells nothing any more
-  // One round, in place of the thread; as Applier::move(). REQUIRES: StoreOptions::stepped.
-  base::Duration step();
-
-  // --- of the log's threads, whose calls come one at a time; both leave `work` empty ---
-
-  void enqueue(std::vector<Work>& work);
-  // False: nothing was done, and it is to be enqueued.
-  bool apply_here(std::vector<Work>& work);
-
-  // --- thread-safe ---
-
-  bool running() const { return running_; }
-  void wake();       // the thread looks for work
-  void take_turn();  // likewise, and does what is done after each batch at least once
+  bool running() const { return running_; }  // the recovery has ended
+  void wake();                               // see WakeApplier
 
  private:
-  bool take_work(std::vector<Work>& batch, base::Duration rest);
-  void wait_for_memory() KEELSON_WITH_TURN;
+  bool take_batch(std::vector<Work>& batch, base::Duration timeout);
+  void wait_for_memory() KEELSON_APPLY_LOCKED;
   void run();
 
-  Common& common_;
+  const Environment env_;
+  EngineSlot& slot_;
   Applier& applier_;
 
   base::Mutex recovery_mutex_;
   std::atomic<bool> running_{false};
   absl::Status recovery_error_ ABSL_GUARDED_BY(recovery_mutex_);
 
-  base::Mutex queue_mutex_;
-  std::condition_variable queue_wake_;
-  std::vector<Work> queue_ ABSL_GUARDED_BY(queue_mutex_);
-  bool sleeping_ ABSL_GUARDED_BY(queue_mutex_) = false;
-  bool stopping_ ABSL_GUARDED_BY(queue_mutex_) = false;
-  bool applying_ ABSL_GUARDED_BY(queue_mutex_) = false;  // somebody has the turn
-  // The thread waits for the end of an apply_here().
-  bool turn_wanted_ ABSL_GUARDED_BY(queue_mutex_) = false;
+  base::Mutex mutex_;
+  std::condition_variable changed_;
+  std::vector<Work> queue_ ABSL_GUARDED_BY(mutex_);
+  bool round_due_ ABSL_GUARDED_BY(mutex_) = false;
+  bool sleeping_ ABSL_GUARDED_BY(mutex_) = false;  // the apply thread needs a notification
+  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
+  // A thread holds the apply lock. It is first released when the apply thread waits for work.
+  bool locked_ ABSL_GUARDED_BY(mutex_) = true;
+  bool lock_wanted_ ABSL_GUARDED_BY(mutex_) = false;  // the apply thread waits for apply_here()
   std::unique_ptr<base::Thread> thread_;
 };
 

@@ -15,7 +15,7 @@ void EngineLoan::revoke() {
   last.swap(engine_);
 }
 
-std::atomic<int64_t>& EngineSlot::enter() {
+std::atomic<int64_t>& EngineSlot::enter() const {
   static std::atomic<size_t> threads{0};
   thread_local const size_t mine = threads.fetch_add(1, std::memory_order_relaxed) % kShards;
   std::atomic<int64_t>& shard = shards_[mine].readers;
@@ -31,7 +31,7 @@ std::atomic<int64_t>& EngineSlot::enter() {
   return shard;
 }
 
-void EngineSlot::leave(std::atomic<int64_t>& shard) {
+void EngineSlot::leave(std::atomic<int64_t>& shard) const {
   shard.fetch_sub(1, std::memory_order_seq_cst);
   if (closed_.load(std::memory_order_seq_cst)) [[unlikely]] {
     base::Lock lock(mutex_);
@@ -47,6 +47,7 @@ bool EngineSlot::idle() const {
 }
 
 void EngineSlot::replace(std::shared_ptr<engine::Engine> next) {
+  KEELSON_CHECK(holds_apply_lock(), "only the holder of the apply lock replaces the engine");
   auto loan = std::make_shared<EngineLoan>(next);
   {
     base::Lock lock(mutex_);

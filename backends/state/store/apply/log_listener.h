@@ -1,49 +1,65 @@
-// What the log tells the store, made into work for the apply loop in the log's order.
+// Turns the log's callbacks into Work for the ApplyLoop, in the log's order.
+//
+// For an entry that this process proposed, it takes the command and the client's callback out of
+// Proposals. It decodes all other entries. It loads a checkpoint into a new engine on the log's
+// thread, so that the apply thread only has to exchange the two.
+//
+// It runs on the log's threads, as backends::LogListener specifies. Checked: the entries of a batch
+// are consecutive.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <span>
 #include <vector>
 
 #include "backends/contract/log.h"
 #include "backends/state/store/apply/apply_loop.h"
+#include "backends/state/store/apply/engine_slot.h"
 #include "backends/state/store/apply/work.h"
-#include "backends/state/store/common.h"
-#include "backends/state/store/compaction/removal.h"
+#include "backends/state/store/compaction/removal_gate.h"
+#include "backends/state/store/environment.h"
+#include "backends/state/store/local_member.h"
+#include "backends/state/store/log_state.h"
 #include "backends/state/store/write/proposals.h"
 
 namespace keelson::store {
 
-// Called as LogListener says.
-class LogEar final : public backends::LogListener {
+class StoreListener final : public backends::LogListener {
  public:
-  LogEar(Common& common, Proposals& proposals, Removal& removal, ApplyLoop& loop)
-      : common_(common),
-        proposals_(proposals),
-        removal_(removal),
-        loop_(loop),
-        newest_(common.slot.share()) {}
+  struct Dependencies {
+    const LocalMember& member;
+    LogState& log_state;
+    const EngineSlot& slot;
+    Proposals& proposals;
+    RemovalGate& gate;
+    ApplyLoop& loop;
+    std::function<std::shared_ptr<engine::Engine>()> make_engine;
+  };
+  StoreListener(const Environment& env, const Dependencies& deps)
+      : env_(env), deps_(deps), newest_(deps.slot.share()) {}
 
   void on_committed(std::span<const backends::LogEntry> entries) override;
   void on_failed(std::span<const backends::ProposalId> proposals,
-                 backends::AppendFailure why) override;
+                 backends::AppendFailure why) override {
+    deps_.proposals.fail(proposals, why);
+  }
   void on_leadership(const backends::Leadership& leadership) override;
   void on_install(backends::CheckpointReader& source, bool went_back) override;
-  absl::Status refusal() override { return loop_.recovery_error(); }
+  absl::Status refusal() override { return deps_.loop.recovery_error(); }
   std::unique_ptr<backends::CheckpointSource> checkpoint() override;
   std::unique_ptr<backends::CheckpointSource> unpinned_checkpoint() override;
-  void on_values_stored() override { loop_.wake(); }
+  void on_values_stored() override { deps_.loop.wake(); }
 
  private:
-  Work make_work(const backends::LogEntry& entry, PendingTable::Taker& taker);
+  Work make_work(const backends::LogEntry& entry, PendingTable::Taker& taker) const;
   void release_old_state();
   void enqueue(Work work);
+  bool installing() const { return deps_.loop.running() && deps_.log_state.installs().pending(); }
 
-  Common& common_;
-  Proposals& proposals_;
-  Removal& removal_;
-  ApplyLoop& loop_;
-  std::vector<Work> staged_;              // of on_committed()
+  const Environment env_;
+  const Dependencies deps_;
+  std::vector<Work> batch_;               // empty between calls; kept for its capacity
   std::weak_ptr<engine::Engine> newest_;  // the last state installed, which may still be queued
   bool released_ = false;                 // its keys were released, and no load has succeeded since
 };

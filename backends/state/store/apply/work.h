@@ -1,43 +1,35 @@
-// What the store hands to its apply thread.
+// What the log has delivered, as the apply thread gets it.
 #pragma once
 
 #include <cstdint>
 #include <memory>
 
 #include "absl/status/status.h"
-#include "api/base/done.h"
 #include "api/base/ids.h"
-#include "api/model/store.h"
 #include "backends/contract/log.h"
 #include "backends/state/engine/engine.h"
 #include "backends/state/store/write/pending_table.h"
 
 namespace keelson::store {
 
-// One thing to do, in the order of the log.
+// Items are applied in the order in which the log delivered them.
 struct Work {
   enum class Kind : uint8_t {
-    kEntry,
-    kEmpty,        // a leader's first entry
-    kReleaseKeys,  // no entry follows before a kInstall; see key_release.h
-    kInstall,
+    kEntry,        // a committed command
+    kEmpty,        // an entry without one, such as a leader's first
+    kReleaseKeys,  // frees memory for the kInstall that follows; see key_release.h
+    kInstall,      // replaces the state with a checkpoint, Raft's snapshot
     kLeadership,
-    kHalt,
-    kTurn,  // nothing but what is done after each batch
+    kHalt,  // an entry or a checkpoint that cannot be applied
   };
   Kind kind = Kind::kEntry;
-  bool went_back = false;  // kInstall
+  bool went_back = false;  // kInstall: see LogListener::on_install()
   Index index;
   Term term;
-  Pending pending;                         // kEntry; `done` is empty for foreign entries
-  std::shared_ptr<engine::Engine> engine;  // kInstall
+  Pending pending;                         // kEntry; `done` is empty if no local request waits
+  std::shared_ptr<engine::Engine> engine;  // kInstall: the loaded state
   backends::Leadership leadership;         // kLeadership
-  std::unique_ptr<absl::Status> error;     // kHalt: why
-};
-
-struct Answer {
-  base::Done<model::Reply> done;
-  model::Reply reply;
+  absl::Status error;                      // kHalt
 };
 
 }  // namespace keelson::store

@@ -78,16 +78,16 @@ void update_tokens(model::SimpleTokens& tokens, AuthKind kind, const engine::Aut
 
 }  // namespace
 
-engine::Applied apply_auth_entry(Common& common, const Work& work, base::MonotonicTime now) {
-  engine::Engine& engine = common.slot.writer();
+engine::Applied apply_auth_entry(const Environment& env, engine::Engine& engine, const Work& work,
+                                 base::MonotonicTime now) {
   const auto before = engine.applied_auth_rules();
   engine::Applied applied = engine.apply(work.pending.command, work.index, work.term, now);
   if (applied.error != model::Error::kNone) return applied;
   const auto& request = std::get<model::AuthRequest>(work.pending.command.body);
   engine::AuthArguments change;
   KEELSON_CHECK(engine::decode(request, change), "the engine has decoded this request");
-  log_auth_change(common.parts.logger, request.kind, change, *before, *engine.applied_auth_rules());
-  if (model::SimpleTokens* tokens = common.options.simple_tokens) {
+  log_auth_change(env.logger, request.kind, change, *before, *engine.applied_auth_rules());
+  if (model::SimpleTokens* tokens = env.options.simple_tokens) {
     update_tokens(*tokens, request.kind, change, work.index, applied.body);
   }
   return applied;

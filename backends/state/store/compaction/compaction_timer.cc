@@ -26,14 +26,6 @@ Words words_of(const Retention& retention) {
 
 }  // namespace
 
-CompactionTimer::CompactionTimer(Retention retention, bool shared, base::Clock& clock,
-                                 base::Logger& logger, Propose propose)
-    : retention_(retention),
-      clock_(clock),
-      logger_(logger),
-      propose_(std::move(propose)),
-      schedule_(retention, shared) {}
-
 void CompactionTimer::tick(base::MonotonicTime now, const AutoCompactor::State& state) {
   if (Outcome outcome = outcome_.exchange(Outcome::kOpen); outcome != Outcome::kOpen) {
     schedule_.finished(outcome == Outcome::kDone);
@@ -42,26 +34,24 @@ void CompactionTimer::tick(base::MonotonicTime now, const AutoCompactor::State& 
 }
 
 void CompactionTimer::compact(base::MonotonicTime now, Revision revision) {
-  const Words words = words_of(retention_);
-  KEELSON_LOG(logger_, kInfo, words.starting, {"revision", revision}, words.kept);
-  model::Command command;
-  command.body = model::CompactionRequest{.revision = revision};
-  propose_(std::move(command),
-           [this, now, revision, retry = schedule_.interval()](model::Reply reply) {
-             tell(revision, clock_.now() - now, retry, reply.error);
-           });
+  const Words words = words_of(env_.options.retention);
+  KEELSON_LOG(env_.logger, kInfo, words.starting, {"revision", revision}, words.kept);
+  proposer_.propose(make_command(model::CompactionRequest{.revision = revision}),
+                    [this, now, revision, retry = schedule_.interval()](model::Reply reply) {
+                      report(revision, env_.clock.now() - now, retry, reply.error);
+                    });
 }
 
-// Who else compacts, as a kube-apiserver does, may have been here first.
-void CompactionTimer::tell(Revision revision, base::Duration took, base::Duration retry,
-                           model::Error error) {
-  const Words words = words_of(retention_);
+// A client such as kube-apiserver may have compacted first.
+void CompactionTimer::report(Revision revision, base::Duration took, base::Duration retry,
+                             model::Error error) {
+  const Words words = words_of(env_.options.retention);
   const bool done = error == model::Error::kNone || error == model::Error::kCompacted;
   if (done) {
-    KEELSON_LOG(logger_, kInfo, words.completed, {"revision", revision}, words.kept,
+    KEELSON_LOG(env_.logger, kInfo, words.completed, {"revision", revision}, words.kept,
                 {"took", took});
   } else {
-    KEELSON_LOG(logger_, kWarn, words.failed, {"revision", revision}, words.kept,
+    KEELSON_LOG(env_.logger, kWarn, words.failed, {"revision", revision}, words.kept,
                 {"retry-interval", retry}, {"error", text_of(error)});
   }
   outcome_ = done ? Outcome::kDone : Outcome::kFailed;

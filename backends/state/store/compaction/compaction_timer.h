@@ -1,39 +1,36 @@
-// Automatic compaction in motion: asks the schedule, proposes what it says and logs it as etcd
-// does.
+// Proposes the compactions that the AutoCompactor schedules, and logs them as etcd does.
 #pragma once
 
 #include <atomic>
 
 #include "api/base/clock.h"
-#include "api/base/log.h"
 #include "backends/state/store/apply/apply_lock.h"
 #include "backends/state/store/compaction/auto_compactor.h"
-#include "backends/state/store/write/propose.h"
+#include "backends/state/store/environment.h"
+#include "backends/state/store/interfaces.h"
 
 namespace keelson::store {
 
-// Moved with the turn.
 class CompactionTimer {
  public:
-  CompactionTimer(Retention retention, bool shared, base::Clock& clock, base::Logger& logger,
-                  Propose propose);
+  // `shared`: see AutoCompactor.
+  CompactionTimer(const Environment& env, bool shared, Proposer& proposer)
+      : env_(env), proposer_(proposer), schedule_(env.options.retention, shared) {}
 
   // When to call tick() next.
-  base::MonotonicTime next() const KEELSON_WITH_TURN { return schedule_.next(); }
-  void tick(base::MonotonicTime now, const AutoCompactor::State& state) KEELSON_WITH_TURN;
+  base::MonotonicTime next() const KEELSON_APPLY_LOCKED { return schedule_.next(); }
+  void tick(base::MonotonicTime now, const AutoCompactor::State& state) KEELSON_APPLY_LOCKED;
 
  private:
   enum class Outcome : uint8_t { kOpen, kDone, kFailed };
-  void compact(base::MonotonicTime now, Revision revision) KEELSON_WITH_TURN;
-  // Of the last one, on any thread.
-  void tell(Revision revision, base::Duration took, base::Duration retry, model::Error error);
+  void compact(base::MonotonicTime now, Revision revision) KEELSON_APPLY_LOCKED;
+  // On any thread.
+  void report(Revision revision, base::Duration took, base::Duration retry, model::Error error);
 
-  const Retention retention_;
-  base::Clock& clock_;
-  base::Logger& logger_;
-  const Propose propose_;
-  AutoCompactor schedule_ KEELSON_OF_TURN;
-  std::atomic<Outcome> outcome_{Outcome::kOpen};  // of the last one, set on any thread
+  const Environment env_;
+  Proposer& proposer_;
+  AutoCompactor schedule_ ABSL_GUARDED_BY(apply_lock);
+  std::atomic<Outcome> outcome_{Outcome::kOpen};  // of the last proposal
 };
 
 }  // namespace keelson::store

@@ -14,23 +14,23 @@ constexpr int64_t kToleratedBytes = int64_t{16} << 20;
 }  // namespace
 
 void HeapCompactor::schedule(base::MonotonicTime now) {
-  if (common_.options.heap != nullptr && !check_at_) check_at_ = now + kDelay;
+  if (heap_ != nullptr && !check_at_) check_at_ = now + kDelay;
 }
 
 bool HeapCompactor::fragmented() const {
-  const int64_t data = common_.slot.writer().resident_bytes();
-  return common_.options.heap->fragmented_bytes() > kToleratedBytes + data / 8;
+  const int64_t data = slot_.writer().resident_bytes();
+  return heap_->fragmented_bytes() > kToleratedBytes + data / 8;
 }
 
 bool HeapCompactor::slice(base::MonotonicTime now) {
-  engine::Engine& engine = common_.slot.writer();
+  engine::Engine& engine = slot_.writer();
   if (!pass_) {
     if (!check_at_ || now < *check_at_) return false;
     check_at_.reset();
     if (!fragmented()) return false;
     pass_.emplace().last = engine.revision();
   }
-  const bool progress = engine.relocate_slice(*pass_, *common_.options.heap);
+  const bool progress = engine.relocate_slice(*pass_, *heap_);
   if (pass_->done) pass_.reset();
   return progress;
 }

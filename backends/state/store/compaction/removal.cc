@@ -4,54 +4,62 @@
 #include <chrono>
 #include <utility>
 
+#include "api/base/check.h"
 #include "api/base/seconds.h"
 
 namespace keelson::store {
 
-Removal::Removal(Common& common, SpaceWatch& space, std::function<void()> wake)
-    : common_(common),
-      space_(space),
-      wake_(std::move(wake)),
-      gate_(common.parts.clock),
-      heap_compactor_(common) {}
-
-void Removal::give_turn() {
-  if (removed() || common_.options.stepped) return;
-  wake_();
-  gate_.wait([this] { return removed(); });
+void Removal::complete(std::vector<Waiting> requests, model::Error error) {
+  for (Waiting& request : requests) std::move(request.done)(error);
 }
 
-void Removal::await_physical(Revision revision, Answer answer) {
-  waiters_.add(
-      {revision, std::nullopt, [this, answer = std::move(answer)](model::Error error) mutable {
-         if (error != model::Error::kNone)
-           answer.reply = model::Reply::failed(error);
-         else
-           answer.reply.revision = common_.slot.read()->revision();  // as it is by now, as in etcd
-         std::move(answer.done)(std::move(answer.reply));
-       }});
+void Removal::wait_until_removed(base::Duration timeout, base::Done<model::Error> done) {
+  const Revision compacted = deps_.slot.read()->compact_revision();
+  waiting_.add({compacted, env_.clock.now() + timeout, std::move(done)});
+  deps_.wake();
+  if (deps_.member.stopped()) stop();
 }
 
-void Removal::begin_at(Revision compacted) {
+void Removal::stop() {
+  KEELSON_CHECK(deps_.member.stopped(), "requests that come later must see the stop");
+  complete(waiting_.take_all(), model::Error::kStopped);
+}
+
+void Removal::respond_when_removed(Revision revision, model::Reply reply,
+                                   base::Done<model::Reply> done) {
+  auto respond = [this, reply = std::move(reply),
+                  done = std::move(done)](model::Error error) mutable {
+    if (error != model::Error::kNone) return std::move(done)(model::Reply::failed(error));
+    reply.revision = deps_.slot.read()->revision();  // the current one, as in etcd
+    std::move(done)(std::move(reply));
+  };
+  waiting_.add({revision, std::nullopt, std::move(respond)});
+}
+
+void Removal::reset(Revision compacted) {
   compacted_ = compacted;
-  heap_compactor_.schedule(common_.parts.clock.now());  // recovery may have removed rows
+  heap_compactor_.schedule(env_.clock.now());  // recovery may have removed rows
 }
 
-bool Removal::note(Revision compacted) {
+void Removal::on_install(Revision compacted) {
+  reset(compacted);
+  complete(waiting_.take_all(), model::Error::kNone);
+}
+
+bool Removal::on_published(Revision compacted) {
   if (compacted == compacted_) return false;
   compacted_ = compacted;
-  started_ = common_.parts.clock.now();
-  common_.metrics.compaction_last.set(
-      std::chrono::duration_cast<std::chrono::seconds>(common_.parts.clock.wall().since_epoch)
-          .count());
+  started_ = env_.clock.now();
+  env_.metrics.compaction_last.set(
+      std::chrono::duration_cast<std::chrono::seconds>(env_.clock.wall().since_epoch).count());
   return true;
 }
 
-bool Removal::paced_work(base::MonotonicTime now) {
-  // Entries of the revision log looked at between two batches: some tens of microseconds.
+bool Removal::remove_paced(base::MonotonicTime now) {
+  // Entries of the revision log per slice, which takes some tens of microseconds.
   constexpr size_t kEntries = 128;
-  engine::Engine& engine = common_.slot.writer();
-  const uint64_t limit = common_.options.compaction_batch_limit;
+  engine::Engine& engine = deps_.slot.writer();
+  const uint64_t limit = env_.options.compaction_batch_limit;
   if (limit == 0) return engine.work_slice(kEntries);
   if (paused_until_ && now < *paused_until_) return engine.reclaim_slice(kEntries);
   paused_until_.reset();
@@ -64,50 +72,48 @@ bool Removal::paced_work(base::MonotonicTime now) {
   batch_rows_ += engine.rows_removed() - removed_before;
   if (batch_rows_ >= limit) {
     batch_rows_ = 0;
-    paused_until_ = now + common_.options.compaction_sleep;
+    paused_until_ = now + env_.options.compaction_sleep;
   }
   return more;
 }
 
-bool Removal::slice() {
-  engine::Engine& engine = common_.slot.writer();
-  const base::MonotonicTime begun = common_.parts.clock.now();
+bool Removal::run_slice() {
+  engine::Engine& engine = deps_.slot.writer();
+  const base::MonotonicTime begun = env_.clock.now();
   const uint64_t removed_before = engine.rows_removed();
-  const bool more = paced_work(begun);
+  const bool more = remove_paced(begun);
   if (started_ && (more || !paused_until_)) measure(begun, removed_before);
-  // A client may take hours for a snapshot, and what only those still read counts as removed for a
-  // physical compaction. A defragmentation is to free it, and waits for as long as it may.
-  const bool held = held_memory_.any() && engine.removal_due();
-  waiters_.end_if(
-      [&](const WaitingRemoval& each) {
-        return (held && !each.until) || engine.compaction_finished(each.revision);
-      },
-      model::Error::kNone);
-  gate_.tell();
+  // A client may download a snapshot for hours, so a physical compaction does not wait for the rows
+  // that one pins. A defragmentation has to free them, and waits until its deadline.
+  const bool held = deps_.gate.held_memory().any() && engine.removal_due();
+  const auto finished = [&](const Waiting& request) {
+    return (held && !request.deadline) || engine.compaction_finished(request.revision);
+  };
+  complete(waiting_.take_if(finished), model::Error::kNone);
+  deps_.gate.notify();
   if (engine.rows_removed() != removed_before) heap_compactor_.schedule(begun);
   return more || heap_compactor_.slice(begun);
 }
 
 void Removal::measure(base::MonotonicTime begun, uint64_t removed_before) {
-  engine::Engine& engine = common_.slot.writer();
-  StoreMetrics& metrics = common_.metrics;
-  const base::MonotonicTime now = common_.parts.clock.now();
+  engine::Engine& engine = deps_.slot.writer();
+  StoreMetrics& metrics = env_.metrics;
+  const base::MonotonicTime now = env_.clock.now();
   metrics.compacted_keys.add(engine.rows_removed() - removed_before);
   metrics.compaction_slice_ms.observe(base::seconds(now - begun) * 1000);
   if (!engine.compaction_finished(compacted_)) return;
   const base::Duration took = now - *started_;
   metrics.compaction_total_ms.observe(base::seconds(took) * 1000);
-  KEELSON_LOG(common_.parts.logger, kInfo, "finished scheduled compaction",
-              {"compact-revision", compacted_}, {"took", took},
-              {"current-db-size-bytes", engine.live_row_bytes()});
+  KEELSON_LOG(env_.logger, kInfo, "finished scheduled compaction", {"compact-revision", compacted_},
+              {"took", took}, {"current-db-size-bytes", engine.live_row_bytes()});
   started_.reset();
-  // The alarm is on its way down before anybody hears that there is room.
-  space_.look();
+  // Propose to clear the alarm before any client learns that there is space.
+  deps_.quota.check_alarm();
 }
 
 void Removal::expire(base::MonotonicTime now) {
-  waiters_.end_if([&](const WaitingRemoval& each) { return each.until && *each.until < now; },
-                  model::Error::kTimeout);
+  const auto late = [&](const Waiting& request) { return request.deadline.value_or(now) < now; };
+  complete(waiting_.take_if(late), model::Error::kTimeout);
 }
 
 }  // namespace keelson::store

@@ -1,78 +1,81 @@
-// What compaction removes, in slices between the batches of the apply thread, and who waits for it:
-// physical compactions, defragmentations, and whoever pins rows back to back.
+// Removes compacted rows from the engine, in slices between the apply thread's batches, and
+// completes the requests that wait for that: physical compactions and defragmentations.
+//
+// Applying a compaction only makes the revisions unreadable. Removal pauses while rows are pinned
+// (removal_gate.h), and as --compaction-batch-limit asks.
 #pragma once
 
-#include <functional>
 #include <optional>
+#include <vector>
 
 #include "api/base/clock.h"
+#include "api/base/done.h"
 #include "api/base/ids.h"
-#include "backends/state/store/apply/apply_lock.h"
-#include "backends/state/store/apply/work.h"
-#include "backends/state/store/common.h"
+#include "backends/state/store/apply/engine_slot.h"
 #include "backends/state/store/compaction/heap_compactor.h"
 #include "backends/state/store/compaction/removal_gate.h"
-#include "backends/state/store/compaction/removal_waiters.h"
-#include "backends/state/store/snapshot/held_memory.h"
+#include "backends/state/store/environment.h"
+#include "backends/state/store/interfaces.h"
+#include "backends/state/store/local_member.h"
+#include "backends/state/store/wait_list.h"
 #include "backends/state/store/write/quota.h"
 
 namespace keelson::store {
 
 class Removal {
  public:
-  // `wake` makes the apply thread look for work.
-  Removal(Common& common, SpaceWatch& space, std::function<void()> wake);
+  struct Dependencies {
+    const LocalMember& member;
+    EngineSlot& slot;
+    RemovalGate& gate;
+    Quota& quota;
+    WakeApplier wake;
+  };
+  Removal(const Environment& env, const Dependencies& deps)
+      : env_(env), deps_(deps), heap_compactor_(env.options.heap, deps.slot) {}
 
-  // --- thread-safe ---
+  // Thread-safe. Completes once the rows of all published compactions are freed, or with kTimeout.
+  void wait_until_removed(base::Duration timeout, base::Done<model::Error> done);
+  // Fails the waiting requests with kStopped. REQUIRES: the member has stopped.
+  void stop();
 
-  // Held against removal by those who read rows.
-  RemovalGate& gate() { return gate_; }
-  // What snapshots keep in memory.
-  HeldMemory& held_memory() { return held_memory_; }
-  // It is removal's turn, and there is something to remove.
-  bool has_turn() { return gate_.closed() && !removed(); }
-  // Waits for as long as the turn lasts or something is left to remove.
-  void give_turn();
-  // The apply thread must have a turn after this. Answered by end_all() at the latest.
-  void await(WaitingRemoval waiting) { waiters_.add(std::move(waiting)); }
-  void end_all(model::Error error) { waiters_.end_all(error); }
-  void stop() { gate_.tell(); }  // ends give_turn(), once Common::stopped is set
-
-  // --- with the turn ---
-
-  // Answers a physical compaction when its rows are removed.
-  void await_physical(Revision revision, Answer answer) KEELSON_WITH_TURN;
-  // The state is another one, or has just been loaded.
-  void begin_at(Revision compacted) KEELSON_WITH_TURN;
-  // Of a published batch. True when it holds a compaction.
-  bool note(Revision compacted) KEELSON_WITH_TURN;
-  // One slice. True when there is more to do at once.
-  bool slice() KEELSON_WITH_TURN;
-  // The end of the pause between two batches, if there is one. slice() is due then.
-  std::optional<base::MonotonicTime> paused_until() const KEELSON_WITH_TURN {
+  // Sends the reply to a physical compaction once its rows are removed.
+  void respond_when_removed(Revision revision, model::Reply reply,
+                            base::Done<model::Reply> done) KEELSON_APPLY_LOCKED;
+  void reset(Revision compacted) KEELSON_APPLY_LOCKED;  // after the recovery
+  // Likewise for an installed state, and completes the requests that waited in the previous one.
+  void on_install(Revision compacted) KEELSON_APPLY_LOCKED;
+  // Call it after each publication. True if that contained a compaction.
+  bool on_published(Revision compacted) KEELSON_APPLY_LOCKED;
+  // True if there is more to do at once.
+  bool run_slice() KEELSON_APPLY_LOCKED;
+  // The end of the current pause, when run_slice() is due again.
+  std::optional<base::MonotonicTime> paused_until() const KEELSON_APPLY_LOCKED {
     return paused_until_;
   }
-  // Those whose patience is over.
-  void expire(base::MonotonicTime now) KEELSON_WITH_TURN;
+  void expire(base::MonotonicTime now) KEELSON_APPLY_LOCKED;
 
  private:
-  bool removed() { return common_.stopped || !common_.slot.read()->removal_due(); }
-  bool paced_work(base::MonotonicTime now) KEELSON_WITH_TURN;
-  void measure(base::MonotonicTime begun, uint64_t removed_before) KEELSON_WITH_TURN;
+  struct Waiting {
+    Revision revision = 0;                        // of the compaction
+    std::optional<base::MonotonicTime> deadline;  // only a defragmentation has one
+    base::Done<model::Error> done;
+  };
 
-  Common& common_;
-  SpaceWatch& space_;
-  const std::function<void()> wake_;
-  RemovalGate gate_;
-  HeldMemory held_memory_;
-  RemovalWaiters waiters_;
+  static void complete(std::vector<Waiting> requests, model::Error error);
+  bool remove_paced(base::MonotonicTime now) KEELSON_APPLY_LOCKED;
+  void measure(base::MonotonicTime begun, uint64_t removed_before) KEELSON_APPLY_LOCKED;
+
+  const Environment env_;
+  const Dependencies deps_;
+  WaitList<Waiting> waiting_;
   HeapCompactor heap_compactor_;
 
-  uint64_t batch_rows_ KEELSON_OF_TURN = 0;  // removed since the last pause
-  std::optional<base::MonotonicTime> paused_until_ KEELSON_OF_TURN;
-  Revision compacted_ KEELSON_OF_TURN = -1;
-  std::optional<base::MonotonicTime> started_
-      KEELSON_OF_TURN;  // while rows of the last compaction are removed
+  uint64_t batch_rows_ ABSL_GUARDED_BY(apply_lock) = 0;  // removed since the last pause
+  std::optional<base::MonotonicTime> paused_until_ ABSL_GUARDED_BY(apply_lock);
+  Revision compacted_ ABSL_GUARDED_BY(apply_lock) = -1;
+  // Set while the rows of the last compaction are being removed.
+  std::optional<base::MonotonicTime> started_ ABSL_GUARDED_BY(apply_lock);
 };
 
 }  // namespace keelson::store

@@ -1,70 +1,70 @@
-// Rows are pinned, by hashes, snapshots and checkpoints, or removed by compaction. Who pins them
-// back to back leaves removal as much time in between as the pin has lasted, at most a minute (a
-// client may read a snapshot for hours); it would never get any.
+// Shares the rows between compaction, which removes them, and the hashes, snapshots and checkpoints
+// that pin them.
+//
+// Pins that follow each other without a gap would starve removal. So after a pin, removal has
+// priority for as long as the pin lasted, but at most a minute: a client may read a snapshot for
+// hours.
+//
+// Thread-safe. Checked: the holder of the apply lock, which does the removal, never waits for it.
 #pragma once
 
-#include <algorithm>
 #include <atomic>
-#include <chrono>
 #include <condition_variable>
 
-#include "absl/functional/function_ref.h"
 #include "api/base/clock.h"
 #include "api/base/mutex.h"
+#include "backends/state/store/apply/engine_slot.h"
+#include "backends/state/store/environment.h"
+#include "backends/state/store/interfaces.h"
+#include "backends/state/store/local_member.h"
+#include "backends/state/store/snapshot/held_memory.h"
 
 namespace keelson::store {
 
-// Thread-safe.
 class RemovalGate {
  public:
-  explicit RemovalGate(base::Clock& clock) : clock_(clock) {}
+  struct Dependencies {
+    const LocalMember& member;
+    const EngineSlot& slot;
+    WakeApplier wake;
+  };
+  RemovalGate(const Environment& env, const Dependencies& deps) : env_(env), deps_(deps) {}
 
-  // Lives for as long as rows are pinned, or a little longer.
+  // Measures a pin. It must live at least as long as the engine's object that pins the rows.
   class Pinned {
    public:
-    explicit Pinned(RemovalGate& gate) : gate_(gate), begun_(gate.clock_.now()) {}
-    ~Pinned() { gate_.unpinned(begun_); }
+    explicit Pinned(RemovalGate& gate) : gate_(gate), since_(gate.env_.clock.now()) {}
+    ~Pinned() { gate_.unpin(since_); }
     Pinned(const Pinned&) = delete;
     Pinned& operator=(const Pinned&) = delete;
 
    private:
     RemovalGate& gate_;
-    const base::MonotonicTime begun_;
+    const base::MonotonicTime since_;
   };
 
-  // Whether it is removal's turn still, if there is something to remove.
-  bool closed() const { return left() > base::Duration(0); }
-  // Waits until `done`, which tell() has looked at again, but no longer than the turn lasts.
-  void wait(absl::FunctionRef<bool()> done) {
-    constexpr base::Duration kLeast = std::chrono::milliseconds(50);
-    base::Lock lock(mutex_);
-    ++awaited_;
-    lock.wait_for(changed_, std::max(kLeast, left()), done);
-    --awaited_;
+  // If so, new pins should wait.
+  bool removal_has_priority() const {
+    return priority_left() > base::Duration(0) && deps_.slot.read()->removal_due();
   }
-  // Removal went on. One atomic load while nobody waits.
-  void tell() {
-    if (awaited_ == 0) return;
-    base::Lock lock(mutex_);
-    changed_.notify_all();
-  }
+  // Blocks until nothing is left to remove, removal's priority ends, or the member stops.
+  void yield_to_removal();
+  // Call it after a slice of removal, and after the stop. One atomic load while no thread yields.
+  void notify();
+  // What the open snapshots keep in memory.
+  HeldMemory& held_memory() { return held_memory_; }
 
  private:
-  base::Duration left() const { return base::Duration(until_) - clock_.now().since_start; }
-  void unpinned(base::MonotonicTime begun) {
-    const base::MonotonicTime now = clock_.now();
-    const base::Duration turn = std::min<base::Duration>(now - begun, std::chrono::minutes(1));
-    const int64_t until = (now + turn).since_start.count();
-    int64_t before = until_;
-    while (before < until && !until_.compare_exchange_weak(before, until)) {
-    }
-  }
+  base::Duration priority_left() const { return priority_until_.load() - env_.clock.now(); }
+  void unpin(base::MonotonicTime since);
 
-  base::Clock& clock_;
-  std::atomic<int64_t> until_{0};  // the end of removal's turn
+  const Environment env_;
+  const Dependencies deps_;
+  HeldMemory held_memory_;
+  std::atomic<base::MonotonicTime> priority_until_{};
   base::Mutex mutex_;
   std::condition_variable changed_;
-  std::atomic<int> awaited_{0};
+  std::atomic<int> yielding_{0};
 };
 
 }  // namespace keelson::store

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <utility>
 
 namespace keelson::store {
 namespace {
@@ -13,24 +14,23 @@ constexpr int kMaxEntriesPerTick = 4;
 }  // namespace
 
 void LeaseCheckpoints::restart(base::MonotonicTime now) {
-  due_ = now + common_.options.members.lease_checkpoint_interval;
+  due_ = now + env_.options.members.lease_checkpoint_interval;
   cursor_.reset();
 }
 
 void LeaseCheckpoints::tick(base::MonotonicTime now, Term term) {
-  const base::Duration interval = common_.options.members.lease_checkpoint_interval;
-  // Without a leader a checkpoint could overwrite another instance's more recent renewal.
-  if (interval == base::Duration(0) || common_.leaderless) return;
-  const size_t batch = std::clamp<size_t>(common_.options.limits.max_request_bytes / kBytesPerLease,
-                                          1, kMaxLeasesPerEntry);
+  const base::Duration interval = env_.options.members.lease_checkpoint_interval;
+  if (interval == base::Duration(0)) return;
+  const size_t batch = std::clamp<size_t>(env_.options.limits.max_request_bytes / kBytesPerLease, 1,
+                                          kMaxLeasesPerEntry);
   for (int i = 0; i < kMaxEntriesPerTick && now >= due_; ++i) {
     proposing_ = true;
     model::LeaseCheckpointRequest request =
-        common_.slot.writer().begin_lease_checkpoint(now, interval, batch, cursor_);
+        deps_.slot.writer().begin_lease_checkpoint(now, interval, batch, cursor_);
     if (!request.checkpoints.empty()) {
-      model::Command command;
-      command.body = std::move(request);
-      propose_(std::move(command), term, [](const model::Reply&) {});
+      deps_.proposer.propose(
+          make_command(std::move(request), deps_.authorizer.server_caller()),
+          [](const model::Reply&) {}, term);
     }
     proposing_ = false;
     if (!cursor_) restart(now);

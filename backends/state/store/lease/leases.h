@@ -1,80 +1,94 @@
-// Leases as one process sees them: renewals, times to live, and the end of those whose time is
-// over.
+// Renews leases, reports their TTLs, and proposes the revocation of expired ones. Grants and
+// revokes of clients are ordinary writes.
 //
 // Only the leader knows the deadlines, so other members forward to it. The leader responds after a
-// ReadIndex barrier. A call that finds no leader is retried until the request timeout.
+// read barrier. A call that finds no leader is retried until the request timeout. On a shared
+// database, renewals go through the log instead, and any instance may propose an expiry.
+//
+// Checked: a member uses its deadlines only when it leads and has applied that leadership.
 #pragma once
-
-#include <atomic>
-#include <cstdint>
-#include <optional>
 
 #include "api/base/clock.h"
 #include "api/base/done.h"
 #include "api/model/store.h"
+#include "backends/contract/log.h"
 #include "backends/state/engine/engine.h"
-#include "backends/state/store/apply/apply_lock.h"
-#include "backends/state/store/common.h"
+#include "backends/state/store/apply/engine_slot.h"
+#include "backends/state/store/auth/authorizer.h"
+#include "backends/state/store/environment.h"
+#include "backends/state/store/interfaces.h"
 #include "backends/state/store/lease/lease_checkpoints.h"
-#include "backends/state/store/lease/renewal_waiters.h"
-#include "backends/state/store/read/reads.h"
-#include "backends/state/store/write/propose.h"
+#include "backends/state/store/local_member.h"
+#include "backends/state/store/log_state.h"
+#include "backends/state/store/wait_list.h"
 
 namespace keelson::store {
 
 class Leases {
  public:
-  Leases(Common& common, Reads& reads, Propose propose, ProposeAsLeader as_leader);
+  struct Dependencies {
+    const backends::Log& log;
+    const LocalMember& member;
+    const LogState& log_state;
+    EngineSlot& slot;
+    const Authorizer& authorizer;
+    ReadBarrier& barrier;
+    Proposer& proposer;
+  };
+  Leases(const Environment& env, const Dependencies& deps)
+      : env_(env), deps_(deps), checkpoints_(env, {deps.slot, deps.authorizer, deps.proposer}) {}
 
-  // --- thread-safe; as model::Store has them ---
+  // Thread-safe and non-blocking.
 
+  // As in model::Store.
   void keep_alive(LeaseId id, base::Done<model::LeaseReply> done);
   void time_to_live(LeaseId id, bool keys, base::Done<model::LeaseReply> done);
+  // Routes the waiting calls again. Call it periodically, and after a revoke, a change of the
+  // leader or the stop.
+  void retry_all();
+  // How long this instance of a shared database leaves periodic work to those with lower IDs, so
+  // that not all of them propose it. Correctness does not depend on it.
+  base::Duration backoff() const;
 
-  // --- with the turn ---
-
-  // Leadership is applied in the log's order.
-  void lead(const backends::Leadership& leadership, base::MonotonicTime now) KEELSON_WITH_TURN;
-  // An empty entry is applied. With a term's first one everything of earlier terms is, so deadlines
-  // start here; at a later one leases may have ended whose revokes are under way.
-  void begin_term(Term term, base::MonotonicTime now) KEELSON_WITH_TURN;
-  // After anything that may have ended a lease or let this process renew; also once no thread of
-  // the store runs. One atomic load while nobody waits.
-  void try_again() KEELSON_WITH_TURN;
-  // Proposes the end of leases whose time is over, if that is for this process to do. A proposal
-  // that is lost is repeated once a request would have timed out. Also proposes lease checkpoints.
-  void expire(base::MonotonicTime now) KEELSON_WITH_TURN;
-  // How much later than the others this process does what one of several equal ones has to, so that
-  // not all of them do: the first of the live ones acts, the next one when it does not. No rule
-  // depends on it.
-  base::Duration delay();
+  // Gives every lease its full TTL, because this member has become the leader.
+  void reset_deadlines(base::MonotonicTime now) KEELSON_APPLY_LOCKED;
+  // With a term's first empty entry all earlier terms are applied, so a leader resets the deadlines
+  // again. At a later one, leases may have expired whose revokes are pending.
+  void on_empty_entry(Term term, base::MonotonicTime now) KEELSON_APPLY_LOCKED;
+  // At the leader, proposes revokes and lease checkpoints. A lost revoke is proposed again after
+  // the request timeout.
+  void expire(base::MonotonicTime now) KEELSON_APPLY_LOCKED;
 
  private:
-  void route(LeaseCall call);
-  void forward(const model::Member& leader, LeaseCall call);
-  void confirm_leadership(LeaseCall call);
-  void retry_later(LeaseCall call);
+  // A keep-alive or TimeToLive request in progress.
+  struct Call {
+    LeaseQuestion request;
+    base::MonotonicTime started;
+    base::Done<model::LeaseReply> done;
+    LeaderState leader = {};  // when the call was last routed
+    bool confirmed = false;   // a quorum confirmed that leadership after the call arrived
+  };
+
+  static void fail(Call call, model::Error error);
+  void route(Call call);
+  void forward(const model::Member& leader, Call call);
+  void confirm_leadership(Call call);
+  void retry_later(Call call);
   void retry_now(LeaseId id);
-  void serve(LeaseCall call);
-  void serve_leaderless(LeaseCall call);
-  void read_after_barrier(LeaseCall call);
+  void serve(Call call);
+  void serve_leaderless(Call call);
+  void read_after_barrier(Call call);
   model::LeaseReply read(const LeaseQuestion& request);
   engine::LeaseRenewal renew(LeaseId id, model::LeaseReply& reply);
-  void await_revoke(LeaseCall call);
-  void clear_remainder(model::LeaseReply reply, LeaseCall call);
+  void await_revoke(Call call);
+  void clear_remainder(model::LeaseReply reply, Call call);
   void keep_alive_in_log(LeaseId id, base::Done<model::LeaseReply> done);
-  // The leader, if it is another member and its URLs are known.
-  std::optional<model::Member> other_leader() const;
-  void rearm(base::MonotonicTime now) KEELSON_WITH_TURN;
 
-  Common& common_;
-  Reads& reads_;
-  const Propose propose_;
-  const ProposeAsLeader propose_as_leader_;
-  RenewalWaiters renewals_;
+  const Environment env_;
+  const Dependencies deps_;
+  WaitList<Call> waiting_;  // for a leader, for a retry, or for the revoke of their expired lease
   LeaseCheckpoints checkpoints_;
-  std::atomic<uint64_t> leaderships_applied_{0};
-  Term begun_ KEELSON_OF_TURN;
+  Term last_empty_entry_ ABSL_GUARDED_BY(apply_lock);
 };
 
 }  // namespace keelson::store

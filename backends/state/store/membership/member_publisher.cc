@@ -6,45 +6,42 @@
 #include <string>
 #include <utility>
 
+#include "api/base/check.h"
 #include "api/base/etcd_version.h"
-#include "backends/state/engine/extensions.h"
 
 namespace keelson::store {
 
-Introduction::Introduction(Common& common, AuthGuard& auth, Propose propose)
-    : common_(common), auth_(auth), propose_(std::move(propose)) {}
-
-void Introduction::take(std::atomic<Step>& step, model::Command::Body body) {
-  if (step == Step::kProposed) return;
-  model::Command command;
-  command.body = std::move(body);
-  step = Step::kProposed;
-  propose(step, std::move(command));
+void MemberPublisher::propose_once(std::atomic<Step>& step, model::Command::Body body) {
+  if (step.exchange(Step::kProposed) != Step::kProposed)
+    propose(step, make_command(std::move(body)));
 }
 
-void Introduction::propose(std::atomic<Step>& step, model::Command command) {
-  propose_(std::move(command), [&step](model::Reply reply) {
-    step = reply.error == model::Error::kNone ? Step::kDone : Step::kWaiting;
+void MemberPublisher::propose(std::atomic<Step>& step, model::Command command) {
+  deps_.proposer.propose(std::move(command), [&step](const model::Reply& reply) {
+    step = reply.error == model::Error::kNone ? Step::kDone : Step::kDue;
   });
 }
 
-void Introduction::go_on() {
-  if (!common_.log_state.leader().has_leader() || common_.member == 0) return;
-  engine::Engine& engine = common_.slot.writer();
-  if (!(common_.leaderless ? settings(engine) : attributes(engine))) return;
+void MemberPublisher::tick() {
+  if (done_ || !deps_.log_state.leader().has_leader()) return;
+  const engine::Engine& engine = deps_.slot.applied();
+  if (!(deps_.database != nullptr ? publish_settings(engine) : publish_attributes(engine))) return;
   if (engine.cluster_version().empty()) {
-    if (common_.log_state.leader().is_leader) version();
-  } else if (auth_.on_caught_up()) {
-    finish();
+    if (deps_.log_state.leader().is_leader) publish_version();
+  } else if (deps_.auth.on_caught_up()) {
+    done_ = true;
+    const base::Lock lock(mutex_);
+    ready_ = true;
+    changed_.notify_all();
   }
 }
 
-void Introduction::version() {
-  const auto& ask = common_.options.members.first_version;
-  if (!ask) return take(version_, model::ClusterVersionSetRequest{base::kClusterVersion});
-  if (version_ == Step::kProposed) return;
-  version_ = Step::kProposed;
-  ask([this](std::string version) {
+void MemberPublisher::publish_version() {
+  const auto& decide = env_.options.members.first_version;
+  if (!decide)
+    return propose_once(version_, model::ClusterVersionSetRequest{base::kClusterVersion});
+  if (version_.exchange(Step::kProposed) == Step::kProposed) return;
+  decide([this](std::string version) {
     model::Command command;
     command.storage = std::make_unique<std::string>(std::move(version));
     command.body = model::ClusterVersionSetRequest{*command.storage};
@@ -52,47 +49,41 @@ void Introduction::version() {
   });
 }
 
-bool Introduction::settings(engine::Engine& engine) {
-  const uint64_t level = std::max(engine::kFirstLevel, common_.database->level());
-  const std::optional<model::SettingsRequest> now = engine.settings();
-  if (now && now->level >= level) return true;
+bool MemberPublisher::publish_settings(const engine::Engine& engine) {
+  const uint64_t level = std::max(engine::kFirstLevel, deps_.database->level());
+  const std::optional<model::SettingsRequest> current = engine.settings();
+  if (current && current->level >= level) return true;
   const engine::EngineOptions defaults;
-  model::SettingsRequest wanted = now.value_or(
-      model::SettingsRequest{common_.options.min_lease_ttl_seconds, defaults.max_learners, level});
+  model::SettingsRequest wanted = current.value_or(
+      model::SettingsRequest{env_.options.min_lease_ttl_seconds, defaults.max_learners, level});
   wanted.level = level;
-  take(settings_, wanted);
+  propose_once(settings_, wanted);
   return false;
 }
 
-bool Introduction::attributes(engine::Engine& engine) {
+bool MemberPublisher::publish_attributes(const engine::Engine& engine) {
   if (attributes_ == Step::kDone) return true;
-  for (const model::Member& member : engine.members()) {
-    if (member.id != common_.self()) continue;
-    model::MemberAttrSetRequest request{common_.self(), common_.options.name, {}};
-    for (const std::string& url : common_.options.client_urls) request.client_urls.push_back(url);
-    take(attributes_, std::move(request));
-    break;
-  }
+  const MemberId self = deps_.member.id();
+  // A member that joins must first have applied its own addition.
+  if (std::ranges::count(engine.members(), self, &model::Member::id) == 0) return false;
+  const std::vector<std::string>& urls = env_.options.client_urls;
+  propose_once(attributes_,
+               model::MemberAttrSetRequest{self, env_.options.name, {urls.begin(), urls.end()}});
   return attributes_ == Step::kDone;
 }
 
-void Introduction::finish() {
-  done_ = true;
+bool MemberPublisher::wait_ready(base::Duration timeout) {
   base::Lock lock(mutex_);
-  ready_ = true;
-  wake_.notify_all();
-}
-
-bool Introduction::wait(base::Duration timeout) {
-  base::Lock lock(mutex_);
-  lock.wait_for(wake_, timeout,
-                [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return ready_ || common_.stopped; });
+  lock.wait_for(changed_, timeout, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return ready_ || deps_.member.stopped();
+  });
   return ready_;
 }
 
-void Introduction::stop() {
-  base::Lock lock(mutex_);
-  wake_.notify_all();
+void MemberPublisher::stop() {
+  KEELSON_CHECK(deps_.member.stopped(), "a waiting thread must see the stop");
+  const base::Lock lock(mutex_);
+  changed_.notify_all();
 }
 
 }  // namespace keelson::store

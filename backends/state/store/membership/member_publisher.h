@@ -1,9 +1,9 @@
-// What a process tells the log once, before it counts as ready.
+// Makes the proposals that a process needs before it is ready, like etcd's publish().
 //
-// A started member tells its name and client URLs, and the first leader decides the cluster's
-// version. Without a leader every process proposes the settings and the version that it finds
-// missing, settings of a higher level too when the log needs one; of several the last one holds, at
-// all of them.
+// A member publishes its name and client URLs, and the first leader decides the cluster version. On
+// a shared database, every instance proposes the settings and the version if they are missing, and
+// settings of a higher level if the log needs one. The last entry wins at all instances. A proposal
+// that fails is repeated.
 #pragma once
 
 #include <atomic>
@@ -12,50 +12,55 @@
 #include "api/base/clock.h"
 #include "api/base/mutex.h"
 #include "api/model/requests.h"
-#include "backends/state/engine/engine.h"
-#include "backends/state/store/apply/apply_lock.h"
+#include "backends/contract/log.h"
+#include "backends/state/store/apply/engine_slot.h"
 #include "backends/state/store/auth/auth_guard.h"
-#include "backends/state/store/common.h"
-#include "backends/state/store/write/propose.h"
+#include "backends/state/store/environment.h"
+#include "backends/state/store/interfaces.h"
+#include "backends/state/store/local_member.h"
+#include "backends/state/store/log_state.h"
 
 namespace keelson::store {
 
-class Introduction {
+class MemberPublisher {
  public:
-  Introduction(Common& common, AuthGuard& auth, Propose propose);
+  struct Dependencies {
+    const backends::SharedDatabase* database;  // null unless the log has one
+    const LocalMember& member;
+    const LogState& log_state;
+    const EngineSlot& slot;
+    AuthGuard& auth;
+    Proposer& proposer;
+  };
+  MemberPublisher(const Environment& env, const Dependencies& deps) : env_(env), deps_(deps) {}
 
-  // --- thread-safe ---
+  // Blocks until done() is true for the first time. False if `timeout` passes first or the store
+  // stops. Thread-safe.
+  bool wait_ready(base::Duration timeout);
+  void stop();  // ends that wait. REQUIRES: the member has stopped
 
-  bool done() const { return done_.load(std::memory_order_relaxed); }
-  // Waits until it is done for the first time. False when `timeout` passes first or the store
-  // stops.
-  bool wait(base::Duration timeout);
-  void stop();  // ends such a wait, once Common::stopped is set
-
-  // --- with the turn ---
-
-  void go_on() KEELSON_WITH_TURN;                         // REQUIRES: not done()
-  void begin_anew() KEELSON_WITH_TURN { done_ = false; }  // the state may be one from before it
+  // Proposes the next missing item, if any. Call it in every round.
+  void tick() KEELSON_APPLY_LOCKED;
+  bool done() const KEELSON_APPLY_LOCKED { return done_; }
+  // Checks everything again, because the state may have gone back.
+  void restart() KEELSON_APPLY_LOCKED { done_ = false; }
 
  private:
-  // Each is proposed again when that failed.
-  enum class Step : uint8_t { kWaiting, kProposed, kDone };
+  enum class Step : uint8_t { kDue, kProposed, kDone };
 
-  void take(std::atomic<Step>& step, model::Command::Body body);
+  void propose_once(std::atomic<Step>& step, model::Command::Body body);
   void propose(std::atomic<Step>& step, model::Command command);
-  void version();
-  bool settings(engine::Engine& engine);
-  bool attributes(engine::Engine& engine);
-  void finish();
+  void publish_version();
+  // These two return true once the state has the item.
+  bool publish_settings(const engine::Engine& engine);
+  bool publish_attributes(const engine::Engine& engine);
 
-  Common& common_;
-  AuthGuard& auth_;
-  const Propose propose_;
-  std::atomic<Step> settings_{Step::kWaiting}, attributes_{Step::kWaiting};
-  std::atomic<Step> version_{Step::kWaiting};
-  std::atomic<bool> done_{false};
+  const Environment env_;
+  const Dependencies deps_;
+  std::atomic<Step> settings_{Step::kDue}, attributes_{Step::kDue}, version_{Step::kDue};
+  bool done_ ABSL_GUARDED_BY(apply_lock) = false;
   base::Mutex mutex_;
-  std::condition_variable wake_;
+  std::condition_variable changed_;
   bool ready_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

@@ -42,108 +42,106 @@ bool adds(const model::MembershipChange& change) {
 
 }  // namespace
 
-Membership::Membership(Common& common, Reads& reads, Propose propose)
-    : common_(common), reads_(reads), propose_(std::move(propose)) {}
-
 void Membership::change(model::MembershipChange change, base::Done<model::MembersReply> done) {
   auto request = std::make_unique<Request>(Request{std::move(change), std::move(done)});
-  if (Error error = read(request->change); error != Error::kNone) {
-    return refuse(std::move(request), error);
+  if (Error error = validate(request->change); error != Error::kNone) {
+    return reject(std::move(request), error);
   }
-  if (common_.raft == nullptr)
-    return judge(std::move(request), {false, true, {}, {{common_.self(), Index(1)}}});
-  common_.raft->view_members(
+  backends::RaftMembership* raft = deps_.log.raft_membership();
+  if (raft == nullptr)
+    return check_health(std::move(request), {false, true, {}, {{deps_.member.id(), Index(1)}}});
+  raft->view_members(
       [this, request = std::move(request)](const backends::MembersView& view) mutable {
-        judge(std::move(request), view);
+        check_health(std::move(request), view);
       });
 }
 
-// etcd checks the URLs of a new member only. Those of an update end each member that has to connect
-// there, so they have to be right, too.
-Error Membership::read(model::MembershipChange& change) const {
-  if (common_.stopped) return Error::kStopped;
-  const MemberOptions& options = common_.options.members;
+// etcd checks only a new member's URLs. Invalid ones in an update would crash the members that
+// connect to them, so those are checked too.
+Error Membership::validate(model::MembershipChange& change) const {
+  if (deps_.member.stopped()) return Error::kStopped;
+  const MemberOptions& options = env_.options.members;
   if (adds(change) || change.kind == Kind::kUpdate) {
     const bool unknown =
-        !adds(change) && find(common_.slot.read()->members(), change.member) == nullptr;
+        !adds(change) && find(deps_.slot.read()->members(), change.member) == nullptr;
     const Error invalid = unknown ? Error::kMemberNotFound : Error::kMemberBadURLs;
     if (change.peer_urls.empty()) return invalid;
     for (std::string& url : change.peer_urls) {
       if (options.read_url && !options.read_url(url)) return invalid;
     }
   }
-  if (common_.leaderless) return Error::kMembersAreProcesses;
+  if (deps_.member.leaderless()) return Error::kMembersAreProcesses;
   if (!adds(change)) return Error::kNone;
   if (!options.make_id) return Error::kNoWayToMembers;
   std::ranges::sort(change.peer_urls);
-  const auto now =
-      std::chrono::duration_cast<std::chrono::seconds>(common_.parts.clock.wall().since_epoch);
+  const auto now = std::chrono::duration_cast<std::chrono::seconds>(env_.clock.wall().since_epoch);
   change.member = options.make_id(change.peer_urls, now.count());
   return Error::kNone;
 }
 
-void Membership::judge(RequestPtr request, const backends::MembersView& view) {
+void Membership::check_health(RequestPtr request, const backends::MembersView& view) {
   const model::MembershipChange& change = request->change;
   if (change.kind == Kind::kPromote) {
-    if (!view.leads) return promote_there(std::move(request));
-    const Error error = lags_behind(view, common_.self(), change.member);
-    if (error != Error::kNone) return refuse(std::move(request), error);
+    if (!view.leads) return forward_promotion(std::move(request));
+    const Error error = lags_behind(view, deps_.member.id(), change.member);
+    if (error != Error::kNone) return reject(std::move(request), error);
   }
-  if (common_.options.members.strict) {
-    const std::vector<model::Member> members = common_.slot.read()->members();
+  if (env_.options.members.strict) {
+    const std::vector<model::Member> members = deps_.slot.read()->members();
     const Error error =
-        endangers_quorum({members, view, common_.self(), common_.parts.clock.now()}, change);
-    if (error != Error::kNone) return refuse(std::move(request), error);
+        endangers_quorum({members, view, deps_.member.id(), env_.clock.now()}, change);
+    if (error != Error::kNone) return reject(std::move(request), error);
   }
-  reads_.barrier([this, request = std::move(request), open = view.open](Error error) mutable {
-    if (error != Error::kNone) return refuse(std::move(request), error);
+  deps_.barrier.wait([this, request = std::move(request), open = view.open](Error error) mutable {
+    if (error != Error::kNone) return reject(std::move(request), error);
     propose(std::move(request), open);
   });
 }
 
-void Membership::promote_there(RequestPtr request) {
-  const std::vector<model::Member> members = common_.slot.read()->members();
-  const model::Member* leader = find(members, common_.log_state.leader().leader);
-  if (leader == nullptr) return refuse(std::move(request), Error::kNoLeader);
-  const auto& ask = common_.options.members.promote_there;
-  if (!ask || leader->id == common_.self()) return refuse(std::move(request), Error::kNotLeader);
+void Membership::forward_promotion(RequestPtr request) {
+  const std::vector<model::Member> members = deps_.slot.read()->members();
+  const model::Member* leader = find(members, deps_.log_state.leader().leader);
+  if (leader == nullptr) return reject(std::move(request), Error::kNoLeader);
+  const auto& forward = env_.options.members.promote_there;
+  if (!forward || leader->id == deps_.member.id())
+    return reject(std::move(request), Error::kNotLeader);
   const model::MembershipChange change = request->change;
   // The leader needs the client's token; a certificate cannot be forwarded.
-  if (common_.auth_required && change.token.empty()) {
-    return refuse(std::move(request), Error::kNotLeader);
+  if (deps_.authorizer.required() && change.token.empty()) {
+    return reject(std::move(request), Error::kNotLeader);
   }
-  request->sent_on = true;
-  ask(*leader, change, [this, request = std::move(request)](Error error) mutable {
-    if (error != Error::kNone) return refuse(std::move(request), error);
-    // The answer has the members as they are after it.
-    reads_.barrier(
-        [this, request = std::move(request)](Error) mutable { answer(std::move(request)); });
+  request->forwarded = true;
+  forward(*leader, change, [this, request = std::move(request)](Error error) mutable {
+    if (error != Error::kNone) return reject(std::move(request), error);
+    // The response must list the members after the promotion.
+    deps_.barrier.wait(
+        [this, request = std::move(request)](Error) mutable { respond(std::move(request)); });
   });
 }
 
 void Membership::propose(RequestPtr request, bool open) {
   const model::MembershipChange& change = request->change;
-  Error error = would_refuse(change);
-  const bool own = change.kind == Kind::kUpdate && change.member == common_.self();
+  Error error = error_at_apply(change);
+  const bool own = change.kind == Kind::kUpdate && change.member == deps_.member.id();
   if (error == Error::kNone && !open && !own) error = Error::kNoWayToMembers;
-  if (error != Error::kNone) return refuse(std::move(request), error);
-  model::Command command;
-  command.body = change;
-  propose_(std::move(command), [this, request = std::move(request)](model::Reply reply) mutable {
-    if (reply.error == Error::kNone) return answer(std::move(request));
-    // The log has surely not taken it, though somebody leads.
-    const bool overtaken =
-        reply.error == Error::kNoLeader && common_.log_state.leader().has_leader();
-    refuse(std::move(request), overtaken ? Error::kChangeNotTaken : reply.error);
-  });
+  if (error != Error::kNone) return reject(std::move(request), error);
+  model::Command command = make_command(change);
+  deps_.proposer.propose(
+      std::move(command), [this, request = std::move(request)](model::Reply reply) mutable {
+        if (reply.error == Error::kNone) return respond(std::move(request));
+        // The log has refused it although there is a leader.
+        const bool overtaken =
+            reply.error == Error::kNoLeader && deps_.log_state.leader().has_leader();
+        reject(std::move(request), overtaken ? Error::kChangeNotTaken : reply.error);
+      });
 }
 
-Error Membership::would_refuse(const model::MembershipChange& change) const {
+Error Membership::error_at_apply(const model::MembershipChange& change) const {
   backends::Roster roster;
-  for (model::Member& member : common_.slot.read()->members()) {
+  for (model::Member& member : deps_.slot.read()->members()) {
     roster.members[member.id] = std::move(member);
   }
-  const Error error = roster.change_membership(change, common_.options.members.max_learners);
+  const Error error = roster.change_membership(change, env_.options.members.max_learners);
   if (error != Error::kNone) return error;
   // Whatever --strict-reconfig-check says: an entry that removes the last voter ends every member.
   const bool votes =
@@ -151,54 +149,56 @@ Error Membership::would_refuse(const model::MembershipChange& change) const {
   return votes || change.kind != Kind::kRemove ? Error::kNone : Error::kMemberNotEnoughStarted;
 }
 
-// By etcd's words within the server.
-void Membership::count_refused_promotion(Error error) {
+// The label is the text of etcd's internal error.
+void Membership::count_rejected_promotion(Error error) {
   const std::string_view reason = error == Error::kMemberNotFound ? "membership: ID not found"
                                   : error == Error::kMemberNotLearner
                                       ? "membership: can only promote a learner member"
                                       : model::text_of(error);
-  common_.parts.metrics
+  env_.registry
       .counter("etcd_server_learner_promote_failures", "Failed learner promotions.",
                {{"Reason", std::string(reason)}})
       .add();
 }
 
-void Membership::refuse(RequestPtr request, Error error) {
-  if (request->change.kind == Kind::kPromote && !request->sent_on) count_refused_promotion(error);
-  KEELSON_LOG(common_.parts.logger, kWarn, "rejecting a membership change",
+void Membership::reject(RequestPtr request, Error error) {
+  if (request->change.kind == Kind::kPromote && !request->forwarded)
+    count_rejected_promotion(error);
+  KEELSON_LOG(env_.logger, kWarn, "rejecting a membership change",
               {"change", name_of(request->change.kind)},
               {"member-id", base::hex_id(request->change.member.value())},
               {"error", model::text_of(error)});
   std::move(request->done)(model::MembersReply::failed(error));
 }
 
-void Membership::answer(RequestPtr request) {
-  if (request->change.kind == Kind::kPromote && !request->sent_on) common_.metrics.promotions.add();
+void Membership::respond(RequestPtr request) {
+  if (request->change.kind == Kind::kPromote && !request->forwarded) env_.metrics.promotions.add();
   model::MembersReply reply;
-  reply.term = common_.parts.log.status().term;
-  reply.members = common_.slot.read()->members();
+  reply.term = deps_.log.status().term;
+  reply.members = deps_.slot.read()->members();
   if (adds(request->change)) {
     const model::MembershipChange& change = request->change;
     reply.added = {change.member, "", change.peer_urls, {}, change.kind == Kind::kAddLearner};
   }
-  KEELSON_LOG(common_.parts.logger, kInfo, "applied a membership change",
+  KEELSON_LOG(env_.logger, kInfo, "applied a membership change",
               {"change", name_of(request->change.kind)},
               {"member-id", base::hex_id(request->change.member.value())});
   std::move(request->done)(std::move(reply));
 }
 
 void Membership::move_leadership(MemberId to, base::Done<Error> done) {
-  if (common_.stopped) return std::move(done)(Error::kStopped);
-  if (common_.leaderless) {
-    return std::move(done)(to == common_.self() ? Error::kNone : Error::kMembersAreProcesses);
+  if (deps_.member.stopped()) return std::move(done)(Error::kStopped);
+  if (deps_.member.leaderless()) {
+    return std::move(done)(to == deps_.member.id() ? Error::kNone : Error::kMembersAreProcesses);
   }
-  if (!common_.log_state.leader().is_leader) return std::move(done)(Error::kNotLeader);
-  const std::vector<model::Member> members = common_.slot.read()->members();
+  if (!deps_.log_state.leader().is_leader) return std::move(done)(Error::kNotLeader);
+  const std::vector<model::Member> members = deps_.slot.read()->members();
   const model::Member* target = find(members, to);
   if (target == nullptr || target->is_learner) return std::move(done)(Error::kBadLeaderTransferee);
-  if (common_.raft == nullptr)
-    return std::move(done)(to == common_.self() ? Error::kNone : Error::kBadLeaderTransferee);
-  common_.raft->move_leadership(to, [done = std::move(done)](Error error) mutable {
+  backends::RaftMembership* raft = deps_.log.raft_membership();
+  if (raft == nullptr)
+    return std::move(done)(to == deps_.member.id() ? Error::kNone : Error::kBadLeaderTransferee);
+  raft->move_leadership(to, [done = std::move(done)](Error error) mutable {
     std::move(done)(error == Error::kTimeout ? Error::kLeaderTransferTooLong : error);
   });
 }

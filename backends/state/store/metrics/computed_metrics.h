@@ -1,15 +1,25 @@
-// The metrics that are looked up when they are asked for.
+// The store's metrics that are computed for each scrape.
 #pragma once
 
 #include "api/model/cluster.h"
 #include "api/model/store.h"
-#include "backends/state/store/common.h"
-#include "backends/state/store/write/proposals.h"
+#include "backends/contract/log.h"
+#include "backends/state/store/apply/engine_slot.h"
+#include "backends/state/store/environment.h"
+#include "backends/state/store/log_state.h"
 
 namespace keelson::store {
 
-// Once, at start-up. All of them must live as long as anybody reads the registry.
-void register_figures(Common& common, const Proposals& proposals, model::Store& store,
-                      model::Cluster& cluster);
+// Each must live as long as the registry is read.
+struct MetricSources {
+  backends::Log& log;
+  const LogState& log_state;
+  const EngineSlot& slot;
+  model::Store& store;
+  model::Cluster& cluster;
+};
+
+// Call it once, at startup.
+void register_computed_metrics(const Environment& env, const MetricSources& from);
 
 }  // namespace keelson::store

@@ -1,71 +1,77 @@
-// Reads of the published state, and the log's barriers before them.
+// Serves ranges and read-only transactions from the published state. They never enter the log.
+//
+// A read takes these steps:
+//   1. A linearizable read passes a barrier (barriers.h). range_now() skips that if the log has a
+//      sole writer. While the old state is freed to load a snapshot (snapshot/key_release.h), every
+//      read waits at the barrier, even a serializable one.
+//   2. The Authorizer checks the caller, and the engine evaluates the request in memory, without a
+//      lock. Without a barrier, that runs on the caller's thread, also for a large list. After one,
+//      a get runs on the log's thread or the apply thread, and a list on a "store-read" thread.
+//   3. If a value is evicted, the request is evaluated again on a "disk-get" or "disk-list" thread,
+//      which may wait for the disk. It needs no second barrier, since the state only gets newer.
+//
+// Thread-safe and non-blocking. Checked: a transaction here has no writes.
 #pragma once
 
-#include <functional>
-
 #include "absl/functional/any_invocable.h"
-#include "api/base/clock.h"
 #include "api/base/done.h"
 #include "api/base/executor.h"
 #include "api/model/requests.h"
 #include "api/model/store.h"
-#include "backends/state/store/apply/apply_lock.h"
-#include "backends/state/store/common.h"
+#include "backends/contract/log.h"
+#include "backends/state/store/apply/engine_slot.h"
+#include "backends/state/store/auth/authorizer.h"
+#include "backends/state/store/environment.h"
+#include "backends/state/store/interfaces.h"
+#include "backends/state/store/local_member.h"
+#include "backends/state/store/read/barriers.h"
 #include "backends/state/store/read/read_timer.h"
-#include "backends/state/store/read/read_waiters.h"
 
 namespace keelson::store {
 
 class Reads {
  public:
-  // `wake` makes the apply thread look at the values that were read from disk.
-  Reads(Common& common, const std::function<void()>& wake);
+  struct Dependencies {
+    const backends::Log& log;
+    const LocalMember& member;
+    const EngineSlot& slot;
+    const Authorizer& authorizer;
+    Barriers& barriers;
+    WakeApplier wake;  // so that it caches the values that were read from disk
+  };
+  Reads(const Environment& env, const Dependencies& deps);
 
-  void stop();     // ends the threads for ranges that wait for their barrier or for the disk
-  void end_all();  // answers who still waits, once no thread of the store runs
-
-  // --- thread-safe; as model::Store has them ---
-
+  // As in model::Store.
   model::Store::Wait range_now(const model::RangeRequest& request, model::Reply& reply);
   void range_from_disk(const model::RangeRequest& request, base::Done<model::Reply> done);
   void range(const model::RangeRequest& request, base::Done<model::Reply> done);
   void range_stream(const model::RangeRequest& request, base::Done<model::Store::CursorReply> done);
-  // REQUIRES: the command is a transaction that only reads.
   void txn(model::Command command, base::Done<model::Reply> done);
+
   // Reads the evicted values that a write needs, so that applying it does not wait for the disk.
-  // `then` gets the command back on another thread, with an error if it must not be proposed.
+  // `then` gets the command back on a "disk-get" thread, with an error if it must not be proposed.
   void preload(model::Command command,
                absl::AnyInvocable<void(model::Command, model::Error) &&> then);
-  // Calls `done` with kNone once everything acknowledged before is visible.
-  void barrier(base::Done<model::Error> done);
 
-  // --- with the turn ---
-
-  // Everything up to it is visible.
-  void published(Index applied) KEELSON_WITH_TURN;
-  // Those that wait for want of a leader ask the log again.
-  void leader_is_there() KEELSON_WITH_TURN;
-  // Those that have waited for too long.
-  void expire(base::MonotonicTime now) KEELSON_WITH_TURN;
+  void stop();  // waits for running disk reads, and fails the queued ones with kStopped
 
  private:
   model::Reply evaluate(const model::RangeRequest& request, ReadTimer::Read read,
                         engine::Evicted evicted);
   model::Reply evaluate(const model::Command& txn, ReadTimer::Read read, engine::Evicted evicted);
-  // Responds at once, or from a thread that waits for the disk.
+  // `Request` is either of those two.
   template <class Request>
   void respond(Request request, ReadTimer::Read read, base::Done<model::Reply> done);
   template <class Request>
   void respond_from_disk(Request request, ReadTimer::Read read, base::Done<model::Reply> done);
   void open_stream(const model::RangeRequest& request, base::Done<model::Store::CursorReply> done);
-  void after_barrier(auto done, bool heavy);
-  void after_held_barrier(base::MonotonicTime asked, base::Done<model::Error> done);
+  void after_barrier(bool one_key, base::Done<model::Error> done);
+  bool has_keys() const { return !deps_.slot.read()->is_placeholder(); }
 
-  Common& common_;
+  const Environment env_;
+  const Dependencies deps_;
   ReadTimer timer_;
-  ReadWaiters waiters_;
-  base::Executor cached_readers_;  // for ranges that waited for a barrier; these never block
-  base::Executor key_readers_, range_readers_;  // apart, so that lists do not delay gets
+  base::Executor key_readers_, range_readers_;  // separate, so that lists do not delay gets
 };
 
 }  // namespace keelson::store

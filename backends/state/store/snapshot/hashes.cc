@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "api/base/check.h"
 #include "api/base/seconds.h"
 #include "api/model/job_error.h"
 
@@ -12,14 +13,8 @@ namespace {
 constexpr size_t kMaxQueuedHashes = 1000;
 }  // namespace
 
-Hashes::Hashes(Common& common, Removal& removal, std::function<void()> wake)
-    : common_(common),
-      removal_(removal),
-      wake_(std::move(wake)),
-      executor_(common.parts.threads, common.parts.clock,
-                {.name = "store-slow",
-                 .max_queued = kMaxQueuedHashes,
-                 .run_inline = common.options.stepped}) {}
+Hashes::Hashes(const Environment& env, const Dependencies& deps)
+    : env_(env), deps_(deps), executor_(env.make_executor({"store-slow", 1, kMaxQueuedHashes})) {}
 
 void Hashes::post(std::function<model::HashReply(engine::Engine&)> compute,
                   base::Histogram& seconds, base::Done<model::HashReply> done) {
@@ -29,40 +24,40 @@ void Hashes::post(std::function<model::HashReply(engine::Engine&)> compute,
     reply.error = model::error_of(status);
     if (reply.error != model::Error::kNone) return std::move(done)(reply);
     {
-      const RemovalGate::Pinned pinned(removal_.gate());
-      const base::MonotonicTime start = common_.parts.clock.now();
-      const std::shared_ptr<engine::Engine> engine = common_.slot.share();
+      const RemovalGate::Pinned pinned(deps_.gate);
+      const base::MonotonicTime start = env_.clock.now();
+      const std::shared_ptr<engine::Engine> engine = deps_.slot.share();
       reply = compute(*engine);
       reply.term = engine->applied_term();
-      seconds.observe(base::seconds(common_.parts.clock.now() - start));
+      seconds.observe(base::seconds(env_.clock.now() - start));
       std::move(done)(reply);
     }
-    removal_.give_turn();
+    deps_.gate.yield_to_removal();
   };
   if (!started_) return job(base::JobStatus::kRun);
   executor_.post(std::move(job));
 }
 
 void Hashes::hash(base::Done<model::HashReply> done) {
-  post([](engine::Engine& engine) { return engine.hash(); }, common_.metrics.hash_seconds,
+  post([](engine::Engine& engine) { return engine.hash(); }, env_.metrics.hash_seconds,
        std::move(done));
 }
 
 void Hashes::hash_kv(Revision revision, base::Done<model::HashReply> done) {
   post([revision](engine::Engine& engine) { return engine.hash_kv(revision); },
-       common_.metrics.hash_rev_seconds, std::move(done));
+       env_.metrics.hash_rev_seconds, std::move(done));
 }
 
-void Hashes::begin_compaction() {
-  if (!common_.slot.writer().compaction_hash_pending() || of_compaction_.exchange(true)) return;
-  auto job = [this, engine = common_.slot.share()](base::JobStatus status) mutable {
+void Hashes::hash_pending_compaction() {
+  if (!deps_.slot.applied().compaction_hash_pending() || hashing_compaction_.exchange(true)) return;
+  auto job = [this, engine = deps_.slot.share()](base::JobStatus status) mutable {
     if (status != base::JobStatus::kRun) return;
     engine->compute_compaction_hash();
     engine.reset();
-    of_compaction_ = false;
-    wake_();
+    hashing_compaction_ = false;
+    deps_.wake();
   };
-  if (!started_) return job(base::JobStatus::kRun);
+  KEELSON_CHECK(started_, "compactions are hashed only after the recovery");
   // A compaction must not depend on how many hashes clients request.
   executor_.post({.urgent = true}, std::move(job));
 }

@@ -1,4 +1,4 @@
-// Hashes of the whole state, on a thread of their own.
+// Computes hashes of the whole state, one at a time, on the thread "store-slow".
 #pragma once
 
 #include <atomic>
@@ -7,36 +7,40 @@
 #include "api/base/done.h"
 #include "api/base/executor.h"
 #include "api/model/store.h"
-#include "backends/state/store/apply/apply_lock.h"
-#include "backends/state/store/common.h"
-#include "backends/state/store/compaction/removal.h"
+#include "backends/state/store/apply/engine_slot.h"
+#include "backends/state/store/compaction/removal_gate.h"
+#include "backends/state/store/environment.h"
+#include "backends/state/store/interfaces.h"
 
 namespace keelson::store {
 
 class Hashes {
  public:
-  // `wake` makes the apply thread look for work.
-  Hashes(Common& common, Removal& removal, std::function<void()> wake);
+  struct Dependencies {
+    const EngineSlot& slot;
+    RemovalGate& gate;
+    WakeApplier wake;
+  };
+  Hashes(const Environment& env, const Dependencies& deps);
 
   // Until then hashes are computed inline, so that the initial corruption check cannot time out.
   void start() { started_ = true; }
   void stop() { executor_.stop(); }
 
-  // Thread-safe; as model::Store has them.
+  // Thread-safe; as in model::Store.
   void hash(base::Done<model::HashReply> done);
   void hash_kv(Revision revision, base::Done<model::HashReply> done);
 
-  // A compaction removes nothing before the hash at its revision is known.
-  void begin_compaction() KEELSON_WITH_TURN;
+  // Call it after each batch. A compaction removes no row before its hash is known.
+  void hash_pending_compaction() KEELSON_APPLY_LOCKED;
 
  private:
   void post(std::function<model::HashReply(engine::Engine&)> compute, base::Histogram& seconds,
             base::Done<model::HashReply> done);
 
-  Common& common_;
-  Removal& removal_;
-  const std::function<void()> wake_;
-  std::atomic<bool> of_compaction_{false};  // is being made
+  const Environment env_;
+  const Dependencies deps_;
+  std::atomic<bool> hashing_compaction_{false};
   std::atomic<bool> started_{false};
   base::Executor executor_;
 };

@@ -17,8 +17,8 @@ constexpr int64_t kSmallStateBytes = int64_t{32} << 20;
 constexpr base::Duration kPollInterval = std::chrono::milliseconds(5);
 
 // Whether this state, beside a new one at the memory limit, could exhaust the container.
-bool memory_is_short(const Common& common, const engine::Engine& state) {
-  const int64_t limit = common.options.memory_limit_bytes;
+bool memory_is_short(const StoreOptions& options, const engine::Engine& state) {
+  const int64_t limit = options.memory_limit_bytes;
   return limit != 0 && state.resident_bytes() > limit / 8;
 }
 
@@ -43,36 +43,37 @@ class RowsWithoutKeys final : public backends::CheckpointReader {
 
 }  // namespace
 
-bool should_release_keys(const Common& common, const engine::Engine& state) {
-  if (common.options.stepped || state.live_row_bytes() == 0) return false;
-  return state.resident_bytes() > kSmallStateBytes || memory_is_short(common, state);
+bool should_release_keys(const StoreOptions& options, const engine::Engine& state) {
+  if (options.stepped || state.live_row_bytes() == 0) return false;
+  return state.resident_bytes() > kSmallStateBytes || memory_is_short(options, state);
 }
 
-void release_keys(Common& common) {
-  const engine::Engine& old = common.slot.writer();
+void release_keys(const Environment& env, EngineSlot& slot) {
+  const engine::Engine& old = slot.writer();
   std::shared_ptr<engine::Engine> placeholder = old.make_placeholder();
   {
     RowsWithoutKeys rows(old);
-    const absl::Status restored = placeholder->restore(rows, common.parts.clock.now());
+    const absl::Status restored = placeholder->restore(rows, env.clock.now());
     KEELSON_CHECK(restored.ok(), "an engine can restore the rows that it writes");
   }
-  const bool revoke = memory_is_short(common, old);
-  const std::shared_ptr<EngineLoan> loan = common.slot.lend();
-  common.slot.replace(std::move(placeholder));
+  const bool revoke = memory_is_short(env.options, old);
+  const std::shared_ptr<EngineLoan> loan = slot.lend();
+  slot.replace(std::move(placeholder));
   if (revoke) loan->revoke();
 }
 
-void free_when_unused(const Common& common, std::shared_ptr<engine::Engine> state) {
-  base::Duration left = std::chrono::seconds(memory_is_short(common, *state) ? 30 : 1);
+void free_when_unused(const Environment& env, const LocalMember& member,
+                      std::shared_ptr<engine::Engine> state) {
+  base::Duration left = std::chrono::seconds(memory_is_short(env.options, *state) ? 30 : 1);
   // Users only drop their reference, so there is no signal to wait for.
   base::Mutex mutex;
   std::condition_variable never;
   base::Lock lock(mutex);
-  const auto done = [&] { return state.use_count() == 1 || common.stopped; };
+  const auto done = [&] { return state.use_count() == 1 || member.stopped(); };
   for (; left > base::Duration(0); left -= kPollInterval) {
     if (lock.wait_for(never, kPollInterval, done)) return;
   }
-  KEELSON_LOG(common.parts.logger, kWarn,
+  KEELSON_LOG(env.logger, kWarn,
               "the previous state is still being read; loading the new state beside it",
               {"previous-state-bytes", state->resident_bytes()});
 }

@@ -1,4 +1,4 @@
-// The published state as rows that stay while somebody reads them.
+// The published state as a checkpoint, whose rows stay while it is read.
 #pragma once
 
 #include <memory>

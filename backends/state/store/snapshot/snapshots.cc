@@ -15,13 +15,12 @@ using model::Error;
 using Room = model::SnapshotReceiver::Room;
 
 // kSnapshotNotRead names both.
-constexpr uint64_t kLeastRead = uint64_t{1} << 20;
-constexpr base::Duration kPatience = std::chrono::minutes(5);
-// Bytes that a receiver gets at once, and how often one that is full is looked at.
-constexpr size_t kPiece = size_t{256} << 10;
-constexpr base::Duration kLook = std::chrono::milliseconds(100);
+constexpr uint64_t kMinProgressBytes = uint64_t{1} << 20;
+constexpr base::Duration kProgressTimeout = std::chrono::minutes(5);
+constexpr size_t kChunkBytes = size_t{256} << 10;
+constexpr base::Duration kReceiverWait = std::chrono::milliseconds(100);
 
-// Hands a database file on at the receiver's pace.
+// Delivers a database file at the receiver's pace.
 class PacedTaker final : public backends::CheckpointTaker {
  public:
   // `ended` says why the snapshot has to end, kNone as long as it need not.
@@ -38,29 +37,29 @@ class PacedTaker final : public backends::CheckpointTaker {
   }
   void begin(uint64_t size) override {
     receiver_.begin(size);
-    looked_ = clock_.now();
+    last_progress_ = clock_.now();
   }
   bool take(std::string_view bytes) override {
-    for (; !bytes.empty(); bytes.remove_prefix(std::min(kPiece, bytes.size()))) {
-      if (error_ = wait_for_room(); error_ != Error::kNone) return false;
-      const std::string_view piece = bytes.substr(0, kPiece);
-      receiver_.take(piece);
-      taken_ += piece.size();
-      if (taken_ < kLeastRead) continue;
+    for (; !bytes.empty(); bytes.remove_prefix(std::min(kChunkBytes, bytes.size()))) {
+      if (error_ = wait_for_receiver(); error_ != Error::kNone) return false;
+      const std::string_view chunk = bytes.substr(0, kChunkBytes);
+      receiver_.take(chunk);
+      taken_ += chunk.size();
+      if (taken_ < kMinProgressBytes) continue;
       taken_ = 0;
-      looked_ = clock_.now();
+      last_progress_ = clock_.now();
     }
     return true;
   }
 
  private:
-  Error wait_for_room() {
+  Error wait_for_receiver() {
     while (true) {
-      const Room room = receiver_.wait(kLook);
+      const Room room = receiver_.wait(kReceiverWait);
       if (room == Room::kGone) return Error::kCanceled;
       if (Error error = ended_(); error != Error::kNone) return error;
       if (room == Room::kFree) return Error::kNone;
-      if (clock_.now() - looked_ > kPatience) return Error::kSnapshotNotRead;
+      if (clock_.now() - last_progress_ > kProgressTimeout) return Error::kSnapshotNotRead;
     }
   }
 
@@ -68,26 +67,19 @@ class PacedTaker final : public backends::CheckpointTaker {
   base::Clock& clock_;
   const absl::FunctionRef<Error()> ended_;
   Error error_ = Error::kNone;
-  uint64_t taken_ = 0;  // since looked_
-  base::MonotonicTime looked_;
+  uint64_t taken_ = 0;  // since last_progress_
+  base::MonotonicTime last_progress_;
 };
 
 }  // namespace
 
-Snapshots::Snapshots(Common& common, Removal& removal)
-    : common_(common),
-      removal_(removal),
-      executor_(common.parts.threads, common.parts.clock,
-                {.name = "snapshot",
-                 .max_threads = base::Executor::kUnlimited,
-                 .run_inline = common.options.stepped}) {}
+Snapshots::Snapshots(const Environment& env, const Dependencies& deps)
+    : env_(env),
+      deps_(deps),
+      executor_(env.make_executor({"snapshot", base::Executor::kUnlimited})) {}
 
-void Snapshots::stop() {
-  executor_.stop();
-}
-
-void Snapshots::give(std::shared_ptr<model::SnapshotReceiver> receiver) {
-  if (common_.stopped || !common_.options.write_snapshot) return receiver->end(Error::kStopped);
+void Snapshots::send(std::shared_ptr<model::SnapshotReceiver> receiver) {
+  if (deps_.member.stopped() || !env_.options.write_snapshot) return receiver->end(Error::kStopped);
   executor_.post([this, receiver = std::move(receiver)](base::JobStatus status) {
     if (status != base::JobStatus::kRun) return receiver->end(model::error_of(status));
     run(*receiver);
@@ -95,21 +87,21 @@ void Snapshots::give(std::shared_ptr<model::SnapshotReceiver> receiver) {
 }
 
 bool Snapshots::with_pinned_state(PinnedVisitor visit) {
-  // Snapshots back to back leave compaction its turn.
-  if (removal_.has_turn()) removal_.give_turn();
-  const std::shared_ptr<EngineLoan> loan = common_.slot.lend();
+  if (deps_.gate.removal_has_priority()) deps_.gate.yield_to_removal();
+  const std::shared_ptr<EngineLoan> loan = deps_.slot.lend();
   const std::shared_ptr<engine::Engine> engine = loan->get();
-  std::unique_ptr<backends::CheckpointSource> source = pin_state(engine, removal_.gate());
+  std::unique_ptr<backends::CheckpointSource> source = pin_state(engine, deps_.gate);
   if (source == nullptr) return false;
-  common_.metrics.open_reads.add(1);
-  removal_.held_memory().open(common_.slot.read()->required_bytes());
+  env_.metrics.open_reads.add(1);
+  deps_.gate.held_memory().open(deps_.slot.read()->required_bytes());
   visit(*source, [&] {
-    if (common_.stopped) return Error::kStopped;
-    return loan->get() == nullptr || in_the_way(*engine) ? Error::kSnapshotInTheWay : Error::kNone;
+    if (deps_.member.stopped()) return Error::kStopped;
+    return loan->get() == nullptr || memory_is_short(*engine) ? Error::kSnapshotInTheWay
+                                                              : Error::kNone;
   });
   source.reset();
-  removal_.held_memory().close();
-  common_.metrics.open_reads.add(-1);
+  deps_.gate.held_memory().close();
+  env_.metrics.open_reads.add(-1);
   return true;
 }
 
@@ -131,17 +123,17 @@ void Snapshots::run(model::SnapshotReceiver& receiver) {
   absl::Status written;
   Error error = Error::kNone;
   const bool pinned = with_pinned_state([&](const backends::CheckpointSource& source, auto ended) {
-    begun = common_.parts.clock.now();
-    PacedTaker taker(receiver, common_.parts.clock, ended);
-    written = common_.options.write_snapshot(source, taker);
+    begun = env_.clock.now();
+    PacedTaker taker(receiver, env_.clock, ended);
+    written = env_.options.write_snapshot(source, taker);
     error = written.ok() ? taker.error() : Error::kSnapshotFailed;
   });
   if (!pinned) return receiver.end(engine::kKeysReleased);
-  const base::Duration took = common_.parts.clock.now() - begun;
-  common_.metrics.snapshot_seconds.observe(base::seconds(took));
+  const base::Duration took = env_.clock.now() - begun;
+  env_.metrics.snapshot_seconds.observe(base::seconds(took));
   if (error != Error::kNone && error != Error::kCanceled && error != Error::kStopped) {
     KEELSON_LOG(
-        common_.parts.logger, kWarn, "failed to send a snapshot to a client",
+        env_.logger, kWarn, "failed to send a snapshot to a client",
         {"error", written.ok() ? std::string(model::text_of(error)) : base::error_text(written)},
         {"took", took});
   }
@@ -150,21 +142,21 @@ void Snapshots::run(model::SnapshotReceiver& receiver) {
 
 // The quota counts compacted rows until they are removed, so a reader could cause NOSPACE.
 bool Snapshots::near_quota() {
-  const int64_t quota = common_.options.quota_bytes;
+  const int64_t quota = env_.options.quota_bytes;
   if (quota == 0) return false;
-  EngineSlot::Reading now = common_.slot.read();
+  EngineSlot::Reading now = deps_.slot.read();
   return now->removal_due() && now->live_row_bytes() > quota / 10 * 9;
 }
 
 // Whether memory runs short for rows that only snapshots keep: those of a compaction, or a whole
 // state in whose place the log has installed another.
-bool Snapshots::in_the_way(const engine::Engine& pinned) {
-  if (common_.options.memory_limit_bytes == 0) return false;
-  EngineSlot::Reading now = common_.slot.read();
+bool Snapshots::memory_is_short(const engine::Engine& pinned) {
+  if (env_.options.memory_limit_bytes == 0) return false;
+  EngineSlot::Reading now = deps_.slot.read();
   const bool replaced = &*now != &pinned;
   if (!replaced && !now->removal_due()) return false;
   const int64_t used = now->required_bytes() + (replaced ? pinned.resident_bytes() : 0);
-  return removal_.held_memory().short_of(common_.options.memory_limit_bytes, used);
+  return deps_.gate.held_memory().short_of(env_.options.memory_limit_bytes, used);
 }
 
 }  // namespace keelson::store

@@ -1,7 +1,7 @@
-// Snapshots for clients: the published state as a database file, made while it is read.
+// Streams the published state to clients as a database file, and lends it to backups.
 //
-// The state is pinned meanwhile, so what a receiver may hold back is bounded: it reads on, or it is
-// given up.
+// The state is pinned meanwhile, which delays compaction. So a download is aborted if its client
+// stops reading, or if memory runs short. Thread-safe.
 #pragma once
 
 #include <memory>
@@ -9,17 +9,25 @@
 #include "api/base/executor.h"
 #include "api/model/store.h"
 #include "backends/contract/state_reader.h"
-#include "backends/state/store/common.h"
-#include "backends/state/store/compaction/removal.h"
+#include "backends/state/store/apply/engine_slot.h"
+#include "backends/state/store/compaction/removal_gate.h"
+#include "backends/state/store/environment.h"
+#include "backends/state/store/local_member.h"
 
 namespace keelson::store {
 
 class Snapshots final : public backends::StateReader {
  public:
-  Snapshots(Common& common, Removal& removal);
+  struct Dependencies {
+    const LocalMember& member;
+    const EngineSlot& slot;
+    RemovalGate& gate;
+  };
+  Snapshots(const Environment& env, const Dependencies& deps);
 
-  void give(std::shared_ptr<model::SnapshotReceiver> receiver);  // thread-safe
-  void stop();  // waits for those under way, which end once Common::stopped is set
+  void send(std::shared_ptr<model::SnapshotReceiver> receiver);  // see model::Store::snapshot()
+  // Waits for the downloads, which end once the member has stopped.
+  void stop() { executor_.stop(); }
   absl::Status read_state(Visitor visit) override;
 
  private:
@@ -30,10 +38,10 @@ class Snapshots final : public backends::StateReader {
   bool with_pinned_state(PinnedVisitor visit);
   void run(model::SnapshotReceiver& receiver);
   bool near_quota();
-  bool in_the_way(const engine::Engine& pinned);
+  bool memory_is_short(const engine::Engine& pinned);
 
-  Common& common_;
-  Removal& removal_;
+  const Environment env_;
+  const Dependencies deps_;
   base::Executor executor_;  // a thread for each snapshot, since it waits for its client
 };
 

@@ -2,26 +2,22 @@
 
 #include <algorithm>
 #include <chrono>
-#include <utility>
 
 namespace keelson::store {
 
-ValueWatch::ValueWatch(Common& common, Propose propose)
-    : common_(common), propose_(std::move(propose)) {}
-
-bool ValueWatch::slice() {
+bool Eviction::run_slice() {
   raise_alarm();
-  evicting_ = common_.slot.writer().cache_slice();
+  evicting_ = deps_.slot.writer().cache_slice();
   return evicting_;
 }
 
-bool ValueWatch::holds_entries() {
-  const int64_t limit = common_.options.memory_limit_bytes;
-  const engine::Engine& engine = common_.slot.writer();
+bool Eviction::must_wait() {
+  const int64_t limit = env_.options.memory_limit_bytes;
+  const engine::Engine& engine = deps_.slot.writer();
   if (limit == 0 || engine.resident_bytes() <= limit) [[likely]]
     return false;
-  // No checkpoint is saved while a snapshot waits behind these entries.
-  if (common_.stopped || common_.options.stepped || common_.log_state.installs().pending()) {
+  // No checkpoint is saved while a snapshot waits after these entries.
+  if (deps_.member.stopped() || env_.options.stepped || deps_.log_state.installs().pending()) {
     return false;
   }
   const backends::ValueStore* values = engine.values();
@@ -29,21 +25,19 @@ bool ValueWatch::holds_entries() {
   return evicting_ || values->stored_through() < engine.revision();
 }
 
-void ValueWatch::raise_alarm() {
+void Eviction::raise_alarm() {
   constexpr base::Duration kRetryDelay = std::chrono::seconds(1);
-  if (!common_.unreadable.take()) [[likely]]
+  if (!deps_.unreadable.take()) [[likely]]
     return;
-  const model::AlarmMember own{common_.self(), model::AlarmType::kCorrupt};
-  const std::vector<model::AlarmMember> alarms = common_.slot.writer().alarms();
+  const model::AlarmMember own{deps_.member.id(), model::AlarmType::kCorrupt};
+  const std::vector<model::AlarmMember> alarms = deps_.slot.writer().alarms();
   if (std::ranges::find(alarms, own) != alarms.end()) return;
-  const base::MonotonicTime now = common_.parts.clock.now();
-  if (now < next_alarm_) return common_.unreadable.put_back();
+  const base::MonotonicTime now = env_.clock.now();
+  if (now < next_alarm_) return deps_.unreadable.put_back();
   next_alarm_ = now + kRetryDelay;
-  model::Command command;
-  command.body = model::AlarmRequest{
-      .action = model::AlarmAction::kActivate, .member = own.member, .alarm = own.type};
-  propose_(std::move(command), [this](const model::Reply& reply) {
-    if (reply.error != model::Error::kNone) common_.unreadable.put_back();
+  const model::AlarmRequest raise{model::AlarmAction::kActivate, own.member, own.type};
+  deps_.proposer.propose(make_command(raise), [this](const model::Reply& reply) {
+    if (reply.error != model::Error::kNone) deps_.unreadable.put_back();
   });
 }
 

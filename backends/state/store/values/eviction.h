@@ -1,30 +1,41 @@
-// Keeps the values in memory within the limit, and raises the CORRUPT alarm if one cannot be read.
+// Evicts values from memory to stay within the limit, and raises the CORRUPT alarm if an evicted
+// value cannot be read back. A value can be evicted once the log's ValueStore has it on disk.
 #pragma once
 
 #include "api/base/clock.h"
-#include "backends/state/store/apply/apply_lock.h"
-#include "backends/state/store/common.h"
-#include "backends/state/store/write/propose.h"
+#include "backends/state/store/apply/engine_slot.h"
+#include "backends/state/store/environment.h"
+#include "backends/state/store/interfaces.h"
+#include "backends/state/store/local_member.h"
+#include "backends/state/store/log_state.h"
+#include "backends/state/store/values/unreadable_values.h"
 
 namespace keelson::store {
 
-class ValueWatch {
+class Eviction {
  public:
-  ValueWatch(Common& common, Propose propose);
+  struct Dependencies {
+    const LocalMember& member;
+    const LogState& log_state;
+    EngineSlot& slot;
+    UnreadableValues& unreadable;
+    Proposer& proposer;
+  };
+  Eviction(const Environment& env, const Dependencies& deps) : env_(env), deps_(deps) {}
 
-  // After each batch. True if there is more to evict at once.
-  bool slice() KEELSON_WITH_TURN;
+  // Call it after each batch. True if there is more to evict at once.
+  bool run_slice() KEELSON_APPLY_LOCKED;
   // Whether entries must wait, because the memory limit is taken by values that can be evicted
   // soon. Proposals then queue up to their own limit, and a follower's leader slows down.
-  bool holds_entries() KEELSON_WITH_TURN;
+  bool must_wait() KEELSON_APPLY_LOCKED;
 
  private:
-  void raise_alarm() KEELSON_WITH_TURN;
+  void raise_alarm() KEELSON_APPLY_LOCKED;
 
-  Common& common_;
-  const Propose propose_;
-  bool evicting_ KEELSON_OF_TURN = false;  // what slice() returned last
-  base::MonotonicTime next_alarm_ KEELSON_OF_TURN;
+  const Environment env_;
+  const Dependencies deps_;
+  bool evicting_ ABSL_GUARDED_BY(apply_lock) = false;  // the last result of run_slice()
+  base::MonotonicTime next_alarm_ ABSL_GUARDED_BY(apply_lock);
 };
 
 }  // namespace keelson::store

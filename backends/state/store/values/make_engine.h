@@ -1,17 +1,18 @@
-// Turns the store's memory limits into those of the engine's value cache.
+// Creates an empty engine with the store's options.
 #pragma once
 
 #include <memory>
 
-#include "backends/state/engine/engine_options.h"
+#include "backends/contract/log.h"
+#include "backends/state/engine/engine.h"
 #include "backends/state/store/make_store.h"
 #include "backends/state/store/values/unreadable_values.h"
 
 namespace keelson::store {
 
-// `values` may be null. `unreadable` must outlive every read of the engine.
-engine::CacheOptions cache_options(const StoreOptions& options,
-                                   std::shared_ptr<backends::ValueStore> values,
-                                   UnreadableValues& unreadable);
+// For the state that `log` delivers next, so call it before the log starts or within on_install().
+// `unreadable` must outlive every read of the engine.
+std::shared_ptr<engine::Engine> make_engine(const StoreOptions& options, backends::Log& log,
+                                            UnreadableValues& unreadable);
 
 }  // namespace keelson::store

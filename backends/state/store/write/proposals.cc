@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/base/check.h"
 #include "api/base/seconds.h"
 #include "backends/contract/formats/request_ids.h"
 #include "backends/state/engine/command_codec.h"
@@ -12,100 +13,84 @@
 namespace keelson::store {
 namespace {
 
-void refuse(base::Done<model::Reply>& done, model::Error error) {
+void respond(base::Done<model::Reply>& done, model::Error error) {
   std::move(done)(model::Reply::failed(error));
 }
 
 }  // namespace
 
-Proposals::Proposals(Common& common)
-    : common_(common),
-      pending_({common.options.limits.max_queued_proposals, common.options.max_queued_bytes,
-                common.options.prioritize_revokes}) {}
+Proposals::Proposals(const Environment& env, backends::Log& log, const LocalMember& member)
+    : env_(env),
+      log_(log),
+      member_(member),
+      pending_({env.options.limits.max_queued_proposals, env.options.max_queued_bytes,
+                env.options.prioritize_revokes}) {}
 
-Propose Proposals::proposer() {
-  return [this](model::Command command, base::Done<model::Reply> done) {
-    submit(std::move(command), std::move(done));
-  };
+void Proposals::start() {
+  KEELSON_CHECK(member_.id() != MemberId(), "request IDs contain the member's ID");
+  request_ids_ = backends::first_request_id(member_.id(), env_.clock.wall());
 }
 
-ProposeAsLeader Proposals::proposer_as_leader() {
-  return [this](model::Command command, Term term, base::Done<model::Reply> done) {
-    submit(std::move(command), std::move(done), term);
-  };
+void Proposals::stop() {
+  KEELSON_CHECK(member_.stopped(), "proposals that come later must see the stop");
+  for (Pending& pending : pending_.take_all()) respond(pending.done, model::Error::kStopped);
 }
 
-void Proposals::begin_ids(MemberId member) {
-  request_ids_ = backends::first_request_id(member, common_.parts.clock.wall());
-}
-
-void Proposals::submit(model::Command command, base::Done<model::Reply> done, Term only_in) {
-  backends::Proposal proposal;
+void Proposals::propose(model::Command command, base::Done<model::Reply> done, Term only_in) {
+  KEELSON_CHECK(done != nullptr, "a proposal has a callback");
+  std::vector<backends::Proposal> one(1);
+  backends::Proposal& proposal = one.front();
   proposal.only_in = only_in;
   if (const auto* change = std::get_if<model::MembershipChange>(&command.body)) {
     proposal.change = std::make_shared<const model::MembershipChange>(*change);
   } else {
     engine::encode_command(command, next_request_id(), proposal.data);
   }
-  if (proposal.data.size() > common_.options.limits.max_request_bytes) {
-    return refuse(done, model::Error::kRequestTooLarge);
+  if (proposal.data.size() > env_.options.limits.max_request_bytes)
+    return respond(done, model::Error::kRequestTooLarge);
+  Pending pending{std::move(command), std::move(done), env_.clock.now(), proposal.data.size()};
+  const backends::ProposalId id = proposal.id = pending_.add(pending);
+  if (id == 0) {
+    env_.metrics.proposals_failed.add();
+    return respond(pending.done, model::Error::kRequestTooManyRequests);
   }
-  Pending pending{std::move(command), std::move(done), common_.parts.clock.now(),
-                  proposal.data.size()};
-  proposal.id = pending_.add(pending);
-  if (proposal.id == 0) {
-    common_.metrics.proposals_failed.add();
-    return refuse(pending.done, model::Error::kRequestTooManyRequests);
-  }
-  const backends::ProposalId id = proposal.id;
-  std::vector<backends::Proposal> one;
-  one.push_back(std::move(proposal));
-  common_.parts.log.append(std::move(one));
-  if (!common_.stopped) [[likely]]
+  log_.append(std::move(one));
+  if (!member_.stopped()) [[likely]]
     return;
-  // The store may have swept the table before this proposal came into it.
+  // stop() may have emptied the table before this proposal was added.
   std::optional<Pending> left = pending_.taker().take(id);
-  if (left && left->done) refuse(left->done, model::Error::kStopped);
+  if (left) respond(left->done, model::Error::kStopped);
 }
 
-void Proposals::answer_failed(Pending& pending, base::MonotonicTime now, model::Error error) {
-  common_.metrics.requested(pending.command, false, base::seconds(now - pending.started));
-  if (pending.done) refuse(pending.done, error);
+void Proposals::count_and_fail(Pending& pending, base::MonotonicTime now, model::Error error) {
+  env_.metrics.proposals_failed.add();
+  env_.metrics.requested(pending.command, false, base::seconds(now - pending.started));
+  respond(pending.done, error);
 }
 
 void Proposals::fail(std::span<const backends::ProposalId> proposals, backends::AppendFailure why) {
-  // What waits behind a stuck append is refused without moving anything.
-  if (why != backends::AppendFailure::kRefused) heard();
-  std::vector<Pending> lost;
+  // A log also refuses the proposals that queue up while an append is stuck.
+  if (why != backends::AppendFailure::kRefused) on_log_progress();
+  std::vector<Pending> failed;
   {
     PendingTable::Taker taker = pending_.taker();
-    for (backends::ProposalId id : proposals) {
-      if (std::optional<Pending> mine = taker.take(id)) lost.push_back(std::move(*mine));
+    for (const backends::ProposalId id : proposals) {
+      if (std::optional<Pending> own = taker.take(id)) failed.push_back(std::move(*own));
     }
   }
-  // Refused is "surely not done" and unknown is "wait for it or look": a client must be able to
-  // tell.
   const model::Error error = why == backends::AppendFailure::kRefused ? model::Error::kNoLeader
-                             : common_.stopped                        ? model::Error::kStopped
+                             : member_.stopped()                      ? model::Error::kStopped
                                                                       : model::Error::kTimeout;
-  common_.metrics.proposals_failed.add(lost.size());
-  const base::MonotonicTime now = common_.parts.clock.now();
-  for (Pending& pending : lost) answer_failed(pending, now, error);
+  const base::MonotonicTime now = env_.clock.now();
+  for (Pending& pending : failed) count_and_fail(pending, now, error);
 }
 
 void Proposals::expire(base::MonotonicTime now) {
-  if (now.since_start < common_.request_timeout()) return;
-  const uint64_t told = outcomes_told_;  // before: an outcome that comes meanwhile counts
-  for (Pending& pending : pending_.expire({now.since_start - common_.request_timeout()})) {
-    stuck_since_ = told;
-    common_.metrics.proposals_failed.add();
-    answer_failed(pending, now, model::Error::kTimeout);
-  }
-}
-
-void Proposals::end_all() {
-  for (Pending& pending : pending_.take_all()) {
-    if (pending.done) refuse(pending.done, model::Error::kStopped);
+  if (now.since_start < env_.request_timeout()) return;
+  const uint64_t progress = progress_;  // read first, so that progress during the loop counts
+  for (Pending& pending : pending_.expire({now.since_start - env_.request_timeout()})) {
+    progress_at_timeout_ = progress;
+    count_and_fail(pending, now, model::Error::kTimeout);
   }
 }
 

@@ -1,4 +1,13 @@
-// The way of a command into the log, and those that have no outcome yet.
+// Appends commands to the log, and keeps their callbacks until there is an outcome.
+//
+// Whoever takes a proposal out of the table responds to it, so that happens exactly once:
+//   - committed: the listener takes it, and the Applier responds;
+//   - refused by the log: kNoLeader, and it has had no effect;
+//   - outcome unknown, or none within the request timeout: kTimeout, and it may still take effect;
+//   - the store stops: kStopped, likewise.
+// kRequestTooLarge and kRequestTooManyRequests come at once, without an append.
+//
+// Thread-safe and non-blocking. A proposal is never retried.
 #pragma once
 
 #include <atomic>
@@ -9,47 +18,45 @@
 #include "api/model/requests.h"
 #include "backends/contract/log.h"
 #include "backends/state/store/apply/apply_lock.h"
-#include "backends/state/store/common.h"
+#include "backends/state/store/environment.h"
+#include "backends/state/store/interfaces.h"
+#include "backends/state/store/local_member.h"
 #include "backends/state/store/write/pending_table.h"
-#include "backends/state/store/write/propose.h"
 
 namespace keelson::store {
 
-class Proposals {
+class Proposals final : public Proposer {
  public:
-  explicit Proposals(Common& common);
+  Proposals(const Environment& env, backends::Log& log, const LocalMember& member);
 
-  // --- thread-safe ---
+  void start();  // REQUIRES: the member has its ID
+  void stop();   // REQUIRES: the member has stopped
 
-  // Encodes the command, notes it and appends it to the log.
-  // `only_in`: see backends::Proposal.
-  void submit(model::Command command, base::Done<model::Reply> done, Term only_in = Term());
-  Propose proposer();  // submit(), for other parts
-  ProposeAsLeader proposer_as_leader();
-  // etcd's request ids: unique over members and over restarts, once begin_ids() was called.
+  void propose(model::Command command, base::Done<model::Reply> done,
+               Term only_in = Term()) override;
+  // etcd's request IDs: after start(), unique across members and restarts.
   uint64_t next_request_id() { return request_ids_.fetch_add(1, std::memory_order_relaxed); }
-  void begin_ids(MemberId member);
-  size_t waiting() const { return pending_.size(); }
-  // A proposal has waited for longer than a request may, and the log has said nothing since.
-  bool stuck() const { return stuck_since_ == outcomes_told_; }
+  size_t pending() const { return pending_.size(); }
+  // A proposal has timed out, and the log has made no progress since.
+  bool stuck() const { return progress_at_timeout_ == progress_; }
 
-  // --- of the log's threads ---
-
-  void heard() { ++outcomes_told_; }  // the log goes on
+  // For the log's listener.
+  void on_log_progress() { ++progress_; }
   PendingTable::Taker taker() { return pending_.taker(); }
   void fail(std::span<const backends::ProposalId> proposals, backends::AppendFailure why);
 
-  // Those that have waited for too long.
-  void expire(base::MonotonicTime now) KEELSON_WITH_TURN;
-  void end_all();  // once no thread of the store runs
+  // Fails the proposals that have exceeded the request timeout.
+  void expire(base::MonotonicTime now) KEELSON_APPLY_LOCKED;
 
  private:
-  void answer_failed(Pending& pending, base::MonotonicTime now, model::Error error);
+  void count_and_fail(Pending& pending, base::MonotonicTime now, model::Error error);
 
-  Common& common_;
+  const Environment env_;
+  backends::Log& log_;
+  const LocalMember& member_;
   PendingTable pending_;
   std::atomic<uint64_t> request_ids_{1};
-  std::atomic<uint64_t> outcomes_told_{1}, stuck_since_{0};  // equal while the log is stuck
+  std::atomic<uint64_t> progress_{1}, progress_at_timeout_{0};
 };
 
 }  // namespace keelson::store

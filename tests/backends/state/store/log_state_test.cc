@@ -17,6 +17,16 @@ TEST(LogState, OnlyAnotherLeaderIsAChange) {
   EXPECT_EQ(state.leader().reports, 4u);
 }
 
+TEST(LogState, ALeadershipIsSettledOnceAllReportsAreApplied) {
+  LogState state(1s);
+  state.set_leadership({MemberId(2), false, Term(2)});
+  state.set_leadership({MemberId(1), true, Term(3)});
+  state.mark_leadership_applied();
+  EXPECT_FALSE(state.leader().settled());
+  state.mark_leadership_applied();
+  EXPECT_TRUE(state.leader().settled());
+}
+
 TEST(LogState, TheLeaderIsLostAfterThreeElectionTimeouts) {
   LogState state(1s);
   EXPECT_FALSE(state.check_leader({10s}));

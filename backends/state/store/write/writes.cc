@@ -1,0 +1,49 @@
+#include "backends/state/store/write/writes.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+
+namespace keelson::store {
+
+void Writes::submit(model::Command command, base::Done<model::Reply> done) {
+  if (const model::Error error = check(command); error != model::Error::kNone)
+    return std::move(done)(model::Reply::failed(error));
+  if (env_.options.gate) {
+    if (const absl::Status status = refusal_of(command, env_.options.gate); !status.ok()) {
+      model::Reply reply = model::Reply::failed(model::Error::kPluginFails);
+      reply.error_text = std::string(status.message());
+      return std::move(done)(std::move(reply));
+    }
+  }
+  if (!deps_.quota.admits(command)) return deps_.quota.reject(std::move(done));
+  if (auto* grant = std::get_if<model::LeaseGrantRequest>(&command.body)) complete_grant(*grant);
+  if (!deps_.slot.read()->touches_evicted(command)) [[likely]]
+    return deps_.proposals.propose(std::move(command), std::move(done));
+  deps_.reads.preload(std::move(command), [this, done = std::move(done)](
+                                              model::Command loaded, model::Error error) mutable {
+    if (error != model::Error::kNone) return std::move(done)(model::Reply::failed(error));
+    deps_.proposals.propose(std::move(loaded), std::move(done));
+  });
+}
+
+model::Error Writes::check(const model::Command& command) const {
+  if (deps_.member.leaderless() && std::holds_alternative<model::MembershipChange>(command.body))
+    return model::Error::kNotCapable;
+  const auto* revoke = std::get_if<model::LeaseRevokeRequest>(&command.body);
+  if (revoke == nullptr || !deps_.authorizer.unchecked_writes()) return model::Error::kNone;
+  return deps_.authorizer.check(*deps_.slot.read(), &command.caller, model::Access::kWrite,
+                                revoke->id);
+}
+
+void Writes::complete_grant(model::LeaseGrantRequest& grant) const {
+  while (grant.id == 0) {
+    grant.id = static_cast<LeaseId>(deps_.proposals.next_request_id() & ((1ull << 63) - 1));
+  }
+  // The log holds the TTL as granted, so that a replay with another --election-timeout agrees.
+  if (!deps_.member.leaderless())
+    grant.ttl = std::max(grant.ttl, env_.options.min_lease_ttl_seconds);
+}
+
+}  // namespace keelson::store
