@@ -21,7 +21,7 @@ struct BackendTraits {
   constexpr bool has_files() const { return durable && !remote; }
 };
 
-// The name is null for a value that is not a backend.
+// The name is null past the last value, which parse_backend() finds by counting from 0.
 constexpr BackendTraits traits(Backend backend) {
   switch (backend) {
     case Backend::kNative:

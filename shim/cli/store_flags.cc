@@ -50,11 +50,19 @@ absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text, const
   // A server would look in its data directory, or at kine's default file.
   if (is_destination && url->default_file && url->kine_place != config::kKineDefaultFile)
     return absl::InvalidArgumentError("an SQLite URL with parameters must name a file");
-  const bool sqlite = url->backend == base::Backend::kSqlite;
-  if (kine)
-    return migrate::Endpoint{sqlite ? Kind::kKineSqlite : Kind::kKinePostgres, url->kine_place};
-  out.kind = sqlite ? Kind::kSqlite : Kind::kPostgres;
-  out.place = sqlite ? url->kine_place : url->places.back();
+  switch (url->backend) {
+    case base::Backend::kSqlite:
+      out = {kine ? Kind::kKineSqlite : Kind::kSqlite, url->kine_place};
+      break;
+    case base::Backend::kPostgres:
+      out = {kine ? Kind::kKinePostgres : Kind::kPostgres,
+             kine ? url->kine_place : url->places.back()};
+      break;
+    case base::Backend::kNative:
+    case base::Backend::kMemory:
+      return absl::InternalError("the URL does not name a SQL database");
+  }
+  if (kine) return out;
   if (out.place.empty()) out.place = url->places.front();
   if (url->places.size() > 1) out.places = url->places;
   if (url->schema.empty() || flags.is_set("backend-schema")) return out;

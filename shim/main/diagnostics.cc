@@ -81,13 +81,20 @@ diagnostics::CollectorOptions collector_options(const Startup& startup) {
                   .compaction_revisions = startup.config.auto_compaction.revisions,
                   .config_findings = startup.findings};
   out.peers = cluster_options(startup);
-  if (startup.backend().raft) {
-    out.data_dir = startup.config.data_dir;
-    out.wal_dir = startup.flags().text("wal-dir");
+  switch (startup.config.backend) {
+    case base::Backend::kNative:
+      out.data_dir = startup.config.data_dir;
+      out.wal_dir = startup.flags().text("wal-dir");
+      break;
+    case base::Backend::kSqlite:
+      out.data_dir = base::folder_of(startup.config.sql.url);
+      break;
+    case base::Backend::kPostgres:
+      out.postgres_url = startup.config.sql.url;
+      break;
+    case base::Backend::kMemory:
+      break;
   }
-  if (startup.config.backend == base::Backend::kSqlite)
-    out.data_dir = base::folder_of(startup.config.sql.url);
-  if (startup.config.backend == base::Backend::kPostgres) out.postgres_url = startup.config.sql.url;
   return out;
 }
 

@@ -105,12 +105,19 @@ absl::Status locate_store(Startup& startup, const Runtime& runtime) {
     const bool bootstraps = startup.backend().raft && !startup.initialized;
     if (bootstraps && runtime.files.exists(file)) return other_backend_error(startup, "sqlite");
   }
-  if (startup.config.backend == base::Backend::kPostgres) {
-    config::SqlConfig& database = startup.config.sql;
-    const bool must_exist = database.schema.empty();
-    if (must_exist) database.schema = config::kDefaultSchema;
-    KEELSON_RETURN_IF_ERROR(
-        migrate::locate_database(database.url, database.places, database.schema, must_exist));
+  config::SqlConfig& database = startup.config.sql;
+  switch (startup.config.backend) {
+    case base::Backend::kPostgres: {
+      const bool must_exist = database.schema.empty();
+      if (must_exist) database.schema = config::kDefaultSchema;
+      KEELSON_RETURN_IF_ERROR(
+          migrate::locate_database(database.url, database.places, database.schema, must_exist));
+      break;
+    }
+    case base::Backend::kSqlite:  // located first, so that its errors take precedence
+    case base::Backend::kNative:
+    case base::Backend::kMemory:
+      break;
   }
   if (!startup.flags().text("encryption-config").empty()) warn_about_kine_tables(startup, runtime);
   return absl::OkStatus();

@@ -40,7 +40,7 @@ struct Startup {
   std::string encryption_warning;              // for `keelson encryption status`
 
   const config::Values& flags() const { return config.values; }
-  const base::BackendTraits backend() const { return base::traits(config.backend); }
+  base::BackendTraits backend() const { return base::traits(config.backend); }
   std::vector<std::string> client_urls() const { return config::texts_of(config.advertise_client); }
   int64_t quota_bytes() const;  // 0: none
   // The quota in Status and the metrics: without one, the memory limit.
