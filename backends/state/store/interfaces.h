@@ -1,6 +1,6 @@
 // The three services that components of the store use without knowing who provides them. All are
-// thread-safe and never block. A `done` callback runs exactly once, on any thread, and at the
-// latest when the store stops.
+// thread-safe and never block. The callback of a proposal or a barrier runs exactly once, on any
+// thread, and at the latest when the store stops.
 #pragma once
 
 #include <functional>

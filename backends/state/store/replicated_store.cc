@@ -44,17 +44,15 @@ ReplicatedStore::ReplicatedStore(StoreOptions options, const StoreDependencies& 
 }
 
 absl::Status ReplicatedStore::start() {
-  absl::Status recovered = log_.start(listener_);
-  if (recovered.ok()) recovered = loop_.recovery_error();
-  if (!recovered.ok()) {
-    stop();
-    return recovered;
+  absl::Status status = log_.start(listener_);
+  if (status.ok()) {
+    member_.set_identity(log_.identity());
+    proposals_.start();
+    hashes_.start();
+    status = loop_.start();
   }
-  member_.set_identity(log_.identity());
-  proposals_.start();
-  hashes_.start();
-  loop_.start();
-  return absl::OkStatus();
+  if (!status.ok()) stop();
+  return status;
 }
 
 // First the sources of work end, then the threads, and then the requests that still wait.

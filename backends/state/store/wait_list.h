@@ -1,6 +1,7 @@
 // Requests that wait for an event of the apply thread.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <utility>
 #include <vector>
@@ -27,6 +28,7 @@ class WaitList {
     std::vector<Request> taken;
     if (!any_) return taken;
     const base::Lock lock(mutex_);
+    if (std::ranges::none_of(waiting_, predicate)) return taken;
     for (Request& each : std::exchange(waiting_, {})) {
       (predicate(std::as_const(each)) ? taken : waiting_).push_back(std::move(each));
     }

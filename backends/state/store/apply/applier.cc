@@ -173,7 +173,6 @@ void Applier::apply(Work& work, base::MonotonicTime& now) {
 void Applier::apply_entry(Work& work, base::MonotonicTime& now) {
   const model::Command& command = work.pending.command;
   engine::Engine& engine = deps_.slot.writer();
-  KEELSON_CHECK(!engine.is_placeholder(), "an installation follows the release of the keys");
   const bool new_auth_entry =
       std::holds_alternative<model::AuthRequest>(command.body) && begun_ && work.index > applied_;
   const auto evicted = work.pending.done ? engine::Evicted::kLoad : engine::Evicted::kOmit;

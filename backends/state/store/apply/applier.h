@@ -13,7 +13,7 @@
 //
 // Invariants, checked:
 //   1. Recovery comes before begin(), and rounds after it.
-//   2. No entry is applied while the keys are released, nor after a halt.
+//   2. Nothing is applied after an entry or a checkpoint that could not be.
 #pragma once
 
 #include <atomic>

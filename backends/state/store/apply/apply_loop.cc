@@ -13,10 +13,12 @@ absl::Status ApplyLoop::recovery_error() {
   return recovery_error_;
 }
 
-void ApplyLoop::start() {
+absl::Status ApplyLoop::start() {
   {
     const base::Lock lock(recovery_mutex_);
     KEELSON_CHECK(!running_, "the loop starts once");
+    // Under the same lock, because the log's threads may deliver entries until this moment.
+    if (!recovery_error_.ok()) return recovery_error_;
     {
       const ApplyScope scope(slot_);
       applier_.begin();
@@ -24,6 +26,7 @@ void ApplyLoop::start() {
     running_ = true;
   }
   if (!env_.options.stepped) thread_ = env_.threads.start("apply", [this] { run(); });
+  return absl::OkStatus();
 }
 
 void ApplyLoop::stop() {
@@ -110,8 +113,11 @@ base::Duration ApplyLoop::step() {
   KEELSON_CHECK(env_.options.stepped, "only a store without threads is stepped");
   std::vector<Work> batch;
   take_batch(batch, base::Duration(0));
-  const ApplyScope scope(slot_);
-  const base::Duration idle = applier_.run_round(batch);
+  base::Duration idle{0};
+  {
+    const ApplyScope scope(slot_);
+    idle = applier_.run_round(batch);
+  }
   const base::Lock lock(mutex_);
   locked_ = false;
   return queue_.empty() && !round_due_ ? idle : base::Duration(0);

@@ -32,7 +32,7 @@ class ApplyLoop {
 
   // For the store's owner.
 
-  void start();  // ends the recovery
+  absl::Status start();  // ends the recovery, or returns recovery_error()
   // Applies what is queued, and ends the thread. REQUIRES: the log has stopped.
   void stop();
   base::Duration step();  // see RunningStore::step()
