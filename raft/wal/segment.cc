@@ -45,16 +45,14 @@ absl::Status pick_segments(const std::vector<std::string>& names, Index from,
   for (size_t i = 0; i < all.size(); ++i) {
     if (all[i].first <= from) start = i;
     if (i == 0) continue;
-    // Also before the first one that is read: a copy under a later number would hide the rest.
-    const std::string between = all[i - 1].text() + " and " + all[i].text();
     if (all[i].sequence != all[i - 1].sequence + 1) {
-      return absl::DataLossError("a segment of the write-ahead log is missing between " + between);
-    }
-    if (all[i].first < all[i - 1].first) {
-      return absl::DataLossError("the segments of the write-ahead log are out of order: " +
-                                 between);
+      return absl::DataLossError("a segment of the write-ahead log is missing between " +
+                                 all[i - 1].text() + " and " + all[i].text());
     }
   }
+  // A first index fails to rise when a leader has replaced uncommitted entries, but also in a copy
+  // of a segment under the next number, which would hide the rest. The checksum chain tells which.
+  while (start > 0 && all[start].first <= all[start - 1].first) --start;
   out.assign(all.begin() + static_cast<std::ptrdiff_t>(std::min(start, all.size())), all.end());
   return absl::OkStatus();
 }

@@ -23,9 +23,9 @@ struct SegmentName {
 // False for other files (N.tmp, *.broken).
 bool parse_segment_name(std::string_view name, SegmentName& out);
 
-// The segments among `names`, ascending. DataLoss for a gap between the sequence
-// numbers, or first indices that fall. `from`: the first index wanted; earlier segments are left
-// out.
+// The segments among `names`, ascending. DataLoss for a gap between the sequence numbers.
+// `from`: the first index wanted. Earlier segments are left out, unless they are needed to verify
+// the first one.
 absl::Status pick_segments(const std::vector<std::string>& names, Index from,
                            std::vector<SegmentName>& out);
 

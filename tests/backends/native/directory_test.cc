@@ -154,7 +154,7 @@ TEST(Directory, AMissingDatabaseIsRefused) {
 TEST(Directory, ACopyOfASegmentUnderALaterNumberIsRefused) {
   for (const auto& [copy, wrong] :
        {std::pair("0000000000000005-0000000000000000.wal", "is missing between"),
-        std::pair("0000000000000002-0000000000000000.wal", "are out of order")}) {
+        std::pair("0000000000000002-0000000000000000.wal", "at byte 0: checksum mismatch")}) {
     SimDisk disk(1);
     {
       Life life(disk);
