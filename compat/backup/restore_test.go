@@ -222,6 +222,7 @@ func TestDamagedAndMissingFiles(t *testing.T) {
 
 	harness.Must(t, server.Start())
 	newest := d.backUp(server).Path
+	harness.Must(t, server.Stop()) // it would notice the damage and take another backup
 	harness.Must(t, os.Truncate(filepath.Join(d.url, newest), 100))
 	expectText(t, d.run("backup", "list").stderr, newest+" is damaged")
 	expectText(t, strings.Join(d.expectRestore(harness.Native, wanted).Notes, ""), newest)

@@ -76,10 +76,12 @@ func TestMembersComeAndGo(t *testing.T) {
 				_, err := c.clients[0].MoveLeader(ctx, second)
 				return err
 			})
-			status, err := c.clients[2].Status(context.Background(), c.clients[2].Endpoints()[0])
-			if err != nil || status.Leader != second || status.IsLearner {
-				t.Errorf("the third member says %v, %v; want leader %d", status, err, second)
-			}
+			// MoveLeader does not wait for the third member to learn of the election.
+			harness.Retry(c.t, func(ctx context.Context) error {
+				status, err := c.clients[2].Status(ctx, c.clients[2].Endpoints()[0])
+				return harness.Expect(err == nil && status.Leader == second && !status.IsLearner,
+					"the third member says %v, %v; want leader %d", status, err, second)
+			})
 			_, err = c.clients[0].MoveLeader(context.Background(), third)
 			if err == nil || !strings.Contains(err.Error(), "not leader") {
 				t.Errorf("a member that leads no more moved leadership: %v", err)

@@ -15,6 +15,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
@@ -354,5 +355,6 @@ func (s *Server) Client() (*clientv3.Client, error) {
 	return clientv3.New(clientv3.Config{
 		Endpoints: []string{s.ClientURL}, DialTimeout: 10 * time.Second, TLS: config,
 		Context: context.Background(), MaxCallRecvMsgSize: 1 << 30,
+		Logger: zap.NewNop(), // its retry warnings would bury a test's own message
 	})
 }
