@@ -26,7 +26,9 @@ bool Executor::post(const Schedule& schedule, Job job) {
     std::move(job)(status);
     return status == JobStatus::kRun;
   }
-  Queued queued{std::move(job), std::nullopt};
+  Queued queued{std::move(job), std::nullopt, std::nullopt};
+  if (options_.newest_first_after && !schedule.urgent)
+    queued.overdue = clock_.now() + schedule.delay + *options_.newest_first_after;
   if (schedule.timeout) queued.deadline = clock_.now() + *schedule.timeout;
   if (schedule.delay > Duration::zero()) {
     delayed_.emplace(clock_.now() + schedule.delay, std::move(queued));
@@ -66,17 +68,23 @@ bool Executor::wait_for_job(Lock& lock) {
   }
 }
 
+Executor::Queued Executor::take_next() {
+  // An expired job takes no time, and must not stay behind new ones for ever.
+  const bool newest = has_passed(queue_.front().overdue) && !has_passed(queue_.front().deadline);
+  Queued next = std::move(newest ? queue_.back() : queue_.front());
+  newest ? queue_.pop_back() : queue_.pop_front();
+  return next;
+}
+
 void Executor::run() {
   executor_of_thread = this;
   Lock lock(mutex_);
   while (wait_for_job(lock)) {
-    Queued next = std::move(queue_.front());
-    queue_.pop_front();
+    Queued next = take_next();
     JobStatus status = stopped_ ? JobStatus::kStopped : JobStatus::kRun;
     ++running_;
     lock.unlock();
-    if (status == JobStatus::kRun && next.deadline && clock_.now() > *next.deadline)
-      status = JobStatus::kExpired;
+    if (status == JobStatus::kRun && has_passed(next.deadline)) status = JobStatus::kExpired;
     std::move(next.job)(status);
     next.job = nullptr;  // its destructor may post
     if (options_.after_job) options_.after_job();

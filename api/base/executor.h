@@ -33,7 +33,7 @@ enum class JobStatus : uint8_t {
 };
 
 // Thread-safe. Threads start when they are needed, and stay until stop(). Jobs start in the order
-// of posting, so with one thread they need no lock among each other.
+// of posting unless an option says otherwise. With one thread they need no lock among each other.
 class Executor {
  public:
   using Job = absl::AnyInvocable<void(JobStatus) &&>;
@@ -45,6 +45,9 @@ class Executor {
     size_t max_queued = kUnlimited;  // jobs that wait for a thread
     bool run_inline = false;  // for simulations: post() runs the job, without delay or thread
     std::function<void()> after_job = nullptr;  // on the job's thread, once the job is destroyed
+    // Once the oldest job has waited longer, the newest starts first: under overload, only its
+    // caller is likely to wait for the result.
+    std::optional<Duration> newest_first_after = std::nullopt;
   };
   struct Schedule {
     Duration delay{0};                               // before the job joins the queue
@@ -68,11 +71,14 @@ class Executor {
   struct Queued {
     Job job;
     std::optional<MonotonicTime> deadline;
+    std::optional<MonotonicTime> overdue;  // by Options::newest_first_after
   };
 
   void run();
   // False once no job is left after stop().
   bool wait_for_job(Lock& lock) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  Queued take_next() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool has_passed(std::optional<MonotonicTime> time) const { return time && clock_.now() > *time; }
   size_t unfinished() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     return running_ + queue_.size() + delayed_.size();
   }

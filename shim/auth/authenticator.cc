@@ -18,6 +18,8 @@ using model::Error;
 
 // bcrypt can take this many cores from the requests of clients that have logged in.
 constexpr size_t kPasswordThreads = 4;
+// Well below the two seconds that etcdctl allows a login.
+constexpr base::Duration kPasswordOverloadWait = std::chrono::milliseconds(250);
 
 std::string_view without_scheme(std::string_view token) {
   constexpr std::string_view kScheme = "Bearer ";
@@ -51,7 +53,9 @@ Authenticator::Authenticator(Options options, const base::Runtime& runtime)
       local_tokens_(options_.auth_token_ttl, runtime.clock),
       lookups_(runtime.threads, runtime.clock, {.name = "auth"}),
       passwords_(runtime.threads, runtime.clock,
-                 {.name = "bcrypt", .max_threads = kPasswordThreads}) {
+                 {.name = "bcrypt",
+                  .max_threads = kPasswordThreads,
+                  .newest_first_after = kPasswordOverloadWait}) {
   const absl::Status loaded = load_provider();
   if (loaded.ok()) return;
   invalid_options_ = true;

@@ -44,7 +44,8 @@ struct HashedPassword {
 };
 
 // Thread-safe after set_store(); only stop() blocks. It must outlive the store. Requests that wait
-// fail with kRequestTooManyRequests if too many do, and with kStopped after stop().
+// fail with kRequestTooManyRequests if too many do, with kTimeout if no thread checks the password
+// in time, and with kStopped after stop().
 class Authenticator {
  public:
   // Reads the key files. An invalid `auth_token` is logged, and no token is then valid: earlier

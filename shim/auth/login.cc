@@ -1,4 +1,5 @@
 // The parts of Authenticator that run bcrypt.
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,6 +18,8 @@ namespace {
 using model::Error;
 
 constexpr size_t kMaxLoggedNameBytes = 256;  // anonymous clients choose the name
+// A flood of newer requests can overtake one whose client has set no deadline.
+constexpr base::Executor::Schedule kPasswordSchedule{.timeout = std::chrono::minutes(5)};
 
 Error check_password(const std::optional<model::UserInfo>& user, const std::string& password) {
   if (user && user->no_password) return Error::kNoPasswordUser;
@@ -72,11 +75,12 @@ void Authenticator::queue_login(std::unique_ptr<Login> attempt) {
   if (!provider_)
     return attempt->fail(invalid_options_ ? Error::kBadTokenOptions : Error::kAuthFailed);
   if (attempt->unconfirmed && provider_->verify_only()) return attempt->fail(Error::kVerifyOnly);
-  passwords_.post([this, attempt = std::move(attempt)](base::JobStatus status) mutable {
+  auto job = [this, attempt = std::move(attempt)](base::JobStatus status) mutable {
     if (status != base::JobStatus::kRun) return attempt->fail(model::error_of(status));
     if (attempt->request.cancelled()) return attempt->fail(Error::kCanceled);
     check_login(std::move(attempt));
-  });
+  };
+  passwords_.post(kPasswordSchedule, std::move(job));
 }
 
 void Authenticator::check_login(std::unique_ptr<Login> attempt) {
@@ -136,14 +140,15 @@ void Authenticator::hash(PasswordRequest request, base::Done<HashedPassword> don
   if (invalid != Error::kNone) return std::move(done)({invalid});
   RequestBudget::Reservation reservation = password_budget_.reserve(request.user.size());
   if (!reservation) return std::move(done)({Error::kRequestTooManyRequests});
-  passwords_.post([this, request = std::move(request), keep = std::move(reservation),
-                   done = std::move(done)](base::JobStatus status) mutable {
+  auto job = [this, request = std::move(request), keep = std::move(reservation),
+              done = std::move(done)](base::JobStatus status) mutable {
     if (status != base::JobStatus::kRun) return std::move(done)({model::error_of(status)});
     if (request.cancelled()) return std::move(done)({Error::kCanceled});
     const std::optional<std::string> hashed = hash_password(request.password, options_.bcrypt_cost);
     if (!hashed) return std::move(done)({Error::kAuthCryptoFailed});
     std::move(done)({Error::kNone, absl::Base64Escape(*hashed)});
-  });
+  };
+  passwords_.post(kPasswordSchedule, std::move(job));
 }
 
 }  // namespace keelson::auth

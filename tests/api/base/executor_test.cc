@@ -90,6 +90,31 @@ TEST_F(ExecutorTest, JobsExpireInTheQueue) {
   EXPECT_THAT(await_calls(2), ElementsAre(Pair("short", kExpired), Pair("long", kRun)));
 }
 
+TEST_F(ExecutorTest, TheNewestJobStartsFirstUnderOverload) {
+  Executor executor(threads_, clock_, {.name = "test", .newest_first_after = 1s});
+  occupy(executor);
+  executor.post({.timeout = 1s}, record("expired"));
+  executor.post(record("old"));
+  clock_.advance(2s);
+  executor.post(record("new"));
+  executor.post(record("newest"));
+  executor.post({.urgent = true}, record("urgent"));
+  release_.count_down();
+  EXPECT_THAT(await_calls(5),
+              ElementsAre(Pair("urgent", kRun), Pair("expired", kExpired), Pair("newest", kRun),
+                          Pair("new", kRun), Pair("old", kRun)));
+}
+
+TEST_F(ExecutorTest, AShortWaitIsNoOverload) {
+  Executor executor(threads_, clock_, {.name = "test", .newest_first_after = 1s});
+  occupy(executor);
+  executor.post(record("first"));
+  clock_.advance(1s);
+  executor.post(record("second"));
+  release_.count_down();
+  EXPECT_THAT(await_calls(2), ElementsAre(Pair("first", kRun), Pair("second", kRun)));
+}
+
 TEST_F(ExecutorTest, DelayedJobsWaitForTheClock) {
   Executor executor(threads_, clock_, {.name = "test"});
   executor.post({.delay = 20ms}, record("later"));
