@@ -18,6 +18,8 @@ constexpr size_t kJsonExpansion = 4;
 constexpr size_t kUnaryPieceBytes = 256 << 10, kStreamPieceBytes = 4 << 20;
 // These are served even when other clients have filled the buffers.
 constexpr size_t kSmallRequestBytes = 4 << 10, kSmallResponseBytes = 64 << 10;
+// The most JSON that is parsed on the I/O thread: about 10 ms at worst.
+constexpr size_t kInlineJsonBytes = 64 << 10;
 // For a client that makes no progress with a single request or response. Streams have no limit.
 constexpr base::Duration kReadTimeout = std::chrono::minutes(1);
 constexpr base::Duration kWriteTimeout = std::chrono::minutes(5);
@@ -129,12 +131,12 @@ void Exchange::read_requests() {
     return input_closed_ || (has_request_ && !method().client_streaming);
   };
   std::string_view rest = input_;
-  while (admitted && !rest.empty() && !handler_paused_ && !discarding()) {
-    const absl::StatusOr<std::string> json = splitter_.next(rest);
+  while (admitted && !rest.empty() && !handler_paused_ && !parsing_ && !discarding()) {
+    absl::StatusOr<std::string> json = splitter_.next(rest);
     if (!json.ok()) {
       fail(to_call_status(json.status()));
     } else if (!json->empty()) {
-      on_json(*json);
+      on_json(*std::move(json));
     }
   }
   if (rest.empty() || discarding()) {
@@ -142,18 +144,29 @@ void Exchange::read_requests() {
   } else {
     input_.erase(0, input_.size() - rest.size());
   }
-  if (admitted && body_ended_ && input_.empty() && !input_closed_) {
+  if (admitted && body_ended_ && input_.empty() && !input_closed_ && !parsing_) {
     splitter_.buffered_bytes() > 0 ? on_malformed(absl::InvalidArgumentError("unexpected EOF"))
                                    : end_input();
   }
-  const size_t held = input_.size() + splitter_.buffered_bytes() + request_.size();
+  const size_t held = input_.size() + splitter_.buffered_bytes() + request_.size() +
+                      (parsing_ ? parsing_->json_bytes() : 0);
   if (!request_bytes_.resize(held > kSmallRequestBytes ? held : 0)) {
     fail({base::grpc::kResourceExhausted, "grpc: too many bytes of unfinished messages"});
   }
 }
 
-void Exchange::on_json(std::string_view json) {
-  absl::StatusOr<std::string> message = parse_json(*target_.rpc.input_type(), json);
+void Exchange::on_json(std::string json) {
+  const google::protobuf::Descriptor& type = *target_.rpc.input_type();
+  if (json.size() <= kInlineJsonBytes) return on_parsed(parse_json(type, json));
+  parsing_.emplace(target_.parsers, loop_.inbox(), type, std::move(json),
+                   [this](absl::StatusOr<std::string> message) {
+                     parsing_.reset();
+                     on_parsed(std::move(message));
+                     pump();
+                   });
+}
+
+void Exchange::on_parsed(absl::StatusOr<std::string> message) {
   if (!message.ok()) return on_malformed(message.status());
   if (message->size() > options().max_message_bytes) {
     return fail({base::grpc::kResourceExhausted,
@@ -196,6 +209,7 @@ void Exchange::dispatch(std::string message) {
 void Exchange::fail(transport::Status status) {
   input_closed_ = true;
   splitter_.discard();
+  parsing_.reset();
   std::string().swap(request_);
   call_->finish(std::move(status));
 }
@@ -262,6 +276,7 @@ void Exchange::end_call(int code) {
   if (call_->cancelled()) return;
   call_->detach();
   input_closed_ = true;
+  parsing_.reset();
   call_slot_.resize(0);
   loop_.timers().cancel(admission_timer_);
   loop_.timers().cancel(deadline_timer_);

@@ -15,6 +15,7 @@
 #include "shim/gateway/gateway_call.h"
 #include "shim/gateway/json_printer.h"
 #include "shim/gateway/json_splitter.h"
+#include "shim/gateway/parse_job.h"
 #include "shim/gateway/reservation.h"
 #include "shim/transport/grpc/call_timer.h"
 #include "shim/transport/grpc/method_index.h"
@@ -34,6 +35,7 @@ struct Target {
   const transport::MethodEntry& entry;
   const transport::MethodIndex& methods;
   Usage& usage;
+  base::Executor& parsers;  // for large requests
 };
 
 struct Client {
@@ -66,7 +68,8 @@ class Exchange final : public base::HttpReceiver {
   bool wants_input();
   void resume_input();
   void read_requests();
-  void on_json(std::string_view json);
+  void on_json(std::string json);
+  void on_parsed(absl::StatusOr<std::string> message);
   void on_malformed(const absl::Status& error);
   void end_input();
   void dispatch(std::string message);
@@ -91,8 +94,9 @@ class Exchange final : public base::HttpReceiver {
   std::optional<base::MonotonicTime> started_;  // when the method was called
 
   JsonSplitter splitter_;
-  std::string input_;    // not yet given to the splitter
-  std::string request_;  // of a method that takes only one, until the body ends
+  std::string input_;                // not yet given to the splitter
+  std::string request_;              // of a method that takes only one, until the body ends
+  std::optional<ParseJob> parsing_;  // later input waits for it
   bool has_request_ = false, body_ended_ = false, input_closed_ = false;
   bool handler_paused_ = false, transport_paused_ = false;
 

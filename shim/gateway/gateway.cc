@@ -19,6 +19,9 @@
 namespace keelson::gateway {
 namespace {
 
+// Large requests can take this many cores from other work, before they are authenticated.
+constexpr size_t kParserThreads = 2;
+
 // Responds after discarding the request body, so that the connection can be used again.
 class Rejection final : public base::HttpReceiver {
  public:
@@ -40,8 +43,12 @@ class Rejection final : public base::HttpReceiver {
 
 class Gateway {
  public:
-  Gateway(const transport::MethodTable& table, base::Registry& metrics, base::Digests& digests)
-      : table_(table), metrics_(metrics), digests_(digests) {}
+  Gateway(const transport::MethodTable& table, base::Registry& metrics, base::Digests& digests,
+          base::Threads& threads, const base::Clock& clock)
+      : table_(table),
+        metrics_(metrics),
+        digests_(digests),
+        parsers_(threads, clock, {.name = "json", .max_threads = kParserThreads}) {}
 
   std::unique_ptr<base::HttpReceiver> serve(const base::HttpRequest& request,
                                             base::Metadata response_headers,
@@ -86,7 +93,8 @@ class Gateway {
     methods_.emplace(table_, metrics_, options.timed_calls);
     for (const auto& [path, rpc] : all_routes()) {
       const auto* entry = methods_->find("/" + rpc->service()->full_name() + "/" + rpc->name());
-      if (entry != nullptr) targets_.emplace(path, Target{*rpc, *entry, *methods_, usage_});
+      if (entry != nullptr)
+        targets_.emplace(path, Target{*rpc, *entry, *methods_, usage_, parsers_});
     }
   }
 
@@ -101,6 +109,7 @@ class Gateway {
   base::Registry& metrics_;
   base::Digests& digests_;
   Usage usage_;
+  base::Executor parsers_;
   std::once_flag resolved_;
   std::optional<transport::MethodIndex> methods_;
   std::unordered_map<std::string_view, Target> targets_;
@@ -109,8 +118,9 @@ class Gateway {
 }  // namespace
 
 http::GatewayHandler make_handler(const transport::MethodTable& methods, base::Registry& metrics,
-                                  base::Digests& digests) {
-  return [gateway = std::make_shared<Gateway>(methods, metrics, digests)](
+                                  base::Digests& digests, base::Threads& threads,
+                                  const base::Clock& clock) {
+  return [gateway = std::make_shared<Gateway>(methods, metrics, digests, threads, clock)](
              const base::HttpRequest& request, base::Metadata response_headers,
              const std::shared_ptr<base::HttpAnswer>& http) {
     return gateway->serve(request, std::move(response_headers), http);

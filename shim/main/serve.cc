@@ -446,8 +446,8 @@ absl::Status serve(Startup startup, const Runtime& runtime, const Lifecycle& lif
   FrontEnd front_end;
   http_options.client_cert_auth = startup.flags().boolean("client-cert-auth");
   if (startup.flags().boolean("enable-grpc-gateway")) {
-    http_options.gateway =
-        gateway::make_handler(front_end.methods, runtime.metrics, runtime.digests);
+    http_options.gateway = gateway::make_handler(front_end.methods, runtime.metrics,
+                                                 runtime.digests, runtime.threads, runtime.clock);
   }
   front_end.http = http::make_handlers(runtime.logger, runtime.metrics, std::move(http_options));
   KEELSON_RETURN_IF_ERROR(make_front_end(startup, runtime, front_end));

@@ -51,6 +51,26 @@ std::string client_frame(int first_byte, const std::string& payload) {
          payload;
 }
 
+// A RangeRequest that is too large to be parsed on the I/O thread.
+std::string large_json() {
+  return R"({"key":")" + std::string(100 << 10, 'A') + R"("})";
+}
+
+// Its threads do nothing while `held` is true.
+struct HeldThreads final : base::Threads {
+  std::unique_ptr<base::Thread> start(std::string name, std::function<void()> body) override {
+    ++started;
+    return system.start(std::move(name), [this, body = std::move(body)] {
+      EXPECT_TRUE(eventually([&] { return !held; }));
+      body();
+    });
+  }
+
+  os::SystemThreads system;
+  std::atomic<bool> held{false};
+  std::atomic<int> started{0};
+};
+
 class GatewayTest : public testing::Test {
  protected:
   class Stream : public transport::StreamHandler {
@@ -78,7 +98,7 @@ class GatewayTest : public testing::Test {
     };
     methods_.add(range);
     methods_.add(watch);
-    auto serve = [handler = make_handler(methods_, metrics_, digests_)](
+    auto serve = [handler = make_handler(methods_, metrics_, digests_, parser_threads_, clock_)](
                      const base::HttpRequest& head, const std::shared_ptr<base::HttpAnswer>& http) {
       return handler(head, {}, http);
     };
@@ -135,6 +155,7 @@ class GatewayTest : public testing::Test {
 
   os::SystemClock clock_;
   os::SystemThreads threads_;
+  HeldThreads parser_threads_;
   os::OpenSslDigests digests_;
   tests::QuietLogger logger_;
   base::Registry metrics_;
@@ -196,6 +217,64 @@ TEST_F(GatewayTest, BoundsUnfinishedRequestsButServesSmallOnes) {
   const auto small = post("kv/range", "{}");
   call(1)->answer({});
   EXPECT_THAT(read_to_end(small), EndsWith("\r\n\r\n{}"));
+}
+
+TEST_F(GatewayTest, ALargeRequestDelaysNoOtherWhileItIsParsed) {
+  parser_threads_.held = true;
+  start();
+  const auto large = post("kv/range", large_json() + "\n");
+  ASSERT_TRUE(eventually([&] { return parser_threads_.started == 1; }));
+  const auto small = post("kv/range", "{}");
+  call(0)->answer({});
+  EXPECT_THAT(read_to_end(small), StartsWith("HTTP/1.1 200"));
+  EXPECT_EQ(call_count_, 1u);
+  parser_threads_.held = false;
+  call(1)->answer({});
+  EXPECT_THAT(read_to_end(large), StartsWith("HTTP/1.1 200"));
+}
+
+TEST_F(GatewayTest, AStreamWaitsForItsLargeRequest) {
+  parser_threads_.held = true;
+  start();
+  const auto client = post("watch", "{}" + large_json() + "{}" + large_json());
+  ASSERT_TRUE(eventually([&] { return parser_threads_.started == 1; }));
+  call(0)->send({});
+  client->read_until("result");
+  EXPECT_EQ(messages_, 1u);
+  parser_threads_.held = false;
+  EXPECT_TRUE(eventually([&] { return messages_ == 4; }));
+}
+
+TEST_F(GatewayTest, ARequestHoldsItsBytesUntilItIsParsedOrEnds) {
+  parser_threads_.held = true;
+  start({.max_held_bytes = 5000});
+  auto queued = post("kv/range", large_json());
+  ASSERT_TRUE(eventually([&] { return parser_threads_.started == 1; }));
+  const auto rejection = [&] {
+    return read_to_end(post("kv/range", "{\"" + std::string(6000, 'a'), 1, "Grpc-Timeout: 1S\r\n"));
+  };
+  EXPECT_THAT(rejection(), HasSubstr("unfinished messages"));
+  queued.reset();
+  EXPECT_TRUE(eventually([&] { return rejection().starts_with("HTTP/1.1 504"); }));
+  parser_threads_.held = false;
+  server_.reset();
+  EXPECT_EQ(call_count_, 0u);
+}
+
+TEST_F(GatewayTest, ALargeRequestFailsLikeASmallOne) {
+  start();
+  EXPECT_THAT(read_to_end(post("kv/range", "{x" + large_json().substr(1))),
+              AllOf(StartsWith("HTTP/1.1 400"), HasSubstr("invalid JSON at byte 2")));
+}
+
+TEST_F(GatewayTest, TheDeadlineEndsTheWaitForAParser) {
+  parser_threads_.held = true;
+  start();
+  EXPECT_THAT(read_to_end(post("kv/range", large_json(), 0, "Grpc-Timeout: 1S\r\n")),
+              StartsWith("HTTP/1.1 504"));
+  parser_threads_.held = false;
+  server_.reset();
+  EXPECT_EQ(call_count_, 0u);
 }
 
 TEST_F(GatewayTest, BoundsUnreadResponsesUntilTheirClientLeaves) {
