@@ -1,8 +1,10 @@
 #include "backends/postgres/connection.h"
 
 #include <poll.h>
+#include <sys/socket.h>
 
 #include <algorithm>
+#include <chrono>
 
 #include "api/base/bytes.h"
 #include "api/base/check.h"
@@ -17,6 +19,19 @@ using sql::SqlError;
 namespace {
 
 constexpr int kBinary = 1;
+// Longer than the log takes to leave a database that is silent on all connections, which a probe
+// would only delay.
+constexpr base::Duration kProbeInterval = std::chrono::seconds(15);
+constexpr base::Duration kProbeTimeout = std::chrono::seconds(5);
+// For a response that was on its way during the probe.
+constexpr base::Duration kResponseGrace = std::chrono::seconds(2);
+// Counts the processes that may be running a statement which was sent kProbeInterval ago. $1 is the
+// process, or 0 for any of this role. Without track_activities the state is "disabled".
+constexpr char kRunningStatements[] =
+    "SELECT count(*) FROM pg_catalog.pg_stat_activity WHERE usename = session_user "
+    "AND CAST($1 AS BIGINT) IN (0, pid) AND pid <> pg_catalog.pg_backend_pid() "
+    "AND coalesce(state NOT LIKE 'idle%', true) "
+    "AND (pid = CAST($1 AS BIGINT) OR coalesce(query_start < now() - interval '1 s', true))";
 
 class RowOf final : public sql::Row {
  public:
@@ -43,10 +58,11 @@ SqlError Connection::open(const std::string& conninfo, std::shared_ptr<Lines> li
   SqlError closing{Failure::kLost, "the connections are being closed"};
   // Before it is made, too: libpq waits for connect_timeout where nobody answers.
   if (lines->are_cut()) return closing;
-  std::unique_ptr<Connection> connection(new Connection(std::move(lines)));
+  std::unique_ptr<Connection> connection(new Connection(conninfo, std::move(lines)));
   connection->handle_.reset(PQconnectdb(conninfo.c_str()));
   PGconn* handle = connection->handle_.get();
-  if (PQstatus(handle) != CONNECTION_OK) return connection->lost();
+  if (PQstatus(handle) != CONNECTION_OK || PQsetnonblocking(handle, 1) != 0)
+    return connection->lost();
   PQsetNoticeReceiver(handle, &Connection::hear, connection.get());
   if (!connection->lines_->add(PQsocket(handle), connection->line_)) return closing;
   out = std::move(connection);
@@ -66,13 +82,64 @@ void Connection::hear(void* self, const PGresult* notice) {
 }
 
 SqlError Connection::lost() const {
+  if (abandoned_) {
+    return {Failure::kLost,
+            "no response, and the server is not running the statement; a proxy may have dropped "
+            "the connection"};
+  }
   std::string text = one_line(PQerrorMessage(handle_.get()));
   if (!last_words_.empty()) text = text.empty() ? last_words_ : last_words_ + "; " + text;
   return {Failure::kLost, text.empty() ? "the connection is broken" : text};
 }
 
-SqlError Connection::take(PGresult* answer, sql::RowFn row) {
-  const std::unique_ptr<PGresult, decltype(&PQclear)> result(answer, &PQclear);
+bool Connection::poll_socket(bool sending, base::Duration timeout) const {
+  pollfd socket{PQsocket(handle_.get()), POLLIN, 0};
+  if (sending) socket.events |= POLLOUT;
+  const auto milliseconds = std::chrono::ceil<std::chrono::milliseconds>(timeout).count();
+  // After a signal, the caller finds nothing to read and waits again.
+  return poll(&socket, 1, static_cast<int>(milliseconds)) != 0;
+}
+
+bool Connection::server_lacks_statement() const {
+  const std::vector<ServerInfo> all = servers();
+  const auto own = std::ranges::find(all, server(), &ServerInfo::name);
+  std::unique_ptr<Connection> probe;
+  if (!open(own == all.end() ? conninfo_ : own->conninfo, lines_, probe).ok()) return false;
+  probe->is_probe_ = true;
+  bool lacks = false;
+  const sql::Param process = int64_t{pooled_ ? 0 : server_process()};
+  const SqlError error = probe->query(kRunningStatements, {&process, 1},
+                                      [&](const sql::Row& row) { lacks = row.integer(0) == 0; });
+  return error.ok() && lacks;
+}
+
+void Connection::await_result() {
+  PGconn* handle = handle_.get();
+  for (;;) {
+    const int unsent = PQflush(handle);
+    if (unsent <= 0 && PQisBusy(handle) == 0) return;
+    const bool sending = unsent > 0;
+    const bool ready = poll_socket(sending, is_probe_ ? kProbeTimeout : kProbeInterval);
+    if (!ready &&
+        (is_probe_ || (server_lacks_statement() && !poll_socket(sending, kResponseGrace)))) {
+      abandoned_ = true;
+      shutdown(PQsocket(handle), SHUT_RDWR);  // libpq then reports a broken connection
+    }
+    if (PQconsumeInput(handle) == 0) return;
+  }
+}
+
+SqlError Connection::receive(int sent, sql::RowFn row) {
+  if (sent == 0) return lost();
+  // As in PQexec(), the last result counts.
+  std::unique_ptr<PGresult, decltype(&PQclear)> result(nullptr, &PQclear);
+  do {
+    await_result();
+    PGresult* next = PQgetResult(handle_.get());
+    if (next == nullptr) break;
+    result.reset(next);
+  } while (is_open());
+  const PGresult* answer = result.get();
   const ExecStatusType status = PQresultStatus(answer);
   if (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK) {
     for (int i = 0; i < PQntuples(answer); ++i) row(RowOf(answer, i));
@@ -88,27 +155,27 @@ SqlError Connection::take(PGresult* answer, sql::RowFn row) {
 }
 
 SqlError Connection::command(const std::string& text) {
-  return take(PQexec(handle_.get(), text.c_str()), nothing);
+  return receive(PQsendQuery(handle_.get(), text.c_str()), nothing);
 }
 
 SqlError Connection::query(const std::string& text, std::span<const sql::Param> params,
                            sql::RowFn row) {
   const BinaryParams in(params);
-  return take(PQexecParams(handle_.get(), text.c_str(), in.count(), nullptr, in.values(),
-                           in.lengths(), in.formats(), kBinary),
-              row);
+  return receive(PQsendQueryParams(handle_.get(), text.c_str(), in.count(), nullptr, in.values(),
+                                   in.lengths(), in.formats(), kBinary),
+                 row);
 }
 
 SqlError Connection::prepare(const std::string& name, const std::string& text) {
-  return take(PQprepare(handle_.get(), name.c_str(), text.c_str(), 0, nullptr), nothing);
+  return receive(PQsendPrepare(handle_.get(), name.c_str(), text.c_str(), 0, nullptr), nothing);
 }
 
 SqlError Connection::query_prepared(const std::string& name, std::span<const sql::Param> params,
                                     sql::RowFn row) {
   const BinaryParams in(params);
-  return take(PQexecPrepared(handle_.get(), name.c_str(), in.count(), in.values(), in.lengths(),
-                             in.formats(), kBinary),
-              row);
+  return receive(PQsendQueryPrepared(handle_.get(), name.c_str(), in.count(), in.values(),
+                                     in.lengths(), in.formats(), kBinary),
+                 row);
 }
 
 SqlError Connection::wait_notified(base::Duration at_most, std::vector<std::string>& payloads) {
@@ -122,11 +189,12 @@ SqlError Connection::wait_notified(base::Duration at_most, std::vector<std::stri
   };
   if (!collect()) return lost();
   if (!payloads.empty()) return {};
-  pollfd line{PQsocket(handle_.get()), POLLIN, 0};
-  const auto limit = std::chrono::ceil<std::chrono::milliseconds>(at_most).count();
-  // A signal ends the wait early, which does no harm.
-  if (poll(&line, 1, static_cast<int>(limit)) <= 0 || collect()) return {};
-  return lost();
+  if (poll_socket(false, at_most)) return collect() ? SqlError() : lost();
+  // A dropped connection looks like one without notifications.
+  idle_ += at_most;
+  if (idle_ < kProbeInterval) return {};
+  idle_ = {};
+  return command("SELECT 1");
 }
 
 std::string Connection::server() const {

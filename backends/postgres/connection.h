@@ -19,6 +19,9 @@
 namespace keelson::postgres {
 
 // One thread at a time. After kLost it is only destroyed.
+//
+// A statement may take as long as the server works on it. It fails with kLost if no byte has moved
+// for a while and the server, asked over another connection, is not running it.
 class Connection {
  public:
   // Takes the first server of the conninfo that answers. kLost with the reason of each that does
@@ -41,11 +44,14 @@ class Connection {
   // Of a transaction: a statement did, and nothing but its end is taken.
   bool has_failed() const { return PQtransactionStatus(handle_.get()) == PQTRANS_INERROR; }
 
-  // Waits for a notification, at most so long, and gives the payloads of all that are there.
+  // Waits for a notification, at most so long, and gives the payloads of all that are there. Now
+  // and then it also checks that the server still responds, which can take longer.
   sql::SqlError wait_notified(base::Duration at_most, std::vector<std::string>& payloads);
 
   // The process that the server named at the start; a pooler makes one up.
   int server_process() const { return PQbackendPID(handle_.get()); }
+  // Says that a pooler is in between, so that any process of this role may run the statements.
+  void set_pooled() { pooled_ = true; }
   // host:port
   std::string server() const;
   // All that the conninfo names, if there are several.
@@ -61,14 +67,27 @@ class Connection {
   struct End {
     void operator()(PGconn* handle) const { PQfinish(handle); }
   };
-  explicit Connection(std::shared_ptr<Lines> lines) : lines_(std::move(lines)) {}
+  Connection(std::string conninfo, std::shared_ptr<Lines> lines)
+      : conninfo_(std::move(conninfo)), lines_(std::move(lines)) {}
   static void hear(void* self, const PGresult* notice);
-  sql::SqlError take(PGresult* answer, sql::RowFn row);
+  // `sent` is the result of a PQsend function.
+  sql::SqlError receive(int sent, sql::RowFn row);
+  // Returns once PQgetResult() would not block.
+  void await_result();
+  // False if the socket is not ready within `timeout`.
+  bool poll_socket(bool sending, base::Duration timeout) const;
+  // False if that cannot be found out.
+  bool server_lacks_statement() const;
 
+  const std::string conninfo_;
   const std::shared_ptr<Lines> lines_;
   int line_ = -1;
   std::unique_ptr<PGconn, End> handle_;
   std::string last_words_;  // of a server that ends the session
+  bool pooled_ = false;
+  bool is_probe_ = false;  // of server_lacks_statement(), so any silence counts as a loss
+  bool abandoned_ = false;
+  base::Duration idle_{0};  // in wait_notified(), since the last check
 };
 
 }  // namespace keelson::postgres

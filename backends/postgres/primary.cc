@@ -27,6 +27,7 @@ SqlError open(const std::string& conninfo, const std::shared_ptr<Lines>& lines,
   std::unique_ptr<Connection> connection;
   SqlError error = Connection::open(conninfo, lines, connection);
   if (error.ok()) error = ask(*connection, facts);
+  if (facts.pooled) connection->set_pooled();
   if (error.ok()) out = std::move(connection);
   return error;
 }

@@ -3,7 +3,9 @@ package harness
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -19,6 +21,7 @@ type Proxy struct {
 	lock  sync.Mutex
 	moved *sync.Cond // held or closed has changed
 	links map[*link]bool
+	count int // of all links so far
 	held  bool
 	deaf  bool // new connections are closed at once
 	done  bool
@@ -93,12 +96,33 @@ func (p *Proxy) join(client net.Conn) {
 		_ = client.Close()
 		return
 	}
-	l := &link{proxy: p, client: client, server: server}
+	l := &link{proxy: p, client: client, server: server, left: make(chan struct{})}
 	p.lock.Lock()
+	l.number = p.count
+	p.count++
 	p.links[l] = true
 	p.lock.Unlock()
 	go l.fromServer()
 	l.fromClient()
+	close(l.left)
+}
+
+// Connections returns how many are open.
+func (p *Proxy) Connections() int {
+	p.lock.Lock()
+	defer p.lock.Unlock()
+	return len(p.links)
+}
+
+// DropServerSide closes the server's side of one open connection, counted from the oldest, and ignores what
+// its client sends. The channel is closed when the client has closed its side.
+func (p *Proxy) DropServerSide(index int) <-chan struct{} {
+	p.lock.Lock()
+	defer p.lock.Unlock()
+	l := slices.SortedFunc(maps.Keys(p.links), func(a, b *link) int { return a.number - b.number })[index]
+	l.dropped.Store(true)
+	reset(l.server)
+	return l.left
 }
 
 // Cut breaks every connection at once, with what is under way.

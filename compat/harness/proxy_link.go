@@ -8,6 +8,7 @@ import (
 	"net"
 	"regexp"
 	"sync"
+	"sync/atomic"
 )
 
 // link is one connection through a proxy. It follows version 3 of PostgreSQL's protocol as far as it
@@ -15,7 +16,10 @@ import (
 type link struct {
 	proxy          *Proxy
 	client, server net.Conn
-	closed         bool // under the proxy's lock
+	closed         bool          // under the proxy's lock
+	number         int           // in the order of arrival
+	dropped        atomic.Bool   // by DropServerSide
+	left           chan struct{} // closed when the client's side has ended
 
 	lock     sync.Mutex
 	started  bool              // the start-up packet has passed: messages have types
@@ -50,7 +54,7 @@ func (l *link) close() {
 func (l *link) send(to net.Conn, data []byte) bool {
 	n := l.proxy.pass(l, len(data))
 	if n > 0 {
-		if _, err := to.Write(data[:n]); err != nil {
+		if _, err := to.Write(data[:n]); err != nil && !l.dropped.Load() {
 			return false
 		}
 	}
@@ -138,7 +142,11 @@ func (l *link) commits(message []byte) bool {
 }
 
 func (l *link) fromServer() {
-	defer l.proxy.leave(l)
+	defer func() {
+		if !l.dropped.Load() {
+			l.proxy.leave(l)
+		}
+	}()
 	reader := bufio.NewReaderSize(l.server, 1<<16)
 	raw := make([]byte, 1)
 	for !l.hasStarted() { // answers to a wish for TLS are single bytes
