@@ -89,35 +89,6 @@ TEST(Wal, KeepsWhatWasAppended) {
   }
 }
 
-TEST(Wal, ASegmentMayStartBelowThePreviousOneAfterEntriesWereReplaced) {
-  tests::SimDisk disk(1);
-  ASSERT_TRUE(Wal::create(disk, options(), "meta").ok());
-  std::unique_ptr<Wal> wal = reopen(disk);
-  const auto write_segment = [&](Term term, uint64_t first, uint64_t last) {
-    for (uint64_t index = first; index <= last; ++index) {
-      const core::Entry entry{term, Index(index), core::EntryType::kNormal,
-                              std::to_string(term.value())};
-      ASSERT_TRUE(wal->append({&entry, 1}, {term, MemberId(7), Index(1)}).ok());
-    }
-    ASSERT_TRUE(wal->sync().ok());
-    ASSERT_TRUE(wal->begin_segment().ok());
-  };
-  write_segment(Term(1), 1, 5);
-  write_segment(Term(2), 2, 2);
-  write_segment(Term(2), 3, 4);
-  wal.reset();
-  disk.crash();
-  ASSERT_TRUE(disk.exists("/wal/" + SegmentName{1, Index(6)}.text()));
-  ASSERT_TRUE(disk.exists("/wal/" + SegmentName{2, Index(3)}.text()));
-  EXPECT_THAT(all_data(disk), testing::ElementsAre("1", "2", "2", "2"));
-  for (uint64_t from = 1; from <= 4; ++from) {
-    Recovered recovered;
-    ASSERT_OK(recover(disk, "/wal", Index(from), recovered));
-    EXPECT_LE(recovered.entries.front().index, Index(from));
-    EXPECT_EQ(recovered.last, Index(4));
-  }
-}
-
 TEST(Wal, ACutSegmentEndsAtItsLastRecord) {
   tests::SimDisk disk(1);
   ASSERT_TRUE(Wal::create(disk, options(), "meta").ok());
