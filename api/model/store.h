@@ -83,8 +83,8 @@ struct StoreStatus {
   bool fresh = true;         // false: linearizable reads would fail now
   bool leader_lost = false;  // none for three election timeouts, so this is no ordinary election
   bool invalid_auth_token = false;  // --auth-token is unusable; a fault while auth is required
-  // A write waited for longer than a request may, and the log has moved nothing since: its disk
-  // hangs. Reads are still right.
+  // A write has timed out and the log has made no progress since, or applying has stood still for
+  // three election timeouts: a disk hangs. Reads that get a response are still right.
   bool stuck = false;
   int64_t db_size = 0;         // what the quota counts: the rows of all kept revisions
   int64_t db_size_in_use = 0;  // the same

@@ -2,6 +2,7 @@
 // who leads and how the members stand.
 #pragma once
 
+#include <atomic>
 #include <mutex>
 #include <string>
 #include <utility>
@@ -21,6 +22,7 @@ class MembersLog final : public backends::Log, public backends::RaftMembership {
   bool refuses = false;                      // proposals surely do not get into the log
   model::Error moved = model::Error::kNone;  // what comes of a transfer of leadership
   MemberId moved_to;
+  std::atomic<int> step_downs{0};
 
   void lead(MemberId leader) {
     std::scoped_lock lock(mutex_);
@@ -69,7 +71,10 @@ class MembersLog final : public backends::Log, public backends::RaftMembership {
     moved_to = to;
     std::move(done)(moved);
   }
-  void step_down(base::Done<model::Error> done) override { std::move(done)(model::Error::kNone); }
+  void step_down(base::Done<model::Error> done) override {
+    ++step_downs;
+    std::move(done)(model::Error::kNone);
+  }
   void on_applied(Index) override {}
   backends::LogStatus status() override {
     std::scoped_lock lock(state_);

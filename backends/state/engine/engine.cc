@@ -106,6 +106,9 @@ std::vector<ExpiredLease> Engine::expired_leases(base::MonotonicTime now, size_t
 void Engine::rearm_leases(base::MonotonicTime now, base::Duration extension) {
   state_->machine->leases().rearm(now, extension);
 }
+void Engine::postpone_leases(base::Duration delay) {
+  state_->machine->leases().postpone(delay);
+}
 model::LeaseCheckpointRequest Engine::begin_lease_checkpoint(base::MonotonicTime now,
                                                              base::Duration interval, size_t max,
                                                              std::optional<LeaseId>& cursor) {

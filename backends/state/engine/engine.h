@@ -131,6 +131,8 @@ class Engine {
   // Re-arms every deadline to the full TTL plus `extension` (new leader, gap in the log's
   // progress).
   void rearm_leases(base::MonotonicTime now, base::Duration extension);
+  // Moves every deadline `delay` later.
+  void postpone_leases(base::Duration delay);
   // See LeaseTable::begin_checkpoint().
   model::LeaseCheckpointRequest begin_lease_checkpoint(base::MonotonicTime now,
                                                        base::Duration interval, size_t max,

@@ -204,6 +204,12 @@ std::vector<ExpiredLease> LeaseTable::expired(base::MonotonicTime now, size_t ma
   return out;
 }
 
+// As after a renewal, expired() finds the later deadline and schedules the lease again.
+void LeaseTable::postpone(base::Duration delay) {
+  std::lock_guard lock(mutex_);
+  for (auto& [key, lease] : leases_) lease.deadline = lease.deadline + delay;
+}
+
 void LeaseTable::rearm(base::MonotonicTime now, base::Duration extension) {
   std::lock_guard lock(mutex_);
   std::vector<std::pair<base::MonotonicTime, uint64_t>> deadlines;

@@ -72,6 +72,7 @@ class LeaseTable {
 
   std::vector<ExpiredLease> expired(base::MonotonicTime now, size_t max, base::Duration retry);
   void rearm(base::MonotonicTime now, base::Duration extension);
+  void postpone(base::Duration delay);
   // Visits up to `max` leases after `cursor` and advances it; it is empty at both ends of the
   // table. Returns the remaining TTLs, rounded up, of those that a leader change would reset to
   // more than `interval`. From now on renew() reports them as checkpointed, so that a renewal also

@@ -35,9 +35,10 @@ ReplicatedStore::ReplicatedStore(StoreOptions options, const StoreDependencies& 
       removal_(env_, {member_, slot_, gate_, quota_, wake_}),
       hashes_(env_, {slot_, gate_, wake_}),
       snapshots_(env_, {member_, slot_, gate_}),
-      applier_(env_, {log_, member_, log_state_, slot_, proposals_, barriers_, leases_, publisher_,
-                      removal_, hashes_, quota_, compaction_timer_, auth_, eviction_}),
+      applier_(env_, {log_, member_, log_state_, slot_, progress_, proposals_, barriers_, leases_,
+                      publisher_, removal_, hashes_, quota_, compaction_timer_, auth_, eviction_}),
       loop_(env_, slot_, applier_),
+      watchdog_(env_, {log_, log_state_, progress_, loop_, proposals_, barriers_, leases_}),
       listener_(env_, {member_, log_state_, slot_, proposals_, gate_, loop_,
                        [this] { return make_engine(options_, log_, unreadable_); }}) {
   register_computed_metrics(env_, {log_, log_state_, slot_, *this, *this});
@@ -51,13 +52,14 @@ absl::Status ReplicatedStore::start() {
     hashes_.start();
     status = loop_.start();
   }
-  if (!status.ok()) stop();
+  status.ok() ? watchdog_.start() : stop();
   return status;
 }
 
 // First the sources of work end, then the threads, and then the requests that still wait.
 void ReplicatedStore::stop() {
   if (!member_.stop()) return;
+  watchdog_.stop();
   log_.stop();
   loop_.stop();
   gate_.notify();
@@ -116,7 +118,7 @@ model::StoreStatus ReplicatedStore::status() {
   status.is_learner = applier_.is_learner();
   status.fresh = leader.has_leader() && !member_.stopped();
   status.leader_lost = !leader.has_leader() && leader.lost;
-  status.stuck = proposals_.stuck();
+  status.stuck = proposals_.stuck() || progress_.stuck();
   // An empty store reports the size of etcd's empty file, because etcdctl divides by it.
   constexpr int64_t kEmptyFile = 16 << 10;
   status.db_size = status.db_size_in_use = std::max(kEmptyFile, engine->live_row_bytes());

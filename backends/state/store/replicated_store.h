@@ -33,6 +33,7 @@
 #include "backends/state/store/apply/applier.h"
 #include "backends/state/store/apply/apply_loop.h"
 #include "backends/state/store/apply/log_listener.h"
+#include "backends/state/store/apply/watchdog.h"
 #include "backends/state/store/make_store.h"
 #include "backends/state/store/membership/membership.h"
 #include "backends/state/store/read/reads.h"
@@ -132,6 +133,7 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
   LogState log_state_;
   UnreadableValues unreadable_;
   EngineSlot slot_;
+  ApplyProgress progress_;
   Authorizer authorizer_;
   Proposals proposals_;
   Barriers barriers_;
@@ -150,6 +152,7 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
   Snapshots snapshots_;
   Applier applier_;
   ApplyLoop loop_;
+  Watchdog watchdog_;
   StoreListener listener_;
 };
 

@@ -52,7 +52,7 @@ void check_availability(const Facts& facts, Check check) {
               "Check the peers or the database, and the disk's latency.");
   }
   if (status.stuck) {
-    check.add(kCritical, "A write has timed out, and nothing has been committed since.",
+    check.add(kCritical, "Writes are not being committed or applied.",
               "Check whether the disk or the database hangs.");
   }
   if (status.committed.value() > status.applied.value() + kMaxUnappliedEntries) {

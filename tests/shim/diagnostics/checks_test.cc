@@ -73,7 +73,7 @@ TEST_F(Doctor, JudgesAvailability) {
   facts.linearizable_read = absl::UnavailableError("timed out");
   expect("availability", kCritical, "timed out");
   facts.status.stuck = true;
-  expect("availability", kCritical, "nothing has been committed");
+  expect("availability", kCritical, "not being committed or applied");
   facts.status.committed = Index(6000);
   expect("availability", kWarning, "6000 entries");
   facts.status.alarms.push_back({MemberId(2), model::AlarmType::kCorrupt});

@@ -76,6 +76,7 @@ base::Duration Applier::run_round(std::vector<Work>& batch) {
   deps_.publisher.tick();
   const bool more = run_slice();
   const base::MonotonicTime now = env_.clock.now();
+  note_progress();  // after the clock is read, so that no lease expires by a stall before `now`
   if (now >= next_tick_) {
     tick(now);
     next_tick_ = std::min(now + kTick, deps_.compaction_timer.next());
@@ -121,6 +122,13 @@ void Applier::check_leader(base::MonotonicTime now) {
   if (state.has_leader()) deps_.barriers.retry_failed();
 }
 
+// Renewals wait for the applier, so a stall must not count against their leases.
+void Applier::note_progress() {
+  const base::Duration lost = deps_.progress.advance();
+  if (lost != base::Duration(0)) [[unlikely]]
+    deps_.slot.writer().postpone_leases(lost);
+}
+
 bool Applier::run_slice() {
   const bool evicting = deps_.eviction.run_slice();
   deps_.quota.enforce_limits();
@@ -140,6 +148,7 @@ void Applier::apply_batch(std::vector<Work>& batch) {
     apply(work, now);
     if (!halt_.ok()) [[unlikely]]
       break;
+    note_progress();
     ++unpublished;
   }
   publish();

@@ -23,6 +23,7 @@
 #include "api/base/clock.h"
 #include "api/model/event_sink.h"
 #include "backends/contract/log.h"
+#include "backends/state/store/apply/apply_progress.h"
 #include "backends/state/store/apply/engine_slot.h"
 #include "backends/state/store/apply/work.h"
 #include "backends/state/store/auth/auth_guard.h"
@@ -48,6 +49,7 @@ class Applier {
     const LocalMember& member;
     LogState& log_state;
     EngineSlot& slot;
+    ApplyProgress& progress;
     // The components that have work to do under the apply lock. None of them calls the applier.
     Proposals& proposals;
     Barriers& barriers;
@@ -95,6 +97,7 @@ class Applier {
   void install(Work& work) KEELSON_APPLY_LOCKED;
   void publish() KEELSON_APPLY_LOCKED;
   void respond() KEELSON_APPLY_LOCKED;
+  void note_progress() KEELSON_APPLY_LOCKED;
   bool run_slice() KEELSON_APPLY_LOCKED;
   void tick(base::MonotonicTime now) KEELSON_APPLY_LOCKED;
   void check_leader(base::MonotonicTime now) KEELSON_APPLY_LOCKED;

@@ -67,6 +67,19 @@ void ApplyLoop::wake() {
   if (std::exchange(sleeping_, false)) changed_.notify_one();
 }
 
+void ApplyLoop::expire(base::MonotonicTime now) {
+  std::vector<base::Done<model::Reply>> late;
+  {
+    const base::Lock lock(mutex_);
+    for (Work& work : queue_) {
+      if (work.pending.done && now - work.pending.started > env_.request_timeout())
+        late.push_back(std::exchange(work.pending.done, nullptr));
+    }
+  }
+  env_.metrics.proposals_failed.add(late.size());
+  for (auto& done : late) std::move(done)(model::Reply::failed(model::Error::kTimeout));
+}
+
 // Releases the apply lock, waits up to `timeout` for work, and acquires the lock again. False once
 // the loop has stopped and the queue is empty.
 bool ApplyLoop::take_batch(std::vector<Work>& batch, base::Duration timeout) {

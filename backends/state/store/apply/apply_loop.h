@@ -49,6 +49,8 @@ class ApplyLoop {
   absl::Status recovery_error();
   bool running() const { return running_; }  // the recovery has ended
   void wake();                               // see WakeApplier
+  // Fails the requests of queued entries that have exceeded the request timeout. The entries stay.
+  void expire(base::MonotonicTime now);
 
  private:
   bool take_batch(std::vector<Work>& batch, base::Duration timeout);

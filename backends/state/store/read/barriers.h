@@ -50,7 +50,7 @@ class Barriers final : public ReadBarrier {
   void on_published(Index applied) KEELSON_APPLY_LOCKED;
   // Call it periodically while there is a leader.
   void retry_failed() KEELSON_APPLY_LOCKED;
-  void expire(base::MonotonicTime now) KEELSON_APPLY_LOCKED;
+  void expire(base::MonotonicTime now);  // from any thread
 
  private:
   struct Waiting {

@@ -17,7 +17,6 @@
 #include "api/base/done.h"
 #include "api/model/requests.h"
 #include "backends/contract/log.h"
-#include "backends/state/store/apply/apply_lock.h"
 #include "backends/state/store/environment.h"
 #include "backends/state/store/interfaces.h"
 #include "backends/state/store/local_member.h"
@@ -46,7 +45,7 @@ class Proposals final : public Proposer {
   void fail(std::span<const backends::ProposalId> proposals, backends::AppendFailure why);
 
   // Fails the proposals that have exceeded the request timeout.
-  void expire(base::MonotonicTime now) KEELSON_APPLY_LOCKED;
+  void expire(base::MonotonicTime now);
 
  private:
   void count_and_fail(Pending& pending, base::MonotonicTime now, model::Error error);

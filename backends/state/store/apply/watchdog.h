@@ -1,0 +1,56 @@
+// The thread "apply-watch", which acts while the applier makes no progress, as on a disk that
+// hangs.
+//
+// After a second it times out waiting requests in the applier's place, and counts the time by which
+// lease deadlines must move. After three election timeouts it marks the member as stuck and
+// transfers the leadership. It never waits for the apply lock.
+#pragma once
+
+#include <condition_variable>
+#include <memory>
+
+#include "api/base/mutex.h"
+#include "api/base/threads.h"
+#include "backends/contract/log.h"
+#include "backends/state/store/apply/apply_loop.h"
+#include "backends/state/store/apply/apply_progress.h"
+#include "backends/state/store/environment.h"
+#include "backends/state/store/lease/leases.h"
+#include "backends/state/store/log_state.h"
+#include "backends/state/store/read/barriers.h"
+#include "backends/state/store/write/proposals.h"
+
+namespace keelson::store {
+
+// For the store's owner. A stepped store has no watchdog.
+class Watchdog {
+ public:
+  struct Dependencies {
+    backends::Log& log;
+    const LogState& log_state;
+    ApplyProgress& progress;
+    ApplyLoop& loop;
+    Proposals& proposals;
+    Barriers& barriers;
+    Leases& leases;
+  };
+  Watchdog(const Environment& env, const Dependencies& deps) : env_(env), deps_(deps) {}
+
+  void start();  // REQUIRES: the loop has started
+  void stop();
+
+ private:
+  void run();
+  bool sleep();  // false once stopped
+  void expire_requests(base::MonotonicTime now);
+  void report_stuck(uint64_t step, base::Duration stalled);
+
+  const Environment env_;
+  const Dependencies deps_;
+  base::Mutex mutex_;
+  std::condition_variable changed_;
+  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
+  std::unique_ptr<base::Thread> thread_;
+};
+
+}  // namespace keelson::store
