@@ -45,21 +45,28 @@ uint32_t naive_hash_kv(const SavedRows::List& rows, Revision revision, Revision 
     return static_cast<Revision>(base::load_be64(key.data()));
   };
   std::map<std::string, std::string> newest;  // user key -> row key of its newest row <= revision
+  // To etcd, a key that was deleted and put again at `revision` is not among those to keep.
+  std::set<std::string> revived;
   for (const auto& [key, value] : rows) {
     mvccpb::KeyValue kv;
     kv.ParseFromString(value);
-    if (main_of(key) <= revision) newest[kv.key()] = key;
+    if (main_of(key) > revision) continue;
+    std::string& row = newest[kv.key()];
+    if (row.size() == 18 && main_of(row) == revision) revived.insert(kv.key());
+    row = key;
   }
   std::set<std::string> keep;
+  bool keeps_any = false;
   for (const auto& [user, key] : newest) {
     bool tombstone = key.size() == 18;
     if (!tombstone || (compaction && main_of(key) == revision)) keep.insert(key);
+    keeps_any = keeps_any || (keep.contains(key) && (compaction || !revived.contains(user)));
   }
   uint32_t crc = base::crc32c(0, "key");
   for (const auto& [key, value] : rows) {
     if (main_of(key) > revision) continue;
     if (key.size() == 18 && main_of(key) == compact) continue;
-    if (main_of(key) <= compact && !keep.empty() && !keep.contains(key)) continue;
+    if (main_of(key) <= compact && keeps_any && !keep.contains(key)) continue;
     crc = base::crc32c(base::crc32c(crc, key), value);
   }
   return crc;
