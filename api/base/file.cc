@@ -1,5 +1,6 @@
 #include "api/base/file.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 
@@ -23,14 +24,21 @@ IoError FileSystem::stat(const std::string& path, FileInfo& out) {
   return error.ok() ? file->size(out.size) : error;
 }
 
-void free_in_steps(File& file) {
-  uint64_t left = 0, names = 0;
-  if (!file.names(names).ok() || names > 0 || !file.size(left).ok()) return;
-  // A step that fails only leaves more to the close.
-  while (left > kFreedAtOnce) {
-    left -= kFreedAtOnce;
-    if (!file.truncate(left).ok()) return;
+IoError truncate_in_steps(File& file, uint64_t size) {
+  uint64_t left = 0;
+  IoError error = file.size(left);
+  while (error.ok() && left > size) {
+    left -= std::min(kFreedAtOnce, left - size);
+    error = file.truncate(left);
   }
+  return error;
+}
+
+void free_in_steps(File& file) {
+  uint64_t size = 0, names = 0;
+  if (!file.names(names).ok() || names > 0 || !file.size(size).ok() || size <= kFreedAtOnce) return;
+  // A step that fails only leaves more to the close.
+  (void)truncate_in_steps(file, (size - 1) % kFreedAtOnce + 1);
 }
 
 void close_in_steps(std::unique_ptr<File> file) {

@@ -32,6 +32,10 @@ class File {
   virtual ~File() = default;
   // Reads exactly up to `size` bytes at `offset` into `out` (resized to what was there).
   virtual IoError read_at(uint64_t offset, size_t size, std::string& out) = 0;
+  // The same if the system's cache has all of the range, so that it cannot wait for the disk.
+  virtual bool read_cached(uint64_t /*offset*/, size_t /*size*/, std::string& /*out*/) {
+    return false;
+  }
   // Starts to bring a range into the system's cache, without waiting for it. Advisory.
   virtual void prefetch(uint64_t /*offset*/, size_t /*size*/) {}
   // Writes all of `bytes` at `offset`, extending the file if needed.
@@ -70,9 +74,11 @@ class File {
   virtual IoError lock_byte(uint64_t) { return lock_ofd(); }
 };
 
-// Frees most of the space of a file that has lost its name, in steps from the end: freeing a
-// gigabyte at once (ext4 with online discard: 100 ms) holds up the syncs of other files. One that
-// has another name, as a backup by hard links gives it, is left alone.
+// Shortens a file in steps: freeing a gigabyte at once (ext4 with online discard: 100 ms) holds up
+// the syncs of other files.
+IoError truncate_in_steps(File& file, uint64_t size);
+// Frees most of the space of a file that has lost its name, likewise. One that has another name, as
+// a backup by hard links gives it, is left alone.
 void free_in_steps(File& file);
 // The same, and closes the file's last handle. Accepts nullptr.
 void close_in_steps(std::unique_ptr<File> file);

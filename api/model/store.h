@@ -15,6 +15,7 @@
 
 #include "api/base/clock.h"
 #include "api/base/done.h"
+#include "api/base/memory_budget.h"
 #include "api/model/errors.h"
 #include "api/model/event.h"
 #include "api/model/requests.h"
@@ -31,7 +32,8 @@ struct Reply {
   // The encoded protobuf response without its header, which the service prepends. Reserving
   // kHeaderRoom more bytes saves a copy there. Not valid after an error.
   std::string body;
-  std::string error_text = {};  // for the client, in place of the error's usual text
+  std::string error_text = {};         // for the client, in place of the error's usual text
+  base::Reservation memory = nullptr;  // for a large `body`; keep it until that is freed
   static constexpr size_t kHeaderRoom = 48;
 
   static Reply failed(Error error) {
@@ -71,6 +73,8 @@ struct AlarmMember {
 // In StoreStatus::errors.
 inline constexpr std::string_view kInvalidAuthTokenFault =
     "keelson: --auth-token is invalid, so nobody can log in; see the log";
+inline constexpr std::string_view kRepairingFault =
+    "keelson: stored values are damaged, and are being repaired";
 
 // For Status, health and metrics. Sizes in bytes.
 struct StoreStatus {
@@ -86,8 +90,9 @@ struct StoreStatus {
   // A write has timed out and the log has made no progress since, or applying has stood still for
   // three election timeouts: a disk hangs. Reads that get a response are still right.
   bool stuck = false;
-  int64_t db_size = 0;         // what the quota counts: the rows of all kept revisions
-  int64_t db_size_in_use = 0;  // the same
+  bool repairing = false;      // stored values are damaged, and will be replaced
+  int64_t db_size = 0;         // of the member's database file; at least db_size_in_use
+  int64_t db_size_in_use = 0;  // what the quota counts: the rows of all kept revisions
   int64_t keys = 0;            // live keys
   int64_t pending_proposals = 0;
   std::vector<AlarmMember> alarms;
@@ -135,7 +140,8 @@ struct HistoryChunk {
   // `events`, which is stable under move.
   std::vector<RevisionEvents> revisions;
   std::vector<Event> events;
-  Revision next = 0;  // everything below it (and >= from) has been looked at
+  Revision next = 0;                   // everything below it (and >= from) has been looked at
+  base::Reservation memory = nullptr;  // for a large chunk and its encoding
 };
 
 // Takes a snapshot: the whole state as an etcd database file, from one pinned revision. All is
@@ -204,9 +210,16 @@ class Store {
   virtual void lease_time_to_live(LeaseId id, bool keys, base::Done<LeaseReply> done) = 0;
   virtual std::vector<LeaseId> leases() = 0;  // in any order
 
-  // For watches. The first two may wait for the disk, so I/O threads must not call them.
+  // For watches and backups. history() may wait for the disk and for memory, so neither an I/O
+  // thread nor the watch hub may call it. kMemoryBusy is temporary.
   virtual HistoryChunk history(const HistoryRequest& request) = 0;
-  // An evicted record with its value, or null if that is not available; history() tells why.
+  // The same without waiting. After kValueEvicted, call history_from_disk().
+  virtual HistoryChunk history_now(const HistoryRequest& request) { return history(request); }
+  // The caller keeps the bytes of the range until `done` is called.
+  virtual void history_from_disk(const HistoryRequest& request, base::Done<HistoryChunk> done) {
+    std::move(done)(history(request));
+  }
+  // An evicted record with its value, if that can be had without waiting. Otherwise null.
   virtual RecordRef load_value(const Record&) { return {}; }
   virtual Revision published_revision() = 0;
   virtual Revision compacted_revision() = 0;  // -1 before any compaction

@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "api/base/ids.h"
+#include "api/model/key_row.h"
 #include "api/model/record.h"
 
 namespace keelson::backends {
@@ -67,6 +68,9 @@ class CheckpointSource {
   // As rows() of bucket `key`, but without reading the disk: a KeyValue may have other bytes in
   // place of its value.
   virtual void key_row_sizes(const RowVisitor& visit) const { rows(Bucket::kKey, visit); }
+  // The rows of bucket `key` that the state has now, from revision `from` on, ascending. False ends
+  // the walk. Only a state that compacts needs this.
+  virtual void key_row_ids(Revision /*from*/, const std::function<bool(model::RowId)>&) const {}
   // Approximate; zero if unknown.
   virtual RowTotals key_totals() const { return {}; }
   // The first error that ended a walk of bucket `key` early: an evicted value could not be read.

@@ -105,6 +105,7 @@ class LogListener {
   // Replaces the whole state; the entries after source.index() follow. `went_back`: entries that
   // were delivered are no longer in the log. If source.failure() is set in the end, nothing is
   // installed: the log then fails start(), or delivers nothing until it has installed a state.
+  // An older state of the same history becomes visible only once the entries have come again.
   virtual void on_install(CheckpointReader& source, bool went_back) = 0;
   // Why the saved state that start() has delivered cannot be served. The store fails its start
   // anyway; a log asks so that it does not first repair or migrate its files.
@@ -143,6 +144,19 @@ struct LogStatus {
   bool disk_full = false;  // writes are rejected until the operator frees space
 };
 
+enum class DiskSpace : uint8_t {
+  kEnough,
+  kLow,        // NOSPACE is not cleared yet
+  kExhausted,  // only the room to delete and compact is left, so the store raises NOSPACE
+};
+
+// Of the values that the log has stored locally.
+enum class Damage : uint8_t {
+  kNone,
+  kRepairing,     // it will install an intact state; meanwhile it may report no leader
+  kUnrepairable,  // the store raises CORRUPT
+};
+
 // Thread-safe, except for start() and stop(), which alone may wait for I/O. A `done` callback may
 // run on any thread.
 class Log {
@@ -179,6 +193,11 @@ class Log {
   // Where evicted values are read from, for the state that is being installed or was installed
   // last. Null: all values stay in memory. REQUIRES: before start(), or within on_install().
   virtual std::shared_ptr<ValueStore> values() { return nullptr; }
+  // Reports that a load() of `values` has failed for good. damage() tells what becomes of that.
+  virtual void report_damage(const ValueStore& /*values*/) {}
+  virtual Damage damage() const { return Damage::kUnrepairable; }
+  // Called for every write. A member that the others can do without is never kExhausted.
+  virtual DiskSpace disk_space() const { return DiskSpace::kEnough; }
   // Returns unused disk space to the file system, for `etcdctl defrag`, while requests are served.
   // After an error nothing has changed. A call waits for earlier ones.
   virtual void reclaim(base::Done<model::Error> done) { std::move(done)(model::Error::kNone); }

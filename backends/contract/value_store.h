@@ -27,6 +27,8 @@ class ValueStore {
   // Returns `evicted` with its value, which was checked against the record's checksum. The error
   // names the file and the revision.
   virtual absl::StatusOr<model::RecordRef> load(const model::Record& evicted) = 0;
+  // The same if that needs no wait for the disk and succeeds; otherwise null.
+  virtual model::RecordRef load_cached(const model::Record& /*evicted*/) { return {}; }
   // Announces a load(), so that the disk can work on several at once.
   virtual void prefetch(const model::Record& evicted) = 0;
 

@@ -23,6 +23,10 @@ struct LogMetrics {
                                               base::Histogram::exponential(0.01, 2, 16))),
         rewrites(registry.counter("keelson_database_rewrites_total",
                                   "Times that member/snap/db was replaced by a new file.")),
+        reclaimed_bytes(registry.counter("keelson_database_reclaimed_bytes_total",
+                                         "Bytes of member/snap/db that became free for reuse.")),
+        repairs(registry.counter("keelson_database_repairs_total",
+                                 "Times that a damaged member/snap/db was replaced from a peer.")),
         snapshot_sync_seconds(histogram(registry, "etcd_snap_db_fsync_duration_seconds",
                                         "Latency of the final sync of a received snapshot.")),
         snapshot_save_seconds(registry.histogram("etcd_snap_db_save_total_duration_seconds",
@@ -43,6 +47,8 @@ struct LogMetrics {
   base::Histogram& checkpoint_sync_seconds;
   base::Histogram& checkpoint_seconds;
   base::Counter& rewrites;
+  base::Counter& reclaimed_bytes;
+  base::Counter& repairs;
   base::Histogram& snapshot_sync_seconds;
   base::Histogram& snapshot_save_seconds;
   base::Gauge& installing_snapshot;

@@ -10,6 +10,7 @@
 //   log_members.h     cluster membership
 //   catch_up.h        entries from the WAL for a follower that got a snapshot
 //   peer_receiver.h   messages and snapshots from peers
+//   repair.h          replacing a damaged database file from a peer
 //
 // The node (raft/node) runs on the thread `log`. Proposals that arrive during a sync are written
 // and synced as one batch by the next, and the same thread delivers them once they are committed.
@@ -32,8 +33,10 @@
 #include "backends/native/entries/wal_storage.h"
 #include "backends/native/log_metrics.h"
 #include "backends/native/options.h"
+#include "backends/native/repair/repair.h"
 #include "backends/native/replication/catch_up.h"
 #include "backends/native/replication/peer_receiver.h"
+#include "backends/native/replication/quorum_space.h"
 #include "backends/native/startup/bootstrap.h"
 #include "backends/native/startup/directory.h"
 #include "backends/native/startup/member_id.h"
@@ -70,6 +73,9 @@ class NativeLog final : public backends::Log,
   backends::LogStatus status() override;
   void view_members(base::Done<backends::MembersView> done) override;
   void reclaim(base::Done<model::Error> done) override;
+  void report_damage(const backends::ValueStore& values) override;
+  backends::Damage damage() const override;
+  backends::DiskSpace disk_space() const override;
   void stop() override;
 
   // Runs one iteration of all threads. Returns when the next is due without new input, if ever.
@@ -80,6 +86,7 @@ class NativeLog final : public backends::Log,
 
  private:
   // --- the starting thread ---
+  absl::Status recover(std::optional<Recovery>& recovery, std::vector<wal::HeldSegment>& held);
   absl::Status load_state(Recovery& recovery, backends::LogListener& listener);
   absl::Status begin(const Recovery& recovery, const BootstrapPlan& plan);
   bool should_bootstrap(const BootstrapPlan& plan) const;
@@ -115,11 +122,20 @@ class NativeLog final : public backends::Log,
   void update_all_peers();
   void on_snapshot_needed(core::Message message) override;
   bool install(const core::Snapshot& snapshot, const core::HardState& state) override;
-  absl::Status load_snapshot(const core::Snapshot& snapshot);
+  absl::Status load_snapshot(const core::Snapshot& snapshot, LogMembers& members);
   MemberId electable_successor() const;
   void finish_step_down(model::Error error);
   void report_late_heartbeat();
   void check_deadlines();
+
+  // --- native_log_repair.cc ---
+  absl::Status repair_at_start(absl::Status error, std::vector<wal::HeldSegment>& held);
+  void make_repair();
+  void step_repair();
+  void report_leadership();
+  absl::Status send_state(MemberId to, Index at_least);
+  node::DiskReport disk_report() const;  // any thread
+  bool paused() const { return repair_ != nullptr && repair_->paused(); }
 
   const NativeOptions options_;
   const NativeParts parts_;
@@ -133,6 +149,7 @@ class NativeLog final : public backends::Log,
   node::Inbox inbox_;
   node::Inputs work_;  // scratch
   PeerReceiver receiver_;
+  QuorumSpace quorum_space_;
   std::unique_ptr<node::Network> network_;  // null: there are no other members
   // The log thread's, once that runs.
   base::SeededRandom random_;
@@ -140,6 +157,7 @@ class NativeLog final : public backends::Log,
   std::unique_ptr<WalStorage> storage_;
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<CatchUp> catch_up_;
+  std::unique_ptr<Repair> repair_;
   std::optional<wal::SnapshotRecord> saved_;   // a checkpoint that the log has not noted yet
   std::vector<MemberChange> changes_;          // of the entries that are being handed out
   std::vector<backends::LogEntry> committed_;  // scratch
@@ -153,6 +171,7 @@ class NativeLog final : public backends::Log,
   // index. UINT64_MAX: there are others.
   std::atomic<uint64_t> alone_since_{UINT64_MAX};
   std::atomic<bool> running_{false}, disk_full_{false};
+  std::atomic<const backends::ValueStore*> values_{nullptr};  // of database_
   std::shared_ptr<Database> database_;  // of the state that was installed last
   std::unique_ptr<DatabaseWriter> database_writer_;
   std::unique_ptr<Checkpointer> checkpointer_;

@@ -20,7 +20,8 @@ constexpr base::Duration kRemovalGracePeriod = std::chrono::seconds(1);
 }  // namespace
 
 absl::Status NativeLog::connect() {
-  if (parts_.connect) network_ = parts_.connect(identity(), receiver_);
+  receiver_.set_has_state(true);
+  if (parts_.connect && network_ == nullptr) network_ = parts_.connect(identity(), receiver_);
   if (network_ == nullptr && (metadata_.joined || members_.roster().members.size() > 1)) {
     return absl::FailedPreconditionError(
         "the cluster has other members, but the peer transport is not running: check "
@@ -42,8 +43,9 @@ void NativeLog::update_all_peers() {
   for (MemberId id : members_.roster().removed) update_peer(id);
 }
 
+// Withheld entries are read back from the WAL, so Raft need not keep them.
 Index NativeLog::applied() {
-  return Index(applied_.load(std::memory_order_relaxed));
+  return Index((paused() ? commit_ : applied_).load(std::memory_order_relaxed));
 }
 
 void NativeLog::on_snapshot_needed(core::Message message) {
@@ -131,18 +133,19 @@ bool NativeLog::install(const core::Snapshot& snapshot, const core::HardState& s
   KEELSON_CHECK(snapshot.index > Index(commit_), "a snapshot never takes the state back");
   const wal::SnapshotRecord record{snapshot.index, snapshot.term, true, snapshot.members};
   if (!storage_->restart_after(record, state).ok()) return false;  // already reported as fatal
-  if (const absl::Status status = load_snapshot(snapshot); !status.ok()) {
+  if (const absl::Status status = load_snapshot(snapshot, members_); !status.ok()) {
     on_fatal_error("cannot install the leader's snapshot: " + base::error_text(status));
     return false;
   }
   saved_.reset();
   commit_ = snapshot.index.value();
   alone_since_ = UINT64_MAX;
+  if (repair_ != nullptr) repair_->on_snapshot_installed();
   update_all_peers();
   return true;
 }
 
-absl::Status NativeLog::load_snapshot(const core::Snapshot& snapshot) {
+absl::Status NativeLog::load_snapshot(const core::Snapshot& snapshot, LogMembers& members) {
   metrics_.installing_snapshot.set(1);
   const absl::Cleanup installed = [this] { metrics_.installing_snapshot.set(0); };
   database_ = make_database();
@@ -151,7 +154,7 @@ absl::Status NativeLog::load_snapshot(const core::Snapshot& snapshot) {
   KEELSON_RETURN_IF_ERROR(reconcile_voters(snapshot.members, *checkpoint, parts_.logger));
   const std::string path = directory_.database();
   const LoadParts load{options_, parts_, path, *database_};
-  return native::install(*checkpoint, encryption_, load, *listener_, members_);
+  return native::install(*checkpoint, encryption_, load, *listener_, members);
 }
 
 void NativeLog::view_members(base::Done<backends::MembersView> done) {

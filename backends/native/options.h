@@ -50,8 +50,9 @@ struct NativeOptions {
   uint64_t checkpoint_bytes = uint64_t{64} << 20;
   // Also at the first start, at a stop, and by CheckpointSchedule. Off in tests of WAL replay.
   bool keep_database_current = true;
-  // The database file is replaced once it exceeds twice the size of its live rows by this much.
-  uint64_t rewrite_slack_bytes = uint64_t{8} << 20;
+  // This much of the database file may always be unused. It also scales the steps of reclaiming.
+  uint64_t file_slack_bytes = uint64_t{24} << 20;
+  uint64_t quota_bytes = 0;  // the database file is kept below it if possible; 0: none
   size_t min_evicted_value_bytes = backends::kMinEvictedValueBytes;
   size_t load_threads = 1;  // that read the database file at a start; 1: the starting thread
   uint64_t segment_bytes = 64'000'000;
@@ -89,6 +90,9 @@ struct NativeParts {
   base::Registry& metrics;
   crypt::KeyManager* key_manager = nullptr;  // null: nothing is encrypted
   Connect connect = nullptr;  // null: there are no other members, nor can any be added
+  // Lets time pass while start() waits for a repair; false ends the wait. Null: it sleeps, and a
+  // stepped log does not repair at the start.
+  std::function<bool(base::Duration)> pass_time = nullptr;
 };
 
 }  // namespace keelson::native

@@ -41,6 +41,7 @@ bool SqlLog::take_turn(bool look_now) {
   if (session_ == nullptr && !connect_again()) return false;
   if (doubtful_ && !settle()) return false;
   if (session_->renew_if_expired() && !look()) return false;
+  if (damaged_ && !rebuild_cache()) return false;
   if (encryption_.adopt()) tell_leadership(true);
   // An append may have waited for long for the database, and what is behind it as well.
   refuse_old(std::unique_lock(listener_mutex_));

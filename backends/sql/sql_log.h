@@ -97,6 +97,13 @@ class SqlLog final : public backends::Log, public backends::SharedDatabase {
   backends::LogStatus status() override;
   // Nothing to do for a shared database, which cleans up by itself.
   void reclaim(base::Done<model::Error> done) override;
+  // The value cache file is written again, by a reload.
+  void report_damage(const backends::ValueStore& damaged) override {
+    if (&damaged == values().get()) damaged_ = true;
+  }
+  backends::Damage damage() const override {
+    return damaged_ ? backends::Damage::kRepairing : backends::Damage::kNone;
+  }
   std::vector<model::Member> live_members() override { return housekeeper_.members(); }
   void stop() override;
 
@@ -109,7 +116,7 @@ class SqlLog final : public backends::Log, public backends::SharedDatabase {
     base::MonotonicTime since;  // of its oldest proposal
     bool sent_before = false;   // and cut off: what was sent then may still arrive
   };
-  enum class Load : uint8_t { kFirst, kBehind, kWentBack };
+  enum class Load : uint8_t { kFirst, kBehind, kWentBack, kDamaged };
   // How reading on ended: at the head, or at what only loading everything again can mend.
   enum class Reading : uint8_t { kThere, kGap, kOtherHistory, kLost };
 
@@ -153,6 +160,7 @@ class SqlLog final : public backends::Log, public backends::SharedDatabase {
   Reading on_unreadable(const LogRow& row, const absl::Status& reason);
   void hand_out(const LogRow& row, std::string_view commands, const Batch* mine);
   bool load_again(Load reason);
+  bool rebuild_cache();
 
   std::string sql(std::string_view statement) const { return database_->expand(statement); }
 
@@ -172,6 +180,7 @@ class SqlLog final : public backends::Log, public backends::SharedDatabase {
   base::Counter& reloads_;
   backends::LogListener* listener_ = nullptr;
   std::atomic<uint64_t> applied_{0};
+  std::atomic<bool> damaged_{false};
 
   // The log thread's.
   std::unique_ptr<Session> session_;
@@ -182,7 +191,8 @@ class SqlLog final : public backends::Log, public backends::SharedDatabase {
   // Everything must be loaded before anything else is read: a load was begun and not ended.
   std::optional<Load> unloaded_;
   int64_t counter_ = 0;
-  base::MonotonicTime next_look_;
+  base::MonotonicTime next_look_, next_rebuild_;
+  base::Duration rebuild_delay_{0};
   std::vector<std::string_view> commands_;   // scratch
   std::vector<backends::LogEntry> entries_;  // scratch
   bool connected_before_ = false;

@@ -1,4 +1,5 @@
 // Reading the log and the tables: what others appended, and all of it at the start.
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <utility>
@@ -138,6 +139,8 @@ bool SqlLog::load_again(Load reason) {
     KEELSON_LOG(parts_.logger, kWarn,
                 *unloaded_ == Load::kWentBack
                     ? "the database history has diverged from this instance; reloading"
+                : *unloaded_ == Load::kDamaged
+                    ? "the value cache file is damaged; reloading"
                     : "the log was truncated before this instance read it; reloading",
                 {"seq", position_.seq});
     reloads_.add();
@@ -146,6 +149,7 @@ bool SqlLog::load_again(Load reason) {
       return false;
     }
     unloaded_.reset();
+    damaged_ = false;
     switch (catch_up()) {
       case Reading::kThere:
         return true;
@@ -161,6 +165,19 @@ bool SqlLog::load_again(Load reason) {
   }
   lost({Failure::kLost, "the log does not follow the checkpoint, even after repeated reloads"});
   return false;
+}
+
+// A disk that keeps failing must not keep the database busy. False when the connection failed.
+bool SqlLog::rebuild_cache() {
+  constexpr base::Duration kMinDelay = std::chrono::seconds(5),
+                           kMaxDelay = std::chrono::minutes(10);
+  const base::MonotonicTime now = parts_.clock.now();
+  if (now < next_rebuild_) return true;
+  const bool again = now - next_rebuild_ < kMaxDelay;
+  rebuild_delay_ = again ? std::clamp(2 * rebuild_delay_, kMinDelay, kMaxDelay) : kMinDelay;
+  next_rebuild_ = now + rebuild_delay_;
+  // The look tells whether the history is still the one that the store has seen.
+  return look() && (!damaged_ || load_again(Load::kDamaged));
 }
 
 // Whether the head moved, or went back. False when the connection failed.

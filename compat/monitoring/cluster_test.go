@@ -142,7 +142,7 @@ func TestThreeMembers(t *testing.T) {
 	step("member down and no leader", func(t *testing.T) { loseMembers(t, s, members, targets) })
 	step("low space", func(t *testing.T) {
 		lowSpace := labels{"alertname": "KeelsonQuotaLowSpace", "instance": targets[0]}
-		fill(t, members[0], "etcd_mvcc_db_total_size_in_bytes", "etcd_server_quota_backend_bytes")
+		fill(t, members[0], "etcd_mvcc_db_total_size_in_use_in_bytes", "etcd_server_quota_backend_bytes")
 		s.await(t, "firing", "ticket", lowSpace)
 		removeFiller(t, members[0])
 		s.await(t, "resolved", "ticket", lowSpace)

@@ -140,10 +140,10 @@ var requestCases = []ruleCase{
 }
 
 var spaceCases = []ruleCase{
-	fires("QuotaLowSpace", warning, a, "a uses 85% of its quota.", "etcd_mvcc_db_total_size_in_bytes 850", quota, memoryLimit),
-	fires("QuotaLowSpace", both, a, "a uses 96% of its quota.", "etcd_mvcc_db_total_size_in_bytes 960", quota, memoryLimit),
-	quiet("QuotaLowSpace", "etcd_mvcc_db_total_size_in_bytes 790", quota, memoryLimit),
-	quiet("QuotaLowSpace", "etcd_mvcc_db_total_size_in_bytes 9600", "etcd_server_quota_backend_bytes 10000", memoryLimit),
+	fires("QuotaLowSpace", warning, a, "a uses 85% of its quota.", "etcd_mvcc_db_total_size_in_use_in_bytes 850", quota, memoryLimit),
+	fires("QuotaLowSpace", both, a, "a uses 96% of its quota.", "etcd_mvcc_db_total_size_in_use_in_bytes 960", quota, memoryLimit),
+	quiet("QuotaLowSpace", "etcd_mvcc_db_total_size_in_use_in_bytes 790", quota, memoryLimit),
+	quiet("QuotaLowSpace", "etcd_mvcc_db_total_size_in_use_in_bytes 9600", "etcd_server_quota_backend_bytes 10000", memoryLimit),
 
 	fires("MemoryLowSpace", warning, a, "a uses 85% of its memory limit.", "keelson_memory_data_bytes 8500", memoryLimit),
 	fires("MemoryLowSpace", both, a, "a uses 96% of its memory limit.", "keelson_memory_data_bytes 9600", memoryLimit),
@@ -152,10 +152,10 @@ var spaceCases = []ruleCase{
 	fires("FastGrowth", warning, a, "At its current growth, a reaches its quota or memory limit within four hours.",
 		"keelson_memory_data_bytes 3000+40x100", memoryLimit),
 	fires("FastGrowth", warning, a, "At its current growth, a reaches its quota or memory limit within four hours.",
-		"etcd_mvcc_db_total_size_in_bytes 300+4x100", quota),
-	quiet("FastGrowth", "keelson_memory_data_bytes 3000+10x100", memoryLimit, "etcd_mvcc_db_total_size_in_bytes 300+1x100", quota),
+		"etcd_mvcc_db_total_size_in_use_in_bytes 300+4x100", quota),
+	quiet("FastGrowth", "keelson_memory_data_bytes 3000+10x100", memoryLimit, "etcd_mvcc_db_total_size_in_use_in_bytes 300+1x100", quota),
 	// Without a quota, a store may outgrow the memory limit that the metric shows instead.
-	quiet("FastGrowth", "etcd_mvcc_db_total_size_in_bytes 9000+400x100", "etcd_server_quota_backend_bytes 10000", memoryLimit),
+	quiet("FastGrowth", "etcd_mvcc_db_total_size_in_use_in_bytes 9000+400x100", "etcd_server_quota_backend_bytes 10000", memoryLimit),
 	quiet("FastGrowth", "keelson_memory_data_bytes +50", memoryLimit), // a new store
 
 	fires("NoSpaceAlarm", critical, "server_id=1", "keelson rejects writes because member 1 is full.",

@@ -220,7 +220,7 @@ groups:
   # Without a quota, etcd_server_quota_backend_bytes shows the memory limit.
   - alert: KeelsonQuotaLowSpace
     expr: |
-      etcd_mvcc_db_total_size_in_bytes{job=~".*keelson.*"}
+      etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*keelson.*"}
       / (etcd_server_quota_backend_bytes != keelson_memory_limit_bytes) > 0.8
     for: 10m
     labels: {severity: warning}
@@ -230,7 +230,7 @@ groups:
       runbook_url: file:///usr/share/doc/keelson/runbooks.md#keelsonquotalowspace
   - alert: KeelsonQuotaLowSpace
     expr: |
-      etcd_mvcc_db_total_size_in_bytes{job=~".*keelson.*"}
+      etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*keelson.*"}
       / (etcd_server_quota_backend_bytes != keelson_memory_limit_bytes) > 0.95
     for: 2m
     labels: {severity: critical}
@@ -262,9 +262,9 @@ groups:
       (predict_linear(keelson_memory_data_bytes{job=~".*keelson.*"}[4h], 4 * 3600)
           > keelson_memory_limit_bytes
         and keelson_memory_data_bytes > keelson_memory_limit_bytes / 4)
-      or (predict_linear(etcd_mvcc_db_total_size_in_bytes{job=~".*keelson.*"}[4h], 4 * 3600)
+      or (predict_linear(etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*keelson.*"}[4h], 4 * 3600)
           > etcd_server_quota_backend_bytes
-        and etcd_mvcc_db_total_size_in_bytes > etcd_server_quota_backend_bytes / 4
+        and etcd_mvcc_db_total_size_in_use_in_bytes > etcd_server_quota_backend_bytes / 4
         unless etcd_server_quota_backend_bytes == keelson_memory_limit_bytes)
     for: 30m
     labels: {severity: warning}

@@ -48,7 +48,7 @@ bool Raft::accept_leader(MemberId from) {
 // Ordinary learners do not campaign. Nor does a member that has no configuration yet, or that has
 // not applied a committed configuration change.
 bool Raft::can_campaign() const {
-  if (members_.voters().empty() || saved_ < log_.before().index) return false;
+  if (ineligible_ || members_.voters().empty() || saved_ < log_.before().index) return false;
   if (!conf_changes_.empty()) return conf_changes_.front() > commit_;
   return members_.is_voter(config_.self) || !members_.contains(config_.self);
 }
@@ -62,6 +62,14 @@ void Raft::campaign() {
     become_candidate(config_.pre_vote ? CampaignType::kPreElection : CampaignType::kElection);
 }
 
+static Message vote_request(bool pre_vote, MemberId to, Term term, Position last) {
+  Message request = make_message(pre_vote ? MessageType::kPreVote : MessageType::kVote, to);
+  request.term = pre_vote ? term.next() : term;
+  request.index = last.index;
+  request.log_term = last.term;
+  return request;
+}
+
 void Raft::become_candidate(CampaignType type) {
   const bool pre_vote = type == CampaignType::kPreElection;
   if (!pre_vote) {
@@ -73,10 +81,7 @@ void Raft::become_candidate(CampaignType type) {
   role_ = Candidate{pre_vote, {}};
   for (MemberId id : members_.voters()) {
     if (id == config_.self) continue;
-    Message request = make_message(pre_vote ? MessageType::kPreVote : MessageType::kVote, id);
-    request.term = pre_vote ? term_.next() : term_;
-    request.index = log_.last().index;
-    request.log_term = log_.last().term;
+    Message request = vote_request(pre_vote, id, term_, log_.last());
     if (type == CampaignType::kTransfer) request.context = kTransferContext;
     // A vote counts whenever it arrives in this term, even after a crash, so the log that the
     // request describes must be durable first.
@@ -86,14 +91,17 @@ void Raft::become_candidate(CampaignType type) {
   if (pre_vote) record_vote(config_.self, true);
 }
 
+// Thesis 3.6.1: a leader must have every entry that may be committed.
+static bool is_up_to_date(const Message& request, Position last) {
+  return request.log_term > last.term ||
+         (request.log_term == last.term && request.index >= last.index);
+}
+
 void Raft::handle_vote_request(const Message& message) {
   const bool pre_vote = message.type == MessageType::kPreVote;
   const bool can_vote = vote_ == message.from || (vote_ == MemberId() && leader_ == MemberId()) ||
                         (pre_vote && message.term > term_);
-  // Thesis 3.6.1: a leader must have every entry that may be committed.
-  const Position last = log_.last();
-  const bool up_to_date = message.log_term > last.term ||
-                          (message.log_term == last.term && message.index >= last.index) ||
+  const bool up_to_date = is_up_to_date(message, log_.last()) ||
                           KEELSON_INJECTED(has_bug(InjectedBug::kVoteForShorterLog));
   Message response = make_message(
       pre_vote ? MessageType::kPreVoteResponse : MessageType::kVoteResponse, message.from);

@@ -92,10 +92,14 @@ void Raft::step_down() {
   become_follower(term_, MemberId());
 }
 
+void Raft::set_ineligible(bool ineligible) {
+  ineligible_ = ineligible;
+  if (ineligible && role() != Role::kFollower) step_down();
+}
+
 void Raft::handle_timeout_now(const Message& message) {
-  if (message.from == leader_ && role() == Role::kFollower && can_campaign()) {
+  if (message.from == leader_ && role() == Role::kFollower && can_campaign())
     become_candidate(CampaignType::kTransfer);
-  }
 }
 
 }  // namespace keelson::core

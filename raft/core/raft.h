@@ -86,6 +86,8 @@ class Raft {
   bool transfer_leadership(MemberId to);
   // Becomes a follower that knows no leader. A leader first asks its successor to campaign.
   void step_down();
+  // While set, this member votes and appends but starts no election. It steps down first.
+  void set_ineligible(bool ineligible);
 
   // --- Reports from the driver ---
 
@@ -217,6 +219,7 @@ class Raft {
   std::variant<Follower, Candidate, Leader> role_;
   MemberId leader_;
   uint32_t election_elapsed_ = 0;  // ticks since the leader's last message or the last quorum check
+  bool ineligible_ = false;
   uint32_t randomized_election_timeout_ = 0;
 
   // State for the next output().

@@ -7,9 +7,11 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "api/base/clock.h"
 #include "api/base/done.h"
 #include "api/base/ids.h"
@@ -47,6 +49,17 @@ class IncomingSnapshot {
   virtual void finish(base::Done<absl::Status> done) = 0;
 };
 
+// What a member tells its peers about its disk, outside Raft.
+struct DiskReport {
+  MemberId member;
+  bool intact = false;  // it can send its state
+  bool has_spare_room = false;
+  bool leads = false;
+};
+
+// The `context` of a snapshot that answers Network::ask_for_state(). Raft never sees it.
+inline constexpr char kRepairContext[] = "KeelsonRepair";
+
 // Receives messages and events from the network. Thread-safe and non-blocking.
 class Inbound {
  public:
@@ -62,6 +75,14 @@ class Inbound {
   virtual void on_snapshot_sent(MemberId member, Index index, bool succeeded) = 0;
   // A peer reports that this member was permanently removed from the cluster.
   virtual void on_removed() = 0;
+
+  // False while the member waits for a repair before it can load its state.
+  virtual bool has_state() { return true; }
+  // The answers to Network::ask_about_disk() and Network::ask_for_state().
+  virtual DiskReport disk_report() { return {}; }
+  virtual void on_state_wanted(MemberId, Index, base::Done<absl::Status> done) {
+    std::move(done)(absl::UnimplementedError("this member sends no state"));
+  }
 };
 
 // Thread-safe and non-blocking. Messages may be lost, delayed, duplicated or reordered, except that
@@ -82,6 +103,19 @@ class Network {
 
   // The time since which `member` has been continuously connected, or nullopt if it is inactive.
   virtual std::optional<base::MonotonicTime> active_since(MemberId member) = 0;
+
+  // These go to peer URLs, since a member that has lost its state knows no IDs. `done` may run on
+  // any thread. Unimplemented: the peer is etcd or an older release.
+  virtual void ask_about_disk(const std::vector<std::string>&,
+                              base::Done<absl::StatusOr<DiskReport>> done) {
+    std::move(done)(absl::UnimplementedError("this network carries only Raft"));
+  }
+  // Makes the peer send a snapshot at the index or later to this member's registered URLs, with
+  // kRepairContext. OK once it has begun.
+  virtual void ask_for_state(const std::vector<std::string>&, Index,
+                             base::Done<absl::Status> done) {
+    std::move(done)(absl::UnimplementedError("this network carries only Raft"));
+  }
 };
 
 }  // namespace keelson::node

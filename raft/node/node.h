@@ -97,6 +97,8 @@ class Node {
   // Starts an election now.
   void campaign() { raft_.campaign(); }
   void transfer_leadership(MemberId to, base::Done<TransferResult> done);
+  void step_down() { raft_.step_down(); }
+  void set_ineligible(bool ineligible) { raft_.set_ineligible(ineligible); }
   void report_unreachable(MemberId member) { raft_.report_unreachable(member); }
   void report_snapshot(MemberId member, Index index) { raft_.report_snapshot(member, index); }
   // For followers that need compacted entries; see core::Raft.

@@ -17,10 +17,12 @@ constexpr size_t kEntryReaderWindow = size_t{256} << 10;
 
 EntryTerms::EntryTerms(const core::Log& log, Index from) {
   KEELSON_CHECK(log.term(from).has_value(), "the first term must be in memory");
-  for (Index index = from; index <= log.last().index; index = index.next()) {
-    const Term term = *log.term(index);
-    if (starts_.empty() || starts_.back().term != term) starts_.push_back({index, term});
-  }
+  for (Index index = from; index <= log.last().index; index = index.next())
+    add({index, *log.term(index)});
+}
+
+void EntryTerms::add(core::Position entry) {
+  if (starts_.empty() || starts_.back().term != entry.term) starts_.push_back(entry);
 }
 
 Term EntryTerms::at(Index index) const {

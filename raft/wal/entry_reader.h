@@ -27,6 +27,9 @@ class EntryTerms {
  public:
   // REQUIRES: `log` is a leader's, and log.before() <= from <= log.last().
   EntryTerms(const core::Log& log, Index from);
+  // For committed entries, each of which is added in turn.
+  EntryTerms() = default;
+  void add(core::Position entry);
   // REQUIRES: index >= from.
   Term at(Index index) const;
 
@@ -45,6 +48,7 @@ class EntryReader {
   EntryReader(base::FileSystem& files, std::string dir, EntryTerms terms)
       : files_(files), dir_(std::move(dir)), terms_(std::move(terms)) {}
 
+  EntryTerms& terms() { return terms_; }
   // Visits the entries from `from` to `last` in order, verifying checksums. A call that continues
   // the previous one reads no record twice; any other scans from the start of a segment.
   // NotFound if the segment of `from` was removed, DataLoss for corruption, or an I/O error.
@@ -65,7 +69,7 @@ class EntryReader {
 
   base::FileSystem& files_;
   const std::string dir_;
-  const EntryTerms terms_;
+  EntryTerms terms_;
   std::optional<Cursor> cursor_;
 };
 

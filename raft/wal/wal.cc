@@ -187,8 +187,13 @@ IoError Wal::open(base::FileSystem& files, const WalOptions& options, const Reco
   if (IoError error = clear_tail(tail, recovered.end); !error.ok()) return error;
   uint64_t size = 0;
   if (IoError error = tail.size(size); !error.ok()) return error;
-  if (size < options.segment_bytes) {
+  // A small segment of a tight disk stays small.
+  uint64_t free = 0;
+  const bool has_room =
+      !files.free_bytes(options.dir, free).ok() || free / 3 >= options.segment_bytes;
+  if (size < options.segment_bytes && has_room) {
     if (IoError error = fill_zero(tail, size, options.segment_bytes); !error.ok()) return error;
+    size = options.segment_bytes;
   }
   // After a kill of the process alone, what was read may be in the page cache only.
   if (IoError error = tail.sync_all(); !error.ok()) return error;
@@ -197,8 +202,7 @@ IoError Wal::open(base::FileSystem& files, const WalOptions& options, const Reco
   wal->state_ = recovered.state;
   wal->crc_ = recovered.crc;
   wal->offset_ = recovered.end;
-  wal->cut_at_ = options.segment_bytes;
-  wal->reserved_ = std::max(size, options.segment_bytes);
+  wal->reserved_ = size;
   wal->last_index_ = recovered.last;
   out = std::move(wal);
   return {};
@@ -216,9 +220,8 @@ IoError Wal::use_spare(uint64_t bytes, bool& used) {
   used = false;
   {
     std::lock_guard lock(side_mutex_);
-    if (spare_ == nullptr) return {};
+    if (spare_ == nullptr || bytes + metadata_.size() + kHeadRecords > spare_bytes_) return {};
   }
-  if (bytes + metadata_.size() + kHeadRecords > options_.segment_bytes) return {};
   used = true;
   return cut();
 }
@@ -272,7 +275,11 @@ IoError Wal::sync() {
   if (!options_.unsafe_no_fsync) {
     if (IoError error = held_.back().file->sync_data(); !error.ok()) return error;
   }
-  return offset_ >= cut_at_ ? cut() : IoError{};
+  return offset_ >= std::max(cut_at_, segment_bytes()) ? cut() : IoError{};
+}
+
+uint64_t Wal::segment_bytes() const {
+  return options_.segment_bytes / (tight_.load(std::memory_order_relaxed) ? 8 : 1);
 }
 
 // Ends the segment at its last record and goes on in the spare. The new file gets its name only
@@ -297,8 +304,8 @@ IoError Wal::cut() {
     finished_path_ = path(held_.back().name.text());
   }
   held_.push_back(std::move(next));
-  offset_ = 0;
-  cut_at_ = reserved_ = options_.segment_bytes;
+  offset_ = cut_at_ = 0;
+  if (IoError error = held_.back().file->size(reserved_); !error.ok()) return error;
   if (IoError error = write_buffer(); !error.ok()) return error;
   if (IoError error = held_.back().file->sync_all(); !error.ok()) return error;
   if (IoError e = files_.rename(spare_path, path(held_.back().name.text())); !e.ok()) return e;
@@ -316,7 +323,7 @@ IoError Wal::take_spare(std::unique_ptr<base::File>& file, std::string& spare_pa
     }
   }
   spare_path = path("cut.tmp");  // not the name that prepare_spare() may be working on
-  return make_segment(files_, spare_path, options_.segment_bytes, false, file);
+  return make_segment(files_, spare_path, segment_bytes(), false, file);
 }
 
 IoError Wal::prepare_spare(uint64_t at_most, bool zero_fill) {
@@ -325,12 +332,16 @@ IoError Wal::prepare_spare(uint64_t at_most, bool zero_fill) {
     if (spare_ != nullptr) return {};
   }
   const std::string making = path(std::to_string(spare_count_ % 2) + ".tmp");
-  const uint64_t size = options_.segment_bytes;
+  const uint64_t size = segment_bytes();
   IoError error;
-  if (making_ == nullptr) {
+  if (making_ == nullptr || size < making_bytes_) {
+    making_.reset();
     zeroed_ = 0;
     error = open_segment(files_, making, size, making_);
+  } else if (size > making_bytes_) {
+    error = making_->allocate(size);
   }
+  making_bytes_ = size;
   const uint64_t end = zeroed_ + std::min(at_most, size - zeroed_);
   if (error.ok() && zero_fill) error = fill_zero_synced(*making_, zeroed_, end);
   if (error.ok() && end == size) error = making_->sync_all();
@@ -343,6 +354,7 @@ IoError Wal::prepare_spare(uint64_t at_most, bool zero_fill) {
   std::lock_guard lock(side_mutex_);
   spare_ = std::move(making_);
   spare_path_ = making;
+  spare_bytes_ = size;
   ++spare_count_;
   return {};
 }
@@ -357,7 +369,8 @@ void Wal::uncache_finished() {
 }
 
 size_t Wal::releasable(Index index, bool all) const {
-  const size_t kept = all ? 1 : options_.min_segments;
+  const bool tight = tight_.load(std::memory_order_relaxed) && options_.min_segments != SIZE_MAX;
+  const size_t kept = all || tight ? 1 : options_.min_segments;
   size_t count = 0;
   // The segment that holds `index` is the last one whose first index is at or below it.
   while (held_.size() - count > kept && held_[count + 1].name.first <= index) ++count;

@@ -98,6 +98,9 @@ class Wal {
   // (after an error: with a later release). Freeing one costs about 10 ms, which the log thread
   // must not spend. Any thread, one at a time.
   base::IoError remove_released(bool& more);
+  // While the disk is tight, segments are an eighth of their size, and no more than one is kept on
+  // release, unless `min_segments` keeps all. Any thread.
+  void set_tight(bool tight) { tight_.store(tight, std::memory_order_relaxed); }
   // The first entry that any segment in the directory may hold. Any thread.
   Index oldest() const { return Index(oldest_); }
 
@@ -106,6 +109,7 @@ class Wal {
  private:
   Wal(base::FileSystem& files, WalOptions options) : files_(files), options_(std::move(options)) {}
   std::string path(const std::string& name) const { return options_.dir + "/" + name; }
+  uint64_t segment_bytes() const;
   size_t releasable(Index index, bool all) const;
   base::IoError cut();
   base::IoError take_spare(std::unique_ptr<base::File>& file, std::string& spare_path);
@@ -119,18 +123,20 @@ class Wal {
   Index last_index_;
   uint32_t crc_ = 0;
   uint64_t offset_ = 0;
-  uint64_t cut_at_ = 0;    // the offset at which a new segment is tried for
+  uint64_t cut_at_ = 0;    // after a cut that found no room: the offset of the next attempt
   uint64_t reserved_ = 0;  // bytes of the last segment that surely have room on the disk
   uint64_t bytes_written_ = 0;
   std::string buffer_;
 
-  std::unique_ptr<base::File> making_;  // of prepare_spare(): the next spare
-  uint64_t zeroed_ = 0;                 // bytes of it
+  std::unique_ptr<base::File> making_;      // of prepare_spare(): the next spare
+  uint64_t making_bytes_ = 0, zeroed_ = 0;  // its size, and how much of that is filled
   int spare_count_ = 0;
   std::atomic<uint64_t> oldest_{0};
+  std::atomic<bool> tight_{false};
   std::mutex side_mutex_;              // guards what follows, shared with the other thread
   std::unique_ptr<base::File> spare_;  // at spare_path_
   std::string spare_path_;
+  uint64_t spare_bytes_ = 0;
   std::string finished_path_;         // for uncache_finished()
   std::deque<HeldSegment> released_;  // ascending
   Index oldest_held_;                 // of held_, when something was released last

@@ -7,6 +7,7 @@
 #include "backends/contract/formats/member_json.h"
 #include "raft/peer/headers.h"
 #include "raft/peer/info_handler.h"
+#include "shim/cluster/disk_calls.h"
 #include "shim/cluster/hash_checks.h"
 #include "shim/cluster/lease_forwarding.h"
 #include "shim/cluster/peer_reports.h"
@@ -26,6 +27,7 @@ class PeerServer::Link final : public node::Network {
  public:
   Link(PeerServer& peers, const backends::Identity& identity)
       : peers_(peers),
+        identity_(identity),
         network_({{identity.member, identity.cluster, peers.options_.peer_urls},
                   std::chrono::seconds(1) + peers.options_.election_timeout,
                   peers.options_.io_timeouts},
@@ -62,9 +64,18 @@ class PeerServer::Link final : public node::Network {
   std::optional<base::MonotonicTime> active_since(MemberId member) override {
     return network_.active_since(member);
   }
+  void ask_about_disk(const std::vector<std::string>& urls,
+                      base::Done<absl::StatusOr<node::DiskReport>> done) override {
+    cluster::ask_about_disk(*client_, identity_, urls, std::move(done));
+  }
+  void ask_for_state(const std::vector<std::string>& urls, Index at_least,
+                     base::Done<absl::Status> done) override {
+    cluster::ask_for_state(*client_, identity_, urls, at_least, std::move(done));
+  }
 
  private:
   PeerServer& peers_;
+  const backends::Identity identity_;
   peer::PeerNetwork network_;
   std::unique_ptr<base::HttpClient> client_;
 };
@@ -74,7 +85,8 @@ PeerServer::PeerServer(const Options& options, const base::Runtime& runtime)
   transport::ServerOptions server = options.transport;
   server.io_threads = 1;
   const auto pages = [this](base::HttpRequest request, auto respond) {
-    if (connected_) return handler_(std::move(request), std::move(respond));
+    if (connected_ && inbound_->has_state())
+      return handler_(std::move(request), std::move(respond));
     if (const auto id = peer::parse_id(peer::header(request.headers, "x-raft-to")))
       dialled_as_ = id->value();
     respond(starting_response(options_.initialized));
@@ -105,11 +117,13 @@ std::unique_ptr<node::Network> PeerServer::connect(const backends::Identity& ide
                                                    node::Inbound& inbound) {
   KEELSON_CHECK(store_ != nullptr, "set_store() was called");
   self_ = identity.member;
-  if (options_.checks.data_at_start) data_status_ = compare_data(identity);
+  inbound_ = &inbound;
+  if (options_.checks.data_at_start && inbound.has_state()) data_status_ = compare_data(identity);
   if (!data_status_.ok()) return nullptr;
   if (listen_status_.ok()) {
     base::HttpHandler others = promotion_handler(*store_, *cluster_, require_root_);
     others = hash_page(*store_, *cluster_, lease_handler(*store_, *cluster_, others));
+    others = disk_pages(identity.cluster, inbound, std::move(others));
     handler_ = peer::info_handler({identity.cluster, *this, runtime_.clock}, std::move(others));
     auto link = std::make_unique<Link>(*this, identity);
     listen_status_ = link->start(inbound);

@@ -87,7 +87,8 @@ class PeerServer final : private peer::ClusterView {
   std::unique_ptr<transport::Server> server_;
   absl::Status listen_status_;
   absl::Status data_status_;
-  MemberId self_;  // once connected
+  MemberId self_;                     // once connected
+  node::Inbound* inbound_ = nullptr;  // likewise
   base::Mutex mutex_;
   base::HttpClient* client_ ABSL_GUARDED_BY(mutex_) = nullptr;  // while there is a network
   int client_users_ ABSL_GUARDED_BY(mutex_) = 0;                // in with_client()

@@ -340,8 +340,8 @@ constexpr FlagSpec kFlags[] = {
      "Refuse to start if the index needs more bytes of memory than this. 0 means 90% of the "
      "machine's or cgroup's memory, and at least --memory-limit-bytes."},
     {"value-cache-bytes", kBytes, "0", "value-cache-bytes", kBuilt, kKeelson,
-     "Keep at most this many bytes of values in memory, and read the others from disk. 0 means as "
-     "many as --memory-limit-bytes has room for."},
+     "Keep at most this many bytes of values in memory, and read the others from disk. 0 means a "
+     "quarter of the memory limit, and at most 320 MiB."},
     {"value-cache-dir", kString, "", "value-cache-dir", kBuilt, kKeelson,
      "Directory where the sqlite and postgres backends keep a temporary, encrypted file of values "
      "that do not fit in memory. If empty, the SQLite file's directory or the data directory."},

@@ -69,7 +69,7 @@ std::vector<std::string> find_problems(const Sources& sources, const model::Stor
             ? "There is no leader, so writes and linearizable reads fail."
             : "The database is unreachable, so writes and linearizable reads fail.");
   }
-  if (status.stuck) problems.emplace_back("Writes time out because the log makes no progress.");
+  if (status.stuck) problems.emplace_back("Writes time out because the log or the disk hangs.");
   for (const model::AlarmMember& alarm : status.alarms) {
     problems.push_back("Member " + base::hex_id(alarm.member.value()) + " has raised the " +
                        (alarm.type == model::AlarmType::kNoSpace ? "NOSPACE" : "CORRUPT") +
@@ -157,7 +157,7 @@ JsonOrError report_status(const RouteCall& call) {
               {"leader_changes", metrics.sum("etcd_server_leader_changes_seen_total")},
               {"keys", status.keys},
               {"watches", metrics.sum("etcd_debugging_mvcc_watcher_total")},
-              {"size_bytes", status.db_size},
+              {"size_bytes", status.db_size_in_use},
               {"quota_bytes", sources.quota_bytes},
               {"memory_bytes", metrics.sum("keelson_memory_data_bytes")},
               {"memory_limit_bytes", sources.memory_limit_bytes},

@@ -103,7 +103,9 @@ Health::Health(model::Store& store, base::Logger& logger, base::Registry& metric
 // etcd's reads pass the log and hang with it. Ours do not have to, but a server that can write
 // nothing is not well.
 void Health::read_through_log(base::Done<model::Error> done) {
-  if (store_.status().stuck) return std::move(done)(model::Error::kTimeout);
+  const model::StoreStatus status = store_.status();
+  if (status.stuck) return std::move(done)(model::Error::kTimeout);
+  if (status.repairing) return std::move(done)(model::Error::kValueUnreadable);
   store_.read_barrier(std::move(done));
 }
 

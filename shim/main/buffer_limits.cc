@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 
 namespace keelson::main {
 namespace {
@@ -17,6 +18,20 @@ void scale(const Startup& startup, Bytes& bytes, uint64_t divisor, uint64_t min_
   bytes = std::min<uint64_t>(bytes, std::max(share, min_messages * message));
 }
 
+// They apply backpressure by themselves, so the budget sets their limits aside.
+uint64_t other_buffer_bytes(const Startup& startup) {
+  native::NativeOptions log;
+  watch::HubOptions watches;
+  backup::Options backups;
+  transport::ServerOptions clients;
+  limit_buffers(startup, log);
+  limit_buffers(startup, watches);
+  limit_buffers(startup, backups);
+  limit_buffers(startup, clients);
+  return log.kept_bytes + watches.window_bytes + watches.inbox_bytes + watches.all_queues_bytes +
+         backups.buffer_bytes + clients.max_held_bytes + clients.max_unsent_bytes;
+}
+
 }  // namespace
 
 void limit_buffers(const Startup& startup, native::NativeOptions& out) {
@@ -26,6 +41,13 @@ void limit_buffers(const Startup& startup, native::NativeOptions& out) {
 
 void limit_buffers(const Startup& startup, store::StoreOptions& out) {
   scale(startup, out.max_queued_bytes, 24, 4);
+  if (startup.memory.data == 0) return;
+  constexpr int64_t kProgramBytes = int64_t{16} << 20;
+  // However large the state is, a list of this size can be served.
+  const int64_t min_capacity = std::max(startup.memory.data / 16, int64_t{16} << 20);
+  const auto buffers = static_cast<int64_t>(other_buffer_bytes(startup) + 2 * out.max_queued_bytes);
+  out.memory_budget = std::make_shared<base::MemoryBudget>(
+      startup.memory.process - kProgramBytes - buffers, min_capacity);
 }
 
 void limit_buffers(const Startup& startup, watch::HubOptions& out) {
@@ -39,9 +61,9 @@ void limit_buffers(const Startup& startup, backup::Options& out) {
 }
 
 void limit_buffers(const Startup& startup, transport::ServerOptions& out) {
-  scale(startup, out.max_held_bytes, 8, 8);
+  scale(startup, out.max_held_bytes, 16, 8);
   scale(startup, out.max_unsent_each, 16, 4);
-  scale(startup, out.max_unsent_bytes, 8, 8);
+  scale(startup, out.max_unsent_bytes, 16, 8);
 }
 
 }  // namespace keelson::main

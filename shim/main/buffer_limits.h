@@ -15,6 +15,7 @@
 namespace keelson::main {
 
 void limit_buffers(const Startup& startup, native::NativeOptions& out);
+// Also creates the memory budget, from what the buffers leave.
 void limit_buffers(const Startup& startup, store::StoreOptions& out);
 void limit_buffers(const Startup& startup, watch::HubOptions& out);
 // For the client server only: a peer may send larger messages than this member's clients.

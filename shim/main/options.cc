@@ -87,6 +87,7 @@ native::NativeOptions native_options(const Startup& startup) {
   out.initial_tick_advance = flags.is_set("initial-election-tick-advance") &&
                              flags.boolean("initial-election-tick-advance");
   if (flags.is_set("snapshot-count")) out.snapshot_count = flags.number("snapshot-count");
+  out.quota_bytes = static_cast<uint64_t>(startup.quota_bytes());
   out.max_wals = flags.number("max-wals");
   out.max_snapshots = flags.number("max-snapshots");
   out.unsafe_no_fsync = flags.boolean("unsafe-no-fsync");

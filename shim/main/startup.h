@@ -22,6 +22,7 @@ struct MemoryLimits {
   int64_t data = 0;         // NOSPACE above it
   int64_t start = 0;        // a saved state that needs more is refused
   int64_t value_cache = 0;  // of the values that can be evicted
+  int64_t process = 0;      // all of its memory
 };
 
 // Changed only by the main thread, and only before the store is constructed.

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -53,6 +54,13 @@ class PosixFile : public base::File {
     }
     out.resize(done);
     return {};
+  }
+
+  bool read_cached(uint64_t offset, size_t size, std::string& out) override {
+    out.resize(size);
+    const iovec buffer{out.data(), size};
+    return ::preadv2(fd_, &buffer, 1, static_cast<off_t>(offset), RWF_NOWAIT) ==
+           static_cast<ssize_t>(size);
   }
 
   IoError write_at(uint64_t offset, std::string_view bytes) override {
@@ -109,12 +117,20 @@ class PosixFile : public base::File {
   }
 
   // Linux grants a write lease only to a file's only handle. It cannot see readers on other hosts,
-  // or beneath an overlay, so only local file systems count.
+  // so only local file systems count.
   bool is_only_handle() override {
+    constexpr uint64_t kZfs = 0x2FC12FC1, kBcachefs = 0xCA451A4E;
+    constexpr uint64_t kLocal[] = {EXT4_SUPER_MAGIC,
+                                   XFS_SUPER_MAGIC,
+                                   BTRFS_SUPER_MAGIC,
+                                   F2FS_SUPER_MAGIC,
+                                   TMPFS_MAGIC,
+                                   OVERLAYFS_SUPER_MAGIC,
+                                   kZfs,
+                                   kBcachefs};
     struct statfs info {};
     if (::fstatfs(fd_, &info) != 0) return false;
-    const bool local = info.f_type == EXT4_SUPER_MAGIC || info.f_type == XFS_SUPER_MAGIC ||
-                       info.f_type == BTRFS_SUPER_MAGIC;
+    const bool local = std::ranges::count(kLocal, static_cast<uint32_t>(info.f_type)) != 0;
     // An open() during the lease signals its holder, by default with the fatal SIGIO.
     return local && ::fcntl(fd_, F_SETSIG, SIGURG) == 0 && ::fcntl(fd_, F_SETLEASE, F_WRLCK) == 0 &&
            ::fcntl(fd_, F_SETLEASE, F_UNLCK) == 0;

@@ -59,7 +59,7 @@ void answer(transport::Call& call, const ServiceContext& context, model::Reply r
     payload.head.insert(0, header);
   } else {
     payload.head = header;
-    payload.share(std::make_shared<const std::string>(std::move(reply.body)));
+    payload.share(base::share_reserved(std::move(reply.body), std::move(reply.memory)));
   }
   call.answer(std::move(payload));
 }

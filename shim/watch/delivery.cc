@@ -9,6 +9,27 @@
 
 namespace keelson::watch {
 
+namespace {
+// Of the largest put with its previous value.
+constexpr size_t kMinBlockBytes = size_t{4} << 20;
+
+// Copies the blocks [begin, end) into the message's head, or shares them as its tail.
+void append_blocks(const Group& group, uint64_t begin, uint64_t end, bool copy,
+                   base::Payload& message) {
+  for (uint64_t i = begin; i < end; ++i) {
+    const Block& block = group.block(i);
+    if (copy) {
+      message.head.append(block.bytes);
+    } else if (i > begin && group.block(i - 1).chunk == block.chunk) {
+      std::string_view& run = message.tail.back().bytes;
+      run = std::string_view(run.data(), run.size() + block.bytes.size());
+    } else {
+      message.tail.push_back({block.chunk, block.bytes});
+    }
+  }
+}
+}  // namespace
+
 void Fanout::attach(Watcher& watcher) {
   spread();  // blocks made so far are not for this watcher
   Group& group = groups_.get(watcher.range(), watcher.spec.view);
@@ -42,7 +63,6 @@ void Fanout::to_history(Watcher& watcher, Revision at_least) {
 void Fanout::revision(const model::RevisionEvents& published) {
   if (published.revision <= revision_) return;
   const LoadedRevision loaded(published, groups_, store_);
-  if (!loaded.complete()) return skip_to(published.revision);
   const model::RevisionEvents& events = loaded.events();
   for (size_t i = 0; i < events.events.size(); ++i) {
     const model::Event& event = events.events[i];
@@ -52,14 +72,27 @@ void Fanout::revision(const model::RevisionEvents& published) {
       group.touch(static_cast<uint32_t>(i));
     });
   }
+  std::vector<Watcher*> unserved;
+  const size_t max_window = std::max(2 * options_.window_bytes, kMinBlockBytes);
   for (Group* group : touched_) {
     size_t before = group->held_events();
-    window_ += group->close_block(events);
+    const std::optional<size_t> taken =
+        group->close_block(events, max_window - std::min(max_window, window_));
+    if (!taken) {
+      unserved.insert(unserved.end(), group->watchers.begin(), group->watchers.end());
+      continue;
+    }
+    window_ += *taken;
     metrics_.pending_events.add(static_cast<int64_t>(group->held_events() - before));
     mark_dirty(*group);
   }
   touched_.clear();
   revision_ = events.revision;
+  // The history waits for the disk and for memory on other threads, and reports what is corrupt.
+  if (!unserved.empty()) spread();
+  for (Watcher* watcher : unserved) {
+    if (watcher->next <= revision_) to_history(*watcher, watcher->pending ? 0 : revision_);
+  }
   if (window_ <= options_.window_bytes) return;
   // Whoever reads has taken everything after this; what remains is held by streams that do not.
   spread();
@@ -147,20 +180,10 @@ void Fanout::send_blocks(Watcher& watcher) {
       send_fragments(watcher, last.revision, {last.chunk, last.bytes}, events);
     } else {
       base::Payload message;
-      bool copy = bytes <= options_.copy_bytes;
+      const bool copy = bytes <= options_.copy_bytes;
       message.head.reserve(64 + (copy ? bytes : 0));
       heads_.append(last.revision, {.watch_id = watcher.spec.id}, message.head);
-      for (uint64_t i = begin; i < at; ++i) {
-        const Block& block = group.block(i);
-        if (copy) {
-          message.head.append(block.bytes);
-        } else if (i > begin && group.block(i - 1).chunk == block.chunk) {
-          std::string_view& run = message.tail.back().bytes;
-          run = std::string_view(run.data(), run.size() + block.bytes.size());
-        } else {
-          message.tail.push_back({block.chunk, block.bytes});
-        }
-      }
+      append_blocks(group, begin, at, copy, message);
       sent(watcher, std::move(message), events);
     }
   }

@@ -19,6 +19,31 @@ base::Histogram& send_loop(base::Registry& registry, const std::string& name, co
   return registry.histogram("etcd_debugging_server_watch_send_loop_" + name, help,
                             base::Histogram::exponential(.001, 2, 14));
 }
+
+// Why the watch is not created; empty if it is.
+std::string refusal_of(const WatchSpec& spec) {
+  if (spec.start < 0) return std::string(text_of(model::Error::kCompacted));
+  if (spec.denied != model::Error::kNone) {
+    // etcd's client compares this whole text to decide whether to log in again.
+    const std::string code(base::grpc::kCodeNames[static_cast<size_t>(code_of(spec.denied))]);
+    return "rpc error: code = " + code + " desc = " + std::string(text_of(spec.denied));
+  }
+  return model::KeyRange{spec.key, spec.end}.empty() ? std::string(kEmptyRange) : "";
+}
+
+void observe_turn(Metrics& metrics, const auto& turn, base::Duration took) {
+  const auto [controls, messages, events, ticks] = turn;
+  const size_t all = controls + messages + ticks;
+  if (all == 0) return;
+  const double share = base::seconds(took) / static_cast<double>(all);
+  if (controls != 0) metrics.control_seconds.observe(share, controls);
+  if (ticks != 0) metrics.tick_seconds.observe(share, ticks);
+  if (messages == 0) return;
+  metrics.message_seconds.observe(share, messages);
+  const double each =
+      share * static_cast<double>(messages) / static_cast<double>(std::max(events, messages));
+  metrics.event_seconds.observe(each, messages);
+}
 }  // namespace
 
 Metrics::Metrics(base::Registry& registry)
@@ -138,15 +163,8 @@ void Fanout::create(StreamId id, WatchSpec spec, Revision now) {
   }
   stream->sink->takes_create();
   if (spec.key.empty()) spec.key.assign(1, '\0');
-  model::KeyRange range{spec.key, spec.end};
-  if (spec.start < 0) return refuse(*stream, now, text_of(model::Error::kCompacted));
-  if (spec.denied != model::Error::kNone) {
-    // etcd's client compares this whole text to decide whether to log in again.
-    const std::string code(base::grpc::kCodeNames[static_cast<size_t>(code_of(spec.denied))]);
-    return refuse(*stream, now,
-                  "rpc error: code = " + code + " desc = " + std::string(text_of(spec.denied)));
-  }
-  if (range.empty()) return refuse(*stream, now, kEmptyRange);
+  if (const std::string reason = refusal_of(spec); !reason.empty())
+    return refuse(*stream, now, reason);
   if (spec.id == 0) {
     while (stream->watchers.contains(stream->next_id)) ++stream->next_id;
     spec.id = stream->next_id++;
@@ -186,6 +204,7 @@ void Fanout::cancel(StreamId id, int64_t watch_id, std::string_view reason) {
 // Leaves the watcher where nothing but its stream's map knows of it.
 void Fanout::forget(Watcher& watcher) {
   Stream& stream = *watcher.stream;
+  if (stream.history_reader == &watcher) stream.history_reader = nullptr;
   if (watcher.state == Watcher::State::kEnded) {
     --stream.ended;
   } else {
@@ -294,17 +313,7 @@ bool Fanout::serve(base::MonotonicTime now) {
 }
 
 void Fanout::end_turn(base::Duration took) {
-  auto [controls, messages, events, ticks] = std::exchange(turn_, {});
-  const size_t all = controls + messages + ticks;
-  if (all == 0) return;
-  const double share = base::seconds(took) / static_cast<double>(all);
-  if (controls != 0) metrics_.control_seconds.observe(share, controls);
-  if (ticks != 0) metrics_.tick_seconds.observe(share, ticks);
-  if (messages == 0) return;
-  metrics_.message_seconds.observe(share, messages);
-  const double each =
-      share * static_cast<double>(messages) / static_cast<double>(std::max(events, messages));
-  metrics_.event_seconds.observe(each, messages);
+  observe_turn(metrics_, std::exchange(turn_, {}), took);
 }
 
 std::optional<base::MonotonicTime> Fanout::next_deadline() const {

@@ -25,6 +25,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -120,6 +121,11 @@ class Fanout {
   void reset(Revision published, bool went_back);
   void leader(bool present);
 
+  // Is called, on any thread, with the result of a read that had to wait. It must pass that to
+  // history_read().
+  std::function<void(StreamId, model::HistoryChunk)> on_history_read;
+  void history_read(StreamId id, const model::HistoryChunk& chunk);
+
   // --- work ---
   // Sends what is due, bounded. True if there is more to do at once.
   bool serve(base::MonotonicTime now);
@@ -175,7 +181,10 @@ class Fanout {
   // history.cc
   void queue_history(Stream& stream);
   void history_round();
+  size_t history_message_bytes() const;
   void history_step(Watcher& watcher);
+  void read_from_disk(Watcher& watcher, model::HistoryRequest request);
+  void take_history(Watcher& watcher, const model::HistoryChunk& chunk);
   bool send_history(Watcher& watcher, const model::HistoryChunk& chunk, size_t limit);
 
   // progress.cc

@@ -25,34 +25,40 @@ void check_live(const Watcher& watcher) {
   if (watcher.pending) group.block(watcher.cursor);  // still there
   KEELSON_CHECK(group.held_bytes() == 0 || group.behind != 0, "blocks are kept for somebody");
 }
+
+// Returns how many read history, and adds the live ones to `live`.
+size_t check_watchers(const Stream& stream, Revision revision, size_t& live) {
+  size_t pending = 0, history = 0;
+  for (const auto& [watch_id, watcher] : stream.watchers) {
+    KEELSON_CHECK(watcher->stream == &stream && watcher->spec.id == watch_id, "owner");
+    if (watcher->state == Watcher::State::kLive) {
+      check_live(*watcher);
+      ++live;
+      pending += watcher->pending;
+    } else if (watcher->state == Watcher::State::kHistory) {
+      KEELSON_CHECK(watcher->next <= revision, "history is behind the hub");
+      ++history;
+    }
+  }
+  KEELSON_CHECK(length(stream.pending) == pending, "pending watchers are listed");
+  KEELSON_CHECK(length(stream.history) == history, "watchers in history are listed");
+  KEELSON_CHECK(history == 0 || stream.in_history || stream.in_blocked || stream.reads_history,
+                "history goes on");
+  KEELSON_CHECK(pending == 0 || stream.in_dirty || stream.in_blocked, "delivery goes on");
+  return history;
+}
 }  // namespace
 
 void Fanout::check() const {
   KEELSON_CHECK(touched_.empty() && dirty_groups_.empty(), "no revision is under way");
   size_t queued = 0, live = 0, watchers = 0, slow = 0;
   for (const auto& [id, stream] : streams_) {
-    size_t pending = 0, history = 0;
-    for (const auto& [watch_id, watcher] : stream->watchers) {
-      KEELSON_CHECK(watcher->stream == stream.get() && watcher->spec.id == watch_id, "owner");
-      if (watcher->state == Watcher::State::kLive) {
-        check_live(*watcher);
-        ++live;
-        pending += watcher->pending;
-      } else if (watcher->state == Watcher::State::kHistory) {
-        KEELSON_CHECK(watcher->next <= revision_, "history is behind the hub");
-        ++history;
-      }
-    }
-    KEELSON_CHECK(length(stream->pending) == pending, "pending watchers are listed");
-    KEELSON_CHECK(length(stream->history) == history, "watchers in history are listed");
-    KEELSON_CHECK(history == 0 || stream->in_history || stream->in_blocked, "history goes on");
-    KEELSON_CHECK(pending == 0 || stream->in_dirty || stream->in_blocked, "delivery goes on");
+    slow += check_watchers(*stream, revision_, live);
     KEELSON_CHECK(
         stream->in_blocked == (std::count(blocked_.begin(), blocked_.end(), stream.get()) == 1),
         "blocked list");
     queued += stream->queued;
     watchers += stream->watchers.size();
-    slow += history;
   }
   KEELSON_CHECK(queued == queued_, "queued bytes add up");
   KEELSON_CHECK((live == 0) == (groups_.size() == 0), "groups have members");

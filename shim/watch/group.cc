@@ -27,9 +27,18 @@ char* Group::room(size_t size, size_t& taken) {
   return at;
 }
 
-size_t Group::close_block(const model::RevisionEvents& revision) {
+std::optional<size_t> Group::close_block(const model::RevisionEvents& revision, size_t max_bytes) {
   size_t size = 0, taken = 0;
-  for (uint32_t i : touched_) size += event_size(revision.events[i], view_.prev_kv);
+  bool complete = true;
+  for (uint32_t i : touched_) {
+    const model::Event& event = revision.events[i];
+    complete = complete && !(view_.prev_kv && event.previous && event.previous->evicted());
+    if (complete) size += event_size(event, view_.prev_kv);
+  }
+  if (!complete || size > max_bytes) {
+    touched_.clear();
+    return std::nullopt;
+  }
   char* begin = room(size, taken);
   char* end = begin;
   for (uint32_t i : touched_) end = put_event(end, revision.events[i], view_.prev_kv);

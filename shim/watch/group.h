@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -52,10 +53,12 @@ class Group {
   const View& view() const { return view_; }
 
   // Events of the revision under way, by their index in it. close_block() serialises them; it
-  // returns how many bytes of chunk memory the group took for that (0: there was room).
+  // returns how many bytes of chunk memory the group took for that (0: there was room). It
+  // makes no block if that would exceed `max_bytes`, or lack an evicted value.
   bool untouched() const { return touched_.empty(); }
   void touch(uint32_t event_index) { touched_.push_back(event_index); }
-  size_t close_block(const model::RevisionEvents& revision);
+  std::optional<size_t> close_block(const model::RevisionEvents& revision,
+                                    size_t max_bytes = SIZE_MAX);
 
   uint64_t end_cursor() const { return first_ + blocks_.size(); }
   // REQUIRES: cursor < end_cursor() and not released.

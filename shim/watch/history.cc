@@ -1,6 +1,8 @@
 // The catching-up half of the fanout: watchers that start in the past or fell behind read the
-// store's history in small steps between live deliveries.
+// store's history in small steps between live deliveries. A step that would wait for the disk or
+// for memory runs on a thread of the store, and holds up only its own stream's history.
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "api/base/check.h"
@@ -14,10 +16,29 @@ constexpr size_t kMostEvents = 4096;
 bool is_permanent(model::Error error) {
   return error == model::Error::kValueUnreadable || error == model::Error::kResponseExceedsMemory;
 }
+
+// The encoded size and the number of the events that pass the view.
+std::pair<size_t, size_t> measure(const model::RevisionEvents& revision, const View& view) {
+  size_t size = 0, count = 0;
+  for (const model::Event& event : revision.events) {
+    if (view.passes(event)) size += event_size(event, view.prev_kv), ++count;
+  }
+  return {size, count};
+}
+
+void append_events(const model::RevisionEvents& revision, const View& view, size_t size,
+                   std::string& out) {
+  out.resize(out.size() + size);
+  char* at = out.data() + out.size() - size;
+  for (const model::Event& event : revision.events) {
+    if (view.passes(event)) at = put_event(at, event, view.prev_kv);
+  }
+}
 }  // namespace
 
 void Fanout::queue_history(Stream& stream) {
-  if (stream.in_history || stream.in_blocked || stream.history.empty()) return;
+  if (stream.in_history || stream.in_blocked || stream.reads_history || stream.history.empty())
+    return;
   stream.in_history = true;
   history_.push_back(&stream);
 }
@@ -40,19 +61,51 @@ void Fanout::history_round() {
   }
 }
 
+size_t Fanout::history_message_bytes() const {
+  return queued_ > options_.all_queues_bytes ? options_.crowded_queue_bytes
+                                             : options_.message_bytes;
+}
+
 void Fanout::history_step(Watcher& watcher) {
-  size_t limit =
-      queued_ > options_.all_queues_bytes ? options_.crowded_queue_bytes : options_.message_bytes;
-  size_t events = std::clamp<size_t>(limit / watcher.mean_event_bytes, 1, kMostEvents);
-  model::HistoryChunk chunk =
-      store_.history({watcher.next, revision_, watcher.range(), watcher.spec.view.prev_kv, events,
-                      options_.history_revisions});
+  const size_t events =
+      std::clamp<size_t>(history_message_bytes() / watcher.mean_event_bytes, 1, kMostEvents);
+  const model::HistoryRequest request{watcher.next,    revision_,
+                                      watcher.range(), watcher.spec.view.prev_kv,
+                                      events,          options_.history_revisions};
+  const model::HistoryChunk chunk = store_.history_now(request);
+  if (chunk.error == model::Error::kValueEvicted) return read_from_disk(watcher, request);
+  take_history(watcher, chunk);
+}
+
+void Fanout::read_from_disk(Watcher& watcher, model::HistoryRequest request) {
+  Stream& stream = *watcher.stream;
+  stream.reads_history = true;
+  stream.history_reader = &watcher;
+  auto spec = std::make_unique<const WatchSpec>(watcher.spec);  // the watcher may end meanwhile
+  request.range = {spec->key, spec->end};
+  store_.history_from_disk(
+      request, [id = stream.id, spec = std::move(spec),
+                done = on_history_read](model::HistoryChunk chunk) { done(id, std::move(chunk)); });
+}
+
+void Fanout::history_read(StreamId id, const model::HistoryChunk& chunk) {
+  Stream* stream = find(id);
+  if (stream == nullptr) return;
+  stream->reads_history = false;
+  if (Watcher* watcher = std::exchange(stream->history_reader, nullptr))
+    take_history(*watcher, chunk);
+  queue_history(*stream);
+}
+
+void Fanout::take_history(Watcher& watcher, const model::HistoryChunk& chunk) {
+  const size_t limit = history_message_bytes();
   if (chunk.error == model::Error::kCompacted) {
     return end_by_compaction(watcher, store_.compacted_revision());
   }
   if (is_permanent(chunk.error))
     return cancel(watcher.stream->id, watcher.spec.id, model::text_of(chunk.error));
-  // The store is loading a snapshot. Blocked streams are polled, so the watcher tries again.
+  // The store is busy or loading a snapshot. Blocked streams are polled, so the watcher tries
+  // again.
   if (chunk.error != model::Error::kNone) return block(*watcher.stream);
   // The store may have gone back in time under us; then word of it is in the inbox.
   if (chunk.next <= watcher.next) return;
@@ -72,14 +125,13 @@ bool Fanout::send_history(Watcher& watcher, const model::HistoryChunk& chunk, si
   base::Payload message(head);
   size_t events = 0, bytes = 0, seen = 0;
   auto flush = [&] {
-    if (events != 0) sent(watcher, std::exchange(message, base::Payload(head)), events);
-    events = 0;
+    if (events == 0) return;
+    if (chunk.memory)
+      message.share(base::share_reserved(std::exchange(message.head, {}), chunk.memory));
+    sent(watcher, std::exchange(message, base::Payload(head)), std::exchange(events, 0));
   };
   for (const model::RevisionEvents& revision : chunk.revisions) {
-    size_t size = 0, count = 0;
-    for (const model::Event& event : revision.events) {
-      if (view.passes(event)) size += event_size(event, view.prev_kv), ++count;
-    }
+    const auto [size, count] = measure(revision, view);
     if (count == 0) continue;
     if (bytes != 0 && bytes + size > limit) {
       flush();
@@ -87,16 +139,11 @@ bool Fanout::send_history(Watcher& watcher, const model::HistoryChunk& chunk, si
     }
     bool cut = watcher.spec.fragment && count > 1 && size + 64 >= options_.fragment_bytes;
     if (cut) flush();
-    auto alone = cut ? std::make_shared<std::string>() : nullptr;
-    std::string& out = cut ? *alone : message.head;
-    size_t begin = out.size();
-    out.resize(begin + size);
-    char* at = out.data() + begin;
-    for (const model::Event& event : revision.events) {
-      if (view.passes(event)) at = put_event(at, event, view.prev_kv);
-    }
+    std::string alone;
+    append_events(revision, view, size, cut ? alone : message.head);
     if (cut) {
-      send_fragments(watcher, current(), {alone, *alone}, count);
+      const auto block = base::share_reserved(std::move(alone), chunk.memory);
+      send_fragments(watcher, current(), {block, *block}, count);
     } else {
       events += count;
     }

@@ -34,10 +34,21 @@ Hub::Hub(Parts parts, HubOptions options)
       fanout_(options, parts.store, parts.cluster, parts.random, parts.metrics),
       inbox_(options.inbox_bytes) {
   inbox_.reset(parts.store.published_revision(), false);
+  set_relay(&inbox_);
+  fanout_.on_history_read = [relay = relay_](StreamId stream, model::HistoryChunk chunk) {
+    const base::Lock lock(relay->mutex);
+    if (relay->inbox != nullptr)
+      relay->inbox->post({.stream = stream, .what = HistoryCommand{std::move(chunk)}});
+  };
 }
 
 Hub::~Hub() {
   stop();
+}
+
+void Hub::set_relay(Inbox* inbox) {
+  const base::Lock lock(relay_->mutex);
+  relay_->inbox = inbox;
 }
 
 void Hub::start(base::Threads& threads) {
@@ -45,6 +56,7 @@ void Hub::start(base::Threads& threads) {
 }
 
 void Hub::stop() {
+  set_relay(nullptr);
   inbox_.stop();
   thread_.reset();
 }
@@ -110,6 +122,9 @@ void Hub::execute(Command& command) {
           fanout_.writable(id);
         } else if constexpr (std::is_same_v<What, ListCommand>) {
           what.done(fanout_.list(what.limit));
+        } else if constexpr (std::is_same_v<What, HistoryCommand>) {
+          // Moved out, so that its memory returns before the hub sleeps.
+          fanout_.history_read(id, model::HistoryChunk(std::move(what.chunk)));
         } else {
           fanout_.finish(id, what.error);
         }
@@ -179,7 +194,7 @@ void Hub::measure() {
 }
 
 std::optional<base::MonotonicTime> Hub::step() {
-  while (run_once()) {
+  while (run_once() || inbox_.ready()) {
   }
   return fanout_.next_deadline();
 }

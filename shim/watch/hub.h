@@ -13,6 +13,7 @@
 
 #include "api/base/clock.h"
 #include "api/base/metrics.h"
+#include "api/base/mutex.h"
 #include "api/base/random.h"
 #include "api/base/threads.h"
 #include "api/model/cluster.h"
@@ -75,6 +76,13 @@ class Hub : public model::EventSink {
   const Fanout& fanout() const { return fanout_; }
 
  private:
+  // A read of history may end after the hub.
+  struct Relay {
+    base::Mutex mutex;
+    Inbox* inbox ABSL_GUARDED_BY(mutex) = nullptr;
+  };
+
+  void set_relay(Inbox* inbox);
   void run();
   void execute_all();
   void execute(Command& command);
@@ -88,6 +96,7 @@ class Hub : public model::EventSink {
   TurnScope* scope_;
   Fanout fanout_;
   Inbox inbox_;
+  const std::shared_ptr<Relay> relay_ = std::make_shared<Relay>();
   Inbox::Mail mail_;
   bool heard_ = false;  // what the store tells in it
   // Of the present turn: its beginning, and its end if that was looked at.

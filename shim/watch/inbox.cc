@@ -102,6 +102,11 @@ void Inbox::take(Mail& mail) {
   ready_ = false;
 }
 
+bool Inbox::ready() {
+  std::unique_lock lock(mutex_);
+  return ready_;
+}
+
 void Inbox::wait(std::optional<base::Duration> timeout) {
   std::unique_lock lock(mutex_);
   if (something()) return;

@@ -38,11 +38,14 @@ struct ListCommand {
   size_t limit = 0;
   std::function<void(Listing)> done;
 };
+struct HistoryCommand {
+  model::HistoryChunk chunk;
+};
 struct Command {
   StreamId stream = 0;
   Revision now = 0;  // of a request: where the store stood when it was read
   std::variant<CloseCommand, OpenCommand, WatchSpec, CancelCommand, ProgressCommand,
-               WritableCommand, FinishCommand, ListCommand>
+               WritableCommand, FinishCommand, ListCommand, HistoryCommand>
       what;
 };
 
@@ -83,6 +86,7 @@ class Inbox {
   // The hub's thread: swaps what waits into the cleared `mail`.
   void take(Mail& mail);
   bool stopped() const { return stopped_.load(std::memory_order_relaxed); }
+  bool ready();  // whether something waits
   // Waits until there is something to take, at most for `timeout` (none: for ever).
   void wait(std::optional<base::Duration> timeout);
   // Waits for `time` or stop(), whatever comes in meanwhile.

@@ -1,11 +1,12 @@
 #include "shim/watch/previous_values.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace keelson::watch {
 
 namespace {
-constexpr size_t kMaxLoadedPreviousBytes = size_t{16} << 20;
+constexpr size_t kMaxLoadedPreviousBytes = size_t{4} << 20;
 
 bool has_evicted_previous(const model::Event& event) {
   return event.previous && event.previous->evicted();
@@ -27,9 +28,9 @@ LoadedRevision::LoadedRevision(const model::RevisionEvents& revision, GroupTable
     });
     if (!wanted) continue;
     bytes += event.previous->value_size();
-    if (bytes <= kMaxLoadedPreviousBytes) event.previous = store.load_value(*event.previous);
-    complete_ = event.previous && !event.previous->evicted();
-    if (!complete_) return;
+    if (bytes > kMaxLoadedPreviousBytes) return;
+    if (model::RecordRef loaded = store.load_value(*event.previous))
+      event.previous = std::move(loaded);
   }
 }
 

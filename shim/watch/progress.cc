@@ -8,6 +8,16 @@
 
 namespace keelson::watch {
 
+namespace {
+// While every revision has to wait for the disk, a watcher may never reach the newest one. So a
+// stream's only watcher reports progress from the history, once that is far enough. Otherwise 0.
+Revision history_progress(const Stream& stream) {
+  const Watcher* only = stream.watchers.size() == 1 ? stream.history.front() : nullptr;
+  if (only == nullptr || only->next <= std::max(*stream.progress_target, only->begins)) return 0;
+  return only->next - 1;
+}
+}  // namespace
+
 // etcd's condition for one watcher: in the synced group and begun.
 bool Fanout::synced(const Watcher& watcher) const {
   return watcher.state == Watcher::State::kLive && !watcher.pending && watcher.begins <= revision_;
@@ -38,6 +48,10 @@ void Fanout::settle_progress(StreamId id) {
 }
 
 bool Fanout::answer_progress(Stream& stream) {
+  if (const Revision reached = history_progress(stream); reached != 0) {
+    answer(stream, reached, {.watch_id = kNoWatchId});
+    return true;
+  }
   const bool drained = stream.pending.empty() && stream.history.empty();
   const bool complete = revision_ >= *stream.progress_target && drained;
   if (!complete && !KEELSON_INJECTED(options_.progress_ahead)) return false;

@@ -95,6 +95,9 @@ struct Stream {
   WatcherList pending;  // live watchers that have blocks to send
   WatcherList history;  // watchers that read history, in turn
   bool in_dirty = false, in_history = false, in_blocked = false;  // listed in the fanout's queues
+  // One read of history at a time runs on another thread. Its watcher is null once that has ended.
+  bool reads_history = false;
+  Watcher* history_reader = nullptr;
   size_t queued = 0;  // the sink's queued_bytes() when last asked
 
   // A manual progress request waits until the hub has seen this revision and all is sent; then the

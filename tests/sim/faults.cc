@@ -68,7 +68,7 @@ void Faults::die(Machine& machine, End how) {
 }
 
 void Faults::strike_machine(Machine& machine) {
-  switch (random_.below(11)) {
+  switch (random_.below(12)) {
     case 0:
       return die(machine, End::kPower);
     case 1:
@@ -93,6 +93,9 @@ void Faults::strike_machine(Machine& machine) {
       return world_.time.after(while_(20'000), [&machine] { machine.set_disk_full(false); });
     case 9:
       return transfer_leadership();
+    case 10:  // it repairs itself from a peer
+      world_.trace.note("damage", {machine.number()});
+      return machine.arrive([&machine] { machine.log().report_damage(*machine.log().values()); });
     default:
       machine.clock.jump_wall(std::chrono::seconds(random_.between(0, 7200)) -
                               std::chrono::hours(1));

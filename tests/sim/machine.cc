@@ -124,7 +124,7 @@ std::unique_ptr<Machine::Process> Machine::make_process() {
   options.joins = joins_;
   options.segment_bytes = 48 << 10;
   options.checkpoint_bytes = 64 << 10;
-  options.rewrite_slack_bytes = 128 << 10;
+  options.file_slack_bytes = 128 << 10;
   options.min_evicted_value_bytes = 1;
   options.kept_entries = 30;
   options.append_bytes = 500;

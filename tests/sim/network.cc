@@ -34,6 +34,26 @@ class Network::Side final : public node::Network {
     const auto found = connected_since.find(member);
     return found == connected_since.end() ? std::nullopt : std::optional(found->second);
   }
+  void ask_about_disk(const std::vector<std::string>& urls,
+                      base::Done<absl::StatusOr<node::DiskReport>> done) override {
+    Side* peer = at(urls);
+    if (peer == nullptr) return std::move(done)(absl::UnavailableError("unreachable"));
+    std::move(done)(peer->inbound.disk_report());
+  }
+  void ask_for_state(const std::vector<std::string>& urls, Index at_least,
+                     base::Done<absl::Status> done) override {
+    Side* peer = at(urls);
+    if (peer == nullptr) return std::move(done)(absl::UnavailableError("unreachable"));
+    // The response may find this process ended.
+    const auto respond =
+        [&asker = machine, life = machine.life(),
+         done = std::make_shared<base::Done<absl::Status>>(std::move(done))](absl::Status status) {
+          if (asker.up() && asker.life() == life) std::move (*done)(std::move(status));
+        };
+    peer->machine.arrive([peer, id = self, at_least, respond] {
+      peer->inbound.on_state_wanted(id, at_least, respond);
+    });
+  }
 
   Machine& machine;
   const MemberId self;
@@ -45,6 +65,13 @@ class Network::Side final : public node::Network {
   std::set<std::shared_ptr<Body>> bodies;
 
  private:
+  Side* at(const std::vector<std::string>& urls) const {
+    for (const auto& [id, side] : all_.sides_) {
+      const std::string url = "http://m" + std::to_string(side->machine.number()) + ":2380";
+      if (url == urls.front() && all_.reaches(self, id) && all_.reaches(id, self)) return side;
+    }
+    return nullptr;
+  }
   // Clients notice an early acknowledgement only if the power fails in that very moment.
   void check_acknowledgement(const core::Message& message) {
     if (message.type != core::MessageType::kAppendResponse || message.reject) return;
@@ -190,12 +217,14 @@ void Network::arrive_snapshot(Parcel parcel) {
   const auto take = [this, side, tell, parcel = std::move(parcel)]() mutable {
     std::unique_ptr<node::IncomingSnapshot> intake =
         side->inbound.on_snapshot(std::move(parcel.message));
+    if (intake == nullptr) return tell(false);
     Into into(*intake);
     bool whole = false;
     const std::shared_ptr<Body> body = parcel.body.lock();
     if (body != nullptr && (*body)(into)) {
       intake->finish([&](const absl::Status& status) { whole = status.ok(); });
     }
+    intake.reset();
     snapshots_ += whole ? 1 : 0;
     trace_.note("snapshot", {side->machine.number(), whole});
     tell(whole);

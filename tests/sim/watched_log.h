@@ -51,6 +51,11 @@ class WatchedLog final : public backends::Log,
   void on_applied(Index index) override { log_.on_applied(index); }
   backends::LogStatus status() override { return log_.status(); }
   void reclaim(base::Done<model::Error> done) override { log_.reclaim(std::move(done)); }
+  void report_damage(const backends::ValueStore& values) override {
+    asked_ = true;
+    log_.report_damage(values);
+  }
+  backends::Damage damage() const override { return log_.damage(); }
   void stop() override { log_.stop(); }
 
   std::optional<base::MonotonicTime> step() {

@@ -20,8 +20,11 @@ namespace keelson::tests {
 class LocalNetwork {
  public:
   // One member's side, until it is destroyed. Strangers are answered, as by raft/peer.
-  std::unique_ptr<node::Network> connect(MemberId self, node::Inbound& inbound) {
+  // Only a member with a `url` is found by requests outside Raft.
+  std::unique_ptr<node::Network> connect(MemberId self, node::Inbound& inbound,
+                                         const std::string& url = "") {
     inbound_[self] = &inbound;
+    urls_[url] = self;
     return std::make_unique<Side>(*this, self);
   }
   // What this member says and is told is lost from now on, or no more.
@@ -83,6 +86,18 @@ class LocalNetwork {
       if (!all_.reaches(member, self_)) return std::nullopt;
       return base::MonotonicTime();  // ever since
     }
+    void ask_about_disk(const std::vector<std::string>& urls,
+                        base::Done<absl::StatusOr<node::DiskReport>> done) override {
+      node::Inbound* peer = all_.at(self_, urls);
+      if (peer == nullptr) return std::move(done)(absl::UnavailableError("unreachable"));
+      std::move(done)(peer->disk_report());
+    }
+    void ask_for_state(const std::vector<std::string>& urls, Index at_least,
+                       base::Done<absl::Status> done) override {
+      node::Inbound* peer = all_.at(self_, urls);
+      if (peer == nullptr) return std::move(done)(absl::UnavailableError("unreachable"));
+      peer->on_state_wanted(self_, at_least, std::move(done));
+    }
 
    private:
     LocalNetwork& all_;
@@ -101,6 +116,10 @@ class LocalNetwork {
   bool reaches(MemberId from, MemberId to) const {
     return !cut_off_.contains(from) && !cut_off_.contains(to) && inbound_.contains(to);
   }
+  node::Inbound* at(MemberId from, const std::vector<std::string>& urls) {
+    const auto found = urls_.find(urls.front());
+    return found != urls_.end() && reaches(from, found->second) ? inbound_[found->second] : nullptr;
+  }
   void deliver(Parcel& parcel) {
     const MemberId to = parcel.message.to;
     const bool arrives = reaches(parcel.from, to);
@@ -116,15 +135,18 @@ class LocalNetwork {
     } else if (arrives) {
       std::unique_ptr<node::IncomingSnapshot> intake =
           inbound_[to]->on_snapshot(std::move(parcel.message));
-      Into into(*intake);
-      if (parcel.body(into))
-        intake->finish([&](const absl::Status& status) { whole = status.ok(); });
+      if (intake != nullptr) {
+        Into into(*intake);
+        if (parcel.body(into))
+          intake->finish([&](const absl::Status& status) { whole = status.ok(); });
+      }
     }
     ++(whole ? snapshots_ : failed_snapshots_);
     if (inbound_.contains(parcel.from)) inbound_[parcel.from]->on_snapshot_sent(to, index, whole);
   }
 
   std::map<MemberId, node::Inbound*> inbound_;
+  std::map<std::string, MemberId> urls_;
   std::set<MemberId> cut_off_;
   std::deque<Parcel> under_way_, held_;
   bool holds_snapshots_ = false;

@@ -14,10 +14,13 @@ constexpr uint64_t kSector = 512;
 class SimFile : public base::File {
  public:
   SimFile(SimDisk& disk, SimDisk::NodeRef node, std::string path)
-      : disk_(disk), node_(std::move(node)), path_(std::move(path)), life_(disk.life_) {}
+      : disk_(disk), node_(std::move(node)), path_(std::move(path)), life_(disk.life_) {
+    ++node_->handles;  // the disk's mutex is held
+  }
   ~SimFile() override {
     std::lock_guard lock(disk_.mutex_);
     if (life_ != disk_.life_) return;
+    --node_->handles;
     if (ofd_) node_->ofd_locked = false;
     if (flock_) node_->flocked = false;
   }
@@ -25,6 +28,10 @@ class SimFile : public base::File {
   IoError read_at(uint64_t offset, size_t size, std::string& out) override {
     std::lock_guard lock(disk_.mutex_);
     if (stale()) return {EIO, "read " + path_};
+    if (disk_.failing_reads_ > 0) {
+      --disk_.failing_reads_;
+      return {EIO, "read " + path_};
+    }
     out = offset >= node_->bytes.size() ? "" : node_->bytes.substr(offset, size);
     return {};
   }
@@ -61,6 +68,10 @@ class SimFile : public base::File {
     if (stale()) return {EIO, "stat " + path_};
     out = node_->bytes.size();
     return {};
+  }
+  bool is_only_handle() override {
+    std::lock_guard lock(disk_.mutex_);
+    return !stale() && node_->handles == 1;
   }
   IoError lock_ofd() override { return take(node_->ofd_locked, ofd_); }
   IoError lock_flock() override { return take(node_->flocked, flock_); }
@@ -113,6 +124,10 @@ bool SimDisk::dead() const {
 void SimDisk::fail_sync_after(uint64_t n) {
   std::lock_guard lock(mutex_);
   fail_sync_at_ = n == 0 ? 0 : syncs_ + n;
+}
+void SimDisk::fail_reads(uint64_t count) {
+  std::lock_guard lock(mutex_);
+  failing_reads_ = count;
 }
 void SimDisk::set_capacity(uint64_t bytes) {
   std::lock_guard lock(mutex_);
@@ -266,6 +281,7 @@ uint64_t SimDisk::used(const Node& node) const {
 
 void SimDisk::unlock(Node& node) {
   node.ofd_locked = node.flocked = false;
+  node.handles = 0;
   for (auto& [name, child] : node.names) unlock(*child);
 }
 

@@ -32,6 +32,8 @@ class SimDisk : public base::FileSystem {
   bool dead() const;
   // The `n`-th sync from now on fails with EIO, once.
   void fail_sync_after(uint64_t n);
+  // The next `count` reads fail with EIO.
+  void fail_reads(uint64_t count);
   // Bytes of all files together; more is ENOSPC, for which a file still grows as far as it can.
   void set_capacity(uint64_t bytes);
   // From now on a write needs room on the disk for all its bytes, also where the file has some
@@ -77,6 +79,7 @@ class SimDisk : public base::FileSystem {
     // What the disk has of sectors that a failed sync dropped and nobody wrote again.
     std::map<uint64_t, std::string> lost_sectors;
     bool ofd_locked = false, flocked = false;
+    int handles = 0;
   };
 
   // All REQUIRE mutex_.
@@ -99,7 +102,7 @@ class SimDisk : public base::FileSystem {
   mutable std::mutex mutex_;
   std::mt19937_64 random_;
   NodeRef root_;
-  uint64_t operations_ = 0, die_at_ = 0, syncs_ = 0, fail_sync_at_ = 0;
+  uint64_t operations_ = 0, die_at_ = 0, syncs_ = 0, fail_sync_at_ = 0, failing_reads_ = 0;
   uint64_t capacity_ = UINT64_MAX, used_ = 0;
   bool dead_ = false, copies_ = false;
   uint64_t life_ = 0;  // open files of an earlier life are stale

@@ -103,7 +103,7 @@ absl::Status give_checkpoint(const backends::CheckpointSource& source,
 }
 
 absl::StatusOr<std::unique_ptr<CheckpointFile>> CheckpointFile::open(
-    std::unique_ptr<base::File> file) {
+    std::shared_ptr<base::File> file) {
   std::unique_ptr<CheckpointFile> checkpoint(new CheckpointFile());
   checkpoint->file_ = std::move(file);
   KEELSON_ASSIGN_OR_RETURN(checkpoint->reader_, bbolt::Reader::open(*checkpoint->file_));

@@ -20,6 +20,8 @@ CheckpointSchedule::Due CheckpointSchedule::due(base::MonotonicTime now, const O
   const base::Duration unrecorded = age(unrecorded_since_, state.applied > recorded_);
   if (state.wal_bytes > record_at_bytes_) return Due::kSaveAndRecord;
   if (now < retry_at_) return Due::kNothing;
+  if (state.tight_disk && state.wal_bytes - recorded_bytes_ > limits_.record_bytes / 8)
+    return Due::kSaveAndRecord;
   const bool many =
       limits_.record_entries != 0 && state.applied >= recorded_ + limits_.record_entries;
   if (limits_.by_time && (many || unrecorded >= kMaxRecordAge)) return Due::kSaveAndRecord;
@@ -35,6 +37,7 @@ void CheckpointSchedule::on_saved(base::MonotonicTime started) {
 
 void CheckpointSchedule::on_recorded(base::MonotonicTime now, uint64_t index, uint64_t wal_bytes) {
   recorded_ = index;
+  recorded_bytes_ = wal_bytes;
   unrecorded_since_ = now;
   record_at_bytes_ = wal_bytes + std::min(limits_.record_bytes, UINT64_MAX - wal_bytes);
 }

@@ -30,7 +30,8 @@ class CheckpointSchedule {
   // Entries are counted from the log's start, and bytes from any fixed point.
   struct Observation {
     uint64_t applied = 0, saved = 0, wal_bytes = 0;
-    bool requested = false;  // the store waits for a checkpoint
+    bool requested = false;   // the store waits for a checkpoint
+    bool tight_disk = false;  // records are due eight times as often
   };
   enum class Due : uint8_t { kNothing, kSave, kSaveAndRecord };
 
@@ -50,7 +51,7 @@ class CheckpointSchedule {
 
  private:
   const Limits limits_;
-  uint64_t recorded_, record_at_bytes_;
+  uint64_t recorded_, record_at_bytes_, recorded_bytes_ = 0;
   std::optional<base::MonotonicTime> stale_since_, unrecorded_since_;
   base::MonotonicTime retry_at_, next_request_at_;
 };

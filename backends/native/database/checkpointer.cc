@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <iterator>
 #include <utility>
 
 #include "api/base/check.h"
@@ -24,7 +23,6 @@ constexpr uint64_t kMaxZeroFilledBatch = uint64_t{24} << 10;
 constexpr uint64_t kTryAgain = uint64_t{8} << 20;
 // The state cannot be had while compaction removes rows; one that is asked for waits for that.
 constexpr base::Duration kAskAgain = std::chrono::milliseconds(20);
-constexpr base::Duration kReclaimTimeout = std::chrono::minutes(1);
 // Neither a change of the keys nor the age of the file is signalled.
 constexpr base::Duration kPollInterval = std::chrono::milliseconds(200);
 // A store without room for its newest values asks for a checkpoint after every write.
@@ -33,8 +31,6 @@ constexpr base::Duration kRequestInterval = std::chrono::milliseconds(40);
 // took. One that only returns space or repairs the file also waits for the delay.
 constexpr int kRewriteRetryFactor = 10;
 constexpr base::Duration kRewriteRetryDelay = std::chrono::seconds(30);
-// How long re-encryption waits for its empty entry before it proposes another.
-constexpr base::Duration kExtensionInterval = std::chrono::seconds(1);
 // How long a stop waits for the store to apply what is committed.
 constexpr base::Duration kApplyTimeout = std::chrono::seconds(5);
 
@@ -64,13 +60,14 @@ void Checkpointer::start() {
     KEELSON_CHECK(!running_, "the checkpointer is started once");
     running_ = true;
   }
+  measure_disk();
   if (!parts_.options.stepped) {
     thread_ = parts_.system.threads.start("checkpoint", [this] { run(); });
   }
 }
 
 void Checkpointer::stop() {
-  std::vector<Reclaim> left;
+  std::vector<Defragmentation> left;
   {
     base::Lock lock(mutex_);
     if (!running_) return;
@@ -82,9 +79,9 @@ void Checkpointer::stop() {
   stopping_ = false;
   {
     base::Lock lock(mutex_);
-    left = std::exchange(reclaims_, {});
+    left = std::exchange(defragmentations_, {});
   }
-  for (Reclaim& each : left) std::move(each.done)(model::Error::kStopped);
+  for (Defragmentation& each : left) std::move(each.done)(model::Error::kStopped);
 }
 
 void Checkpointer::wake() {
@@ -112,11 +109,11 @@ void Checkpointer::request_checkpoint() {
   if (!requested_.load(std::memory_order_relaxed) && !requested_.exchange(true)) wake();
 }
 
-void Checkpointer::reclaim(base::Done<model::Error> done) {
+void Checkpointer::defragment(base::Done<model::Error> done) {
   {
     base::Lock lock(mutex_);
     if (running_) {
-      reclaims_.push_back({parts_.system.clock.now(), std::move(done)});
+      defragmentations_.push_back({parts_.system.clock.now(), std::move(done)});
       woken_ = true;
       wake_.notify_one();
       return;
@@ -130,7 +127,7 @@ void Checkpointer::reclaim(base::Done<model::Error> done) {
 void Checkpointer::run() {
   base::Lock lock(mutex_);
   while (running_) {
-    const bool pending = requested_ || !reclaims_.empty();
+    const bool pending = requested_ || !defragmentations_.empty();
     lock.wait_for(wake_, pending ? kAskAgain : kPollInterval,
                   [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !running_ || woken_; });
     if (!running_) return;
@@ -149,8 +146,9 @@ void Checkpointer::step() {
 // A spare comes first, for the log would wait for it; then what frees space; then what takes long.
 void Checkpointer::run_once() {
   tend_segments();
-  reclaim_now();
+  defragment_now();
   save_if_due();
+  reclaim_space();
   if (parts_.encryption.configured()) reencrypt();
   rewrite_if_useful();
   parts_.database.close_replaced();
@@ -158,7 +156,15 @@ void Checkpointer::run_once() {
 
 // --- Segments ---
 
+void Checkpointer::measure_disk() {
+  const uint64_t now = wal_bytes_;
+  disk_.measure(
+      {now, now - saved_wal_bytes_, parts_.database.reusable_bytes(), parts_.database.rows()});
+  parts_.files.set_tight(disk_.tight());
+}
+
 void Checkpointer::tend_segments() {
+  measure_disk();
   const uint64_t now = wal_bytes_;
   if (now - tended_bytes_ >= std::min(kLookEvery, parts_.options.checkpoint_bytes)) {
     const uint64_t grown = now - std::exchange(tended_bytes_, now);
@@ -190,9 +196,9 @@ bool Checkpointer::remove_segment() {
 
 void Checkpointer::save_if_due() {
   const base::MonotonicTime now = parts_.system.clock.now();
-  const CheckpointSchedule::Due due = schedule_.due(
-      now,
-      {parts_.applied().value(), parts_.database.saved_index().value(), wal_bytes_, requested_});
+  const CheckpointSchedule::Due due =
+      schedule_.due(now, {parts_.applied().value(), parts_.database.saved_index().value(),
+                          wal_bytes_, requested_, disk_.tight()});
   current_at_ = schedule_.stale_since().value_or(now);
   if (due != CheckpointSchedule::Due::kNothing)
     (void)save(due == CheckpointSchedule::Due::kSaveAndRecord);
@@ -252,6 +258,7 @@ bool Checkpointer::while_rewriting() {
 void Checkpointer::on_saved(base::MonotonicTime started, uint64_t wal_bytes,
                             wal::SnapshotRecord* record) {
   schedule_.on_saved(started);
+  saved_wal_bytes_ = std::max(saved_wal_bytes_, wal_bytes);
   parts_.database.set_failing(false);
   if (record == nullptr) return;
   const base::MonotonicTime now = parts_.system.clock.now();
@@ -305,119 +312,13 @@ void Checkpointer::save_at_stop(Index committed) {
   while (parts_.applied() < committed && wait(kApplyTimeout)) {
   }
   committed = std::max(committed, parts_.applied());
-  while (Index(schedule_.recorded()) < committed && save().code == EAGAIN &&
-         wait(kReclaimTimeout)) {
+  while (Index(schedule_.recorded()) < committed && save().code == EAGAIN && wait(kStateTimeout)) {
   }
   const Index saved = parts_.database.saved_index();
   if (saved >= committed) return;
   KEELSON_LOG(parts_.system.logger, kWarn,
               "member/snap/db lacks the latest writes; they are in the write-ahead log",
               {"snapshot-index", saved.value()}, {"commit-index", committed.value()});
-}
-
-// --- Rewrites ---
-
-void Checkpointer::rewrite_if_useful() {
-  const base::MonotonicTime now = parts_.system.clock.now();
-  bool useful = parts_.database.scrub();
-  if (now < next_optional_rewrite_) return;
-  if (!useful && now >= next_waste_check_) {
-    next_waste_check_ = now + CheckpointSchedule::kMaxAge;
-    useful = parts_.database.wasteful();
-  }
-  if (useful) (void)rewrite_and_log();
-}
-
-void Checkpointer::reclaim_now() {
-  base::Lock lock(mutex_);
-  std::vector<Reclaim> asked = std::exchange(reclaims_, {});
-  if (asked.empty()) return;
-  lock.unlock();
-  const IoError error = rewrite_and_log();
-  lock.lock();
-  if (error.code == EAGAIN && running_ &&
-      parts_.system.clock.now() - asked.front().asked < kReclaimTimeout) {
-    // Those that came meanwhile stand behind the older ones.
-    std::move(reclaims_.begin(), reclaims_.end(), std::back_inserter(asked));
-    reclaims_ = std::move(asked);
-    return;
-  }
-  lock.unlock();
-  const model::Error answer = error.ok()                ? model::Error::kNone
-                              : error.code == EAGAIN    ? model::Error::kTimeout
-                              : error.code == ECANCELED ? model::Error::kStopped
-                                                        : model::Error::kNotReclaimed;
-  for (Reclaim& each : asked) std::move(each.done)(answer);
-  lock.lock();
-}
-
-void Checkpointer::reencrypt() {
-  const bool begins = !parts_.encryption.reencrypting();
-  const absl::StatusOr<LogEncryption::Step> next =
-      parts_.encryption.next_step(parts_.applied(), parts_.files.oldest());
-  if (!next.ok() && next.status() != reencryption_status_) {
-    KEELSON_LOG(parts_.system.logger, kWarn, "failed to finish re-encryption; retrying",
-                {"error", base::error_text(next.status())});
-  }
-  reencryption_status_ = next.status();
-  parts_.encryption.report_progress(next.ok() ? take_step(*next, begins)
-                                              : "old WAL segments cannot be removed: " +
-                                                    base::error_text(next.status()));
-}
-
-std::string Checkpointer::take_step(LogEncryption::Step step, bool begins) {
-  switch (step) {
-    case LogEncryption::Step::kNone:
-      break;
-    case LogEncryption::Step::kEndSegment:
-      if (begins) {
-        KEELSON_LOG(parts_.system.logger, kInfo, "re-encrypting stored data with the current keys");
-      }
-      parts_.end_segment();
-      next_extension_ = parts_.system.clock.now() + kExtensionInterval;
-      return "a new WAL segment has to be started, which needs free disk space";
-    case LogEncryption::Step::kCommitEntry:
-      return commit_segment_start();
-    case LogEncryption::Step::kCheckpoint:
-      return rewrite_with_current_keys();
-    case LogEncryption::Step::kRemoveSegments: {
-      // After a failure, nothing else tries again until the next checkpoint.
-      bool more = false;
-      const IoError error = parts_.files.remove_released(more);
-      if (!error.ok()) return "old WAL segments cannot be removed: " + error.text();
-      return "old WAL segments are being removed, which first needs disk space for a WAL record";
-    }
-  }
-  return "";
-}
-
-// A proposal is lost without a leader or disk space, and an idle cluster makes no other.
-std::string Checkpointer::commit_segment_start() {
-  if (!parts_.has_leader())
-    return "this member has no leader; re-encryption continues when it is part of a quorum again";
-  const Index first = parts_.encryption.segment_start();
-  if (const base::MonotonicTime now = parts_.system.clock.now(); now >= next_extension_) {
-    next_extension_ = now + kExtensionInterval;
-    parts_.extend_log(first);
-  }
-  return "log entry " + std::to_string(first.value()) +
-         " has to be committed and applied, which needs a quorum with free disk space";
-}
-
-std::string Checkpointer::rewrite_with_current_keys() {
-  const auto progress = [this] {
-    return rewrite_error_.empty() ? "the database file is being rewritten"
-                                  : "the database file cannot be rewritten: " + rewrite_error_;
-  };
-  if (parts_.system.clock.now() < next_rewrite_) return progress();
-  parts_.encryption.report_progress(progress());  // it may take minutes
-  const IoError error = rewrite_and_log();
-  if (error.code == EAGAIN)
-    return "the database file is rewritten when the running compaction ends";
-  if (!error.ok()) return progress();
-  parts_.database.close_replaced_at_once();  // it holds what must be gone when this is reported
-  parts_.encryption.on_checkpoint_saved();
-  return progress();
 }
 
 }  // namespace keelson::native

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <functional>
 #include <memory>
@@ -20,6 +21,7 @@
 #include "api/base/threads.h"
 #include "backends/native/database/checkpoint_schedule.h"
 #include "backends/native/database/database_writer.h"
+#include "backends/native/database/disk_budget.h"
 #include "raft/wal/wal.h"
 
 namespace keelson::native {
@@ -38,6 +40,7 @@ struct CheckpointParts {
   std::function<void(Index)> extend_log;
   std::function<Index()> applied;
   std::function<bool()> has_leader;
+  std::function<void()> on_damage;  // the file is damaged, and cannot be rewritten
 };
 
 // Thread-safe but for start(), stop(), save() and save_at_stop().
@@ -64,14 +67,21 @@ class Checkpointer {
   void released();
   // See backends::ValueStore::request_store().
   void request_checkpoint();
-  // Rewrites the database file without its unused pages, and lets older segments be removed.
-  void reclaim(base::Done<model::Error> done);
+  // Rewrites the database file without its unused pages, or does the same in place if the disk has
+  // no room for a copy. Lets older segments be removed.
+  void defragment(base::Done<model::Error> done);
   // See backends::LogStatus.
   std::optional<base::MonotonicTime> unsaved_since() const;
+  // See DiskBudget.
+  backends::DiskSpace disk_space() const { return disk_.space(wal_bytes_); }
+  bool has_spare_room() const { return disk_.has_spare_room(wal_bytes_); }
 
  private:
+  // How long a request waits for a state that is unavailable.
+  static constexpr base::Duration kStateTimeout = std::chrono::minutes(1);
+
   // A request for a rewrite that starts after `asked`.
-  struct Reclaim {
+  struct Defragmentation {
     base::MonotonicTime asked;
     base::Done<model::Error> done;
   };
@@ -79,6 +89,7 @@ class Checkpointer {
   void run();
   void run_once();
   void wake();
+  void measure_disk();
   void tend_segments();
   void prepare_spare(uint64_t at_most, bool zero_fill);
   bool remove_segment();  // true: there are more to remove
@@ -94,7 +105,10 @@ class Checkpointer {
   void remove_old_snapshots(Index saved);
 
   void rewrite_if_useful();
-  void reclaim_now();
+  absl::Status reclaim_step();
+  void reclaim_space();
+  base::IoError defragment_in_place();
+  void defragment_now();
   void reencrypt();
   // These return what re-encryption is then doing or waiting for.
   std::string take_step(LogEncryption::Step step, bool begins);
@@ -103,10 +117,12 @@ class Checkpointer {
 
   const CheckpointParts parts_;
   CheckpointSchedule schedule_;
-  uint64_t tended_bytes_;        // wal_bytes_ at the last tend_segments()
-  uint64_t spare_retry_at_ = 0;  // wal_bytes_ at which a failed preallocation is retried
-  bool rewriting_ = false;       // checkpoints are only appended meanwhile
-  base::MonotonicTime next_waste_check_, next_rewrite_, next_optional_rewrite_;
+  DiskBudget disk_{parts_.system.files, parts_.directory, parts_.options.segment_bytes};
+  uint64_t saved_wal_bytes_ = 0;  // wal_bytes_ at the last checkpoint
+  uint64_t tended_bytes_;         // wal_bytes_ at the last tend_segments()
+  uint64_t spare_retry_at_ = 0;   // wal_bytes_ at which a failed preallocation is retried
+  bool rewriting_ = false;        // checkpoints are only appended meanwhile
+  base::MonotonicTime next_waste_check_, next_reclaim_, next_rewrite_, next_optional_rewrite_;
   absl::Status reencryption_status_;    // of the last step, so that a lasting error is logged once
   base::MonotonicTime next_extension_;  // when extend_log may be asked for again
   std::string rewrite_error_;           // of the last rewrite, if that failed
@@ -119,7 +135,7 @@ class Checkpointer {
   std::condition_variable wake_;
   bool running_ ABSL_GUARDED_BY(mutex_) = false;
   bool woken_ ABSL_GUARDED_BY(mutex_) = false;
-  std::vector<Reclaim> reclaims_ ABSL_GUARDED_BY(mutex_);
+  std::vector<Defragmentation> defragmentations_ ABSL_GUARDED_BY(mutex_);
   std::unique_ptr<base::Thread> thread_;
 };
 

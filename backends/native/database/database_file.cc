@@ -65,18 +65,84 @@ bool DatabaseFile::is_visible_in(base::File& other) const {
          found == bbolt::meta_page(pages.txid, pages.layout, pages.meta_page);
 }
 
-IoError DatabaseFile::sync_loaded_state(PacedFile& out) {
-  if (synced_ || contents_->pages.txid == 0) return {};
-  IoError error = bbolt::sync_meta_page(out, contents_->pages);
-  synced_ = error.ok();
+uint64_t DatabaseFile::size() const {
+  uint64_t bytes = 0;
+  return rows_->file().size(bytes).ok() ? bytes : contents_->pages.layout.size();
+}
+
+IoError DatabaseFile::mirror_meta_page(PacedFile& out) {
+  IoError error = bbolt::mirror_meta_page(out, contents_->pages);
+  if (!error.ok()) contents_.reset();
   return error;
+}
+
+IoError DatabaseFile::sync_loaded_state(PacedFile& out) {
+  const bbolt::FileState& pages = contents_->pages;
+  return pages.txid != 0 && pages.older_txid == 0 ? mirror_meta_page(out) : IoError{};
 }
 
 IoError DatabaseFile::confirm(const backends::CheckpointSource& source, PacedFile& out) {
   KEELSON_CHECK(contents_.has_value(), "only a file that can be appended to is confirmed");
   contents_->revision = source.revision();
-  IoError error = sync_loaded_state(out);
-  if (!error.ok()) roll_back(error, rows_->rows());
+  return sync_loaded_state(out);
+}
+
+// A process that opens the file later starts from a meta page that does not lead to these pages.
+void DatabaseFile::release_pages() {
+  if (contents_->pages.can_release() && !is_shared())
+    contents_->pages.release(rows_->oldest_read());
+}
+
+IoError DatabaseFile::release_now(PacedFile& out, uint64_t min_truncated) {
+  bbolt::FileState& pages = contents_->pages;
+  if (pages.older_txid != pages.txid) {
+    if (IoError error = mirror_meta_page(out); !error.ok()) return error;
+  }
+  release_pages();
+  const uint64_t end = pages.free.end() * bbolt::kPageSize;
+  if (size() < end + min_truncated) return {};
+  IoError error = mirror_meta_page(out);
+  // Only now: a copy that has read the earlier high-water mark must find the file that long.
+  if (error.ok() && !is_shared()) error = base::truncate_in_steps(out, end);
+  return error;
+}
+
+void DatabaseFile::relocate_small_buckets() {
+  for (auto& [name, bucket] : contents_->pages.buckets) {
+    for (const auto& leaf : std::exchange(bucket.leaves, {}))
+      bucket.other_pages.push_back(leaf.place);
+  }
+  contents_->outdated = true;
+}
+
+IoError DatabaseFile::erase_free_pages(PacedFile& out) {
+  const std::string zeros(bbolt::kLeafLimit, '\0');
+  for (const bbolt::Extent& extent : contents_->pages.free.extents()) {
+    const uint64_t end = extent.end() * bbolt::kPageSize;
+    for (uint64_t at = extent.page * bbolt::kPageSize; at < end; at += zeros.size()) {
+      IoError error = out.write_at(at, std::string_view(zeros).substr(0, end - at));
+      if (!error.ok()) return error;
+    }
+  }
+  return out.sync_data();
+}
+
+IoError DatabaseFile::transact(PacedFile& out, uint64_t min_txid, bbolt::Transaction::Placed placed,
+                               absl::FunctionRef<IoError(bbolt::Transaction&)> fill) {
+  KEELSON_CHECK(contents_.has_value(), "the file can be changed");
+  if (IoError error = sync_loaded_state(out); !error.ok()) return error;
+  release_pages();
+  const uint64_t size_before = size();
+  bbolt::Transaction transaction(out, contents_->pages, std::move(placed));
+  IoError error = fill(transaction);
+  if (error.ok()) error = transaction.prepare();
+  if (error.ok()) {
+    error = transaction.commit(min_txid);
+    if (!error.ok()) contents_.reset();
+    return error;
+  }
+  // No meta page refers to the pages that are cut off, and the log may need their space.
+  if (!rows_->file().truncate(size_before).ok() || out.sync_failed()) contents_.reset();
   return error;
 }
 
@@ -103,21 +169,23 @@ IoError DatabaseFile::add_keys(const backends::CheckpointSource& source,
   return error.ok() ? read_error(source) : error;
 }
 
-IoError DatabaseFile::add_buckets(const backends::CheckpointSource& source, FileContents& next,
+IoError DatabaseFile::add_buckets(const backends::CheckpointSource& source, std::string& finished,
                                   bbolt::Transaction& transaction,
                                   absl::FunctionRef<bool()> go_on) const {
   IoError error;
   for (int i = 0; error.ok() && i < backends::kBucketCount; ++i) {
     const auto bucket = static_cast<Bucket>(i);
-    transaction.begin_bucket(backends::bucket_name(bucket), bucket == Bucket::kKey);
     if (bucket == Bucket::kKey) {
+      const size_t end = contents_->pages.large.leaves().size();
+      transaction.begin_splice(backends::bucket_name(bucket), end, end);
       error = add_keys(source, transaction, go_on);
     } else {
+      transaction.begin_bucket(backends::bucket_name(bucket));
       source.rows(bucket, [&](std::string_view key, std::string_view value) {
         if (bucket == Bucket::kMeta && key == kFinishedCompactionRow) {
-          if (contents_->pages.txid == 0) next.finished_compaction = value;
-          if (next.finished_compaction.empty()) return true;
-          value = next.finished_compaction;
+          if (contents_->pages.txid == 0) finished = value;
+          if (finished.empty()) return true;
+          value = finished;
         }
         error = transaction.add(key, value);
         return error.ok();
@@ -125,7 +193,7 @@ IoError DatabaseFile::add_buckets(const backends::CheckpointSource& source, File
     }
     transaction.end_bucket();
   }
-  return error.ok() ? transaction.prepare() : error;
+  return error;
 }
 
 IoError DatabaseFile::append(const backends::CheckpointSource& source,
@@ -133,41 +201,31 @@ IoError DatabaseFile::append(const backends::CheckpointSource& source,
                              absl::FunctionRef<bool()> go_on) {
   KEELSON_CHECK(contents_.has_value(), "the file can be appended to");
   const size_t rows_before = rows_->rows();
-  FileContents next{{}, source.revision(), contents_->finished_compaction, {}, keys->encrypts()};
   const crypt::Keyring keyring = keyring_for(*keys, *contents_);
   const crypt::EncryptingSource encrypted(source, keys, keyring);
-  bbolt::Transaction transaction(
-      out, contents_->pages, [this](std::string_view key, uint64_t offset, size_t size) {
-        const std::optional<model::RowId> row = model::parse_row_id(key);
-        if (row) add_row({row->main, row->sub, static_cast<uint32_t>(size), offset});
-      });
-  IoError error = sync_loaded_state(out);
-  if (error.ok())
-    error = add_buckets(next.encrypted ? encrypted : source, next, transaction, go_on);
+  std::string finished = contents_->finished_compaction;
+  const auto placed = [this](std::string_view key, uint64_t offset, size_t size) {
+    const std::optional<model::RowId> row = model::parse_row_id(key);
+    if (row) add_row({row->main, row->sub, static_cast<uint32_t>(size), offset});
+  };
+  IoError error = transact(out, txid_of(source), placed, [&](bbolt::Transaction& transaction) {
+    return add_buckets(keys->encrypts() ? encrypted : source, finished, transaction, go_on);
+  });
   if (!error.ok()) {
-    roll_back(error, rows_before);
+    if (contents_) rows_->keep_first(rows_before);
+    if (error.code != ENOSPC && error.code != ECANCELED) contents_.reset();
     return error;
   }
-  if (error = transaction.commit(txid_of(source)); !error.ok()) {
-    contents_.reset();
-    return error;
-  }
-  if (next.encrypted) {
-    for (const crypt::WrappedSeed& seed : keyring.seeds) next.seeds.push_back(seed.id);
-    decrypt_with(keys);
-  }
-  next.pages = transaction.take_state();
-  contents_ = std::move(next);
-  synced_ = true;
+  contents_->revision = source.revision();
+  contents_->compacted = source.compacted();
+  contents_->finished_compaction = std::move(finished);
+  contents_->encrypted = keys->encrypts();
+  contents_->outdated = false;
+  contents_->seeds.clear();
+  if (!keys->encrypts()) return {};
+  for (const crypt::WrappedSeed& seed : keyring.seeds) contents_->seeds.push_back(seed.id);
+  decrypt_with(keys);
   return {};
-}
-
-// No meta page refers to the pages that are cut off, so no reader needs them. The log may.
-void DatabaseFile::roll_back(const IoError& error, size_t rows) {
-  rows_->keep_first(rows);
-  const bool truncated = rows_->file().truncate(contents_->pages.layout.size()).ok();
-  const bool temporary = error.code == ENOSPC || error.code == EDQUOT || error.code == ECANCELED;
-  if (!truncated || !temporary) contents_.reset();
 }
 
 }  // namespace keelson::native

@@ -1,5 +1,5 @@
-// One database file of a running member: the rows that evicted values are read from, and what it
-// takes to append a checkpoint. See docs/decisions/0015-values-on-disk.md.
+// One database file of a running member: the rows that evicted values are read from, and the
+// transactions that change it. See docs/decisions/0015-values-on-disk.md and 0017-page-reuse.md.
 #pragma once
 
 #include <memory>
@@ -19,12 +19,13 @@ namespace keelson::native {
 // What a database file holds.
 struct FileContents {
   bbolt::FileState pages;
-  Revision revision = -1;  // it lacks no row up to here, apart from compacted ones
-  // meta/finishedCompactRev, "" if there is none. It keeps this value, because the rows of later
-  // compactions stay in the file.
+  Revision revision = -1;   // it lacks no row up to here, apart from compacted ones
+  Revision compacted = -1;  // meta/scheduledCompactRev
+  // meta/finishedCompactRev, "" if there is none. The rows of later compactions may still be there.
   std::string finished_compaction;
   std::vector<crypt::SeedId> seeds;  // that its rows may be encrypted with
   bool encrypted = false;
+  bool outdated = false;  // the next checkpoint is needed even if nothing was applied
 };
 
 // One thread at a time, except that rows() is thread-safe.
@@ -55,18 +56,35 @@ class DatabaseFile {
   // Whether `other` shows this file's last checkpoint. REQUIRES: contents().
   bool is_visible_in(base::File& other) const;
 
+  // The rest is for reclaiming space. REQUIRES: contents().
+
+  // Commits what `fill` adds to a transaction. Errors as for append().
+  base::IoError transact(PacedFile& out, uint64_t min_txid, bbolt::Transaction::Placed placed,
+                         absl::FunctionRef<base::IoError(bbolt::Transaction&)> fill);
+  // Whether another process may be copying the file, so that replaced pages cannot be freed.
+  bool is_shared() const { return !rows_->file().is_only_handle(); }
+  // Frees the replaced pages now instead of two transactions later. Returns the free end of the
+  // file to the file system if that is at least `min_truncated` bytes.
+  base::IoError release_now(PacedFile& out, uint64_t min_truncated);
+  // Makes the next checkpoint write all small buckets again, to the lowest free pages.
+  void relocate_small_buckets();
+  void set_finished_compaction(std::string row) { contents_->finished_compaction = std::move(row); }
+  // Overwrites the free pages, which may hold deleted values.
+  base::IoError erase_free_pages(PacedFile& out);
+  uint64_t size() const;  // in bytes
+
  private:
+  base::IoError mirror_meta_page(PacedFile& out);
   base::IoError sync_loaded_state(PacedFile& out);
+  void release_pages();
   base::IoError add_keys(const backends::CheckpointSource& source, bbolt::Transaction& transaction,
                          absl::FunctionRef<bool()> go_on) const;
-  base::IoError add_buckets(const backends::CheckpointSource& source, FileContents& next,
+  base::IoError add_buckets(const backends::CheckpointSource& source, std::string& finished,
                             bbolt::Transaction& transaction, absl::FunctionRef<bool()> go_on) const;
-  void roll_back(const base::IoError& error, size_t rows);
 
   const std::shared_ptr<values::RowFile> rows_;
   const size_t min_value_bytes_;
   std::optional<FileContents> contents_;
-  bool synced_ = false;  // this process has made the meta page in effect durable
 };
 
 inline constexpr std::string_view kFinishedCompactionRow = "finishedCompactRev";

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 #include "api/base/status.h"
@@ -61,15 +62,14 @@ DatabaseLoader::Piece DatabaseLoader::read_piece(const bbolt::BucketScan& scan, 
       KEELSON_ASSIGN_OR_RETURN(row, crypt::decrypt_key_row(*keys_, key, stored, decrypted));
     }
     const size_t evict_from =
-        offset < cached_from_ ? parts_.options.min_evicted_value_bytes : SIZE_MAX;
+        number < cached_from_ ? parts_.options.min_evicted_value_bytes : SIZE_MAX;
     KEELSON_ASSIGN_OR_RETURN(model::RecordRef record, model::parse_key_row(key, row, evict_from));
-    if (piece.records.empty()) piece.first_key = key;
     piece.places.push_back(
         {record->mod(), record->sub(), static_cast<uint32_t>(stored.size()), offset});
     piece.records.push_back(std::move(record));
     return absl::OkStatus();
   };
-  piece.status = scan.read(number, scratch, add, piece.sum);
+  piece.status = scan.read(number, scratch, add, piece.leaves);
   return piece;
 }
 
@@ -87,13 +87,12 @@ bool DatabaseLoader::deliver(Piece& piece, const backends::RecordVisitor& visit)
   }
   // The last revision may continue in the next piece.
   if (progress_.last) parts_.database.values->set_stored(file.rows(), progress_.last->main - 1);
-  if (progress_.pieces == 0) progress_.first_key = piece.first_key;
   for (model::RecordRef& record : piece.records) {
     if (!visit(std::move(record))) return false;
   }
   ++progress_.pieces;
   progress_.rows += piece.records.size();
-  progress_.sum.append(piece.sum);
+  std::ranges::move(piece.leaves, std::back_inserter(progress_.leaves));
   return true;
 }
 
@@ -115,14 +114,15 @@ bool DatabaseLoader::key_records(int64_t memory_bytes, const backends::RecordVis
   status_ = leaves.status();
   if (!leaves.ok()) return true;
   if (leaves->empty()) return false;  // a few rows at most, which lie within the root
-  const uint64_t size = pages.pages() * pages.page_size();
-  const int64_t cached = std::clamp<int64_t>(memory_bytes / 4, 0, kMaxLoadedValueBytes);
-  cached_from_ = size - std::min(size, static_cast<uint64_t>(cached));
   parts_.database.file = std::make_unique<DatabaseFile>(file_.file(), parts_.path,
                                                         parts_.options.min_evicted_value_bytes);
   if (decrypts_) parts_.database.file->decrypt_with(keys_);
   progress_.started = progress_.logged = parts_.system.clock.now();
-  const bbolt::BucketScan scan(*file_.file(), pages.page_size(), pages.layout(), *leaves);
+  const bbolt::BucketScan scan(*file_.file(), pages.page_size(), pages.pages(), *leaves);
+  const auto cached = std::clamp<int64_t>(memory_bytes / 4, 0, kMaxLoadedValueBytes);
+  const size_t cached_pieces =
+      (cached + bbolt::BucketScan::kPieceBytes / 2) / bbolt::BucketScan::kPieceBytes;
+  cached_from_ = scan.pieces() - std::min(scan.pieces(), cached_pieces);
   OrderedWork<Piece>(scan.pieces(), parts_.options.load_threads)
       .run(
           parts_.system.threads, "load",
@@ -132,37 +132,41 @@ bool DatabaseLoader::key_records(int64_t memory_bytes, const backends::RecordVis
             log_progress(scan.pieces());
             return true;
           });
-  const bool whole = progress_.pieces == scan.pieces();
-  verified_ = verified_ || (whole && scan.covers_file() && progress_.sum.crc == pages.layout().sum);
+  if (progress_.pieces == scan.pieces() && failure().ok()) attach();
   verify();
-  if (whole && failure().ok()) attach(*std::move(leaves));
   return true;
 }
 
-// A file without a checksum is another program's, and is replaced by the first checkpoint.
-void DatabaseLoader::attach(std::vector<bbolt::Child> leaves) {
+// A file that cannot be changed in place is replaced by the first checkpoint.
+void DatabaseLoader::attach() {
   FileContents contents;
   contents.revision = progress_.last ? progress_.last->main : 0;
   file_.rows(Bucket::kMeta, [&](std::string_view key, std::string_view value) {
     if (key == kFinishedCompactionRow) contents.finished_compaction = value;
     if (key != kFinishedCompactionRow && key != kScheduledCompactionRow) return true;
     if (const auto compacted = model::parse_row_id(value))
-      contents.revision = std::max(contents.revision, compacted->main);
+      contents.compacted = std::max(contents.compacted, compacted->main);
     return true;
   });
+  contents.revision = std::max(contents.revision, contents.compacted);
   DatabaseFile& file = *parts_.database.file;
   parts_.database.values->set_stored(file.rows(), contents.revision);
-  const bbolt::Reader& pages = file_.pages();
-  if (!pages.layout().sum || progress_.first_key.empty()) return;
+  bbolt::Reader& pages = file_.pages();
+  const bool has_empty_leaf = std::ranges::count(progress_.leaves, 0u, &bbolt::Child::elements) > 0;
+  if (pages.page_size() != bbolt::kPageSize || pages.buckets().size() != backends::kBucketCount ||
+      has_empty_leaf) {
+    return;
+  }
+  auto state = pages.load_state(bucket_name(Bucket::kKey), std::move(progress_.leaves));
+  verified_ = true;
+  corruption_ = state.status();
+  if (!state.ok()) return;
+  contents.pages = *std::move(state);
+  contents.outdated = !pages.layout().sum;  // etcd's
   contents.encrypted = file_.sealed();
   crypt::Keyring keyring;
   if (contents.encrypted && !crypt::read_keyring(file_, keyring).ok()) return;
   for (const crypt::WrappedSeed& seed : keyring.seeds) contents.seeds.push_back(seed.id);
-  contents.pages.layout = pages.layout();
-  contents.pages.txid = pages.txid();
-  contents.pages.meta_page = pages.meta_page();
-  leaves.front().first_key = progress_.first_key;  // no branch names it if it is the only leaf
-  for (bbolt::Child& leaf : leaves) contents.pages.growing.add_leaf(std::move(leaf));
   file.set_contents(std::move(contents));
 }
 

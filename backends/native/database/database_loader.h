@@ -42,15 +42,13 @@ class DatabaseLoader final : public backends::CheckpointReader {
     absl::Status status;
     std::vector<model::RecordRef> records;
     std::vector<values::RowPlace> places;
-    std::string first_key;
-    bbolt::BucketScan::Sum sum;
+    std::vector<bbolt::Child> leaves;
   };
   // What the pieces add up to so far.
   struct Progress {
     size_t pieces = 0, rows = 0;
-    bbolt::BucketScan::Sum sum;
+    std::vector<bbolt::Child> leaves;
     std::optional<model::RowId> last;
-    std::string first_key;
     base::MonotonicTime started, logged;
   };
 
@@ -58,14 +56,14 @@ class DatabaseLoader final : public backends::CheckpointReader {
   Piece read_piece(const bbolt::BucketScan& scan, size_t number, std::string& scratch) const;
   bool deliver(Piece& piece, const backends::RecordVisitor& visit);
   void log_progress(size_t of_pieces);
-  void attach(std::vector<bbolt::Child> leaves);
+  void attach();
 
   CheckpointFile& file_;
   const std::shared_ptr<const crypt::Keys> keys_;
   const LoadParts parts_;
   const bool decrypts_;
   crypt::DecryptingReader decrypting_;
-  uint64_t cached_from_ = 0;  // values from this offset on stay in memory
+  size_t cached_from_ = 0;  // values from this piece on stay in memory
   Progress progress_;
   bool verified_ = false;
   absl::Status corruption_, status_;  // a checksum mismatch explains any other error

@@ -1,5 +1,6 @@
 #include "backends/native/database/database_writer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_replace.h"
@@ -15,8 +16,6 @@ namespace keelson::native {
 using base::IoError;
 
 namespace {
-// What a row takes in the file besides its bytes, with some to spare for an envelope.
-constexpr uint64_t kRowOverhead = 64;
 // A new file is renamed once a round of catching up has added less than this, or after the last.
 constexpr uint64_t kCaughtUpBytes = uint64_t{16} << 20;
 constexpr int kMaxCatchUpRounds = 8;
@@ -50,7 +49,7 @@ DatabaseWriter::DatabaseWriter(DatabaseWriterParts parts, std::shared_ptr<Databa
 DatabaseWriter::State DatabaseWriter::with_database(
     std::unique_ptr<backends::CheckpointSource> source) {
   const base::Lock lock(naming_);
-  if (source == nullptr || source->index() < adopted_ || sync_failed_) return {};
+  if (source == nullptr || source->index() < adopted_ || sync_failed_ || suspended_) return {};
   KEELSON_CHECK(source->index() >= saved_index(), "the database file never goes back");
   return {std::move(source), database_};
 }
@@ -105,11 +104,25 @@ IoError DatabaseWriter::prepare_record(const backends::CheckpointSource& source,
   return maybe_write_snap_file(parts_.system.files, parts_.directory.snapshots(), source);
 }
 
+void DatabaseWriter::note_size(const DatabaseFile& file) {
+  const bbolt::FileState& pages = file.contents()->pages;
+  saved_bytes_ = file.size();
+  const uint64_t taken = (pages.used_pages() + pages.replaced_pages) * bbolt::kPageSize;
+  reusable_bytes_ = saved_bytes_ - std::min<uint64_t>(saved_bytes_, taken);
+  rows_ = pages.large.rows();
+}
+
+void DatabaseWriter::check_sync(const PacedFile& paced, const std::string& error) {
+  if (!paced.sync_failed()) return;
+  sync_failed_ = true;
+  parts_.fatal("cannot sync the database file: " + error);
+}
+
 void DatabaseWriter::on_saved(const State& state, Index index) {
   const DatabaseFile& file = *state.database->file;
   last_saved_ = state.database;
   saved_index_ = index.value();
-  saved_bytes_ = file.contents()->pages.layout.size();
+  note_size(file);
   state.database->values->set_stored(file.rows(), file.contents()->revision);
 }
 
@@ -121,12 +134,9 @@ IoError DatabaseWriter::append(wal::SnapshotRecord* record) {
   const std::shared_ptr<const crypt::Keys> keys = parts_.encryption.keys();
   DatabaseFile* file = state.database->file.get();
   IoError cannot_append{kCannotAppend, "appending to " + parts_.directory.database()};
-  if (file == nullptr || !file->can_append(source, *keys) || is_linked(*file)) return cannot_append;
-  const bool changed = source.index() != saved_index();
-  // Pacing looks at the room only after many bytes. A small file may use it, as its rewrite does.
-  if (changed && saved_bytes_ > kSyncEvery) {
-    if (IoError error = check_room(0); !error.ok()) return error;
-  }
+  needs_rewrite_ = file == nullptr || !file->can_append(source, *keys) || is_linked(*file);
+  if (needs_rewrite_) return cannot_append;
+  const bool changed = source.index() != saved_index() || file->contents()->outdated;
   PacedFile paced(file->rows()->file(), kSyncEvery, room_to_leave(), &parts_.system.clock);
   IoError error = changed ? file->append(source, keys, paced, [] { return true; })
                           : file->confirm(source, paced);
@@ -135,10 +145,7 @@ IoError DatabaseWriter::append(wal::SnapshotRecord* record) {
     error.what = absl::StrReplaceAll(
         error.what, {{parts_.directory.temp_database(), parts_.directory.database()}});
   }
-  if (paced.sync_failed()) {
-    sync_failed_ = true;
-    parts_.fatal("cannot sync the database file: " + error.text());
-  }
+  check_sync(paced, error.text());
   if (!error.ok()) return error;
   {
     const base::Lock lock(naming_);
@@ -188,11 +195,11 @@ IoError DatabaseWriter::write_and_rename(const State& pinned, wal::SnapshotRecor
                                          absl::FunctionRef<bool()> go_on) {
   base::FileSystem& files = parts_.system.files;
   const std::string path = parts_.directory.temp_database();
-  std::unique_ptr<base::File> created, to_lock;
+  std::unique_ptr<base::File> created;
   IoError error = files.open(path, base::OpenMode::kCreate, 0600, created);
-  if (error.ok()) error = base::open_to_lock(files, path, to_lock);
   if (!error.ok()) return error;
-  auto file = std::make_unique<DatabaseFile>(std::move(created), parts_.directory.database(),
+  const std::shared_ptr<base::File> handle = std::move(created);
+  auto file = std::make_unique<DatabaseFile>(handle, parts_.directory.database(),
                                              parts_.options.min_evicted_value_bytes);
   file->set_contents(FileContents());
   std::unique_ptr<backends::CheckpointSource> newest;
@@ -201,8 +208,8 @@ IoError DatabaseWriter::write_and_rename(const State& pinned, wal::SnapshotRecor
   if (!error.ok()) return error;
   std::unique_ptr<DatabaseFile>& current = pinned.database->file;
   const base::Lock lock(naming_);
-  if (database_ != pinned.database) return superseded();
-  error = parts_.directory.install_database(path, std::move(to_lock));
+  if (database_ != pinned.database || suspended_) return superseded();
+  error = parts_.directory.install_database(path, handle);
   if (!error.ok()) {
     // The old file may have lost its name, so nothing more is appended to it.
     if (current != nullptr) current->set_contents(std::nullopt);
@@ -210,6 +217,7 @@ IoError DatabaseWriter::write_and_rename(const State& pinned, wal::SnapshotRecor
   }
   if (current != nullptr) replaced_.push_back({current->rows(), parts_.system.clock.now()});
   current = std::move(file);
+  ++generation_;
   on_saved(pinned, record.index);
   return {};
 }
@@ -221,7 +229,7 @@ IoError DatabaseWriter::rewrite(wal::SnapshotRecord& record, absl::FunctionRef<b
   close_replaced_at_once();  // the new file may need the space
   const uint64_t bytes_before = saved_bytes_;
   const auto least_bytes = static_cast<uint64_t>(pinned.source->key_totals().bytes);
-  IoError error = least_bytes > kSyncEvery ? check_room(least_bytes) : IoError{};
+  IoError error = least_bytes > kSyncEvery ? check_room(least_bytes + kRoomToLeave) : IoError{};
   if (error.ok()) error = write_and_rename(pinned, record, go_on);
   if (!error.ok()) {
     // Gives the space back, which the log may need.
@@ -236,19 +244,47 @@ IoError DatabaseWriter::rewrite(wal::SnapshotRecord& record, absl::FunctionRef<b
   return {};
 }
 
+// Null unless this thread has saved the current state in it.
+DatabaseFile* DatabaseWriter::current_file(std::shared_ptr<Database>& holder) {
+  holder = last_saved_.lock();
+  DatabaseFile* file = holder && is_current(*holder) ? holder->file.get() : nullptr;
+  return file != nullptr && file->contents() != nullptr ? file : nullptr;
+}
+
+absl::Status DatabaseWriter::reclaim(const Reclaimer::Disk& disk) {
+  std::shared_ptr<Database> database;
+  DatabaseFile* file = current_file(database);
+  const State state = with_database(file ? parts_.listener.unpinned_checkpoint() : nullptr);
+  if (file == nullptr || state.database != database || damaged_.lock() == file->rows() ||
+      is_linked(*file)) {
+    return absl::FailedPreconditionError("the database file cannot be changed in place");
+  }
+  PacedFile paced(file->rows()->file(), kSyncEvery);
+  const uint64_t leaf_pages = file->contents()->pages.large.leaf_pages();
+  absl::Status status = reclaimer_.step(*file, *state.source, paced, disk);
+  check_sync(paced, base::error_text(status));
+  if (absl::IsDataLoss(status)) note_damage(*file, status);
+  const base::Lock lock(naming_);
+  if (database_ != state.database || file->contents() == nullptr) return status;
+  const uint64_t left = std::min(leaf_pages, file->contents()->pages.large.leaf_pages());
+  parts_.metrics.reclaimed_bytes.add((leaf_pages - left) * bbolt::kPageSize);
+  on_saved(state, saved_index());
+  return status;
+}
+
 bool DatabaseWriter::wasteful() {
-  const uint64_t slack = parts_.options.rewrite_slack_bytes;
-  if (saved_bytes_ <= slack) return false;
+  const uint64_t slack = parts_.options.file_slack_bytes;
+  const uint64_t taken = saved_bytes_ - std::min<uint64_t>(saved_bytes_, reusable_bytes_);
+  if (taken <= slack) return false;
   const State state = with_database(parts_.listener.unpinned_checkpoint());
   if (state.source == nullptr || is_compacting(*state.source)) return false;
   const DatabaseFile* file = state.database->file.get();
   if (file == nullptr || file->contents() == nullptr) return false;
-  const backends::RowTotals keys = state.source->key_totals();
-  const uint64_t live = static_cast<uint64_t>(keys.bytes) +
-                        static_cast<uint64_t>(keys.rows) * kRowOverhead +
-                        file->contents()->pages.bucket_bytes();
-  const uint64_t size = saved_bytes_ - slack;
-  if (size <= live + live / 2) return false;
+  const bbolt::FileState& pages = file->contents()->pages;
+  const uint64_t live = live_bytes(*state.source, *file->contents()) +
+                        (pages.used_pages() - pages.large.leaf_pages()) * bbolt::kPageSize;
+  const uint64_t size = taken - slack;
+  if (size <= live + live / 2 || !file->is_shared()) return false;
   if (size > 2 * live) return true;
   // Sooner if the new file fits now, but would not by then.
   uint64_t free = 0;
@@ -256,23 +292,29 @@ bool DatabaseWriter::wasteful() {
          free > live + kRoomToLeave && free < 2 * live;
 }
 
+void DatabaseWriter::note_damage(const DatabaseFile& file, const absl::Status& error) {
+  damaged_ = file.rows();
+  KEELSON_LOG(parts_.system.logger, kError, "the database file is corrupt; writing it again",
+              {"path", parts_.directory.database()}, {"error", base::error_text(error)});
+}
+
 bool DatabaseWriter::scrub() {
-  const std::shared_ptr<Database> database = last_saved_.lock();
-  const DatabaseFile* file = database && is_current(*database) ? database->file.get() : nullptr;
-  if (file == nullptr || file->contents() == nullptr) return false;
+  std::shared_ptr<Database> database;
+  const DatabaseFile* file = current_file(database);
+  if (file == nullptr) return false;
   if (damaged_.lock() == file->rows()) return true;
   const absl::Status status = scrubber_.step(*file, parts_.system.clock.now());
-  if (status.ok()) return false;
-  damaged_ = file->rows();
-  KEELSON_LOG(parts_.system.logger, kError, "the database file is corrupt; writing it again",
-              {"path", parts_.directory.database()}, {"error", base::error_text(status)});
-  return true;
+  if (!status.ok()) note_damage(*file, status);
+  return !status.ok();
 }
 
 void DatabaseWriter::set_failing(bool failing) {
   {
     const base::Lock lock(naming_);
     database_->values->set_failing(failing);
+    // A file that compaction has overtaken can only be rewritten, which a full disk never allows.
+    database_->values->set_delays_removal(parts_.options.keep_database_current &&
+                                          !(failing && needs_rewrite_));
   }
   parts_.listener.on_values_stored();
 }
@@ -292,14 +334,27 @@ void DatabaseWriter::close_replaced() {
   });
 }
 
+void DatabaseWriter::suspend(bool suspended) {
+  const base::Lock lock(naming_);
+  suspended_ = suspended;
+}
+
+absl::Status DatabaseWriter::discard() {
+  const base::Lock lock(naming_);
+  KEELSON_CHECK(suspended_, "no checkpoint needs the file");
+  KEELSON_ASSIGN_OR_RETURN(const auto file, parts_.directory.remove_database());
+  // The old state keeps the file open until it is replaced.
+  if (file != nullptr && file->is_only_handle()) base::free_in_steps(*file);
+  return absl::OkStatus();
+}
+
 absl::StatusOr<std::unique_ptr<CheckpointFile>> DatabaseWriter::adopt(
     Index index, std::shared_ptr<Database> next) {
   base::FileSystem& files = parts_.system.files;
   const std::string path = parts_.directory.received(index);
-  std::unique_ptr<base::File> to_lock, file;
+  std::unique_ptr<base::File> file;
   uint64_t size = 0;
-  IoError error = base::open_to_lock(files, path, to_lock);
-  if (error.ok()) error = base::open_to_lock(files, path, file);
+  IoError error = base::open_to_lock(files, path, file);
   if (error.ok()) error = file->size(size);
   KEELSON_RETURN_IF_ERROR(error.status());
   KEELSON_ASSIGN_OR_RETURN(auto checkpoint, CheckpointFile::open(std::move(file)));
@@ -308,7 +363,9 @@ absl::StatusOr<std::unique_ptr<CheckpointFile>> DatabaseWriter::adopt(
   adopted_ = index;
   database_ = std::move(next);
   database_->values->set_delays_removal(parts_.options.keep_database_current);
-  KEELSON_RETURN_IF_ERROR(parts_.directory.install_database(path, std::move(to_lock)).status());
+  KEELSON_RETURN_IF_ERROR(parts_.directory.install_database(path, checkpoint->file()).status());
+  suspended_ = false;
+  ++generation_;
   saved_index_ = index.value();
   saved_bytes_ = size;
   return checkpoint;

@@ -1,4 +1,4 @@
-// Saves the store's state in member/snap/db, by appending to the file or by replacing it.
+// Saves the store's state in member/snap/db, by changing the file in place or by replacing it.
 #pragma once
 
 #include <atomic>
@@ -15,6 +15,7 @@
 #include "backends/contract/log.h"
 #include "backends/native/database/checkpoint_file.h"
 #include "backends/native/database/database.h"
+#include "backends/native/database/reclaimer.h"
 #include "backends/native/database/scrubber.h"
 #include "backends/native/entries/log_encryption.h"
 #include "backends/native/log_metrics.h"
@@ -49,10 +50,16 @@ class DatabaseWriter {
   base::IoError append(wal::SnapshotRecord* record);
   // `go_on` is called every few megabytes, and may call append(). False ends it with ECANCELED.
   base::IoError rewrite(wal::SnapshotRecord& record, absl::FunctionRef<bool()> go_on);
-  // Whether enough of the file is unused to be worth a rewrite().
+  // Runs Reclaimer::step(). Unavailable: append() must come first.
+  absl::Status reclaim(const Reclaimer::Disk& disk);
+  Reclaimer& reclaimer() { return reclaimer_; }
+  // Whether a rewrite() is worthwhile because the file's unused pages cannot be reused.
   bool wasteful();
   // Continues to verify the file. True from finding it damaged until it has been replaced.
   bool scrub();
+  // As of the last change: the bytes of the file that can be written again, and its rows.
+  uint64_t reusable_bytes() const { return reusable_bytes_; }
+  uint64_t rows() const { return rows_; }
   // Tells the store whether saving fails, so that it does not wait in vain.
   void set_failing(bool failing);
   // Closes replaced files that no reader uses any more. That can take long, so no reader should.
@@ -64,6 +71,12 @@ class DatabaseWriter {
   // returns a reader of it.
   absl::StatusOr<std::unique_ptr<CheckpointFile>> adopt(Index index,
                                                         std::shared_ptr<Database> next);
+  // Thread-safe. While suspended, the state counts as unavailable. adopt() ends that.
+  void suspend(bool suspended);
+  // Thread-safe. Frees the space of the file, whose values are lost. REQUIRES: suspended.
+  absl::Status discard();
+  // Thread-safe. How often the file has been replaced.
+  uint64_t generation() const { return generation_; }
   Index saved_index() const { return Index(saved_index_); }  // thread-safe
   uint64_t saved_bytes() const { return saved_bytes_; }      // thread-safe
 
@@ -75,6 +88,10 @@ class DatabaseWriter {
   };
 
   State with_database(std::unique_ptr<backends::CheckpointSource> source);
+  DatabaseFile* current_file(std::shared_ptr<Database>& holder);
+  void note_size(const DatabaseFile& file);
+  void note_damage(const DatabaseFile& file, const absl::Status& error);
+  void check_sync(const PacedFile& paced, const std::string& error);
   bool is_current(const Database& database);
   std::optional<RoomToLeave> room_to_leave() const;
   base::IoError check_room(uint64_t bytes) const;
@@ -90,7 +107,8 @@ class DatabaseWriter {
   void on_saved(const State& state, Index index) ABSL_EXCLUSIVE_LOCKS_REQUIRED(naming_);
 
   const DatabaseWriterParts parts_;
-  std::atomic<uint64_t> saved_index_, saved_bytes_;
+  std::atomic<uint64_t> saved_index_, saved_bytes_, generation_{0};
+  uint64_t reusable_bytes_ = 0, rows_ = 0;
   struct Replaced {
     std::shared_ptr<values::RowFile> rows;
     base::MonotonicTime since;
@@ -98,13 +116,16 @@ class DatabaseWriter {
   std::vector<Replaced> replaced_;
   bool linked_ = false;  // at the last look
   bool sync_failed_ = false;
+  bool needs_rewrite_ = false;          // the result of the last append()
   std::weak_ptr<Database> last_saved_;  // so it is not being loaded
   Scrubber scrubber_;
+  Reclaimer reclaimer_{parts_.options, parts_.system.clock};
   std::weak_ptr<values::RowFile> damaged_;
 
   base::Mutex naming_;  // of the database file
   std::shared_ptr<Database> database_ ABSL_GUARDED_BY(naming_);
   Index adopted_ ABSL_GUARDED_BY(naming_);
+  bool suspended_ ABSL_GUARDED_BY(naming_) = false;
 };
 
 }  // namespace keelson::native

@@ -55,7 +55,10 @@ class PacedFile final : public base::File {
     dirty_ += bytes.size();
     if (dirty_ < sync_every_) return {};
     base::IoError error = sync_data();
-    return error.ok() && room_ ? room_->check() : error;
+    // Overwriting free pages takes no room.
+    uint64_t size = 0;
+    const bool grows = !file_.size(size).ok() || size <= offset + bytes.size();
+    return error.ok() && room_ && grows ? room_->check() : error;
   }
   base::IoError sync_data() override { return sync(&base::File::sync_data); }
   base::IoError sync_all() override { return sync(&base::File::sync_all); }

@@ -1,9 +1,9 @@
 #include "backends/native/database/scrubber.h"
 
-#include <algorithm>
+#include <string>
 
 #include "api/base/check.h"
-#include "api/base/digest.h"
+#include "api/base/status.h"
 
 namespace keelson::native {
 
@@ -11,32 +11,46 @@ namespace {
 // At most 10 MiB per second.
 constexpr uint64_t kScrubStepBytes = uint64_t{2} << 20;
 constexpr base::Duration kScrubStepInterval = std::chrono::milliseconds(200);
+
+absl::Status verify(base::File& file, const bbolt::Child& page) {
+  std::string image;
+  // Twice, since a read may fail for a moment.
+  return bbolt::read_page(file, page, image).ok() ? absl::OkStatus()
+                                                  : bbolt::read_page(file, page, image);
+}
+
+absl::Status verify_small_buckets(base::File& file, const bbolt::FileState& pages) {
+  for (const bbolt::Child& page : pages.root_pages) KEELSON_RETURN_IF_ERROR(verify(file, page));
+  for (const auto& [name, bucket] : pages.buckets) {
+    for (const auto& leaf : bucket.leaves) KEELSON_RETURN_IF_ERROR(verify(file, leaf.place));
+    for (const bbolt::Child& page : bucket.other_pages) KEELSON_RETURN_IF_ERROR(verify(file, page));
+  }
+  return absl::OkStatus();
+}
 }  // namespace
 
 absl::Status Scrubber::step(const DatabaseFile& file, base::MonotonicTime now) {
-  KEELSON_CHECK(file.contents() != nullptr, "only a file with a checksum is scrubbed");
+  KEELSON_CHECK(file.contents() != nullptr, "only a file with checksums is scrubbed");
   if (file_.lock() != file.rows()) {
     file_ = file.rows();
-    offset_ = 0;
+    level_ = next_ = 0;
     next_step_ = now + kPassInterval;
   }
   if (now < next_step_) return absl::OkStatus();
-  if (offset_ == 0) {
-    goal_ = file.contents()->pages.layout;
-    offset_ = 2 * bbolt::kPageSize;
-    sum_ = 0;
+  next_step_ = now + kScrubStepInterval;
+  const bbolt::FileState& pages = file.contents()->pages;
+  uint64_t bytes = 0;
+  for (const auto& levels = pages.large.levels(); level_ < levels.size(); ++level_, next_ = 0) {
+    while (next_ < levels[level_].size()) {
+      if (bytes >= kScrubStepBytes) return absl::OkStatus();
+      const bbolt::Child& page = levels[level_][next_++];
+      KEELSON_RETURN_IF_ERROR(verify(file.rows()->file(), page));
+      bytes += page.pages * bbolt::kPageSize;
+    }
   }
-  const uint64_t size = std::min(kScrubStepBytes, goal_.size() - offset_);
-  std::string bytes;
-  const base::IoError error = file.rows()->file().read_at(offset_, size, bytes);
-  sum_ = base::crc32c(sum_, bytes);
-  offset_ += size;
-  const bool ends = !error.ok() || offset_ == goal_.size();
-  next_step_ = now + (ends ? kPassInterval : kScrubStepInterval);
-  if (!ends) return absl::OkStatus();
-  offset_ = 0;
-  if (!error.ok()) return error.status();
-  return sum_ == goal_.sum ? absl::OkStatus() : absl::DataLossError("checksum mismatch");
+  level_ = 0;
+  next_step_ = now + kPassInterval;
+  return verify_small_buckets(file.rows()->file(), pages);
 }
 
 }  // namespace keelson::native

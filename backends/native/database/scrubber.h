@@ -1,13 +1,12 @@
-// Verifies the checksum of the database file in use, a little at a time.
+// Verifies the checksums of the pages in use, a little at a time.
 //
 // Damage to a compacted row, or to one whose value is in memory, would otherwise show only at the
 // next start, when it is too late to write the file again.
 #pragma once
 
 #include <chrono>
-#include <cstdint>
+#include <cstddef>
 #include <memory>
-#include <string>
 
 #include "absl/status/status.h"
 #include "api/base/clock.h"
@@ -27,9 +26,8 @@ class Scrubber {
  private:
   std::weak_ptr<values::RowFile> file_;
   base::MonotonicTime next_step_;
-  bbolt::Layout goal_;   // of the pass under way; the file only grows beyond it
-  uint64_t offset_ = 0;  // 0: between passes
-  uint32_t sum_ = 0;
+  // Within the tree of bucket `key`. Pages that shift between two steps wait for the next pass.
+  size_t level_ = 0, next_ = 0;
 };
 
 }  // namespace keelson::native

@@ -42,6 +42,7 @@ absl::StatusOr<std::unique_ptr<CheckpointFile>> open_database(base::FileSystem& 
 
 // `etcdutl snapshot restore` creates a directory with nothing but the database file.
 absl::Status DirectoryKeyring::read_initial(crypt::Keyring& out) {
+  if (database_damaged_) return absl::OkStatus();
   KEELSON_ASSIGN_OR_RETURN(const auto checkpoint, open_database(files_, directory_.database()));
   if (checkpoint == nullptr || !checkpoint->sealed()) return absl::OkStatus();
   const absl::Status status = crypt::read_keyring(*checkpoint, out);
@@ -110,6 +111,19 @@ base::IoError DirectoryKeyring::remove_broken_segments() {
 }
 
 absl::Status LogEncryption::start(bool read_only) {
+  if (!started_) KEELSON_RETURN_IF_ERROR(open_keys(read_only));
+  started_ = true;
+  return absl::OkStatus();
+}
+
+absl::Status LogEncryption::start_for_repair() {
+  keyring_.set_database_damaged(true);
+  absl::Status status = start(/*read_only=*/false);
+  keyring_.set_database_damaged(false);
+  return status;
+}
+
+absl::Status LogEncryption::open_keys(bool read_only) {
   if (key_manager_ != nullptr)
     return read_only ? key_manager_->open_read_only(keyring_) : key_manager_->open(keyring_);
   return keyring_.update([](const crypt::Keyring& keyring) {
@@ -153,6 +167,21 @@ absl::Status LogEncryption::check_plaintext(const wal::EntryPlace& place,
                                             std::string_view data) const {
   if (!configured() || place.type != core::EntryType::kNormal) return absl::OkStatus();
   return keys()->admit_plaintext_command(data);
+}
+
+absl::Status LogEncryption::to_plaintext(core::Entry& entry) const {
+  const wal::EntryPlace place{entry.index, entry.term, entry.type, entry.sealed};
+  auto data = std::make_shared<std::string>();
+  if (entry.sealed) {
+    KEELSON_RETURN_IF_ERROR(decrypt(place, entry.data, *data));
+  } else {
+    KEELSON_RETURN_IF_ERROR(check_plaintext(place, entry.data));
+    data->assign(entry.data);
+  }
+  entry.data = *data;
+  entry.sealed = false;
+  entry.owner = std::move(data);
+  return absl::OkStatus();
 }
 
 // The database file has a copy of the keyring, so it is rewritten when a key has been erased.

@@ -36,6 +36,8 @@ class DirectoryKeyring final : public crypt::KeyringFile {
   // Removes the copies of torn segments, which re-encryption does not reach.
   base::IoError remove_broken_segments();
 
+  void set_database_damaged(bool damaged) { database_damaged_ = damaged; }
+
  private:
   absl::Status read_initial(crypt::Keyring& out) override;
   absl::Status count_rows(const std::shared_ptr<const crypt::Keys>& keys, Index& index,
@@ -44,6 +46,7 @@ class DirectoryKeyring final : public crypt::KeyringFile {
 
   base::FileSystem& files_;
   const Directory& directory_;
+  std::atomic<bool> database_damaged_{false};
 };
 
 class LogEncryption {
@@ -55,6 +58,10 @@ class LogEncryption {
   // Loads the keyring, on the starting thread, before anything is decrypted. With `read_only` the
   // keyring file is not modified.
   absl::Status start(bool read_only);
+  // The same without a look at the database file, which is about to be replaced.
+  absl::Status start_for_repair();
+  // Decrypts or checks an entry as stored, and makes it the owner of its data. Thread-safe.
+  absl::Status to_plaintext(core::Entry& entry) const;
   // The current keys; never null. Thread-safe.
   std::shared_ptr<const crypt::Keys> keys() const;
 
@@ -87,6 +94,7 @@ class LogEncryption {
   bool configured() const { return key_manager_ != nullptr && key_manager_->configured(); }
 
  private:
+  absl::Status open_keys(bool read_only);
   Step scrub();
 
   crypt::KeyManager* const key_manager_;
@@ -98,6 +106,7 @@ class LogEncryption {
   bool checkpoint_saved_ = false;
   std::atomic<bool> reencrypting_{false};
   std::atomic<uint64_t> segment_start_{0};
+  bool started_ = false;
 };
 
 }  // namespace keelson::native

@@ -1,5 +1,8 @@
 #include "backends/native/entries/log_members.h"
 
+#include <deque>
+#include <vector>
+
 #include "api/base/bytes.h"
 #include "api/base/status.h"
 #include "backends/native/entries/conf_change_json.h"
@@ -61,6 +64,19 @@ backends::LogEntry log_entry(const core::Entry& entry, const model::MembershipCh
     out.kind = backends::EntryKind::kEmpty;
   }
   return out;
+}
+
+absl::Status deliver_entries(std::span<const core::Entry> entries, LogMembers& members,
+                             backends::LogListener& listener) {
+  std::vector<backends::LogEntry> batch;
+  std::deque<MemberChange> changes;
+  for (const core::Entry& entry : entries) {
+    const bool change = entry.type != core::EntryType::kNormal;
+    if (change) KEELSON_RETURN_IF_ERROR(members.apply(entry, changes.emplace_back()));
+    batch.push_back(log_entry(entry, change ? &changes.back().change : nullptr));
+  }
+  listener.on_committed(batch);
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::native

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <set>
+#include <span>
 
 #include "absl/status/status.h"
 #include "backends/contract/checkpoint.h"
@@ -43,5 +44,9 @@ core::ConfState conf_state(const backends::Roster& roster);
 
 // Converts a committed entry for the store. `change` is set only for a configuration change.
 backends::LogEntry log_entry(const core::Entry& entry, const model::MembershipChange* change);
+
+// Applies committed entries from the WAL to `members`, and delivers them.
+absl::Status deliver_entries(std::span<const core::Entry> entries, LogMembers& members,
+                             backends::LogListener& listener);
 
 }  // namespace keelson::native

@@ -1,9 +1,5 @@
 #include "backends/native/replication/catch_up_reader.h"
 
-#include <string>
-
-#include "api/base/status.h"
-
 namespace keelson::native {
 
 void CatchUpReader::start(std::shared_ptr<WalRead> read) {
@@ -48,29 +44,13 @@ void CatchUpReader::execute(WalRead& read) const {
   absl::Status decrypted;
   read.status = read.source->read(read.from, read.last, [&](const core::Entry& stored) {
     core::Entry& entry = read.entries.emplace_back(stored);
-    decrypted = to_plaintext(entry);
+    decrypted = encryption_.to_plaintext(entry);
     bytes += entry.data.size() + kBufferedEntryOverhead;
     return decrypted.ok() && bytes < read.max_bytes;
   });
   read.status.Update(decrypted);
   read.done = true;
   on_done_();
-}
-
-// Also makes the entry the owner of its data.
-absl::Status CatchUpReader::to_plaintext(core::Entry& entry) const {
-  const wal::EntryPlace place{entry.index, entry.term, entry.type, entry.sealed};
-  auto data = std::make_shared<std::string>();
-  if (entry.sealed) {
-    KEELSON_RETURN_IF_ERROR(encryption_.decrypt(place, entry.data, *data));
-  } else {
-    KEELSON_RETURN_IF_ERROR(encryption_.check_plaintext(place, entry.data));
-    data->assign(entry.data);
-  }
-  entry.data = *data;
-  entry.sealed = false;
-  entry.owner = std::move(data);
-  return absl::OkStatus();
 }
 
 }  // namespace keelson::native

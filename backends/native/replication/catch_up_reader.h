@@ -52,7 +52,6 @@ class CatchUpReader {
   void run();
   std::shared_ptr<WalRead> next(bool wait);
   void execute(WalRead& read) const;
-  absl::Status to_plaintext(core::Entry& entry) const;
 
   base::Threads* const threads_;
   const LogEncryption& encryption_;

@@ -27,9 +27,11 @@ bool written_by_bbolt(base::FileSystem& files, const std::string& path) {
     return true;
   }
   const uint32_t page_size = base::load_le32(&head[bbolt::kPageHeaderSize + 8]);
-  return page_size == kPageSize &&
-         (base::load_le32(&head[kPageSize - bbolt::kSumSize]) != bbolt::kSumMark ||
-          base::load_le32(&head[2 * kPageSize - bbolt::kSumSize]) != bbolt::kSumMark);
+  const auto has_sum = [&](size_t page) {
+    const uint32_t mark = base::load_le32(&head[(page + 1) * kPageSize - bbolt::kSumSize]);
+    return mark == bbolt::kFileSumMark || mark == bbolt::kTreeSumMark;
+  };
+  return page_size == kPageSize && !(has_sum(0) && has_sum(1));
 }
 
 }  // namespace

@@ -107,20 +107,29 @@ absl::Status Directory::lock(wal::Wal::Use use, std::vector<wal::HeldSegment>& h
   IoError error = wal::Wal::lock(parts_.files, wal_options(), use, held);
   if (error.ok() && held.empty())
     return absl::DataLossError("no write-ahead log segment found in " + log_);
-  if (error.ok() && parts_.files.exists(database())) {
-    error = base::open_to_lock(parts_.files, database(), db_lock_);
+  if (error.ok() && db_lock_ == nullptr && parts_.files.exists(database())) {
+    std::unique_ptr<base::File> file;
+    error = base::open_to_lock(parts_.files, database(), file);
+    db_lock_ = std::move(file);
     if (error.ok()) error = db_lock_->lock_flock();
   }
   return error.code == EWOULDBLOCK ? in_use_error() : error.status();
 }
 
-IoError Directory::install_database(const std::string& path, std::unique_ptr<base::File> file) {
+IoError Directory::install_database(const std::string& path, std::shared_ptr<base::File> file) {
   IoError error = file->lock_flock();
   if (error.ok()) error = parts_.files.rename(path, database());
   if (!error.ok()) return error;
   // The old file is only closed: a backup job may still be reading it.
   db_lock_ = std::move(file);
   return parts_.files.sync_dir(snapshots());
+}
+
+absl::StatusOr<std::shared_ptr<base::File>> Directory::remove_database() {
+  IoError error = parts_.files.remove(database());
+  if (error.ok() || error.code == ENOENT) error = parts_.files.sync_dir(snapshots());
+  KEELSON_RETURN_IF_ERROR(error.status());
+  return std::exchange(db_lock_, nullptr);
 }
 
 absl::Status Directory::install_received(Index index) {

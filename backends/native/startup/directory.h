@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "api/base/file.h"
 #include "backends/native/options.h"
 #include "raft/wal/wal.h"
@@ -29,6 +30,8 @@ class Directory {
   std::string temp_database() const { return snapshots() + "/db.tmp"; }  // being written
   // etcd's name for a snapshot that was received from the leader but is not installed yet.
   std::string received(Index index) const;
+  // The peers to ask for a repair, saved before a damaged database file is removed.
+  std::string repair_peers() const { return snapshots() + "/repair-peers"; }
   std::string keyring_file() const { return member() + "/seeds.json"; }
   wal::WalOptions wal_options() const;
 
@@ -41,8 +44,13 @@ class Directory {
   absl::Status lock(wal::Wal::Use use, std::vector<wal::HeldSegment>& held);
   // Renames the synced file at `path` to database(). It is locked first, so that the database file
   // is never unlocked.
-  base::IoError install_database(const std::string& path, std::unique_ptr<base::File> file);
-  // Does the same with received(index), whose installation a crash interrupted.
+  base::IoError install_database(const std::string& path, std::shared_ptr<base::File> file);
+  // The locked handle of database(), or null. Sharing it lets File::is_only_handle() tell whether
+  // another process has the file open.
+  const std::shared_ptr<base::File>& database_file() const { return db_lock_; }
+  // Removes database(), and returns its handle.
+  absl::StatusOr<std::shared_ptr<base::File>> remove_database();
+  // Does the same with received(index).
   absl::Status install_received(Index index);
   // Removes the received snapshots up to index `until`. Returns the first error.
   absl::Status remove_received(Index until) const;
@@ -63,7 +71,7 @@ class Directory {
   const NativeParts& parts_;
   const std::string log_;
   bool elsewhere_ = false;
-  std::unique_ptr<base::File> db_lock_;  // flock on the database file, if there is one
+  std::shared_ptr<base::File> db_lock_;  // flock on the database file, if there is one
 };
 
 }  // namespace keelson::native

@@ -15,8 +15,6 @@
 namespace keelson::native {
 
 namespace {
-using base::IoError;
-
 constexpr size_t kReplayBytes = size_t{1} << 20;
 constexpr uint64_t kReplayOverhead = 40;  // about what frames add to an entry
 // Limits the applied entries that are reloaded at startup for lagging followers.
@@ -82,7 +80,8 @@ absl::Status Recovery::finish(Directory& directory) {
   KEELSON_CHECK(delivered_, "nothing is changed before the whole state is loaded");
   if (log_.torn) KEELSON_LOG(parts_.logger, kWarn, "repaired WAL", {"path", directory_.log()});
   if (received_ != Index()) {
-    KEELSON_RETURN_IF_ERROR(directory.install_received(received_));
+    KEELSON_RETURN_IF_ERROR(
+        directory.install_database(directory.received(received_), checkpoint_->file()).status());
   }
   if (!ahead_) return absl::OkStatus();
   return maybe_write_snap_file(parts_.files, directory_.snapshots(), *checkpoint_);
@@ -91,10 +90,13 @@ absl::Status Recovery::finish(Directory& directory) {
 absl::Status Recovery::open_checkpoint(const std::string& path) {
   if (!parts_.files.exists(path)) return absl::OkStatus();
   base::MonotonicTime started = parts_.clock.now();
-  std::unique_ptr<base::File> file;
-  IoError error = base::open_to_lock(parts_.files, path, file);
-  if (error.ok()) error = file->size(checkpoint_bytes_);
-  if (!error.ok()) return error.status();
+  std::shared_ptr<base::File> file = directory_.database_file();
+  if (file == nullptr || path != directory_.database()) {
+    std::unique_ptr<base::File> received;
+    KEELSON_RETURN_IF_ERROR(base::open_to_lock(parts_.files, path, received).status());
+    file = std::move(received);
+  }
+  KEELSON_RETURN_IF_ERROR(file->size(checkpoint_bytes_).status());
   auto opened = CheckpointFile::open(std::move(file));
   if (!opened.ok()) return base::with_context(path, opened.status());
   checkpoint_ = *std::move(opened);
@@ -242,16 +244,8 @@ absl::Status Recovery::replay(Index to, backends::LogListener& listener, LogMemb
     }
     std::vector<core::Entry> entries;
     KEELSON_RETURN_IF_ERROR(read_some(begin, end, entries));
-    std::vector<backends::LogEntry> batch;
-    std::vector<MemberChange> changes;
-    changes.reserve(entries.size());  // so that none moves
-    for (const core::Entry& entry : entries) {
-      const bool change = entry.type != core::EntryType::kNormal;
-      if (change) KEELSON_RETURN_IF_ERROR(members.apply(entry, changes.emplace_back()));
-      batch.push_back(log_entry(entry, change ? &changes.back().change : nullptr));
-    }
-    listener.on_committed(batch);
-    last_delivered_ = batch.back().index;
+    KEELSON_RETURN_IF_ERROR(deliver_entries(entries, members, listener));
+    last_delivered_ = entries.back().index;
     begin = end;
   }
   return absl::OkStatus();

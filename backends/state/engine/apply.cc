@@ -27,7 +27,7 @@ Overloaded(Ts...) -> Overloaded<Ts...>;
 
 Applied StateMachine::apply(const model::Command& command, Index index, Term term,
                             base::MonotonicTime now, Evicted evicted) {
-  KEELSON_CHECK(evicted != Evicted::kFail, "an entry is applied whatever is in memory");
+  KEELSON_CHECK(evicted == Evicted::kLoad || evicted == Evicted::kOmit, "an entry may wait");
   Applied applied;
   applied.revision = current_;
   // What a checkpoint already holds is not done twice (etcd: index at or below consistent_index).
@@ -40,7 +40,7 @@ Applied StateMachine::apply(const model::Command& command, Index index, Term ter
   const Index previous_index = std::exchange(index_, index);
   const Term previous_term = std::exchange(term_, term);
   dirty_ = true;
-  ValueLoader loader(cache_, evicted);
+  ValueLoader loader(cache_, evicted, ValueLoader::IfBusy::kOverdraw);
   loader_ = &loader;
   applied.error = dispatch(command, now, applied);
   loader_ = nullptr;
@@ -51,6 +51,7 @@ Applied StateMachine::apply(const model::Command& command, Index index, Term ter
                                   " depends on a stored value that cannot be read");
   }
   if (applied.error == Error::kNone) applied.error = loader.error();
+  applied.memory = loader.take_memory();
   finish_change();
   applied.revision = current_;
   return applied;

@@ -87,6 +87,16 @@ class Source final : public backends::CheckpointSource, public backends::KeyVers
     });
   }
 
+  void key_row_ids(Revision from, const std::function<bool(model::RowId)>& visit) const override {
+    RowWalk walk(machine_, from, revision_);
+    bool wanted = true;
+    const auto each = [&](const model::Record& record) {
+      wanted = wanted && visit(model::RowId::of(record));
+    };
+    while (wanted && walk.next(kRowsPerPin, each)) {
+    }
+  }
+
   absl::StatusOr<model::RecordRef> with_value(const model::Record& record) const override {
     if (record.evicted()) return load_evicted(machine_.cache().options(), record);
     return share_record(record);

@@ -7,6 +7,7 @@
 #include "backends/state/engine/named_values.h"
 #include "backends/state/engine/permission_check.h"
 #include "backends/state/engine/state_machine.h"
+#include "backends/state/engine/write_memory.h"
 
 namespace keelson::engine {
 
@@ -174,12 +175,13 @@ Applied Engine::range(const model::RangeRequest& request, Evicted evicted) const
   const Snapshot& state = state_->machine->view().state;
   answer.revision = state.revision;
   RangeResult result;
-  ValueLoader values(state_->machine->cache(), evicted);
+  ValueLoader values(state_->machine->cache(), evicted, ValueLoader::IfBusy::kWait);
   answer.error = evaluate(state, request, values, result);
   if (answer.error != Error::kNone) return answer;
   answer.body.reserve(encoded_size(result) + model::Reply::kHeaderRoom);
   append(result, values, answer.body);
   answer.error = values.error();
+  answer.memory = values.take_memory();
   return answer;
 }
 
@@ -189,11 +191,12 @@ Applied Engine::read_txn(const model::TxnRequest& txn, Evicted evicted) const {
   Applied answer;
   Epochs::Pin pin = state_->machine->pin();
   const View& view = state_->machine->view();
-  ValueLoader values(state_->machine->cache(), evicted);
+  ValueLoader values(state_->machine->cache(), evicted, ValueLoader::IfBusy::kWait);
   ReadHost host(view, state_->options, values);
   answer.revision = view.state.revision;
   answer.error = run_txn(host, txn, answer.body);
   if (answer.error == Error::kNone) answer.error = values.error();
+  answer.memory = values.take_memory();
   return answer;
 }
 
@@ -210,15 +213,15 @@ Error Engine::open_cursor(const model::RangeRequest& request,
   return error;
 }
 
-model::HistoryChunk Engine::history(const model::HistoryRequest& request) const {
+model::HistoryChunk Engine::history(const model::HistoryRequest& request, Evicted evicted) const {
   if (is_placeholder()) return keys_released<model::HistoryChunk>();
-  return state_->machine->history(request);
+  return state_->machine->history(request, evicted);
 }
 
 model::RecordRef Engine::load_value(const model::Record& evicted) const {
-  // No alarm: the row may be compacted, or belong to a state that this one has replaced.
+  // The row may be compacted, or belong to a state that this one has replaced.
   if (values() == nullptr || evicted.mod() > values()->stored_through()) return {};
-  return values()->load(evicted).value_or(model::RecordRef());
+  return values()->load_cached(evicted);
 }
 
 bool Engine::touches_evicted(const model::Command& command) const {
@@ -227,10 +230,19 @@ bool Engine::touches_evicted(const model::Command& command) const {
   return !named_evicted_values(state_->machine->view().state, command).empty();
 }
 
+int64_t Engine::memory_for(const model::Command& command) const {
+  const CacheOptions& cache = state_->options.cache;
+  if (cache.budget == nullptr || !may_need_memory(command)) [[likely]]
+    return 0;
+  const Epochs::Pin pin = state_->machine->pin();
+  const int64_t bytes = write_memory(state_->machine->view().state, command);
+  return bytes > cache.unreserved_bytes ? bytes : 0;
+}
+
 Error Engine::preload(const model::Command& command) const {
   const Epochs::Pin pin = state_->machine->pin();
   const auto records = named_evicted_values(state_->machine->view().state, command);
-  ValueLoader values(state_->machine->cache(), Evicted::kLoad);
+  ValueLoader values(state_->machine->cache(), Evicted::kLoad, ValueLoader::IfBusy::kOverdraw);
   if (values.admit(records)) {
     for (const model::Record* record : records) values.share(*record);
   }

@@ -49,8 +49,9 @@ struct Relocation {
 // The outcome of one applied command, in the shape of model::Reply.
 struct Applied {
   model::Error error = model::Error::kNone;
-  Revision revision = 0;  // for the response header
-  std::string body;       // the response without its header field
+  Revision revision = 0;               // for the response header
+  std::string body;                    // the response without its header field
+  base::Reservation memory = nullptr;  // for a large `body`
 };
 
 struct AuthStatus {
@@ -177,13 +178,18 @@ class Engine {
                            std::unique_ptr<model::RangeCursor>& out,
                            Evicted evicted = Evicted::kLoad) const;
 
-  // These three load evicted values. The first two are as in model::Store.
-  model::HistoryChunk history(const model::HistoryRequest& request) const;
+  // These two are as in model::Store.
+  model::HistoryChunk history(const model::HistoryRequest& request,
+                              Evicted evicted = Evicted::kLoad) const;
   model::RecordRef load_value(const model::Record& evicted) const;
-  // Offers to the cache what touches_evicted() finds.
+  // Loads and offers to the cache what touches_evicted() finds.
   model::Error preload(const model::Command& command) const;
   // Whether the command names a single key, not in a range, whose value is evicted.
   bool touches_evicted(const model::Command& command) const;
+
+  // About how much memory applying the command would take now, for its response and its tombstones.
+  // 0 if that is too little to reserve.
+  int64_t memory_for(const model::Command& command) const;
 
   // etcd's Maintenance.HashKV and Hash; walk the rows in the calling thread, in chunks.
   model::HashReply hash_kv(Revision revision) const;

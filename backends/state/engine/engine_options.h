@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "absl/status/status.h"
+#include "api/base/memory_budget.h"
 #include "backends/contract/value_store.h"
 
 namespace keelson::engine {
@@ -19,7 +20,12 @@ struct CacheOptions {
   std::shared_ptr<backends::ValueStore> values;  // null: all values stay in memory
   int64_t memory_bytes = 0;                      // values are evicted to keep the state below this
   int64_t value_bytes = 0;                       // and to keep those that can be evicted below this
-  int64_t response_bytes = 0;                    // of the evicted values that one response may have
+  // Large responses reserve from it; null: they are unlimited. Readers that may wait for the disk
+  // wait this long for it.
+  std::shared_ptr<base::MemoryBudget> budget = nullptr;
+  base::Duration budget_timeout{0};
+  // A response up to this size needs no reservation: the transport limits how many there are.
+  int64_t unreserved_bytes = int64_t{2} << 20;
   // Called on any thread when a value cannot be read.
   std::function<void(const absl::Status&)> on_unreadable = {};
 };
@@ -51,9 +57,10 @@ struct EngineOptions {
 
 // What a call does about the evicted values that its response needs.
 enum class Evicted : uint8_t {
-  kLoad,  // waits for the ValueStore; may fail with kValueUnreadable or kResponseExceedsMemory
-  kFail,  // returns kValueEvicted
-  kOmit,  // the response is discarded, so it may be incomplete
+  kLoad,      // waits for the ValueStore; may fail with kValueUnreadable or kMemoryBusy
+  kFail,      // returns kValueEvicted, also if the response has to wait for memory
+  kIfCached,  // as kFail, but it takes what ValueStore::load_cached() has
+  kOmit,      // the response is discarded, so it may be incomplete
 };
 
 }  // namespace keelson::engine

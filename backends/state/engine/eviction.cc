@@ -9,15 +9,16 @@ namespace {
 // Rows that a slice looks at besides its share for new values: some 100 microseconds.
 constexpr size_t kEvictionSteps = 64;
 // How many newer versions of its key a record may have and still be found from the cell. A deeper
-// one is evicted when the sweep reaches its successor.
+// one is evicted as a superseded version, from its successor.
 constexpr size_t kEvictionDepth = 16;
 
 }  // namespace
 
 bool Evictor::slice(absl::FunctionRef<bool()> over) {
   for (model::RecordRef& loaded : cache_.take_offers()) restore_value(std::move(loaded));
-  // A new value can take three steps: into the hot queue, once around it, and out.
-  size_t steps = kEvictionSteps + 3 * cache_.added();
+  // A new value can take four steps: for its predecessor, into the hot queue, once around it, and
+  // out.
+  size_t steps = kEvictionSteps + 4 * cache_.added();
   const Revision stored = cache_.options().values->stored_through();
   bool exhausted = false;
   for (; steps > 0 && !exhausted && over(); --steps) exhausted = !evict_next(stored);
@@ -35,24 +36,32 @@ void Evictor::restore_value(model::RecordRef loaded) {
   records_.replace({cell, nullptr}, head, loaded.release());
 }
 
-bool Evictor::evict_next(Revision stored) {
+// Null for a row that has been removed, or if there is none up to `stored`.
+model::Record* Evictor::next_row(model::RowId& sweep, Revision stored, bool& swept) const {
   const LogView log = log_.view();
-  const LogPosition at = log.lower(cache_.sweep().main, cache_.sweep().sub);
-  const bool swept = log.at_end(at) || log[at.segment].main(at.entry) > stored;
-  if (cache_.has_hot() && (swept || cache_.hot_exceeds_share())) {
-    const model::RowId row = cache_.pop_hot();
-    if (model::Record* record = log_.record_of(row)) evict_unless_used(record);
-    return true;
-  }
-  if (swept) return false;
+  const LogPosition at = log.lower(sweep.main, sweep.sub);
+  swept = log.at_end(at) || log[at.segment].main(at.entry) > stored;
+  if (swept) return nullptr;
   const LogEntry& entry = log[at.segment].entries[at.entry];
-  cache_.sweep() = {log[at.segment].main(at.entry), entry.sub + 1};
-  model::Record* record = entry.record.load(std::memory_order_relaxed);
-  if (record == nullptr) return true;
-  model::Record* older = record->previous();
-  if (older != nullptr && cache_.evictable_bytes(*older) > 0)
-    records_.replace({nullptr, record}, older, older->evicted_copy());
-  evict_unless_used(record);
+  sweep = {log[at.segment].main(at.entry), entry.sub + 1};
+  return entry.record.load(std::memory_order_relaxed);
+}
+
+bool Evictor::evict_next(Revision stored) {
+  bool swept = false;
+  if (model::Record* record = next_row(cache_.superseded_sweep(), stored, swept)) {
+    model::Record* older = record->previous();
+    if (older != nullptr && cache_.evictable_bytes(*older) > 0)
+      records_.replace({nullptr, record}, older, older->evicted_copy());
+  }
+  if (!swept) return true;
+  model::Record* record = nullptr;
+  if (!cache_.has_hot() || !cache_.hot_exceeds_share()) {
+    record = next_row(cache_.sweep(), stored, swept);
+  }
+  if (swept && !cache_.has_hot()) return false;
+  if (swept) record = log_.record_of(cache_.pop_hot());
+  if (record != nullptr) evict_unless_used(record);
   return true;
 }
 

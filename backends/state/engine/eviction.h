@@ -24,6 +24,7 @@ class Evictor {
   bool evict_next(Revision stored);
 
  private:
+  model::Record* next_row(model::RowId& sweep, Revision stored, bool& swept) const;
   void restore_value(model::RecordRef loaded);
   void evict_unless_used(model::Record* record);
 

@@ -1,4 +1,6 @@
 // Past events for watches, read from the revision log.
+#include <algorithm>
+
 #include "backends/state/engine/state_machine.h"
 
 namespace keelson::engine {
@@ -8,6 +10,8 @@ using model::Record;
 namespace {
 // A chunk ends at the next revision once it has read this much from disk.
 constexpr int64_t kMaxLoadedHistoryBytes = int64_t{1} << 20;
+// Each of any number of streams may have one message queued.
+constexpr int64_t kUnreservedHistoryBytes = int64_t{512} << 10;
 
 // What a watcher is told as the version before: the live one at the revision before this change, if
 // that is still readable.
@@ -19,9 +23,31 @@ const Record* previous_version(const Record& record, Revision compact) {
   return previous != nullptr && !previous->tombstone() ? previous : nullptr;
 }
 
-model::Event past_event(const Record& record, const Record* previous, ValueLoader& values) {
-  return {record.tombstone() ? model::EventType::kDelete : model::EventType::kPut,
-          values.share(record), previous == nullptr ? model::RecordRef() : values.share(*previous)};
+// The sizes of a chunk's records.
+struct ChunkBytes {
+  int64_t evicted = 0;   // of values that have to be loaded
+  int64_t revision = 0;  // of the encoded events of the current revision
+  int64_t largest_revision = 0;
+
+  model::RecordRef add(const Record* record) {
+    if (record == nullptr) return {};
+    if (record->evicted()) evicted += static_cast<int64_t>(record->value_size());
+    revision += static_cast<int64_t>(record->frame_size() + sizeof(model::Event));
+    largest_revision = std::max(largest_revision, revision);
+    return share_record(*record);
+  }
+};
+
+// The hub encodes a small message's worth of a chunk, or one whole revision.
+void load_values(std::vector<model::Event>& events, const ChunkBytes& bytes, ValueLoader& values) {
+  values.limit_unreserved(kUnreservedHistoryBytes);
+  const bool large = bytes.largest_revision > kUnreservedHistoryBytes;
+  if (!values.reserve(bytes.largest_revision + (large ? bytes.evicted : 0))) return;
+  for (model::Event& event : events) {
+    for (model::RecordRef* record : {&event.record, &event.previous}) {
+      if (*record && (*record)->evicted()) *record = values.share(**record);
+    }
+  }
 }
 
 // REQUIRES: `now` is pinned.
@@ -41,6 +67,7 @@ model::HistoryChunk read_history(const View& now, const model::HistoryRequest& r
   };
   std::vector<Bounds> bounds;
   size_t scanned = 0;
+  ChunkBytes bytes;
   Revision current = from - 1;  // the revision being looked at
   const LogView& log = now.log;
   LogPosition at = log.lower(from);
@@ -52,7 +79,8 @@ model::HistoryChunk read_history(const View& now, const model::HistoryRequest& r
     if (main > to) break;
     if (main != current) {
       if (scanned >= max_revisions || (chunk.events.size() >= max_events && scanned > 0)) break;
-      if (values.loaded_bytes() >= kMaxLoadedHistoryBytes) break;
+      if (bytes.evicted >= kMaxLoadedHistoryBytes) break;
+      bytes.revision = 0;
       current = main;
       ++scanned;
     }
@@ -62,10 +90,13 @@ model::HistoryChunk read_history(const View& now, const model::HistoryRequest& r
       bounds.push_back({main, chunk.events.size(), 0});
     }
     const Record* previous = with_previous ? previous_version(*record, now.state.compact) : nullptr;
-    chunk.events.push_back(past_event(*record, previous, values));
-    if (values.error() != model::Error::kNone) return {values.error(), {}, {}, from};
+    const auto type = record->tombstone() ? model::EventType::kDelete : model::EventType::kPut;
+    chunk.events.push_back({type, bytes.add(record), bytes.add(previous)});
     bounds.back().end = chunk.events.size();
   }
+  load_values(chunk.events, bytes, values);
+  if (values.error() != model::Error::kNone) return {values.error(), {}, {}, from};
+  chunk.memory = values.take_memory();
   bool finished = log.at_end(at) || log[at.segment].main(at.entry) > to;
   chunk.next = finished ? std::max(from, to + 1) : current + 1;
   for (const Bounds& b : bounds) {
@@ -77,9 +108,10 @@ model::HistoryChunk read_history(const View& now, const model::HistoryRequest& r
 }
 }  // namespace
 
-model::HistoryChunk StateMachine::history(const model::HistoryRequest& request) const {
+model::HistoryChunk StateMachine::history(const model::HistoryRequest& request,
+                                          Evicted evicted) const {
   Epochs::Pin pinned = pin();
-  ValueLoader values(cache_, Evicted::kLoad);
+  ValueLoader values(cache_, evicted, ValueLoader::IfBusy::kWait);
   return read_history(view(), request, values);
 }
 

@@ -156,7 +156,10 @@ Error evaluate(const Snapshot& state, const model::RangeRequest& request, ValueL
     out.records.resize(limit);
     out.more = true;
   }
-  if (out.columns == Columns::kAll && !values.admit(out.records)) out.records.clear();
+  const bool admitted = out.columns == Columns::kAll
+                            ? values.admit(out.records)
+                            : values.reserve(static_cast<int64_t>(encoded_size(out)));
+  if (!admitted) out.records.clear();
   return Error::kNone;
 }
 

@@ -81,7 +81,7 @@ class StateMachine final : public TxnHost {
   void compute_compaction_hash();
   bool removal_due() const { return compactions_.due().has_value(); }
   void forget_compaction_hashes() { compactions_.forget_hashes(); }
-  model::HistoryChunk history(const model::HistoryRequest& request) const;
+  model::HistoryChunk history(const model::HistoryRequest& request, Evicted evicted) const;
   std::unique_ptr<backends::CheckpointSource> checkpoint(bool pin_rows = true) const;
   Revision removed_through() const { return removed_through_.load(); }
   ValueCache& cache() const { return cache_; }

@@ -259,6 +259,7 @@ Error check_put(TxnHost& host, const model::PutRequest& request, const Record* o
 }
 
 Error run_txn(TxnHost& host, const TxnRequest& txn, std::string& out) {
+  host.values().set_copies(2);  // `out` grows by copying
   Snapshot before = host.snapshot();
   TxnPath path;
   choose(before, txn, host.values(), path);

@@ -1,6 +1,7 @@
 // Decides which values stay in memory. The Evictor replaces the records (eviction.h).
 //
-// A sweep follows the revision log and evicts values from the oldest write on. A value that was
+// Superseded versions go first. Then a sweep follows the revision log and evicts values from the
+// oldest write on. A value that was
 // read since it was written, or was read back from disk, joins the hot queue instead. It leaves
 // from the front of that queue, unless it was read again. The hot queue may take half of the cache
 // from the recent writes, so neither a scan nor a burst of writes displaces everything.
@@ -52,6 +53,8 @@ class ValueCache {
   void end_slice() { added_ = 0; }
   // The next row of the sweep.
   model::RowId& sweep() { return sweep_; }
+  // Likewise of the search for superseded versions, which runs ahead of it.
+  model::RowId& superseded_sweep() { return superseded_sweep_; }
   void push_hot(const model::Record& record);
   bool has_hot() const { return !hot_.empty(); }
   bool hot_exceeds_share() const { return hot_bytes_ > bytes_ / 2; }
@@ -68,7 +71,7 @@ class ValueCache {
   const size_t min_value_bytes_;
   int64_t bytes_ = 0, hot_bytes_ = 0, evicted_rows_ = 0;
   size_t added_ = 0;
-  model::RowId sweep_;
+  model::RowId sweep_, superseded_sweep_;
   std::deque<Hot> hot_;
 
   std::atomic<int64_t> published_bytes_{0}, room_{0}, offered_bytes_{0};

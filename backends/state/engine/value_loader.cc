@@ -20,28 +20,47 @@ absl::StatusOr<model::RecordRef> load_evicted(const CacheOptions& cache,
   return loaded;
 }
 
-bool ValueLoader::within_limit(int64_t more_bytes) {
-  const int64_t limit = cache_.options().response_bytes;
-  if (error_ == model::Error::kNone && limit != 0 && loaded_bytes_ + more_bytes > limit)
+bool ValueLoader::reserve(int64_t bytes) {
+  if (mode_ == Evicted::kOmit || error_ != model::Error::kNone) return false;
+  bytes_ += bytes;
+  base::MemoryBudget* budget = cache_.options().budget.get();
+  if (bytes_ <= unreserved_ || budget == nullptr) [[likely]]
+    return true;
+  const int64_t wanted = bytes_ * copies_;
+  if (wanted > budget->capacity()) {
     error_ = model::Error::kResponseExceedsMemory;
-  return error_ == model::Error::kNone;
+    return false;
+  }
+  const int64_t more = wanted - std::exchange(reserved_, wanted);
+  const bool waits = if_busy_ == IfBusy::kWait && may_wait();
+  memory_.push_back(if_busy_ == IfBusy::kOverdraw
+                        ? budget->overdraw(more)
+                        : budget->reserve(more, waits ? cache_.options().budget_timeout
+                                                      : base::Duration::zero()));
+  if (memory_.back() != nullptr) return true;
+  error_ = may_wait() ? model::Error::kMemoryBusy : model::Error::kValueEvicted;
+  return false;
+}
+
+base::Reservation ValueLoader::take_memory() {
+  if (memory_.empty()) [[likely]]
+    return nullptr;
+  return std::make_shared<const std::vector<base::Reservation>>(std::exchange(memory_, {}));
 }
 
 bool ValueLoader::admit(std::span<const model::Record* const> records) {
   if (mode_ == Evicted::kOmit) return false;
-  if (cache_.options().values == nullptr) return true;
   hot_ = records.size() <= kMaxHotRecords;
-  int64_t evicted_bytes = 0;
+  int64_t bytes = 0;
+  bool evicted = false;
   for (const model::Record* record : records) {
-    if (record->evicted()) {
-      evicted_bytes += static_cast<int64_t>(record->value_size());
-    } else if (hot_) {
-      record->mark_used();
-    }
+    bytes += static_cast<int64_t>(record->frame_size());
+    evicted = evicted || record->evicted();
+    if (hot_ && !record->evicted()) record->mark_used();
   }
-  if (evicted_bytes != 0 && mode_ == Evicted::kFail) error_ = model::Error::kValueEvicted;
-  if (!within_limit(evicted_bytes)) return false;
-  if (evicted_bytes == 0 || records.size() == 1) return true;
+  if (evicted && mode_ == Evicted::kFail) error_ = model::Error::kValueEvicted;
+  if (!reserve(bytes)) return false;
+  if (!evicted || records.size() == 1 || !may_wait()) return true;
   for (const model::Record* record : records) {
     if (record->evicted()) cache_.options().values->prefetch(*record);
   }
@@ -50,7 +69,15 @@ bool ValueLoader::admit(std::span<const model::Record* const> records) {
 
 model::RecordRef ValueLoader::load(const model::Record& evicted) {
   if (mode_ == Evicted::kFail) error_ = model::Error::kValueEvicted;
-  if (error_ != model::Error::kNone) return {};
+  // A response that is too large must not keep an entry from the values that decide its outcome.
+  const bool lacks_memory =
+      error_ == model::Error::kResponseExceedsMemory || error_ == model::Error::kMemoryBusy;
+  if (error_ != model::Error::kNone && !(lacks_memory && may_wait())) return {};
+  if (mode_ == Evicted::kIfCached) {
+    model::RecordRef cached = cache_.options().values->load_cached(evicted);
+    if (!cached) error_ = model::Error::kValueEvicted;
+    return cached;
+  }
   absl::StatusOr<model::RecordRef> loaded = load_evicted(cache_.options(), evicted);
   if (!loaded.ok()) {
     error_ = model::Error::kValueUnreadable;
@@ -62,9 +89,6 @@ model::RecordRef ValueLoader::load(const model::Record& evicted) {
 
 model::RecordRef ValueLoader::share(const model::Record& record) {
   if (!record.evicted()) return share_record(record);
-  const auto size = static_cast<int64_t>(record.value_size());
-  if (!within_limit(size)) return {};
-  loaded_bytes_ += size;
   return load(record);
 }
 

@@ -1,10 +1,11 @@
-// Gives one request the values of evicted records.
+// Gives one request the values of evicted records, and the memory for its response.
 //
 // The first error is kept and later calls read nothing, so the caller checks error() once, at the
 // end. One thread. The records must not be removed meanwhile: the thread is the writer, or it holds
 // an epoch or a RowPin.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <span>
 #include <string>
@@ -29,7 +30,15 @@ absl::StatusOr<model::RecordRef> load_evicted(const CacheOptions& cache,
 
 class ValueLoader {
  public:
-  ValueLoader(ValueCache& cache, Evicted mode) : cache_(cache), mode_(mode) {}
+  // What it does if others occupy the budget. A response beyond the budget's capacity always fails,
+  // with kResponseExceedsMemory.
+  enum class IfBusy : uint8_t { kFail, kWait, kOverdraw };
+
+  ValueLoader(ValueCache& cache, Evicted mode, IfBusy if_busy = IfBusy::kFail)
+      : cache_(cache),
+        mode_(mode),
+        if_busy_(if_busy),
+        unreserved_(cache.options().unreserved_bytes) {}
 
   model::Error error() const { return error_; }
   // Whether error() is about a value that decides what the request does.
@@ -37,13 +46,19 @@ class ValueLoader {
 
   // --- values for the response ---
 
-  // Announces the records whose values the response has. False if it cannot or need not be built.
+  // Adds `bytes` to the size of the response. False if it cannot or need not be built.
+  bool reserve(int64_t bytes);
+  // From now on, each byte is held this many times while the response is built.
+  void set_copies(int64_t copies) { copies_ = copies; }
+  // For responses that the transport does not limit.
+  void limit_unreserved(int64_t bytes) { unreserved_ = std::min(unreserved_, bytes); }
+  base::Reservation take_memory();
+  // Announces and reserves the records whose values the response has. False as for reserve().
   bool admit(std::span<const model::Record* const> records);
   // Appends the record as a field with this tag, unless that fails.
   void append(const model::Record& record, char tag, std::string& out);
   // The record with its value; null if that fails.
   model::RecordRef share(const model::Record& record);
-  int64_t loaded_bytes() const { return loaded_bytes_; }
 
   // --- values that decide; Evicted::kOmit reads them too ---
 
@@ -55,14 +70,17 @@ class ValueLoader {
 
  private:
   model::RecordRef load(const model::Record& evicted);
-  bool within_limit(int64_t more_bytes);
+  bool may_wait() const { return mode_ != Evicted::kFail && mode_ != Evicted::kIfCached; }
 
   ValueCache& cache_;
   const Evicted mode_;
+  const IfBusy if_busy_;
+  int64_t unreserved_, copies_ = 1;
   model::Error error_ = model::Error::kNone;
   bool undecided_ = false;
-  bool hot_ = false;  // the last admit() was for few records, unlike a scan
-  int64_t loaded_bytes_ = 0;
+  bool hot_ = false;                  // the last admit() was for few records, unlike a scan
+  int64_t bytes_ = 0, reserved_ = 0;  // of the response
+  std::vector<base::Reservation> memory_;
   std::vector<std::pair<const model::Record*, model::RecordRef>> kept_;
 };
 

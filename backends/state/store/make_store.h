@@ -16,6 +16,7 @@
 #include "api/base/ids.h"
 #include "api/base/limits.h"
 #include "api/base/log.h"
+#include "api/base/memory_budget.h"
 #include "api/base/metrics.h"
 #include "api/base/threads.h"
 #include "api/model/cluster.h"
@@ -58,6 +59,8 @@ struct StoreOptions {
   int64_t memory_refuse_bytes = 0;
   // A limit of its own for the values that can be evicted; 0: none.
   int64_t value_cache_bytes = 0;
+  // For large responses and deletes; null: they are unlimited.
+  std::shared_ptr<base::MemoryBudget> memory_budget;
   // Defragmented after compactions; must outlive the store. Null: records are never relocated.
   base::Heap* heap = nullptr;
   base::Duration slow_apply = std::chrono::milliseconds(100);  // --warning-apply-duration

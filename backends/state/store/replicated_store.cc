@@ -17,7 +17,7 @@ ReplicatedStore::ReplicatedStore(StoreOptions options, const StoreDependencies& 
       log_(deps.log),
       member_(log_),
       log_state_(options_.election_timeout),
-      unreadable_(deps.clock, deps.logger),
+      unreadable_(deps.clock, deps.logger, log_),
       slot_(make_engine(options_, log_, unreadable_)),
       authorizer_(options_.simple_tokens, log_state_),
       proposals_(env_, log_, member_),
@@ -121,9 +121,12 @@ model::StoreStatus ReplicatedStore::status() {
   status.stuck = proposals_.stuck() || progress_.stuck();
   // An empty store reports the size of etcd's empty file, because etcdctl divides by it.
   constexpr int64_t kEmptyFile = 16 << 10;
-  status.db_size = status.db_size_in_use = std::max(kEmptyFile, engine->live_row_bytes());
+  status.db_size_in_use = std::max(kEmptyFile, engine->live_row_bytes());
+  status.db_size = std::max(status.db_size_in_use, member_.leaderless() ? 0 : log.db_size);
   status.keys = engine->live_keys();
   status.pending_proposals = static_cast<int64_t>(proposals_.pending());
+  status.repairing = log_.damage() == backends::Damage::kRepairing;
+  if (status.repairing) status.errors.emplace_back(model::kRepairingFault);
   if (log.disk_full) status.errors.emplace_back("keelson: the disk is full");
   status.invalid_auth_token = options_.invalid_auth_token;
   if (status.invalid_auth_token && authorizer_.required())

@@ -93,6 +93,13 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
   model::HistoryChunk history(const model::HistoryRequest& request) override {
     return slot_.share()->history(request);
   }
+  model::HistoryChunk history_now(const model::HistoryRequest& request) override {
+    return slot_.share()->history(request, engine::Evicted::kIfCached);
+  }
+  void history_from_disk(const model::HistoryRequest& request,
+                         base::Done<model::HistoryChunk> done) override {
+    reads_.history_from_disk(request, std::move(done));
+  }
   model::RecordRef load_value(const model::Record& evicted) override {
     return slot_.share()->load_value(evicted);
   }

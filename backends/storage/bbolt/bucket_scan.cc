@@ -1,37 +1,37 @@
 #include "backends/storage/bbolt/bucket_scan.h"
 
-#include <algorithm>
-
 #include "api/base/bytes.h"
 #include "api/base/check.h"
-#include "api/base/digest.h"
 #include "api/base/status.h"
 
 namespace keelson::bbolt {
 namespace {
 
-// A piece stays in the CPU's cache from its read to its last use.
-constexpr uint64_t kPieceBytes = uint64_t{512} << 10;
-// A piece with a large row or many unused pages is read in parts.
-constexpr uint64_t kMaxReadBytes = uint64_t{4} << 20;
+// What a leaf counts in a piece if its successor is elsewhere in the file.
+constexpr uint64_t kScatteredLeafBytes = kLeafLimit / 2;
 
 }  // namespace
 
-void BucketScan::Sum::append(const Sum& next) {
-  crc = base::crc32c_concat(crc, next.crc, next.bytes);
-  bytes += next.bytes;
+BucketScan::BucketScan(base::File& file, size_t page_size, uint64_t pages,
+                       const std::vector<Child>& leaves)
+    : file_(file), page_size_(page_size), pages_(pages), leaves_(leaves) {
+  uint64_t bytes = kPieceBytes;
+  for (size_t i = 0; i < leaves.size(); ++i) {
+    if (bytes >= kPieceBytes) {
+      starts_.push_back(i);
+      bytes = 0;
+    }
+    const uint64_t distance = distance_to_next(i);
+    bytes += distance == 0 ? kScatteredLeafBytes : distance * page_size_;
+  }
 }
 
-BucketScan::BucketScan(base::File& file, size_t page_size, const Layout& layout,
-                       const std::vector<Child>& leaves)
-    : file_(file), page_size_(page_size), pages_(layout.pages), leaves_(leaves) {
-  covers_file_ = layout.sum && !leaves.empty() && leaves.front().page >= 2 &&
-                 leaves.back().page < pages_ && std::ranges::is_sorted(leaves, {}, &Child::page);
-  for (size_t i = 0; i < leaves.size(); ++i) {
-    const size_t start = starts_.empty() ? 0 : starts_.back();
-    const uint64_t pages = covers_file_ ? leaves[i].page - leaves[start].page : i - start;
-    if (starts_.empty() || pages * page_size_ >= kPieceBytes) starts_.push_back(i);
-  }
+// In pages; 0 unless the next leaf follows so closely that one read should cover both.
+uint64_t BucketScan::distance_to_next(size_t leaf) const {
+  if (leaf + 1 == leaves_.size()) return 0;
+  const uint64_t page = leaves_[leaf].page, next = leaves_[leaf + 1].page;
+  return page < next && next < pages_ && (next - page) * page_size_ <= 2 * kLeafLimit ? next - page
+                                                                                      : 0;
 }
 
 absl::Status BucketScan::fill(Window& window, uint64_t page, uint64_t count) const {
@@ -41,23 +41,20 @@ absl::Status BucketScan::fill(Window& window, uint64_t page, uint64_t count) con
   return window.bytes.size() == size ? absl::OkStatus() : corrupt_page(page, "truncated");
 }
 
-absl::Status BucketScan::add_to_sum(uint64_t first, uint64_t end, Window& window, Sum& sum) const {
-  while (first < end) {
-    const uint64_t count = std::min(end - first, kMaxReadBytes / page_size_);
-    KEELSON_RETURN_IF_ERROR(fill(window, first, count));
-    sum = {base::crc32c(sum.crc, window.bytes), sum.bytes + window.bytes.size()};
-    first += count;
-  }
-  return absl::OkStatus();
-}
-
-absl::Status BucketScan::load_leaf(uint64_t page, Window& window, std::string_view& out) const {
+// Reads ahead to the leaf before `end` at most.
+absl::Status BucketScan::load_leaf(size_t leaf, size_t end, Window& window,
+                                   std::string_view& out) const {
+  const uint64_t page = leaves_[leaf].page;
   if (page < 2 || page >= pages_) return corrupt_page(page, "page number out of bounds");
   const auto holds = [&](uint64_t count) {
     return page >= window.first_page &&
            (page - window.first_page + count) * page_size_ <= window.bytes.size();
   };
-  if (!holds(1)) KEELSON_RETURN_IF_ERROR(fill(window, page, 1));
+  if (!holds(1)) {
+    uint64_t run = 1;
+    for (; leaf < end && distance_to_next(leaf) != 0; ++leaf) run += distance_to_next(leaf);
+    KEELSON_RETURN_IF_ERROR(fill(window, page, run));
+  }
   const char* header = window.bytes.data() + (page - window.first_page) * page_size_;
   if (base::load_le64(header) != page)
     return corrupt_page(page, "its header has a different page number");
@@ -72,23 +69,19 @@ absl::Status BucketScan::load_leaf(uint64_t page, Window& window, std::string_vi
 }
 
 absl::Status BucketScan::read(size_t piece, std::string& buffer, const Visitor& visit,
-                              Sum& sum) const {
+                              std::vector<Child>& described) const {
   KEELSON_CHECK(piece < pieces(), "no such piece");
   const bool last = piece + 1 == pieces();
   const size_t begin = starts_[piece], end = last ? leaves_.size() : starts_[piece + 1];
   Window window{buffer, UINT64_MAX};
-  sum = {};
-  if (covers_file_) {
-    KEELSON_RETURN_IF_ERROR(add_to_sum(piece == 0 ? 2 : leaves_[begin].page,
-                                       last ? pages_ : leaves_[end].page, window, sum));
-  }
   std::vector<Element> elements;
   for (size_t i = begin; i < end; ++i) {
     const uint64_t page = leaves_[i].page;
     std::string_view leaf;
-    KEELSON_RETURN_IF_ERROR(load_leaf(page, window, leaf));
+    KEELSON_RETURN_IF_ERROR(load_leaf(i, end, window, leaf));
     if (const absl::Status parsed = parse_page(leaf, kLeafFlag, elements); !parsed.ok())
       return corrupt_page(page, base::error_text(parsed));
+    described.push_back(describe_page(leaf, page_size_, elements));
     for (const Element& row : elements) {
       const auto position = static_cast<uint64_t>(row.value.data() - leaf.data());
       KEELSON_RETURN_IF_ERROR(visit(row.key, row.value, page * page_size_ + position));

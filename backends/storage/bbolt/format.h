@@ -15,10 +15,11 @@ inline constexpr size_t kPageHeaderSize = 16;    // id u64, flags u16, count u16
 inline constexpr size_t kElementSize = 16;       // of a leaf and of a branch alike
 inline constexpr size_t kBucketHeaderSize = 16;  // root pgid u64, sequence u64
 inline constexpr size_t kMetaSize = 64;
-// The end of a meta page, which bbolt leaves unused: a mark, and the CRC-32C of all pages behind
-// the metas. Whoever changes the file writes a meta page without it.
+// The end of a meta page, which bbolt leaves unused: a mark and a checksum (see Layout::sum).
+// Another program that changes the file writes a meta page without them.
 inline constexpr size_t kSumSize = 8;
-inline constexpr uint32_t kSumMark = 0x6D75734B;  // "Ksum"
+inline constexpr uint32_t kFileSumMark = 0x6D75734B;  // "Ksum"
+inline constexpr uint32_t kTreeSumMark = 0x6572744B;  // "Ktre"
 
 inline constexpr uint16_t kBranchFlag = 0x01;
 inline constexpr uint16_t kLeafFlag = 0x02;

@@ -5,16 +5,17 @@
 #include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "api/base/digest.h"
+#include "api/base/status.h"
 
 namespace keelson::bbolt {
 
 namespace {
 constexpr size_t kBufferLimit = size_t{1} << 20;
 
-std::string sum_text(uint32_t sum) {
+std::string sum_text(const Layout& layout) {
   std::string out(kSumSize, '\0');
-  base::store_le32(out.data(), kSumMark);
-  base::store_le32(out.data() + 4, sum);
+  base::store_le32(out.data(), layout.tree_sum ? kTreeSumMark : kFileSumMark);
+  base::store_le32(out.data() + 4, layout.sum.value());
   return out;
 }
 }  // namespace
@@ -32,12 +33,12 @@ std::string meta_page(uint64_t txid, const Layout& layout, uint64_t id) {
   base::store_le64(at + 40, layout.pages);
   base::store_le64(at + 48, txid);
   base::store_le64(at + 56, base::fnv1a64({at, 56}));
-  if (layout.sum) out.replace(kPageSize - kSumSize, kSumSize, sum_text(*layout.sum));
+  if (layout.sum) out.replace(kPageSize - kSumSize, kSumSize, sum_text(layout));
   return out;
 }
 
-base::IoError write_sum(base::File& file, uint64_t id, uint32_t sum) {
-  return file.write_at((id + 1) * kPageSize - kSumSize, sum_text(sum));
+base::IoError write_sum(base::File& file, uint64_t id, const Layout& layout) {
+  return file.write_at((id + 1) * kPageSize - kSumSize, sum_text(layout));
 }
 
 std::string bucket_header(uint64_t root) {
@@ -112,59 +113,27 @@ void PageBuilder::append_image(uint64_t id, std::string& out) const {
   out.append(bytes_);
 }
 
-uint64_t PageWriter::write(const PageBuilder& page) {
-  const uint64_t id = next_page_;
-  next_page_ += page.pages();
-  if (!output_) return id;
-  page.append_image(id, buffer_);
-  buffer_.resize((next_page_ - buffer_at_) * kPageSize);
+Child PageWriter::write(const PageBuilder& page) {
+  Child out{.first_key = page.first_key(),
+            .page = free_.allocate(page.pages()),
+            .pages = static_cast<uint32_t>(page.pages()),
+            .elements = static_cast<uint32_t>(page.count()),
+            .bytes = static_cast<uint32_t>(page.size())};
+  if (!output_) return out;
+  if (out.page != buffer_at_ + buffer_.size() / kPageSize) flush();
+  if (buffer_.empty()) buffer_at_ = out.page;
+  const size_t start = buffer_.size();
+  page.append_image(out.page, buffer_);
+  buffer_.resize(start + out.pages * kPageSize);
+  out.crc = base::crc32c(0, std::string_view(buffer_).substr(start));
+  tree_sum_ += out.crc;
   if (buffer_.size() >= kBufferLimit) flush();
-  return id;
+  return out;
 }
 
 void PageWriter::flush() {
-  if (buffer_.empty()) return;
-  if (error_.ok()) error_ = output_(buffer_at_ * kPageSize, buffer_);
-  sum_ = base::crc32c(sum_, buffer_);
-  buffer_at_ = next_page_;
+  if (error_.ok() && !buffer_.empty()) error_ = output_(buffer_at_ * kPageSize, buffer_);
   buffer_.clear();
-}
-
-Layout PageWriter::finish(uint64_t root) {
-  flush();
-  return {root, next_page_, output_ ? std::optional(sum_) : std::nullopt};
-}
-
-// Every branch has two children at least, however long their keys, and so do the ones that remain:
-// bbolt's rebalance() takes a branch with a single child for a fault.
-void Branches::write_full(size_t level, PageWriter& out) {
-  std::vector<Child> children = std::move(levels_[level]);
-  PageBuilder branch(kBranchFlag);
-  size_t written = 0;
-  for (size_t i = 0; i + 2 <= children.size(); ++i) {
-    if (branch.count() >= 2 && !branch.fits(children[i].first_key.size(), kPageSize)) {
-      if (level + 1 == levels_.size()) levels_.emplace_back();
-      levels_[level + 1].push_back({branch.first_key(), out.write(branch)});
-      branch.clear();
-      written = i;
-    }
-    branch.add(children[i]);
-  }
-  levels_[level].assign(children.begin() + static_cast<ptrdiff_t>(written), children.end());
-}
-
-uint64_t Branches::write(PageWriter& out) {
-  KEELSON_CHECK(!empty(), "a tree has a leaf");
-  if (levels_.size() == 1 && levels_.front().size() == 1) return levels_.front().front().page;
-  std::optional<Child> edge;
-  for (size_t level = 0; level < levels_.size(); ++level) {
-    write_full(level, out);
-    PageBuilder branch(kBranchFlag);
-    for (const Child& child : levels_[level]) branch.add(child);
-    if (edge) branch.add(*edge);
-    edge = Child{branch.first_key(), out.write(branch)};
-  }
-  return edge->page;
 }
 
 absl::Status parse_page(std::string_view page, uint16_t flags, std::vector<Element>& out) {
@@ -194,6 +163,27 @@ absl::Status parse_page(std::string_view page, uint16_t flags, std::vector<Eleme
     out[i].child = branch ? base::load_le64(at + 8) : 0;
   }
   return absl::OkStatus();
+}
+
+Child describe_page(std::string_view image, size_t page_size,
+                    const std::vector<Element>& elements) {
+  Child out{.first_key = {},
+            .page = base::load_le64(image.data()),
+            .pages = static_cast<uint32_t>(image.size() / page_size),
+            .crc = base::crc32c(0, image),
+            .elements = static_cast<uint32_t>(elements.size())};
+  if (elements.empty()) return out;
+  out.first_key = elements.front().key;
+  const std::string_view last = elements.back().value;
+  out.bytes = static_cast<uint32_t>(last.data() + last.size() - image.data());
+  return out;
+}
+
+absl::Status read_page(base::File& file, const Child& page, std::string& out) {
+  const size_t size = page.pages * kPageSize;
+  KEELSON_RETURN_IF_ERROR(file.read_at(page.page * kPageSize, size, out).status());
+  const bool intact = out.size() == size && base::crc32c(0, out) == page.crc;
+  return intact ? absl::OkStatus() : corrupt_page(page.page, "checksum mismatch");
 }
 
 absl::Status corrupt_page(uint64_t page, std::string_view reason) {

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "api/base/file.h"
 #include "backends/storage/bbolt/format.h"
+#include "backends/storage/bbolt/free_pages.h"
 
 namespace keelson::bbolt {
 
@@ -18,8 +19,11 @@ namespace keelson::bbolt {
 struct Layout {
   uint64_t root = 0;   // the page of the bucket that holds the buckets
   uint64_t pages = 0;  // all of them
-  // Of all but these two, CRC-32C: what Reader::check() looks at. None: they are yet to be written.
+  // What Reader::check() compares. A file that was written whole has the CRC-32C of all pages but
+  // these two. One whose free pages are reused has a tree sum: the sum of Child::crc over all pages
+  // that the root leads to.
   std::optional<uint32_t> sum;
+  bool tree_sum = false;
   uint64_t size() const { return pages * kPageSize; }
   friend bool operator==(const Layout&, const Layout&) = default;
 };
@@ -27,15 +31,21 @@ struct Layout {
 // The meta page with number `id`, 0 or 1. Its last kSumSize bytes hold Layout::sum.
 std::string meta_page(uint64_t txid, const Layout& layout, uint64_t id);
 // Writes only those bytes.
-base::IoError write_sum(base::File& file, uint64_t id, uint32_t sum);
+base::IoError write_sum(base::File& file, uint64_t id, const Layout& layout);
 
 // The value of a bucket in the root: its root page, or 0 before an inline leaf.
 std::string bucket_header(uint64_t root);
 
-// A page below a branch.
+// A leaf or a branch in the file, with its overflow pages.
 struct Child {
   std::string first_key;
   uint64_t page = 0;
+  uint32_t pages = 0;
+  uint32_t crc = 0;  // CRC-32C of all its pages
+  uint32_t elements = 0;
+  uint32_t bytes = 0;  // without the padding
+
+  Extent extent() const { return {page, pages}; }
 };
 
 // The elements of one leaf or branch, which may need overflow pages.
@@ -79,45 +89,28 @@ class PageBuilder {
   std::string bytes_, first_key_;
 };
 
-// Gives pages consecutive numbers and writes them in large pieces. The first error is kept.
+// Allocates pages, and writes adjacent ones in large pieces. The first error is kept.
 class PageWriter {
  public:
-  // Takes some pages; each call's begin where those of the call before ended.
   using Output = std::function<base::IoError(uint64_t offset, std::string_view pages)>;
 
-  // Continues after `pages` pages with the checksum `sum`. Without an output it only counts.
-  explicit PageWriter(Output output, uint64_t pages = 2, uint32_t sum = 0)
-      : output_(std::move(output)), next_page_(pages), buffer_at_(pages), sum_(sum) {}
+  // Without an output it only allocates.
+  explicit PageWriter(Output output, FreePages free = FreePages())
+      : output_(std::move(output)), free_(std::move(free)) {}
 
-  uint64_t write(const PageBuilder& page);  // returns its number
-  // Writes what is buffered, and returns the file's layout with this root.
-  Layout finish(uint64_t root);
+  Child write(const PageBuilder& page);
+  void flush();
   const base::IoError& error() const { return error_; }
+  FreePages& free() { return free_; }
+  uint32_t tree_sum() const { return tree_sum_; }  // of the pages written
 
  private:
-  void flush();
-
   const Output output_;
+  FreePages free_;
   base::IoError error_;
   std::string buffer_;
-  uint64_t next_page_, buffer_at_;
-  uint32_t sum_;  // of the pages before buffer_
-};
-
-// The branches above leaves that are added from left to right. A full branch is written once; only
-// the right edge is written again as the tree grows.
-class Branches {
- public:
-  void add_leaf(Child leaf) { levels_.front().push_back(std::move(leaf)); }
-  bool empty() const { return levels_.front().empty(); }
-  // Returns the root, which is the leaf itself if there is only one. REQUIRES: !empty().
-  uint64_t write(PageWriter& out);
-
- private:
-  void write_full(size_t level, PageWriter& out);
-
-  // From the leaves up: the pages that have no full branch above them yet.
-  std::vector<std::vector<Child>> levels_{1};
+  uint64_t buffer_at_ = 0;  // its first page
+  uint32_t tree_sum_ = 0;
 };
 
 // Views into a page.
@@ -128,6 +121,10 @@ struct Element {
 };
 // DataLoss if an element lies outside of `page` or out of place. REQUIRES: a whole page header.
 absl::Status parse_page(std::string_view page, uint16_t flags, std::vector<Element>& out);
+// Describes the pages of `image`, which parse_page() has split into `elements`.
+Child describe_page(std::string_view image, size_t page_size, const std::vector<Element>& elements);
+// Reads a page that this process has described earlier. DataLoss if it has changed since.
+absl::Status read_page(base::File& file, const Child& page, std::string& out);
 absl::Status corrupt_page(uint64_t page, std::string_view reason);
 
 }  // namespace keelson::bbolt

@@ -1,8 +1,10 @@
 #include "backends/storage/bbolt/reader.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "api/base/bytes.h"
+#include "api/base/check.h"
 #include "api/base/digest.h"
 #include "api/base/status.h"
 #include "backends/storage/bbolt/format.h"
@@ -18,6 +20,7 @@ struct Meta {
   size_t page_size = 0;
   std::optional<uint32_t> sum;
   uint64_t id = 0;
+  bool tree_sum = false;
 };
 
 // The meta page `id` in `head`, the beginning of the file, if pages were of `page_size`.
@@ -38,10 +41,9 @@ bool parse_meta(std::string_view head, uint64_t id, size_t page_size, Meta& out)
          std::nullopt,
          id};
   const char* end = page + kPageSize - kSumSize;
-  if (page_size == kPageSize && head.size() >= begin + kPageSize &&
-      base::load_le32(end) == kSumMark) {
-    out.sum = base::load_le32(end + 4);
-  }
+  if (page_size != kPageSize || head.size() < begin + kPageSize) return true;
+  out.tree_sum = base::load_le32(end) == kTreeSumMark;
+  if (out.tree_sum || base::load_le32(end) == kFileSumMark) out.sum = base::load_le32(end + 4);
   return true;
 }
 
@@ -84,6 +86,7 @@ absl::Status Reader::read_meta() {
   txid_ = meta.txid;
   root_ = meta.root;
   sum_ = meta.sum;
+  tree_sum_ = meta.tree_sum;
   meta_page_ = meta.id;
   return read_root(meta.root);
 }
@@ -106,19 +109,94 @@ absl::Status Reader::read_root(uint64_t root) {
   return header_status;
 }
 
-absl::Status Reader::check() {
-  if (!sum_) return absl::OkStatus();
-  uint32_t sum = 0;
+absl::Status Reader::describe_tree(uint64_t root, std::vector<Child>& out) {
+  if (root == 0) return absl::OkStatus();
+  const Visitor skip = [](std::string_view, std::string_view) { return true; };
+  Walk state{skip, {}, false, false, pages_, &out};
+  return walk(root, 0, state);
+}
+
+absl::Status Reader::add_to_file_sum(Extent extent, uint32_t& sum) {
   std::string pages;
-  const uint64_t end = pages_ * page_size_;
-  for (uint64_t at = 2 * page_size_; at < end; at += pages.size()) {
-    base::IoError error = file_.read_at(at, std::min<uint64_t>(kWindow, end - at), pages);
-    if (!error.ok()) return error.status();
+  const uint64_t end = extent.end() * page_size_;
+  for (uint64_t at = extent.page * page_size_; at < end; at += pages.size()) {
+    KEELSON_RETURN_IF_ERROR(
+        file_.read_at(at, std::min<uint64_t>(kWindow, end - at), pages).status());
     if (pages.empty()) return absl::DataLossError("database file is truncated");
     sum = base::crc32c(sum, pages);
   }
-  return sum == *sum_ ? absl::OkStatus()
-                      : absl::DataLossError("database file is corrupt: checksum mismatch");
+  return absl::OkStatus();
+}
+
+absl::Status Reader::compare_sum(uint32_t sum) const {
+  return !sum_ || sum == *sum_ ? absl::OkStatus()
+                               : absl::DataLossError("database file is corrupt: checksum mismatch");
+}
+
+absl::Status Reader::check() {
+  if (!sum_) return absl::OkStatus();
+  uint32_t sum = 0;
+  if (!tree_sum_) {
+    KEELSON_RETURN_IF_ERROR(add_to_file_sum({2, pages_ - 2}, sum));
+    return compare_sum(sum);
+  }
+  std::vector<Child> pages;
+  KEELSON_RETURN_IF_ERROR(describe_tree(root_, pages));
+  for (const Bucket& bucket : buckets_) KEELSON_RETURN_IF_ERROR(describe_tree(bucket.root, pages));
+  for (const Child& page : pages) sum += page.crc;
+  return compare_sum(sum);
+}
+
+absl::StatusOr<FileState> Reader::load_state(std::string_view large, std::vector<Child> scanned) {
+  KEELSON_CHECK(page_size_ == kPageSize, "only pages of our size are written");
+  FileState state;
+  state.large = Tree(std::move(scanned));
+  std::vector<const Child*> used;
+  const auto use = [&](const std::vector<Child>& pages) {
+    for (const Child& page : pages) used.push_back(&page);
+  };
+  use(state.large.leaves());
+  KEELSON_RETURN_IF_ERROR(describe_tree(root_, state.root_pages));
+  use(state.root_pages);
+  for (const Bucket& bucket : buckets_) {
+    StoredBucket& stored = state.buckets[bucket.name];
+    stored.value = bucket_header(bucket.root) + bucket.inline_page;
+    KEELSON_RETURN_IF_ERROR(bucket.name == large ? leaves(large, &stored.other_pages).status()
+                                                 : describe_tree(bucket.root, stored.other_pages));
+    use(stored.other_pages);
+  }
+  std::ranges::sort(used, {}, &Child::page);
+  std::vector<Extent> unused;
+  uint32_t tree_sum = 0, file_sum = 0;
+  uint64_t next = 2;
+  const bool whole_file = sum_ && !tree_sum_;
+  const auto skip_to = [&](uint64_t page) {
+    if (page < next) return corrupt_page(page, "it is in use twice");
+    if (page == next) return absl::OkStatus();
+    unused.push_back({next, page - next});
+    state.replaced_pages += page - next;
+    return whole_file ? add_to_file_sum(unused.back(), file_sum) : absl::OkStatus();
+  };
+  for (const Child* page : used) {
+    KEELSON_RETURN_IF_ERROR(skip_to(page->page));
+    tree_sum += page->crc;
+    if (whole_file) file_sum = base::crc32c_concat(file_sum, page->crc, page->pages * kPageSize);
+    next = page->extent().end();
+  }
+  KEELSON_RETURN_IF_ERROR(skip_to(pages_));
+  KEELSON_RETURN_IF_ERROR(compare_sum(whole_file ? file_sum : tree_sum));
+  // A copy that began before a restart may still need pages above the high-water mark.
+  uint64_t size = 0;
+  KEELSON_RETURN_IF_ERROR(file_.size(size).status());
+  const uint64_t end = std::max(pages_, size / kPageSize);
+  unused.push_back({pages_, end - pages_});
+  state.replaced_pages += end - pages_;
+  state.layout = {root_, pages_, tree_sum, true};
+  state.txid = txid_;
+  state.meta_page = meta_page_;
+  state.free = FreePages(end);
+  state.replaced.push_back({txid_, std::move(unused)});
+  return state;
 }
 
 std::vector<std::string> Reader::buckets() const {
@@ -151,7 +229,8 @@ absl::Status Reader::rows(std::string_view name, const Visitor& visit) {
 }
 
 // All leaves are at the same depth, so the first page of a level tells what the others are.
-absl::StatusOr<std::vector<Child>> Reader::leaves(std::string_view name) {
+absl::StatusOr<std::vector<Child>> Reader::leaves(std::string_view name,
+                                                  std::vector<Child>* branches) {
   const auto bucket = std::ranges::find(buckets_, name, &Bucket::name);
   if (bucket == buckets_.end() || bucket->root == 0) return std::vector<Child>();
   std::vector<Child> level{{"", bucket->root}};
@@ -160,13 +239,14 @@ absl::StatusOr<std::vector<Child>> Reader::leaves(std::string_view name) {
   for (int depth = 0; depth <= kMaxDepth; ++depth) {
     KEELSON_RETURN_IF_ERROR(load(level.front().page, first));
     if (base::load_le16(first.data() + 8) == kLeafFlag) return level;
-    KEELSON_RETURN_IF_ERROR(descend(level, pages_left));
+    KEELSON_RETURN_IF_ERROR(descend(level, pages_left, branches));
   }
   return corrupt_page(bucket->root, "the tree is too deep");
 }
 
 // Replaces branches with their children.
-absl::Status Reader::descend(std::vector<Child>& level, uint64_t& pages_left) {
+absl::Status Reader::descend(std::vector<Child>& level, uint64_t& pages_left,
+                             std::vector<Child>* branches) {
   std::vector<Child> children;
   std::vector<Element> elements;
   std::string bytes;
@@ -181,6 +261,7 @@ absl::Status Reader::descend(std::vector<Child>& level, uint64_t& pages_left) {
     if (pages_left < elements.size())
       return corrupt_page(branch.page, "page references form a cycle");
     pages_left -= elements.size();
+    if (branches != nullptr) branches->push_back(describe_page(bytes, page_size_, elements));
     for (const Element& each : elements) children.push_back({std::string(each.key), each.child});
   }
   level = std::move(children);
@@ -253,6 +334,7 @@ absl::Status Reader::walk(uint64_t page, int depth, Walk& state) {
   absl::Status status = parse_page(bytes, flags, elements);
   if (status.ok() && flags == kLeafFlag) status = visit_leaf(elements, state);
   if (!status.ok()) return corrupt_page(page, base::error_text(status));
+  if (state.pages != nullptr) state.pages->push_back(describe_page(bytes, page_size_, elements));
   if (flags == kLeafFlag) return status;
   if (elements.empty()) return corrupt_page(page, "branch without children");
   for (const Element& element : elements) {

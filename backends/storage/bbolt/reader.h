@@ -14,7 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "api/base/file.h"
-#include "backends/storage/bbolt/pages.h"
+#include "backends/storage/bbolt/file_state.h"
 
 namespace keelson::bbolt {
 
@@ -32,13 +32,17 @@ class Reader {
   uint64_t pages() const { return pages_; }  // the file's high-water mark, in pages
   size_t page_size() const { return page_size_; }
   uint64_t meta_page() const { return meta_page_; }  // which of the two is in effect
-  Layout layout() const { return {root_, pages_, sum_}; }
+  Layout layout() const { return {root_, pages_, sum_, tree_sum_}; }
   std::vector<std::string> buckets() const;  // ascending
   bool has(std::string_view bucket) const;
 
   // Reads all pages and verifies their checksum. OK for a file without one, that is, a file that
   // another program wrote or modified.
   absl::Status check();
+  // The same without reading the leaves of bucket `large` again: BucketScan has described them.
+  // Returns what a Transaction needs, in which all unused pages await their release. The checksum
+  // there is a tree sum, which mirror_meta_page() must store first. REQUIRES: pages of kPageSize.
+  absl::StatusOr<FileState> load_state(std::string_view large, std::vector<Child> leaves);
 
   // Whether BulkWriter wrote the file and bbolt has not changed it: then every page is in use,
   // while each transaction of bbolt frees at least the old root. May read all pages; false on
@@ -50,8 +54,10 @@ class Reader {
   absl::Status rows(std::string_view bucket, const Visitor& visit);
 
   // The leaves of a bucket in key order, from its branches alone. None if the bucket is inline or
-  // not there.
-  absl::StatusOr<std::vector<Child>> leaves(std::string_view bucket);
+  // not there. They have only their first key and page number. The branches are added to
+  // `branches`.
+  absl::StatusOr<std::vector<Child>> leaves(std::string_view bucket,
+                                            std::vector<Child>* branches = nullptr);
 
  private:
   struct Bucket {
@@ -64,21 +70,27 @@ class Reader {
     const Visitor& visit;
     std::string last_key;
     bool any = false, stopped = false;
-    uint64_t pages_left = 0;  // ends a walk over pages that refer to each other
+    uint64_t pages_left = 0;              // ends a walk over pages that refer to each other
+    std::vector<Child>* pages = nullptr;  // gets those that are read
   };
 
   explicit Reader(base::File& file) : file_(file) {}
   absl::Status read_meta();
   absl::Status read_root(uint64_t root);
   absl::Status load(uint64_t page, std::string& out);
-  absl::Status descend(std::vector<Child>& level, uint64_t& pages_left);
+  absl::Status descend(std::vector<Child>& level, uint64_t& pages_left,
+                       std::vector<Child>* branches);
+  absl::Status describe_tree(uint64_t root, std::vector<Child>& out);
+  absl::Status add_to_file_sum(Extent extent, uint32_t& sum);
+  absl::Status compare_sum(uint32_t sum) const;
   absl::Status walk(uint64_t page, int depth, Walk& state);
   static absl::Status visit_leaf(const std::vector<Element>& elements, Walk& state);
 
   base::File& file_;
   size_t page_size_ = 0;
   uint64_t pages_ = 0, txid_ = 0, root_ = 0, meta_page_ = 0;
-  std::optional<uint32_t> sum_;  // Layout::sum
+  std::optional<uint32_t> sum_;  // as in Layout
+  bool tree_sum_ = false;
   std::vector<Bucket> buckets_;
   // Leaves lie one behind the other in files of our writer: they are read a window at a time, which
   // grows while the reads are sequential.

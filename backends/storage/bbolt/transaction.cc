@@ -1,6 +1,8 @@
 #include "backends/storage/bbolt/transaction.h"
 
 #include <algorithm>
+#include <iterator>
+#include <set>
 #include <utility>
 
 #include "api/base/check.h"
@@ -11,143 +13,202 @@ namespace keelson::bbolt {
 namespace {
 // A smaller leaf of a bucket that is given whole is joined with the next.
 constexpr size_t kMinLeafSize = kPageSize / 4;
+// A leaf of the large bucket is cut short to fill a free extent of at least this many pages.
+constexpr uint64_t kMinFilledExtent = kLeafLimit / kPageSize / 2;
 }  // namespace
 
-uint64_t FileState::bucket_bytes() const {
-  uint64_t pages = 0;
-  for (const auto& [name, bucket] : buckets) {
-    for (const WrittenBucket::Leaf& leaf : bucket.leaves) pages += leaf.rows->pages();
-  }
-  return pages * kPageSize;
-}
-
-Transaction::Transaction(base::File& file, FileState state, Placed placed)
+Transaction::Transaction(base::File& file, FileState& state, Placed placed)
     : file_(file),
-      state_(std::move(state)),
+      state_(state),
       placed_(std::move(placed)),
       pages_([&file](uint64_t at, std::string_view pages) { return file.write_at(at, pages); },
-             state_.layout.pages, state_.layout.sum.value_or(0)) {
-  KEELSON_CHECK(state_.layout.sum.has_value(), "the checksum continues the file's");
+             state.free),
+      buckets_(state.buckets) {
+  KEELSON_CHECK(state.layout.sum && state.layout.tree_sum, "the checksum ignores free pages");
 }
 
-void Transaction::begin_bucket(std::string_view name, bool growing) {
-  KEELSON_CHECK(!in_bucket_ && !prepared_, "bucket within a bucket");
-  KEELSON_CHECK(std::string_view(bucket_) < name, "buckets out of order");
-  in_bucket_ = true;
-  growing_ = growing;
-  bucket_ = std::string(name);
+void Transaction::replace(const Child& page) {
+  replaced_.push_back(page.extent());
+  replaced_sum_ += page.crc;
+}
+
+void Transaction::begin(std::string_view name) {
+  KEELSON_CHECK(bucket_.empty() && !prepared_, "bucket within a bucket");
+  bucket_ = name;
   last_key_.clear();
   leaf_.clear();
-  if (growing) return;
-  before_ = std::exchange(state_.buckets[bucket_], {});
+}
+
+void Transaction::begin_bucket(std::string_view name) {
+  begin(name);
+  before_ = std::move(buckets_[bucket_]);
   after_ = {};
-  next_before_ = 0;
-  changed_ = false;
+  next_old_ = 0;
+}
+
+void Transaction::begin_splice(std::string_view name, size_t begin_leaf, size_t end_leaf) {
+  KEELSON_CHECK(change_.empty(), "a transaction has one splice");
+  begin(name);
+  splice_ = {begin_leaf, end_leaf, {}};
+  next_old_ = begin_leaf;
 }
 
 base::IoError Transaction::add(std::string_view key, std::string_view value) {
-  KEELSON_CHECK(in_bucket_, "row outside a bucket");
+  KEELSON_CHECK(!bucket_.empty(), "row outside a bucket");
   KEELSON_CHECK(std::string_view(last_key_) < key, "rows out of order");
   last_key_.assign(key);
-  const size_t size = key.size() + value.size();
-  if (growing_) {
-    if (leaf_.count() > 0 && !leaf_.fits(size, kLeafLimit)) flush_growing();
-  } else {
-    // Ending a leaf where an old one began keeps one change from shifting all later leaves.
-    bool old_start = false;
-    for (; next_before_ < before_.leaves.size() &&
-           before_.leaves[next_before_].rows->first_key() <= key;
-         ++next_before_) {
-      old_start = true;
-    }
-    // New leaves keep room for the rows that a split of the one before may hand on.
-    const size_t limit =
-        next_before_ < before_.leaves.size() ? kPageSize : kPageSize - kMinLeafSize;
-    const bool ends = (old_start && leaf_.size() > kMinLeafSize) || !leaf_.fits(size, limit);
-    if (ends && leaf_.count() > 0) flush_whole();
-  }
-  leaf_.add(key, value);
+  splice_ ? add_large(key, value) : add_whole(key, value);
   return pages_.error();
 }
 
-void Transaction::flush_growing() {
-  const uint64_t page = pages_.write(leaf_);
+void Transaction::end_bucket() {
+  KEELSON_CHECK(!bucket_.empty(), "end without a bucket");
+  splice_ ? end_splice() : end_whole();
+  splice_.reset();
+  bucket_.clear();
+}
+
+// --- The large bucket ---
+
+void Transaction::add_large(std::string_view key, std::string_view value) {
+  if (!leaf_.fits(key.size() + value.size(), leaf_limit_)) flush_large();
+  leaf_.add(key, value);
+  if (leaf_.count() > 1) return;
+  const Extent room = pages_.free().lowest(std::max(leaf_.pages(), kMinFilledExtent));
+  leaf_limit_ = std::min(room.count, kLeafLimit / kPageSize) * kPageSize;
+}
+
+void Transaction::flush_large() {
+  if (leaf_.count() == 0) return;
+  const uint64_t page = splice_->pages.emplace_back(pages_.write(leaf_)).page;
   leaf_.each_value([&](std::string_view key, size_t position, size_t size) {
     placed_(key, page * kPageSize + position, size);
   });
-  state_.growing.add_leaf({leaf_.first_key(), page});
   leaf_.clear();
 }
 
+void Transaction::drop_leaves_before(size_t index) {
+  for (; next_old_ < index; ++next_old_) replace(state_.large.leaves()[next_old_]);
+}
+
+void Transaction::keep_leaf(size_t index) {
+  KEELSON_CHECK(splice_ && next_old_ <= index && index < splice_->end, "leaves are kept in order");
+  flush_large();
+  drop_leaves_before(index);
+  splice_->pages.push_back(state_.large.leaves()[next_old_++]);
+}
+
+// The bucket is inline only while it is empty, since a row in the root would move every time.
+void Transaction::end_splice() {
+  flush_large();
+  drop_leaves_before(splice_->end);
+  StoredBucket& bucket = buckets_[bucket_];
+  if (splice_->begin == splice_->end && splice_->pages.empty() && !bucket.value.empty()) return;
+  change_ = state_.large.prepare(*std::move(splice_), pages_);
+  for (const Child& page : state_.large.branches_replaced_by(change_)) replace(page);
+  for (const Child& page : std::exchange(bucket.other_pages, {})) replace(page);
+  const uint64_t root = state_.large.root_after(change_);
+  bucket.value = root == 0 ? inline_bucket(leaf_) : bucket_header(root);
+}
+
+// --- Buckets that are given whole ---
+
+void Transaction::add_whole(std::string_view key, std::string_view value) {
+  // Ending a leaf where an old one began keeps one change from shifting all later leaves.
+  const std::vector<StoredBucket::Leaf>& old = before_.leaves;
+  bool old_start = false;
+  for (; next_old_ < old.size() && old[next_old_].place.first_key <= key; ++next_old_)
+    old_start = true;
+  // New leaves keep room for the rows that a split of the one before may hand on.
+  const size_t limit = next_old_ < old.size() ? kPageSize : kPageSize - kMinLeafSize;
+  if ((old_start && leaf_.size() > kMinLeafSize) || !leaf_.fits(key.size() + value.size(), limit))
+    flush_whole();
+  leaf_.add(key, value);
+}
+
 void Transaction::flush_whole() {
+  if (leaf_.count() == 0) return;
   const auto old = std::ranges::lower_bound(
       before_.leaves, leaf_.first_key(), {},
-      [](const WrittenBucket::Leaf& each) -> const std::string& { return each.rows->first_key(); });
+      [](const StoredBucket::Leaf& each) -> const std::string& { return each.place.first_key; });
   if (old != before_.leaves.end() && *old->rows == leaf_) {
     after_.leaves.push_back(*old);
   } else {
     after_.leaves.push_back({std::make_shared<const PageBuilder>(leaf_), pages_.write(leaf_)});
-    changed_ = true;
   }
   leaf_.clear();
 }
 
-uint64_t Transaction::root_of_whole() {
-  if (!changed_ && after_.leaves.size() == before_.leaves.size()) return before_.root;
-  Branches branches;
-  for (const WrittenBucket::Leaf& leaf : after_.leaves)
-    branches.add_leaf({leaf.rows->first_key(), leaf.page});
-  return branches.write(pages_);
+void Transaction::end_whole() {
+  const bool small = after_.leaves.empty() && leaf_.size() <= kMaxInlineBucket;
+  if (!small) flush_whole();
+  const auto rows = &StoredBucket::Leaf::rows;
+  if (!small && std::ranges::equal(before_.leaves, after_.leaves, {}, rows, rows)) {
+    buckets_[bucket_] = std::move(before_);
+    return;
+  }
+  Tree::Splice all;
+  std::set<uint64_t> kept;
+  for (const StoredBucket::Leaf& leaf : after_.leaves) {
+    all.pages.push_back(leaf.place);
+    kept.insert(leaf.place.page);
+  }
+  for (const StoredBucket::Leaf& leaf : before_.leaves) {
+    if (!kept.contains(leaf.place.page)) replace(leaf.place);
+  }
+  for (const Child& page : before_.other_pages) replace(page);
+  const Tree empty;
+  const Tree::Change change = empty.prepare(std::move(all), pages_);
+  for (size_t level = 1; level < change.size(); ++level)
+    std::ranges::copy(change[level].pages, std::back_inserter(after_.other_pages));
+  after_.value = small ? inline_bucket(leaf_) : bucket_header(empty.root_after(change));
+  buckets_[bucket_] = std::move(after_);
 }
 
-void Transaction::end_bucket() {
-  KEELSON_CHECK(in_bucket_, "end without a bucket");
-  in_bucket_ = false;
-  // The growing bucket is inline only while it is empty: a row must not move later.
-  const bool small = growing_ ? state_.growing.empty() && leaf_.count() == 0
-                              : after_.leaves.empty() && leaf_.size() <= kMaxInlineBucket;
-  if (small) return root_.add(bucket_, inline_bucket(leaf_), kBucketElement);
-  if (growing_) {
-    if (leaf_.count() > 0) flush_growing();
-    return root_.add(bucket_, bucket_header(state_.growing.write(pages_)), kBucketElement);
-  }
-  if (leaf_.count() > 0) flush_whole();
-  after_.root = root_of_whole();
-  root_.add(bucket_, bucket_header(after_.root), kBucketElement);
-  state_.buckets[bucket_] = std::move(after_);
-}
+// --- The end ---
 
 base::IoError Transaction::prepare() {
-  KEELSON_CHECK(!in_bucket_ && !prepared_, "prepared once, after the last bucket");
-  state_.layout = pages_.finish(pages_.write(root_));
-  prepared_ = pages_.error().ok();
-  if (!prepared_ || state_.txid == 0) return pages_.error();
+  KEELSON_CHECK(bucket_.empty() && !prepared_, "prepared once, after the last bucket");
+  PageBuilder root(kLeafFlag);
+  for (const auto& [name, bucket] : buckets_) root.add(name, bucket.value, kBucketElement);
+  for (const Child& page : state_.root_pages) replace(page);
+  root_ = pages_.write(root);
+  pages_.flush();
+  const Layout layout{root_.page, pages_.free().end(),
+                      *state_.layout.sum - replaced_sum_ + pages_.tree_sum(), true};
+  base::IoError error = pages_.error();
   // The checksum lies in another sector than the rest of its meta page. It becomes durable first,
   // while that page is still the older one, so that a torn write cannot make the two disagree.
-  base::IoError error = write_sum(file_, 1 - state_.meta_page, *state_.layout.sum);
-  prepared_ = error.ok();
+  if (error.ok() && state_.txid != 0) error = write_sum(file_, 1 - state_.meta_page, layout);
+  if (error.ok()) prepared_ = layout;
   return error;
 }
 
 base::IoError Transaction::commit(uint64_t min_txid) {
-  KEELSON_CHECK(prepared_, "the pages come before the meta page");
+  KEELSON_CHECK(prepared_.has_value(), "the pages come before the meta page");
   const bool first = state_.txid == 0;
   // bbolt writes transaction N into meta page N mod 2, which then is the older one.
-  state_.meta_page = first ? 0 : 1 - state_.meta_page;
-  state_.txid = std::max(state_.txid + 1, min_txid);
-  if (state_.txid % 2 != state_.meta_page) ++state_.txid;
-  if (first) {
-    const base::IoError error = file_.write_at(0, head_pages(state_.txid, state_.layout));
-    return error.ok() ? file_.sync_all() : error;
+  const uint64_t page = first ? 0 : 1 - state_.meta_page;
+  uint64_t txid = std::max(state_.txid + 1, min_txid);
+  if (txid % 2 != page) ++txid;
+  base::IoError error = first ? base::IoError{} : file_.sync_data();
+  if (error.ok()) {
+    error = file_.write_at(
+        page * kPageSize, first ? head_pages(txid, *prepared_) : meta_page(txid, *prepared_, page));
   }
-  const base::IoError error = file_.sync_data();
-  return error.ok() ? sync_meta_page(file_, state_) : error;
-}
-
-base::IoError sync_meta_page(base::File& file, const FileState& state) {
-  const base::IoError error = file.write_at(state.meta_page * kPageSize,
-                                            meta_page(state.txid, state.layout, state.meta_page));
-  return error.ok() ? file.sync_data() : error;
+  if (error.ok()) error = first ? file_.sync_all() : file_.sync_data();
+  if (!error.ok()) return error;
+  state_.layout = *prepared_;
+  state_.meta_page = page;
+  state_.older_txid = first ? txid : state_.txid;
+  state_.txid = txid;
+  if (!change_.empty()) state_.large.apply(std::move(change_));
+  state_.buckets = std::move(buckets_);
+  state_.root_pages = {root_};
+  state_.free = std::move(pages_.free());
+  for (const Extent& extent : replaced_) state_.replaced_pages += extent.count;
+  state_.replaced.push_back({txid, std::move(replaced_)});
+  return {};
 }
 
 }  // namespace keelson::bbolt

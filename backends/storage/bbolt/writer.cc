@@ -3,7 +3,9 @@
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/base/digest.h"
 #include "backends/storage/bbolt/format.h"
+#include "backends/storage/bbolt/tree.h"
 
 namespace keelson::bbolt {
 
@@ -13,8 +15,8 @@ std::string head_pages(uint64_t txid, const Layout& layout) {
 }
 
 base::IoError write_sum(base::File& file, uint32_t sum) {
-  base::IoError error = write_sum(file, 0, sum);
-  return error.ok() ? write_sum(file, 1, sum) : error;
+  base::IoError error = write_sum(file, 0, {.sum = sum});
+  return error.ok() ? write_sum(file, 1, {.sum = sum}) : error;
 }
 
 std::string inline_bucket(const PageBuilder& leaf) {
@@ -25,7 +27,16 @@ std::string inline_bucket(const PageBuilder& leaf) {
 }
 
 BulkWriter::BulkWriter(Output output)
-    : leaf_(kLeafFlag, /*sizes_only=*/!output), pages_(std::move(output)) {}
+    : leaf_(kLeafFlag, /*sizes_only=*/!output), pages_(with_sum(std::move(output))) {}
+
+BulkWriter::Output BulkWriter::with_sum(Output output) {
+  if (!output) return {};
+  sum_ = 0;
+  return [this, output = std::move(output)](uint64_t offset, std::string_view pages) {
+    sum_ = base::crc32c(*sum_, pages);
+    return output(offset, pages);
+  };
+}
 
 base::IoError BulkWriter::begin_bucket(std::string_view name) {
   KEELSON_CHECK(!in_bucket_, "bucket within a bucket");
@@ -33,7 +44,7 @@ base::IoError BulkWriter::begin_bucket(std::string_view name) {
   in_bucket_ = true;
   bucket_ = std::string(name);
   last_key_.clear();
-  branches_ = {};
+  leaves_.clear();
   leaf_.clear();
   return pages_.error();
 }
@@ -48,25 +59,29 @@ base::IoError BulkWriter::add(std::string_view key, std::string_view value) {
 }
 
 void BulkWriter::flush_leaf() {
-  branches_.add_leaf({leaf_.first_key(), pages_.write(leaf_)});
+  leaves_.push_back(pages_.write(leaf_));
   leaf_.clear();
 }
 
 base::IoError BulkWriter::end_bucket() {
   KEELSON_CHECK(in_bucket_, "end without a bucket");
   in_bucket_ = false;
-  if (branches_.empty() && leaf_.size() <= kMaxInlineBucket) {
+  if (leaves_.empty() && leaf_.size() <= kMaxInlineBucket) {
     root_.add(bucket_, inline_bucket(leaf_), kBucketElement);
     return pages_.error();
   }
   if (leaf_.count() > 0) flush_leaf();
-  root_.add(bucket_, bucket_header(branches_.write(pages_)), kBucketElement);
+  const Tree empty;
+  const uint64_t root = empty.root_after(empty.prepare({0, 0, std::move(leaves_)}, pages_));
+  root_.add(bucket_, bucket_header(root), kBucketElement);
   return pages_.error();
 }
 
 base::IoError BulkWriter::finish(Layout& layout) {
   KEELSON_CHECK(!in_bucket_, "finish within a bucket");
-  layout = pages_.finish(pages_.write(root_));
+  const uint64_t root = pages_.write(root_).page;
+  pages_.flush();
+  layout = {root, pages_.free().end(), sum_};
   return pages_.error();
 }
 

@@ -9,8 +9,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "api/base/file.h"
 #include "backends/storage/bbolt/pages.h"
@@ -29,10 +31,13 @@ std::string inline_bucket(const PageBuilder& leaf);
 
 class BulkWriter {
  public:
+  // Each call's pages begin where those of the call before ended.
   using Output = PageWriter::Output;
 
   // Without an output, only the layout is found.
   explicit BulkWriter(Output output = {});
+  BulkWriter(const BulkWriter&) = delete;
+  BulkWriter& operator=(const BulkWriter&) = delete;
 
   // Buckets come in ascending byte order of their names, rows in ascending order of their keys,
   // both unique (checked: a violation is a bug of ours). Keys are non-empty and at most 32,768
@@ -45,12 +50,14 @@ class BulkWriter {
   base::IoError finish(Layout& layout);
 
  private:
+  Output with_sum(Output output);
   void flush_leaf();
 
   PageBuilder leaf_;             // of the bucket being written
   PageBuilder root_{kLeafFlag};  // the top-level leaf: one element per bucket
+  std::optional<uint32_t> sum_;
   PageWriter pages_;
-  Branches branches_;
+  std::vector<Child> leaves_;
   bool in_bucket_ = false;
   std::string bucket_, last_key_;
 };

@@ -1,6 +1,7 @@
 #include "backends/storage/values/file_values.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "api/base/check.h"
@@ -34,7 +35,13 @@ std::shared_ptr<RowFile> FileValues::file() const {
 
 absl::StatusOr<model::RecordRef> FileValues::load(const model::Record& evicted) {
   const base::MonotonicTime started = parts_.clock.now();
-  absl::StatusOr<model::RecordRef> loaded = file()->load(evicted);
+  using std::chrono::milliseconds;
+  // A network volume may fail for a moment.
+  static constexpr base::Duration kDelays[] = {milliseconds(10), milliseconds(100),
+                                               milliseconds(1000)};
+  static constexpr base::Duration kNoDelays[std::size(kDelays)] = {};
+  absl::StatusOr<model::RecordRef> loaded =
+      file()->load(evicted, parts_.waits ? kDelays : kNoDelays);
   parts_.read_seconds.observe(base::seconds(parts_.clock.now() - started));
   return loaded;
 }
@@ -44,7 +51,7 @@ void FileValues::prefetch(const model::Record& evicted) {
 }
 
 Revision FileValues::removable_through() const {
-  return delays_removal_ && !failing_ ? stored_through_.load() : ValueStore::removable_through();
+  return delays_removal_ ? stored_through_.load() : ValueStore::removable_through();
 }
 
 }  // namespace keelson::values

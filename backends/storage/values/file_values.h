@@ -19,6 +19,7 @@ struct FileValuesParts {
   base::Histogram& read_seconds;  // from read_histogram()
   size_t min_value_bytes;
   std::function<void()> request_store;  // wakes the writer; must not block
+  bool waits = true;                    // between the attempts of a read; false in simulations
 };
 
 base::Histogram& read_histogram(base::Registry& registry);
@@ -31,12 +32,15 @@ class FileValues final : public backends::ValueStore {
   // `file` has every row up to `revision` that the engine still has, and so will any later file.
   void set_stored(std::shared_ptr<RowFile> file, Revision revision);
   void set_failing(bool failing) { failing_ = failing; }
-  // Whether compactions wait for their revision to be stored, unless that is failing.
+  // Whether compactions wait for their revision to be stored.
   void set_delays_removal(bool delays) { delays_removal_ = delays; }
 
   size_t min_value_bytes() const override { return parts_.min_value_bytes; }
   Revision stored_through() const override { return stored_through_; }
   absl::StatusOr<model::RecordRef> load(const model::Record& evicted) override;
+  model::RecordRef load_cached(const model::Record& evicted) override {
+    return file()->load_cached(evicted);
+  }
   void prefetch(const model::Record& evicted) override;
   void request_store() override { parts_.request_store(); }
   bool failing() const override { return failing_; }

@@ -7,6 +7,7 @@
 #include "api/base/check.h"
 #include "api/base/digest.h"
 #include "api/base/status.h"
+#include "api/base/waiter.h"
 #include "api/model/key_value.h"
 
 namespace keelson::values {
@@ -31,36 +32,87 @@ void RowFile::keep_first(size_t rows) {
   rows_.store(rows, std::memory_order_relaxed);
 }
 
-std::optional<RowPlace> RowFile::find(model::RowId row,
-                                      std::shared_ptr<const Decode>* decode) const {
-  const base::Lock lock(mutex_);
-  if (decode != nullptr) *decode = decode_;
-  const auto found = std::partition_point(places_.begin(), places_.end(),
-                                          [&](const RowPlace& each) { return each.id() < row; });
-  return found != places_.end() && found->id() == row ? std::optional(*found) : std::nullopt;
+std::deque<RowPlace>::iterator RowFile::lower_bound(model::RowId row) const {
+  return std::ranges::lower_bound(places_, row, {}, &RowPlace::id);
 }
 
-absl::StatusOr<model::RecordRef> RowFile::read(const model::Record& evicted) const {
-  std::shared_ptr<const Decode> decode;
-  const std::optional<RowPlace> place = find(model::RowId::of(evicted), &decode);
-  if (!place) return absl::NotFoundError("the file has no such row");
-  std::string stored, decoded;
-  KEELSON_RETURN_IF_ERROR(file_->read_at(place->offset, place->size, stored).status());
-  if (stored.size() != place->size) return absl::DataLossError("the file is truncated");
+void RowFile::move(std::span<const RowRange> replaced, std::span<const RowPlace> places,
+                   uint64_t version) {
+  const base::Lock lock(mutex_);
+  KEELSON_CHECK(version > *versions_.back(), "versions ascend");
+  for (const auto& [from, to] : replaced) {
+    for (auto at = lower_bound(from); at != places_.end() && at->id() < to; ++at) at->size = 0;
+  }
+  for (const RowPlace& place : places) {
+    const auto at = lower_bound(place.id());
+    if (at != places_.end() && at->id() == place.id()) *at = place;
+  }
+  versions_.push_back(std::make_shared<const uint64_t>(version));
+}
+
+void RowFile::forget_removed() {
+  const base::Lock lock(mutex_);
+  std::erase_if(places_, [](const RowPlace& place) { return place.size == 0; });
+  rows_.store(places_.size(), std::memory_order_relaxed);
+}
+
+uint64_t RowFile::oldest_read() {
+  const base::Lock lock(mutex_);
+  while (versions_.size() > 1 && versions_.front().use_count() == 1) versions_.pop_front();
+  return versions_.size() > 1 ? *versions_.front() : UINT64_MAX;
+}
+
+std::optional<RowFile::Found> RowFile::find(model::RowId row) const {
+  const base::Lock lock(mutex_);
+  const auto found = lower_bound(row);
+  if (found == places_.end() || found->id() != row || found->size == 0) return std::nullopt;
+  return Found{*found, decode_, versions_.back()};
+}
+
+absl::StatusOr<model::RecordRef> RowFile::read(const Found& found,
+                                               const model::Record& evicted) const {
+  std::string stored;
+  KEELSON_RETURN_IF_ERROR(file_->read_at(found.place.offset, found.place.size, stored).status());
+  return parse(found, stored, evicted);
+}
+
+model::RecordRef RowFile::load_cached(const model::Record& evicted) const {
+  const std::optional<Found> found = find(model::RowId::of(evicted));
+  std::string stored;
+  if (!found || !file_->read_cached(found->place.offset, found->place.size, stored)) return {};
+  return parse(*found, stored, evicted).value_or(model::RecordRef());
+}
+
+absl::StatusOr<model::RecordRef> RowFile::parse(const Found& found, std::string_view stored,
+                                                const model::Record& evicted) {
+  const auto& [place, decode, version] = found;
+  std::string decoded;
+  if (stored.size() != place.size) return absl::DataLossError("the file is truncated");
   std::string_view row = stored;
   if (decode != nullptr) {
-    KEELSON_ASSIGN_OR_RETURN(row, (*decode)(*place, stored, decoded));
+    KEELSON_ASSIGN_OR_RETURN(row, (*decode)(place, stored, decoded));
   }
   model::KeyValue kv;
   if (!model::decode(row, kv) || kv.value.size() != evicted.value_size() ||
       base::crc32c(0, kv.value) != evicted.value_crc()) {
-    return absl::DataLossError("checksum mismatch at offset " + std::to_string(place->offset));
+    return absl::DataLossError("checksum mismatch at offset " + std::to_string(place.offset));
   }
   return model::RecordRef::adopt(evicted.with_value(kv.value));
 }
 
-absl::StatusOr<model::RecordRef> RowFile::load(const model::Record& evicted) const {
-  absl::StatusOr<model::RecordRef> loaded = read(evicted);
+absl::StatusOr<model::RecordRef> RowFile::load(const model::Record& evicted,
+                                               std::span<const base::Duration> retry_delays) const {
+  const std::optional<Found> found = find(model::RowId::of(evicted));
+  absl::StatusOr<model::RecordRef> loaded =
+      found ? read(*found, evicted) : absl::NotFoundError("the file has no such row");
+  for (const base::Duration delay : retry_delays) {
+    if (loaded.ok() || !found) break;
+    // Wrong bytes do not change with time, but they may be wrong in the system's cache only.
+    const bool wrong = absl::IsDataLoss(loaded.status());
+    wrong ? file_->forget_cached() : void(base::Waiter().sleep(delay));
+    loaded = read(*found, evicted);
+    if (wrong) break;
+  }
   if (loaded.ok()) return loaded;
   constexpr size_t kShownKeyBytes = 512;
   const std::string key = absl::CHexEscape(std::string(evicted.key().substr(0, kShownKeyBytes)));
@@ -70,8 +122,8 @@ absl::StatusOr<model::RecordRef> RowFile::load(const model::Record& evicted) con
 }
 
 void RowFile::prefetch(const model::Record& evicted) const {
-  if (const std::optional<RowPlace> place = find(model::RowId::of(evicted), nullptr))
-    file_->prefetch(place->offset, place->size);
+  if (const std::optional<Found> found = find(model::RowId::of(evicted)))
+    file_->prefetch(found->place.offset, found->place.size);
 }
 
 }  // namespace keelson::values

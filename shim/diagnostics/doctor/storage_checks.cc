@@ -114,7 +114,7 @@ void check_compaction(const Facts& facts, Check check) {
   const double share =
       static_cast<double>(history) / static_cast<double>(history + status.keys + 1);
   const bool much = history >= kMuchHistoryRevisions ||
-                    share * static_cast<double>(status.db_size) >= kMuchHistoryBytes;
+                    share * static_cast<double>(status.db_size_in_use) >= kMuchHistoryBytes;
   if (ever && !(much && facts.since_compaction >= kCompactionOverdue)) return check.ok(summary);
   check.add(much ? kWarning : kInfo,
             ever ? summary + " That was over " + format_duration(facts.since_compaction) + " ago."
@@ -129,14 +129,19 @@ void check_disk(const Facts& facts, const DiskFacts& disk, Check& check) {
                      "The free space is unknown: " + base::error_text(disk.free_bytes.status()),
                      "Check that " + disk.directory + " exists and is mounted.");
   }
-  // A checkpoint is written beside the previous one.
-  const bool copies = disk.holds_checkpoint && base::traits(facts.settings.backend).raft;
-  const int64_t checkpoint = copies ? std::max(facts.file_bytes, facts.status.db_size) : 0;
+  // The database file may grow to 1.5 times its rows.
+  const bool grows = disk.holds_checkpoint && base::traits(facts.settings.backend).raft;
+  const int64_t rows = facts.status.db_size_in_use;
+  const int64_t growth = grows ? std::max<int64_t>(rows + rows / 2 - facts.file_bytes, 0) : 0;
   const auto free = static_cast<int64_t>(*disk.free_bytes);
-  const std::string summary = disk.directory + " has " + format_bytes(free) + " free.";
-  const int64_t wanted = 2 * checkpoint + kLowFreeBytes;
+  std::string summary = disk.directory + " has " + format_bytes(free) + " free.";
+  if (grows) {
+    summary += " The database file takes " + format_bytes(facts.status.db_size) + ", of which " +
+               format_bytes(rows) + " are in use.";
+  }
+  const int64_t wanted = growth + kLowFreeBytes;
   if (free >= wanted) return check.ok(summary);
-  check.add(free < checkpoint + kMinFreeBytes ? kCritical : kWarning, summary,
+  check.add(free < kMinFreeBytes ? kCritical : kWarning, summary,
             "Keep " + format_bytes(wanted) +
                 " free: grow the disk or remove other files, but none of Keelson's.");
 }
@@ -146,7 +151,7 @@ void check_disk(const Facts& facts, const DiskFacts& disk, Check& check) {
 void check_storage(const Facts& facts, std::vector<Finding>& out) {
   check_fsync(facts, {out, "fsync"});
   check_limit(facts.memory_bytes, facts.settings.memory_limit_bytes, kMemoryText, {out, "memory"});
-  check_limit(facts.status.db_size, facts.settings.quota_bytes, kQuotaText, {out, "quota"});
+  check_limit(facts.status.db_size_in_use, facts.settings.quota_bytes, kQuotaText, {out, "quota"});
   check_compaction(facts, {out, "compaction"});
   Check disks(out, "disk");
   if (facts.disk_full) {

@@ -115,12 +115,14 @@ TEST_F(Doctor, JudgesSpace) {
   facts.memory_bytes = 80 * kGiB;
   expect("memory", kWarning, "80%");
   facts.settings.quota_bytes = 100;
-  facts.status.db_size = 95;
+  facts.status.db_size_in_use = 95;
   expect("quota", kCritical, "95%");
-  facts.file_bytes = 5 * kGiB;
+  facts.file_bytes = facts.status.db_size = facts.status.db_size_in_use = 20 * kGiB;
   expect("disk", kWarning, "Keep 11.0 GiB free");
-  facts.file_bytes = 10 * kGiB;
-  expect("disk", kCritical, "10.0 GiB free");
+  facts.file_bytes = facts.status.db_size = 30 * kGiB;
+  expect("disk", kOk, "takes 30.0 GiB, of which 20.0 GiB are in use");
+  facts.disks[0].free_bytes = kGiB / 8;
+  expect("disk", kCritical, "128.0 MiB free");
   facts.disk_full = true;
   expect("disk", kCritical, "is full");
 }
@@ -136,10 +138,10 @@ TEST_F(Doctor, JudgesCompaction) {
   expect("compaction", kWarning, "keeps 10001 revisions");
   history(50'001, -1);
   facts.status.keys = 50'000;
-  facts.status.db_size = kGiB;
+  facts.status.db_size_in_use = kGiB;
   expect("compaction", kInfo, "never been compacted");
   history(100, -1);
-  facts.status.db_size = kGiB;
+  facts.status.db_size_in_use = kGiB;
   expect("compaction", kWarning, "--auto-compaction-retention");
   history(50'000, -1);
   facts.settings.compaction_period = 8h;

@@ -75,6 +75,8 @@ base::Duration Applier::run_round(std::vector<Work>& batch) {
   deps_.auth.tick();
   deps_.publisher.tick();
   const bool more = run_slice();
+  if (deps_.eviction.starved()) [[unlikely]]
+    return kTick;  // without progress, so the watchdog takes over
   const base::MonotonicTime now = env_.clock.now();
   note_progress();  // after the clock is read, so that no lease expires by a stall before `now`
   if (now >= next_tick_) {
@@ -215,7 +217,12 @@ void Applier::queue_response(Work& work, engine::Applied applied, base::Monotoni
     return;
   }
   env_.metrics.requested(command, true, base::seconds(now - started));
-  model::Reply reply{applied.error, applied.revision, work.term, std::move(applied.body)};
+  model::Reply reply{applied.error,
+                     applied.revision,
+                     work.term,
+                     std::move(applied.body),
+                     {},
+                     std::move(applied.memory)};
   const auto* compaction = std::get_if<model::CompactionRequest>(&command.body);
   // As in etcd, a physical compaction also waits if an earlier one has covered its revision.
   const bool covered =

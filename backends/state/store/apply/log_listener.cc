@@ -54,8 +54,29 @@ void StoreListener::on_committed(std::span<const backends::LogEntry> entries) {
       batch_.push_back(make_work(entry, taker));
     }
   }
+  if (!entries.empty() && !private_install_) delivered_ = entries.back().index;
+  if (private_install_) [[unlikely]]
+    replay_privately();
   // A shared database holds locks during this call, and its commits take far longer than a wake-up.
   if (deps_.member.leaderless() || !deps_.loop.apply_here(batch_)) deps_.loop.enqueue(batch_);
+}
+
+// Readers and watchers have seen these entries, so they must not see the state before them.
+void StoreListener::replay_privately() {
+  engine::Engine& engine = *private_install_->engine;
+  auto next = batch_.begin();
+  for (; next != batch_.end() && next->index <= delivered_; ++next) {
+    engine.apply(next->pending.command, next->index, next->term, env_.clock.now(),
+                 engine::Evicted::kOmit);
+  }
+  batch_.erase(batch_.begin(), next);
+  engine.publish();
+  engine.cache_slice();
+  if (engine.halted().ok() && engine.applied_index() < delivered_) return;
+  if (!batch_.empty()) delivered_ = batch_.back().index;
+  Work work = *std::exchange(private_install_, std::nullopt);
+  work.error = engine.halted();
+  finish_install(std::move(work));
 }
 
 void StoreListener::on_leadership(const backends::Leadership& leadership) {
@@ -81,6 +102,7 @@ void StoreListener::release_old_state() {
 }
 
 void StoreListener::on_install(backends::CheckpointReader& source, bool went_back) {
+  private_install_.reset();
   release_old_state();
   Work work;
   work.kind = Work::Kind::kInstall;
@@ -93,6 +115,15 @@ void StoreListener::on_install(backends::CheckpointReader& source, bool went_bac
                 {"error", base::error_text(read)});
     return;
   }
+  if (work.error.ok() && !went_back && source.index() < delivered_) {
+    private_install_ = std::move(work);
+    return;
+  }
+  delivered_ = source.index();
+  finish_install(std::move(work));
+}
+
+void StoreListener::finish_install(Work work) {
   if (!work.error.ok()) {
     KEELSON_LOG(env_.logger, kError, "cannot restore the saved state",
                 {"error", base::error_text(work.error)});

@@ -10,6 +10,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -54,6 +55,8 @@ class StoreListener final : public backends::LogListener {
  private:
   Work make_work(const backends::LogEntry& entry, PendingTable::Taker& taker) const;
   void release_old_state();
+  void replay_privately();
+  void finish_install(Work work);
   void enqueue(Work work);
   bool installing() const { return deps_.loop.running() && deps_.log_state.installs().pending(); }
 
@@ -62,6 +65,8 @@ class StoreListener final : public backends::LogListener {
   std::vector<Work> batch_;               // empty between calls; kept for its capacity
   std::weak_ptr<engine::Engine> newest_;  // the last state installed, which may still be queued
   bool released_ = false;                 // its keys were released, and no load has succeeded since
+  Index delivered_;                       // the last entry that the store has got
+  std::optional<Work> private_install_;   // of an older state, until it has reached delivered_
 };
 
 }  // namespace keelson::store

@@ -67,10 +67,11 @@ void register_computed_metrics(const Environment& env, const MetricSources& from
         [from] { return from.store.auth_revision(); });
   gauge("etcd_debugging_mvcc_keys_total", "Live keys.",
         [from] { return from.slot.read()->live_keys(); });
-  gauge("etcd_mvcc_db_total_size_in_bytes", "Size of all retained revisions.",
+  gauge("etcd_mvcc_db_total_size_in_bytes",
+        "Size of the database file, or of all retained revisions if that is larger.",
         [from] { return from.store.status().db_size; });
   gauge("etcd_mvcc_db_total_size_in_use_in_bytes",
-        "Size of all retained revisions; equal to the total size.",
+        "Size of all retained revisions, which the quota limits.",
         [from] { return from.store.status().db_size_in_use; });
   gauge("keelson_memory_data_bytes", "Memory used by the data, without the value cache.",
         [from] { return from.slot.read()->required_bytes(); });
@@ -78,6 +79,12 @@ void register_computed_metrics(const Environment& env, const MetricSources& from
     const EngineSlot::Reading engine = from.slot.read();
     return std::max<int64_t>(0, engine->resident_bytes() - engine->required_bytes());
   });
+  if (const std::shared_ptr<base::MemoryBudget> budget = env.options.memory_budget) {
+    gauge("keelson_memory_budget_bytes", "Memory that large responses may take together.",
+          [budget] { return budget->capacity(); });
+    gauge("keelson_memory_reserved_bytes", "Memory that large responses take now.",
+          [budget] { return budget->reserved(); });
+  }
   gauge("keelson_file_bytes", "Size of the data on disk or in the SQL database.",
         [from] { return from.log.status().db_size; });
   if (from.log.raft_membership() != nullptr) {

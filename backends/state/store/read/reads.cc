@@ -11,6 +11,7 @@ namespace keelson::store {
 namespace {
 
 constexpr size_t kKeyReaders = 16;  // enough to keep a disk's queue busy
+constexpr size_t kHistoryReaders = 4;
 
 // Checks the caller, and calls `evaluate` with the engine.
 model::Reply read_state(const Reads::Dependencies& deps, engine::Evicted evicted,
@@ -22,7 +23,8 @@ model::Reply read_state(const Reads::Dependencies& deps, engine::Evicted evicted
         deps.authorizer.checked_read(engine, caller, request, [&] { result = evaluate(engine); });
     if (denied != model::Error::kNone) [[unlikely]]
       return model::Reply::failed(denied);
-    return model::Reply{result.error, result.revision, term, std::move(result.body)};
+    return model::Reply{result.error, result.revision,         term, std::move(result.body),
+                        {},           std::move(result.memory)};
   };
   // A read that may wait for the disk must not delay the replacement of the engine.
   return evicted == engine::Evicted::kLoad ? read(*deps.slot.share()) : read(*deps.slot.read());
@@ -111,11 +113,13 @@ Reads::Reads(const Environment& env, const Dependencies& deps)
       timer_(env.clock, env.registry),
       key_readers_(env.make_executor({"disk-get", kKeyReaders, kMaxQueuedReads, false, deps.wake})),
       range_readers_(
-          env.make_executor({"disk-list", kRangeReaders, kMaxQueuedReads, false, deps.wake})) {}
+          env.make_executor({"disk-list", kRangeReaders, kMaxQueuedReads, false, deps.wake})),
+      history_readers_(env.make_executor({"disk-watch", kHistoryReaders, kMaxQueuedReads})) {}
 
 void Reads::stop() {
   key_readers_.stop();
   range_readers_.stop();
+  history_readers_.stop();
 }
 
 model::Reply Reads::evaluate(const model::RangeRequest& request, ReadTimer::Read read,
@@ -173,6 +177,33 @@ void Reads::preload(model::Command command,
         std::move(then)(std::move(command), error);
       },
       timeout);
+}
+
+void Reads::reserve(int64_t bytes,
+                    absl::AnyInvocable<void(base::Reservation, model::Error) &&> then) {
+  base::MemoryBudget& budget = *env_.options.memory_budget;
+  if (bytes > budget.capacity()) return std::move(then)(nullptr, model::Error::kWriteExceedsMemory);
+  if (base::Reservation memory = budget.reserve(bytes, base::Duration::zero()))
+    return std::move(then)(std::move(memory), model::Error::kNone);
+  const base::Duration timeout =
+      env_.options.stepped ? base::Duration() : env_.request_timeout() / 2;
+  post_read(
+      range_readers_,
+      [&budget, bytes, timeout, then = std::move(then)](model::Error error) mutable {
+        if (error != model::Error::kNone) return std::move(then)(nullptr, error);
+        base::Reservation memory = budget.reserve(bytes, timeout);
+        std::move(then)(memory, memory ? model::Error::kNone : model::Error::kMemoryBusy);
+      },
+      timeout);
+}
+
+void Reads::history_from_disk(const model::HistoryRequest& request,
+                              base::Done<model::HistoryChunk> done) {
+  post_read(history_readers_, [this, request, done = std::move(done)](model::Error error) mutable {
+    std::move(done)(error == model::Error::kNone
+                        ? deps_.slot.share()->history(request)
+                        : model::HistoryChunk{error, {}, {}, request.from});
+  });
 }
 
 void Reads::after_barrier(bool one_key, base::Done<model::Error> done) {

@@ -7,7 +7,8 @@
 //   2. The Authorizer checks the caller, and the engine evaluates the request in memory, without a
 //      lock. Without a barrier, that runs on the caller's thread, also for a large list. After one,
 //      a get runs on the log's thread or the apply thread, and a list on a "store-read" thread.
-//   3. If a value is evicted, the request is evaluated again on a "disk-get" or "disk-list" thread,
+//   3. If a value is evicted, or a large response has to wait for memory, the request is evaluated
+//   again on a "disk-get" or "disk-list" thread,
 //      which may wait for the disk. It needs no second barrier, since the state only gets newer.
 //
 // Thread-safe and non-blocking. Checked: a transaction here has no writes.
@@ -47,7 +48,12 @@ class Reads {
   void range(const model::RangeRequest& request, base::Done<model::Reply> done);
   void range_stream(const model::RangeRequest& request, base::Done<model::Store::CursorReply> done);
   void txn(model::Command command, base::Done<model::Reply> done);
+  void history_from_disk(const model::HistoryRequest& request,
+                         base::Done<model::HistoryChunk> done);
 
+  // Reserves memory for a large write, waiting on a "disk-list" thread if necessary.
+  // REQUIRES: StoreOptions::memory_budget.
+  void reserve(int64_t bytes, absl::AnyInvocable<void(base::Reservation, model::Error) &&> then);
   // Reads the evicted values that a write needs, so that applying it does not wait for the disk.
   // `then` gets the command back on a "disk-get" thread, with an error if it must not be proposed.
   void preload(model::Command command,
@@ -71,7 +77,8 @@ class Reads {
   const Environment env_;
   const Dependencies deps_;
   ReadTimer timer_;
-  base::Executor key_readers_, range_readers_;  // separate, so that lists do not delay gets
+  // Separate, so that lists delay neither gets nor watches.
+  base::Executor key_readers_, range_readers_, history_readers_;
 };
 
 }  // namespace keelson::store

@@ -31,6 +31,9 @@ class PinnedState final : public backends::CheckpointSource, public backends::Ke
   void key_row_sizes(const backends::RowVisitor& visit) const override {
     source_->key_row_sizes(visit);
   }
+  void key_row_ids(Revision from, const std::function<bool(model::RowId)>& visit) const override {
+    source_->key_row_ids(from, visit);
+  }
   backends::RowTotals key_totals() const override { return source_->key_totals(); }
   absl::Status failure() const override { return source_->failure(); }
   absl::StatusOr<model::RecordRef> with_value(const model::Record& record) const override {

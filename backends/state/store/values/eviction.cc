@@ -2,26 +2,50 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 namespace keelson::store {
 
 bool Eviction::run_slice() {
   raise_alarm();
   evicting_ = deps_.slot.writer().cache_slice();
+  if (env_.options.memory_budget != nullptr)
+    env_.options.memory_budget->set_state_bytes(deps_.slot.writer().resident_bytes());
   return evicting_;
 }
 
 bool Eviction::must_wait() {
-  const int64_t limit = env_.options.memory_limit_bytes;
+  if (!cache_is_full()) [[likely]] {
+    waiting_since_.reset();
+    return false;
+  }
+  const Revision stored = deps_.slot.writer().values()->stored_through();
+  if (std::exchange(stored_, stored) != stored || !waiting_since_)
+    waiting_since_ = env_.clock.now();
+  return true;
+}
+
+bool Eviction::starved() const {
+  constexpr base::Duration kLongestCheckpoint = std::chrono::seconds(15);
+  return waiting_since_ && env_.clock.now() - *waiting_since_ > kLongestCheckpoint;
+}
+
+bool Eviction::cache_is_full() {
+  // Beyond the cache's own limit, for the writes that arrive while a checkpoint is being saved.
+  constexpr int64_t kMinUnsavedBytes = int64_t{64} << 20;
+  const int64_t limit = env_.options.memory_limit_bytes, cache = env_.options.value_cache_bytes;
   const engine::Engine& engine = deps_.slot.writer();
-  if (limit == 0 || engine.resident_bytes() <= limit) [[likely]]
+  const int64_t cached = engine.cached_bytes();
+  const bool over_limit = limit != 0 && engine.resident_bytes() > limit && cached > limit / 16;
+  const bool over_cache = cache != 0 && cached > cache + std::max(cache / 2, kMinUnsavedBytes);
+  if (!over_limit && !over_cache) [[likely]]
     return false;
   // No checkpoint is saved while a snapshot waits after these entries.
   if (deps_.member.stopped() || env_.options.stepped || deps_.log_state.installs().pending()) {
     return false;
   }
   const backends::ValueStore* values = engine.values();
-  if (values == nullptr || values->failing() || engine.cached_bytes() <= limit / 16) return false;
+  if (values == nullptr || values->failing()) return false;
   return evicting_ || values->stored_through() < engine.revision();
 }
 

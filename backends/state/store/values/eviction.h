@@ -1,6 +1,9 @@
 // Evicts values from memory to stay within the limit, and raises the CORRUPT alarm if an evicted
-// value cannot be read back. A value can be evicted once the log's ValueStore has it on disk.
+// value cannot be read back or repaired. A value can be evicted once the log's ValueStore has it on
+// disk.
 #pragma once
+
+#include <optional>
 
 #include "api/base/clock.h"
 #include "backends/state/store/apply/engine_slot.h"
@@ -29,12 +32,18 @@ class Eviction {
   // soon. Proposals then queue up to their own limit, and a follower's leader slows down.
   bool must_wait() KEELSON_APPLY_LOCKED;
 
+  // Whether they have waited so long for one checkpoint that its disk seems to hang.
+  bool starved() const KEELSON_APPLY_LOCKED;
+
  private:
+  bool cache_is_full() KEELSON_APPLY_LOCKED;
   void raise_alarm() KEELSON_APPLY_LOCKED;
 
   const Environment env_;
   const Dependencies deps_;
   bool evicting_ ABSL_GUARDED_BY(apply_lock) = false;  // the last result of run_slice()
+  std::optional<base::MonotonicTime> waiting_since_ ABSL_GUARDED_BY(apply_lock);
+  Revision stored_ ABSL_GUARDED_BY(apply_lock) = 0;  // at that time
   base::MonotonicTime next_alarm_ ABSL_GUARDED_BY(apply_lock);
 };
 

@@ -1,21 +1,24 @@
 #include "backends/state/store/values/make_engine.h"
 
-#include <algorithm>
+#include "api/base/request_timeout.h"
 
 namespace keelson::store {
 
 std::shared_ptr<engine::Engine> make_engine(const StoreOptions& options, backends::Log& log,
                                             UnreadableValues& unreadable) {
-  // kube-apiserver lists up to 10,000 objects at a time, however small the server is.
-  constexpr int64_t kMinResponseBytes = int64_t{256} << 20;
   const int64_t limit = options.memory_limit_bytes;
+  const std::shared_ptr<backends::ValueStore> values = log.values();
   // The last fifth takes the writes that arrive while a checkpoint is being saved.
   const engine::CacheOptions cache{
-      .values = log.values(),
+      .values = values,
       .memory_bytes = limit - limit / 5,
       .value_bytes = options.value_cache_bytes,
-      .response_bytes = limit == 0 ? 0 : std::max(limit, kMinResponseBytes),
-      .on_unreadable = [&unreadable](const absl::Status& error) { unreadable.report(error); }};
+      .budget = options.memory_budget,
+      .budget_timeout = options.stepped ? base::Duration::zero()
+                                        : base::request_timeout(options.election_timeout),
+      .on_unreadable = [&unreadable, values](const absl::Status& error) {
+        unreadable.report(*values, error);
+      }};
   return std::make_shared<engine::Engine>(
       engine::EngineOptions{.min_lease_ttl_seconds = options.min_lease_ttl_seconds,
                             .max_learners = options.members.max_learners,

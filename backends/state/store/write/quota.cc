@@ -54,7 +54,12 @@ Quota::Quota(const Environment& env, const Dependencies& deps)
 
 Quota::Usage Quota::usage() const {
   EngineSlot::Reading engine = deps_.slot.read();
-  return {engine->live_row_bytes(), engine->required_bytes()};
+  return {engine->live_row_bytes(), engine->required_bytes(), deps_.log.disk_space()};
+}
+
+void Quota::log_disk_exhausted() const {
+  KEELSON_LOG(env_.logger, kWarn,
+              "the disk is almost full, raising the NOSPACE alarm; delete and compact, or grow it");
 }
 
 bool Quota::own_alarm_raised() const {
@@ -70,20 +75,21 @@ bool Quota::may_clear(MemberId member) const {
 
 bool Quota::nearly_full(const Usage& now) const {
   return (quota_ != 0 && now.rows >= nearly(quota_)) ||
-         (memory_ != 0 && now.memory >= nearly(memory_));
+         (memory_ != 0 && now.memory >= nearly(memory_)) ||
+         now.disk != backends::DiskSpace::kEnough;
 }
 
 bool Quota::admits(const model::Command& command) {
-  if (quota_ == 0 && memory_ == 0) return true;
   if (obsolete_ && space_cost(command) > 0) [[unlikely]]
     clear(deps_.member.id());
   const Usage now = usage();
-  const bool memory = memory_ == 0 || now.memory < memory_;
-  if (memory && quota_ == 0) [[likely]]
+  const bool room =
+      (memory_ == 0 || now.memory < memory_) && now.disk != backends::DiskSpace::kExhausted;
+  if (room && quota_ == 0) [[likely]]
     return true;
   const int64_t cost = space_cost(command);
   if (cost == 0) return true;
-  return memory && (quota_ == 0 || now.rows + cost < quota_);
+  return room && (quota_ == 0 || now.rows + cost < quota_);
 }
 
 void Quota::reject(base::Done<model::Reply> done) {
@@ -95,14 +101,17 @@ void Quota::reject(base::Done<model::Reply> done) {
   const Usage now = usage();
   const bool raised = own_alarm_raised();
   const bool by_memory = memory_ != 0 && now.memory >= memory_;
+  const bool by_disk = now.disk != backends::DiskSpace::kEnough;
   if (!raised || clear_below_ == 0) {
-    clear_below_ = by_memory ? kAnyRows : now.rows == 0 ? kNoRows : now.rows;
+    clear_below_ = by_memory || by_disk ? kAnyRows : now.rows == 0 ? kNoRows : now.rows;
   }
   if (raised) {
     busy_ = false;
     return fail(done);
   }
-  if (by_memory) {
+  if (by_disk) {
+    log_disk_exhausted();
+  } else if (by_memory) {
     KEELSON_LOG(env_.logger, kWarn, "data exceeds the memory limit, raising the NOSPACE alarm",
                 {"resident-bytes", now.memory}, {"limit-bytes", memory_});
   } else {
@@ -119,17 +128,23 @@ void Quota::reject(base::Done<model::Reply> done) {
 void Quota::enforce_limits() {
   const engine::Engine& engine = deps_.slot.applied();
   const Usage now{engine.live_row_bytes(), engine.required_bytes()};
-  if ((quota_ == 0 || now.rows < quota_) && (memory_ == 0 || now.memory < memory_)) return;
+  const bool by_disk = deps_.log.disk_space() == backends::DiskSpace::kExhausted;
+  if ((quota_ == 0 || now.rows < quota_) && (memory_ == 0 || now.memory < memory_) && !by_disk)
+    return;
   // A sole writer sees every command in admits().
   if (deps_.log.sole_writer() || !deps_.log_state.leader().has_leader() || engine.is_placeholder())
     return;
   if (backing_off_ || own_alarm_raised() || busy_.exchange(true)) return;
   clear_below_ = kAnyRows;
-  KEELSON_LOG(
-      env_.logger, kWarn,
-      "replicated data exceeds this member's memory limit or quota; raising the NOSPACE alarm",
-      {"resident-bytes", now.memory}, {"limit-bytes", memory_}, {"size-bytes", now.rows},
-      {"quota-size-bytes", quota_});
+  if (by_disk) {
+    log_disk_exhausted();
+  } else {
+    KEELSON_LOG(
+        env_.logger, kWarn,
+        "replicated data exceeds this member's memory limit or quota; raising the NOSPACE alarm",
+        {"resident-bytes", now.memory}, {"limit-bytes", memory_}, {"size-bytes", now.rows},
+        {"quota-size-bytes", quota_});
+  }
   propose(deps_.member.id(), model::AlarmAction::kActivate, [this](const model::Reply& reply) {
     backing_off_ = reply.error != model::Error::kNone;
     busy_ = false;

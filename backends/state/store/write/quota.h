@@ -1,5 +1,5 @@
-// Enforces StoreOptions::quota_bytes and memory_limit_bytes: rejects writes that would exceed them,
-// raises the NOSPACE alarm, and clears it once there is space again.
+// Enforces StoreOptions::quota_bytes, memory_limit_bytes and the log's disk space: rejects writes
+// that would exceed them, raises the NOSPACE alarm, and clears it once there is space again.
 //
 // A command is rejected only before it goes into the log; committed entries are always applied.
 // Members and SQL instances may have different limits. They agree through the alarm, which is in
@@ -56,8 +56,10 @@ class Quota {
  private:
   struct Usage {
     int64_t rows = 0, memory = 0;  // bytes
+    backends::DiskSpace disk = backends::DiskSpace::kEnough;
   };
   Usage usage() const;
+  void log_disk_exhausted() const;
   bool own_alarm_raised() const;
   bool may_clear(MemberId member) const;
   bool nearly_full(const Usage& now) const;

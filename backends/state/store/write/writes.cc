@@ -19,6 +19,21 @@ void Writes::submit(model::Command command, base::Done<model::Reply> done) {
   }
   if (!deps_.quota.admits(command)) return deps_.quota.reject(std::move(done));
   if (auto* grant = std::get_if<model::LeaseGrantRequest>(&command.body)) complete_grant(*grant);
+  const int64_t bytes = deps_.slot.read()->memory_for(command);
+  if (bytes == 0) [[likely]]
+    return preload_and_propose(std::move(command), std::move(done));
+  deps_.reads.reserve(bytes, [this, command = std::move(command), done = std::move(done)](
+                                 base::Reservation memory, model::Error error) mutable {
+    if (error != model::Error::kNone) return std::move(done)(model::Reply::failed(error));
+    preload_and_propose(std::move(command), [memory = std::move(memory),
+                                             done = std::move(done)](model::Reply reply) mutable {
+      memory.reset();  // the reply has its own
+      std::move(done)(std::move(reply));
+    });
+  });
+}
+
+void Writes::preload_and_propose(model::Command command, base::Done<model::Reply> done) {
   if (!deps_.slot.read()->touches_evicted(command)) [[likely]]
     return deps_.proposals.propose(std::move(command), std::move(done));
   deps_.reads.preload(std::move(command), [this, done = std::move(done)](

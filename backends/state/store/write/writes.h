@@ -4,11 +4,13 @@
 // local reasons. In this order, a write must pass:
 //   1. for a lease revoke, the permission check, while the engine skips it (unchecked_writes());
 //   2. the WriteGate, which is closed for keys that cannot be encrypted just now;
-//   3. the Quota.
+//   3. the Quota;
+//   4. the memory budget, if its response or its tombstones are large.
 // Then the evicted values that it needs are read from disk, and it goes to Proposals. A write that
 // fails before that has had no effect.
 //
-// Thread-safe and non-blocking; it runs on the caller's thread, except after that disk read.
+// Thread-safe and non-blocking; it runs on the caller's thread, except after a wait for the disk or
+// for memory.
 #pragma once
 
 #include "api/base/done.h"
@@ -40,6 +42,7 @@ class Writes {
   void submit(model::Command command, base::Done<model::Reply> done);
 
  private:
+  void preload_and_propose(model::Command command, base::Done<model::Reply> done);
   model::Error check(const model::Command& command) const;
   void complete_grant(model::LeaseGrantRequest& grant) const;
 

@@ -60,7 +60,8 @@ class EvictionTest : public testing::Test {
   int unreadable = 0;
   Driver driver{{.cache = {.values = values,
                            .value_bytes = kCacheBytes,
-                           .response_bytes = 50 * kValueBytes,
+                           .budget = std::make_shared<base::MemoryBudget>(50 * kValueBytes, 0),
+                           .unreserved_bytes = kValueBytes,
                            .on_unreadable = [this](const absl::Status&) { ++unreadable; }}}};
 };
 

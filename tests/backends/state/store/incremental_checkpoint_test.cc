@@ -1,4 +1,4 @@
-// Checkpoints that append to the database file, under power loss, a full disk and corruption.
+// Checkpoints and reclamation in the database file, under power loss, a full disk and corruption.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -15,17 +15,12 @@ namespace {
 using model::Error;
 
 constexpr int kScriptSteps = 36;
+constexpr uint64_t kSmallSlack = 16 << 10;  // so that every compaction is followed by a pass
 
 std::string page_value(int number) {
   std::string out = std::to_string(number);
   out.resize(static_cast<size_t>(300 + number * 577 % 5000), static_cast<char>('a' + number % 26));
   return out;
-}
-
-model::Command compaction_at(Revision revision) {
-  model::CompactionRequest request;
-  request.revision = revision;
-  return command_of(request);
 }
 
 // Each step of the script makes one revision, so the revision tells how far it came.
@@ -47,6 +42,8 @@ Revision run_script(NativeMember& member, Revision until = kScriptSteps + 1) {
     revision = reply->revision;
     if (step % 9 == 8) member.propose(compaction_at(revision));
     if (step % 4 == 3) member.pass(std::chrono::seconds(2));
+    if (step == 27) member.pass(std::chrono::minutes(11));  // the file shrinks
+    if (step == 31) member.defragment();
   }
   return revision;
 }
@@ -54,7 +51,7 @@ Revision run_script(NativeMember& member, Revision until = kScriptSteps + 1) {
 // The keys and the latest changes after each step, from a run without faults.
 std::map<Revision, std::string> expected_states() {
   tests::SimDisk disk(1);
-  NativeMember member(disk);
+  NativeMember member(disk, kSmallSlack);
   EXPECT_OK(member.start());
   std::map<Revision, std::string> states;
   for (Revision revision = 1; revision <= kScriptSteps + 1; ++revision) {
@@ -62,7 +59,8 @@ std::map<Revision, std::string> expected_states() {
     states[revision] = member.range("k", "l").body;
   }
   EXPECT_GT(member.metric("keelson_value_read_duration_seconds_count"), kScriptSteps);
-  EXPECT_GE(member.metric("keelson_database_rewrites_total"), 2);
+  EXPECT_EQ(member.metric("keelson_database_rewrites_total"), 2) << "the first, and the defrag";
+  EXPECT_GE(member.metric("keelson_database_reclaimed_bytes_total"), 50'000);
   EXPECT_GE(member.metric("keelson_checkpoint_duration_seconds_count"), kScriptSteps * 3 / 4);
   return states;
 }
@@ -82,7 +80,7 @@ bool survives(const std::map<Revision, std::string>& states, uint64_t seed, uint
   for (const bool power : lives_end_with_power) {
     disk.die_after(died ? 1 + (seed + operation) % 12 : operation);
     {
-      NativeMember member(disk);
+      NativeMember member(disk, kSmallSlack);
       if (member.start().ok() && !disk.dead()) {
         expect_recovered(member);
         acknowledged = run_script(member);
@@ -93,7 +91,7 @@ bool survives(const std::map<Revision, std::string>& states, uint64_t seed, uint
     }
     power ? disk.crash() : disk.kill();
   }
-  NativeMember member(disk);
+  NativeMember member(disk, kSmallSlack);
   const absl::Status started = member.start();
   EXPECT_OK(started);
   if (!started.ok()) return false;
@@ -127,7 +125,7 @@ TEST(IncrementalCheckpoint, AFailedSyncLosesNothingAndIsFatalForTheFileInUse) {
     Revision acknowledged = 0;
     for (const bool fails : {true, false}) {
       {
-        NativeMember member(disk);
+        NativeMember member(disk, kSmallSlack);
         ASSERT_OK(member.start());
         if (fails) disk.fail_sync_after(sync);
         acknowledged = run_script(member, fails ? kScriptSteps - 2 : acknowledged + 2);
@@ -136,7 +134,7 @@ TEST(IncrementalCheckpoint, AFailedSyncLosesNothingAndIsFatalForTheFileInUse) {
       }
       fails ? disk.kill() : disk.crash();
     }
-    NativeMember member(disk);
+    NativeMember member(disk, kSmallSlack);
     ASSERT_OK(member.start());
     const model::Reply all = member.range("k", "l");
     EXPECT_GE(all.revision, acknowledged);
@@ -152,38 +150,37 @@ TEST(IncrementalCheckpoint, ContinuesTheFileAfterARestart) {
     ASSERT_OK(member.start());
     run_script(member, 6);
   }
-  const std::string before = disk.contents(NativeMember::kDatabase).substr(8192);
   NativeMember member(disk);
   ASSERT_OK(member.start());
   run_script(member, 8);
-  const std::string after = disk.contents(NativeMember::kDatabase).substr(8192);
-  EXPECT_GT(after.size(), before.size());
-  EXPECT_TRUE(after.starts_with(before));
+  EXPECT_EQ(member.metric("keelson_checkpoint_age_seconds"), 0);
+  EXPECT_EQ(member.metric("keelson_database_rewrites_total"), 0);
 }
 
-// While no checkpoint can be saved, a compaction may remove a tombstone that the file lacks.
+// While no checkpoint can be saved, a compaction must not remove a tombstone that the file lacks.
 TEST(IncrementalCheckpoint, AKeyThatWasDeletedAndCompactedOnAFullDiskStaysDeleted) {
   tests::SimDisk disk(1);
   {
     NativeMember member(disk);
     ASSERT_OK(member.start());
     member.propose(put_command("gone", "value"));
-    disk.set_capacity(1);
     member.propose(put_command("other", "value"));
+    const Revision last = member.propose(put_command("other", "newer"))->revision + 2;
+    disk.set_capacity(1);
     model::DeleteRangeRequest deletion;
     deletion.key = "gone";
     ASSERT_EQ(member.propose(command_of(deletion))->error, Error::kNone);
-    const Revision last = member.propose(put_command("other", "newer"))->revision;
+    deletion.key = "other";
+    ASSERT_EQ(member.propose(command_of(deletion))->revision, last);
     member.propose(compaction_at(last));
-    EXPECT_LT(member.store().status().db_size, 20'000);
-    EXPECT_EQ(member.metric("etcd_debugging_mvcc_db_compaction_keys_total"), 3);
     disk.set_capacity(UINT64_MAX);
     member.pass(std::chrono::seconds(5));
+    EXPECT_EQ(member.metric("etcd_debugging_mvcc_db_compaction_keys_total"), 4);
     EXPECT_EQ(member.metric("keelson_checkpoint_age_seconds"), 0);
   }
   NativeMember member(disk);
   ASSERT_OK(member.start());
-  EXPECT_EQ(member.store().status().keys, 1);
+  EXPECT_EQ(member.store().status().keys, 0);
 }
 
 TEST(IncrementalCheckpoint, ACorruptValueGivesAnErrorAndAnAlarm) {
@@ -192,9 +189,9 @@ TEST(IncrementalCheckpoint, ACorruptValueGivesAnErrorAndAnAlarm) {
   ASSERT_OK(member.start());
   member.propose(put_command("bad", "the first value"));
   member.propose(put_command("good", "the second value"));
-  std::unique_ptr<base::File> file;
-  ASSERT_OK(disk.open(NativeMember::kDatabase, base::OpenMode::kReadWrite, 0, file).status());
-  ASSERT_OK(file->write_at(disk.contents(NativeMember::kDatabase).find("first"), "F").status());
+  disk.fail_reads(2);
+  EXPECT_EQ(member.range("bad").error, Error::kNone) << "a read is repeated";
+  damage(disk, "first");
   EXPECT_EQ(member.range("bad").error, Error::kValueUnreadable);
   EXPECT_EQ(member.range("good").error, Error::kNone);
   member.settle();
@@ -211,9 +208,7 @@ TEST(IncrementalCheckpoint, RepairsDamageThatNoReadMeets) {
     ASSERT_OK(member.start());
     member.propose(put_command("key", "the first value"));
     member.propose(compaction_at(member.propose(put_command("key", "the second"))->revision));
-    std::unique_ptr<base::File> file;
-    ASSERT_OK(disk.open(NativeMember::kDatabase, base::OpenMode::kReadWrite, 0, file).status());
-    ASSERT_OK(file->write_at(disk.contents(NativeMember::kDatabase).find("first"), "F").status());
+    damage(disk, "first");
     member.pass(std::chrono::minutes(61));
     EXPECT_TRUE(member.store().status().alarms.empty());
   }
@@ -235,20 +230,6 @@ TEST(IncrementalCheckpoint, WritesTheFileAgainIfACopyTookItsPlace) {
   NativeMember member(disk);
   ASSERT_OK(member.start());
   EXPECT_EQ(member.store().published_revision(), 6);
-}
-
-TEST(IncrementalCheckpoint, LeavesRoomForTheLogAndForASmallerFile) {
-  tests::SimDisk disk(1);
-  disk.set_capacity(28 << 20);
-  NativeMember member(disk);
-  ASSERT_OK(member.start());
-  Revision revision = 0;
-  for (int i = 0; i < 140; ++i)
-    revision = member.propose(put_command("key", std::string(100'000, 'v')))->revision;
-  EXPECT_LE(disk.contents(NativeMember::kDatabase).size(), 12u << 20);
-  member.propose(compaction_at(revision));
-  EXPECT_EQ(member.defragment(), Error::kNone);
-  EXPECT_LT(disk.contents(NativeMember::kDatabase).size(), 1u << 20);
 }
 
 }  // namespace

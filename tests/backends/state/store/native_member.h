@@ -1,6 +1,7 @@
 // A store on the native log and a simulated disk, without threads.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -8,6 +9,7 @@
 
 #include "backends/native/native_log.h"
 #include "tests/backends/state/store/harness.h"
+#include "tests/support/local_network.h"
 #include "tests/support/sim_disk.h"
 
 namespace keelson::store {
@@ -17,8 +19,19 @@ class NativeMember {
  public:
   static constexpr const char* kDatabase = "/data/member/snap/db";
 
-  explicit NativeMember(tests::SimDisk& disk)
-      : log_(log_options(), {disk, digests_, clock_, threads_, logger_, metrics_}),
+  // One of three members, which share a clock.
+  struct Peers {
+    int number = 1;
+    tests::LocalNetwork* network = nullptr;
+    tests::ManualClock* clock = nullptr;
+    std::function<bool(base::Duration)> pass_time = nullptr;
+  };
+
+  explicit NativeMember(tests::SimDisk& disk, uint64_t slack_bytes = 256 << 10)
+      : NativeMember(disk, slack_bytes, Peers()) {}
+  NativeMember(tests::SimDisk& disk, uint64_t slack_bytes, const Peers& peers)
+      : clock_(peers.clock != nullptr ? *peers.clock : own_clock_),
+        log_(log_options(slack_bytes, peers), log_parts(disk, peers)),
         store_(make_store(store_options(), {log_, clock_, threads_, logger_, metrics_})) {}
   ~NativeMember() { store_->stop(); }
 
@@ -28,6 +41,7 @@ class NativeMember {
     return status;
   }
   model::Store& store() { return store_->store(); }
+  native::NativeLog& log() { return log_; }
   const std::string& fatal() const { return fatal_; }
   double metric(const std::string& name) {
     const std::string text = metrics_.text();
@@ -37,8 +51,11 @@ class NativeMember {
   void settle() {
     for (int round = 0; round < 8; ++round) {
       log_.step();
-      while (store_->step() == base::Duration(0)) {
-      }
+      step_store();
+    }
+  }
+  void step_store() {
+    while (store_->step() == base::Duration(0)) {
     }
   }
   void pass(base::Duration time) {
@@ -69,15 +86,28 @@ class NativeMember {
   }
 
  private:
-  native::NativeOptions log_options() {
+  static std::string url(int number) { return "http://m" + std::to_string(number) + ":2380"; }
+  native::NativeParts log_parts(tests::SimDisk& disk, const Peers& peers) {
+    native::NativeParts parts{disk, digests_, clock_, threads_, logger_, metrics_};
+    parts.pass_time = peers.pass_time;
+    if (peers.network == nullptr) return parts;
+    parts.connect = [peers](const backends::Identity& identity, node::Inbound& inbound) {
+      return peers.network->connect(identity.member, inbound, url(peers.number));
+    };
+    return parts;
+  }
+  native::NativeOptions log_options(uint64_t slack_bytes, const Peers& peers) {
     native::NativeOptions options;
     options.data_dir = "/data";
-    options.name = "m1";
-    options.peer_urls = {"http://localhost:2380"};
+    options.name = "m" + std::to_string(peers.number);
+    options.peer_urls = {url(peers.number)};
+    options.seed = static_cast<uint64_t>(peers.number);
+    for (int i = 1; peers.network != nullptr && i <= 3; ++i)
+      options.initial_members.push_back({{}, "m" + std::to_string(i), {url(i)}, {}, false});
     options.segment_bytes = 16 << 10;
     options.checkpoint_bytes = 16 << 10;
     options.max_wals = 1;
-    options.rewrite_slack_bytes = 256 << 10;
+    options.file_slack_bytes = slack_bytes;
     options.min_evicted_value_bytes = 1;
     options.stepped = true;
     options.fatal = [this](const std::string& why) { fatal_ = why; };
@@ -94,11 +124,29 @@ class NativeMember {
   std::string fatal_;
   os::OpenSslDigests digests_;
   os::SystemThreads threads_;
-  tests::ManualClock clock_;
+  tests::ManualClock own_clock_;
+  tests::ManualClock& clock_;
   tests::QuietLogger logger_;
   base::Registry metrics_;
   native::NativeLog log_;
   std::unique_ptr<RunningStore> store_;
 };
+
+inline model::Command compaction_at(Revision revision) {
+  model::CompactionRequest request;
+  request.revision = revision;
+  return command_of(request);
+}
+
+// Changes the first byte of `text` wherever the database file has it, free pages included.
+inline void damage(tests::SimDisk& disk, std::string_view text) {
+  const std::string bytes = disk.contents(NativeMember::kDatabase);
+  ASSERT_NE(bytes.find(text), std::string::npos);
+  std::unique_ptr<base::File> file;
+  ASSERT_OK(disk.open(NativeMember::kDatabase, base::OpenMode::kReadWrite, 0, file).status());
+  for (size_t at = 0; (at = bytes.find(text, at)) != std::string::npos; ++at)
+    ASSERT_OK(file->write_at(at, "#").status());
+  ASSERT_OK(file->sync_data().status());
+}
 
 }  // namespace keelson::store

@@ -1,0 +1,47 @@
+// The memory that large responses may take together: what the process has, less what its state
+// occupies now. See docs/decisions/0019-memory-budget.md.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "api/base/clock.h"
+#include "api/base/mutex.h"
+
+namespace keelson::base {
+
+// The bytes return to the budget when the last copy is destroyed, on any thread.
+using Reservation = std::shared_ptr<const void>;
+
+// Thread-safe. Sizes are in bytes. REQUIRES: owned by a shared_ptr, which reservations share.
+class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
+ public:
+  // `min_capacity` remains however large the state is.
+  MemoryBudget(int64_t total, int64_t min_capacity) : total_(total), min_capacity_(min_capacity) {}
+
+  void set_state_bytes(int64_t bytes) { state_.store(bytes, std::memory_order_relaxed); }
+  int64_t capacity() const;  // the largest reservation that can succeed
+  int64_t reserved() const;
+
+  // Null if there is no room within `timeout`. With a timeout of zero it does not block.
+  Reservation reserve(int64_t bytes, Duration timeout);
+  // For memory that is needed whether or not there is room. Others wait until it has returned.
+  Reservation overdraw(int64_t bytes);
+
+ private:
+  Reservation make_reservation(int64_t bytes);
+
+  const int64_t total_, min_capacity_;
+  std::atomic<int64_t> state_{0};
+  mutable Mutex mutex_;
+  std::condition_variable released_;
+  int64_t reserved_ ABSL_GUARDED_BY(mutex_) = 0;
+};
+
+// `bytes`, which keep `memory` for as long as they exist.
+std::shared_ptr<const std::string> share_reserved(std::string bytes, Reservation memory);
+
+}  // namespace keelson::base

@@ -1,0 +1,147 @@
+#include "backends/native/repair/startup_repair.h"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "api/base/bytes.h"
+#include "api/base/status.h"
+#include "api/base/waiter.h"
+#include "backends/native/database/checkpoint_file.h"
+#include "backends/native/entries/read_roster.h"
+#include "backends/native/repair/known_peers.h"
+
+namespace keelson::native {
+
+using Phase = StateFetch::Phase;
+
+namespace {
+// With a pause of one election timeout each; enough for peers that start at the same time.
+constexpr int kStartupAttempts = 15;
+constexpr base::Duration kFetchPollInterval = std::chrono::milliseconds(10);
+}  // namespace
+
+// An intact file of another member, version or age is a mistake that a repair would only hide.
+bool StartupRepair::database_is_damaged() {
+  if (directory_.database_file() == nullptr) return true;
+  const auto opened = CheckpointFile::open(directory_.database_file());
+  if (!opened.ok()) return !absl::IsFailedPrecondition(opened.status());
+  CheckpointFile& file = **opened;
+  if (absl::StatusOr<backends::Roster> roster = read_roster(file); roster.ok())
+    roster_ = *std::move(roster);
+  if (!file.check_buckets().ok() || !file.check_pages().ok()) return true;
+  // etcd's file has no checksum.
+  for (int i = 0; i < backends::kBucketCount && !file.pages().layout().sum; ++i)
+    file.rows(static_cast<backends::Bucket>(i), [](auto, auto) { return true; });
+  return !file.failure().ok();
+}
+
+void StartupRepair::add_peer(const PeerUrls& urls) {
+  const bool own = std::ranges::find_first_of(urls, options_.peer_urls) != urls.end();
+  if (!own && std::ranges::find(peers_, urls) == peers_.end()) peers_.push_back(urls);
+}
+
+bool StartupRepair::applies() {
+  if (options_.force_new_cluster || (options_.stepped && !parts_.pass_time)) return false;
+  if (!database_is_damaged()) return false;
+  if (!wal::recover(parts_.files, directory_.log(), held_.front().name.first, log_).ok() ||
+      !decode(log_.metadata, metadata_) || log_.state.commit > log_.last) {
+    return false;
+  }
+  if (roster_) {
+    for (const PeerUrls& urls : repair_sources(*roster_, metadata_.member)) add_peer(urls);
+    if (peers_.empty() && roster_->members.contains(metadata_.member)) return false;
+  }
+  for (const PeerUrls& urls : saved_peers(parts_.files, directory_)) add_peer(urls);
+  for (const model::Member& member : options_.initial_members) add_peer(member.peer_urls);
+  return !peers_.empty();
+}
+
+// The WAL may lack the entries before that.
+Index StartupRepair::last_recorded() const {
+  Index last = log_.entries.empty() ? log_.last : Index(log_.entries.front().index.value() - 1);
+  for (const wal::SnapshotRecord& record : log_.snapshots) {
+    if (record.index <= log_.state.commit) last = std::max(last, record.index);
+  }
+  return last;
+}
+
+bool StartupRepair::pass_time(base::Duration time) const {
+  return parts_.pass_time ? parts_.pass_time(time) : base::Waiter().sleep(time);
+}
+
+Phase StartupRepair::wait_while_busy(StateFetch& fetch) const {
+  for (;;) {
+    const Phase phase = fetch.phase();
+    if (phase != Phase::kSearching && phase != Phase::kRequested && phase != Phase::kReceiving)
+      return phase;
+    if (!pass_time(kFetchPollInterval)) return Phase::kFailed;
+  }
+}
+
+Phase StartupRepair::attempt(StateFetch& fetch, node::Network& network) const {
+  fetch.search(network, peers_);
+  if (const Phase phase = wait_while_busy(fetch); phase != Phase::kFound) return phase;
+  network.set_member(fetch.source(), fetch.source_urls());  // or its snapshot would be refused
+  fetch.request(network, std::max(last_recorded(), Index(1)));
+  return wait_while_busy(fetch);
+}
+
+absl::Status StartupRepair::discard() {
+  KEELSON_LOG(parts_.logger, kWarn,
+              "removing the damaged database file to make room for the repair");
+  KEELSON_RETURN_IF_ERROR(save_peers(parts_.files, directory_, peers_));
+  return directory_.remove_database().status();
+}
+
+absl::Status StartupRepair::continue_wal_after(const core::Snapshot& snapshot) {
+  const auto entry = std::ranges::find(log_.entries, snapshot.index, &wal::EntryPlace::index);
+  const bool has_entry = entry != log_.entries.end() && entry->term == snapshot.term;
+  if (has_entry || snapshot.index == last_recorded()) return absl::OkStatus();
+  if (snapshot.index <= log_.state.commit)
+    return absl::DataLossError("the peer's state and the write-ahead log have different histories");
+  core::HardState state = log_.state;
+  state.commit = snapshot.index;
+  if (state.term < snapshot.term) state = {snapshot.term, MemberId(), state.commit};
+  std::unique_ptr<wal::Wal> wal;
+  base::IoError error =
+      wal::Wal::open(parts_.files, directory_.wal_options(), log_, std::exchange(held_, {}), wal);
+  if (error.ok())
+    error = wal->restart_behind({snapshot.index, snapshot.term, true, snapshot.members}, state);
+  if (error.ok()) error = wal->sync();
+  KEELSON_RETURN_IF_ERROR(error.status());
+  wal.reset();
+  return directory_.lock(wal::Wal::Use::kWrite, held_);
+}
+
+absl::Status StartupRepair::run(StateFetch& fetch, node::Network& network) {
+  // What an earlier attempt has left may take the room.
+  directory_.remove_leftovers();
+  directory_.remove_received(Index(UINT64_MAX)).IgnoreError();
+  Phase phase = Phase::kIdle;
+  for (int count = 1; (phase = attempt(fetch, network)) != Phase::kFetched; ++count) {
+    if (phase == Phase::kNoRoom && directory_.database_file() != nullptr) {
+      KEELSON_RETURN_IF_ERROR(discard());
+      continue;
+    }
+    absl::Status error = fetch.error();
+    if (error.ok()) error = absl::CancelledError("the repair was cancelled");
+    fetch.reset();
+    if (count >= kStartupAttempts || !pass_time(options_.election_timeout)) return error;
+    KEELSON_LOG(parts_.logger, kWarn, "failed to repair the database file; retrying",
+                {"error", base::error_text(error)});
+  }
+  const core::Snapshot snapshot = fetch.fetched();
+  fetch.reset();
+  // In this order, since a start refuses a file that is ahead of the WAL.
+  KEELSON_RETURN_IF_ERROR(continue_wal_after(snapshot));
+  KEELSON_RETURN_IF_ERROR(directory_.install_received(snapshot.index));
+  remove_saved_peers(parts_.files, directory_);
+  KEELSON_LOG(parts_.logger, kInfo, "repaired the database file from a peer",
+              {"peer-id", base::hex_id(fetch.source().value())},
+              {"snapshot-index", snapshot.index.value()});
+  return absl::OkStatus();
+}
+
+}  // namespace keelson::native

@@ -1,0 +1,56 @@
+#include "backends/native/replication/quorum_space.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "api/base/waiter.h"
+
+namespace keelson::native {
+
+using backends::DiskSpace;
+
+void QuorumSpace::update(DiskSpace own, base::MonotonicTime now, const backends::Roster& roster,
+                         MemberId self, node::Network* network) {
+  constexpr base::Duration kQuestionInterval = std::chrono::milliseconds(100);
+  if (own == DiskSpace::kEnough) [[likely]] {
+    others_.store(Others::kUnknown, std::memory_order_relaxed);
+    return;
+  }
+  if (now < next_question_ || asking_.exchange(true)) return;
+  next_question_ = now + kQuestionInterval;
+  std::vector<const model::Member*> peers;
+  size_t voters = 0;
+  for (const auto& [id, member] : roster.members) {
+    if (member.is_learner) continue;
+    ++voters;
+    if (id != self && network != nullptr && network->active_since(id)) peers.push_back(&member);
+  }
+  // etcd and older releases cannot tell, and count as having room.
+  using Report = absl::StatusOr<node::DiskReport>;
+  const auto has_room = [](const Report& report) {
+    return report.ok() ? report->has_spare_room : absl::IsUnimplemented(report.status());
+  };
+  auto each = base::gather<Report>(peers.size(), [=, this](const std::vector<Report>& reports) {
+    const auto with_room = static_cast<size_t>(std::ranges::count_if(reports, has_room));
+    others_ = with_room > voters / 2 ? Others::kHaveQuorum : Others::kLackQuorum;
+    asking_ = false;
+  });
+  for (size_t i = 0; i < peers.size(); ++i)
+    network->ask_about_disk(peers[i]->peer_urls, std::move(each[i]));
+}
+
+DiskSpace QuorumSpace::for_cluster(DiskSpace own) const {
+  switch (others_.load(std::memory_order_relaxed)) {
+    case Others::kUnknown:
+      return std::min(own, DiskSpace::kLow);
+    case Others::kHaveQuorum:
+      return DiskSpace::kEnough;
+    case Others::kLackQuorum:
+      break;
+  }
+  return own;
+}
+
+}  // namespace keelson::native

@@ -1,0 +1,31 @@
+// Finds out, while this member's disk is low, whether the cluster can do without it. Only otherwise
+// may its lack of space stop the cluster's writes.
+#pragma once
+
+#include <atomic>
+
+#include "api/base/clock.h"
+#include "backends/contract/log.h"
+#include "backends/contract/roster.h"
+#include "raft/node/network.h"
+
+namespace keelson::native {
+
+// It outlives the network.
+class QuorumSpace {
+ public:
+  // By the log thread, regularly. `network` is null if there are no other members.
+  void update(backends::DiskSpace own, base::MonotonicTime now, const backends::Roster& roster,
+              MemberId self, node::Network* network);
+  // What `own` means for the cluster. Thread-safe.
+  backends::DiskSpace for_cluster(backends::DiskSpace own) const;
+
+ private:
+  enum class Others : uint8_t { kUnknown, kHaveQuorum, kLackQuorum };
+
+  std::atomic<Others> others_{Others::kUnknown};
+  std::atomic<bool> asking_{false};
+  base::MonotonicTime next_question_;
+};
+
+}  // namespace keelson::native

@@ -1,0 +1,101 @@
+#include "shim/cluster/disk_calls.h"
+
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "api/base/bytes.h"
+#include "api/base/status.h"
+#include "raft/peer/headers.h"
+#include "raft/peer/request.h"
+#include "raft/peer/responses.h"
+
+namespace keelson::cluster {
+
+namespace {
+constexpr char kDiskPath[] = "/keelson/disk", kRepairPath[] = "/keelson/repair";
+constexpr char kClusterHeader[] = "x-etcd-cluster-id", kMemberHeader[] = "x-server-from";
+constexpr char kIntact[] = "x-keelson-intact", kSpareRoom[] = "x-keelson-spare-room",
+               kLeads[] = "x-keelson-leads";
+
+peer::Request disk_request(const backends::Identity& self, const char* method, const char* path) {
+  return {.method = method,
+          .path = path,
+          .headers = {{kClusterHeader, base::hex_id(self.cluster.value())},
+                      {kMemberHeader, base::hex_id(self.member.value())}}};
+}
+
+absl::Status status_of(const base::HttpResult& result) {
+  if (!result.error.empty()) return absl::UnavailableError(result.error);
+  if (result.response.status == 204) return absl::OkStatus();
+  if (result.response.status == 404) return absl::UnimplementedError("etcd, or an older release");
+  return absl::UnavailableError(absl::StripAsciiWhitespace(result.response.body));
+}
+
+base::HttpResponse report_response(const node::DiskReport& report) {
+  const auto text = [](bool flag) { return flag ? "true" : "false"; };
+  return {204,
+          {{kMemberHeader, base::hex_id(report.member.value())},
+           {kIntact, text(report.intact)},
+           {kSpareRoom, text(report.has_spare_room)},
+           {kLeads, text(report.leads)}},
+          ""};
+}
+}  // namespace
+
+// The snapshot goes to the member's registered URLs, so a response reveals no data to its
+// requester.
+base::HttpHandler disk_pages(ClusterId cluster, node::Inbound& inbound, base::HttpHandler others) {
+  return [cluster, &inbound, others = std::move(others)](base::HttpRequest request, auto respond) {
+    const bool repair = request.path == kRepairPath;
+    if (!repair && request.path != kDiskPath) return others(std::move(request), std::move(respond));
+    if (request.method != (repair ? "POST" : "GET"))
+      return respond(peer::text_response(405, "Method Not Allowed"));
+    if (peer::header(request.headers, kClusterHeader) != base::hex_id(cluster.value()))
+      return respond(peer::text_response(412, "cluster ID mismatch"));
+    if (!repair) return respond(report_response(inbound.disk_report()));
+    const std::optional<MemberId> member =
+        peer::parse_id(peer::header(request.headers, kMemberHeader));
+    uint64_t index = 0;
+    if (!member || !absl::SimpleAtoi(request.body, &index))
+      return respond(peer::text_response(400, "the member ID or the index is malformed"));
+    inbound.on_state_wanted(
+        *member, Index(index), [respond = std::move(respond)](const absl::Status& status) {
+          respond(status.ok() ? base::HttpResponse{204, {}, ""}
+                              : peer::text_response(409, base::error_text(status)));
+        });
+  };
+}
+
+void ask_about_disk(base::HttpClient& client, const backends::Identity& self,
+                    const std::vector<std::string>& urls,
+                    base::Done<absl::StatusOr<node::DiskReport>> done) {
+  peer::Request request = disk_request(self, "GET", kDiskPath);
+  request.timeout = std::chrono::seconds(2);  // the writes that fill the disk go on meanwhile
+  peer::request_with_failover(
+      client, urls, std::move(request),
+      [done = std::move(done)](const base::HttpResult& result) mutable {
+        if (absl::Status status = status_of(result); !status.ok()) return std::move(done)(status);
+        const base::Metadata& headers = result.response.headers;
+        std::move(done)(node::DiskReport{
+            .member = peer::parse_id(peer::header(headers, kMemberHeader)).value_or(MemberId()),
+            .intact = peer::header(headers, kIntact) == "true",
+            .has_spare_room = peer::header(headers, kSpareRoom) == "true",
+            .leads = peer::header(headers, kLeads) == "true"});
+      });
+}
+
+void ask_for_state(base::HttpClient& client, const backends::Identity& self,
+                   const std::vector<std::string>& urls, Index at_least,
+                   base::Done<absl::Status> done) {
+  peer::Request request = disk_request(self, "POST", kRepairPath);
+  request.body = std::to_string(at_least.value());
+  peer::request_with_failover(client, urls, std::move(request),
+                              [done = std::move(done)](const base::HttpResult& result) mutable {
+                                std::move(done)(status_of(result));
+                              });
+}
+
+}  // namespace keelson::cluster
