@@ -77,18 +77,23 @@ func (s *side) leave(t *testing.T, bytes int64) {
 func TestAFullDiskThatCannotBeReserved(t *testing.T) {
 	s := onDisk(t, harness.Native, "ext3", 300*mib)
 	c := client(t, s.server)
-	s.leave(t, 0)
+	const taken = 10
 	value := strings.Repeat("v", mib)
-	taken := 0
-	for ; taken < 200; taken++ {
-		if _, err := c.Put(t.Context(), fmt.Sprintf("k%d", taken), value); err != nil {
+	for i := range taken {
+		_, err := c.Put(t.Context(), fmt.Sprintf("k%d", i), value)
+		harness.Must(t, err)
+	}
+	s.leave(t, 0)
+	// Unlike puts, deletes are admitted whatever the space, and their keys fill the log.
+	for range 200 {
+		if _, err := c.Delete(t.Context(), value); err != nil {
 			break
 		}
 	}
 	select {
 	case <-s.server.Exited():
 	case <-time.After(20 * time.Second):
-		t.Fatalf("it goes on after %d MiB", taken)
+		t.Fatal("it goes on")
 	}
 	if log := s.server.LogTail(2000); s.server.Ending() != "exit status 1" || !strings.Contains(log, "No space left on device") {
 		t.Errorf("%s: %s", s.server.Ending(), log)

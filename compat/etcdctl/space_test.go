@@ -123,9 +123,9 @@ func TestSizeIsTheSameOnEveryStore(t *testing.T) {
 			status := s.status(t).Status
 			where = fmt.Sprintf("%s at revision %d", where, status.Header.Revision)
 			if kind == harness.Memory {
-				want[where] = status.DBSize
-			} else if want[where] != status.DBSize {
-				t.Errorf("%s, %s: %d bytes, in memory %d", kind, where, status.DBSize, want[where])
+				want[where] = status.DBSizeInUse
+			} else if want[where] != status.DBSizeInUse {
+				t.Errorf("%s, %s: %d bytes, in memory %d", kind, where, status.DBSizeInUse, want[where])
 			}
 		}
 		for round := range 5 {

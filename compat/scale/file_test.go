@@ -193,33 +193,35 @@ func TestCopiesUnderWritesOpenInEtcd(t *testing.T) {
 	}
 }
 
+// switchTo kills the server, continues its directory with another program, and returns a new client.
+func (d *dataset) switchTo(t *testing.T, s *harness.Server, c *clientv3.Client, kind harness.Kind, binary string, flags ...string) *clientv3.Client {
+	t.Helper()
+	want := hashKV(t, c, 0)
+	s.Kill()
+	s.Kind, s.Binary, s.Flags = kind, binary, flags
+	harness.Must(t, s.Start())
+	c = connect(t, s)
+	d.list(t, c, d.keys())
+	expectHash(t, string(kind), hashKV(t, c, 0), want)
+	return c
+}
+
 func TestEtcdContinuesAfterAKill(t *testing.T) {
 	t.Parallel()
 	s, c := startNative(t, "--value-cache-bytes=2000000")
 	d := newDataset(t, 16*mib)
-	switchTo := func(kind harness.Kind, binary string, flags ...string) {
-		want := hashKV(t, c, 0)
-		s.Kill()
-		s.Kind, s.Binary, s.Flags = kind, binary, flags
-		harness.Must(t, s.Start())
-		c = connect(t, s)
-		d.list(t, c, d.keys())
-		expectHash(t, string(kind), hashKV(t, c, 0), want)
-	}
 	work := func(round int) {
 		churn(t, c, round)
 		d.write(t, c, d.sample(d.keys()/4, uint64(round)))
 		compact(t, c, revision(t, c)-5)
 	}
-	keelson := s.Binary
-	etcd, err := harness.Tool("etcd")
-	harness.Must(t, err)
+	keelson, etcd := s.Binary, harness.MustValue(harness.Tool("etcd"))(t)
 
 	d.writeAll(t, c)
 	work(0)
 	awaitCheckpoint(t, s)
 	d.write(t, c, d.sample(100, 9)) // most likely only in the WAL at the kill
-	switchTo(harness.Etcd, etcd)
+	c = d.switchTo(t, s, c, harness.Etcd, etcd)
 	if !strings.Contains(s.Log(), "resume scheduled compaction") {
 		t.Error("etcd found no unfinished compaction")
 	}
@@ -228,7 +230,7 @@ func TestEtcdContinuesAfterAKill(t *testing.T) {
 	}
 	harness.Must(t, s.Restart())
 	fileRevision(t, temporaryFile(t, readFile(t, databaseFile(s))))
-	switchTo(harness.Native, keelson, noCache)
+	c = d.switchTo(t, s, c, harness.Native, keelson, noCache)
 	work(4)
 	harness.Must(t, s.AwaitEviction())
 	expectColdReads(t, s, func() { d.list(t, c, d.keys()) })

@@ -63,6 +63,17 @@ void wipe_follower(World& world, Trio trio, tests::SeededRandom& random) {
   });
 }
 
+void fail_follower_sync(World& world, Trio trio, tests::SeededRandom& random) {
+  const base::Duration lag = milliseconds(random.between(200, 900));
+  world.isolate(*trio.other, lag);
+  world.time.after(lag / 2, [trio] {
+    trio.follower->disk_may_fail = true;
+    trio.follower->disk.fail_sync_after(1);
+  });
+  world.time.after(lag + milliseconds(1),
+                   [&world, trio] { world.isolate(*trio.leader, seconds(6)); });
+}
+
 void roll_back_follower(World& world, Trio trio, tests::SeededRandom& random) {
   Machine* machine = trio.follower;
   world.time.after(milliseconds(random.between(10, 4000)), [machine, copy = machine->copy_files()] {
@@ -96,6 +107,10 @@ Story full_disk_story() {
 
 Story wiped_member_story() {
   return {.members = 3, .trouble = when_healthy(seconds(8), wipe_follower), .replaces_lost = true};
+}
+
+Story failed_sync_story() {
+  return {.members = 3, .trouble = when_healthy(seconds(8), fail_follower_sync)};
 }
 
 Story stale_directory_story() {

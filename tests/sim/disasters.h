@@ -11,12 +11,15 @@ Story full_disk_story();
 // A member loses its directory while it and the leader hold the only copies of some writes, and
 // restarts with its old flags. It is refused and replaced.
 Story wiped_member_story();
+// A follower's sync fails while it and the leader are the quorum, and then the leader is cut off.
+Story failed_sync_story();
 // A follower restarts on an old copy of its directory. It exits and is replaced.
 Story stale_directory_story();
 // While a member is unreachable, an operator asks for changes that would cost the quorum.
 Story risky_reconfiguration_story();
 
-// One of the above for every fifth seed, otherwise arbitrary faults, a third with auth.
+// One of the above, except failed_sync_story(), for every fifth seed, otherwise arbitrary faults, a
+// third with auth.
 Story story_of(uint64_t seed);
 
 }  // namespace keelson::sim

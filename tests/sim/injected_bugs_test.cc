@@ -64,7 +64,7 @@ INSTANTIATE_TEST_SUITE_P(
         Case{"ReadUnconfirmed", {InjectedBug::kReadUnconfirmed}},
         Case{"ReadBeforeOwnEntry", {InjectedBug::kReadBeforeOwnEntry}},
         Case{"MembersNotRestored", {InjectedBug::kMembersNotRestored}},
-        Case{"AcknowledgedBeforeTheSync", {.forgetful = true}},
+        Case{"AcknowledgedBeforeTheSync", {.forgetful = true}, failed_sync_story},
         Case{"ProgressAheadOfEvents", {.progress_ahead = true}},
         Case{"FullDiskIgnored", {InjectedBug::kFullDiskIgnored}, full_disk_story},
         Case{"WipedMemberVotes", {.no_bootstrap_check = true}, wiped_member_story},

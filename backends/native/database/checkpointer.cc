@@ -258,6 +258,7 @@ bool Checkpointer::while_rewriting() {
 void Checkpointer::on_saved(base::MonotonicTime started, uint64_t wal_bytes,
                             wal::SnapshotRecord* record) {
   schedule_.on_saved(started);
+  next_reclaim_ = {};
   saved_wal_bytes_ = std::max(saved_wal_bytes_, wal_bytes);
   parts_.database.set_failing(false);
   if (record == nullptr) return;

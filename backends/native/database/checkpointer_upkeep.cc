@@ -34,7 +34,7 @@ absl::Status Checkpointer::reclaim_step() {
 
 void Checkpointer::reclaim_space() {
   const base::MonotonicTime now = parts_.system.clock.now();
-  if (now < next_reclaim_ && !parts_.options.stepped) return;
+  if (now < next_reclaim_) return;
   const absl::Status status = reclaim_step();
   if (status.ok() && parts_.database.reclaimer().busy()) return wake();
   const bool failed = absl::IsInternal(status) || absl::IsUnavailable(status);

@@ -46,6 +46,13 @@ absl::StatusOr<model::RecordRef> FileValues::load(const model::Record& evicted) 
   return loaded;
 }
 
+model::RecordRef FileValues::load_cached(const model::Record& evicted) {
+  const base::MonotonicTime started = parts_.clock.now();
+  model::RecordRef loaded = file()->load_cached(evicted);
+  if (loaded) parts_.read_seconds.observe(base::seconds(parts_.clock.now() - started));
+  return loaded;
+}
+
 void FileValues::prefetch(const model::Record& evicted) {
   file()->prefetch(evicted);
 }

@@ -38,9 +38,7 @@ class FileValues final : public backends::ValueStore {
   size_t min_value_bytes() const override { return parts_.min_value_bytes; }
   Revision stored_through() const override { return stored_through_; }
   absl::StatusOr<model::RecordRef> load(const model::Record& evicted) override;
-  model::RecordRef load_cached(const model::Record& evicted) override {
-    return file()->load_cached(evicted);
-  }
+  model::RecordRef load_cached(const model::Record& evicted) override;
   void prefetch(const model::Record& evicted) override;
   void request_store() override { parts_.request_store(); }
   bool failing() const override { return failing_; }

@@ -79,6 +79,28 @@ TEST_F(EvictedValues, ALogLargerThanTheStartLimitIsReplayed) {
   expect_evicted_and_readable(*server);
 }
 
+// The tables are far behind, so the reload begins with a state that clients must not see again.
+TEST_F(EvictedValues, ADamagedFileIsWrittenAgainWithoutGoingBack) {
+  const auto server = make("first");
+  ASSERT_OK(server->start());
+  shared_.run(
+      "CREATE TRIGGER no_checkpoint BEFORE INSERT ON kv BEGIN SELECT RAISE(FAIL, 'no'); END");
+  fill(*server);
+  backends::Log& log = *server->process->log;
+  const std::shared_ptr<backends::ValueStore> damaged = log.values();
+  log.report_damage(*damaged);
+  EXPECT_EQ(log.damage(), backends::Damage::kRepairing);
+  EXPECT_TRUE(eventually([&] {
+    EXPECT_EQ(server->keys(true), kKeys);
+    return log.damage() == backends::Damage::kNone;
+  }));
+  EXPECT_EQ(server->keys(true), kKeys);
+  EXPECT_NE(log.values(), damaged);
+  expect_evicted_and_readable(*server);
+  log.report_damage(*damaged);
+  EXPECT_EQ(log.damage(), backends::Damage::kNone) << "that file has been replaced";
+}
+
 TEST_F(EvictedValues, WithoutADirectoryTheStartIsRefused) {
   fill_tables();
   directory_ += "/missing";

@@ -120,6 +120,21 @@ class FakeStore : public model::Store {
     }
     return chunk;
   }
+  model::HistoryChunk history_now(const model::HistoryRequest& request) override {
+    return history_is_cold ? model::HistoryChunk{model::Error::kValueEvicted, {}, {}, 0}
+                           : history(request);
+  }
+  void history_from_disk(const model::HistoryRequest& request,
+                         base::Done<model::HistoryChunk> done) override {
+    disk_reads.emplace_back(
+        [this, request, done = std::move(done)]() mutable { std::move(done)(history(request)); });
+  }
+  void finish_disk_reads() {
+    for (absl::AnyInvocable<void() &&>& read : std::exchange(disk_reads, {})) std::move(read)();
+  }
+  bool history_is_cold = false;
+  std::vector<absl::AnyInvocable<void() &&>> disk_reads;
+
   model::RecordRef load_value(const model::Record& evicted) override {
     std::lock_guard lock(mutex_);
     ++loads;

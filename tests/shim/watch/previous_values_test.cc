@@ -52,6 +52,30 @@ TEST_F(PreviousValues, ComeFromTheHistoryIfTheyCannotBeLoaded) {
   EXPECT_EQ(client.take(), (Lines{"0 rev=3 | put a=2 @3 prev=1", "0 rev=4 | put a=3 @4 prev=2"}));
 }
 
+TEST_F(PreviousValues, OnDiskDelayOnlyTheWatchersThatWantThem) {
+  put("a", "1");
+  Client slow = watch_key(true), other = watch_key(false);
+  store.loads_values = false;
+  store.history_is_cold = true;
+  update_evicted("2");
+  hub->progress(slow.id);
+  put("a", "3");
+  EXPECT_EQ(other.take(), (Lines{"0 rev=3 | put a=2 @3", "0 rev=4 | put a=3 @4"}));
+  EXPECT_EQ(slow.take(), Lines{});
+  store.finish_disk_reads();
+  settle();
+  const Lines first = slow.take();
+  ASSERT_EQ(first.size(), 2u) << "the event, and progress although it is still behind";
+  EXPECT_EQ(first[0], "0 rev=4 | put a=2 @3 prev=1");
+  EXPECT_TRUE(first[1].starts_with("-1 rev=3")) << first[1];
+  hub->cancel(slow.id, 0);
+  settle();
+  slow.take();
+  store.finish_disk_reads();
+  settle();
+  EXPECT_EQ(slow.take(), Lines{}) << "a read may outlive its watcher";
+}
+
 TEST_F(PreviousValues, CancelTheWatchIfTheyAreCorrupt) {
   put("a", "1");
   Client client = watch_key(true);

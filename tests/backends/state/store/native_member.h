@@ -19,20 +19,21 @@ class NativeMember {
  public:
   static constexpr const char* kDatabase = "/data/member/snap/db";
 
-  // One of three members, which share a clock.
-  struct Peers {
+  struct Setup {
+    // With a network, it is one of three members, which share a clock.
     int number = 1;
     tests::LocalNetwork* network = nullptr;
     tests::ManualClock* clock = nullptr;
     std::function<bool(base::Duration)> pass_time = nullptr;
+    std::shared_ptr<base::MemoryBudget> budget = nullptr;
   };
 
   explicit NativeMember(tests::SimDisk& disk, uint64_t slack_bytes = 256 << 10)
-      : NativeMember(disk, slack_bytes, Peers()) {}
-  NativeMember(tests::SimDisk& disk, uint64_t slack_bytes, const Peers& peers)
-      : clock_(peers.clock != nullptr ? *peers.clock : own_clock_),
-        log_(log_options(slack_bytes, peers), log_parts(disk, peers)),
-        store_(make_store(store_options(), {log_, clock_, threads_, logger_, metrics_})) {}
+      : NativeMember(disk, slack_bytes, Setup()) {}
+  NativeMember(tests::SimDisk& disk, uint64_t slack_bytes, const Setup& setup)
+      : clock_(setup.clock != nullptr ? *setup.clock : own_clock_),
+        log_(log_options(slack_bytes, setup), log_parts(disk, setup)),
+        store_(make_store(store_options(setup), {log_, clock_, threads_, logger_, metrics_})) {}
   ~NativeMember() { store_->stop(); }
 
   absl::Status start() {
@@ -87,22 +88,22 @@ class NativeMember {
 
  private:
   static std::string url(int number) { return "http://m" + std::to_string(number) + ":2380"; }
-  native::NativeParts log_parts(tests::SimDisk& disk, const Peers& peers) {
+  native::NativeParts log_parts(tests::SimDisk& disk, const Setup& setup) {
     native::NativeParts parts{disk, digests_, clock_, threads_, logger_, metrics_};
-    parts.pass_time = peers.pass_time;
-    if (peers.network == nullptr) return parts;
-    parts.connect = [peers](const backends::Identity& identity, node::Inbound& inbound) {
-      return peers.network->connect(identity.member, inbound, url(peers.number));
+    parts.pass_time = setup.pass_time;
+    if (setup.network == nullptr) return parts;
+    parts.connect = [setup](const backends::Identity& identity, node::Inbound& inbound) {
+      return setup.network->connect(identity.member, inbound, url(setup.number));
     };
     return parts;
   }
-  native::NativeOptions log_options(uint64_t slack_bytes, const Peers& peers) {
+  native::NativeOptions log_options(uint64_t slack_bytes, const Setup& setup) {
     native::NativeOptions options;
     options.data_dir = "/data";
-    options.name = "m" + std::to_string(peers.number);
-    options.peer_urls = {url(peers.number)};
-    options.seed = static_cast<uint64_t>(peers.number);
-    for (int i = 1; peers.network != nullptr && i <= 3; ++i)
+    options.name = "m" + std::to_string(setup.number);
+    options.peer_urls = {url(setup.number)};
+    options.seed = static_cast<uint64_t>(setup.number);
+    for (int i = 1; setup.network != nullptr && i <= 3; ++i)
       options.initial_members.push_back({{}, "m" + std::to_string(i), {url(i)}, {}, false});
     options.segment_bytes = 16 << 10;
     options.checkpoint_bytes = 16 << 10;
@@ -113,9 +114,10 @@ class NativeMember {
     options.fatal = [this](const std::string& why) { fatal_ = why; };
     return options;
   }
-  StoreOptions store_options() {
+  StoreOptions store_options(const Setup& setup) {
     StoreOptions options = plain_options();
     options.value_cache_bytes = 1;
+    options.memory_budget = setup.budget;
     options.stepped = true;
     options.fatal = [this](const std::string& why) { fatal_ = why; };
     return options;

@@ -37,7 +37,7 @@ class Trio {
       return true;
     };
     auto member = std::make_unique<NativeMember>(
-        disks[i], 256 << 10, NativeMember::Peers{i + 1, &network, &clock, pass_time});
+        disks[i], 256 << 10, NativeMember::Setup{i + 1, &network, &clock, pass_time});
     absl::Status status = member->start();
     if (status.ok()) members[i] = std::move(member);
     return status;
