@@ -28,6 +28,9 @@ func WriteEncryptionConfig(path, selector string, keys ...string) error {
 // Encryption runs `keelson encryption` of the server's own binary against it and returns the output.
 func (s *Server) Encryption(command string, flags ...string) (string, error) {
 	arguments := append([]string{"encryption", command, "--endpoint=" + s.ClientURL}, flags...)
+	if s.TLS != nil {
+		arguments = append(arguments, s.TLS.ClientFlags()...)
+	}
 	output, err := exec.Command(s.Binary, arguments...).CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("keelson encryption %s at %s: %w: %s", command, s.Name, err, output)

@@ -97,6 +97,11 @@ func (t *TLS) PeerFlags() []string {
 		"--peer-trusted-ca-file=" + t.CAFile, "--peer-client-cert-auth", "--peer-cert-allowed-cn=server"}
 }
 
+// ClientFlags make a subcommand, or etcdctl, trust the authority and present the client certificate.
+func (t *TLS) ClientFlags() []string {
+	return []string{"--cacert=" + t.CAFile, "--cert=" + t.ClientCert, "--key=" + t.ClientKey}
+}
+
 // ClientConfig trusts the authority; `withCert` also presents the client certificate.
 func (t *TLS) ClientConfig(withCert bool) (*tls.Config, error) {
 	config := &tls.Config{RootCAs: t.pool, MinVersion: tls.VersionTLS12}

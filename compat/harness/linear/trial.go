@@ -6,6 +6,7 @@ package linear
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"sync"
 	"testing"
@@ -51,11 +52,29 @@ func NewTrial(t testing.TB, random *rand.Rand) *Trial {
 
 // Join lets clients call a server, also in the middle of a round; its watch has to tell all from the first
 // revision on.
-func (t *Trial) Join(s *Server) {
+func (t *Trial) Join(s *Server) { t.JoinAfter(s, 1) }
+
+// JoinAfter is Join for a store whose history up to a revision is of no interest, or compacted.
+func (t *Trial) JoinAfter(s *Server, revision int64) {
 	t.lock.Lock()
 	defer t.lock.Unlock()
 	t.servers = append(t.servers, s)
-	t.watches[s] = Follow(t.ctx, &t.group, s, t.truth)
+	t.watches[s] = followAfter(t.ctx, &t.group, s, t.truth, revision)
+}
+
+// Share lets other clients write any values below a prefix. The watches compare those by their checksums.
+// REQUIRES: no server has joined.
+func (t *Trial) Share(prefix string) { t.truth.foreign = prefix }
+
+// Watched is the revision that the watches of all servers have reached. The store may be compacted up to it.
+func (t *Trial) Watched() int64 {
+	t.lock.Lock()
+	defer t.lock.Unlock()
+	least := int64(math.MaxInt64)
+	for _, f := range t.watches {
+		least = min(least, f.position.Load())
+	}
+	return least
 }
 
 // Leave ends the calls of a server that is gone for good.

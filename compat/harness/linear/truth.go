@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"sync"
@@ -27,13 +28,18 @@ type change struct {
 // Truth is the history as the watches of all servers tell it: each must tell the same.
 type Truth struct {
 	lock    sync.Mutex
-	history [][]change // by revision; nil: not told yet
+	history map[int64][]change // by revision
 	byValue map[string]int64
 	errs    []error
+	foreign string // the prefix of keys whose values may be large and may repeat; "": none
 }
 
 // NewTruth knows nothing yet.
-func NewTruth() *Truth { return &Truth{byValue: map[string]int64{}} }
+func NewTruth() *Truth { return &Truth{history: map[int64][]change{}, byValue: map[string]int64{}} }
+
+func (h *Truth) isForeign(key string) bool {
+	return h.foreign != "" && strings.HasPrefix(key, h.foreign)
+}
 
 func (h *Truth) fail(format string, arguments ...any) {
 	h.lock.Lock()
@@ -52,14 +58,15 @@ func (h *Truth) Err() error {
 func (h *Truth) add(teller int, revision int64, events []*mvccpb.Event) {
 	changes := make([]change, len(events))
 	for i, event := range events {
-		changes[i] = change{string(event.Kv.Key), string(event.Kv.Value), event.Kv.Version, event.Type == mvccpb.Event_DELETE}
+		key, value := string(event.Kv.Key), event.Kv.Value
+		if h.isForeign(key) {
+			value = fmt.Appendf(nil, "CRC %08x", crc32.ChecksumIEEE(value))
+		}
+		changes[i] = change{key, string(value), event.Kv.Version, event.Type == mvccpb.Event_DELETE}
 	}
 	slices.SortFunc(changes, func(a, b change) int { return strings.Compare(a.key, b.key) })
 	h.lock.Lock()
 	defer h.lock.Unlock()
-	for int64(len(h.history)) <= revision {
-		h.history = append(h.history, nil)
-	}
 	if known := h.history[revision]; known != nil {
 		if !slices.Equal(known, changes) {
 			h.errs = append(h.errs, fmt.Errorf("revision %d is %v by the watch of server %d, but was %v", revision, changes,
@@ -69,7 +76,7 @@ func (h *Truth) add(teller int, revision int64, events []*mvccpb.Event) {
 	}
 	h.history[revision] = changes
 	for _, c := range changes {
-		if c.deleted {
+		if c.deleted || h.isForeign(c.key) {
 			continue
 		}
 		if other, twice := h.byValue[c.value]; twice {
@@ -90,11 +97,9 @@ func (h *Truth) of(value string) int64 {
 func (h *Truth) at(revision int64, key string) (change, bool) {
 	h.lock.Lock()
 	defer h.lock.Unlock()
-	if revision < int64(len(h.history)) {
-		for _, c := range h.history[revision] {
-			if c.key == key {
-				return c, true
-			}
+	for _, c := range h.history[revision] {
+		if c.key == key {
+			return c, true
 		}
 	}
 	return change{}, false
@@ -126,9 +131,13 @@ type Follower struct {
 
 // Follow watches everything from the first revision on, until the context ends or it is stopped.
 func Follow(ctx context.Context, group *sync.WaitGroup, one *Server, h *Truth) *Follower {
+	return followAfter(ctx, group, one, h, 1)
+}
+
+func followAfter(ctx context.Context, group *sync.WaitGroup, one *Server, h *Truth, revision int64) *Follower {
 	ctx, cancel := context.WithCancel(ctx)
 	f := &Follower{server: one, truth: h, Stop: cancel}
-	f.position.Store(1)
+	f.position.Store(revision)
 	group.Go(func() {
 		for ctx.Err() == nil {
 			if err := f.watch(ctx); err != nil {
