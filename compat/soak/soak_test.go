@@ -1,0 +1,47 @@
+package soak
+
+import (
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"regexp"
+	"strconv"
+	"testing"
+	"time"
+
+	"keelson/compat/harness"
+)
+
+var (
+	duration    = flag.Duration("duration", 3*time.Minute, "of all rounds together")
+	roundLength = flag.Duration("round", 3*time.Minute, "the time after which a round starts no further action")
+	defaultSeed = flag.Uint64("seed", 0, "used without KEELSON_SEED; 0 is a fresh one")
+	only        = flag.String("actions", "", "a regular expression for the names of the actions to take")
+)
+
+func TestMain(m *testing.M) {
+	if err := harness.EnterMountNamespace(); err != nil {
+		log.Fatal(err)
+	}
+	harness.Main(m)
+}
+
+// TestSoak gives its rounds consecutive seeds, so that each can be repeated alone.
+func TestSoak(t *testing.T) {
+	if *defaultSeed != 0 && os.Getenv("KEELSON_SEED") == "" {
+		t.Setenv("KEELSON_SEED", strconv.FormatUint(*defaultSeed, 10))
+	}
+	seed, pattern := harness.Seed(t), harness.MustValue(regexp.Compile(*only))(t)
+	for left := *duration; left > 0; left, seed = left-*roundLength, seed+1 {
+		length := min(left, *roundLength)
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			repeat := fmt.Sprintf("KEELSON_SEED=%d ./dev soak --duration %s", seed, length)
+			if *only != "" {
+				repeat += fmt.Sprintf(" --actions '%s'", *only)
+			}
+			t.Log("to repeat this round:", repeat)
+			runRound(t, seed, length, pattern)
+		})
+	}
+}
