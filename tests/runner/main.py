@@ -8,10 +8,12 @@ import subprocess
 import sys
 import time
 from collections.abc import Sequence
+from dataclasses import replace
 
 import counts
 import kinds
 import modules
+import sanitizers
 import steps
 import suites
 from progress import Progress, say
@@ -160,6 +162,30 @@ def measure(program: str, arguments: list[str], tools: Sequence[str]) -> int:
                           env={**os.environ, **kinds.go_environment("release")}).returncode
 
 
+def soak(arguments: list[str]) -> int:
+    """Runs the suite `soak` for any time and on any build, and shows each action as it begins."""
+    parser = argparse.ArgumentParser(prog="./dev soak", epilog="KEELSON_SEED chooses the rounds, KEELSON_BIN the server.")
+    parser.add_argument("--duration", default="20m", help="such as 90s or 1h; default: %(default)s")
+    parser.add_argument("--preset", default="release", choices=("release", "asan", "tsan"))
+    parser.add_argument("--actions", default="", metavar="PATTERN",
+                        help="only the actions of compat/soak/actions.go that match this regular expression")
+    options = parser.parse_args(arguments)
+    environment = kinds.go_environment(options.preset)
+    own_build = environment["KEELSON_BIN"] != os.environ.get("KEELSON_BIN")
+    suite = replace(suites.BY_NAME["soak"], preset=options.preset, targets=("keelson",) if own_build else ())
+    steps.install(steps.packages_of(suite))
+    for step in kinds.steps_of(suite, prove=False):
+        steps.run(step)
+    command = kinds.go_command("test", "-v", "-vet=off", "-count=1", "-timeout=0", "./soak",
+                               f"-duration={options.duration}", f"-actions={options.actions}")
+    with sanitizers.Reports(options.preset) as reports:
+        status, _ = steps.execute(command, env={**os.environ, **environment, **reports.environment()})
+        failures = reports.result().failures
+    for failure in failures:
+        say(f"---- {failure.name}\n{excerpt(failure.output)}")
+    return 1 if status or failures else 0
+
+
 def main(command: str, arguments: list[str]) -> int:
     if command == "build":
         parser = argparse.ArgumentParser(prog="./dev build")
@@ -168,6 +194,8 @@ def main(command: str, arguments: list[str]) -> int:
         steps.install((*steps.TEST_PACKAGES, *(() if preset in ("release", "debug") else steps.CLANG_PACKAGES)))
         steps.run(steps.compile_targets(preset, []))
         return 0
+    if command == "soak":
+        return soak(arguments)
     if command == "bench":
         words = {word for argument in arguments for word in argument.lstrip("-").replace("=", ",").split(",")}
         return measure("bench", arguments, ("etcd", "kine") if words & {"kine", "all"} else ("etcd",))

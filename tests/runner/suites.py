@@ -129,6 +129,8 @@ SUITES = [
     Suite("diagnostics", 90, ("etcd", "kube-apiserver"), parallel=4),
     Suite("console", 60, ("kube-apiserver",), packages=("chromium", "fonts-liberation", "npm"), parallel=4),
     Suite("deploy", 35, ("etcd", "kube-apiserver", "kubeadm", "helm"), packages=VENV, parallel=4),
+    Suite("soak", 220, ("kube-apiserver",),
+          selections=(Selection("soak/...", "-duration=3m -round=90s -seed=56", "-duration=60m"),)),
     Suite("fuzz", 120, kind="fuzz", preset="fuzz", targets=("fuzz_all",)),
     # Builds the previous release first, which used libjwt.
     Suite("upgrade", 600, packages=("libjwt-dev",), timeout=3600, prove_only=True),
