@@ -49,6 +49,8 @@ class File {
   // of an earlier process the system holds bytes, and takes them for written, that the disk never
   // got. Advisory.
   virtual void forget_cached() {}
+  // Frees the space of a range that nobody reads again. Advisory.
+  virtual void punch_hole(uint64_t /*offset*/, uint64_t /*size*/) {}
   virtual IoError truncate(uint64_t size) = 0;
   // Reserves [0, size) so that later writes change no metadata; the new bytes read as zero.
   virtual IoError allocate(uint64_t size) = 0;

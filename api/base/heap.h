@@ -16,6 +16,8 @@ class Heap {
   virtual bool in_sparse_slab(const void* object) = 0;
   // Keeps this thread's next allocations from reusing the slots that it has just freed.
   virtual void flush_thread_cache() = 0;
+  // Returns all free pages to the kernel now.
+  virtual void purge() = 0;
 };
 
 }  // namespace keelson::base

@@ -14,15 +14,22 @@ int64_t MemoryBudget::reserved() const {
   return reserved_;
 }
 
-Reservation MemoryBudget::reserve(int64_t bytes, Duration timeout) {
+Reservation MemoryBudget::reserve(int64_t bytes, Duration timeout, Priority priority) {
+  const bool ordinary = bytes <= kMaxOrdinaryBytes, normal = priority == Priority::kNormal;
+  const int64_t headroom = !ordinary ? 0 : normal ? headroom_ : headroom_ / 2;
   {
     Lock lock(mutex_);
     const auto fits = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-      return reserved_ + bytes <= capacity();
+      return reserved_ + bytes <= capacity() + headroom;
     };
-    const bool room =
-        timeout == Duration::zero() ? fits() : lock.wait_for(released_, timeout, fits);
-    if (!room) return nullptr;
+    if (timeout == Duration::zero()) {
+      if (waiting_ > 0 || !fits()) return nullptr;
+    } else {
+      waiting_ += ordinary && normal;
+      const bool room = lock.wait_for(released_, timeout, fits);
+      waiting_ -= ordinary && normal;
+      if (!room) return nullptr;
+    }
     reserved_ += bytes;
   }
   return make_reservation(bytes);
@@ -37,6 +44,11 @@ Reservation MemoryBudget::overdraw(int64_t bytes) {
 }
 
 Reservation MemoryBudget::make_reservation(int64_t bytes) {
+  const bool scarce = heap_ != nullptr && state_ + reserved() > total_ - total_ / 4;
+  if (scarce && (since_purge_ += bytes) > total_ / 64) {
+    since_purge_ = 0;
+    heap_->purge();
+  }
   return {this, [self = shared_from_this(), bytes](const void*) {
             const Lock lock(self->mutex_);
             self->reserved_ -= bytes;

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "api/base/clock.h"
+#include "api/base/heap.h"
 #include "api/base/mutex.h"
 
 namespace keelson::base {
@@ -19,26 +20,37 @@ using Reservation = std::shared_ptr<const void>;
 // Thread-safe. Sizes are in bytes. REQUIRES: owned by a shared_ptr, which reservations share.
 class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
  public:
-  // `min_capacity` remains however large the state is.
-  MemoryBudget(int64_t total, int64_t min_capacity) : total_(total), min_capacity_(min_capacity) {}
+  // A get, the page of a list, or a put's event with its previous value.
+  static constexpr int64_t kMaxOrdinaryBytes = int64_t{4} << 20;
+  enum class Priority : uint8_t { kNormal, kLow };
+
+  // `min_capacity` remains however large the state is. Ordinary reservations may together exceed
+  // the capacity by `headroom`, so that large ones cannot starve them; those of Priority::kLow, by
+  // half of it. `heap` is purged while little is left, since the pages that it keeps count against
+  // the container too.
+  MemoryBudget(int64_t total, int64_t min_capacity, int64_t headroom = 0, Heap* heap = nullptr)
+      : total_(total), min_capacity_(min_capacity), headroom_(headroom), heap_(heap) {}
 
   void set_state_bytes(int64_t bytes) { state_.store(bytes, std::memory_order_relaxed); }
   int64_t capacity() const;  // the largest reservation that can succeed
   int64_t reserved() const;
 
-  // Null if there is no room within `timeout`. With a timeout of zero it does not block.
-  Reservation reserve(int64_t bytes, Duration timeout);
+  // Null if there is no room within `timeout`. With a timeout of zero it does not block, and does
+  // not overtake an ordinary reservation that waits.
+  Reservation reserve(int64_t bytes, Duration timeout, Priority priority = Priority::kNormal);
   // For memory that is needed whether or not there is room. Others wait until it has returned.
   Reservation overdraw(int64_t bytes);
 
  private:
   Reservation make_reservation(int64_t bytes);
 
-  const int64_t total_, min_capacity_;
-  std::atomic<int64_t> state_{0};
+  const int64_t total_, min_capacity_, headroom_;
+  Heap* const heap_;
+  std::atomic<int64_t> state_{0}, since_purge_{0};
   mutable Mutex mutex_;
   std::condition_variable released_;
   int64_t reserved_ ABSL_GUARDED_BY(mutex_) = 0;
+  int waiting_ ABSL_GUARDED_BY(mutex_) = 0;  // ordinary ones of normal priority
 };
 
 // `bytes`, which keep `memory` for as long as they exist.

@@ -114,6 +114,7 @@ class RangeCursor {
     Term term;
     bool more = false;
     int64_t count = 0;
+    base::Reservation memory;  // of `kvs`
   };
   // The next at most `max_keys` keys, stopping after `max_bytes` once at least one is in.
   // kValueEvicted, and no progress, if that needs the disk and the cursor is a Store's.

@@ -194,13 +194,13 @@ func TestCopiesUnderWritesOpenInEtcd(t *testing.T) {
 }
 
 // switchTo kills the server, continues its directory with another program, and returns a new client.
-func (d *dataset) switchTo(t *testing.T, s *harness.Server, c *clientv3.Client, kind harness.Kind, binary string, flags ...string) *clientv3.Client {
+func (d *dataset) switchTo(t *testing.T, s *harness.Server, kind harness.Kind, binary string, flags ...string) *clientv3.Client {
 	t.Helper()
-	want := hashKV(t, c, 0)
+	want := hashKV(t, connect(t, s), 0)
 	s.Kill()
 	s.Kind, s.Binary, s.Flags = kind, binary, flags
 	harness.Must(t, s.Start())
-	c = connect(t, s)
+	c := connect(t, s)
 	d.list(t, c, d.keys())
 	expectHash(t, string(kind), hashKV(t, c, 0), want)
 	return c
@@ -221,7 +221,7 @@ func TestEtcdContinuesAfterAKill(t *testing.T) {
 	work(0)
 	awaitCheckpoint(t, s)
 	d.write(t, c, d.sample(100, 9)) // most likely only in the WAL at the kill
-	c = d.switchTo(t, s, c, harness.Etcd, etcd)
+	c = d.switchTo(t, s, harness.Etcd, etcd)
 	if !strings.Contains(s.Log(), "resume scheduled compaction") {
 		t.Error("etcd found no unfinished compaction")
 	}
@@ -230,7 +230,7 @@ func TestEtcdContinuesAfterAKill(t *testing.T) {
 	}
 	harness.Must(t, s.Restart())
 	fileRevision(t, temporaryFile(t, readFile(t, databaseFile(s))))
-	c = d.switchTo(t, s, c, harness.Native, keelson, noCache)
+	c = d.switchTo(t, s, harness.Native, keelson, noCache)
 	work(4)
 	harness.Must(t, s.AwaitEviction())
 	expectColdReads(t, s, func() { d.list(t, c, d.keys()) })

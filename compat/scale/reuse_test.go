@@ -26,10 +26,10 @@ func TestEtcdAndKeelsonContinueAFileWithReusedPages(t *testing.T) {
 	if size := stat(t, databaseFile(s)).Size(); size > 80*mib || metric(t, s, "keelson_database_reclaimed_bytes_total") == 0 {
 		t.Errorf("the file has %d MiB after 96 MiB of writes", size/mib)
 	}
-	c = d.switchTo(t, s, c, harness.Etcd, etcd)
+	c = d.switchTo(t, s, harness.Etcd, etcd)
 	updateHalf()
 	d.list(t, c, d.keys())
-	c = d.switchTo(t, s, c, harness.Native, keelson, noCache)
+	c = d.switchTo(t, s, harness.Native, keelson, noCache)
 	etcds := stat(t, databaseFile(s))
 	for range 6 {
 		updateHalf()
@@ -39,7 +39,7 @@ func TestEtcdAndKeelsonContinueAFileWithReusedPages(t *testing.T) {
 	if !os.SameFile(etcds, stat(t, databaseFile(s))) || metric(t, s, rewrites) != 0 {
 		t.Error("etcd's file was replaced")
 	}
-	c = d.switchTo(t, s, c, harness.Etcd, etcd)
+	c = d.switchTo(t, s, harness.Etcd, etcd)
 	updateHalf()
 	d.list(t, c, d.keys())
 }

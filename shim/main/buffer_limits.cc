@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <memory>
 
+#include "shim/os/allocator.h"
+
 namespace keelson::main {
 namespace {
 
@@ -35,7 +37,7 @@ uint64_t other_buffer_bytes(const Startup& startup) {
 }  // namespace
 
 void limit_buffers(const Startup& startup, native::NativeOptions& out) {
-  scale(startup, out.kept_bytes, 16, 2);
+  scale(startup, out.kept_bytes, 24, 2);
   scale(startup, out.inflight_bytes, 32, 2);
 }
 
@@ -44,10 +46,14 @@ void limit_buffers(const Startup& startup, store::StoreOptions& out) {
   if (startup.memory.data == 0) return;
   constexpr int64_t kProgramBytes = int64_t{16} << 20;
   // However large the state is, a list of this size can be served.
-  const int64_t min_capacity = std::max(startup.memory.data / 16, int64_t{16} << 20);
+  const int64_t min_capacity = std::max(startup.memory.data / 24, int64_t{8} << 20);
   const auto buffers = static_cast<int64_t>(other_buffer_bytes(startup) + 2 * out.max_queued_bytes);
+  transport::ServerOptions clients;
+  limit_buffers(startup, clients);
+  // Reserved responses are also the transport's unread ones, so its share serves as the headroom.
   out.memory_budget = std::make_shared<base::MemoryBudget>(
-      startup.memory.process - kProgramBytes - buffers, min_capacity);
+      startup.memory.process - kProgramBytes - buffers, min_capacity, clients.max_unsent_bytes,
+      &os::process_heap());
 }
 
 void limit_buffers(const Startup& startup, watch::HubOptions& out) {
@@ -61,9 +67,9 @@ void limit_buffers(const Startup& startup, backup::Options& out) {
 }
 
 void limit_buffers(const Startup& startup, transport::ServerOptions& out) {
-  scale(startup, out.max_held_bytes, 16, 8);
-  scale(startup, out.max_unsent_each, 16, 4);
-  scale(startup, out.max_unsent_bytes, 16, 8);
+  scale(startup, out.max_held_bytes, 24, 4);
+  scale(startup, out.max_unsent_each, 24, 4);
+  scale(startup, out.max_unsent_bytes, 24, 4);
 }
 
 }  // namespace keelson::main

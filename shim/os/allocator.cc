@@ -57,6 +57,7 @@ class ProcessHeap final : public base::Heap {
     return slab.free_slots * 10 > slab.slots;
   }
   void flush_thread_cache() override { control("thread.tcache.flush", nullptr, 0, nullptr, 0); }
+  void purge() override { control("arena.0.purge", nullptr, 0, nullptr, 0); }
 };
 
 }  // namespace

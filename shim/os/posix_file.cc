@@ -87,6 +87,10 @@ class PosixFile : public base::File {
                           POSIX_FADV_WILLNEED);
   }
   void forget_cached() override { (void)::posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED); }
+  void punch_hole(uint64_t offset, uint64_t size) override {
+    (void)::fallocate(fd_, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, static_cast<off_t>(offset),
+                      static_cast<off_t>(size));
+  }
   IoError truncate(uint64_t size) override {
     return uninterrupted([&] { return ::ftruncate(fd_, static_cast<off_t>(size)); }) == 0
                ? IoError{}

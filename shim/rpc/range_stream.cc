@@ -118,7 +118,7 @@ class RangeStream : public std::enable_shared_from_this<RangeStream> {
     wire::append_tag(payload.head, 1, wire::kBytes);
     wire::append_varint(payload.head, inner.size() + chunk.kvs.size());
     payload.head.append(inner);
-    payload.share(std::make_shared<const std::string>(std::move(chunk.kvs)));
+    payload.share(base::share_reserved(std::move(chunk.kvs), std::move(chunk.memory)));
     call_->send(std::move(payload));
   }
 

@@ -10,9 +10,6 @@
 namespace keelson::watch {
 
 namespace {
-// Of the largest put with its previous value.
-constexpr size_t kMinBlockBytes = size_t{4} << 20;
-
 // Copies the blocks [begin, end) into the message's head, or shares them as its tail.
 void append_blocks(const Group& group, uint64_t begin, uint64_t end, bool copy,
                    base::Payload& message) {
@@ -73,11 +70,11 @@ void Fanout::revision(const model::RevisionEvents& published) {
     });
   }
   std::vector<Watcher*> unserved;
-  const size_t max_window = std::max(2 * options_.window_bytes, kMinBlockBytes);
+  const size_t max_window = options_.max_window_bytes();
   for (Group* group : touched_) {
     size_t before = group->held_events();
     const std::optional<size_t> taken =
-        group->close_block(events, max_window - std::min(max_window, window_));
+        group->close_block(events, max_window - std::min(max_window, window_), large_blocks_.get());
     if (!taken) {
       unserved.insert(unserved.end(), group->watchers.begin(), group->watchers.end());
       continue;
@@ -219,8 +216,7 @@ bool Fanout::room(Stream& stream) {
   size_t now = stream.sink->queued_bytes();
   queued_ += now - stream.queued;
   stream.queued = now;
-  bool crowded = queued_ > options_.all_queues_bytes;
-  return now < (crowded ? options_.crowded_queue_bytes : options_.stream_queue_bytes);
+  return now < options_.limit_when_crowded(options_.stream_queue_bytes, queued_);
 }
 
 void Fanout::block(Stream& stream) {

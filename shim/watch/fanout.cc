@@ -118,10 +118,8 @@ void Fanout::close(StreamId id) {
 }
 
 void Fanout::finish(StreamId id, model::Error error) {
-  Stream* stream = find(id);
-  if (!stream) return;
-  stream->sink->finish(error);
-  drop_stream(*stream);
+  if (Stream* stream = find(id)) stream->sink->finish(error);
+  close(id);
 }
 
 void Fanout::drop_stream(Stream& stream) {

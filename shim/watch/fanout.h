@@ -23,6 +23,7 @@
 // event (etcd 3.7.4: watchable_store's Revision).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -68,6 +69,17 @@ struct HubOptions {
   base::Duration poll_longest = std::chrono::milliseconds(256);
   // Tells progress before the events that it speaks of: exists to show that the tests notice.
   bool progress_ahead = false;
+
+  // While a revision is encoded. At least the largest put with its previous value.
+  size_t max_window_bytes() const { return std::max(2 * window_bytes, size_t{4} << 20); }
+  // `bytes`, unless all queues together exceed all_queues_bytes. Each further multiple of that
+  // halves the limit, so that their sum grows only with the logarithm of the number of unread
+  // streams.
+  size_t limit_when_crowded(size_t bytes, size_t queued) const {
+    if (queued <= all_queues_bytes) return bytes;
+    const size_t halvings = std::min<size_t>(queued / all_queues_bytes - 1, 8);
+    return std::max<size_t>(crowded_queue_bytes >> halvings, 1);
+  }
 };
 
 struct StreamOptions {
@@ -181,7 +193,6 @@ class Fanout {
   // history.cc
   void queue_history(Stream& stream);
   void history_round();
-  size_t history_message_bytes() const;
   void history_step(Watcher& watcher);
   void read_from_disk(Watcher& watcher, model::HistoryRequest request);
   void take_history(Watcher& watcher, const model::HistoryChunk& chunk);
@@ -212,6 +223,8 @@ class Fanout {
   base::MonotonicTime now_;
 
   absl::btree_map<StreamId, std::unique_ptr<Stream>> streams_;
+  const std::shared_ptr<base::MemoryBudget> large_blocks_ = std::make_shared<base::MemoryBudget>(
+      options_.max_window_bytes() + options_.all_queues_bytes, 0);
   GroupTable groups_;
   std::vector<Group*> touched_;       // groups with events in the revision under way
   std::vector<Group*> dirty_groups_;  // groups with blocks their watchers were not told of

@@ -14,10 +14,15 @@ namespace {
 constexpr size_t kLargestChunk = 64 * 1024;
 }  // namespace
 
-char* Group::room(size_t size, size_t& taken) {
+char* Group::room(size_t size, base::Reservation memory, size_t& taken) {
   if (chunk_size_ - chunk_used_ < size) {
     chunk_size_ = std::max(size, std::min(2 * held_, kLargestChunk));
     chunk_ = std::make_shared_for_overwrite<char[]>(chunk_size_);
+    if (memory) {
+      chunk_ = {std::make_shared<std::pair<base::Reservation, std::shared_ptr<char[]>>>(
+                    std::move(memory), chunk_),
+                chunk_.get()};
+    }
     chunk_used_ = 0;
     held_ += chunk_size_;
     taken = chunk_size_;
@@ -27,7 +32,8 @@ char* Group::room(size_t size, size_t& taken) {
   return at;
 }
 
-std::optional<size_t> Group::close_block(const model::RevisionEvents& revision, size_t max_bytes) {
+std::optional<size_t> Group::close_block(const model::RevisionEvents& revision, size_t max_bytes,
+                                         base::MemoryBudget* large_blocks) {
   size_t size = 0, taken = 0;
   bool complete = true;
   for (uint32_t i : touched_) {
@@ -35,11 +41,17 @@ std::optional<size_t> Group::close_block(const model::RevisionEvents& revision, 
     complete = complete && !(view_.prev_kv && event.previous && event.previous->evicted());
     if (complete) size += event_size(event, view_.prev_kv);
   }
-  if (!complete || size > max_bytes) {
+  bool fits = complete && size <= max_bytes;
+  base::Reservation memory;
+  if (fits && size > kLargestChunk && large_blocks != nullptr) {
+    memory = large_blocks->reserve(static_cast<int64_t>(size), base::Duration::zero());
+    fits = memory != nullptr;
+  }
+  if (!fits) {
     touched_.clear();
     return std::nullopt;
   }
-  char* begin = room(size, taken);
+  char* begin = room(size, std::move(memory), taken);
   char* end = begin;
   for (uint32_t i : touched_) end = put_event(end, revision.events[i], view_.prev_kv);
   KEELSON_CHECK(end == begin + size, "event block size");

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "absl/container/btree_map.h"
+#include "api/base/memory_budget.h"
 #include "api/base/payload.h"
 #include "api/model/event.h"
 #include "api/model/key_range.h"
@@ -54,11 +55,13 @@ class Group {
 
   // Events of the revision under way, by their index in it. close_block() serialises them; it
   // returns how many bytes of chunk memory the group took for that (0: there was room). It
-  // makes no block if that would exceed `max_bytes`, or lack an evicted value.
+  // makes no block if that would exceed `max_bytes`, or lack an evicted value. A large
+  // block must also fit `large_blocks`, where it counts until the last message with it is sent.
   bool untouched() const { return touched_.empty(); }
   void touch(uint32_t event_index) { touched_.push_back(event_index); }
   std::optional<size_t> close_block(const model::RevisionEvents& revision,
-                                    size_t max_bytes = SIZE_MAX);
+                                    size_t max_bytes = SIZE_MAX,
+                                    base::MemoryBudget* large_blocks = nullptr);
 
   uint64_t end_cursor() const { return first_ + blocks_.size(); }
   // REQUIRES: cursor < end_cursor() and not released.
@@ -75,7 +78,7 @@ class Group {
   uint64_t first_dirty = 0;  // the first of those
 
  private:
-  char* room(size_t size, size_t& taken);
+  char* room(size_t size, base::Reservation memory, size_t& taken);
 
   std::string key_, end_;
   View view_;

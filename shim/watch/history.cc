@@ -61,14 +61,9 @@ void Fanout::history_round() {
   }
 }
 
-size_t Fanout::history_message_bytes() const {
-  return queued_ > options_.all_queues_bytes ? options_.crowded_queue_bytes
-                                             : options_.message_bytes;
-}
-
 void Fanout::history_step(Watcher& watcher) {
-  const size_t events =
-      std::clamp<size_t>(history_message_bytes() / watcher.mean_event_bytes, 1, kMostEvents);
+  const size_t limit = options_.limit_when_crowded(options_.message_bytes, queued_);
+  const size_t events = std::clamp<size_t>(limit / watcher.mean_event_bytes, 1, kMostEvents);
   const model::HistoryRequest request{watcher.next,    revision_,
                                       watcher.range(), watcher.spec.view.prev_kv,
                                       events,          options_.history_revisions};
@@ -98,7 +93,7 @@ void Fanout::history_read(StreamId id, const model::HistoryChunk& chunk) {
 }
 
 void Fanout::take_history(Watcher& watcher, const model::HistoryChunk& chunk) {
-  const size_t limit = history_message_bytes();
+  const size_t limit = options_.limit_when_crowded(options_.message_bytes, queued_);
   if (chunk.error == model::Error::kCompacted) {
     return end_by_compaction(watcher, store_.compacted_revision());
   }

@@ -22,10 +22,9 @@ from suites import Suite
 HANG_MARGIN_SECONDS = 300
 
 
-def excerpt(output: str) -> str:
+def excerpt(output: str, each: int = 6000) -> str:
     """A failed test's output: both ends, for the reason is at one and the servers' logs at the other."""
-    head, tail = 6000, 6000
-    return output if len(output) <= head + tail else f"{output[:head]}\n[...]\n{output[-tail:]}"
+    return output if len(output) <= 2 * each else f"{output[:each]}\n[...]\n{output[-each:]}"
 
 
 def repeat_command(mode: str, suite: Suite, failure: counts.Failure) -> str:
@@ -61,6 +60,9 @@ class Run:
         if left_out:
             say(f"did not fit in the time, and count as one skipped test each: {', '.join(left_out)}")
             total.skipped += len(left_out)
+        if len(self._chosen) > 1:  # a CI system may keep only the end of the log
+            for failure in total.failures[:3]:
+                say(f"---- {failure.name}\n{excerpt(failure.output, 600)}")
         if repeats:
             say("to repeat what failed:\n  " + "\n  ".join(dict.fromkeys(repeats)))
         say(total.line())

@@ -114,7 +114,7 @@ SUITES = [
     Suite("operations", 15, ("etcd",), parallel=4),
     Suite("peers", 20, ("etcd", "etcd-3.6"), targets=("raft_member",)),
     Suite("s3", 25, packages=VENV, targets=("objects_s3_client",)),
-    Suite("memory", 25),
+    Suite("memory", 55),
     Suite("watchmem", 10),
     Suite("released", 40, packages=("xz-utils",)),
     Suite("package", 65, packages=("dpkg-dev", "file", "mmdebstrap", "umoci"), prove_tools=("etcd",),

@@ -37,7 +37,7 @@ void Checkpointer::reclaim_space() {
   if (now < next_reclaim_) return;
   const absl::Status status = reclaim_step();
   if (status.ok() && parts_.database.reclaimer().busy()) return wake();
-  const bool failed = absl::IsInternal(status) || absl::IsUnavailable(status);
+  const bool failed = !status.ok() && !absl::IsFailedPrecondition(status);
   next_reclaim_ = now + (failed ? CheckpointSchedule::kMaxAge : kReclaimInterval);
   if (!absl::IsInternal(status)) return;
   KEELSON_LOG(parts_.system.logger, kWarn, "failed to reclaim space in the database file",

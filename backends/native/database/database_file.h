@@ -53,7 +53,8 @@ class DatabaseFile {
                        absl::FunctionRef<bool()> go_on);
   // Notes that the file has the state of `source` already, and makes sure that it is durable.
   base::IoError confirm(const backends::CheckpointSource& source, PacedFile& out);
-  // Whether `other` shows this file's last checkpoint. REQUIRES: contents().
+  // Whether `other` shows this file's last checkpoint. True if it cannot be read, since a new file
+  // needs room that the disk may lack. REQUIRES: contents().
   bool is_visible_in(base::File& other) const;
 
   // The rest is for reclaiming space. REQUIRES: contents().

@@ -263,7 +263,7 @@ absl::Status DatabaseWriter::reclaim(const Reclaimer::Disk& disk) {
   const uint64_t leaf_pages = file->contents()->pages.large.leaf_pages();
   absl::Status status = reclaimer_.step(*file, *state.source, paced, disk);
   check_sync(paced, base::error_text(status));
-  if (absl::IsDataLoss(status)) note_damage(*file, status);
+  if (absl::IsDataLoss(status)) request_verification();  // the error may have been temporary
   const base::Lock lock(naming_);
   if (database_ != state.database || file->contents() == nullptr) return status;
   const uint64_t left = std::min(leaf_pages, file->contents()->pages.large.leaf_pages());
@@ -301,11 +301,23 @@ void DatabaseWriter::note_damage(const DatabaseFile& file, const absl::Status& e
 bool DatabaseWriter::scrub() {
   std::shared_ptr<Database> database;
   const DatabaseFile* file = current_file(database);
-  if (file == nullptr) return false;
-  if (damaged_.lock() == file->rows()) return true;
-  const absl::Status status = scrubber_.step(*file, parts_.system.clock.now());
-  if (!status.ok()) note_damage(*file, status);
-  return !status.ok();
+  const base::MonotonicTime now = parts_.system.clock.now();
+  if (file == nullptr) {
+    verification_requested_ = verifying_ = false;
+    return false;
+  }
+  if (verification_requested_ && !verifying_.exchange(true)) scrubber_.begin_pass(*file, now);
+  verification_requested_ = false;
+  const absl::StatusOr<bool> intact = scrubber_.step(*file, now);
+  if (!intact.ok()) {
+    if (damaged_.lock() != file->rows()) note_damage(*file, intact.status());
+    verifying_ = false;
+  } else if (*intact) {
+    damaged_.reset();
+    if (verifying_) ++generation_;
+    verifying_ = false;
+  }
+  return damaged_.lock() == file->rows();
 }
 
 void DatabaseWriter::set_failing(bool failing) {
@@ -342,9 +354,15 @@ void DatabaseWriter::suspend(bool suspended) {
 absl::Status DatabaseWriter::discard() {
   const base::Lock lock(naming_);
   KEELSON_CHECK(suspended_, "no checkpoint needs the file");
-  KEELSON_ASSIGN_OR_RETURN(const auto file, parts_.directory.remove_database());
+  const std::shared_ptr<base::File> file = parts_.directory.database_file();
+  if (file == nullptr || !file->is_only_handle()) {
+    return absl::FailedPreconditionError(
+        "the disk has no room for the new file, and the old one may be open in another process; "
+        "free some space or restart this member");
+  }
+  KEELSON_RETURN_IF_ERROR(parts_.directory.remove_database().status());
   // The old state keeps the file open until it is replaced.
-  if (file != nullptr && file->is_only_handle()) base::free_in_steps(*file);
+  base::free_in_steps(*file);
   return absl::OkStatus();
 }
 

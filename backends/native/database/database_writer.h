@@ -55,8 +55,12 @@ class DatabaseWriter {
   Reclaimer& reclaimer() { return reclaimer_; }
   // Whether a rewrite() is worthwhile because the file's unused pages cannot be reused.
   bool wasteful();
-  // Continues to verify the file. True from finding it damaged until it has been replaced.
+  // Continues to verify the file. True from finding it damaged until it is replaced or found
+  // intact.
   bool scrub();
+  // Thread-safe. Has scrub() verify the whole file now. If it is intact, generation() changes.
+  void request_verification() { verification_requested_ = true; }
+  bool verifying() const { return verification_requested_ || verifying_; }  // thread-safe
   // As of the last change: the bytes of the file that can be written again, and its rows.
   uint64_t reusable_bytes() const { return reusable_bytes_; }
   uint64_t rows() const { return rows_; }
@@ -73,9 +77,10 @@ class DatabaseWriter {
                                                         std::shared_ptr<Database> next);
   // Thread-safe. While suspended, the state counts as unavailable. adopt() ends that.
   void suspend(bool suspended);
-  // Thread-safe. Frees the space of the file, whose values are lost. REQUIRES: suspended.
+  // Thread-safe. Frees the space of the file, whose values are lost. Fails if that would free
+  // nothing. REQUIRES: suspended.
   absl::Status discard();
-  // Thread-safe. How often the file has been replaced.
+  // Thread-safe. How often the file has been replaced, or found intact on request.
   uint64_t generation() const { return generation_; }
   Index saved_index() const { return Index(saved_index_); }  // thread-safe
   uint64_t saved_bytes() const { return saved_bytes_; }      // thread-safe
@@ -119,6 +124,7 @@ class DatabaseWriter {
   bool needs_rewrite_ = false;          // the result of the last append()
   std::weak_ptr<Database> last_saved_;  // so it is not being loaded
   Scrubber scrubber_;
+  std::atomic<bool> verification_requested_{false}, verifying_{false};
   Reclaimer reclaimer_{parts_.options, parts_.system.clock};
   std::weak_ptr<values::RowFile> damaged_;
 

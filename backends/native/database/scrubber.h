@@ -8,7 +8,7 @@
 #include <cstddef>
 #include <memory>
 
-#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "api/base/clock.h"
 #include "backends/native/database/database_file.h"
 
@@ -19,13 +19,18 @@ class Scrubber {
  public:
   static constexpr base::Duration kPassInterval = std::chrono::hours(1);
 
-  // Reads a few megabytes if that is due. An error means that the file is damaged. A new file
-  // starts the interval anew. REQUIRES: file.contents().
-  absl::Status step(const DatabaseFile& file, base::MonotonicTime now);
+  // Reads a few megabytes if that is due. True at the end of a pass without damage. An error means
+  // that two steps in a row have failed; another pass then begins soon. A new file starts the
+  // interval anew. REQUIRES: file.contents().
+  absl::StatusOr<bool> step(const DatabaseFile& file, base::MonotonicTime now);
+  void begin_pass(const DatabaseFile& file, base::MonotonicTime at);
 
  private:
+  absl::StatusOr<bool> verify_some(const DatabaseFile& file);
+
   std::weak_ptr<values::RowFile> file_;
   base::MonotonicTime next_step_;
+  bool failed_ = false;  // the last step
   // Within the tree of bucket `key`. Pages that shift between two steps wait for the next pass.
   size_t level_ = 0, next_ = 0;
 };

@@ -45,7 +45,7 @@ absl::Status Repair::step(Index applied) {
   if (damage() == Damage::kNone) return absl::OkStatus();
   const uint64_t generation = parts_.database.generation();
   damaged_generation_ = damaged_generation_.value_or(generation);
-  // A rewrite has succeeded, so every value could be read after all.
+  // A rewrite or a verification has succeeded, so every value could be read after all.
   if (generation != *damaged_generation_ && !paused()) {
     finish();
     return absl::OkStatus();
@@ -80,24 +80,29 @@ void Repair::begin_attempt() {
   while (!repaired_at_.empty() && now() - repaired_at_.front() >= kRepairWindow)
     repaired_at_.pop_front();
   if (repaired_at_.size() >= kMaxRepairs) {
-    next_attempt_ = repaired_at_.front() + kRepairWindow;
+    next_attempt_ = now() + kRestAfterFailures;  // it may have been elected by then
     if (parts_.node.raft().role() == core::Role::kLeader) parts_.node.step_down();
     KEELSON_LOG(parts_.system.logger, kError,
                 "the database file is damaged again after repeated repairs; replace the disk",
-                {"next-repair-in", next_attempt_ - now()});
+                {"next-repair-in", repaired_at_.front() + kRepairWindow - now()});
     return;
   }
   const MemberId self = parts_.node.raft().config().self;
   std::vector<PeerUrls> peers = repair_sources(parts_.members.roster(), self);
   if (parts_.network != nullptr && !peers.empty())
     return parts_.fetch.search(*parts_.network, std::move(peers));
+  if (paused()) return retry(absl::UnavailableError("this member is the only voter"));
   damage_ = Damage::kUnrepairable;
   retry_after(kLateSearchInterval);
 }
 
-// Without a leader, this member may merely be cut off from healthy peers.
+// Without a leader, this member may merely be cut off from healthy peers. And if shared storage has
+// failed for a while, all members may be intact again.
 void Repair::on_no_peer() {
   if (paused()) return retry(parts_.fetch.error());
+  if (searches_ + 1 == kSearchesBeforeAlarm && parts_.database.verifying())
+    return retry_after(std::chrono::seconds(1));
+  parts_.database.request_verification();
   searches_ = parts_.node.raft().leader() == MemberId() ? 0 : searches_ + 1;
   if (searches_ == kSearchesBeforeAlarm) {
     damage_ = Damage::kUnrepairable;
@@ -125,14 +130,15 @@ void Repair::request_state() {
 }
 
 void Repair::make_room() {
-  if (discarded_) return retry(parts_.fetch.error());
+  if (discarded_ || !parts_.fetch.would_fit(parts_.database.saved_bytes()))
+    return retry(parts_.fetch.error());
   KEELSON_LOG(parts_.system.logger, kWarn,
               "removing the damaged database file to make room for the repair");
   const MemberId self = parts_.node.raft().config().self;
   absl::Status status = save_peers(parts_.system.files, parts_.directory,
                                    repair_sources(parts_.members.roster(), self));
-  discarded_ = status.ok();
   if (status.ok()) status = parts_.database.discard();
+  discarded_ = status.ok();
   status.ok() ? retry_after(base::Duration::zero()) : retry(status);
 }
 
@@ -142,7 +148,6 @@ absl::Status Repair::install() {
   if (withheld_->committed() < snapshot.index) {
     commit_deadline_ = commit_deadline_.value_or(now() + 6 * kCommitTimeout);
     if (now() < *commit_deadline_) return absl::OkStatus();
-    (void)parts_.system.files.remove(parts_.directory.received(snapshot.index));
     retry(absl::UnavailableError("this member's log has not reached the fetched state"));
     return absl::OkStatus();
   }
@@ -162,8 +167,8 @@ void Repair::retry(const absl::Status& error) {
   KEELSON_LOG(parts_.system.logger, kWarn, "failed to repair the database file; retrying",
               {"error", base::error_text(error)});
   failures_ = std::min(failures_ + 1, kMaxFailures);
-  if (failures_ < kMaxFailures || discarded_)
-    return retry_after(kFirstRetryDelay * (1 << (failures_ - 1)));
+  if (failures_ < kMaxFailures) return retry_after(kFirstRetryDelay * (1 << (failures_ - 1)));
+  if (discarded_) return retry_after(kRestAfterFailures);
   failures_ = 0;
   catching_up_ = true;
   parts_.database.suspend(false);

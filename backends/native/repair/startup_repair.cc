@@ -121,7 +121,9 @@ absl::Status StartupRepair::run(StateFetch& fetch, node::Network& network) {
   directory_.remove_received(Index(UINT64_MAX)).IgnoreError();
   Phase phase = Phase::kIdle;
   for (int count = 1; (phase = attempt(fetch, network)) != Phase::kFetched; ++count) {
-    if (phase == Phase::kNoRoom && directory_.database_file() != nullptr) {
+    uint64_t size = 0;
+    if (phase == Phase::kNoRoom && directory_.database_file() != nullptr &&
+        directory_.database_file()->size(size).ok() && fetch.would_fit(size)) {
       KEELSON_RETURN_IF_ERROR(discard());
       continue;
     }

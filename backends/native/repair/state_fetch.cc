@@ -32,6 +32,7 @@ class StateFetch::Incoming final : public node::IncomingSnapshot {
   }
 
   bool write(std::string_view chunk) override {
+    bytes_ += chunk.size();
     if (file_ && file_->write(chunk)) return true;
     file_.reset();
     return no_room_;
@@ -40,6 +41,7 @@ class StateFetch::Incoming final : public node::IncomingSnapshot {
     absl::Status status = absl::ResourceExhaustedError("the disk has no room for the state");
     if (file_) file_->finish([&](absl::Status result) { status = std::move(result); });
     file_.reset();
+    fetch_.received_bytes_ = bytes_;
     const Phase phase = status.ok() ? Phase::kFetched : no_room_ ? Phase::kNoRoom : Phase::kFailed;
     if (!fetch_.end(attempt_, phase, status) && status.ok())
       status = absl::CancelledError("this member no longer needs the state");
@@ -49,6 +51,7 @@ class StateFetch::Incoming final : public node::IncomingSnapshot {
  private:
   StateFetch& fetch_;
   const uint64_t attempt_;
+  uint64_t bytes_ = 0;
   bool no_room_ = false;
   std::optional<ReceivedSnapshot> file_;
 };
@@ -139,6 +142,15 @@ StateFetch::Phase StateFetch::phase() {
     error_ = absl::DeadlineExceededError("the peer has sent nothing");
   }
   return phase_;
+}
+
+// With encryption, the rows grow, and the received file is freed a little later than it is read.
+bool StateFetch::would_fit(uint64_t freed) const {
+  const uint64_t bytes =
+      received_bytes_ + (parts_.encryption.keys()->encrypts() ? received_bytes_ / 8 : 0);
+  uint64_t free = 0;
+  return parts_.system.files.free_bytes(parts_.directory.snapshots(), free).ok() &&
+         free + freed >= bytes + (bytes > kSyncEvery ? kRoomToLeave : 0);
 }
 
 MemberId StateFetch::source() const {

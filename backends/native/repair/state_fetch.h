@@ -2,6 +2,7 @@
 // result is a database file at Directory::received(). Its owner polls phase().
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -45,6 +46,8 @@ class StateFetch {
   PeerUrls source_urls() const;    // likewise
   core::Snapshot fetched() const;  // in kFetched
   absl::Status error() const;      // in kNoPeer, kNoRoom and kFailed
+  // In kNoRoom: whether the state would fit once `freed` bytes are free.
+  bool would_fit(uint64_t freed) const;
 
   // For a snapshot with node::kRepairContext. Null if it is not the one that was asked for.
   std::unique_ptr<node::IncomingSnapshot> on_snapshot(core::Message message);
@@ -57,6 +60,7 @@ class StateFetch {
   bool end(uint64_t attempt, Phase phase, absl::Status error);
 
   const ReceivingParts parts_;
+  std::atomic<uint64_t> received_bytes_{0};
   mutable base::Mutex mutex_;
   uint64_t attempt_ ABSL_GUARDED_BY(mutex_) = 0;
   Phase phase_ ABSL_GUARDED_BY(mutex_) = Phase::kIdle;

@@ -57,7 +57,9 @@ ReceivedSnapshot::~ReceivedSnapshot() {
 
 // After a crash, startup removes files with these names.
 std::string ReceivedSnapshot::path() const {
-  return parts_.directory.snapshots() + "/tmp." + base::hex16(message_.snapshot->index.value());
+  // The leader's snapshot may arrive beside a repair's, at the same index.
+  const char* name = message_.context == node::kRepairContext ? "/tmp.repair." : "/tmp.";
+  return parts_.directory.snapshots() + name + base::hex16(message_.snapshot->index.value());
 }
 
 std::string ReceivedSnapshot::encrypted_path() const {
@@ -161,6 +163,8 @@ absl::Status ReceivedSnapshot::write_encrypted(CheckpointFile& plain) const {
   std::unique_ptr<base::File> file;
   IoError error = parts_.system.files.open(encrypted_path(), base::OpenMode::kCreate, 0600, file);
   KEELSON_RETURN_IF_ERROR(error.status());
+  // So the disk needs room for one copy, not for two.
+  plain.pages().consume(backends::bucket_name(backends::Bucket::kKey));
   const ReaderSource rows(plain);
   uint64_t size = 0;
   PacedFile paced(*file, kSyncEvery, room_to_leave());

@@ -33,7 +33,8 @@ class Cursor final : public model::RangeCursor {
   static constexpr uint64_t kMaxKeys = 1 << 20;  // of one chunk
 
   // Fills sorted_keys_ in the order in which Range returns them.
-  model::Error sort_keys(const Snapshot& state);
+  model::Error sort_keys(const Snapshot& state, ValueLoader& values);
+  Chunk read_pinned(size_t max_keys, size_t max_bytes, ValueLoader& values);
   Chunk read(size_t max_keys, size_t max_bytes, Evicted evicted);
 
   const std::unique_ptr<StateMachine>& machine_;

@@ -154,6 +154,9 @@ int64_t Engine::live_keys() const {
 int64_t Engine::resident_bytes() const {
   return state_->machine->resident_bytes();
 }
+int64_t Engine::retired_bytes() const {
+  return state_->machine->retired_bytes();
+}
 int64_t Engine::cached_bytes() const {
   return state_->machine->cache().published_bytes();
 }
@@ -170,34 +173,38 @@ int64_t Engine::live_row_bytes() const {
 
 Applied Engine::range(const model::RangeRequest& request, Evicted evicted) const {
   if (is_placeholder()) return keys_released<Applied>();
-  Applied answer;
-  Epochs::Pin pin = state_->machine->pin();
-  const Snapshot& state = state_->machine->view().state;
-  answer.revision = state.revision;
-  RangeResult result;
-  ValueLoader values(state_->machine->cache(), evicted, ValueLoader::IfBusy::kWait);
-  answer.error = evaluate(state, request, values, result);
-  if (answer.error != Error::kNone) return answer;
-  answer.body.reserve(encoded_size(result) + model::Reply::kHeaderRoom);
-  append(result, values, answer.body);
-  answer.error = values.error();
-  answer.memory = values.take_memory();
-  return answer;
+  ValueLoader values(state_->machine->cache(), evicted);
+  return values.waiting_for_memory([&] {
+    Applied answer;
+    Epochs::Pin pin = state_->machine->pin();
+    const Snapshot& state = state_->machine->view().state;
+    answer.revision = state.revision;
+    RangeResult result;
+    answer.error = evaluate(state, request, values, result);
+    if (answer.error != Error::kNone) return answer;
+    answer.body.reserve(encoded_size(result) + model::Reply::kHeaderRoom);
+    append(result, values, answer.body);
+    answer.error = values.error();
+    if (answer.error == Error::kNone) answer.memory = values.take_memory();
+    return answer;
+  });
 }
 
 Applied Engine::read_txn(const model::TxnRequest& txn, Evicted evicted) const {
   KEELSON_CHECK(read_only(txn), "transaction with writes outside of the log");
   if (is_placeholder()) return keys_released<Applied>();
-  Applied answer;
-  Epochs::Pin pin = state_->machine->pin();
-  const View& view = state_->machine->view();
-  ValueLoader values(state_->machine->cache(), evicted, ValueLoader::IfBusy::kWait);
-  ReadHost host(view, state_->options, values);
-  answer.revision = view.state.revision;
-  answer.error = run_txn(host, txn, answer.body);
-  if (answer.error == Error::kNone) answer.error = values.error();
-  answer.memory = values.take_memory();
-  return answer;
+  ValueLoader values(state_->machine->cache(), evicted);
+  return values.waiting_for_memory([&] {
+    Applied answer;
+    Epochs::Pin pin = state_->machine->pin();
+    const View& view = state_->machine->view();
+    ReadHost host(view, state_->options, values);
+    answer.revision = view.state.revision;
+    answer.error = run_txn(host, txn, answer.body);
+    if (answer.error == Error::kNone) answer.error = values.error();
+    if (answer.error == Error::kNone) answer.memory = values.take_memory();
+    return answer;
+  });
 }
 
 bool Engine::read_only(const model::TxnRequest& txn) {
@@ -215,7 +222,9 @@ Error Engine::open_cursor(const model::RangeRequest& request,
 
 model::HistoryChunk Engine::history(const model::HistoryRequest& request, Evicted evicted) const {
   if (is_placeholder()) return keys_released<model::HistoryChunk>();
-  return state_->machine->history(request, evicted);
+  ValueLoader values(state_->machine->cache(), evicted);
+  values.lower_priority();
+  return values.waiting_for_memory([&] { return state_->machine->history(request, values); });
 }
 
 model::RecordRef Engine::load_value(const model::Record& evicted) const {

@@ -117,6 +117,8 @@ class Engine {
   // Caches the values that readers have loaded, and evicts others to stay within CacheOptions. The
   // work is in proportion to what was added since the last call. True if it can evict more at once.
   bool cache_slice();
+  // Of records that have left the state and wait for a reader; not in resident_bytes().
+  int64_t retired_bytes() const;
   // Rows that compactions have removed since the start.
   uint64_t rows_removed() const;
   // Physical removal of the compaction to `revision` is finished (for physical=true callers).

@@ -24,8 +24,8 @@ struct CacheOptions {
   // wait this long for it.
   std::shared_ptr<base::MemoryBudget> budget = nullptr;
   base::Duration budget_timeout{0};
-  // A response up to this size needs no reservation: the transport limits how many there are.
-  int64_t unreserved_bytes = int64_t{2} << 20;
+  // A response up to this size needs no reservation, which keeps the lock off the common path.
+  int64_t unreserved_bytes = int64_t{32} << 10;
   // Called on any thread when a value cannot be read.
   std::function<void(const absl::Status&)> on_unreadable = {};
 };

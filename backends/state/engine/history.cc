@@ -10,8 +10,6 @@ using model::Record;
 namespace {
 // A chunk ends at the next revision once it has read this much from disk.
 constexpr int64_t kMaxLoadedHistoryBytes = int64_t{1} << 20;
-// Each of any number of streams may have one message queued.
-constexpr int64_t kUnreservedHistoryBytes = int64_t{512} << 10;
 
 // What a watcher is told as the version before: the live one at the revision before this change, if
 // that is still readable.
@@ -40,8 +38,7 @@ struct ChunkBytes {
 
 // The hub encodes a small message's worth of a chunk, or one whole revision.
 void load_values(std::vector<model::Event>& events, const ChunkBytes& bytes, ValueLoader& values) {
-  values.limit_unreserved(kUnreservedHistoryBytes);
-  const bool large = bytes.largest_revision > kUnreservedHistoryBytes;
+  const bool large = bytes.largest_revision > kMaxLoadedHistoryBytes / 2;
   if (!values.reserve(bytes.largest_revision + (large ? bytes.evicted : 0))) return;
   for (model::Event& event : events) {
     for (model::RecordRef* record : {&event.record, &event.previous}) {
@@ -109,9 +106,8 @@ model::HistoryChunk read_history(const View& now, const model::HistoryRequest& r
 }  // namespace
 
 model::HistoryChunk StateMachine::history(const model::HistoryRequest& request,
-                                          Evicted evicted) const {
+                                          ValueLoader& values) const {
   Epochs::Pin pinned = pin();
-  ValueLoader values(cache_, evicted, ValueLoader::IfBusy::kWait);
   return read_history(view(), request, values);
 }
 

@@ -7,12 +7,6 @@ namespace keelson::engine {
 
 using model::Record;
 
-namespace {
-void unref_record(void*, void* record) {
-  static_cast<Record*>(record)->unref();
-}
-}  // namespace
-
 void Records::count(const Record& record) {
   bytes_ += static_cast<int64_t>(allocated_bytes(record));
   cache_.add(record);
@@ -27,8 +21,14 @@ void Records::append(Record* record) {
 
 void Records::free(Record* record) {
   cache_.remove(*record);
-  bytes_ -= static_cast<int64_t>(allocated_bytes(*record));
-  epochs_.retire(nullptr, record, &unref_record);
+  const auto bytes = static_cast<int64_t>(allocated_bytes(*record));
+  bytes_ -= bytes;
+  retired_bytes_ += bytes;
+  epochs_.retire(&retired_bytes_, record, [](void* total, void* object) {
+    auto* retired = static_cast<Record*>(object);
+    *static_cast<int64_t*>(total) -= static_cast<int64_t>(allocated_bytes(*retired));
+    retired->unref();
+  });
 }
 
 std::optional<ChainLink> Records::find_link(const Record& record, size_t depth,

@@ -27,6 +27,8 @@ class Records {
       : epochs_(epochs), cells_(cells), log_(log), cache_(cache) {}
 
   int64_t bytes() const { return bytes_; }
+  // Of freed records that the epochs still keep for a reader.
+  int64_t retired_bytes() const { return retired_bytes_; }
   // Appends a row to the log, which takes over the reference.
   void append(model::Record* record);
   // REQUIRES: the record is unreachable once the next view is published.
@@ -46,7 +48,7 @@ class Records {
   const CellTable& cells_;
   RevisionLog& log_;
   ValueCache& cache_;
-  int64_t bytes_ = 0;
+  int64_t bytes_ = 0, retired_bytes_ = 0;
 };
 
 }  // namespace keelson::engine

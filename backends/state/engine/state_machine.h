@@ -63,6 +63,7 @@ class StateMachine final : public TxnHost {
   bool reclaim_slice(size_t max_entries) { return reclaim(max_entries) == max_entries; }
   bool relocate_slice(Relocation& pass, base::Heap& heap);
   bool cache_slice();
+  int64_t retired_bytes() const { return records_.retired_bytes(); }
   uint64_t rows_removed() const { return rows_removed_; }
   bool compaction_finished(Revision revision) const { return revision <= finished_compact_; }
   bool compaction_hash_pending() const { return compactions_.to_hash().has_value(); }
@@ -81,7 +82,7 @@ class StateMachine final : public TxnHost {
   void compute_compaction_hash();
   bool removal_due() const { return compactions_.due().has_value(); }
   void forget_compaction_hashes() { compactions_.forget_hashes(); }
-  model::HistoryChunk history(const model::HistoryRequest& request, Evicted evicted) const;
+  model::HistoryChunk history(const model::HistoryRequest& request, ValueLoader& values) const;
   std::unique_ptr<backends::CheckpointSource> checkpoint(bool pin_rows = true) const;
   Revision removed_through() const { return removed_through_.load(); }
   ValueCache& cache() const { return cache_; }

@@ -32,13 +32,23 @@ class ValueLoader {
  public:
   // What it does if others occupy the budget. A response beyond the budget's capacity always fails,
   // with kResponseExceedsMemory.
-  enum class IfBusy : uint8_t { kFail, kWait, kOverdraw };
+  enum class IfBusy : uint8_t { kFail, kOverdraw };
 
   ValueLoader(ValueCache& cache, Evicted mode, IfBusy if_busy = IfBusy::kFail)
-      : cache_(cache),
-        mode_(mode),
-        if_busy_(if_busy),
-        unreserved_(cache.options().unreserved_bytes) {}
+      : cache_(cache), mode_(mode), if_busy_(if_busy) {}
+
+  // Returns the result of read(). If that lacks memory and the mode allows it, waits for the memory
+  // and calls read() again. An epoch held through the wait would keep all that the writer frees.
+  auto waiting_for_memory(const auto& read) {
+    for (int waits = 0;; ++waits) {
+      auto result = read();
+      if (error_ != model::Error::kMemoryBusy || waits == kMaxWaits) [[likely]]
+        return result;
+      result = {};  // a partial response has no reservation during the wait
+      result.error = error_;
+      if (!wait_for_memory()) return result;
+    }
+  }
 
   model::Error error() const { return error_; }
   // Whether error() is about a value that decides what the request does.
@@ -50,8 +60,8 @@ class ValueLoader {
   bool reserve(int64_t bytes);
   // From now on, each byte is held this many times while the response is built.
   void set_copies(int64_t copies) { copies_ = copies; }
-  // For responses that the transport does not limit.
-  void limit_unreserved(int64_t bytes) { unreserved_ = std::min(unreserved_, bytes); }
+  // For clients that may leave a response unread for long.
+  void lower_priority() { priority_ = base::MemoryBudget::Priority::kLow; }
   base::Reservation take_memory();
   // Announces and reserves the records whose values the response has. False as for reserve().
   bool admit(std::span<const model::Record* const> records);
@@ -69,13 +79,17 @@ class ValueLoader {
   std::string_view kept(const model::Record& record) const;
 
  private:
+  static constexpr int kMaxWaits = 3;  // a further one only if the response has grown meanwhile
+
+  bool wait_for_memory();
   model::RecordRef load(const model::Record& evicted);
   bool may_wait() const { return mode_ != Evicted::kFail && mode_ != Evicted::kIfCached; }
 
   ValueCache& cache_;
   const Evicted mode_;
   const IfBusy if_busy_;
-  int64_t unreserved_, copies_ = 1;
+  base::MemoryBudget::Priority priority_ = base::MemoryBudget::Priority::kNormal;
+  int64_t copies_ = 1;
   model::Error error_ = model::Error::kNone;
   bool undecided_ = false;
   bool hot_ = false;                  // the last admit() was for few records, unlike a scan

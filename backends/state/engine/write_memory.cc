@@ -7,7 +7,6 @@
 namespace keelson::engine {
 namespace {
 
-constexpr int64_t kFewKeys = 2;
 constexpr int64_t kBytesPerTombstone = 256;  // with its event
 
 // Adds up what `measure` says of each range: whether it is deleted, and how it is returned.
@@ -58,10 +57,8 @@ int64_t response_bytes(const Snapshot& state, const model::RangeRequest& request
 }  // namespace
 
 bool may_need_memory(const model::Command& command) {
-  const auto keys = [](const model::RangeRequest& request, bool) {
-    return request.range().single() ? 1 : kFewKeys + 1;
-  };
-  return std::visit(Sum<decltype(keys)>{keys}, command.body) > kFewKeys;
+  const auto one = [](const model::RangeRequest&, bool) { return 1; };
+  return std::visit(Sum<decltype(one)>{one}, command.body) > 0;
 }
 
 int64_t write_memory(const Snapshot& state, const model::Command& command) {

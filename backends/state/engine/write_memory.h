@@ -9,7 +9,7 @@
 
 namespace keelson::engine {
 
-// False if it names only a few single keys, as Kubernetes does. It looks at no state.
+// False if it returns no key and deletes no range. It looks at no state.
 bool may_need_memory(const model::Command& command);
 // In bytes, for the larger branch of each transaction. REQUIRES: `state` is pinned.
 int64_t write_memory(const Snapshot& state, const model::Command& command);

@@ -213,7 +213,7 @@ bool Reader::has(std::string_view bucket) const {
 absl::Status Reader::rows(std::string_view name, const Visitor& visit) {
   for (const Bucket& bucket : buckets_) {
     if (bucket.name != name) continue;
-    Walk state{visit, {}, false, false, pages_};
+    Walk state{visit, {}, false, false, pages_, nullptr, name == consumed_};
     if (bucket.root != 0) return walk(bucket.root, 0, state);
     std::vector<Element> elements;
     if (bucket.inline_page.size() < kPageHeaderSize ||
@@ -327,6 +327,7 @@ absl::Status Reader::walk(uint64_t page, int depth, Walk& state) {
   const uint64_t pages = bytes.size() / page_size_;
   if (state.pages_left < pages) return corrupt_page(page, "page references form a cycle");
   state.pages_left -= pages;
+  if (state.consumes) file_.punch_hole(page * page_size_, bytes.size());
   uint16_t flags = base::load_le16(bytes.data() + 8);
   if (flags != kLeafFlag && flags != kBranchFlag)
     return corrupt_page(page, "neither leaf nor branch");

@@ -53,6 +53,9 @@ class Reader {
   // finished or the visitor ended it. On an error, the preceding rows have been visited.
   absl::Status rows(std::string_view bucket, const Visitor& visit);
 
+  // Makes rows() free the pages of this bucket as it reads them, so it can be read only once.
+  void consume(std::string_view bucket) { consumed_ = bucket; }
+
   // The leaves of a bucket in key order, from its branches alone. None if the bucket is inline or
   // not there. They have only their first key and page number. The branches are added to
   // `branches`.
@@ -72,6 +75,7 @@ class Reader {
     bool any = false, stopped = false;
     uint64_t pages_left = 0;              // ends a walk over pages that refer to each other
     std::vector<Child>* pages = nullptr;  // gets those that are read
+    bool consumes = false;
   };
 
   explicit Reader(base::File& file) : file_(file) {}
@@ -92,6 +96,7 @@ class Reader {
   std::optional<uint32_t> sum_;  // as in Layout
   bool tree_sum_ = false;
   std::vector<Bucket> buckets_;
+  std::string consumed_;
   // Leaves lie one behind the other in files of our writer: they are read a window at a time, which
   // grows while the reads are sequential.
   std::string window_;

@@ -84,9 +84,16 @@ bool GrpcCall::write_part(OutMessage& message, size_t& length, Gather& gather) {
   return message.at == part.size();
 }
 
+void GrpcCall::uncount(size_t bytes) {
+  const size_t of_list = std::min(bytes, list_bytes_);
+  list_bytes_ -= of_list;
+  if (of_list > 0) session->answers().count(-static_cast<ssize_t>(of_list), true);
+  session->answers().count(-static_cast<ssize_t>(bytes - of_list));
+}
+
 void GrpcCall::write(size_t length, Gather& gather) {
   out_bytes_ -= length;
-  session->answers().count(-static_cast<ssize_t>(length), large_reply_);
+  uncount(length);
   while (length > 0) {
     OutMessage& message = out_[out_at_];
     while (length > 0 && message.left > 0) {

@@ -175,10 +175,13 @@ void GrpcCall::enqueue(base::Payload payload) {
   message.payload = std::move(payload);
   message.left = size + sizeof message.prefix;
   out_bytes_ += message.left;
-  // A list, known by its request or by its size.
-  large_reply_ = may_list_ || (size > kHeldInAnyCase && entry_.plain_unary &&
-                               size > session->shared().options.max_message_bytes);
-  session->answers().count(static_cast<ssize_t>(message.left), large_reply_);
+  // A list, known by its request or by its size. So is a stream's large message, which its sender
+  // paces: a watch that is not read must not stop the connection's gets and puts.
+  const bool list =
+      may_list_ || (size >= kHeldInAnyCase &&
+                    (!entry_.plain_unary || size > session->shared().options.max_message_bytes));
+  if (list) list_bytes_ += message.left;
+  session->answers().count(static_cast<ssize_t>(message.left), list);
   session->loop().count_sent(size);
   entry_.sent->add();
 }
@@ -342,7 +345,7 @@ void GrpcCall::on_closed() {
   if (std::exchange(counted_list_, false)) session->answers().end_list();
   if (held_ > 0) session->requests().hold(-static_cast<ssize_t>(held_));
   held_ = 0;
-  session->answers().count(-static_cast<ssize_t>(out_bytes_), large_reply_);
+  uncount(out_bytes_);
   if (Gather* gather = session->gather())
     for (OutMessage& message : out_) gather->keep(std::move(message.payload));
   out_.clear();

@@ -81,6 +81,7 @@ class GrpcCall final : public Call,
   void hold(size_t bytes);
   void hand_over(bool from_inbox);
   void enqueue(base::Payload payload);
+  void uncount(size_t bytes);  // they are no longer unread
   void complete();
   void forget_input();
   void write_head(H2Writer& out);
@@ -115,12 +116,13 @@ class GrpcCall final : public Call,
   size_t backlog_at_ = 0;
   absl::InlinedVector<OutMessage, 1> out_;
   size_t out_at_ = 0, out_bytes_ = 0;
+  size_t list_bytes_ = 0;  // the part of out_bytes_ that counts as a list's
   size_t held_ = 0, unconsumed_ = 0;
   bool input_over_ = false;  // what still comes is not looked at
   bool have_request_ = false, remote_ended_ = false, paused_ = false;
   bool begun_unary_ = false;
   // See UnreadAnswers.
-  bool may_list_ = false, counted_list_ = false, large_reply_ = false;
+  bool may_list_ = false, counted_list_ = false;
   bool done_ = false, counted_ = false;
   bool writable_due_ = false, ended_ = false;
   CallTimer call_timer_;

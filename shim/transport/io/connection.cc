@@ -86,7 +86,7 @@ void Connection::fail() {
 // no more.
 void Connection::read_last() {
   ssize_t n = 0;
-  while (phase_ == Phase::kServing && protocol_->wants_read() &&
+  while (phase_ == Phase::kServing && protocol_ != nullptr && protocol_->wants_read() &&
          (n = ::recv(fd_, loop_.read_buffer(), IoLoop::kReadBytes, 0)) > 0)
     take({loop_.read_buffer(), static_cast<size_t>(n)});
 }

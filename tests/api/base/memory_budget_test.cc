@@ -22,6 +22,17 @@ TEST(MemoryBudget, HasWhatTheStateLeavesButNeverLessThanItsMinimum) {
   EXPECT_NE(budget->reserve(10, {}), nullptr);
 }
 
+TEST(MemoryBudget, KeepsTheHeadroomFromLargeReservationsAndHalfOfItFromWatches) {
+  constexpr int64_t kOrdinary = MemoryBudget::kMaxOrdinaryBytes;
+  const auto budget = std::make_shared<MemoryBudget>(10 * kOrdinary, 0, 2 * kOrdinary);
+  const Reservation hoarded = budget->reserve(10 * kOrdinary, {});
+  EXPECT_EQ(budget->reserve(kOrdinary + 1, {}), nullptr);
+  const Reservation unread = budget->reserve(kOrdinary, {}, MemoryBudget::Priority::kLow);
+  EXPECT_NE(unread, nullptr);
+  EXPECT_EQ(budget->reserve(1, {}, MemoryBudget::Priority::kLow), nullptr);
+  EXPECT_NE(budget->reserve(kOrdinary, {}), nullptr);
+}
+
 TEST(MemoryBudget, AWaitEndsWhenTheBytesAreFreed) {
   const auto budget = std::make_shared<MemoryBudget>(100, 0);
   auto response = share_reserved("bytes", budget->overdraw(150));

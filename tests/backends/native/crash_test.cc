@@ -218,9 +218,8 @@ TEST(Crash, AFullDiskThatReservesNothingEndsTheProcessAndLosesNothing) {
       leave(disk, left);
       Life full(disk, options);
       const absl::Status started = full.start();
-      // A start writes a few bytes; it may have room for them, and none for what follows.
+      // A start may find or free room for the few bytes that it writes, and none for what follows.
       if (started.ok()) {
-        EXPECT_GT(left, 0u);
         compare(full);
       } else {
         EXPECT_THAT(error_message(started) + full.why(),

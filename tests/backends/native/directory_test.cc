@@ -7,9 +7,11 @@
 #include <chrono>
 #include <thread>
 
+#include "backends/native/database/checkpoint_file.h"
 #include "raft/core/codec.h"
 #include "raft/wal/recovery.h"
 #include "tests/backends/native/native_harness.h"
+#include "tests/support/memory_file.h"
 #include "tests/support/status.h"
 
 namespace keelson::tests {
@@ -51,6 +53,13 @@ std::vector<std::string> segments(SimDisk& disk) {
 absl::Status restart(SimDisk& disk) {
   disk.kill();
   return Life(disk).start();
+}
+
+bool checksum_holds(std::string database) {
+  auto copy = std::make_unique<MemoryFile>();
+  copy->bytes = std::move(database);
+  const auto file = native::CheckpointFile::open(std::move(copy));
+  return file.ok() && (*file)->check_pages().ok();
 }
 
 TEST(Directory, FirstDayIsEtcds) {
@@ -193,6 +202,7 @@ TEST(Directory, ADamagedDatabaseIsRefused) {
   SimDisk disk(1);
   grow(disk);
   const std::string good = disk.contents("/data/member/snap/db");
+  int refused = 0;
   for (size_t page = 0; page < good.size() / 4096; ++page) {
     // The inside of a row has no checksum in this format: only pages with a header are looked at.
     if (base::load_le64(good.data() + page * 4096) != page) continue;
@@ -201,9 +211,12 @@ TEST(Directory, ADamagedDatabaseIsRefused) {
     for (size_t p = page; p < page + 2 && p < good.size() / 4096; ++p) {
       for (int i = 0; i < 40; ++i) bad[p * 4096 + static_cast<size_t>(i)] ^= 0x55;
     }
+    if (checksum_holds(bad)) continue;  // both pages are free
     disk.set_contents("/data/member/snap/db", bad);
     EXPECT_EQ(restart(disk).code(), absl::StatusCode::kDataLoss) << "page " << page;
+    ++refused;
   }
+  EXPECT_GT(refused, 3);
   disk.set_contents("/data/member/snap/db", good);
   EXPECT_OK(restart(disk));
 }

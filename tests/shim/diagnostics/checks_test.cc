@@ -120,6 +120,7 @@ TEST_F(Doctor, JudgesSpace) {
   facts.file_bytes = facts.status.db_size = facts.status.db_size_in_use = 20 * kGiB;
   expect("disk", kWarning, "Keep 11.0 GiB free");
   facts.file_bytes = facts.status.db_size = 30 * kGiB;
+  facts.status.db_size_in_use = 20 * kGiB;
   expect("disk", kOk, "takes 30.0 GiB, of which 20.0 GiB are in use");
   facts.disks[0].free_bytes = kGiB / 8;
   expect("disk", kCritical, "128.0 MiB free");

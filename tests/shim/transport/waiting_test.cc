@@ -92,6 +92,17 @@ TEST(Waiting, SmallAnswersPassALargeOne) {
   EXPECT_EQ(ends.ids.back(), 1) << "the list of 40 MiB comes last";
 }
 
+TEST(Waiting, SmallAnswersPassAStreamThatIsNotRead) {
+  ServerOptions options;
+  options.max_unsent_each = 64 << 10;
+  auto server = plain_server(options);
+  H2Client client(server->port());
+  client.unary(1, "/test.Test/Flood", "4");
+  client.expect(NGHTTP2_DATA);
+  client.unary(3, "/test.Test/Status", "5 small");
+  EXPECT_EQ(client.expect(NGHTTP2_HEADERS).id, 3);
+}
+
 // A bound for each connection alone let a hundred of them hold a hundred times as much. Who leaves
 // much unread waits; who reads is served.
 TEST(Waiting, UnreadAnswersOfAllConnectionsAreBounded) {

@@ -8,6 +8,17 @@
 
 namespace keelson::store {
 
+// The applier and expire() may both respond to it. The first does.
+struct ApplyLoop::SharedRequest {
+  explicit SharedRequest(Pending& pending)
+      : started(pending.started), done(std::move(pending.done)) {}
+  bool claim() { return !claimed.exchange(true); }
+
+  const base::MonotonicTime started;
+  base::Done<model::Reply> done;  // belongs to the thread that has claimed it
+  std::atomic<bool> claimed{false};
+};
+
 absl::Status ApplyLoop::recovery_error() {
   const base::Lock lock(recovery_mutex_);
   return recovery_error_;
@@ -75,9 +86,28 @@ void ApplyLoop::expire(base::MonotonicTime now) {
       if (work.pending.done && now - work.pending.started > env_.request_timeout())
         late.push_back(std::exchange(work.pending.done, nullptr));
     }
+    for (const std::shared_ptr<SharedRequest>& request : applying_) {
+      if (now - request->started > env_.request_timeout() && request->claim())
+        late.push_back(std::move(request->done));
+    }
   }
   env_.metrics.proposals_failed.add(late.size());
   for (auto& done : late) std::move(done)(model::Reply::failed(model::Error::kTimeout));
+}
+
+// Lets expire() reach the requests of a batch, which may wait for a disk that hangs.
+void ApplyLoop::share_requests(std::vector<Work>& batch) {
+  std::vector<std::shared_ptr<SharedRequest>> requests;
+  requests.reserve(batch.size());
+  for (Work& work : batch) {
+    if (!work.pending.done) continue;
+    requests.push_back(std::make_shared<SharedRequest>(work.pending));
+    work.pending.done = [request = requests.back()](model::Reply reply) {
+      if (request->claim()) std::exchange(request->done, nullptr)(std::move(reply));
+    };
+  }
+  const base::Lock lock(mutex_);
+  applying_.swap(requests);
 }
 
 // Releases the apply lock, waits up to `timeout` for work, and acquires the lock again. False once
@@ -116,6 +146,7 @@ void ApplyLoop::run() {
   std::vector<Work> batch;
   base::Duration idle{0};
   while (take_batch(batch, idle)) {
+    share_requests(batch);
     const ApplyScope scope(slot_);
     if (!batch.empty()) wait_for_memory();
     idle = applier_.run_round(batch);

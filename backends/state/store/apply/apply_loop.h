@@ -49,10 +49,14 @@ class ApplyLoop {
   absl::Status recovery_error();
   bool running() const { return running_; }  // the recovery has ended
   void wake();                               // see WakeApplier
-  // Fails the requests of queued entries that have exceeded the request timeout. The entries stay.
+  // Fails the requests that have exceeded the request timeout, of queued entries and of the apply
+  // thread's batch. The entries stay.
   void expire(base::MonotonicTime now);
 
  private:
+  struct SharedRequest;
+
+  void share_requests(std::vector<Work>& batch);
   bool take_batch(std::vector<Work>& batch, base::Duration timeout);
   void wait_for_memory() KEELSON_APPLY_LOCKED;
   void run();
@@ -68,6 +72,7 @@ class ApplyLoop {
   base::Mutex mutex_;
   std::condition_variable changed_;
   std::vector<Work> queue_ ABSL_GUARDED_BY(mutex_);
+  std::vector<std::shared_ptr<SharedRequest>> applying_ ABSL_GUARDED_BY(mutex_);
   bool round_due_ ABSL_GUARDED_BY(mutex_) = false;
   bool sleeping_ ABSL_GUARDED_BY(mutex_) = false;  // the apply thread needs a notification
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;

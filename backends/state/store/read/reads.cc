@@ -188,7 +188,7 @@ void Reads::reserve(int64_t bytes,
   const base::Duration timeout =
       env_.options.stepped ? base::Duration() : env_.request_timeout() / 2;
   post_read(
-      range_readers_,
+      bytes <= base::MemoryBudget::kMaxOrdinaryBytes ? key_readers_ : range_readers_,
       [&budget, bytes, timeout, then = std::move(then)](model::Error error) mutable {
         if (error != model::Error::kNone) return std::move(then)(nullptr, error);
         base::Reservation memory = budget.reserve(bytes, timeout);

@@ -8,14 +8,15 @@ namespace keelson::store {
 
 bool Eviction::run_slice() {
   raise_alarm();
-  evicting_ = deps_.slot.writer().cache_slice();
+  engine::Engine& engine = deps_.slot.writer();
+  evicting_ = engine.cache_slice();
   if (env_.options.memory_budget != nullptr)
-    env_.options.memory_budget->set_state_bytes(deps_.slot.writer().resident_bytes());
+    env_.options.memory_budget->set_state_bytes(engine.resident_bytes() + engine.retired_bytes());
   return evicting_;
 }
 
 bool Eviction::must_wait() {
-  if (!cache_is_full()) [[likely]] {
+  if (!cache_is_full() && !waits_for_reader()) [[likely]] {
     waiting_since_.reset();
     return false;
   }
@@ -30,13 +31,22 @@ bool Eviction::starved() const {
   return waiting_since_ && env_.clock.now() - *waiting_since_ > kLongestCheckpoint;
 }
 
+// Nothing is freed while a reader waits for the disk, so further writes would add up.
+bool Eviction::waits_for_reader() {
+  const int64_t limit = env_.options.memory_limit_bytes;
+  const engine::Engine& engine = deps_.slot.writer();
+  const int64_t retired = engine.retired_bytes();
+  return limit != 0 && retired > limit / 32 && engine.resident_bytes() + retired > limit &&
+         engine.values() != nullptr && !deps_.member.stopped() && !env_.options.stepped;
+}
+
 bool Eviction::cache_is_full() {
   // Beyond the cache's own limit, for the writes that arrive while a checkpoint is being saved.
   constexpr int64_t kMinUnsavedBytes = int64_t{64} << 20;
   const int64_t limit = env_.options.memory_limit_bytes, cache = env_.options.value_cache_bytes;
   const engine::Engine& engine = deps_.slot.writer();
   const int64_t cached = engine.cached_bytes();
-  const bool over_limit = limit != 0 && engine.resident_bytes() > limit && cached > limit / 16;
+  const bool over_limit = limit != 0 && engine.resident_bytes() > limit && cached > limit / 32;
   const bool over_cache = cache != 0 && cached > cache + std::max(cache / 2, kMinUnsavedBytes);
   if (!over_limit && !over_cache) [[likely]]
     return false;

@@ -37,6 +37,7 @@ class Eviction {
 
  private:
   bool cache_is_full() KEELSON_APPLY_LOCKED;
+  bool waits_for_reader() KEELSON_APPLY_LOCKED;
   void raise_alarm() KEELSON_APPLY_LOCKED;
 
   const Environment env_;

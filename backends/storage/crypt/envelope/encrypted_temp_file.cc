@@ -58,6 +58,11 @@ IoError EncryptedTempFile::finish() {
 
 IoError EncryptedTempFile::load(uint64_t index) {
   if (index == loaded_) return {};
+  if (index < hole_bytes_.size() && hole_bytes_[index] == kChunkBytes) {
+    chunk_.assign(kChunkBytes, '\0');
+    loaded_ = index;
+    return {};
+  }
   std::string ciphertext;
   if (IoError error =
           file_->read_at(index * kEncryptedChunkBytes, kEncryptedChunkBytes, ciphertext);
@@ -83,6 +88,19 @@ IoError EncryptedTempFile::read_at(uint64_t offset, size_t size, std::string& ou
     offset += count;
   }
   return {};
+}
+
+void EncryptedTempFile::punch_hole(uint64_t offset, uint64_t size) {
+  hole_bytes_.resize(size_ / kChunkBytes + 1);
+  for (const uint64_t end = std::min(size_, offset + size); offset < end;) {
+    const uint64_t index = offset / kChunkBytes;
+    const uint64_t count = std::min(end, (index + 1) * kChunkBytes) - offset;
+    offset += count;
+    if ((hole_bytes_[index] += static_cast<uint32_t>(count)) != kChunkBytes) continue;
+    // With the previous chunk, or the block that the two share would stay.
+    const uint64_t first = index > 0 && hole_bytes_[index - 1] == kChunkBytes ? index - 1 : index;
+    file_->punch_hole(first * kEncryptedChunkBytes, (index + 1 - first) * kEncryptedChunkBytes);
+  }
 }
 
 IoError EncryptedTempFile::size(uint64_t& out) {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "api/base/file.h"
 #include "backends/storage/crypt/keys/secret.h"
@@ -25,6 +26,8 @@ class EncryptedTempFile final : public base::File {
   base::IoError finish();
   base::IoError read_at(uint64_t offset, size_t size, std::string& out) override;
   base::IoError size(uint64_t& out) override;
+  // A chunk that is covered by holes reads as zeros. REQUIRES: after finish(); no byte twice.
+  void punch_hole(uint64_t offset, uint64_t size) override;
 
   base::IoError sync_data() override { return file_->sync_data(); }
   base::IoError sync_all() override { return file_->sync_all(); }
@@ -41,8 +44,9 @@ class EncryptedTempFile final : public base::File {
   const std::unique_ptr<base::File> file_;
   const Secret key_;
   uint64_t size_ = 0;
-  std::string chunk_;             // the chunk being written, or the one last read
-  uint64_t loaded_ = UINT64_MAX;  // the index of the chunk last read
+  std::vector<uint32_t> hole_bytes_;  // by chunk
+  std::string chunk_;                 // the chunk being written, or the one last read
+  uint64_t loaded_ = UINT64_MAX;      // the index of the chunk last read
 };
 
 }  // namespace keelson::crypt

@@ -1,8 +1,11 @@
 // Which values stay in memory, what needs the disk, and what an unreadable value does.
 #include <gtest/gtest.h>
 
+#include <chrono>
+#include <future>
 #include <memory>
 #include <string>
+#include <thread>
 
 #include "backends/contract/key_versions.h"
 #include "tests/backends/state/engine/engine_support.h"
@@ -57,10 +60,13 @@ class EvictionTest : public testing::Test {
   }
 
   const std::shared_ptr<tests::FakeValues> values = std::make_shared<tests::FakeValues>();
+  const std::shared_ptr<base::MemoryBudget> budget =
+      std::make_shared<base::MemoryBudget>(50 * kValueBytes, 0);
   int unreadable = 0;
   Driver driver{{.cache = {.values = values,
                            .value_bytes = kCacheBytes,
-                           .budget = std::make_shared<base::MemoryBudget>(50 * kValueBytes, 0),
+                           .budget = budget,
+                           .budget_timeout = std::chrono::minutes(1),
                            .unreserved_bytes = kValueBytes,
                            .on_unreadable = [this](const absl::Status&) { ++unreadable; }}}};
 };
@@ -149,6 +155,22 @@ TEST_F(EvictionTest, RejectsAResponseBeyondTheLimitBeforeReadingIt) {
   driver.erase("k", "l");
   EXPECT_EQ(driver.engine.history({102, 102, {"k", "l"}, true, 1000, 1000}).error,
             Error::kResponseExceedsMemory);
+}
+
+// A reader that waited inside its epoch kept every value that was evicted meanwhile.
+TEST_F(EvictionTest, AReaderThatWaitsForMemoryKeepsNothingAlive) {
+  fill("k", 10);
+  base::Reservation hoarded = budget->overdraw(budget->capacity() - kValueBytes);
+  auto list =
+      std::async(std::launch::async, [&] { return driver.engine.range(range_of("k", "l")); });
+  while (budget->reserve(1, {}) != nullptr) std::this_thread::yield();  // until the list waits
+  fill("w", 200);
+  driver.settle();
+  EXPECT_EQ(driver.engine.retired_bytes(), 0);
+  hoarded.reset();
+  const Applied served = list.get();
+  EXPECT_EQ(served.error, Error::kNone);
+  EXPECT_GT(std::ssize(served.body), 10 * kValueBytes);
 }
 
 TEST_F(EvictionTest, AnUnreadableValueFailsItsReadersOnly) {

@@ -14,6 +14,7 @@ struct SparseHeap final : base::Heap {
   int64_t fragmented_bytes() override { return 0; }
   bool in_sparse_slab(const void*) override { return true; }
   void flush_thread_cache() override {}
+  void purge() override {}
 };
 
 class RelocationTest : public testing::Test {

@@ -210,6 +210,7 @@ TEST(IncrementalCheckpoint, RepairsDamageThatNoReadMeets) {
     member.propose(compaction_at(member.propose(put_command("key", "the second"))->revision));
     damage(disk, "first");
     member.pass(std::chrono::minutes(61));
+    member.pass(std::chrono::seconds(2));  // for a second read
     EXPECT_TRUE(member.store().status().alarms.empty());
   }
   EXPECT_OK(NativeMember(disk).start());

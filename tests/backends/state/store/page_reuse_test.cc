@@ -180,6 +180,21 @@ TEST_F(PageReuse, DefragmentsInPlaceWhenACopyDoesNotFit) {
   expect_values();
 }
 
+TEST_F(PageReuse, GoesOnAfterAReadErrorOnADiskWithoutRoomForACopy) {
+  start();
+  for (int i = 0; i < 40; ++i) update(i * 10, 10, 400, 10'000, 10'000);
+  for (int i = 0; i < 200; ++i) update(2 * i, 1, 400, 10, 10);
+  uint64_t free = 0;
+  ASSERT_OK(disk.free_bytes("/", free).status());
+  disk.set_capacity(UINT64_MAX - free + (1 << 20));
+  disk.fail_reads(3);
+  compact();
+  for (int i = 0; i < 10; ++i) member->pass(std::chrono::seconds(3));
+  EXPECT_GT(member->metric("keelson_database_reclaimed_bytes_total"), 1'500'000);
+  EXPECT_EQ(member->log().damage(), backends::Damage::kNone);
+  expect_values();
+}
+
 TEST_F(PageReuse, NoSpaceComesInTimeToDeleteAndCompact) {
   disk.set_capacity(2 << 20);
   start();

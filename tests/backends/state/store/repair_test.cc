@@ -142,6 +142,17 @@ TEST(Repair, WithoutAHealthyPeerTheAlarmIsRaisedAndIntactKeysAreServed) {
   EXPECT_EQ(trio.members[0]->range("good").error, Error::kNone);
 }
 
+TEST(Repair, ReadErrorsThatPassOnAllMembersRaiseNoAlarm) {
+  Trio trio;
+  for (int i = 0; i < 3; ++i) {
+    trio.disks[i].fail_reads(100);
+    EXPECT_EQ(trio.members[i]->range("bad").error, Error::kValueUnreadable);
+    trio.disks[i].fail_reads(0);
+  }
+  trio.run_for(seconds(20));
+  trio.expect_healthy();
+}
+
 TEST(Repair, AMemberThatIsCutOffRaisesNoAlarm) {
   Trio trio;
   const int damaged = (trio.leader() + 1) % 3;

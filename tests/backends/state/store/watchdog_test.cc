@@ -23,13 +23,16 @@ class WatchdogTest : public testing::Test {
   // Blocks the apply thread in the response to a command that the log's thread does not apply.
   void stall() {
     Awaited<bool> blocked;
+    propose_stall(1, blocked, resumed_);
+    blocked.get();
+  }
+  void propose_stall(LeaseId id, Awaited<bool>& blocked, std::promise<void>& until) {
     auto block = [done = blocked.done(),
-                  resumed = resumed_.get_future()](const model::Reply&) mutable {
+                  resumed = until.get_future()](const model::Reply&) mutable {
       std::move(done)(true);
       resumed.wait();
     };
-    harness_.store().propose(command_of(model::LeaseGrantRequest{1000, 1}), std::move(block));
-    blocked.get();
+    harness_.store().propose(command_of(model::LeaseGrantRequest{1000, id}), std::move(block));
   }
   void resume() { resumed_ = {}; }
   // The watchdog counts only time that has passed on the clock and in reality.
@@ -69,6 +72,23 @@ TEST_F(WatchdogTest, RequestsTimeOutWhileTheApplierIsStuck) {
   EXPECT_EQ(barrier.get(), Error::kTimeout);
   EXPECT_EQ(renewal.get().error, Error::kTimeout);
   resume();
+  EXPECT_EQ(harness_.value("k"), "v");
+}
+
+TEST_F(WatchdogTest, RequestsOfTheStuckBatchTimeOutOnce) {
+  // Both commands queue up behind a first stall, and so form one batch.
+  stall();
+  const Index before = log_.status().committed;
+  Awaited<bool> blocked;
+  std::promise<void> resumed;
+  propose_stall(2, blocked, resumed);
+  Awaited<model::Reply> put = harness_.propose(put_command("k", "v"));
+  Harness::eventually([&] { return log_.status().committed.value() == before.value() + 2; });
+  resume();
+  blocked.get();
+  advance_until([&] { return put.ready(); });
+  EXPECT_EQ(put.get().error, Error::kTimeout);
+  resumed.set_value();
   EXPECT_EQ(harness_.value("k"), "v");
 }
 
