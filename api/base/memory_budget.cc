@@ -14,25 +14,58 @@ int64_t MemoryBudget::reserved() const {
   return reserved_;
 }
 
-Reservation MemoryBudget::reserve(int64_t bytes, Duration timeout, Priority priority) {
-  const bool ordinary = bytes <= kMaxOrdinaryBytes, normal = priority == Priority::kNormal;
-  const int64_t headroom = !ordinary ? 0 : normal ? headroom_ : headroom_ / 2;
+bool MemoryBudget::has_waiters() const {
+  const Lock lock(mutex_);
+  return !waiters_.empty();
+}
+
+bool MemoryBudget::fits(int64_t bytes, Priority priority) const {
+  const int64_t headroom = priority == Priority::kNormal ? headroom_ : headroom_ / 2;
+  return reserved_ + bytes <= capacity() + (bytes <= kMaxOrdinaryBytes ? headroom : 0);
+}
+
+Reservation MemoryBudget::try_reserve(int64_t bytes, Priority priority) {
   {
-    Lock lock(mutex_);
-    const auto fits = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-      return reserved_ + bytes <= capacity() + headroom;
+    const Lock lock(mutex_);
+    const auto comes_first = [](const Waiter& waiter) {
+      return waiter.bytes <= kMaxOrdinaryBytes && waiter.priority == Priority::kNormal;
     };
-    if (timeout == Duration::zero()) {
-      if (waiting_ > 0 || !fits()) return nullptr;
-    } else {
-      waiting_ += ordinary && normal;
-      const bool room = lock.wait_for(released_, timeout, fits);
-      waiting_ -= ordinary && normal;
-      if (!room) return nullptr;
-    }
+    if (!fits(bytes, priority) || std::ranges::any_of(waiters_, comes_first)) return nullptr;
     reserved_ += bytes;
   }
   return make_reservation(bytes);
+}
+
+void MemoryBudget::reserve(int64_t bytes, Priority priority, MonotonicTime deadline,
+                           Done<Reservation> done) {
+  {
+    const Lock lock(mutex_);
+    waiters_.push_back({bytes, priority, deadline, std::move(done)});
+  }
+  release_and_serve(0);
+}
+
+void MemoryBudget::expire(MonotonicTime now) {
+  release_and_serve(0, now);
+}
+
+void MemoryBudget::release_and_serve(int64_t bytes, MonotonicTime now) {
+  std::list<Waiter> served, late;
+  {
+    const Lock lock(mutex_);
+    reserved_ -= bytes;
+    for (auto next = waiters_.begin(); next != waiters_.end();) {
+      const auto waiter = next++;
+      if (fits(waiter->bytes, waiter->priority)) {
+        reserved_ += waiter->bytes;
+        served.splice(served.end(), waiters_, waiter);
+      } else if (waiter->deadline < now) {
+        late.splice(late.end(), waiters_, waiter);
+      }
+    }
+  }
+  for (Waiter& waiter : served) std::move(waiter.done)(make_reservation(waiter.bytes));
+  for (Waiter& waiter : late) std::move(waiter.done)(nullptr);
 }
 
 Reservation MemoryBudget::overdraw(int64_t bytes) {
@@ -49,11 +82,8 @@ Reservation MemoryBudget::make_reservation(int64_t bytes) {
     since_purge_ = 0;
     heap_->purge();
   }
-  return {this, [self = shared_from_this(), bytes](const void*) {
-            const Lock lock(self->mutex_);
-            self->reserved_ -= bytes;
-            self->released_.notify_all();
-          }};
+  return {this,
+          [self = shared_from_this(), bytes](const void*) { self->release_and_serve(bytes); }};
 }
 
 std::shared_ptr<const std::string> share_reserved(std::string bytes, Reservation memory) {

@@ -3,18 +3,20 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <cstdint>
+#include <list>
 #include <memory>
 #include <string>
 
 #include "api/base/clock.h"
+#include "api/base/done.h"
 #include "api/base/heap.h"
 #include "api/base/mutex.h"
 
 namespace keelson::base {
 
-// The bytes return to the budget when the last copy is destroyed, on any thread.
+// The bytes return to the budget when the last copy is destroyed, on any thread. That may run the
+// callbacks of waiters.
 using Reservation = std::shared_ptr<const void>;
 
 // Thread-safe. Sizes are in bytes. REQUIRES: owned by a shared_ptr, which reservations share.
@@ -35,22 +37,36 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
   int64_t capacity() const;  // the largest reservation that can succeed
   int64_t reserved() const;
 
-  // Null if there is no room within `timeout`. With a timeout of zero it does not block, and does
-  // not overtake an ordinary reservation that waits.
-  Reservation reserve(int64_t bytes, Duration timeout, Priority priority = Priority::kNormal);
+  bool has_waiters() const;
+
+  // Null if there is no room, or if that would overtake an ordinary reservation that waits.
+  Reservation try_reserve(int64_t bytes, Priority priority = Priority::kNormal);
+  // Calls `done` once there is room, or with null from the first expire() after the deadline. The
+  // wait takes no thread.
+  void reserve(int64_t bytes, Priority priority, MonotonicTime deadline, Done<Reservation> done);
+  // Also serves the waiters that a smaller state has made room for.
+  void expire(MonotonicTime now);
   // For memory that is needed whether or not there is room. Others wait until it has returned.
   Reservation overdraw(int64_t bytes);
 
  private:
+  struct Waiter {
+    int64_t bytes;
+    Priority priority;
+    MonotonicTime deadline;
+    Done<Reservation> done;
+  };
+
+  bool fits(int64_t bytes, Priority priority) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Reservation make_reservation(int64_t bytes);
+  void release_and_serve(int64_t bytes, MonotonicTime now = MonotonicTime());
 
   const int64_t total_, min_capacity_, headroom_;
   Heap* const heap_;
   std::atomic<int64_t> state_{0}, since_purge_{0};
   mutable Mutex mutex_;
-  std::condition_variable released_;
   int64_t reserved_ ABSL_GUARDED_BY(mutex_) = 0;
-  int waiting_ ABSL_GUARDED_BY(mutex_) = 0;  // ordinary ones of normal priority
+  std::list<Waiter> waiters_ ABSL_GUARDED_BY(mutex_);  // oldest first
 };
 
 // `bytes`, which keep `memory` for as long as they exist.

@@ -62,6 +62,7 @@ struct LeaseReply {
   Revision revision = 0;
   Term term;
   LeaseInfo lease;
+  base::Reservation memory = nullptr;  // of a long list of keys
 };
 
 struct AlarmMember {

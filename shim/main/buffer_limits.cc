@@ -43,7 +43,13 @@ void limit_buffers(const Startup& startup, native::NativeOptions& out) {
 
 void limit_buffers(const Startup& startup, store::StoreOptions& out) {
   scale(startup, out.max_queued_bytes, 24, 4);
-  if (startup.memory.data == 0) return;
+  out.memory_budget = startup.budget;
+}
+
+std::shared_ptr<base::MemoryBudget> make_memory_budget(const Startup& startup) {
+  if (startup.memory.data == 0) return nullptr;
+  store::StoreOptions out;
+  limit_buffers(startup, out);
   constexpr int64_t kProgramBytes = int64_t{16} << 20;
   // However large the state is, a list of this size can be served.
   const int64_t min_capacity = std::max(startup.memory.data / 24, int64_t{8} << 20);
@@ -51,9 +57,9 @@ void limit_buffers(const Startup& startup, store::StoreOptions& out) {
   transport::ServerOptions clients;
   limit_buffers(startup, clients);
   // Reserved responses are also the transport's unread ones, so its share serves as the headroom.
-  out.memory_budget = std::make_shared<base::MemoryBudget>(
-      startup.memory.process - kProgramBytes - buffers, min_capacity, clients.max_unsent_bytes,
-      &os::process_heap());
+  return std::make_shared<base::MemoryBudget>(startup.memory.process - kProgramBytes - buffers,
+                                              min_capacity, clients.max_unsent_bytes,
+                                              &os::process_heap());
 }
 
 void limit_buffers(const Startup& startup, watch::HubOptions& out) {
@@ -70,6 +76,8 @@ void limit_buffers(const Startup& startup, transport::ServerOptions& out) {
   scale(startup, out.max_held_bytes, 24, 4);
   scale(startup, out.max_unsent_each, 24, 4);
   scale(startup, out.max_unsent_bytes, 24, 4);
+  if (startup.budget != nullptr)
+    out.memory_wanted = [budget = startup.budget] { return budget->has_waiters(); };
 }
 
 }  // namespace keelson::main

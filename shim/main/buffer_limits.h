@@ -5,6 +5,8 @@
 // nothing. docs/operating/memory.md has the table. Thread-safe.
 #pragma once
 
+#include <memory>
+
 #include "backends/native/options.h"
 #include "backends/state/store/make_store.h"
 #include "backends/transfer/backup/server/context.h"
@@ -15,11 +17,13 @@
 namespace keelson::main {
 
 void limit_buffers(const Startup& startup, native::NativeOptions& out);
-// Also creates the memory budget, from what the buffers leave.
 void limit_buffers(const Startup& startup, store::StoreOptions& out);
 void limit_buffers(const Startup& startup, watch::HubOptions& out);
 // For the client server only: a peer may send larger messages than this member's clients.
 void limit_buffers(const Startup& startup, backup::Options& out);
 void limit_buffers(const Startup& startup, transport::ServerOptions& out);
+
+// Of what the buffers leave; null without a memory limit.
+std::shared_ptr<base::MemoryBudget> make_memory_budget(const Startup& startup);
 
 }  // namespace keelson::main

@@ -6,6 +6,7 @@
 #include "api/base/status.h"
 #include "backends/contract/value_store.h"
 #include "shim/main/backups.h"
+#include "shim/main/buffer_limits.h"
 #include "shim/main/network_options.h"
 
 namespace keelson::main {
@@ -70,6 +71,7 @@ absl::StatusOr<Startup> make_startup(config::Config config, bool initialized,
   out.descriptor_limit = descriptor_limit;
   out.peer_urls = config::texts_of(config.advertise_peer);
   out.config = std::move(config);
+  out.budget = make_memory_budget(out);
   return out;
 }
 

@@ -3,10 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "api/base/memory_budget.h"
 #include "api/base/runtime.h"
 #include "api/model/cluster.h"
 #include "shim/config/config.h"
@@ -30,6 +32,7 @@ struct Startup {
   config::Config config;     // locate_store() may change `sql`
   bool initialized = false;  // the data directory has a write-ahead log
   MemoryLimits memory;
+  std::shared_ptr<base::MemoryBudget> budget;  // for responses
   uint64_t descriptor_limit = 0;
 
   // As the flags give them, until discover() has run.

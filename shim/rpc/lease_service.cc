@@ -76,7 +76,9 @@ void time_to_live(ServiceContext& context, CallPtr call, std::string message,
         wire::append_int(out, 3, reply.lease.remaining_ttl);
         wire::append_int(out, 4, reply.lease.granted_ttl);
         for (const std::string& key : reply.lease.keys) wire::append_message(out, 5, key);
-        answer_bytes(*call, std::move(out));
+        base::Payload payload;
+        payload.share(base::share_reserved(std::move(out), std::move(reply.memory)));
+        call->answer(std::move(payload));
       });
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -81,6 +82,10 @@ struct ServerOptions {
   // Of answers that clients do not take: of one connection, of all together. Above it, the calls of
   // those who have some wait until they have read (unread_answers.h).
   size_t max_unsent_each = 256ull << 20, max_unsent_bytes = 2ull << 30;
+  // Whether requests wait for the memory that unread messages hold. While they do, a call whose
+  // client takes nothing of a large message for `stall_timeout` is reset. May be null.
+  std::function<bool()> memory_wanted = nullptr;
+  base::Duration stall_timeout = std::chrono::seconds(2);
   // Shows grpc_server_handling_seconds, for one more look at the clock per call.
   bool timed_calls = false;
   // Called on the I/O threads with each HTTP/2 header field received, credentials too. May be null.

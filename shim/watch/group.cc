@@ -44,7 +44,7 @@ std::optional<size_t> Group::close_block(const model::RevisionEvents& revision, 
   bool fits = complete && size <= max_bytes;
   base::Reservation memory;
   if (fits && size > kLargestChunk && large_blocks != nullptr) {
-    memory = large_blocks->reserve(static_cast<int64_t>(size), base::Duration::zero());
+    memory = large_blocks->try_reserve(static_cast<int64_t>(size));
     fits = memory != nullptr;
   }
   if (!fits) {

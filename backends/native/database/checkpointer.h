@@ -123,6 +123,7 @@ class Checkpointer {
   uint64_t spare_retry_at_ = 0;   // wal_bytes_ at which a failed preallocation is retried
   bool rewriting_ = false;        // checkpoints are only appended meanwhile
   base::MonotonicTime next_waste_check_, next_reclaim_, next_rewrite_, next_optional_rewrite_;
+  base::MonotonicTime next_shared_warning_;
   absl::Status reencryption_status_;    // of the last step, so that a lasting error is logged once
   base::MonotonicTime next_extension_;  // when extend_log may be asked for again
   std::string rewrite_error_;           // of the last rewrite, if that failed

@@ -37,9 +37,14 @@ void Checkpointer::reclaim_space() {
   if (now < next_reclaim_) return;
   const absl::Status status = reclaim_step();
   if (status.ok() && parts_.database.reclaimer().busy()) return wake();
-  const bool failed = !status.ok() && !absl::IsFailedPrecondition(status);
+  const bool shared = absl::IsAborted(status);
+  const bool failed = !status.ok() && !absl::IsFailedPrecondition(status) && !shared;
   next_reclaim_ = now + (failed ? CheckpointSchedule::kMaxAge : kReclaimInterval);
-  if (!absl::IsInternal(status)) return;
+  if (shared && disk_.tight() && now >= next_shared_warning_) {
+    next_shared_warning_ = now + std::chrono::minutes(1);
+  } else if (!absl::IsInternal(status)) {
+    return;
+  }
   KEELSON_LOG(parts_.system.logger, kWarn, "failed to reclaim space in the database file",
               {"error", base::error_text(status)});
 }

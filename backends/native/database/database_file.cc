@@ -61,6 +61,7 @@ bool DatabaseFile::is_visible_in(base::File& other) const {
   KEELSON_CHECK(contents_.has_value(), "the file has a checkpoint");
   const bbolt::FileState& pages = contents_->pages;
   std::string found;
+  if (uint64_t bytes = 0; other.size(bytes).ok() && bytes < pages.layout.size()) return false;
   return !other.read_at(pages.meta_page * bbolt::kPageSize, bbolt::kPageSize, found).ok() ||
          found == bbolt::meta_page(pages.txid, pages.layout, pages.meta_page);
 }

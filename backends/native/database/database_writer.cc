@@ -86,6 +86,20 @@ bool DatabaseWriter::has_name(const DatabaseFile& file) const {
   return error.ok() ? file.is_visible_in(*named) : error.code != ENOENT;
 }
 
+// By another program. The next transaction would hide that behind a valid meta page.
+bool DatabaseWriter::is_overwritten(Database& database) {
+  DatabaseFile& file = *database.file;
+  if (last_saved_.lock().get() != &database || file.contents() == nullptr ||
+      file.is_visible_in(file.rows()->file())) {
+    return false;
+  }
+  KEELSON_LOG(parts_.system.logger, kWarn,
+              "the database file was truncated or overwritten; writing it again",
+              {"path", parts_.directory.database()});
+  file.set_contents(std::nullopt);
+  return true;
+}
+
 // A backup by hard links must keep its content.
 bool DatabaseWriter::is_linked(const DatabaseFile& file) {
   uint64_t names = 0;
@@ -134,7 +148,8 @@ IoError DatabaseWriter::append(wal::SnapshotRecord* record) {
   const std::shared_ptr<const crypt::Keys> keys = parts_.encryption.keys();
   DatabaseFile* file = state.database->file.get();
   IoError cannot_append{kCannotAppend, "appending to " + parts_.directory.database()};
-  needs_rewrite_ = file == nullptr || !file->can_append(source, *keys) || is_linked(*file);
+  needs_rewrite_ = file == nullptr || is_overwritten(*state.database) ||
+                   !file->can_append(source, *keys) || is_linked(*file);
   if (needs_rewrite_) return cannot_append;
   const bool changed = source.index() != saved_index() || file->contents()->outdated;
   PacedFile paced(file->rows()->file(), kSyncEvery, room_to_leave(), &parts_.system.clock);
@@ -256,7 +271,7 @@ absl::Status DatabaseWriter::reclaim(const Reclaimer::Disk& disk) {
   DatabaseFile* file = current_file(database);
   const State state = with_database(file ? parts_.listener.unpinned_checkpoint() : nullptr);
   if (file == nullptr || state.database != database || damaged_.lock() == file->rows() ||
-      is_linked(*file)) {
+      is_linked(*file) || (reclaimer_.busy() && is_overwritten(*database))) {
     return absl::FailedPreconditionError("the database file cannot be changed in place");
   }
   PacedFile paced(file->rows()->file(), kSyncEvery);

@@ -101,6 +101,7 @@ class DatabaseWriter {
   std::optional<RoomToLeave> room_to_leave() const;
   base::IoError check_room(uint64_t bytes) const;
   bool has_name(const DatabaseFile& file) const;
+  bool is_overwritten(Database& database);
   bool is_linked(const DatabaseFile& file);
   base::IoError prepare_record(const backends::CheckpointSource& source,
                                wal::SnapshotRecord& record) const;

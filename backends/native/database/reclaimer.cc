@@ -58,7 +58,8 @@ absl::Status Reclaimer::step(DatabaseFile& file, const backends::CheckpointSourc
   const bool truncates = file.size() >= pages.free.end() * bbolt::kPageSize + min_truncated;
   if (!busy() && !releases && !truncates) return absl::OkStatus();
   if (file.is_shared())
-    return absl::FailedPreconditionError("another process has the database file open");
+    return absl::AbortedError(
+        "another process has the database file open, or it is on a network file system");
   if (!pass_ && !todo_.empty()) {
     if (todo_.front() > Task::kShrink) return finish(todo_.front(), file, out);
     pass_.emplace(source, todo_.front() == Task::kShrink);

@@ -19,26 +19,16 @@ Cursor::Cursor(const std::unique_ptr<StateMachine>& machine, const model::RangeR
 }
 
 model::Error Cursor::open(Revision asked) {
-  // Only a sort by value runs on a thread that may wait.
-  const bool waits = sort_target_ == model::SortTarget::kValue;
-  ValueLoader values(machine_->cache(), Evicted::kLoad,
-                     waits ? ValueLoader::IfBusy::kFail : ValueLoader::IfBusy::kOverdraw);
-  const Chunk opened = values.waiting_for_memory([&] {
-    Chunk result;
-    Epochs::Pin pin = machine_->pin();
-    const View& view = machine_->view();
-    header_ = view.state.revision;
-    result.error = resolve_revision(view.state, asked, revision_);
-    if (result.error != model::Error::kNone) return result;
-    count_ = count_at(view.state, {next_key_, end_}, revision_);
-    if (!count_only_ && sort_target_ != model::SortTarget::kKey)
-      result.error = sort_keys(view.state, values);
-    return result;
-  });
-  return opened.error;
+  Epochs::Pin pin = machine_->pin();
+  const View& view = machine_->view();
+  header_ = view.state.revision;
+  model::Error error = resolve_revision(view.state, asked, revision_);
+  if (error != model::Error::kNone) return error;
+  count_ = count_at(view.state, {next_key_, end_}, revision_);
+  return count_only_ || sort_target_ == model::SortTarget::kKey ? error : sort_keys(view.state);
 }
 
-model::Error Cursor::sort_keys(const Snapshot& state, ValueLoader& values) {
+model::Error Cursor::sort_keys(const Snapshot& state) {
   model::RangeRequest request;
   request.key = next_key_;
   request.range_end = end_;
@@ -47,19 +37,18 @@ model::Error Cursor::sort_keys(const Snapshot& state, ValueLoader& values) {
   if (left_ < static_cast<uint64_t>(count_)) request.limit = static_cast<int64_t>(left_);
   request.keys_only = true;
   RangeResult result;
+  ValueLoader values(machine_->cache(), Evicted::kLoad);
   const model::Error error = evaluate(state, request, values, result);
+  if (!values.reserve(static_cast<int64_t>(result.records.size() * sizeof(std::string))))
+    return values.error();
+  sorted_keys_memory_ = values.take_memory();
   sorted_keys_.reserve(result.records.size());
   for (const model::Record* record : result.records) sorted_keys_.emplace_back(record->key());
   return error == model::Error::kNone ? values.error() : error;
 }
 
-model::RangeCursor::Chunk Cursor::read(size_t max_keys, size_t max_bytes, Evicted evicted) {
-  ValueLoader values(machine_->cache(), evicted);
-  return values.waiting_for_memory([&] { return read_pinned(max_keys, max_bytes, values); });
-}
-
-model::RangeCursor::Chunk Cursor::read_pinned(size_t max_keys, size_t max_bytes,
-                                              ValueLoader& values) {
+model::RangeCursor::Chunk Cursor::read(size_t max_keys, size_t max_bytes, Evicted evicted,
+                                       ValueLoader::IfBusy if_busy) {
   Chunk chunk;
   Epochs::Pin pin = machine_->pin();
   const View& view = machine_->view();
@@ -84,6 +73,7 @@ model::RangeCursor::Chunk Cursor::read_pinned(size_t max_keys, size_t max_bytes,
   while (given < std::min<size_t>(want, records.size()) && (given == 0 || size < max_bytes)) {
     size += encoded_size(*records[given++], columns_);
   }
+  ValueLoader values(machine_->cache(), evicted, if_busy);
   if (columns_ == Columns::kAll ? values.admit({records.data(), given})
                                 : values.reserve(static_cast<int64_t>(size))) {
     chunk.kvs.reserve(size);

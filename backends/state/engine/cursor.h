@@ -23,19 +23,18 @@ class Cursor final : public model::RangeCursor {
   // for the disk.
   model::Error open(Revision asked);
   Chunk next(size_t max_keys, size_t max_bytes) override {
-    return read(max_keys, max_bytes, evicted_);
+    return read(max_keys, max_bytes, evicted_, ValueLoader::IfBusy::kFail);
   }
   void next_from_disk(size_t max_keys, size_t max_bytes, base::Done<Chunk> done) override {
-    std::move(done)(read(max_keys, max_bytes, Evicted::kLoad));
+    std::move(done)(read(max_keys, max_bytes, Evicted::kLoad, ValueLoader::IfBusy::kOverdraw));
   }
 
  private:
   static constexpr uint64_t kMaxKeys = 1 << 20;  // of one chunk
 
   // Fills sorted_keys_ in the order in which Range returns them.
-  model::Error sort_keys(const Snapshot& state, ValueLoader& values);
-  Chunk read_pinned(size_t max_keys, size_t max_bytes, ValueLoader& values);
-  Chunk read(size_t max_keys, size_t max_bytes, Evicted evicted);
+  model::Error sort_keys(const Snapshot& state);
+  Chunk read(size_t max_keys, size_t max_bytes, Evicted evicted, ValueLoader::IfBusy if_busy);
 
   const std::unique_ptr<StateMachine>& machine_;
   const StateMachine* opened_on_;
@@ -45,7 +44,8 @@ class Cursor final : public model::RangeCursor {
   bool count_only_;
   model::SortTarget sort_target_;
   std::vector<std::string> sorted_keys_;  // unless sorted by key
-  size_t returned_ = 0;                   // keys in the chunks so far
+  base::Reservation sorted_keys_memory_;
+  size_t returned_ = 0;  // keys in the chunks so far
   uint64_t left_;
   Revision revision_ = 0;  // read at
   Revision header_ = 0;    // current when opened

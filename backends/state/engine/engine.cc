@@ -171,40 +171,38 @@ int64_t Engine::live_row_bytes() const {
   return state_->machine->row_bytes();
 }
 
-Applied Engine::range(const model::RangeRequest& request, Evicted evicted) const {
+Applied Engine::range(const model::RangeRequest& request, Evicted evicted,
+                      MemoryTicket* ticket) const {
   if (is_placeholder()) return keys_released<Applied>();
-  ValueLoader values(state_->machine->cache(), evicted);
-  return values.waiting_for_memory([&] {
-    Applied answer;
-    Epochs::Pin pin = state_->machine->pin();
-    const Snapshot& state = state_->machine->view().state;
-    answer.revision = state.revision;
-    RangeResult result;
-    answer.error = evaluate(state, request, values, result);
-    if (answer.error != Error::kNone) return answer;
-    answer.body.reserve(encoded_size(result) + model::Reply::kHeaderRoom);
-    append(result, values, answer.body);
-    answer.error = values.error();
-    if (answer.error == Error::kNone) answer.memory = values.take_memory();
-    return answer;
-  });
+  Applied answer;
+  ValueLoader values(state_->machine->cache(), evicted, ticket);
+  Epochs::Pin pin = state_->machine->pin();
+  const Snapshot& state = state_->machine->view().state;
+  answer.revision = state.revision;
+  RangeResult result;
+  answer.error = evaluate(state, request, values, result);
+  if (answer.error != Error::kNone) return answer;
+  answer.body.reserve(encoded_size(result) + model::Reply::kHeaderRoom);
+  append(result, values, answer.body);
+  answer.error = values.error();
+  answer.memory = values.take_memory();
+  return answer;
 }
 
-Applied Engine::read_txn(const model::TxnRequest& txn, Evicted evicted) const {
+Applied Engine::read_txn(const model::TxnRequest& txn, Evicted evicted,
+                         MemoryTicket* ticket) const {
   KEELSON_CHECK(read_only(txn), "transaction with writes outside of the log");
   if (is_placeholder()) return keys_released<Applied>();
-  ValueLoader values(state_->machine->cache(), evicted);
-  return values.waiting_for_memory([&] {
-    Applied answer;
-    Epochs::Pin pin = state_->machine->pin();
-    const View& view = state_->machine->view();
-    ReadHost host(view, state_->options, values);
-    answer.revision = view.state.revision;
-    answer.error = run_txn(host, txn, answer.body);
-    if (answer.error == Error::kNone) answer.error = values.error();
-    if (answer.error == Error::kNone) answer.memory = values.take_memory();
-    return answer;
-  });
+  Applied answer;
+  ValueLoader values(state_->machine->cache(), evicted, ticket);
+  Epochs::Pin pin = state_->machine->pin();
+  const View& view = state_->machine->view();
+  ReadHost host(view, state_->options, values);
+  answer.revision = view.state.revision;
+  answer.error = run_txn(host, txn, answer.body);
+  if (answer.error == Error::kNone) answer.error = values.error();
+  answer.memory = values.take_memory();
+  return answer;
 }
 
 bool Engine::read_only(const model::TxnRequest& txn) {
@@ -220,11 +218,12 @@ Error Engine::open_cursor(const model::RangeRequest& request,
   return error;
 }
 
-model::HistoryChunk Engine::history(const model::HistoryRequest& request, Evicted evicted) const {
+model::HistoryChunk Engine::history(const model::HistoryRequest& request, Evicted evicted,
+                                    MemoryTicket* ticket) const {
   if (is_placeholder()) return keys_released<model::HistoryChunk>();
-  ValueLoader values(state_->machine->cache(), evicted);
+  ValueLoader values(state_->machine->cache(), evicted, ticket);
   values.lower_priority();
-  return values.waiting_for_memory([&] { return state_->machine->history(request, values); });
+  return state_->machine->history(request, values);
 }
 
 model::RecordRef Engine::load_value(const model::Record& evicted) const {
@@ -239,13 +238,13 @@ bool Engine::touches_evicted(const model::Command& command) const {
   return !named_evicted_values(state_->machine->view().state, command).empty();
 }
 
-int64_t Engine::memory_for(const model::Command& command) const {
+WriteMemory Engine::memory_for(const model::Command& command) const {
   const CacheOptions& cache = state_->options.cache;
-  if (cache.budget == nullptr || !may_need_memory(command)) [[likely]]
-    return 0;
+  if (cache.budget == nullptr || !may_need_memory(command)) return {};
   const Epochs::Pin pin = state_->machine->pin();
-  const int64_t bytes = write_memory(state_->machine->view().state, command);
-  return bytes > cache.unreserved_bytes ? bytes : 0;
+  WriteMemory memory = write_memory(state_->machine->view().state, command);
+  if (memory.total <= cache.unreserved_bytes) memory.total = 0;
+  return memory;
 }
 
 Error Engine::preload(const model::Command& command) const {

@@ -169,20 +169,24 @@ class Engine {
   bool is_placeholder() const;
 
   // Evaluates a Range: error, or revision and body (kvs, more, count).
-  Applied range(const model::RangeRequest& request, Evicted evicted = Evicted::kLoad) const;
+  Applied range(const model::RangeRequest& request, Evicted evicted = Evicted::kLoad,
+                MemoryTicket* ticket = nullptr) const;
   // A transaction of ranges. REQUIRES: read_only(txn).
-  Applied read_txn(const model::TxnRequest& txn, Evicted evicted = Evicted::kLoad) const;
+  Applied read_txn(const model::TxnRequest& txn, Evicted evicted = Evicted::kLoad,
+                   MemoryTicket* ticket = nullptr) const;
   static bool read_only(const model::TxnRequest& txn);
 
   // A chunked read pinned to a revision. The cursor must not outlive the engine. `evicted` applies
-  // to RangeCursor::next(). next_from_disk() and a sort by value load on the calling thread.
+  // to RangeCursor::next(). next_from_disk() and a sort by value load on the calling thread. The
+  // former overdraws the memory budget, so its caller reserves.
   model::Error open_cursor(const model::RangeRequest& request,
                            std::unique_ptr<model::RangeCursor>& out,
                            Evicted evicted = Evicted::kLoad) const;
 
   // These two are as in model::Store.
   model::HistoryChunk history(const model::HistoryRequest& request,
-                              Evicted evicted = Evicted::kLoad) const;
+                              Evicted evicted = Evicted::kLoad,
+                              MemoryTicket* ticket = nullptr) const;
   model::RecordRef load_value(const model::Record& evicted) const;
   // Loads and offers to the cache what touches_evicted() finds.
   model::Error preload(const model::Command& command) const;
@@ -190,8 +194,8 @@ class Engine {
   bool touches_evicted(const model::Command& command) const;
 
   // About how much memory applying the command would take now, for its response and its tombstones.
-  // 0 if that is too little to reserve.
-  int64_t memory_for(const model::Command& command) const;
+  // The total is 0 if it is too little to reserve.
+  WriteMemory memory_for(const model::Command& command) const;
 
   // etcd's Maintenance.HashKV and Hash; walk the rows in the calling thread, in chunks.
   model::HashReply hash_kv(Revision revision) const;

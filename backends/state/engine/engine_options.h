@@ -20,10 +20,7 @@ struct CacheOptions {
   std::shared_ptr<backends::ValueStore> values;  // null: all values stay in memory
   int64_t memory_bytes = 0;                      // values are evicted to keep the state below this
   int64_t value_bytes = 0;                       // and to keep those that can be evicted below this
-  // Large responses reserve from it; null: they are unlimited. Readers that may wait for the disk
-  // wait this long for it.
-  std::shared_ptr<base::MemoryBudget> budget = nullptr;
-  base::Duration budget_timeout{0};
+  std::shared_ptr<base::MemoryBudget> budget = nullptr;  // of responses; null: they are unlimited
   // A response up to this size needs no reservation, which keeps the lock off the common path.
   int64_t unreserved_bytes = int64_t{32} << 10;
   // Called on any thread when a value cannot be read.
@@ -61,6 +58,19 @@ enum class Evicted : uint8_t {
   kFail,      // returns kValueEvicted, also if the response has to wait for memory
   kIfCached,  // as kFail, but it takes what ValueStore::load_cached() has
   kOmit,      // the response is discarded, so it may be incomplete
+};
+
+// The bytes that applying a write takes, beyond the size of its request.
+struct WriteMemory {
+  int64_t total = 0;
+  int64_t tombstones = 0;  // the part that stays in the index until a compaction
+};
+
+// Lets a reader wait for memory between two calls. Within one, it would keep alive all that the
+// writer frees meanwhile.
+struct MemoryTicket {
+  bool granted = false;  // the caller holds a reservation, so the call does not fail as kMemoryBusy
+  int64_t wanted = 0;    // bytes; set with kMemoryBusy
 };
 
 }  // namespace keelson::engine

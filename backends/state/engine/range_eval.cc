@@ -1,7 +1,9 @@
 #include "backends/state/engine/range_eval.h"
 
 #include <algorithm>
+#include <iterator>
 #include <limits>
+#include <vector>
 
 #include "api/base/wire.h"
 
@@ -20,6 +22,15 @@ constexpr size_t kGroup = 16;  // slots whose cache misses are waited for togeth
 bool has_filters(const model::RangeRequest& r) {
   return r.min_mod_revision != 0 || r.max_mod_revision != 0 || r.min_create_revision != 0 ||
          r.max_create_revision != 0;
+}
+
+bool has_order(const model::RangeRequest& r) {
+  return r.sort_order != SortOrder::kNone &&
+         !(r.sort_target == SortTarget::kKey && r.sort_order == SortOrder::kAscend);
+}
+
+size_t limit_of(const model::RangeRequest& r) {
+  return r.limit > 0 ? static_cast<size_t>(r.limit) : kNoLimit;
 }
 
 bool filtered_out(const model::RangeRequest& r, const Record& record) {
@@ -42,7 +53,9 @@ void sort_by(Records& records, bool descending, Key key) {
 
 // Replaces the evicted records with loaded ones, or leaves none.
 void load_for_sorting(ValueLoader& values, RangeResult& out) {
-  if (!values.admit(out.records)) return out.records.clear();
+  std::vector<const Record*> evicted;
+  std::ranges::copy_if(out.records, std::back_inserter(evicted), &Record::evicted);
+  if (!values.admit(evicted)) return out.records.clear();
   for (const Record*& record : out.records) {
     if (record->evicted()) record = out.loaded.emplace_back(values.share(*record)).get();
     if (record == nullptr) return out.records.clear();
@@ -123,23 +136,17 @@ void collect(const Snapshot& state, model::KeyRange range, Revision revision, si
   });
 }
 
-Error evaluate(const Snapshot& state, const model::RangeRequest& request, ValueLoader& values,
-               RangeResult& out) {
-  Revision revision = 0;
-  Error error = resolve_revision(state, request.revision, revision);
-  if (error != Error::kNone) return error;
+void select_records(const Snapshot& state, const model::RangeRequest& request, Revision revision,
+                    RangeResult& out) {
   model::KeyRange range = request.range();
   out.columns = columns_of(request);
   if (!range.single() || request.count_only) out.count = count_at(state, range, revision);
-  if (request.count_only) return Error::kNone;
+  if (request.count_only) return;
   bool filters = has_filters(request);
-  bool sorted =
-      request.sort_order != SortOrder::kNone &&
-      !(request.sort_target == SortTarget::kKey && request.sort_order == SortOrder::kAscend);
-  size_t limit = request.limit > 0 ? static_cast<size_t>(request.limit) : kNoLimit;
+  size_t limit = limit_of(request);
   // With sort order NONE the fetch stops at limit + 1 in key order even when another target makes
   // etcd sort afterwards; with a sort or a filter the whole range is fetched first.
-  size_t fetch = sorted || filters || limit == kNoLimit ? kNoLimit : limit + 1;
+  size_t fetch = has_order(request) || filters || limit == kNoLimit ? kNoLimit : limit + 1;
   if (!range.single()) {
     out.records.reserve(std::min(fetch, static_cast<size_t>(out.count)));
   }
@@ -150,10 +157,19 @@ Error evaluate(const Snapshot& state, const model::RangeRequest& request, ValueL
                               [&](const Record* r) { return filtered_out(request, *r); });
     out.records.erase(end, out.records.end());
   }
+}
+
+Error evaluate(const Snapshot& state, const model::RangeRequest& request, ValueLoader& values,
+               RangeResult& out) {
+  Revision revision = 0;
+  Error error = resolve_revision(state, request.revision, revision);
+  if (error != Error::kNone) return error;
+  select_records(state, request, revision, out);
+  if (request.count_only) return Error::kNone;
   if (request.sort_target == SortTarget::kValue) load_for_sorting(values, out);
-  if (sorted || request.sort_target != SortTarget::kKey) sort_records(request, out);
-  if (out.records.size() > limit) {
-    out.records.resize(limit);
+  if (has_order(request) || request.sort_target != SortTarget::kKey) sort_records(request, out);
+  if (out.records.size() > limit_of(request)) {
+    out.records.resize(limit_of(request));
     out.more = true;
   }
   const bool admitted = out.columns == Columns::kAll

@@ -54,6 +54,10 @@ int64_t count_at(const Snapshot& state, model::KeyRange range, Revision revision
 void collect(const Snapshot& state, model::KeyRange range, Revision revision, size_t limit,
              absl::InlinedVector<const model::Record*, 4>& out);
 
+// The first half of evaluate(): the count, and the records before they are sorted and limited.
+void select_records(const Snapshot& state, const model::RangeRequest& request, Revision revision,
+                    RangeResult& out);
+
 // etcd's Range: all options (facts: order of work in etcdserver/txn of 3.7.4). The result has no
 // records if `values` does not admit them.
 model::Error evaluate(const Snapshot& state, const model::RangeRequest& request,

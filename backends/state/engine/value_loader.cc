@@ -21,34 +21,23 @@ absl::StatusOr<model::RecordRef> load_evicted(const CacheOptions& cache,
 }
 
 bool ValueLoader::reserve(int64_t bytes) {
-  bytes_ += bytes;  // also after an error, for wait_for_memory()
+  bytes_ += bytes;
+  if (ticket_ != nullptr) ticket_->wanted = bytes_ * copies_;  // also after an error
   if (mode_ == Evicted::kOmit || error_ != model::Error::kNone) return false;
   base::MemoryBudget* budget = cache_.options().budget.get();
   if (bytes_ <= cache_.options().unreserved_bytes || budget == nullptr) [[likely]]
     return true;
   const int64_t wanted = bytes_ * copies_;
-  if (wanted <= reserved_) return true;
   if (wanted > budget->capacity()) {
     error_ = model::Error::kResponseExceedsMemory;
     return false;
   }
   const int64_t more = wanted - std::exchange(reserved_, wanted);
-  memory_.push_back(if_busy_ == IfBusy::kOverdraw
-                        ? budget->overdraw(more)
-                        : budget->reserve(more, base::Duration::zero(), priority_));
+  memory_.push_back(if_busy_ == IfBusy::kOverdraw ? budget->overdraw(more)
+                                                  : budget->try_reserve(more, priority_));
   if (memory_.back() != nullptr) return true;
   error_ = may_wait() ? model::Error::kMemoryBusy : model::Error::kValueEvicted;
   return false;
-}
-
-bool ValueLoader::wait_for_memory() {
-  base::MemoryBudget& budget = *cache_.options().budget;
-  memory_.clear();  // two readers must not wait for each other
-  reserved_ = std::min(std::exchange(bytes_, 0) * copies_, budget.capacity());
-  memory_.push_back(budget.reserve(reserved_, cache_.options().budget_timeout, priority_));
-  if (memory_.back() == nullptr) return false;
-  error_ = model::Error::kNone;
-  return true;
 }
 
 base::Reservation ValueLoader::take_memory() {

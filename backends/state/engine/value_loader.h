@@ -36,18 +36,11 @@ class ValueLoader {
 
   ValueLoader(ValueCache& cache, Evicted mode, IfBusy if_busy = IfBusy::kFail)
       : cache_(cache), mode_(mode), if_busy_(if_busy) {}
-
-  // Returns the result of read(). If that lacks memory and the mode allows it, waits for the memory
-  // and calls read() again. An epoch held through the wait would keep all that the writer frees.
-  auto waiting_for_memory(const auto& read) {
-    for (int waits = 0;; ++waits) {
-      auto result = read();
-      if (error_ != model::Error::kMemoryBusy || waits == kMaxWaits) [[likely]]
-        return result;
-      result = {};  // a partial response has no reservation during the wait
-      result.error = error_;
-      if (!wait_for_memory()) return result;
-    }
+  // `ticket` may be null.
+  ValueLoader(ValueCache& cache, Evicted mode, MemoryTicket* ticket)
+      : ValueLoader(cache, mode,
+                    ticket != nullptr && ticket->granted ? IfBusy::kOverdraw : IfBusy::kFail) {
+    ticket_ = ticket;
   }
 
   model::Error error() const { return error_; }
@@ -79,9 +72,6 @@ class ValueLoader {
   std::string_view kept(const model::Record& record) const;
 
  private:
-  static constexpr int kMaxWaits = 3;  // a further one only if the response has grown meanwhile
-
-  bool wait_for_memory();
   model::RecordRef load(const model::Record& evicted);
   bool may_wait() const { return mode_ != Evicted::kFail && mode_ != Evicted::kIfCached; }
 
@@ -89,6 +79,7 @@ class ValueLoader {
   const Evicted mode_;
   const IfBusy if_busy_;
   base::MemoryBudget::Priority priority_ = base::MemoryBudget::Priority::kNormal;
+  MemoryTicket* ticket_ = nullptr;
   int64_t copies_ = 1;
   model::Error error_ = model::Error::kNone;
   bool undecided_ = false;

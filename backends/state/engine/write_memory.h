@@ -1,17 +1,19 @@
 // Estimates the memory that applying a write takes beyond the size of its request: its response,
-// and the tombstones of its deletes. So it can be rejected before it has an effect. Pure.
+// the tombstones of its deletes, and the values that it copies. So it can be rejected before it has
+// an effect. Pure.
 #pragma once
 
-#include <cstdint>
-
 #include "api/model/requests.h"
+#include "backends/state/engine/engine_options.h"
 #include "backends/state/engine/range_eval.h"
 
 namespace keelson::engine {
 
-// False if it returns no key and deletes no range. It looks at no state.
+// False if it has only plain puts. It looks at no state.
 bool may_need_memory(const model::Command& command);
-// In bytes, for the larger branch of each transaction. REQUIRES: `state` is pinned.
-int64_t write_memory(const Snapshot& state, const model::Command& command);
+// Whether it has a put with ignore_value, which may write far more than the request's size.
+bool copies_values(const model::Command& command);
+// For the larger branch of each transaction. REQUIRES: `state` is pinned.
+WriteMemory write_memory(const Snapshot& state, const model::Command& command);
 
 }  // namespace keelson::engine

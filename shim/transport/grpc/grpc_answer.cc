@@ -84,6 +84,22 @@ bool GrpcCall::write_part(OutMessage& message, size_t& length, Gather& gather) {
   return message.at == part.size();
 }
 
+void GrpcCall::watch_for_stall() {
+  constexpr size_t kMinStalledBytes = 32 << 10;
+  const ServerOptions& options = session->shared().options;
+  if (out_bytes_ < kMinStalledBytes || stall_timer_.armed() || !options.memory_wanted) return;
+  written_ = false;
+  session->loop().timers().set(stall_timer_, session->loop().now() + options.stall_timeout);
+}
+
+// As INTERNAL_ERROR, after which etcd's client resumes a watch but repeats no write.
+void GrpcCall::on_stall_timeout(void* self) {
+  const std::shared_ptr<GrpcCall> call = static_cast<GrpcCall*>(self)->shared_from_this();
+  if (call->written_ || call->out_bytes_ == 0 || !call->session->shared().options.memory_wanted())
+    return call->watch_for_stall();
+  call->session->reset(*call, h2::kInternalError);
+}
+
 void GrpcCall::uncount(size_t bytes) {
   const size_t of_list = std::min(bytes, list_bytes_);
   list_bytes_ -= of_list;
@@ -94,6 +110,7 @@ void GrpcCall::uncount(size_t bytes) {
 void GrpcCall::write(size_t length, Gather& gather) {
   out_bytes_ -= length;
   uncount(length);
+  written_ = true;
   while (length > 0) {
     OutMessage& message = out_[out_at_];
     while (length > 0 && message.left > 0) {

@@ -27,7 +27,10 @@ std::string too_large(size_t size) {
 }  // namespace
 
 GrpcCall::GrpcCall(const MethodEntry& entry, std::shared_ptr<const CallInfo> info)
-    : entry_(entry), info_(std::move(info)), timer_(&GrpcCall::on_deadline, this) {}
+    : entry_(entry),
+      info_(std::move(info)),
+      timer_(&GrpcCall::on_deadline, this),
+      stall_timer_(&GrpcCall::on_stall_timeout, this) {}
 
 GrpcCall::~GrpcCall() = default;
 
@@ -181,6 +184,7 @@ void GrpcCall::enqueue(base::Payload payload) {
       may_list_ || (size >= kHeldInAnyCase &&
                     (!entry_.plain_unary || size > session->shared().options.max_message_bytes));
   if (list) list_bytes_ += message.left;
+  watch_for_stall();
   session->answers().count(static_cast<ssize_t>(message.left), list);
   session->loop().count_sent(size);
   entry_.sent->add();
@@ -338,6 +342,7 @@ void GrpcCall::resume() {
 }
 
 void GrpcCall::on_closed() {
+  session->loop().timers().cancel(stall_timer_);
   session->loop().timers().cancel(timer_);
   cancelled_.store(true, std::memory_order_release);
   count_handled(kCanceled);

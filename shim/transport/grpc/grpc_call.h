@@ -90,6 +90,8 @@ class GrpcCall final : public Call,
   bool write_part(OutMessage& message, size_t& length, Gather& gather);
   void count_handled(int code);
   static void on_deadline(void* self);
+  void watch_for_stall();
+  static void on_stall_timeout(void* self);
 
   const MethodEntry& entry_;
   const std::shared_ptr<const CallInfo> info_;
@@ -108,7 +110,8 @@ class GrpcCall final : public Call,
   bool scheduled_ = false;  // in the inbox
 
   // The io thread's.
-  Timer timer_;
+  Timer timer_, stall_timer_;
+  bool written_ = false;  // since stall_timer_ was set
   Deframer deframer_;
   std::unique_ptr<StreamHandler> handler_;
   std::string request_;  // of a unary method, until it runs

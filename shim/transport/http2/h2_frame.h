@@ -31,6 +31,7 @@ enum Flag : uint8_t {
 enum ErrorCode : uint32_t {
   kNoError = 0,
   kProtocolError = 1,
+  kInternalError = 2,
   kFlowControlError = 3,
   kStreamClosed = 5,
   kFrameSizeError = 6,

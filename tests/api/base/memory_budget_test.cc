@@ -4,7 +4,8 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <thread>
+#include <utility>
+#include <vector>
 
 namespace keelson::base {
 namespace {
@@ -12,35 +13,45 @@ namespace {
 TEST(MemoryBudget, HasWhatTheStateLeavesButNeverLessThanItsMinimum) {
   const auto budget = std::make_shared<MemoryBudget>(100, 10);
   budget->set_state_bytes(40);
-  Reservation first = budget->reserve(50, {});
+  Reservation first = budget->try_reserve(50);
   ASSERT_NE(first, nullptr);
-  EXPECT_EQ(budget->reserve(11, {}), nullptr);
-  EXPECT_NE(budget->reserve(10, {}), nullptr);
+  EXPECT_EQ(budget->try_reserve(11), nullptr);
+  EXPECT_NE(budget->try_reserve(10), nullptr);
   budget->set_state_bytes(500);
   first.reset();
-  EXPECT_EQ(budget->reserve(11, {}), nullptr);
-  EXPECT_NE(budget->reserve(10, {}), nullptr);
+  EXPECT_EQ(budget->try_reserve(11), nullptr);
+  EXPECT_NE(budget->try_reserve(10), nullptr);
 }
 
 TEST(MemoryBudget, KeepsTheHeadroomFromLargeReservationsAndHalfOfItFromWatches) {
   constexpr int64_t kOrdinary = MemoryBudget::kMaxOrdinaryBytes;
   const auto budget = std::make_shared<MemoryBudget>(10 * kOrdinary, 0, 2 * kOrdinary);
-  const Reservation hoarded = budget->reserve(10 * kOrdinary, {});
-  EXPECT_EQ(budget->reserve(kOrdinary + 1, {}), nullptr);
-  const Reservation unread = budget->reserve(kOrdinary, {}, MemoryBudget::Priority::kLow);
+  const Reservation hoarded = budget->try_reserve(10 * kOrdinary);
+  EXPECT_EQ(budget->try_reserve(kOrdinary + 1), nullptr);
+  const Reservation unread = budget->try_reserve(kOrdinary, MemoryBudget::Priority::kLow);
   EXPECT_NE(unread, nullptr);
-  EXPECT_EQ(budget->reserve(1, {}, MemoryBudget::Priority::kLow), nullptr);
-  EXPECT_NE(budget->reserve(kOrdinary, {}), nullptr);
+  EXPECT_EQ(budget->try_reserve(1, MemoryBudget::Priority::kLow), nullptr);
+  EXPECT_NE(budget->try_reserve(kOrdinary), nullptr);
 }
 
-TEST(MemoryBudget, AWaitEndsWhenTheBytesAreFreed) {
+TEST(MemoryBudget, AWaitEndsWhenTheBytesAreFreedOrAtItsDeadline) {
   const auto budget = std::make_shared<MemoryBudget>(100, 0);
-  auto response = share_reserved("bytes", budget->overdraw(150));
+  auto response = share_reserved("bytes", budget->overdraw(90));
   EXPECT_EQ(*response, "bytes");
-  EXPECT_EQ(budget->reserve(1, std::chrono::milliseconds(1)), nullptr);
-  const std::jthread client([&] { response.reset(); });
-  EXPECT_NE(budget->reserve(100, std::chrono::minutes(1)), nullptr);
-  EXPECT_EQ(budget->reserved(), 0);
+  const MonotonicTime start;
+  std::vector<Reservation> results;
+  for (const int seconds : {1, 3}) {
+    budget->reserve(50, MemoryBudget::Priority::kNormal, start + std::chrono::seconds(seconds),
+                    [&](Reservation memory) { results.push_back(std::move(memory)); });
+  }
+  EXPECT_EQ(budget->try_reserve(1), nullptr) << "it would overtake them";
+  budget->expire(start + std::chrono::seconds(2));
+  ASSERT_EQ(results.size(), 1u);
+  EXPECT_EQ(results[0], nullptr);
+  response.reset();
+  ASSERT_EQ(results.size(), 2u);
+  EXPECT_EQ(budget->reserved(), 50);
+  EXPECT_FALSE(budget->has_waiters());
 }
 
 }  // namespace

@@ -103,6 +103,18 @@ TEST(Waiting, SmallAnswersPassAStreamThatIsNotRead) {
   EXPECT_EQ(client.expect(NGHTTP2_HEADERS).id, 3);
 }
 
+TEST(Waiting, AStalledAnswerIsResetOnlyWhileItsMemoryIsWanted) {
+  std::atomic<int> checks{0};
+  ServerOptions options;
+  options.stall_timeout = std::chrono::milliseconds(10);
+  options.memory_wanted = [&] { return ++checks > 3; };
+  auto server = plain_server(options);
+  H2Client client(server->port());
+  client.unary(1, "/test.Test/Huge", "1");
+  EXPECT_EQ(client.expect(NGHTTP2_RST_STREAM).id, 1);
+  EXPECT_EQ(checks, 4);
+}
+
 // A bound for each connection alone let a hundred of them hold a hundred times as much. Who leaves
 // much unread waits; who reads is served.
 TEST(Waiting, UnreadAnswersOfAllConnectionsAreBounded) {

@@ -9,6 +9,7 @@
 #include "api/base/seconds.h"
 #include "api/base/status.h"
 #include "api/model/auth.h"
+#include "backends/state/engine/write_memory.h"
 #include "backends/state/store/auth/auth_effects.h"
 #include "backends/state/store/snapshot/key_release.h"
 
@@ -92,8 +93,10 @@ bool Applier::can_apply_now(const std::vector<Work>& batch) {
   // Until the member is published, each batch needs a full round to continue that.
   if (!halt_.ok() || !deps_.publisher.done() || needs_memory()) return false;
   const engine::Engine& engine = deps_.slot.writer();
-  return std::ranges::none_of(
-      batch, [&](const Work& work) { return engine.touches_evicted(work.pending.command); });
+  return std::ranges::none_of(batch, [&](const Work& work) {
+    return engine.touches_evicted(work.pending.command) ||
+           engine::copies_values(work.pending.command);
+  });
 }
 
 bool Applier::apply_now(std::vector<Work>& batch) {

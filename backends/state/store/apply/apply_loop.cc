@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 #include "api/base/check.h"
+#include "backends/state/engine/write_memory.h"
 
 namespace keelson::store {
 
@@ -142,14 +144,28 @@ void ApplyLoop::wait_for_memory() {
   }
 }
 
+// The size of a batch bounds what it adds to the cache, unless its entries copy stored values.
+base::Duration ApplyLoop::run_batch(std::vector<Work>& batch) {
+  const auto copies = [](const Work& work) { return engine::copies_values(work.pending.command); };
+  auto rest = batch.begin();
+  for (auto last = rest; (last = std::find_if(rest, batch.end(), copies)) != batch.end();) {
+    std::vector<Work> part(std::make_move_iterator(rest), std::make_move_iterator(last + 1));
+    rest = last + 1;
+    wait_for_memory();
+    applier_.run_round(part);
+  }
+  batch.erase(batch.begin(), rest);
+  if (!batch.empty()) wait_for_memory();
+  return applier_.run_round(batch);
+}
+
 void ApplyLoop::run() {
   std::vector<Work> batch;
   base::Duration idle{0};
   while (take_batch(batch, idle)) {
     share_requests(batch);
     const ApplyScope scope(slot_);
-    if (!batch.empty()) wait_for_memory();
-    idle = applier_.run_round(batch);
+    idle = run_batch(batch);
   }
 }
 

@@ -59,6 +59,7 @@ class ApplyLoop {
   void share_requests(std::vector<Work>& batch);
   bool take_batch(std::vector<Work>& batch, base::Duration timeout);
   void wait_for_memory() KEELSON_APPLY_LOCKED;
+  base::Duration run_batch(std::vector<Work>& batch) KEELSON_APPLY_LOCKED;
   void run();
 
   const Environment env_;

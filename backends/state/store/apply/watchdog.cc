@@ -52,6 +52,7 @@ void Watchdog::run() {
   while (sleep()) {
     const uint64_t step = deps_.progress.steps();
     const base::MonotonicTime now = env_.clock.now();
+    if (env_.options.memory_budget != nullptr) env_.options.memory_budget->expire(now);
     if (step != stall.step) {
       stall = {step, now};
       continue;

@@ -3,7 +3,8 @@
 //
 // After a second it times out waiting requests in the applier's place, and counts the time by which
 // lease deadlines must move. After three election timeouts it marks the member as stuck and
-// transfers the leadership. It never waits for the apply lock.
+// transfers the leadership. It never waits for the apply lock, so it also times out the waits for
+// memory.
 #pragma once
 
 #include <condition_variable>

@@ -142,7 +142,17 @@ model::LeaseReply Leases::read(const LeaseQuestion& request) {
   reply.term = engine->applied_term();
   if (request.keys && engine->is_placeholder()) reply.error = engine::kKeysReleased;
   reply.lease = engine->lease_info(request.id, request.keys, env_.clock.now());
-  return reply;
+  int64_t bytes = 0;
+  for (const std::string& key : reply.lease.keys) bytes += std::ssize(key);
+  base::MemoryBudget* budget = env_.options.memory_budget.get();
+  if (budget == nullptr || bytes <= engine::CacheOptions().unreserved_bytes) return reply;
+  reply.memory = budget->try_reserve(bytes);
+  if (reply.memory != nullptr) return reply;
+  return {
+      bytes > budget->capacity() ? model::Error::kResponseExceedsMemory : model::Error::kMemoryBusy,
+      0,
+      Term(),
+      {}};
 }
 
 // Renews a lease of a log with a leader and fills in the reply.

@@ -1,6 +1,7 @@
 #include "backends/state/store/read/reads.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 #include <variant>
 
@@ -9,6 +10,8 @@
 
 namespace keelson::store {
 namespace {
+
+using Priority = base::MemoryBudget::Priority;
 
 constexpr size_t kKeyReaders = 16;  // enough to keep a disk's queue busy
 constexpr size_t kHistoryReaders = 4;
@@ -28,6 +31,15 @@ model::Reply read_state(const Reads::Dependencies& deps, engine::Evicted evicted
   };
   // A read that may wait for the disk must not delay the replacement of the engine.
   return evicted == engine::Evicted::kLoad ? read(*deps.slot.share()) : read(*deps.slot.read());
+}
+
+void end_waits_for_memory(const StoreOptions& options) {
+  if (options.memory_budget != nullptr)
+    options.memory_budget->expire(base::MonotonicTime() + base::Duration::max());
+}
+
+bool is_repeated(model::Error error) {
+  return error == model::Error::kValueEvicted || error == model::Error::kMemoryBusy;
 }
 
 bool reads_one_key(const model::RangeRequest& request) {
@@ -56,13 +68,16 @@ bool serializable(const std::vector<model::RequestOp>& ops) {
 // Keeps the engine alive while the cursor reads from it, and measures the stream.
 class HeldCursor final : public model::RangeCursor {
  public:
+  // Runs a job on a thread that may wait for the disk, once there is memory for so many bytes.
+  using PostChunk = std::function<void(int64_t, base::Done<model::Error>)>;
+
   HeldCursor(std::shared_ptr<EngineLoan> loan, std::unique_ptr<model::RangeCursor> cursor,
-             base::Gauge& open, ReadTimer& timer, base::Executor& readers)
+             base::Gauge& open, ReadTimer& timer, PostChunk post)
       : open_(open),
         loan_(std::move(loan)),
         cursor_(std::move(cursor)),
         timer_(timer),
-        readers_(readers) {
+        post_(std::move(post)) {
     open_.add(1);
   }
   ~HeldCursor() override {
@@ -73,8 +88,8 @@ class HeldCursor final : public model::RangeCursor {
     return timed([&] { return cursor_->next(max_keys, max_bytes); });
   }
   void next_from_disk(size_t max_keys, size_t max_bytes, base::Done<Chunk> done) override {
-    post_read(readers_, [this, max_keys, max_bytes,
-                         done = std::move(done)](model::Error error) mutable {
+    post_(static_cast<int64_t>(max_bytes), [this, max_keys, max_bytes,
+                                            done = std::move(done)](model::Error error) mutable {
       std::move(done)(timed([&] {
         Chunk chunk;
         chunk.error = error;
@@ -100,7 +115,7 @@ class HeldCursor final : public model::RangeCursor {
   std::shared_ptr<EngineLoan> loan_;
   std::unique_ptr<model::RangeCursor> cursor_;
   ReadTimer& timer_;
-  base::Executor& readers_;
+  const PostChunk post_;
   base::Duration spent_{0};
   bool last_ = false;
 };
@@ -117,29 +132,30 @@ Reads::Reads(const Environment& env, const Dependencies& deps)
       history_readers_(env.make_executor({"disk-watch", kHistoryReaders, kMaxQueuedReads})) {}
 
 void Reads::stop() {
+  end_waits_for_memory(env_.options);
   key_readers_.stop();
   range_readers_.stop();
   history_readers_.stop();
 }
 
 model::Reply Reads::evaluate(const model::RangeRequest& request, ReadTimer::Read read,
-                             engine::Evicted evicted) {
+                             engine::Evicted evicted, engine::MemoryTicket* ticket) {
   model::Reply reply =
       read_state(deps_, evicted, request.caller, request,
-                 [&](engine::Engine& engine) { return engine.range(request, evicted); });
-  if (reply.error == model::Error::kValueEvicted) return reply;
+                 [&](engine::Engine& engine) { return engine.range(request, evicted, ticket); });
+  if (is_repeated(reply.error)) return reply;
   env_.metrics.ranges.add();
   timer_.range_done(read, reply.error == model::Error::kNone);
   return reply;
 }
 
 model::Reply Reads::evaluate(const model::Command& command, ReadTimer::Read read,
-                             engine::Evicted evicted) {
+                             engine::Evicted evicted, engine::MemoryTicket* ticket) {
   const auto& txn = std::get<model::TxnRequest>(command.body);
   model::Reply reply =
       read_state(deps_, evicted, &command.caller, txn,
-                 [&](engine::Engine& engine) { return engine.read_txn(txn, evicted); });
-  if (reply.error == model::Error::kValueEvicted) return reply;
+                 [&](engine::Engine& engine) { return engine.read_txn(txn, evicted, ticket); });
+  if (is_repeated(reply.error)) return reply;
   env_.metrics.ranges.add(txn.success.size());
   timer_.txn_done(read, reply.error == model::Error::kNone);
   return reply;
@@ -156,10 +172,35 @@ template <class Request>
 void Reads::respond_from_disk(Request request, ReadTimer::Read read,
                               base::Done<model::Reply> done) {
   base::Executor& readers = reads_one_key(request) ? key_readers_ : range_readers_;
-  post_read(readers, [this, request = std::move(request), read,
-                      done = std::move(done)](model::Error error) mutable {
-    std::move(done)(error != model::Error::kNone ? model::Reply::failed(error)
-                                                 : evaluate(request, read, engine::Evicted::kLoad));
+  post_attempt(readers, Priority::kNormal,
+               [this, request = std::move(request), read, done = std::move(done)](
+                   model::Error error, engine::MemoryTicket& ticket) mutable {
+                 model::Reply reply =
+                     error != model::Error::kNone
+                         ? model::Reply::failed(error)
+                         : evaluate(request, read, engine::Evicted::kLoad, &ticket);
+                 if (error == model::Error::kNone && reply.error == model::Error::kMemoryBusy)
+                   return false;
+                 std::move(done)(std::move(reply));
+                 return true;
+               });
+}
+
+void Reads::post_attempt(base::Executor& readers, Priority priority, Attempt attempt,
+                         base::Reservation memory) {
+  post_read(readers, [this, &readers, priority, attempt = std::move(attempt),
+                      memory = std::move(memory)](model::Error error) mutable {
+    engine::MemoryTicket ticket{.granted = memory != nullptr};
+    if (attempt(error, ticket)) return memory.reset();  // the response has its own
+    auto resume = [this, &readers, priority, attempt = std::move(attempt)](
+                      base::Reservation granted, model::Error refused) mutable {
+      if (granted) return post_attempt(readers, priority, std::move(attempt), std::move(granted));
+      engine::MemoryTicket none;
+      attempt(refused == model::Error::kWriteExceedsMemory ? model::Error::kResponseExceedsMemory
+                                                           : refused,
+              none);
+    };
+    reserve(ticket.wanted, std::move(resume), priority);
   });
 }
 
@@ -180,30 +221,40 @@ void Reads::preload(model::Command command,
 }
 
 void Reads::reserve(int64_t bytes,
-                    absl::AnyInvocable<void(base::Reservation, model::Error) &&> then) {
+                    absl::AnyInvocable<void(base::Reservation, model::Error) &&> then,
+                    Priority priority) {
   base::MemoryBudget& budget = *env_.options.memory_budget;
   if (bytes > budget.capacity()) return std::move(then)(nullptr, model::Error::kWriteExceedsMemory);
-  if (base::Reservation memory = budget.reserve(bytes, base::Duration::zero()))
+  if (base::Reservation memory = budget.try_reserve(bytes, priority))
     return std::move(then)(std::move(memory), model::Error::kNone);
-  const base::Duration timeout =
-      env_.options.stepped ? base::Duration() : env_.request_timeout() / 2;
-  post_read(
-      bytes <= base::MemoryBudget::kMaxOrdinaryBytes ? key_readers_ : range_readers_,
-      [&budget, bytes, timeout, then = std::move(then)](model::Error error) mutable {
-        if (error != model::Error::kNone) return std::move(then)(nullptr, error);
-        base::Reservation memory = budget.reserve(bytes, timeout);
-        std::move(then)(memory, memory ? model::Error::kNone : model::Error::kMemoryBusy);
-      },
-      timeout);
+  if (env_.options.stepped) return std::move(then)(nullptr, model::Error::kMemoryBusy);
+  // The callback may run wherever a response is freed, even under another component's lock.
+  auto hand_over = [this, then = std::move(then)](base::Reservation memory) mutable {
+    post_read(key_readers_,
+              [then = std::move(then), memory = std::move(memory)](model::Error error) mutable {
+                if (error == model::Error::kNone && !memory) error = model::Error::kMemoryBusy;
+                if (error != model::Error::kNone) memory.reset();
+                std::move(then)(std::move(memory), error);
+              });
+  };
+  budget.reserve(bytes, priority, env_.clock.now() + env_.request_timeout(), std::move(hand_over));
+  if (deps_.member.stopped()) end_waits_for_memory(env_.options);
 }
 
 void Reads::history_from_disk(const model::HistoryRequest& request,
                               base::Done<model::HistoryChunk> done) {
-  post_read(history_readers_, [this, request, done = std::move(done)](model::Error error) mutable {
-    std::move(done)(error == model::Error::kNone
-                        ? deps_.slot.share()->history(request)
-                        : model::HistoryChunk{error, {}, {}, request.from});
-  });
+  post_attempt(history_readers_, Priority::kLow,
+               [this, request, done = std::move(done)](model::Error error,
+                                                       engine::MemoryTicket& ticket) mutable {
+                 model::HistoryChunk chunk =
+                     error == model::Error::kNone
+                         ? deps_.slot.share()->history(request, engine::Evicted::kLoad, &ticket)
+                         : model::HistoryChunk{error, {}, {}, request.from};
+                 if (error == model::Error::kNone && chunk.error == model::Error::kMemoryBusy)
+                   return false;
+                 std::move(done)(std::move(chunk));
+                 return true;
+               });
 }
 
 void Reads::after_barrier(bool one_key, base::Done<model::Error> done) {
@@ -272,9 +323,22 @@ void Reads::open_stream(const model::RangeRequest& request,
     timer_.stream_done(base::Duration(0), false);
     return std::move(done)(model::Store::CursorReply{error, nullptr});
   }
+  const auto post = [this](int64_t bytes, base::Done<model::Error> job) {
+    post_attempt(range_readers_, Priority::kNormal,
+                 [this, bytes, job = std::move(job)](model::Error late,
+                                                     engine::MemoryTicket& ticket) mutable {
+                   const auto& budget = env_.options.memory_budget;
+                   if (late == model::Error::kNone && budget != nullptr && !ticket.granted) {
+                     ticket.wanted = std::min(bytes, budget->capacity());
+                     return false;
+                   }
+                   std::move(job)(late);
+                   return true;
+                 });
+  };
   std::move(done)(model::Store::CursorReply{
       error, std::make_unique<HeldCursor>(std::move(loan), std::move(cursor),
-                                          env_.metrics.open_reads, timer_, range_readers_)});
+                                          env_.metrics.open_reads, timer_, post)});
 }
 
 void Reads::range_stream(const model::RangeRequest& request,

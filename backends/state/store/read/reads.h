@@ -7,9 +7,9 @@
 //   2. The Authorizer checks the caller, and the engine evaluates the request in memory, without a
 //      lock. Without a barrier, that runs on the caller's thread, also for a large list. After one,
 //      a get runs on the log's thread or the apply thread, and a list on a "store-read" thread.
-//   3. If a value is evicted, or a large response has to wait for memory, the request is evaluated
-//   again on a "disk-get" or "disk-list" thread,
-//      which may wait for the disk. It needs no second barrier, since the state only gets newer.
+//   3. If a value is evicted, or a large response lacks memory, the request is evaluated again on a
+//      "disk-get" or "disk-list" thread, which may wait for the disk. It needs no second barrier,
+//      since the state only gets newer. A wait for memory takes no thread.
 //
 // Thread-safe and non-blocking. Checked: a transaction here has no writes.
 #pragma once
@@ -51,9 +51,10 @@ class Reads {
   void history_from_disk(const model::HistoryRequest& request,
                          base::Done<model::HistoryChunk> done);
 
-  // Reserves memory for a large write, waiting on a "disk-list" thread if necessary.
+  // Waits for memory, for one request timeout at most. `then` may run on any thread.
   // REQUIRES: StoreOptions::memory_budget.
-  void reserve(int64_t bytes, absl::AnyInvocable<void(base::Reservation, model::Error) &&> then);
+  void reserve(int64_t bytes, absl::AnyInvocable<void(base::Reservation, model::Error) &&> then,
+               base::MemoryBudget::Priority priority = base::MemoryBudget::Priority::kNormal);
   // Reads the evicted values that a write needs, so that applying it does not wait for the disk.
   // `then` gets the command back on a "disk-get" thread, with an error if it must not be proposed.
   void preload(model::Command command,
@@ -62,9 +63,15 @@ class Reads {
   void stop();  // waits for running disk reads, and fails the queued ones with kStopped
 
  private:
+  // Unless the error is kNone, it must only fail its request. False: it waits for the ticket.
+  using Attempt = absl::AnyInvocable<bool(model::Error, engine::MemoryTicket&)>;
+
+  void post_attempt(base::Executor& readers, base::MemoryBudget::Priority priority, Attempt attempt,
+                    base::Reservation memory = nullptr);
   model::Reply evaluate(const model::RangeRequest& request, ReadTimer::Read read,
-                        engine::Evicted evicted);
-  model::Reply evaluate(const model::Command& txn, ReadTimer::Read read, engine::Evicted evicted);
+                        engine::Evicted evicted, engine::MemoryTicket* ticket = nullptr);
+  model::Reply evaluate(const model::Command& txn, ReadTimer::Read read, engine::Evicted evicted,
+                        engine::MemoryTicket* ticket = nullptr);
   // `Request` is either of those two.
   template <class Request>
   void respond(Request request, ReadTimer::Read read, base::Done<model::Reply> done);

@@ -1,7 +1,5 @@
 #include "backends/state/store/values/make_engine.h"
 
-#include "api/base/request_timeout.h"
-
 namespace keelson::store {
 
 std::shared_ptr<engine::Engine> make_engine(const StoreOptions& options, backends::Log& log,
@@ -14,8 +12,6 @@ std::shared_ptr<engine::Engine> make_engine(const StoreOptions& options, backend
       .memory_bytes = limit - limit / 5,
       .value_bytes = options.value_cache_bytes,
       .budget = options.memory_budget,
-      .budget_timeout = options.stepped ? base::Duration::zero()
-                                        : base::request_timeout(options.election_timeout),
       .on_unreadable = [&unreadable, values](const absl::Status& error) {
         unreadable.report(*values, error);
       }};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <numeric>
 #include <utility>
 #include <vector>
 
@@ -90,6 +91,17 @@ bool Quota::admits(const model::Command& command) {
   const int64_t cost = space_cost(command);
   if (cost == 0) return true;
   return room && (quota_ == 0 || now.rows + cost < quota_);
+}
+
+// Midway between the two limits, so that the member can always restart.
+bool Quota::admits_tombstones(int64_t bytes) const {
+  const int64_t start_limit = env_.options.memory_refuse_bytes;
+  if (memory_ == 0 || start_limit == 0) return true;
+  const EngineSlot::Reading engine = deps_.slot.read();
+  const int64_t needed = engine->required_bytes() + bytes;
+  if (needed <= std::max(memory_, std::midpoint(memory_, start_limit))) return true;
+  // A member whose limits were lowered must still find a way down.
+  return engine->compact_revision() == engine->revision() && bytes <= memory_ / 16;
 }
 
 void Quota::reject(base::Done<model::Reply> done) {

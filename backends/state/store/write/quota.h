@@ -39,6 +39,8 @@ class Quota {
 
   // Whether there is space for the command. Clears an obsolete alarm ahead of it. Thread-safe.
   bool admits(const model::Command& command);
+  // A delete makes the index grow until the next compaction, and may exceed the limit a little.
+  bool admits_tombstones(int64_t bytes) const;
   // Fails a command that was not admitted, after raising the alarm. Thread-safe.
   void reject(base::Done<model::Reply> done);
   // Call it periodically. Clears the alarm of this process, or of an instance that is gone, once a

@@ -19,7 +19,9 @@ void Writes::submit(model::Command command, base::Done<model::Reply> done) {
   }
   if (!deps_.quota.admits(command)) return deps_.quota.reject(std::move(done));
   if (auto* grant = std::get_if<model::LeaseGrantRequest>(&command.body)) complete_grant(*grant);
-  const int64_t bytes = deps_.slot.read()->memory_for(command);
+  const auto [bytes, tombstones] = deps_.slot.read()->memory_for(command);
+  if (tombstones > 0 && !deps_.quota.admits_tombstones(tombstones))
+    return std::move(done)(model::Reply::failed(model::Error::kDeleteExceedsMemory));
   if (bytes == 0) [[likely]]
     return preload_and_propose(std::move(command), std::move(done));
   deps_.reads.reserve(bytes, [this, command = std::move(command), done = std::move(done)](

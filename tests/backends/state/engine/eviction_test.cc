@@ -1,11 +1,8 @@
 // Which values stay in memory, what needs the disk, and what an unreadable value does.
 #include <gtest/gtest.h>
 
-#include <chrono>
-#include <future>
 #include <memory>
 #include <string>
-#include <thread>
 
 #include "backends/contract/key_versions.h"
 #include "tests/backends/state/engine/engine_support.h"
@@ -66,7 +63,6 @@ class EvictionTest : public testing::Test {
   Driver driver{{.cache = {.values = values,
                            .value_bytes = kCacheBytes,
                            .budget = budget,
-                           .budget_timeout = std::chrono::minutes(1),
                            .unreserved_bytes = kValueBytes,
                            .on_unreadable = [this](const absl::Status&) { ++unreadable; }}}};
 };
@@ -157,20 +153,35 @@ TEST_F(EvictionTest, RejectsAResponseBeyondTheLimitBeforeReadingIt) {
             Error::kResponseExceedsMemory);
 }
 
-// A reader that waited inside its epoch kept every value that was evicted meanwhile.
-TEST_F(EvictionTest, AReaderThatWaitsForMemoryKeepsNothingAlive) {
+TEST_F(EvictionTest, AReaderLearnsHowMuchMemoryToWaitFor) {
   fill("k", 10);
-  base::Reservation hoarded = budget->overdraw(budget->capacity() - kValueBytes);
-  auto list =
-      std::async(std::launch::async, [&] { return driver.engine.range(range_of("k", "l")); });
-  while (budget->reserve(1, {}) != nullptr) std::this_thread::yield();  // until the list waits
-  fill("w", 200);
-  driver.settle();
-  EXPECT_EQ(driver.engine.retired_bytes(), 0);
-  hoarded.reset();
-  const Applied served = list.get();
-  EXPECT_EQ(served.error, Error::kNone);
-  EXPECT_GT(std::ssize(served.body), 10 * kValueBytes);
+  const base::Reservation hoarded = budget->overdraw(budget->capacity() - kValueBytes);
+  MemoryTicket ticket;
+  EXPECT_EQ(driver.engine.range(range_of("k", "l"), Evicted::kLoad, &ticket).error,
+            Error::kMemoryBusy);
+  EXPECT_EQ(ticket.wanted / kValueBytes, 10);
+  ticket.granted = true;
+  EXPECT_EQ(driver.engine.range(range_of("k", "l"), Evicted::kLoad, &ticket).error, Error::kNone);
+}
+
+TEST_F(EvictionTest, EstimatesWhatAWriteTakes) {
+  const std::string long_key(2000, 'l');
+  for (int i = 0; i < 10; ++i) driver.put(long_key + std::to_string(i), value_of("v"));
+  model::Command command;
+  command.body = model::DeleteRangeRequest{.key = "l", .range_end = "m"};
+  EXPECT_GT(driver.engine.memory_for(command).tombstones, 20'000);
+
+  const std::string key = long_key + "0";
+  model::PutRequest put;
+  put.key = key;
+  put.ignore_value = true;
+  command.body = put;
+  EXPECT_GT(driver.engine.memory_for(command).total, kValueBytes);
+
+  model::RangeRequest filtered = range_of("l", "m");
+  filtered.min_mod_revision = 1000;
+  command.body.emplace<model::TxnRequest>().success.emplace_back(filtered);
+  EXPECT_EQ(driver.engine.memory_for(command).total, 0);
 }
 
 TEST_F(EvictionTest, AnUnreadableValueFailsItsReadersOnly) {

@@ -216,6 +216,31 @@ TEST(IncrementalCheckpoint, RepairsDamageThatNoReadMeets) {
   EXPECT_OK(NativeMember(disk).start());
 }
 
+TEST(IncrementalCheckpoint, WritesTheFileAgainIfItWasTruncatedOrOverwritten) {
+  for (const bool truncates : {true, false}) {
+    tests::SimDisk disk(1);
+    {
+      NativeMember member(disk);
+      ASSERT_OK(member.start());
+      std::string older;
+      for (const char* key : {"a", "b", "c"}) {
+        older = disk.contents(NativeMember::kDatabase);
+        member.propose(put_command(key, ""));  // an empty value is never evicted
+        member.pass(std::chrono::minutes(1));
+      }
+      std::unique_ptr<base::File> file;
+      ASSERT_OK(disk.open(NativeMember::kDatabase, base::OpenMode::kReadWrite, 0, file).status());
+      ASSERT_OK((truncates ? file->truncate(2 * 4096) : file->write_at(0, older)).status());
+      member.propose(put_command("d", ""));
+      member.pass(std::chrono::minutes(1));
+      EXPECT_EQ(member.metric("keelson_database_rewrites_total"), 2);
+    }
+    NativeMember member(disk);
+    ASSERT_OK(member.start());
+    EXPECT_EQ(member.store().status().keys, 4);
+  }
+}
+
 TEST(IncrementalCheckpoint, WritesTheFileAgainIfACopyTookItsPlace) {
   tests::SimDisk disk(1);
   {

@@ -70,6 +70,37 @@ TEST(ReplicatedLimit, RaisesAnAlarmThatOnlyItsOwnerClears) {
   }
 }
 
+// Tombstones took a full store beyond what a restart accepts.
+TEST(MemoryLimit, AFullStoreIsEmptiedByDeletesAndCompactionsInTurn) {
+  SharedLog shared;
+  SharedLog::Process log(shared, MemberId(1));
+  StoreOptions options = plain_options();
+  options.memory_limit_bytes = 4 * kLimit;
+  options.memory_refuse_bytes = 5 * kLimit;
+  options.memory_budget = std::make_shared<base::MemoryBudget>(64 * kLimit, 0);
+  Harness harness(log, options);
+  harness.start();
+  const auto key = [](int i) { return std::to_string(10'000 + i) + std::string(4000, 'k'); };
+  int keys = 0;
+  while (harness.put(key(keys), "").error == Error::kNone) ++keys;
+  const auto remove = [&](std::string_view from, std::string_view end) {
+    return harness.propose(command_of(model::DeleteRangeRequest{from, end, false})).get().error;
+  };
+  EXPECT_EQ(remove("1", "2"), Error::kDeleteExceedsMemory);
+  EXPECT_EQ(harness.store().status().keys, keys);
+
+  int compactions = 0;
+  for (int i = 0; i < keys; ++i) {
+    if (remove(key(i), "") == Error::kNone) continue;
+    const Revision now = harness.store().published_revision();
+    harness.propose(command_of(model::CompactionRequest{now, true})).get();
+    ++compactions;
+    ASSERT_EQ(remove(key(i), ""), Error::kNone);
+  }
+  EXPECT_GT(compactions, 0);
+  EXPECT_EQ(harness.store().status().keys, 0);
+}
+
 // A checkpoint of another instance that calls `while_loading` before it delivers the keys.
 struct Incoming final : backends::CheckpointReader {
   explicit Incoming(Instance& from) : source(from.log.checkpoint()) {}
