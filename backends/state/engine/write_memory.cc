@@ -107,7 +107,7 @@ WriteMemory write_memory(const Snapshot& state, const model::Command& command) {
   const int64_t copies = std::holds_alternative<model::TxnRequest>(command.body) ? 2 : 1;
   const int64_t values = sum_of(command, [&](const model::RangeRequest& request, Use use) {
     if (use == Use::kDelete) return int64_t{0};
-    return response_bytes(state, request) * (use == Use::kReturn ? copies : 1);
+    return response_bytes(state, request) * copies;
   });
   const int64_t tombstones = sum_of(command, [&](const model::RangeRequest& request, Use use) {
     return use == Use::kDelete ? tombstone_bytes(state, request) : 0;
