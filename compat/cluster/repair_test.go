@@ -122,3 +122,23 @@ func TestRepairAtTheStart(t *testing.T) {
 	harness.Must(t, harness.StartAll(serversOf(damaged)...))
 	f.expectRepaired(30, damaged...)
 }
+
+// The member kept the removed file open, so its space never came back.
+func TestRepairAtTheStartWithoutRoomForACopy(t *testing.T) {
+	t.Parallel()
+	const keys = 800
+	f := newFleet(t, harness.Native, 3, noValueCache)
+	f.putKeys("k", keys)
+	f.sameHash()
+	m := f.members[2]
+	harness.Must(t, m.Stop())
+	m.spoil(t, "vvvvvvvv", "vvvvvvv#")
+	saved := m.DataDir + ".saved"
+	harness.Must(t, os.Rename(m.DataDir, saved))
+	m.UseSmallDisk(1 << 30)
+	const moveAndShrink = `cp -a "$0/." "$1"; mount -o "remount,size=$(($(du -sm "$1" | cut -f1) + 40))m" "$1"; shift; exec "$@"`
+	m.Before = append(m.Before, "sh", "-ec", moveAndShrink, saved, m.DataDir)
+	harness.Must(t, m.Start())
+	f.expectRepaired(keys, m)
+	harness.Must(t, m.AwaitLog("removing the damaged database file", recovery))
+}

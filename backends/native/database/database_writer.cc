@@ -375,10 +375,7 @@ absl::Status DatabaseWriter::discard() {
         "the disk has no room for the new file, and the old one may be open in another process; "
         "free some space or restart this member");
   }
-  KEELSON_RETURN_IF_ERROR(parts_.directory.remove_database().status());
-  // The old state keeps the file open until it is replaced.
-  base::free_in_steps(*file);
-  return absl::OkStatus();
+  return parts_.directory.remove_database();
 }
 
 absl::StatusOr<std::unique_ptr<CheckpointFile>> DatabaseWriter::adopt(

@@ -92,7 +92,7 @@ absl::Status StartupRepair::discard() {
   KEELSON_LOG(parts_.logger, kWarn,
               "removing the damaged database file to make room for the repair");
   KEELSON_RETURN_IF_ERROR(save_peers(parts_.files, directory_, peers_));
-  return directory_.remove_database().status();
+  return directory_.remove_database();
 }
 
 absl::Status StartupRepair::continue_wal_after(const core::Snapshot& snapshot) {

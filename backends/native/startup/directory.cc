@@ -125,11 +125,14 @@ IoError Directory::install_database(const std::string& path, std::shared_ptr<bas
   return parts_.files.sync_dir(snapshots());
 }
 
-absl::StatusOr<std::shared_ptr<base::File>> Directory::remove_database() {
+absl::Status Directory::remove_database() {
   IoError error = parts_.files.remove(database());
   if (error.ok() || error.code == ENOENT) error = parts_.files.sync_dir(snapshots());
   KEELSON_RETURN_IF_ERROR(error.status());
-  return std::exchange(db_lock_, nullptr);
+  // The store's old state keeps the handle until it is replaced.
+  const std::shared_ptr<base::File> file = std::exchange(db_lock_, nullptr);
+  if (file != nullptr && file->is_only_handle()) base::free_in_steps(*file);
+  return absl::OkStatus();
 }
 
 absl::Status Directory::install_received(Index index) {

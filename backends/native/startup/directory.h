@@ -48,8 +48,8 @@ class Directory {
   // The locked handle of database(), or null. Sharing it lets File::is_only_handle() tell whether
   // another process has the file open.
   const std::shared_ptr<base::File>& database_file() const { return db_lock_; }
-  // Removes database(), and returns its handle.
-  absl::StatusOr<std::shared_ptr<base::File>> remove_database();
+  // Removes database(). Frees its space at once, unless another process may have it open.
+  absl::Status remove_database();
   // Does the same with received(index).
   absl::Status install_received(Index index);
   // Removes the received snapshots up to index `until`. Returns the first error.
