@@ -22,7 +22,7 @@ import (
 const (
 	noLeader  = "Unavailable: etcdserver: no leader"
 	getLocal  = getKey + " serializable:true"
-	smallDisk = 80 << 20 // one WAL segment, and no second one
+	smallDisk = 116 << 20 // one WAL segment and the reserve, and no second segment
 )
 
 // expectOperatorAccess runs the commands that the manual prescribes for a member in trouble, each with a new login.
@@ -46,14 +46,15 @@ func expectOperatorAccess(t *testing.T, url string) string {
 	return run("root", "endpoint", "status")
 }
 
-// fillDisk writes until not even the smallest entry fits on the server's disk. The writes go to `admin`.
+// fillDisk writes until not even the smallest entry fits on the server's disk. The writes go to `admin`. They are
+// deletes, which NOSPACE does not stop.
 func fillDisk(t *testing.T, server *harness.Server, admin client) {
-	for _, size := range []int{1 << 20, 30000, 400, 0} {
-		put := fmt.Sprintf(`KV.Put key:"filler" value:%q`, strings.Repeat("x", size))
+	for _, size := range []int{1 << 20, 30000, 400, 1} {
+		write := fmt.Sprintf(`KV.DeleteRange key:%q`, strings.Repeat("x", size))
 		harness.Await(t, "the disk is full", func() bool {
 			for range 100 {
 				harness.Must(t, server.FillDisk())
-				if admin.call(put).err == noLeader {
+				if admin.call(write).err == noLeader {
 					return true
 				}
 			}
