@@ -19,6 +19,10 @@ bool MemoryBudget::has_waiters() const {
   return !waiters_.empty();
 }
 
+bool MemoryBudget::overdrawn() const {
+  return reserved() > capacity() + headroom_;
+}
+
 bool MemoryBudget::fits(int64_t bytes, Priority priority) const {
   const int64_t headroom = priority == Priority::kNormal ? headroom_ : headroom_ / 2;
   return reserved_ + bytes <= capacity() + (bytes <= kMaxOrdinaryBytes ? headroom : 0);

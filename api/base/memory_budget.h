@@ -38,6 +38,7 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
   int64_t reserved() const;
 
   bool has_waiters() const;
+  bool overdrawn() const;  // the headroom is used up too
 
   // Null if there is no room, or if that would overtake an ordinary reservation that waits.
   Reservation try_reserve(int64_t bytes, Priority priority = Priority::kNormal);

@@ -10,9 +10,27 @@ bool Eviction::run_slice() {
   raise_alarm();
   engine::Engine& engine = deps_.slot.writer();
   evicting_ = engine.cache_slice();
-  if (env_.options.memory_budget != nullptr)
-    env_.options.memory_budget->set_state_bytes(engine.resident_bytes() + engine.retired_bytes());
+  if (env_.options.memory_budget != nullptr) {
+    env_.options.memory_budget->set_state_bytes(
+        std::max(engine.resident_bytes() + engine.retired_bytes(), bytes_with_full_cache()));
+  }
   return evicting_;
+}
+
+// The cache fills without asking the budget, so responses must never get its share.
+int64_t Eviction::bytes_with_full_cache() const {
+  const engine::Engine& engine = deps_.slot.writer();
+  if (engine.values() == nullptr) return 0;
+  return std::min(engine.required_bytes() + env_.options.value_cache_bytes,
+                  env_.options.memory_limit_bytes);
+}
+
+// Unsaved and retired values have grown into memory that responses had reserved before.
+bool Eviction::crowds_responses(int64_t state_bytes) const {
+  const StoreOptions& options = env_.options;
+  return options.memory_budget != nullptr && options.value_cache_bytes != 0 &&
+         state_bytes > bytes_with_full_cache() + options.memory_limit_bytes / 32 &&
+         options.memory_budget->overdrawn();
 }
 
 bool Eviction::must_wait() {
@@ -36,7 +54,8 @@ bool Eviction::waits_for_reader() {
   const int64_t limit = env_.options.memory_limit_bytes;
   const engine::Engine& engine = deps_.slot.writer();
   const int64_t retired = engine.retired_bytes();
-  return limit != 0 && retired > limit / 32 && engine.resident_bytes() + retired > limit &&
+  const int64_t state = engine.resident_bytes() + retired;
+  return limit != 0 && retired > limit / 32 && (state > limit || crowds_responses(state)) &&
          engine.values() != nullptr && !deps_.member.stopped() && !env_.options.stepped;
 }
 
@@ -46,7 +65,9 @@ bool Eviction::cache_is_full() {
   const int64_t limit = env_.options.memory_limit_bytes, cache = env_.options.value_cache_bytes;
   const engine::Engine& engine = deps_.slot.writer();
   const int64_t cached = engine.cached_bytes();
-  const bool over_limit = limit != 0 && engine.resident_bytes() > limit && cached > limit / 32;
+  const int64_t state = engine.resident_bytes();
+  const bool over_limit =
+      limit != 0 && cached > limit / 32 && (state > limit || crowds_responses(state));
   const bool over_cache = cache != 0 && cached > cache + std::max(cache / 2, kMinUnsavedBytes);
   if (!over_limit && !over_cache) [[likely]]
     return false;
