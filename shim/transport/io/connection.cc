@@ -431,7 +431,8 @@ void Connection::drain() {
 }
 
 void Connection::end_calls(const Status& status) {
-  if (protocol_ == nullptr) return close();
+  // A closed connection stays in the loop's list until the end of the turn.
+  if (protocol_ == nullptr || phase_ == Phase::kClosed) return close();
   protocol_->end_calls(status);
   mark_dirty();
 }

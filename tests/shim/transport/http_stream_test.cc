@@ -223,6 +223,16 @@ TEST(HttpStream, AServerThatEndsEndsThem) {
   EXPECT_TRUE(end->ended && server->streams().end(0)->ended) << "before drain() returned";
 }
 
+TEST(HttpStream, AStoppingServerSkipsAConnectionThatHasJustClosed) {
+  auto server = plain_server();
+  RawClient client(server->port());
+  client.write(head_of("GET", "/stream/stop") + "\r\n");
+  const auto end = server->streams().end();
+  EXPECT_TRUE(end->wait_end());
+  EXPECT_EQ(end->error, "cancelled");
+  server->run_io_loops(2);
+}
+
 H2Client::Headers h2_head(const std::string& path) {
   return {{":method", "POST"}, {":scheme", "http"}, {":path", path}, {":authority", "x"}};
 }

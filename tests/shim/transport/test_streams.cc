@@ -4,6 +4,8 @@
 #include <future>
 #include <utility>
 
+#include "shim/transport/io/io_loop.h"
+
 namespace keelson::transport {
 
 class EndReceiver final : public base::HttpReceiver {
@@ -181,6 +183,10 @@ std::unique_ptr<base::HttpReceiver> TestStreams::open(
   if (head.path == "/stream/refuse") {
     answer->respond({409, {}, "no"});
     answer->finish();
+  }
+  if (head.path == "/stream/stop") {
+    answer->cancel();
+    IoLoop::current()->post([] { IoLoop::current()->end_calls(server_stopped()); });
   }
   if (head.path == "/stream/open") answer->respond({200, {{"x-peer", head.peer.address}}, ""});
   return receiver;

@@ -53,6 +53,7 @@ class End : public std::enable_shared_from_this<End> {
 // /stream/open    a head at once; the rest is up to the test
 // /stream/hand    all of it is up to the test
 // /stream/refuse  409 and a word at once, whatever comes
+// /stream/stop    cancels the exchange, and ends all calls in the same turn of the I/O loop
 // /stream/flood?N N times 64 KiB, as back-pressure allows
 class TestStreams {
  public:
