@@ -22,7 +22,7 @@ import (
 const (
 	noLeader  = "Unavailable: etcdserver: no leader"
 	getLocal  = getKey + " serializable:true"
-	smallDisk = 116 << 20 // one WAL segment and the reserve, and no second segment
+	smallDisk = 80 << 20 // one WAL segment, and no second one
 )
 
 // expectOperatorAccess runs the commands that the manual prescribes for a member in trouble, each with a new login.

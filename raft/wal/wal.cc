@@ -24,6 +24,8 @@ constexpr uint64_t kZeroChunk = uint64_t{64} << 10;
 constexpr uint64_t kCutAgain = uint64_t{8} << 20;
 // Upper bound of the records that a segment begins with, but for the metadata.
 constexpr uint64_t kHeadRecords = 512;
+// Segments on a tight disk are this many times smaller.
+constexpr uint64_t kTightDivisor = 8;
 
 IoError fill_zero(base::File& file, uint64_t begin, uint64_t end) {
   const std::string zeros(std::min(kZeroChunk, end - std::min(begin, end)), '\0');
@@ -49,6 +51,21 @@ IoError clear_tail(base::File& file, uint64_t begin) {
     if (IoError error = fill_zero(file, at, at + chunk.size()); !error.ok()) return error;
   }
   return dirty ? file.sync_all() : IoError{};
+}
+
+// Gives the last segment, whose records reach `end`, its full size. On a tight disk it gives back
+// most of its unused space instead, or a small volume would be full from the start.
+IoError fit_tail(base::FileSystem& files, const WalOptions& options, uint64_t end, base::File& tail,
+                 uint64_t& size) {
+  uint64_t free = 0;
+  if (files.free_bytes(options.dir, free).ok() && free / 4 + size / 4 < options.segment_bytes) {
+    const uint64_t small = end + options.segment_bytes / kTightDivisor;
+    if (size <= small) return {};
+    size = small;
+    return tail.truncate(size);
+  }
+  const uint64_t old_size = std::exchange(size, std::max(size, options.segment_bytes));
+  return fill_zero(tail, old_size, size);
 }
 
 // A new file with the room of a segment, under etcd's lock.
@@ -187,14 +204,8 @@ IoError Wal::open(base::FileSystem& files, const WalOptions& options, const Reco
   if (IoError error = clear_tail(tail, recovered.end); !error.ok()) return error;
   uint64_t size = 0;
   if (IoError error = tail.size(size); !error.ok()) return error;
-  // A small segment of a tight disk stays small.
-  uint64_t free = 0;
-  const bool has_room =
-      !files.free_bytes(options.dir, free).ok() || free / 3 >= options.segment_bytes;
-  if (size < options.segment_bytes && has_room) {
-    if (IoError error = fill_zero(tail, size, options.segment_bytes); !error.ok()) return error;
-    size = options.segment_bytes;
-  }
+  if (IoError error = fit_tail(files, options, recovered.end, tail, size); !error.ok())
+    return error;
   // After a kill of the process alone, what was read may be in the page cache only.
   if (IoError error = tail.sync_all(); !error.ok()) return error;
   if (IoError error = files.sync_dir(options.dir); !error.ok()) return error;
@@ -279,7 +290,7 @@ IoError Wal::sync() {
 }
 
 uint64_t Wal::segment_bytes() const {
-  return options_.segment_bytes / (tight_.load(std::memory_order_relaxed) ? 8 : 1);
+  return options_.segment_bytes / (tight_.load(std::memory_order_relaxed) ? kTightDivisor : 1);
 }
 
 // Ends the segment at its last record and goes on in the spare. The new file gets its name only

@@ -1,4 +1,4 @@
-// What becomes of finished segments.
+// The disk space and page cache that segments keep.
 #include <gtest/gtest.h>
 
 #include "raft/wal/wal.h"
@@ -50,6 +50,20 @@ TEST(Wal, OnlyAFinishedSegmentLeavesTheCache) {
   wal->uncache_finished();
   wal->uncache_finished();
   EXPECT_EQ(disk.opened, std::vector<std::string>{"/wal/0000000000000000-0000000000000000.wal"});
+}
+
+TEST(Wal, OnATightDiskTheLastSegmentGivesBackUnusedSpace) {
+  tests::SimDisk disk(1);
+  disk.set_capacity(10'000);
+  std::unique_ptr<Wal> wal;
+  ASSERT_NO_FATAL_FAILURE(create_and_open(disk, {.dir = "/wal", .segment_bytes = 8192}, wal));
+  uint64_t free = 0;
+  ASSERT_TRUE(disk.free_bytes("/wal", free).ok());
+  EXPECT_GT(free, 8192u);
+  for (uint64_t i = 1; i <= 4; ++i) append_entry(*wal, i);
+  Recovered recovered;
+  ASSERT_OK(recover(disk, "/wal", Index(0), recovered));
+  EXPECT_EQ(recovered.last, Index(4));
 }
 
 // --max-wals=0
