@@ -104,6 +104,31 @@ TEST(EvictedValues, AWriteIsNotProposedAfterItsTimeout) {
   EXPECT_EQ(harness.value("cold"), "old value");
 }
 
+TEST(EvictedValues, TheCacheDoesNotGrowIntoReservedMemory) {
+  LogWithValues log;
+  const auto budget = std::make_shared<base::MemoryBudget>(40 << 20, 0);
+  StoreOptions options = plain_options();
+  options.memory_limit_bytes = 32 << 20;
+  options.value_cache_bytes = 1 << 20;
+  options.memory_budget = budget;
+  Harness harness(log, options);
+  harness.start();
+  harness.put("small", "value");
+  Harness::eventually([&] { return budget->capacity() <= 39 << 20; });
+
+  const base::Reservation responses = budget->try_reserve(38 << 20);
+  ASSERT_NE(responses, nullptr);
+  for (const char* key : {"a", "b", "c"})
+    ASSERT_EQ(harness.put(key, std::string(1'000'000, 'v')).error, Error::kNone);
+  Harness::eventually([&] { return budget->overdrawn(); });
+  const int requests = log.fake->requests;
+  Awaited<model::Reply> put = harness.propose(put_command("d", "value"));
+  Harness::eventually([&] { return log.fake->requests > requests + 5; });
+  EXPECT_FALSE(put.ready());
+  log.store_values();
+  EXPECT_EQ(put.get().error, Error::kNone);
+}
+
 class FullOfUnsavedValues : public testing::Test {
  protected:
   static StoreOptions options() {
