@@ -14,6 +14,11 @@ int64_t MemoryBudget::reserved() const {
   return reserved_;
 }
 
+int64_t MemoryBudget::with_room_to_grow(int64_t bytes) const {
+  const int64_t larger = std::max(bytes, std::min(bytes + bytes / 4, capacity()));
+  return bytes <= kMaxOrdinaryBytes ? std::min(larger, kMaxOrdinaryBytes) : larger;
+}
+
 bool MemoryBudget::has_waiters() const {
   const Lock lock(mutex_);
   return !waiters_.empty();

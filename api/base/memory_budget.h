@@ -36,6 +36,9 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
   void set_state_bytes(int64_t bytes) { state_.store(bytes, std::memory_order_relaxed); }
   int64_t capacity() const;  // the largest reservation that can succeed
   int64_t reserved() const;
+  // What a request asks for that has grown to `bytes` during a wait, so that it does not have to
+  // wait again and again while the store grows.
+  int64_t with_room_to_grow(int64_t bytes) const;
 
   bool has_waiters() const;
   bool overdrawn() const;  // the headroom is used up too

@@ -69,8 +69,8 @@ struct WriteMemory {
 // Lets a reader wait for memory between two calls. Within one, it would keep alive all that the
 // writer frees meanwhile.
 struct MemoryTicket {
-  bool granted = false;  // the caller holds a reservation, so the call does not fail as kMemoryBusy
-  int64_t wanted = 0;    // bytes; set with kMemoryBusy
+  int64_t granted = 0;  // bytes that the caller holds; only a larger response can get kMemoryBusy
+  int64_t wanted = 0;   // bytes; set with kMemoryBusy
 };
 
 }  // namespace keelson::engine

@@ -33,8 +33,9 @@ bool ValueLoader::reserve(int64_t bytes) {
     return false;
   }
   const int64_t more = wanted - std::exchange(reserved_, wanted);
-  memory_.push_back(if_busy_ == IfBusy::kOverdraw ? budget->overdraw(more)
-                                                  : budget->try_reserve(more, priority_));
+  const bool covered =
+      if_busy_ == IfBusy::kOverdraw || (ticket_ != nullptr && wanted <= ticket_->granted);
+  memory_.push_back(covered ? budget->overdraw(more) : budget->try_reserve(more, priority_));
   if (memory_.back() != nullptr) return true;
   error_ = may_wait() ? model::Error::kMemoryBusy : model::Error::kValueEvicted;
   return false;

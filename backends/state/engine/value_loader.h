@@ -38,10 +38,7 @@ class ValueLoader {
       : cache_(cache), mode_(mode), if_busy_(if_busy) {}
   // `ticket` may be null.
   ValueLoader(ValueCache& cache, Evicted mode, MemoryTicket* ticket)
-      : ValueLoader(cache, mode,
-                    ticket != nullptr && ticket->granted ? IfBusy::kOverdraw : IfBusy::kFail) {
-    ticket_ = ticket;
-  }
+      : cache_(cache), mode_(mode), if_busy_(IfBusy::kFail), ticket_(ticket) {}
 
   model::Error error() const { return error_; }
   // Whether error() is about a value that decides what the request does.

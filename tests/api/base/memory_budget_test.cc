@@ -54,5 +54,14 @@ TEST(MemoryBudget, AWaitEndsWhenTheBytesAreFreedOrAtItsDeadline) {
   EXPECT_FALSE(budget->has_waiters());
 }
 
+TEST(MemoryBudget, RoomToGrowKeepsARequestPossibleAndOrdinary) {
+  constexpr int64_t kOrdinary = MemoryBudget::kMaxOrdinaryBytes;
+  const MemoryBudget budget(10 * kOrdinary, 0);
+  EXPECT_EQ(budget.with_room_to_grow(100), 125);
+  EXPECT_EQ(budget.with_room_to_grow(kOrdinary - 1), kOrdinary);
+  EXPECT_EQ(budget.with_room_to_grow(9 * kOrdinary), 10 * kOrdinary);
+  EXPECT_EQ(budget.with_room_to_grow(11 * kOrdinary), 11 * kOrdinary);
+}
+
 }  // namespace
 }  // namespace keelson::base

@@ -187,20 +187,25 @@ void Reads::respond_from_disk(Request request, ReadTimer::Read read,
 }
 
 void Reads::post_attempt(base::Executor& readers, Priority priority, Attempt attempt,
-                         base::Reservation memory) {
+                         base::Reservation memory, int64_t bytes) {
   post_read(readers, [this, &readers, priority, attempt = std::move(attempt),
-                      memory = std::move(memory)](model::Error error) mutable {
-    engine::MemoryTicket ticket{.granted = memory != nullptr};
-    if (attempt(error, ticket)) return memory.reset();  // the response has its own
-    auto resume = [this, &readers, priority, attempt = std::move(attempt)](
+                      memory = std::move(memory), bytes](model::Error error) mutable {
+    engine::MemoryTicket ticket{.granted = bytes};
+    const bool finished = attempt(error, ticket);
+    memory.reset();  // a response has its own
+    if (finished) return;
+    const int64_t wanted =
+        bytes == 0 ? ticket.wanted : env_.options.memory_budget->with_room_to_grow(ticket.wanted);
+    auto resume = [this, &readers, priority, attempt = std::move(attempt), wanted](
                       base::Reservation granted, model::Error refused) mutable {
-      if (granted) return post_attempt(readers, priority, std::move(attempt), std::move(granted));
+      if (granted)
+        return post_attempt(readers, priority, std::move(attempt), std::move(granted), wanted);
       engine::MemoryTicket none;
       attempt(refused == model::Error::kWriteExceedsMemory ? model::Error::kResponseExceedsMemory
                                                            : refused,
               none);
     };
-    reserve(ticket.wanted, std::move(resume), priority);
+    reserve(wanted, std::move(resume), priority);
   });
 }
 
@@ -328,8 +333,8 @@ void Reads::open_stream(const model::RangeRequest& request,
                  [this, bytes, job = std::move(job)](model::Error late,
                                                      engine::MemoryTicket& ticket) mutable {
                    const auto& budget = env_.options.memory_budget;
-                   if (late == model::Error::kNone && budget != nullptr && !ticket.granted) {
-                     ticket.wanted = std::min(bytes, budget->capacity());
+                   if (late == model::Error::kNone && budget != nullptr && ticket.granted == 0) {
+                     ticket.wanted = std::clamp<int64_t>(bytes, 1, budget->capacity());
                      return false;
                    }
                    std::move(job)(late);

@@ -67,7 +67,7 @@ class Reads {
   using Attempt = absl::AnyInvocable<bool(model::Error, engine::MemoryTicket&)>;
 
   void post_attempt(base::Executor& readers, base::MemoryBudget::Priority priority, Attempt attempt,
-                    base::Reservation memory = nullptr);
+                    base::Reservation memory = nullptr, int64_t bytes = 0);
   model::Reply evaluate(const model::RangeRequest& request, ReadTimer::Read read,
                         engine::Evicted evicted, engine::MemoryTicket* ticket = nullptr);
   model::Reply evaluate(const model::Command& txn, ReadTimer::Read read, engine::Evicted evicted,

@@ -24,9 +24,24 @@ void Writes::submit(model::Command command, base::Done<model::Reply> done) {
     return std::move(done)(model::Reply::failed(model::Error::kDeleteExceedsMemory));
   if (bytes == 0) [[likely]]
     return preload_and_propose(std::move(command), std::move(done));
-  deps_.reads.reserve(bytes, [this, command = std::move(command), done = std::move(done)](
-                                 base::Reservation memory, model::Error error) mutable {
+  reserve_and_propose(bytes, std::move(command), std::move(done));
+}
+
+void Writes::reserve_and_propose(int64_t bytes, model::Command command,
+                                 base::Done<model::Reply> done) {
+  const Revision estimated_at = deps_.slot.read()->revision();
+  deps_.reads.reserve(bytes, [this, bytes, estimated_at, command = std::move(command),
+                              done = std::move(done)](base::Reservation memory,
+                                                      model::Error error) mutable {
     if (error != model::Error::kNone) return std::move(done)(model::Reply::failed(error));
+    // Its range may have grown during the wait.
+    const bool changed = deps_.slot.read()->revision() != estimated_at;
+    const int64_t needed = changed ? deps_.slot.read()->memory_for(command).total : bytes;
+    if (needed > bytes) {
+      memory.reset();
+      return reserve_and_propose(env_.options.memory_budget->with_room_to_grow(needed),
+                                 std::move(command), std::move(done));
+    }
     preload_and_propose(std::move(command), [memory = std::move(memory),
                                              done = std::move(done)](model::Reply reply) mutable {
       memory.reset();  // the reply has its own

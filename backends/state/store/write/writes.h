@@ -42,6 +42,7 @@ class Writes {
   void submit(model::Command command, base::Done<model::Reply> done);
 
  private:
+  void reserve_and_propose(int64_t bytes, model::Command command, base::Done<model::Reply> done);
   void preload_and_propose(model::Command command, base::Done<model::Reply> done);
   model::Error check(const model::Command& command) const;
   void complete_grant(model::LeaseGrantRequest& grant) const;

@@ -160,8 +160,13 @@ TEST_F(EvictionTest, AReaderLearnsHowMuchMemoryToWaitFor) {
   EXPECT_EQ(driver.engine.range(range_of("k", "l"), Evicted::kLoad, &ticket).error,
             Error::kMemoryBusy);
   EXPECT_EQ(ticket.wanted / kValueBytes, 10);
-  ticket.granted = true;
+  ticket.granted = ticket.wanted;
   EXPECT_EQ(driver.engine.range(range_of("k", "l"), Evicted::kLoad, &ticket).error, Error::kNone);
+
+  fill("kk", 5);  // during the wait
+  EXPECT_EQ(driver.engine.range(range_of("k", "l"), Evicted::kLoad, &ticket).error,
+            Error::kMemoryBusy);
+  EXPECT_EQ(ticket.wanted / kValueBytes, 15);
 }
 
 TEST_F(EvictionTest, EstimatesWhatAWriteTakes) {
