@@ -1,8 +1,9 @@
 # What a backend implements.
 add_subdirectory(contract)
 
-# The backends. postgres and sqlite share the log in sql.
+# The backends. mysql, postgres and sqlite share the log in sql.
 add_subdirectory(memory)
+add_subdirectory(mysql)
 add_subdirectory(native)
 add_subdirectory(postgres)
 add_subdirectory(sql)

@@ -5,7 +5,7 @@ set(CPACK_PACKAGE_CONTACT "${KEELSON_PACKAGE_CONTACT}")
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "key-value store compatible with the etcd v3 API")
 set(CPACK_DEBIAN_PACKAGE_DESCRIPTION
     "Keelson stores the data of kube-apiserver, or of any other etcd client, in a
-Raft cluster, in PostgreSQL or in SQLite, with optional encryption at rest.
+Raft cluster, PostgreSQL, MySQL or SQLite, with optional encryption at rest.
 It accepts etcd's flags, environment variables and configuration file.")
 set(CPACK_DEBIAN_PACKAGE_RELEASE ${KEELSON_PACKAGE_RELEASE})
 set(CPACK_DEBIAN_PACKAGE_SECTION database)

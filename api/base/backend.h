@@ -8,7 +8,7 @@
 
 namespace keelson::base {
 
-enum class Backend : uint8_t { kNative, kPostgres, kSqlite, kMemory };
+enum class Backend : uint8_t { kNative, kPostgres, kSqlite, kMemory, kMysql };
 
 struct BackendTraits {
   const char* name;  // the value of --backend
@@ -28,6 +28,8 @@ constexpr BackendTraits traits(Backend backend) {
       return {.name = "native", .raft = true, .sql = false, .remote = false, .durable = true};
     case Backend::kPostgres:
       return {.name = "postgres", .raft = false, .sql = true, .remote = true, .durable = true};
+    case Backend::kMysql:
+      return {.name = "mysql", .raft = false, .sql = true, .remote = true, .durable = true};
     case Backend::kSqlite:
       return {.name = "sqlite", .raft = false, .sql = true, .remote = false, .durable = true};
     case Backend::kMemory:

@@ -60,7 +60,11 @@ void mark_named_passwords(std::string_view text, std::vector<bool>& secret) {
 }
 
 void mark_url_password(std::string_view text, std::vector<bool>& secret) {
-  const size_t colon = text.find(':', text.find("//")), end = text.rfind('@');
+  size_t colon = text.find(':', text.find("//"));
+  // A message about a masked URL may have an @ of its own, as MySQL's have.
+  while (colon != std::string_view::npos && text.substr(colon + 1).starts_with("***@"))
+    colon = text.find(':', text.find("//", colon));
+  const size_t end = text.rfind('@');
   if (colon == std::string_view::npos || end == std::string_view::npos) return;
   for (size_t at = colon + 1; at < end; ++at) secret[at] = true;
 }

@@ -149,6 +149,11 @@ struct SettingsRequest {
   friend bool operator==(const SettingsRequest&, const SettingsRequest&) = default;
 };
 
+// Raises the revision by `amount`, and compacts at the new one.
+struct RevisionBumpRequest {
+  int64_t amount = 0;
+};
+
 // A membership change as the log's owner decoded it from a configuration change entry.
 struct MembershipChange {
   enum class Kind { kAdd, kAddLearner, kPromote, kRemove, kUpdate } kind = Kind::kAdd;
@@ -167,7 +172,7 @@ struct Command {
                    LeaseGrantRequest, LeaseRevokeRequest, LeaseCheckpointRequest, AlarmRequest,
                    ClusterVersionSetRequest, MemberAttrSetRequest, DowngradeInfoSetRequest,
                    MembershipChange, LeaseKeepAliveRequest, LeaseExpireRequest, SettingsRequest,
-                   AuthRequest>;
+                   RevisionBumpRequest, AuthRequest>;
   // Stable address: moving the Command does not move the bytes.
   std::unique_ptr<std::string> storage;
   Body body;

@@ -20,8 +20,7 @@ std::array<char, 8> be64(int64_t v) {
 
 }  // namespace
 
-BinaryParams::BinaryParams(std::span<const sql::Param> params)
-    : count_(static_cast<int>(params.size())) {
+BinaryParams::BinaryParams(sql::Params params) : count_(static_cast<int>(params.size())) {
   KEELSON_CHECK(params.size() <= kMost, "statements have few parameters");
   formats_.fill(1);
   for (size_t i = 0; i < params.size(); ++i) {

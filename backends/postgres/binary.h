@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "backends/sql/session.h"
+#include "backends/sql/driver/session.h"
 
 namespace keelson::postgres {
 
@@ -17,7 +17,7 @@ namespace keelson::postgres {
 class BinaryParams {
  public:
   static constexpr size_t kMost = 16;
-  explicit BinaryParams(std::span<const sql::Param> params);
+  explicit BinaryParams(sql::Params params);
   BinaryParams(const BinaryParams&) = delete;
   BinaryParams& operator=(const BinaryParams&) = delete;
 

@@ -6,15 +6,13 @@
 #include <algorithm>
 #include <chrono>
 
+#include "absl/strings/numbers.h"
 #include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "backends/postgres/binary.h"
 #include "backends/postgres/failure.h"
 
 namespace keelson::postgres {
-
-using sql::Failure;
-using sql::SqlError;
 
 namespace {
 
@@ -49,29 +47,28 @@ class RowOf final : public sql::Row {
   const int row_;
 };
 
-void nothing(const sql::Row&) {}
-
 }  // namespace
 
-SqlError Connection::open(const std::string& conninfo, std::shared_ptr<Lines> lines,
-                          std::unique_ptr<Connection>& out) {
-  SqlError closing{Failure::kLost, "the connections are being closed"};
+absl::Status Connection::open(const std::string& conninfo, std::shared_ptr<sql::Sockets> sockets,
+                              std::unique_ptr<Connection>& out) {
+  absl::Status closing{sql::kConnectionLost, "the connections are being closed"};
   // Before it is made, too: libpq waits for connect_timeout where nobody answers.
-  if (lines->are_cut()) return closing;
-  std::unique_ptr<Connection> connection(new Connection(conninfo, std::move(lines)));
+  if (sockets->closed()) return closing;
+  std::unique_ptr<Connection> connection(new Connection(conninfo, std::move(sockets)));
   connection->handle_.reset(PQconnectdb(conninfo.c_str()));
   PGconn* handle = connection->handle_.get();
   if (PQstatus(handle) != CONNECTION_OK || PQsetnonblocking(handle, 1) != 0)
     return connection->lost();
   PQsetNoticeReceiver(handle, &Connection::hear, connection.get());
-  if (!connection->lines_->add(PQsocket(handle), connection->line_)) return closing;
+  connection->socket_ = connection->sockets_->add(PQsocket(handle));
+  if (connection->socket_ < 0) return closing;
   out = std::move(connection);
   return {};
 }
 
 Connection::~Connection() {
   handle_.reset();
-  if (line_ >= 0) lines_->remove(line_);
+  if (socket_ >= 0) sockets_->remove(socket_);
 }
 
 // What ends a session that is idle comes as a notice. libpq would write it to the standard error.
@@ -81,15 +78,15 @@ void Connection::hear(void* self, const PGresult* notice) {
   static_cast<Connection*>(self)->last_words_ = one_line(PQresultErrorMessage(notice));
 }
 
-SqlError Connection::lost() const {
+absl::Status Connection::lost() const {
   if (abandoned_) {
-    return {Failure::kLost,
+    return {sql::kConnectionLost,
             "no response, and the server is not running the statement; a proxy may have dropped "
             "the connection"};
   }
   std::string text = one_line(PQerrorMessage(handle_.get()));
   if (!last_words_.empty()) text = text.empty() ? last_words_ : last_words_ + "; " + text;
-  return {Failure::kLost, text.empty() ? "the connection is broken" : text};
+  return {sql::kConnectionLost, text.empty() ? "the connection is broken" : text};
 }
 
 bool Connection::poll_socket(bool sending, base::Duration timeout) const {
@@ -104,12 +101,12 @@ bool Connection::server_lacks_statement() const {
   const std::vector<ServerInfo> all = servers();
   const auto own = std::ranges::find(all, server(), &ServerInfo::name);
   std::unique_ptr<Connection> probe;
-  if (!open(own == all.end() ? conninfo_ : own->conninfo, lines_, probe).ok()) return false;
+  if (!open(own == all.end() ? conninfo_ : own->conninfo, sockets_, probe).ok()) return false;
   probe->is_probe_ = true;
   bool lacks = false;
   const sql::Param process = int64_t{pooled_ ? 0 : server_process()};
-  const SqlError error = probe->query(kRunningStatements, {&process, 1},
-                                      [&](const sql::Row& row) { lacks = row.integer(0) == 0; });
+  const absl::Status error = probe->query(
+      kRunningStatements, {&process, 1}, [&](const sql::Row& row) { lacks = row.integer(0) == 0; });
   return error.ok() && lacks;
 }
 
@@ -129,7 +126,7 @@ void Connection::await_result() {
   }
 }
 
-SqlError Connection::receive(int sent, sql::RowFn row) {
+absl::Status Connection::receive(int sent, sql::RowFn row) {
   if (sent == 0) return lost();
   // As in PQexec(), the last result counts.
   std::unique_ptr<PGresult, decltype(&PQclear)> result(nullptr, &PQclear);
@@ -143,42 +140,43 @@ SqlError Connection::receive(int sent, sql::RowFn row) {
   const ExecStatusType status = PQresultStatus(answer);
   if (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK) {
     for (int i = 0; i < PQntuples(answer); ++i) row(RowOf(answer, i));
+    if (!absl::SimpleAtoi(PQcmdTuples(result.get()), &affected_rows_)) affected_rows_ = 0;
     return {};
   }
   const char* sqlstate = PQresultErrorField(answer, PG_DIAG_SQLSTATE);
-  const Failure failure = failure_of(sqlstate == nullptr ? "" : sqlstate);
+  const absl::StatusCode failure = failure_of(sqlstate == nullptr ? "" : sqlstate);
   const std::string text = one_line(PQresultErrorMessage(answer));
-  if (PQstatus(handle_.get()) != CONNECTION_OK || failure == Failure::kLost) {
-    return text.empty() || sqlstate == nullptr ? lost() : SqlError{Failure::kLost, text};
+  if (PQstatus(handle_.get()) != CONNECTION_OK || failure == sql::kConnectionLost) {
+    return text.empty() || sqlstate == nullptr ? lost() : absl::Status{sql::kConnectionLost, text};
   }
   return {failure, text};
 }
 
-SqlError Connection::command(const std::string& text) {
-  return receive(PQsendQuery(handle_.get(), text.c_str()), nothing);
+absl::Status Connection::command(const std::string& text) {
+  return receive(PQsendQuery(handle_.get(), text.c_str()), sql::ignore_row);
 }
 
-SqlError Connection::query(const std::string& text, std::span<const sql::Param> params,
-                           sql::RowFn row) {
+absl::Status Connection::query(const std::string& text, sql::Params params, sql::RowFn row) {
   const BinaryParams in(params);
   return receive(PQsendQueryParams(handle_.get(), text.c_str(), in.count(), nullptr, in.values(),
                                    in.lengths(), in.formats(), kBinary),
                  row);
 }
 
-SqlError Connection::prepare(const std::string& name, const std::string& text) {
-  return receive(PQsendPrepare(handle_.get(), name.c_str(), text.c_str(), 0, nullptr), nothing);
+absl::Status Connection::prepare(const std::string& name, const std::string& text) {
+  return receive(PQsendPrepare(handle_.get(), name.c_str(), text.c_str(), 0, nullptr),
+                 sql::ignore_row);
 }
 
-SqlError Connection::query_prepared(const std::string& name, std::span<const sql::Param> params,
-                                    sql::RowFn row) {
+absl::Status Connection::query_prepared(const std::string& name, sql::Params params,
+                                        sql::RowFn row) {
   const BinaryParams in(params);
   return receive(PQsendQueryPrepared(handle_.get(), name.c_str(), in.count(), in.values(),
                                      in.lengths(), in.formats(), kBinary),
                  row);
 }
 
-SqlError Connection::wait_notified(base::Duration at_most, std::vector<std::string>& payloads) {
+absl::Status Connection::wait_notified(base::Duration at_most, std::vector<std::string>& payloads) {
   auto collect = [&] {
     if (PQconsumeInput(handle_.get()) == 0) return false;
     while (PGnotify* notify = PQnotifies(handle_.get())) {
@@ -189,7 +187,7 @@ SqlError Connection::wait_notified(base::Duration at_most, std::vector<std::stri
   };
   if (!collect()) return lost();
   if (!payloads.empty()) return {};
-  if (poll_socket(false, at_most)) return collect() ? SqlError() : lost();
+  if (poll_socket(false, at_most)) return collect() ? absl::Status() : lost();
   // A dropped connection looks like one without notifications.
   idle_ += at_most;
   if (idle_ < kProbeInterval) return {};

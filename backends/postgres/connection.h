@@ -13,32 +13,32 @@
 
 #include "api/base/clock.h"
 #include "backends/postgres/conninfo.h"
-#include "backends/postgres/lines.h"
-#include "backends/sql/session.h"
+#include "backends/sql/driver/session.h"
+#include "backends/sql/driver/sockets.h"
 
 namespace keelson::postgres {
 
-// One thread at a time. After kLost it is only destroyed.
+// One thread at a time. After kConnectionLost it is only destroyed.
 //
-// A statement may take as long as the server works on it. It fails with kLost if no byte has moved
-// for a while and the server, asked over another connection, is not running it.
+// A statement may take as long as the server works on it. It fails with kConnectionLost if no byte
+// has moved for a while and the server, asked over another connection, is not running it.
 class Connection {
  public:
-  // Takes the first server of the conninfo that answers. kLost with the reason of each that does
-  // not. `lines` may break the connection from another thread.
-  static sql::SqlError open(const std::string& conninfo, std::shared_ptr<Lines> lines,
-                            std::unique_ptr<Connection>& out);
+  // Takes the first server of the conninfo that answers. kConnectionLost with the reason of each
+  // that does not. `sockets` may break the connection from another thread.
+  static absl::Status open(const std::string& conninfo, std::shared_ptr<sql::Sockets> sockets,
+                           std::unique_ptr<Connection>& out);
   ~Connection();
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
   // One or more statements whose answers nobody needs, in one round trip.
-  sql::SqlError command(const std::string& text);
+  absl::Status command(const std::string& text);
   // One statement. REQUIRES: no parameter is NULL.
-  sql::SqlError query(const std::string& text, std::span<const sql::Param> params, sql::RowFn row);
-  sql::SqlError prepare(const std::string& name, const std::string& text);
-  sql::SqlError query_prepared(const std::string& name, std::span<const sql::Param> params,
-                               sql::RowFn row);
+  absl::Status query(const std::string& text, sql::Params params, sql::RowFn row);
+  absl::Status prepare(const std::string& name, const std::string& text);
+  absl::Status query_prepared(const std::string& name, sql::Params params, sql::RowFn row);
+  int64_t affected_rows() const { return affected_rows_; }  // of the last statement
   // Also in one that failed.
   bool in_transaction() const { return PQtransactionStatus(handle_.get()) != PQTRANS_IDLE; }
   // Of a transaction: a statement did, and nothing but its end is taken.
@@ -46,7 +46,7 @@ class Connection {
 
   // Waits for a notification, at most so long, and gives the payloads of all that are there. Now
   // and then it also checks that the server still responds, which can take longer.
-  sql::SqlError wait_notified(base::Duration at_most, std::vector<std::string>& payloads);
+  absl::Status wait_notified(base::Duration at_most, std::vector<std::string>& payloads);
 
   // The process that the server named at the start; a pooler makes one up.
   int server_process() const { return PQbackendPID(handle_.get()); }
@@ -60,18 +60,18 @@ class Connection {
   // For libpqxx. The borrower must not close or reset it.
   PGconn* handle() const { return handle_.get(); }
   bool is_open() const { return PQstatus(handle_.get()) == CONNECTION_OK; }
-  // kLost with the cause, including the server's last message.
-  sql::SqlError lost() const;
+  // kConnectionLost with the cause, including the server's last message.
+  absl::Status lost() const;
 
  private:
   struct End {
     void operator()(PGconn* handle) const { PQfinish(handle); }
   };
-  Connection(std::string conninfo, std::shared_ptr<Lines> lines)
-      : conninfo_(std::move(conninfo)), lines_(std::move(lines)) {}
+  Connection(std::string conninfo, std::shared_ptr<sql::Sockets> sockets)
+      : conninfo_(std::move(conninfo)), sockets_(std::move(sockets)) {}
   static void hear(void* self, const PGresult* notice);
   // `sent` is the result of a PQsend function.
-  sql::SqlError receive(int sent, sql::RowFn row);
+  absl::Status receive(int sent, sql::RowFn row);
   // Returns once PQgetResult() would not block.
   void await_result();
   // False if the socket is not ready within `timeout`.
@@ -80,8 +80,9 @@ class Connection {
   bool server_lacks_statement() const;
 
   const std::string conninfo_;
-  const std::shared_ptr<Lines> lines_;
-  int line_ = -1;
+  const std::shared_ptr<sql::Sockets> sockets_;
+  int socket_ = -1;  // its handle in sockets_
+  int64_t affected_rows_ = 0;
   std::unique_ptr<PGconn, End> handle_;
   std::string last_words_;  // of a server that ends the session
   bool pooled_ = false;

@@ -5,23 +5,21 @@
 
 namespace keelson::postgres {
 
-using sql::Failure;
-
-Failure failure_of(std::string_view sqlstate) {
+absl::StatusCode failure_of(std::string_view sqlstate) {
   // Connection exceptions, shutdowns and ended sessions, and what ends a session that stays too
   // long in a transaction.
   for (std::string_view over : {"08", "57P", "25P03", "25P04"}) {
-    if (sqlstate.starts_with(over)) return Failure::kLost;
+    if (sqlstate.starts_with(over)) return sql::kConnectionLost;
   }
-  if (sqlstate.empty() || sqlstate == "40003") return Failure::kLost;  // completion unknown
+  if (sqlstate.empty() || sqlstate == "40003") return sql::kConnectionLost;  // completion unknown
   // Unique keys; serialization and deadlocks.
-  if (sqlstate == "23505" || sqlstate.starts_with("40")) return Failure::kConflict;
+  if (sqlstate == "23505" || sqlstate.starts_with("40")) return sql::kConflict;
   // A read-only transaction, a full disk.
-  if (sqlstate == "25006" || sqlstate == "53100") return Failure::kNoWrites;
-  return Failure::kRefused;
+  if (sqlstate == "25006" || sqlstate == "53100") return sql::kNoWrites;
+  return sql::kRejected;
 }
 
-// Lines that begin with a tab are one sentence.
+// sql::Sockets that begin with a tab are one sentence.
 std::string one_line(std::string_view text) {
   constexpr std::string_view kBlanks = " \t\r";
   std::string out;

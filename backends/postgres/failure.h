@@ -4,13 +4,13 @@
 #include <string>
 #include <string_view>
 
-#include "backends/sql/session.h"
+#include "backends/sql/driver/session.h"
 
 namespace keelson::postgres {
 
 // By the SQLSTATE of an answer (the documentation's appendix "PostgreSQL Error Codes"); "" is a
 // failure that no server told of.
-sql::Failure failure_of(std::string_view sqlstate);
+absl::StatusCode failure_of(std::string_view sqlstate);
 
 // A message of a server or of libpq, which may have several lines, as one.
 std::string one_line(std::string_view text);

@@ -23,68 +23,84 @@ constexpr std::string_view kKeyHead =
     "ALTER TABLE {s}log_head DROP CONSTRAINT log_head_pkey, ADD PRIMARY KEY (seq), "
     "SET (fillfactor = 50); END IF; EXCEPTION WHEN lock_not_available THEN NULL; END $keelson$";
 
-std::string quoted_name(std::string_view name) {
-  return "\"" + sql::replaced(name, {{"\"", "\"\""}}) + "\"";
-}
-
 std::string quoted_text(std::string_view text) {
   return "'" + sql::replaced(text, {{"'", "''"}}) + "'";
 }
 
+std::string with_schema(std::string_view statement, const std::string& name) {
+  const std::string schema = quoted_name(name);
+  return sql::replaced(statement, {{"{s}", schema + "."},
+                                   {"{schema}", schema},
+                                   {"{schema_name}", quoted_text(schema)},
+                                   {"{head_name}", quoted_text(schema + ".log_head")}});
+}
+
+sql::Dialect make_dialect(const std::string& schema) {
+  sql::Dialect dialect;
+  dialect.prefix = quoted_name(schema) + ".";
+  dialect.bytes = dialect.row_key = "BYTEA";
+  dialect.now = "CAST(extract(epoch from clock_timestamp()) * 1000 AS BIGINT)";
+  dialect.writable = "NOT pg_is_in_recovery()";
+  // The OID changes if a dump replaces the tables.
+  dialect.process = with_schema(
+      "(CAST(date_part('epoch', pg_postmaster_start_time()) * 1000000 AS BIGINT) + "
+      "CAST(CAST(CAST({head_name} AS regclass) AS oid) AS BIGINT))",
+      schema);
+  dialect.max_row_key = 2600;  // an entry of a B-tree has at most 2,704 bytes
+  // IF NOT EXISTS asks for the right to create schemas even where there is nothing to create.
+  dialect.before_schema = {
+      with_schema("DO $keelson$ BEGIN IF to_regnamespace({schema_name}) IS NULL THEN "
+                  "CREATE SCHEMA {schema}; END IF; END $keelson$",
+                  schema)};
+  // Compressing what is written once and read rarely costs the server more than it saves; the head
+  // is one row that changes with every batch, and the log is a queue.
+  for (const std::string_view statement : std::initializer_list<std::string_view>{
+           "ALTER TABLE {s}kv ALTER COLUMN value SET STORAGE EXTERNAL",
+           "ALTER TABLE {s}log ALTER COLUMN commands SET STORAGE EXTERNAL", kKeyHead,
+           "ALTER TABLE {s}log_head SET (autovacuum_vacuum_scale_factor = 0, "
+           "autovacuum_vacuum_threshold = 10000)",
+           "ALTER TABLE {s}log SET (autovacuum_vacuum_scale_factor = 0, "
+           "autovacuum_vacuum_threshold = 10000)"}) {
+    dialect.after_schema.push_back(with_schema(statement, schema));
+  }
+  return dialect;
+}
+
 }  // namespace
+
+std::string quoted_name(std::string_view name) {
+  return "\"" + sql::replaced(name, {{"\"", "\"\""}}) + "\"";
+}
 
 PostgresDatabase::PostgresDatabase(PostgresOptions options)
     : options_(std::move(options)),
       primary_(std::make_unique<Primary>(options_.url)),
-      prefix_(quoted_name(options_.schema) + ".") {}
+      dialect_(make_dialect(options_.schema)) {}
 
 PostgresDatabase::~PostgresDatabase() = default;
 
-sql::SqlError PostgresDatabase::connect(bool listen, std::unique_ptr<sql::Session>& out) const {
+absl::StatusOr<std::unique_ptr<sql::Session>> PostgresDatabase::connect(
+    const sql::ConnectOptions& options) const {
   PostgresSession::Where where;
   where.schema = options_.schema;
-  where.quoted_schema = quoted_name(options_.schema);
-  where.key_head = expand(kKeyHead);
+  where.key_head = with_schema(kKeyHead, options_.schema);
   where.idle_limit = options_.idle_limit;
   where.load_limit = options_.idle_limit == "0" ? "0" : kLoadLimit;
+  where.connect = options;
   where.stateless = !options_.listen;
-  where.listen = listen && options_.listen;
+  where.listen = options.listen && options_.listen;
   where.must_be_own = options_.listen && !own_sessions_.load();
-  sql::SqlError error = PostgresSession::open(std::move(where), *primary_, lines_, out);
-  if (error.ok()) own_sessions_ = true;
-  return error;
+  auto session = PostgresSession::open(dialect_, std::move(where), *primary_, sockets_);
+  if (session.ok()) own_sessions_ = true;
+  return session;
 }
 
-std::string PostgresDatabase::expand(std::string_view text) const {
-  const std::string_view schema(prefix_.data(), prefix_.size() - 1);
-  return sql::replaced(text,
-                       {{"{s}", prefix_},
-                        {"{schema}", schema},
-                        {"{schema_name}", quoted_text(schema)},
-                        {"{head_name}", quoted_text(prefix_ + "log_head")},
-                        {"{writable}", "NOT pg_is_in_recovery()"},
-                        {"{bigint}", "BIGINT"},
-                        {"{bytes}", "BYTEA"},
-                        {"{text}", "TEXT"},
-                        {"{now}", "CAST(extract(epoch from clock_timestamp()) * 1000 AS BIGINT)"}});
+std::vector<std::string> PostgresDatabase::servers() const {
+  return primary_->names();
 }
 
-std::vector<std::string_view> PostgresDatabase::before_schema() const {
-  // IF NOT EXISTS asks for the right to create schemas even where there is nothing to create.
-  return {
-      "DO $keelson$ BEGIN IF to_regnamespace({schema_name}) IS NULL THEN "
-      "CREATE SCHEMA {schema}; END IF; END $keelson$"};
-}
-
-// Compressing what is written once and read rarely costs the server more than it saves; the head is
-// one row that changes with every batch, and the log is a queue.
-std::vector<std::string_view> PostgresDatabase::after_schema() const {
-  return {"ALTER TABLE {s}kv ALTER COLUMN value SET STORAGE EXTERNAL",
-          "ALTER TABLE {s}log ALTER COLUMN commands SET STORAGE EXTERNAL", kKeyHead,
-          "ALTER TABLE {s}log_head SET (autovacuum_vacuum_scale_factor = 0, "
-          "autovacuum_vacuum_threshold = 10000)",
-          "ALTER TABLE {s}log SET (autovacuum_vacuum_scale_factor = 0, "
-          "autovacuum_vacuum_threshold = 10000)"};
+void PostgresDatabase::prefer(const std::string& server) {
+  primary_->prefer(server);
 }
 
 }  // namespace keelson::postgres

@@ -4,9 +4,10 @@
 #include <atomic>
 #include <memory>
 #include <string>
+#include <vector>
 
-#include "backends/postgres/lines.h"
-#include "backends/sql/session.h"
+#include "backends/sql/driver/database.h"
+#include "backends/sql/driver/sockets.h"
 
 namespace keelson::postgres {
 
@@ -25,28 +26,32 @@ struct PostgresOptions {
   std::string idle_limit = "5s";
 };
 
+// An identifier, as it stands in a statement.
+std::string quoted_name(std::string_view name);
+
 class PostgresDatabase final : public sql::Database {
  public:
   explicit PostgresDatabase(PostgresOptions options);
   ~PostgresDatabase() override;
 
-  sql::SqlError connect(bool listen, std::unique_ptr<sql::Session>& out) const override;
-  void interrupt() override { lines_->interrupt(); }
-  // No connection is begun after it; one that is being made ends by libpq's connect_timeout.
-  void sever() override { lines_->cut(); }
+  const sql::Dialect& dialect() const override { return dialect_; }
   bool exclusive() const override { return false; }
   bool notifies() const override { return options_.listen; }
-  std::string expand(std::string_view text) const override;
-  std::vector<std::string_view> before_schema() const override;
-  std::vector<std::string_view> after_schema() const override;
+  absl::StatusOr<std::unique_ptr<sql::Session>> connect(
+      const sql::ConnectOptions& options) const override;
+  std::vector<std::string> servers() const override;
+  void prefer(const std::string& server) override;
+  void interrupt() override { sockets_->interrupt(); }
+  // A connection that is being made ends by libpq's connect_timeout.
+  void close() override { sockets_->close(); }
 
  private:
   const PostgresOptions options_;
   const std::unique_ptr<Primary> primary_;
-  const std::string prefix_;  // "schema".
+  const sql::Dialect dialect_;
   // No pooler takes the sessions away, as far as could be seen.
   mutable std::atomic<bool> own_sessions_{false};
-  const std::shared_ptr<Lines> lines_ = std::make_shared<Lines>();
+  const std::shared_ptr<sql::Sockets> sockets_ = std::make_shared<sql::Sockets>();
 };
 
 }  // namespace keelson::postgres

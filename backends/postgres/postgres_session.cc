@@ -4,20 +4,18 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "api/base/digest.h"
+#include "api/base/status.h"
 #include "backends/postgres/binary.h"
 #include "backends/postgres/settings.h"
-#include "backends/sql/keyring_fence.h"
-#include "backends/sql/statements.h"
-#include "backends/sql/text.h"
+#include "backends/sql/crypt/keyring_fence.h"
 
 namespace keelson::postgres {
 
-using sql::Failure;
 using sql::Param;
-using sql::SqlError;
 
 namespace {
 
@@ -26,8 +24,9 @@ constexpr char kJoined = '+';
 
 // One statement, so one round trip, and no lock is held while this process could pause. $5 is where
 // the index on the head's seq is entered: older versions of the row, which a long transaction of
-// somebody else keeps, are not looked at. $6 is the keyring fence, checked unless $7 is 0.
-std::string append_statement(std::string_view schema, std::string_view channel) {
+// somebody else keeps, are not looked at. $6 is the keyring fence, checked unless $7 is 0. $8
+// is the server's process, or 0.
+std::string append_statement(const sql::Dialect& dialect, std::string_view channel) {
   constexpr std::string_view kAppend =
       "WITH head AS (UPDATE {s}log_head SET seq = seq + 1, next_index = next_index + $3, "
       "hash = sha256(hash || int8send($1) || int8send($2) || int8send(next_index) || $4) "
@@ -35,50 +34,50 @@ std::string append_statement(std::string_view schema, std::string_view channel) 
       "(SELECT 1 FROM {s}applied_batches WHERE instance = $1 AND counter >= $2) "
       "AND (CAST($7 AS BIGINT) = 0 OR CAST($6 AS BYTEA) = "
       "coalesce((SELECT value FROM {s}etcd_rows WHERE bucket = 'keyring'), '')) "
-      "RETURNING seq, next_index, hash) "
+      "AND CAST($8 AS BIGINT) IN (0, {process}) RETURNING seq, next_index, hash) "
       "INSERT INTO {s}log (seq, instance, counter, first_index, entries, hash, commands) "
       "SELECT seq, CAST($1 AS BIGINT), CAST($2 AS BIGINT), next_index - CAST($3 AS BIGINT), "
       "CAST($3 AS BIGINT), hash, CAST($4 AS BYTEA) FROM head "
       "RETURNING seq, first_index + entries, hash";
-  std::string out = sql::replaced(kAppend, {{"{s}", schema}});
+  std::string out = dialect.expand(kAppend);
   if (channel.empty()) return out;
   return out.append(", pg_notify('").append(channel) +
          "', CAST(CAST($1 AS BIGINT) AS TEXT)) IS NULL";
 }
 
-void discard_rows(const sql::Row&) {}
-
 }  // namespace
 
-PostgresSession::PostgresSession(Where where, std::unique_ptr<Connection> connection)
-    : where_(std::move(where)),
+PostgresSession::PostgresSession(const sql::Dialect& dialect, Where where,
+                                 std::unique_ptr<Connection> connection)
+    : Session(dialect),
+      where_(std::move(where)),
       channel_("keelson_" + base::hex16(base::fnv1a64(where_.schema))),
       lock_key_(static_cast<int64_t>(base::fnv1a64("keelson " + where_.schema))),
-      append_(append_statement(where_.quoted_schema + ".", "")),
-      append_and_notify_(append_statement(where_.quoted_schema + ".", channel_)),
+      append_(append_statement(dialect, "")),
+      append_and_notify_(append_statement(dialect, channel_)),
       connection_(std::move(connection)) {}
 
-SqlError PostgresSession::open(Where where, Primary& primary, const std::shared_ptr<Lines>& lines,
-                               std::unique_ptr<sql::Session>& out) {
+absl::StatusOr<std::unique_ptr<sql::Session>> PostgresSession::open(
+    const sql::Dialect& dialect, Where where, Primary& primary,
+    const std::shared_ptr<sql::Sockets>& sockets) {
   std::unique_ptr<Connection> connection;
   ServerFacts facts;
-  if (SqlError error = primary.connect(lines, connection, facts); !error.ok()) return error;
+  KEELSON_RETURN_IF_ERROR(primary.connect(sockets, connection, facts, where.connect));
   std::unique_ptr<PostgresSession> session(
-      new PostgresSession(std::move(where), std::move(connection)));
-  SqlError error = session->prepare_session(facts, primary, lines);
-  if (error.ok()) out = std::move(session);
-  return error;
+      new PostgresSession(dialect, std::move(where), std::move(connection)));
+  KEELSON_RETURN_IF_ERROR(session->prepare_session(facts, primary, sockets));
+  return session;
 }
 
-SqlError PostgresSession::prepare_session(const ServerFacts& facts, Primary& primary,
-                                          const std::shared_ptr<Lines>& lines) {
-  if (where_.must_be_own && facts.pooled && shares_server(primary, lines)) {
-    return {Failure::kRefused,
+absl::Status PostgresSession::prepare_session(const ServerFacts& facts, Primary& primary,
+                                              const std::shared_ptr<sql::Sockets>& sockets) {
+  if (where_.must_be_own && facts.pooled && shares_server(primary, sockets)) {
+    return {sql::kRejected,
             "the database is behind a transaction pooler, which does not support LISTEN/NOTIFY: "
             "connect directly or through a session pooler, or set --backend-listen=false"};
   }
   where_.stateless = where_.stateless || facts.pooled;
-  SqlError error;
+  absl::Status error;
   if (where_.stateless) {
     unsuitable_ = !facts.suitable;
   } else {
@@ -90,7 +89,8 @@ SqlError PostgresSession::prepare_session(const ServerFacts& facts, Primary& pri
 
 // A session that is between transactions has no server process of its own behind such a pooler:
 // the next one gets it that asks. Others may come in between, so it is asked more than once.
-bool PostgresSession::shares_server(Primary& primary, const std::shared_ptr<Lines>& lines) {
+bool PostgresSession::shares_server(Primary& primary,
+                                    const std::shared_ptr<sql::Sockets>& sockets) {
   auto server_process = [](Connection& connection) {
     int64_t out = 0;
     (void)connection.query("SELECT pg_backend_pid()", {},
@@ -99,7 +99,7 @@ bool PostgresSession::shares_server(Primary& primary, const std::shared_ptr<Line
   };
   std::unique_ptr<Connection> other;
   ServerFacts facts;
-  if (!primary.connect(lines, other, facts).ok()) return false;
+  if (!primary.connect(sockets, other, facts).ok()) return false;
   for (int attempt = 0; attempt < 5; ++attempt) {
     const int64_t own = server_process(*connection_);
     if (own != 0 && server_process(*other) == own) return true;
@@ -107,7 +107,7 @@ bool PostgresSession::shares_server(Primary& primary, const std::shared_ptr<Line
   return false;
 }
 
-SqlError PostgresSession::run(std::string_view sql, std::span<const Param> params, sql::RowFn row) {
+absl::Status PostgresSession::query(std::string_view sql, sql::Params params, sql::RowFn row) {
   // Statements without parameters are few, or come once only.
   if (where_.stateless || params.empty()) {
     return connection_->query(std::string(sql), params, row);
@@ -115,41 +115,44 @@ SqlError PostgresSession::run(std::string_view sql, std::span<const Param> param
   auto at = names_.find(sql);
   if (at == names_.end()) {
     const std::string name = "s" + std::to_string(names_.size()), text(sql);
-    if (SqlError error = connection_->prepare(name, text); !error.ok()) return error;
+    if (absl::Status error = connection_->prepare(name, text); !error.ok()) return error;
     at = names_.emplace(text, name).first;
   }
   return connection_->query_prepared(at->second, params, row);
 }
 
-SqlError PostgresSession::execute(std::string_view sql, std::span<const Param> params,
-                                  sql::RowFn row) {
-  return judged(alone([&] { return run(sql, params, row); }));
+absl::StatusOr<int64_t> PostgresSession::run(std::string_view sql, sql::Params params,
+                                             sql::RowFn row) {
+  int64_t rows = 0;
+  KEELSON_RETURN_IF_ERROR(detect_standby(with_own_settings([&] {
+    absl::Status status = query(sql, params, row);
+    rows = connection_->affected_rows();
+    return status;
+  })));
+  return rows;
 }
 
 // A statement that would be a transaction of its own, in one that has other settings than the role.
-SqlError PostgresSession::alone(absl::FunctionRef<SqlError()> statement) {
-  if (!unsuitable_ || open_) return statement();
-  SqlError error = begin(sql::Isolation::kDefault);
-  if (error.ok()) error = statement();
-  if (error.ok()) error = commit();
-  rollback();
-  return error;
+absl::Status PostgresSession::with_own_settings(absl::FunctionRef<absl::Status()> statement) {
+  return !unsuitable_ || open_ ? statement() : transaction(statement);
 }
 
 // Behind a pooler the server may have become a standby, which takes no writes either, while another
 // one does. In a transaction nothing more can be asked; the next statement will tell.
-SqlError PostgresSession::judged(SqlError error) {
-  if (error.failure != Failure::kNoWrites || connection_->in_transaction()) return error;
+absl::Status PostgresSession::detect_standby(absl::Status error) {
+  if (error.code() != sql::kNoWrites || connection_->in_transaction()) return error;
   bool recovering = false;
-  SqlError asked = connection_->query("SELECT pg_is_in_recovery()", {}, [&](const sql::Row& row) {
-    recovering = row.integer(0) != 0;
-  });
+  absl::Status asked =
+      connection_->query("SELECT pg_is_in_recovery()", {},
+                         [&](const sql::Row& row) { recovering = row.integer(0) != 0; });
   if (!asked.ok()) return asked;
-  if (recovering) return {Failure::kLost, "the database server is in recovery: " + error.text};
+  if (recovering)
+    return sql::error(sql::kConnectionLost,
+                      "the database server is in recovery: " + base::error_text(error));
   return error;
 }
 
-SqlError PostgresSession::begin(sql::Isolation isolation) {
+absl::Status PostgresSession::begin(sql::Isolation isolation) {
   KEELSON_CHECK(!open_, "one transaction at a time");
   std::string text = "BEGIN ISOLATION LEVEL READ COMMITTED";
   if (isolation == sql::Isolation::kSnapshot) {
@@ -161,12 +164,12 @@ SqlError PostgresSession::begin(sql::Isolation isolation) {
   return connection_->command(text);
 }
 
-SqlError PostgresSession::commit() {
+absl::Status PostgresSession::commit() {
   open_ = false;
   // Of one that failed it would say that it was rolled back, which is no error to the server.
   if (connection_->has_failed()) {
     (void)connection_->command("ROLLBACK");
-    return {Failure::kRefused, "the transaction was rolled back because a statement failed"};
+    return {sql::kRejected, "the transaction was rolled back because a statement failed"};
   }
   return connection_->command("COMMIT");
 }
@@ -175,49 +178,48 @@ void PostgresSession::rollback() {
   if (std::exchange(open_, false)) (void)connection_->command("ROLLBACK");
 }
 
-SqlError PostgresSession::append(const Append& batch, sql::Position& out) {
-  bool appended = false;
-  const SqlError error = alone([&] {
-    const SqlError behind = append_behind(batch.reached, batch, appended, out);
-    // A head that went back is none of those behind.
-    return behind.ok() && !appended ? append_behind(0, batch, appended, out) : behind;
-  });
-  if (!error.ok() || appended) return judged(error);
-  if (batch.fence) {
-    const std::string statement =
-        sql::replaced(sql::statements::kFence, {{"{s}", where_.quoted_schema + "."}});
-    if (SqlError stale = sql::check_fence(*this, statement, *batch.fence); !stale.ok())
-      return stale;
+absl::StatusOr<sql::Position> PostgresSession::append(const sql::Append& batch) {
+  std::optional<sql::Position> appended;
+  KEELSON_RETURN_IF_ERROR(detect_standby(with_own_settings([&] {
+    KEELSON_RETURN_IF_ERROR(try_append(batch.known_seq, batch, appended));
+    // The head may have gone back.
+    return appended ? absl::OkStatus() : try_append(0, batch, appended);
+  })));
+  if (appended) return *std::move(appended);
+  if (batch.process != 0) {
+    KEELSON_ASSIGN_OR_RETURN(const int64_t process, query_integer("SELECT {process}"));
+    if (process != batch.process) return sql::other_server_error();
   }
-  return {Failure::kConflict, "the batch was already applied"};
+  if (batch.fence) KEELSON_RETURN_IF_ERROR(sql::check_fence(*this, *batch.fence));
+  return sql::error(sql::kConflict, "the batch was already applied");
 }
 
 // The head's row lock would not do: an append that waits for it has already taken its snapshot, and
 // would pass the old fence. A table lock is acquired before the snapshot. Readers are not blocked.
-SqlError PostgresSession::block_appends() {
+absl::Status PostgresSession::block_appends() {
   KEELSON_CHECK(open_, "the lock belongs to a transaction");
-  return execute("LOCK TABLE " + where_.quoted_schema + ".log_head IN SHARE MODE");
+  return execute("LOCK TABLE {s}log_head IN SHARE MODE");
 }
 
-SqlError PostgresSession::append_behind(int64_t reached, const Append& batch, bool& appended,
-                                        sql::Position& out) {
-  const std::array<Param, 7> params = {batch.id.instance,
+absl::Status PostgresSession::try_append(int64_t known_seq, const sql::Append& batch,
+                                         std::optional<sql::Position>& out) {
+  const std::array<Param, 8> params = {batch.id.instance,
                                        batch.id.counter,
                                        batch.entries,
                                        sql::Bytes{batch.commands},
-                                       reached,
+                                       known_seq,
                                        sql::Bytes{batch.fence.value_or("")},
-                                       int64_t{batch.fence.has_value()}};
-  return run(batch.notify ? append_and_notify_ : append_, params, [&](const sql::Row& row) {
-    appended = true;
+                                       int64_t{batch.fence.has_value()},
+                                       batch.process};
+  return query(batch.notify ? append_and_notify_ : append_, params, [&](const sql::Row& row) {
     out = {row.integer(0), static_cast<uint64_t>(row.integer(1)), std::string(row.bytes(2))};
   });
 }
 
 // As arrays, one per column: no text, no escapes, one statement.
-SqlError PostgresSession::insert_rows(std::string_view table,
-                                      std::span<const std::string_view> columns,
-                                      absl::FunctionRef<bool(std::span<Param> row)> next) {
+absl::Status PostgresSession::insert_rows(std::string_view table,
+                                          std::span<const std::string_view> columns,
+                                          sql::NextRowFn next) {
   KEELSON_CHECK(open_, "bulk rows belong to a transaction");
   std::vector<ArrayParam> arrays(columns.size());
   std::vector<Param> row(columns.size());
@@ -233,75 +235,95 @@ SqlError PostgresSession::insert_rows(std::string_view table,
     places.append("::").append(arrays[i].type());
     values.push_back(arrays[i].finish());
   }
-  const std::string text = "INSERT INTO " + where_.quoted_schema + "." + std::string(table) + " (" +
-                           names + ") SELECT * FROM unnest(" + places + ")";
+  const std::string text = "INSERT INTO " + dialect().prefix + std::string(table) + " (" + names +
+                           ") SELECT * FROM unnest(" + places + ")";
   for (const std::string& value : values) params.emplace_back(sql::Bytes{value});
-  return run(text, params, discard_rows);
+  return query(text, params, sql::ignore_row);
 }
 
-SqlError PostgresSession::lock(bool wait, bool& taken) {
+absl::StatusOr<bool> PostgresSession::has_rows(std::string_view statement, sql::Params params) {
+  bool found = false;
+  KEELSON_RETURN_IF_ERROR(execute(statement, params, [&](const sql::Row&) { found = true; }));
+  return found;
+}
+
+absl::StatusOr<bool> PostgresSession::lock(bool wait) {
   KEELSON_CHECK(open_, "the lock belongs to a transaction");
-  const Param key = lock_key_;
-  if (wait) {
-    taken = true;
-    return execute("SELECT pg_advisory_xact_lock($1)", {&key, 1}, [](const sql::Row&) {});
+  return has_rows(
+      wait ? "SELECT pg_advisory_xact_lock($1)" : "SELECT 1 WHERE pg_try_advisory_xact_lock($1)",
+      {lock_key_});
+}
+
+absl::StatusOr<bool> PostgresSession::has_table(std::string_view table) {
+  return has_rows("SELECT 1 FROM pg_tables WHERE schemaname = $1 AND tablename = $2",
+                  {sql::Text{where_.schema}, sql::Text{table}});
+}
+
+absl::StatusOr<bool> PostgresSession::has_foreign_table(std::string_view table) {
+  return has_rows("SELECT 1 FROM pg_tables WHERE tablename = $1", {sql::Text{table}});
+}
+
+absl::StatusOr<bool> PostgresSession::has_primary_key(std::string_view table) {
+  return has_rows("SELECT 1 FROM pg_tables WHERE schemaname = $1 AND tablename = $2 AND hasindexes",
+                  {sql::Text{where_.schema}, sql::Text{table}});
+}
+
+// A promotion and a point-in-time recovery start a timeline. A dump gets new tables.
+absl::StatusOr<sql::ServerIdentity> PostgresSession::identify() {
+  sql::ServerIdentity server;
+  KEELSON_RETURN_IF_ERROR(query_primary(
+      "SELECT {process}, CAST(tableoid AS TEXT) FROM {s}log_head WHERE {writable} LIMIT 1", {},
+      [&](const sql::Row& row) {
+        server.process = row.integer(0);
+        server.id = "table " + std::string(row.text(1));
+      }));
+  for (const char* part : {"'system ' || system_identifier, {process} FROM pg_control_system()",
+                           "'timeline ' || left(pg_walfile_name(pg_current_wal_lsn()), 8), "
+                           "{process} WHERE {writable}"}) {
+    bool same = false;
+    const absl::Status status =
+        execute(absl::StrCat("SELECT ", part), {}, [&](const sql::Row& row) {
+          server.id.append(", ").append(row.text(0));
+          same = row.integer(1) == server.process;
+        });
+    if (status.code() == sql::kRejected) continue;  // some providers forbid these functions
+    KEELSON_RETURN_IF_ERROR(status);
+    if (!same) return sql::other_server_error();
   }
-  return execute("SELECT CAST(pg_try_advisory_xact_lock($1) AS INTEGER)", {&key, 1},
-                 [&](const sql::Row& row) { taken = row.integer(0) != 0; });
+  return server;
 }
 
-SqlError PostgresSession::has_table(std::string_view table, bool& out) {
-  out = false;
-  const std::array<Param, 2> names = {sql::Text{where_.schema}, sql::Text{table}};
-  return execute("SELECT 1 FROM pg_tables WHERE schemaname = $1 AND tablename = $2", names,
-                 [&](const sql::Row&) { out = true; });
+absl::Status PostgresSession::announce(int64_t instance) {
+  const std::string payload = kJoined + std::to_string(instance);
+  return execute("SELECT pg_notify($1, $2)", {sql::Text{channel_}, sql::Text{payload}});
 }
 
-SqlError PostgresSession::has_table_anywhere(std::string_view table, bool& out) {
-  out = false;
-  const Param name = sql::Text{table};
-  return execute("SELECT 1 FROM pg_tables WHERE tablename = $1", {&name, 1},
-                 [&](const sql::Row&) { out = true; });
-}
-
-SqlError PostgresSession::has_keys(std::string_view table, bool& out) {
-  out = false;
-  const std::array<Param, 2> names = {sql::Text{where_.schema}, sql::Text{table}};
-  return execute("SELECT 1 FROM pg_tables WHERE schemaname = $1 AND tablename = $2 AND hasindexes",
-                 names, [&](const sql::Row&) { out = true; });
-}
-
-SqlError PostgresSession::announce(int64_t own) {
-  const std::string payload = kJoined + std::to_string(own);
-  const std::array<Param, 2> params = {sql::Text{channel_}, sql::Text{payload}};
-  return execute("SELECT pg_notify($1, $2)", params, [](const sql::Row&) {});
-}
-
-SqlError PostgresSession::wait_notified(base::Duration at_most, int64_t own, Notified& out) {
-  out = {};
+absl::StatusOr<sql::Notifications> PostgresSession::wait_for_notifications(base::Duration timeout,
+                                                                           int64_t instance) {
   std::vector<std::string> payloads;
-  SqlError error = connection_->wait_notified(at_most, payloads);
-  const std::string mine = std::to_string(own);
+  KEELSON_RETURN_IF_ERROR(connection_->wait_notified(timeout, payloads));
+  sql::Notifications out;
+  const std::string own = std::to_string(instance);
   for (std::string_view from : payloads) {
     const bool joined = from.starts_with(kJoined);
     if (joined) from.remove_prefix(1);
-    if (from != mine) (joined ? out.joined : out.appended) = true;
+    if (from != own) (joined ? out.joined : out.appended) = true;
   }
-  return error;
+  return out;
 }
 
-SqlError PostgresSession::size(int64_t& total, int64_t& in_use) {
-  const Param name = sql::Text{where_.schema};
-  SqlError error = execute(
-      "SELECT CAST(coalesce(sum(pg_total_relation_size(c.oid)), 0) AS BIGINT) FROM pg_class c "
-      "JOIN pg_namespace n ON n.oid = c.relnamespace WHERE n.nspname = $1 AND c.relkind = 'r'",
-      {&name, 1}, [&](const sql::Row& row) { total = row.integer(0); });
-  in_use = total;
-  return error;
+absl::StatusOr<sql::DatabaseSize> PostgresSession::size() {
+  KEELSON_ASSIGN_OR_RETURN(
+      const int64_t total,
+      query_integer(
+          "SELECT CAST(coalesce(sum(pg_total_relation_size(c.oid)), 0) AS BIGINT) FROM pg_class c "
+          "JOIN pg_namespace n ON n.oid = c.relnamespace WHERE n.nspname = $1 AND c.relkind = 'r'",
+          {sql::Text{where_.schema}}));
+  return sql::DatabaseSize{total, total};
 }
 
-SqlError PostgresSession::tidy() {
-  return execute(where_.key_head);
+absl::Status PostgresSession::clean_up() {
+  return run(where_.key_head, {}, sql::ignore_row).status();
 }
 
 }  // namespace keelson::postgres

@@ -7,58 +7,62 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "backends/postgres/connection.h"
 #include "backends/postgres/primary.h"
-#include "backends/sql/session.h"
+#include "backends/sql/driver/session.h"
 
 namespace keelson::postgres {
 
 class PostgresSession final : public sql::Session {
  public:
   struct Where {
-    std::string schema, quoted_schema;
+    std::string schema;
     std::string key_head;  // the statement kKeyHead of postgres_database.cc
     // How long a transaction may be idle, and one that reads one state; "0": as long as it likes.
     std::string idle_limit, load_limit;
+    sql::ConnectOptions connect;
     bool listen = false;
     bool stateless = false;    // also without a pooler that shows
     bool must_be_own = false;  // refuse a pooler that pools transactions
   };
-  // kRefused with a sentence where no server can be written to, and for a pooler that does not do.
-  static sql::SqlError open(Where where, Primary& primary, const std::shared_ptr<Lines>& lines,
-                            std::unique_ptr<sql::Session>& out);
+  // kRejected if no server can be written to, or the pooler is unsuitable.
+  static absl::StatusOr<std::unique_ptr<sql::Session>> open(
+      const sql::Dialect& dialect, Where where, Primary& primary,
+      const std::shared_ptr<sql::Sockets>& sockets);
 
-  using sql::Session::execute;
-  sql::SqlError execute(std::string_view sql, std::span<const sql::Param> params,
-                        sql::RowFn row) override;
-  sql::SqlError begin(sql::Isolation isolation) override;
-  sql::SqlError commit() override;
+  absl::StatusOr<int64_t> run(std::string_view sql, sql::Params params, sql::RowFn row) override;
+  absl::Status begin(sql::Isolation isolation) override;
+  absl::Status commit() override;
   void rollback() override;
-  sql::SqlError append(const Append& batch, sql::Position& out) override;
-  sql::SqlError block_appends() override;
-  sql::SqlError insert_rows(std::string_view table, std::span<const std::string_view> columns,
-                            absl::FunctionRef<bool(std::span<sql::Param> row)> next) override;
-  sql::SqlError lock(bool wait, bool& taken) override;
-  sql::SqlError has_table(std::string_view table, bool& out) override;
-  sql::SqlError has_table_anywhere(std::string_view table, bool& out) override;
-  sql::SqlError has_keys(std::string_view table, bool& out) override;
-  sql::SqlError announce(int64_t own) override;
-  sql::SqlError wait_notified(base::Duration at_most, int64_t own, Notified& out) override;
-  sql::SqlError size(int64_t& total, int64_t& in_use) override;
-  sql::SqlError tidy() override;
+  absl::StatusOr<sql::Position> append(const sql::Append& batch) override;
+  absl::Status insert_rows(std::string_view table, std::span<const std::string_view> columns,
+                           sql::NextRowFn next) override;
+  absl::StatusOr<bool> lock(bool wait) override;
+  absl::StatusOr<bool> has_table(std::string_view table) override;
+  absl::StatusOr<bool> has_foreign_table(std::string_view table) override;
+  absl::StatusOr<sql::DatabaseSize> size() override;
+  absl::StatusOr<sql::ServerIdentity> identify() override;
+  absl::Status block_appends() override;
+  absl::StatusOr<bool> has_primary_key(std::string_view table) override;
+  absl::Status announce(int64_t instance) override;
+  absl::StatusOr<sql::Notifications> wait_for_notifications(base::Duration timeout,
+                                                            int64_t instance) override;
+  absl::Status clean_up() override;
 
  private:
-  PostgresSession(Where where, std::unique_ptr<Connection> connection);
-  sql::SqlError prepare_session(const ServerFacts& facts, Primary& primary,
-                                const std::shared_ptr<Lines>& lines);
-  bool shares_server(Primary& primary, const std::shared_ptr<Lines>& lines);
-  sql::SqlError run(std::string_view sql, std::span<const sql::Param> params, sql::RowFn row);
-  sql::SqlError alone(absl::FunctionRef<sql::SqlError()> statement);
-  sql::SqlError judged(sql::SqlError error);
-  sql::SqlError append_behind(int64_t reached, const Append& batch, bool& appended,
-                              sql::Position& out);
+  PostgresSession(const sql::Dialect& dialect, Where where, std::unique_ptr<Connection> connection);
+  absl::Status prepare_session(const ServerFacts& facts, Primary& primary,
+                               const std::shared_ptr<sql::Sockets>& sockets);
+  bool shares_server(Primary& primary, const std::shared_ptr<sql::Sockets>& sockets);
+  absl::Status query(std::string_view sql, sql::Params params, sql::RowFn row);
+  absl::Status with_own_settings(absl::FunctionRef<absl::Status()> statement);
+  absl::Status detect_standby(absl::Status status);
+  absl::Status try_append(int64_t known_seq, const sql::Append& batch,
+                          std::optional<sql::Position>& out);
+  absl::StatusOr<bool> has_rows(std::string_view statement, sql::Params params);
 
   Where where_;
   const std::string channel_;

@@ -7,12 +7,9 @@
 
 namespace keelson::postgres {
 
-using sql::Failure;
-using sql::SqlError;
-
 namespace {
 
-SqlError ask(Connection& connection, ServerFacts& out) {
+absl::Status ask(Connection& connection, ServerFacts& out) {
   const std::string text = "SELECT pg_is_in_recovery(), pg_backend_pid(), ";
   return connection.query(text + std::string(kSuitable), {}, [&](const sql::Row& row) {
     out.recovering = row.integer(0) != 0;
@@ -21,11 +18,11 @@ SqlError ask(Connection& connection, ServerFacts& out) {
   });
 }
 
-SqlError open(const std::string& conninfo, const std::shared_ptr<Lines>& lines,
-              std::unique_ptr<Connection>& out, ServerFacts& facts) {
+absl::Status open(const std::string& conninfo, const std::shared_ptr<sql::Sockets>& sockets,
+                  std::unique_ptr<Connection>& out, ServerFacts& facts) {
   facts = {};
   std::unique_ptr<Connection> connection;
-  SqlError error = Connection::open(conninfo, lines, connection);
+  absl::Status error = Connection::open(conninfo, sockets, connection);
   if (error.ok()) error = ask(*connection, facts);
   if (facts.pooled) connection->set_pooled();
   if (error.ok()) out = std::move(connection);
@@ -46,29 +43,41 @@ void Primary::learn(std::vector<ServerInfo> servers, const std::string& found) {
   servers_ = std::move(servers);
 }
 
-SqlError Primary::connect(const std::shared_ptr<Lines>& lines, std::unique_ptr<Connection>& out,
-                          ServerFacts& facts) {
-  if (!conninfo_.ok()) return {Failure::kRefused, base::error_text(conninfo_.status())};
-  SqlError error = find(lines, out, facts);
-  if (!error.ok()) error.text = redact_connect_error(url_, std::move(error.text));
-  return error;
+std::vector<std::string> Primary::names() const {
+  std::vector<std::string> out;
+  for (const ServerInfo& server : known()) out.push_back(server.name);
+  return out;
 }
 
-SqlError Primary::find(const std::shared_ptr<Lines>& lines, std::unique_ptr<Connection>& out,
-                       ServerFacts& facts) {
+absl::Status Primary::connect(const std::shared_ptr<sql::Sockets>& sockets,
+                              std::unique_ptr<Connection>& out, ServerFacts& facts,
+                              const sql::ConnectOptions& options) {
+  if (!conninfo_.ok()) return sql::error(sql::kRejected, base::error_text(conninfo_.status()));
+  const std::vector<ServerInfo> servers = known();
+  const auto named = std::ranges::find(servers, options.server, &ServerInfo::name);
+  absl::Status status = named == servers.end() ? find(sockets, out, facts)
+                                               : open(named->conninfo, sockets, out, facts);
+  if (status.ok() && facts.recovering && !options.allow_replica) status = sql::not_writable_error();
+  if (status.ok()) return status;
+  return sql::error(status.code(), redact_connect_error(url_, base::error_text(status)));
+}
+
+absl::Status Primary::find(const std::shared_ptr<sql::Sockets>& sockets,
+                           std::unique_ptr<Connection>& out, ServerFacts& facts) {
   std::vector<ServerInfo> servers = known();
-  SqlError refusal{Failure::kLost, ""};
+  absl::StatusCode code = sql::kConnectionLost;
+  std::string reasons;
   auto refuse = [&](const std::string& reason) {
-    refusal.text.append(refusal.text.empty() ? "" : "; ").append(reason);
+    reasons.append(reasons.empty() ? "" : "; ").append(reason);
   };
   auto refuse_standby = [&](const std::string& name) {
-    refusal.failure = Failure::kRefused;
+    code = sql::kRejected;
     refuse("the database server " + name + " is in recovery and cannot be written to");
   };
   std::string asked;
   if (servers.empty()) {
     // The first one that answers, and the names of all.
-    if (SqlError error = open(*conninfo_, lines, out, facts); !error.ok()) return error;
+    if (absl::Status error = open(*conninfo_, sockets, out, facts); !error.ok()) return error;
     servers = out->servers();
     asked = out->server();
     if (!facts.recovering) {
@@ -80,15 +89,15 @@ SqlError Primary::find(const std::shared_ptr<Lines>& lines, std::unique_ptr<Conn
   for (const ServerInfo& server : servers) {
     out.reset();
     if (server.name == asked) continue;
-    const SqlError error = open(server.conninfo, lines, out, facts);
+    const absl::Status error = open(server.conninfo, sockets, out, facts);
     if (error.ok() && !facts.recovering) {
       learn(servers, server.name);
       return {};
     }
-    error.ok() ? refuse_standby(server.name) : refuse(error.text);
+    error.ok() ? refuse_standby(server.name) : refuse(base::error_text(error));
   }
   out.reset();
-  return refusal;
+  return sql::error(code, reasons);
 }
 
 }  // namespace keelson::postgres

@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "backends/postgres/connection.h"
 #include "backends/postgres/conninfo.h"
+#include "backends/sql/driver/database.h"
 
 namespace keelson::postgres {
 
@@ -29,13 +30,18 @@ struct ServerFacts {
 class Primary {
  public:
   explicit Primary(const std::string& url) : url_(url), conninfo_(make_conninfo(url)) {}
-  // kLost: no server answers. kRefused: those that do are standbys, or the URL is malformed.
-  sql::SqlError connect(const std::shared_ptr<Lines>& lines, std::unique_ptr<Connection>& out,
-                        ServerFacts& facts);
+  // kConnectionLost: no server answers. kRejected: those that do are standbys, or the URL is
+  // malformed.
+  absl::Status connect(const std::shared_ptr<sql::Sockets>& sockets,
+                       std::unique_ptr<Connection>& out, ServerFacts& facts,
+                       const sql::ConnectOptions& options = {});
+  // As in sql::Database.
+  std::vector<std::string> names() const;
+  void prefer(const std::string& name) { learn(known(), name); }
 
  private:
-  sql::SqlError find(const std::shared_ptr<Lines>& lines, std::unique_ptr<Connection>& out,
-                     ServerFacts& facts);
+  absl::Status find(const std::shared_ptr<sql::Sockets>& sockets, std::unique_ptr<Connection>& out,
+                    ServerFacts& facts);
   std::vector<ServerInfo> known() const;
   void learn(std::vector<ServerInfo> servers, const std::string& found);
 

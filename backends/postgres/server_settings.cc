@@ -35,14 +35,14 @@ constexpr char kLoadQuery[] =
     "WHERE r.rolname = session_user AND d.datname = current_database()";
 
 absl::StatusOr<ServerSettings> query_settings(const std::string& url,
-                                              const std::shared_ptr<Lines>& sockets) {
+                                              const std::shared_ptr<sql::Sockets>& sockets) {
   std::unique_ptr<Connection> connection;
   ServerFacts facts;
-  KEELSON_RETURN_IF_ERROR(Primary(url).connect(sockets, connection, facts).status());
+  KEELSON_RETURN_IF_ERROR(Primary(url).connect(sockets, connection, facts));
   ServerSettings out;
   out.pooled = facts.pooled;
   const auto add_value = [&](const sql::Row& row) { out.values.emplace(row.text(0), row.text(1)); };
-  KEELSON_RETURN_IF_ERROR(connection->query(kSettingsQuery, {}, add_value).status());
+  KEELSON_RETURN_IF_ERROR(connection->query(kSettingsQuery, {}, add_value));
   const auto set_load = [&](const sql::Row& row) {
     int column = 0;
     for (int64_t* field :
@@ -51,7 +51,7 @@ absl::StatusOr<ServerSettings> query_settings(const std::string& url,
       *field = row.integer(column++);
     }
   };
-  KEELSON_RETURN_IF_ERROR(connection->query(kLoadQuery, {}, set_load).status());
+  KEELSON_RETURN_IF_ERROR(connection->query(kLoadQuery, {}, set_load));
   return out;
 }
 
@@ -60,7 +60,7 @@ absl::StatusOr<ServerSettings> query_settings(const std::string& url,
 absl::StatusOr<ServerSettings> read_server_settings(const std::string& url, base::Threads& threads,
                                                     base::Duration timeout) {
   // libpq waits for ever for a frozen server, so this thread breaks the other one's socket.
-  const auto sockets = std::make_shared<Lines>();
+  const auto sockets = std::make_shared<sql::Sockets>();
   using Result = absl::StatusOr<ServerSettings>;
   base::Done<Result> done;
   std::unique_ptr<base::Thread> thread;
@@ -69,7 +69,7 @@ absl::StatusOr<ServerSettings> read_server_settings(const std::string& url, base
     thread = threads.start("pg-settings", [&] { std::move(done)(query_settings(url, sockets)); });
   });
   if (result) return *std::move(result);
-  sockets->cut();
+  sockets->close();
   return absl::DeadlineExceededError("the database is not responding");
 }
 

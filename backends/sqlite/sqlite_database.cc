@@ -3,42 +3,43 @@
 #include <utility>
 
 #include "api/base/status.h"
-#include "backends/sql/text.h"
 #include "backends/sqlite/sqlite_session.h"
 
 namespace keelson::sqlite {
-
-using sql::SqlError;
 
 absl::StatusOr<std::unique_ptr<SqliteDatabase>> SqliteDatabase::open(SqliteOptions options,
                                                                      base::FileSystem& files,
                                                                      base::Digests& digests) {
   std::unique_ptr<SqliteDatabase> database(new SqliteDatabase(std::move(options), digests));
   KEELSON_RETURN_IF_ERROR(database->file_.open(database->options_.path, files));
+  if (database->options_.identify)
+    database->identity_ += " " + database->options_.identify(database->file_.path());
   return database;
 }
 
-SqlError SqliteDatabase::connect(bool, std::unique_ptr<sql::Session>& out) const {
-  SqlError error = SqliteSession::open(file_.path(), {writer_, digests_, *this}, out);
-  // Unlike OFF, NORMAL cannot corrupt the file.
-  if (error.ok() && options_.unsafe_no_fsync) error = out->execute("PRAGMA synchronous = NORMAL");
-  return error;
+const sql::Dialect& SqliteDatabase::dialect() const {
+  return sqlite_dialect();
 }
 
-SqlError SqliteDatabase::connect_read_only(std::unique_ptr<sql::Session>& out) const {
+absl::StatusOr<std::unique_ptr<sql::Session>> SqliteDatabase::connect(
+    const sql::ConnectOptions& /*options*/) const {
+  // auto_vacuum only takes effect before the first table. Checkpoints of SQLite's own WAL are made
+  // by clean_up(); the automatic ones bound it should that fall behind. Unlike OFF, NORMAL cannot
+  // corrupt the file.
+  const std::string_view pragmas[] = {
+      "PRAGMA auto_vacuum = INCREMENTAL",
+      "PRAGMA journal_mode = WAL",
+      options_.unsafe_no_fsync ? "PRAGMA synchronous = NORMAL" : "PRAGMA synchronous = FULL",
+      "PRAGMA wal_autocheckpoint = 4000",
+      "PRAGMA journal_size_limit = 16777216",
+      "PRAGMA secure_delete = FAST"};
+  return SqliteSession::open(file_.path(), {writer_, digests_, identity_}, {.statements = pragmas});
+}
+
+absl::StatusOr<std::unique_ptr<sql::Session>> SqliteDatabase::connect_read_only() const {
   constexpr std::string_view kPragmas[] = {"PRAGMA query_only = ON"};
-  return SqliteSession::open(file_.path(), {writer_, digests_, *this}, {.statements = kPragmas},
-                             out);
-}
-
-std::string SqliteDatabase::expand(std::string_view text) const {
-  return sql::replaced(text,
-                       {{"{s}", ""},
-                        {"{writable}", "true"},
-                        {"{bigint}", "INTEGER"},
-                        {"{bytes}", "BLOB"},
-                        {"{text}", "TEXT"},
-                        {"{now}", "CAST((julianday('now') - 2440587.5) * 86400000 AS INTEGER)"}});
+  return SqliteSession::open(file_.path(), {writer_, digests_, identity_},
+                             {.statements = kPragmas});
 }
 
 }  // namespace keelson::sqlite

@@ -2,6 +2,7 @@
 // synchronous=FULL).
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -9,7 +10,7 @@
 #include "absl/status/statusor.h"
 #include "api/base/digest.h"
 #include "api/base/file.h"
-#include "backends/sql/session.h"
+#include "backends/sql/driver/database.h"
 #include "backends/sqlite/held_file.h"
 
 namespace keelson::sqlite {
@@ -17,6 +18,8 @@ namespace keelson::sqlite {
 struct SqliteOptions {
   std::string path;              // of the database; FILE.lock beside it keeps other processes out
   bool unsafe_no_fsync = false;  // a power failure may lose the last commits
+  // Tells a file from its copies; see sql::ServerIdentity::id. Empty: nothing does.
+  std::function<std::string(const std::string& path)> identify = nullptr;
 };
 
 class SqliteDatabase final : public sql::Database {
@@ -26,12 +29,12 @@ class SqliteDatabase final : public sql::Database {
                                                               base::FileSystem& files,
                                                               base::Digests& digests);
 
-  sql::SqlError connect(bool listen, std::unique_ptr<sql::Session>& out) const override;
-  // Unlike connect(), leaves the file's journal mode as it is.
-  sql::SqlError connect_read_only(std::unique_ptr<sql::Session>& out) const;
+  const sql::Dialect& dialect() const override;
   bool exclusive() const override { return true; }
-  bool notifies() const override { return false; }
-  std::string expand(std::string_view text) const override;
+  absl::StatusOr<std::unique_ptr<sql::Session>> connect(
+      const sql::ConnectOptions& options) const override;
+  // Unlike connect(), leaves the file's journal mode as it is.
+  absl::StatusOr<std::unique_ptr<sql::Session>> connect_read_only() const;
   // A sentence for the operator's log, or "".
   const std::string& warning() const { return file_.warning(); }
 
@@ -42,6 +45,7 @@ class SqliteDatabase final : public sql::Database {
   const SqliteOptions options_;
   base::Digests& digests_;
   HeldFile file_;
+  std::string identity_ = "file";
   // Held by the session that writes: SQLite has one writer, and its own waiting is a poll.
   mutable std::mutex writer_;
 };

@@ -4,14 +4,13 @@
 #include <utility>
 
 #include "api/base/check.h"
-#include "backends/sql/batch.h"
-#include "backends/sql/keyring_fence.h"
+#include "api/base/status.h"
+#include "backends/sql/crypt/keyring_fence.h"
+#include "backends/sql/tables/batch.h"
 
 namespace keelson::sqlite {
 
-using sql::Failure;
 using sql::Param;
-using sql::SqlError;
 
 namespace {
 
@@ -56,38 +55,35 @@ int bind(sqlite3_stmt* statement, int at, const Param& param) {
 
 }  // namespace
 
-SqlError SqliteSession::open(const std::string& path, Shared shared,
-                             std::unique_ptr<sql::Session>& out) {
-  // auto_vacuum only takes effect before the first table. Checkpoints of SQLite's own WAL are made
-  // by tidy(); the automatic ones bound it should that fall behind.
-  constexpr std::string_view kPragmas[] = {"PRAGMA auto_vacuum = INCREMENTAL",
-                                           "PRAGMA journal_mode = WAL",
-                                           "PRAGMA synchronous = FULL",
-                                           "PRAGMA wal_autocheckpoint = 4000",
-                                           "PRAGMA journal_size_limit = 16777216",
-                                           "PRAGMA secure_delete = FAST"};
-  return open(path, shared, {.statements = kPragmas}, out);
+const sql::Dialect& sqlite_dialect() {
+  static const sql::Dialect dialect = [] {
+    sql::Dialect out;
+    out.bigint = "INTEGER";
+    out.bytes = out.row_key = "BLOB";
+    out.now = "CAST((julianday('now') - 2440587.5) * 86400000 AS INTEGER)";
+    out.writable = "true";
+    out.process = "1";
+    return out;
+  }();
+  return dialect;
 }
 
-SqlError SqliteSession::open(const std::string& path, Shared shared, const Setup& setup,
-                             std::unique_ptr<sql::Session>& out) {
+absl::StatusOr<std::unique_ptr<sql::Session>> SqliteSession::open(const std::string& path,
+                                                                  Shared shared,
+                                                                  const Setup& setup) {
   sqlite3* handle = nullptr;
   const int flags =
       SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX | (setup.create ? SQLITE_OPEN_CREATE : 0);
   const int code = sqlite3_open_v2(path.c_str(), &handle, flags, nullptr);
   std::unique_ptr<SqliteSession> session(new SqliteSession(handle, shared));
-  if (code != SQLITE_OK) {
-    return {Failure::kLost, "cannot open the database " + path + ": " + sqlite3_errstr(code)};
-  }
+  const std::string context = "cannot open the database " + path;
+  if (code != SQLITE_OK)
+    return sql::error(sql::kConnectionLost, context + ": " + sqlite3_errstr(code));
   session->busy_milliseconds_ = setup.busy_milliseconds;
   sqlite3_busy_timeout(handle, setup.busy_milliseconds);
-  for (std::string_view pragma : setup.statements) {
-    if (SqlError error = session->execute(pragma); !error.ok()) {
-      return {error.failure, "cannot open the database " + path + ": " + error.text};
-    }
-  }
-  out = std::move(session);
-  return {};
+  for (std::string_view pragma : setup.statements)
+    KEELSON_RETURN_IF_ERROR(base::with_context(context, session->execute(pragma)));
+  return session;
 }
 
 SqliteSession::~SqliteSession() {
@@ -96,24 +92,24 @@ SqliteSession::~SqliteSession() {
   sqlite3_close(handle_);
 }
 
-SqlError SqliteSession::failed(int code) const {
+absl::Status SqliteSession::failed(int code) const {
   const std::string text = sqlite3_errmsg(handle_);
   switch (code & 0xff) {
     case SQLITE_CONSTRAINT:
-      return {Failure::kConflict, text};
+      return {sql::kConflict, text};
     case SQLITE_FULL:
-      return {Failure::kNoWrites, text};
+      return {sql::kNoWrites, text};
     case SQLITE_BUSY:  // another program holds the file's write lock
     case SQLITE_ERROR:
     case SQLITE_READONLY:
     case SQLITE_TOOBIG:
-      return {Failure::kRefused, text};
+      return {sql::kRejected, text};
     default:
-      return {Failure::kLost, text};
+      return {sql::kConnectionLost, text};
   }
 }
 
-SqlError SqliteSession::make(std::string_view sql, unsigned flags, Statement& out) {
+absl::Status SqliteSession::make(std::string_view sql, unsigned flags, Statement& out) {
   sqlite3_stmt* made = nullptr;
   const int code =
       sqlite3_prepare_v3(handle_, sql.data(), static_cast<int>(sql.size()), flags, &made, nullptr);
@@ -125,22 +121,22 @@ SqlError SqliteSession::make(std::string_view sql, unsigned flags, Statement& ou
   return {};
 }
 
-SqlError SqliteSession::prepare(std::string_view sql, const Statement*& out) {
+absl::Status SqliteSession::prepare(std::string_view sql, const Statement*& out) {
   auto at = statements_.find(sql);
   if (at == statements_.end()) {
     // Those in use are few; the others have their values in the text and come once only.
     constexpr size_t kMostKept = 64;
     if (statements_.size() >= kMostKept) statements_.clear();
     Statement made;
-    if (SqlError error = make(sql, SQLITE_PREPARE_PERSISTENT, made); !error.ok()) return error;
+    if (absl::Status error = make(sql, SQLITE_PREPARE_PERSISTENT, made); !error.ok()) return error;
     at = statements_.emplace(sql, std::move(made)).first;
   }
   out = &at->second;
   return {};
 }
 
-SqlError SqliteSession::run(const Statement& statement, std::span<const Param> params,
-                            sql::RowFn row) {
+absl::StatusOr<int64_t> SqliteSession::step(const Statement& statement, sql::Params params,
+                                            sql::RowFn row) {
   sqlite3_stmt* handle = statement.handle.get();
   KEELSON_CHECK(params.size() <= statement.places.size(), "so many parameters are not foreseen");
   for (size_t i = 0; i < params.size(); ++i) {
@@ -148,46 +144,43 @@ SqlError SqliteSession::run(const Statement& statement, std::span<const Param> p
     const int code = bind(handle, statement.places[i], params[i]);
     if (code != SQLITE_OK) return failed(code);
   }
-  SqlError error;
+  absl::Status error;
   const ColumnsOf columns(handle);
   int code = sqlite3_step(handle);
   for (; code == SQLITE_ROW; code = sqlite3_step(handle)) row(columns);
   if (code != SQLITE_DONE) error = failed(code);
   sqlite3_reset(handle);
   sqlite3_clear_bindings(handle);
-  return error;
+  if (!error.ok()) return error;
+  return int64_t{sqlite3_changes(handle_)};
 }
 
-SqlError SqliteSession::execute(std::string_view sql, std::span<const Param> params,
-                                sql::RowFn row) {
-  // Statements with their values in the text come once only.
+absl::StatusOr<int64_t> SqliteSession::run(std::string_view sql, sql::Params params,
+                                           sql::RowFn row) {
+  // Long statements have their values in the text, and come once only.
   constexpr size_t kLongestKept = 2000;
-  if (sql.size() > kLongestKept) {
-    Statement once;
-    SqlError error = make(sql, 0, once);
-    return error.ok() ? run(once, params, row) : error;
-  }
-  const Statement* statement = nullptr;
-  if (SqlError error = prepare(sql, statement); !error.ok()) return error;
+  Statement once;
+  const Statement* statement = &once;
+  KEELSON_RETURN_IF_ERROR(sql.size() > kLongestKept ? make(sql, 0, once) : prepare(sql, statement));
   // Another session may be writing; a statement that reads does not mind, and is not held up.
   std::unique_lock<std::mutex> alone;
   const bool reads = sqlite3_stmt_readonly(statement->handle.get()) != 0;
   if (!open_ && !writing_.owns_lock() && !reads) alone = std::unique_lock(shared_.writer);
-  return run(*statement, params, row);
+  return step(*statement, params, row);
 }
 
-SqlError SqliteSession::begin(sql::Isolation isolation) {
+absl::Status SqliteSession::begin(sql::Isolation isolation) {
   KEELSON_CHECK(!open_, "one transaction at a time");
   const bool reads = isolation == sql::Isolation::kSnapshot;
   if (!reads) writing_ = std::unique_lock(shared_.writer);
-  SqlError error = execute(reads ? "BEGIN" : "BEGIN IMMEDIATE");
+  absl::Status error = execute(reads ? "BEGIN" : "BEGIN IMMEDIATE");
   open_ = error.ok();
   if (!open_ && writing_.owns_lock()) writing_.unlock();
   return error;
 }
 
-SqlError SqliteSession::commit() {
-  SqlError error = execute("COMMIT");
+absl::Status SqliteSession::commit() {
+  absl::Status error = execute("COMMIT");
   if (!error.ok()) {
     rollback();
     return error;
@@ -205,24 +198,22 @@ void SqliteSession::rollback() {
   if (writing_.owns_lock()) writing_.unlock();
 }
 
-SqlError SqliteSession::append(const Append& batch, sql::Position& out) {
-  if (open_) return append_open(batch, out);
-  if (SqlError error = begin(sql::Isolation::kDefault); !error.ok()) return error;
-  SqlError error = append_open(batch, out);
-  if (error.ok()) return commit();
-  rollback();
-  return error;
+absl::StatusOr<sql::Position> SqliteSession::append(const sql::Append& batch) {
+  sql::Position out;
+  const auto append = [&] { return append_open(batch, out); };
+  KEELSON_RETURN_IF_ERROR(open_ ? append() : transaction(append));
+  return out;
 }
 
-SqlError SqliteSession::append_open(const Append& batch, sql::Position& out) {
+absl::Status SqliteSession::append_open(const sql::Append& batch, sql::Position& out) {
   sql::Position head;
-  SqlError error =
+  absl::Status error =
       execute("SELECT seq, next_index, hash FROM log_head", {}, [&](const sql::Row& row) {
         head.seq = row.integer(0);
         head.next_index = static_cast<uint64_t>(row.integer(1));
         head.hash = row.bytes(2);
       });
-  if (error.ok() && batch.fence) error = sql::check_fence(*this, fence_statement_, *batch.fence);
+  if (error.ok() && batch.fence) error = sql::check_fence(*this, *batch.fence);
   if (!error.ok()) return error;
   out.seq = head.seq + 1;
   out.next_index = head.next_index + static_cast<uint64_t>(batch.entries);
@@ -244,9 +235,9 @@ SqlError SqliteSession::append_open(const Append& batch, sql::Position& out) {
       row);
 }
 
-SqlError SqliteSession::insert_rows(std::string_view table,
-                                    std::span<const std::string_view> columns,
-                                    absl::FunctionRef<bool(std::span<Param> row)> next) {
+absl::Status SqliteSession::insert_rows(std::string_view table,
+                                        std::span<const std::string_view> columns,
+                                        sql::NextRowFn next) {
   KEELSON_CHECK(open_, "bulk rows belong to a transaction");
   std::string names, places;
   for (size_t i = 0; i < columns.size(); ++i) {
@@ -254,112 +245,108 @@ SqlError SqliteSession::insert_rows(std::string_view table,
     places.append(i == 0 ? "$" : ", $").append(std::to_string(i + 1));
   }
   const Statement* statement = nullptr;
-  SqlError error = prepare(
+  absl::Status error = prepare(
       "INSERT INTO " + std::string(table) + " (" + names + ") VALUES (" + places + ")", statement);
   std::vector<Param> row(columns.size());
-  while (error.ok() && next(row)) error = run(*statement, row, [](const sql::Row&) {});
+  while (error.ok() && next(row)) error = step(*statement, row, sql::ignore_row).status();
   return error;
 }
 
 // BEGIN IMMEDIATE is the lock.
-SqlError SqliteSession::lock(bool, bool& taken) {
+absl::StatusOr<bool> SqliteSession::lock(bool /*wait*/) {
   KEELSON_CHECK(open_, "the lock belongs to a transaction");
-  taken = true;
-  return {};
+  return true;
 }
 
-SqlError SqliteSession::has_table(std::string_view table, bool& out) {
-  out = false;
-  const Param name = sql::Text{table};
-  return execute("SELECT 1 FROM sqlite_master WHERE type = 'table' AND name = $1", {&name, 1},
-                 [&](const sql::Row&) { out = true; });
+absl::StatusOr<bool> SqliteSession::has_table(std::string_view table) {
+  KEELSON_ASSIGN_OR_RETURN(
+      const int64_t found,
+      query_integer("SELECT 1 FROM sqlite_master WHERE type = 'table' AND name = $1",
+                    {sql::Text{table}}));
+  return found != 0;
 }
 
-SqlError SqliteSession::wait_notified(base::Duration, int64_t, Notified& out) {
-  out = {};
-  return {Failure::kRefused, "SQLite has no notifications"};
+absl::StatusOr<sql::DatabaseSize> SqliteSession::size() {
+  KEELSON_ASSIGN_OR_RETURN(const int64_t pages, query_integer("PRAGMA page_count"));
+  KEELSON_ASSIGN_OR_RETURN(const int64_t free, query_integer("PRAGMA freelist_count"));
+  KEELSON_ASSIGN_OR_RETURN(const int64_t bytes, query_integer("PRAGMA page_size"));
+  return sql::DatabaseSize{pages * bytes, (pages - free) * bytes};
 }
 
-SqlError SqliteSession::pragma(std::string_view name, int64_t& out) {
-  return execute("PRAGMA " + std::string(name), {},
-                 [&](const sql::Row& row) { out = row.integer(0); });
+absl::StatusOr<sql::ServerIdentity> SqliteSession::identify() {
+  return sql::ServerIdentity{std::string(shared_.identity), 1};
 }
 
-SqlError SqliteSession::size(int64_t& total, int64_t& in_use) {
-  int64_t pages = 0, free = 0, bytes = 0;
-  SqlError error = pragma("page_count", pages);
-  if (error.ok()) error = pragma("freelist_count", free);
-  if (error.ok()) error = pragma("page_size", bytes);
-  total = pages * bytes;
-  in_use = (pages - free) * bytes;
-  return error;
-}
-
-SqlError SqliteSession::tidy() {
+absl::Status SqliteSession::clean_up() {
   return execute("PRAGMA wal_checkpoint(PASSIVE)");
 }
 
 // A file that was made without auto_vacuum, as the shell makes one from a dump. Writers wait, so
 // only a small one is written anew, of so many pages.
-SqlError SqliteSession::rewrite(int64_t pages) {
+absl::Status SqliteSession::rewrite(int64_t pages) {
   if (pages > kMaxOnlineVacuumPages) {
-    return {Failure::kRefused,
+    return {sql::kRejected,
             "the database was created without auto_vacuum and is too large to vacuum online: "
             "stop the server and run sqlite3 FILE 'PRAGMA auto_vacuum = INCREMENTAL; VACUUM'"};
   }
-  SqlError error = execute("PRAGMA auto_vacuum = INCREMENTAL");
+  absl::Status error = execute("PRAGMA auto_vacuum = INCREMENTAL");
   if (error.ok()) error = execute("VACUUM");
   // There is no folder for the copy that it makes first.
   const bool no_place = (sqlite3_errcode(handle_) & 0xff) == SQLITE_CANTOPEN;
-  if (!error.ok() && no_place) error.failure = Failure::kRefused;
-  return error.ok() ? tidy() : error;
+  if (!error.ok() && no_place) return sql::error(sql::kRejected, base::error_text(error));
+  return error.ok() ? clean_up() : error;
 }
 
 // Free pages have what was in them. Where rows were removed without
 // secure_delete, as they are by other programs and earlier versions, pages in use do as well: only
 // a file that is written anew is rid of that.
-SqlError SqliteSession::scrub(bool& more, std::string& left) {
-  left.clear();
-  if (SqlError error = give_back(true, more); !error.ok() || more) return error;
-  int64_t pages = 0;
-  SqlError error = pragma("page_count", pages);
-  if (error.ok()) error = rewrite(pages);
-  if (error.failure == Failure::kRefused) {
-    const std::string cause = pages > kMaxOnlineVacuumPages ? "too large" : error.text;
-    left = "the database file may still contain deleted plaintext and cannot be vacuumed online (" +
-           cause + "): stop the server and run sqlite3 FILE VACUUM";
-    error = {};
+absl::StatusOr<bool> SqliteSession::scrub(std::string& warning) {
+  warning.clear();
+  KEELSON_ASSIGN_OR_RETURN(const bool more, release_space(true));
+  if (more) return true;
+  KEELSON_ASSIGN_OR_RETURN(const int64_t pages, query_integer("PRAGMA page_count"));
+  const absl::Status status = rewrite(pages);
+  if (status.code() != sql::kRejected) {
+    KEELSON_RETURN_IF_ERROR(status);
+    return false;
   }
-  return error;
+  const std::string cause = pages > kMaxOnlineVacuumPages ? "too large" : base::error_text(status);
+  warning =
+      "the database file may still contain deleted plaintext and cannot be vacuumed online (" +
+      cause + "): stop the server and run sqlite3 FILE VACUUM";
+  return false;
 }
 
 // The checkpoint holds the write lock while it waits for readers, so it must not wait.
-SqlError SqliteSession::truncate_wal(bool& blocked) {
-  blocked = false;
+absl::StatusOr<bool> SqliteSession::truncate_wal() {
+  bool blocked = false;
   sqlite3_busy_timeout(handle_, 0);
-  SqlError error = execute("PRAGMA wal_checkpoint(TRUNCATE)", {},
-                           [&](const sql::Row& row) { blocked = row.integer(0) != 0; });
+  absl::Status error = execute("PRAGMA wal_checkpoint(TRUNCATE)", {},
+                               [&](const sql::Row& row) { blocked = row.integer(0) != 0; });
   sqlite3_busy_timeout(handle_, busy_milliseconds_);
-  return error;
+  if (!error.ok()) return error;
+  return blocked;
 }
 
-SqlError SqliteSession::give_back(bool all, bool& more) {
+absl::StatusOr<bool> SqliteSession::release_space(bool all) {
   constexpr int64_t kPortion = 1000;         // pages, of 4 KiB; some 10 ms, and a sync
   constexpr int64_t kSparePages = 4 * 1024;  // the log's rows come and go
   constexpr int64_t kSparePart = 10;
   constexpr int64_t kIncremental = 2;
-  more = false;
-  int64_t pages = 0, free = 0, kind = 0;
-  SqlError error = pragma("page_count", pages);
-  if (error.ok()) error = pragma("freelist_count", free);
-  if (error.ok()) error = pragma("auto_vacuum", kind);
+  KEELSON_ASSIGN_OR_RETURN(const int64_t pages, query_integer("PRAGMA page_count"));
+  KEELSON_ASSIGN_OR_RETURN(const int64_t free, query_integer("PRAGMA freelist_count"));
+  KEELSON_ASSIGN_OR_RETURN(const int64_t kind, query_integer("PRAGMA auto_vacuum"));
   const int64_t kept = all ? 0 : std::max(kSparePages, pages / kSparePart);
-  if (!error.ok() || free <= kept) return error;
-  if (kind != kIncremental) return all ? rewrite(pages - free) : error;
-  error = execute("PRAGMA incremental_vacuum(" + std::to_string(kPortion) + ")");
-  more = free - kPortion > kept;
+  if (free <= kept) return false;
+  if (kind != kIncremental) {
+    if (all) KEELSON_RETURN_IF_ERROR(rewrite(pages - free));
+    return false;
+  }
+  KEELSON_RETURN_IF_ERROR(execute("PRAGMA incremental_vacuum(" + std::to_string(kPortion) + ")"));
+  if (free - kPortion > kept) return true;
   // The file becomes shorter when SQLite's own log has been brought into it.
-  return error.ok() && !more ? tidy() : error;
+  KEELSON_RETURN_IF_ERROR(clean_up());
+  return false;
 }
 
 }  // namespace keelson::sqlite

@@ -83,6 +83,7 @@ constexpr Term kRestoreStores[] = {
     {"native:DIR", "The data directory of one member. Run the command once for each member."},
     {"sqlite:FILE", "Keelson's tables in an SQLite file."},
     {"postgres:URL", "Keelson's tables in PostgreSQL."},
+    {"mysql:URL", "Keelson's tables in MySQL or MariaDB."},
     {"snapshot:FILE", "An etcd snapshot file."},
 };
 

@@ -1,6 +1,7 @@
 #include "shim/cli/commands.h"
 
 #include "shim/cli/backup_commands.h"
+#include "shim/cli/bump_revision.h"
 #include "shim/cli/common_flags.h"
 #include "shim/cli/diagnostics_commands.h"
 #include "shim/cli/encryption.h"
@@ -71,6 +72,17 @@ constexpr Flag kInspectFlags[] = {
     kJwt,
 };
 
+constexpr Flag kBumpFlags[] = {
+    {.name = "backend-url",
+     .value = "URL",
+     .help = "The server's --backend-url. Defaults to ETCD_BACKEND_URL.",
+     .secret = true},
+    kSchema,
+    {"by", "N",
+     "How many revisions to skip. By default a billion, plus a million for each second since the "
+     "last bump."},
+};
+
 constexpr Flag kEncryptionReportFlags[] = {
     kEndpointsToRead, kEndpoint, kCluster, kWriteOut, kCaCert, kCert, kKey, kUser, kPassword, kJwt,
 };
@@ -94,6 +106,14 @@ constexpr Command kCommands[] = {
      .terms = kStores,
      .flags = kMigrateFlags,
      .handler = run_migrate},
+    {.path = "bump-revision",
+     .summary = "Raise the revision of an SQL store after its database was rolled back",
+     .usage = "--backend-url URL [flags]",
+     .description = "Skips revisions and marks the earlier ones as compacted, so that clients list "
+                    "again. Servers do that by themselves when they detect a failover or a "
+                    "restore. On PostgreSQL and MySQL, servers may be running.",
+     .flags = kBumpFlags,
+     .handler = run_bump_revision},
     {.path = "encryption", .summary = "Manage encryption at rest", .usage = "COMMAND [flags]"},
     {.path = "encryption status",
      .summary = "Show which keys encrypt the data of a running server",

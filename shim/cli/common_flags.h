@@ -11,8 +11,10 @@ inline constexpr Term kStores[] = {
     {"native:DIR", "A Keelson or etcd data directory."},
     {"sqlite:FILE", "Keelson's tables in an SQLite file."},
     {"postgres:URL", "Keelson's tables in PostgreSQL."},
+    {"mysql:URL", "Keelson's tables in MySQL or MariaDB."},
     {"kine-sqlite:FILE", "kine's table in an SQLite file."},
     {"kine-postgres:URL", "kine's table in PostgreSQL."},
+    {"kine-mysql:URL", "kine's table in MySQL or MariaDB."},
     {"etcd:URL", "A running etcd or Keelson server, read by taking a snapshot."},
 };
 
@@ -29,7 +31,8 @@ inline constexpr Flag kEncryptionConfig = {
 inline constexpr Flag kSkipHashCheck = {
     "skip-hash-check", "",
     "Accept a snapshot without an integrity hash, such as a copy of member/snap/db."};
-inline constexpr Flag kSchema = {"backend-schema", "NAME", "PostgreSQL schema of Keelson's tables.",
+inline constexpr Flag kSchema = {"backend-schema", "NAME",
+                                 "PostgreSQL schema of Keelson's tables, or their prefix in MySQL.",
                                  "keelson"};
 inline constexpr Flag kCaCert = {
     "cacert", "FILE",

@@ -63,7 +63,7 @@ constexpr Command kDiagnosticsCommands[] = {
      .summary = "Check a running server and say what to fix",
      .description =
          "Checks availability, quorum, peers, alarms, fsync latency, memory, quota, compaction, "
-         "disk space, PostgreSQL settings, certificates, backups, encryption and the "
+         "disk space, database settings, certificates, backups, encryption and the "
          "configuration, as each of the given members sees them. Changes nothing.\n"
          "Exits with 1 if a finding is at least as severe as --fail-on. A server that cannot be "
          "checked is a critical finding.",

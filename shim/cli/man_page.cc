@@ -20,7 +20,7 @@ keelson \- key\-value store compatible with the etcd v3 API
 
 constexpr std::string_view kManDescription = R"(.SH DESCRIPTION
 Keelson serves the etcd v3 API to kube\-apiserver and other etcd clients.
-It stores data in a Raft cluster, in PostgreSQL or in SQLite.
+It stores data in a Raft cluster, or in PostgreSQL, MySQL, MariaDB or SQLite.
 With every backend, all data must fit in RAM.
 .SH OPTIONS
 )";

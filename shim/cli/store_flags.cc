@@ -20,7 +20,7 @@ std::string without_trailing_slashes(std::string text) {
 }
 
 bool is_kine(const migrate::Endpoint& store) {
-  return store.kind == migrate::Kind::kKineSqlite || store.kind == migrate::Kind::kKinePostgres;
+  return migrate::is_kine(store.kind);
 }
 
 absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text, const FlagValues& flags,
@@ -58,11 +58,19 @@ absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text, const
       out = {kine ? Kind::kKinePostgres : Kind::kPostgres,
              kine ? url->kine_place : url->places.back()};
       break;
+    case base::Backend::kMysql:
+      out = {kine ? Kind::kKineMysql : Kind::kMysql,
+             config::with_mysql_tls(url->kine_place, environment("ETCD_BACKEND_CA_FILE"),
+                                    environment("ETCD_BACKEND_CERT_FILE"),
+                                    environment("ETCD_BACKEND_KEY_FILE"))};
+      break;
     case base::Backend::kNative:
     case base::Backend::kMemory:
       return absl::InternalError("the URL does not name a SQL database");
   }
   if (kine) return out;
+  if (out.kind == Kind::kMysql)
+    KEELSON_RETURN_IF_ERROR(config::check_schema(flags.text("backend-schema"), url->backend));
   if (out.place.empty()) out.place = url->places.front();
   if (url->places.size() > 1) out.places = url->places;
   if (url->schema.empty() || flags.is_set("backend-schema")) return out;
@@ -98,7 +106,7 @@ absl::StatusOr<migrate::Options> parse_source(const FlagValues& flags,
   out.postgres_schema = flags.text("backend-schema");
   out.while_in_use = flags.boolean("while-in-use");
   if (out.while_in_use && !is_kine(out.from)) {
-    return usage_error("--while-in-use requires a kine-sqlite or kine-postgres source");
+    return usage_error("--while-in-use requires a kine-sqlite, kine-postgres or kine-mysql source");
   }
   return out;
 }

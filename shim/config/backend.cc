@@ -4,6 +4,7 @@
 #include <cctype>
 #include <map>
 
+#include "api/base/mysql_dsn.h"
 #include "api/base/status.h"
 #include "api/base/url.h"
 #include "shim/config/conninfo.h"
@@ -20,18 +21,20 @@ constexpr uint64_t kLeastConnections = 4, kMostConnections = 1000;
 // Flags of one backend beside another are mistakes: they would have no effect.
 std::string check_foreign(const Values& values) {
   const base::BackendTraits backend = base::traits(values.backend());
-  constexpr std::string_view kPostgresOnly[] = {"backend-schema",   "backend-max-connections",
-                                                "backend-ca-file",  "backend-cert-file",
-                                                "backend-key-file", "backend-listen"};
-  if (values.backend() == base::Backend::kPostgres) return "";
-  for (std::string_view flag : kPostgresOnly) {
-    if (values.is_set(flag)) {
-      return "--" + std::string(flag) + " requires --backend=postgres, but the backend is " +
-             backend.name;
+  constexpr std::string_view kRemoteOnly[] = {"backend-schema", "backend-max-connections",
+                                              "backend-ca-file", "backend-cert-file",
+                                              "backend-key-file"};
+  for (std::string_view flag : kRemoteOnly) {
+    if (values.is_set(flag) && !backend.remote) {
+      return "--" + std::string(flag) +
+             " requires --backend=postgres or mysql, but the backend is " + backend.name;
     }
   }
+  if (values.is_set("backend-listen") && values.backend() != base::Backend::kPostgres)
+    return "--backend-listen requires --backend=postgres, but the backend is " +
+           std::string(backend.name);
   if (values.is_set("backend-url") && !values.text("backend-url").empty() && !backend.sql) {
-    return "--backend-url requires --backend=postgres or sqlite, but the backend is " +
+    return "--backend-url requires --backend=postgres, mysql or sqlite, but the backend is " +
            std::string(backend.name);
   }
   return "";
@@ -126,6 +129,15 @@ absl::Status read_schema(const StoreUrl& url, Config& config, std::vector<Note>&
   return absl::OkStatus();
 }
 
+// Never more are made, so there is nothing that a larger number could bound.
+std::string check_connections(const Values& values) {
+  const uint64_t connections = values.number("backend-max-connections");
+  if (connections >= kLeastConnections && connections <= kMostConnections) return "";
+  return "--backend-max-connections=" + std::to_string(connections) +
+         " must be between 4 and 1000: log writes, log reads, read barriers and checkpoints each "
+         "need a connection";
+}
+
 std::string read_postgres(Config& config, std::vector<Note>& notes) {
   const Values& values = config.values;
   const std::string& text = values.text("backend-url");
@@ -150,15 +162,22 @@ std::string read_postgres(Config& config, std::vector<Note>& notes) {
   if (!as_kine) std::ranges::reverse(config.sql.places);
   error = base::error_text(read_schema(*url, config, notes));
   if (!error.empty()) return error;
-  // Never more are made, so there is nothing that a larger number could bound.
-  const uint64_t connections = values.number("backend-max-connections");
-  if (connections < kLeastConnections || connections > kMostConnections) {
-    return "--backend-max-connections=" + std::to_string(connections) +
-           " must be between 4 and 1000: log writes, log reads, read barriers and checkpoints each "
-           "need a connection";
-  }
   config.sql.listen = values.boolean("backend-listen");
-  return "";
+  return check_connections(values);
+}
+
+std::string read_mysql(Config& config) {
+  const Values& values = config.values;
+  std::string url = values.text("backend-url");
+  if (!url.starts_with("mysql://"))
+    return "--backend=mysql requires --backend-url=mysql://user:password@host:port/database";
+  url = with_mysql_tls(url, values.text("backend-ca-file"), values.text("backend-cert-file"),
+                       values.text("backend-key-file"));
+  config.sql.url = url;
+  config.sql.schema = values.text("backend-schema");
+  absl::Status status = base::parse_mysql_dsn(url).status();
+  status.Update(check_schema(config.sql.schema, base::Backend::kMysql));
+  return status.ok() ? check_connections(values) : base::error_text(status);
 }
 
 }  // namespace
@@ -171,6 +190,8 @@ std::string read_backend(Config& config, std::vector<Note>& notes) {
       return read_sqlite(config, notes);
     case base::Backend::kPostgres:
       return read_postgres(config, notes);
+    case base::Backend::kMysql:
+      return read_mysql(config);
     case base::Backend::kNative:
     case base::Backend::kMemory:
       break;

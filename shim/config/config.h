@@ -49,12 +49,12 @@ struct InitialMember {
   std::vector<std::string> peer_urls;  // sorted
 };
 
-// Of the backends postgres and sqlite.
+// Of the SQL backends.
 struct SqlConfig {
   // postgres: all that libpq is told, with the TLS files and the password; never log it. sqlite:
-  // the path of the file.
+  // the path of the file. mysql: the URL, likewise complete.
   std::string url;
-  std::string schema;  // of PostgreSQL; a plain identifier
+  std::string schema;  // a plain identifier; in MySQL, the prefix of the tables
   bool listen = true;  // NOTIFY wakes readers; else they poll
   // What the URL can mean, `url` included, in order of preference; see store_url.h.
   std::vector<std::string> places;

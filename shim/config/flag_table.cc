@@ -311,23 +311,24 @@ constexpr FlagSpec kFlags[] = {
      "Interval between progress notifications for idle watches that request them. 0 means 10m; the "
      "minimum is 100ms."},
     {"backend", kChoice, "native", "backend", kBuilt, kKeelson,
-     "Storage backend. native uses Raft and the data directory, postgres and sqlite use an SQL "
-     "database, and memory loses all data on exit.",
-     "native|postgres|sqlite|memory"},
+     "Storage backend. native uses Raft and the data directory, postgres, mysql and sqlite use an "
+     "SQL database, and memory loses all data on exit.",
+     "native|postgres|mysql|sqlite|memory"},
     {"backend-url", kString, "", "backend-url", kBuilt, kKeelson,
      "Database to use. For PostgreSQL, postgres://user:password@host:port/database or a libpq "
-     "keyword/value string. For SQLite, sqlite:///path/to/file; if empty, keelson.sqlite in the "
+     "keyword/value string. For MySQL and MariaDB, mysql://user:password@host:port/database. For "
+     "SQLite, sqlite:///path/to/file; if empty, keelson.sqlite in the "
      "data directory."},
     {"backend-schema", kString, "keelson", "backend-schema", kBuilt, kKeelson,
-     "PostgreSQL schema for Keelson's tables."},
+     "PostgreSQL schema for Keelson's tables. In MySQL, the prefix of their names."},
     {"backend-max-connections", kUint, "5", "backend-max-connections", kBuilt, kKeelson,
-     "Maximum number of PostgreSQL connections, from 4 to 1000. The server uses 4, so higher "
+     "Maximum number of database connections, from 4 to 1000. The server uses 4, so higher "
      "values change nothing."},
     {"backend-ca-file", kString, "", "backend-ca-file", kBuilt, kKeelson,
-     "CA bundle for verifying PostgreSQL's certificate. Implies sslmode=verify-full unless the URL "
-     "sets sslmode."},
+     "CA bundle for verifying the database server's certificate. Implies sslmode=verify-full or "
+     "tls=true unless the URL sets that."},
     {"backend-cert-file", kString, "", "backend-cert-file", kBuilt, kKeelson,
-     "Client certificate for PostgreSQL."},
+     "Client certificate for the database server."},
     {"backend-key-file", kString, "", "backend-key-file", kBuilt, kKeelson,
      "Private key for --backend-cert-file. It must not be readable by other users."},
     {"backend-listen", kBool, "true", "backend-listen", kBuilt, kKeelson,
@@ -343,7 +344,7 @@ constexpr FlagSpec kFlags[] = {
      "Keep at most this many bytes of values in memory, and read the others from disk. 0 means a "
      "quarter of the memory limit, and at most 320 MiB."},
     {"value-cache-dir", kString, "", "value-cache-dir", kBuilt, kKeelson,
-     "Directory where the sqlite and postgres backends keep a temporary, encrypted file of values "
+     "Directory where the SQL backends keep a temporary, encrypted file of values "
      "that do not fit in memory. If empty, the SQLite file's directory or the data directory."},
     {"io-threads", kUint, "0", "io-threads", kBuilt, kKeelson,
      "Number of network I/O threads. 0 means one per CPU core."},
@@ -374,8 +375,9 @@ constexpr FlagSpec kFlags[] = {
     {"listen-console-urls", kUrls, "", "listen-console-urls", kBuilt, kKeelson,
      "URLs to serve the read-only web console on. https uses the TLS flags for clients."},
     {"endpoint", kString, "", "", kBuilt, kKine,
-     "Database in kine's syntax: a postgres:// URL, sqlite or sqlite://PATH. Enables the other "
-     "kine flags. As in kine, --cert-file and --key-file then apply to the PostgreSQL connection."},
+     "Database in kine's syntax: a postgres:// or mysql:// URL, sqlite or sqlite://PATH. Enables "
+     "the other "
+     "kine flags. As in kine, --cert-file and --key-file then apply to the database connection."},
     {"listen-address", kString, "0.0.0.0:2379", "", kBuilt, kKine,
      "Address to listen on for client requests: HOST:PORT or unix://PATH."},
     {"ca-file", kString, "", "", kBuilt, kKine, "Same as --backend-ca-file."},
@@ -394,12 +396,12 @@ constexpr FlagSpec kFlags[] = {
     {"datastore-max-idle-connections", kInt, "20", "", kWarned, kKine,
      "No effect: there is no pool of idle connections; each belongs to one thread."},
     {"datastore-connection-max-lifetime", kDuration, "0s", "", kBuilt, kKine,
-     "Replace a PostgreSQL connection of this age before its next use. The new connection opens "
+     "Replace a database connection of this age before its next use. The new connection opens "
      "before the old one closes. 0 means no limit."},
     {"datastore-connection-max-idle-time", kDuration, "2m0s", "", kWarned, kKine,
      "No effect: there is no pool of idle connections; each belongs to one thread."},
     {"datastore-poll-interval", kDuration, "1s", "", kBuilt, kKine,
-     "Interval at which PostgreSQL is polled for other instances' writes. The maximum is 1s, "
+     "Interval at which the database is polled for other instances' writes. The maximum is 1s, "
      "because polls also check the connection. Used only if set explicitly."},
     {"slow-sql-threshold", kDuration, "1s", "", kBuilt, kKine,
      "Log SQL statements that take at least this long, without their parameters. 0 disables the "

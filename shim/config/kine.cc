@@ -45,11 +45,12 @@ std::string read_endpoint(Values& values) {
   const std::string text = values.text("endpoint");
   const absl::StatusOr<StoreUrl> url = parse_store_url(text, "");
   if (absl::IsNotFound(url.status())) {
-    return "--endpoint must be postgres://user:password@host:port/database, sqlite or "
+    return "--endpoint must be postgres://user:password@host:port/database, mysql://..., sqlite or "
            "sqlite://path";
   }
   if (absl::IsUnimplemented(url.status())) {
-    return "--endpoint=" + base::error_text(url.status()) + "; use postgres:// or sqlite://";
+    return "--endpoint=" + base::error_text(url.status()) +
+           "; use postgres://, mysql:// or sqlite://";
   }
   if (!url.ok()) return "--endpoint: " + base::error_text(url.status());
   std::string error = put(values, "backend", base::traits(url->backend).name);
@@ -65,10 +66,10 @@ std::string move_certificates(Values& values) {
       {"key-file", "backend-key-file"}};
   for (const auto& [theirs, ours] : kMoves) {
     if (!values.is_set(theirs)) continue;
-    if (values.backend() != base::Backend::kPostgres) {
+    if (!base::traits(values.backend()).remote) {
       return "--" + std::string(theirs) +
-             " applies to the database connection when --endpoint is set, and requires PostgreSQL; "
-             "to serve clients over TLS, use "
+             " applies to the database connection when --endpoint is set, and requires PostgreSQL "
+             "or MySQL; to serve clients over TLS, use "
              "--server-cert-file and --server-key-file";
     }
     put(values, ours, values.text(theirs));
@@ -121,7 +122,7 @@ std::string move_addresses(Values& values) {
 
 std::string move_rest(Values& values) {
   int64_t connections = values.integer("datastore-max-open-connections");
-  if (connections > 0 && values.backend() == base::Backend::kPostgres) {
+  if (connections > 0 && base::traits(values.backend()).remote) {
     if (connections < 4) {
       return "--datastore-max-open-connections=" + std::to_string(connections) +
              " is too low: Keelson needs 4 connections";

@@ -7,6 +7,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "api/base/mysql_dsn.h"
+#include "api/base/status.h"
+#include "api/base/url.h"
 #include "shim/config/conninfo.h"
 #include "shim/config/text.h"
 
@@ -30,21 +33,6 @@ std::string in_lower_case(std::string_view text) {
   return absl::AsciiStrToLower(std::string(text));
 }
 
-// As in SQLite, a % without two hex digits stands for itself, and %00 ends the text.
-std::string unescape_uri(std::string_view text) {
-  std::string out;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '%' && i + 2 < text.size() && absl::ascii_isxdigit(text[i + 1]) &&
-        absl::ascii_isxdigit(text[i + 2])) {
-      out += static_cast<char>(std::stoi(std::string(text.substr(i + 1, 2)), nullptr, 16));
-      i += 2;
-    } else {
-      out += text[i];
-    }
-  }
-  return out.substr(0, out.find('\0'));
-}
-
 void add_place(StoreUrl& url, std::string_view place) {
   if (std::ranges::find(url.places, place) == url.places.end()) url.places.emplace_back(place);
 }
@@ -56,7 +44,7 @@ std::string file_of_dsn(std::string_view dsn) {
   if (!consume(dsn, "file:")) return std::string(dsn.substr(0, dsn.find('?', 1)));
   if (dsn.starts_with("///")) dsn.remove_prefix(2);
   if (dsn.starts_with("//localhost/")) consume(dsn, "//localhost");
-  return unescape_uri(up_to_any(dsn, "?#"));
+  return base::unescape_uri(up_to_any(dsn, "?#"));
 }
 
 absl::StatusOr<StoreUrl> parse_sqlite_dsn(std::string_view dsn, const std::string& data_dir) {
@@ -172,7 +160,8 @@ LibpqQuery translate_query(std::string_view query) {
       kept.push_back("dbname=" + std::string(value));
     } else if (name != item && is_server_setting(name)) {
       // Only kine has accepted these, and it reads + as a space.
-      const std::string plain = unescape_uri(absl::StrReplaceAll(std::string(value), {{"+", " "}}));
+      const std::string plain =
+          base::unescape_uri(absl::StrReplaceAll(std::string(value), {{"+", " "}}));
       if (in_lower_case(name) == "search_path") out.schema = schema_of_search_path(plain);
       settings += " -c " + std::string(name) + "=" +
                   absl::StrReplaceAll(plain, {{"\\", "\\\\"}, {" ", "\\ "}});
@@ -184,7 +173,7 @@ LibpqQuery translate_query(std::string_view query) {
       if (name == "options") {
         absl::StrReplaceAll({{"+-", "%20-"}}, &escaped);
         absl::StrReplaceAll({{"-c+", "-c%20"}}, &escaped);
-        options = unescape_uri(escaped);
+        options = base::unescape_uri(escaped);
       }
       kept.push_back(std::string(name) + "=" + escaped);
     }
@@ -226,8 +215,7 @@ StoreUrl parse_postgres_dsn(std::string_view dsn) {
 }
 
 absl::Status refuse_scheme(std::string_view scheme) {
-  constexpr std::pair<std::string_view, std::string_view> kOthers[] = {{"mysql", "MySQL"},
-                                                                       {"nats", "NATS"},
+  constexpr std::pair<std::string_view, std::string_view> kOthers[] = {{"nats", "NATS"},
                                                                        {"jetstream", "NATS"},
                                                                        {"dqlite", "dqlite"},
                                                                        {"t4", "t4"},
@@ -259,6 +247,13 @@ absl::StatusOr<StoreUrl> parse_store_url(std::string_view text, const std::strin
     out.backend = base::Backend::kMemory;
     return out;
   }
+  if (scheme == "mysql") {
+    out.backend = base::Backend::kMysql;
+    out.kine_place = rest.starts_with("mysql://") ? rest : "mysql://" + std::string(rest);
+    out.places = {out.kine_place};
+    KEELSON_RETURN_IF_ERROR(base::parse_mysql_dsn(out.kine_place).status());
+    return out;
+  }
   if (scheme != "sqlite" && !postgres) return refuse_scheme(scheme);
   if (!slashes && rest.empty()) {
     return absl::InvalidArgumentError("missing path or address after " + std::string(scheme) + ":");
@@ -273,6 +268,18 @@ absl::StatusOr<StoreUrl> parse_store_url(std::string_view text, const std::strin
   return out;
 }
 
+std::string with_mysql_tls(std::string url, const std::string& ca, const std::string& cert,
+                           const std::string& key) {
+  for (const auto& [name, file] :
+       {std::pair("tls-ca=", ca), {"tls-cert=", cert}, {"tls-key=", key}}) {
+    if (file.empty()) continue;
+    if (url == "mysql://") url += "root@tcp(127.0.0.1)/";  // kine's default with TLS
+    url += url.find('?', url.rfind('@') + 1) == kNoMatch ? "?" : "&";
+    url += name + percent_encode(file);
+  }
+  return url;
+}
+
 absl::StatusOr<std::string> default_schema(const StoreUrl& url) {
   if (url.schema.empty()) return std::string(kDefaultSchema);
   if (!url.schema_in_options && check_schema(url.schema).ok()) return url.schema;
@@ -283,7 +290,10 @@ absl::StatusOr<std::string> default_schema(const StoreUrl& url) {
       ": pass --backend-schema, with a different name for each cluster in the database");
 }
 
-absl::Status check_schema(std::string_view name) {
+absl::Status check_schema(std::string_view name, base::Backend backend) {
+  // A name in MySQL has at most 64 characters, with the table's own and that of its constraint.
+  if (backend == base::Backend::kMysql && name.size() > 40)
+    return absl::InvalidArgumentError("--backend-schema may have at most 40 characters on MySQL");
   if (name.empty() || name.size() > 63 || absl::ascii_isdigit(name[0]) ||
       name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") != kNoMatch) {
     return absl::InvalidArgumentError(

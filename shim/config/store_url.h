@@ -1,5 +1,6 @@
 // The parser of database URLs, shared by the server (--endpoint, --backend-url) and the
-// subcommands (--from, --to). It takes the forms of kine 0.17 for SQLite and PostgreSQL. Pure.
+// subcommands (--from, --to). It takes the forms of kine 0.17 for SQLite, PostgreSQL and MySQL.
+// Pure.
 #pragma once
 
 #include <string>
@@ -16,7 +17,7 @@ inline constexpr std::string_view kDefaultSchema = "keelson";
 inline constexpr std::string_view kKineDefaultFile = "./db/state.db";
 
 // A place is a file name for SQLite, and a libpq connection string, with its password, for
-// PostgreSQL.
+// PostgreSQL. For MySQL it is the URL (api/base/mysql_dsn.h).
 struct StoreUrl {
   base::Backend backend = base::Backend::kMemory;
   std::string kine_place;  // what kine opens; "" for an SQLite URI that gives kine no file
@@ -37,11 +38,15 @@ struct StoreUrl {
 // unknown scheme, Unimplemented for an engine of kine that Keelson lacks, else InvalidArgument.
 absl::StatusOr<StoreUrl> parse_store_url(std::string_view text, const std::string& data_dir);
 
+// A MySQL URL with those of the files that are not "".
+std::string with_mysql_tls(std::string url, const std::string& ca, const std::string& cert,
+                           const std::string& key);
+
 // The default of --backend-schema for `url`. InvalidArgument if the operator has to choose one,
 // because kDefaultSchema might be shared with another cluster.
 absl::StatusOr<std::string> default_schema(const StoreUrl& url);
 
 // InvalidArgument unless a server accepts `name` as --backend-schema.
-absl::Status check_schema(std::string_view name);
+absl::Status check_schema(std::string_view name, base::Backend backend = base::Backend::kPostgres);
 
 }  // namespace keelson::config

@@ -31,7 +31,7 @@ struct Finding {
 // The view of one member.
 struct DoctorReport {
   std::string member;   // its name; like the next two, "" if it did not respond
-  std::string backend;  // native, postgres, sqlite or memory
+  std::string backend;  // native, postgres, mysql, sqlite or memory
   std::string version;  // of Keelson
   int64_t time_ms = 0;  // since the Unix epoch
   std::vector<Finding> findings;

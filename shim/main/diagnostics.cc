@@ -64,6 +64,10 @@ std::vector<diagnostics::CertificateFile> certificate_files(const Startup& start
     const postgres::TlsFiles files = postgres::tls_files(startup.config.sql.url);
     out.push_back({"database-client", files.cert_file});
     out.push_back(ca_certificate("database-ca", files.ca_file));
+  } else if (startup.config.backend == base::Backend::kMysql) {
+    const base::MysqlDsn dsn = base::parse_mysql_dsn(startup.config.sql.url).value();
+    out.push_back({"database-client", dsn.cert_file, dsn.key_file});
+    out.push_back(ca_certificate("database-ca", dsn.ca_file));
   }
   return out;
 }
@@ -75,6 +79,7 @@ diagnostics::CollectorOptions collector_options(const Startup& startup) {
                   .election_timeout = startup.config.election_timeout,
                   .quota_bytes = startup.quota_bytes(),
                   .memory_limit_bytes = startup.memory.data,
+                  .max_request_bytes = startup.config.limits.max_request_bytes,
                   .unsafe_no_fsync = startup.flags().boolean("unsafe-no-fsync"),
                   .session_state = startup.config.sql.listen,
                   .compaction_period = startup.config.auto_compaction.period,
@@ -91,6 +96,9 @@ diagnostics::CollectorOptions collector_options(const Startup& startup) {
       break;
     case base::Backend::kPostgres:
       out.postgres_url = startup.config.sql.url;
+      break;
+    case base::Backend::kMysql:
+      out.mysql = base::parse_mysql_dsn(startup.config.sql.url).value();
       break;
     case base::Backend::kMemory:
       break;

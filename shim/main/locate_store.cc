@@ -31,6 +31,8 @@ std::optional<migrate::Kind> kind_shared_with_kine(base::Backend backend) {
       return migrate::Kind::kSqlite;
     case base::Backend::kPostgres:
       return migrate::Kind::kPostgres;
+    case base::Backend::kMysql:
+      return migrate::Kind::kMysql;
     case base::Backend::kNative:
     case base::Backend::kMemory:
       break;
@@ -115,6 +117,7 @@ absl::Status locate_store(Startup& startup, const Runtime& runtime) {
       break;
     }
     case base::Backend::kSqlite:  // located first, so that its errors take precedence
+    case base::Backend::kMysql:
     case base::Backend::kNative:
     case base::Backend::kMemory:
       break;

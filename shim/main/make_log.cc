@@ -6,16 +6,18 @@
 
 #include "api/base/status.h"
 #include "backends/memory/memory_log.h"
+#include "backends/mysql/mysql_database.h"
 #include "backends/native/native_log.h"
 #include "backends/postgres/postgres_database.h"
+#include "backends/sql/driver/timed_database.h"
 #include "backends/sql/sql_log.h"
-#include "backends/sql/timed_database.h"
 #include "backends/sqlite/sqlite_database.h"
 #include "backends/storage/values/spill_writer.h"
 #include "shim/cluster/join.h"
 #include "shim/discovery/resolver.h"
 #include "shim/main/network_options.h"
 #include "shim/main/options.h"
+#include "shim/os/identity.h"
 #include "shim/os/posix_file.h"
 
 namespace keelson::main {
@@ -52,7 +54,8 @@ values::SpillOptions spill_options(const Startup& startup) {
   if (out.directory.empty() && startup.backend().has_files()) {
     out.directory = base::folder_of(startup.config.sql.url);
   } else if (out.directory.empty()) {
-    // Nothing else needs a data directory with PostgreSQL, so it may not be set or exist yet.
+    // Nothing else needs a data directory with a database server, so it may not be set or exist
+    // yet.
     out.directory =
         startup.config.data_dir.empty() ? startup.config.name + ".etcd" : startup.config.data_dir;
     out.create_directory = true;
@@ -66,13 +69,13 @@ values::SpillOptions spill_options(const Startup& startup) {
 LogPtr make_sql(const Startup& startup, const Runtime& runtime, crypt::KeyManager& key_manager,
                 std::unique_ptr<sql::Database> database) {
   sql::SqlOptions log_options;
-  log_options.housekeeping.name = startup.config.name;
-  log_options.housekeeping.peer_urls = startup.peer_urls;
-  log_options.housekeeping.client_urls = startup.client_urls();
+  log_options.name = startup.config.name;
+  log_options.peer_urls = startup.peer_urls;
+  log_options.client_urls = startup.client_urls();
   // What the log holds cannot be followed any further, and nothing may be acknowledged any more.
   log_options.fatal = [](const std::string&) { _exit(1); };
-  // Steps of SQLite hold up its one writer, so they are small.
-  if (database->exclusive()) log_options.housekeeping.step_bytes = uint64_t{4} << 20;
+  // Checkpoints of SQLite hold up its one writer, so they are small.
+  if (database->exclusive()) log_options.checkpoint_bytes = uint64_t{4} << 20;
   const config::Values& flags = startup.flags();
   const base::Duration poll = flags.duration("datastore-poll-interval");
   if (flags.is_set("datastore-poll-interval") && poll.count() > 0 && !database->exclusive())
@@ -84,10 +87,10 @@ LogPtr make_sql(const Startup& startup, const Runtime& runtime, crypt::KeyManage
   }
   log_options.max_unapplied_bytes = size_t{16} << 20;
   database = sql::with_timing(std::move(database), timing, runtime.clock, runtime.logger);
-  return std::make_unique<sql::SqlLog>(
+  return sql::make_sql_log(
       std::move(log_options), std::move(database),
-      sql::SqlParts{runtime.digests, runtime.clock, runtime.threads, runtime.random, runtime.logger,
-                    runtime.metrics, &key_manager},
+      sql::SqlRuntime{runtime.digests, runtime.clock, runtime.threads, runtime.random,
+                      runtime.logger, runtime.metrics, &key_manager},
       std::make_unique<values::SpillWriter>(
           spill_options(startup),
           values::SpillParts{runtime.files, runtime.clock, runtime.logger, runtime.metrics}));
@@ -95,10 +98,11 @@ LogPtr make_sql(const Startup& startup, const Runtime& runtime, crypt::KeyManage
 
 absl::StatusOr<LogPtr> make_sqlite(const Startup& startup, const Runtime& runtime,
                                    crypt::KeyManager& key_manager) {
-  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<sqlite::SqliteDatabase> database,
-                           sqlite::SqliteDatabase::open(
-                               {startup.config.sql.url, startup.flags().boolean("unsafe-no-fsync")},
-                               runtime.files, runtime.digests));
+  sqlite::SqliteOptions options{startup.config.sql.url, startup.flags().boolean("unsafe-no-fsync")};
+  options.identify = [](const std::string& path) { return os::inode_identity(path).value_or(""); };
+  KEELSON_ASSIGN_OR_RETURN(
+      std::unique_ptr<sqlite::SqliteDatabase> database,
+      sqlite::SqliteDatabase::open(std::move(options), runtime.files, runtime.digests));
   if (!database->warning().empty()) {
     KEELSON_LOG(runtime.logger, kWarn, database->warning(), {"path", startup.config.sql.url});
   }
@@ -111,6 +115,18 @@ LogPtr make_postgres(const Startup& startup, const Runtime& runtime,
                                      startup.config.sql.listen};
   return make_sql(startup, runtime, key_manager,
                   std::make_unique<postgres::PostgresDatabase>(std::move(database)));
+}
+
+absl::StatusOr<LogPtr> make_mysql(const Startup& startup, const Runtime& runtime,
+                                  crypt::KeyManager& key_manager) {
+  mysql::MysqlOptions options{.dsn = {},
+                              .schema = startup.config.sql.schema,
+                              .create_database = startup.flags().is_set("endpoint"),
+                              .require_durability = !startup.flags().boolean("unsafe-no-fsync"),
+                              .max_request_bytes = startup.config.limits.max_request_bytes};
+  KEELSON_ASSIGN_OR_RETURN(options.dsn, base::parse_mysql_dsn(startup.config.sql.url));
+  return make_sql(startup, runtime, key_manager,
+                  std::make_unique<mysql::MysqlDatabase>(std::move(options)));
 }
 
 }  // namespace
@@ -131,6 +147,8 @@ LogPtr make_postgres(const Startup& startup, const Runtime& runtime,
       return make_native(startup, runtime, key_manager, std::move(connect));
     case base::Backend::kPostgres:
       return make_postgres(startup, runtime, key_manager);
+    case base::Backend::kMysql:
+      return make_mysql(startup, runtime, key_manager);
     case base::Backend::kSqlite:
       return make_sqlite(startup, runtime, key_manager);
     case base::Backend::kMemory:

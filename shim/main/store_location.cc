@@ -2,7 +2,10 @@
 
 #include <map>
 #include <memory>
+#include <set>
 
+#include "absl/strings/str_join.h"
+#include "api/base/mysql_dsn.h"
 #include "api/base/status.h"
 #include "backends/postgres/postgres_database.h"
 #include "backends/transfer/backup/format/snapshot_download.h"
@@ -14,6 +17,13 @@ namespace keelson::main {
 
 namespace {
 
+// Every machine has a local address. Pods, whose names change, are told apart by their namespace.
+std::string local_machine(const std::string& host) {
+  const bool local = host.empty() || host.starts_with('/') || host.starts_with('@') ||
+                     host.starts_with("127.") || host == "localhost" || host == "::1";
+  return local && os::pod_namespace().empty() ? os::machine_identity() : "";
+}
+
 // Instances come and go, so only the database counts. A copy of its files is at another address,
 // and a copy by pg_dump or from a template has other OIDs.
 absl::StatusOr<std::string> database_location(const config::SqlConfig& sql) {
@@ -21,24 +31,29 @@ absl::StatusOr<std::string> database_location(const config::SqlConfig& sql) {
   KEELSON_RETURN_IF_ERROR(base::to_status(config::read_conninfo(sql.url, parameters)));
   std::string out;
   for (const char* name : {"host", "hostaddr", "port", "service"}) out += parameters[name] + "\n";
-  // Every machine has such an address. Pods, whose names change, are told apart by their namespace.
-  const std::string host = parameters[parameters["hostaddr"].empty() ? "host" : "hostaddr"];
-  const bool local = host.empty() || host.starts_with('/') || host.starts_with('@') ||
-                     host.starts_with("127.") || host == "localhost" || host == "::1";
-  if (local && os::pod_namespace().empty()) out += os::machine_identity();
+  out += local_machine(parameters[parameters["hostaddr"].empty() ? "host" : "hostaddr"]);
   const postgres::PostgresDatabase database({sql.url, sql.schema, false});
-  std::unique_ptr<sql::Session> session;
-  KEELSON_RETURN_IF_ERROR(database.connect(false, session).status());
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<sql::Session> session, database.connect({}));
   const auto add = [&](const sql::Row& row) { out += std::to_string(row.integer(0)) + "\n"; };
   for (const char* query :
        {"SELECT oid::bigint FROM pg_database WHERE datname = current_database()",
         "SELECT tableoid::bigint FROM {s}log_head",
         "SELECT system_identifier FROM pg_control_system()"}) {
-    const sql::SqlError error = session->execute(database.expand(query), {}, add);
+    const absl::Status status = session->execute(query, {}, add);
     // Some providers forbid the last one.
-    if (error.failure != sql::Failure::kRefused) KEELSON_RETURN_IF_ERROR(error.status());
+    if (status.code() != sql::kRejected) KEELSON_RETURN_IF_ERROR(status);
   }
   return out;
+}
+
+// Every table of a copy is new, but so is that of a replica, which takes over the backups. So only
+// the address counts, and a revision bump starts the next timeline.
+absl::StatusOr<std::string> mysql_location(const config::SqlConfig& sql) {
+  KEELSON_ASSIGN_OR_RETURN(const base::MysqlDsn dsn, base::parse_mysql_dsn(sql.url));
+  std::set<std::string> servers;
+  for (const base::MysqlDsn::Server& server : dsn.servers)
+    servers.insert(server.name() + local_machine(server.host));
+  return absl::StrJoin(servers, "\n") + "\n" + dsn.database + "\n" + sql.schema;
 }
 
 // A copy by a tool has another inode, and a copy of the disk is on another machine or path.
@@ -61,6 +76,8 @@ absl::StatusOr<std::string> backend_location(const Startup& startup, const base:
       return file_location(startup, config.sql.url);
     case base::Backend::kPostgres:
       return database_location(config.sql);
+    case base::Backend::kMysql:
+      return mysql_location(config.sql);
     case base::Backend::kMemory:
       break;
   }

@@ -9,6 +9,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include "api/base/status.h"
+
 namespace keelson::os {
 
 namespace {
@@ -41,10 +43,15 @@ absl::StatusOr<std::string> file_identity(const std::string& path) {
   std::error_code error;
   const std::filesystem::path real = std::filesystem::canonical(path, error);
   if (error) return absl::ErrnoToStatus(error.value(), path);
+  KEELSON_ASSIGN_OR_RETURN(const std::string inode, inode_identity(real));
+  return real.string() + " " + inode;
+}
+
+absl::StatusOr<std::string> inode_identity(const std::string& path) {
   struct statx status = {};
-  if (statx(AT_FDCWD, real.c_str(), 0, STATX_INO | STATX_BTIME, &status) != 0)
+  if (statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &status) != 0)
     return absl::ErrnoToStatus(errno, path);
-  std::string out = real.string() + " " + std::to_string(status.stx_ino);
+  std::string out = std::to_string(status.stx_ino);
   if ((status.stx_mask & STATX_BTIME) == 0) return out;
   return out + " " + std::to_string(status.stx_btime.tv_sec) + "." +
          std::to_string(status.stx_btime.tv_nsec);

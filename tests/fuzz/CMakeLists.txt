@@ -3,7 +3,7 @@ file(GLOB targets CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_*.cc)
 add_custom_target(fuzz_all)
 # Only the parsers: the rest of their modules would add every backend to this build.
 set(parsers backends/transfer/backup/format/documents.cc backends/transfer/backup/format/layout.cc backends/transfer/backup/format/segment.cc
-            backends/transfer/backup/server/schedule.cc backends/sql/key_status.cc shim/console/host_check.cc
+            backends/transfer/backup/server/schedule.cc backends/sql/crypt/key_status.cc shim/console/host_check.cc
             shim/console/kube_protobuf.cc shim/console/kube_schema.cc shim/console/value_text.cc
             shim/diagnostics/text.cc shim/tracing/trace_context.cc)
 list(TRANSFORM parsers PREPEND ${CMAKE_SOURCE_DIR}/)

@@ -6,7 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "api/base/check.h"
 #include "api/base/duration_text.h"
-#include "backends/sql/key_status.h"
+#include "backends/sql/crypt/key_status.h"
 #include "shim/auth/jwt_claims.h"
 #include "shim/tracing/trace_context.h"
 

@@ -23,6 +23,25 @@ struct Overloaded : Ts... {
 };
 template <class... Ts>
 Overloaded(Ts...) -> Overloaded<Ts...>;
+
+// etcd's filters in front of the backend, the corrupt one outermost.
+Error refused_by_alarms(const Tables& tables, const model::Command& command) {
+  if (tables.alarms.empty()) return Error::kNone;
+  const auto& body = command.body;
+  bool put = std::holds_alternative<model::PutRequest>(body);
+  bool grant = std::holds_alternative<model::LeaseGrantRequest>(body);
+  auto* txn = std::get_if<model::TxnRequest>(&body);
+  bool writes = put || grant || txn != nullptr ||
+                std::holds_alternative<model::DeleteRangeRequest>(body) ||
+                std::holds_alternative<model::CompactionRequest>(body) ||
+                std::holds_alternative<model::LeaseRevokeRequest>(body) ||
+                std::holds_alternative<model::LeaseExpireRequest>(body);
+  if (writes && tables.alarm_active(model::AlarmType::kCorrupt)) return Error::kCorrupt;
+  bool grows = put || grant || (txn != nullptr && has_put(*txn));
+  if (grows && tables.alarm_active(model::AlarmType::kNoSpace)) return Error::kNoSpace;
+  return Error::kNone;
+}
+
 }  // namespace
 
 Applied StateMachine::apply(const model::Command& command, Index index, Term term,
@@ -57,27 +76,9 @@ Applied StateMachine::apply(const model::Command& command, Index index, Term ter
   return applied;
 }
 
-// etcd's filters in front of the backend, the corrupt one outermost.
-Error StateMachine::refused_by_alarms(const model::Command& command) const {
-  if (tables_->alarms.empty()) return Error::kNone;
-  const auto& body = command.body;
-  bool put = std::holds_alternative<model::PutRequest>(body);
-  bool grant = std::holds_alternative<model::LeaseGrantRequest>(body);
-  auto* txn = std::get_if<model::TxnRequest>(&body);
-  bool writes = put || grant || txn != nullptr ||
-                std::holds_alternative<model::DeleteRangeRequest>(body) ||
-                std::holds_alternative<model::CompactionRequest>(body) ||
-                std::holds_alternative<model::LeaseRevokeRequest>(body) ||
-                std::holds_alternative<model::LeaseExpireRequest>(body);
-  if (writes && tables_->alarm_active(model::AlarmType::kCorrupt)) return Error::kCorrupt;
-  bool grows = put || grant || (txn != nullptr && has_put(*txn));
-  if (grows && tables_->alarm_active(model::AlarmType::kNoSpace)) return Error::kNoSpace;
-  return Error::kNone;
-}
-
 Error StateMachine::dispatch(const model::Command& command, base::MonotonicTime now,
                              Applied& applied) {
-  Error refused = refused_by_alarms(command);
+  Error refused = refused_by_alarms(*tables_, command);
   if (refused == Error::kNone && tables_->auth->enabled()) [[unlikely]]
     refused = check_permission(command);
   if (refused != Error::kNone) return refused;
@@ -106,6 +107,7 @@ Error StateMachine::dispatch(const model::Command& command, base::MonotonicTime 
                           return Error::kNone;
                         },
                         [&](const model::LeaseExpireRequest& r) { return apply_expire(r); },
+                        [&](const model::RevisionBumpRequest& r) { return apply_bump(r); },
                         [&](const model::AuthRequest& r) { return apply_auth(r, command.caller); },
                         [&](const auto&) { return apply_tables(command); },
                     },
@@ -168,6 +170,16 @@ Error StateMachine::apply_expire(const model::LeaseExpireRequest& request) {
   // A renewal came in between: the lease that the proposer saw is not there any more.
   if (!leases_.renewed_by(request.id, request.renewal)) return Error::kLeaseNotFound;
   return apply_revoke({request.id});
+}
+
+Error StateMachine::apply_bump(const model::RevisionBumpRequest& request) {
+  KEELSON_CHECK(options_.leaderless, "an extension on a log with a leader");
+  if (request.amount <= 0 || request.amount > kMaxBumpedRevision - current_)
+    return Error::kFutureRev;
+  current_ += request.amount;
+  add_row(model::Record::make_marker(current_));
+  schedule_compaction(current_, false);
+  return Error::kNone;
 }
 
 // Runs `change` on a copy of the tables and keeps the copy when it returns true.

@@ -48,7 +48,7 @@ using AuthKind = model::AuthRequest::Kind;
 constexpr uint32_t auth_field(AuthKind kind) {
   return static_cast<uint32_t>(kind);
 }
-constexpr std::array<uint32_t, 33> kOrder = {kClusterVersionSet,
+constexpr std::array<uint32_t, 34> kOrder = {kClusterVersionSet,
                                              kMemberAttrSet,
                                              kDowngradeInfoSet,
                                              kDowngradeVersionTest,
@@ -80,7 +80,8 @@ constexpr std::array<uint32_t, 33> kOrder = {kClusterVersionSet,
                                              kAuthRoleList,
                                              kLeaseKeepAliveField,
                                              kLeaseExpireField,
-                                             kSettingsField};
+                                             kSettingsField,
+                                             kRevisionBumpField};
 
 void encode(const model::ClusterVersionSetRequest& r, std::string& out) {
   wire::append_bytes(out, 1, r.version);
@@ -146,6 +147,7 @@ constexpr uint32_t field_of() {
   if constexpr (std::is_same_v<Request, model::LeaseKeepAliveRequest>) return kLeaseKeepAliveField;
   if constexpr (std::is_same_v<Request, model::LeaseExpireRequest>) return kLeaseExpireField;
   if constexpr (std::is_same_v<Request, model::SettingsRequest>) return kSettingsField;
+  if constexpr (std::is_same_v<Request, model::RevisionBumpRequest>) return kRevisionBumpField;
   return 0;
 }
 
@@ -233,6 +235,8 @@ bool take_field(uint32_t field, std::string_view bytes, model::Command& out) {
       return take<model::LeaseExpireRequest>(bytes, out);
     case kSettingsField:
       return take<model::SettingsRequest>(bytes, out);
+    case kRevisionBumpField:
+      return take<model::RevisionBumpRequest>(bytes, out);
     // Questions, which etcd asks through its log. They change nothing.
     case kRange:
     case kDowngradeVersionTest:

@@ -32,8 +32,11 @@
 namespace keelson::engine {
 
 // Levels of the commands' meaning, see model::SettingsRequest: what a log begins with, one that may
-// hold sealed data, and the highest that this version knows.
-inline constexpr uint64_t kFirstLevel = 1, kSealedLevel = 2, kSupportedLevel = kSealedLevel;
+// hold sealed data, and one that may hold revision bumps.
+inline constexpr uint64_t kFirstLevel = 1, kSealedLevel = 2, kRevisionBumpLevel = 3;
+inline constexpr uint64_t kSupportedLevel = kRevisionBumpLevel;
+// No bump leads beyond it. The SQL log needs the bits above.
+inline constexpr Revision kMaxBumpedRevision = Revision{1} << 60;
 
 // Its gRPC code is Unavailable, so clients retry.
 inline constexpr model::Error kKeysReleased = model::Error::kTimeoutWaitAppliedIndex;

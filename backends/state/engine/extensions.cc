@@ -12,7 +12,8 @@ namespace wire = base::wire;
 bool is_extension(const model::Command& command) {
   return std::holds_alternative<model::LeaseKeepAliveRequest>(command.body) ||
          std::holds_alternative<model::LeaseExpireRequest>(command.body) ||
-         std::holds_alternative<model::SettingsRequest>(command.body);
+         std::holds_alternative<model::SettingsRequest>(command.body) ||
+         std::holds_alternative<model::RevisionBumpRequest>(command.body);
 }
 
 absl::Status check_level(const model::SettingsRequest& settings) {
@@ -37,6 +38,9 @@ void encode(const model::SettingsRequest& request, std::string& out) {
   settings.set_level(request.level);
   out += settings.SerializeAsString();
 }
+void encode(const model::RevisionBumpRequest& request, std::string& out) {
+  wire::append_int(out, 1, request.amount);
+}
 
 bool decode(std::string_view bytes, model::LeaseKeepAliveRequest& out) {
   wire::Reader reader(bytes);
@@ -60,6 +64,13 @@ bool decode(std::string_view bytes, model::SettingsRequest& out) {
   out.max_learners = settings.max_learners();
   out.level = settings.level();
   return true;
+}
+bool decode(std::string_view bytes, model::RevisionBumpRequest& out) {
+  wire::Reader reader(bytes);
+  while (reader.next()) {
+    if (reader.field() == 1) out.amount = reader.integer();
+  }
+  return reader.ok();
 }
 
 }  // namespace keelson::engine

@@ -15,6 +15,7 @@ namespace keelson::engine {
 inline constexpr uint32_t kLeaseKeepAliveField = 20001;
 inline constexpr uint32_t kLeaseExpireField = 20002;
 inline constexpr uint32_t kSettingsField = 20003;
+inline constexpr uint32_t kRevisionBumpField = 20004;
 // Of a lease's row, beside etcd's 1 to 3: the entry that last renewed it.
 inline constexpr uint32_t kRenewalField = 20001;
 // Of bucket `meta`; the value is the command's message.
@@ -28,8 +29,10 @@ absl::Status check_level(const model::SettingsRequest& settings);
 void encode(const model::LeaseKeepAliveRequest& request, std::string& out);
 void encode(const model::LeaseExpireRequest& request, std::string& out);
 void encode(const model::SettingsRequest& request, std::string& out);
+void encode(const model::RevisionBumpRequest& request, std::string& out);
 bool decode(std::string_view bytes, model::LeaseKeepAliveRequest& out);
 bool decode(std::string_view bytes, model::LeaseExpireRequest& out);
 bool decode(std::string_view bytes, model::SettingsRequest& out);
+bool decode(std::string_view bytes, model::RevisionBumpRequest& out);
 
 }  // namespace keelson::engine

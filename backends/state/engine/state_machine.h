@@ -123,7 +123,6 @@ class StateMachine final : public TxnHost {
 
   // apply_*.cc: one function per kind of command. `out` is the response body.
   model::Error dispatch(const model::Command& command, base::MonotonicTime now, Applied& applied);
-  model::Error refused_by_alarms(const model::Command& command) const;
   // May end Tables::unchecked_writes. REQUIRES: auth is enabled.
   model::Error check_permission(const model::Command& command);
   model::Error apply_auth(const model::AuthRequest& request, const model::Caller& caller);
@@ -135,6 +134,7 @@ class StateMachine final : public TxnHost {
   void apply_checkpoint(const model::LeaseCheckpointRequest& request);
   void apply_keep_alive(const model::LeaseKeepAliveRequest& request, base::MonotonicTime now,
                         std::string& out);
+  model::Error apply_bump(const model::RevisionBumpRequest& request);
   model::Error apply_expire(const model::LeaseExpireRequest& request);
   void apply_alarm(const model::Command& command, std::string& out);
   model::Error apply_tables(const model::Command& command);

@@ -1,4 +1,4 @@
-// Where a state goes to: written beside the place or in one transaction, read back, and only then
+// Where a state goes to: written beside the place or under a marker, read back, and only then
 // made whole in one step, so that what a killed run leaves is never taken for a store.
 #pragma once
 
@@ -15,8 +15,7 @@
 namespace keelson::migrate {
 
 // One thread. After an error the destination must be destroyed. Before write(), that leaves the
-// place as it was found; afterwards it rolls back the data and leaves the place marked as
-// unfinished.
+// place as it was found; afterwards it leaves the place marked as unfinished.
 class Destination {
  public:
   virtual ~Destination() = default;

@@ -9,14 +9,16 @@ namespace keelson::migrate {
 
 namespace {
 
-constexpr std::array<std::pair<std::string_view, Kind>, 7> kKinds = {
+constexpr std::array<std::pair<std::string_view, Kind>, 9> kKinds = {
     {{"snapshot", Kind::kSnapshot},
      {"native", Kind::kNative},
      {"sqlite", Kind::kSqlite},
      {"postgres", Kind::kPostgres},
      {"kine-sqlite", Kind::kKineSqlite},
      {"kine-postgres", Kind::kKinePostgres},
-     {"etcd", Kind::kEtcd}}};
+     {"etcd", Kind::kEtcd},
+     {"mysql", Kind::kMysql},
+     {"kine-mysql", Kind::kKineMysql}}};
 
 }  // namespace
 
@@ -35,14 +37,15 @@ absl::Status parse(std::string_view text, Endpoint& out) {
     return absl::InvalidArgumentError("missing path or address after " + std::string(known) + ":");
   }
   return absl::InvalidArgumentError(
-      "must start with one of snapshot:, native:, sqlite:, postgres:, kine-sqlite:, "
-      "kine-postgres:, etcd:");
+      "must start with one of snapshot:, native:, sqlite:, postgres:, mysql:, kine-sqlite:, "
+      "kine-postgres:, kine-mysql:, etcd:");
 }
 
 std::string shown(const Endpoint& endpoint) {
   const std::string kind(name_of(endpoint.kind));
   // The kind doubles as the URL's scheme.
-  if (kind.ends_with("postgres") && endpoint.place.starts_with("postgres://")) {
+  if ((kind.ends_with("postgres") && endpoint.place.starts_with("postgres://")) ||
+      endpoint.place.starts_with("mysql://")) {
     return kind + base::mask_passwords(endpoint.place.substr(endpoint.place.find(':')));
   }
   return kind + ":" + base::mask_passwords(endpoint.place);

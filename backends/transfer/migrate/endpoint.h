@@ -18,6 +18,8 @@ enum class Kind : uint8_t {
   kKineSqlite,    // kine-sqlite:FILE
   kKinePostgres,  // kine-postgres:URL, kine-postgres://...
   kEtcd,          // etcd:ENDPOINT
+  kMysql,         // mysql:URL, mysql://...
+  kKineMysql,     // kine-mysql:URL, kine-mysql://...
 };
 
 struct Endpoint {
@@ -33,6 +35,9 @@ struct Endpoint {
 // cli::parse_store_url(). The error does not repeat `text`, which may contain a password.
 absl::Status parse(std::string_view text, Endpoint& out);
 
+constexpr bool is_kine(Kind kind) {
+  return kind == Kind::kKineSqlite || kind == Kind::kKinePostgres || kind == Kind::kKineMysql;
+}
 std::string_view name_of(Kind kind);
 // The kind and the place, with passwords masked.
 std::string shown(const Endpoint& endpoint);

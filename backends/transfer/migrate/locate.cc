@@ -3,7 +3,9 @@
 #include <set>
 
 #include "api/base/status.h"
-#include "backends/sql/schema.h"
+#include "backends/mysql/mysql_database.h"
+#include "backends/postgres/postgres_database.h"
+#include "backends/sql/tables/schema.h"
 #include "backends/sql/text.h"
 #include "backends/sqlite/sqlite_database.h"
 #include "backends/sqlite/unfinished.h"
@@ -18,9 +20,9 @@ enum class Contents : uint8_t { kUnreachable, kNoPrivilege, kNothing, kKineTable
 
 struct Probe {
   Contents contents = Contents::kUnreachable;
-  int64_t cluster = 0;  // of a store
+  ClusterId cluster;  // of a store
   SqlPlace at;
-  sql::SqlError error;  // of connecting
+  absl::Status error;  // of connecting
 };
 
 bool may_create_tables(sql::Session& session, const std::string& schema) {
@@ -38,18 +40,18 @@ bool may_create_tables(sql::Session& session, const std::string& schema) {
 Probe probe(const std::string& url, const std::string& schema) {
   Probe out;
   out.at.database = make_postgres_database(url, schema);
-  out.error = out.at.database->connect(false, out.at.session);
+  auto connected = out.at.database->connect({});
+  out.error = connected.status();
   if (!out.error.ok()) return out;
+  out.at.session = *std::move(connected);
   sql::Session& session = *out.at.session;
-  bool found = false;
-  if (session.has_table("schema_version", found).ok() && found) {
+  if (session.has_table("schema_version").value_or(false)) {
     out.contents = Contents::kStore;
-    (void)session.execute(out.at.sql(sql::statements::kIdentity), {},
-                          [&](const sql::Row& row) { out.cluster = row.integer(0); });
+    out.cluster = sql::read_cluster_id(session).value_or(ClusterId());
   } else if (!may_create_tables(session, schema)) {
     out.contents = Contents::kNoPrivilege;
   } else {
-    const bool kine = session.has_table_anywhere("kine", found).ok() && found;
+    const bool kine = session.has_foreign_table("kine").value_or(false);
     out.contents = kine ? Contents::kKineTable : Contents::kNothing;
   }
   return out;
@@ -63,7 +65,7 @@ constexpr const char* kNameTheDatabase = "name the database in the URL with the 
 
 absl::Status choose_database(Endpoint& store, const std::string& schema) {
   Contents best = Contents::kUnreachable;
-  int64_t cluster = 0;
+  ClusterId cluster;
   for (const std::string& url : store.places) {
     const Probe found = probe(url, schema);
     if (found.contents > best) {
@@ -83,7 +85,7 @@ absl::Status choose_database(Endpoint& store, const std::string& schema) {
 bool is_unserved(sql::Session& session, const std::string& prefix) {
   const sql::Param unfinished = sql::kBeingFilled;
   bool unserved = false;
-  (void)session.execute(
+  (void)session.run(
       sql::replaced("SELECT 1 FROM {s}log_head, {s}schema_version WHERE version = $1 OR "
                     "(seq = 1 AND NOT EXISTS (SELECT 1 FROM {s}log))",
                     {{"{s}", prefix}}),
@@ -97,7 +99,7 @@ SqlPlace open_read_only(const std::string& path, base::FileSystem& files, base::
   if (!files.exists(path)) return out;
   auto database = sqlite::SqliteDatabase::open({path}, files, digests);
   if (!database.ok()) return out;
-  if (!(*database)->connect_read_only(out.session).ok()) out.session.reset();
+  out.session = (*database)->connect_read_only().value_or(nullptr);
   out.database = *std::move(database);
   return out;
 }
@@ -113,7 +115,7 @@ std::string find_unserved_schema(const SqlPlace& at, const std::string& schema) 
       "(SELECT 1 FROM pg_namespace WHERE CAST(nspname AS TEXT) = CAST($1 AS TEXT))",
       {&own, 1}, [&](const sql::Row& row) { others.emplace_back(row.text(0)); });
   for (const std::string& other : others) {
-    const std::string prefix = "\"" + sql::replaced(other, {{"\"", "\"\""}}) + "\".";
+    const std::string prefix = postgres::quoted_name(other) + ".";
     if (is_unserved(*at.session, prefix)) return other;
   }
   return "";
@@ -138,6 +140,7 @@ absl::Status locate(Endpoint& store, const std::string& schema, base::FileSystem
   if (store.kind == Kind::kPostgres) {
     return choose_database(store, store.schema.empty() ? schema : store.schema);
   }
+  if (store.kind == Kind::kMysql) return absl::OkStatus();
   const std::vector<std::string> found = existing_files(store.places, files);
   if (found.size() > 1) {
     return absl::FailedPreconditionError(
@@ -154,7 +157,7 @@ absl::Status locate_database(std::string& url, const std::vector<std::string>& p
   Probe own = probe(preferred, schema);
   if (own.error.ok()) url = preferred;
   if (url != preferred) own = probe(url, schema);
-  if (!own.error.ok() || own.contents == Contents::kStore) return own.error.status();
+  if (!own.error.ok() || own.contents == Contents::kStore) return own.error;
   for (const std::string& other : places) {
     if (other == url || probe(other, schema).contents != Contents::kStore) continue;
     // Both may be one database, whose tables another instance has just created.
@@ -185,19 +188,27 @@ bool has_unserved_copy(const std::string& path, base::FileSystem& files, base::D
 
 std::vector<std::string> find_kine_tables(const Endpoint& store, base::FileSystem& files,
                                           base::Digests& digests) {
-  const bool postgres = store.kind == Kind::kPostgres;
-  const SqlPlace at =
-      postgres ? probe(store.place, store.schema).at : open_read_only(store.place, files, digests);
+  SqlPlace at;
+  std::string_view query = "SELECT name FROM sqlite_master WHERE type = 'table' AND name = 'kine'";
+  if (store.kind == Kind::kPostgres) {
+    at = probe(store.place, store.schema).at;
+    query = "SELECT quote_ident(schemaname) || '.kine' FROM pg_tables WHERE tablename = 'kine'";
+  } else if (store.kind == Kind::kMysql) {
+    at.database = std::make_unique<mysql::MysqlDatabase>(
+        mysql::MysqlOptions{.dsn = base::parse_mysql_dsn(store.place).value()});
+    at.session = at.database->connect({}).value_or(nullptr);
+    query = "SHOW TABLES LIKE 'kine'";
+  } else {
+    at = open_read_only(store.place, files, digests);
+  }
   std::vector<std::string> tables;
   if (at.session == nullptr) return tables;
-  (void)at.session->execute(
-      postgres ? "SELECT quote_ident(schemaname) || '.kine' FROM pg_tables WHERE tablename = 'kine'"
-               : "SELECT name FROM sqlite_master WHERE type = 'table' AND name = 'kine'",
-      {}, [&](const sql::Row& row) { tables.emplace_back(row.text(0)); });
+  (void)at.session->execute(query, {},
+                            [&](const sql::Row& row) { tables.emplace_back(row.text(0)); });
   std::erase_if(tables, [&](const std::string& table) {
     bool empty = true;
-    const sql::SqlError error = at.session->execute("SELECT 1 FROM " + table + " LIMIT 1", {},
-                                                    [&](const sql::Row&) { empty = false; });
+    const absl::Status error = at.session->execute("SELECT 1 FROM " + table + " LIMIT 1", {},
+                                                   [&](const sql::Row&) { empty = false; });
     return error.ok() && empty;  // the table may belong to kine's own role
   });
   return tables;

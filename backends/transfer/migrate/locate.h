@@ -33,7 +33,7 @@ absl::Status locate_database(std::string& url, const std::vector<std::string>& p
 // file cannot be read.
 bool has_unserved_copy(const std::string& path, base::FileSystem& files, base::Digests& digests);
 
-// The names of kine's tables in the SQLite file or PostgreSQL database of `store`, except those
+// The names of kine's tables in the SQLite file or the database of `store`, except those
 // that are known to be empty. None if it cannot be opened. REQUIRES: this process does not have the
 // file open.
 std::vector<std::string> find_kine_tables(const Endpoint& store, base::FileSystem& files,

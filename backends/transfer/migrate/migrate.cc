@@ -19,9 +19,11 @@ std::unique_ptr<Source> make_source(const Options& options, const Parts& parts) 
       return make_native_source(options.from.place, options.wal_dir, options.encryption, parts);
     case Kind::kSqlite:
     case Kind::kPostgres:
+    case Kind::kMysql:
       return make_sql_source(options.from, options.postgres_schema, options.encryption, parts);
     case Kind::kKineSqlite:
     case Kind::kKinePostgres:
+    case Kind::kKineMysql:
       return make_kine_source(options.from, options.while_in_use, parts);
     case Kind::kEtcd:
       return make_etcd_source(options.from.place, options.access, options.encryption, parts);
@@ -37,9 +39,11 @@ std::unique_ptr<Destination> make_destination(const Options& options, const Part
       return make_native_destination(options.to.place, options.member, parts);
     case Kind::kSqlite:
     case Kind::kPostgres:
+    case Kind::kMysql:
       return make_sql_destination(options.to, options.postgres_schema, parts);
     case Kind::kKineSqlite:
     case Kind::kKinePostgres:
+    case Kind::kKineMysql:
       return make_kine_destination(options.to, parts);
     case Kind::kEtcd:
       return nullptr;
@@ -115,9 +119,7 @@ class Migration {
   // The destination is open to everybody only if the source was, or if the operator says so.
   absl::Status carry_auth(State& state) {
     const engine::AuthStatus auth = state.engine().auth_status();
-    const bool to_kine =
-        options_.to.kind == Kind::kKineSqlite || options_.to.kind == Kind::kKinePostgres;
-    if (to_kine && auth.revision > 1) {
+    if (is_kine(options_.to.kind) && auth.revision > 1) {
       report_.notes.emplace_back("users and roles are not copied, because kine has none");
     }
     if (!auth.enabled) return absl::OkStatus();
@@ -126,7 +128,7 @@ class Migration {
           "authentication is enabled in the source and disabled in the destination");
       return state.disable_auth();
     }
-    if (to_kine) {
+    if (is_kine(options_.to.kind)) {
       return absl::FailedPreconditionError(
           "authentication is enabled in the source, and kine has no users or roles: pass "
           "--disable-auth to create a store without access control");

@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "api/base/status.h"
-#include "backends/sql/loader.h"
-#include "backends/sql/schema.h"
+#include "api/base/waiter.h"
+#include "backends/sql/tables/log_table.h"
+#include "backends/sql/tables/schema.h"
+#include "backends/sql/tables/transaction_chain.h"
 #include "backends/sqlite/sqlite_database.h"
 #include "backends/sqlite/unfinished.h"
 
@@ -15,7 +17,7 @@ namespace {
 
 // PostgreSQL needs a moment to notice that the previous command was killed.
 constexpr int kLockAttempts = 30;
-constexpr std::string_view kLockPause = "SELECT 1 FROM pg_sleep(0.1)";
+constexpr base::Duration kLockPause = std::chrono::milliseconds(100);
 // Otherwise a command whose machine lost power would hold the lock for two hours.
 constexpr std::string_view kDetectDeadClient =
     "SELECT set_config('tcp_keepalives_idle', '10', true), "
@@ -32,7 +34,7 @@ SqlClaim::SqlClaim(Endpoint to, std::string schema, const Parts& parts)
       found_version_(sql::kBeingFilled) {}
 
 SqlClaim::~SqlClaim() {
-  if (found_version_ != sql::kBeingFilled) warn_if_still_marked(parts_, unmark_tables().status());
+  if (found_version_ != sql::kBeingFilled) warn_if_still_marked(parts_, unmark_tables());
   if (at_.session != nullptr) at_.session->rollback();
   at_.session.reset();
   created_.remove();  // while the file is still locked
@@ -40,7 +42,7 @@ SqlClaim::~SqlClaim() {
 
 absl::Status SqlClaim::acquire() {
   if (to_.kind == Kind::kSqlite) return acquire_file();
-  KEELSON_ASSIGN_OR_RETURN(at_, open_sql(to_, schema_, parts_));
+  KEELSON_ASSIGN_OR_RETURN(at_, open_sql(to_, schema_, parts_, /*create_database=*/true));
   return mark_tables();
 }
 
@@ -57,9 +59,10 @@ absl::Status SqlClaim::acquire_file() {
   const bool new_lock = !files.exists(path + ".lock");
   KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<sqlite::SqliteDatabase> database,
                            sqlite::SqliteDatabase::open({to_.place}, files, parts_.digests));
-  const sql::SqlError error = database->connect_read_only(at_.session);
+  auto session = database->connect_read_only();
   at_.database = std::move(database);
-  if (!error.ok()) return base::with_context("cannot connect to " + shown(to_), error.status());
+  KEELSON_RETURN_IF_ERROR(base::with_context("cannot connect to " + shown(to_), session.status()));
+  at_.session = *std::move(session);
   KEELSON_ASSIGN_OR_RETURN(const int64_t version, read_version());
   if (version != 0) KEELSON_RETURN_IF_ERROR(check_empty());
   at_.session.reset();
@@ -80,71 +83,96 @@ absl::Status SqlClaim::create_marker() {
 // Servers must see the marker, so it is committed, and the lock is then taken again. Another
 // command may get in between, so each step checks again.
 absl::Status SqlClaim::mark_tables() {
+  sql::Session& session = *at_.session;
   KEELSON_ASSIGN_OR_RETURN(int64_t found, read_version());
   bool new_schema = false;
   if (found == 0 && to_.kind == Kind::kPostgres) {
-    const sql::SqlError error =
-        at_.session->execute(at_.sql("SELECT 1 WHERE to_regnamespace({schema_name}) IS NULL"), {},
-                             [&](const sql::Row&) { new_schema = true; });
-    KEELSON_RETURN_IF_ERROR(with_endpoint(error.status()));
+    KEELSON_RETURN_IF_ERROR(with_endpoint(
+        session.execute("SELECT 1 WHERE to_regnamespace($1) IS NULL", {sql::Text{quoted_schema()}},
+                        [&](const sql::Row&) { new_schema = true; })));
   }
   if (found != sql::kBeingFilled) {
-    KEELSON_RETURN_IF_ERROR(with_endpoint(
-        sql::prepare_schema(*at_.database, *at_.session, parts_.random, sql::kBeingFilled)));
+    KEELSON_RETURN_IF_ERROR(
+        with_endpoint(sql::prepare_schema(session, parts_.random, sql::kBeingFilled)));
   }
   KEELSON_RETURN_IF_ERROR(check_empty());
   KEELSON_RETURN_IF_ERROR(lock_tables());
   KEELSON_ASSIGN_OR_RETURN(const int64_t version, read_version());
   if (version != sql::kBeingFilled) {
     found = version;
-    KEELSON_RETURN_IF_ERROR(with_endpoint(set_version(sql::kBeingFilled).status()));
-    KEELSON_RETURN_IF_ERROR(with_endpoint(at_.session->commit().status()));
+    KEELSON_RETURN_IF_ERROR(with_endpoint(sql::set_schema_version(session, sql::kBeingFilled)));
+    KEELSON_RETURN_IF_ERROR(with_endpoint(session.commit()));
     KEELSON_RETURN_IF_ERROR(lock_tables());
   }
   found_version_ = found;
   new_schema_ = new_schema;
-  if (to_.kind == Kind::kSqlite) return absl::OkStatus();
-  // As the last statement, this also keeps a schema named "kine" from looking like a running kine.
-  return with_endpoint(at_.session->execute(kDetectDeadClient).status());
+  return detect_dead_client();
+}
+
+// As the last statement, this also keeps a schema named "kine" from looking like a running kine.
+absl::Status SqlClaim::detect_dead_client() {
+  if (to_.kind != Kind::kPostgres) return absl::OkStatus();
+  return with_endpoint(at_.session->execute(kDetectDeadClient));
 }
 
 absl::Status SqlClaim::lock_tables() {
-  bool taken = false;
-  sql::SqlError error = at_.session->begin();
-  for (int attempt = 0; error.ok() && !taken && attempt < kLockAttempts; ++attempt) {
-    if (attempt > 0) error = at_.session->execute(kLockPause);
-    if (error.ok()) error = at_.session->lock(false, taken);
-  }
-  KEELSON_RETURN_IF_ERROR(with_endpoint(error.status()));
-  return taken ? check_empty() : claimed_error(shown(to_));
+  const absl::StatusOr<bool> taken = try_lock();
+  KEELSON_RETURN_IF_ERROR(with_endpoint(taken.status()));
+  return *taken ? check_empty() : claimed_error(shown(to_));
 }
 
-sql::SqlError SqlClaim::unmark_tables() {
-  sql::SqlError error = found_version_ != 0 ? set_version(found_version_)
-                                            : sql::drop_tables(*at_.database, *at_.session);
-  if (error.ok() && found_version_ == 0 && new_schema_) {
-    error = at_.session->execute(at_.sql("DROP SCHEMA {schema}"));
+// A running command releases the lock between its transactions, but then changes its token.
+absl::StatusOr<bool> SqlClaim::try_lock() {
+  constexpr int kUnchangedAttempts = 10;
+  sql::Session& session = *at_.session;
+  std::string last_token;
+  for (int attempt = 0, unchanged = 0; attempt < kLockAttempts; ++attempt) {
+    KEELSON_RETURN_IF_ERROR(session.begin(sql::Isolation::kReadCommitted));
+    KEELSON_ASSIGN_OR_RETURN(const bool taken, session.lock(false));
+    KEELSON_ASSIGN_OR_RETURN(const std::string token, sql::TransactionChain::read_token(session));
+    unchanged = taken && token == std::exchange(last_token, token) ? unchanged + 1 : 0;
+    if (taken && (token.empty() || at_.database->exclusive() || unchanged >= kUnchangedAttempts))
+      return true;
+    session.rollback();
+    base::Waiter().sleep(kLockPause);
   }
-  return error.ok() ? at_.session->commit() : error;
+  return false;
+}
+
+std::string SqlClaim::quoted_schema() const {
+  const std::string& prefix = at_.database->dialect().prefix;
+  return prefix.substr(0, prefix.size() - 1);
+}
+
+absl::Status SqlClaim::unmark_tables() {
+  sql::Session& session = *at_.session;
+  KEELSON_RETURN_IF_ERROR(found_version_ != 0 ? sql::set_schema_version(session, found_version_)
+                                              : sql::drop_tables(session));
+  if (found_version_ == 0 && new_schema_) {
+    KEELSON_RETURN_IF_ERROR(
+        session.run("DROP SCHEMA " + quoted_schema(), {}, sql::ignore_row).status());
+  }
+  return session.commit();
 }
 
 absl::Status SqlClaim::begin_write() {
   if (to_.kind == Kind::kSqlite) {
     created_.keep();
-    KEELSON_RETURN_IF_ERROR(with_endpoint(at_.database->connect(false, at_.session).status()));
+    auto session = at_.database->connect({});
+    KEELSON_RETURN_IF_ERROR(with_endpoint(session.status()));
+    at_.session = *std::move(session);
     KEELSON_RETURN_IF_ERROR(mark_tables());
   }
-  // Waits for a server that appends; it finds the new head afterwards, and loads.
-  const sql::SqlError error = at_.session->execute(at_.sql(sql::statements::kLockHead));
-  KEELSON_RETURN_IF_ERROR(with_endpoint(error.status()));
-  KEELSON_RETURN_IF_ERROR(check_empty());
+  KEELSON_RETURN_IF_ERROR(exclude_servers());
   found_version_ = sql::kBeingFilled;
   return absl::OkStatus();
 }
 
-sql::SqlError SqlClaim::set_version(int64_t version) {
-  const sql::Param to = version;
-  return at_.session->execute(at_.sql(sql::statements::kSetVersion), {&to, 1});
+absl::Status SqlClaim::exclude_servers() {
+  // Waits for a server that appends; it finds the new head afterwards, and loads.
+  KEELSON_RETURN_IF_ERROR(with_endpoint(sql::lock_head(*at_.session)));
+  KEELSON_RETURN_IF_ERROR(check_empty());
+  return detect_dead_client();
 }
 
 absl::Status SqlClaim::before_commit() {
@@ -155,25 +183,14 @@ absl::Status SqlClaim::before_commit() {
 
 // 0 if there are no tables.
 absl::StatusOr<int64_t> SqlClaim::read_version() {
-  bool exists = false;
-  int64_t version = 0;
-  sql::SqlError error = at_.session->has_table("schema_version", exists);
-  if (error.ok() && exists) {
-    error = at_.session->execute(at_.sql(sql::statements::kSchemaVersionOf), {},
-                                 [&](const sql::Row& row) { version = row.integer(0); });
-  }
-  KEELSON_RETURN_IF_ERROR(with_endpoint(error.status()));
-  return version;
+  const absl::StatusOr<int64_t> version = sql::read_schema_version(*at_.session);
+  return version.ok() ? version : with_endpoint(version.status());
 }
 
 absl::Status SqlClaim::check_empty() {
-  int64_t seq = -1;
-  sql::CheckpointHeader header;
-  sql::SqlError error = at_.session->execute(at_.sql("SELECT seq FROM {s}log_head"), {},
-                                             [&](const sql::Row& row) { seq = row.integer(0); });
-  if (error.ok()) error = sql::read_header(*at_.database, *at_.session, header);
-  if (!error.ok()) return with_endpoint(error.status());
-  if (seq == 0 && header.applied_index == 0) return absl::OkStatus();
+  const absl::StatusOr<int64_t> used = at_.session->query_integer(
+      "SELECT h.seq + c.applied_index FROM {s}log_head h, {s}checkpoint c");
+  if (!used.ok() || *used == 0) return with_endpoint(used.status());
   return absl::AlreadyExistsError(shown(to_) +
                                   " already contains data; the destination must be empty");
 }

@@ -1,7 +1,7 @@
 // The claim of a restore or migration on Keelson's tables. It keeps servers and other commands out,
 // and servers also after this process is killed.
 //
-// The tables have the version sql::kBeingFilled until the commit. PostgreSQL gets them at once, and
+// The tables have the version sql::kBeingFilled until the commit. A server gets them at once, and
 // an open transaction holds the schema's lock. An SQLite file is locked and gets a marker beside it
 // (backends/sqlite/unfinished.h); its tables wait until the source, which may be the same file, is
 // closed.
@@ -26,10 +26,11 @@ class SqlClaim {
 
   // AlreadyExists if the tables contain data.
   absl::Status acquire();
-  // Leaves place() in a transaction that excludes all other writers from the empty tables.
+  // Leaves place() in a transaction that excludes all other writers. The tables are empty, except
+  // for the rows of kv that an interrupted command has left.
   absl::Status begin_write();
-  // In that transaction, replaces the marker in the tables.
-  sql::SqlError set_version(int64_t version);
+  // Repeats that in a later transaction, which holds the lock.
+  absl::Status exclude_servers();
   // Removes the marker of an SQLite file. Until the commit, the one in the tables remains.
   absl::Status before_commit();
 
@@ -39,8 +40,11 @@ class SqlClaim {
   absl::Status acquire_file();
   absl::Status create_marker();
   absl::Status mark_tables();
+  absl::Status detect_dead_client();
+  std::string quoted_schema() const;
   absl::Status lock_tables();
-  sql::SqlError unmark_tables();
+  absl::StatusOr<bool> try_lock();
+  absl::Status unmark_tables();
   absl::StatusOr<int64_t> read_version();
   absl::Status check_empty();
   absl::Status with_endpoint(const absl::Status& status) const;

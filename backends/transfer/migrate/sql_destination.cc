@@ -1,17 +1,15 @@
-// Keelson's tables in SQLite or PostgreSQL, filled in one transaction.
+// Keelson's tables in an SQL database. The last transaction turns them into a store.
 #include <algorithm>
-#include <array>
+#include <memory>
 #include <utility>
-#include <vector>
 
 #include "api/base/bytes.h"
 #include "api/base/status.h"
-#include "backends/sql/key_row.h"
-#include "backends/sql/keyring_fence.h"
-#include "backends/sql/keyring_table.h"
-#include "backends/sql/loader.h"
-#include "backends/sql/schema.h"
-#include "backends/sql/statements.h"
+#include "backends/sql/crypt/keyring_fence.h"
+#include "backends/sql/crypt/keyring_table.h"
+#include "backends/sql/tables/kv_table.h"
+#include "backends/sql/tables/loader.h"
+#include "backends/sql/tables/schema.h"
 #include "backends/transfer/migrate/destination.h"
 #include "backends/transfer/migrate/outgoing.h"
 #include "backends/transfer/migrate/sql_claim.h"
@@ -19,19 +17,8 @@
 namespace keelson::migrate {
 
 using backends::Bucket;
-using sql::Bytes;
-using sql::Param;
-using sql::Row;
-using sql::SqlError;
-using sql::Text;
-namespace statements = sql::statements;
 
 namespace {
-
-constexpr size_t kHeldBytes = size_t{1} << 20;
-constexpr std::array<std::string_view, 3> kRowColumns = {"bucket", "key", "value"};
-constexpr std::string_view kSetHead =
-    "UPDATE {s}log_head SET seq = $1, next_index = $2, hash = $3 WHERE seq = 0";
 
 class SqlDestination final : public Destination {
  public:
@@ -50,36 +37,22 @@ class SqlDestination final : public Destination {
     Outgoing outgoing(*rows, std::move(own));
     outgoing.tell(progress, static_cast<uint64_t>(state.engine().live_row_bytes()));
     KEELSON_RETURN_IF_ERROR(claim_.begin_write());
-    SqlError error;
-    if (state.keys()->encrypts()) error = write_keyring(state.keys()->portable_keyring());
-    if (error.ok()) error = write_keys(outgoing, *state.keys());
-    if (error.ok()) error = write_buckets(outgoing);
-    if (error.ok()) error = move_head(outgoing);
-    // A server with keys that was stopped before its first entry leaves seeds.
-    bool seeds = false;
-    if (error.ok()) error = at_.session->has_table("seeds", seeds);
-    if (error.ok())
-      error = claim_.set_version(seeds ? sql::kEncryptedVersion : sql::kSchemaVersion);
-    return with_endpoint(error.status());
+    return with_endpoint(write_tables(outgoing, *state.keys()));
   }
 
   absl::Status read_back(State& state) override {
-    sql::CheckpointHeader header;
-    SqlError error = sql::read_header(*at_.database, *at_.session, header);
-    if (!error.ok()) return with_endpoint(error.status());
-    sql::Loader rows(*at_.database, *at_.session, header, state.keys());
-    return with_endpoint(state.install(rows));
+    const auto rows = sql::Loader::open(*at_.session, state.keys());
+    return with_endpoint(rows.ok() ? state.install(**rows) : rows.status());
   }
 
   absl::Status finish() override {
     KEELSON_RETURN_IF_ERROR(claim_.before_commit());
-    SqlError error = at_.session->commit();
-    if (error.failure == sql::Failure::kLost) {
-      error.text +=
-          " (the commit may have succeeded: the destination is either empty or complete; run this "
-          "command again to find out)";
-    }
-    return with_endpoint(error.status());
+    const absl::Status status = at_.session->commit();
+    if (status.code() != sql::kConnectionLost) return with_endpoint(status);
+    return with_endpoint(sql::error(
+        status.code(), base::error_text(status) +
+                           " (the commit may have succeeded: the destination is either empty or "
+                           "complete; run this command again to find out)"));
   }
 
  private:
@@ -87,82 +60,63 @@ class SqlDestination final : public Destination {
     return base::with_context(shown(to_), status);
   }
 
-  SqlError write_keyring(const crypt::Keyring& keyring) {
-    bool exists = false;
-    SqlError error = at_.session->has_table("seeds", exists);
-    if (error.ok()) error = sql::put_keyring(*at_.database, *at_.session, keyring, exists);
-    return error.ok() ? sql::update_fence(*at_.database, *at_.session, keyring) : error;
+  absl::Status write_tables(const Outgoing& rows, const crypt::Keys& keys) {
+    sql::Session& session = *at_.session;
+    sql::TransactionChain chain(session, {.owner = static_cast<int64_t>(parts_.random.next() >> 1),
+                                          .after_begin = [&] { return claim_.exclude_servers(); }});
+    KEELSON_RETURN_IF_ERROR(sql::delete_key_rows_after(session, chain, -1));
+    KEELSON_ASSIGN_OR_RETURN(const sql::CheckpointHeader empty, sql::read_header(session));
+    if (keys.encrypts()) KEELSON_RETURN_IF_ERROR(sql::add_encryption_schema(session));
+    KEELSON_RETURN_IF_ERROR(sql::insert_key_rows(
+        session, chain, keys, [&](const auto& visit) { rows.rows(Bucket::kKey, visit); }));
+    KEELSON_RETURN_IF_ERROR(write_buckets(rows, chain));
+    // Last, so that an interrupted command leaves no keyring.
+    if (keys.encrypts()) {
+      const crypt::Keyring keyring = keys.portable_keyring();
+      KEELSON_RETURN_IF_ERROR(sql::put_keyring(session, keyring, !at_.database->exclusive()));
+      KEELSON_RETURN_IF_ERROR(sql::update_fence(session, keyring));
+    }
+    KEELSON_RETURN_IF_ERROR(move_head(rows, empty.at.seq));
+    KEELSON_RETURN_IF_ERROR(chain.end());
+    // A server with keys that was stopped before its first entry also leaves a keyring.
+    KEELSON_ASSIGN_OR_RETURN(const crypt::Keyring stored, sql::read_keyring(session));
+    return sql::set_schema_version(
+        session, stored == crypt::Keyring() ? sql::kSchemaVersion : sql::kEncryptedVersion);
   }
 
-  SqlError write_keys(const Outgoing& rows, const crypt::Keys& keys) {
-    std::span<const std::string_view> names = sql::kKeyColumns;
-    if (keys.encrypts()) names = sql::kEncryptedKeyColumns;
-    std::string encrypted;
-    std::vector<std::pair<std::string, std::string>> portion;
-    size_t held = 0;
-    SqlError error;
-    auto flush = [&] {
-      size_t at = 0;
-      error = at_.session->insert_rows("kv", names, [&](std::span<Param> columns) {
-        if (at == portion.size()) return false;
-        sql::to_columns(portion[at].first, portion[at].second, columns);
-        if (keys.encrypts()) sql::encrypt_columns(keys, columns, encrypted);
-        ++at;
-        return true;
-      });
-      portion.clear();
-      held = 0;
-      return error.ok();
-    };
-    rows.rows(Bucket::kKey, [&](std::string_view key, std::string_view value) {
-      portion.emplace_back(key, value);
-      held += key.size() + value.size();
-      return held < kHeldBytes || flush();
-    });
-    if (error.ok() && !portion.empty()) flush();
-    return error;
-  }
-
-  SqlError write_buckets(const Outgoing& rows) {
-    SqlError error;
-    for (int i = 0; error.ok() && i < backends::kBucketCount; ++i) {
+  absl::Status write_buckets(const Outgoing& rows, sql::TransactionChain& chain) {
+    sql::Journal journal;
+    for (int i = 0; i < backends::kBucketCount; ++i) {
       const auto bucket = static_cast<Bucket>(i);
       if (bucket == Bucket::kKey) continue;
-      std::vector<std::pair<std::string, std::string>> all;
+      sql::RowMap all;
       rows.rows(bucket, [&](std::string_view key, std::string_view value) {
-        all.emplace_back(key, value);
+        all.emplace(key, value);
         return true;
       });
-      if (all.empty()) continue;
-      size_t at = 0;
-      error = at_.session->insert_rows("etcd_rows", kRowColumns, [&](std::span<Param> columns) {
-        if (at == all.size()) return false;
-        columns[0] = Text{backends::bucket_name(bucket)};
-        columns[1] = Bytes{all[at].first};
-        columns[2] = Bytes{all[at].second};
-        ++at;
-        return true;
-      });
+      KEELSON_ASSIGN_OR_RETURN(const sql::StoredBucket left,
+                               sql::read_bucket(*at_.session, bucket));
+      journal.change_bucket(bucket, left,
+                            sql::split_bucket(at_.database->dialect(), std::move(all), {}));
     }
-    return error;
+    return journal.apply(*at_.session, chain);
   }
 
   // The log begins behind a batch 1 that nobody needs: all of it is in the tables.
-  SqlError move_head(const Outgoing& rows) {
-    std::string hash(32, '\0');  // of a history of its own
+  absl::Status move_head(const Outgoing& rows, int64_t old_seq) {
+    sql::CheckpointHeader header{.at = {1, rows.index().value() + 1},
+                                 .applied_index = rows.index().value(),
+                                 .revision = rows.revision()};
+    std::string& hash = header.at.hash;  // of a history of its own
     for (size_t i = 0; i < hash.size(); i += 8) base::store_le64(&hash[i], parts_.random.next());
-    Revision finished = -1;
     rows.rows(Bucket::kMeta, [&](std::string_view key, std::string_view value) {
-      if (key == "finishedCompactRev") finished = sql::revision_of(value).main;
+      if (key == "finishedCompactRev") header.finished_compact = sql::revision_of(value).main;
       return true;
     });
-    const auto index = static_cast<int64_t>(rows.index().value());
-    const std::array<Param, 3> head = {int64_t{1}, index + 1, Bytes{hash}};
-    SqlError error = at_.session->execute(at_.sql(kSetHead), head);
-    if (!error.ok()) return error;
-    const std::array<Param, 7> to = {int64_t{0},  int64_t{1},      index,   index + 1,
-                                     Bytes{hash}, rows.revision(), finished};
-    return at_.session->execute(at_.sql(statements::kMoveCheckpoint), to, [](const Row&) {});
+    KEELSON_RETURN_IF_ERROR(at_.session->execute(
+        "UPDATE {s}log_head SET seq = 1, next_index = $1, hash = $2 WHERE seq = 0",
+        {static_cast<int64_t>(header.at.next_index), sql::Bytes{hash}}));
+    return sql::write_header(*at_.session, old_seq, header);
   }
 
   const Endpoint to_;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "api/base/status.h"
+#include "backends/mysql/mysql_database.h"
 #include "backends/postgres/postgres_database.h"
 #include "backends/sqlite/sqlite_database.h"
 #include "backends/sqlite/unfinished.h"
@@ -20,8 +21,8 @@ std::unique_ptr<sql::Database> make_postgres_database(const std::string& url,
   return std::make_unique<postgres::PostgresDatabase>(std::move(options));
 }
 
-absl::StatusOr<SqlPlace> open_sql(const Endpoint& at, const std::string& schema,
-                                  const Parts& parts) {
+absl::StatusOr<SqlPlace> open_sql(const Endpoint& at, const std::string& schema, const Parts& parts,
+                                  bool create_database) {
   SqlPlace out;
   if (at.kind == Kind::kSqlite) {
     KEELSON_RETURN_IF_ERROR(sqlite::refuse_unfinished(at.place, parts.files));
@@ -30,11 +31,19 @@ absl::StatusOr<SqlPlace> open_sql(const Endpoint& at, const std::string& schema,
     }
     KEELSON_ASSIGN_OR_RETURN(out.database,
                              sqlite::SqliteDatabase::open({at.place}, parts.files, parts.digests));
+  } else if (at.kind == Kind::kMysql) {
+    KEELSON_ASSIGN_OR_RETURN(base::MysqlDsn dsn, base::parse_mysql_dsn(at.place));
+    out.database = std::make_unique<mysql::MysqlDatabase>(
+        mysql::MysqlOptions{.dsn = std::move(dsn),
+                            .schema = schema,
+                            .create_database = create_database,
+                            .limit_idle_time = false});
   } else {
     out.database = make_postgres_database(at.place, at.schema.empty() ? schema : at.schema);
   }
-  sql::SqlError error = out.database->connect(false, out.session);
-  if (!error.ok()) return base::with_context("cannot connect to " + shown(at), error.status());
+  auto session = out.database->connect({});
+  KEELSON_RETURN_IF_ERROR(base::with_context("cannot connect to " + shown(at), session.status()));
+  out.session = *std::move(session);
   return out;
 }
 

@@ -1,22 +1,18 @@
-// Keelson's tables in SQLite or PostgreSQL: the checkpoint and the log behind it, in one snapshot.
+// Keelson's tables in an SQL database: the checkpoint and the log behind it, in one snapshot.
 #include <utility>
 #include <vector>
 
 #include "api/base/status.h"
-#include "backends/sql/batch.h"
-#include "backends/sql/encryption.h"
-#include "backends/sql/loader.h"
-#include "backends/sql/schema.h"
-#include "backends/sql/statements.h"
+#include "backends/sql/crypt/encryption.h"
+#include "backends/sql/tables/batch.h"
+#include "backends/sql/tables/instance_table.h"
+#include "backends/sql/tables/loader.h"
+#include "backends/sql/tables/log_table.h"
+#include "backends/sql/tables/schema.h"
 #include "backends/transfer/migrate/source.h"
 #include "backends/transfer/migrate/sql_place.h"
 
 namespace keelson::migrate {
-
-using sql::Param;
-using sql::Row;
-using sql::SqlError;
-namespace statements = sql::statements;
 
 namespace {
 
@@ -33,15 +29,10 @@ class SqlSource final : public Source {
 
   absl::Status open() override {
     KEELSON_ASSIGN_OR_RETURN(at_, open_sql(from_, schema_, parts_));
-    bool there = false;
-    SqlError error = at_.session->has_table("schema_version", there);
-    if (error.ok() && !there) return absl::NotFoundError(shown(from_) + " has no Keelson tables");
-    int64_t version = 0;
-    if (error.ok()) {
-      error = at_.session->execute(at_.sql(statements::kSchemaVersionOf), {},
-                                   [&](const Row& row) { version = row.integer(0); });
-    }
-    if (!error.ok()) return with_endpoint(error.status());
+    const absl::StatusOr<int64_t> found = sql::read_schema_version(*at_.session);
+    KEELSON_RETURN_IF_ERROR(with_endpoint(found.status()));
+    const int64_t version = *found;
+    if (version == 0) return absl::NotFoundError(shown(from_) + " has no Keelson tables");
     if (version == sql::kBeingFilled) {
       return absl::FailedPreconditionError("a migration into " + shown(from_) +
                                            " was not finished: it contains no data");
@@ -58,15 +49,11 @@ class SqlSource final : public Source {
   }
 
   absl::Status load(State& state) override {
-    SqlError error = at_.session->begin(sql::Isolation::kSnapshot);
-    sql::CheckpointHeader header;
-    if (error.ok()) error = sql::read_header(*at_.database, *at_.session, header);
-    if (error.ok()) error = sql::check_whole(*at_.database, *at_.session, header);
-    if (!error.ok()) return with_endpoint(error.status());
-    if (header.applied_index != 0) {
-      sql::Loader rows(*at_.database, *at_.session, header, key_manager_.keys());
-      KEELSON_RETURN_IF_ERROR(with_endpoint(state.install(rows)));
-    }
+    KEELSON_RETURN_IF_ERROR(with_endpoint(at_.session->begin(sql::Isolation::kSnapshot)));
+    const auto rows = sql::Loader::open(*at_.session, key_manager_.keys());
+    KEELSON_RETURN_IF_ERROR(with_endpoint(rows.status()));
+    const sql::CheckpointHeader& header = (*rows)->header();
+    if (header.applied_index != 0) KEELSON_RETURN_IF_ERROR(with_endpoint(state.install(**rows)));
     KEELSON_RETURN_IF_ERROR(replay(header.at, state));
     at_.session->rollback();
     // A supervisor may have restarted a server in the meantime.
@@ -83,25 +70,19 @@ class SqlSource final : public Source {
 
   // Works on a copy, because the source must not be modified.
   absl::Status load_keyring() {
-    crypt::Keyring keyring;
-    bool good = true;
-    SqlError error = at_.session->execute(at_.sql(statements::kKeyring), {}, [&](const Row& row) {
-      good = crypt::decode(row.text(0), keyring);
-    });
-    if (!error.ok()) return with_endpoint(error.status());
-    if (!good) return corrupt("table seeds does not contain a valid keyring");
-    crypt::MemoryKeyringStore seeds(std::move(keyring));
+    absl::StatusOr<crypt::Keyring> keyring = sql::read_keyring(*at_.session);
+    KEELSON_RETURN_IF_ERROR(with_endpoint(keyring.status()));
+    crypt::MemoryKeyringStore seeds(*std::move(keyring));
     return with_endpoint(key_manager_.open_read_only(seeds));
   }
 
   // What other processes append from now on would be lost.
   absl::Status check_unused() {
     std::string names;
-    const Param age = sql::kLiveMilliseconds;
-    SqlError error = at_.session->execute(
-        at_.sql(statements::kLive), {&age, 1},
-        [&](const Row& row) { names.append(names.empty() ? "" : ", ").append(row.text(1)); });
-    if (!error.ok()) return with_endpoint(error.status());
+    const auto live = sql::read_instances(*at_.session, sql::kLiveMilliseconds);
+    KEELSON_RETURN_IF_ERROR(with_endpoint(live.status()));
+    for (const sql::InstanceRow& each : *live)
+      names.append(names.empty() ? "" : ", ").append(each.name);
     if (names.empty()) return absl::OkStatus();
     return absl::FailedPreconditionError(
         "stop the servers on " + shown(from_) + " first: " + names +
@@ -112,23 +93,11 @@ class SqlSource final : public Source {
   absl::Status replay(sql::Position at, State& state) {
     sql::Encryption encryption(&key_manager_, *at_.database, 0);
     for (bool more = true; more;) {
-      std::vector<sql::LogRow> rows;
-      const Param after = at.seq;
-      SqlError error =
-          at_.session->execute(at_.sql(statements::kTail), {&after, 1}, [&](const Row& row) {
-            sql::LogRow& out = rows.emplace_back();
-            out.after.seq = row.integer(0);
-            out.id = {row.integer(1), row.integer(2)};
-            out.first_index = static_cast<uint64_t>(row.integer(3));
-            out.entries = row.integer(4);
-            out.after.hash = row.bytes(5);
-            out.commands = row.bytes(6);
-          });
-      if (!error.ok()) return with_endpoint(error.status());
-      for (const sql::LogRow& row : rows) {
+      const auto rows = sql::read_batches(*at_.session, at.seq);
+      KEELSON_RETURN_IF_ERROR(with_endpoint(rows.status()));
+      for (const sql::LogRow& row : *rows)
         KEELSON_RETURN_IF_ERROR(follow(row, encryption, at, state));
-      }
-      more = !rows.empty();
+      more = !rows->empty();
     }
     return check_head(at);
   }
@@ -159,16 +128,10 @@ class SqlSource final : public Source {
   }
 
   absl::Status check_head(const sql::Position& at) {
-    sql::Position head;
-    const Param seq = at.seq;
-    SqlError error =
-        at_.session->execute(at_.sql(statements::kLook), {&seq, 1}, [&](const Row& row) {
-          head = {row.integer(0), static_cast<uint64_t>(row.integer(1)), std::string(row.bytes(2))};
-        });
-    if (!error.ok()) return with_endpoint(error.status());
-    if (head == at) return absl::OkStatus();
+    const absl::StatusOr<sql::Head> head = sql::read_head(*at_.session, at);
+    if (!head.ok() || head->at == at) return with_endpoint(head.status());
     return corrupt("the log ends at batch " + std::to_string(at.seq) + ", but log_head is at " +
-                   std::to_string(head.seq));
+                   std::to_string(head->at.seq));
   }
 
   const Endpoint from_;

@@ -14,6 +14,7 @@ DoctorReport diagnose(const Facts& facts) {
   check_cluster(facts, report.findings);
   check_storage(facts, report.findings);
   check_postgres(facts, report.findings);
+  check_mysql(facts, report.findings);
   check_protection(facts, report.findings);
   report.findings.insert(report.findings.end(), settings.config_findings.begin(),
                          settings.config_findings.end());

@@ -32,8 +32,11 @@ class Check {
 void check_cluster(const Facts& facts, std::vector<Finding>& out);
 void check_storage(const Facts& facts, std::vector<Finding>& out);
 void check_postgres(const Facts& facts, std::vector<Finding>& out);
+void check_mysql(const Facts& facts, std::vector<Finding>& out);
 void check_protection(const Facts& facts, std::vector<Finding>& out);
 
+// Whether a database has room for another instance. A negative limit means none.
+void check_connections(int64_t used, int64_t limit, const std::string& limit_name, Check& check);
 // Also for the files of a client.
 void check_certificate(const CertificateStatus& certificate, int64_t now_seconds,
                        std::vector<Finding>& out);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/base/status.h"
+#include "backends/mysql/mysql_database.h"
 #include "shim/diagnostics/doctor/peer_probe.h"
 #include "shim/diagnostics/key_scan.h"
 
@@ -71,6 +72,8 @@ Facts Collector::collect() {
     facts.postgres =
         postgres::read_server_settings(options_.postgres_url, runtime.threads, kDatabaseTimeout);
   }
+  if (options_.mysql)
+    facts.mysql = mysql::read_server_settings(*options_.mysql, runtime.threads, kDatabaseTimeout);
   facts.status = deps_.store.status();
   facts.since_compaction = time_since_compaction();
   const MetricsPage metrics(runtime.metrics.text());

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/base/mutex.h"
+#include "api/base/mysql_dsn.h"
 #include "api/base/runtime.h"
 #include "api/base/waiter.h"
 #include "backends/contract/log.h"
@@ -23,6 +24,7 @@ struct CollectorOptions {
   cluster::Options peers;
   std::string data_dir, wal_dir;  // those in use; "" if none
   std::string postgres_url;       // "" on other backends
+  std::optional<base::MysqlDsn> mysql;
 };
 
 // All must outlive the collector.

@@ -12,6 +12,7 @@
 #include "api/model/backup.h"
 #include "api/model/cluster.h"
 #include "api/model/store.h"
+#include "backends/mysql/server_settings.h"
 #include "backends/postgres/server_settings.h"
 #include "shim/diagnostics/certificates.h"
 #include "shim/diagnostics/doctor/latency_window.h"
@@ -25,6 +26,7 @@ struct MemberSettings {
   base::Backend backend = base::Backend::kNative;
   base::Duration election_timeout = std::chrono::seconds(1);
   int64_t quota_bytes = 0, memory_limit_bytes = 0;
+  size_t max_request_bytes = 0;
   bool unsafe_no_fsync = false;
   bool session_state = true;  // PostgreSQL: --backend-listen
   // What automatic compaction retains. It is off if both are 0.
@@ -79,6 +81,7 @@ struct Facts {
   bool disk_full = false;
   std::vector<DiskFacts> disks;
   std::optional<absl::StatusOr<postgres::ServerSettings>> postgres;
+  std::optional<absl::StatusOr<mysql::ServerSettings>> mysql;
 
   std::vector<CertificateStatus> certificates;
   model::BackupStatus backups;

@@ -70,6 +70,8 @@ void check_overridden(const ServerSettings& server, bool stateless, Check& check
   }
 }
 
+}  // namespace
+
 void check_connections(int64_t used, int64_t limit, const std::string& limit_name, Check& check) {
   if (limit < 0 || used + kConnectionsPerInstance <= limit) return;
   check.add(kWarning,
@@ -77,8 +79,6 @@ void check_connections(int64_t used, int64_t limit, const std::string& limit_nam
                          ". Another instance needs ", kConnectionsPerInstance, "."),
             "Raise that limit, or close other connections, so that a rolling update can succeed.");
 }
-
-}  // namespace
 
 void check_postgres(const Facts& facts, std::vector<Finding>& out) {
   if (!facts.postgres) return;

@@ -1,9 +1,12 @@
 #include "tests/backends/contract/places.h"
 
+#include <climits>
+#include <cstdlib>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "backends/memory/memory_log.h"
+#include "backends/mysql/mysql_database.h"
 #include "shim/os/posix_file.h"
 #include "tests/backends/native/native_harness.h"
 #include "tests/backends/sql/flaky_database.h"
@@ -64,20 +67,19 @@ class NativePlace final : public Place {
 // Checkpoints are as frequent as those of the native log's harness.
 sql::SqlOptions sql_options() {
   sql::SqlOptions options;
-  options.housekeeping.name = "m1";
-  options.housekeeping.step_bytes = 16384;
-  options.patience = std::chrono::minutes(5);  // so that a slow machine refuses nothing
+  options.name = "m1";
+  options.checkpoint_bytes = 16384;
+  options.append_timeout = std::chrono::minutes(5);  // so that a slow machine refuses nothing
   return options;
 }
 
 // A trigger that cannot run makes the database refuse what is appended.
 void refuse_appends(const sql::Database& database, bool on) {
-  std::unique_ptr<sql::Session> session;
-  ASSERT_TRUE(database.connect(false, session).ok());
-  const sql::SqlError error = session->execute(
+  auto session = database.connect({}).value();
+  const absl::Status error = session->execute(
       on ? "CREATE TRIGGER refusal BEFORE INSERT ON log BEGIN SELECT * FROM nowhere; END"
          : "DROP TRIGGER refusal");
-  ASSERT_TRUE(error.ok()) << error.text;
+  ASSERT_TRUE(error.ok()) << error.message();
 }
 
 class SqlitePlace final : public Place {
@@ -106,13 +108,21 @@ class SharedPlace final : public Place {
         machine_, std::make_unique<FlakyDatabase>(*file_, faults_, 1), sql_options());
     return {process, process->log.get()};
   }
-  void refuse(bool on) override { refuse_appends(*file_, on); }
+  void refuse(bool on) override { faults_.refused = on ? INT_MAX : 0; }
   void cut_off(bool on) override { faults_.unreachable = on; }
 
  private:
+  std::unique_ptr<sql::Database> open_database() {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no test changes the environment.
+    const char* url = std::getenv("KEELSON_CONTRACT_MYSQL");
+    if (url == nullptr) return machine_.open(TempFolders::make("contract") + "/k.sqlite");
+    return std::make_unique<mysql::MysqlDatabase>(
+        mysql::MysqlOptions{.dsn = base::parse_mysql_dsn(url).value(),
+                            .schema = "s" + std::to_string(machine_.random->next())});
+  }
+
   Machine machine_;
-  std::unique_ptr<sqlite::SqliteDatabase> file_ =
-      machine_.open(TempFolders::make("contract") + "/k.sqlite");
+  std::unique_ptr<sql::Database> file_ = open_database();
   Faults faults_;
 };
 

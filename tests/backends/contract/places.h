@@ -30,7 +30,8 @@ std::unique_ptr<Place> inline_memory_place();  // commits on the thread that app
 std::unique_ptr<Place> example_place();
 std::unique_ptr<Place> native_place();
 std::unique_ptr<Place> sqlite_place();
-// What the log does on PostgreSQL: its database is an SQLite file that processes share.
+// What the log does on PostgreSQL: its database is an SQLite file that processes share, or the
+// MySQL at the URL in KEELSON_CONTRACT_MYSQL.
 std::unique_ptr<Place> shared_place();
 // With the acts that no client may notice, or with all that a log may do.
 std::unique_ptr<Place> hostile_place();

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "backends/sql/session.h"
-#include "backends/sql/text.h"
+#include "api/base/status.h"
+#include "backends/sql/driver/forwarding.h"
 
 namespace keelson::tests {
 
@@ -21,62 +21,45 @@ struct DatabaseFaults {
 class ModelDatabase final : public sql::Database {
  public:
   ModelDatabase(std::unique_ptr<sql::Database> file, DatabaseFaults& faults)
-      : file_(std::move(file)), faults_(faults) {}
-
-  sql::SqlError connect(bool listen, std::unique_ptr<sql::Session>& out) const override;
-  bool exclusive() const override { return false; }
-  bool notifies() const override { return false; }
-  std::string expand(std::string_view text) const override {
-    return file_->expand(sql::replaced(text, {{"{now}", "1000000"}}));
+      : file_(std::move(file)), dialect_(file_->dialect()), faults_(faults) {
+    dialect_.now = "1000000";
   }
+
+  absl::StatusOr<std::unique_ptr<sql::Session>> connect(
+      const sql::ConnectOptions& options) const override;
+  bool exclusive() const override { return false; }
+  const sql::Dialect& dialect() const override { return dialect_; }
 
  private:
   class Pooled;
   const std::unique_ptr<sql::Database> file_;
+  sql::Dialect dialect_;
   DatabaseFaults& faults_;
   mutable std::vector<std::unique_ptr<sql::Session>> idle_;
 };
 
-class ModelDatabase::Pooled final : public sql::Session {
+class ModelDatabase::Pooled final : public sql::ForwardingSession {
  public:
   Pooled(std::unique_ptr<sql::Session> session, const ModelDatabase& database)
-      : session_(std::move(session)), database_(database) {}
+      : ForwardingSession(database.dialect_, std::move(session)), database_(database) {}
   ~Pooled() override {
-    session_->rollback();
-    database_.idle_.push_back(std::move(session_));
+    inner_->rollback();
+    database_.idle_.push_back(std::move(inner_));
   }
 
-  using sql::Session::execute;
-  sql::SqlError execute(std::string_view text, std::span<const sql::Param> params,
-                        sql::RowFn row) override {
-    return crashed() ? lost() : session_->execute(text, params, row);
+  absl::StatusOr<int64_t> run(std::string_view text, sql::Params params, sql::RowFn row) override {
+    return crashed() ? lost() : inner_->run(text, params, row);
   }
-  sql::SqlError begin(sql::Isolation isolation) override { return session_->begin(isolation); }
-  sql::SqlError commit() override { return crashed() ? lost() : session_->commit(); }
-  void rollback() override { session_->rollback(); }
-  sql::SqlError append(const Append& batch, sql::Position& out) override {
-    Append sent = batch;
+  absl::Status commit() override { return crashed() ? lost() : inner_->commit(); }
+  absl::StatusOr<sql::Position> append(const sql::Append& batch) override {
+    sql::Append sent = batch;
     if (database_.faults_.skip_keyring_check) sent.fence.reset();
-    return crashed() ? lost() : session_->append(sent, out);
+    return crashed() ? lost() : inner_->append(sent);
   }
-  sql::SqlError insert_rows(std::string_view table, std::span<const std::string_view> columns,
-                            absl::FunctionRef<bool(std::span<sql::Param> row)> next) override {
-    return session_->insert_rows(table, columns, next);
-  }
-  sql::SqlError lock(bool wait, bool& taken) override { return session_->lock(wait, taken); }
-  sql::SqlError has_table(std::string_view table, bool& out) override {
-    return session_->has_table(table, out);
-  }
-  sql::SqlError announce(int64_t) override { return {}; }
-  sql::SqlError wait_notified(base::Duration, int64_t, Notified&) override { return {}; }
-  sql::SqlError size(int64_t& total, int64_t& in_use) override {
-    return session_->size(total, in_use);
-  }
-  sql::SqlError tidy() override { return {}; }
-  sql::SqlError truncate_wal(bool& blocked) override {
-    blocked = database_.faults_.reader_holds_wal;
-    return {};
-  }
+  absl::Status clean_up() override { return absl::OkStatus(); }
+  absl::StatusOr<bool> release_space(bool /*all*/) override { return false; }
+  absl::StatusOr<bool> scrub(std::string& /*warning*/) override { return false; }
+  absl::StatusOr<bool> truncate_wal() override { return database_.faults_.reader_holds_wal; }
 
  private:
   bool crashed() {
@@ -84,24 +67,22 @@ class ModelDatabase::Pooled final : public sql::Session {
     if (left > 0) --left;
     return left == 0;
   }
-  static sql::SqlError lost() { return {sql::Failure::kLost, "the instance was killed"}; }
+  static absl::Status lost() { return sql::error(sql::kConnectionLost, "the instance was killed"); }
 
-  std::unique_ptr<sql::Session> session_;
   const ModelDatabase& database_;
 };
 
-inline sql::SqlError ModelDatabase::connect(bool listen, std::unique_ptr<sql::Session>& out) const {
+inline absl::StatusOr<std::unique_ptr<sql::Session>> ModelDatabase::connect(
+    const sql::ConnectOptions& options) const {
   std::unique_ptr<sql::Session> session;
   if (idle_.empty()) {
-    sql::SqlError error = file_->connect(listen, session);
-    if (error.ok()) error = session->execute("PRAGMA synchronous = OFF");
-    if (!error.ok()) return error;
+    KEELSON_ASSIGN_OR_RETURN(session, file_->connect(options));
+    KEELSON_RETURN_IF_ERROR(session->execute("PRAGMA synchronous = OFF"));
   } else {
     session = std::move(idle_.back());
     idle_.pop_back();
   }
-  out = std::make_unique<Pooled>(std::move(session), *this);
-  return {};
+  return std::make_unique<Pooled>(std::move(session), *this);
 }
 
 }  // namespace keelson::tests

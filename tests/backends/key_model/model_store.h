@@ -8,9 +8,10 @@
 
 #include "api/base/check.h"
 #include "api/base/wire.h"
-#include "backends/sql/reencryption.h"
-#include "backends/sql/schema.h"
-#include "backends/sql/step.h"
+#include "backends/sql/crypt/reencryption.h"
+#include "backends/sql/tables/checkpoint_writer.h"
+#include "backends/sql/tables/loader.h"
+#include "backends/sql/tables/schema.h"
 #include "tests/backends/key_model/model_database.h"
 #include "tests/backends/state/engine/engine_support.h"
 #include "tests/backends/storage/crypt/fake_kms.h"
@@ -25,17 +26,17 @@ namespace keelson::tests {
 
 struct ModelStore {
   ModelStore() {
-    KEELSON_CHECK(database.connect(false, session).ok() && disk.make_dir("/etc", 0700).ok() &&
-                      sql::prepare_schema(database, *session, *machine.random).ok(),
-                  "the store is created");
+    KEELSON_CHECK(
+        disk.make_dir("/etc", 0700).ok() && sql::prepare_schema(*session, *machine.random).ok(),
+        "the store is created");
   }
 
   // The first column of every row.
   std::string query(const std::string& statement) const {
     std::string out;
-    const sql::SqlError error =
+    const absl::Status error =
         session->execute(statement, {}, [&](const sql::Row& row) { out += row.bytes(0); });
-    EXPECT_TRUE(error.ok() || faults.calls_until_crash == 0) << error.text;
+    EXPECT_TRUE(error.ok() || faults.calls_until_crash == 0) << error.message();
     return out;
   }
   std::string raw_data() const {
@@ -54,12 +55,12 @@ struct ModelStore {
     sql::Encryption encryption(&key_manager, database, 0);
     std::string error = error_message(key_manager.open_read_only(encryption.keyring_table())), all;
     if (!error.empty()) return error;
-    sql::Loader rows(database, *session, {}, key_manager.keys());
-    rows.rows(backends::Bucket::kKey, [&](std::string_view, std::string_view row) {
+    const auto rows = sql::Loader::open(*session, key_manager.keys()).value();
+    rows->rows(backends::Bucket::kKey, [&](std::string_view, std::string_view row) {
       all += row;
       return true;
     });
-    error = error_message(rows.failure());
+    error = error_message(rows->failure());
     (void)session->execute("SELECT instance, counter, commands FROM log", {},
                            [&](const sql::Row& row) {
                              sql::LogRow batch;
@@ -82,7 +83,7 @@ struct ModelStore {
   crypt::FakeKmsEndpoints kms;
   DatabaseFaults faults;
   ModelDatabase database{machine.open(TempFolders::make("keys") + "/k.sqlite"), faults};
-  std::unique_ptr<sql::Session> session;
+  std::unique_ptr<sql::Session> session = database.connect({}).value();
   engine::Driver state;  // all instances have applied the whole log
   sql::Position head;
   std::set<std::string> acknowledged;  // "<secrets 7>"
@@ -99,7 +100,7 @@ class ModelInstance {
             {.file = file, .kms_retry_interval = base::Duration(1)},
             {store.disk, store.machine.digests, store.clock, logger_, metrics_, &store.kms}),
         encryption_(&key_manager_, store.database, id_),
-        reencryption_(store.database, encryption_, logger_) {}
+        reencryption_(encryption_, logger_) {}
 
   std::string start() {
     const std::string id = std::to_string(id_);
@@ -135,21 +136,19 @@ class ModelInstance {
     base::wire::append_bytes(request, 2, value);
     base::wire::append_message(command, 4, request);
     sql::append_command(command, commands);
-    sql::Position head;
-    if (!encryption_.append(*store_.session, {{id_, store_.last_id}, 1, commands}, ciphertext, head)
-             .ok())
-      return false;
-    store_.head = head;
+    const absl::StatusOr<sql::Position> head =
+        encryption_.append(*store_.session, {{id_, store_.last_id}, 1, commands}, ciphertext);
+    if (!head.ok()) return false;
+    store_.head = *head;
     store_.state.put(key, value);
     store_.acknowledged.insert(value);
     return true;
   }
 
   void checkpoint() {
-    sql::StepOutcome outcome = sql::StepOutcome::kNothing;
     const auto source = store_.state.engine.checkpoint();
-    (void)sql::move_checkpoint(store_.database, *store_.session,
-                               {*source, store_.head, *encryption_.writing()}, outcome);
+    (void)sql::CheckpointWriter({}).save(*store_.session,
+                                         {*source, store_.head, *encryption_.writing()});
     store_.query("DELETE FROM log WHERE seq <= (SELECT applied_seq FROM checkpoint)");
   }
 
@@ -159,8 +158,7 @@ class ModelInstance {
       (void)encryption_.adopt();
       store_.clock.advance(std::chrono::seconds(1));
       if (reencryption_.needs_checkpoint(store_.clock.now())) checkpoint();
-      bool more = false;
-      (void)reencryption_.advance(*store_.session, store_.clock.now(), more);
+      (void)reencryption_.advance(*store_.session, store_.clock.now());
       store_.session->rollback();
     }
   }

@@ -209,7 +209,7 @@ TEST_F(KeyScenario, StatusSaysWhatReencryptionWaitsFor) {
   a->reencryption().observe_instances({});
   EXPECT_THAT(reason_after(1), HasSubstr("values are being rewritten"));
   EXPECT_THAT(reason_after(1), HasSubstr("the log has to be truncated"));
-  a->reencryption().report_failure("checkpoint", {sql::Failure::kNoWrites, "disk is full"});
+  a->reencryption().report_failure("checkpoint", {sql::kNoWrites, "disk is full"});
   EXPECT_THAT(reason_after(0), HasSubstr("(checkpoint): disk is full"));
   store.faults.reader_holds_wal = true;
   EXPECT_THAT(reason_after(12), HasSubstr("a long read transaction"));
@@ -227,9 +227,9 @@ TEST_F(KeyScenario, StatusSaysWhatReencryptionWaitsFor) {
 TEST_F(KeyScenario, PlaintextAdmittedAtALoadIsEncrypted) {
   const auto a = start("a-");
   plant_plaintext();
-  sql::Loader loader(store.database, *store.session, {}, a->key_manager().keys());
-  loader.rows(backends::Bucket::kKey, [](std::string_view, std::string_view) { return true; });
-  ASSERT_OK(loader.failure());
+  const auto loader = sql::Loader::open(*store.session, a->key_manager().keys()).value();
+  loader->rows(backends::Bucket::kKey, [](std::string_view, std::string_view) { return true; });
+  ASSERT_OK(loader->failure());
   a->key_manager().poll();
   a->reencrypt();
   EXPECT_TRUE(status(*a).matches_config);

@@ -6,19 +6,17 @@
 namespace keelson::postgres {
 namespace {
 
-using sql::Failure;
-
 TEST(Failure, ByTheCode) {
   for (const char* over : {"", "08006", "57P01", "57P03", "57P05", "25P03", "25P04", "40003"}) {
-    EXPECT_EQ(failure_of(over), Failure::kLost) << over;
+    EXPECT_EQ(failure_of(over), sql::kConnectionLost) << over;
   }
   for (const char* conflict : {"23505", "40001", "40P01"}) {
-    EXPECT_EQ(failure_of(conflict), Failure::kConflict) << conflict;
+    EXPECT_EQ(failure_of(conflict), sql::kConflict) << conflict;
   }
-  for (const char* no : {"25006", "53100"}) EXPECT_EQ(failure_of(no), Failure::kNoWrites) << no;
+  for (const char* no : {"25006", "53100"}) EXPECT_EQ(failure_of(no), sql::kNoWrites) << no;
   // A cancelled statement, a lock not had in time, rights, a table that is not there.
   for (const char* refused : {"57014", "55P03", "42501", "42P01", "23502", "53200"}) {
-    EXPECT_EQ(failure_of(refused), Failure::kRefused) << refused;
+    EXPECT_EQ(failure_of(refused), sql::kRejected) << refused;
   }
 }
 

@@ -17,17 +17,14 @@ TEST(Severed, NoConnectionIsBegun) {
   PostgresOptions options;
   options.url = "postgres://u@" + frozen.address() + "/d?sslmode=disable&connect_timeout=2";
   PostgresDatabase database(options);
-  std::unique_ptr<sql::Session> session;
 
-  sql::SqlError before = database.connect(false, session);
-  EXPECT_EQ(before.failure, sql::Failure::kLost);
-  EXPECT_NE(before.text.find("timeout"), std::string::npos) << before.text;
+  const absl::Status before = database.connect({}).status();
+  EXPECT_EQ(before.code(), sql::kConnectionLost);
+  EXPECT_NE(before.message().find("timeout"), std::string::npos) << before;
 
-  database.sever();
-  sql::SqlError after = database.connect(false, session);
-  EXPECT_EQ(after.failure, sql::Failure::kLost);
-  EXPECT_EQ(after.text, "the connections are being closed");
-  EXPECT_EQ(session, nullptr);
+  database.close();
+  EXPECT_EQ(database.connect({}).status(),
+            sql::error(sql::kConnectionLost, "the connections are being closed"));
 }
 
 }  // namespace

@@ -14,15 +14,12 @@ namespace {
 
 // Whatever still comes of the old connection finds the name of the process's batch taken.
 void expect_taken(const sql::Database& file, int64_t counter) {
-  std::unique_ptr<sql::Session> late;
-  ASSERT_TRUE(file.connect(false, late).ok());
+  auto late = file.connect({}).value();
   int64_t instance = 0;
   ASSERT_TRUE(late->execute("SELECT id FROM instances", {},
                             [&](const sql::Row& row) { instance = row.integer(0); })
                   .ok());
-  sql::Position after;
-  EXPECT_EQ(late->append({{instance, counter}, 1, "x", false}, after).failure,
-            sql::Failure::kConflict);
+  EXPECT_EQ(late->append({{instance, counter}, 1, "x", false}).status().code(), sql::kConflict);
 }
 
 // Lets a batch grow older than `age`, and waits until the log has finished an attempt since then.
@@ -42,7 +39,7 @@ TEST_P(InDoubtForLong, IsInTheLogOrRefusedForGood) {
   auto file = machine.open(TempFolders::make("sql") + "/k.sqlite");
   Faults faults;
   sql::SqlOptions options;
-  options.patience = std::chrono::milliseconds(500);
+  options.append_timeout = std::chrono::milliseconds(500);
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1), options);
   ASSERT_OK(process.log->start(process.recorder));
   (committed ? faults.behind : faults.before) = 100;
@@ -50,7 +47,7 @@ TEST_P(InDoubtForLong, IsInTheLogOrRefusedForGood) {
   process.propose(1, "in doubt");
   process.propose(2, "behind it");
   ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return !r.leadership.is_leader; }));
-  ASSERT_TRUE(fails_to_connect_after(options.patience, faults));
+  ASSERT_TRUE(fails_to_connect_after(options.append_timeout, faults));
   ASSERT_FALSE(
       process.recorder.wait_for({}, [](const Recorded& r) { return r.outcomes.contains(1); }));
   faults.leave = false;
@@ -75,14 +72,14 @@ TEST(InDoubt, TheAnswerToAnEmptyBatchIsLost) {
   auto file = machine.open(TempFolders::make("sql") + "/k.sqlite");
   Faults faults;
   sql::SqlOptions options;
-  options.patience = std::chrono::milliseconds(500);
+  options.append_timeout = std::chrono::milliseconds(500);
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1), options);
   ASSERT_OK(process.log->start(process.recorder));
   faults.before = 100;
   faults.leave = true;
   process.propose(1, "in doubt");
   ASSERT_TRUE(eventually([&] { return faults.unreachable.load(); }));
-  ASSERT_TRUE(fails_to_connect_after(options.patience, faults));
+  ASSERT_TRUE(fails_to_connect_after(options.append_timeout, faults));
   faults.before = 0;
   faults.behind = 100;
   faults.unreachable = false;
@@ -110,8 +107,7 @@ TEST(InDoubt, WhatTheTablesHoldIsTold) {
   faults.leave = true;
   process.propose(1, "in doubt");
   ASSERT_TRUE(eventually([&] { return faults.unreachable.load(); }));
-  std::unique_ptr<sql::Session> session;
-  ASSERT_TRUE(file->connect(false, session).ok());
+  auto session = file->connect({}).value();
   for (const char* step :
        {"INSERT INTO applied_batches (instance, counter) SELECT instance, counter FROM log",
         "UPDATE checkpoint SET (applied_seq, applied_index, next_index, hash) = "

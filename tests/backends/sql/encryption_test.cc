@@ -2,10 +2,10 @@
 // somebody has put one in the place of another.
 #include <gtest/gtest.h>
 
-#include "backends/sql/keyring_table.h"
-#include "backends/sql/loader.h"
-#include "backends/sql/schema.h"
-#include "backends/sql/step.h"
+#include "backends/sql/crypt/keyring_table.h"
+#include "backends/sql/tables/checkpoint_writer.h"
+#include "backends/sql/tables/loader.h"
+#include "backends/sql/tables/schema.h"
 #include "tests/backends/sql/sql_harness.h"
 #include "tests/backends/state/engine/engine_support.h"
 #include "tests/support/encryption_keys.h"
@@ -21,8 +21,8 @@ class EncryptedTables : public testing::Test {
  protected:
   void SetUp() override {
     file_ = machine_.open(TempFolders::make("sql") + "/k.sqlite");
-    ASSERT_TRUE(file_->connect(false, session_).ok());
-    ASSERT_OK(sql::prepare_schema(*file_, *session_, *machine_.random));
+    session_ = file_->connect({}).value();
+    ASSERT_OK(sql::prepare_schema(*session_, *machine_.random));
     // The first seeds bring the tables to their next version.
     const auto settle = [&](crypt::Keyring& keyring) {
       keyring = keys_->keyring();
@@ -37,25 +37,22 @@ class EncryptedTables : public testing::Test {
     std::string commands;
     for (uint64_t i = 0; i < driver_.index; ++i) sql::append_command("c", commands);
     const auto entries = static_cast<int64_t>(driver_.index);
-    ASSERT_TRUE(session_->append({{1, 1}, entries, commands, false}, seen_).ok());
-    sql::StepOutcome outcome = sql::StepOutcome::kNothing;
+    seen_ = session_->append({{1, 1}, entries, commands, false}).value();
     const auto source = driver_.engine.checkpoint();
-    ASSERT_TRUE(sql::move_checkpoint(*file_, *session_, {*source, seen_, *keys_}, outcome).ok());
-    ASSERT_EQ(outcome, sql::StepOutcome::kMoved);
+    ASSERT_EQ(sql::CheckpointWriter({}).save(*session_, {*source, seen_, *keys_}).value(),
+              sql::CheckpointResult::kSaved);
   }
   // "" or why the rows cannot be read.
   std::string load(std::shared_ptr<const crypt::Keys> keys, SavedRows::List& out) {
-    sql::CheckpointHeader header;
     EXPECT_TRUE(session_->begin(sql::Isolation::kSnapshot).ok());
-    EXPECT_TRUE(sql::read_header(*file_, *session_, header).ok());
-    sql::Loader loader(*file_, *session_, header, std::move(keys));
-    loader.count_into(&scan_result_);
-    loader.rows(Bucket::kKey, [&](std::string_view key, std::string_view value) {
+    const auto loader = sql::Loader::open(*session_, std::move(keys)).value();
+    loader->count_into(&scan_result_);
+    loader->rows(Bucket::kKey, [&](std::string_view key, std::string_view value) {
       out.emplace_back(key, value);
       return true;
     });
     session_->rollback();
-    return error_message(loader.failure());
+    return error_message(loader->failure());
   }
   int64_t number(std::string_view statement) {
     int64_t out = -1;
@@ -107,7 +104,7 @@ TEST_F(EncryptedTables, WritesGoOnWhileSeedsAreChanged) {
     if (++calls == 1) {
       EXPECT_OK(other.update(name(", theirs")));
     }
-    EXPECT_TRUE(session_->append({{1, 1 + calls}, 1, "c", false}, seen_).ok());
+    EXPECT_TRUE(session_->append({{1, 1 + calls}, 1, "c", false}).ok());
     return name(", own")(keyring);
   }));
   EXPECT_EQ(calls, 2) << "on what the other one has stored";
@@ -120,17 +117,15 @@ TEST_F(EncryptedTables, WritesGoOnWhileSeedsAreChanged) {
 TEST(EncryptedLog, AProcessThatCannotOpenABatchStops) {
   Machine machine;
   std::unique_ptr<sql::Database> file = machine.open(TempFolders::make("sql") + "/k.sqlite");
-  std::unique_ptr<sql::Session> session;
-  ASSERT_TRUE(file->connect(false, session).ok());
-  ASSERT_OK(sql::prepare_schema(*file, *session, *machine.random));
+  auto session = file->connect({}).value();
+  ASSERT_OK(sql::prepare_schema(*session, *machine.random));
   std::string plain, envelope;
   sql::append_command("c", plain);
   const std::shared_ptr<const crypt::Keys> others = keys_of("");
   others->encrypt(others->seed_for(""), {crypt::DataContext::Kind::kBatch, 1, 2}, plain, envelope);
   const std::string sealed = sql::encrypted_commands(envelope);
-  sql::Position seen;
-  ASSERT_TRUE(session->append({{1, 1}, 1, plain, false}, seen).ok());
-  ASSERT_TRUE(session->append({{1, 2}, 1, sealed, false}, seen).ok());
+  ASSERT_TRUE(session->append({{1, 1}, 1, plain, false}).ok());
+  ASSERT_TRUE(session->append({{1, 2}, 1, sealed, false}).ok());
   session.reset();
   Process process(machine, std::move(file));
   (void)process.log->start(process.recorder);

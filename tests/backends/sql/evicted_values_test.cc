@@ -1,7 +1,7 @@
 // Stores on the SQL log with a tiny value cache: restart, replay of the log, and a second instance.
 #include <gmock/gmock.h>
 
-#include "backends/sql/backlog.h"
+#include "backends/sql/log/backlog.h"
 #include "tests/backends/sql/server_harness.h"
 #include "tests/support/status.h"
 

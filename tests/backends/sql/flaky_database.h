@@ -11,6 +11,8 @@
 #include <thread>
 #include <utility>
 
+#include "api/base/status.h"
+#include "backends/sql/driver/forwarding.h"
 #include "backends/sqlite/sqlite_database.h"
 
 namespace keelson::tests {
@@ -30,6 +32,7 @@ struct Faults {
   std::atomic<bool> no_writes{false};
   std::atomic<int> connects{0};     // how often a connection was asked for
   std::atomic<int> load_reads{-1};  // so many reads of loads are answered; negative: all
+  std::atomic<int> server{0};       // a change of it is a failover, which ends all connections
   // Called on the loading thread, without a lock: at each read of a load, behind each load. Not
   // changed while there are connections.
   std::function<void()> in_load, behind_load;
@@ -41,15 +44,15 @@ class FlakyDatabase final : public sql::Database {
   FlakyDatabase(const sql::Database& file, Faults& faults, uint64_t seed)
       : file_(file), faults_(faults), random_(seed) {}
 
-  sql::SqlError connect(bool listen, std::unique_ptr<sql::Session>& out) const override;
+  absl::StatusOr<std::unique_ptr<sql::Session>> connect(
+      const sql::ConnectOptions& options) const override;
   void interrupt() override {
     ++interrupts_;
     faults_.frozen = false;
   }
-  void sever() override { severed_ = true; }
+  void close() override { severed_ = true; }
   bool exclusive() const override { return false; }
-  bool notifies() const override { return false; }
-  std::string expand(std::string_view text) const override { return file_.expand(text); }
+  const sql::Dialect& dialect() const override { return file_.dialect(); }
 
  private:
   class Flaky;
@@ -66,96 +69,83 @@ class FlakyDatabase final : public sql::Database {
   mutable std::mt19937_64 random_;
 };
 
-class FlakyDatabase::Flaky final : public sql::Session {
+class FlakyDatabase::Flaky final : public sql::ForwardingSession {
  public:
   Flaky(std::unique_ptr<sql::Session> session, const FlakyDatabase& database)
-      : session_(std::move(session)), database_(database) {}
+      : ForwardingSession(database.dialect(), std::move(session)), database_(database) {}
 
-  using sql::Session::execute;
-  sql::SqlError execute(std::string_view text, std::span<const sql::Param> params,
-                        sql::RowFn row) override {
+  absl::StatusOr<int64_t> run(std::string_view text, sql::Params params, sql::RowFn row) override {
     if (loads_ && database_.faults_.in_load) database_.faults_.in_load();
     wait_frozen();
     const bool reads_on = !loads_ || database_.faults_.load_reads < 0 ||
                           database_.faults_.load_reads.fetch_sub(1) > 0;
     if (lost() || !reads_on) return cut();
     if (reads_only() && !text.starts_with("SELECT")) return no_writes();
-    return session_->execute(text, params, row);
+    return inner_->run(text, params, row);
   }
-  sql::SqlError begin(sql::Isolation isolation) override {
+  absl::Status begin(sql::Isolation isolation) override {
     loads_ = isolation == sql::Isolation::kSnapshot;
-    return lost() ? cut() : session_->begin(isolation);
+    return lost() ? cut() : inner_->begin(isolation);
   }
-  sql::SqlError commit() override { return session_->commit(); }
   void rollback() override {
-    session_->rollback();
+    inner_->rollback();
     if (std::exchange(loads_, false) && database_.faults_.behind_load) {
       database_.faults_.behind_load();
     }
   }
-  sql::SqlError append(const Append& batch, sql::Position& out) override {
+  absl::StatusOr<sql::Position> append(const sql::Append& batch) override {
     if (database_.faults_.freeze_at_append.exchange(false)) database_.faults_.frozen = true;
     wait_frozen();
     if (lost() || database_.strikes(database_.faults_.before)) return cut();
     if (reads_only()) return no_writes();
     if (database_.faults_.refused > 0) {
       --database_.faults_.refused;
-      return {sql::Failure::kRefused, "permission denied"};
+      return sql::error(sql::kRejected, "permission denied");
     }
-    sql::SqlError error = session_->append(batch, out);
-    return database_.strikes(database_.faults_.behind) ? cut() : error;
+    absl::StatusOr<sql::Position> after = inner_->append(batch);
+    if (database_.strikes(database_.faults_.behind)) return cut();
+    return after;
   }
-  sql::SqlError insert_rows(std::string_view table, std::span<const std::string_view> columns,
-                            absl::FunctionRef<bool(std::span<sql::Param> row)> next) override {
-    return session_->insert_rows(table, columns, next);
+  absl::StatusOr<sql::ServerIdentity> identify() override {
+    if (lost()) return cut();
+    KEELSON_ASSIGN_OR_RETURN(sql::ServerIdentity server, inner_->identify());
+    server.id += std::to_string(server_);
+    return server;
   }
-  sql::SqlError lock(bool wait, bool& taken) override { return session_->lock(wait, taken); }
-  sql::SqlError has_table(std::string_view table, bool& out) override {
-    return session_->has_table(table, out);
-  }
-  sql::SqlError announce(int64_t own) override { return session_->announce(own); }
-  sql::SqlError wait_notified(base::Duration at_most, int64_t own, Notified& out) override {
-    return session_->wait_notified(at_most, own, out);
-  }
-  sql::SqlError size(int64_t& total, int64_t& in_use) override {
-    return session_->size(total, in_use);
-  }
-  sql::SqlError tidy() override { return session_->tidy(); }
 
  private:
   bool lost() const {
     return cut_ || database_.severed_ || database_.faults_.unreachable ||
-           begun_ != database_.interrupts_;
+           begun_ != database_.interrupts_ || server_ != database_.faults_.server;
   }
   bool reads_only() const { return made_read_only_ || database_.faults_.no_writes; }
-  static sql::SqlError no_writes() {
-    return {sql::Failure::kNoWrites, "cannot do that in a read-only transaction"};
+  static absl::Status no_writes() {
+    return {sql::kNoWrites, "cannot do that in a read-only transaction"};
   }
   void wait_frozen() const {
     while (database_.faults_.frozen && !database_.severed_) {
       std::this_thread::sleep_for(std::chrono::milliseconds(5));
     }
   }
-  sql::SqlError cut() {
+  absl::Status cut() {
     cut_ = true;
     if (database_.faults_.leave) database_.faults_.unreachable = true;
-    session_->rollback();
-    return {sql::Failure::kLost, "the connection was cut"};
+    inner_->rollback();
+    return {sql::kConnectionLost, "the connection was cut"};
   }
-  std::unique_ptr<sql::Session> session_;
   const FlakyDatabase& database_;
-  const int begun_ = database_.interrupts_;
+  const int begun_ = database_.interrupts_, server_ = database_.faults_.server;
   const bool made_read_only_ = database_.faults_.no_writes;
   bool cut_ = false, loads_ = false;
 };
 
-inline sql::SqlError FlakyDatabase::connect(bool listen, std::unique_ptr<sql::Session>& out) const {
+inline absl::StatusOr<std::unique_ptr<sql::Session>> FlakyDatabase::connect(
+    const sql::ConnectOptions& options) const {
   ++faults_.connects;
-  if (faults_.unreachable || severed_) return {sql::Failure::kLost, "the database is out of reach"};
-  std::unique_ptr<sql::Session> session;
-  sql::SqlError error = file_.connect(listen, session);
-  if (error.ok()) out = std::make_unique<Flaky>(std::move(session), *this);
-  return error;
+  if (faults_.unreachable || severed_)
+    return sql::error(sql::kConnectionLost, "the database is out of reach");
+  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<sql::Session> session, file_.connect(options));
+  return std::make_unique<Flaky>(std::move(session), *this);
 }
 
 }  // namespace keelson::tests

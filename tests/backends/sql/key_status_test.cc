@@ -1,5 +1,5 @@
 // The key status that other instances publish.
-#include "backends/sql/key_status.h"
+#include "backends/sql/crypt/key_status.h"
 
 #include <gtest/gtest.h>
 

@@ -1,12 +1,12 @@
 // Member ids: the same at every start of the same process, and never shared by two that live.
 
-#include "backends/sql/member.h"
+#include "backends/sql/log/member.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "backends/sql/schema.h"
-#include "backends/sql/statements.h"
+#include "backends/sql/tables/instance_table.h"
+#include "backends/sql/tables/schema.h"
 #include "tests/backends/sql/flaky_database.h"
 #include "tests/backends/sql/sql_harness.h"
 #include "tests/support/status.h"
@@ -19,8 +19,8 @@ class Members : public testing::Test {
  protected:
   std::unique_ptr<Process> start(const std::string& name) {
     sql::SqlOptions options;
-    options.housekeeping.name = name;
-    options.housekeeping.client_urls = {"http://10.0.0.1:2379", "http://localhost:2379"};
+    options.name = name;
+    options.client_urls = {"http://10.0.0.1:2379", "http://localhost:2379"};
     auto process = std::make_unique<Process>(
         machine_, std::make_unique<FlakyDatabase>(*file_, faults_, 1), options);
     EXPECT_OK(process->log->start(process->recorder));
@@ -33,10 +33,9 @@ class Members : public testing::Test {
     return process->log->identity().member;
   }
   void run(const std::string& statement) {
-    std::unique_ptr<sql::Session> session;
-    ASSERT_TRUE(file_->connect(false, session).ok());
-    sql::SqlError error = session->execute(statement);
-    ASSERT_TRUE(error.ok()) << error.text;
+    auto session = file_->connect({}).value();
+    absl::Status error = session->execute(statement);
+    ASSERT_TRUE(error.ok()) << error.message();
   }
 
   Machine machine_;
@@ -56,7 +55,8 @@ TEST_F(Members, TwoOfTheSameNameAreToldApart) {
   auto two = start("a");
   EXPECT_NE(one->log->identity().member, two->log->identity().member);
   std::vector<MemberId> ids;
-  for (const model::Member& member : two->log->live_members()) ids.push_back(member.id);
+  for (const model::Member& member : two->log->shared_database()->live_members())
+    ids.push_back(member.id);
   EXPECT_THAT(
       ids, testing::UnorderedElementsAre(one->log->identity().member, two->log->identity().member));
   const MemberId stable = one->log->identity().member;
@@ -89,8 +89,7 @@ TEST_F(Members, AProcessWhoseIdWasTakenGoesOn) {
   ASSERT_TRUE(other->recorder.wait([](const Recorded& r) { return r.next == 2; }));
   auto rows = [&] {
     int64_t count = 0;
-    std::unique_ptr<sql::Session> session;
-    EXPECT_TRUE(file_->connect(false, session).ok());
+    auto session = file_->connect({}).value();
     EXPECT_TRUE(session
                     ->execute("SELECT count(DISTINCT member) FROM instances", {},
                               [&](const sql::Row& row) { count = row.integer(0); })
@@ -127,18 +126,18 @@ TEST_F(Members, OnAFileOfItsOwnADeathIsKnownAtOnce) {
 }
 
 TEST_F(Members, TablesOfVersion1AreMigrated) {
-  for (std::string_view statement : sql::migrations()[0].statements) {
-    run(file_->expand(statement));
-  }
-  run("INSERT INTO schema_version VALUES (1, 1)");
-  run("INSERT INTO identity VALUES (1, 77)");
-  run("INSERT INTO log_head VALUES (1, 0, 1, zeroblob(32))");
-  run("INSERT INTO checkpoint VALUES (1, 0, 0, 1, zeroblob(32), 0, -1)");
+  ASSERT_OK(sql::prepare_schema(*file_->connect({}).value(), *machine_.random, 1));
+  run("DROP TABLE instances");
+  run("CREATE TABLE instances (id INTEGER PRIMARY KEY, name TEXT NOT NULL, "
+      "peer_urls TEXT NOT NULL, client_urls TEXT NOT NULL, level INTEGER NOT NULL, key_ids TEXT, "
+      "seq INTEGER NOT NULL, heartbeat INTEGER NOT NULL)");
+  run("UPDATE identity SET cluster_id = 77");
   run("INSERT INTO instances VALUES (5, 'old', '', 'u', 1, NULL, 0, 9000000000000)");
   auto process = start("a");
   EXPECT_EQ(process->log->identity().cluster, ClusterId(77));
   std::vector<MemberId> ids;
-  for (const model::Member& member : process->log->live_members()) ids.push_back(member.id);
+  for (const model::Member& member : process->log->shared_database()->live_members())
+    ids.push_back(member.id);
   EXPECT_THAT(ids, testing::UnorderedElementsAre(MemberId(5), process->log->identity().member))
       << "a process of the older version goes by its row's id";
   process->log->stop();

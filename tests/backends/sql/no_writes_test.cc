@@ -44,7 +44,7 @@ TEST(NoWrites, AServerStartsAndServesReads) {
   EXPECT_EQ(two.keys(/*serializable=*/false), 1);
   EXPECT_EQ(two.put("b"), model::Error::kNoLeader);
   // It cannot tell the others that it lives, but knows of itself.
-  const std::vector<model::Member> members = two.process->log->live_members();
+  const std::vector<model::Member> members = two.process->log->shared_database()->live_members();
   ASSERT_EQ(members.size(), 1u);
   EXPECT_EQ(members[0].name, "two");
   EXPECT_EQ(members[0].id, two.process->log->identity().member);

@@ -1,5 +1,5 @@
 // A failure that goes on is told once a minute, or when it is another one.
-#include "backends/sql/repeated.h"
+#include "backends/sql/log/repeated.h"
 
 #include <gtest/gtest.h>
 

@@ -20,18 +20,16 @@ struct SharedFile {
       : file(machine.open(TempFolders::make("sql") + "/k.sqlite")) {}
 
   void run(const std::string& statement) {
-    std::unique_ptr<sql::Session> session;
-    ASSERT_TRUE(file->connect(false, session).ok());
-    const sql::SqlError error = session->execute(statement);
-    ASSERT_TRUE(error.ok()) << error.text;
+    auto session = file->connect({}).value();
+    const absl::Status error = session->execute(statement);
+    ASSERT_TRUE(error.ok()) << error.message();
   }
   int64_t number(const std::string& query) {
     int64_t out = -1;
-    std::unique_ptr<sql::Session> session;
-    EXPECT_TRUE(file->connect(false, session).ok());
-    const sql::SqlError error =
+    auto session = file->connect({}).value();
+    const absl::Status error =
         session->execute(query, {}, [&](const sql::Row& row) { out = row.integer(0); });
-    EXPECT_TRUE(error.ok()) << error.text;
+    EXPECT_TRUE(error.ok()) << error.message();
     return out;
   }
   int64_t batches() { return number("SELECT count(*) FROM log"); }
@@ -49,9 +47,10 @@ struct Server {
   Server(Machine& machine, SharedFile& shared, const std::string& name,
          store::StoreOptions with = {}, std::optional<values::SpillOptions> spill = {}) {
     sql::SqlOptions options;
-    options.housekeeping.name = name;
-    options.housekeeping.client_urls = {"http://" + name};
-    options.housekeeping.step_age = kStepAge;
+    options.name = name;
+    options.client_urls = {"http://" + name};
+    options.checkpoint_interval = kStepAge;
+    options.witness_timeout = std::chrono::seconds(3);
     process =
         std::make_unique<Process>(machine, std::make_unique<FlakyDatabase>(*shared.file, faults, 1),
                                   std::move(options), std::move(spill));

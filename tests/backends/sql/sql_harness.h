@@ -102,11 +102,10 @@ struct Process {
           *spill, values::SpillParts{*machine.files, machine.clock, machine.logger, metrics});
       options.max_unapplied_bytes = 1;
     }
-    log =
-        std::make_unique<sql::SqlLog>(std::move(options), std::move(database),
-                                      sql::SqlParts{machine.digests, machine.clock, machine.threads,
-                                                    *machine.random, machine.logger, metrics},
-                                      std::move(writer));
+    log = sql::make_sql_log(std::move(options), std::move(database),
+                            sql::SqlRuntime{machine.digests, machine.clock, machine.threads,
+                                            *machine.random, machine.logger, metrics},
+                            std::move(writer));
   }
   void propose(backends::ProposalId id, std::string data) {
     std::vector<backends::Proposal> one;
@@ -117,7 +116,7 @@ struct Process {
   base::Registry metrics;
   Recorder recorder;
   std::string fatal;
-  std::unique_ptr<sql::SqlLog> log;
+  std::unique_ptr<backends::Log> log;
 };
 
 }  // namespace keelson::tests

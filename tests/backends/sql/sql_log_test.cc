@@ -9,9 +9,9 @@
 #include <future>
 #include <set>
 
-#include "backends/sql/loader.h"
-#include "backends/sql/schema.h"
-#include "backends/sql/statements.h"
+#include "backends/sql/tables/loader.h"
+#include "backends/sql/tables/log_table.h"
+#include "backends/sql/tables/schema.h"
 #include "tests/backends/sql/flaky_database.h"
 #include "tests/backends/sql/sql_harness.h"
 #include "tests/support/seed.h"
@@ -38,18 +38,15 @@ TEST(SqlLog, TheClusterIsTheSameAtEveryStart) {
 // The rows that one look brings end exactly with the log, one before it and one behind it.
 TEST(SqlLog, AnyNumberOfBatchesIsReadAtTheStart) {
   Machine machine;
-  const int64_t portion = sql::statements::kRowsOfTail;
-  EXPECT_TRUE(sql::statements::kTail.ends_with(" LIMIT " + std::to_string(portion)));
+  const int64_t portion = sql::kBatchesPerRead;
   for (int64_t batches : {portion - 1, portion, 2 * portion + 1}) {
     auto database = machine.open(TempFolders::make("sql") + "/k.sqlite");
-    std::unique_ptr<sql::Session> session;
-    ASSERT_TRUE(database->connect(false, session).ok());
-    ASSERT_OK(sql::prepare_schema(*database, *session, *machine.random));
+    auto session = database->connect({}).value();
+    ASSERT_OK(sql::prepare_schema(*session, *machine.random));
     std::string commands;
     sql::append_command("c", commands);
-    sql::Position after;
     for (int64_t i = 1; i <= batches; ++i) {
-      ASSERT_TRUE(session->append({{7, i}, 1, commands, false}, after).ok());
+      ASSERT_TRUE(session->append({{7, i}, 1, commands, false}).ok());
     }
     session.reset();
     Process process(machine, std::move(database));
@@ -68,8 +65,7 @@ TEST(SqlLog, TablesOfANewerVersionAreRefused) {
     process.log->stop();
   }
   auto database = machine.open(path);
-  std::unique_ptr<sql::Session> session;
-  ASSERT_TRUE(database->connect(false, session).ok());
+  auto session = database->connect({}).value();
   ASSERT_TRUE(session->execute("UPDATE schema_version SET version = 9").ok());
   session.reset();
   Process process(machine, std::move(database));
@@ -181,8 +177,8 @@ TEST(SqlLog, AFrozenServerIsLeftForAnother) {
   auto file = machine.open(TempFolders::make("sql") + "/k.sqlite");
   Faults faults;
   sql::SqlOptions options;
-  options.silence = std::chrono::seconds(1);
-  options.patience = std::chrono::seconds(20);
+  options.reconnect_after = std::chrono::seconds(1);
+  options.append_timeout = std::chrono::seconds(20);
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1), options);
   ASSERT_OK(process.log->start(process.recorder));
   faults.frozen = true;
@@ -213,8 +209,7 @@ TEST(SqlLog, AProcessEndsWhileItsDatabaseIsFrozenInALoad) {
   process.propose(1, "old");
   ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(1); }));
   armed = true;
-  std::unique_ptr<sql::Session> session;
-  ASSERT_TRUE(file->connect(false, session).ok());
+  auto session = file->connect({}).value();
   ASSERT_TRUE(session->execute("UPDATE log_head SET hash = zeroblob(32)").ok());
   reads.get_future().wait();
   // Longer than it takes to see that the database does not answer.
@@ -239,14 +234,14 @@ TEST(SqlLog, ProposalsThatGrewOldBehindAnAppendAreRefused) {
   auto file = machine.open(TempFolders::make("sql") + "/k.sqlite");
   Faults faults;
   sql::SqlOptions options;
-  options.patience = std::chrono::seconds(1);
+  options.append_timeout = std::chrono::seconds(1);
   Process process(machine, std::make_unique<FlakyDatabase>(*file, faults, 1), options);
   ASSERT_OK(process.log->start(process.recorder));
   faults.freeze_at_append = true;
   process.propose(1, "first");
   ASSERT_TRUE(eventually([&] { return faults.frozen.load(); }));
   process.propose(2, "old");
-  std::this_thread::sleep_for(options.patience + std::chrono::milliseconds(200));
+  std::this_thread::sleep_for(options.append_timeout + std::chrono::milliseconds(200));
   faults.frozen = false;
   ASSERT_TRUE(process.recorder.wait(
       [](const Recorded& r) { return r.outcomes.contains(1) && r.outcomes.contains(2); }));
@@ -274,12 +269,11 @@ TEST_P(StuckAppend, DoesNotKeepWhatIsBehindIt) {
     database = std::make_unique<FlakyDatabase>(shared, faults, 1);
   }
   sql::SqlOptions options;
-  options.patience = std::chrono::seconds(1);
+  options.append_timeout = std::chrono::seconds(1);
   Process process(machine, std::move(database), options);
   ASSERT_OK(process.log->start(process.recorder));
-  std::unique_ptr<sql::Session> writer;
-  ASSERT_TRUE(shared.connect(false, writer).ok());
-  ASSERT_TRUE(writer->begin().ok());
+  auto writer = shared.connect({}).value();
+  ASSERT_TRUE(writer->begin(sql::Isolation::kReadCommitted).ok());
   process.propose(1, "stuck");
   process.recorder.wait_for(std::chrono::milliseconds(500), [](const Recorded&) { return false; });
   process.propose(2, "behind it");
@@ -321,18 +315,14 @@ TEST(SqlLog, ProposalsDoNotHurryTheNextConnection) {
 TEST(SqlLog, AHeadWithFewerEntriesIsOfAnotherHistory) {
   Machine machine;
   auto file = machine.open(TempFolders::make("sql") + "/k.sqlite");
-  std::unique_ptr<sql::Session> session;
-  ASSERT_TRUE(file->connect(false, session).ok());
-  ASSERT_OK(sql::prepare_schema(*file, *session, *machine.random));
+  auto session = file->connect({}).value();
+  ASSERT_OK(sql::prepare_schema(*session, *machine.random));
   ASSERT_TRUE(session->execute("UPDATE log_head SET seq = 5, next_index = 7").ok());
-  const sql::HeadLook look(*file);
   for (uint64_t next : {6, 7, 8}) {
     sql::Position mine;
     mine.seq = 4;
     mine.next_index = next;
-    sql::Head head;
-    ASSERT_TRUE(look.look(*session, mine, head).ok());
-    EXPECT_EQ(head.same_history, next <= 7) << next;
+    EXPECT_EQ(sql::read_head(*session, mine).value().same_history, next <= 7) << next;
   }
 }
 
@@ -342,17 +332,14 @@ TEST(SqlLog, AHeadWithFewerEntriesIsOfAnotherHistory) {
 TEST(SqlLog, AServerInRecoveryTellsNothing) {
   Machine machine;
   auto file = machine.open(TempFolders::make("sql") + "/k.sqlite");
-  std::unique_ptr<sql::Session> session;
-  ASSERT_TRUE(file->connect(false, session).ok());
-  ASSERT_OK(sql::prepare_schema(*file, *session, *machine.random));
-  sql::Head head;
-  sql::CheckpointHeader header;
-  EXPECT_TRUE(sql::HeadLook(*file).look(*session, {}, head).ok());
-  EXPECT_TRUE(sql::read_header(*file, *session, header).ok());
+  auto session = file->connect({}).value();
+  ASSERT_OK(sql::prepare_schema(*session, *machine.random));
+  EXPECT_OK(sql::read_head(*session, {}));
+  EXPECT_OK(sql::read_header(*session));
   ASSERT_TRUE(session->execute("DELETE FROM log_head").ok());
   ASSERT_TRUE(session->execute("DELETE FROM checkpoint").ok());
-  EXPECT_EQ(sql::HeadLook(*file).look(*session, {}, head).failure, sql::Failure::kLost);
-  EXPECT_EQ(sql::read_header(*file, *session, header).failure, sql::Failure::kLost);
+  EXPECT_EQ(sql::read_head(*session, {}).status().code(), sql::kConnectionLost);
+  EXPECT_EQ(sql::read_header(*session).status().code(), sql::kConnectionLost);
 }
 
 // A dump is restored under a live process: the same seq, another history.
@@ -366,24 +353,23 @@ TEST(SqlLog, ADatabaseThatWentBackIsNoticedAndFollowed) {
     process.propose(i, "old " + std::to_string(i));
     ASSERT_TRUE(process.recorder.wait([&](const Recorded& r) { return r.outcomes.contains(i); }));
   }
-  std::unique_ptr<sql::Session> session;
-  ASSERT_TRUE(file->connect(false, session).ok());
-  sql::Position after;
+  auto session = file->connect({}).value();
   std::string other;
   sql::append_command("another history", other);
-  ASSERT_TRUE(session->begin().ok());
+  ASSERT_TRUE(session->begin(sql::Isolation::kReadCommitted).ok());
   ASSERT_TRUE(session->execute("DELETE FROM log WHERE seq > 1").ok());
   ASSERT_TRUE(session
                   ->execute("UPDATE log_head SET seq = 1, next_index = 2, "
                             "hash = (SELECT hash FROM log WHERE seq = 1)")
                   .ok());
-  ASSERT_TRUE(session->append({{7, 1}, 1, other, false}, after).ok());
-  ASSERT_TRUE(session->append({{7, 2}, 1, other, false}, after).ok());
+  ASSERT_TRUE(session->append({{7, 1}, 1, other, false}).ok());
+  ASSERT_TRUE(session->append({{7, 2}, 1, other, false}).ok());
   ASSERT_TRUE(session->commit().ok());
   ASSERT_TRUE(
-      process.recorder.wait([](const Recorded& r) { return r.backward == 1 && r.next == 4; }));
-  EXPECT_EQ(process.recorder.recorded().history,
-            (std::vector<std::string>{"old 1", "another history", "another history"}));
+      process.recorder.wait([](const Recorded& r) { return r.backward == 1 && r.next == 5; }));
+  EXPECT_THAT(process.recorder.recorded().history,
+              testing::ElementsAre("old 1", "another history", "another history", testing::_))
+      << "and a revision bump";
   process.propose(9, "new");
   ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(9); }));
   process.log->stop();

@@ -27,7 +27,7 @@ class HeldFiles : public testing::Test {
   // With a table, and a connection that keeps SQLite's own files there.
   std::unique_ptr<sqlite::SqliteDatabase> open_filled(const std::string& name) {
     auto file = machine_.open(path(name));
-    EXPECT_TRUE(file->connect(false, session_).ok());
+    session_ = file->connect({}).value();
     EXPECT_TRUE(session_->execute("CREATE TABLE IF NOT EXISTS t (n INTEGER)").ok());
     return file;
   }

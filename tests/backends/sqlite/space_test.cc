@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <future>
 
+#include "backends/sql/driver/forwarding.h"
 #include "backends/sqlite/sqlite_session.h"
 #include "backends/state/store/make_store.h"
 #include "tests/backends/sql/sql_harness.h"
@@ -21,8 +22,8 @@ int64_t size_of(const std::string& path) {
 class Space : public testing::Test {
  protected:
   void run(sql::Session& session, const std::string& statement) {
-    const sql::SqlError error = session.execute(statement);
-    ASSERT_TRUE(error.ok()) << error.text;
+    const absl::Status error = session.execute(statement);
+    ASSERT_TRUE(error.ok()) << error.message();
   }
   // So many MiB that come and go, and a row that stays behind them.
   void fill_and_empty(sql::Session& session, int count) {
@@ -38,8 +39,7 @@ class Space : public testing::Test {
   int give_back(sql::Session& session, bool all) {
     int portions = 0;
     for (bool more = true; more; ++portions) {
-      const sql::SqlError error = session.give_back(all, more);
-      EXPECT_TRUE(error.ok()) << error.text;
+      more = session.release_space(all).value();
     }
     return portions;
   }
@@ -60,8 +60,7 @@ class Space : public testing::Test {
 
 TEST_F(Space, ComesBackInPortions) {
   auto file = machine_.open(path_);
-  std::unique_ptr<sql::Session> session;
-  ASSERT_TRUE(file->connect(false, session).ok());
+  auto session = file->connect({}).value();
   fill_and_empty(*session, 50);
   EXPECT_GT(give_back(*session, false), 5);
   EXPECT_LT(size_of(path_), 25 * kMiB) << "some is left for what is written next";
@@ -76,18 +75,15 @@ TEST_F(Space, ComesBackInPortions) {
 TEST_F(Space, AReaderPostponesTheTruncationOfTheWal) {
   auto file = machine_.open(path_);
   std::unique_ptr<sql::Session> session, reader;
-  ASSERT_TRUE(file->connect(false, session).ok());
-  ASSERT_TRUE(file->connect(false, reader).ok());
+  session = file->connect({}).value();
+  reader = file->connect({}).value();
   run(*session, "CREATE TABLE t (value BLOB)");
   ASSERT_TRUE(reader->begin(sql::Isolation::kSnapshot).ok());
   run(*reader, "SELECT * FROM t");
-  bool blocked = false;
-  ASSERT_TRUE(session->truncate_wal(blocked).ok());
-  EXPECT_TRUE(blocked);
+  EXPECT_TRUE(session->truncate_wal().value());
   run(*session, "INSERT INTO t VALUES ('kept')");
   reader->rollback();
-  ASSERT_TRUE(session->truncate_wal(blocked).ok());
-  EXPECT_FALSE(blocked);
+  EXPECT_FALSE(session->truncate_wal().value());
   EXPECT_EQ(size_of(path_ + "-wal"), 0);
   expect_whole(*session);
 }
@@ -99,13 +95,13 @@ TEST_F(Space, AFileWithoutAutoVacuumIsWrittenAnewOnce) {
   {
     std::mutex writer;
     constexpr std::string_view kNone[] = {"PRAGMA auto_vacuum = NONE", "PRAGMA journal_mode = WAL"};
-    ASSERT_TRUE(sqlite::SqliteSession::open(path_, {writer, machine_.digests, *file},
-                                            {.statements = kNone}, session)
-                    .ok());
+    session = sqlite::SqliteSession::open(path_, {writer, machine_.digests}, {.statements = kNone})
+                  .value();
     fill_and_empty(*session, 30);
     session.reset();
   }
-  ASSERT_TRUE(file->connect(false, session).ok() && file->connect(false, other).ok());
+  session = file->connect({}).value();
+  other = file->connect({}).value();
   run(*other, "INSERT INTO t (value) VALUES ('gone')");
   EXPECT_EQ(give_back(*session, false), 1);
   EXPECT_GT(size_of(path_), 30 * kMiB) << "nobody asked";
@@ -189,35 +185,30 @@ TEST_F(Space, OfRemovedKeysIsGivenBackWhenAsked) {
 }
 
 // A file on a disk of 20 MiB.
-class OnSmallDisk final : public sql::Database {
+class OnSmallDisk final : public sql::ForwardingDatabase {
  public:
-  explicit OnSmallDisk(std::unique_ptr<sqlite::SqliteDatabase> file) : file_(std::move(file)) {}
-  sql::SqlError connect(bool listen, std::unique_ptr<sql::Session>& out) const override {
-    const sql::SqlError error = file_->connect(listen, out);
-    return error.ok() ? out->execute("PRAGMA max_page_count = 5120") : error;
+  using ForwardingDatabase::ForwardingDatabase;
+  absl::StatusOr<std::unique_ptr<sql::Session>> connect(
+      const sql::ConnectOptions& options) const override {
+    KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<sql::Session> session, inner_->connect(options));
+    KEELSON_RETURN_IF_ERROR(session->execute("PRAGMA max_page_count = 5120"));
+    return session;
   }
-  bool exclusive() const override { return true; }
-  bool notifies() const override { return false; }
-  std::string expand(std::string_view text) const override { return file_->expand(text); }
-
- private:
-  const std::unique_ptr<sqlite::SqliteDatabase> file_;
 };
 
 // Nothing is lost by a disk that is full: writes and defragmentations are refused until it has
 // room.
 TEST_F(Space, WhereThereIsNoneWritesAreRefused) {
   auto disk = std::make_unique<OnSmallDisk>(machine_.open(path_));
-  std::unique_ptr<sql::Session> others;
-  ASSERT_TRUE(disk->connect(false, others).ok());
+  auto others = disk->connect({}).value();
   Alone server(machine_, std::move(disk));
   ASSERT_OK(server.start());
   const std::string value(kMiB, 'v');
   ASSERT_EQ(server.put("a", value), model::Error::kNone);
   run(*others, "CREATE TABLE others (value BLOB)");
-  sql::SqlError error;
+  absl::Status error;
   while (error.ok()) error = others->execute("INSERT INTO others VALUES (zeroblob(100000))");
-  EXPECT_EQ(error.failure, sql::Failure::kNoWrites) << error.text;
+  EXPECT_EQ(error.code(), sql::kNoWrites) << error.message();
   EXPECT_EQ(server.put("b", value), model::Error::kNoLeader);
   EXPECT_EQ(server.reclaim(), model::Error::kNoSpace) << "the tables get what the log has first";
   EXPECT_NE(server.status().leader, MemberId()) << "it goes on";

@@ -12,16 +12,15 @@ namespace {
 TEST(SqliteSession, StatementsThatComeOnceDoNotGather) {
   Machine machine;
   auto file = machine.open(TempFolders::make("sqlite") + "/k.sqlite");
-  std::unique_ptr<sql::Session> session;
-  ASSERT_TRUE(file->connect(false, session).ok());
+  auto session = file->connect({}).value();
   ASSERT_TRUE(session->execute("CREATE TABLE t (n INTEGER)").ok());
   for (int i = 0; i < 1000; ++i) {
     ASSERT_TRUE(session->execute("DELETE FROM t WHERE n = " + std::to_string(i)).ok());
   }
   int64_t kept = 0;
-  const sql::SqlError error = session->execute("SELECT count(*) FROM sqlite_stmt", {},
-                                               [&](const sql::Row& row) { kept = row.integer(0); });
-  ASSERT_TRUE(error.ok()) << error.text;
+  const absl::Status error = session->execute("SELECT count(*) FROM sqlite_stmt", {},
+                                              [&](const sql::Row& row) { kept = row.integer(0); });
+  ASSERT_TRUE(error.ok()) << error.message();
   EXPECT_GT(kept, 0);
   EXPECT_LT(kept, 100);
 }

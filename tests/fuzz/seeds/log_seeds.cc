@@ -112,6 +112,7 @@ std::vector<model::Command> commands() {
   add(model::DowngradeInfoSetRequest{true, "3.6.0"});
   add(model::LeaseKeepAliveRequest{7});
   add(model::LeaseExpireRequest{7, Index(300)});
+  add(model::RevisionBumpRequest{1000});
   add(model::SettingsRequest{2, 1, 1});
   return out;
 }

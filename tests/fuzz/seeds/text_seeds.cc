@@ -1,7 +1,7 @@
 // JWT claims, a key status, a traceparent and durations for fuzz_text.
 #include <string>
 
-#include "backends/sql/key_status.h"
+#include "backends/sql/crypt/key_status.h"
 #include "shim/auth/jwt_claims.h"
 #include "tests/fuzz/seeds/seeds.h"
 

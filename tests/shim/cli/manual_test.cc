@@ -111,11 +111,12 @@ TEST(Manual, ValuesAreCompletedByWhatAFlagTakes) {
                     fish = fish_completion(command_table());
   EXPECT_THAT(bash, Not(HasSubstr("@")));
   EXPECT_THAT(zsh, HasSubstr("'--config-file=[YAML configuration file]:file:_files"));
-  EXPECT_THAT(zsh, HasSubstr("]:value:(native postgres sqlite memory)'"));
-  EXPECT_THAT(fish,
-              HasSubstr("-l backend -x -a 'native postgres sqlite memory' -d 'Storage backend'"));
-  EXPECT_THAT(fish, HasSubstr("PostgreSQL\\'s certificate"));
-  EXPECT_THAT(zsh, HasSubstr("PostgreSQL'\\''s certificate"));
+  EXPECT_THAT(zsh, HasSubstr("]:value:(native postgres mysql sqlite memory)'"));
+  EXPECT_THAT(
+      fish,
+      HasSubstr("-l backend -x -a 'native postgres mysql sqlite memory' -d 'Storage backend'"));
+  EXPECT_THAT(fish, HasSubstr("database server\\'s certificate"));
+  EXPECT_THAT(zsh, HasSubstr("database server'\\''s certificate"));
 }
 
 // What bash offers for the last of `words`.
@@ -139,7 +140,7 @@ TEST(Manual, BashCompletesCommandsFlagsAndChoices) {
   EXPECT_EQ(complete_in_bash("encryption inspect --ke"), "--keys --key");
   EXPECT_EQ(complete_in_bash("encryption status --write-out = j"), "json");
   EXPECT_EQ(complete_in_bash("migrate --live --to-k"), "--to-key");
-  EXPECT_EQ(complete_in_bash("--backend ''"), "native postgres sqlite memory");
+  EXPECT_EQ(complete_in_bash("--backend ''"), "native postgres mysql sqlite memory");
   EXPECT_EQ(complete_in_bash("--name ''"), "");
 }
 

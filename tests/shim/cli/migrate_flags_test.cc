@@ -129,9 +129,8 @@ TEST(MigrateFlags, AnEndpointOfKineLeadsWhereItLeadsKine) {
 }
 
 TEST(MigrateFlags, StoresThatCannotBeCopiedAreNamed) {
-  EXPECT_THAT(
-      error_with({"--from=kine-mysql://u:secret@h/k"}),
-      StartsWith("--from: mysql://... is not supported: Keelson cannot store data in MySQL"));
+  EXPECT_THAT(error_with({"--from=kine-nats://u:secret@h/k"}),
+              StartsWith("--from: nats://... is not supported: Keelson cannot store data in NATS"));
   EXPECT_EQ(error_with({"--to=sqlite://:memory:"}),
             "--to: an in-memory database exists only inside its server");
   for (const char* url : {"--to=sqlite://?_journal=WAL", "--to=sqlite://file:?cache=shared"})

@@ -110,10 +110,10 @@ TEST(Backend, SentencesOfWrongAddresses) {
       {{"--backend=sqlite", "--backend-url=sqlite://:memory:"}, sqlite},
       {{"--backend=sqlite", "--backend-url=postgres://h/d"}, sqlite},
       {{"--backend-url=postgres://h/d"},
-       "--backend-url requires --backend=postgres or sqlite, but the backend is native"},
+       "--backend-url requires --backend=postgres, mysql or sqlite, but the backend is native"},
   };
   for (const auto& [arguments, error] : cases) EXPECT_EQ(error_of(with_backend(arguments)), error);
-  EXPECT_EQ(with_backend({"--backend=mysql"}).exit_code, 2);
+  EXPECT_EQ(with_backend({"--backend=oracle"}).exit_code, 2);
 }
 
 TEST(Backend, FlagsOfPostgresAreRefusedElsewhere) {
@@ -122,8 +122,9 @@ TEST(Backend, FlagsOfPostgresAreRefusedElsewhere) {
     std::string text = std::string("--backend-") + flag;
     for (const char* backend : {"native", "sqlite", "memory"}) {
       EXPECT_EQ(error_of(with_backend({std::string("--backend=") + backend, text})),
-                text.substr(0, text.find('=')) +
-                    " requires --backend=postgres, but the backend is " + backend);
+                text.substr(0, text.find('=')) + " requires --backend=postgres" +
+                    (text.ends_with("listen=true") ? "" : " or mysql") + ", but the backend is " +
+                    backend);
     }
   }
 }

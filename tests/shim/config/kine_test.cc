@@ -72,8 +72,7 @@ TEST(Kine, Endpoints) {
 }
 
 TEST(Kine, OtherStoresAreRefusedByName) {
-  const std::pair<const char*, const char*> cases[] = {{"mysql", "MySQL"},
-                                                       {"nats", "NATS"},
+  const std::pair<const char*, const char*> cases[] = {{"nats", "NATS"},
                                                        {"jetstream", "NATS"},
                                                        {"dqlite", "dqlite"},
                                                        {"t4", "t4"},
@@ -86,11 +85,11 @@ TEST(Kine, OtherStoresAreRefusedByName) {
     EXPECT_EQ(error_of(with_kine({"--endpoint=" + std::string(scheme) + "://x"})),
               "--endpoint=" + std::string(scheme) +
                   "://... is not supported: Keelson cannot store data in " + name +
-                  "; use postgres:// or sqlite://");
+                  "; use postgres://, mysql:// or sqlite://");
   }
   for (const char* bad : {"x", "db.example.com:5432", "foo://x", "/var/s.db"}) {
     EXPECT_EQ(error_of(with_kine({std::string("--endpoint=") + bad})),
-              "--endpoint must be postgres://user:password@host:port/database, "
+              "--endpoint must be postgres://user:password@host:port/database, mysql://..., "
               "sqlite or sqlite://path");
   }
 }
@@ -132,7 +131,8 @@ TEST(Kine, Conflicts) {
        "--listen-address and --listen-client-urls configure the same setting; set only one"},
       {{"--endpoint=sqlite", "--cert-file=c"},
        "--cert-file applies to the database connection when --endpoint is set, and requires "
-       "PostgreSQL; to serve clients over TLS, use --server-cert-file and --server-key-file"},
+       "PostgreSQL or MySQL; to serve clients over TLS, use --server-cert-file and "
+       "--server-key-file"},
       {{"--endpoint=postgres://h", "--cert-file=c", "--backend-cert-file=d"},
        "--cert-file and --backend-cert-file configure the same setting; set only one"},
       {{"--endpoint=sqlite", "--compact-interval=5m", "--auto-compaction-retention=1"},

@@ -162,6 +162,8 @@ void Applier::apply_batch(std::vector<Work>& batch) {
 void Applier::apply(Work& work, base::MonotonicTime& now) {
   switch (work.kind) {
     case Work::Kind::kEntry:
+      if (std::holds_alternative<model::RevisionBumpRequest>(work.pending.command.body))
+        return apply_bump(work, now);
       return apply_entry(work, now);
     case Work::Kind::kEmpty:
       deps_.slot.writer().apply(model::Command{}, work.index, work.term, now);
@@ -211,6 +213,14 @@ void Applier::apply_entry(Work& work, base::MonotonicTime& now) {
   if (std::holds_alternative<model::MembershipChange>(command.body)) members_changed_ = true;
   if (!command.caller.user.empty()) deps_.auth.on_applied(command, now);
   if (work.pending.done) queue_response(work, std::move(applied), now);
+}
+
+// Watchers may be at revisions that the lost history had, so all of them start again.
+void Applier::apply_bump(Work& work, base::MonotonicTime& now) {
+  publish();
+  bumped_ = work.index > deps_.slot.writer().applied_index();
+  apply_entry(work, now);
+  publish();
 }
 
 void Applier::queue_response(Work& work, engine::Applied applied, base::MonotonicTime now) {
@@ -283,6 +293,7 @@ void Applier::publish() {
   if (sink != nullptr && !events.empty()) sink->on_events(events, revision);
   const Revision compacted = engine.compact_revision();
   if (deps_.removal.on_published(compacted) && sink != nullptr) sink->on_compacted(compacted);
+  if (std::exchange(bumped_, false) && sink != nullptr) sink->on_reset(revision, compacted, true);
   if (applied_.value() != 0) deps_.log.on_applied(applied_);
   for (Response& response : responses_) {
     if (response.reply.revision == 0) response.reply.revision = revision;

@@ -91,6 +91,7 @@ class Applier {
 
   void apply_batch(std::vector<Work>& batch) KEELSON_APPLY_LOCKED;
   void apply(Work& work, base::MonotonicTime& now) KEELSON_APPLY_LOCKED;
+  void apply_bump(Work& work, base::MonotonicTime& now) KEELSON_APPLY_LOCKED;
   void apply_entry(Work& work, base::MonotonicTime& now) KEELSON_APPLY_LOCKED;
   void queue_response(Work& work, engine::Applied applied,
                       base::MonotonicTime now) KEELSON_APPLY_LOCKED;
@@ -114,6 +115,7 @@ class Applier {
   // Since the last publication:
   std::vector<Response> responses_ ABSL_GUARDED_BY(apply_lock);
   bool lease_revoked_ ABSL_GUARDED_BY(apply_lock) = false;
+  bool bumped_ ABSL_GUARDED_BY(apply_lock) = false;
   bool members_changed_ ABSL_GUARDED_BY(apply_lock) = false;
 
   base::MonotonicTime next_tick_ ABSL_GUARDED_BY(apply_lock);

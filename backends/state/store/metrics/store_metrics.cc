@@ -28,6 +28,7 @@ constexpr std::string_view kOps[] = {"",
                                      "",
                                      "",
                                      "",
+                                     "",
                                      ""};
 static_assert(std::size(kOps) == std::variant_size_v<model::Command::Body>);
 

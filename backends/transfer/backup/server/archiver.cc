@@ -48,15 +48,19 @@ absl::Status Archiver::step(bool force) {
     KEELSON_RETURN_IF_ERROR(ownership_.locate());
     first_step_ = context_.runtime.clock.now();
   }
-  if (buffer_.take_went_back()) {
-    auth_.clear();
-    if (tip_) leave("the database was replaced by an earlier state", false);
-  }
+  leave_if_went_back();
   absl::Status status = tip_ ? follow(force) : absl::OkStatus();
   if (status.ok() && !tip_) status = join_or_create(force);
   if (status.ok() && tip_ && tip_->confirmed) status = ownership_.record(*tip_);
   failed_ = !status.ok();
   return status;
+}
+
+bool Archiver::leave_if_went_back() {
+  if (!buffer_.take_went_back()) return false;
+  auth_.clear();
+  if (tip_) leave("the database was replaced by an earlier state", false);
+  return true;
 }
 
 void Archiver::keep_time() {
@@ -91,6 +95,8 @@ absl::Status Archiver::follow(bool force) {
   }
   KEELSON_RETURN_IF_ERROR(head.status());
   const Position position = history_.synchronize();
+  if (leave_if_went_back())
+    return absl::OkStatus();  // that wait may have lasted through a failover
   const LocalHistory::Match match = history_.match(*head, position);
   if (match == LocalHistory::Match::kDifferent) {
     leave("it holds a different history, so this store or its writer is a copy", false);
@@ -242,7 +248,7 @@ absl::Status Archiver::create_if_due(const SearchResult& result, bool force) {
   if (!position.current && !last_chance) return force ? no_quorum() : absl::OkStatus();
   const int delay = rank() * kCreateIntervals + (compacted && !alone() ? kUndecidedIntervals : 0);
   if (!force && !last_chance && waited() < intervals(delay)) return absl::OkStatus();
-  Parent parent = parent_.value_or(Parent{result.previous});
+  Parent parent = parent_.value_or(result.previous);
   if (parent.timeline.empty()) {
     KEELSON_ASSIGN_OR_RETURN(parent.timeline, restored_from(context_));
   }

@@ -32,7 +32,12 @@ absl::StatusOr<SearchResult> search_timelines(const Context& context, LocalHisto
     // A newer one that no peer writes is of a copy of this store.
     if (own) out.found.reset();
     // A store that was emptied in place does not descend from its earlier self.
-    if (own && !seen_own && match == LocalHistory::Match::kUnknown) out.previous = *name;
+    const bool compacted = match == LocalHistory::Match::kUnknown;
+    if (own && !seen_own) out.previous = {compacted ? *name : ""};
+    // A moved SQL store is compacted by its revision bump, but its random cluster ID identifies it.
+    if (!seen_own && !own && compacted && !context.options.has_leader &&
+        out.previous.timeline.empty())
+      out.previous = {*name, 0, 0, head->writer_name != context.options.member_name};
     seen_own = seen_own || own;
     if (match != LocalHistory::Match::kSame) continue;
     const bool wanted =

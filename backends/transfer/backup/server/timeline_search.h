@@ -22,7 +22,7 @@ struct SearchScope {
 
 struct SearchResult {
   std::optional<Tip> found;  // the newest one that holds a prefix of this history
-  std::string previous;      // otherwise this store's last one, if its last revision is compacted
+  Parent previous;           // otherwise this store's last one, if its last revision is compacted
   bool undecided = false;    // one may be this cluster's, but its last revision is compacted
   absl::Status denied;       // one may be, but permission to read it was denied
 };

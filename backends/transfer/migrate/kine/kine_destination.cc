@@ -1,5 +1,4 @@
-// kine's table in SQLite or PostgreSQL, filled in one transaction. kine adds its indexes
-// when it starts.
+// kine's table as a destination. It is marked as unfinished until it has been verified.
 #include <functional>
 #include <utility>
 #include <vector>

@@ -207,8 +207,7 @@ absl::StatusOr<std::unique_ptr<KineTable>> open_kine_postgres(const std::string&
   postgres::Primary primary(url);
   std::unique_ptr<postgres::Connection> connection;
   postgres::ServerFacts facts;
-  KEELSON_RETURN_IF_ERROR(
-      primary.connect(std::make_shared<postgres::Lines>(), connection, facts).status());
+  KEELSON_RETURN_IF_ERROR(primary.connect(std::make_shared<sql::Sockets>(), connection, facts));
   auto table = std::make_unique<PostgresKineTable>(std::move(connection), facts.suitable);
   KEELSON_RETURN_IF_ERROR(table->attach());
   return table;

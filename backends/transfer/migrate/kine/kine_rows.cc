@@ -9,7 +9,7 @@
 #include "api/base/status.h"
 #include "api/base/wire.h"
 #include "api/model/key_value.h"
-#include "backends/sql/key_row.h"
+#include "backends/sql/tables/key_row.h"
 #include "backends/transfer/migrate/bump.h"
 
 namespace keelson::migrate {

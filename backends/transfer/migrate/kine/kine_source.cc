@@ -1,4 +1,4 @@
-// kine's table in SQLite or PostgreSQL.
+// kine's table as a source.
 #include <utility>
 
 #include "api/base/status.h"

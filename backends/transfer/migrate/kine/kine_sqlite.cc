@@ -12,13 +12,22 @@
 namespace keelson::migrate {
 namespace {
 
-// kine's file, for one session at a time.
-class KineFile final : public sql::Database {
+// SQLITE_BUSY has no status code of its own.
+bool is_busy(const absl::Status& error) {
+  return base::error_text(error).ends_with("database is locked");
+}
+
+// A running kine locks the file now and then, which is worth a retry.
+absl::Status read_status(const absl::Status& error) {
+  return is_busy(error) ? absl::UnavailableError(error.message()) : error;
+}
+
+class SqliteKineTable final : public KineTable {
  public:
-  KineFile(std::string path, KineUse use, base::Digests& digests)
+  SqliteKineTable(std::string path, KineUse use, base::Digests& digests)
       : path_(std::move(path)), use_(use), digests_(digests) {}
 
-  sql::SqlError connect(bool, std::unique_ptr<sql::Session>& out) const override {
+  absl::Status connect() {
     // In WAL mode only the exclusive lock shows whether another process has the file open.
     constexpr std::string_view kExclusive[] = {"PRAGMA locking_mode = EXCLUSIVE",
                                                "PRAGMA synchronous = FULL", "BEGIN EXCLUSIVE",
@@ -26,40 +35,15 @@ class KineFile final : public sql::Database {
     constexpr std::string_view kReadOnly[] = {"PRAGMA query_only = ON"};
     std::span<const std::string_view> setup = kExclusive;
     if (use_ == KineUse::kShared) setup = kReadOnly;
-    return sqlite::SqliteSession::open(path_, {writer_, digests_, *this},
-                                       {setup, 500, use_ == KineUse::kCreate}, out);
+    KEELSON_ASSIGN_OR_RETURN(session_,
+                             sqlite::SqliteSession::open(path_, {writer_, digests_},
+                                                         {setup, 500, use_ == KineUse::kCreate}));
+    return absl::OkStatus();
   }
-  bool exclusive() const override { return true; }
-  bool notifies() const override { return false; }
-  std::string expand(std::string_view sql) const override { return std::string(sql); }
-
- private:
-  const std::string path_;
-  const KineUse use_;
-  base::Digests& digests_;
-  mutable std::mutex writer_;
-};
-
-// SQLITE_BUSY has no sql::Failure of its own.
-bool is_busy(const sql::SqlError& error) {
-  return error.text.ends_with("database is locked");
-}
-
-// A running kine locks the file now and then, which is worth a retry.
-absl::Status read_status(const sql::SqlError& error) {
-  return is_busy(error) ? absl::UnavailableError(error.text) : error.status();
-}
-
-class SqliteKineTable final : public KineTable {
- public:
-  SqliteKineTable(std::string path, KineUse use, base::Digests& digests)
-      : file_(std::move(path), use, digests) {}
-  sql::SqlError connect() { return file_.connect(false, session_); }
 
   absl::StatusOr<bool> exists() override {
-    bool found = false;
-    KEELSON_RETURN_IF_ERROR(read_status(session_->has_table("kine", found)));
-    return found;
+    const absl::StatusOr<bool> found = session_->has_table("kine");
+    return found.ok() ? found : read_status(found.status());
   }
   // The exclusive lock that connect() took keeps kine out.
   absl::Status check_unused() override { return absl::OkStatus(); }
@@ -69,7 +53,7 @@ class SqliteKineTable final : public KineTable {
   }
 
   absl::Status begin_write() override {
-    KEELSON_RETURN_IF_ERROR(session_->begin().status());
+    KEELSON_RETURN_IF_ERROR(session_->begin(sql::Isolation::kReadCommitted));
     return execute(
         "CREATE TABLE IF NOT EXISTS kine (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT, "
         "created INTEGER, deleted INTEGER, create_revision INTEGER, prev_revision INTEGER, "
@@ -83,7 +67,7 @@ class SqliteKineTable final : public KineTable {
       std::ranges::copy(columns_of(*row++), columns.begin());
       return true;
     };
-    return session_->insert_rows("kine", kKineColumns, next).status();
+    return session_->insert_rows("kine", kKineColumns, next);
   }
 
   absl::Status commit() override {
@@ -108,15 +92,18 @@ class SqliteKineTable final : public KineTable {
   }
 
  private:
-  absl::Status commit_transaction() override { return session_->commit().status(); }
+  absl::Status commit_transaction() override { return session_->commit(); }
 
   absl::Status query(const std::string& statement, std::span<const int64_t> params,
                      sql::RowFn visit) override {
     const std::vector<sql::Param> values(params.begin(), params.end());
-    return read_status(session_->execute(statement, values, visit));
+    return read_status(session_->run(statement, values, visit).status());
   }
 
-  const KineFile file_;
+  const std::string path_;
+  const KineUse use_;
+  base::Digests& digests_;
+  std::mutex writer_;
   std::unique_ptr<sql::Session> session_;
 };
 
@@ -152,12 +139,12 @@ absl::StatusOr<std::unique_ptr<KineTable>> open_kine_sqlite(const std::string& p
   }
   if (use == KineUse::kShared) KEELSON_RETURN_IF_ERROR(check_wal_visible(path, parts));
   auto table = std::make_unique<SqliteKineTable>(path, use, parts.digests);
-  const sql::SqlError error = table->connect();
+  const absl::Status error = table->connect();
   if (is_busy(error)) {
     return absl::FailedPreconditionError(
         path + " is in use by another process; stop kine or Keelson first");
   }
-  if (!error.ok()) return error.status();
+  if (!error.ok()) return error;
   return table;
 }
 

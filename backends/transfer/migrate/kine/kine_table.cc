@@ -27,8 +27,9 @@ std::array<sql::Param, kKineColumns.size()> columns_of(const KineRow& row) {
 absl::StatusOr<std::unique_ptr<KineTable>> open_kine(const Endpoint& endpoint, KineUse use,
                                                      const Parts& parts) {
   if (endpoint.kind == Kind::kKineSqlite) return open_kine_sqlite(endpoint.place, use, parts);
-  KEELSON_CHECK(endpoint.kind == Kind::kKinePostgres, "the endpoint is a kine database");
-  auto table = open_kine_postgres(endpoint.place);
+  KEELSON_CHECK(is_kine(endpoint.kind), "the endpoint is a kine database");
+  auto table = endpoint.kind == Kind::kKineMysql ? open_kine_mysql(endpoint.place, use)
+                                                 : open_kine_postgres(endpoint.place);
   if (!table.ok())
     return base::with_context("cannot connect to " + shown(endpoint), table.status());
   return table;

@@ -1,5 +1,5 @@
-// A connection to kine's table. This class holds the queries that both databases share;
-// kine_sqlite.cc and kine_postgres.cc implement the rest.
+// A connection to kine's table. This class holds the queries that all databases share;
+// kine_sqlite.cc, kine_postgres.cc and kine_mysql.cc implement the rest.
 #pragma once
 
 #include <array>
@@ -11,7 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "backends/sql/session.h"
+#include "backends/sql/driver/session.h"
 #include "backends/transfer/migrate/endpoint.h"
 #include "backends/transfer/migrate/kine/kine_rows.h"
 #include "backends/transfer/migrate/parts.h"
@@ -47,7 +47,7 @@ class KineTable {
   // REQUIRES: begin_write() succeeded, and `rows` is not empty.
   virtual absl::Status insert(std::span<const KineRow> rows) = 0;
   // Fills the column old_value, after the last insert().
-  absl::Status fill_old_values();
+  virtual absl::Status fill_old_values();
   // Commits the transaction of begin_write() and leaves the database ready for kine.
   virtual absl::Status commit() = 0;
   // Does nothing outside a transaction.
@@ -93,11 +93,12 @@ enum class KineUse : uint8_t {
   kShared,  // read-only, while kine may be running
 };
 
-// REQUIRES: the endpoint is kine-sqlite: or kine-postgres:. Errors name it.
+// REQUIRES: the endpoint is_kine(). Errors name it.
 absl::StatusOr<std::unique_ptr<KineTable>> open_kine(const Endpoint& endpoint, KineUse use,
                                                      const Parts& parts);
 absl::StatusOr<std::unique_ptr<KineTable>> open_kine_sqlite(const std::string& path, KineUse use,
                                                             const Parts& parts);
 absl::StatusOr<std::unique_ptr<KineTable>> open_kine_postgres(const std::string& url);
+absl::StatusOr<std::unique_ptr<KineTable>> open_kine_mysql(const std::string& url, KineUse use);
 
 }  // namespace keelson::migrate

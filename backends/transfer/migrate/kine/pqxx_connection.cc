@@ -89,23 +89,25 @@ PqxxConnection::Native& PqxxConnection::native() {
 }
 
 absl::Status PqxxConnection::run(absl::FunctionRef<void()> calls) {
-  sql::SqlError error;
+  absl::StatusCode code = sql::kConnectionLost;
+  std::string text;
   try {
     calls();
     return absl::OkStatus();
   } catch (const pqxx::sql_error& exception) {
-    error = {postgres::failure_of(exception.sqlstate()), exception.what()};
+    code = postgres::failure_of(exception.sqlstate());
+    text = exception.what();
   } catch (const pqxx::broken_connection& exception) {
-    error = {sql::Failure::kLost, exception.what()};
+    text = exception.what();
   } catch (const pqxx::in_doubt_error& exception) {
-    error = {sql::Failure::kLost, exception.what()};
+    text = exception.what();
   } catch (const std::exception& exception) {
-    error = {sql::Failure::kRefused, exception.what()};
+    code = sql::kRejected;
+    text = exception.what();
   }
   // libpqxx does not report why a connection was lost.
-  if (!connection_->is_open()) return connection_->lost().status();
-  error.text = postgres::one_line(error.text);
-  return error.status();
+  if (!connection_->is_open()) return connection_->lost();
+  return sql::error(code, postgres::one_line(text));
 }
 
 }  // namespace keelson::migrate

@@ -170,8 +170,8 @@ TEST_F(Extensions, AHigherLevelHaltsBeforeItIsApplied) {
   EXPECT_OK(d.engine.halted());
   d.apply(model::SettingsRequest{2, 1, kSupportedLevel + 1});
   EXPECT_EQ(d.engine.halted(), absl::FailedPreconditionError(
-                                   "the log is at feature level 3, but this version supports "
-                                   "levels up to 2; upgrade keelson to a newer version"));
+                                   "the log is at feature level 4, but this version supports "
+                                   "levels up to 3; upgrade keelson to a newer version"));
   EXPECT_EQ(d.put("a", "2").revision, 2);
   EXPECT_EQ(d.engine.applied_index(), Index(1));
   EXPECT_FALSE(d.engine.settings());
@@ -211,8 +211,8 @@ TEST_F(Extensions, ACheckpointKeepsRenewalsAndSettings) {
   EXPECT_EQ(plain.of(Bucket::kLease)[0].second, "\x08\x05\x10\x3c");
   EXPECT_EQ(plain.of(Bucket::kMeta).size(), meta.size() - 1);
 
-  row->second = "\x18\x03";
-  EXPECT_NE(error_message(again.engine.restore(rows, {})).find("level 3"), std::string::npos);
+  row->second = "\x18\x04";
+  EXPECT_NE(error_message(again.engine.restore(rows, {})).find("level 4"), std::string::npos);
   row->second = "\x18";
   EXPECT_EQ(again.engine.restore(rows, {}),
             absl::DataLossError("corrupt row in bucket meta: cannot parse the settings"));

@@ -287,7 +287,7 @@ TEST_F(LeaderlessTest, AHigherLevelEndsTheProcessWithASentence) {
 
 TEST_F(LeaderlessTest, AnUnknownCommandEndsTheProcessWithASentence) {
   start();
-  shared.append_bytes({"\xa2\x06\x02\x08\x01\xa2\xe2\x09\x00", 9});  // field 20004
+  shared.append_bytes({"\xa2\x06\x02\x08\x01\xaa\xe2\x09\x00", 9});  // field 20005
   Harness::eventually([&] { return a.told_fatal().size() == 1; });
   EXPECT_NE(a.told_fatal()[0].find("contains a command that this version"), std::string::npos);
 }
@@ -295,7 +295,7 @@ TEST_F(LeaderlessTest, AnUnknownCommandEndsTheProcessWithASentence) {
 // Applying it would skip the unknown command, and a checkpoint could then save that state.
 TEST_F(LeaderlessTest, NoEntryIsAppliedAfterAnUnknownCommand) {
   start();
-  shared.append_bytes({"\xa2\x06\x02\x08\x01\xa2\xe2\x09\x00", 9});
+  shared.append_bytes({"\xa2\x06\x02\x08\x01\xaa\xe2\x09\x00", 9});
   Harness::eventually([&] { return a.told_fatal().size() == 1; });
   const Revision revision = a.harness.store().published_revision();
   EXPECT_EQ(a.harness.put("k", "v").error, Error::kStopped);

@@ -36,10 +36,10 @@ TEST(Endpoints, KindsAndPlaces) {
 TEST(Endpoints, WhatIsNone) {
   Endpoint found;
   const std::string none =
-      "must start with one of snapshot:, native:, sqlite:, postgres:, kine-sqlite:, "
-      "kine-postgres:, "
+      "must start with one of snapshot:, native:, sqlite:, postgres:, mysql:, kine-sqlite:, "
+      "kine-postgres:, kine-mysql:, "
       "etcd:";
-  for (const char* text : {"", "a", "/a/b", "mysql://u:secret@db", "http://a:2379"}) {
+  for (const char* text : {"", "a", "/a/b", "nats://u:secret@db", "http://a:2379"}) {
     EXPECT_EQ(migrate::parse(text, found), absl::InvalidArgumentError(none)) << text;
   }
   EXPECT_EQ(migrate::parse("sqlite:", found),

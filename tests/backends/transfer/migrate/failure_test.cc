@@ -205,11 +205,8 @@ TEST_F(Failures, TablesThatLackWhatTheCheckpointSays) {
 // told from then on was left behind, and the migration had ended well.
 TEST_F(Failures, AServerThatStartsMeanwhileIsNoticed) {
   ASSERT_EQ(shop_.migrate("snapshot:a", "sqlite:s"), "");
-  const auto other = shop_.open(full("other"));
   std::mutex writer;
-  std::unique_ptr<sql::Session> session;
-  ASSERT_TRUE(
-      sqlite::SqliteSession::open(full("s"), {writer, shop_.digests, *other}, session).ok());
+  auto session = sqlite::SqliteSession::open(full("s"), {writer, shop_.digests}, {}).value();
   migrate::Options options;
   options.from = shop_.at("sqlite:s");
   options.to = shop_.at("snapshot:y");
@@ -218,10 +215,10 @@ TEST_F(Failures, AServerThatStartsMeanwhileIsNoticed) {
       options, shop_.parts(),
       [&](const migrate::Progress&) {
         if (std::exchange(started, true)) return;
-        const sql::SqlError error = session->execute(
+        const absl::Status error = session->execute(
             "INSERT INTO instances (id, name, peer_urls, client_urls, level, seq, heartbeat) "
             "VALUES (1, 'again', '', '', 0, 0, 9000000000000000)");
-        EXPECT_TRUE(error.ok()) << error.text;
+        EXPECT_TRUE(error.ok()) << error.message();
       },
       shop_.report);
   EXPECT_EQ(error_message(status), "stop the servers on sqlite:" + full("s") +
@@ -265,10 +262,9 @@ TEST_F(Failures, AnyOperationOfTheDiskMayBeTheLast) {
 TEST_F(Failures, TablesThatAreHalfMadeAreNoStore) {
   {
     auto file = shop_.open(full("s"));
-    std::unique_ptr<sql::Session> session;
-    ASSERT_TRUE(file->connect(false, session).ok());
-    ASSERT_OK(sql::prepare_schema(*file, *session, *shop_.random, sql::kBeingFilled));
-    EXPECT_EQ(error_message(sql::prepare_schema(*file, *session, *shop_.random)),
+    auto session = file->connect({}).value();
+    ASSERT_OK(sql::prepare_schema(*session, *shop_.random, sql::kBeingFilled));
+    EXPECT_EQ(error_message(sql::prepare_schema(*session, *shop_.random)),
               "a migration into this database was not finished: wait for `keelson migrate` or "
               "`keelson restore`, or run it again");
   }
@@ -277,9 +273,8 @@ TEST_F(Failures, TablesThatAreHalfMadeAreNoStore) {
   EXPECT_EQ(shop_.migrate("snapshot:a", "sqlite:s"), "");
   EXPECT_EQ(look_at(shop_, "sqlite:s"), wanted_);
   auto file = shop_.open(full("s"));
-  std::unique_ptr<sql::Session> session;
-  ASSERT_TRUE(file->connect(false, session).ok());
-  EXPECT_OK(sql::prepare_schema(*file, *session, *shop_.random));
+  auto session = file->connect({}).value();
+  EXPECT_OK(sql::prepare_schema(*session, *shop_.random));
 }
 
 TEST_F(Failures, ARefusalLeavesNoTables) {

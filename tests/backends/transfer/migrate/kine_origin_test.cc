@@ -19,13 +19,13 @@ class KineOrigins : public testing::Test {
     save_snapshot(shop_, life.driver.engine, "a");
     EXPECT_EQ(shop_.migrate("snapshot:a", "kine-sqlite:k"), "");
     file_ = shop_.open(shop_.path("k"));
-    EXPECT_TRUE(file_->connect(false, session_).ok());
+    session_ = file_->connect({}).value();
     origin_.follow(2);
   }
 
   void run(const std::string& sql) {
-    const sql::SqlError error = session_->execute(sql);
-    ASSERT_TRUE(error.ok()) << error.text;
+    const absl::Status error = session_->execute(sql);
+    ASSERT_TRUE(error.ok()) << error.message();
   }
   void add(int64_t id, const std::string& name, const std::string& value) {
     run("INSERT INTO kine (id, name, created, deleted, create_revision, prev_revision, lease, "

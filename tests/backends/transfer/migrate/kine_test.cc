@@ -181,8 +181,7 @@ TEST_F(Kine, RandomHistoriesGoThereAndBack) {
 // kine 0.17 leaves the creation of a new key NULL and tells that of a removed one.
 TEST_F(Kine, RowsOfEveryVersionAreRead) {
   auto file = shop_.open(shop_.path("k"));
-  std::unique_ptr<sql::Session> session;
-  ASSERT_TRUE(file->connect(false, session).ok());
+  auto session = file->connect({}).value();
   for (const char* statement :
        {"CREATE TABLE kine (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT, created INTEGER, "
         "deleted INTEGER, create_revision INTEGER, prev_revision INTEGER, lease INTEGER, "
@@ -244,8 +243,7 @@ TEST_F(Kine, RemovalsKnowTheirKey) {
   save_snapshot(shop_, driver.engine, "a");
   ASSERT_EQ(shop_.migrate("snapshot:a", "kine-sqlite:k"), "");
   auto file = shop_.open(shop_.path("k"));
-  std::unique_ptr<sql::Session> session;
-  ASSERT_TRUE(file->connect(false, session).ok());
+  auto session = file->connect({}).value();
   std::string found;
   ASSERT_TRUE(session
                   ->execute("SELECT create_revision, prev_revision, old_value FROM kine "
@@ -287,12 +285,10 @@ TEST_F(Kine, AFileInUseIsReadByTheNameThatKineHas) {
   options.while_in_use = true;
   EXPECT_EQ(shop_.migrate("kine-sqlite:mounted", "snapshot:b", options), "") << "nobody uses it";
   std::mutex writer;
-  std::unique_ptr<sql::Session> kine;
   constexpr std::string_view kNone[] = {"PRAGMA journal_mode = WAL"};
-  const auto beside = shop_.open(shop_.path("beside"));
-  ASSERT_TRUE(sqlite::SqliteSession::open(shop_.path("k"), {writer, shop_.digests, *beside},
-                                          {.statements = kNone}, kine)
-                  .ok());
+  auto kine =
+      sqlite::SqliteSession::open(shop_.path("k"), {writer, shop_.digests}, {.statements = kNone})
+          .value();
   ASSERT_TRUE(kine->execute("UPDATE kine SET value = '2' WHERE name = 'a'").ok());
   EXPECT_THAT(shop_.migrate("kine-sqlite:mounted", "snapshot:c", options),
               testing::HasSubstr("mounted is in use under another path"));
@@ -306,8 +302,7 @@ TEST_F(Kine, AFileThatSomebodyHasOpenIsRefused) {
   ASSERT_EQ(shop_.migrate("snapshot:a", "kine-sqlite:k"), "");
   {
     auto file = shop_.open(shop_.path("k"));
-    std::unique_ptr<sql::Session> session;
-    ASSERT_TRUE(file->connect(false, session).ok());
+    auto session = file->connect({}).value();
     ASSERT_TRUE(session->execute("SELECT * FROM kine").ok());
     EXPECT_EQ(shop_.migrate("kine-sqlite:k", "snapshot:b"),
               shop_.path("k") + " is in use by another process; stop kine or Keelson first");

@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "backends/native/database/checkpoint_file.h"
-#include "backends/sql/batch.h"
-#include "backends/sql/loader.h"
-#include "backends/sql/schema.h"
-#include "backends/sql/step.h"
+#include "backends/sql/tables/batch.h"
+#include "backends/sql/tables/checkpoint_writer.h"
+#include "backends/sql/tables/loader.h"
+#include "backends/sql/tables/schema.h"
 #include "backends/state/engine/command_codec.h"
 #include "backends/transfer/migrate/migrate.h"
 #include "backends/transfer/migrate/snapshot_file.h"
@@ -161,8 +161,8 @@ inline migrate::Fingerprint of_engine(Workshop& shop, const engine::Engine& engi
 class SqliteKeeper {
  public:
   SqliteKeeper(Workshop& shop, const std::string& name) : file_(shop.open(shop.path(name))) {
-    EXPECT_TRUE(file_->connect(false, session_).ok());
-    EXPECT_OK(sql::prepare_schema(*file_, *session_, *shop.random));
+    session_ = file_->connect({}).value();
+    EXPECT_OK(sql::prepare_schema(*session_, *shop.random));
   }
   void keep(const Life& life, size_t at_once, bool checkpoint) {
     while (kept_ < life.log.size()) {
@@ -172,13 +172,11 @@ class SqliteKeeper {
         sql::append_command(life.log[kept_], commands);
         ++entries;
       }
-      ASSERT_TRUE(session_->append({{1, ++batches_}, entries, commands, false}, seen_).ok());
+      seen_ = session_->append({{1, ++batches_}, entries, commands, false}).value();
     }
     if (!checkpoint) return;
-    sql::StepOutcome outcome = sql::StepOutcome::kNothing;
-    sql::SqlError error = sql::move_checkpoint(
-        *file_, *session_, {*life.driver.engine.checkpoint(), seen_, crypt::Keys()}, outcome);
-    ASSERT_TRUE(error.ok()) << error.text;
+    ASSERT_OK(sql::CheckpointWriter({}).save(
+        *session_, {*life.driver.engine.checkpoint(), seen_, crypt::Keys()}));
   }
   sql::Session& session() { return *session_; }
 

@@ -1,0 +1,254 @@
+#include "backends/mysql/connection.h"
+
+#include <mysql.h>
+#include <poll.h>
+
+#include <cerrno>
+#include <charconv>
+#include <mutex>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "api/base/check.h"
+#include "api/base/status.h"
+
+namespace keelson::mysql {
+
+namespace {
+
+using Tls = base::MysqlDsn::Tls;
+
+// Longer than the log takes to leave a database that is silent on all connections.
+constexpr base::Duration kProbeInterval = std::chrono::seconds(15);
+constexpr base::Duration kResponseGrace = std::chrono::seconds(2);
+// Within a response. Lock waits are shorter (mysql_session.cc).
+constexpr unsigned kIoTimeoutSeconds = 30;
+
+class TextRow final : public sql::Row {
+ public:
+  TextRow(MYSQL_ROW columns, const unsigned long* sizes) : columns_(columns), sizes_(sizes) {}
+  int64_t integer(int column) const override {
+    const std::string_view digits = bytes(column);
+    int64_t value = 0;
+    std::from_chars(digits.data(), digits.data() + digits.size(), value);
+    return value;
+  }
+  std::string_view bytes(int column) const override { return {columns_[column], sizes_[column]}; }
+  std::string_view text(int column) const override { return bytes(column); }
+  bool null(int column) const override { return columns_[column] == nullptr; }
+
+ private:
+  MYSQL_ROW columns_;
+  const unsigned long* sizes_;
+};
+
+MYSQL* new_handle() {
+  static std::once_flag initialized;
+  std::call_once(initialized, [] { mysql_library_init(0, nullptr, nullptr); });
+  MYSQL* handle = mysql_init(nullptr);
+  KEELSON_CHECK(handle != nullptr, "there is memory for a connection");
+  return handle;
+}
+
+void set_tls_options(MYSQL* handle, const base::MysqlDsn& dsn, Tls mode) {
+  const auto enabled = static_cast<my_bool>(mode != Tls::kOff);
+  const auto verified = static_cast<my_bool>(mode == Tls::kVerified);
+  mysql_options(handle, MYSQL_OPT_SSL_ENFORCE, &enabled);
+  mysql_options(handle, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verified);
+  if (!dsn.ca_file.empty()) mysql_options(handle, MYSQL_OPT_SSL_CA, dsn.ca_file.c_str());
+  if (dsn.cert_file.empty()) return;
+  mysql_options(handle, MYSQL_OPT_SSL_CERT, dsn.cert_file.c_str());
+  mysql_options(handle, MYSQL_OPT_SSL_KEY, dsn.key_file.c_str());
+}
+
+}  // namespace
+
+absl::StatusCode status_code(unsigned number) {
+  switch (number) {
+    case 1020:  // a row has changed
+    case 1050:  // the table exists
+    case 1062:  // a duplicate key
+    case 1205:  // a lock timeout
+    case 1213:  // a deadlock, or a conflict with another Galera node
+      return sql::kConflict;
+    case 1021:  // the disk is full
+    case 1114:  // the table is full
+    case 1792:  // a read-only transaction
+      return sql::kNoWrites;
+    case 1047:  // a Galera node without a quorum
+    case 1053:  // a shutdown
+    case 1180:  // an error during the commit
+    case 1290:  // read_only, which marks a replica
+    case 1317:  // an interrupted statement
+    case 1836:  // innodb_read_only
+    case 1927:  // a killed connection
+    case 4031:  // an idle connection
+      return sql::kConnectionLost;
+    default:
+      break;
+  }
+  const bool network = number >= 1152 && number <= 1161;
+  const bool library = number / 1000 == 2 || number / 1000 == 5;
+  const bool proxy = number >= 9000;
+  return network || library || proxy ? sql::kConnectionLost : sql::kRejected;
+}
+
+Connection::Connection(Address address) : address_(std::move(address)), handle_(new_handle()) {}
+
+Connection::~Connection() {
+  mysql_close(handle_);
+  if (socket_ >= 0) address_.sockets->remove(socket_);
+}
+
+absl::StatusOr<std::unique_ptr<Connection>> Connection::open(const Address& address) {
+  std::unique_ptr<Connection> connection(new Connection(address));
+  KEELSON_RETURN_IF_ERROR(connection->connect());
+  KEELSON_RETURN_IF_ERROR(connection
+                              ->query("SELECT CONNECTION_ID(), @@max_allowed_packet",
+                                      [&](const sql::Row& row) {
+                                        connection->id_ = row.integer(0);
+                                        connection->max_packet_bytes_ =
+                                            static_cast<size_t>(row.integer(1));
+                                      })
+                              .status());
+  return connection;
+}
+
+absl::Status Connection::connect() {
+  const auto& [dsn, server, sockets] = address_;
+  const auto closing = [] {
+    return sql::error(sql::kConnectionLost, "the connections are being closed");
+  };
+  if (sockets->closed()) return closing();
+  const bool local = server.port == 0;
+  const unsigned protocol = local ? MYSQL_PROTOCOL_SOCKET : MYSQL_PROTOCOL_TCP, off = 0;
+  const auto seconds =
+      static_cast<unsigned>(std::chrono::ceil<std::chrono::seconds>(dsn.connect_timeout).count());
+  mysql_options(handle_, MYSQL_OPT_PROTOCOL, &protocol);
+  mysql_options(handle_, MYSQL_OPT_CONNECT_TIMEOUT, &seconds);
+  mysql_options(handle_, MYSQL_OPT_READ_TIMEOUT, &kIoTimeoutSeconds);
+  mysql_options(handle_, MYSQL_OPT_WRITE_TIMEOUT, &kIoTimeoutSeconds);
+  mysql_options(handle_, MYSQL_OPT_LOCAL_INFILE, &off);
+  mysql_options(handle_, MYSQL_SET_CHARSET_NAME, "binary");
+  set_tls_options(handle_, dsn, local && dsn.tls == Tls::kPreferred ? Tls::kOff : dsn.tls);
+  if (mysql_real_connect(handle_, local ? nullptr : server.host.c_str(), dsn.user.c_str(),
+                         dsn.password.c_str(),
+                         dsn.database.empty() ? nullptr : dsn.database.c_str(), server.port,
+                         local ? server.host.c_str() : nullptr,
+                         CLIENT_MULTI_STATEMENTS | CLIENT_FOUND_ROWS) == nullptr) {
+    const bool missing = mysql_errno(handle_) == kUnknownDatabase;
+    return sql::error(missing ? absl::StatusCode::kNotFound : sql::kConnectionLost,
+                      base::error_text(last_error()));
+  }
+  // Unless it verifies the server, the library falls back to plaintext.
+  if (dsn.tls >= Tls::kUnverified && mysql_get_ssl_cipher(handle_) == nullptr)
+    return sql::error(sql::kConnectionLost, "the server does not offer TLS");
+  socket_ = sockets->add(mysql_get_socket(handle_));
+  return socket_ >= 0 ? absl::OkStatus() : closing();
+}
+
+absl::Status Connection::last_error() const {
+  const unsigned number = mysql_errno(handle_);
+  return sql::error(status_code(number),
+                    absl::StrCat(mysql_error(handle_), " (error ", number, ")"));
+}
+
+bool Connection::poll_socket(base::Duration timeout) const {
+  pollfd socket{mysql_get_socket(handle_), POLLIN, 0};
+  const auto milliseconds = std::chrono::ceil<std::chrono::milliseconds>(timeout).count();
+  int ready = 0;
+  do {
+    ready = poll(&socket, 1, static_cast<int>(milliseconds));
+  } while (ready < 0 && errno == EINTR);
+  return ready != 0;
+}
+
+// False if that cannot be found out.
+bool Connection::server_lacks_statement() const {
+  Connection probe(address_);
+  probe.is_probe_ = true;
+  bool running = false;
+  const std::string statement = absl::StrCat(
+      "SELECT 1 FROM information_schema.processlist WHERE command <> 'Sleep' AND id = ", id_);
+  return probe.connect().ok() &&
+         probe.query(statement, [&](const sql::Row&) { running = true; }).ok() && !running;
+}
+
+bool Connection::await_response() const {
+  while (!poll_socket(kProbeInterval)) {
+    if (is_probe_ || server_lacks_statement()) return poll_socket(kResponseGrace);
+  }
+  return true;
+}
+
+absl::StatusOr<int64_t> Connection::query(std::string_view text, sql::RowFn row) {
+  // The server would close the connection, at every retry.
+  if (text.size() + 1 >= max_packet_bytes_) {
+    return sql::error(sql::kRejected,
+                      absl::StrCat("a statement has ", text.size(),
+                                   " bytes; raise the server's max_allowed_packet, which is ",
+                                   max_packet_bytes_));
+  }
+  if (mysql_send_query(handle_, text.data(), text.size()) != 0) return last_error();
+  if (!await_response()) {
+    return sql::error(sql::kConnectionLost,
+                      "no response, and the server is not running the statement; a proxy may have "
+                      "dropped the connection");
+  }
+  if (mysql_read_query_result(handle_) != 0) return last_error();
+  int64_t matched = 0;
+  while (true) {
+    if (mysql_field_count(handle_) == 0) {
+      matched += static_cast<int64_t>(mysql_affected_rows(handle_));
+    } else {
+      const std::unique_ptr<MYSQL_RES, decltype(&mysql_free_result)> result(
+          mysql_store_result(handle_), &mysql_free_result);
+      if (result == nullptr) return last_error();
+      while (MYSQL_ROW columns = mysql_fetch_row(result.get()))
+        row(TextRow(columns, mysql_fetch_lengths(result.get())));
+    }
+    const int next = mysql_next_result(handle_);
+    if (next > 0) return last_error();
+    if (next < 0) return matched;
+  }
+}
+
+void Connection::append_literal(const sql::Param& param, std::string& out) const {
+  if (const auto* number = std::get_if<int64_t>(&param)) return absl::StrAppend(&out, *number);
+  if (std::holds_alternative<std::monostate>(param)) return absl::StrAppend(&out, "NULL");
+  const auto* text = std::get_if<sql::Text>(&param);
+  const std::string_view value = text != nullptr ? text->view : std::get<sql::Bytes>(param).view;
+  out += '\'';
+  const size_t start = out.size();
+  out.resize(start + 2 * value.size() + 1);
+  const size_t size =
+      value.empty() ? 0
+                    : mysql_real_escape_string(handle_, &out[start], value.data(), value.size());
+  KEELSON_CHECK(size <= 2 * value.size(), "bytes can be escaped");
+  out.resize(start + size);
+  out += '\'';
+}
+
+std::string Connection::bind(std::string_view statement, sql::Params params) const {
+  std::string out;
+  for (size_t at = 0; !params.empty() && (at = statement.find('$')) != std::string_view::npos;) {
+    const auto index = static_cast<size_t>(statement.at(at + 1) - '1');
+    KEELSON_CHECK(index < params.size(), "every parameter has a value");
+    out += statement.substr(0, at);
+    append_literal(params[index], out);
+    statement.remove_prefix(at + 2);
+  }
+  out += statement;
+  return out;
+}
+
+absl::StatusOr<std::string> Connection::status_variable(std::string_view name) {
+  std::string value;
+  KEELSON_RETURN_IF_ERROR(
+      query(bind("SHOW GLOBAL STATUS LIKE $1", {sql::Text{name}}), [&](const sql::Row& row) {
+        value = row.text(1);
+      }).status());
+  return value;
+}
+
+}  // namespace keelson::mysql

@@ -1,0 +1,63 @@
+// MySQL, MariaDB or a Galera cluster as the database of the SQL log, shared by any number of
+// instances.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "api/base/mysql_dsn.h"
+#include "api/base/threads.h"
+#include "backends/mysql/connection.h"
+#include "backends/mysql/server_settings.h"
+#include "backends/sql/driver/database.h"
+
+namespace keelson::mysql {
+
+struct MysqlOptions {
+  base::MysqlDsn dsn;
+  std::string schema = "keelson";  // the tables are named SCHEMA_TABLE
+  bool create_database = false;    // if the first connection finds none
+  // The first connection fails unless commits are durable and requests of this size fit; 0 skips
+  // the latter check.
+  bool require_durability = false;
+  size_t max_request_bytes = 0;
+  bool limit_idle_time = true;  // see MysqlSession::open()
+};
+
+class MysqlDatabase final : public sql::Database {
+ public:
+  explicit MysqlDatabase(MysqlOptions options);
+
+  const sql::Dialect& dialect() const override { return dialect_; }
+  bool exclusive() const override { return false; }
+  absl::StatusOr<std::unique_ptr<sql::Session>> connect(
+      const sql::ConnectOptions& options) const override;
+  std::vector<std::string> servers() const override;
+  void prefer(const std::string& server) override;
+  void interrupt() override { sockets_->interrupt(); }
+  void close() override { sockets_->close(); }
+
+  // To the first server that is a primary, or as `options` say.
+  absl::StatusOr<std::unique_ptr<Connection>> open_primary(
+      const sql::ConnectOptions& options = {}) const;
+
+ private:
+  absl::StatusOr<std::unique_ptr<Connection>> open_server(size_t index, bool allow_replica) const;
+  absl::Status check_primary(Connection& connection) const;
+  absl::Status check_settings(Connection& connection) const;
+
+  const MysqlOptions options_;
+  const sql::Dialect dialect_;
+  const std::shared_ptr<sql::Sockets> sockets_ = std::make_shared<sql::Sockets>();
+  mutable std::atomic<size_t> preferred_{0};  // an index of the DSN's servers
+  mutable std::atomic<bool> has_connected_{false};
+};
+
+// For `keelson doctor`, over a new connection. Blocks for at most `timeout`, or for the DSN's
+// connect timeout per server if that is longer. Thread-safe.
+absl::StatusOr<ServerSettings> read_server_settings(const base::MysqlDsn& dsn,
+                                                    base::Threads& threads, base::Duration timeout);
+
+}  // namespace keelson::mysql

@@ -1,0 +1,273 @@
+#include "backends/mysql/mysql_session.h"
+
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "api/base/bytes.h"
+#include "api/base/check.h"
+#include "api/base/status.h"
+#include "backends/sql/crypt/keyring_fence.h"
+
+namespace keelson::mysql {
+
+namespace {
+
+// Only MariaDB runs /*M! */, and only MySQL runs /*!80000 */.
+constexpr char kSessionSettings[] =
+    "SET SESSION sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION', autocommit = 1, "
+    "completion_type = 0, time_zone = '+00:00', sql_safe_updates = 0, sql_big_selects = 1, "
+    "sql_select_limit = 18446744073709551615, innodb_lock_wait_timeout = 20, "
+    "lock_wait_timeout = 20, wait_timeout = 28800 "
+    "/*M! , max_statement_time = 0, idle_transaction_timeout = 0, "
+    "idle_readonly_transaction_timeout = 0, idle_write_transaction_timeout = 0 */ "
+    "/*!80000 , max_execution_time = 0, information_schema_stats_expiry = 0 */; "
+    "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED";
+
+// MySQL has no timeout for idle transactions, so that of idle connections is lowered meanwhile.
+constexpr char kLimitWriter[] = "SET wait_timeout = 5; ";
+constexpr char kLimitReader[] = "SET wait_timeout = 30; ";
+constexpr char kEndLimit[] = "; SET wait_timeout = 28800";
+
+// The head is locked first, so the conditions see what a holder of the lock has written. $5 is the
+// batch's ID as bytes, $6 the keyring fence or NULL, and $7 the server's process or 0.
+constexpr std::string_view kAppend =
+    "SELECT seq, next_index, hash, $4 INTO @seq, @first, @hash, @commands FROM {s}log_head "
+    "WHERE one = 1 FOR UPDATE; "
+    "INSERT INTO {s}log (seq, instance, counter, first_index, entries, hash, commands) "
+    "SELECT @seq + 1, $1, $2, @first, $3, "
+    "UNHEX(SHA2(CONCAT(@hash, $5, UNHEX(LPAD(HEX(@first), 16, '0')), @commands), 256)), @commands "
+    "FROM {s}log_head WHERE {writable} AND $7 IN (0, {process}) AND NOT EXISTS "
+    "(SELECT 1 FROM {s}applied_batches WHERE instance = $1 AND counter >= $2) AND coalesce($6 = "
+    "coalesce((SELECT value FROM {s}etcd_rows WHERE bucket = 'keyring'), ''), TRUE); "
+    "UPDATE {s}log_head h JOIN {s}log l ON l.seq = @seq + 1 AND l.instance = $1 AND l.counter = $2 "
+    "SET h.seq = l.seq, h.next_index = l.first_index + l.entries, h.hash = l.hash; "
+    "SELECT seq, next_index, hash FROM {s}log_head WHERE seq > @seq";
+
+constexpr size_t kInsertBytes = size_t{1} << 20;
+
+}  // namespace
+
+sql::Dialect make_dialect(const std::string& schema) {
+  sql::Dialect dialect;
+  dialect.prefix = schema + "_";
+  dialect.bytes = dialect.text = "LONGBLOB";
+  dialect.name = "VARBINARY(64)";
+  dialect.row_key = "VARBINARY(2600)";  // a key of InnoDB has at most 3,072 bytes
+  dialect.max_row_key = 2600;
+  dialect.max_row_value = size_t{1} << 20;
+  dialect.key = "`key`";
+  dialect.table_options = " ENGINE = InnoDB ROW_FORMAT = DYNAMIC";
+  dialect.now = "CAST(UNIX_TIMESTAMP(NOW(3)) * 1000 AS SIGNED)";
+  dialect.writable = "CAST(@@read_only AS CHAR) IN ('0', 'OFF')";
+  dialect.process = "(CRC32(CONCAT_WS(' ', @@hostname, @@port, @@server_id, @@datadir)) + 1)";
+  dialect.after = "(main > $1 OR (main = $1 AND sub > $2))";
+  dialect.values = "";
+  dialect.transactional_ddl = false;
+  // Named locks outlive a transaction, and Galera has none. Row 2 is for
+  // sync_visible_commits().
+  dialect.before_schema = {
+      dialect.expand("CREATE TABLE IF NOT EXISTS {s}lock (one BIGINT PRIMARY KEY, "
+                     "taken BIGINT NOT NULL){table_options}"),
+      dialect.expand("INSERT IGNORE INTO {s}lock (one, taken) VALUES (1, 0), (2, 0)")};
+  dialect.after_drop = {dialect.expand("DROP TABLE {s}lock")};
+  return dialect;
+}
+
+MysqlSession::MysqlSession(const sql::Dialect& dialect, std::unique_ptr<Connection> connection,
+                           bool limit_idle_time)
+    : Session(dialect),
+      connection_(std::move(connection)),
+      limit_idle_time_(limit_idle_time),
+      append_(dialect.expand(kAppend)) {}
+
+absl::StatusOr<std::unique_ptr<sql::Session>> MysqlSession::open(
+    const sql::Dialect& dialect, std::unique_ptr<Connection> connection, bool limit_idle_time) {
+  std::unique_ptr<MysqlSession> session(
+      new MysqlSession(dialect, std::move(connection), limit_idle_time));
+  KEELSON_RETURN_IF_ERROR(session->configure());
+  return session;
+}
+
+absl::Status MysqlSession::configure() {
+  const auto note = [&](const sql::Row& row) {
+    (row.text(0) == "log_bin" ? binary_log_ : galera_) = row.text(1) == "ON";
+  };
+  KEELSON_RETURN_IF_ERROR(
+      execute(absl::StrCat(kSessionSettings,
+                           "; SHOW VARIABLES WHERE variable_name IN ('wsrep_on', 'log_bin')"),
+              {}, note));
+  // Each statement then waits until this node has applied what the cluster has committed.
+  if (galera_) return execute("SET SESSION wsrep_sync_wait = 7");
+  return execute("DO GET_LOCK(CONCAT($1, CONNECTION_ID()), 0)", {sql::Text{kOwnConnectionLock}});
+}
+
+absl::StatusOr<int64_t> MysqlSession::run(std::string_view sql, sql::Params params,
+                                          sql::RowFn row) {
+  absl::StatusOr<int64_t> rows = params.empty()
+                                     ? connection_->query(sql, row)
+                                     : connection_->query(connection_->bind(sql, params), row);
+  failed_ = open_ && (failed_ || !rows.ok());
+  return rows;
+}
+
+absl::Status MysqlSession::begin(sql::Isolation isolation) {
+  KEELSON_CHECK(!open_, "one transaction at a time");
+  open_ = true;
+  failed_ = false;
+  if (isolation == sql::Isolation::kReadCommitted)
+    return execute(absl::StrCat(limit_idle_time_ ? kLimitWriter : "", "START TRANSACTION"));
+  return execute(absl::StrCat(limit_idle_time_ ? kLimitReader : "",
+                              "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; "
+                              "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY"));
+}
+
+absl::Status MysqlSession::commit() {
+  absl::Status status =
+      failed_ ? sql::error(sql::kRejected, "the transaction was rolled back: a statement failed")
+              : execute(absl::StrCat("COMMIT", kEndLimit));
+  if (status.ok()) open_ = false;
+  rollback();
+  return status;
+}
+
+void MysqlSession::rollback() {
+  if (std::exchange(open_, false)) execute(absl::StrCat("ROLLBACK", kEndLimit)).IgnoreError();
+}
+
+// One packet holds the whole transaction, so no lock is held while this process could pause.
+absl::StatusOr<sql::Position> MysqlSession::append(const sql::Append& batch) {
+  std::string id(16, '\0');
+  base::store_be64(id.data(), static_cast<uint64_t>(batch.id.instance));
+  base::store_be64(&id[8], static_cast<uint64_t>(batch.id.counter));
+  const bool own_transaction = !std::exchange(open_, true);
+  const std::string statements = own_transaction ? absl::StrCat(kLimitWriter, "START TRANSACTION; ",
+                                                                append_, "; COMMIT", kEndLimit)
+                                                 : append_;
+  const sql::Param fence = batch.fence ? sql::Param(sql::Bytes{*batch.fence}) : sql::Param();
+  std::optional<sql::Position> after;
+  const absl::Status status =
+      run(statements,
+          {batch.id.instance, batch.id.counter, batch.entries, sql::Bytes{batch.commands},
+           sql::Bytes{id}, fence, batch.process},
+          [&](const sql::Row& row) {
+            after = {row.integer(0), static_cast<uint64_t>(row.integer(1)),
+                     std::string(row.bytes(2))};
+          })
+          .status();
+  if (own_transaction && status.ok()) open_ = false;
+  if (own_transaction) rollback();
+  // An error of the commit does not prove that it had no effect.
+  if (after && !status.ok() && status.code() != sql::kConflict)
+    return sql::error(sql::kConnectionLost, base::error_text(status));
+  KEELSON_RETURN_IF_ERROR(status);
+  if (!after) return explain_refused_append(batch);
+  return *std::move(after);
+}
+
+absl::Status MysqlSession::explain_refused_append(const sql::Append& batch) {
+  int64_t process = 0;
+  KEELSON_RETURN_IF_ERROR(query_primary("SELECT {process} FROM {s}log_head WHERE {writable}", {},
+                                        [&](const sql::Row& row) { process = row.integer(0); }));
+  if (batch.process != 0 && process != batch.process) return sql::other_server_error();
+  if (batch.fence) KEELSON_RETURN_IF_ERROR(sql::check_fence(*this, *batch.fence));
+  return sql::error(sql::kConflict, "the batch was already applied");
+}
+
+absl::Status MysqlSession::insert_rows(std::string_view table,
+                                       std::span<const std::string_view> columns,
+                                       sql::NextRowFn next) {
+  KEELSON_CHECK(open_, "bulk rows belong to a transaction");
+  std::string head = "INSERT INTO " + dialect().prefix + std::string(table) + " (";
+  for (const std::string_view column : columns) head.append("`").append(column).append("`,");
+  head.back() = ')';
+  head += " VALUES ";
+  std::vector<sql::Param> row(columns.size());
+  for (bool more = next(row); more;) {
+    std::string statement = head;
+    for (; more && statement.size() < kInsertBytes; more = next(row)) {
+      statement += statement.size() == head.size() ? "(" : ",(";
+      for (const sql::Param& value : row) {
+        connection_->append_literal(value, statement);
+        statement += ',';
+      }
+      statement.back() = ')';
+    }
+    KEELSON_RETURN_IF_ERROR(run(statement, {}, sql::ignore_row).status());
+  }
+  return absl::OkStatus();
+}
+
+// Galera's locks are local to a node. It detects a conflict only between rows that were changed.
+absl::StatusOr<bool> MysqlSession::lock(bool wait) {
+  KEELSON_CHECK(open_, "the lock belongs to a transaction");
+  if (!wait) {
+    KEELSON_ASSIGN_OR_RETURN(
+        const int64_t free,
+        query_integer("SELECT one FROM {s}lock WHERE one = 1 FOR UPDATE SKIP LOCKED"));
+    if (free == 0) return false;
+  }
+  KEELSON_ASSIGN_OR_RETURN(const int64_t rows,
+                           update("UPDATE {s}lock SET taken = taken + 1 WHERE one = 1"));
+  if (rows == 0) return sql::not_writable_error();
+  return true;
+}
+
+// The sync of a later commit covers them. With a binary log, a commit is visible only after that
+// has been synced.
+absl::Status MysqlSession::sync_visible_commits() {
+  KEELSON_CHECK(!open_, "it needs a commit of its own");
+  if (binary_log_) return absl::OkStatus();
+  return execute("UPDATE {s}lock SET taken = taken + 1 WHERE one = 2");
+}
+
+absl::Status MysqlSession::block_appends() {
+  KEELSON_CHECK(open_, "the lock belongs to a transaction");
+  return execute("UPDATE {s}log_head SET seq = seq + 1; UPDATE {s}log_head SET seq = seq - 1");
+}
+
+absl::StatusOr<bool> MysqlSession::has_table(std::string_view table) {
+  return has_foreign_table(dialect().prefix + std::string(table));
+}
+
+absl::StatusOr<bool> MysqlSession::has_foreign_table(std::string_view table) {
+  KEELSON_ASSIGN_OR_RETURN(const int64_t found,
+                           query_integer("SELECT 1 FROM information_schema.tables "
+                                         "WHERE table_schema = DATABASE() AND table_name = $1",
+                                         {sql::Text{table}}));
+  return found != 0;
+}
+
+absl::StatusOr<sql::DatabaseSize> MysqlSession::size() {
+  KEELSON_ASSIGN_OR_RETURN(
+      const int64_t bytes,
+      query_integer("SELECT sum(data_length + index_length) FROM information_schema.tables WHERE "
+                    "table_schema = DATABASE() AND table_name IN ('{s}kv', '{s}log', "
+                    "'{s}etcd_rows')"));
+  return sql::DatabaseSize{bytes, bytes};
+}
+
+// A replica has another server ID, and a dump creates the tables again. Galera's nodes may share
+// their server ID.
+absl::StatusOr<sql::ServerIdentity> MysqlSession::identify() {
+  sql::ServerIdentity server;
+  KEELSON_RETURN_IF_ERROR(query_primary(
+      absl::StrCat("SELECT {process}, CONCAT_WS(' ', 'server', @@server_id, "
+                   "/*!80000 @@server_uuid, */ ",
+                   galera_ ? "'node', @@wsrep_node_name, @@port, " : "",
+                   "'created', UNIX_TIMESTAMP(create_time)) FROM information_schema.tables "
+                   "WHERE table_schema = DATABASE() AND table_name = '{s}identity' AND {writable}"),
+      {}, [&](const sql::Row& row) {
+        server.process = row.integer(0);
+        server.id = row.text(1);
+      }));
+  if (galera_) {
+    KEELSON_ASSIGN_OR_RETURN(server.group,
+                             connection_->status_variable("wsrep_cluster_state_uuid"));
+    server.id += " cluster " + server.group;
+  }
+  return server;
+}
+
+}  // namespace keelson::mysql

@@ -1,0 +1,55 @@
+// A session of the SQL log on MySQL, MariaDB or a Galera node.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "backends/mysql/connection.h"
+#include "backends/sql/driver/session.h"
+
+namespace keelson::mysql {
+
+// The tables are named SCHEMA_TABLE. REQUIRES: `schema` is a plain identifier.
+sql::Dialect make_dialect(const std::string& schema);
+
+// Every connection of Keelson holds the named lock that this prefix and its ID make, except on
+// Galera. It tells them from kine's.
+inline constexpr std::string_view kOwnConnectionLock = "keelson connection ";
+
+class MysqlSession final : public sql::Session {
+ public:
+  // With `limit_idle_time`, the server ends a transaction whose client has paused.
+  static absl::StatusOr<std::unique_ptr<sql::Session>> open(const sql::Dialect& dialect,
+                                                            std::unique_ptr<Connection> connection,
+                                                            bool limit_idle_time);
+
+  absl::StatusOr<int64_t> run(std::string_view sql, sql::Params params, sql::RowFn row) override;
+  absl::Status begin(sql::Isolation isolation) override;
+  absl::Status commit() override;
+  void rollback() override;
+  absl::StatusOr<sql::Position> append(const sql::Append& batch) override;
+  absl::Status insert_rows(std::string_view table, std::span<const std::string_view> columns,
+                           sql::NextRowFn next) override;
+  absl::StatusOr<bool> lock(bool wait) override;
+  absl::StatusOr<bool> has_table(std::string_view table) override;
+  absl::StatusOr<bool> has_foreign_table(std::string_view table) override;
+  absl::StatusOr<sql::DatabaseSize> size() override;
+  absl::StatusOr<sql::ServerIdentity> identify() override;
+  absl::Status block_appends() override;
+  absl::Status sync_visible_commits() override;
+
+ private:
+  MysqlSession(const sql::Dialect& dialect, std::unique_ptr<Connection> connection,
+               bool limit_idle_time);
+  absl::Status configure();
+  absl::Status explain_refused_append(const sql::Append& batch);
+
+  const std::unique_ptr<Connection> connection_;
+  const bool limit_idle_time_;
+  const std::string append_;  // without the start and the end of its transaction
+  bool galera_ = false, binary_log_ = false;
+  bool open_ = false;    // a transaction
+  bool failed_ = false;  // a statement of it, which the server does not always roll back
+};
+
+}  // namespace keelson::mysql

@@ -1,0 +1,71 @@
+#include "backends/mysql/server_settings.h"
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "api/base/status.h"
+#include "backends/mysql/connection.h"
+#include "backends/sql/tables/batch.h"
+
+namespace keelson::mysql {
+
+std::string ServerSettings::text(const std::string& name) const {
+  const auto found = values.find(name);
+  return found == values.end() ? "" : found->second;
+}
+
+int64_t ServerSettings::number(const std::string& name) const {
+  int64_t value = 0;
+  return absl::SimpleAtoi(text(name), &value) ? value : 0;
+}
+
+absl::StatusOr<ServerSettings> read_server_settings(Connection& connection) {
+  constexpr std::string_view kStatements =
+      "SHOW GLOBAL VARIABLES WHERE variable_name IN ('version', 'innodb_flush_log_at_trx_commit', "
+      "'log_bin', 'sync_binlog', 'binlog_format', 'max_allowed_packet', 'max_connections', "
+      "'wsrep_on', 'rpl_semi_sync_master_enabled', 'rpl_semi_sync_source_enabled'); "
+      "SHOW GLOBAL STATUS WHERE variable_name IN ('Threads_connected', 'Slaves_connected', "
+      "'Rpl_semi_sync_master_status', 'Rpl_semi_sync_source_status', 'wsrep_cluster_size')";
+  ServerSettings out;
+  const auto add = [&](const sql::Row& row) {
+    out.values.emplace(absl::AsciiStrToLower(std::string(row.text(0))), row.text(1));
+  };
+  KEELSON_RETURN_IF_ERROR(connection.query(kStatements, add).status());
+  return out;
+}
+
+std::vector<SettingProblem> durability_problems(const ServerSettings& server) {
+  constexpr char kEffect[] = ", so a power failure can lose acknowledged writes";
+  std::vector<SettingProblem> out;
+  // MariaDB's 3 also syncs the commit itself. With 1, recovery takes it from the binary log.
+  const int64_t flush = server.number("innodb_flush_log_at_trx_commit");
+  if (flush != 1 && flush != 3) {
+    out.push_back({absl::StrCat("innodb_flush_log_at_trx_commit is ", flush, kEffect),
+                   "set innodb_flush_log_at_trx_commit=1 on the database server"});
+  }
+  if (server.text("log_bin") == "ON" && server.number("sync_binlog") != 1 && flush != 3) {
+    out.push_back({absl::StrCat("sync_binlog is ", server.number("sync_binlog"), kEffect),
+                   "set sync_binlog=1 on the database server"});
+  }
+  return out;
+}
+
+std::vector<SettingProblem> write_problems(const ServerSettings& server, size_t max_request_bytes) {
+  constexpr size_t kMiB = size_t{1} << 20;
+  std::vector<SettingProblem> out;
+  // Escaping can double a batch.
+  const size_t needed_mib = 2 * (sql::kBatchBytes + max_request_bytes) / kMiB + 2;
+  const int64_t packet = server.number("max_allowed_packet");
+  if (packet < static_cast<int64_t>(needed_mib * kMiB)) {
+    out.push_back(
+        {absl::StrCat("max_allowed_packet is ", packet, ", so large writes would fail"),
+         absl::StrCat("set max_allowed_packet=", needed_mib, "M or more on the database server")});
+  }
+  if (server.text("log_bin") == "ON" && server.text("binlog_format") == "STATEMENT") {
+    out.push_back({"binlog_format is STATEMENT, which cannot log Keelson's transactions",
+                   "set binlog_format=ROW on the database server"});
+  }
+  return out;
+}
+
+}  // namespace keelson::mysql

@@ -1,0 +1,82 @@
+#include "backends/sql/log/checkpointer.h"
+
+#include <algorithm>
+#include <memory>
+
+#include "api/base/seconds.h"
+#include "api/base/status.h"
+#include "backends/sql/tables/log_table.h"
+
+namespace keelson::sql {
+
+namespace {
+constexpr base::Duration kBusyDelay = std::chrono::seconds(1);
+}
+
+Checkpointer::Checkpointer(const Environment& env, const Dependencies& deps)
+    : env_(env),
+      deps_(deps),
+      writer_({env.instance, env.options.max_transaction_bytes, deps.between_transactions}),
+      duration_seconds_(env.metrics.histogram("etcd_disk_backend_commit_duration_seconds",
+                                              "Latency of saving a checkpoint.",
+                                              base::Histogram::exponential(0.001, 2, 14))),
+      last_attempt_(env.clock.now()) {}
+
+bool Checkpointer::add_log_bytes(uint64_t bytes) {
+  const uint64_t before = unsaved_bytes_.fetch_add(bytes);
+  return before < env_.options.checkpoint_bytes && before + bytes >= env_.options.checkpoint_bytes;
+}
+
+bool Checkpointer::due(base::MonotonicTime now) const {
+  if (backing_off(now)) return false;
+  const uint64_t bytes = unsaved_bytes_;
+  return bytes >= env_.options.checkpoint_bytes ||
+         (bytes > 0 && now - last_attempt_ >= env_.options.checkpoint_interval);
+}
+
+absl::StatusOr<bool> Checkpointer::save(Session& session, backends::LogListener& listener) {
+  const uint64_t bytes = unsaved_bytes_;
+  const base::MonotonicTime started = last_attempt_ = env_.clock.now();
+  const auto postpone = [&] {
+    back_off(started + kBusyDelay);
+    return false;
+  };
+  const uint64_t loads = deps_.progress.load_count();
+  const std::unique_ptr<backends::CheckpointSource> source = listener.checkpoint();
+  const Position position = deps_.progress.position();
+  // After a load, the position of one history would vouch for the state of another.
+  if (source == nullptr || loads % 2 != 0 || loads != deps_.progress.load_count())
+    return postpone();
+  const absl::StatusOr<CheckpointResult> result =
+      writer_.save(session, {*source, position, *deps_.encryption.writing()});
+  if (result.status().code() == kStaleKeyring && deps_.encryption.configured()) {
+    deps_.encryption.key_manager()->refresh_soon();
+    return postpone();
+  }
+  KEELSON_RETURN_IF_ERROR(result.status());
+  if (*result == CheckpointResult::kRetry) return postpone();
+  if (*result == CheckpointResult::kWrongHistory) deps_.queue.request({.read = true});
+  unsaved_bytes_ -= bytes;
+  if (*result == CheckpointResult::kSaved) {
+    const base::Duration took = env_.clock.now() - started;
+    duration_seconds_.observe(base::seconds(took));
+    KEELSON_LOG(env_.logger, kInfo, "saved snapshot", {"snapshot-index", source->index().value()},
+                {"took", took});
+  }
+  return true;
+}
+
+absl::Status Checkpointer::truncate(Session& session, int64_t lowest_seq) {
+  KEELSON_ASSIGN_OR_RETURN(const CheckpointHeader header, read_header(session));
+  int64_t last = header.at.seq;
+  // The only instance of an exclusive database has applied what the tables hold.
+  if (lowest_seq < last && !env_.database.exclusive()) {
+    KEELSON_ASSIGN_OR_RETURN(const int64_t first_retained,
+                             first_batch_within(session, env_.options.retained_log_bytes));
+    last = std::min(last, std::max(lowest_seq, first_retained - 1));
+  }
+  KEELSON_RETURN_IF_ERROR(truncate_log(session, last, env_.options.max_transaction_bytes));
+  return session.clean_up();
+}
+
+}  // namespace keelson::sql

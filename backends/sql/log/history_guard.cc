@@ -1,0 +1,228 @@
+#include "backends/sql/log/history_guard.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "api/base/status.h"
+#include "backends/sql/tables/loader.h"
+#include "backends/sql/tables/log_table.h"
+#include "backends/sql/tables/schema.h"
+
+namespace keelson::sql {
+
+namespace {
+
+constexpr base::Duration kRecheckInterval = std::chrono::seconds(1);
+// A primary that this instance has left is refused until its successor has been silent this long.
+constexpr base::Duration kFailbackDelay = std::chrono::seconds(30);
+
+// The instances that were live when the newest heartbeat was written.
+absl::StatusOr<std::vector<InstanceRow>> last_live_instances(Session& session) {
+  KEELSON_ASSIGN_OR_RETURN(std::vector<InstanceRow> instances, read_instances(session));
+  if (instances.empty()) return instances;
+  const int64_t newest = std::ranges::min(instances, {}, &InstanceRow::heartbeat_age).heartbeat_age;
+  std::erase_if(instances, [&](const InstanceRow& each) {
+    return each.heartbeat_age - newest >= kLiveMilliseconds;
+  });
+  return instances;
+}
+
+// On a server of the same group, a later heartbeat proves that its instance still has its history.
+bool confirm_by_heartbeats(const std::vector<InstanceRow>& instances, int64_t now,
+                           ServerRecord& record) {
+  bool confirmed = false;
+  for (const InstanceRow& each : instances) {
+    if (now - each.heartbeat_age > record.changed_at && std::erase(record.witnesses, each.id) != 0)
+      confirmed = true;
+  }
+  return confirmed;
+}
+
+}  // namespace
+
+HistoryGuard::HistoryGuard(const Environment& env, Progress& progress)
+    : env_(env),
+      progress_(progress),
+      bumps_(env.metrics.counter(
+          "keelson_sql_revision_bumps_total",
+          "Number of times this instance bumped the revision because writes may have been lost.")),
+      last_bump_seconds_(env.metrics.gauge(
+          "keelson_sql_last_revision_bump_timestamp_seconds",
+          "Time of the last revision bump by any instance or operator, or 0 if there was none.")) {}
+
+absl::StatusOr<bool> HistoryGuard::check(Session& session, const Instance& instance) {
+  KEELSON_ASSIGN_OR_RETURN(const ServerIdentity server, session.identify());
+  KEELSON_ASSIGN_OR_RETURN(const ClusterId cluster, read_cluster_id(session));
+  if (cluster != cluster_ && cluster != ClusterId()) {
+    return error(kConnectionLost,
+                 "the database server holds a store with another cluster ID; if that is intended, "
+                 "restart this instance");
+  }
+  KEELSON_ASSIGN_OR_RETURN(Plan planned, plan(session, server, instance));
+  absl::Status written;
+  if (planned.changed) {
+    int64_t amount = 0;
+    written = session.transaction([&]() -> absl::Status {
+      KEELSON_RETURN_IF_ERROR(session.lock(true).status());
+      KEELSON_RETURN_IF_ERROR(lock_head(session));
+      KEELSON_ASSIGN_OR_RETURN(planned, plan(session, server, instance));
+      amount = planned.record.due_bump;
+      return carry_out(session, planned);
+    });
+    if (written.ok()) report(planned, amount);
+    // Reads go on, as they do whenever the database takes no writes.
+    if (written.code() != kNoWrites) KEELSON_RETURN_IF_ERROR(written);
+  }
+  const ServerRecord& record = planned.record;
+  if (written.ok() && (!record.witnesses.empty() || planned.bump == Bump::kUndecided)) return false;
+  warn_if_postponed(planned, written);
+  if (written.ok()) unhealed_loss_ = false;
+  append_error_ = record.due_bump != 0 || planned.bump != Bump::kNone || unhealed_loss_
+                      ? written
+                      : absl::OkStatus();
+  next_check_.reset();
+  if (!written.ok() || record.due_bump != 0) next_check_ = env_.clock.now() + kRecheckInterval;
+  if (written.ok()) adopt(server, record);
+  progress_.set_server({server, epoch_, append_error_.ok()});
+  return true;
+}
+
+// Reads, but writes nothing.
+absl::StatusOr<HistoryGuard::Plan> HistoryGuard::plan(Session& session,
+                                                      const ServerIdentity& server,
+                                                      const Instance& instance) {
+  KEELSON_ASSIGN_OR_RETURN(const ServerRecord stored, read_server_record(session));
+  if (is_superseded(server, stored)) {
+    return error(kConnectionLost,
+                 "the connection leads to a former primary that still accepts writes; stop that "
+                 "server");
+  }
+  // Once per epoch, since this instance may be unable to reach that server.
+  if (!server.group.empty() && !server_.empty() && stored.server != server.id &&
+      stored.epoch > std::max(epoch_, std::exchange(followed_epoch_, stored.epoch))) {
+    return error(kConnectionLost, "the other instances have moved to another node");
+  }
+  KEELSON_ASSIGN_OR_RETURN(const bool lost, has_lost_history(session, stored, instance));
+  // A bump that this instance has not seen is already above its revisions.
+  const bool healed = stored.bumped >= seen_bumped_ + kDefaultBump;
+  unhealed_loss_ = (unhealed_loss_ || lost) && !healed;
+  Plan out{stored};
+  if (stored.server == server.id && stored.due_bump == 0 && !unhealed_loss_) return out;
+
+  ServerRecord& record = out.record;
+  KEELSON_ASSIGN_OR_RETURN(const int64_t now, session.query_integer("SELECT {now}"));
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> last_live, last_live_instances(session));
+  const bool moved = !stored.server.empty() && stored.server != server.id;
+  if (moved || unhealed_loss_) {
+    const int64_t lost_bumps = std::max<int64_t>(0, seen_bumped_ - stored.bumped);
+    record.due_bump = std::max(stored.due_bump, lost_bumps + bump_amount(stored, now));
+    record.witnesses.clear();
+  }
+  if (stored.server != server.id || (unhealed_loss_ && stored.epoch < epoch_)) {
+    record.server = server.id;
+    record.epoch = std::max(stored.epoch, epoch_) + 1;
+    record.changed_at = now;
+    if (record.created_at == 0) record.created_at = now;
+  }
+  const bool provable = stored.due_bump == 0 || !stored.witnesses.empty();
+  if (moved && provable && !unhealed_loss_ && !env_.database.exclusive() &&
+      std::ranges::all_of(last_live, supports_bump)) {
+    for (const InstanceRow& each : last_live) record.witnesses.push_back(each.id);
+    record.due_at = now + env_.options.witness_timeout / std::chrono::milliseconds(1);
+  }
+
+  // An instance that never saw the old server proves nothing, and a restarted one never will.
+  bool confirmed = !server_.empty() && std::erase(record.witnesses, env_.instance) != 0;
+  if (!server.group.empty() && confirm_by_heartbeats(last_live, now, record)) confirmed = true;
+  const bool replaces_witness = std::ranges::any_of(last_live, [&](const InstanceRow& each) {
+    return each.member == static_cast<int64_t>(instance.member.value()) &&
+           std::ranges::count(record.witnesses, each.id) != 0;
+  });
+  if (confirmed && record.witnesses.empty()) record.due_bump = record.due_at = 0;
+  if (now >= record.due_at || replaces_witness) record.witnesses.clear();
+  if (record.due_bump != 0 && record.witnesses.empty()) out.bump = decide_bump(last_live, now);
+  out.changed = out.bump == Bump::kNow || record != stored;
+  return out;
+}
+
+// The row of an older release may come from a dump, so only a new heartbeat postpones the bump.
+HistoryGuard::Bump HistoryGuard::decide_bump(std::vector<InstanceRow> instances, int64_t now) {
+  std::erase_if(instances, supports_bump);
+  if (instances.empty() || env_.database.exclusive()) return Bump::kNow;
+  if (!bump_due_since_) bump_due_since_ = now;
+  const auto lives = [&](const InstanceRow& each) {
+    return now - each.heartbeat_age > *bump_due_since_;
+  };
+  if (std::ranges::any_of(instances, lives)) return Bump::kPostponed;
+  const bool silent =
+      std::chrono::milliseconds(now - *bump_due_since_) >= env_.options.witness_timeout;
+  return silent ? Bump::kNow : Bump::kUndecided;
+}
+
+absl::StatusOr<bool> HistoryGuard::has_lost_history(Session& session, const ServerRecord& record,
+                                                    const Instance& instance) const {
+  KEELSON_ASSIGN_OR_RETURN(const Head head,
+                           read_head(session, instance.position.value_or(Position())));
+  if (!instance.position) return false;
+  if (instance.diverged || !head.same_history || record.epoch < epoch_) return true;
+  // The others went on after a failover without this instance, and the evidence is truncated.
+  return !head.hash_compared && record.epoch != epoch_ && record.due_bump == 0;
+}
+
+bool HistoryGuard::is_superseded(const ServerIdentity& server, const ServerRecord& record) const {
+  return former_.contains(server.id) && record.server == server.id && record.epoch <= epoch_ &&
+         env_.clock.now() - progress_.last_contact() < kFailbackDelay;
+}
+
+absl::Status HistoryGuard::carry_out(Session& session, Plan& plan) {
+  if (!plan.changed) return absl::OkStatus();
+  // A dump that is still being restored must stay as it is.
+  KEELSON_RETURN_IF_ERROR(Loader::open(session).status());
+  return plan.bump == Bump::kNow ? append_bump(session, plan.record.due_bump, plan.record)
+                                 : write_server_record(session, plan.record);
+}
+
+void HistoryGuard::report(const Plan& plan, int64_t amount) {
+  if (plan.bump == Bump::kNow) {
+    bumps_.add();
+    KEELSON_LOG(env_.logger, kWarn,
+                unhealed_loss_ ? "the database has lost writes; bumped the revision"
+                               : "the database may have lost writes in a failover or a restore; "
+                                 "bumped the revision",
+                {"amount", amount}, {"server", plan.record.server});
+  } else if (plan.changed && plan.record.due_bump == 0 && !server_.empty()) {
+    KEELSON_LOG(env_.logger, kInfo, "the database has failed over without losing a write",
+                {"server", plan.record.server});
+  }
+}
+
+void HistoryGuard::warn_if_postponed(const Plan& plan, const absl::Status& written) {
+  if (plan.bump == Bump::kNone || (plan.bump == Bump::kNow && written.ok()))
+    return bump_due_since_.reset();
+  const std::string message =
+      std::string("the database may have lost writes, and the revision cannot be bumped while ") +
+      (written.ok() ? "an instance of an older release is live; upgrade it"
+                    : "the database rejects writes");
+  if (warnings_.is_due(message, env_.clock.now())) KEELSON_LOG(env_.logger, kError, message);
+}
+
+void HistoryGuard::adopt(const ServerIdentity& server, const ServerRecord& record) {
+  if (!server_.empty()) former_.insert(server_);
+  former_.erase(server.id);
+  server_ = server.id;
+  epoch_ = record.epoch;
+}
+
+void HistoryGuard::on_load(const ServerRecord& record) {
+  last_bump_seconds_.set(record.bumped_at / 1000);
+  seen_bumped_ = record.bumped;
+}
+
+void HistoryGuard::on_bump(int64_t bumped) {
+  if (bumped <= seen_bumped_) return;  // it was in the loaded record
+  seen_bumped_ = bumped;
+  last_bump_seconds_.set(env_.clock.wall().since_epoch / std::chrono::seconds(1));
+}
+
+}  // namespace keelson::sql

@@ -1,0 +1,88 @@
+// Keeps revisions from being used twice after a failover or a restore has lost writes.
+//
+// Before an instance uses a server, it compares the server's identity with the ServerRecord. If
+// they differ, the instances that were live on the old server are witnesses. Each checks that the
+// new server has all that it has read. Unless all confirm that in time, the revision is bumped. An
+// instance that finds its own history missing bumps it at once. See decision 0020.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "backends/sql/log/environment.h"
+#include "backends/sql/log/progress.h"
+#include "backends/sql/log/repeated.h"
+#include "backends/sql/tables/server_record.h"
+
+namespace keelson::sql {
+
+// The log thread's, or the starting one's.
+class HistoryGuard {
+ public:
+  HistoryGuard(const Environment& env, Progress& progress);
+
+  void set_cluster(ClusterId cluster) { cluster_ = cluster; }
+
+  struct Instance {
+    MemberId member;
+    std::optional<Position> position;  // none until it has loaded a state
+    bool diverged = false;             // the log is known to differ from its history
+  };
+  // Returns false while witnesses are outstanding; call it again soon. Otherwise it has set
+  // Progress::server(). kConnectionLost: the server must not be used. REQUIRES: no transaction.
+  absl::StatusOr<bool> check(Session& session, const Instance& instance);
+  // Whether check() has work left that it could not do.
+  bool recheck_due(base::MonotonicTime now) const { return next_check_ && now >= *next_check_; }
+  // OK, or why nothing may be appended: a bump is due, and the database takes no writes.
+  const absl::Status& append_error() const { return append_error_; }
+
+  // Whether the record has other bumps than this instance's state.
+  bool has_other_bumps(const ServerRecord& record) const { return record.bumped != seen_bumped_; }
+  // For the record that belongs to a loaded state.
+  void on_load(const ServerRecord& record);
+  // For a bump in the log, with the counter of its batch.
+  void on_bump(int64_t bumped);
+
+ private:
+  // kPostponed: an instance of an older release is live. kUndecided: one may be.
+  enum class Bump : uint8_t { kNone, kNow, kUndecided, kPostponed };
+  struct Plan {
+    ServerRecord record;
+    bool changed = false;
+    Bump bump = Bump::kNone;
+  };
+
+  absl::StatusOr<Plan> plan(Session& session, const ServerIdentity& server,
+                            const Instance& instance);
+  absl::StatusOr<bool> has_lost_history(Session& session, const ServerRecord& record,
+                                        const Instance& instance) const;
+  Bump decide_bump(std::vector<InstanceRow> instances, int64_t now);
+  bool is_superseded(const ServerIdentity& server, const ServerRecord& record) const;
+  absl::Status carry_out(Session& session, Plan& plan);
+  void report(const Plan& plan, int64_t amount);
+  void warn_if_postponed(const Plan& plan, const absl::Status& written);
+  void adopt(const ServerIdentity& server, const ServerRecord& record);
+
+  const Environment& env_;
+  Progress& progress_;
+  base::Counter& bumps_;
+  base::Gauge& last_bump_seconds_;
+  std::string server_;            // the last one that was verified
+  std::set<std::string> former_;  // and those before it
+  ClusterId cluster_;
+  int64_t epoch_ = 0;
+  int64_t followed_epoch_ = 0;  // the last one for which it gave way to another node of a group
+  std::optional<int64_t> bump_due_since_;  // on the database's clock
+  Repeated warnings_;
+  int64_t seen_bumped_ = 0;  // ServerRecord::bumped, as of this instance's state
+  bool unhealed_loss_ = false;
+  std::optional<base::MonotonicTime> next_check_;
+  absl::Status append_error_;
+};
+
+}  // namespace keelson::sql

@@ -1,0 +1,138 @@
+#include "backends/sql/log/log_loop.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "api/base/status.h"
+
+namespace keelson::sql {
+
+namespace {
+
+constexpr base::Duration kTurnRetryInterval = std::chrono::milliseconds(100);
+// While the database takes no writes.
+constexpr base::Duration kLeaseResetInterval = std::chrono::seconds(1);
+constexpr base::Duration kNewSessionInterval = std::chrono::seconds(5);
+
+}  // namespace
+
+absl::Status LogLoop::move_to_recorded_server(std::unique_ptr<Session>& session) const {
+  if (env_.database.servers().empty()) return absl::OkStatus();
+  const std::optional<std::string> server = deps_.survey.find_recorded_server();
+  if (!server) return absl::OkStatus();
+  env_.database.prefer(*server);
+  session.reset();
+  KEELSON_ASSIGN_OR_RETURN(session, env_.database.connect({}));
+  return absl::OkStatus();
+}
+
+void LogLoop::start(std::unique_ptr<Session> session) {
+  session_ = std::move(session);
+  thread_ = env_.threads.start("sql-log", [this] { run(); });
+}
+
+void LogLoop::stop() {
+  deps_.queue.request({.stop = true});
+  thread_.reset();
+}
+
+void LogLoop::run() {
+  while (true) {
+    const ProposalQueue::Requests requests =
+        deps_.queue.wait(std::max(base::Duration(0), next_read_ - env_.clock.now()));
+    if (requests.stop) break;
+    if (requests.reconnect) session_.reset();
+    const bool was_connected = session_ != nullptr;
+    if (try_turn(requests.read)) continue;
+    next_read_ = {};
+    // A broken connection is replaced at once, but proposals must not hurry further attempts.
+    if (!was_connected || session_ != nullptr) deps_.queue.sleep(kTurnRetryInterval);
+  }
+  while (session_ != nullptr && try_turn(false) && !deps_.queue.empty()) {
+  }
+  session_.reset();
+}
+
+bool LogLoop::try_turn(bool read_now) {
+  if (session_ == nullptr && !reconnect()) return false;
+  const absl::Status status = take_turn(read_now);
+  if (status.ok()) return !deps_.in_flight.batch;
+  if (env_.database.exclusive()) {
+    // After a failed write or sync, the contents of a local file are unknown.
+    env_.fatal(status);
+    return false;
+  }
+  const std::string text = base::error_text(status);
+  if (losses_.is_due(text, env_.clock.now())) {
+    KEELSON_LOG(env_.logger, kWarn, "lost the connection to the database", {"error", text});
+  }
+  session_.reset();
+  return false;
+}
+
+bool LogLoop::reconnect() {
+  absl::StatusOr<std::unique_ptr<Session>> session = env_.database.connect({});
+  absl::Status status = session.status();
+  // All servers of a group accept writes, but the instances should agree on one. And the last
+  // attempt may have reached a server that must not be used.
+  if (status.ok() && (!verified_ || !deps_.progress.server().identity.group.empty()))
+    status = move_to_recorded_server(*session);
+  if (status.ok()) {
+    session_ = *std::move(session);
+    verified_ = false;
+    return true;
+  }
+  const std::string text = base::error_text(status);
+  if (connect_errors_.is_due(text, env_.clock.now())) {
+    KEELSON_LOG(env_.logger, kWarn, "cannot reach the database", {"error", text});
+  }
+  deps_.listener.report_unavailable();
+  return false;
+}
+
+absl::Status LogLoop::take_turn(bool read_now) {
+  Session& session = *session_;
+  LogReader& reader = deps_.reader;
+  const bool reconnected = !verified_;
+  if (reconnected || session.renew_if_expired() || deps_.guard.recheck_due(env_.clock.now())) {
+    KEELSON_RETURN_IF_ERROR(reader.verify_server(session));
+    KEELSON_RETURN_IF_ERROR(reader.catch_up(session));
+    verified_ = true;
+  }
+  if (reconnected) {
+    KEELSON_LOG(env_.logger, kInfo, "reconnected to the database", {"seq", reader.position().seq});
+    connect_errors_.end();
+    losses_.end();
+    report_available();
+  }
+  if (deps_.in_flight.batch) KEELSON_RETURN_IF_ERROR(deps_.writer.resolve(session));
+  if (deps_.in_flight.batch) return absl::OkStatus();
+  KEELSON_RETURN_IF_ERROR(reader.repair_cache(session));
+  if (deps_.encryption.adopt()) report_available();
+  deps_.listener.refuse_expired();
+  KEELSON_RETURN_IF_ERROR(deps_.writer.append_next(session));
+  if (const base::MonotonicTime now = env_.clock.now(); read_now || now >= next_read_) {
+    const bool polls = !env_.database.exclusive() && !env_.database.notifies();
+    next_read_ = now + (polls ? env_.options.poll : env_.options.poll_beside_notifications);
+    if (!env_.database.exclusive()) KEELSON_RETURN_IF_ERROR(reader.catch_up(session));
+  }
+  // The watchdog may have given up on a database that was only slow.
+  if (!deps_.listener.available()) report_available();
+  if (deps_.writer.take_no_writes() || !deps_.guard.append_error().ok()) on_no_writes();
+  return absl::OkStatus();
+}
+
+void LogLoop::on_no_writes() {
+  const base::MonotonicTime now = env_.clock.now();
+  // No lease may expire while none can be renewed.
+  if (now >= next_lease_reset_) {
+    next_lease_reset_ = now + kLeaseResetInterval;
+    report_available();
+  }
+  // A session keeps the read-only setting that its role had when it began.
+  if (now < next_session_ || env_.database.exclusive()) return;
+  next_session_ = now + kNewSessionInterval;
+  if (auto fresh = env_.database.connect({}); fresh.ok()) session_ = *std::move(fresh);
+}
+
+}  // namespace keelson::sql

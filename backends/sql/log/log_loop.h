@@ -1,0 +1,58 @@
+// The log thread: it keeps one connection, and takes turns between writing and reading the log.
+#pragma once
+
+#include <memory>
+
+#include "absl/status/status.h"
+#include "backends/sql/log/log_reader.h"
+#include "backends/sql/log/log_writer.h"
+#include "backends/sql/log/repeated.h"
+#include "backends/sql/log/server_survey.h"
+
+namespace keelson::sql {
+
+// The methods are the owner's.
+class LogLoop {
+ public:
+  struct Dependencies {
+    const Progress& progress;
+    ProposalQueue& queue;
+    ListenerProxy& listener;
+    const InFlight& in_flight;
+    Encryption& encryption;
+    const HistoryGuard& guard;
+    const InstanceRegistry& registry;
+    const ServerSurvey& survey;
+    LogReader& reader;
+    LogWriter& writer;
+  };
+  LogLoop(const Environment& env, const Dependencies& deps) : env_(env), deps_(deps) {}
+
+  // If the URL has several servers, replaces `session` with one on the server that other instances
+  // use.
+  absl::Status move_to_recorded_server(std::unique_ptr<Session>& session) const;
+  // REQUIRES: the reader has recovered on `session`.
+  void start(std::unique_ptr<Session> session);
+  // Tries to append what is queued, and ends the thread.
+  void stop();
+
+ private:
+  void run();
+  // False if the turn failed, or left a batch in flight.
+  bool try_turn(bool read_now);
+  absl::Status take_turn(bool read_now);
+  bool reconnect();
+  void on_no_writes();
+  void report_available() { deps_.listener.report_available(deps_.registry.member()); }
+
+  const Environment& env_;
+  const Dependencies deps_;
+  std::unique_ptr<Session> session_;
+  bool verified_ = true;  // the server of `session_`
+  Repeated connect_errors_, losses_;
+  base::MonotonicTime next_read_;
+  base::MonotonicTime next_lease_reset_, next_session_;  // while the database takes no writes
+  std::unique_ptr<base::Thread> thread_;
+};
+
+}  // namespace keelson::sql

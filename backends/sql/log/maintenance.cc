@@ -1,0 +1,158 @@
+#include "backends/sql/log/maintenance.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "api/base/status.h"
+#include "backends/sql/tables/instance_table.h"
+
+namespace keelson::sql {
+
+namespace {
+
+constexpr base::Duration kRoundInterval = std::chrono::milliseconds(200);
+constexpr base::Duration kHeartbeatInterval = std::chrono::seconds(1);
+constexpr base::Duration kMeasurementInterval = std::chrono::seconds(10);
+// A failed write takes space until the database cleans up, which matters on a full disk.
+constexpr base::Duration kDelayAfterFailure = std::chrono::seconds(5);
+
+}  // namespace
+
+Maintenance::Maintenance(const Environment& env, const Dependencies& deps)
+    : env_(env),
+      deps_(deps),
+      checkpointer_(env, {deps.progress, deps.queue, deps.encryption,
+                          [this] { return heartbeat_if_due(); }}) {}
+
+void Maintenance::start() {
+  thread_ = env_.threads.start("sql-maintain", [this] { run(); });
+}
+
+void Maintenance::serve(backends::LogListener& listener) {
+  listener_ = &listener;
+  wake();
+}
+
+void Maintenance::stop() {
+  {
+    const base::Lock lock(mutex_);
+    stopping_ = true;
+    wake_.notify_one();
+  }
+  thread_.reset();
+  reclaimer_.fail(model::Error::kStopped);
+}
+
+void Maintenance::add_log_bytes(uint64_t bytes) {
+  if (checkpointer_.add_log_bytes(bytes)) wake();
+}
+
+void Maintenance::reclaim(base::Done<model::Error> done) {
+  reclaimer_.request(std::move(done));
+  wake();
+}
+
+void Maintenance::wake() {
+  const base::Lock lock(mutex_);
+  woken_ = true;
+  wake_.notify_one();
+}
+
+void Maintenance::run() {
+  base::Lock lock(mutex_);
+  while (!stopping_) {
+    lock.unlock();
+    const base::Duration delay = run_round();
+    lock.lock();
+    lock.wait_for(wake_, delay, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+      return stopping_ || std::exchange(woken_, false);
+    });
+  }
+  lock.unlock();
+  if (deps_.registry.has_joined() && !has_connected_)
+    session_ = env_.database.connect({}).value_or(nullptr);
+  // If this fails, the row's heartbeat expires.
+  if (session_ != nullptr) remove_instance(*session_, env_.instance).IgnoreError();
+}
+
+base::Duration Maintenance::run_round() {
+  backends::LogListener* listener = listener_;
+  const bool exclusive = env_.database.exclusive();
+  if (!deps_.registry.has_joined()) return kRoundInterval;
+  if (exclusive ? listener == nullptr : !deps_.progress.server().writable) return kRoundInterval;
+  std::string_view task = "connect";
+  const auto round = [&]() -> absl::StatusOr<base::Duration> {
+    has_connected_ = true;
+    if (session_ == nullptr) {
+      KEELSON_ASSIGN_OR_RETURN(session_, env_.database.connect({}));
+    }
+    session_->renew_if_expired();
+    task = "heartbeat";
+    KEELSON_RETURN_IF_ERROR(heartbeat_if_due());
+    return listener == nullptr ? kRoundInterval : maintain(*listener, task);
+  };
+  const absl::StatusOr<base::Duration> delay = round();
+  if (!delay.ok()) on_error(task, delay.status());
+  return delay.value_or(kRoundInterval);
+}
+
+absl::Status Maintenance::heartbeat_if_due() {
+  const base::MonotonicTime now = env_.clock.now();
+  if (now < next_heartbeat_ && !deps_.registry.has_unseen_announcement()) return absl::OkStatus();
+  // After a failover, HistoryGuard needs the heartbeats as they were on the old server.
+  KEELSON_ASSIGN_OR_RETURN(const int64_t process, session_->query_integer("SELECT {process}"));
+  if (process != deps_.progress.server_process()) return other_server_error();
+  next_heartbeat_ = now + kHeartbeatInterval;
+  return deps_.registry.heartbeat(*session_, deps_.progress.position().seq);
+}
+
+absl::StatusOr<base::Duration> Maintenance::maintain(backends::LogListener& listener,
+                                                     std::string_view& task) {
+  const base::MonotonicTime now = env_.clock.now();
+  if ((reclaimer_.needs_checkpoint() && !checkpointer_.backing_off(now)) ||
+      checkpointer_.due(now) || deps_.reencryption.needs_checkpoint(now)) {
+    task = "checkpoint";
+    const absl::StatusOr<bool> saved = checkpointer_.save(*session_, listener);
+    if (!saved.ok()) checkpointer_.back_off(now + kDelayAfterFailure);
+    KEELSON_RETURN_IF_ERROR(saved.status());
+    task = "log truncation";
+    KEELSON_RETURN_IF_ERROR(checkpointer_.truncate(*session_, deps_.registry.lowest_seq()));
+    if (*saved) reclaimer_.on_checkpoint();
+  }
+  task = "space reclamation";
+  KEELSON_ASSIGN_OR_RETURN(const bool reclaiming, reclaimer_.step(*session_, now));
+  task = "re-encryption";
+  KEELSON_ASSIGN_OR_RETURN(const bool reencrypting, deps_.reencryption.advance(*session_, now));
+  if (now >= next_measurement_) {
+    next_measurement_ = now + kMeasurementInterval;
+    reclaimer_.measure(*session_);
+  }
+  // Between the steps of a long job, writers get as much time as a step took.
+  return reclaiming || reencrypting ? std::min(env_.clock.now() - now, kRoundInterval)
+                                    : kRoundInterval;
+}
+
+void Maintenance::on_error(std::string_view task, const absl::Status& status) {
+  const base::MonotonicTime now = env_.clock.now();
+  const std::string text = base::error_text(status);
+  deps_.reencryption.report_failure(task, status);
+  if (failures_.is_due(text, now)) {
+    KEELSON_LOG(env_.logger, kWarn, "database maintenance failed", {"what", task}, {"error", text});
+  }
+  const bool lost = status.code() == kConnectionLost, no_writes = status.code() == kNoWrites;
+  reclaimer_.fail(no_writes ? model::Error::kNoSpace : model::Error::kTimeout);
+  if (session_ == nullptr) return;
+  session_->rollback();
+  // The next connection may lead to a server that lacks the rows rewritten so far.
+  if (lost) deps_.reencryption.restart();
+  if (no_writes) {
+    next_heartbeat_ = now + kDelayAfterFailure;
+    checkpointer_.back_off(next_heartbeat_);
+  }
+  // After a failed write or sync, the contents of a local file are unknown.
+  if (lost && env_.database.exclusive()) return env_.fatal(status);
+  // A session keeps the read-only setting that its role had when it began.
+  if (lost || no_writes) session_.reset();
+}
+
+}  // namespace keelson::sql

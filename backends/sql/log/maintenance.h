@@ -1,0 +1,74 @@
+// The thread for all work beside the log: heartbeats, checkpoints, log truncation, space
+// reclamation and re-encryption. It has a connection of its own.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <memory>
+#include <string_view>
+
+#include "api/base/mutex.h"
+#include "backends/contract/log.h"
+#include "backends/sql/crypt/reencryption.h"
+#include "backends/sql/log/checkpointer.h"
+#include "backends/sql/log/environment.h"
+#include "backends/sql/log/instance_registry.h"
+#include "backends/sql/log/repeated.h"
+#include "backends/sql/log/space_reclaimer.h"
+
+namespace keelson::sql {
+
+// Thread-safe, except for start() and stop().
+class Maintenance {
+ public:
+  struct Dependencies {
+    const Progress& progress;
+    ProposalQueue& queue;
+    Encryption& encryption;
+    Reencryption& reencryption;
+    InstanceRegistry& registry;
+  };
+  Maintenance(const Environment& env, const Dependencies& deps);
+  ~Maintenance() { stop(); }
+
+  // Heartbeats begin once the instance has joined, so that it stays live during a long load.
+  void start();
+  // Begins the other work, since the listener now has a state.
+  void serve(backends::LogListener& listener);
+  // Ends the thread, and removes this instance's row if the database responds. Idempotent.
+  void stop();
+
+  void add_log_bytes(uint64_t bytes);
+  void reclaim(base::Done<model::Error> done);
+  DatabaseSize size() const { return reclaimer_.size(); }
+  void measure(Session& session) { reclaimer_.measure(session); }
+
+ private:
+  void run();
+  // Returns the time until the next round.
+  base::Duration run_round();
+  absl::Status heartbeat_if_due();
+  absl::StatusOr<base::Duration> maintain(backends::LogListener& listener, std::string_view& task);
+  void on_error(std::string_view task, const absl::Status& status);
+  void wake();
+
+  const Environment& env_;
+  const Dependencies deps_;
+  Checkpointer checkpointer_;
+  SpaceReclaimer reclaimer_;
+  std::atomic<backends::LogListener*> listener_{nullptr};
+
+  // The thread's.
+  std::unique_ptr<Session> session_;
+  bool has_connected_ = false;  // or tried to
+  Repeated failures_;
+  base::MonotonicTime next_heartbeat_, next_measurement_;
+
+  base::Mutex mutex_;
+  std::condition_variable wake_;
+  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
+  bool woken_ ABSL_GUARDED_BY(mutex_) = false;
+  std::unique_ptr<base::Thread> thread_;
+};
+
+}  // namespace keelson::sql

@@ -1,0 +1,58 @@
+// Looks for other servers that accept writes to this store, over new connections. If instances
+// followed two primaries, each group would have its own history.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "api/base/ids.h"
+#include "api/base/waiter.h"
+#include "backends/sql/log/environment.h"
+#include "backends/sql/log/progress.h"
+#include "backends/sql/log/proposal_queue.h"
+#include "backends/sql/log/repeated.h"
+
+namespace keelson::sql {
+
+// find_recorded_server() is thread-safe; the other methods are the owner's.
+class ServerSurvey {
+ public:
+  ServerSurvey(const Environment& env, const Progress& progress, ProposalQueue& queue);
+
+  void set_cluster(ClusterId cluster) { cluster_ = cluster; }
+  // Of the servers that their own ServerRecord names, the one with the highest epoch. Blocks while
+  // it connects to each server.
+  std::optional<std::string> find_recorded_server() const;
+
+  // Before a start: connects to the server that has the newest history of the store, if the URL has
+  // several. FailedPrecondition if that one is read-only, and another is writable.
+  absl::StatusOr<std::unique_ptr<Session>> connect_to_store();
+
+  // From now on it reports a second primary, and moves this instance to one with a higher epoch.
+  void start();
+  void stop();
+
+ private:
+  struct Primary {
+    std::string name;  // "" for the URL's only server
+    ServerIdentity identity;
+    int64_t epoch = -1;  // -1 unless its record names it
+  };
+  std::vector<Primary> find_primaries() const;
+  absl::StatusOr<Primary> inspect(const std::string& name) const;
+  void survey();
+
+  const Environment& env_;
+  const Progress& progress_;
+  ProposalQueue& queue_;
+  ClusterId cluster_;
+  base::Gauge& other_primaries_;
+  bool suspected_ = false;  // the last survey found another primary
+  Repeated warnings_;
+  base::Waiter waiter_;
+  std::unique_ptr<base::Thread> thread_;
+};
+
+}  // namespace keelson::sql

@@ -1,0 +1,96 @@
+#include "backends/sql/tables/server_record.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <optional>
+
+#include "api/base/check.h"
+#include "api/base/status.h"
+#include "backends/sql/tables/batch.h"
+#include "backends/sql/tables/bucket_rows.h"
+#include "backends/sql/tables/loader.h"
+#include "backends/sql/tables/log_table.h"
+#include "backends/state/engine/command_codec.h"
+#include "backends/state/engine/engine.h"
+
+namespace keelson::sql {
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ServerRecord, server, epoch, created_at, changed_at,
+                                                bumped, bumped_at, due_bump, due_at, witnesses)
+
+namespace {
+
+constexpr std::string_view kRecordBucket = "server", kRecordKey = "record";
+
+}  // namespace
+
+absl::StatusOr<ServerRecord> read_server_record(Session& session) {
+  KEELSON_ASSIGN_OR_RETURN(const std::optional<std::string> text,
+                           read_row(session, kRecordBucket, kRecordKey));
+  if (!text) return ServerRecord();
+  try {
+    return nlohmann::json::parse(*text).get<ServerRecord>();
+  } catch (const nlohmann::json::exception&) {
+    return absl::DataLossError("the row of bucket `server` in table etcd_rows is malformed");
+  }
+}
+
+absl::Status write_server_record(Session& session, const ServerRecord& record) {
+  const nlohmann::json json = record;
+  return put_row(session, kRecordBucket, kRecordKey, json.dump(-1, ' ', true));
+}
+
+// The bumps add up to the store's age, times more than any rate of writes. So a later restore leads
+// to higher revisions than an earlier one, whichever dumps they load.
+int64_t bump_amount(const ServerRecord& record, int64_t now) {
+  constexpr int64_t kRevisionsPerMillisecond = 1000;
+  constexpr int64_t kMaxAge = int64_t{100} * 365 * 86'400'000;
+  const int64_t since = std::max(record.created_at, record.bumped_at);
+  const int64_t age = since == 0 ? 0 : std::clamp<int64_t>(now - since, 0, kMaxAge);
+  return kDefaultBump + kRevisionsPerMillisecond * age;
+}
+
+bool supports_bump(const InstanceRow& instance) {
+  return instance.level >= static_cast<int64_t>(engine::kRevisionBumpLevel);
+}
+
+absl::Status append_bump(Session& session, int64_t amount, ServerRecord& record) {
+  KEELSON_CHECK(amount > 0, "a bump raises the revision");
+  model::Command command;
+  command.body = model::RevisionBumpRequest{amount};
+  std::string entry, commands;
+  engine::encode_command(command, /*request_id=*/0, entry);
+  append_command(entry, commands);
+  record.bumped += amount;
+  record.due_bump = record.due_at = 0;
+  record.witnesses.clear();
+  KEELSON_ASSIGN_OR_RETURN(record.bumped_at, session.query_integer("SELECT {now}"));
+  const Append batch{
+      .id = {kBumpInstance, record.bumped}, .entries = 1, .commands = commands, .notify = true};
+  KEELSON_RETURN_IF_ERROR(session.append(batch).status());
+  return write_server_record(session, record);
+}
+
+absl::StatusOr<int64_t> bump_revision(Session& session, int64_t amount) {
+  const absl::Status status = session.transaction([&]() -> absl::Status {
+    KEELSON_RETURN_IF_ERROR(session.lock(true).status());
+    KEELSON_RETURN_IF_ERROR(lock_head(session));
+    KEELSON_RETURN_IF_ERROR(Loader::open(session).status());
+    KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> live,
+                             read_instances(session, kLiveMilliseconds));
+    for (const InstanceRow& instance : live) {
+      if (supports_bump(instance)) continue;
+      return absl::FailedPreconditionError("instance " + instance.name +
+                                           " runs an older release, which cannot bump the "
+                                           "revision: upgrade it, or stop it and wait 10 s");
+    }
+    KEELSON_ASSIGN_OR_RETURN(ServerRecord record, read_server_record(session));
+    KEELSON_ASSIGN_OR_RETURN(const int64_t now, session.query_integer("SELECT {now}"));
+    amount = std::max(amount == 0 ? bump_amount(record, now) : amount, record.due_bump);
+    return append_bump(session, amount, record);
+  });
+  if (!status.ok()) return status;
+  return amount;
+}
+
+}  // namespace keelson::sql

@@ -1,0 +1,146 @@
+// Failovers and restores: the revision is bumped unless it is proven that no write was lost.
+#include <gtest/gtest.h>
+
+#include "backends/sql/tables/server_record.h"
+#include "tests/backends/sql/server_harness.h"
+#include "tests/support/status.h"
+
+namespace keelson::tests {
+namespace {
+
+class LostHistory : public testing::Test {
+ protected:
+  std::unique_ptr<Server> start(const std::string& name) {
+    auto server = std::make_unique<Server>(machine_, shared_, name);
+    server->faults.server = server_;
+    EXPECT_OK(server->start());
+    return server;
+  }
+  // Copies the tables, or replaces them by the copy.
+  void copy_tables(const std::string& from, const std::string& to) {
+    const auto session = shared_.file->connect({}).value();
+    ASSERT_OK(session->transaction([&] {
+      for (const std::string table :
+           {"log_head", "log", "checkpoint", "kv", "etcd_rows", "instances", "applied_batches"}) {
+        const std::string rows = " SELECT * FROM " + from + table;
+        if (!to.empty()) {
+          KEELSON_RETURN_IF_ERROR(session->execute("CREATE TABLE " + to + table + " AS" + rows));
+          continue;
+        }
+        KEELSON_RETURN_IF_ERROR(session->execute("DELETE FROM " + table));
+        KEELSON_RETURN_IF_ERROR(session->execute("INSERT INTO " + table + rows));
+      }
+      return absl::OkStatus();
+    }));
+  }
+  void fail_over(std::initializer_list<Server*> servers, bool loses_writes) {
+    for (Server* server : servers) server->faults.unreachable = true;
+    if (loses_writes) copy_tables("replica_", "");
+    ++server_;
+    for (Server* server : servers) {
+      server->faults.server = server_;
+      server->faults.unreachable = false;
+    }
+  }
+  static int64_t bumps_after_a_write(Server& server) {
+    EXPECT_TRUE(eventually([&] { return server.put("later") == model::Error::kNone; }));
+    return server.running->store().published_revision() / sql::kDefaultBump;
+  }
+
+  Machine machine_;
+  SharedFile shared_{machine_};
+  int server_ = 0;
+};
+
+TEST_F(LostHistory, ALosslessFailoverBumpsNothing) {
+  const auto a = start("a"), b = start("b");
+  ASSERT_EQ(a->put("key"), model::Error::kNone);
+  fail_over({a.get(), b.get()}, false);
+  EXPECT_EQ(bumps_after_a_write(*a), 0);
+  EXPECT_EQ(bumps_after_a_write(*b), 0);
+  EXPECT_EQ(bumps_after_a_write(*start("c")), 0);
+}
+
+TEST_F(LostHistory, ALossIsBumpedOnceForAllInstances) {
+  const auto a = start("a"), b = start("b");
+  ASSERT_EQ(a->put("kept"), model::Error::kNone);
+  copy_tables("", "replica_");
+  ASSERT_EQ(a->put("lost"), model::Error::kNone);
+  ASSERT_EQ(b->get("lost"), "lost");
+  fail_over({a.get(), b.get()}, true);
+  EXPECT_EQ(bumps_after_a_write(*b), 1);
+  EXPECT_EQ(bumps_after_a_write(*a), 1);
+  EXPECT_EQ(a->get("kept"), "kept");
+  EXPECT_EQ(a->get("lost"), "");
+}
+
+TEST_F(LostHistory, AWitnessThatStaysAwayProvesNothing) {
+  const auto a = start("a"), b = start("b");
+  b->faults.unreachable = true;
+  fail_over({a.get()}, false);
+  EXPECT_EQ(bumps_after_a_write(*a), 1);
+}
+
+TEST_F(LostHistory, InstancesThatRememberNothingBumpOnce) {
+  ASSERT_EQ(start("a")->put("key"), model::Error::kNone);
+  EXPECT_EQ(bumps_after_a_write(*start("a")), 0) << "the same server";
+  fail_over({}, false);
+  EXPECT_EQ(bumps_after_a_write(*start("a")), 1);
+  const auto again = start("a");
+  EXPECT_EQ(bumps_after_a_write(*again), 1);
+  EXPECT_EQ(again->get("key"), "key");
+}
+
+TEST_F(LostHistory, ALostBumpIsExceeded) {
+  const auto a = start("a");
+  copy_tables("", "replica_");
+  ASSERT_OK(sql::bump_revision(*shared_.file->connect({}).value(), 3 * sql::kDefaultBump));
+  EXPECT_EQ(bumps_after_a_write(*a), 3);
+  fail_over({a.get()}, true);
+  EXPECT_EQ(bumps_after_a_write(*a), 4);
+}
+
+TEST_F(LostHistory, AnOlderReleaseThatIsOnlyInTheDumpDelaysNoBump) {
+  ASSERT_EQ(start("a")->put("key"), model::Error::kNone);
+  shared_.run("INSERT INTO instances VALUES (5, 'old', '', '', 2, NULL, 0, 1000, 5)");
+  fail_over({}, false);
+  EXPECT_EQ(bumps_after_a_write(*start("a")), 1);
+}
+
+TEST_F(LostHistory, AnotherStoreIsLeftAlone) {
+  const auto a = start("a");
+  a->faults.unreachable = true;
+  shared_.run("UPDATE identity SET cluster_id = cluster_id - 1");
+  const int64_t batches = shared_.number("SELECT seq FROM log_head");
+  const int connects = a->faults.connects;
+  fail_over({a.get()}, false);
+  ASSERT_TRUE(eventually([&] { return a->faults.connects > connects + 5; }));
+  EXPECT_NE(a->put("key"), model::Error::kNone);
+  EXPECT_EQ(shared_.number("SELECT seq FROM log_head"), batches);
+}
+
+TEST(BumpAmount, ALaterRestoreLeadsHigherWhicheverDumpItLoads) {
+  constexpr int64_t kHour = 3'600'000;
+  sql::ServerRecord monday;
+  monday.created_at = kHour;
+  sql::ServerRecord restored = monday;
+  for (const int64_t hour : {100, 101}) {
+    restored.bumped += sql::bump_amount(restored, hour * kHour);
+    restored.bumped_at = hour * kHour;
+  }
+  EXPECT_GT(sql::bump_amount(monday, 102 * kHour), restored.bumped + sql::kDefaultBump);
+}
+
+TEST_F(LostHistory, NoBumpIsWrittenWhileAnOlderReleaseIsLive) {
+  const auto a = start("a");
+  shared_.run("INSERT INTO instances VALUES (5, 'old', '', '', 2, NULL, 0, 9000000000000, 5)");
+  EXPECT_EQ(sql::bump_revision(*shared_.file->connect({}).value(), 1).status().code(),
+            absl::StatusCode::kFailedPrecondition);
+  fail_over({a.get()}, false);
+  EXPECT_EQ(bumps_after_a_write(*a), 0);
+  shared_.run("DELETE FROM instances WHERE id = 5");
+  EXPECT_TRUE(eventually([&] { return bumps_after_a_write(*a) == 1; }));
+}
+
+}  // namespace
+}  // namespace keelson::tests
