@@ -396,6 +396,22 @@ groups:
       summary: An instance reloaded its state from the database.
       description: '{{ $labels.instance }} fell too far behind, or its database lost commits.'
       runbook_url: file:///usr/share/doc/keelson/runbooks.md#keelsondatabasereloaded
+  # A timestamp, because an instance that bumps the revision at its start has no earlier sample.
+  - alert: KeelsonRevisionBumped
+    expr: time() - max by (job) (keelson_sql_last_revision_bump_timestamp_seconds{job=~".*keelson.*"} > 0) < 3600
+    labels: {severity: warning}
+    annotations:
+      summary: The revision was bumped after a failover or a restore.
+      description: The database of {{ $labels.job }} may have lost acknowledged writes.
+      runbook_url: file:///usr/share/doc/keelson/runbooks.md#keelsonrevisionbumped
+  - alert: KeelsonDatabaseHasTwoPrimaries
+    expr: keelson_sql_other_primaries{job=~".*keelson.*"} > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: Two database servers accept writes.
+      description: '{{ $labels.instance }} has found another database server that accepts writes to its store.'
+      runbook_url: file:///usr/share/doc/keelson/runbooks.md#keelsondatabasehastwoprimaries
 
 - name: keelson-backup
   rules:

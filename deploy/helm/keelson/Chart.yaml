@@ -5,4 +5,4 @@ type: application
 version: 0.3.0
 appVersion: 0.3.0
 kubeVersion: ">=1.29.0-0"  # for sidecar containers
-keywords: [etcd, kubernetes, raft, postgresql]
+keywords: [etcd, kubernetes, raft, postgresql, mysql, mariadb]

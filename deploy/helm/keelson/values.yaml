@@ -1,6 +1,6 @@
 # The guide is docs/operating/helm.md. Every Secret named here must be in the release's namespace.
 
-# native: a Raft cluster in a StatefulSet. postgres: a Deployment on an existing database.
+# native: a Raft cluster in a StatefulSet. postgres or mysql: a Deployment on an existing database.
 backend: native
 # To change this on a native cluster, follow "Changing the number of members" in the guide.
 replicas: 3
@@ -35,6 +35,14 @@ postgres:
   # Secret with ca.crt, which verifies the database's certificate.
   caSecret: ""
   # Secret with tls.crt and tls.key, the client certificate for the database. Requires caSecret.
+  clientCertSecret: ""
+
+# The same for MySQL and MariaDB, with a URL such as mysql://keelson:PASSWORD@db.example.com/keelson.
+mysql:
+  urlSecret: ""
+  urlKey: url
+  schema: keelson  # the prefix of the tables
+  caSecret: ""
   clientCertSecret: ""
 
 # Each Secret holds tls.crt, tls.key and ca.crt. Renewed certificates are used without a restart.

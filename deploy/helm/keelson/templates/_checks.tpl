@@ -2,18 +2,21 @@
 
 {{- define "keelson.checkValues" -}}
 {{- $v := .Values -}}
-{{- if eq $v.backend "postgres" -}}
-  {{- if not $v.postgres.urlSecret -}}
-    {{- fail "backend=postgres requires postgres.urlSecret, the name of a Secret with the database's URL" -}}
+{{- range $name := list "postgres" "mysql" -}}
+  {{- $database := get $v $name | default dict -}}
+  {{- if eq $v.backend $name -}}
+    {{- if not $database.urlSecret -}}
+      {{- fail (printf "backend=%s requires %s.urlSecret, the name of a Secret with the database's URL" $name $name) -}}
+    {{- end -}}
+    {{- if $v.tls.peer.secretName -}}
+      {{- fail "tls.peer.secretName requires backend=native: instances on a database server have no peer connections" -}}
+    {{- end -}}
+    {{- if and $database.clientCertSecret (not $database.caSecret) -}}
+      {{- fail (printf "%s.clientCertSecret requires %s.caSecret, which verifies the database's certificate" $name $name) -}}
+    {{- end -}}
+  {{- else if or $database.urlSecret $database.caSecret $database.clientCertSecret -}}
+    {{- fail (printf "the Secrets under %s require backend=%s" $name $name) -}}
   {{- end -}}
-  {{- if $v.tls.peer.secretName -}}
-    {{- fail "tls.peer.secretName requires backend=native: instances on PostgreSQL have no peer connections" -}}
-  {{- end -}}
-  {{- if and $v.postgres.clientCertSecret (not $v.postgres.caSecret) -}}
-    {{- fail "postgres.clientCertSecret requires postgres.caSecret, which verifies the database's certificate" -}}
-  {{- end -}}
-{{- else if or $v.postgres.urlSecret $v.postgres.caSecret $v.postgres.clientCertSecret -}}
-  {{- fail "the Secrets under postgres require backend=postgres" -}}
 {{- end -}}
 {{- if $v.tls.certManager.enabled -}}
   {{- if or $v.tls.client.secretName $v.tls.peer.secretName -}}
@@ -125,8 +128,8 @@ The data of the installed ConfigMap. Its labels find it even if the values would
     {{- end -}}
     {{- if eq .Values.backend "native" -}}
       {{- include "keelson.checkMembers" (list . (get $old "initial-cluster" | splitList ",")) -}}
-    {{- else if ne $old.schema .Values.postgres.schema -}}
-      {{- fail (printf "the release has postgres.schema=%s, and the schema %s would not have its data: set the former, or uninstall the release first" $old.schema .Values.postgres.schema) -}}
+    {{- else if ne $old.schema (get .Values .Values.backend).schema -}}
+      {{- fail (printf "the release has %s.schema=%s, and the schema %s would not have its data: set the former, or uninstall the release first" .Values.backend $old.schema (get .Values .Values.backend).schema) -}}
     {{- end -}}
   {{- end -}}
 {{- end -}}

@@ -92,8 +92,8 @@ envFrom:
 
 {{- define "keelson.databaseURL" -}}
 secretKeyRef:
-  name: {{ quote .Values.postgres.urlSecret }}
-  key: {{ quote .Values.postgres.urlKey }}
+  name: {{ quote (get .Values .Values.backend).urlSecret }}
+  key: {{ quote (get .Values .Values.backend).urlKey }}
 {{- end -}}
 
 {{/*
@@ -103,7 +103,8 @@ They are mounted as directories, because the kubelet never updates a file that i
 {{- define "keelson.secrets" -}}
 {{- $root := first . -}}
 {{- $values := $root.Values -}}
-{{- $all := dict "postgres-ca" $values.postgres.caSecret "postgres-client" $values.postgres.clientCertSecret -}}
+{{- $database := get $values $values.backend -}}
+{{- $all := dict (print $values.backend "-ca") $database.caSecret (print $values.backend "-client") $database.clientCertSecret -}}
 {{- $_ := set $all "encryption" $values.encryption.secretName -}}
 {{- $_ = set $all "backup-ca" $values.backup.caSecret -}}
 {{- if eq (last .) "server" -}}
@@ -140,7 +141,7 @@ They are mounted as directories, because the kubelet never updates a file that i
 {{- define "keelson.volumes" -}}
 {{- $values := (first .).Values -}}
 - {name: tmp, emptyDir: {}}
-{{- if eq $values.backend "postgres" }}
+{{- if ne $values.backend "native" }}
 - {name: data, emptyDir: {}}
 {{- end }}
 {{- range $directory, $secret := include "keelson.secrets" . | fromYaml }}
@@ -179,8 +180,8 @@ storageClassName: {{ quote . }}
 
 {{/* The flags that the server and `keelson restore` share. */}}
 {{- define "keelson.storeArgs" -}}
-{{- if eq .Values.backend "postgres" }}
-- --backend-schema={{ .Values.postgres.schema }}
+{{- if ne .Values.backend "native" }}
+- --backend-schema={{ (get .Values .Values.backend).schema }}
 {{- end }}
 {{- if .Values.encryption.secretName }}
 - --encryption-config=/etc/keelson/encryption/{{ .Values.encryption.key }}

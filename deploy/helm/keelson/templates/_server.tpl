@@ -33,12 +33,12 @@ That check replaces the one of the source address, which DNS fails for a while a
 {{- else }}
 {{- /* The pods of a Deployment have no names that a certificate could list. */}}
 - --advertise-client-urls={{ include "keelson.clientScheme" . }}://{{ include "keelson.serviceHost" . }}:2379
-{{- if .Values.postgres.caSecret }}
-- --backend-ca-file=/etc/keelson/postgres-ca/ca.crt
+{{- if (get .Values .Values.backend).caSecret }}
+- --backend-ca-file=/etc/keelson/{{ .Values.backend }}-ca/ca.crt
 {{- end }}
-{{- if .Values.postgres.clientCertSecret }}
-- --backend-cert-file=/etc/keelson/postgres-client/tls.crt
-- --backend-key-file=/etc/keelson/postgres-client/tls.key
+{{- if (get .Values .Values.backend).clientCertSecret }}
+- --backend-cert-file=/etc/keelson/{{ .Values.backend }}-client/tls.crt
+- --backend-key-file=/etc/keelson/{{ .Values.backend }}-client/tls.key
 {{- end }}
 {{- end }}
 {{- end -}}

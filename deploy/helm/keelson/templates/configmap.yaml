@@ -17,5 +17,5 @@ data:
   initial-cluster: {{ include "keelson.initialCluster" . | quote }}
   initial-cluster-state: {{ ternary (ternary "new" "existing" .Release.IsInstall) $state (eq $state "auto") }}
   {{- else }}
-  schema: {{ .Values.postgres.schema | quote }}
+  schema: {{ (get .Values .Values.backend).schema | quote }}
   {{- end }}

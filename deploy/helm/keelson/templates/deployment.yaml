@@ -1,4 +1,4 @@
-{{- if and (eq .Values.backend "postgres") (not .Values.restore.enabled) }}
+{{- if and (ne .Values.backend "native") (not .Values.restore.enabled) }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:

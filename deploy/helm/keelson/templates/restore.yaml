@@ -60,7 +60,16 @@ spec:
             {{- if not $native }}
             - name: DATABASE_URL
               valueFrom: {{- include "keelson.databaseURL" $ | nindent 16 }}
-            - {name: KEELSON_RESTORE_TO, value: "postgres:$(DATABASE_URL)"}
+            - {name: KEELSON_RESTORE_TO, value: "{{ $.Values.backend }}:$(DATABASE_URL)"}
+            {{- if eq $.Values.backend "mysql" }}
+            {{- if $.Values.mysql.caSecret }}
+            - {name: ETCD_BACKEND_CA_FILE, value: /etc/keelson/mysql-ca/ca.crt}
+            {{- end }}
+            {{- if $.Values.mysql.clientCertSecret }}
+            - {name: ETCD_BACKEND_CERT_FILE, value: /etc/keelson/mysql-client/tls.crt}
+            - {name: ETCD_BACKEND_KEY_FILE, value: /etc/keelson/mysql-client/tls.key}
+            {{- end }}
+            {{- end }}
             {{- if $.Values.postgres.caSecret }}
             - {name: PGSSLMODE, value: verify-full}
             - {name: PGSSLROOTCERT, value: /etc/keelson/postgres-ca/ca.crt}
