@@ -29,7 +29,7 @@ func migrate(t *testing.T, from, to string, flags ...string) (string, error) {
 // storeOf returns the server's storage as an argument of `keelson migrate`.
 func storeOf(server *harness.Server) string {
 	switch server.Kind {
-	case harness.Postgres:
+	case harness.Postgres, harness.MySQL:
 		return server.Database
 	case harness.SQLite:
 		return "sqlite:" + filepath.Join(server.DataDir, "keelson.sqlite")
@@ -66,7 +66,7 @@ func TestMigrateKeepsAuthUnlessTold(t *testing.T) {
 	t.Parallel()
 	from := "snapshot:" + filepath.Join(t.TempDir(), "snapshot")
 	harness.Must(t, errorOf(migrate(t, "native:"+protectedEtcd(t).DataDir, from)))
-	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres} {
+	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL} {
 		t.Run(string(kind), func(t *testing.T) {
 			forceDisable(t, migrateTo(t, from, kind, "authentication stays enabled"), "k")
 			c := restart(t, migrateTo(t, from, kind, "disabled in the destination", "--disable-auth"))
@@ -121,7 +121,7 @@ func TestUsersSurviveAdoptionInBothDirections(t *testing.T) {
 
 func TestUsersSurviveMigrationThroughEveryBackend(t *testing.T) {
 	t.Parallel()
-	kinds := []harness.Kind{harness.SQLite, harness.Postgres, harness.Native, harness.Etcd}
+	kinds := []harness.Kind{harness.SQLite, harness.Postgres, harness.MySQL, harness.Native, harness.Etcd}
 	travel(t, kinds, func(from *harness.Server, to harness.Kind) *harness.Server {
 		harness.Must(t, from.Stop())
 		return migrateTo(t, storeOf(from), to, "authentication stays enabled")
@@ -173,7 +173,7 @@ func TestForceDisableLeftOnDoesNotDisableAgain(t *testing.T) {
 func TestForgottenForceDisableStaysIgnored(t *testing.T) {
 	t.Parallel()
 	const forgotten, substitute = "--force-disable-auth=3", "--force-disable-auth=1000000003"
-	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres} {
+	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL} {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			server := prepare(t, harness.Options{Kind: kind})

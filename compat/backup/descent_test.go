@@ -152,6 +152,12 @@ func TestStoreEmptiedInPlace(t *testing.T) {
 func copyStore(t *testing.T, original *harness.Server, options harness.Options) *harness.Server {
 	t.Helper()
 	copied := harness.PrepareForTest(t, options)
+	if original.Kind == harness.MySQL {
+		database := harness.MustValue(harness.SharedDatabase(harness.MySQL))(t)
+		dump := harness.MustValue(database.Dump(harness.DatabaseOf(original.Database), ""))(t)
+		harness.MustValue(database.Exec(harness.DatabaseOf(copied.Database), dump))(t)
+		return copied
+	}
 	if original.Kind != harness.Postgres {
 		harness.Must(t, exec.Command("cp", "-a", original.DataDir, copied.DataDir).Run())
 		return copied

@@ -30,7 +30,7 @@ const (
 	defaultBump = 1_000_000_000
 )
 
-var durableKinds = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres}
+var durableKinds = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL}
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
@@ -191,7 +191,7 @@ func storeFlags(t testing.TB, server *harness.Server) []string {
 	case harness.SQLite:
 		harness.Must(t, os.MkdirAll(server.DataDir, 0o700))
 		return []string{"--to=sqlite:" + filepath.Join(server.DataDir, "keelson.sqlite")}
-	case harness.Postgres:
+	case harness.Postgres, harness.MySQL:
 		return []string{"--to=" + server.Database}
 	default:
 		return []string{"--to=native:" + server.DataDir, "--initial-advertise-peer-urls=" + server.PeerURL}

@@ -50,7 +50,7 @@ func TestModel(t *testing.T) {
 	if harness.Proving() {
 		steps = 200
 	}
-	m := &model{random: rand.New(rand.NewPCG(harness.Seed(t), 34)), checked: map[string]bool{}}
+	m := &model{random: rand.New(rand.NewPCG(harness.Seed(t), 34)), files: map[string]string{}, checked: map[string]bool{}}
 	m.destination, m.mount = newSmallDirectory(t, 12)
 	m.scratch = harness.Start(t, harness.Options{Kind: harness.Memory})
 	m.client = connect(t, m.scratch)

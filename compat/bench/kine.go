@@ -41,14 +41,15 @@ var kineGoals = []goal{
 // comparison is one database under both servers.
 type comparison struct {
 	title       string
-	postgres    bool
-	synchronous string // of kine's SQLite
+	server      harness.Kind // "" for SQLite
+	synchronous string       // of kine's SQLite
 }
 
 var comparisons = []comparison{
-	{"PostgreSQL, every commit synced by both", true, ""},
-	{"SQLite, every commit synced by both", false, "FULL"},
-	{kineAsItComes, false, "NORMAL"},
+	{"PostgreSQL, every commit synced by both", harness.Postgres, ""},
+	{"MariaDB, every commit synced by both", harness.MySQL, ""},
+	{"SQLite, every commit synced by both", "", "FULL"},
+	{kineAsItComes, "", "NORMAL"},
 }
 
 const kineAsItComes = "SQLite, kine as it comes: its commits are not synced"
@@ -82,12 +83,12 @@ func (c comparison) run() (bool, error) {
 	if *rounds > 0 {
 		r.size.rounds = *rounds
 	}
-	if c.postgres {
-		if r.database, err = harness.NewPostgres(); err != nil {
+	if c.server != "" {
+		if r.database, err = harness.NewDatabase(c.server); err != nil {
 			return false, err
 		}
 		defer r.database.Remove()
-		r.contenders = onPostgres(r.database)
+		r.contenders = c.onServer(r.database)
 	} else {
 		r.contenders = c.onSQLite(root)
 	}
@@ -98,14 +99,17 @@ func (c comparison) run() (bool, error) {
 	return r.report("kine", c.title)
 }
 
-func onPostgres(database *harness.PostgresServer) []contender {
+func (c comparison) onServer(database harness.Database) []contender {
 	plain := func() (string, error) {
 		url, err := database.CreateDatabase()
-		return harness.KinePostgres(url), err
+		if c.server == harness.Postgres {
+			url = harness.KinePostgres(url)
+		}
+		return url, err
 	}
 	return []contender{
 		{"kine", harness.Options{Kind: harness.Kine}, plain},
-		{"keelson", harness.Options{Kind: harness.Postgres}, database.CreateDatabase},
+		{"keelson", harness.Options{Kind: c.server}, database.CreateDatabase},
 	}
 }
 

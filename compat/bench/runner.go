@@ -18,8 +18,8 @@ type runner struct {
 	contenders []contender // the peer, and Keelson
 	phases     []phase     // of a round
 	goals      []goal
-	database   *harness.PostgresServer // that both use, if they do
-	prepare    func([]*target) error   // runs before the phases of each round; may be nil
+	database   harness.Database      // that both use, if they do
+	prepare    func([]*target) error // runs before the phases of each round; may be nil
 	only       *regexp.Regexp
 	samples    map[string]map[string][]sample
 	notes      []string // for the reader of the table

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -20,52 +19,18 @@ const configMaps = "/api/v1/namespaces/shop/configmaps"
 
 // drill is a kube-apiserver on the members of the pages, and an informer on its ConfigMaps.
 type drill struct {
-	t           *testing.T
-	server      *kube.APIServer
-	informerLog string
+	t        *testing.T
+	server   *kube.APIServer
+	informer *kube.Informer
 }
 
 func startDrill(p *pages) *drill {
 	t := p.t
-	d := &drill{t: t, informerLog: p.log("informer"), server: kube.StartAPIServer(t,
+	d := &drill{t: t, server: kube.StartAPIServer(t,
 		p.places.Replace("--etcd-servers=http://10.0.0.1:2379,http://10.0.0.2:2379,http://10.0.0.3:2379"))}
-	d.request("POST", "/api/v1/namespaces", `{"metadata":{"name":"shop"}}`)
-	kubeconfig, err := d.server.Kubeconfig()
-	harness.Must(t, err)
-	program, err := harness.Tool("informer")
-	harness.Must(t, err)
-	informer, err := harness.StartDaemon([]string{program, kubeconfig, "shop"}, d.informerLog)
-	harness.Must(t, err)
-	t.Cleanup(informer.Kill)
+	d.server.MustDo(d.t, "POST", "/api/v1/namespaces", `{"metadata":{"name":"shop"}}`)
+	d.informer = d.server.StartInformer(t, "shop")
 	return d
-}
-
-// request is repeated while the API server reconnects to the store.
-func (d *drill) request(method, path, body string) (response []byte) {
-	d.t.Helper()
-	harness.Eventually(d.t, func() (err error) {
-		var code int
-		code, response, err = d.server.Do(method, path, "application/json", []byte(body))
-		return harness.Expect(err == nil && (code < 300 || method == "POST" && code == 409),
-			"%s %s: %d %s %v", method, path, code, response, err)
-	})
-	return response
-}
-
-func configMap(name, value string) string {
-	return fmt.Sprintf(`{"metadata":{"name":%q},"data":{"value":%q}}`, name, value)
-}
-
-func (d *drill) awaitInformer(wanted string) {
-	d.t.Helper()
-	lines := regexp.MustCompile(`(?m)^cache: (.*)$`)
-	harness.Eventually(d.t, func() error {
-		text, err := os.ReadFile(d.informerLog)
-		harness.Must(d.t, err)
-		all := lines.FindAllSubmatch(text, -1)
-		return harness.Expect(len(all) > 0 && string(all[len(all)-1][1]) == wanted,
-			"the informer has not converged on %q:\n%s", wanted, text)
-	})
 }
 
 // awaitArchived waits until the newest timeline of the backups has all writes so far.
@@ -76,7 +41,7 @@ func (d *drill) awaitArchived(url string) {
 			ResourceVersion int64 `json:",string"`
 		}
 	}
-	harness.Must(d.t, json.Unmarshal(d.request("GET", configMaps, ""), &objects))
+	harness.Must(d.t, json.Unmarshal(d.server.MustDo(d.t, "GET", configMaps, ""), &objects))
 	binary := harness.MustValue(harness.KeelsonBinary())(d.t)
 	harness.Eventually(d.t, func() error {
 		var list struct {
@@ -105,29 +70,29 @@ func TestRestoreDrill(t *testing.T) {
 	d := startDrill(p)
 	p.follow("backup.md", "Checking backups", place...)
 	for _, name := range []string{"a", "b", "c"} {
-		d.request("POST", configMaps, configMap(name, "1"))
+		d.server.MustDo(d.t, "POST", configMaps, kube.ConfigMap(name, "1"))
 	}
-	d.awaitInformer("a=1 b=1 c=1")
+	d.informer.Await(d.t, "a=1 b=1 c=1")
 
 	// The operator notices the mistake later than the archive does.
 	mistake := func() []string {
 		d.awaitArchived(place[1])
 		before := time.Now().UTC().Format(time.RFC3339Nano)
-		d.request("DELETE", configMaps+"/a", "")
-		d.request("DELETE", configMaps+"/b", "")
-		d.request("PUT", configMaps+"/c", configMap("c", "wrong"))
+		d.server.MustDo(d.t, "DELETE", configMaps+"/a", "")
+		d.server.MustDo(d.t, "DELETE", configMaps+"/b", "")
+		d.server.MustDo(d.t, "PUT", configMaps+"/c", kube.ConfigMap("c", "wrong"))
 		p.run(fmt.Sprintf("until rm -f check.db && keelson restore --backup-url=%s --to-time=%s --to=snapshot:check.db; "+
 			"do sleep 1; done", place[1], time.Now().UTC().Format(time.RFC3339Nano)))
 		return append([]string{"2026-01-31T14:05:00Z", before}, place...)
 	}
 	exchanged := mistake()
-	d.awaitInformer("c=wrong")
+	d.informer.Await(d.t, "c=wrong")
 	p.follow("restore.md", "Restoring selected keys", exchanged...)
-	d.awaitInformer("a=1 b=1 c=1")
+	d.informer.Await(d.t, "a=1 b=1 c=1")
 
 	exchanged = mistake()
-	d.request("POST", configMaps, configMap("later", "1"))
-	d.awaitInformer("c=wrong later=1")
+	d.server.MustDo(d.t, "POST", configMaps, kube.ConfigMap("later", "1"))
+	d.informer.Await(d.t, "c=wrong later=1")
 	for name := range p.servers {
 		p.kill(name)
 		directory := filepath.Join(p.folder, name+"-keelson")
@@ -140,10 +105,10 @@ func TestRestoreDrill(t *testing.T) {
 	p.onThreeMachines(steps[:2], exchanged...)
 	p.onThreeMachines([]string{steps[0], steps[2]}, exchanged...)
 	p.follow("disaster_recovery.md", "Verifying a restore")
-	d.awaitInformer("a=1 b=1 c=1")
-	d.request("GET", configMaps+"/a", "")
-	d.request("PUT", configMaps+"/b", configMap("b", "2"))
-	d.awaitInformer("a=1 b=2 c=1")
+	d.informer.Await(d.t, "a=1 b=1 c=1")
+	d.server.MustDo(d.t, "GET", configMaps+"/a", "")
+	d.server.MustDo(d.t, "PUT", configMaps+"/b", kube.ConfigMap("b", "2"))
+	d.informer.Await(d.t, "a=1 b=2 c=1")
 	p.run(strings.NewReplacer(place...).Replace("keelson backup now --endpoint=http://10.0.0.2:2379 && " +
 		"keelson backup list --backup-url=/mnt/backups | grep -c ^Timeline | grep -vx 1"))
 }

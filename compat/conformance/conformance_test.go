@@ -40,6 +40,7 @@ func TestNative(t *testing.T) { runAll(t, harness.Native) }
 func TestSQLite(t *testing.T) { runAll(t, harness.SQLite) }
 
 func TestPostgres(t *testing.T) { runAll(t, harness.Postgres) }
+func TestMySQL(t *testing.T)    { runAll(t, harness.MySQL) }
 
 func TestExample(t *testing.T) { runAll(t, harness.Example) }
 
@@ -105,7 +106,7 @@ func runCommand(t *testing.T, s *session, script *Script, command *Command) {
 	}
 	kind := s.server.Kind
 	want, got := forKind(command.Expected, kind), forKind(actual, kind)
-	if kind == harness.SQLite || kind == harness.Postgres {
+	if kind.SQL() {
 		want = anyTerm.ReplaceAllString(want, "${1}1")
 	}
 	if want != got {
@@ -126,7 +127,7 @@ func forKind(text string, kind harness.Kind) string {
 	switch kind {
 	case harness.Etcd, harness.Native:
 		return text
-	case harness.SQLite, harness.Postgres:
+	case harness.SQLite, harness.Postgres, harness.MySQL:
 		return dbSize.ReplaceAllString(text, "")
 	}
 	return dbSize.ReplaceAllString(term.ReplaceAllString(text, "term:T"), "")

@@ -51,7 +51,7 @@ const memberScripts = "members"
 func (s *Script) RunsOn(kind harness.Kind) bool {
 	name := strings.TrimSuffix(filepath.Base(s.Path), ".txt")
 	switch kind {
-	case harness.Hostile, harness.Example, harness.SQLite, harness.Postgres:
+	case harness.Hostile, harness.Example, harness.SQLite, harness.Postgres, harness.MySQL:
 		if strings.HasPrefix(name, memberScripts) {
 			return false
 		}

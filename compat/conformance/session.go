@@ -60,7 +60,7 @@ func (s *session) connect() error {
 	}
 	ids := identity{answer.GetHeader().GetClusterId(), answer.GetHeader().GetMemberId()}
 	same := s.ids == ids
-	if s.server.Kind == harness.SQLite || s.server.Kind == harness.Postgres {
+	if s.server.Kind.SQL() {
 		same = s.ids.cluster == ids.cluster
 		s.former = append(s.former, s.ids.member)
 	}

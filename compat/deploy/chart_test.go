@@ -141,6 +141,7 @@ func TestChart(t *testing.T) {
 	c := startKubernetes(t)
 	for name, test := range map[string]func(*release){
 		"accepted": testAccepted, "neighbour": testNeighbour, "native": testNative, "postgres": testPostgres,
+		"mysql":    testMySQL,
 		"operator": testOperatorObjects,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -11,22 +10,20 @@ import (
 	"keelson/compat/harness"
 )
 
-// createDatabase starts a PostgreSQL that requires client certificates, and returns the password.
-func createDatabase(r *release) string {
+// createDatabase starts a database server that requires client certificates, and returns the password.
+func createDatabase(r *release, kind harness.Kind) string {
 	t := r.t
-	database := harness.StartPostgres(t)
-	plain, err := database.CreateDatabase()
-	harness.Must(t, err)
-	files, err := harness.NewTLS(t.TempDir())
-	harness.Must(t, err)
+	database := harness.StartDatabase(t, kind)
+	address, _, _ := strings.Cut(harness.MustValue(database.CreateDatabase())(t), "?")
+	files := harness.MustValue(harness.NewTLS(t.TempDir()))(t)
 	harness.Must(t, database.UseTLS(files))
-	address, err := url.Parse(plain)
-	harness.Must(t, err)
-	address.RawQuery = "gssencmode=disable"
-	r.createSecret("database", map[string][]byte{"url": []byte(address.String())})
+	if kind == harness.Postgres {
+		address += "?gssencmode=disable"
+	}
+	r.createSecret("database", map[string][]byte{"url": []byte(address)})
 	r.createSecret("database-ca", map[string][]byte{"ca.crt": read(t, files.CAFile)})
 	r.createSecret("database-client", map[string][]byte{"tls.crt": read(t, files.ClientCert), "tls.key": read(t, files.ClientKey)})
-	password, _ := address.User.Password()
+	password, _, _ := strings.Cut(strings.Split(address, ":")[2], "@")
 	return password
 }
 
@@ -43,11 +40,14 @@ func startInstances(k *kubelet, suffix string) (pods []*pod, clients []*clientv3
 	return pods, clients
 }
 
-// testPostgres runs two instances with TLS from Secrets, and backups to S3 with an access key. It restores them
+func testPostgres(r *release) { testDatabase(r, harness.Postgres) }
+func testMySQL(r *release)    { testDatabase(r, harness.MySQL) }
+
+// testDatabase runs two instances with TLS from Secrets, and backups to S3 with an access key. It restores them
 // into another schema with a web identity.
-func testPostgres(r *release) {
-	t, k := r.t, newKubelet(r)
-	password := createDatabase(r)
+func testDatabase(r *release, kind harness.Kind) {
+	t, k, name := r.t, newKubelet(r), string(kind)
+	password := createDatabase(r, kind)
 	ca := newIssuer(t)
 	k.createSecret("server", ca.issue(certificateSpec{DNSNames: []string{fullName}, Usages: []string{"server auth"}}))
 	k.createSecret("client", ca.issue(clientCertificate))
@@ -55,8 +55,8 @@ func testPostgres(r *release) {
 	s3, endpoint := k.startS3()
 	k.createSecret("s3", map[string][]byte{"AWS_ACCESS_KEY_ID": []byte(harness.S3AccessKey),
 		"AWS_SECRET_ACCESS_KEY": []byte(harness.S3SecretKey)})
-	values := []string{"backend=postgres", "replicas=2", "postgres.urlSecret=database", "postgres.caSecret=database-ca",
-		"postgres.clientCertSecret=database-client", "tls.client.secretName=server", "encryption.secretName=encryption",
+	values := []string{"backend=" + name, "replicas=2", name + ".urlSecret=database", name + ".caSecret=database-ca",
+		name + ".clientCertSecret=database-client", "tls.client.secretName=server", "encryption.secretName=encryption",
 		"backup.url=s3://" + s3.Bucket + "/store?region=us-east-1", "backup.archiveInterval=1s",
 		"extraEnv[0].name=AWS_ENDPOINT_URL", "extraEnv[0].value=" + endpoint} // for S3 and STS
 	k.helm("install", slices.Concat(values, []string{"backup.credentialsSecret=s3"})...)
@@ -72,13 +72,13 @@ func testPostgres(r *release) {
 	pods[0].Kill()
 	put(t, clients[1], "served", "by the other instance")
 
-	k.expectRefusedUpgrade("would not have its data", "postgres.schema=restored")
+	k.expectRefusedUpgrade("would not have its data", name+".schema=restored")
 	k.helm("uninstall")
 	pods[1].Kill()
-	k.helm("install", slices.Concat(values, []string{"restore.enabled=true", "postgres.schema=restored",
+	k.helm("install", slices.Concat(values, []string{"restore.enabled=true", name + ".schema=restored",
 		"backup.webIdentity.roleArn=arn:aws:iam::123456789012:role/backup"})...)
 	k.runJobs(1)
-	k.expectRefusedUpgrade("the release has postgres.schema=restored", "restore.enabled=false", "postgres.schema=keelson")
+	k.expectRefusedUpgrade("the release has "+name+".schema=restored", "restore.enabled=false", name+".schema=keelson")
 	k.helm("upgrade", "restore.enabled=false")
 	_, clients = startInstances(k, "b")
 	expectValue(t, clients[0], secretKey, secretValue)

@@ -87,6 +87,7 @@ func TestDoctorOnEachBackend(t *testing.T) {
 		harness.Native:   "availability quorum alarms fsync memory quota compaction disk certificates backups encryption configuration",
 		harness.SQLite:   "availability alarms fsync memory quota compaction disk certificates backups encryption configuration",
 		harness.Postgres: "availability instances alarms fsync memory quota compaction postgres certificates backups encryption configuration",
+		harness.MySQL:    "availability instances alarms fsync memory quota compaction mysql certificates backups encryption configuration",
 		harness.Memory:   "availability alarms fsync memory quota compaction certificates backups configuration",
 	}
 	forEachBackend(t, func(t *testing.T, server *harness.Server) {

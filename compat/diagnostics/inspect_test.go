@@ -126,6 +126,7 @@ func TestEndpointSnapshotAndStoreAgree(t *testing.T) {
 			harness.Native:   "native:" + server.DataDir,
 			harness.SQLite:   "sqlite:" + filepath.Join(server.DataDir, "keelson.sqlite"),
 			harness.Postgres: "postgres:" + server.Database,
+			harness.MySQL:    server.Database,
 		}
 		if server.Kind != harness.Memory {
 			expectEqual(t, "stopped store", inspect(t, "--from", stored[server.Kind]), knownReport())

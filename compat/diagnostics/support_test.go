@@ -20,7 +20,7 @@ import (
 
 const timeout = harness.Timeout
 
-var backends = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.Memory}
+var backends = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL, harness.Memory}
 
 func TestMain(m *testing.M) { harness.Main(m) }
 

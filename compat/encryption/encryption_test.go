@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -129,17 +128,14 @@ func (r *run) find(what string) []string {
 		harness.Must(r.t, err)
 		found = append(found, open...)
 	}
-	if r.server.Kind != harness.Postgres {
+	if !r.server.Kind.Remote() {
 		return found
 	}
-	postgres, err := harness.SharedPostgres()
-	harness.Must(r.t, err)
-	address, err := url.Parse(r.server.Database)
-	harness.Must(r.t, err)
-	dump, err := postgres.Dump(strings.TrimPrefix(address.Path, "/"), "keelson")
+	database := harness.MustValue(harness.SharedDatabase(r.server.Kind))(r.t)
+	dump, err := database.Dump(harness.DatabaseOf(r.server.Database), "keelson")
 	harness.Must(r.t, err)
 	if strings.Contains(dump, hex.EncodeToString([]byte(what))) || strings.Contains(dump, what) {
-		found = append(found, "pg_dump")
+		found = append(found, "a dump")
 	}
 	return found
 }
@@ -175,7 +171,7 @@ func secrets() int {
 // Secrets older than the protection, and newer ones; another key and other seeds under way; restarts without the old
 // key, and at last without any; etcd on the directory before and after the way back.
 func TestNoSecretIsFound(t *testing.T) {
-	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres} {
+	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL} {
 		for _, provider := range []string{"aesgcm", "aescbc", "secretbox"} {
 			t.Run(string(kind)+"/"+provider, func(t *testing.T) {
 				t.Parallel()

@@ -68,12 +68,12 @@ func pgTool(name string) (string, error) {
 	return executable(filepath.Join(folder, name), postgresAdvice)
 }
 
-// postgresUser is who runs the database: it refuses to be root.
-func postgresUser() (*syscall.Credential, error) {
+// serviceUser is who runs a database that cannot run as root; nil for the tests' own user.
+func serviceUser(name string) (*syscall.Credential, error) {
 	if os.Getuid() != 0 {
 		return nil, nil
 	}
-	account, err := user.Lookup("postgres")
+	account, err := user.Lookup(name)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +92,7 @@ func emptyPostgres(port int) (*PostgresServer, error) {
 		return nil, err
 	}
 	p := &PostgresServer{Port: port, Folder: folder, LogFile: filepath.Join(folder, "log")}
-	if p.user, err = postgresUser(); err == nil && p.user != nil {
+	if p.user, err = serviceUser("postgres"); err == nil && p.user != nil {
 		err = os.Chown(folder, int(p.user.Uid), int(p.user.Gid))
 	}
 	if err != nil {
@@ -453,6 +453,12 @@ func (p *PostgresServer) URLVia(port int, database string) string {
 	return fmt.Sprintf("postgres://%s:%s@127.0.0.1:%d/%s?sslmode=disable&gssencmode=disable", postgresRole,
 		postgresPassword, port, database)
 }
+
+// NewProxy forwards a free port to the server.
+func (p *PostgresServer) NewProxy() (*Proxy, error) { return NewProxy(p.Port) }
+
+// Directory holds all its files.
+func (p *PostgresServer) Directory() string { return p.Folder }
 
 // DatabaseOf is the name at the end of a URL.
 func DatabaseOf(url string) string {

@@ -57,9 +57,9 @@ func TestTheNewestPostgresServerIsChosen(t *testing.T) {
 }
 
 func TestSharedPostgresGivesEachItsDatabase(t *testing.T) {
-	one, err := sharedDatabase()
+	one, err := NewSharedURL(Postgres)
 	Must(t, err)
-	two, err := sharedDatabase()
+	two, err := NewSharedURL(Postgres)
 	Must(t, err)
 	if one == two {
 		t.Fatalf("both are %s", one)

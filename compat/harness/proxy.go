@@ -27,6 +27,7 @@ type Proxy struct {
 	done  bool
 	bytes int64 // until all is cut; below 0: never
 	trap  *trap
+	mysql bool // the protocol; else PostgreSQL's
 }
 
 // CutPoint is where a trap breaks the connection that commits.
@@ -49,13 +50,15 @@ type trap struct {
 }
 
 // NewProxy forwards a free loopback port to a port of the same machine.
-func NewProxy(target int) (*Proxy, error) {
+func NewProxy(target int) (*Proxy, error) { return newProxy(target, false) }
+
+func newProxy(target int, mysql bool) (*Proxy, error) {
 	listener, port, err := listenOnFreePort()
 	if err != nil {
 		return nil, err
 	}
 	p := &Proxy{Port: port, target: fmt.Sprintf("127.0.0.1:%d", target), listener: listener,
-		links: map[*link]bool{}, bytes: -1}
+		links: map[*link]bool{}, bytes: -1, mysql: mysql}
 	p.moved = sync.NewCond(&p.lock)
 	go acceptAll(listener, p.join)
 	return p, nil
@@ -85,13 +88,13 @@ func reset(conn net.Conn) {
 
 func (p *Proxy) join(client net.Conn) {
 	p.lock.Lock()
-	deaf := p.deaf || p.done
+	deaf, target := p.deaf || p.done, p.target
 	p.lock.Unlock()
 	if deaf {
 		_ = client.Close()
 		return
 	}
-	server, err := net.DialTimeout("tcp", p.target, 5*time.Second)
+	server, err := net.DialTimeout("tcp", target, 5*time.Second)
 	if err != nil {
 		_ = client.Close()
 		return
@@ -102,9 +105,21 @@ func (p *Proxy) join(client net.Conn) {
 	p.count++
 	p.links[l] = true
 	p.lock.Unlock()
+	defer close(l.left)
+	if p.mysql {
+		go l.fromMySQLServer()
+		l.fromMySQLClient()
+		return
+	}
 	go l.fromServer()
 	l.fromClient()
-	close(l.left)
+}
+
+// Retarget sends new connections to another port.
+func (p *Proxy) Retarget(port int) {
+	p.lock.Lock()
+	defer p.lock.Unlock()
+	p.target = fmt.Sprintf("127.0.0.1:%d", port)
 }
 
 // Connections returns how many are open.

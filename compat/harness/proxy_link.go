@@ -141,12 +141,14 @@ func (l *link) commits(message []byte) bool {
 	return commitSQL.MatchString(sql) || (l.idle && !beginSQL.MatchString(sql))
 }
 
+func (l *link) leaveUnlessDropped() {
+	if !l.dropped.Load() {
+		l.proxy.leave(l)
+	}
+}
+
 func (l *link) fromServer() {
-	defer func() {
-		if !l.dropped.Load() {
-			l.proxy.leave(l)
-		}
-	}()
+	defer l.leaveUnlessDropped()
 	reader := bufio.NewReaderSize(l.server, 1<<16)
 	raw := make([]byte, 1)
 	for !l.hasStarted() { // answers to a wish for TLS are single bytes

@@ -34,6 +34,8 @@ const (
 	// Postgres is Keelson with its log in a PostgreSQL: Options.Database, or a new database in the one
 	// that the tests of a package share (see SharedPostgres).
 	Postgres Kind = "postgres"
+	// MySQL is the same in a MySQLServer.
+	MySQL Kind = "mysql"
 	// Memory is Keelson with the log in memory: it forgets at a restart.
 	Memory Kind = "memory"
 	// Hostile is Keelson on the hostile log of the tests (tests/hostile): it does all that a log may
@@ -56,7 +58,7 @@ type Options struct {
 	TLS   *TLS     // https for clients when set
 	// Name is the member's; default "default".
 	Name string
-	// Database is the URL of Postgres, the endpoint of Kine.
+	// Database is the URL of Postgres and MySQL, the endpoint of Kine.
 	Database string
 	// Binary overrides the path (another build of Keelson).
 	Binary string
@@ -129,8 +131,8 @@ func Prepare(options Options) (*Server, error) {
 	if options.Binary == "" {
 		options.Binary, err = serverBinary(options.Kind)
 	}
-	if err == nil && options.Kind == Postgres && options.Database == "" {
-		options.Database, err = sharedDatabase()
+	if err == nil && options.Kind.Remote() && options.Database == "" {
+		options.Database, err = NewSharedURL(options.Kind)
 	}
 	return &Server{
 		Options:   options,
@@ -176,7 +178,7 @@ func (s *Server) arguments() []string {
 	default:
 		out = append(out, "--backend="+string(s.Kind))
 	}
-	if s.Kind == Postgres {
+	if s.Kind.Remote() {
 		out = append(out, "--backend-url="+s.Database)
 	}
 	if s.ColdValues() {

@@ -28,9 +28,9 @@ func keep(t *testing.T, server *harness.Server) {
 func kills(t *testing.T, kind harness.Kind, seed uint64, lives int) {
 	t.Helper()
 	options := harness.Options{Kind: kind}
-	var database *harness.PostgresServer
-	if kind == harness.Postgres { // one of its own, for it is killed too
-		database = harness.StartPostgres(t)
+	var database harness.Database
+	if kind.Remote() { // one of its own, for it is killed too
+		database = harness.StartDatabase(t, kind)
 		var err error
 		if options.Database, err = database.CreateDatabase(); err != nil {
 			t.Fatal(err)
@@ -69,6 +69,8 @@ func TestSQL(t *testing.T) {
 		t.Run(string(kind), func(t *testing.T) { kills(t, kind, seed, lives()) })
 	}
 }
+
+func TestMySQL(t *testing.T) { kills(t, harness.MySQL, harness.Seed(t), lives()) }
 
 // The checks themselves are checked: they accept what etcd does, and refuse each kind of damage.
 func TestTheChecksAcceptEtcd(t *testing.T) { kills(t, harness.Etcd, harness.Seed(t), 3) }

@@ -40,7 +40,7 @@ type run struct {
 	calls     int
 	compactAt int64 // what this life's compaction asks for
 	aborts    int   // starts that were killed before they were ready
-	database  *harness.PostgresServer
+	database  harness.Database
 	crashes   int // of the database
 }
 

@@ -38,14 +38,14 @@ type Figures struct {
 type trial struct {
 	work     Workload
 	store    *harness.Server
-	database *harness.PostgresServer // nil where there is none
+	database harness.Database // nil where there is none
 	api      *apiServer
 	client   *client
 	kinds    []kind
 }
 
 // Measure runs the workload on a fresh store and API server in a folder of the caller's.
-func Measure(options harness.Options, database *harness.PostgresServer, work Workload) ([]Figures, error) {
+func Measure(options harness.Options, database harness.Database, work Workload) ([]Figures, error) {
 	store, err := harness.New(options)
 	if err != nil {
 		return nil, err

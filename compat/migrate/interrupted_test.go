@@ -63,7 +63,7 @@ func mustMigrate(t *testing.T, from, to string, flags ...string) {
 func TestNoServerStartsOnAnUnfinishedRestore(t *testing.T) {
 	wanted, snapshot := loadedEtcd(t)
 	const unfinished = "was not finished"
-	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres} {
+	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL} {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			options, place := holder(t, kind)
@@ -73,7 +73,7 @@ func TestNoServerStartsOnAnUnfinishedRestore(t *testing.T) {
 			kill()
 			expectFailure(t, "snapshot:"+snapshot+".missing", place, "does not exist")
 			expectNoStart(t, options, unfinished)
-			if kind != harness.Postgres {
+			if !kind.Remote() {
 				for _, flag := range []string{"--backend=native", "--backend=sqlite", "--backend=memory",
 					"--force-new-cluster", "--wal-dir=" + t.TempDir()} {
 					expectNoStart(t, options, unfinished, flag)

@@ -68,23 +68,20 @@ func plainEvents(t *testing.T, s *harness.Server, from int64) *watched {
 // A kine that is in use is left without its clients noticing more than a change of address.
 func TestLiveFromKine(t *testing.T) {
 	seed := harness.Seed(t)
-	for _, database := range []string{"sqlite", "postgres"} {
-		if !harness.Proving() && (seed%2 == 0) != (database == "sqlite") {
-			continue
-		}
-		t.Run(database, func(t *testing.T) { liveFromKine(t, database, seed) })
+	for _, kind := range harness.Turn(t, seed, harness.SQLite, harness.Postgres, harness.MySQL) {
+		t.Run(string(kind), func(t *testing.T) { liveFromKine(t, kind, seed) })
 	}
 }
 
-func liveFromKine(t *testing.T, database string, seed uint64) {
+func liveFromKine(t *testing.T, database harness.Kind, seed uint64) {
 	file := filepath.Join(t.TempDir(), "kine.db")
 	// What is compacted is seconds old: a migration that was killed must not find it gone.
 	options := harness.Options{Kind: harness.Kine, Dir: t.TempDir(),
 		Flags:    []string{"--compact-interval=1s", "--compact-min-retain=5000"},
 		Database: "sqlite://" + file + "?_journal_mode=WAL&_busy_timeout=30000"}
 	place := "kine-sqlite:" + file
-	if database == "postgres" {
-		options.Database = strings.Replace(newDatabase(t), "&gssencmode=disable", "", 1)
+	if database.Remote() {
+		options.Database = strings.Replace(harness.MustValue(harness.NewSharedURL(database))(t), "&gssencmode=disable", "", 1)
 		place = "kine-" + options.Database
 	}
 	from := harness.Start(t, options)

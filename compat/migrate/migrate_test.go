@@ -30,8 +30,8 @@ func holder(t *testing.T, kind harness.Kind) (harness.Options, string) {
 	switch kind {
 	case harness.SQLite:
 		return options, "sqlite:" + filepath.Join(data, "keelson.sqlite")
-	case harness.Postgres:
-		options.Database = newDatabase(t)
+	case harness.Postgres, harness.MySQL:
+		options.Database = harness.MustValue(harness.NewSharedURL(kind))(t)
 		return options, options.Database
 	default:
 		return options, "native:" + data
@@ -86,7 +86,7 @@ func onEtcd(t *testing.T, snapshot string, wanted content, flags ...string) {
 func TestAroundAllStores(t *testing.T) {
 	wanted, snapshot := loadedEtcd(t)
 	place := "snapshot:" + snapshot
-	for _, kind := range []harness.Kind{harness.SQLite, harness.Postgres, harness.Native} {
+	for _, kind := range []harness.Kind{harness.SQLite, harness.Postgres, harness.MySQL, harness.Native} {
 		options, next := holder(t, kind)
 		if _, err := migrate(place, next); err != nil {
 			t.Fatal(err)

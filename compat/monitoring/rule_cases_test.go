@@ -206,6 +206,14 @@ var sqlCases = []ruleCase{
 
 	fires("DatabaseReloaded", warning, a, "a fell too far behind, or its database lost commits.", "keelson_sql_reloads_total 0+0x2 1+0x9"),
 	quiet("DatabaseReloaded", "keelson_sql_reloads_total 1"),
+
+	fires("RevisionBumped", warning, "", "The database of keelson may have lost acknowledged writes.",
+		"keelson_sql_last_revision_bump_timestamp_seconds 60"),
+	quiet("RevisionBumped", "keelson_sql_last_revision_bump_timestamp_seconds 0"),
+
+	fires("DatabaseHasTwoPrimaries", critical, a, "a has found another database server that accepts writes to its store.",
+		"keelson_sql_other_primaries 1"),
+	quiet("DatabaseHasTwoPrimaries", "keelson_sql_other_primaries 0"),
 }
 
 var backupCases = []ruleCase{

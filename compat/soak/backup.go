@@ -130,7 +130,7 @@ func restore(r *round) {
 	}
 	var revision int64
 	switch first := r.members[0]; r.kind {
-	case harness.Postgres:
+	case harness.Postgres, harness.MySQL:
 		r.createDatabase()
 		revision = r.restoreTo(p, "--to="+first.Database)
 	case harness.SQLite:

@@ -78,8 +78,8 @@ func (r *round) checkPlaintext() {
 		return
 	}
 	folders := []string{r.dir}
-	if r.postgres() {
-		folders = append(folders, r.pg.Folder)
+	if r.remote() {
+		folders = append(folders, r.database.Directory())
 	}
 	r.await("plaintext is at rest only without encryption", recovery, func() error {
 		var found []string

@@ -72,15 +72,15 @@ func degradeNetwork(r *round) {
 }
 
 func killDatabase(r *round) {
-	r.pg.Kill()
+	r.database.Kill()
 	r.linger(outage / 2)
-	r.must(r.pg.Start())
+	r.must(r.database.Start())
 }
 
 func pauseDatabase(r *round) {
-	r.pg.Pause()
+	r.database.Pause()
 	r.linger(outage)
-	r.pg.Resume()
+	r.database.Resume()
 }
 
 func partitionDatabase(r *round) {

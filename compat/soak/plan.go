@@ -43,7 +43,7 @@ type backend struct {
 
 // Consecutive seeds take these in turn.
 var backends = []backend{{harness.Native, 3}, {harness.Postgres, 2}, {harness.Native, 1}, {harness.Native, 3},
-	{harness.SQLite, 1}, {harness.Native, 3}, {harness.Postgres, 2}, {harness.Memory, 1}}
+	{harness.SQLite, 1}, {harness.Native, 3}, {harness.MySQL, 2}, {harness.Memory, 1}}
 
 // plan is the backend and the features of one round.
 type plan struct {
@@ -68,9 +68,9 @@ func newPlan(seed uint64) plan {
 func (p plan) always() bool      { return true }
 func (p plan) durable() bool     { return p.kind != harness.Memory }
 func (p plan) native() bool      { return p.kind == harness.Native }
-func (p plan) postgres() bool    { return p.kind == harness.Postgres }
+func (p plan) remote() bool      { return p.kind.Remote() }
 func (p plan) cluster() bool     { return p.native() && p.size > 1 }
-func (p plan) localLog() bool    { return p.durable() && !p.postgres() }
+func (p plan) localLog() bool    { return p.durable() && !p.remote() }
 func (p plan) tightNative() bool { return p.native() && p.tightVolume }
 
 // reencrypts is false on a tight volume, because re-encryption waits for room for a copy of the data.

@@ -23,16 +23,16 @@ import (
 // and change.
 type round struct {
 	plan
-	t       *testing.T
-	seed    uint64
-	began   time.Time
-	random  *rand.Rand
-	dir     string
-	members []*member
-	files   *harness.TLS
-	lines   *harness.Lines
-	pg      *harness.PostgresServer
-	keys    []string // every key encryption key so far, the newest first
+	t        *testing.T
+	seed     uint64
+	began    time.Time
+	random   *rand.Rand
+	dir      string
+	members  []*member
+	files    *harness.TLS
+	lines    *harness.Lines
+	database harness.Database
+	keys     []string // every key encryption key so far, the newest first
 
 	trial       *linear.Trial
 	kube        *kubeClient

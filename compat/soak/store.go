@@ -53,12 +53,12 @@ func (r *round) startStore() {
 		t.Cleanup(r.lines.Close)
 	}
 	for i := range r.size {
-		if r.postgres() && r.pg == nil {
-			r.pg = harness.StartPostgres(t)
+		if r.remote() && r.database == nil {
+			r.database = harness.StartDatabase(t, r.kind)
 		}
 		r.members = append(r.members, r.prepare(i))
 	}
-	if r.postgres() {
+	if r.remote() {
 		r.createDatabase()
 	}
 	for _, m := range r.members {
@@ -106,8 +106,8 @@ func (r *round) prepare(i int) *member {
 		}
 		r.must(r.lines.Connect(m.Server))
 	}
-	if r.postgres() {
-		m.proxy = harness.MustValue(harness.NewProxy(r.pg.Port))(t)
+	if r.remote() {
+		m.proxy = harness.MustValue(r.database.NewProxy())(t)
 		t.Cleanup(m.proxy.Close)
 	}
 	m.link = linear.Dial(t, i+1, m.Server)
@@ -124,9 +124,9 @@ func (p plan) volumeSize() int64 {
 }
 
 func (r *round) createDatabase() {
-	name := harness.DatabaseOf(harness.MustValue(r.pg.CreateDatabase())(r.t))
+	name := harness.DatabaseOf(harness.MustValue(r.database.CreateDatabase())(r.t))
 	for _, m := range r.members {
-		m.Database = r.pg.URLVia(m.proxy.Port, name)
+		m.Database = r.database.URLVia(m.proxy.Port, name)
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package sql runs several Keelson processes on one PostgreSQL: what one writes all must see at once,
+// Package sql runs several Keelson processes on one database: what one writes all must see at once,
 // and nothing may be lost, repeated or torn while they, the database and the lines between them fail.
 package sql
 
@@ -10,10 +10,12 @@ import (
 	"keelson/compat/harness/linear"
 )
 
-// cluster is one PostgreSQL with instances of Keelson on it, each behind a proxy of its own.
+// cluster is one database server with instances of Keelson on it, each behind a proxy of its own.
 type cluster struct {
 	t         *testing.T
-	postgres  *harness.PostgresServer
+	kind      harness.Kind // "" is PostgreSQL
+	server    harness.Database
+	postgres  *harness.PostgresServer // the same, if it is one
 	database  string
 	flags     []string
 	instances []*instance
@@ -28,8 +30,14 @@ const recovery = harness.Timeout // longest time until all is well after a fault
 
 func newCluster(t *testing.T, size int, flags ...string) *cluster {
 	t.Helper()
-	c := &cluster{t: t, postgres: harness.StartPostgres(t), flags: flags}
-	url, err := c.postgres.CreateDatabase()
+	return newClusterOn(t, harness.Postgres, size, flags...)
+}
+
+func newClusterOn(t *testing.T, kind harness.Kind, size int, flags ...string) *cluster {
+	t.Helper()
+	c := &cluster{t: t, kind: kind, server: harness.StartDatabase(t, kind), flags: flags}
+	c.postgres, _ = c.server.(*harness.PostgresServer)
+	url, err := c.server.CreateDatabase()
 	harness.Must(t, err)
 	c.database = harness.DatabaseOf(url)
 	c.grow(size)
@@ -39,12 +47,15 @@ func newCluster(t *testing.T, size int, flags ...string) *cluster {
 // grow starts instances until there are `size`.
 func (c *cluster) grow(size int) {
 	c.t.Helper()
+	if c.kind == "" {
+		c.kind, c.server = harness.Postgres, c.postgres
+	}
 	for index := len(c.instances); index < size; index++ {
-		proxy, err := harness.NewProxy(c.postgres.Port)
+		proxy, err := c.server.NewProxy()
 		harness.Must(c.t, err)
 		c.t.Cleanup(proxy.Close)
-		c.add(harness.Options{Kind: harness.Postgres, Name: fmt.Sprintf("i%d", index),
-			Database: c.postgres.URLVia(proxy.Port, c.database), Flags: c.flags}, proxy)
+		c.add(harness.Options{Kind: c.kind, Name: fmt.Sprintf("i%d", index),
+			Database: c.server.URLVia(proxy.Port, c.database), Flags: c.flags}, proxy)
 	}
 }
 
@@ -80,7 +91,11 @@ func exec(t *testing.T, p *harness.PostgresServer, statements ...string) string 
 
 func (c *cluster) ask(query string) string {
 	c.t.Helper()
-	out, err := c.postgres.Exec(c.database, query)
+	server := c.server
+	if server == nil {
+		server = c.postgres
+	}
+	out, err := server.Exec(c.database, query)
 	harness.Must(c.t, err)
 	return out
 }
@@ -101,6 +116,25 @@ func (c *cluster) hold(statement string) (end func()) {
 	})
 	return func() {
 		exec(c.t, c.postgres, "SELECT pg_terminate_backend(pid) "+sleeps)
+		<-done
+	}
+}
+
+// holdMySQLHead locks the head of the log until end is called.
+func (c *cluster) holdMySQLHead() (end func()) {
+	c.t.Helper()
+	done := make(chan error, 1)
+	go func() {
+		_, err := c.server.Exec(c.database, "BEGIN; UPDATE keelson_log_head SET seq = seq; DO SLEEP(55)")
+		done <- err
+	}()
+	var id string
+	harness.Await(c.t, "the transaction is open", func() bool {
+		id = c.ask("SELECT id FROM information_schema.processlist WHERE info = 'DO SLEEP(55)'")
+		return id != ""
+	})
+	return func() {
+		c.ask("KILL " + id)
 		<-done
 	}
 }

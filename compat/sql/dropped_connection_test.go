@@ -27,11 +27,15 @@ func (i *instance) writeAndRead(t *testing.T) error {
 // connections keep working, so the database as a whole never looks silent.
 func TestAConnectionThatAProxyDroppedIsReplaced(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, connectionsPerInstance)
+	dropEachConnection(t, newCluster(t, connectionsPerInstance))
+}
+
+// dropEachConnection needs as many instances as each has connections.
+func dropEachConnection(t *testing.T, c *cluster) {
 	var closed []<-chan struct{}
 	for _, one := range c.instances {
 		harness.Eventually(t, func() error { return one.writeAndRead(t) })
-		harness.Await(t, "all connections are open", func() bool { return one.proxy.Connections() == connectionsPerInstance })
+		harness.Await(t, "all connections are open", func() bool { return one.proxy.Connections() == len(c.instances) })
 	}
 	for index, one := range c.instances {
 		closed = append(closed, one.proxy.DropServerSide(index))

@@ -35,18 +35,18 @@ func pauseInstance(c *cluster, random *rand.Rand) error {
 	return nil
 }
 
-func restartDatabase(c *cluster, _ *rand.Rand) error { return c.postgres.Restart() }
+func restartDatabase(c *cluster, _ *rand.Rand) error { return c.server.Restart() }
 
 func killDatabase(c *cluster, random *rand.Rand) error {
-	c.postgres.Kill()
+	c.server.Kill()
 	linear.UpTo(random, 300*time.Millisecond)
-	return c.postgres.Start()
+	return c.server.Start()
 }
 
 func pauseDatabase(c *cluster, random *rand.Rand) error {
-	c.postgres.Pause()
+	c.server.Pause()
 	linear.UpTo(random, time.Second)
-	c.postgres.Resume()
+	c.server.Resume()
 	return nil
 }
 
@@ -91,10 +91,14 @@ func loseEmptyBatch(c *cluster, random *rand.Rand) error {
 // outlive lets appends of all instances wait in the database when their lines are cut: they are carried
 // out later, while their senders have long come back and ask what became of them.
 func outlive(c *cluster, random *rand.Rand) error {
-	defer c.hold("SET TRANSACTION ISOLATION LEVEL READ COMMITTED; UPDATE keelson.log_head SET seq = seq")()
-	harness.Await(c.t, "an append waits for the lock", func() bool {
-		return c.ask("SELECT count(*) FROM pg_stat_activity WHERE usename = 'keelson' AND wait_event_type = 'Lock'") != "0"
-	})
+	waiting := "SELECT count(*) FROM pg_stat_activity WHERE usename = 'keelson' AND wait_event_type = 'Lock'"
+	if c.kind == harness.MySQL {
+		waiting = "SELECT count(*) FROM information_schema.processlist WHERE info LIKE 'SELECT seq, next_index, hash, %' AND time > 0"
+		defer c.holdMySQLHead()()
+	} else {
+		defer c.hold("SET TRANSACTION ISOLATION LEVEL READ COMMITTED; UPDATE keelson.log_head SET seq = seq")()
+	}
+	harness.Await(c.t, "an append waits for the lock", func() bool { return c.ask(waiting) != "0" })
 	for _, one := range c.instances {
 		one.proxy.Cut()
 		linear.UpTo(random, 50*time.Millisecond)

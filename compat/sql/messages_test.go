@@ -15,7 +15,11 @@ import (
 // refusal starts a server that must not start, and gives what it says at its end.
 func refusal(t *testing.T, url string, flags ...string) string {
 	t.Helper()
-	server, err := harness.New(harness.Options{Kind: harness.Postgres, Database: url, Dir: t.TempDir(), Flags: flags,
+	kind := harness.Postgres
+	if strings.HasPrefix(url, "mysql:") {
+		kind = harness.MySQL
+	}
+	server, err := harness.New(harness.Options{Kind: kind, Database: url, Dir: t.TempDir(), Flags: flags,
 		ReadyTimeout: 20 * time.Second})
 	if err == nil {
 		server.Kill()

@@ -233,7 +233,7 @@ func goBack(t *testing.T, c *cluster, save, back func() error) {
 	harness.Must(t, errors.Join(err, err2))
 	harness.Must(t, err)
 	ended.Wait()
-	if now >= lost {
+	if now < lost+1_000_000 {
 		t.Fatalf("saved at %d, then at %d, and after going back at %d", saved, lost, now)
 	}
 	harness.Must(t, c.equalHashes(now))

@@ -89,7 +89,9 @@ func TestWatchesHearOfOthersWrites(t *testing.T) {
 
 // TestLinearizable is the test of all that may fail: rounds of calls through two, then five instances
 // while a fault does its harm, each followed by a check of everything that was told.
-func TestLinearizable(t *testing.T) {
+func TestLinearizable(t *testing.T) { linearizableOn(t, harness.Postgres) }
+
+func linearizableOn(t *testing.T, kind harness.Kind) {
 	seed := harness.Seed(t)
 	rounds := 10
 	if harness.Proving() {
@@ -101,7 +103,7 @@ func TestLinearizable(t *testing.T) {
 	for _, group := range []string{"kills", "pauses", "database", "lines"} {
 		t.Run(group, func(t *testing.T) {
 			t.Parallel()
-			linearizable(t, newCluster(t, 2), faults[group], rounds, seed)
+			linearizable(t, newClusterOn(t, kind, 2), faults[group], rounds, seed)
 		})
 	}
 }
@@ -119,7 +121,7 @@ func linearizable(t *testing.T, c *cluster, kinds []fault, rounds int, seed uint
 	random := rand.New(rand.NewPCG(seed, uint64(len(kinds))))
 	trial := linear.NewTrial(t, random)
 	for n := range rounds {
-		if n == rounds/2 && len(c.instances) > 1 {
+		if n == rounds/2 && len(c.instances) == 2 {
 			c.grow(5)
 		}
 		for _, one := range c.instances[len(trial.Servers()):] {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"text/tabwriter"
 
 	"keelson/compat/harness"
@@ -22,7 +23,7 @@ var (
 )
 
 const usage = `usage: ./dev swap [FLAG...] A B
-  A and B: native, postgres, sqlite, memory (Keelson's backends), etcd, kine-postgres, kine-sqlite
+  A and B: native, postgres, mysql, sqlite, memory (Keelson's backends), etcd, kine-postgres, kine-mysql, kine-sqlite
 `
 
 func main() {
@@ -55,7 +56,7 @@ func swap(a, b string) error {
 // database is what a store needs beneath it.
 type database struct {
 	url    string
-	server *harness.PostgresServer
+	server harness.Database
 }
 
 func (d *database) close() {
@@ -71,7 +72,8 @@ func measure(name string) ([]kube.Figures, error) {
 	}
 	defer os.RemoveAll(dir)
 	kinds := map[string]harness.Kind{"native": harness.Native, "postgres": harness.Postgres, "sqlite": harness.SQLite,
-		"memory": harness.Memory, "etcd": harness.Etcd, "kine-postgres": harness.Kine, "kine-sqlite": harness.Kine}
+		"memory": harness.Memory, "etcd": harness.Etcd, "kine-postgres": harness.Kine, "kine-sqlite": harness.Kine,
+		"mysql": harness.MySQL, "kine-mysql": harness.Kine}
 	kind, known := kinds[name]
 	if !known {
 		return nil, fmt.Errorf("there is no such store\n%s", usage)
@@ -90,11 +92,12 @@ func openDatabase(name, dir string) (*database, error) {
 	switch name {
 	case "kine-sqlite":
 		d.url = harness.KineSQLite(filepath.Join(dir, "kine.db"), "NORMAL")
-	case "postgres", "kine-postgres":
-		var err error
-		if d.server, err = harness.NewPostgres(); err != nil {
+	case "postgres", "kine-postgres", "mysql", "kine-mysql":
+		server, err := harness.NewDatabase(harness.Kind(strings.TrimPrefix(name, "kine-")))
+		if err != nil {
 			return d, err
 		}
+		d.server = server
 		if d.url, err = d.server.CreateDatabase(); err != nil {
 			d.close()
 			return d, err

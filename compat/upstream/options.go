@@ -19,7 +19,7 @@ const usage = `usage: ./dev conformance [BACKEND | --endpoints URL] [FLAG...]
 
 Runs the test suites of Kubernetes and etcd against a store (docs/conformance.md).
 
-BACKEND is native (default), sqlite, postgres or memory; or, for comparison, etcd or kine.
+BACKEND is native (default), sqlite, postgres, mysql or memory; or, for comparison, etcd or kine.
 
   --suite NAME,...     %s (default: all that support the backend)
   --run REGEXP         run only the tests whose names match
@@ -43,7 +43,7 @@ KEELSON_BIN names a server to test instead of the release build; KEELSON_TOOLS a
 Exit status: 0 success, 1 a failed or skipped test or an empty selection, 2 usage error, 130 interrupted.
 `
 
-var backends = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.Memory, harness.Etcd, harness.Kine}
+var backends = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL, harness.Memory, harness.Etcd, harness.Kine}
 
 // options is a valid command line.
 type options struct {

@@ -73,7 +73,7 @@ PARSERS = (
     "backends/storage/crypt/kube/kube_values.cc",
     "backends/storage/crypt/config/resources.cc",
     "backends/storage/crypt/config/secret_text.cc",
-    "backends/sql/key_status.cc",
+    "backends/sql/crypt/key_status.cc",
     # Backups.
     "backends/transfer/backup/format/documents.cc",
     "backends/transfer/backup/format/segment.cc",

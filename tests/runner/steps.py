@@ -22,7 +22,7 @@ ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "keelson"  # shared by all clones
 
 TEST_PACKAGES = ("build", "git", "ca-certificates", "curl", "openssl", "libgtest-dev", "libgmock-dev", "libnghttp2-dev")
-GO_PACKAGES = ("golang-go", "postgresql")
+GO_PACKAGES = ("golang-go", "postgresql", "mariadb-server")
 CLANG_PACKAGES = ("clang-19", "libclang-rt-19-dev", "llvm-19")
 
 # Seconds on two cores with empty caches, after the steps that usually come earlier.

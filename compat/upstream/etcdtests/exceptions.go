@@ -30,7 +30,7 @@ type exception struct {
 }
 
 var (
-	withoutRaft = []harness.Kind{harness.SQLite, harness.Postgres, harness.Memory}
+	withoutRaft = []harness.Kind{harness.SQLite, harness.Postgres, harness.MySQL, harness.Memory}
 	onKeelson   = append([]harness.Kind{harness.Native}, withoutRaft...)
 	everywhere  = append([]harness.Kind{harness.Etcd}, onKeelson...)
 )
@@ -84,7 +84,7 @@ var exceptions = []exception{{
 	tests: names{"TestAuthRevisionConsistency", "TestAuthTestCacheReload", "TestCtlV3LinearizableRead",
 		"TestCtlV3SerializableRead"},
 }, {
-	backends: []harness.Kind{harness.Postgres}, outcome: suite.NotApplicable,
+	backends: []harness.Kind{harness.Postgres, harness.MySQL}, outcome: suite.NotApplicable,
 	reason: "expects several instances to name the same leader",
 	tests: names{"TestWaitLeader_MemberStop", "TestWaitLeader/PeerTLS_and_ClientTLS",
 		"TestWaitLeader/PeerAutoTLS_and_ClientAutoTLS", "TestLeaseGrantTimeToLiveExpired/PeerTLS_and_ClientTLS",

@@ -47,7 +47,7 @@ type launcher struct {
 	isolated bool
 	links    map[string]string // symbolic links in each test's directory, and their targets
 	settings string            // for wrapper.sh
-	postgres *harness.PostgresServer
+	server   harness.Database
 }
 
 func newLauncher(ctx context.Context, p testPackage, config suite.Config, isolated bool) (*launcher, error) {
@@ -78,8 +78,8 @@ func newLauncher(ctx context.Context, p testPackage, config suite.Config, isolat
 		l.links["etcd-last-release"] = path
 	}
 	database := ""
-	if config.Backend == harness.Postgres {
-		if database, err = l.startPostgres(); err != nil {
+	if config.Backend.Remote() {
+		if database, err = l.startDatabase(); err != nil {
 			l.close()
 			return nil, err
 		}
@@ -88,18 +88,23 @@ func newLauncher(ctx context.Context, p testPackage, config suite.Config, isolat
 	return l, nil
 }
 
-// startPostgres returns a URL with a Unix socket, which is reachable from every network namespace.
-func (l *launcher) startPostgres() (url string, err error) {
-	if l.postgres, err = harness.NewPostgres(); err != nil {
+// startDatabase returns a URL with a Unix socket, which is reachable from every network namespace.
+func (l *launcher) startDatabase() (url string, err error) {
+	server, err := harness.NewDatabase(l.config.Backend)
+	if err != nil {
 		return "", err
 	}
-	url, err = l.postgres.CreateDatabase()
-	return url + "&host=" + l.postgres.Folder, err
+	l.server = server
+	url, err = server.CreateDatabase()
+	if mysql, ok := server.(*harness.MySQLServer); ok {
+		return strings.Replace(url, fmt.Sprintf("tcp(127.0.0.1:%d)", mysql.Port), "unix("+mysql.Socket()+")", 1), err
+	}
+	return url + "&host=" + server.Directory(), err
 }
 
 func (l *launcher) close() {
-	if l.postgres != nil {
-		l.postgres.Remove()
+	if l.server != nil {
+		l.server.Remove()
 	}
 }
 

@@ -15,7 +15,7 @@ case $backend in
   sqlite | memory) exec "$server" "$@" --backend="$backend" ;;
 esac
 
-# On PostgreSQL, each data directory stands for one schema.
+# On a database server, each data directory stands for one schema.
 store=$PWD cluster='' previous='' extra=()
 for argument in "$@"; do
   [[ $argument == --* ]] || argument=$previous=$argument
@@ -31,4 +31,4 @@ if [[ $instances == true && $cluster == *,* ]]; then
   extra=(--initial-cluster=)
 fi
 hash=$(sha256sum <<<"$store")
-exec "$server" "$@" "${extra[@]}" --backend=postgres --backend-url="$database" --backend-schema="s${hash:0:32}"
+exec "$server" "$@" "${extra[@]}" --backend="$backend" --backend-url="$database" --backend-schema="s${hash:0:32}"

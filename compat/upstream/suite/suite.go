@@ -28,7 +28,7 @@ type Suite interface {
 
 // Config holds the settings that all suites share.
 type Config struct {
-	Backend  harness.Kind   // Native, SQLite, Postgres, Memory, Etcd, Kine or External
+	Backend  harness.Kind   // Native, SQLite, Postgres, MySQL, Memory, Etcd, Kine or External
 	Pattern  *regexp.Regexp // selects tests by name; nil selects all
 	Quick    bool           // leave out slow tests
 	Parallel int            // tests that run at once; 0 is the suite's default

@@ -1,0 +1,133 @@
+package sql
+
+import (
+	"fmt"
+	"math/rand/v2"
+	osexec "os/exec"
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"keelson/compat/harness"
+)
+
+func TestMySQLLinearizable(t *testing.T) { linearizableOn(t, harness.MySQL) }
+
+// The C++ tests of the log's contract, with a real server in place of a shared SQLite file.
+func TestMySQLContract(t *testing.T) {
+	t.Parallel()
+	command := osexec.Command(harness.MustValue(harness.TestBinary("tests/backends/contract/backends_contract_test"))(t), "--gtest_filter=*/Shared")
+	command.Env = append(command.Environ(), "KEELSON_CONTRACT_MYSQL="+harness.MustValue(harness.NewSharedURL(harness.MySQL))(t))
+	if out, err := command.CombinedOutput(); err != nil || !strings.Contains(string(out), "LeaderlessLog") {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}
+
+func TestMySQLDroppedConnectionIsReplaced(t *testing.T) {
+	t.Parallel()
+	dropEachConnection(t, newClusterOn(t, harness.MySQL, connectionsPerInstance-1)) // none listens
+}
+
+func TestMySQLDumpIsLoadedUnderLiveInstances(t *testing.T) {
+	t.Parallel()
+	c := newClusterOn(t, harness.MySQL, 2)
+	var text string
+	goBack(t, c, func() (err error) { text, err = c.server.Dump(c.database, ""); return err },
+		func() error { _, err := c.server.Exec(c.database, text); return err })
+}
+
+func TestMySQLRefusalsNameTheSetting(t *testing.T) {
+	t.Parallel()
+	server := harness.StartMySQL(t, harness.BinaryLog...)
+	url := harness.MustValue(server.CreateDatabase())(t)
+	expect := func(url, wanted string, flags ...string) {
+		t.Helper()
+		if text := refusal(t, url, flags...); !strings.Contains(text, wanted) {
+			t.Errorf("%q does not say %q", text, wanted)
+		}
+	}
+	for _, c := range []struct{ name, bad, good, wanted string }{
+		{"innodb_flush_log_at_trx_commit", "2", "1", "set innodb_flush_log_at_trx_commit=1"},
+		{"sync_binlog", "0", "1", "set sync_binlog=1"},
+		{"max_allowed_packet", "4194304", "16777216", "set max_allowed_packet=13M"},
+		{"binlog_format", "STATEMENT", "ROW", "set binlog_format=ROW"},
+		{"read_only", "ON", "OFF", "it is a replica"},
+	} {
+		harness.MustValue(server.Exec("mysql", fmt.Sprintf("SET GLOBAL %s = %s", c.name, c.bad)))(t)
+		expect(url, c.wanted)
+		harness.MustValue(server.Exec("mysql", fmt.Sprintf("SET GLOBAL %s = %s", c.name, c.good)))(t)
+	}
+	expect(url, "set max_allowed_packet=30M", "--max-request-bytes=10485760")
+	expect(strings.Replace(url, "s3cret", "s3cret2", 1), "Access denied")
+	expect(harness.MySQLURL("kmissing", server.Port), "Unknown database")
+	harness.MustValue(server.Exec(harness.DatabaseOf(url), "CREATE TABLE kine (id INT)"))(t)
+	expect(url, "import it with `keelson migrate`")
+}
+
+func TestMySQLOverTLS(t *testing.T) {
+	t.Parallel()
+	files, others := harness.MustValue(harness.NewTLS(t.TempDir()))(t), harness.MustValue(harness.NewTLS(t.TempDir()))(t)
+	server := harness.StartMySQL(t)
+	plain := harness.MustValue(server.CreateDatabase())(t)
+	url, _, _ := strings.Cut(plain, "?")
+	if !harness.OracleMySQL() { // which creates a certificate by itself
+		text := refusal(t, url+"?tls=skip-verify")
+		harness.Must(t, harness.Expect(strings.Contains(text, "TLS") || strings.Contains(text, "SSL"), "without TLS: %s", text))
+	}
+	harness.Must(t, server.UseTLS(files))
+	client := []string{"--backend-cert-file=" + files.ClientCert, "--backend-key-file=" + files.ClientKey}
+	flags := append([]string{"--backend-ca-file=" + files.CAFile}, client...)
+	harness.Start(t, harness.Options{Kind: harness.MySQL, Database: url, Flags: flags})
+	for wanted, text := range map[string]string{
+		"certificate":   refusal(t, url, append([]string{"--backend-ca-file=" + others.CAFile}, client...)...),
+		"Access denied": refusal(t, plain),
+	} {
+		harness.Must(t, harness.Expect(strings.Contains(text, wanted), "%q does not say %q", text, wanted))
+	}
+}
+
+// The largest batch consists of bytes that all need an escape, under server defaults that would break Keelson's statements.
+func TestMySQLWithUnusualDefaults(t *testing.T) {
+	t.Parallel()
+	server := harness.StartMySQL(t, "--sql-mode=ANSI,NO_BACKSLASH_ESCAPES", "--autocommit=0", "--default-storage-engine=MyISAM",
+		"--transaction-isolation=SERIALIZABLE", "--max-allowed-packet=13M", "--completion-type=CHAIN")
+	c := &cluster{t: t, kind: harness.MySQL, server: server}
+	c.database = harness.DatabaseOf(harness.MustValue(server.CreateDatabase())(t))
+	c.grow(1)
+	value := strings.Repeat("\x00'\\\n", 1_500_000/4)
+	results := make(chan error)
+	const writers = 16
+	for i := range writers {
+		go func() { _, err := c.instances[0].put(t.Context(), fmt.Sprint("$1{s}", i), value); results <- err }()
+	}
+	for range writers {
+		harness.Must(t, <-results)
+	}
+	harness.Await(t, "a checkpoint is saved", func() bool { return c.ask("SELECT count(*) > 0 FROM keelson_kv_live") == "1" })
+	c.grow(2)
+	harness.Must(t, c.equalHashes(harness.MustValue(c.awaitAll())(t)))
+}
+
+// Every engine stores a role whose name exceeds the size of an index entry.
+func TestALongRoleNameBlocksNoCheckpoint(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []harness.Kind{harness.Postgres, harness.MySQL} {
+		c := newClusterOn(t, kind, 1)
+		name := make([]byte, 6000)
+		for i := range name {
+			name[i] = byte('a' + rand.IntN(26))
+		}
+		harness.MustValue(pb.NewAuthClient(c.instances[0].Conn).RoleAdd(t.Context(), &pb.AuthRoleAddRequest{Name: string(name)}))(t)
+		// A bump also asks for a checkpoint.
+		process := c.instances[0].Process
+		if out, err := osexec.Command(process.Binary, "bump-revision", "--by=500", "--backend-url="+process.Database).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		harness.Must(t, process.AwaitLog("saved snapshot", harness.Timeout))
+		c.grow(2)
+		harness.MustValue(pb.NewAuthClient(c.instances[1].Conn).RoleGet(t.Context(), &pb.AuthRoleGetRequest{Role: string(name)}))(t)
+		revision := harness.MustValue(c.awaitAll())(t)
+		harness.Must(t, harness.Expect(revision > 500 && revision < 1000, "revision %d after a bump by 500", revision))
+	}
+}
