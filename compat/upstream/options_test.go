@@ -27,7 +27,7 @@ func TestBackendAndSuites(t *testing.T) {
 
 func TestUsageErrors(t *testing.T) {
 	for line, want := range map[string]string{
-		"mysql":                              "unknown backend",
+		"oracle":                             "unknown backend",
 		"native sqlite":                      "unknown backend",
 		"native --endpoints a:1":             "not both",
 		"--endpoints=":                       "HOST:PORT",
