@@ -13,7 +13,7 @@ import (
 // cluster is one database server with instances of Keelson on it, each behind a proxy of its own.
 type cluster struct {
 	t         *testing.T
-	kind      harness.Kind // "" is PostgreSQL
+	kind      harness.Kind
 	server    harness.Database
 	postgres  *harness.PostgresServer // the same, if it is one
 	database  string
@@ -35,21 +35,24 @@ func newCluster(t *testing.T, size int, flags ...string) *cluster {
 
 func newClusterOn(t *testing.T, kind harness.Kind, size int, flags ...string) *cluster {
 	t.Helper()
-	c := &cluster{t: t, kind: kind, server: harness.StartDatabase(t, kind), flags: flags}
-	c.postgres, _ = c.server.(*harness.PostgresServer)
-	url, err := c.server.CreateDatabase()
-	harness.Must(t, err)
-	c.database = harness.DatabaseOf(url)
+	server := harness.StartDatabase(t, kind)
+	c := emptyCluster(t, server, harness.MustValue(server.CreateDatabase())(t), flags...)
 	c.grow(size)
+	return c
+}
+
+// emptyCluster has no instances yet. url names the database.
+func emptyCluster(t *testing.T, server harness.Database, url string, flags ...string) *cluster {
+	c := &cluster{t: t, kind: harness.MySQL, server: server, database: harness.DatabaseOf(url), flags: flags}
+	if postgres, ok := server.(*harness.PostgresServer); ok {
+		c.kind, c.postgres = harness.Postgres, postgres
+	}
 	return c
 }
 
 // grow starts instances until there are `size`.
 func (c *cluster) grow(size int) {
 	c.t.Helper()
-	if c.kind == "" {
-		c.kind, c.server = harness.Postgres, c.postgres
-	}
 	for index := len(c.instances); index < size; index++ {
 		proxy, err := c.server.NewProxy()
 		harness.Must(c.t, err)
@@ -91,11 +94,7 @@ func exec(t *testing.T, p *harness.PostgresServer, statements ...string) string 
 
 func (c *cluster) ask(query string) string {
 	c.t.Helper()
-	server := c.server
-	if server == nil {
-		server = c.postgres
-	}
-	out, err := server.Exec(c.database, query)
+	out, err := c.server.Exec(c.database, query)
 	harness.Must(c.t, err)
 	return out
 }

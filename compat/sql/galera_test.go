@@ -14,7 +14,7 @@ import (
 // Three instances list the nodes in different orders. No failure of one node may cost a write or cause a bump.
 func TestGalera(t *testing.T) {
 	nodes := harness.StartGalera(t, 3)
-	c := &cluster{t: t, kind: harness.MySQL, database: harness.DatabaseOf(harness.MustValue(nodes[0].CreateDatabase())(t))}
+	c := emptyCluster(t, nodes[0], harness.MustValue(nodes[0].CreateDatabase())(t))
 	for i := range nodes {
 		url := harness.MySQLURL(c.database, nodes[i].Port, nodes[(i+1)%3].Port, nodes[(i+2)%3].Port)
 		c.add(harness.Options{Kind: harness.MySQL, Name: fmt.Sprint("i", i), Database: url}, nil)

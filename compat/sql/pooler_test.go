@@ -30,8 +30,7 @@ func TestBehindAPooler(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			url, err := p.CreateDatabase()
 			harness.Must(t, err)
-			c := &cluster{t: t, postgres: p, database: harness.DatabaseOf(url),
-				flags: []string{fmt.Sprintf("--backend-listen=%t", how.listen)}}
+			c := emptyCluster(t, p, url, fmt.Sprintf("--backend-listen=%t", how.listen))
 			pooled := p.URLVia(harness.StartPgBouncer(t, p, how.mode, how.servers).Port, c.database)
 			for i := range 2 {
 				c.add(harness.Options{Kind: harness.Postgres, Name: fmt.Sprintf("i%d", i), Database: pooled, Flags: c.flags}, nil)
@@ -87,7 +86,7 @@ func TestADemotedServerBehindAPooler(t *testing.T) {
 	p := harness.StartPostgres(t)
 	url, err := p.CreateDatabase()
 	harness.Must(t, err)
-	c := &cluster{t: t, postgres: p, database: harness.DatabaseOf(url)}
+	c := emptyCluster(t, p, url)
 	pooler := harness.StartPgBouncer(t, p, "transaction", 5)
 	pooled := p.URLVia(pooler.Port, c.database)
 	c.add(harness.Options{Kind: harness.Postgres, Name: "i0", Database: pooled, Flags: []string{"--backend-listen=false"}}, nil)

@@ -81,7 +81,7 @@ func TestAFrozenPrimaryIsLeft(t *testing.T) {
 	other, err := harness.FreePort()
 	harness.Must(t, err)
 	here := fmt.Sprintf("127.0.0.1:%d", p.Port)
-	c := &cluster{t: t, postgres: p, database: harness.DatabaseOf(url)}
+	c := emptyCluster(t, p, url)
 	c.add(harness.Options{Kind: harness.Postgres, Name: "i0",
 		Database: strings.Replace(url, here, fmt.Sprintf("%s,127.0.0.1:%d", here, other), 1)}, nil)
 	_, err = c.awaitAll()

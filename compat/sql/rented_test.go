@@ -19,7 +19,7 @@ import (
 // on starts one instance on a URL, without a proxy.
 func on(t *testing.T, p *harness.PostgresServer, url string, options harness.Options) *cluster {
 	t.Helper()
-	c := &cluster{t: t, postgres: p, database: harness.DatabaseOf(url)}
+	c := emptyCluster(t, p, url)
 	options.Kind, options.Name, options.Database = harness.Postgres, "i0", url
 	c.add(options, nil)
 	return c
@@ -145,7 +145,7 @@ func TestTheRolesSettingsDoNotMatter(t *testing.T) {
 			exec(t, p, "ALTER SYSTEM SET wal_writer_delay = '10s'", "SELECT pg_reload_conf()")
 			url, err := p.CreateDatabase()
 			harness.Must(t, err)
-			c := &cluster{t: t, postgres: p, database: harness.DatabaseOf(url)}
+			c := emptyCluster(t, p, url)
 			if pooled {
 				c.flags = []string{"--backend-listen=false"}
 				url = p.URLVia(harness.StartPgBouncer(t, p, "transaction", 5).Port, c.database)
