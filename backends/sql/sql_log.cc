@@ -96,7 +96,6 @@ absl::StatusOr<std::unique_ptr<Session>> SqlLog::open_tables() {
   KEELSON_ASSIGN_OR_RETURN(cluster_, read_cluster_id(*session));
   survey_.set_cluster(cluster_);
   guard_.set_cluster(cluster_);
-  KEELSON_RETURN_IF_ERROR(loop_.move_to_recorded_server(session));
   return session;
 }
 

@@ -16,9 +16,9 @@ constexpr base::Duration kNewSessionInterval = std::chrono::seconds(5);
 
 }  // namespace
 
-absl::Status LogLoop::move_to_recorded_server(std::unique_ptr<Session>& session) const {
+absl::Status LogLoop::move_to_newest_primary(std::unique_ptr<Session>& session) const {
   if (env_.database.servers().empty()) return absl::OkStatus();
-  const std::optional<std::string> server = deps_.survey.find_recorded_server();
+  const std::optional<std::string> server = deps_.survey.find_newest_primary();
   if (!server) return absl::OkStatus();
   env_.database.prefer(*server);
   session.reset();
@@ -76,7 +76,7 @@ bool LogLoop::reconnect() {
   // All servers of a group accept writes, but the instances should agree on one. And the last
   // attempt may have reached a server that must not be used.
   if (status.ok() && (!verified_ || !deps_.progress.server().identity.group.empty()))
-    status = move_to_recorded_server(*session);
+    status = move_to_newest_primary(*session);
   if (status.ok()) {
     session_ = *std::move(session);
     verified_ = false;

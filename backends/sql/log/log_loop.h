@@ -28,9 +28,6 @@ class LogLoop {
   };
   LogLoop(const Environment& env, const Dependencies& deps) : env_(env), deps_(deps) {}
 
-  // If the URL has several servers, replaces `session` with one on the server that other instances
-  // use.
-  absl::Status move_to_recorded_server(std::unique_ptr<Session>& session) const;
   // REQUIRES: the reader has recovered on `session`.
   void start(std::unique_ptr<Session> session);
   // Tries to append what is queued, and ends the thread.
@@ -42,6 +39,8 @@ class LogLoop {
   bool try_turn(bool read_now);
   absl::Status take_turn(bool read_now);
   bool reconnect();
+  // If the URL has several servers, replaces `session` with one on that with the newest history.
+  absl::Status move_to_newest_primary(std::unique_ptr<Session>& session) const;
   void on_no_writes();
   void report_available() { deps_.listener.report_available(deps_.registry.member()); }
 

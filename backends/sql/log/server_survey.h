@@ -5,7 +5,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "api/base/ids.h"
 #include "api/base/waiter.h"
@@ -16,15 +15,15 @@
 
 namespace keelson::sql {
 
-// find_recorded_server() is thread-safe; the other methods are the owner's.
+// find_newest_primary() is thread-safe; the other methods are the owner's.
 class ServerSurvey {
  public:
   ServerSurvey(const Environment& env, const Progress& progress, ProposalQueue& queue);
 
   void set_cluster(ClusterId cluster) { cluster_ = cluster; }
-  // Of the servers that their own ServerRecord names, the one with the highest epoch. Blocks while
-  // it connects to each server.
-  std::optional<std::string> find_recorded_server() const;
+  // The writable server with the highest epoch, preferably one that instances have used. Nothing if
+  // none stands out. Blocks while it connects to each server.
+  std::optional<std::string> find_newest_primary() const;
 
   // Before a start: connects to the server that has the newest history of the store, if the URL has
   // several. FailedPrecondition if that one is read-only, and another is writable.
@@ -35,13 +34,6 @@ class ServerSurvey {
   void stop();
 
  private:
-  struct Primary {
-    std::string name;  // "" for the URL's only server
-    ServerIdentity identity;
-    int64_t epoch = -1;  // -1 unless its record names it
-  };
-  std::vector<Primary> find_primaries() const;
-  absl::StatusOr<Primary> inspect(const std::string& name) const;
   void survey();
 
   const Environment& env_;
