@@ -19,6 +19,31 @@ constexpr int64_t kRecordBytes = int64_t{1} << 20;
 // A removal is a main and a sub revision. A change is a bucket, a key and perhaps a value.
 enum Field : uint32_t { kBytes = 1, kMain, kSub, kChangedBucket, kKey, kValue };
 
+// REQUIRES: no two changes are of the same row.
+absl::Status apply_changes(Session& session, const std::vector<RowChange>& changes) {
+  std::vector<const RowChange*> added;
+  for (const RowChange& change : changes) {
+    if (change.is_new) {
+      added.push_back(&change);
+      continue;
+    }
+    KEELSON_RETURN_IF_ERROR(change.value
+                                ? put_row(session, change.bucket, change.key, *change.value)
+                                : delete_row(session, change.bucket, change.key));
+  }
+  if (added.empty()) return absl::OkStatus();
+  constexpr std::string_view kColumns[] = {"bucket", "key", "value"};
+  auto next = added.begin();
+  return session.insert_rows("etcd_rows", kColumns, [&](std::span<Param> columns) {
+    if (next == added.end()) return false;
+    const RowChange& row = **next++;
+    columns[0] = Text{row.bucket};
+    columns[1] = Bytes{row.key};
+    columns[2] = Bytes{*row.value};
+    return true;
+  });
+}
+
 }  // namespace
 
 Journal::Record& Journal::record_for(int64_t bytes) {
@@ -47,7 +72,7 @@ void Journal::change_rows(const std::string& bucket, const RowMap& before, const
   for (const auto& row : after) {
     const auto old = before.find(row.first);
     if (old == before.end() || old->second != row.second)
-      record(row).changes.push_back({bucket, row.first, row.second});
+      record(row).changes.push_back({bucket, row.first, row.second, old == before.end()});
   }
 }
 
@@ -61,10 +86,7 @@ absl::Status Journal::apply(Session& session, TransactionChain& chain) const {
   for (const Record& record : records_) {
     KEELSON_RETURN_IF_ERROR(chain.reserve(record.bytes));
     KEELSON_RETURN_IF_ERROR(delete_key_rows(session, record.removed));
-    for (const auto& [bucket, key, value] : record.changes) {
-      KEELSON_RETURN_IF_ERROR(value ? put_row(session, bucket, key, *value)
-                                    : delete_row(session, bucket, key));
-    }
+    KEELSON_RETURN_IF_ERROR(apply_changes(session, record.changes));
     if (!record.key.empty()) KEELSON_RETURN_IF_ERROR(delete_row(session, kBucket, record.key));
   }
   return absl::OkStatus();

@@ -1,4 +1,4 @@
-// The changes of a checkpoint to rows that already exist. If they do not fit in the transaction
+// The changes of a checkpoint other than new rows of kv. If they do not fit in the transaction
 // that moves the header, they are first stored in a bucket of etcd_rows, as a redo log.
 #pragma once
 
@@ -20,6 +20,7 @@ namespace keelson::sql {
 struct RowChange {
   std::string bucket, key;
   std::optional<std::string> value;  // none: the row is deleted
+  bool is_new = false;               // known to be absent, so it can be inserted in bulk
 };
 
 // Not thread-safe. Methods with a chain require its open transaction.
