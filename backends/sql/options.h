@@ -12,7 +12,6 @@
 #include "api/base/metrics.h"
 #include "api/base/random.h"
 #include "api/base/threads.h"
-#include "backends/sql/tables/transaction_chain.h"
 #include "backends/storage/crypt/keys/key_manager.h"
 
 namespace keelson::sql {
@@ -26,7 +25,6 @@ struct SqlOptions {
   base::Duration checkpoint_interval = std::chrono::seconds(30);
   // Of the log, for a live instance that lags. One that lags more reloads the tables.
   int64_t retained_log_bytes = int64_t{256} << 20;
-  int64_t max_transaction_bytes = kMaxTransactionBytes;
 
   // For other instances' batches. With notifications, polling is only a safety net.
   base::Duration poll = std::chrono::milliseconds(50);

@@ -23,14 +23,13 @@ const sql::Dialect& SqliteDatabase::dialect() const {
 
 absl::StatusOr<std::unique_ptr<sql::Session>> SqliteDatabase::connect(
     const sql::ConnectOptions& /*options*/) const {
-  // auto_vacuum only takes effect before the first table. Checkpoints of SQLite's own WAL are made
-  // by clean_up(); the automatic ones bound it should that fall behind. Unlike OFF, NORMAL cannot
-  // corrupt the file.
+  // auto_vacuum only takes effect before the first table. Writes wait for a checkpoint of SQLite's
+  // own WAL, so that stays small. Unlike OFF, NORMAL cannot corrupt the file.
   const std::string_view pragmas[] = {
       "PRAGMA auto_vacuum = INCREMENTAL",
       "PRAGMA journal_mode = WAL",
       options_.unsafe_no_fsync ? "PRAGMA synchronous = NORMAL" : "PRAGMA synchronous = FULL",
-      "PRAGMA wal_autocheckpoint = 4000",
+      "PRAGMA wal_autocheckpoint = 1000",
       "PRAGMA journal_size_limit = 16777216",
       "PRAGMA secure_delete = FAST"};
   return SqliteSession::open(file_.path(), {writer_, digests_, identity_}, {.statements = pragmas});

@@ -4,7 +4,6 @@
 
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -12,6 +11,7 @@
 #include "api/base/file.h"
 #include "backends/sql/driver/database.h"
 #include "backends/sqlite/held_file.h"
+#include "backends/sqlite/writer_lock.h"
 
 namespace keelson::sqlite {
 
@@ -47,7 +47,7 @@ class SqliteDatabase final : public sql::Database {
   HeldFile file_;
   std::string identity_ = "file";
   // Held by the session that writes: SQLite has one writer, and its own waiting is a poll.
-  mutable std::mutex writer_;
+  mutable WriterLock writer_;
 };
 
 }  // namespace keelson::sqlite

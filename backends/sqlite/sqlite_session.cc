@@ -163,7 +163,7 @@ absl::StatusOr<int64_t> SqliteSession::run(std::string_view sql, sql::Params par
   const Statement* statement = &once;
   KEELSON_RETURN_IF_ERROR(sql.size() > kLongestKept ? make(sql, 0, once) : prepare(sql, statement));
   // Another session may be writing; a statement that reads does not mind, and is not held up.
-  std::unique_lock<std::mutex> alone;
+  std::unique_lock<WriterLock> alone;
   const bool reads = sqlite3_stmt_readonly(statement->handle.get()) != 0;
   if (!open_ && !writing_.owns_lock() && !reads) alone = std::unique_lock(shared_.writer);
   return step(*statement, params, row);

@@ -11,6 +11,7 @@
 
 #include "api/base/digest.h"
 #include "backends/sql/driver/session.h"
+#include "backends/sqlite/writer_lock.h"
 
 namespace keelson::sqlite {
 
@@ -20,7 +21,7 @@ class SqliteSession final : public sql::Session {
  public:
   // What all sessions of a file share.
   struct Shared {
-    std::mutex& writer;
+    WriterLock& writer;
     base::Digests& digests;
     std::string_view identity = "";
   };
@@ -75,7 +76,7 @@ class SqliteSession final : public sql::Session {
   int busy_milliseconds_ = 0;
   // Prepared once each. Emptied when they are too many, so none is kept over another's preparation.
   std::map<std::string, Statement, std::less<>> statements_;
-  std::unique_lock<std::mutex> writing_;  // of the open transaction, when it may write
+  std::unique_lock<WriterLock> writing_;  // of the open transaction, when it may write
   bool open_ = false;
 };
 

@@ -11,12 +11,22 @@ namespace keelson::sql {
 
 namespace {
 constexpr base::Duration kBusyDelay = std::chrono::seconds(1);
+
+// In an exclusive database, appends wait for every transaction, so those are short. They grow with
+// the unsaved log, or a checkpoint that takes turns with large batches would fall ever further
+// behind.
+int64_t exclusive_transaction_bytes(uint64_t unsaved_bytes) {
+  constexpr int64_t kTransactionsPerCheckpoint = 16, kMinBytes = int64_t{1} << 20;
+  return std::clamp(static_cast<int64_t>(unsaved_bytes) / kTransactionsPerCheckpoint, kMinBytes,
+                    kMaxTransactionBytes);
 }
+
+}  // namespace
 
 Checkpointer::Checkpointer(const Environment& env, const Dependencies& deps)
     : env_(env),
       deps_(deps),
-      writer_({env.instance, env.options.max_transaction_bytes, deps.between_transactions}),
+      writer_({env.instance, deps.between_transactions}),
       duration_seconds_(env.metrics.histogram("etcd_disk_backend_commit_duration_seconds",
                                               "Latency of saving a checkpoint.",
                                               base::Histogram::exponential(0.001, 2, 14))),
@@ -47,8 +57,9 @@ absl::StatusOr<bool> Checkpointer::save(Session& session, backends::LogListener&
   // After a load, the position of one history would vouch for the state of another.
   if (source == nullptr || loads % 2 != 0 || loads != deps_.progress.load_count())
     return postpone();
+  if (env_.database.exclusive()) transaction_bytes_ = exclusive_transaction_bytes(bytes);
   const absl::StatusOr<CheckpointResult> result =
-      writer_.save(session, {*source, position, *deps_.encryption.writing()});
+      writer_.save(session, {*source, position, *deps_.encryption.writing(), transaction_bytes_});
   if (result.status().code() == kStaleKeyring && deps_.encryption.configured()) {
     deps_.encryption.key_manager()->refresh_soon();
     return postpone();
@@ -75,7 +86,7 @@ absl::Status Checkpointer::truncate(Session& session, int64_t lowest_seq) {
                              first_batch_within(session, env_.options.retained_log_bytes));
     last = std::min(last, std::max(lowest_seq, first_retained - 1));
   }
-  KEELSON_RETURN_IF_ERROR(truncate_log(session, last, env_.options.max_transaction_bytes));
+  KEELSON_RETURN_IF_ERROR(truncate_log(session, last, transaction_bytes_));
   return session.clean_up();
 }
 

@@ -44,6 +44,7 @@ class Checkpointer {
   CheckpointWriter writer_;
   base::Histogram& duration_seconds_;
   std::atomic<uint64_t> unsaved_bytes_{0};
+  int64_t transaction_bytes_ = kMaxTransactionBytes;  // of the last checkpoint
   base::MonotonicTime last_attempt_, not_before_;
 };
 

@@ -113,7 +113,7 @@ absl::StatusOr<CheckpointResult> CheckpointWriter::lock_and_save(Session& sessio
   if (stored.phase != CheckpointPhase::kComplete) {
     KEELSON_ASSIGN_OR_RETURN(const bool abandoned, is_abandoned(session));
     if (!abandoned) return CheckpointResult::kRetry;
-    KEELSON_RETURN_IF_ERROR(recover(session, stored));
+    KEELSON_RETURN_IF_ERROR(recover(session, input, stored));
     return lock_and_save(session, input);
   }
   if (input.position.seq < stored.at.seq) return CheckpointResult::kNotNeeded;
@@ -135,8 +135,9 @@ absl::StatusOr<bool> CheckpointWriter::is_abandoned(Session& session) {
 }
 
 // Undoes a staged checkpoint, or finishes one whose header is written. Commits.
-absl::Status CheckpointWriter::recover(Session& session, CheckpointHeader header) {
-  TransactionChain chain(session, chain_options());
+absl::Status CheckpointWriter::recover(Session& session, const CheckpointInput& input,
+                                       CheckpointHeader header) {
+  TransactionChain chain(session, chain_options(input));
   KEELSON_ASSIGN_OR_RETURN(const Journal journal, Journal::read(session));
   if (header.phase == CheckpointPhase::kStaging) {
     KEELSON_RETURN_IF_ERROR(journal.discard(session, chain));
@@ -154,7 +155,7 @@ absl::Status CheckpointWriter::write(Session& session, const CheckpointInput& in
   KEELSON_RETURN_IF_ERROR(plan_removals(session, input.source, stored, journal));
   KEELSON_RETURN_IF_ERROR(plan_buckets(session, input.source, journal));
 
-  TransactionChain::Options options = chain_options();
+  TransactionChain::Options options = chain_options(input);
   options.before_commit = [&] {
     if (stored.phase != CheckpointPhase::kComplete) return absl::OkStatus();
     stored.phase = CheckpointPhase::kStaging;
@@ -183,9 +184,9 @@ absl::Status CheckpointWriter::write(Session& session, const CheckpointInput& in
   return journaled || chain.split() ? complete(session, chain, target) : absl::OkStatus();
 }
 
-TransactionChain::Options CheckpointWriter::chain_options() const {
+TransactionChain::Options CheckpointWriter::chain_options(const CheckpointInput& input) const {
   return {.owner = options_.instance,
-          .max_bytes = options_.max_transaction_bytes,
+          .max_bytes = input.max_transaction_bytes,
           .between = options_.between_transactions};
 }
 

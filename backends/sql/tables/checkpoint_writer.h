@@ -33,6 +33,7 @@ struct CheckpointInput {
   const Position& position;
   // The write keys. If they encrypt anything, the schema must have kEncryptedVersion.
   const crypt::Keys& keys;
+  int64_t max_transaction_bytes = kMaxTransactionBytes;
 };
 
 // One thread.
@@ -40,7 +41,6 @@ class CheckpointWriter {
  public:
   struct Options {
     int64_t instance = 0;
-    int64_t max_transaction_bytes = kMaxTransactionBytes;
     std::function<absl::Status()> between_transactions = nullptr;
   };
   explicit CheckpointWriter(Options options) : options_(std::move(options)) {}
@@ -51,10 +51,10 @@ class CheckpointWriter {
  private:
   absl::StatusOr<CheckpointResult> lock_and_save(Session& session, const CheckpointInput& input);
   absl::StatusOr<bool> is_abandoned(Session& session);
-  absl::Status recover(Session& session, CheckpointHeader header);
+  absl::Status recover(Session& session, const CheckpointInput& input, CheckpointHeader header);
   absl::Status write(Session& session, const CheckpointInput& input, CheckpointHeader stored,
                      const CheckpointHeader& target);
-  TransactionChain::Options chain_options() const;
+  TransactionChain::Options chain_options(const CheckpointInput& input) const;
 
   const Options options_;
   std::string last_token_;  // of an unfinished checkpoint, at the previous call

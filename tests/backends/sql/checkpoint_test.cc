@@ -214,8 +214,8 @@ TEST_F(Steps, ALargeOneIsInterruptedAfterEachTransaction) {
     const auto crash = [&] {
       return left-- == 0 ? absl::AbortedError("killed") : absl::OkStatus();
     };
-    interrupted = !sql::CheckpointWriter({1, 1 << 20, crash})
-                       .save(*session_, {*driver_.engine.checkpoint(), seen_, keys_})
+    interrupted = !sql::CheckpointWriter({1, crash})
+                       .save(*session_, {*driver_.engine.checkpoint(), seen_, keys_, 1 << 20})
                        .ok();
     const bool moved = loaded_index() != old_index;
     if (moved || old_index != 0)

@@ -93,7 +93,7 @@ TEST_F(Space, AFileWithoutAutoVacuumIsWrittenAnewOnce) {
   std::unique_ptr<sql::Session> session, other;
   auto file = machine_.open(path_);
   {
-    std::mutex writer;
+    sqlite::WriterLock writer;
     constexpr std::string_view kNone[] = {"PRAGMA auto_vacuum = NONE", "PRAGMA journal_mode = WAL"};
     session = sqlite::SqliteSession::open(path_, {writer, machine_.digests}, {.statements = kNone})
                   .value();

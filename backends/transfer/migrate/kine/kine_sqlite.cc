@@ -1,6 +1,5 @@
 // kine's table in an SQLite file.
 #include <algorithm>
-#include <mutex>
 #include <utility>
 #include <vector>
 
@@ -103,7 +102,7 @@ class SqliteKineTable final : public KineTable {
   const std::string path_;
   const KineUse use_;
   base::Digests& digests_;
-  std::mutex writer_;
+  sqlite::WriterLock writer_;
   std::unique_ptr<sql::Session> session_;
 };
 

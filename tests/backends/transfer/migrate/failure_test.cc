@@ -205,7 +205,7 @@ TEST_F(Failures, TablesThatLackWhatTheCheckpointSays) {
 // told from then on was left behind, and the migration had ended well.
 TEST_F(Failures, AServerThatStartsMeanwhileIsNoticed) {
   ASSERT_EQ(shop_.migrate("snapshot:a", "sqlite:s"), "");
-  std::mutex writer;
+  sqlite::WriterLock writer;
   auto session = sqlite::SqliteSession::open(full("s"), {writer, shop_.digests}, {}).value();
   migrate::Options options;
   options.from = shop_.at("sqlite:s");

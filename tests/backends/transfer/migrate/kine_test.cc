@@ -284,7 +284,7 @@ TEST_F(Kine, AFileInUseIsReadByTheNameThatKineHas) {
   migrate::Options options;
   options.while_in_use = true;
   EXPECT_EQ(shop_.migrate("kine-sqlite:mounted", "snapshot:b", options), "") << "nobody uses it";
-  std::mutex writer;
+  sqlite::WriterLock writer;
   constexpr std::string_view kNone[] = {"PRAGMA journal_mode = WAL"};
   auto kine =
       sqlite::SqliteSession::open(shop_.path("k"), {writer, shop_.digests}, {.statements = kNone})
