@@ -1,6 +1,7 @@
 // Keeps a failure that comes again and again from filling the log.
 #pragma once
 
+#include <map>
 #include <string>
 
 #include "api/base/clock.h"
@@ -10,14 +11,13 @@ namespace keelson::sql {
 // One thread at a time.
 class Repeated {
  public:
-  // Whether to tell it: when its words are new, and else once a minute.
-  bool is_due(const std::string& words, base::MonotonicTime now);
-  // It is over. True if there was one.
+  // Whether to log `text`: each different one is due once a minute.
+  bool is_due(const std::string& text, base::MonotonicTime now);
+  // The failure is over. True if there was one.
   bool end();
 
  private:
-  std::string words_;  // "": none
-  base::MonotonicTime next_;
+  std::map<std::string, base::MonotonicTime> quiet_until_;
 };
 
 }  // namespace keelson::sql

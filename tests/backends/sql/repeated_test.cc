@@ -23,5 +23,11 @@ TEST(Repeated, TellsWhatIsNew) {
   EXPECT_TRUE(told.is_due("b", at(121)));
 }
 
+TEST(Repeated, AlternatingErrorsAreLoggedOnce) {
+  Repeated errors;
+  for (int second = 0; second < 60; ++second)
+    EXPECT_EQ(errors.is_due(second % 2 == 0 ? "a" : "b", at(second)), second < 2);
+}
+
 }  // namespace
 }  // namespace keelson::sql
