@@ -1,9 +1,7 @@
 #include "backends/mysql/connection.h"
 
 #include <mysql.h>
-#include <poll.h>
 
-#include <cerrno>
 #include <charconv>
 #include <mutex>
 #include <utility>
@@ -18,9 +16,7 @@ namespace {
 
 using Tls = base::MysqlDsn::Tls;
 
-// Longer than the log takes to leave a database that is silent on all connections.
-constexpr base::Duration kProbeInterval = std::chrono::seconds(15);
-constexpr base::Duration kResponseGrace = std::chrono::seconds(2);
+constexpr unsigned kUnknownDatabase = 1049;
 // Within a response. Lock waits are shorter (mysql_session.cc).
 constexpr unsigned kIoTimeoutSeconds = 30;
 
@@ -61,8 +57,7 @@ void set_tls_options(MYSQL* handle, const base::MysqlDsn& dsn, Tls mode) {
   mysql_options(handle, MYSQL_OPT_SSL_KEY, dsn.key_file.c_str());
 }
 
-}  // namespace
-
+// What an error number of the server or the library means to the log (driver/errors.h).
 absl::StatusCode status_code(unsigned number) {
   switch (number) {
     case 1020:  // a row has changed
@@ -92,6 +87,8 @@ absl::StatusCode status_code(unsigned number) {
   const bool proxy = number >= 9000;
   return network || library || proxy ? sql::kConnectionLost : sql::kRejected;
 }
+
+}  // namespace
 
 Connection::Connection(Address address) : address_(std::move(address)), handle_(new_handle()) {}
 
@@ -153,16 +150,6 @@ absl::Status Connection::last_error() const {
                     absl::StrCat(mysql_error(handle_), " (error ", number, ")"));
 }
 
-bool Connection::poll_socket(base::Duration timeout) const {
-  pollfd socket{mysql_get_socket(handle_), POLLIN, 0};
-  const auto milliseconds = std::chrono::ceil<std::chrono::milliseconds>(timeout).count();
-  int ready = 0;
-  do {
-    ready = poll(&socket, 1, static_cast<int>(milliseconds));
-  } while (ready < 0 && errno == EINTR);
-  return ready != 0;
-}
-
 // False if that cannot be found out.
 bool Connection::server_lacks_statement() const {
   Connection probe(address_);
@@ -175,8 +162,10 @@ bool Connection::server_lacks_statement() const {
 }
 
 bool Connection::await_response() const {
-  while (!poll_socket(kProbeInterval)) {
-    if (is_probe_ || server_lacks_statement()) return poll_socket(kResponseGrace);
+  const int socket = mysql_get_socket(handle_);
+  while (!sql::poll_socket(socket, false, sql::kProbeInterval)) {
+    if (is_probe_ || server_lacks_statement())
+      return sql::poll_socket(socket, false, sql::kResponseGrace);
   }
   return true;
 }

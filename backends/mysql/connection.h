@@ -17,10 +17,6 @@ struct st_mysql;
 
 namespace keelson::mysql {
 
-// What an error number of the server or the library means to the log (driver/errors.h).
-absl::StatusCode status_code(unsigned number);
-inline constexpr unsigned kUnknownDatabase = 1049;
-
 struct Address {
   base::MysqlDsn dsn;
   base::MysqlDsn::Server server;
@@ -52,7 +48,6 @@ class Connection {
   absl::Status connect();
   absl::Status last_error() const;
   bool await_response() const;
-  bool poll_socket(base::Duration timeout) const;
   bool server_lacks_statement() const;
 
   const Address address_;

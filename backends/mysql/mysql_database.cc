@@ -2,13 +2,11 @@
 
 #include <algorithm>
 #include <numeric>
-#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "api/base/status.h"
-#include "api/base/waiter.h"
 #include "backends/mysql/mysql_session.h"
 #include "backends/sql/text.h"
 
@@ -138,21 +136,12 @@ absl::StatusOr<std::unique_ptr<sql::Session>> MysqlDatabase::connect(
 absl::StatusOr<ServerSettings> read_server_settings(const base::MysqlDsn& dsn,
                                                     base::Threads& threads,
                                                     base::Duration timeout) {
-  using Result = absl::StatusOr<ServerSettings>;
   MysqlDatabase database({.dsn = dsn});
-  const auto read = [&]() -> Result {
+  const auto read = [&]() -> absl::StatusOr<ServerSettings> {
     KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> connection, database.open_primary());
     return read_server_settings(*connection);
   };
-  base::Done<Result> done;
-  std::unique_ptr<base::Thread> thread;
-  std::optional<Result> result = base::Waiter().get<Result>(timeout, [&](auto callback) {
-    done = std::move(callback);
-    thread = threads.start("mysql-settings", [&] { std::move(done)(read()); });
-  });
-  if (result) return *std::move(result);
-  database.close();
-  return absl::DeadlineExceededError("the database is not responding");
+  return sql::run_with_timeout(threads, timeout, read, [&] { database.close(); });
 }
 
 }  // namespace keelson::mysql

@@ -1,6 +1,5 @@
 #include "backends/postgres/connection.h"
 
-#include <poll.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -17,12 +16,7 @@ namespace keelson::postgres {
 namespace {
 
 constexpr int kBinary = 1;
-// Longer than the log takes to leave a database that is silent on all connections, which a probe
-// would only delay.
-constexpr base::Duration kProbeInterval = std::chrono::seconds(15);
 constexpr base::Duration kProbeTimeout = std::chrono::seconds(5);
-// For a response that was on its way during the probe.
-constexpr base::Duration kResponseGrace = std::chrono::seconds(2);
 // Counts the processes that may be running a statement which was sent kProbeInterval ago. $1 is the
 // process, or 0 for any of this role. Without track_activities the state is "disabled".
 constexpr char kRunningStatements[] =
@@ -89,14 +83,6 @@ absl::Status Connection::lost() const {
   return {sql::kConnectionLost, text.empty() ? "the connection is broken" : text};
 }
 
-bool Connection::poll_socket(bool sending, base::Duration timeout) const {
-  pollfd socket{PQsocket(handle_.get()), POLLIN, 0};
-  if (sending) socket.events |= POLLOUT;
-  const auto milliseconds = std::chrono::ceil<std::chrono::milliseconds>(timeout).count();
-  // After a signal, the caller finds nothing to read and waits again.
-  return poll(&socket, 1, static_cast<int>(milliseconds)) != 0;
-}
-
 bool Connection::server_lacks_statement() const {
   const std::vector<ServerInfo> all = servers();
   const auto own = std::ranges::find(all, server(), &ServerInfo::name);
@@ -116,9 +102,11 @@ void Connection::await_result() {
     const int unsent = PQflush(handle);
     if (unsent <= 0 && PQisBusy(handle) == 0) return;
     const bool sending = unsent > 0;
-    const bool ready = poll_socket(sending, is_probe_ ? kProbeTimeout : kProbeInterval);
+    const bool ready = sql::poll_socket(PQsocket(handle), sending,
+                                        is_probe_ ? kProbeTimeout : sql::kProbeInterval);
     if (!ready &&
-        (is_probe_ || (server_lacks_statement() && !poll_socket(sending, kResponseGrace)))) {
+        (is_probe_ || (server_lacks_statement() &&
+                       !sql::poll_socket(PQsocket(handle), sending, sql::kResponseGrace)))) {
       abandoned_ = true;
       shutdown(PQsocket(handle), SHUT_RDWR);  // libpq then reports a broken connection
     }
@@ -187,10 +175,11 @@ absl::Status Connection::wait_notified(base::Duration at_most, std::vector<std::
   };
   if (!collect()) return lost();
   if (!payloads.empty()) return {};
-  if (poll_socket(false, at_most)) return collect() ? absl::Status() : lost();
+  if (sql::poll_socket(PQsocket(handle_.get()), false, at_most))
+    return collect() ? absl::Status() : lost();
   // A dropped connection looks like one without notifications.
   idle_ += at_most;
-  if (idle_ < kProbeInterval) return {};
+  if (idle_ < sql::kProbeInterval) return {};
   idle_ = {};
   return command("SELECT 1");
 }

@@ -74,8 +74,6 @@ class Connection {
   absl::Status receive(int sent, sql::RowFn row);
   // Returns once PQgetResult() would not block.
   void await_result();
-  // False if the socket is not ready within `timeout`.
-  bool poll_socket(bool sending, base::Duration timeout) const;
   // False if that cannot be found out.
   bool server_lacks_statement() const;
 

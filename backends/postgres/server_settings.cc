@@ -5,7 +5,6 @@
 #include <memory>
 
 #include "api/base/status.h"
-#include "api/base/waiter.h"
 #include "backends/postgres/primary.h"
 
 namespace keelson::postgres {
@@ -59,18 +58,9 @@ absl::StatusOr<ServerSettings> query_settings(const std::string& url,
 
 absl::StatusOr<ServerSettings> read_server_settings(const std::string& url, base::Threads& threads,
                                                     base::Duration timeout) {
-  // libpq waits for ever for a frozen server, so this thread breaks the other one's socket.
   const auto sockets = std::make_shared<sql::Sockets>();
-  using Result = absl::StatusOr<ServerSettings>;
-  base::Done<Result> done;
-  std::unique_ptr<base::Thread> thread;
-  std::optional<Result> result = base::Waiter().get<Result>(timeout, [&](auto callback) {
-    done = std::move(callback);
-    thread = threads.start("pg-settings", [&] { std::move(done)(query_settings(url, sockets)); });
-  });
-  if (result) return *std::move(result);
-  sockets->close();
-  return absl::DeadlineExceededError("the database is not responding");
+  return sql::run_with_timeout(
+      threads, timeout, [&] { return query_settings(url, sockets); }, [&] { sockets->close(); });
 }
 
 TlsFiles tls_files(const std::string& url) {

@@ -37,7 +37,7 @@ absl::Status check_live(const migrate::Options& options) {
   if (options.while_in_use) {
     return usage_error("--while-in-use applies to the initial copy and cannot be used with --live");
   }
-  if ((options.from.kind != Kind::kEtcd && !is_kine(options.from)) ||
+  if ((options.from.kind != Kind::kEtcd && !is_kine(options.from.kind)) ||
       options.to.kind != Kind::kEtcd) {
     return usage_error(
         "--live requires an etcd:URL or kine source and an etcd:URL destination; first create the "

@@ -102,7 +102,7 @@ std::string summarize(const live::Report& report) {
 
 absl::StatusOr<client::Target> target_of(const std::string& flag, const migrate::Endpoint& store,
                                          const ClientFlags& flags) {
-  if (is_kine(store)) return client::Target();  // read through SQL, never dialed
+  if (is_kine(store.kind)) return client::Target();  // read through SQL, never dialed
   absl::StatusOr<client::Target> target = flags.target(store.place);
   if (!target.ok()) return usage_error(flag + ": " + base::error_text(target.status()));
   return target;
@@ -159,7 +159,7 @@ absl::Status migrate_live(const MigrateFlags& flags) {
   live::EtcdOrigin etcd(client::dial_to(from), parts.threads);
   migrate::KineOrigin kine(source, parts, [&](base::Duration time) { console.rest(time); });
   live::Origin* origin = &etcd;
-  if (is_kine(source)) origin = &kine;
+  if (is_kine(source.kind)) origin = &kine;
   absl::Status status =
       live::follow(options, *origin, console, {parts.clock, parts.threads}, report);
   console.end();

@@ -104,7 +104,7 @@ absl::StatusOr<migrate::Options> parse_restore_destination(const FlagValues& val
   if (!parsed.ok() && text.starts_with("postgres"))
     return usage_error("--to: " + base::error_text(parsed.status()));
   if (parsed.ok()) out.to = *parsed;
-  if (!parsed.ok() || is_kine(out.to) || out.to.kind == migrate::Kind::kEtcd) {
+  if (!parsed.ok() || is_kine(out.to.kind) || out.to.kind == migrate::Kind::kEtcd) {
     return usage_error(
         "--to must be native:DIR, sqlite:FILE, postgres:URL or snapshot:FILE; for a running "
         "server, use --prefix");

@@ -19,10 +19,6 @@ std::string without_trailing_slashes(std::string text) {
   return text;
 }
 
-bool is_kine(const migrate::Endpoint& store) {
-  return migrate::is_kine(store.kind);
-}
-
 absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text, const FlagValues& flags,
                                                   const Environment& environment,
                                                   bool is_destination) {
@@ -105,7 +101,7 @@ absl::StatusOr<migrate::Options> parse_source(const FlagValues& flags,
   out.encryption.storage_prefix = without_trailing_slashes(flags.text("encryption-prefix"));
   out.postgres_schema = flags.text("backend-schema");
   out.while_in_use = flags.boolean("while-in-use");
-  if (out.while_in_use && !is_kine(out.from)) {
+  if (out.while_in_use && !is_kine(out.from.kind)) {
     return usage_error("--while-in-use requires a kine-sqlite, kine-postgres or kine-mysql source");
   }
   return out;

@@ -11,7 +11,6 @@
 namespace keelson::cli {
 
 std::string without_trailing_slashes(std::string text);
-bool is_kine(const migrate::Endpoint& store);
 
 // Parses a STORE, with the server's parser for a database. The caller adds the flag's name to an
 // error. `flags` must have --backend-schema.

@@ -1,7 +1,10 @@
 #include "backends/sql/driver/sockets.h"
 
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+#include <cerrno>
 
 #include "api/base/check.h"
 
@@ -39,6 +42,17 @@ void Sockets::close() {
 bool Sockets::closed() const {
   const base::Lock lock(mutex_);
   return closed_;
+}
+
+bool poll_socket(int socket, bool sending, base::Duration timeout) {
+  pollfd entry{socket, POLLIN, 0};
+  if (sending) entry.events |= POLLOUT;
+  const auto milliseconds = std::chrono::ceil<std::chrono::milliseconds>(timeout).count();
+  int ready = 0;
+  do {
+    ready = poll(&entry, 1, static_cast<int>(milliseconds));
+  } while (ready < 0 && errno == EINTR);
+  return ready != 0;
 }
 
 }  // namespace keelson::sql

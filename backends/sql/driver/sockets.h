@@ -2,9 +2,16 @@
 // another thread has to be able to break them.
 #pragma once
 
+#include <memory>
+#include <optional>
 #include <set>
+#include <type_traits>
+#include <utility>
 
+#include "absl/status/status.h"
 #include "api/base/mutex.h"
+#include "api/base/threads.h"
+#include "api/base/waiter.h"
 
 namespace keelson::sql {
 
@@ -29,5 +36,31 @@ class Sockets {
   std::set<int> open_ ABSL_GUARDED_BY(mutex_);
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
 };
+
+// A connection without a response for this long asks the server, over another one, whether it runs
+// the statement. It is longer than the log takes to leave a database that is silent on all of them.
+inline constexpr base::Duration kProbeInterval = std::chrono::seconds(15);
+// For a response that was on its way during the probe.
+inline constexpr base::Duration kResponseGrace = std::chrono::seconds(2);
+
+// Waits until `socket` can be read, or with `sending` also written. False after `timeout`.
+bool poll_socket(int socket, bool sending, base::Duration timeout);
+
+// Runs `work` on another thread. If that takes longer than `timeout`, it calls `close`, which must
+// make `work` return, and fails with DeadlineExceeded.
+template <class Work, class Close>
+std::invoke_result_t<Work> run_with_timeout(base::Threads& threads, base::Duration timeout,
+                                            const Work& work, const Close& close) {
+  using Result = std::invoke_result_t<Work>;
+  base::Done<Result> done;
+  std::unique_ptr<base::Thread> thread;
+  std::optional<Result> result = base::Waiter().get<Result>(timeout, [&](auto callback) {
+    done = std::move(callback);
+    thread = threads.start("sql-query", [&] { std::move(done)(work()); });
+  });
+  if (result) return *std::move(result);
+  close();
+  return absl::DeadlineExceededError("the database is not responding");
+}
 
 }  // namespace keelson::sql
