@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"errors"
 	"fmt"
 	"os/exec"
 	"path/filepath"
@@ -40,6 +41,40 @@ func TestKilledAtAnyMoment(t *testing.T) {
 			if _, err := migrate("snapshot:"+snapshot, place); err != nil && !isWhole(t, place, wanted) {
 				t.Fatal(err)
 			}
+		}
+		onServer(t, options, wanted)
+	}
+}
+
+// A store of over 32 MiB takes several transactions, so a killed run leaves rows behind.
+func TestKilledBetweenTransactions(t *testing.T) {
+	options, source := holder(t, harness.Native)
+	s := harness.Start(t, options)
+	client := harness.MustValue(s.Client())(t)
+	for i := range 80 {
+		harness.MustValue(client.Put(t.Context(), fmt.Sprint("key", i), strings.Repeat("v", 1<<20)))(t)
+	}
+	wanted := harness.MustValue(sees(s))(t)
+	harness.Must(t, errors.Join(client.Close(), s.Stop()))
+	for kind, table := range map[harness.Kind]string{harness.Postgres: "keelson.kv", harness.MySQL: "keelson_kv"} {
+		options, place := holder(t, kind)
+		server := harness.MustValue(harness.SharedDatabase(kind))(t)
+		command := exec.Command(harness.MustValue(harness.KeelsonBinary())(t), "migrate", "--from="+source, "--to="+place)
+		harness.Must(t, command.Start())
+		harness.Await(t, "a transaction is committed", func() bool {
+			found, _ := server.Exec(harness.DatabaseOf(place), "SELECT 1 FROM "+table+" LIMIT 1") // the table may be missing
+			return found == "1"
+		})
+		_, _ = command.Process.Kill(), command.Wait()
+		if !isWhole(t, place, wanted) {
+			t.Logf("%s was interrupted", kind)
+			harness.Eventually(t, func() error { // until the database has ended the killed session
+				_, err := migrate(source, place)
+				if err != nil && isWhole(t, place, wanted) {
+					return nil
+				}
+				return err
+			})
 		}
 		onServer(t, options, wanted)
 	}

@@ -3,7 +3,9 @@ package sql
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	osexec "os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -92,8 +94,7 @@ func TestMySQLWithUnusualDefaults(t *testing.T) {
 	t.Parallel()
 	server := harness.StartMySQL(t, "--sql-mode=ANSI,NO_BACKSLASH_ESCAPES", "--autocommit=0", "--default-storage-engine=MyISAM",
 		"--transaction-isolation=SERIALIZABLE", "--max-allowed-packet=13M", "--completion-type=CHAIN")
-	c := &cluster{t: t, kind: harness.MySQL, server: server}
-	c.database = harness.DatabaseOf(harness.MustValue(server.CreateDatabase())(t))
+	c := emptyCluster(t, server, harness.MustValue(server.CreateDatabase())(t))
 	c.grow(1)
 	value := strings.Repeat("\x00'\\\n", 1_500_000/4)
 	results := make(chan error)
@@ -107,6 +108,42 @@ func TestMySQLWithUnusualDefaults(t *testing.T) {
 	harness.Await(t, "a checkpoint is saved", func() bool { return c.ask("SELECT count(*) > 0 FROM keelson_kv_live") == "1" })
 	c.grow(2)
 	harness.Must(t, c.equalHashes(harness.MustValue(c.awaitAll())(t)))
+}
+
+// The server may reject the write, wait for space or abort, so the test ends with a restart of it.
+func TestMySQLOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	server := harness.StartMySQL(t)
+	harness.Must(t, server.Stop())
+	data := filepath.Join(server.Folder, "data")
+	harness.Must(t, os.Rename(data, data+".old"))
+	volume := harness.MountVolume(t, data, 1<<30)
+	harness.Must(t, osexec.Command("cp", "-a", "--sparse=never", data+".old/.", data).Run())
+	harness.Must(t, server.Start())
+	c := emptyCluster(t, server, harness.MustValue(server.CreateDatabase())(t))
+	c.grow(2)
+	one, value := c.instances[0], strings.Repeat("v", 100_000)
+	harness.MustValue(one.put(t.Context(), "key0", value))(t)
+
+	harness.Must(t, volume.Fill())
+	written := 1
+	for ; written < 1000; written++ {
+		if _, err := one.put(t.Context(), fmt.Sprint("key", written), value); err != nil {
+			break
+		}
+	}
+	harness.Must(t, harness.Expect(written < 1000, "the disk is not full"))
+	harness.Must(t, volume.Free())
+	server.Kill()
+	harness.Must(t, server.Start())
+	c.grow(3)
+	revision := harness.MustValue(c.awaitAll())(t)
+	harness.Must(t, harness.Expect(revision < 2000, "the revision was bumped to %d", revision))
+	harness.Must(t, c.equalHashes(revision))
+	for i := range written {
+		found := harness.MustValue(c.instances[2].KV.Range(t.Context(), &pb.RangeRequest{Key: fmt.Append(nil, "key", i)}))(t)
+		harness.Must(t, harness.Expect(found.Count == 1, "the acknowledged write %d is lost", i))
+	}
 }
 
 // Every engine stores a role whose name exceeds the size of an index entry.

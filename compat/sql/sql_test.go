@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"log"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -18,7 +19,12 @@ import (
 
 var roundsFlag = flag.Int("rounds", 0, "rounds of each kind of fault (default 10; KEELSON_PROVE raises it)")
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	if err := harness.EnterMountNamespace(); err != nil {
+		log.Fatal(err)
+	}
+	harness.Main(m)
+}
 
 // TestEveryoneSeesAWriteAtOnce writes through each instance and reads through all others.
 func TestEveryoneSeesAWriteAtOnce(t *testing.T) {

@@ -107,6 +107,20 @@ TEST_F(LostHistory, AnOlderReleaseThatIsOnlyInTheDumpDelaysNoBump) {
   EXPECT_EQ(bumps_after_a_write(*start("a")), 1);
 }
 
+TEST_F(LostHistory, ABumpWaitsForAReadOnlyDatabaseAndPrecedesTheNextWrite) {
+  const auto a = start("a");
+  ASSERT_EQ(a->put("kept"), model::Error::kNone);
+  copy_tables("", "replica_");
+  ASSERT_EQ(a->put("lost"), model::Error::kNone);
+  a->faults.no_writes = true;
+  fail_over({a.get()}, true);
+  ASSERT_TRUE(eventually([&] { return a->get("lost").empty() && a->get("kept") == "kept"; }));
+  EXPECT_NE(a->put("refused"), model::Error::kNone);
+  a->faults.no_writes = false;
+  EXPECT_EQ(bumps_after_a_write(*a), 1);
+  EXPECT_EQ(a->get("refused"), "");
+}
+
 TEST_F(LostHistory, AnotherStoreIsLeftAlone) {
   const auto a = start("a");
   a->faults.unreachable = true;
