@@ -23,7 +23,7 @@ func kineSizes() sizes {
 }
 
 func kinePhases() []phase {
-	return []phase{{"list", runList}, {"watch", runWatch},
+	return []phase{{"list", runList}, {"watch", runWatch}, {"paced watch", runPacedWatch},
 		{"create", settledInAll(runCreate)}, {"update", settledInAll(runUpdate)}, {"get", runGet}}
 }
 
@@ -35,6 +35,8 @@ var kineGoals = []goal{
 	{"get", "get: CPU us", cpuOf, atMost(.05)},
 	{"list", "list of 10,000: per second", rateOf, atLeast(20)},
 	{"watch", "event at one of 50 watchers: p99 ms", p99Of, atMost(.1)},
+	{"paced watch", "watch delay at 200 updates/s: p50 ms", p50Of, noGoal},
+	{"paced watch", "watch delay at 200 updates/s: p99 ms", p99Of, atMost(.5)},
 	{"watch", "resident with 50 watchers: MiB", rssOf, atMost(1)},
 }
 

@@ -122,6 +122,32 @@ func runWatch(t *target, size sizes) (sample, error) {
 	return s, nil
 }
 
+// pacedRate is in updates per second, and low enough for kine on every database.
+const pacedRate = 200
+
+// runPacedWatch offers every store the same rate of updates. Latency is from when an update was due to its arrival at
+// a watcher, so it includes the commit.
+func runPacedWatch(t *target, size sizes) (sample, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	defer cancel()
+	watchers, done := openWatchers(ctx, t, size.updates)
+	return measured(t, func() (int, []time.Duration, error) {
+		const every = time.Second / pacedRate
+		loop := openLoop{every: every, duration: time.Duration(size.updates) * every, workers: updaters, patience: time.Minute}
+		start := time.Now()
+		result := loop.run(start, func(ctx context.Context, i int) error { return t.swap(ctx, i, listPrefix, i) })
+		if len(result.completed) != size.updates {
+			return 0, nil, errors.Join(fmt.Errorf("%d of %d updates succeeded", len(result.completed), size.updates), result.firstError)
+		}
+		done.Wait()
+		due := map[int64]time.Time{}
+		for i, revision := range t.objects[listPrefix][:size.updates] {
+			due[revision] = start.Add(time.Duration(i) * every)
+		}
+		return delivered(watchers, due)
+	})
+}
+
 // delivered counts what came and how late; anything missing or out of order is an error.
 func delivered(watchers []*watcher, acknowledged map[int64]time.Time) (int, []time.Duration, error) {
 	latencies := make([]time.Duration, 0, len(watchers)*len(acknowledged))
