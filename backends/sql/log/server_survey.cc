@@ -84,7 +84,8 @@ void ServerSurvey::stop() {
 std::optional<std::string> ServerSurvey::find_newest_primary() const {
   const std::vector<Copy> primaries = read_primaries(env_.database, cluster_, waiter_);
   if (primaries.empty()) return std::nullopt;
-  const auto [oldest, newest] = std::ranges::minmax_element(primaries, {}, &Copy::rank);
+  const auto oldest = std::ranges::min_element(primaries, {}, &Copy::rank);
+  const auto newest = std::ranges::max_element(primaries, {}, &Copy::rank);
   // Among equals, Database::connect() has made a choice that all instances share.
   if (!newest->recorded && newest->epoch == oldest->epoch) return std::nullopt;
   return newest->server;

@@ -34,8 +34,7 @@ void check_replication(const mysql::ServerSettings& server, Check& check) {
   if (server.text("wsrep_on") == "ON" && nodes < 3) {
     check.add(Severity::kWarning,
               absl::StrCat("The Galera cluster has ", nodes,
-                           " of at least 3 nodes, so one more "
-                           "failure can stop it."),
+                           " of at least 3 nodes, so one more failure can stop it."),
               "Start the missing nodes.");
   }
 }

@@ -95,8 +95,8 @@ absl::Status Archiver::follow(bool force) {
   }
   KEELSON_RETURN_IF_ERROR(head.status());
   const Position position = history_.synchronize();
-  if (leave_if_went_back())
-    return absl::OkStatus();  // that wait may have lasted through a failover
+  // That wait may have lasted through a failover.
+  if (leave_if_went_back()) return absl::OkStatus();
   const LocalHistory::Match match = history_.match(*head, position);
   if (match == LocalHistory::Match::kDifferent) {
     leave("it holds a different history, so this store or its writer is a copy", false);

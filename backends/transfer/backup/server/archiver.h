@@ -50,8 +50,8 @@ class Archiver {
   absl::Status join_or_create(bool force);
   absl::Status create_if_due(const SearchResult& result, bool force);
   void join(Tip tip);
-  // `same_history`: this member has all changes of the head that it saw last.
   bool leave_if_went_back();
+  // `same_history`: this member has all changes of the head that it saw last.
   void leave(const std::string& reason, bool same_history);
   // Also prevents joining it again, although it holds a prefix of this history.
   void abandon(const std::string& reason);
