@@ -26,7 +26,7 @@ int64_t exclusive_transaction_bytes(uint64_t unsaved_bytes) {
 Checkpointer::Checkpointer(const Environment& env, const Dependencies& deps)
     : env_(env),
       deps_(deps),
-      writer_({env.instance, deps.between_transactions}),
+      writer_({env.instance, deps.between_transactions, env.database.exclusive()}),
       duration_seconds_(env.metrics.histogram("etcd_disk_backend_commit_duration_seconds",
                                               "Latency of saving a checkpoint.",
                                               base::Histogram::exponential(0.001, 2, 14))),

@@ -242,7 +242,8 @@ absl::Status LogReader::load_snapshot(Session& session) {
   backlog_ = {};
   position_ = loader->header().at;
   deps_.progress.set_position(position_);
-  if (loader->header().phase != CheckpointPhase::kComplete) deps_.maintenance.add_log_bytes(1);
+  if (loader->header().phase != CheckpointPhase::kComplete)
+    deps_.maintenance.add_log_bytes(env_.options.checkpoint_bytes);
   return absl::OkStatus();
 }
 

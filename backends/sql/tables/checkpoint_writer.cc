@@ -129,6 +129,7 @@ absl::StatusOr<CheckpointResult> CheckpointWriter::lock_and_save(Session& sessio
 
 // Taking over too early wastes the other instance's work, but is safe.
 absl::StatusOr<bool> CheckpointWriter::is_abandoned(Session& session) {
+  if (options_.sole_writer) return true;
   KEELSON_ASSIGN_OR_RETURN(const std::string token, TransactionChain::read_token(session));
   return std::exchange(last_token_, token) == token ||
          TransactionChain::is_owner(token, options_.instance);

@@ -42,6 +42,7 @@ class CheckpointWriter {
   struct Options {
     int64_t instance = 0;
     std::function<absl::Status()> between_transactions = nullptr;
+    bool sole_writer = false;  // so any unfinished checkpoint is abandoned
   };
   explicit CheckpointWriter(Options options) : options_(std::move(options)) {}
 

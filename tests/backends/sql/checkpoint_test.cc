@@ -232,6 +232,18 @@ TEST_F(Steps, ALargeOneIsInterruptedAfterEachTransaction) {
   EXPECT_GT(commits, 4);
 }
 
+TEST_F(Steps, ASoleWriterDoesNotWaitForTheWriterOfAnUnfinishedOne) {
+  for (int i = 0; i < 25; ++i) driver_.put("key" + std::to_string(i), std::string(100 << 10, 'v'));
+  log_what_was_applied();
+  const auto source = driver_.engine.checkpoint();
+  const sql::CheckpointInput input{*source, seen_, keys_, 1 << 20};
+  const auto crash = [] { return absl::AbortedError("killed"); };
+  ASSERT_FALSE(sql::CheckpointWriter({1, crash}).save(*session_, input).ok());
+  sql::CheckpointWriter restarted({.instance = 2, .sole_writer = true});
+  EXPECT_EQ(restarted.save(*session_, input).value(), sql::CheckpointResult::kSaved);
+  expect_equal();
+}
+
 TEST_F(Steps, ARevisionBumpIsSavedAndLoaded) {
   engine::Driver driver({.leaderless = true});
   driver.put("a", "1");
