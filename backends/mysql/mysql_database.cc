@@ -12,16 +12,6 @@
 
 namespace keelson::mysql {
 
-namespace {
-
-absl::Status create_database(Address address) {
-  const std::string name = sql::replaced(std::exchange(address.dsn.database, ""), {{"`", "``"}});
-  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> connection, Connection::open(address));
-  return connection->query("CREATE DATABASE IF NOT EXISTS `" + name + "`").status();
-}
-
-}  // namespace
-
 MysqlDatabase::MysqlDatabase(MysqlOptions options)
     : options_(std::move(options)), dialect_(make_dialect(options_.schema)) {}
 
@@ -60,6 +50,13 @@ absl::Status MysqlDatabase::check_primary(Connection& connection) const {
   return sql::error(sql::kRejected,
                     "it is a replica, although read_only is not set; if it is also the primary, "
                     "add check-replication=false to the URL");
+}
+
+absl::Status MysqlDatabase::create_database(Address address) const {
+  const std::string name = sql::replaced(std::exchange(address.dsn.database, ""), {{"`", "``"}});
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> connection, Connection::open(address));
+  KEELSON_RETURN_IF_ERROR(check_primary(*connection));
+  return connection->query("CREATE DATABASE IF NOT EXISTS `" + name + "`").status();
 }
 
 absl::StatusOr<std::unique_ptr<Connection>> MysqlDatabase::open_server(size_t index,

@@ -45,6 +45,7 @@ class MysqlDatabase final : public sql::Database {
 
  private:
   absl::StatusOr<std::unique_ptr<Connection>> open_server(size_t index, bool allow_replica) const;
+  absl::Status create_database(Address address) const;
   absl::Status check_primary(Connection& connection) const;
   absl::Status check_settings(Connection& connection) const;
 
