@@ -37,6 +37,7 @@ void check_protection(const Facts& facts, std::vector<Finding>& out);
 
 // Whether a database has room for another instance. A negative limit means none.
 void check_connections(int64_t used, int64_t limit, const std::string& limit_name, Check& check);
+void check_other_primaries(const Facts& facts, Check& check);
 // Also for the files of a client.
 void check_certificate(const CertificateStatus& certificate, int64_t now_seconds,
                        std::vector<Finding>& out);

@@ -79,6 +79,7 @@ Facts Collector::collect() {
   const MetricsPage metrics(runtime.metrics.text());
   facts.commits = commits_.recent(metrics, runtime.clock.now());
   facts.memory_bytes = static_cast<int64_t>(metrics.sum("keelson_memory_data_bytes"));
+  facts.other_primaries = static_cast<int64_t>(metrics.sum("keelson_sql_other_primaries"));
   collect_disks(facts);
   facts.certificates = certificates_.refresh();
   facts.backups = deps_.backups.status();

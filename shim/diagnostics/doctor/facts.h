@@ -82,6 +82,7 @@ struct Facts {
   std::vector<DiskFacts> disks;
   std::optional<absl::StatusOr<postgres::ServerSettings>> postgres;
   std::optional<absl::StatusOr<mysql::ServerSettings>> mysql;
+  int64_t other_primaries = 0;  // keelson_sql_other_primaries
 
   std::vector<CertificateStatus> certificates;
   model::BackupStatus backups;

@@ -44,6 +44,7 @@ void check_replication(const mysql::ServerSettings& server, Check& check) {
 void check_mysql(const Facts& facts, std::vector<Finding>& out) {
   if (!facts.mysql) return;
   Check check(out, "mysql");
+  check_other_primaries(facts, check);
   if (!facts.mysql->ok()) {
     return check.add(
         facts.linearizable_read.ok() ? Severity::kWarning : Severity::kCritical,

@@ -80,9 +80,16 @@ void check_connections(int64_t used, int64_t limit, const std::string& limit_nam
             "Raise that limit, or close other connections, so that a rolling update can succeed.");
 }
 
+void check_other_primaries(const Facts& facts, Check& check) {
+  if (facts.other_primaries == 0) return;
+  check.add(kCritical, "Another database server also accepts writes to this store.",
+            "Stop that server or make it a replica. The instance's log names it.");
+}
+
 void check_postgres(const Facts& facts, std::vector<Finding>& out) {
   if (!facts.postgres) return;
   Check check(out, "postgres");
+  check_other_primaries(facts, check);
   if (!facts.postgres->ok()) {
     return check.add(
         facts.linearizable_read.ok() ? kWarning : kCritical,
