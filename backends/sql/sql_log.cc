@@ -8,6 +8,7 @@
 #include "backends/sql/log/notification_loop.h"
 #include "backends/sql/log/watchdog.h"
 #include "backends/sql/tables/schema.h"
+#include "backends/sql/tables/store_copies.h"
 
 namespace keelson::sql {
 namespace {
@@ -90,7 +91,8 @@ class SqlLog final : public backends::Log, public backends::SharedDatabase {
 };
 
 absl::StatusOr<std::unique_ptr<Session>> SqlLog::open_tables() {
-  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<Session> session, survey_.connect_to_store());
+  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<Session> session,
+                           connect_to_store(*database_, env_.logger));
   KEELSON_RETURN_IF_ERROR(refuse_kine(*session));
   KEELSON_RETURN_IF_ERROR(prepare_schema(*session, env_.random));
   KEELSON_ASSIGN_OR_RETURN(cluster_, read_cluster_id(*session));

@@ -2,8 +2,6 @@ package failover
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -94,31 +92,6 @@ func TestNoStoreIsCreatedBesideAnExistingOne(t *testing.T) {
 	harness.Must(t, harness.Expect(err != nil && strings.Contains(err.Error(), "the writable one has no store"), "the start: %v", err))
 	tables := harness.MustValue(empty.Exec(harness.DatabaseOf(url), "SHOW TABLES"))(t)
 	harness.Must(t, harness.Expect(tables == "", "the empty server has got %s", tables))
-}
-
-// After two failovers, the first primary is writable again. It is the only server that its own record names.
-func TestAFormerPrimaryLosesToANewerCopy(t *testing.T) {
-	t.Parallel()
-	servers := []*harness.MySQLServer{harness.StartMySQL(t), harness.StartMySQL(t), harness.StartMySQL(t)}
-	var database string
-	for _, server := range servers {
-		database = harness.DatabaseOf(harness.MustValue(server.CreateDatabase())(t))
-	}
-	start := func(ports ...int) *harness.Server {
-		return harness.Start(t, harness.Options{Kind: harness.MySQL, Database: harness.MySQLURL(database, ports...)})
-	}
-	for i, server := range servers[:2] {
-		instance := start(server.Port)
-		client := harness.MustValue(instance.Client())(t)
-		harness.MustValue(client.Put(t.Context(), "server", fmt.Sprint(i)))(t)
-		harness.Must(t, errors.Join(client.Close(), instance.Stop()))
-		harness.MustValue(servers[i+1].Exec(database, harness.MustValue(server.Dump(database, ""))(t)))(t)
-	}
-	client := harness.MustValue(start(servers[0].Port, servers[2].Port).Client())(t)
-	defer client.Close()
-	if found := harness.MustValue(client.Get(t.Context(), "server"))(t).Kvs; string(found[0].Value) != "1" {
-		t.Errorf("the instance has the history of server %s", found[0].Value)
-	}
 }
 
 // The proxy sends new connections, such as that of linearizable reads, to a replica that lags.

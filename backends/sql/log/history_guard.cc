@@ -14,7 +14,7 @@ namespace keelson::sql {
 namespace {
 
 constexpr base::Duration kRecheckInterval = std::chrono::seconds(1);
-// A primary that this instance has left is refused until its successor has been silent this long.
+// If the URL's only address leads to a former primary for this long, that is taken to be intended.
 constexpr base::Duration kFailbackDelay = std::chrono::seconds(30);
 
 // The instances that were live when the newest heartbeat was written.
@@ -96,7 +96,7 @@ absl::StatusOr<HistoryGuard::Plan> HistoryGuard::plan(Session& session,
   if (is_superseded(server, stored)) {
     return error(kConnectionLost,
                  "the connection leads to a former primary that still accepts writes; stop that "
-                 "server");
+                 "server, or to give up the newer data, run `keelson bump-revision` on it");
   }
   // Once per epoch, since this instance may be unable to reach that server.
   if (!server.group.empty() && !server_.empty() && stored.server != server.id &&
@@ -121,7 +121,7 @@ absl::StatusOr<HistoryGuard::Plan> HistoryGuard::plan(Session& session,
   }
   if (stored.server != server.id || (unhealed_loss_ && stored.epoch < epoch_)) {
     record.server = server.id;
-    record.epoch = std::max(stored.epoch, epoch_) + 1;
+    record.epoch = next_epoch(std::max(stored.epoch, epoch_), now);
     record.changed_at = now;
     if (record.created_at == 0) record.created_at = now;
   }
@@ -171,7 +171,11 @@ absl::StatusOr<bool> HistoryGuard::has_lost_history(Session& session, const Serv
 }
 
 bool HistoryGuard::is_superseded(const ServerIdentity& server, const ServerRecord& record) const {
-  return former_.contains(server.id) && record.server == server.id && record.epoch <= epoch_ &&
+  if (server_.empty() || server.id == server_) return false;
+  if (record.server != server.id || record.epoch > epoch_) return false;
+  // With several servers, the current one may only be restarting, and the other was nobody's
+  // choice.
+  return !env_.database.servers().empty() ||
          env_.clock.now() - progress_.last_contact() < kFailbackDelay;
 }
 
@@ -208,8 +212,6 @@ void HistoryGuard::warn_if_postponed(const Plan& plan, const absl::Status& writt
 }
 
 void HistoryGuard::adopt(const ServerIdentity& server, const ServerRecord& record) {
-  if (!server_.empty()) former_.insert(server_);
-  former_.erase(server.id);
   server_ = server.id;
   epoch_ = record.epoch;
 }

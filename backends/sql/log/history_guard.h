@@ -8,7 +8,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -72,8 +71,7 @@ class HistoryGuard {
   Progress& progress_;
   base::Counter& bumps_;
   base::Gauge& last_bump_seconds_;
-  std::string server_;            // the last one that was verified
-  std::set<std::string> former_;  // and those before it
+  std::string server_;  // the last one that was verified
   ClusterId cluster_;
   int64_t epoch_ = 0;
   int64_t followed_epoch_ = 0;  // the last one for which it gave way to another node of a group

@@ -25,10 +25,6 @@ class ServerSurvey {
   // none stands out. Blocks while it connects to each server.
   std::optional<std::string> find_newest_primary() const;
 
-  // Before a start: connects to the server that has the newest history of the store, if the URL has
-  // several. FailedPrecondition if that one is read-only, and another is writable.
-  absl::StatusOr<std::unique_ptr<Session>> connect_to_store();
-
   // From now on it reports a second primary, and moves this instance to one with a higher epoch.
   void start();
   void stop();

@@ -87,6 +87,7 @@ absl::StatusOr<int64_t> bump_revision(Session& session, int64_t amount) {
     KEELSON_ASSIGN_OR_RETURN(ServerRecord record, read_server_record(session));
     KEELSON_ASSIGN_OR_RETURN(const int64_t now, session.query_integer("SELECT {now}"));
     amount = std::max(amount == 0 ? bump_amount(record, now) : amount, record.due_bump);
+    if (live.empty()) record.epoch = next_epoch(record.epoch, now);
     return append_bump(session, amount, record);
   });
   if (!status.ok()) return status;

@@ -3,6 +3,7 @@
 // it no longer matches. Times are milliseconds on the database's clock.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -36,6 +37,11 @@ absl::StatusOr<ServerRecord> read_server_record(Session& session);
 // REQUIRES: an open transaction that has called lock_head().
 absl::Status write_server_record(Session& session, const ServerRecord& record);
 
+// The epoch of a server that takes over at the time `now`. It follows the clock, so that of two
+// that took over without knowing of each other, the later one wins.
+inline int64_t next_epoch(int64_t epoch, int64_t now) {
+  return std::max(epoch + 1, now);
+}
 // By how much to bump at the time `now`.
 int64_t bump_amount(const ServerRecord& record, int64_t now);
 // Whether the instance's release can apply a bump.
@@ -44,6 +50,7 @@ bool supports_bump(const InstanceRow& instance);
 absl::Status append_bump(Session& session, int64_t amount, ServerRecord& record);
 
 // For `keelson bump-revision`. FailedPrecondition if an instance of an older release is live.
+// On a server without live instances it starts an epoch, so that those elsewhere move to it.
 // Returns the amount, which is bump_amount() if `amount` is 0. REQUIRES: no open transaction.
 absl::StatusOr<int64_t> bump_revision(Session& session, int64_t amount);
 
