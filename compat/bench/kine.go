@@ -98,6 +98,7 @@ func (c comparison) run() (bool, error) {
 		return false, err
 	}
 	r.noteSizes()
+	r.note("The watch delay counts from when an update was due, so it includes the commit.")
 	return r.report("kine", c.title)
 }
 

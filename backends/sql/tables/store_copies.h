@@ -1,5 +1,5 @@
-// Chooses among the servers of a database URL. After failovers, several may have a copy of the store,
-// and a former primary may accept writes again. Both functions block while they connect to each.
+// Chooses among the servers of a database URL. After failovers, several may have a copy of the
+// store, and a former primary may accept writes again. Both functions block while they connect.
 #pragma once
 
 #include <cstdint>
