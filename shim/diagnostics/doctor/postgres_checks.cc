@@ -83,7 +83,8 @@ void check_connections(int64_t used, int64_t limit, const std::string& limit_nam
 void check_other_primaries(const Facts& facts, Check& check) {
   if (facts.other_primaries == 0) return;
   check.add(kCritical, "Another database server also accepts writes to this store.",
-            "Stop that server or make it a replica. The instance's log names it.");
+            "The instance's log names it. Find out which server has the right data, and stop the "
+            "other or make it a replica.");
 }
 
 void check_postgres(const Facts& facts, std::vector<Finding>& out) {
