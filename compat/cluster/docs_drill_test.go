@@ -66,7 +66,7 @@ func TestRestoreDrill(t *testing.T) {
 	t.Parallel()
 	p := openPages(t)
 	place := []string{"/mnt/backups", filepath.Join(p.folder, "backups")}
-	p.onThreeMachines(commands(t, "backup.md", "Continuous backup"), place...)
+	p.onThreeMachines(harness.DocumentedCommands(t, "backup.md", "Continuous backup"), place...)
 	d := startDrill(p)
 	p.follow("backup.md", "Checking backups", place...)
 	for _, name := range []string{"a", "b", "c"} {
@@ -101,7 +101,7 @@ func TestRestoreDrill(t *testing.T) {
 		harness.Must(t, os.RemoveAll(directory))
 	}
 	p.follow("restore.md", "Choosing a restore point", exchanged...)
-	steps := commands(t, "restore.md", "Restoring a cluster")
+	steps := harness.DocumentedCommands(t, "restore.md", "Restoring a cluster")
 	p.onThreeMachines(steps[:2], exchanged...)
 	p.onThreeMachines([]string{steps[0], steps[2]}, exchanged...)
 	p.follow("disaster_recovery.md", "Verifying a restore")

@@ -1,6 +1,10 @@
 package cluster
 
-import "testing"
+import (
+	"testing"
+
+	"keelson/compat/harness"
+)
 
 // TestDiscoveryPage has three members find each other as docs/operating/cluster.md says, and looks after them.
 func TestDiscoveryPage(t *testing.T) {
@@ -10,7 +14,7 @@ func TestDiscoveryPage(t *testing.T) {
 	p.do("keelson --name=registry --backend=memory --listen-peer-urls=http://10.0.0.9:2380 " +
 		"--listen-client-urls=http://10.0.0.9:2379 --advertise-client-urls=http://10.0.0.9:2379")
 	p.do("export ETCDCTL_ENDPOINTS=http://10.0.0.1:2379,http://10.0.0.2:2379,http://10.0.0.3:2379") // as the section before has it
-	all := commands(t, "cluster.md", "Discovery service")
+	all := harness.DocumentedCommands(t, "cluster.md", "Discovery service")
 	p.do(all[0])
 	p.onThreeMachines(all[1:])
 	p.run("etcdctl put before all")

@@ -1,6 +1,10 @@
 package cluster
 
-import "testing"
+import (
+	"testing"
+
+	"keelson/compat/harness"
+)
 
 // loseClusterAfterBackup takes a snapshot as docs/operating/backup.md says, writes once more and kills all members.
 func (p *pages) loseClusterAfterBackup() {
@@ -29,7 +33,7 @@ func TestClusterRestorePage(t *testing.T) {
 	t.Parallel()
 	p := openPages(t)
 	p.loseClusterAfterBackup()
-	p.onThreeMachines(commands(t, "disaster_recovery.md", "Restoring a cluster from a snapshot"))
+	p.onThreeMachines(harness.DocumentedCommands(t, "disaster_recovery.md", "Restoring a cluster from a snapshot"))
 	p.follow("disaster_recovery.md", "Verifying a restore")
 	p.run("etcdctl member list | grep -c ', started,' | grep -x 3")
 	for _, ip := range []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"} {

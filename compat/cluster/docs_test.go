@@ -11,7 +11,7 @@ import (
 func (p *pages) three(program string) {
 	p.t.Helper()
 	const heading = "Bootstrapping a cluster"
-	all := commands(p.t, "cluster.md", heading)
+	all := harness.DocumentedCommands(p.t, "cluster.md", heading)
 	p.onThreeMachines(all[:2], "keelson --", program+" --")
 	for _, command := range all[2:] {
 		p.do(command)

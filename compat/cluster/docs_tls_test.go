@@ -1,13 +1,17 @@
 package cluster
 
-import "testing"
+import (
+	"testing"
+
+	"keelson/compat/harness"
+)
 
 // TestPeerTLSPage bootstraps a cluster as docs/operating/peer_tls.md says, and checks whom each port accepts.
 func TestPeerTLSPage(t *testing.T) {
 	t.Parallel()
 	p := openPages(t)
 	p.follow("peer_tls.md", "Creating certificates")
-	p.onThreeMachines(commands(t, "peer_tls.md", "Starting the members"))
+	p.onThreeMachines(harness.DocumentedCommands(t, "peer_tls.md", "Starting the members"))
 	p.follow("peer_tls.md", "Verifying the cluster")
 	p.run("ETCDCTL_ENDPOINTS=https://10.0.0.1:2379 etcdctl put over tls")
 	p.run("ETCDCTL_ENDPOINTS=https://10.0.0.3:2379 etcdctl get over | grep tls")

@@ -57,32 +57,10 @@ func openPages(t *testing.T) *pages {
 	return p
 }
 
-// commands gives the command lines below a heading, each in one line.
-func commands(t *testing.T, page, heading string) []string {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(harness.Root(), "docs", "operating", page))
-	harness.Must(t, err)
-	_, section, found := strings.Cut(string(text), "\n## "+heading+"\n")
-	if !found {
-		t.Fatalf("%s has no heading %q", page, heading)
-	}
-	section, _, _ = strings.Cut(section, "\n## ")
-	var out []string
-	for line := range strings.Lines(strings.ReplaceAll(section, "\\\n", " ")) {
-		if command, indented := strings.CutPrefix(line, "    "); indented {
-			out = append(out, strings.TrimSpace(command))
-		}
-	}
-	if len(out) == 0 {
-		t.Fatalf("%s has no commands under %q", page, heading)
-	}
-	return out
-}
-
 // follow runs the commands below a heading, with some words exchanged: old, new, old, new...
 func (p *pages) follow(page, heading string, exchanged ...string) {
 	p.t.Helper()
-	for _, command := range commands(p.t, page, heading) {
+	for _, command := range harness.DocumentedCommands(p.t, page, heading) {
 		p.do(command, exchanged...)
 	}
 }

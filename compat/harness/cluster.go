@@ -68,9 +68,8 @@ func NewMutualTLSCluster(options Options, size int) ([]*Server, error) {
 	return NewCluster(options, size, WithPeerTLS(files.PeerFlags()...))
 }
 
-// NewCluster starts `size` servers as the members of one new cluster, in folders of their own below options.Dir.
-// The first one leads when it returns.
-func NewCluster(options Options, size int, each ...MemberOption) ([]*Server, error) {
+// PrepareCluster is Prepare for the `size` members of one new cluster, in folders of their own below options.Dir.
+func PrepareCluster(options Options, size int, each ...MemberOption) ([]*Server, error) {
 	members := make([]*Server, size)
 	for i := range members {
 		one := options
@@ -91,6 +90,15 @@ func NewCluster(options Options, size int, each ...MemberOption) ([]*Server, err
 	}
 	for _, m := range members {
 		m.Flags = append(m.Flags, "--initial-cluster="+InitialCluster(members))
+	}
+	return members, nil
+}
+
+// NewCluster starts the members of PrepareCluster. The first one leads when it returns.
+func NewCluster(options Options, size int, each ...MemberOption) ([]*Server, error) {
+	members, err := PrepareCluster(options, size, each...)
+	if err != nil {
+		return nil, err
 	}
 	leader, err := 0, StartAll(members...)
 	if err == nil {

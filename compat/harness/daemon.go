@@ -30,6 +30,9 @@ func (d *Daemon) Exited() <-chan struct{} { return d.process.done }
 // Ending tells how it ended, once it has.
 func (d *Daemon) Ending() string { return d.process.command.ProcessState.String() }
 
+// Succeeded reports whether its exit status was 0. Requires: Exited is closed.
+func (d *Daemon) Succeeded() bool { return d.process.command.ProcessState.Success() }
+
 // Err is nil while it runs, and then says how it ended.
 func (d *Daemon) Err() error {
 	select {

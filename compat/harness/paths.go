@@ -3,6 +3,7 @@
 package harness
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -24,11 +25,12 @@ func Root() string {
 // Tool gives the path of a tool that compat/tools/build makes (etcd, etcdctl, etcdutl,
 // kube-apiserver). KEELSON_TOOLS names another folder. A missing tool is an error, never a skip.
 func Tool(name string) (string, error) {
-	folder := os.Getenv("KEELSON_TOOLS")
-	if folder == "" {
-		folder = filepath.Join(Root(), "compat", "bin")
-	}
-	return executable(filepath.Join(folder, name), "run compat/tools/build "+name)
+	return executable(filepath.Join(ToolsDir(), name), "run compat/tools/build "+name)
+}
+
+// ToolsDir is the directory of the tools.
+func ToolsDir() string {
+	return cmp.Or(os.Getenv("KEELSON_TOOLS"), filepath.Join(Root(), "compat", "bin"))
 }
 
 // KeelsonBinary gives the server under test: KEELSON_BIN, or the release build.

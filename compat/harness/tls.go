@@ -32,8 +32,11 @@ type authority struct {
 }
 
 // NewTLS writes a fresh authority and its certificates to `folder`.
-func NewTLS(folder string) (*TLS, error) {
-	ca, err := newAuthority()
+func NewTLS(folder string) (*TLS, error) { return NewTLSValidFor(folder, 24*time.Hour) }
+
+// NewTLSValidFor is NewTLS with another lifetime of the authority and of all its certificates.
+func NewTLSValidFor(folder string, lifetime time.Duration) (*TLS, error) {
+	ca, err := newAuthority(time.Now().Add(lifetime))
 	if err != nil {
 		return nil, err
 	}
@@ -68,10 +71,31 @@ func clientTemplate(commonName string) *x509.Certificate {
 
 // ForUser returns a copy whose client certificate has this common name.
 func (t *TLS) ForUser(commonName string) (*TLS, error) {
+	pair, err := t.Issue(pkix.Name{CommonName: commonName})
 	user := *t
-	base := filepath.Join(filepath.Dir(t.CAFile), "user-"+rand.Text())
-	user.ClientCert, user.ClientKey = base+".pem", base+".key"
-	return &user, t.ca.issue(clientTemplate(commonName), user.ClientCert, user.ClientKey)
+	user.ClientCert, user.ClientKey = pair.Cert, pair.Key
+	return &user, err
+}
+
+// KeyPair names the files of a certificate and its key.
+type KeyPair struct{ Cert, Key string }
+
+// Issue writes a certificate for a client, or for a server with these names and IP addresses.
+func (t *TLS) Issue(subject pkix.Name, hosts ...string) (KeyPair, error) {
+	template := &x509.Certificate{Subject: subject, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
+	if len(hosts) > 0 {
+		template.ExtKeyUsage = append(template.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
+	}
+	for _, host := range hosts {
+		if address := net.ParseIP(host); address != nil {
+			template.IPAddresses = append(template.IPAddresses, address)
+		} else {
+			template.DNSNames = append(template.DNSNames, host)
+		}
+	}
+	base := filepath.Join(filepath.Dir(t.CAFile), "issued-"+rand.Text())
+	pair := KeyPair{Cert: base + ".pem", Key: base + ".key"}
+	return pair, t.ca.issue(template, pair.Cert, pair.Key)
 }
 
 // WriteCRL writes a revocation list in DER that revokes the client certificate.
@@ -115,7 +139,7 @@ func (t *TLS) ClientConfig(withCert bool) (*tls.Config, error) {
 	return config, nil
 }
 
-func newAuthority() (*authority, error) {
+func newAuthority(expiry time.Time) (*authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
@@ -126,7 +150,7 @@ func newAuthority() (*authority, error) {
 		BasicConstraintsValid: true,
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
-	if err := stamp(template); err != nil {
+	if err := stamp(template, expiry); err != nil {
 		return nil, err
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
@@ -143,7 +167,7 @@ func (a *authority) issue(template *x509.Certificate, certFile, keyFile string) 
 		return err
 	}
 	template.KeyUsage = x509.KeyUsageDigitalSignature
-	if err := stamp(template); err != nil {
+	if err := stamp(template, a.cert.NotAfter); err != nil {
 		return err
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, &key.PublicKey, a.key)
@@ -160,14 +184,14 @@ func (a *authority) issue(template *x509.Certificate, certFile, keyFile string) 
 	return writePEM(keyFile, "EC PRIVATE KEY", keyDER)
 }
 
-func stamp(template *x509.Certificate) error {
+func stamp(template *x509.Certificate, expiry time.Time) error {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 100))
 	if err != nil {
 		return err
 	}
 	template.SerialNumber = serial
 	template.NotBefore = time.Now().Add(-time.Hour)
-	template.NotAfter = time.Now().Add(24 * time.Hour)
+	template.NotAfter = expiry
 	return nil
 }
 
