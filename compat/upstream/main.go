@@ -8,12 +8,11 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"keelson/compat/harness"
+	"keelson/compat/harness/builder"
 	"keelson/compat/upstream/kubernetes"
 	"keelson/compat/upstream/suite"
 )
@@ -36,11 +35,7 @@ func main() {
 		fmt.Fprintf(os.Stderr, "conformance: %v\nSee ./dev conformance --help.\n", err)
 		os.Exit(exitUsage)
 	}
-	// A closed standard output must not end the program before it has cleaned up.
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-	ctx, restoreSignals := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	// A later signal skips the cleanup. The delay is for wrappers, such as timeout(1), that send two at once.
-	context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, restoreSignals) })
+	ctx := harness.InterruptContext()
 	if err := run(ctx, options); err != nil {
 		fmt.Fprintln(os.Stderr, "conformance:", err)
 		if ctx.Err() != nil {
@@ -59,7 +54,10 @@ func run(ctx context.Context, options options) error {
 	for _, note := range options.notes {
 		fmt.Println(note)
 	}
-	if err := buildServer(ctx, options.config.Backend); err != nil {
+	if err := builder.Packages(ctx, options.packages...); err != nil {
+		return err
+	}
+	if err := builder.Server(ctx, options.config.Backend); err != nil {
 		return err
 	}
 	var reports []*report
@@ -82,7 +80,7 @@ func run(ctx context.Context, options options) error {
 
 func runSuite(ctx context.Context, s suite.Suite, config suite.Config, r *report) (err error) {
 	defer r.startHeartbeat()()
-	if err := buildTools(ctx, s.Tools(config.Backend)...); err != nil {
+	if err := builder.Tools(ctx, s.Tools(config.Backend)...); err != nil {
 		return err
 	}
 	if err := os.Mkdir(config.LogDir, 0o755); err != nil {

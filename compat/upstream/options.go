@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"keelson/compat/harness"
+	"keelson/compat/harness/builder"
 	"keelson/compat/upstream/etcdtests"
 	"keelson/compat/upstream/kubernetes"
 	"keelson/compat/upstream/suite"
@@ -27,6 +28,8 @@ BACKEND is native (default), sqlite, postgres, mysql or memory; or, for comparis
   --parallel N         tests to run at once (default: chosen by each suite)
   --output DIR         empty or new directory for the summary, JUnit XML and logs
                        (default: a new one under build/conformance)
+  --nodes real         run 461 Kubernetes specs on two real nodes with rebuilt images; needs root.
+                       Other suites then run only if named (default: simulated, which runs 221)
   --watch-cache=false  make kube-apiserver send every list and watch to the store
 
 To run the Kubernetes specs against an existing store:
@@ -43,12 +46,11 @@ KEELSON_BIN names a server to test instead of the release build; KEELSON_TOOLS a
 Exit status: 0 success, 1 a failed or skipped test or an empty selection, 2 usage error, 130 interrupted.
 `
 
-var backends = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL, harness.Memory, harness.Etcd, harness.Kine}
-
 // options is a valid command line.
 type options struct {
 	config      suite.Config // without the directories
 	suites      []suite.Suite
+	packages    []string // Debian's, to install first
 	suitesNamed bool     // by --suite
 	notes       []string // why suites were left out
 	output      string
@@ -71,6 +73,10 @@ func parseOptions(arguments []string, help io.Writer) (options, error) {
 	flags.BoolVar(&o.config.Quick, "quick", false, "")
 	flags.IntVar(&o.config.Parallel, "parallel", 0, "")
 	flags.StringVar(&o.output, "output", "", "")
+	flags.Func("nodes", "", func(text string) error {
+		kube.RealNodes = text == "real"
+		return harness.Expect(kube.RealNodes || text == "simulated", "choose real or simulated")
+	})
 	flags.BoolVar(&kube.WatchCache, "watch-cache", true, "")
 	flags.Func("endpoints", "", appendList(&kube.External.Endpoints))
 	flags.StringVar(&kube.External.CAFile, "cacert", "", "")
@@ -79,12 +85,7 @@ func parseOptions(arguments []string, help io.Writer) (options, error) {
 	flags.StringVar(&kube.External.Prefix, "key-prefix", "", "")
 	flags.BoolVar(&kube.External.Compact, "allow-compaction", false, "")
 
-	var positional []string
-	err := flags.Parse(arguments)
-	for err == nil && flags.NArg() > 0 { // flags may follow the backend
-		positional = append(positional, flags.Arg(0))
-		err = flags.Parse(flags.Args()[1:])
-	}
+	positional, err := harness.ParseMixed(flags, arguments)
 	if errors.Is(err, flag.ErrHelp) {
 		fmt.Fprintf(help, usage, strings.Join(suiteNames(all), ", "), kubernetes.DefaultPrefix)
 	}
@@ -97,6 +98,13 @@ func parseOptions(arguments []string, help io.Writer) (options, error) {
 	if o.config.Backend, err = chooseBackend(positional, &kube.External); err != nil {
 		return o, err
 	}
+	if kube.RealNodes && len(names) == 0 {
+		names = []string{kube.Name()}
+	}
+	if kube.RealNodes && !slices.Contains(names, kube.Name()) {
+		return o, errors.New("--nodes real needs the suite kubernetes")
+	}
+	o.packages = kube.Packages()
 	err = o.chooseSuites(all, names)
 	return o, err
 }
@@ -118,8 +126,8 @@ func chooseBackend(positional []string, external *kubernetes.Store) (harness.Kin
 		return "", errors.New("--cacert, --cert, --key, --key-prefix and --allow-compaction need --endpoints")
 	case len(positional) == 0:
 		return harness.Native, nil
-	case len(positional) > 1 || !slices.Contains(backends, harness.Kind(positional[0])):
-		return "", fmt.Errorf("unknown backend %q; choose one of %v", strings.Join(positional, " "), backends)
+	case len(positional) > 1 || !slices.Contains(builder.Backends, harness.Kind(positional[0])):
+		return "", fmt.Errorf("unknown backend %q; choose one of %v", strings.Join(positional, " "), builder.Backends)
 	default:
 		return harness.Kind(positional[0]), nil
 	}

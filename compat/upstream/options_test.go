@@ -16,6 +16,7 @@ func TestBackendAndSuites(t *testing.T) {
 	for line, want := range map[string]string{
 		"":                                   "native kubernetes etcd-common etcd-e2e",
 		"--quick sqlite --suite etcd-common": "sqlite etcd-common",
+		"postgres --nodes real":              "postgres kubernetes",
 		"--endpoints 127.0.0.1:2379":         "external kubernetes",
 	} {
 		o, err := parseOptions(strings.Fields(line), io.Discard)
@@ -38,6 +39,8 @@ func TestUsageErrors(t *testing.T) {
 		"--endpoints a:1 --suite etcd-e2e":   "cannot run etcd-e2e",
 		"--allow-compaction":                 "need --endpoints",
 		"--suite kubernetes,x":               "unknown suite",
+		"--nodes fake":                       "real or simulated",
+		"--nodes real --suite etcd-e2e":      "needs the suite kubernetes",
 		"--run (":                            "regexp",
 		"--parallel -1":                      "negative",
 	} {

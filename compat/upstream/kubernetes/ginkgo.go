@@ -8,10 +8,13 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"keelson/compat/harness"
+	"keelson/compat/localkube"
 	"keelson/compat/upstream/suite"
 )
 
@@ -25,10 +28,10 @@ func runSpecs(ctx context.Context, j job) error {
 	defer log.Close()
 	sendResult := func(result suite.Result) { send(event{Result: &result}) }
 	output := io.MultiWriter(log, &progressParser{specs: j.Specs, report: sendResult})
-	command := exec.CommandContext(ctx, j.Tools["ginkgo"], fmt.Sprintf("--procs=%d", j.Parallel),
-		"--focus="+focus(j.Specs), "--timeout=2h", "--no-color", "--silence-skips", "-v",
-		"--output-dir="+j.WorkDir, "--json-report="+reportFile, j.Tools["kube-e2e.test"], "--",
-		"--kubeconfig="+j.path(kubeconfigFile), "--provider=skeleton", "--dump-logs-on-failure=false")
+	command := exec.CommandContext(ctx, "ginkgo", fmt.Sprintf("--procs=%d", j.Parallel),
+		"--focus="+focus(j.Specs), "--timeout=4h", "--no-color", "--silence-skips", "-v",
+		"--output-dir="+localkube.Path(), "--json-report="+reportFile, filepath.Join(harness.ToolsDir(), "kube-e2e.test"), "--",
+		"--kubeconfig="+localkube.AdministratorKubeconfig(), "--provider=skeleton", "--dump-logs-on-failure=false")
 	command.Stdout, command.Stderr = output, output
 	command.WaitDelay = 10 * time.Second // the children of a killed Ginkgo may keep its output open
 	runErr := command.Run()
@@ -36,7 +39,7 @@ func runSpecs(ctx context.Context, j job) error {
 		return context.Cause(ctx)
 	}
 	var results []suite.Result
-	content, err := os.ReadFile(j.path(reportFile))
+	content, err := os.ReadFile(localkube.Path(reportFile))
 	if err == nil {
 		results, err = parseReport(content, j.Specs)
 	}

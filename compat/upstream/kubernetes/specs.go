@@ -1,12 +1,14 @@
 package kubernetes
 
 import (
-	"context"
 	_ "embed"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+
+	"go.yaml.in/yaml/v2"
 
 	"keelson/compat/upstream/suite"
 )
@@ -17,12 +19,24 @@ var specList string
 // compactionSpec is part of the name of the one spec that waits for a compaction.
 const compactionSpec = "has been compacted away"
 
+// outsideServerSpec is part of the name of the spec that gives a pod the address of a public DNS server.
+const outsideServerSpec = "should support configurable pod DNS nameservers"
+
 // slowSpec matches the specs that run one at a time, and one that waits for five minutes.
 var slowSpec = regexp.MustCompile(`\[Serial\]|CronJob should not schedule jobs when suspended`)
 
-func selectSpecs(config suite.Config) (names []string) {
-	for name := range strings.SplitSeq(strings.TrimSpace(specList), "\n") {
-		if !strings.HasPrefix(name, "#") && config.Selects(name) && !(config.Quick && slowSpec.MatchString(name)) {
+func simulatedNodeSpecs() []string {
+	lines := strings.Split(strings.TrimSpace(specList), "\n")
+	return slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, "#") })
+}
+
+func realNodeSpecs(upstream []string) []string {
+	return slices.DeleteFunc(slices.Clone(upstream), func(name string) bool { return strings.Contains(name, outsideServerSpec) })
+}
+
+func selectSpecs(specs []string, config suite.Config) (names []string) {
+	for _, name := range specs {
+		if config.Selects(name) && !(config.Quick && slowSpec.MatchString(name)) {
 			names = append(names, name)
 		}
 	}
@@ -44,12 +58,16 @@ func specName(texts ...string) string {
 	return strings.Join(strings.Fields(strings.Join(texts, " ")), " ")
 }
 
-// countUpstreamSpecs counts the entries in Kubernetes' own list of conformance specs.
-func countUpstreamSpecs(ctx context.Context) (int, error) {
-	module, err := suite.ModuleDir(ctx, toolsManifest, "k8s.io/kubernetes")
+// readUpstreamSpecs returns the names in Kubernetes' own list of conformance specs.
+func readUpstreamSpecs(module string) (names []string, err error) {
+	content, err := os.ReadFile(filepath.Join(module, "test/conformance/testdata/conformance.yaml"))
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	list, err := os.ReadFile(filepath.Join(module, "test/conformance/testdata/conformance.yaml"))
-	return strings.Count(string(list), "\n  codename: "), err
+	var specs []struct{ Codename string }
+	err = yaml.Unmarshal(content, &specs)
+	for _, spec := range specs {
+		names = append(names, specName(spec.Codename))
+	}
+	return names, err
 }

@@ -12,7 +12,7 @@ import (
 )
 
 func TestFocusMatchesExactlyTheSelection(t *testing.T) {
-	all, quick := selectSpecs(suite.Config{}), selectSpecs(suite.Config{Quick: true})
+	all, quick := selectSpecs(simulatedNodeSpecs(), suite.Config{}), selectSpecs(simulatedNodeSpecs(), suite.Config{Quick: true})
 	if len(all) != 221 || len(quick) != 192 {
 		t.Errorf("%d specs, %d quick ones: update docs/conformance.md and this test", len(all), len(quick))
 	}
@@ -23,8 +23,22 @@ func TestFocusMatchesExactlyTheSelection(t *testing.T) {
 			t.Errorf("the focus is not exact for %q", name)
 		}
 	}
-	if names := selectSpecs(suite.Config{Pattern: regexp.MustCompile(compactionSpec)}); len(names) != 1 {
+	if names := selectSpecs(simulatedNodeSpecs(), suite.Config{Pattern: regexp.MustCompile(compactionSpec)}); len(names) != 1 {
 		t.Errorf("expected one compaction spec, got %q", names)
+	}
+}
+
+func TestRealNodesRunAllSpecsButOne(t *testing.T) {
+	module := harness.MustValue(suite.ModuleDir(t.Context(), toolsManifest, "k8s.io/kubernetes"))(t)
+	upstream := harness.MustValue(readUpstreamSpecs(module))(t)
+	onRealNodes := realNodeSpecs(upstream)
+	if len(upstream) != 462 || len(onRealNodes) != 461 {
+		t.Errorf("%d of %d specs: update docs/conformance.md and this test", len(onRealNodes), len(upstream))
+	}
+	for _, name := range simulatedNodeSpecs() {
+		if !slices.Contains(onRealNodes, name) {
+			t.Errorf("%q runs only on simulated nodes", name)
+		}
 	}
 }
 

@@ -1,30 +1,32 @@
-// Package kubernetes runs Kubernetes' [Conformance] specs on a real control plane whose nodes KWOK simulates.
+// Package kubernetes runs Kubernetes' [Conformance] specs on a real control plane, with real nodes or with nodes that
+// KWOK simulates.
 //
-// kube-apiserver dials the made-up addresses of pods and services, so a worker process runs the control plane
-// and the specs in a loopback-only network namespace. The store stays outside, behind a tunnel.
+// A worker process runs the cluster and the specs in namespaces that have no route out: see package localkube.
+// It reaches an existing store through a tunnel.
 package kubernetes
 
 import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"keelson/compat/harness"
+	"keelson/compat/localkube"
 	"keelson/compat/upstream/netns"
 	"keelson/compat/upstream/suite"
 )
 
-const (
-	toolsManifest   = "kube_conformance"
-	defaultParallel = 16 // the specs mostly wait
-)
+const toolsManifest = "kube_conformance"
 
 // Suite implements suite.Suite.
 type Suite struct {
+	RealNodes  bool
 	WatchCache bool  // kube-apiserver's --watch-cache
 	External   Store // the store of the backend suite.External, after Normalize
 }
@@ -33,65 +35,82 @@ func (*Suite) Name() string { return "kubernetes" }
 
 func (*Suite) Supports(harness.Kind) error { return nil }
 
-func (*Suite) Tools(harness.Kind) []string {
-	return []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kwok", "ginkgo", "kube-e2e.test"}
+func (s *Suite) Tools(harness.Kind) []string {
+	nodes := []string{"kwok"}
+	if s.RealNodes {
+		nodes = slices.Concat(localkube.NodeTools, imageTools)
+	}
+	return slices.Concat(localkube.ControlPlaneTools, nodes, []string{"ginkgo", "kube-e2e.test"})
 }
 
-func (s *Suite) Run(ctx context.Context, config suite.Config, report suite.Reporter) error {
-	specs, err := s.plan(ctx, config, report)
-	if err != nil || len(specs) == 0 {
+// Packages lists the Debian packages that the tools and the run need.
+func (s *Suite) Packages() []string {
+	if s.RealNodes {
+		return slices.Concat(localkube.NodePackages, imagePackages)
+	}
+	return nil
+}
+
+func (s *Suite) Run(ctx context.Context, config suite.Config, report suite.Reporter) (err error) {
+	j, err := s.plan(ctx, config, report)
+	if err != nil || len(j.Specs) == 0 {
 		return err
 	}
 	if err := netns.Check(ctx); err != nil {
 		return err
 	}
-	j := job{
-		Specs: specs, Parallel: min(cmp.Or(config.Parallel, defaultParallel), len(specs)), WatchCache: s.WatchCache,
-		LogDir: config.LogDir, WorkDir: config.WorkDir, Tools: map[string]string{},
+	workspace, err := localkube.NewWorkspace()
+	if err != nil {
+		return err
 	}
-	for _, name := range s.Tools(config.Backend) {
-		if j.Tools[name], err = harness.Tool(name); err != nil {
+	defer func() { err = errors.Join(err, workspace.Remove()) }()
+	if s.RealNodes {
+		if err := workspace.PrepareNodes(); err != nil {
 			return err
 		}
 	}
-	if j.KWOKModule, err = suite.ModuleDir(ctx, toolsManifest, "sigs.k8s.io/kwok"); err != nil {
-		return err
+	if config.Backend != suite.External {
+		return runWorker(ctx, workspace, j, report)
 	}
-	run := func(ctx context.Context, store Store) error {
-		j.Store = store
-		tunnel, err := startTunnel(j.path(tunnelSocket), store.addresses())
+	return withExternalStore(ctx, s.External, report, func(ctx context.Context, store Store) error {
+		j.External = store
+		tunnel, err := startTunnel(filepath.Join(workspace.Dir, tunnelSocket), store.addresses())
 		if err != nil {
 			return err
 		}
 		defer tunnel.Close()
-		if err := runWorker(ctx, j, report); err != nil {
-			return err
-		}
-		return checkCacheConsistency(j.logFile("kube-apiserver"))
-	}
-	if config.Backend == suite.External {
-		return withExternalStore(ctx, s.External, report, run)
-	}
-	return withLocalStore(ctx, config, report, run)
+		return runWorker(ctx, workspace, j, report)
+	})
 }
 
-// plan announces the selected specs and returns those that can run.
-func (s *Suite) plan(ctx context.Context, config suite.Config, report suite.Reporter) (specs []string, err error) {
-	total, err := countUpstreamSpecs(ctx)
-	if err != nil {
-		return nil, err
+// plan announces the selected specs, and returns a job with those that can run.
+func (s *Suite) plan(ctx context.Context, config suite.Config, report suite.Reporter) (j job, err error) {
+	j = job{Backend: config.Backend, RealNodes: s.RealNodes, WatchCache: s.WatchCache, LogDir: config.LogDir}
+	if j.KubernetesModule, err = suite.ModuleDir(ctx, toolsManifest, "k8s.io/kubernetes"); err != nil {
+		return j, err
 	}
-	selected := selectSpecs(config)
-	report.Plan(suite.Plan{Tests: selected, Total: total, Qualifier: "on simulated nodes"})
+	upstream, err := readUpstreamSpecs(j.KubernetesModule)
+	if err != nil {
+		return j, err
+	}
+	// The specs mostly wait, but containers take CPU time to start.
+	specs, qualifier, parallel := realNodeSpecs(upstream), "on real nodes with rebuilt images", 12
+	if !s.RealNodes {
+		specs, qualifier, parallel = simulatedNodeSpecs(), "on simulated nodes", 16
+		j.KWOKModule, err = suite.ModuleDir(ctx, toolsManifest, "sigs.k8s.io/kwok")
+	}
+	selected := selectSpecs(specs, config)
+	report.Plan(suite.Plan{Tests: selected, Total: len(upstream), Qualifier: qualifier})
 	for _, name := range selected {
 		if config.Backend == suite.External && !s.External.Compact && strings.Contains(name, compactionSpec) {
 			report.Result(suite.Result{Name: name, Outcome: suite.NotApplicable,
 				Reason: "needs --allow-compaction, which affects all keys in the store"})
 		} else {
-			specs = append(specs, name)
+			j.Specs = append(j.Specs, name)
 		}
 	}
-	return specs, nil
+	j.Parallel = min(cmp.Or(config.Parallel, parallel), len(j.Specs))
+	return j, err
 }
 
 // checkCacheConsistency fails if kube-apiserver's watch cache differed from the store, which no spec would notice.

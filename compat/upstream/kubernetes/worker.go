@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"keelson/compat/harness"
+	"keelson/compat/localkube"
 	"keelson/compat/upstream/netns"
 	"keelson/compat/upstream/suite"
 )
@@ -20,16 +22,15 @@ const WorkerArgument = "internal-kubernetes-worker"
 
 // job is the worker's standard input, as JSON.
 type job struct {
-	Store           Store
-	Specs           []string
-	Parallel        int
-	WatchCache      bool
-	LogDir, WorkDir string
-	KWOKModule      string            // the directory of KWOK's source
-	Tools           map[string]string // paths by name
+	Backend                      harness.Kind
+	External                     Store // if that is the backend; reached through the tunnel
+	RealNodes, WatchCache        bool
+	Specs                        []string
+	Parallel                     int
+	LogDir                       string
+	KubernetesModule, KWOKModule string // directories of their source
 }
 
-func (j job) path(name string) string    { return filepath.Join(j.WorkDir, name) }
 func (j job) logFile(name string) string { return filepath.Join(j.LogDir, name+".log") }
 
 // event is one line of the worker's standard output, as JSON. One field is set.
@@ -42,8 +43,8 @@ type event struct {
 // send is safe for concurrent use: it writes once, and os.File serializes writes.
 func send(e event) { _ = json.NewEncoder(os.Stdout).Encode(e) }
 
-// runWorker runs the job in a new network namespace. All its processes have exited when it returns.
-func runWorker(ctx context.Context, j job, report suite.Reporter) error {
+// runWorker runs the job in the workspace's namespaces. All its processes have exited when it returns.
+func runWorker(ctx context.Context, workspace *localkube.Workspace, j job, report suite.Reporter) error {
 	input, err := json.Marshal(j)
 	if err != nil {
 		return err
@@ -54,12 +55,8 @@ func runWorker(ctx context.Context, j job, report suite.Reporter) error {
 		cancel()
 		_, _ = io.Copy(io.Discard, events) // ends when the worker has exited
 	}()
-	command := netns.Command(ctx, "/proc/self/exe", WorkerArgument)
+	command := workspace.Command(ctx, WorkerArgument)
 	command.Stdin, command.Stdout, command.Stderr = bytes.NewReader(input), output, os.Stderr
-	command.Dir = j.WorkDir
-	// The user's kubeconfig, proxies and other settings must not reach the specs.
-	command.Env = []string{"HOME=" + j.WorkDir, "TMPDIR=" + j.WorkDir,
-		"PATH=" + filepath.Dir(j.Tools["kubectl"]) + ":" + os.Getenv("PATH")}
 	go func() { output.CloseWithError(netns.Run(command)) }()
 
 	var workerErr error
@@ -80,7 +77,7 @@ func runWorker(ctx context.Context, j job, report suite.Reporter) error {
 	}
 }
 
-// WorkerMain runs the control plane and the specs, and returns an exit status. It leaves its processes running:
+// WorkerMain runs the cluster and the specs, and returns an exit status. It leaves its processes running:
 // they end with the namespace.
 func WorkerMain() int {
 	if err := work(); err != nil {
@@ -95,12 +92,42 @@ func work() error {
 	if err := json.NewDecoder(os.Stdin).Decode(&j); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancelCause(context.Background())
-	defer cancel(nil)
-	send(event{Progress: "starting the control plane"})
-	if err := startControlPlane(ctx, j, cancel); err != nil {
+	ctx, supervisor := localkube.Supervise(context.Background(), j.LogDir)
+	if j.Backend == suite.External {
+		egress := localkube.Path("egress.yaml")
+		if err := os.WriteFile(egress, fmt.Appendf(nil, egressConfig, localkube.Path(tunnelSocket)), 0o600); err != nil {
+			return err
+		}
+		return runCluster(ctx, supervisor, j, append(j.External.apiServerFlags(), "--egress-selector-config-file="+egress))
+	}
+	send(event{Progress: fmt.Sprintf("starting %s", j.Backend)})
+	local, err := supervisor.StartStore(j.Backend)
+	if err != nil {
+		return err
+	}
+	store := Store{Endpoints: local.Endpoints(), Prefix: "/registry", Compact: true}
+	if err := runCluster(ctx, supervisor, j, store.apiServerFlags()); err != nil {
+		return err
+	}
+	return local.CheckEncryption()
+}
+
+func runCluster(ctx context.Context, supervisor *localkube.Supervisor, j job, storeFlags []string) error {
+	send(event{Progress: "starting the control plane and the nodes"})
+	controlPlane, err := supervisor.StartControlPlane(ctx, append(storeFlags, fmt.Sprintf("--watch-cache=%t", j.WatchCache))...)
+	if err != nil {
+		return err
+	}
+	startNodes := startSimulatedNodes
+	if j.RealNodes {
+		startNodes = startRealNodes
+	}
+	if err := startNodes(ctx, controlPlane, j); err != nil {
 		return err
 	}
 	send(event{Progress: fmt.Sprintf("running the specs, up to %d at once", j.Parallel)})
-	return runSpecs(ctx, j)
+	if err := runSpecs(ctx, j); err != nil {
+		return err
+	}
+	return checkCacheConsistency(j.logFile("kube-apiserver"))
 }

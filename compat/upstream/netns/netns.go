@@ -1,5 +1,6 @@
 // Package netns runs a command in a network namespace that has only a loopback interface. The command can use
-// fixed ports and cannot reach any other host. It also gets a PID namespace, so that no descendant outlives it.
+// fixed ports and cannot reach any other host. It also gets PID and IPC namespaces, so that no descendant and no
+// shared memory outlives it.
 //
 // The first process of the namespace is the calling program, started again: see init.
 package netns
@@ -13,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -29,7 +31,7 @@ func Command(ctx context.Context, program string, arguments ...string) *exec.Cmd
 	command := exec.CommandContext(ctx, "/proc/self/exe")
 	command.Args = append([]string{initName, program}, arguments...)
 	attributes := &syscall.SysProcAttr{
-		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWPID | syscall.CLONE_NEWNS,
+		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWPID | syscall.CLONE_NEWNS | syscall.CLONE_NEWIPC,
 		Setpgid:    true, // Ctrl-C goes to the caller alone
 		Pdeathsig:  syscall.SIGKILL,
 	}
@@ -68,7 +70,7 @@ func init() {
 	if os.Args[0] != initName || os.Getpid() != 1 {
 		return
 	}
-	status, err := 1, errors.Join(mountProc(), configureLoopback())
+	status, err := 1, errors.Join(mountProc(), mountSharedMemory(), configureLoopback())
 	if err == nil {
 		status, err = supervise(os.Args[1:])
 	}
@@ -85,6 +87,14 @@ func mountProc() error {
 		err = unix.Mount("proc", "/proc", "proc", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, "")
 	}
 	return os.NewSyscallError("mount /proc", err)
+}
+
+// mountSharedMemory gives the namespace its own /dev/shm, where a killed PostgreSQL leaves files.
+func mountSharedMemory() error {
+	if strings.HasPrefix(os.TempDir(), "/dev/shm") { // that would hide the command's files
+		return nil
+	}
+	return os.NewSyscallError("mount /dev/shm", unix.Mount("tmpfs", "/dev/shm", "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, ""))
 }
 
 func configureLoopback() error {

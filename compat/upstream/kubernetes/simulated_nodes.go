@@ -8,10 +8,11 @@ import (
 	"path/filepath"
 	"strings"
 
+	"keelson/compat/localkube"
 	"keelson/compat/upstream/netns"
 )
 
-const nodeCount = 3
+const simulatedNodeCount = 3
 
 // KWOK manages only the nodes with the label `simulated`, because one spec creates a node of its own.
 const nodeManifest = `apiVersion: v1
@@ -36,11 +37,11 @@ var stages = []struct{ file, condition string }{
 		`.spec.containers | all(if .command then .command[-1] == "exit 0" else .image | test("busybox") end)`},
 }
 
-func (c controlPlane) startNodes(ctx context.Context) error {
-	flags := []string{"--kubeconfig=" + c.path(kubeconfigFile), "--manage-nodes-with-label-selector=simulated=true",
+func startSimulatedNodes(ctx context.Context, c *localkube.ControlPlane, j job) error {
+	command := []string{"kwok", "--kubeconfig=" + localkube.AdministratorKubeconfig(), "--manage-nodes-with-label-selector=simulated=true",
 		"--node-lease-duration-seconds=40", "--node-ip=" + netns.Address, "--cidr=10.244.0.1/16"}
 	for _, stage := range stages {
-		original, err := os.ReadFile(filepath.Join(c.KWOKModule, "kustomize", "stage", stage.file))
+		original, err := os.ReadFile(filepath.Join(j.KWOKModule, "kustomize", "stage", stage.file))
 		if err != nil {
 			return err
 		}
@@ -48,23 +49,23 @@ func (c controlPlane) startNodes(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("cannot adapt KWOK's %s: %w", stage.file, err)
 		}
-		file := c.path(filepath.Base(stage.file))
+		file := localkube.Path(filepath.Base(stage.file))
 		if err := os.WriteFile(file, []byte(narrowed), 0o600); err != nil {
 			return err
 		}
-		flags = append(flags, "--config="+file)
+		command = append(command, "--config="+file)
 	}
 	var node string
-	for i := range nodeCount {
+	for i := range simulatedNodeCount {
 		node = fmt.Sprintf("node-%d", i+1)
-		if err := c.request(ctx, http.MethodPost, "/api/v1/nodes", fmt.Sprintf(nodeManifest, node)); err != nil {
+		if _, err := c.Request(ctx, http.MethodPost, "/api/v1/nodes", fmt.Sprintf(nodeManifest, node)); err != nil {
 			return err
 		}
 	}
-	if err := c.start("kwok", flags...); err != nil {
+	if _, err := c.Start("kwok", command...); err != nil {
 		return err
 	}
-	return c.await(ctx, "kwok", "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/"+node)
+	return c.AwaitPath(ctx, "kwok", "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/"+node)
 }
 
 // narrowStage adds a condition, unless it is empty, to the selector in a stage's YAML.

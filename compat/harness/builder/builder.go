@@ -1,4 +1,5 @@
-package main
+// Package builder builds what the commands `./dev conformance` and `./dev kube` run. Output goes to standard error.
+package builder
 
 import (
 	"context"
@@ -6,25 +7,29 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"keelson/compat/harness"
-	"keelson/compat/upstream/suite"
 )
 
-// buildServer builds the backend's server, unless the environment provides it.
-func buildServer(ctx context.Context, backend harness.Kind) error {
-	// The suites start programs in other directories.
+// Backends lists the stores that the commands can start.
+var Backends = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL, harness.Memory, harness.Etcd, harness.Kine}
+
+// Server builds the backend's server, unless the environment provides it. Other kinds, such as an existing store,
+// need none.
+func Server(ctx context.Context, backend harness.Kind) error {
+	// Programs are started in other directories.
 	for _, variable := range []string{"KEELSON_BIN", "KEELSON_TOOLS"} {
 		if err := makeAbsolute(variable); err != nil {
 			return err
 		}
 	}
 	switch {
-	case backend == suite.External:
+	case !slices.Contains(Backends, backend):
 		return nil
 	case backend == harness.Etcd || backend == harness.Kine:
-		return buildTools(ctx, string(backend))
+		return Tools(ctx, string(backend))
 	case os.Getenv("KEELSON_BIN") != "":
 		_, err := harness.KeelsonBinary()
 		return err
@@ -46,13 +51,18 @@ func makeAbsolute(variable string) error {
 	return os.Setenv(variable, path)
 }
 
-// buildTools builds the tools that are missing or outdated, unless KEELSON_TOOLS names another directory.
-func buildTools(ctx context.Context, names ...string) error {
+// Tools builds the tools that are missing or outdated, unless KEELSON_TOOLS names another directory.
+func Tools(ctx context.Context, names ...string) error {
 	compat := filepath.Join(harness.Root(), "compat")
 	if dir := os.Getenv("KEELSON_TOOLS"); len(names) == 0 || dir != "" && dir != filepath.Join(compat, "bin") {
 		return nil
 	}
 	return runBuild(ctx, filepath.Join(compat, "tools", "build"), names...)
+}
+
+// Packages installs the Debian packages that are missing.
+func Packages(ctx context.Context, names ...string) error {
+	return runBuild(ctx, filepath.Join(harness.Root(), "deploy", "install_packages"), names...)
 }
 
 func runBuild(ctx context.Context, program string, arguments ...string) error {

@@ -1,0 +1,118 @@
+// Command kube is `./dev kube`: a local Kubernetes cluster whose store can be swapped. See docs/local_kubernetes.md.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"keelson/compat/harness"
+	"keelson/compat/harness/builder"
+	"keelson/compat/localkube"
+)
+
+const usage = `usage: ./dev kube [BACKEND] [--image FILE]... [--dir DIR]
+       ./dev kube swap BACKEND [--dir DIR]
+
+Starts a Kubernetes cluster with two real nodes, and removes it on Ctrl-C. It needs root (docs/local_kubernetes.md).
+BACKEND is native (default), sqlite, postgres, mysql or memory; or, for comparison, etcd or kine.
+
+swap moves the running cluster to a new store by live migration, while its pods keep running.
+That store cannot be memory or kine.
+
+  --image FILE  an image archive in OCI's layout for the pods, which cannot reach any other registry
+  --dir DIR     for the kubeconfig and the logs; each cluster needs its own (default: build/kube)
+
+KEELSON_BIN names a server to use instead of the release build; KEELSON_TOOLS a directory of prebuilt tools.
+`
+
+const exitUsage = 2
+
+// options is a valid command line, with absolute paths.
+type options struct {
+	Swap    bool
+	Backend harness.Kind
+	Images  []string
+	Dir     string
+}
+
+func defaultDir() string { return filepath.Join(harness.Root(), "build", "kube") }
+
+func (o options) kubeconfig() string { return filepath.Join(o.Dir, "kubeconfig") }
+func (o options) logDir() string     { return filepath.Join(o.Dir, "logs") }
+
+// workspaceLink leads to the control socket. The socket's own path must be short.
+func (o options) workspaceLink() string { return filepath.Join(o.Dir, "workspace") }
+
+func main() {
+	if len(os.Args) == 3 && os.Args[1] == workerArgument {
+		exit(runWorker(os.Args[2]))
+	}
+	o, err := parseOptions(os.Args[1:])
+	if errors.Is(err, flag.ErrHelp) {
+		fmt.Print(usage)
+		return
+	}
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "kube: %v\nSee ./dev kube --help.\n", err)
+		os.Exit(exitUsage)
+	}
+	if ctx := harness.InterruptContext(); o.Swap {
+		exit(requestSwap(ctx, o))
+	} else {
+		exit(runCluster(ctx, o))
+	}
+}
+
+func exit(err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "kube:", err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
+func parseOptions(arguments []string) (options, error) {
+	o := options{Backend: harness.Native, Dir: defaultDir()}
+	flags := flag.NewFlagSet("kube", flag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.Func("dir", "", func(path string) (err error) {
+		o.Dir, err = filepath.Abs(path)
+		return err
+	})
+	flags.Func("image", "", func(path string) error {
+		absolute, err := filepath.Abs(path)
+		o.Images = append(o.Images, absolute)
+		_, statErr := os.Stat(absolute)
+		return errors.Join(err, statErr)
+	})
+	words, err := harness.ParseMixed(flags, arguments)
+	if err != nil {
+		return o, err
+	}
+	backends := builder.Backends
+	if len(words) > 0 && words[0] == "swap" {
+		o.Swap, words, backends = true, words[1:], localkube.SwapDestinations
+	}
+	if o.Swap || len(words) > 0 {
+		o.Backend = harness.Kind(strings.Join(words, " "))
+	}
+	if !slices.Contains(backends, o.Backend) {
+		return o, fmt.Errorf("the backend must be one of %v, not %q", backends, o.Backend)
+	}
+	return o, harness.Expect(!o.Swap || len(o.Images) == 0, "--image cannot be used with swap")
+}
+
+// installDatabase installs the server that a remote backend needs.
+func installDatabase(ctx context.Context, backend harness.Kind) error {
+	if name, ok := map[harness.Kind]string{harness.Postgres: "postgresql", harness.MySQL: "mariadb-server"}[backend]; ok {
+		return builder.Packages(ctx, name)
+	}
+	return nil
+}

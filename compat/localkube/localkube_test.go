@@ -1,0 +1,101 @@
+package localkube
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"keelson/compat/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }
+
+func TestOnlyAbandonedWorkspacesAreRemoved(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	running, killed := harness.MustValue(NewWorkspace())(t), harness.MustValue(NewWorkspace())(t)
+	harness.Must(t, killed.lock.Close())
+	linked, foreign := t.TempDir(), Path(workspacePrefix+"foreign")
+	harness.Must(t, errors.Join(os.WriteFile(filepath.Join(linked, "file"), nil, 0o600), os.Symlink(linked, Path(workspacePrefix+"link")),
+		os.Mkdir(foreign, 0o755), os.Chown(foreign, os.Getuid()+1, -1)))
+
+	harness.Must(t, harness.MustValue(NewWorkspace())(t).Remove())
+	for path, want := range map[string]bool{running.Dir: true, killed.Dir: false, foreign: true, filepath.Join(linked, "file"): true} {
+		if exists(path) != want {
+			t.Errorf("%s exists: %t, expected %t", path, !want, want)
+		}
+	}
+	harness.Must(t, running.Remove())
+}
+
+// greeter listens, and sends its name on each connection.
+func greeter(t *testing.T, name string) string {
+	listener := harness.MustValue(net.Listen("tcp", "127.0.0.1:0"))(t)
+	t.Cleanup(func() { _ = listener.Close() })
+	go func() {
+		for connection, err := listener.Accept(); err == nil; connection, err = listener.Accept() {
+			fmt.Fprintln(connection, name)
+			go io.Copy(io.Discard, connection)
+		}
+	}()
+	return listener.Addr().String()
+}
+
+func TestRelayHoldsNewConnectionsWhilePaused(t *testing.T) {
+	listener := harness.MustValue(net.Listen("tcp", "127.0.0.1:0"))(t)
+	defer listener.Close()
+	relay := NewRelay(listener, greeter(t, "old"))
+	dial := func() *bufio.Reader {
+		return bufio.NewReader(harness.MustValue(net.Dial("tcp", listener.Addr().String()))(t))
+	}
+	early := dial()
+	first := harness.MustValue(early.ReadString('\n'))(t)
+	relay.Pause()
+	if _, err := early.ReadByte(); err == nil {
+		t.Error("a connection survived the pause")
+	}
+	waiting := dial()
+	relay.Resume(greeter(t, "new"))
+	if second := harness.MustValue(waiting.ReadString('\n'))(t); first+second != "old\nnew\n" {
+		t.Errorf("the connections reached %q and %q", first, second)
+	}
+}
+
+func TestCancelledSwapKeepsTheOldStore(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	ctx, supervisor := Supervise(t.Context(), t.TempDir())
+	store := harness.MustValue(NewSwappableStore(harness.MustValue(supervisor.StartStore(harness.Memory))(t)))(t)
+	t.Cleanup(func() { harness.Must(t, store.current.remove()) })
+	client := harness.MustValue((&harness.Server{ClientURL: store.Endpoints()[2]}).Client())(t)
+	defer client.Close()
+
+	// The last swap is not cancelled.
+	for i, cancelAt := range []string{"copying", "replicating", "cutting over", "never"} {
+		harness.Retry(t, func(ctx context.Context) error {
+			_, err := client.Put(ctx, cancelAt, "")
+			return err
+		})
+		swapCtx, cancel := context.WithCancel(ctx)
+		err := store.Swap(swapCtx, harness.SQLite, func(step string) {
+			if strings.HasPrefix(step, cancelAt) {
+				cancel()
+			}
+		})
+		cancel()
+		want := map[bool]harness.Kind{true: harness.SQLite, false: harness.Memory}[cancelAt == "never"]
+		if dirs, _ := filepath.Glob(Path("store*")); (err == nil) != (cancelAt == "never") || store.Backend() != want || len(dirs) != 1 {
+			t.Fatalf("swap %d: %v; the store is %s, with the directories %v", i, err, store.Backend(), dirs)
+		}
+		harness.Retry(t, func(ctx context.Context) error {
+			response, err := client.Get(ctx, cancelAt)
+			return errors.Join(err, harness.Expect(err != nil || response.Count == 1, "the key %s is missing", cancelAt))
+		})
+	}
+	harness.Must(t, context.Cause(ctx))
+}
