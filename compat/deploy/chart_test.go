@@ -83,6 +83,21 @@ func TestDurationsInDays(t *testing.T) {
 	}
 }
 
+func TestPreStopDelay(t *testing.T) {
+	t.Parallel()
+	for flag, want := range map[string]string{
+		"--kube-version=1.30.0":                 "sleep: {seconds: 5}",
+		"--set=terminationGracePeriodSeconds=4": "sleep: {seconds: 2}",
+		"--set=preStopDelaySeconds=0":           "",
+		"--kube-version=1.29.9-eks":             "",
+	} {
+		output, err := helm(t, os.DevNull, "template", chart, flag)
+		if got := regexp.MustCompile(`sleep: .*`).FindString(output); err != nil || got != want {
+			t.Errorf("%s: got %q and %v, expected %q", flag, got, err, want)
+		}
+	}
+}
+
 func TestDisruptionBudgetKeepsQuorum(t *testing.T) {
 	t.Parallel()
 	for replicas, want := range map[string]any{"1": nil, "2": 2, "3": 2, "4": 3, "5": 3} {

@@ -136,6 +136,9 @@ probes:
 
 # A server that stops archives its last changes, and a member also writes a checkpoint of all its data.
 terminationGracePeriodSeconds: 90
+# A deleted pod serves this much longer, until kube-proxy and load balancers send it no new connections.
+# At most half of the grace period is used for it. It needs Kubernetes 1.30.
+preStopDelaySeconds: 5
 
 podSecurityContext:
   runAsNonRoot: true

@@ -103,6 +103,13 @@ spec:
         httpGet: {path: {{ $path }}, port: metrics}
         {{- get $.Values.probes $probe | toYaml | nindent 8 }}
       {{- end }}
+      {{- $delay := min (int .Values.preStopDelaySeconds) (div (int .Values.terminationGracePeriodSeconds) 2) }}
+      {{- /* Older versions reject the sleep action, and the image has no program that could replace it. */}}
+      {{- if and $delay (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}
+      lifecycle:
+        preStop:
+          sleep: {seconds: {{ $delay }}}
+      {{- end }}
       volumeMounts: {{- include "keelson.volumeMounts" $server | nindent 8 }}
   volumes: {{- include "keelson.volumes" $server | nindent 4 }}
 {{- end -}}
