@@ -2,8 +2,13 @@
 
 #include <cstring>
 
+#include "api/base/crc32c_portable.h"
+
 #if defined(__SSE4_2__)
 #include <nmmintrin.h>
+#elif defined(__aarch64__)
+#include <arm_acle.h>
+#include <sys/auxv.h>
 #endif
 
 namespace keelson::base {
@@ -25,25 +30,33 @@ uint32_t crc32c(uint32_t crc, std::string_view bytes) {
   return ~static_cast<uint32_t>(state);
 }
 
-#else
+#elif defined(__aarch64__)
 
 namespace {
-std::array<uint32_t, 256> make_table() {
-  std::array<uint32_t, 256> table{};
-  for (uint32_t i = 0; i < 256; ++i) {
-    uint32_t c = i;
-    for (int k = 0; k < 8; ++k) c = c & 1 ? 0x82f63b78u ^ (c >> 1) : c >> 1;
-    table[i] = c;
+[[gnu::target("+crc")]] uint32_t crc32c_arm64(uint32_t crc, std::string_view bytes) {
+  crc = ~crc;
+  const char* at = bytes.data();
+  size_t left = bytes.size();
+  for (; left >= 8; at += 8, left -= 8) {
+    uint64_t word;
+    std::memcpy(&word, at, 8);
+    crc = __crc32cd(crc, word);
   }
-  return table;
+  for (; left > 0; ++at, --left) crc = __crc32cb(crc, static_cast<uint8_t>(*at));
+  return ~crc;
 }
 }  // namespace
 
 uint32_t crc32c(uint32_t crc, std::string_view bytes) {
-  static const std::array<uint32_t, 256> kTable = make_table();
-  crc = ~crc;
-  for (unsigned char c : bytes) crc = kTable[(crc ^ c) & 0xff] ^ (crc >> 8);
-  return ~crc;
+  // The instructions are optional in ARMv8.0.
+  static const bool kHasInstructions = (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+  return kHasInstructions ? crc32c_arm64(crc, bytes) : crc32c_portable(crc, bytes);
+}
+
+#else
+
+uint32_t crc32c(uint32_t crc, std::string_view bytes) {
+  return crc32c_portable(crc, bytes);
 }
 
 #endif

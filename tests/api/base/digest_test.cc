@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "api/base/crc32c_portable.h"
+
 namespace keelson::base {
 namespace {
 
@@ -18,6 +20,20 @@ TEST(Digest, Crc32cContinues) {
   for (size_t cut = 0; cut <= text.size(); ++cut) {
     std::string_view all = text;
     EXPECT_EQ(crc32c(crc32c(0, all.substr(0, cut)), all.substr(cut)), crc32c(0, all));
+  }
+}
+
+TEST(Digest, Crc32cMatchesThePortableCodeAtEveryAlignmentAndLength) {
+  std::string bytes;
+  for (int i = 0; i < 300; ++i) bytes += static_cast<char>(i * 151);  // takes all 256 values
+  uint32_t crc = 0;
+  for (size_t start = 0; start < 16; ++start) {
+    for (size_t size = 0; start + size <= bytes.size(); ++size) {
+      const std::string_view part = std::string_view(bytes).substr(start, size);
+      const uint32_t expected = crc32c_portable(crc, part);
+      ASSERT_EQ(crc32c(crc, part), expected) << size << " bytes from " << start;
+      crc = expected;
+    }
   }
 }
 
