@@ -58,9 +58,10 @@ absl::Status create_table(Session& session, const Table& table) {
 
 absl::Status create_view(Session& session) {
   if (session.dialect().transactional_ddl) return session.execute(kLiveView);
-  // Another instance may create it at the same moment.
+  // Another instance may create it at the same moment. And only people read it, so a MySQL user
+  // without the privilege CREATE VIEW, as Kamaji creates them, does without.
   const absl::Status status = session.execute(kLiveView);
-  return status.code() == kConflict ? absl::OkStatus() : status;
+  return status.code() == kConflict || status.code() == kRejected ? absl::OkStatus() : status;
 }
 
 absl::Status create_tables(Session& session) {
@@ -195,7 +196,7 @@ absl::Status drop_tables(Session& session) {
   // Until the first rows are gone, a crash leaves tables that prepare_schema() can complete.
   for (const char* table : {"schema_version", "checkpoint", "identity", "log_head"})
     KEELSON_RETURN_IF_ERROR(session.execute(absl::StrCat("DELETE FROM {s}", table)));
-  KEELSON_RETURN_IF_ERROR(session.execute("DROP VIEW {s}kv_live"));
+  KEELSON_RETURN_IF_ERROR(session.execute("DROP VIEW IF EXISTS {s}kv_live"));
   KEELSON_RETURN_IF_ERROR(session.execute("DROP TABLE {s}kv"));
   KEELSON_RETURN_IF_ERROR(session.execute("DROP TABLE IF EXISTS {s}seeds"));
   for (const Table& table : kTables)
