@@ -146,6 +146,12 @@ struct HistoryChunk {
   base::Reservation memory = nullptr;  // for a large chunk and its encoding
 };
 
+struct DeletedKey {
+  Error error = Error::kNone;
+  std::string key;        // "" if there is none
+  Revision revision = 0;  // of the deletion
+};
+
 // Takes a snapshot: the whole state as an etcd database file, from one pinned revision. All is
 // called on one thread, which is the snapshot's own: begin(), then wait() and take() in turn, then
 // end(). wait() may come before begin() too. Only end() comes when there is no snapshot.
@@ -223,6 +229,9 @@ class Store {
   }
   // An evicted record with its value, if that can be had without waiting. Otherwise null.
   virtual RecordRef load_value(const Record&) { return {}; }
+  // The first key of the range that is deleted, and whose last value is not compacted. Checks no
+  // permission. Walks the index up to that key, so not for an I/O thread. REQUIRES: !single().
+  virtual DeletedKey first_deleted(KeyRange range) = 0;
   virtual Revision published_revision() = 0;
   virtual Revision compacted_revision() = 0;  // -1 before any compaction
 

@@ -7,6 +7,7 @@
 #include "backends/state/engine/named_values.h"
 #include "backends/state/engine/permission_check.h"
 #include "backends/state/engine/state_machine.h"
+#include "backends/state/engine/tree_read.h"
 #include "backends/state/engine/write_memory.h"
 
 namespace keelson::engine {
@@ -224,6 +225,15 @@ model::HistoryChunk Engine::history(const model::HistoryRequest& request, Evicte
   ValueLoader values(state_->machine->cache(), evicted, ticket);
   values.lower_priority();
   return state_->machine->history(request, values);
+}
+
+model::DeletedKey Engine::first_deleted(model::KeyRange range) const {
+  if (is_placeholder()) return keys_released<model::DeletedKey>();
+  Epochs::Pin pin = state_->machine->pin();
+  const Snapshot& now = state_->machine->view().state;
+  const model::Record* tombstone = first_tombstone(*now.root, range, now.compact, now.revision);
+  if (tombstone == nullptr) return {};
+  return {Error::kNone, std::string(tombstone->key()), tombstone->mod()};
 }
 
 model::RecordRef Engine::load_value(const model::Record& evicted) const {

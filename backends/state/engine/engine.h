@@ -186,11 +186,12 @@ class Engine {
                            std::unique_ptr<model::RangeCursor>& out,
                            Evicted evicted = Evicted::kLoad) const;
 
-  // These two are as in model::Store.
+  // These three are as in model::Store.
   model::HistoryChunk history(const model::HistoryRequest& request,
                               Evicted evicted = Evicted::kLoad,
                               MemoryTicket* ticket = nullptr) const;
   model::RecordRef load_value(const model::Record& evicted) const;
+  model::DeletedKey first_deleted(model::KeyRange range) const;
   // Loads and offers to the cache what touches_evicted() finds.
   model::Error preload(const model::Command& command) const;
   // Whether the command names a single key, not in a range, whose value is evicted.

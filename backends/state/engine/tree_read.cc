@@ -101,6 +101,20 @@ int64_t count_live(const Node& root, model::KeyRange range) {
   return above - live_before(root, range.key);
 }
 
+const model::Record* first_tombstone(const Node& root, model::KeyRange range, Revision after,
+                                     Revision revision) {
+  const model::Record* found = nullptr;
+  scan(root, range, [&](const Leaf& leaf, size_t begin, size_t end) {
+    uint64_t dead = ~leaf.live & low_bits(end) & ~low_bits(begin);
+    for (; dead != 0 && found == nullptr; dead &= dead - 1) {
+      const model::Record* tombstone = version_at(*leaf.cells[__builtin_ctzll(dead)], revision);
+      if (tombstone != nullptr && tombstone->mod() > after) found = tombstone;
+    }
+    return found == nullptr;
+  });
+  return found;
+}
+
 std::string check_tree(const Node& root) {
   return Check().node(root, 1, nullptr, nullptr);
 }

@@ -14,6 +14,12 @@ namespace keelson::engine {
 // Live keys in the range as of the root. O(log n).
 int64_t count_live(const Node& root, model::KeyRange range);
 
+// The tombstone of the first key in the range that is dead as of the root, which is that of
+// `revision`, and was deleted after revision `after`; or null. Reads no record of a live key.
+// REQUIRES: !range.single().
+const model::Record* first_tombstone(const Node& root, model::KeyRange range, Revision after,
+                                     Revision revision);
+
 // Calls visit(leaf, begin, end) for the consecutive slots of the range, leaf by leaf, ascending;
 // visit returns false to stop.
 template <class Visit>

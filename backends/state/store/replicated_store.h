@@ -100,6 +100,9 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
                          base::Done<model::HistoryChunk> done) override {
     reads_.history_from_disk(request, std::move(done));
   }
+  model::DeletedKey first_deleted(model::KeyRange range) override {
+    return slot_.share()->first_deleted(range);
+  }
   model::RecordRef load_value(const model::Record& evicted) override {
     return slot_.share()->load_value(evicted);
   }

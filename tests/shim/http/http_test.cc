@@ -30,6 +30,7 @@ class FakeStore : public model::Store {
   void lease_time_to_live(LeaseId, bool, base::Done<model::LeaseReply>) override {}
   std::vector<LeaseId> leases() override { return {}; }
   model::HistoryChunk history(const model::HistoryRequest&) override { return {}; }
+  model::DeletedKey first_deleted(model::KeyRange) override { return {}; }
   Revision published_revision() override { return 1; }
   Revision compacted_revision() override { return -1; }
   model::StoreStatus status() override { return now; }

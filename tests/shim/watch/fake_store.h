@@ -78,6 +78,7 @@ class FakeStore : public model::Store {
     return *log_[static_cast<size_t>(revision - 2)];
   }
 
+  model::DeletedKey first_deleted(model::KeyRange) override { return {}; }
   Revision published_revision() override {
     std::lock_guard lock(mutex_);
     return revision_;

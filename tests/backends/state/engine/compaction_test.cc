@@ -198,6 +198,28 @@ TEST(Compaction, MemoryComesBack) {
   EXPECT_EQ(d.engine.check(), "");
 }
 
+TEST(Compaction, ADeletedKeyIsFoundUntilItsLastValueIsCompacted) {
+  Driver d;
+  for (int i = 0; i < 1000; ++i) d.put(key_of(i), "v");
+  for (int i : {700, 3, 4, 999, 500}) d.erase(key_of(i));  // revisions 1002 to 1006
+  d.put(key_of(500), "again");
+  using Found = std::vector<std::pair<std::string, Revision>>;
+  const auto deleted = [&](std::string from, std::string_view end) {
+    Found found;
+    for (model::DeletedKey next; !(next = d.engine.first_deleted({from, end})).key.empty();) {
+      found.emplace_back(next.key, next.revision);
+      from = next.key + '\0';
+    }
+    return found;
+  };
+  EXPECT_EQ(deleted(key_of(4), key_of(999)), (Found{{key_of(4), 1004}, {key_of(700), 1002}}));
+  d.compact(1003);
+  const Found kept{{key_of(4), 1004}, {key_of(999), 1005}};
+  EXPECT_EQ(deleted("/", "0"), kept) << "before the rows are removed";
+  d.settle();
+  EXPECT_EQ(deleted("/", "0"), kept);
+}
+
 // etcd 3.7.4 loses this key: it keeps the tombstone of the compacted revision, drops the row of the
 // put behind it, and ends at the next read of the key. The differential test found it.
 TEST(Compaction, AKeyDeletedAndPutAgainInTheCompactedRevisionLives) {
