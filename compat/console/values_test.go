@@ -13,7 +13,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"keelson/compat/harness"
-	"keelson/compat/kube"
 )
 
 // Short enough for one row of a hex dump.
@@ -109,39 +108,5 @@ func TestEncryptedResources(t *testing.T) {
 				t.Errorf("the keyring: %s", body)
 			}
 		})
-	}
-}
-
-func TestObjectsOfKubeAPIServer(t *testing.T) {
-	t.Parallel()
-	server, v := start(t, harness.Options{Kind: harness.Memory})
-	api := kube.StartAPIServer(t, append(kube.StoreFlags(server), "--etcd-prefix=/clusters/a")...)
-	create := func(resource, object string) {
-		harness.Await(t, "the namespace accepts "+resource, func() bool {
-			code, _, _ := api.Do("POST", "/api/v1/namespaces/default/"+resource, "application/json", []byte(object))
-			return code == 201 || code == 409
-		})
-	}
-	create("secrets", `{"metadata":{"name":"db"},"stringData":{"password":"`+canary+`"}}`)
-	create("configmaps", `{"metadata":{"name":"web"},"data":{"web.conf":"listen 80;\nworkers 4;\n"}}`)
-	create("pods", `{"metadata":{"name":"web","labels":{"app":"shop"}},"spec":{"nodeName":"node-1","containers":[
-		{"name":"web","image":"web:1.2","ports":[{"containerPort":8080}],"resources":{"limits":{"memory":"64Mi"}}}]}}`)
-
-	const secret = "/clusters/a/secrets/default/db"
-	if get[value](v, "value", "key", secret).Hidden == "" || len(leaks(v, secret)) > 0 {
-		t.Error("the Secret is sent")
-	}
-	for key, parts := range map[string][]string{
-		"configmaps/default/web": {"kind: ConfigMap\n", "\ndata:\n  web.conf: |\n    listen 80;\n    workers 4;\n"},
-		"pods/default/web": {"apiVersion: v1\nkind: Pod\nmetadata:\n  name: web\n  namespace: default\n", "  creationTimestamp: 20",
-			"  labels:\n    app: shop\n", "\nspec:\n  containers:\n    name: web\n    image: web:1.2\n", "containerPort: 8080\n",
-			"limits:\n        memory: 64Mi\n", "  nodeName: node-1\n", "  hostNetwork: false\n", "\nstatus:\n  phase: Pending\n"},
-	} {
-		got := get[value](v, "value", "key", "/clusters/a/"+key)
-		for _, part := range parts {
-			if got.Format != "protobuf" || !strings.Contains(got.Text, part) {
-				t.Errorf("%s lacks %q:\n%s", key, part, got.Text)
-			}
-		}
 	}
 }

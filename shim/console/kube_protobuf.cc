@@ -1,11 +1,18 @@
 #include "shim/console/kube_protobuf.h"
 
 #include <algorithm>
+#include <bit>
+#include <charconv>
+#include <cmath>
+#include <nlohmann/json.hpp>
+#include <utility>
 
+#include "absl/strings/escaping.h"
 #include "api/base/bytes.h"
 #include "api/base/utf8.h"
 #include "api/base/wire.h"
 #include "shim/console/kube_schema.h"
+#include "shim/console/yaml_writer.h"
 #include "shim/diagnostics/text.h"
 
 namespace keelson::console {
@@ -13,8 +20,28 @@ namespace {
 
 namespace wire = base::wire;
 
-constexpr size_t kMaxMessageDepth = 32;
-constexpr int64_t kLastSecond = 253402300799;  // of the year 9999
+// The limit of Protobuf's own parsers. Only the schema of a CustomResourceDefinition goes deep.
+constexpr size_t kMaxMessageDepth = 100;
+constexpr int64_t kFirstSecond = -62135596800, kLastSecond = 253402300799;  // years 1 to 9999
+
+struct WireField {
+  uint32_t number = 0;  // 0: absent
+  wire::Type type = wire::kBytes;
+  uint64_t bits = 0;       // unless the type is kBytes
+  std::string_view bytes;  // if it is
+
+  bool is_zero() const { return bits == 0 && bytes.empty(); }
+  int64_t integer() const { return static_cast<int64_t>(bits); }
+};
+
+WireField current_field(wire::Reader& reader) {
+  WireField field{reader.field(), reader.type(), 0, {}};
+  if (field.type == wire::kBytes) field.bytes = reader.bytes();
+  if (field.type == wire::kVarint) field.bits = reader.uint();
+  if (field.type == wire::kFixed64) field.bits = reader.fixed64();
+  if (field.type == wire::kFixed32) field.bits = base::load_le32(reader.end_of_field() - 4);
+  return field;
+}
 
 bool is_message(std::string_view bytes) {
   wire::Reader reader(bytes);
@@ -23,7 +50,16 @@ bool is_message(std::string_view bytes) {
   return reader.ok();
 }
 
-// The last field of this number, or "".
+// The last field of this number; with 0, the last of all.
+WireField last_field(std::string_view message, uint32_t number) {
+  WireField found;
+  for (wire::Reader reader(message); reader.next();) {
+    if (number == 0 || reader.field() == number) found = current_field(reader);
+  }
+  return found;
+}
+
+// The last length-delimited field of this number, or "".
 std::string_view bytes_field(std::string_view message, uint32_t number) {
   std::string_view found;
   for (wire::Reader reader(message); reader.next();) {
@@ -43,89 +79,133 @@ bool is_string(std::string_view bytes) {
 }
 
 // Of a metav1.Time or MicroTime.
-std::optional<std::string> time_text(std::string_view message) {
-  wire::Reader reader(message);
-  if (!reader.next() || reader.field() != 1) return std::nullopt;
-  const int64_t seconds = reader.integer();
-  if (!reader.ok() || seconds < 0 || seconds > kLastSecond) return std::nullopt;
+std::optional<std::string> time_text(std::string_view message, bool always_micros) {
+  if (message.empty()) return "null";
+  const WireField first = last_field(message, 1);
+  const int64_t seconds = first.integer(), micros = last_field(message, 2).integer() / 1000;
+  if (first.type != wire::kVarint || seconds < kFirstSecond || seconds > kLastSecond ||
+      micros < 0 || micros >= 1'000'000)
+    return std::nullopt;
   std::string text = diagnostics::format_time(seconds);
-  const int32_t micros = reader.next() ? reader.int32() / 1000 : 0;
-  if (micros > 0 && micros < 1'000'000)
+  if (always_micros || micros > 0)
     text.insert(text.size() - 1, "." + std::to_string(1'000'000 + micros).substr(1));
   return text;
 }
 
+// The shortest text that gives the same number, with an exponent where Go's JSON has one.
+std::string double_text(double number) {
+  const bool fixed = std::abs(number) >= 1e-6 && std::abs(number) < 1e21;
+  const auto format = fixed ? std::chars_format::fixed : std::chars_format::general;
+  char text[32];
+  return {text, std::to_chars(text, std::end(text), number, format).ptr};
+}
+
 class ObjectPrinter {
  public:
-  ObjectPrinter(std::string& out, size_t max_bytes) : out_(out), max_bytes_(max_bytes) {}
+  explicit ObjectPrinter(YamlWriter& yaml) : yaml_(yaml) {}
 
-  // REQUIRES: is_message(bytes).
-  void message(std::string_view type, std::string_view bytes, size_t depth) {
-    uint32_t previous = 0;
-    for (wire::Reader reader(bytes); out_.size() <= max_bytes_ && reader.next();) {
-      const uint32_t number = reader.field();
-      const KubeField field = depth == 0 && number == 1 ? KubeField{"metadata", "ObjectMeta"}
-                                                        : find_kube_field(type, number);
-      const std::string name(field.name.empty() ? std::to_string(number) : field.name);
-      if (reader.type() != wire::kBytes) {
-        line(depth, name, number_text(reader, field.type));
-      } else if (field.type == "map" || field.type == "quantity") {
-        if (number != previous) line(depth, name, "");
-        map_entry(reader.bytes(), field.type, depth + 1);
-      } else if (!reader.bytes().empty()) {  // Kubernetes also encodes the strings that are unset
-        value(name, field.type, reader.bytes(), depth);
+  // Adds the fields to the map that is open. REQUIRES: is_message(bytes).
+  void fields(const KubeMessage& message, std::string_view bytes) {
+    ++depth_;
+    for (wire::Reader reader(bytes); !yaml_.full() && reader.next();) {
+      const WireField stored = current_field(reader);
+      const KubeField* field = message.find(stored.number);
+      if (field == nullptr || (field->inlined() && !can_enter(stored))) {
+        // Kubernetes also encodes the strings that are unset.
+        if (stored.type == wire::kBytes && stored.is_zero()) continue;
+        yaml_.key(stored.number);
+        untyped(stored);
+      } else if (field->inlined()) {
+        fields(*field->message, stored.bytes);
+      } else if (!field->omit_zero || !stored.is_zero()) {
+        yaml_.key(field->name);
+        values(*field, reader);
       }
-      previous = number;
     }
+    --depth_;
   }
 
  private:
-  static std::string number_text(wire::Reader& reader, std::string_view type) {
-    if (reader.type() == wire::kFixed64) return "0x" + base::hex16(reader.fixed64());
-    if (reader.type() == wire::kFixed32)
-      return "0x" + base::hex_id(base::load_le32(reader.end_of_field() - 4));
-    if (type == "bool") return reader.boolean() ? "true" : "false";
-    return std::to_string(reader.integer());
+  using Shape = KubeField::Shape;
+  using Type = KubeField::Type;
+
+  bool can_enter(const WireField& stored) const {
+    return stored.type == wire::kBytes && depth_ < kMaxMessageDepth && is_message(stored.bytes);
   }
 
-  void map_entry(std::string_view entry, std::string_view type, size_t depth) {
-    std::string_view content = bytes_field(entry, 2);
-    if (type == "quantity") content = bytes_field(content, 1);
-    value(diagnostics::printable(bytes_field(entry, 1)), "", content, depth);
+  // Leaves `reader` at the last element of a list or map.
+  void values(const KubeField& field, wire::Reader& reader) {
+    if (field.shape == Shape::kSingle) return value(field, current_field(reader));
+    field.shape == Shape::kList ? yaml_.open_list() : yaml_.open_map();
+    wire::Reader ahead = reader;
+    do {
+      reader = ahead;
+      const WireField element = current_field(reader);
+      if (field.shape == Shape::kList) {
+        value(field, element);
+      } else if (can_enter(element)) {
+        yaml_.key(bytes_field(element.bytes, 1));
+        value(field, last_field(element.bytes, 2));
+      } else {
+        yaml_.key(element.number);
+        untyped(element);
+      }
+    } while (!yaml_.full() && ahead.next() && ahead.field() == field.number);
+    yaml_.close();
   }
 
-  void value(const std::string& name, std::string_view type, std::string_view bytes, size_t depth) {
-    if (const auto time = type == "time" ? time_text(bytes) : std::nullopt) {
-      line(depth, name, *time);
-    } else if (type.empty() && is_string(bytes)) {
-      text(name, bytes, depth);
-    } else if (depth < kMaxMessageDepth && is_message(bytes)) {
-      line(depth, name, "");
-      message(type, bytes, depth + 1);
-    } else {
-      line(depth, name, "0x" + base::hex_bytes(bytes));
+  void value(const KubeField& field, const WireField& stored) {
+    if (stored.type == wire::kVarint && field.type == Type::kBool)
+      return yaml_.literal(stored.is_zero() ? "false" : "true");
+    if (stored.type == wire::kFixed64 && field.type == Type::kDouble)
+      return yaml_.literal(double_text(std::bit_cast<double>(stored.bits)));
+    if (stored.type != wire::kBytes) return untyped(stored);
+    if (field.type == Type::kString) return yaml_.string(stored.bytes);
+    if (field.type == Type::kBytes)
+      return yaml_.string(absl::Base64Escape(std::string(stored.bytes)));
+    if (field.type == Type::kJson && nlohmann::json::accept(stored.bytes))
+      return yaml_.json(stored.bytes);
+    if (!can_enter(stored)) return untyped(stored);
+    if (field.type == Type::kMessage) return message_value(*field.message, stored.bytes);
+    if (field.type == Type::kIntOrString) {
+      if (last_field(stored.bytes, 1).is_zero())
+        return yaml_.literal(std::to_string(last_field(stored.bytes, 2).integer()));
+      return yaml_.string(bytes_field(stored.bytes, 3));
     }
-  }
-
-  // A file in a ConfigMap keeps its lines, so that a diff shows the one that changed.
-  void text(const std::string& name, std::string_view content, size_t depth) {
-    if (content.find('\n') == std::string_view::npos)
-      return line(depth, name, content.empty() ? "\"\"" : content);
-    line(depth, name, "|");
-    while (!content.empty() && out_.size() <= max_bytes_) {
-      const std::string_view first = content.substr(0, content.find('\n'));
-      out_.append(2 * (depth + 1), ' ').append(first).push_back('\n');
-      content.remove_prefix(std::min(content.size(), first.size() + 1));
+    if (field.type == Type::kTime || field.type == Type::kMicroTime) {
+      if (const auto time = time_text(stored.bytes, field.type == Type::kMicroTime))
+        return yaml_.literal(*time);
     }
+    untyped(stored);
   }
 
-  void line(size_t depth, std::string_view name, std::string_view content) {
-    out_.append(2 * depth, ' ').append(name).append(content.empty() ? ":" : ": ");
-    out_.append(content).push_back('\n');
+  void message_value(const KubeMessage& message, std::string_view bytes) {
+    if (!message.fields.empty() && message.fields[0].replaces_message()) {
+      if (bytes.empty()) return yaml_.literal("null");
+      // Of the alternatives in a JSON schema, the last that is encoded counts.
+      if (const KubeField* field = message.find(last_field(bytes, 0).number)) {
+        wire::Reader reader(bytes);
+        while (reader.next() && reader.field() != field->number) {
+        }
+        return values(*field, reader);
+      }
+    }
+    yaml_.open_map();
+    fields(message, bytes);
+    yaml_.close();
   }
 
-  std::string& out_;
-  const size_t max_bytes_;
+  // An integer, or a value whose type is unknown or does not match its encoding.
+  void untyped(const WireField& stored) {
+    if (stored.type == wire::kVarint) return yaml_.literal(std::to_string(stored.integer()));
+    if (stored.type != wire::kBytes) return yaml_.literal("0x" + base::hex_id(stored.bits));
+    if (is_string(stored.bytes)) return yaml_.string(stored.bytes);
+    if (can_enter(stored)) return message_value({}, stored.bytes);
+    yaml_.literal("0x" + base::hex_bytes(stored.bytes));
+  }
+
+  YamlWriter& yaml_;
+  size_t depth_ = 0;
 };
 
 }  // namespace
@@ -140,13 +220,13 @@ std::optional<KubeEnvelope> parse_kube_envelope(std::string_view value) {
 
 std::optional<std::string> format_kube_object(const KubeEnvelope& envelope, size_t max_bytes) {
   if (envelope.object.empty() || !is_message(envelope.object)) return std::nullopt;
-  std::string out = "apiVersion: " + diagnostics::printable(envelope.api_version) +
-                    "\nkind: " + diagnostics::printable(envelope.kind) + "\n";
-  // Other groups reuse the names of kinds, such as Event and Service, with other fields.
-  const bool known = envelope.api_version == "v1" || envelope.api_version == "apps/v1" ||
-                     envelope.api_version == "coordination.k8s.io/v1";
-  ObjectPrinter(out, max_bytes).message(known ? envelope.kind : "", envelope.object, 0);
-  return out;
+  YamlWriter yaml(max_bytes);
+  yaml.key("apiVersion");
+  yaml.string(envelope.api_version);
+  yaml.key("kind");
+  yaml.string(envelope.kind);
+  ObjectPrinter(yaml).fields(find_kube_kind(envelope.api_version, envelope.kind), envelope.object);
+  return std::move(yaml).finish();
 }
 
 }  // namespace keelson::console

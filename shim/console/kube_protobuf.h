@@ -16,8 +16,8 @@ struct KubeEnvelope {
 // Empty if the value has another encoding. Of a damaged envelope, the fields before the damage.
 std::optional<KubeEnvelope> parse_kube_envelope(std::string_view value);
 
-// One field per line, indented like YAML. Fields that kube_schema.h does not know have their number
-// as the name. Stops soon after `max_bytes`. Empty if the object is malformed.
+// The object as YAML, with the names and values of its JSON form. Fields that kube_schema.h does
+// not know have their number as the name. Stops soon after `max_bytes`. Empty if it is malformed.
 std::optional<std::string> format_kube_object(const KubeEnvelope& envelope, size_t max_bytes);
 
 }  // namespace keelson::console

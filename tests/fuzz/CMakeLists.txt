@@ -5,6 +5,7 @@ add_custom_target(fuzz_all)
 set(parsers backends/transfer/backup/format/documents.cc backends/transfer/backup/format/layout.cc backends/transfer/backup/format/segment.cc
             backends/transfer/backup/server/schedule.cc backends/sql/crypt/key_status.cc shim/console/host_check.cc
             shim/console/kube_protobuf.cc shim/console/kube_schema.cc shim/console/value_text.cc
+            shim/console/yaml_writer.cc
             shim/diagnostics/text.cc shim/tracing/trace_context.cc)
 list(TRANSFORM parsers PREPEND ${CMAKE_SOURCE_DIR}/)
 add_library(parsers STATIC ${parsers})

@@ -48,6 +48,7 @@ PARSERS = (
     "shim/console/kube_protobuf.cc",
     "shim/console/kube_schema.cc",
     "shim/console/value_text.cc",
+    "shim/console/yaml_writer.cc",
     # Requests, and commands in the log.
     "api/base/wire.h",
     "api/model/kv_codec.cc",

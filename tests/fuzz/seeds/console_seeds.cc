@@ -24,8 +24,10 @@ std::string kube_field(uint32_t number, uint64_t value) {
 void console_seeds(const Sink& sink) {
   const std::string time = kube_field(1, 1'700'000'000) + kube_field(2, 5000);
   const std::string entry = kube_field(1, "key") + kube_field(2, "two\nlines");
+  const std::string managed = kube_field(7, kube_field(1, R"({"f:a":[{},-1.5,"b",null]})"));
   const std::string metadata = kube_field(1, "name") + kube_field(7, 3) + kube_field(8, time) +
-                               kube_field(11, entry) + kube_field(13, kube_field(6, 1));
+                               kube_field(11, entry) + kube_field(13, kube_field(6, 1)) +
+                               kube_field(17, managed);
   // Unknown fields: a fixed64, a fixed32, and bytes that are neither text nor a message.
   const std::string unknown = "y12345678}1234" + kube_field(99, "\xff");
   const std::string object = kube_field(1, metadata) + kube_field(2, entry) + unknown;
@@ -33,6 +35,14 @@ void console_seeds(const Sink& sink) {
     const std::string type = kube_field(1, "v1") + kube_field(2, kind);
     sink("fuzz_console", std::string("k8s\0", 4) + kube_field(1, type) + kube_field(2, object));
   }
+  // The only recursive message, with a number and the wrappers of its alternatives.
+  std::string schema = "I12345678" + kube_field(24, kube_field(2, "")) +
+                       kube_field(29, kube_field(1, "a") + kube_field(2, kube_field(5, "string"))) +
+                       kube_field(30, kube_field(1, 1));
+  for (const uint32_t number : {1, 4, 7, 2, 2}) schema = kube_field(number, schema);
+  const std::string definition =
+      kube_field(1, "apiextensions.k8s.io/v1") + kube_field(2, "CustomResourceDefinition");
+  sink("fuzz_console", std::string("k8s\0", 4) + kube_field(1, definition) + schema);
   for (const char* input : {R"({"a": [1e3, {}, [ ], "\"}"], "b":null})", "text\n", "\x01\xff",
                             "localhost.:80", "[::1]:80", "127.0.0.1", "ETCD.example", "http://a"})
     sink("fuzz_console", input);

@@ -17,8 +17,10 @@ std::string proto_field(uint32_t number, const std::string& bytes) {
   return out;
 }
 
-std::string kube_value(const std::string& kind, const std::string& object) {
-  return std::string("k8s\0", 4) + proto_field(1, proto_field(1, "v1") + proto_field(2, kind)) +
+std::string kube_value(const std::string& kind, const std::string& object,
+                       const std::string& api_version = "v1") {
+  return std::string("k8s\0", 4) +
+         proto_field(1, proto_field(1, api_version) + proto_field(2, kind)) +
          proto_field(2, object);
 }
 
@@ -68,6 +70,61 @@ TEST(ValueText, NumbersTheFieldsThatItDoesNotKnow) {
             "apiVersion: v1\nkind: Widget\nmetadata:\n  name: w\n"
             "  creationTimestamp: 1970-01-02T00:00:00.001500Z\n2:\n  1: " +
                 std::string(40, 'a') + "\n  2: -1\n3: 0xfffe\n");
+}
+
+TEST(ValueText, KeepsTheFieldsOfANewerKubernetesAmongTheKnownOnes) {
+  std::string spec = proto_field(2, proto_field(1, "web") + proto_field(900, "new")) +
+                     proto_field(2, proto_field(1, "log")) + proto_field(10, "");
+  base::wire::append_int(spec, 25, -10);
+  base::wire::append_int(spec, 901, 7);
+  EXPECT_EQ(format_value(kube_value("Pod", proto_field(2, spec))).text, R"(apiVersion: v1
+kind: Pod
+spec:
+  containers:
+  - name: web
+    900: new
+  - name: log
+  priority: -10
+  901: 7
+)");
+}
+
+TEST(ValueText, ShowsAKnownFieldThatHasAnotherEncoding) {
+  std::string metadata = proto_field(7, "text") + proto_field(8, "soon") + proto_field(11, "\xff");
+  base::wire::append_int(metadata, 1, 5);
+  const std::string volume = proto_field(1, proto_field(2, "\xfe"));
+  EXPECT_EQ(format_value(kube_value("Pod", proto_field(1, metadata) + proto_field(2, volume))).text,
+            R"(apiVersion: v1
+kind: Pod
+metadata:
+  generation: text
+  creationTimestamp: soon
+  labels:
+    11: 0xff
+  name: 5
+spec:
+  volumes:
+  - 2: 0xfe
+)");
+}
+
+TEST(ValueText, BoundsDeepNestingInKnownFields) {
+  const auto in_managed_fields = [](const std::string& json) {
+    return kube_value("Pod", proto_field(1, proto_field(17, proto_field(7, proto_field(1, json)))));
+  };
+  std::string maps;
+  for (int i = 0; i < 100'000; ++i) maps += R"({"a":)";
+  EXPECT_TRUE(format_value(in_managed_fields(maps + "1" + std::string(100'000, '}'))).truncated);
+  const std::string lists = std::string(200'000, '[') + std::string(200'000, ']');
+  EXPECT_TRUE(format_value(in_managed_fields(lists)).text.ends_with("- - []\n"));
+
+  std::string schema;
+  for (int i = 0; i < 5000; ++i) schema = proto_field(24, proto_field(1, schema));
+  for (const uint32_t number : {1, 4, 7, 2}) schema = proto_field(number, schema);
+  const std::string text =
+      format_value(kube_value("CustomResourceDefinition", schema, "apiextensions.k8s.io/v1")).text;
+  EXPECT_NE(text.find("openAPIV3Schema:\n        items:\n          items:\n"), std::string::npos);
+  EXPECT_LT(text.size(), 3 * schema.size());
 }
 
 TEST(ValueText, BoundsDeepNesting) {
