@@ -152,4 +152,18 @@ func TestMillionKeys(t *testing.T) {
 		t.Error("listing keys is too slow")
 	}
 	browse(t, "million.mjs", v, server)
+
+	// One deleted key after 500,000 current ones, and then after 500,000 deleted ones.
+	client := connect(t, server)
+	const last = "/registry/pods/team-4999/pod-99999"
+	harness.MustValue(client.Delete(t.Context(), last))(t)
+	if got := deletedKeys(v, ""); len(got) != 1 || got[last] == 0 {
+		t.Errorf("the deleted keys are %v", got)
+	}
+	harness.MustValue(client.Delete(t.Context(), "/registry/events/", clientv3.WithPrefix()))(t)
+	for prefix, want := range map[string]int{"/registry/": 2, "/registry/events/flat/": 100} {
+		if got := get[listing](v, "keys/deleted", "prefix", prefix).Entries; len(got) != want {
+			t.Errorf("%d entries below %s, want %d", len(got), prefix, want)
+		}
+	}
 }

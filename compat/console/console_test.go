@@ -21,7 +21,7 @@ const timeout = harness.Timeout
 var backends = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.Memory}
 
 // dataRoutes are all routes that return data, with parameters that succeed after prepareRoutes.
-var dataRoutes = []string{"status", "latency", "keys", "versions?key=a", "value?key=a", "watches", "leases", "lease?id=7",
+var dataRoutes = []string{"status", "latency", "keys", "keys/deleted", "versions?key=a", "value?key=a", "watches", "leases", "lease?id=7",
 	"backups", "encryption", "encryption/counts", "space", "doctor"}
 
 func TestMain(m *testing.M) { harness.Main(m) }
@@ -155,6 +155,7 @@ type (
 			Key     string
 			Keys    int64
 			Current *version
+			Deleted int64 `json:"deleted_revision"`
 		}
 	}
 	status struct {

@@ -87,6 +87,73 @@ func TestHistoryCrossesDeletionsUpToTheCompaction(t *testing.T) {
 	v.expect(404, "GET", "/api/value?key=k", "")
 }
 
+// deletedKeys walks the tree of deleted keys, and returns the revision of each deletion.
+func deletedKeys(v visitor, prefix string) map[string]int64 {
+	found := map[string]int64{}
+	for from := ""; ; {
+		page := get[listing](v, "keys/deleted", "prefix", prefix, "from", from)
+		for _, entry := range page.Entries {
+			below := map[string]int64{entry.Key: entry.Deleted}
+			if entry.Deleted == 0 {
+				below = deletedKeys(v, entry.Key)
+			}
+			before := len(found)
+			if maps.Copy(found, below); len(below) == 0 || len(found) != before+len(below) || len(page.Entries) > 100 {
+				v.t.Fatalf("%q is empty, listed twice, or on a page of %d entries", entry.Key, len(page.Entries))
+			}
+		}
+		if from = page.Next; from == "" {
+			return found
+		}
+	}
+}
+
+func TestDeletedKeysAreFoundUntilTheyAreCompacted(t *testing.T) {
+	t.Parallel()
+	for _, kind := range backends {
+		t.Run(string(kind), func(t *testing.T) {
+			t.Parallel()
+			server, v := start(t, harness.Options{Kind: kind})
+			client := connect(t, server)
+			remove := func(key string, options ...clientv3.OpOption) int64 {
+				return harness.MustValue(client.Delete(t.Context(), key, options...))(t).Header.Revision
+			}
+			lease := harness.MustValue(client.Grant(t.Context(), 3600))(t).ID
+			put(t, client, "/leased/a", "", clientv3.WithLease(lease))
+			for _, key := range []string{"/early/a", "/live/a", "/live/again", "/pods/web", "top"} {
+				put(t, client, key, "last value of "+key)
+			}
+			many := func(i int) string { return fmt.Sprintf("/pods/job-%03d", i) }
+			putAll(t, client, 250, 125, func(i int) clientv3.Op { return clientv3.OpPut(many(i), "") })
+
+			want := map[string]int64{"/early/a": remove("/early/a")}
+			want["top"] = remove("top")
+			want["/leased/a"] = harness.MustValue(client.Revoke(t.Context(), lease))(t).Header.Revision
+			for i, revision := 0, remove("/pods/job-", clientv3.WithPrefix()); i < 250; i++ {
+				want[many(i)] = revision
+			}
+			remove("/live/again")
+			put(t, client, "/live/again", "")
+			check := func(when string) {
+				if got := deletedKeys(v, ""); !maps.Equal(got, want) {
+					t.Errorf("%s: got %v\nwant %v", when, got, want)
+				}
+				if got := get[value](v, "value", "key", "top", "revision", want["top"]-1).Text; got != "last value of top" {
+					t.Errorf("%s: the last value is %q", when, got)
+				}
+			}
+			check("at first")
+			harness.MustValue(client.Compact(t.Context(), want["/early/a"]))(t)
+			delete(want, "/early/a")
+			check("after the compaction")
+			if kind != harness.Memory {
+				harness.Must(t, server.Restart())
+				check("after a restart")
+			}
+		})
+	}
+}
+
 // The versions before the deletion are more than one read of the history loads.
 func TestEvictedValuesAreShown(t *testing.T) {
 	t.Parallel()
@@ -102,6 +169,12 @@ func TestEvictedValuesAreShown(t *testing.T) {
 	harness.Must(t, server.AwaitEviction())
 	if got := get[history](v, "versions", "key", "k").Versions; !slices.Equal(got, want) {
 		t.Errorf("got %v\nwant %v", got, want)
+	}
+	if got := deletedKeys(v, ""); len(got) != 1 || got["k"] != want[0].Revision {
+		t.Errorf("the deleted keys are %v", got)
+	}
+	if got := get[value](v, "value", "key", "k", "revision", want[1].Revision); len(got.Text) != size {
+		t.Errorf("the last value has %d bytes", len(got.Text))
 	}
 	v.expect(200, "GET", "/api/value?key=live", "")
 	v.expect(200, "GET", "/api/keys", "")

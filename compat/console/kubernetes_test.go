@@ -30,8 +30,9 @@ func kubeObject(apiVersion, kind string, fields ...string) string {
 }
 
 func pod(image, phase string) string {
+	managed := field(17, pair("kubelet", "Update"), field(7, field(1, `{"f:status":{"f:phase":{},"f:`+phase+`":{}}}`)))
 	return kubeObject("v1", "Pod",
-		metadataField("web-0", "shop", field(5, "6f1c2a9e-4b7d-4c11-9a55-0d3e8b7c21f4"), field(11, pair("app", "web")), field(11, pair("tier", "frontend"))),
+		metadataField("web-0", "shop", field(5, "6f1c2a9e-4b7d-4c11-9a55-0d3e8b7c21f4"), field(11, pair("app", "web")), field(11, pair("tier", "frontend")), managed),
 		field(2, field(2, pair("web", image), field(7, pair("LOG_LEVEL", "info")), field(14, "IfNotPresent")),
 			field(3, "Always"), field(6, "ClusterFirst"), field(8, "web"), field(10, "node-7"), field(19, "default-scheduler")),
 		field(3, field(1, phase), field(5, "10.0.3.7"), field(6, "10.244.7.21"), field(9, "Burstable")))
@@ -87,4 +88,9 @@ func fillLikeKubernetes(t *testing.T, client *clientv3.Client) {
 	}
 	put(t, client, "/registry/pods/shop/web-0", pod("shop/web:1.4.0", "Pending"))
 	put(t, client, "/registry/pods/shop/web-0", pod("shop/web:1.5.0", "Running"))
+	for _, manager := range []string{"helm", "argocd"} {
+		put(t, client, "/registry/example.com/widgets/shop/old", `{"kind":"Widget","metadata":{"managedFields":[{"manager":"`+manager+
+			`"}],"name":"old"},"spec":{"managedFields":["not folded"]}}`)
+	}
+	harness.MustValue(client.Delete(t.Context(), "/registry/example.com/widgets/shop/old"))(t)
 }

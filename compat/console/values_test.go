@@ -21,7 +21,7 @@ const canary = "CANARY"
 // leaks returns the routes whose responses have the canary, of all that concern this key or the whole store.
 func leaks(v visitor, key string) (found []string) {
 	escaped := url.QueryEscape(key)
-	routes := append([]string{"keys?prefix=" + escaped, "versions?key=" + escaped, "value?key=" + escaped}, dataRoutes...)
+	routes := append([]string{"keys?prefix=" + escaped, "keys/deleted?prefix=" + escaped, "versions?key=" + escaped, "value?key=" + escaped}, dataRoutes...)
 	for _, each := range get[history](v, "versions", "key", key).Versions {
 		routes = append(routes, fmt.Sprintf("value?key=%s&revision=%d", escaped, each.Revision))
 	}
@@ -102,6 +102,10 @@ func TestEncryptedResources(t *testing.T) {
 			harness.Await(t, "the added resource is hidden", func() bool { return get[value](v, "value", "key", added).Hidden != "" })
 			if all := append(leaks(v, encrypted), leaks(v, added)...); len(all) > 0 {
 				t.Errorf("sent by %v", all)
+			}
+			harness.MustValue(client.Delete(t.Context(), encrypted))(t)
+			if found := deletedKeys(v, ""); len(found) != 1 || len(leaks(v, encrypted)) > 0 {
+				t.Errorf("the deleted keys are %v, and the value is sent by %v", found, leaks(v, encrypted))
 			}
 			body := v.expect(200, "GET", "/api/encryption", "").body
 			if !strings.Contains(body, "/registry/pods/") || !strings.Contains(body, "secretbox/first/") {

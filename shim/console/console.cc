@@ -28,6 +28,9 @@ struct Route {
 
 std::vector<Route> make_routes(const LatencyHistory& latency) {
   const auto keys = [](const RouteCall& call) { return list_keys(call.sources.store, call.query); };
+  const auto deleted = [](const RouteCall& call) {
+    return list_deleted_keys(call.sources.store, call.query);
+  };
   const auto versions = [](const RouteCall& call) {
     return list_versions(call.sources.store, call.query);
   };
@@ -42,6 +45,7 @@ std::vector<Route> make_routes(const LatencyHistory& latency) {
   return {{"/api/status", false, report_status},
           {"/api/latency", false, percentiles},
           {"/api/keys", false, keys},
+          {"/api/keys/deleted", false, deleted},
           {"/api/versions", false, versions},
           {"/api/value", false, value},
           {"/api/watches", false, report_watches},

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "api/base/bytes.h"
 #include "api/base/status.h"
 #include "api/base/waiter.h"
@@ -162,37 +163,69 @@ absl::StatusOr<std::string> required_key(const http::Query& query) {
   return key_parameter(query, "key");
 }
 
-}  // namespace
+struct ListedKey {
+  std::string key;  // "" if there is none
+  Json details;
+};
 
-JsonOrError list_keys(model::Store& store, const http::Query& query) {
+// One page of the keys and directories directly below ?prefix. `first` finds the first key of a
+// range, and `summarize` gives the details of a directory.
+JsonOrError list_directory(const http::Query& query,
+                           absl::FunctionRef<absl::StatusOr<ListedKey>(model::KeyRange)> first,
+                           absl::FunctionRef<JsonOrError(model::KeyRange)> summarize) {
   KEELSON_ASSIGN_OR_RETURN(const std::string prefix, key_parameter(query, "prefix"));
   KEELSON_ASSIGN_OR_RETURN(std::string from, key_parameter(query, "from"));
   from = std::max(from, prefix);
   const std::string end = model::prefix_end(prefix);
-  KEELSON_ASSIGN_OR_RETURN(const RangeHead all, read_head(store, {prefix, end}, 0));
-  Json page{{"prefix", printable(prefix)}, {"keys", all.count}, {"next", ""}};
+  KEELSON_ASSIGN_OR_RETURN(Json page, summarize({prefix, end}));
+  page["prefix"] = printable(prefix);
+  page["next"] = "";
   Json entries = Json::array();
   for (size_t bytes = 0; true;) {
-    KEELSON_ASSIGN_OR_RETURN(const RangeHead head, read_head(store, {from, end}, 0));
-    if (!head.first) break;
-    const std::string& key = head.first->key;
+    KEELSON_ASSIGN_OR_RETURN(ListedKey entry, first({from, end}));
+    if (entry.key.empty()) break;
     if (entries.size() == kKeysPerPage || bytes > kKeyBytesPerPage) {
-      page["next"] = printable(shortest_cursor(from, key));
+      page["next"] = printable(shortest_cursor(from, entry.key));
       break;
     }
-    bytes += key.size();
-    if (const size_t slash = key.find('/', prefix.size()); slash != std::string::npos) {
-      const std::string directory = key.substr(0, slash + 1);
-      from = model::prefix_end(directory);
-      KEELSON_ASSIGN_OR_RETURN(const RangeHead below, read_head(store, {directory, from}, 0));
-      entries.push_back({{"key", printable(directory)}, {"keys", below.count}});
+    bytes += entry.key.size();
+    if (const size_t slash = entry.key.find('/', prefix.size()); slash != std::string::npos) {
+      entry.key.resize(slash + 1);
+      from = model::prefix_end(entry.key);
+      KEELSON_ASSIGN_OR_RETURN(entry.details, summarize({entry.key, from}));
     } else {
-      from = key + '\0';
-      entries.push_back({{"key", printable(key)}, {"current", describe_version(*head.first)}});
+      from = entry.key + '\0';
     }
+    entry.details["key"] = printable(entry.key);
+    entries.push_back(std::move(entry.details));
   }
   page["entries"] = std::move(entries);
   return page;
+}
+
+}  // namespace
+
+JsonOrError list_keys(model::Store& store, const http::Query& query) {
+  const auto count = [&](model::KeyRange range) -> JsonOrError {
+    KEELSON_ASSIGN_OR_RETURN(const RangeHead head, read_head(store, range, 0));
+    return Json{{"keys", head.count}};
+  };
+  const auto first = [&](model::KeyRange range) -> absl::StatusOr<ListedKey> {
+    KEELSON_ASSIGN_OR_RETURN(const RangeHead head, read_head(store, range, 0));
+    if (!head.first) return ListedKey();
+    return ListedKey{head.first->key, {{"current", describe_version(*head.first)}}};
+  };
+  return list_directory(query, first, count);
+}
+
+JsonOrError list_deleted_keys(model::Store& store, const http::Query& query) {
+  const auto first = [&](model::KeyRange range) -> absl::StatusOr<ListedKey> {
+    model::DeletedKey found = store.first_deleted(range);
+    KEELSON_RETURN_IF_ERROR(store_status(found.error));
+    return ListedKey{std::move(found.key), {{"deleted_revision", found.revision}}};
+  };
+  // Counting would read the record of every deleted key below a directory.
+  return list_directory(query, first, [](model::KeyRange) { return Json::object(); });
 }
 
 JsonOrError list_versions(model::Store& store, const http::Query& query) {

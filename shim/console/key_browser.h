@@ -15,6 +15,10 @@ namespace keelson::console {
 // at the next slash. The cost does not depend on how many keys a directory has.
 JsonOrError list_keys(model::Store& store, const http::Query& query);
 
+// The same for the keys that are deleted and whose last value is not compacted. A page walks the
+// index below ?prefix at most once, and reads no value.
+JsonOrError list_deleted_keys(model::Store& store, const http::Query& query);
+
 // One page of the versions and deletions of ?key up to ?revision, newest first, without values.
 JsonOrError list_versions(model::Store& store, const http::Query& query);
 

@@ -49,6 +49,9 @@ await inBrowser(async (visit, page) => {
   await visit.after(() => page.keyboard.press('ArrowDown'));
   await visit.see('Changes from revision');
   assert.equal((await focused(page)).name, 'Compare with');
+  await tabTo(page, /^\s*managedFields \(/);
+  await page.keyboard.press('Enter');
+  await page.getByText('f:Running').waitFor();
 
   // A refresh changes the row of a lease, and must leave the focus on its link.
   await activate(/^Leases$/, 'Shift+Tab');

@@ -11,6 +11,14 @@ function chartHasData(page) {
     ?.data.datasets.every((line) => line.data.some((point) => point.y > 0)));
 }
 
+/** `text` is hidden until the fold is opened. Leaves it closed. */
+async function checkFold(page, summary, text) {
+  for (const open of [false, true]) {
+    assert.equal((await page.locator('.value').innerText()).includes(text), open, text);
+    await page.getByText(summary, {exact: true}).click();
+  }
+}
+
 const PAGES = {
   async overview(visit, page) {
     await visit.open('overview');
@@ -46,15 +54,30 @@ const PAGES = {
     await visit.follow('registry/');
     await visit.see(/events\/\s*2,400/, /pods\/\s*521/);
   },
-  async value(visit) {
+  async value(visit, page) {
     await visit.open(POD);
     await visit.see('Kubernetes Protobuf', 'image: shop/web:1.5.0', 'nodeName: node-7');
+    await checkFold(page, 'managedFields (7 lines)', 'manager: kubelet');
   },
   async diff(visit, page) {
     await visit.open(POD);
     await visit.after(() => page.getByRole('link', {name: /^Diff/}).click());
-    assert.deepEqual(await page.locator('del, ins').allTextContents(),
+    assert.deepEqual(await page.locator('del:visible, ins:visible').allTextContents(),
       ['-     image: shop/web:1.4.0', '+     image: shop/web:1.5.0', '-   phase: Pending', '+   phase: Running']);
+    await checkFold(page, 'managedFields (2 changed lines)', '+         f:Running: {}');
+  },
+  async deleted(visit) {
+    await visit.open('keys?prefix=/registry/');
+    for (const name of ['Deleted', 'example.com/', 'widgets/', 'shop/']) await visit.follow(name);
+    await visit.see('Deleted at revision', 'old');
+  },
+  async 'deleted-value'(visit, page) {
+    await visit.follow('old');
+    await visit.see(/shop\/old\s*deleted/);
+    assert.match(await page.locator('.value').innerText(), /"name": "old".*not folded/s);
+    await checkFold(page, 'managedFields (5 lines)', '"manager": "argocd"');
+    await visit.after(() => page.getByRole('link', {name: /^Diff/}).click());
+    await checkFold(page, 'managedFields (2 changed lines)', '"manager": "helm"');
   },
   async secret(visit, page) {
     await visit.open('key?key=/registry/secrets/shop/db');

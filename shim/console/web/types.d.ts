@@ -36,6 +36,8 @@ interface Version {
 }
 interface Value extends Version { hidden?: string; format?: string; text?: string; truncated?: boolean }
 interface Versions { key: string; versions: Version[]; next: number; compacted: number }
+interface KeyEntry { key: string; keys?: number; current?: Version; deleted_revision?: number }
+interface KeyPage { prefix: string; keys?: number; next: string; entries: KeyEntry[] }
 interface Watch {
   stream: number; client: string; key: string; end: string; prefix: boolean;
   state: 'synced' | 'behind' | 'compacted'; revisions_behind: number; queued_bytes: number;
@@ -54,7 +56,8 @@ interface Routes {
   status: Status;
   latency: Latency;
   space: Space;
-  keys: {prefix: string; keys: number; next: string; entries: {key: string; keys?: number; current?: Version}[]};
+  keys: KeyPage;
+  'keys/deleted': KeyPage;
   versions: Versions;
   value: Value;
   watches: {streams: number; watches: number; listed: Watch[]};

@@ -3,8 +3,11 @@
 import {diff} from '../diff.js';
 import {h} from '../dom.js';
 import * as format from '../format.js';
+import {FOLD, foldManagedFields} from '../managed_fields.js';
 import {badge, card, code, href, link, muted, notice, pager, table} from '../widgets.js';
 import {keyPath} from './keys.js';
+
+/** @typedef {import('../diff.js').Line} Line */
 
 const CONTEXT_LINES = 4;
 const MAX_DIFF_LINES = 5000;
@@ -13,13 +16,26 @@ const FORMATS = {json: 'JSON', protobuf: 'Kubernetes Protobuf', text: 'Text', bi
 
 /** @param {string} label @param {Child} content */
 function textBox(label, content) {
-  return h('pre', {class: 'value', role: 'region', 'aria-label': label, tabindex: '0'}, content);
+  return h('div', {class: 'value', role: 'region', 'aria-label': label, tabindex: '0'}, content);
 }
 
-/** @param {string} before @param {string} after */
-function diffBox(before, after) {
-  if (before === after) return muted('The two values are equal.');
-  const lines = diff(before, after);
+/** Takes the place of managedFields. @param {string} lines its text @param {string} note @param {Child} content */
+function fold(lines, note, content) {
+  const indent = lines.slice(0, lines.search(/\S/));
+  return h('details', {}, h('summary', {}, indent, h('span', {}, `managedFields (${note})`)), content);
+}
+
+/** @param {Value} value */
+function valueBox(value) {
+  const {text, folded} = foldManagedFields(value);
+  if (!folded) return textBox('Value', text);
+  const [before, after] = text.split(FOLD);
+  const note = format.plural(folded.split('\n').length, 'line');
+  return textBox('Value', [before, fold(folded, note, folded), after?.slice(1)]);
+}
+
+/** The changed lines and those around them. @param {Line[]} lines @param {HTMLElement} [folded] shown for FOLD */
+function changeRows(lines, folded) {
   const nearChange = (/** @type {number} */ i) =>
     lines.slice(Math.max(0, i - CONTEXT_LINES), i + CONTEXT_LINES + 1).some((line) => line.kind !== 'same');
   /** @type {HTMLElement[]} */
@@ -30,17 +46,34 @@ function diffBox(before, after) {
     skipped = 0;
   };
   for (const [i, {kind, text}] of lines.entries()) {
-    if (shown.length >= MAX_DIFF_LINES) return [textBox('Changes', shown), muted('Further changes are not shown.')];
-    if (!nearChange(i)) {
+    if (shown.length >= MAX_DIFF_LINES) return [...shown, muted('Further changes are not shown.')];
+    if (text !== FOLD && !nearChange(i)) {
       skipped++;
       continue;
     }
     noteSkipped();
-    if (kind === 'same') shown.push(h('span', {}, `  ${text}`));
+    if (folded && text === FOLD) shown.push(folded);
+    else if (kind === 'same') shown.push(h('span', {}, `  ${text}`));
     else shown.push(kind === 'added' ? h('ins', {}, `+ ${text}`) : h('del', {}, `- ${text}`));
   }
   noteSkipped();
-  return textBox('Changes', shown);
+  return shown;
+}
+
+/** The fold of a diff. Either text may be "". @param {string} before @param {string} after */
+function foldedChanges(before, after) {
+  if (before === after) return fold(`  ${after}`, 'unchanged', after.replace(/^/gm, '  '));
+  const lines = diff(before, after).filter((line) => line.text);
+  const changed = lines.filter((line) => line.kind !== 'same').length;
+  return fold(`  ${after || before}`, format.plural(changed, 'changed line'), changeRows(lines));
+}
+
+/** @param {Value} older @param {Value} newer */
+function diffBox(older, newer) {
+  if (older.text === newer.text) return muted('The two values are equal.');
+  const before = foldManagedFields(older);
+  const after = foldManagedFields(newer);
+  return textBox('Changes', changeRows(diff(before.text, after.text), foldedChanges(before.folded, after.folded)));
 }
 
 /** @param {Value} value @param {Value | undefined} other */
@@ -49,8 +82,8 @@ function valueContent(value, other) {
   if (hidden) return notice('info', hidden);
   return [
     (value.truncated || other?.truncated) && notice('warning', 'The value is too long; only its start is shown.'),
-    other && diffBox(other.text ?? '', value.text ?? ''),
-    !other && (value.text ? textBox('Value', value.text) : muted('The value is empty.')),
+    other && diffBox(other, value),
+    !other && (value.text ? valueBox(value) : muted('The value is empty.')),
   ];
 }
 
@@ -110,8 +143,10 @@ export async function showKey(view) {
     ? view.get('value', {key: here.key, revision: revision === oldest ? Math.max(revision, history.compacted) : revision})
     : undefined);
   const [value, other] = await Promise.all([read(selected), read(Number(view.param('compare')))]);
+  const deleted = !here.from && Boolean(history.versions[0]?.deleted);
   view.body.replaceChildren(
-    h('div', {class: 'card stack'}, keyPath(history.key), h('p', {}, h('strong', {}, code(history.key)))),
+    h('div', {class: 'card stack'}, keyPath(history.key, deleted),
+      h('p', {}, h('strong', {}, code(history.key)), deleted && [' ', badge('critical', 'deleted')])),
     h('div', {class: 'split'}, historyCard(history, here, value?.revision ?? 0),
       value ? valueCard(history, here, value, other) : card('Value', muted('The key has no value.'))));
 }
