@@ -12,13 +12,16 @@ endif()
 # Unity files include by absolute path, which __FILE__ would put into the cached objects.
 add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 find_program(KEELSON_MOLD mold)
-if(KEELSON_MOLD)
+# mold does not work around erratum 843419 of the Cortex-A53, which makes loads use a wrong address.
+if(KEELSON_MOLD AND NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
   add_link_options(-fuse-ld=mold)
 endif()
 
 add_compile_options(-fno-omit-frame-pointer)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   add_compile_options(-msse4.2)  # CRC-32C of every WAL record
+else()
+  add_compile_options(-fsigned-char)  # as on amd64, where the sanitizers and the fuzzers run
 endif()
 
 # Debian 13's hardening flags (dpkg-buildflags with hardening=+all), and bounds checks in the standard library.
@@ -31,6 +34,8 @@ if(NOT KEELSON_SANITIZE)  # a sanitizer has its own checks, and misses accesses 
                       "$<$<CONFIG:Release>:-U_FORTIFY_SOURCE;-D_FORTIFY_SOURCE=2>")
   if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
     add_compile_options(-fcf-protection)
+  elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+    add_compile_options(-mbranch-protection=standard)
   endif()
 endif()
 

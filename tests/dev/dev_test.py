@@ -162,6 +162,32 @@ class Scripts(InFolder):
         self.assertIn("libpqxx-dev", done.stderr)
         self.assertFalse((self.folder / "apt-get.ran").exists())
 
+    def dev_package(self, own: str, *arguments: str) -> subprocess.CompletedProcess[str]:
+        """Runs a copy of ./dev on a machine of that architecture, where CPack names the package after its preset."""
+        scripts = {"dev": (ROOT / "dev").read_text(), "deploy/install_packages": "#!/bin/sh", "cmake/build": "#!/bin/sh",
+                   "bin/dpkg": f"#!/bin/sh\necho {own}",
+                   "bin/cpack": f"#!/bin/sh\ncase $2 in */arm64/*) name=cross_arm64 ;; *) name=native_{own} ;; esac\n"
+                                "mkdir -p $4 && touch $4/$name.deb"}
+        for name, text in scripts.items():
+            (self.folder / name).parent.mkdir(exist_ok=True)
+            (self.folder / name).write_text(text)
+            (self.folder / name).chmod(0o755)
+        return subprocess.run([self.folder / "dev", "package", *arguments], capture_output=True, text=True, check=False,
+                              env=dict(os.environ, PATH=f"{self.folder}/bin:{os.environ['PATH']}"))
+
+    def test_a_package_replaces_only_that_of_its_architecture(self) -> None:
+        for own, arguments, name in (("amd64", [], "native_amd64"), ("amd64", ["--arch", "arm64"], "cross_arm64"),
+                                     ("amd64", ["--arch=amd64"], "native_amd64"),
+                                     ("arm64", ["--arch", "arm64"], "native_arm64")):
+            self.assertEqual(f"build/package/{name}.deb\n", self.dev_package(own, *arguments).stdout)
+        self.assertEqual(["native_amd64.deb", "native_arm64.deb"], sorted(os.listdir(self.folder / "build/package")))
+
+    def test_an_unknown_architecture_is_refused(self) -> None:
+        for arguments in (["--arch", "riscv64"], ["--arch"], ["--arch="]):
+            done = self.dev_package("amd64", *arguments)
+            self.assertEqual(2, done.returncode)
+            self.assertIn("--arch takes this machine's architecture (amd64) or arm64", done.stderr)
+
     def test_the_strict_build_reuses_the_other_in_any_locale_and_fails_on_its_warnings(self):
         (self.folder / "a.cc").write_text("int f() { int unused; return 0; }\n")
         env = dict(os.environ, CCACHE_DIR=str(self.folder / "cache"))
