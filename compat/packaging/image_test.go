@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"keelson/compat/harness"
@@ -17,16 +18,23 @@ import (
 
 // image is an unpacked container image.
 type image struct {
-	root      string
-	Args, Env []string
+	root, architecture string
+	Args, Env          []string
+	Cwd                string
 }
 
 // unpack makes the image of a package.
 func unpack(t *testing.T, file string) image {
 	t.Helper()
-	work := t.TempDir()
-	archive, layout, bundle := filepath.Join(work, "image.tar"), filepath.Join(work, "layout"), filepath.Join(work, "bundle")
+	archive := filepath.Join(t.TempDir(), "image.tar")
 	execute(t, filepath.Join(harness.Root(), "deploy", "image", "build"), file, archive)
+	return unpackArchive(t, archive)
+}
+
+func unpackArchive(t *testing.T, archive string) image {
+	t.Helper()
+	work := t.TempDir()
+	layout, bundle := filepath.Join(work, "layout"), filepath.Join(work, "bundle")
 	harness.Must(t, os.Mkdir(layout, 0o755))
 	execute(t, "tar", "--extract", "--file="+archive, "--directory="+layout)
 	text, err := os.ReadFile(filepath.Join(layout, "index.json"))
@@ -42,9 +50,13 @@ func unpack(t *testing.T, file string) image {
 	execute(t, "umoci", "unpack", "--image="+layout+":"+name, bundle)
 	text, err = os.ReadFile(filepath.Join(bundle, "config.json"))
 	harness.Must(t, err)
-	var config struct{ Process image }
+	var config struct {
+		Process     image
+		Annotations map[string]string
+	}
 	harness.Must(t, json.Unmarshal(text, &config))
 	config.Process.root = filepath.Join(bundle, "rootfs")
+	config.Process.architecture = config.Annotations["org.opencontainers.image.architecture"]
 	return config.Process
 }
 
@@ -65,6 +77,11 @@ func testImage(t *testing.T, file string) {
 	if err != nil || !x509.NewCertPool().AppendCertsFromPEM(bundle) {
 		t.Errorf("it has no CA certificates for S3: %v", err)
 	}
+	programs := strings.Fields(execute(t, "find", built.root, "-regex", ".*/s?bin/[^/]*", "-printf", "%f\n"))
+	if slices.Sort(programs); !slices.Equal(programs, []string{"chmod", "cp", "etcd", "keelson", "kine", "sh"}) {
+		t.Errorf("it has the programs %q", programs)
+	}
+	t.Run("Kamaji", func(t *testing.T) { testKamaji(t, built) })
 	t.Run("static pod", func(t *testing.T) { exchange(t, built) })
 	t.Run("unprivileged", func(t *testing.T) { runUnprivileged(t, built) })
 }
