@@ -104,7 +104,7 @@ spec:
         {{- get $.Values.probes $probe | toYaml | nindent 8 }}
       {{- end }}
       {{- $delay := min (int .Values.preStopDelaySeconds) (div (int .Values.terminationGracePeriodSeconds) 2) }}
-      {{- /* Older versions reject the sleep action, and the image has no program that could replace it. */}}
+      {{- /* Older versions reject the sleep action, and the image has no sleep program. */}}
       {{- if and $delay (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}
       lifecycle:
         preStop:
