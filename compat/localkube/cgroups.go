@@ -67,6 +67,9 @@ func createCgroups(workspace string) error {
 	}
 	var children []cgroup
 	for _, parent := range parents {
+		if err := parent.checkControllers(); err != nil {
+			return err
+		}
 		children = append(children, parent.child(filepath.Base(workspace)))
 	}
 	record, err := json.Marshal(children)
@@ -75,7 +78,7 @@ func createCgroups(workspace string) error {
 	}
 	for i, child := range children {
 		if err == nil {
-			err = errors.Join(child.create(), parents[i].checkControllers(), parents[i].delegate(), child.delegate(), child.setCPUWeight())
+			err = errors.Join(child.create(), parents[i].delegate(), child.delegate(), child.setCPUWeight())
 		}
 	}
 	return err
@@ -103,17 +106,13 @@ func removeCgroups(workspace string) error {
 }
 
 func removeCgroupTree(dir string) error {
-	entries, err := os.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
+	if !exists(dir) {
 		return nil
 	}
-	for _, entry := range entries {
-		if entry.IsDir() {
-			err = errors.Join(err, removeCgroupTree(filepath.Join(dir, entry.Name())))
+	for _, child := range subdirectories(dir) {
+		if err := removeCgroupTree(child); err != nil {
+			return err
 		}
-	}
-	if err != nil {
-		return err
 	}
 	// A process that was frozen for an update of its container does not die until it is thawed.
 	_ = cgroup{Dir: dir}.write("freezer.state", "THAWED")
@@ -173,8 +172,7 @@ func (c cgroup) delegate() error {
 // undelegate moves the processes back, unless another cluster or program has cgroups there.
 func (c cgroup) undelegate() error {
 	leaf := c.child(leafCgroup)
-	children, _ := filepath.Glob(filepath.Join(c.Dir, "*", "cgroup.procs")) // fails only for a malformed pattern
-	if !exists(leaf.Dir) || len(children) > 1 {
+	if !exists(leaf.Dir) || len(subdirectories(c.Dir)) > 1 {
 		return nil
 	}
 	return harness.Poll(10*time.Second, func() error {

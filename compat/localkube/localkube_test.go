@@ -17,11 +17,27 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
+func TestUnsuitableTempDirIsNamed(t *testing.T) {
+	private := harness.MustValue(os.MkdirTemp("", ""))(t)
+	defer os.RemoveAll(private)
+	long := filepath.Join(private, strings.Repeat("a", 70))
+	harness.Must(t, os.Mkdir(long, 0o755))
+	_, supervisor := Supervise(t.Context(), t.TempDir())
+	for dir, want := range map[string]string{private: "closed to the user postgres", long: "too long"} {
+		t.Setenv("TMPDIR", dir)
+		if _, err := supervisor.StartStore(harness.Postgres); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", dir, err, want)
+		}
+	}
+}
+
 func TestOnlyAbandonedWorkspacesAreRemoved(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir())
+	linked, parent := t.TempDir(), filepath.Join(t.TempDir(), "[a]")
+	harness.Must(t, os.Mkdir(parent, 0o700))
+	t.Setenv("TMPDIR", parent)
 	running, killed := harness.MustValue(NewWorkspace())(t), harness.MustValue(NewWorkspace())(t)
 	harness.Must(t, killed.lock.Close())
-	linked, foreign := t.TempDir(), Path(workspacePrefix+"foreign")
+	foreign := Path(workspacePrefix + "foreign")
 	harness.Must(t, errors.Join(os.WriteFile(filepath.Join(linked, "file"), nil, 0o600), os.Symlink(linked, Path(workspacePrefix+"link")),
 		os.Mkdir(foreign, 0o755), os.Chown(foreign, os.Getuid()+1, -1)))
 
@@ -67,13 +83,23 @@ func TestRelayHoldsNewConnectionsWhilePaused(t *testing.T) {
 	}
 }
 
-func TestCancelledSwapKeepsTheOldStore(t *testing.T) {
+func TestFailedSwapKeepsTheOldStore(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	ctx, supervisor := Supervise(t.Context(), t.TempDir())
 	store := harness.MustValue(NewSwappableStore(harness.MustValue(supervisor.StartStore(harness.Memory))(t)))(t)
 	t.Cleanup(func() { harness.Must(t, store.current.remove()) })
 	client := harness.MustValue((&harness.Server{ClientURL: store.Endpoints()[2]}).Client())(t)
 	defer client.Close()
+
+	// Only the first member takes part in the migration.
+	err := store.Swap(ctx, harness.Native, func(step string) {
+		if step == "cutting over" {
+			harness.MustValue(Run(ctx, "", "pkill", "-KILL", "--parent", fmt.Sprint(os.Getpid()), "--full", "name=m3"))(t)
+		}
+	})
+	if err == nil || !strings.Contains(err.Error(), "new store exited") || store.Backend() != harness.Memory {
+		t.Fatalf("after a kill of a new member: %v; the store is %s", err, store.Backend())
+	}
 
 	// The last swap is not cancelled.
 	for i, cancelAt := range []string{"copying", "replicating", "cutting over", "never"} {

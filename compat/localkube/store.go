@@ -78,6 +78,9 @@ func (s *Store) serverOptions() (options harness.Options, err error) {
 	case s.Backend == harness.Kine:
 		options.Database = harness.KineSQLite(s.kineFile(), "NORMAL")
 	case s.Backend.Remote():
+		if err := checkDatabaseDir(s.Backend); err != nil {
+			return options, fmt.Errorf("%w; start the cluster with another TMPDIR", err)
+		}
 		database, err := harness.NewDatabase(s.Backend)
 		if err != nil {
 			return options, err
@@ -89,13 +92,32 @@ func (s *Store) serverOptions() (options harness.Options, err error) {
 	return options, err
 }
 
-// supervise ends the cluster if a server exits before the store is removed.
+// checkDatabaseDir names the problems with the workspace that a database server would not.
+func checkDatabaseDir(backend harness.Kind) error {
+	const maxLength = 70 // leaves room for the socket below it, whose path has at most 107 bytes
+	if len(Path()) > maxLength {
+		return fmt.Errorf("%s is too long for the database's socket", Path())
+	}
+	for dir := Path(); dir != "/" && backend == harness.Postgres && os.Getuid() == 0; dir = filepath.Dir(dir) {
+		if info, err := os.Stat(dir); err == nil && info.Mode()&0o001 == 0 {
+			return fmt.Errorf("%s is closed to the user postgres", dir)
+		}
+	}
+	return nil
+}
+
+// supervise ends the cluster if a server exits.
 func (s *Store) supervise() {
+	s.onExit(func(server *harness.Server) { s.supervisor.exited("the store", server.LogFile) })
+}
+
+// onExit reports each server that exits before the store is removed, from another goroutine.
+func (s *Store) onExit(report func(*harness.Server)) {
 	for _, server := range s.Servers {
 		exited := server.Exited()
 		go func() {
 			if <-exited; !s.removed.Load() {
-				s.supervisor.exited("the store", server.LogFile)
+				report(server)
 			}
 		}()
 	}

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"keelson/compat/harness"
@@ -26,7 +27,10 @@ type Supervisor struct {
 }
 
 // Supervise returns a context that is cancelled when one of the processes exits, so that nothing waits for a timeout.
+// It also prepares the calling process.
 func Supervise(ctx context.Context, logDir string) (context.Context, *Supervisor) {
+	syscall.Umask(0o022) // with a stricter one, containerd unpacks images that only root can read
+	harness.SurviveClosedOutput()
 	ctx, fail := context.WithCancelCause(ctx)
 	return ctx, &Supervisor{LogDir: logDir, fail: fail}
 }

@@ -82,6 +82,11 @@ func (s *SwappableStore) Swap(ctx context.Context, backend harness.Kind, progres
 	if err := harness.StartAll(destination.Servers...); err != nil {
 		return err
 	}
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	destination.onExit(func(server *harness.Server) {
+		fail(fmt.Errorf("a server of the new store exited; see %s", server.LogFile))
+	})
 	if err := live.awaitReplication(ctx); err != nil {
 		return err
 	}
@@ -133,7 +138,7 @@ func (s *Store) copyFrom(ctx context.Context, source *Store) error {
 		return err
 	}
 	for _, member := range s.Servers {
-		_, err := Run(ctx, "", "etcdutl", "snapshot", "restore", snapshot, "--name="+member.Name, "--data-dir="+member.DataDir,
+		_, err := Run(ctx, "", filepath.Join(harness.ToolsDir(), "etcdutl"), "snapshot", "restore", snapshot, "--name="+member.Name, "--data-dir="+member.DataDir,
 			"--initial-advertise-peer-urls="+member.PeerURL, "--initial-cluster="+harness.InitialCluster(s.Servers))
 		if err != nil {
 			return err
@@ -189,7 +194,7 @@ func (l *liveMigration) cutOver(ctx context.Context) error {
 			if !l.process.Succeeded() {
 				return l.failure()
 			}
-			return nil
+			return context.Cause(ctx)
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-time.After(6 * time.Second):

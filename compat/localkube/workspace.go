@@ -21,6 +21,9 @@ import (
 
 const workspacePrefix = "keelson-kube-"
 
+// ErrNeedsRoot is the result of PrepareNodes for other users.
+var ErrNeedsRoot = errors.New("real nodes need root")
+
 // Workspace is a locked temporary directory for all files of a cluster, and the cgroups of its nodes.
 type Workspace struct {
 	Dir  string
@@ -33,8 +36,10 @@ func NewWorkspace() (*Workspace, error) {
 	if err != nil {
 		return nil, err
 	}
-	others, _ := filepath.Glob(filepath.Join(parent, workspacePrefix+"*")) // fails only for a malformed pattern
-	for _, dir := range others {
+	for _, dir := range subdirectories(parent) {
+		if !strings.HasPrefix(filepath.Base(dir), workspacePrefix) {
+			continue
+		}
 		if abandoned := claimAbandoned(dir); abandoned != nil {
 			if err := abandoned.Remove(); err != nil {
 				fmt.Fprintf(os.Stderr, "warning: cannot clean up after an earlier run: %v\n", err)
@@ -44,13 +49,24 @@ func NewWorkspace() (*Workspace, error) {
 	// The final name is visible only once the directory is locked.
 	dir, err := os.MkdirTemp(parent, ".kube-")
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("cannot create a directory in TMPDIR: %w", err)
 	}
 	w := &Workspace{Dir: filepath.Join(parent, workspacePrefix+strings.TrimPrefix(filepath.Base(dir), ".kube-"))}
 	if w.lock, err = LockDir(dir); err != nil {
 		return nil, err
 	}
 	return w, errors.Join(os.Chmod(dir, 0o711), os.Rename(dir, w.Dir)) // PostgreSQL runs as another user
+}
+
+// subdirectories returns paths; none if the directory cannot be read.
+func subdirectories(dir string) (paths []string) {
+	entries, _ := os.ReadDir(dir)
+	for _, entry := range entries {
+		if entry.IsDir() {
+			paths = append(paths, filepath.Join(dir, entry.Name()))
+		}
+	}
+	return paths
 }
 
 // LockDir locks a directory until the file is closed. It returns syscall.EWOULDBLOCK if it is locked already.
@@ -81,7 +97,7 @@ func claimAbandoned(dir string) *Workspace {
 // PrepareNodes checks that this machine can run real nodes, and creates the parent of their cgroups.
 func (w *Workspace) PrepareNodes() error {
 	if os.Getuid() != 0 {
-		return errors.New("real nodes need root")
+		return ErrNeedsRoot
 	}
 	if err := createCgroups(w.Dir); err != nil {
 		return fmt.Errorf("cannot create cgroups for the nodes: %w (a container must be privileged)", err)

@@ -11,10 +11,11 @@ import (
 
 	"keelson/compat/harness"
 	"keelson/compat/localkube"
+	"keelson/compat/localkube/registry"
 )
 
 // requestLoop prints a line for each request to the Service, by its name in DNS.
-const requestLoop = `while sleep 0.1; do wget -q -T 10 -O /dev/null http://web/passwd && echo answered || echo failed; done`
+const requestLoop = `while sleep 0.1; do timeout 10 wget -q -O /dev/null http://web/passwd && echo answered || echo failed; done`
 
 // cluster is a running `./dev kube`.
 type cluster struct {
@@ -30,7 +31,8 @@ func startCluster(t *testing.T, dir string, arguments ...string) *cluster {
 	t.Helper()
 	log := filepath.Join(t.TempDir(), "kube.log")
 	c := &cluster{T: t, dir: dir}
-	c.process = harness.MustValue(harness.StartDaemon(append([]string{dev(), "kube", "--dir=" + dir}, arguments...), log))(t)
+	command := []string{"sh", "-c", `umask 077; exec nohup "$@"`, "sh", dev(), "kube", "--dir=" + dir}
+	c.process = harness.MustValue(harness.StartDaemon(append(command, arguments...), log))(t)
 	t.Cleanup(func() { harness.Must(t, c.process.Stop(harness.Timeout)) })
 	harness.Must(t, harness.Poll(stepTimeout, func() error {
 		exited := c.process.Err()
@@ -127,7 +129,9 @@ func hostSysctls(t *testing.T) string {
 func TestIsolationAndCleanupAfterKill(t *testing.T) {
 	image, sysctls, dir := harness.MustValue(prepare())(t), hostSysctls(t), filepath.Join(t.TempDir(), "kube")
 	first := startCluster(t, dir, "kine")
-	first.kubectl("run", "host", "--image=busybox", `--overrides={"spec": {"hostNetwork": true}}`, "--", "sleep", "inf")
+	harness.Must(t, syscall.Kill(first.process.Pid(), syscall.SIGHUP)) // it runs under nohup, and with umask 077
+	first.kubectl("run", "host", "--image=busybox", `--overrides={"spec": {"hostNetwork": true, "securityContext": {"runAsUser": 1000}}}`,
+		"--", "sleep", "inf")
 	first.kubectl("wait", "pod/host", "--for=condition=Ready", "--timeout="+stepTimeout.String())
 	if routes := first.kubectl("exec", "host", "--", "ip", "route"); strings.Contains(routes, "default") || !strings.Contains(routes, "10.244.") {
 		t.Errorf("a node has the routes\n%s", routes)
@@ -158,9 +162,8 @@ func TestIsolationAndCleanupAfterKill(t *testing.T) {
 		t.Errorf("the second run did not remove %v", found)
 	}
 	harness.MustValue(second.swap(harness.Native))(t)
-	version := strings.Fields(harness.MustValue(localkube.Run(t.Context(), "", "sed", "-n", "s/^appVersion://p",
-		filepath.Join(harness.Root(), "deploy/helm/keelson/Chart.yaml")))(t))[0]
-	second.kubectl("run", "loaded", "--image=localhost/keelson:"+version)
+	names := harness.MustValue(registry.New(t.TempDir()).Load(image))(t)
+	second.kubectl("run", "loaded", "--image="+names[0])
 	second.kubectl("wait", "pod/loaded", "--for=condition=Ready", "--timeout="+stepTimeout.String())
 	second.interrupt()
 }

@@ -21,7 +21,7 @@ import (
 // runCluster runs the worker until ctx is cancelled, and cleans up. After a failure it keeps the logs.
 func runCluster(ctx context.Context, o options) error {
 	if os.Getuid() != 0 {
-		return errors.New("real nodes need root")
+		return localkube.ErrNeedsRoot // before anything is built
 	}
 	lock, err := claimDir(o)
 	if err != nil {
@@ -35,14 +35,15 @@ func runCluster(ctx context.Context, o options) error {
 		err = nil // it was killed, as requested
 	}
 	remove := []string{o.kubeconfig(), o.workspaceLink()}
-	if err == nil {
+	if logs, _ := os.ReadDir(o.logDir()); err == nil || len(logs) <= 1 { // one is the marker
 		remove = append(remove, o.logDir())
+	} else {
+		err = fmt.Errorf("%w; the logs are in %s", err, o.logDir())
 	}
 	for _, path := range remove {
 		err = errors.Join(err, os.RemoveAll(path))
 	}
-	_ = os.Remove(o.logDir()) // these two, if they are empty
-	_ = os.Remove(o.Dir)
+	_ = syscall.Rmdir(o.Dir) // if it is empty, and not a symbolic link
 	return err
 }
 
@@ -122,7 +123,7 @@ func runInWorkspace(ctx context.Context, o options) (err error) {
 	worker := workspace.Command(ctx, workerArgument, string(encoded))
 	worker.Stdout, worker.Stderr, worker.ExtraFiles = os.Stdout, os.Stderr, []*os.File{socket}
 	if err := netns.Run(worker); err != nil {
-		return fmt.Errorf("the cluster stopped (%w); its logs are in %s", err, o.logDir())
+		return fmt.Errorf("the cluster stopped (%w)", err)
 	}
 	return nil
 }

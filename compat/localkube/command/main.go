@@ -47,7 +47,7 @@ func defaultDir() string { return filepath.Join(harness.Root(), "build", "kube")
 func (o options) kubeconfig() string { return filepath.Join(o.Dir, "kubeconfig") }
 func (o options) logDir() string     { return filepath.Join(o.Dir, "logs") }
 
-// workspaceLink leads to the control socket. The socket's own path must be short.
+// workspaceLink leads to the control socket.
 func (o options) workspaceLink() string { return filepath.Join(o.Dir, "workspace") }
 
 func main() {

@@ -57,10 +57,12 @@ func requestSwap(ctx context.Context, o options) error {
 }
 
 func dialCluster(o options) (*net.UnixConn, error) {
-	workspace, err := os.Readlink(o.workspaceLink())
+	workspace, err := os.Open(o.workspaceLink() + "/" + filepath.Dir(controlSocket))
 	if err == nil {
+		defer workspace.Close()
 		var connection *net.UnixConn
-		if connection, err = net.DialUnix("unix", nil, &net.UnixAddr{Name: filepath.Join(workspace, controlSocket)}); err == nil {
+		path := fmt.Sprintf("/proc/self/fd/%d/%s", workspace.Fd(), filepath.Base(controlSocket)) // the real one may be too long
+		if connection, err = net.DialUnix("unix", nil, &net.UnixAddr{Name: path}); err == nil {
 			return connection, nil
 		}
 	}
@@ -70,12 +72,12 @@ func dialCluster(o options) (*net.UnixConn, error) {
 	return nil, fmt.Errorf("no cluster is ready in %s; start one with ./dev kube", o.Dir)
 }
 
-// serveSwaps answers requestSwap, inside the namespaces.
+// serveSwaps answers requestSwap, inside the namespaces. The workspace is the working directory.
 func serveSwaps(ctx context.Context, controlPlane *localkube.ControlPlane, store *localkube.SwappableStore) error {
-	if err := os.Mkdir(filepath.Dir(localkube.Path(controlSocket)), 0o700); err != nil {
+	if err := os.Mkdir(filepath.Dir(controlSocket), 0o700); err != nil {
 		return err
 	}
-	listener, err := net.Listen("unix", localkube.Path(controlSocket))
+	listener, err := net.Listen("unix", controlSocket)
 	if err != nil {
 		return err
 	}

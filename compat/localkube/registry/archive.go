@@ -9,6 +9,8 @@ import (
 	"io"
 	"os"
 	"path"
+	"path/filepath"
+	"runtime"
 	"strings"
 )
 
@@ -21,6 +23,9 @@ func (r *Registry) Load(archivePath string) (names []string, err error) {
 	}
 	for _, manifest := range manifests {
 		name := cmp.Or(manifest.Annotations["io.containerd.image.name"], manifest.Annotations["org.opencontainers.image.ref.name"])
+		if architecture := r.architecture(manifest); architecture != "" && architecture != runtime.GOARCH {
+			return nil, fmt.Errorf("%s has an image for %s, but this machine is %s", archivePath, architecture, runtime.GOARCH)
+		}
 		if strings.Contains(name, ":") {
 			r.tags[withoutHost(name)] = manifest
 			names = append(names, name)
@@ -31,6 +36,21 @@ func (r *Registry) Load(archivePath string) (names []string, err error) {
 			"use `docker save NAME:TAG` of Docker 25 or later, or `podman save --format oci-archive NAME:TAG`", archivePath)
 	}
 	return names, nil
+}
+
+// architecture is empty for an index of several platforms, from which containerd chooses.
+func (r *Registry) architecture(manifest descriptor) string {
+	var fields struct {
+		Config       descriptor // of a manifest
+		Architecture string     // of its config
+	}
+	read := func(blob descriptor) {
+		content, _ := os.ReadFile(filepath.Join(r.dir, filepath.Base(blob.Digest))) // containerd reports a bad blob
+		_ = json.Unmarshal(content, &fields)
+	}
+	read(manifest)
+	read(fields.Config)
+	return fields.Architecture
 }
 
 // storeArchive stores the blobs, and returns the entries of the index.

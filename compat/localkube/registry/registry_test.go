@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -47,20 +48,23 @@ func TestPull(t *testing.T) {
 }
 
 func TestLoad(t *testing.T) {
-	const manifest = `{"schemaVersion": 2}`
+	config := fmt.Sprintf(`{"architecture": %q}`, runtime.GOARCH)
+	manifest := func() string {
+		return fmt.Sprintf(`{"config": {"digest": "sha256:%x"}}`, sha256.Sum256([]byte(config)))
+	}
 	index := func(annotation string) string {
-		return fmt.Sprintf(`{"manifests": [{"digest": "sha256:%x", "annotations": {%s}}]}`, sha256.Sum256([]byte(manifest)), annotation)
+		return fmt.Sprintf(`{"manifests": [{"digest": "sha256:%x", "annotations": {%s}}]}`, sha256.Sum256([]byte(manifest())), annotation)
 	}
 	load := func(index string, cut int) (*Registry, error) {
 		var archive bytes.Buffer
-		harness.Must(t, Layer{"/./index.json": {Text: index}, "/blobs/manifest": {Text: manifest}}.writeTar(&archive))
+		harness.Must(t, Layer{"/./index.json": {Text: index}, "/blobs/manifest": {Text: manifest()}, "/blobs/config": {Text: config}}.writeTar(&archive))
 		path, r := filepath.Join(t.TempDir(), "image.tar"), New(t.TempDir())
 		harness.Must(t, os.WriteFile(path, archive.Bytes()[:archive.Len()-cut], 0o600))
 		_, err := r.Load(path)
 		return r, err
 	}
 	named := index(`"io.containerd.image.name": "docker.io/library/app:1", "org.opencontainers.image.ref.name": "1"`)
-	if _, content := pull(t, harness.MustValue(load(named, 0))(t), "library/app/manifests/1"); string(content) != manifest {
+	if _, content := pull(t, harness.MustValue(load(named, 0))(t), "library/app/manifests/1"); string(content) != manifest() {
 		t.Errorf("the manifest is %q", content)
 	}
 	if _, err := load(named, 1530); err == nil || !strings.Contains(err.Error(), "unexpected EOF") {
@@ -68,5 +72,9 @@ func TestLoad(t *testing.T) {
 	}
 	if _, err := load(index(`"org.opencontainers.image.ref.name": "1"`), 0); err == nil || !strings.Contains(err.Error(), "no image with a name") {
 		t.Errorf("an image without a name: %v", err)
+	}
+	config = `{"architecture": "s390x"}`
+	if _, err := load(index(`"io.containerd.image.name": "app:1"`), 0); err == nil || !strings.Contains(err.Error(), "an image for s390x") {
+		t.Errorf("an image for another machine: %v", err)
 	}
 }
