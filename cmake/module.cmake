@@ -65,6 +65,9 @@ function(keelson_test name)
   if(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 900)
   endif()
+  if(CMAKE_CROSSCOMPILING)  # the tests run in an emulator
+    math(EXPR arg_TIMEOUT "4 * ${arg_TIMEOUT}")
+  endif()
   if(KEELSON_SANITIZE)  # these test the tests' checkers, on code that is wrong on purpose
     list(APPEND arg_EXCEPT *InjectedBugTest* *TheChecker* *IsCaught *AreCaught)
   endif()

@@ -9,7 +9,7 @@ import lint
 import sanitizers
 import steps
 from steps import ROOT
-from suites import Selection, Suite
+from suites import ARM64_PROGRAMS, Selection, Suite
 
 PROVE_TIMEOUT_SECONDS = 4 * 3600
 
@@ -29,6 +29,8 @@ def steps_of(suite: Suite, prove: bool) -> list[steps.Step]:
     # The server is a step of its own, so that the estimates count it once.
     server = ["keelson"] if suite.preset == "release" and {"installed", "all_tests"} & set(suite.targets) else []
     builds = [steps.compile_targets(suite.preset, targets) for targets in (server, suite.targets) if targets]
+    if suite.kind == "arm64":
+        builds.append(steps.compile_targets("arm64", ("installed", *ARM64_PROGRAMS)))
     tools = suite.tools + (suite.prove_tools if prove else ())
     return [*builds, *map(steps.build_tool, tools), *([lint.FILL_CACHES] if suite.kind == "lint" else [])]
 
@@ -70,7 +72,9 @@ def _run_go_package(suite: Suite, selection: Selection, request: Request, env: d
     command = go_command("test", "-json", "-vet=off", "-count=1", f"-timeout={timeout}s", f"./{selection.package}",
                          *flags)
     cold = {"KEELSON_COLD_VALUES": "1"} if selection.cold_values else {}
-    status, output = steps.execute(command, request.deadline, env | go_environment(suite.preset) | cold, capture=True)
+    emulated = {"KEELSON_BIN": str(ROOT / "tests/runner/keelson_arm64")} if selection.arm64 else {}
+    status, output = steps.execute(command, request.deadline, env | go_environment(suite.preset) | cold | emulated,
+                                   capture=True)
     result = counts.of_go_json(output.splitlines(), status, pattern.count("/"))
     if result.passed or result.failed or result.stopped:
         return result
@@ -91,6 +95,17 @@ def _run_go(suite: Suite, request: Request, env: dict[str, str]) -> counts.Resul
     return total
 
 
+def _run_arm64(suite: Suite, request: Request, env: dict[str, str]) -> counts.Result:
+    """The C++ tests of the preset arm64, then the Go tests. --run names a program or a Go package."""
+    only_programs = request.only.partition("/")[0] in ARM64_PROGRAMS
+    total = counts.Result()
+    if only_programs or not request.only:
+        total.add(_run_ctest(replace(suite, preset="arm64"), request, env))
+    if not only_programs and not total.stopped:
+        total.add(_run_go(suite, request, env))
+    return total
+
+
 def _run_script(suite: Suite, request: Request) -> counts.Result:
     status, _ = steps.execute([*suite.command, *request.only.split()], request.deadline)
     if status:
@@ -108,6 +123,6 @@ def run(suite: Suite, request: Request) -> counts.Result:
         return _run_script(suite, request)
     with sanitizers.Reports(suite.preset) as reports:
         env = {**os.environ, **(suite.prove if request.prove else {}), **reports.environment()}
-        result = (_run_ctest if suite.kind == "ctest" else _run_go)(suite, request, env)
+        result = {"ctest": _run_ctest, "go": _run_go, "arm64": _run_arm64}[suite.kind](suite, request, env)
         result.add(reports.result())
     return result

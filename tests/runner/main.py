@@ -193,7 +193,7 @@ def main(command: str, arguments: list[str]) -> int:
         parser = argparse.ArgumentParser(prog="./dev build")
         parser.add_argument("preset", nargs="?", default="release", choices=steps.presets())
         preset = parser.parse_args(arguments[:1]).preset  # further arguments have always been ignored
-        steps.install((*steps.TEST_PACKAGES, *(() if preset in ("release", "debug") else steps.CLANG_PACKAGES)))
+        steps.install((*steps.TEST_PACKAGES, *(() if preset in ("release", "debug", "arm64") else steps.CLANG_PACKAGES)))
         steps.run(steps.compile_targets(preset, []))
         return 0
     if command == "soak":

@@ -12,6 +12,7 @@ class Selection:
     short: str = ""
     long: str | None = None  # by default as the short form
     cold_values: bool = False  # its servers have no value cache
+    arm64: bool = False  # its servers are those of the preset arm64, under qemu-user
 
 
 @dataclass(frozen=True)
@@ -28,7 +29,7 @@ class Suite:
     name: str
     seconds: int  # of the short form on two cores, without builds
     tools: tuple[str, ...] = ()  # what compat/tools/build must have built
-    kind: str = "go"  # or "ctest", "fuzz", "lint", "script"
+    kind: str = "go"  # or "ctest", "fuzz", "lint", "script", "arm64"
     packages: tuple[str, ...] = ()  # Debian's, besides those of its kind and preset
     preset: str = "release"
     targets: tuple[str, ...] = ("installed",)  # of that preset: the server and what is installed with it, or more
@@ -57,6 +58,8 @@ def _only(tests: str) -> str:
 
 ETCD_CLI = ("etcd", "etcdctl", "etcdutl")
 VENV = ("python3-venv",)  # for moto, Patroni and ruff
+PACKAGING = ("dpkg-dev", "file", "mmdebstrap", "umoci")
+ARM64_PROGRAMS = ("api_base_test", "engine_test", "raft_wal_test")
 
 # The real server and its subcommands under a sanitizer. Tests that bound memory or time are left out.
 SANITIZED_SERVERS = (
@@ -118,8 +121,8 @@ SUITES = [
     Suite("memory", 55),
     Suite("watchmem", 10),
     Suite("released", 40, packages=("xz-utils",)),
-    Suite("package", 65, packages=("dpkg-dev", "file", "mmdebstrap", "umoci"), prove_tools=("etcd",),
-          selections=(Selection("packaging/..."),)),
+    Suite("package", 65, packages=PACKAGING, prove_tools=("etcd",),
+          selections=(Selection("packaging/...", "-skip=^TestArm64$"),)),
     Suite("upstream", 45, (*ETCD_CLI, "etcd-common.test")),
     Suite("scale", 60, (*ETCD_CLI, "kube-apiserver"), parallel=3),
     Suite("cold", 70, (*ETCD_CLI, "etcd-3.6", "kube-apiserver"), parallel=6, selections=(
@@ -143,6 +146,10 @@ SUITES = [
         Selection("kill", _only("MySQL")))),
     # Builds the previous release first, which used libjwt.
     Suite("upgrade", 600, packages=("libjwt-dev",), timeout=3600, prove_only=True),
+    Suite("arm64", 600, kind="arm64", packages=PACKAGING, parallel=4, prove={}, prove_only=True,
+          command=("-R", f"^({'|'.join(ARM64_PROGRAMS)}|.*_purity)$"), selections=(
+        Selection("conformance", _only("Memory|Native|SQLite|Postgres"), arm64=True),
+        Selection("packaging", _only("Arm64")))),
     Suite("fresh", 2600, kind="script", targets=(), packages=("mmdebstrap",), command=("tests/fresh/run",),
           prove_only=True),
 ]
