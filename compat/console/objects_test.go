@@ -132,7 +132,8 @@ func TestStringsKeepTheirValue(t *testing.T) {
 	t.Parallel()
 	server, v := start(t, harness.Options{Kind: harness.Memory})
 	random := rand.New(rand.NewPCG(harness.Seed(t), 0))
-	parts := append(strings.Split("\n\n\n  \t\x01:#-?'\"\\|>[{,&!%.+_~=<0178aenxobé", ""), "true", "No", "null", "inf", `\x0a`)
+	parts := append(strings.Split("\n\n\n  \t\x01:#-?'\"\\|>[{,&!%.+_~=<0178aenxobé", ""), "true", "No", "null", "inf", `\x0a`,
+		"\r", "\u0085", "\u2028", "2024-01-01T00:00:00Z", "12:30:45.5")
 	text := func() (text string) {
 		for range random.IntN(6) {
 			text += parts[random.IntN(len(parts))]

@@ -6,7 +6,9 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "api/base/utf8.h"
 #include "shim/diagnostics/text.h"
 
 namespace keelson::console {
@@ -20,6 +22,12 @@ bool is_printable(std::string_view text, std::string_view except) {
   return diagnostics::printable(rest).size() == rest.size();
 }
 
+// A date, a timestamp or a number in base 60, in lower case. An IP address or version has no colon.
+bool resembles_time(std::string_view text) {
+  const bool has_colon = text.find(':') != text.npos;
+  return text.find_first_not_of(has_colon ? "0123456789:-.tz " : "0123456789-") == text.npos;
+}
+
 // YAML 1.1, which Kubernetes reads, has more of these than YAML 1.2.
 bool resembles_other_type(std::string_view text) {
   constexpr std::string_view kWords[] = {"true", "false", "yes", "no",   "on",    "off",  "y", "n",
@@ -31,7 +39,7 @@ bool resembles_other_type(std::string_view text) {
   double number = 0;
   return absl::SimpleAtod(lower, &number) || lower == ".inf" || lower.starts_with("0x") ||
          (lower.starts_with("0") && lower.find_first_not_of("01234567bo") == lower.npos) ||
-         lower.find_first_not_of("0123456789:-") == lower.npos;  // a date, or base 60
+         resembles_time(lower);
 }
 
 bool needs_quotes(std::string_view text) {
@@ -41,13 +49,28 @@ bool needs_quotes(std::string_view text) {
          text.find(" #") != text.npos || !is_printable(text, "\\") || resembles_other_type(text);
 }
 
+// In YAML, \xNN is a code point. Invalid UTF-8 has no other form, so it keeps that one.
+std::string double_quoted(std::string_view text) {
+  std::string out = "\"";
+  while (!text.empty()) {
+    const std::string_view character = text.substr(0, std::max<size_t>(base::utf8_length(text), 1));
+    text.remove_prefix(character.size());
+    if (const size_t index = std::string_view("\"\n\r\t").find(character[0]); index != text.npos) {
+      out += {'\\', "\"nrt"[index]};
+    } else if (character.size() == 1 || is_printable(character, "")) {
+      out += diagnostics::printable(character);
+    } else {  // all control characters have two or three bytes
+      uint32_t code = character[0] & (character.size() == 2 ? 0x1f : 0x0f);
+      for (const char byte : character.substr(1)) code = code << 6 | (byte & 0x3f);
+      absl::StrAppend(&out, "\\u", absl::Hex(code, absl::kZeroPad4));
+    }
+  }
+  return out + '"';
+}
+
 std::string yaml_scalar(std::string_view text) {
   if (!needs_quotes(text)) return std::string(text);
-  // The first pair keeps an escaped backslash from being taken for the start of another escape.
-  const std::string escaped = absl::StrReplaceAll(
-      diagnostics::printable(text),
-      {{R"(\\)", R"(\\)"}, {"\"", R"(\")"}, {R"(\x0a)", R"(\n)"}, {R"(\x09)", R"(\t)"}});
-  if (escaped.find('"') == escaped.npos || !is_printable(text, "\\")) return '"' + escaped + '"';
+  if (text.find('"') == text.npos || !is_printable(text, "\\")) return double_quoted(text);
   return "'" + absl::StrReplaceAll(std::string(text), {{"'", "''"}}) + "'";
 }
 
@@ -99,7 +122,7 @@ void YamlWriter::literal(std::string_view text) {
 
 void YamlWriter::string(std::string_view text) {
   const bool has_lines = text.find('\n') != text.npos && text.find_first_not_of('\n') != text.npos;
-  if (has_lines && is_printable(text, "\\\n\r\t")) return block(text);
+  if (has_lines && is_printable(text, "\\\n\t")) return block(text);
   literal(yaml_scalar(text));
 }
 
