@@ -96,6 +96,11 @@ class Tiers(unittest.TestCase):
                     for name in selection.short.partition("(")[2].partition(")")[0].split("|"):
                         self.assertTrue(f"func Test{name}(" in source, f"{selection.package}: Test{name}")
 
+    def test_every_go_test_belongs_to_a_suite(self) -> None:
+        tested = {path.relative_to(ROOT / "compat").parts[0] for path in (ROOT / "compat").rglob("*_test.go")}
+        selected = {selection.package.partition("/")[0] for suite in suites.SUITES for selection in suite.go_packages}
+        self.assertEqual(set(), tested - selected - {"bin"})
+
     def test_paths(self):
         for path, name in (("backends/state/engine", "tests/backends/state/engine"), ("tests/raft/wal/", "tests/raft/wal"),
                            ("backends/state/store/read/reads.cc", "tests/backends/state/store"), ("raft", "tests/raft"),

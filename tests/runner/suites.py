@@ -124,6 +124,8 @@ SUITES = [
     Suite("package", 65, packages=PACKAGING, prove_tools=("etcd",),
           selections=(Selection("packaging/...", "-skip=^TestArm64$"),)),
     Suite("upstream", 45, (*ETCD_CLI, "etcd-common.test")),
+    Suite("localkube", 10, ("etcdutl",), packages=("procps",)),
+    Suite("nodes", 1100, (*ETCD_CLI, "kine", "kubeadm", "helm"), packages=PACKAGING, parallel=2, timeout=5400, prove_only=True),
     Suite("scale", 60, (*ETCD_CLI, "kube-apiserver"), parallel=3),
     Suite("cold", 70, (*ETCD_CLI, "etcd-3.6", "kube-apiserver"), parallel=6, selections=(
         Selection("conformance", _only("Native"), _only("Native|SQLite|Postgres"), cold_values=True),
