@@ -117,8 +117,10 @@ func moveData(t *testing.T, built image, options harness.Options) {
 	for round, arm64 := range []bool{true, false, true} {
 		writeSample(t, client, 2*round)
 		harness.Must(t, server.Stop())
+		// An encrypted server notes a checkpoint in its WAL after it starts, and would refuse the older file. There it
+		// is left to the kill to come before the next checkpoint, which takes up to two seconds.
 		var checkpoint []byte
-		if server.Kind == harness.Native {
+		if server.Kind == harness.Native && len(options.Flags) == 0 {
 			checkpoint = harness.MustValue(os.ReadFile(database))(t)
 		}
 		harness.Must(t, server.Start())
