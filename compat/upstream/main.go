@@ -13,6 +13,7 @@ import (
 
 	"keelson/compat/harness"
 	"keelson/compat/harness/builder"
+	"keelson/compat/localkube"
 	"keelson/compat/upstream/kubernetes"
 	"keelson/compat/upstream/suite"
 )
@@ -86,10 +87,11 @@ func runSuite(ctx context.Context, s suite.Suite, config suite.Config, r *report
 	if err := os.Mkdir(config.LogDir, 0o755); err != nil {
 		return err
 	}
-	if config.WorkDir, err = os.MkdirTemp("", "conformance-"); err != nil {
+	if config.Workspace, err = localkube.NewWorkspace(); err != nil {
 		return err
 	}
-	return errors.Join(s.Run(ctx, config, r), os.RemoveAll(config.WorkDir))
+	config.WorkDir = config.Workspace.Dir
+	return errors.Join(s.Run(ctx, config, r), config.Workspace.Remove())
 }
 
 // createOutputDir returns the absolute path of an empty directory: `path`, or by default a new one under build/.

@@ -9,7 +9,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -51,7 +50,7 @@ func (s *Suite) Packages() []string {
 	return nil
 }
 
-func (s *Suite) Run(ctx context.Context, config suite.Config, report suite.Reporter) (err error) {
+func (s *Suite) Run(ctx context.Context, config suite.Config, report suite.Reporter) error {
 	j, err := s.plan(ctx, config, report)
 	if err != nil || len(j.Specs) == 0 {
 		return err
@@ -59,11 +58,7 @@ func (s *Suite) Run(ctx context.Context, config suite.Config, report suite.Repor
 	if err := netns.Check(ctx); err != nil {
 		return err
 	}
-	workspace, err := localkube.NewWorkspace()
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, workspace.Remove()) }()
+	workspace := config.Workspace
 	if s.RealNodes {
 		if err := workspace.PrepareNodes(); err != nil {
 			return err

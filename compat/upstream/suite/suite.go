@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"keelson/compat/harness"
+	"keelson/compat/localkube"
 )
 
 // External is the backend of a run against an existing store (--endpoints).
@@ -34,6 +35,8 @@ type Config struct {
 	Parallel int            // tests that run at once; 0 is the suite's default
 	LogDir   string         // absolute and empty; kept after the run
 	WorkDir  string         // absolute, empty and short enough for Unix sockets; removed after the run
+
+	Workspace *localkube.Workspace // of WorkDir; if this run is killed, the next one removes it
 }
 
 // Selects reports whether Pattern selects the test.
