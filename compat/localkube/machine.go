@@ -215,13 +215,16 @@ func (m *Machine) startContainerd(ctx context.Context, registry http.Handler) er
 func (m *Machine) listen(address string) (net.Listener, error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	own, ownErr := os.Open("/proc/thread-self/ns/net")
-	defer own.Close()
-	target, targetErr := os.Open("/proc/" + m.pid + "/ns/net")
-	defer target.Close()
-	if err := errors.Join(ownErr, targetErr); err != nil {
+	own, err := os.Open("/proc/thread-self/ns/net")
+	if err != nil {
 		return nil, err
 	}
+	defer own.Close()
+	target, err := os.Open("/proc/" + m.pid + "/ns/net")
+	if err != nil {
+		return nil, err
+	}
+	defer target.Close()
 	if err := unix.Setns(int(target.Fd()), unix.CLONE_NEWNET); err != nil {
 		return nil, os.NewSyscallError("setns", err)
 	}
