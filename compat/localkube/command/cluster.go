@@ -74,21 +74,23 @@ func claimDir(o options) (*os.File, error) {
 }
 
 func build(ctx context.Context, backend harness.Kind) error {
-	for _, step := range []func() error{
-		func() error { return netns.Check(ctx) },
-		func() error { return builder.Packages(ctx, localkube.NodePackages...) },
-		func() error { return installDatabase(ctx, backend) },
-		func() error { return builder.Server(ctx, harness.Native) }, // a swap needs `keelson migrate`
-		func() error { return builder.Server(ctx, backend) },
-		func() error {
-			return builder.Tools(ctx, slices.Concat(localkube.ControlPlaneTools, localkube.NodeTools)...)
-		},
-	} {
-		if err := step(); err != nil {
-			return err
-		}
+	if err := netns.Check(ctx); err != nil {
+		return err
 	}
-	return nil
+	if err := builder.Packages(ctx, localkube.NodePackages...); err != nil {
+		return err
+	}
+	if err := installDatabase(ctx, backend); err != nil {
+		return err
+	}
+	if err := builder.Server(ctx, harness.Native); err != nil { // for every backend: a swap needs `keelson migrate`
+		return err
+	}
+	tools := slices.Concat(localkube.ControlPlaneTools, localkube.NodeTools)
+	if backend == harness.Etcd || backend == harness.Kine {
+		tools = append(tools, string(backend))
+	}
+	return builder.Tools(ctx, tools...)
 }
 
 func runInWorkspace(ctx context.Context, o options) (err error) {
