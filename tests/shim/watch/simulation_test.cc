@@ -276,9 +276,12 @@ void JudgeSink::progress(const Response& response) {
 void World::write() {
   std::vector<Op> ops;
   std::set<std::string> used;
-  size_t most = random.chance(5) ? 12 : 3;
+  // Some revisions exceed the size of a fragment.
+  const bool large = random.chance(5);
+  size_t most = large ? 12 : 3;
   for (size_t n = random.below(most) + 1; n > 0; --n) {
-    Op op{key(), std::string(random.below(random.chance(10) ? 400 : 40), 'v'), random.chance(25)};
+    Op op{key(), std::string(random.below(large || random.chance(10) ? 400 : 40), 'v'),
+          random.chance(25)};
     op.value += std::to_string(random.below(1000));
     if (used.insert(op.key).second) ops.push_back(std::move(op));
   }
@@ -457,7 +460,8 @@ TEST(Simulation, EveryWatchSeesItsEventsOnceInOrder) {
     if (testing::Test::HasFailure()) FAIL() << "at the end";
     totals.add(world);
   }
-  // The worlds go where the rules are hard.
+  // The worlds go where the rules are hard. A single one, as in a replay, need not.
+  if (count < 20) return;
   EXPECT_GT(totals.events, count * 300);
   EXPECT_GT(totals.history_calls, count * 20);
   EXPECT_GT(totals.compacted, 0u);
