@@ -409,12 +409,14 @@ void World::step() {
 // Everybody reads; then nothing may be owed.
 void World::finish() {
   tell();
-  bool more = true;
-  for (int turn = 0; more || turn < 200; ++turn) {
+  // Nobody reports a stream as writable, so the hub may notice only at its slowest poll.
+  const int poll_turns = static_cast<int>(tiny().poll_longest / std::chrono::milliseconds(1));
+  for (int turn = 0, quiet = 0; quiet <= poll_turns; ++turn) {
     ASSERT_LT(turn, 100'000) << "the hub never rests";
     for (auto& stream : streams_) stream->drain(1 << 20);
     clock.time = clock.time + std::chrono::milliseconds(1);
-    more = hub->run_once();
+    const uint64_t events = totals.events;
+    quiet = hub->run_once() || totals.events != events ? 0 : quiet + 1;
   }
   hub->fanout().check();
   Revision current = store.published_revision();
