@@ -2,6 +2,7 @@
 
 #include <cstring>
 
+#include "api/base/bytes.h"
 #include "api/base/crc32c_portable.h"
 
 #if defined(__SSE4_2__)
@@ -13,12 +14,58 @@
 
 namespace keelson::base {
 
+namespace {
+// Polynomials over GF(2) modulo Castagnoli's, with x^0 in the highest bit.
+constexpr uint32_t crc_product(uint32_t a, uint32_t b) {
+  uint32_t product = 0;
+  for (; a != 0; a <<= 1) {
+    product ^= b & (0u - (a >> 31));
+    b = (b >> 1) ^ (0x82f63b78u & (0u - (b & 1)));
+  }
+  return product;
+}
+
+// Element i is x^(8 * 2^i), which shifts a remainder by 2^i bytes.
+constexpr std::array<uint32_t, 64> kByteShifts = [] {
+  std::array<uint32_t, 64> shifts{uint32_t{1} << 23};
+  for (size_t i = 1; i < shifts.size(); ++i) shifts[i] = crc_product(shifts[i - 1], shifts[i - 1]);
+  return shifts;
+}();
+}  // namespace
+
 #if defined(__SSE4_2__)
+
+namespace {
+constexpr size_t kStripeBits = 7, kStripe = size_t{1} << kStripeBits;
+
+// Shifts a remainder by one stripe, with a table for each of its bytes.
+uint32_t skip_stripe(uint64_t crc) {
+  static constexpr auto kTables = [] {
+    std::array<uint32_t, 1024> tables{};
+    for (uint32_t i = 0; i < tables.size(); ++i)
+      tables[i] = crc_product(kByteShifts[kStripeBits], i % 256 << i / 256 * 8);
+    return tables;
+  }();
+  uint32_t shifted = 0;
+  for (size_t i = 0; i < 4; ++i) shifted ^= kTables[i * 256 + (crc >> i * 8 & 255)];
+  return shifted;
+}
+}  // namespace
 
 uint32_t crc32c(uint32_t crc, std::string_view bytes) {
   uint64_t state = ~crc;
   const char* at = bytes.data();
   size_t left = bytes.size();
+  // The instruction takes three cycles, but one can start in each.
+  for (; left >= 3 * kStripe; at += 3 * kStripe, left -= 3 * kStripe) {
+    uint64_t first = state, second = 0, third = 0;
+    for (size_t i = 0; i < kStripe; i += 8) {
+      first = _mm_crc32_u64(first, load_le64(at + i));
+      second = _mm_crc32_u64(second, load_le64(at + kStripe + i));
+      third = _mm_crc32_u64(third, load_le64(at + 2 * kStripe + i));
+    }
+    state = skip_stripe(skip_stripe(first) ^ second) ^ third;
+  }
   for (; left >= 8; at += 8, left -= 8) {
     uint64_t word;
     std::memcpy(&word, at, 8);
@@ -60,25 +107,6 @@ uint32_t crc32c(uint32_t crc, std::string_view bytes) {
 }
 
 #endif
-
-namespace {
-// Polynomials over GF(2) modulo Castagnoli's, with x^0 in the highest bit.
-constexpr uint32_t crc_product(uint32_t a, uint32_t b) {
-  uint32_t product = 0;
-  for (; a != 0; a <<= 1) {
-    product ^= b & (0u - (a >> 31));
-    b = (b >> 1) ^ (0x82f63b78u & (0u - (b & 1)));
-  }
-  return product;
-}
-
-// Element i is x^(8 * 2^i), which shifts a remainder by 2^i bytes.
-constexpr std::array<uint32_t, 64> kByteShifts = [] {
-  std::array<uint32_t, 64> shifts{uint32_t{1} << 23};
-  for (size_t i = 1; i < shifts.size(); ++i) shifts[i] = crc_product(shifts[i - 1], shifts[i - 1]);
-  return shifts;
-}();
-}  // namespace
 
 uint32_t crc32c_concat(uint32_t first, uint32_t second, uint64_t second_size) {
   for (size_t i = 0; second_size != 0; ++i, second_size >>= 1) {

@@ -25,7 +25,8 @@ TEST(Digest, Crc32cContinues) {
 
 TEST(Digest, Crc32cMatchesThePortableCodeAtEveryAlignmentAndLength) {
   std::string bytes;
-  for (int i = 0; i < 300; ++i) bytes += static_cast<char>(i * 151);  // takes all 256 values
+  for (int i = 0; i < 900; ++i)
+    bytes += static_cast<char>(i * 151 + i / 256);  // takes all 256 values
   uint32_t crc = 0;
   for (size_t start = 0; start < 16; ++start) {
     for (size_t size = 0; start + size <= bytes.size(); ++size) {
