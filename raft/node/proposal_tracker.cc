@@ -20,6 +20,7 @@ void ProposalTracker::appended(Index index, Term term, ProposalId id) {
 void ProposalTracker::forwarded(core::Entry entry, ProposalId id, base::MonotonicTime now) {
   KEELSON_CHECK(entry.owner != nullptr, "a forwarded entry must own its data");
   const std::string_view data = entry.data;
+  oldest_ = std::min(oldest_, now);
   forwarded_.emplace(data, Forwarded{std::move(entry), id, now});
 }
 
@@ -51,9 +52,12 @@ ProposalId ProposalTracker::committed(const core::Entry& entry, FailedProposals&
 }
 
 void ProposalTracker::expire(base::MonotonicTime cutoff, FailedProposals& failed) {
+  if (cutoff <= oldest_ || forwarded_.empty()) return;
+  oldest_ = {base::Duration::max()};
   std::erase_if(forwarded_, [&](const auto& each) {
     const bool expired = each.second.sent_at < cutoff;
     if (expired) failed.unknown.push_back(each.second.id);
+    if (!expired) oldest_ = std::min(oldest_, each.second.sent_at);
     return expired;
   });
 }

@@ -52,12 +52,23 @@ class ProposalTracker {
     ProposalId id;
     base::MonotonicTime sent_at;
   };
+  // A command's ID is near one of its ends, and every committed entry is looked up.
+  struct HashEnds {
+    size_t operator()(std::string_view data) const {
+      constexpr size_t kEnd = 192;
+      const std::hash<std::string_view> hash;
+      if (data.size() <= 2 * kEnd) return hash(data);
+      return hash(data.substr(0, kEnd)) * 31 + hash(data.substr(data.size() - kEnd));
+    }
+  };
   static ProposalId resolve(const Appended& proposal, const core::Entry& entry,
                             FailedProposals& failed);
 
-  std::deque<Appended> appended_;                                   // in one term, by index
-  std::multimap<Index, Appended> earlier_;                          // appended in earlier terms
-  std::unordered_multimap<std::string_view, Forwarded> forwarded_;  // keyed by the entry's data
+  std::deque<Appended> appended_;           // in one term, by index
+  std::multimap<Index, Appended> earlier_;  // appended in earlier terms
+  std::unordered_multimap<std::string_view, Forwarded, HashEnds>
+      forwarded_;               // keyed by the entry's data
+  base::MonotonicTime oldest_;  // none of those was sent earlier
 };
 
 }  // namespace keelson::node

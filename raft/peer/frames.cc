@@ -179,24 +179,23 @@ class AppendReader final : public FrameReader {
 }  // namespace
 
 std::string FrameReader::read(std::string_view chunk, std::vector<core::Message>& out) {
-  buffer_.append(chunk);
+  // The buffer is only for records that span chunks, and keeps its pages for the next one.
+  const bool buffered = !buffer_.empty();
+  if (buffered) chunk = buffer_.append(chunk);
   std::vector<size_t> sizes;
   size_t complete_bytes = 0;
-  while (complete_bytes < buffer_.size()) {
-    const std::string_view rest = std::string_view(buffer_).substr(complete_bytes);
+  while (complete_bytes < chunk.size()) {
+    const std::string_view rest = chunk.substr(complete_bytes);
     const size_t size = record_size(rest);
     if (size > kMaxRecordBytes) return "record exceeds the size limit";
     if (size == 0 || size > rest.size()) break;
     sizes.push_back(size);
     complete_bytes += size;
   }
-  if (sizes.empty()) return "";
-  // The messages point into these bytes, so a trailing partial record moves to a new buffer.
-  std::string partial = buffer_.substr(complete_bytes);
-  buffer_.resize(complete_bytes);
-  if (complete_bytes < buffer_.capacity() / 4 * 3) buffer_.shrink_to_fit();
-  const auto owner =
-      std::make_shared<const std::string>(std::exchange(buffer_, std::move(partial)));
+  const auto owner = std::make_shared<const std::string>(chunk.substr(0, complete_bytes));
+  buffered ? buffer_.erase(0, complete_bytes) : buffer_.assign(chunk.substr(complete_bytes));
+  constexpr size_t kMaxKeptBytes = size_t{1} << 20;
+  if (complete_bytes > 0 && buffer_.capacity() > kMaxKeptBytes) buffer_.shrink_to_fit();
   std::string_view rest = *owner;
   for (const size_t size : sizes) {
     if (std::string error = decode(rest.substr(0, size), owner, out); !error.empty()) return error;

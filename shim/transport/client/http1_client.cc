@@ -87,8 +87,9 @@ void Http1Client::advance() {
       stream_->on_head(std::exchange(answer_.response, {}));
       continue;
     }
-    const std::string piece = std::exchange(answer_.response.body, {});
+    std::string& piece = answer_.response.body;
     if (!piece.empty()) stream_->on_data(piece);
+    piece.clear();
     if (step == Http1Answer::Step::kWhole) return on_body_end();
     if (!ended_ || stream_->paused()) return;
     if (answer_.ends_with_connection()) return on_body_end();

@@ -44,6 +44,9 @@ void Proposals::propose(model::Command command, base::Done<model::Reply> done, T
   if (const auto* change = std::get_if<model::MembershipChange>(&command.body)) {
     proposal.change = std::make_shared<const model::MembershipChange>(*change);
   } else {
+    // With room for the header, which would otherwise double the buffer that Raft keeps.
+    constexpr size_t kHeaderBytes = 48;
+    if (command.storage) proposal.data.reserve(command.storage->size() + kHeaderBytes);
     engine::encode_command(command, next_request_id(), proposal.data);
   }
   if (proposal.data.size() > env_.options.limits.max_request_bytes)
