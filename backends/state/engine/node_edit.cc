@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/base/check.h"
+#include "api/base/prefetch.h"
 
 namespace keelson::engine {
 
@@ -50,6 +51,10 @@ void join_run(Inner& node, size_t i) {
 void set_skip(Node& node, size_t skip, std::string_view key) {
   node.skip = static_cast<uint8_t>(skip);
   if (skip > 0) std::memcpy(node.prefix, key.data(), skip);
+  // Each key is two cache misses away, which overlap this way.
+  for (size_t i = 0; i < node.n; ++i) __builtin_prefetch(slot_cell(node, i));
+  for (size_t i = 0; i < node.n; ++i)
+    base::prefetch(slot_cell(node, i)->newest(), sizeof(model::Record) + Node::kPrefix);
   for (size_t i = 0; i < node.n; ++i) {
     node.disc[i] = discriminator(slot_cell(node, i)->key(), skip);
   }
