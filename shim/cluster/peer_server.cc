@@ -1,5 +1,6 @@
 #include "shim/cluster/peer_server.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "api/base/check.h"
@@ -13,6 +14,7 @@
 #include "shim/cluster/peer_reports.h"
 #include "shim/cluster/promotion.h"
 #include "shim/cluster/startup_client.h"
+#include "shim/transport/io/inbox.h"
 #include "shim/transport/tls/self_signed.h"
 
 namespace keelson::cluster {
@@ -57,7 +59,17 @@ class PeerServer::Link final : public node::Network {
     network_.set_member(member, std::move(peer_urls));
   }
   void remove_member(MemberId member) override { network_.remove_member(member); }
-  void send(std::vector<core::Message> messages) override { network_.send(std::move(messages)); }
+  void send(std::vector<core::Message> messages) override {
+    // Writes do better with the I/O thread, which encrypts and batches while the log's one syncs.
+    const auto replicates = [](const core::Message& message) {
+      using enum core::MessageType;
+      return message.type == kPropose || message.type == kAppend || message.type == kAppendResponse;
+    };
+    const transport::AnswerBatch one_wake_up;
+    std::optional<transport::DirectSend> direct;
+    if (std::ranges::none_of(messages, replicates)) direct.emplace();
+    network_.send(std::move(messages));
+  }
   void send_snapshot(node::OutgoingSnapshot snapshot) override {
     network_.send_snapshot(std::move(snapshot));
   }

@@ -52,6 +52,7 @@ class HttpStream final : public base::HttpAnswer,
   void read_on() override;
   size_t queued_bytes() const override { return queued_.load(std::memory_order_relaxed); }
   void deliver() override;
+  bool only_sends() const override { return head_ && carrier_ != nullptr && !ended_; }
 
   // Before the carrier, or on its thread.
   void set_receiver(std::unique_ptr<base::HttpReceiver> receiver);

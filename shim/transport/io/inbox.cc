@@ -19,6 +19,7 @@ struct HeldWakes {
   std::vector<std::shared_ptr<Inbox>> inboxes;
 };
 thread_local HeldWakes held;
+thread_local DirectSend* direct_send = nullptr;
 
 }  // namespace
 
@@ -32,6 +33,35 @@ AnswerBatch::~AnswerBatch() {
   held.inboxes.clear();
 }
 
+DirectSend::DirectSend() {
+  KEELSON_CHECK(direct_send == nullptr, "direct sends are not nested");
+  direct_send = this;
+}
+
+DirectSend::~DirectSend() {
+  direct_send = nullptr;
+  for (auto& [inbox, item] : items_) {
+    if (!inbox->deliver_directly(*item)) inbox->push(std::move(item));
+  }
+}
+
+void Inbox::lend(const Turn& turn) {
+  const std::lock_guard lock(turn_mutex_);
+  turn_ = &turn;
+}
+
+void Inbox::reclaim() {
+  const std::lock_guard lock(turn_mutex_);
+  turn_ = nullptr;
+}
+
+bool Inbox::deliver_directly(InboxItem& item) {
+  const std::unique_lock lock(turn_mutex_, std::try_to_lock);
+  if (!lock || turn_ == nullptr || !empty() || !item.only_sends()) return false;
+  if ((*turn_)(item)) wake();
+  return true;
+}
+
 Inbox::Inbox() : wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   KEELSON_CHECK(wake_fd_ >= 0, "eventfd failed");
 }
@@ -42,6 +72,8 @@ Inbox::~Inbox() {
 }
 
 void Inbox::push(std::shared_ptr<InboxItem> item) {
+  if (direct_send != nullptr)
+    return direct_send->items_.push_back({shared_from_this(), std::move(item)});
   InboxItem* raw = item.get();
   raw->self_ = std::move(item);
   InboxItem* old = head_.load(std::memory_order_relaxed);

@@ -2,7 +2,11 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
+#include <mutex>
+#include <utility>
+#include <vector>
 
 namespace keelson::transport {
 
@@ -12,6 +16,9 @@ class InboxItem {
   virtual ~InboxItem() = default;
   // Runs on the io thread, never inside a callback of a session.
   virtual void deliver() = 0;
+  // Whether a DirectSend may deliver it. It must then destroy no EventTarget, for which the I/O
+  // thread may have an event already. Called as deliver() is.
+  virtual bool only_sends() const { return false; }
 
  private:
   friend class Inbox;
@@ -44,8 +51,15 @@ class Inbox : public std::enable_shared_from_this<Inbox> {
   bool prepare_sleep();
   void awake() { sleeping_.store(false, std::memory_order_relaxed); }
   void close();
+  // Between these two, another thread may act as the I/O thread by calling `turn`, which returns
+  // whether the real one must wake. `turn` must be valid until reclaim() returns.
+  using Turn = std::function<bool(InboxItem&)>;
+  void lend(const Turn& turn);
+  void reclaim();
 
  private:
+  friend class DirectSend;
+  bool deliver_directly(InboxItem& item);
   InboxItem* take_all();
   void drop_all();
 
@@ -53,6 +67,23 @@ class Inbox : public std::enable_shared_from_this<Inbox> {
   std::atomic<bool> closed_{false};
   alignas(64) std::atomic<InboxItem*> head_{nullptr};  // newest first
   std::atomic<bool> sleeping_{false};
+  std::mutex turn_mutex_;
+  const Turn* turn_ = nullptr;  // guarded by turn_mutex_
+};
+
+// Collects what the calling thread sends on HTTP response streams. At its end, that thread encrypts
+// and writes it if the I/O thread sleeps, which for a small message costs less than waking that.
+// REQUIRES: not nested, not on an I/O thread, and no lock is held at its end.
+class DirectSend {
+ public:
+  DirectSend();
+  ~DirectSend();
+  DirectSend(const DirectSend&) = delete;
+  DirectSend& operator=(const DirectSend&) = delete;
+
+ private:
+  friend class Inbox;
+  std::vector<std::pair<std::shared_ptr<Inbox>, std::shared_ptr<InboxItem>>> items_;
 };
 
 }  // namespace keelson::transport

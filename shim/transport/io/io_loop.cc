@@ -95,9 +95,16 @@ void IoLoop::poll() {
     if (wait.count() > 3'600'000'000'000) timeout = 3'600'000;
   }
   epoll_event events[kEventsPerTurn];
+  const base::MonotonicTime wakes_at = timeout < 0 ? base::MonotonicTime{base::Duration::max()}
+                                                   : now_ + std::chrono::milliseconds(timeout);
+  const Inbox::Turn turn = [this, wakes_at](InboxItem& item) {
+    return borrowed_turn(item, wakes_at);
+  };
+  if (timeout != 0) inbox_->lend(turn);
   const int n = epoll_wait(epoll_fd_, events, kEventsPerTurn, timeout);
-  inbox_->awake();
   KEELSON_CHECK(n >= 0 || errno == EINTR, "epoll_wait failed");
+  if (timeout != 0) inbox_->reclaim();
+  inbox_->awake();
   now_ = shared_.clock.now();
   std::vector<Connection*> again;
   again.swap(readable_);
@@ -105,6 +112,20 @@ void IoLoop::poll() {
     if (events[i].data.ptr != nullptr)
       static_cast<EventTarget*>(events[i].data.ptr)->on_events(events[i].events);
   for (Connection* connection : again) connection->read_again();
+}
+
+// Runs on another thread while this loop's own is in epoll_wait(). True if it leaves work for that.
+bool IoLoop::borrowed_turn(InboxItem& item, base::MonotonicTime wakes_at) {
+  KEELSON_CHECK(current_loop == nullptr, "an I/O thread does not act for another");
+  current_loop = this;
+  now_ = shared_.clock.now();
+  item.deliver();
+  flush_dirty();
+  current_loop = nullptr;
+  // The timeout of epoll_wait() was rounded up.
+  const base::Duration timer = timers_.until_next(now_);
+  const bool earlier = timer.count() >= 0 && now_ + timer + std::chrono::milliseconds(1) < wakes_at;
+  return earlier || !dirty_.empty() || !readable_.empty() || !retired_.empty();
 }
 
 void IoLoop::flush_dirty() {

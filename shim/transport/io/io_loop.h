@@ -80,6 +80,7 @@ class IoLoop {
 
  private:
   void poll();
+  bool borrowed_turn(InboxItem& item, base::MonotonicTime wakes_at);
   void flush_dirty();
   void bury();
 
