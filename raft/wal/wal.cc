@@ -15,6 +15,7 @@ using base::OpenMode;
 
 constexpr size_t kReadChunk = size_t{1} << 20;
 constexpr uint64_t kSyncEvery = uint64_t{1} << 20;
+constexpr uint64_t kSpareSyncEvery = uint64_t{256} << 10;  // while the log is being written
 // The kernel keeps what is written in one call in pages as large as that, and ext4 looks at all
 // blocks of such a page in every small write and sync of it: with 1 MiB here, a commit of one put
 // costs a sixth more.
@@ -79,10 +80,9 @@ IoError open_segment(base::FileSystem& files, const std::string& path, uint64_t 
 // Zeros written once make later syncs cheaper than the mere reservation that etcd makes (no extent
 // changes its state). They are synced in pieces, since one large flush would stand in front of the
 // log's own syncs.
-IoError fill_zero_synced(base::File& file, uint64_t begin, uint64_t end) {
-  for (uint64_t at = begin; at < end; at += kSyncEvery) {
-    if (IoError error = fill_zero(file, at, std::min(end, at + kSyncEvery)); !error.ok())
-      return error;
+IoError fill_zero_synced(base::File& file, uint64_t begin, uint64_t end, uint64_t piece) {
+  for (uint64_t at = begin; at < end; at += piece) {
+    if (IoError error = fill_zero(file, at, std::min(end, at + piece)); !error.ok()) return error;
     if (IoError error = file.sync_data(); !error.ok()) return error;
   }
   return {};
@@ -93,7 +93,7 @@ IoError fill_zero_synced(base::File& file, uint64_t begin, uint64_t end) {
 IoError make_segment(base::FileSystem& files, const std::string& path, uint64_t bytes, bool zero,
                      std::unique_ptr<base::File>& out) {
   IoError error = open_segment(files, path, bytes, out);
-  if (error.ok() && zero) error = fill_zero_synced(*out, 0, bytes);
+  if (error.ok() && zero) error = fill_zero_synced(*out, 0, bytes, kSyncEvery);
   if (error.ok()) error = out->sync_all();
   if (!error.ok() && out != nullptr) (void)files.remove(path);
   return error;
@@ -354,7 +354,7 @@ IoError Wal::prepare_spare(uint64_t at_most, bool zero_fill) {
   }
   making_bytes_ = size;
   const uint64_t end = zeroed_ + std::min(at_most, size - zeroed_);
-  if (error.ok() && zero_fill) error = fill_zero_synced(*making_, zeroed_, end);
+  if (error.ok() && zero_fill) error = fill_zero_synced(*making_, zeroed_, end, kSpareSyncEvery);
   if (error.ok() && end == size) error = making_->sync_all();
   if (!error.ok()) {
     if (std::exchange(making_, nullptr) != nullptr) (void)files_.remove(making);

@@ -19,6 +19,7 @@ constexpr uint64_t kLookEvery = uint64_t{512} << 10;
 constexpr uint64_t kZerosPerByte = 2;
 // Zeros save a fixed cost per sync and add one per byte, so larger batches are better off without.
 constexpr uint64_t kMaxZeroFilledBatch = uint64_t{24} << 10;
+constexpr uint64_t kMaxPacedBytes = uint64_t{32} << 20;  // of the WAL, since the last checkpoint
 // What failed is tried again behind so many bytes of the log.
 constexpr uint64_t kTryAgain = uint64_t{8} << 20;
 // The state cannot be had while compaction removes rows; one that is asked for waits for that.
@@ -209,7 +210,15 @@ IoError Checkpointer::save(bool record) {
   const uint64_t wal_bytes = wal_bytes_;
   const bool requested = requested_.exchange(false);
   wal::SnapshotRecord saved;
-  IoError error = parts_.database.append(record ? &saved : nullptr);
+  // Writes may wait for the memory or the disk space that it frees, and under a heavy load small
+  // pieces would cost more CPU time than they save in latency.
+  const auto urgent = [this, requested] {
+    const base::Lock lock(mutex_);
+    return parts_.options.stepped || !running_ || rewriting_ || !defragmentations_.empty() ||
+           requested || requested_ || disk_.tight() ||
+           wal_bytes_ - saved_wal_bytes_ > kMaxPacedBytes;
+  };
+  IoError error = parts_.database.append(record ? &saved : nullptr, urgent);
   if (error.ok()) {
     on_saved(started, wal_bytes, record ? &saved : nullptr);
   } else if (error.code != DatabaseWriter::kCannotAppend) {

@@ -140,7 +140,7 @@ void DatabaseWriter::on_saved(const State& state, Index index) {
   state.database->values->set_stored(file.rows(), file.contents()->revision);
 }
 
-IoError DatabaseWriter::append(wal::SnapshotRecord* record) {
+IoError DatabaseWriter::append(wal::SnapshotRecord* record, std::function<bool()> urgent) {
   const base::MonotonicTime started = parts_.system.clock.now();
   const State state = with_database(parts_.listener.unpinned_checkpoint());
   if (state.source == nullptr) return state_unavailable();
@@ -153,6 +153,7 @@ IoError DatabaseWriter::append(wal::SnapshotRecord* record) {
   if (needs_rewrite_) return cannot_append;
   const bool changed = source.index() != saved_index() || file->contents()->outdated;
   PacedFile paced(file->rows()->file(), kSyncEvery, room_to_leave(), &parts_.system.clock);
+  paced.start_slowly(std::move(urgent));
   IoError error = changed ? file->append(source, keys, paced, [] { return true; })
                           : file->confirm(source, paced);
   // The descriptor still has the name that the file was created under.

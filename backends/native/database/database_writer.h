@@ -47,7 +47,8 @@ class DatabaseWriter {
                  uint64_t saved_bytes);
 
   // With `record`, these two also prepare for the WAL's record of the checkpoint, and fill it in.
-  base::IoError append(wal::SnapshotRecord* record);
+  // `urgent` is as for PacedFile::start_slowly().
+  base::IoError append(wal::SnapshotRecord* record, std::function<bool()> urgent);
   // `go_on` is called every few megabytes, and may call append(). False ends it with ECANCELED.
   base::IoError rewrite(wal::SnapshotRecord& record, absl::FunctionRef<bool()> go_on);
   // Runs Reclaimer::step(). Unavailable: append() must come first.

@@ -8,12 +8,14 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "api/base/clock.h"
 #include "api/base/file.h"
+#include "api/base/waiter.h"
 
 namespace keelson::native {
 
@@ -43,6 +45,13 @@ class PacedFile final : public base::File {
             const base::Clock* clock = nullptr)
       : file_(file), sync_every_(sync_every), room_(std::move(room)), clock_(clock) {}
 
+  // Until `urgent` is true, syncs small pieces with pauses, so that a sync of the WAL waits for
+  // little. They grow to the usual size within two seconds. REQUIRES: a clock.
+  void start_slowly(std::function<bool()> urgent) {
+    urgent_ = std::move(urgent);
+    started_ = clock_->now();
+  }
+
   // The duration of the slowest sync so far; zero without a clock.
   base::Duration longest_sync() const { return longest_sync_; }
   bool sync_failed() const { return sync_failed_; }
@@ -51,14 +60,23 @@ class PacedFile final : public base::File {
     return file_.read_at(offset, size, out);
   }
   base::IoError write_at(uint64_t offset, std::string_view bytes) override {
-    if (base::IoError error = file_.write_at(offset, bytes); !error.ok()) return error;
-    dirty_ += bytes.size();
-    if (dirty_ < sync_every_) return {};
-    base::IoError error = sync_data();
+    for (uint64_t at = 0; at < bytes.size();) {
+      const uint64_t piece = piece_bytes();
+      const std::string_view part = bytes.substr(at, piece < sync_every_ ? piece : bytes.npos);
+      base::IoError error = file_.write_at(offset + at, part);
+      at += part.size();
+      if (error.ok() && (dirty_ += part.size()) >= piece) {
+        error = sync_data();
+        if (piece < sync_every_) base::Waiter().sleep(std::chrono::milliseconds(15));
+      }
+      if (!error.ok()) return error;
+    }
+    if ((unchecked_ += bytes.size()) < sync_every_) return {};
+    unchecked_ = 0;
     // Overwriting free pages takes no room.
     uint64_t size = 0;
     const bool grows = !file_.size(size).ok() || size <= offset + bytes.size();
-    return error.ok() && room_ && grows ? room_->check() : error;
+    return room_ && grows ? room_->check() : base::IoError{};
   }
   base::IoError sync_data() override { return sync(&base::File::sync_data); }
   base::IoError sync_all() override { return sync(&base::File::sync_all); }
@@ -71,6 +89,11 @@ class PacedFile final : public base::File {
   base::IoError lock_flock() override { return file_.lock_flock(); }
 
  private:
+  uint64_t piece_bytes() const {
+    if (!urgent_ || urgent_()) return sync_every_;
+    const int64_t doublings = (clock_->now() - started_) / std::chrono::milliseconds(300);
+    return std::min(uint64_t{128 << 10} << std::min<int64_t>(doublings, 16), sync_every_);
+  }
   base::IoError sync(base::IoError (base::File::*method)()) {
     dirty_ = 0;
     const base::MonotonicTime started = clock_ == nullptr ? base::MonotonicTime() : clock_->now();
@@ -84,7 +107,9 @@ class PacedFile final : public base::File {
   const uint64_t sync_every_;
   const std::optional<RoomToLeave> room_;
   const base::Clock* const clock_;
-  uint64_t dirty_ = 0;
+  std::function<bool()> urgent_;
+  base::MonotonicTime started_;
+  uint64_t dirty_ = 0, unchecked_ = 0;
   base::Duration longest_sync_{};
   bool sync_failed_ = false;
 };
