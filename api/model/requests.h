@@ -29,6 +29,7 @@ struct RangeRequest {
   Revision min_mod_revision = 0, max_mod_revision = 0;
   Revision min_create_revision = 0, max_create_revision = 0;
   const Caller* caller = nullptr;  // null within a transaction: who asks for that asks for this
+  bool share_records = false;      // the store may use Reply::records, which saves a copy
   KeyRange range() const { return {key, range_end}; }
 };
 

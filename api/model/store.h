@@ -32,8 +32,9 @@ struct Reply {
   // The encoded protobuf response without its header, which the service prepends. Reserving
   // kHeaderRoom more bytes saves a copy there. Not valid after an error.
   std::string body;
-  std::string error_text = {};         // for the client, in place of the error's usual text
-  base::Reservation memory = nullptr;  // for a large `body`; keep it until that is freed
+  std::string error_text = {};          // for the client, in place of the error's usual text
+  base::Reservation memory = nullptr;   // for a large `body`; keep it until that is freed
+  std::vector<RecordRef> records = {};  // the kvs before `body`, if the request shares records
   static constexpr size_t kHeaderRoom = 48;
 
   static Reply failed(Error error) {
@@ -195,6 +196,7 @@ class Store {
   virtual void range_from_disk(const RangeRequest& request, base::Done<Reply> done) {
     range(request, std::move(done));
   }
+  virtual int64_t count_keys(KeyRange) { return 0; }  // live ones; quick, and checks no permission
   struct CursorReply {
     Error error = Error::kNone;
     std::unique_ptr<RangeCursor> cursor;  // null after an error

@@ -54,7 +54,15 @@ void answer(transport::Call& call, const ServiceContext& context, model::Reply r
   HeaderBytes buffer;
   const std::string_view header = write_header(buffer, context, reply.revision, reply.term);
   base::Payload payload;
-  if (reply.body.size() <= kMoveLimit) {
+  if (!reply.records.empty()) {
+    payload.head = header;
+    const auto owner = std::make_shared<const model::Reply>(std::move(reply));
+    payload.tail.reserve(owner->records.size() + 1);
+    // A payload is freed as a whole, so one of its slices can own them all.
+    for (const model::RecordRef& record : owner->records)
+      payload.tail.push_back({nullptr, record->frame()});
+    payload.tail.push_back({owner, owner->body});
+  } else if (reply.body.size() <= kMoveLimit) {
     payload.head = std::move(reply.body);
     payload.head.insert(0, header);
   } else {

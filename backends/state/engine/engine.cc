@@ -172,6 +172,18 @@ int64_t Engine::live_row_bytes() const {
   return state_->machine->row_bytes();
 }
 
+int64_t Engine::live_keys(model::KeyRange range) const {
+  const Epochs::Pin pin = state_->machine->pin();
+  return count_live(*state_->machine->view().state.root, range);
+}
+
+int64_t Engine::live_bytes(std::string_view key) const {
+  const Epochs::Pin pin = state_->machine->pin();
+  const Snapshot& state = state_->machine->view().state;
+  const model::Record* record = find_live(state, key, state.revision);
+  return record == nullptr ? 0 : static_cast<int64_t>(key.size() + record->value_size());
+}
+
 Applied Engine::range(const model::RangeRequest& request, Evicted evicted,
                       MemoryTicket* ticket) const {
   if (is_placeholder()) return keys_released<Applied>();
@@ -183,6 +195,7 @@ Applied Engine::range(const model::RangeRequest& request, Evicted evicted,
   RangeResult result;
   answer.error = evaluate(state, request, values, result);
   if (answer.error != Error::kNone) return answer;
+  if (request.share_records) answer.records = take_large_records(result, values);
   answer.body.reserve(encoded_size(result) + model::Reply::kHeaderRoom);
   append(result, values, answer.body);
   answer.error = values.error();

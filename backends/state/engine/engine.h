@@ -55,6 +55,7 @@ struct Applied {
   Revision revision = 0;               // for the response header
   std::string body;                    // the response without its header field
   base::Reservation memory = nullptr;  // for a large `body`
+  std::vector<model::RecordRef> records = {};
 };
 
 struct AuthStatus {
@@ -161,7 +162,9 @@ class Engine {
   Index applied_index() const;
   Term applied_term() const;
   int64_t live_keys() const;
-  int64_t resident_bytes() const;  // what the engine's data occupies
+  int64_t live_keys(model::KeyRange range) const;
+  int64_t live_bytes(std::string_view key) const;  // with its value; 0 if it does not exist
+  int64_t resident_bytes() const;                  // what the engine's data occupies
   int64_t cached_bytes() const;    // the part of that which eviction can free, now or once stored
   int64_t required_bytes() const;  // the rest; all of it while the ValueStore is failing
   backends::ValueStore* values() const;  // of CacheOptions

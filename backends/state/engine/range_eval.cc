@@ -207,4 +207,17 @@ void append(const RangeResult& result, ValueLoader& values, std::string& out) {
   wire::append_int(out, 4, result.count);
 }
 
+std::vector<model::RecordRef> take_large_records(RangeResult& result, ValueLoader& values) {
+  constexpr size_t kMinTotalBytes = 64 << 10, kMinMeanBytes = 512;
+  std::vector<model::RecordRef> out;
+  if (result.columns != Columns::kAll ||
+      encoded_size(result) < std::max(kMinTotalBytes, result.records.size() * kMinMeanBytes))
+    return out;
+  out.reserve(result.records.size());
+  for (const Record* record : result.records) out.push_back(values.share(*record));
+  result.records.clear();
+  if (values.error() != Error::kNone) out.clear();
+  return out;
+}
+
 }  // namespace keelson::engine

@@ -70,4 +70,8 @@ void append(const model::Record& record, Columns columns, ValueLoader& values, s
 size_t encoded_size(const RangeResult& result);
 void append(const RangeResult& result, ValueLoader& values, std::string& out);
 
+// Takes the records out of the result, with their values, if references to them cost less than a
+// copy. Otherwise, or if the loader fails, it returns none.
+std::vector<model::RecordRef> take_large_records(RangeResult& result, ValueLoader& values);
+
 }  // namespace keelson::engine

@@ -21,6 +21,7 @@
 #include "api/base/threads.h"
 #include "api/model/cluster.h"
 #include "api/model/event_sink.h"
+#include "api/model/prefix_quotas.h"
 #include "api/model/store.h"
 #include "backends/contract/checkpoint_taker.h"
 #include "backends/contract/log.h"
@@ -76,6 +77,7 @@ struct StoreOptions {
   bool invalid_auth_token = false;               // for StoreStatus
   model::SimpleTokens* simple_tokens = nullptr;  // must outlive the store; null: none are kept
   WriteGate gate;                                // for clients' writes; empty: all are admitted
+  model::PrefixQuotas* prefix_quotas = nullptr;  // likewise; must outlive the store
   // For simulations: the store starts no threads. Its owner calls RunningStore::step(), and hashes,
   // disk reads and snapshots run on the caller's thread.
   bool stepped = false;

@@ -78,6 +78,7 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
   void range_from_disk(const model::RangeRequest& request, ReplyDone done) override {
     reads_.range_from_disk(request, std::move(done));
   }
+  int64_t count_keys(model::KeyRange range) override { return slot_.read()->live_keys(range); }
   void range_stream(const model::RangeRequest& request, base::Done<CursorReply> done) override {
     reads_.range_stream(request, std::move(done));
   }

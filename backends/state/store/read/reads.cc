@@ -26,8 +26,13 @@ model::Reply read_state(const Reads::Dependencies& deps, engine::Evicted evicted
         deps.authorizer.checked_read(engine, caller, request, [&] { result = evaluate(engine); });
     if (denied != model::Error::kNone) [[unlikely]]
       return model::Reply::failed(denied);
-    return model::Reply{result.error, result.revision,         term, std::move(result.body),
-                        {},           std::move(result.memory)};
+    return model::Reply{result.error,
+                        result.revision,
+                        term,
+                        std::move(result.body),
+                        {},
+                        std::move(result.memory),
+                        std::move(result.records)};
   };
   // A read that may wait for the disk must not delay the replacement of the engine.
   return evicted == engine::Evicted::kLoad ? read(*deps.slot.share()) : read(*deps.slot.read());

@@ -5,18 +5,29 @@
 #include <utility>
 #include <variant>
 
+#include "api/base/status.h"
+#include "backends/state/store/write/planned_puts.h"
+
 namespace keelson::store {
+namespace {
+
+model::Reply rejection(model::Error error, const absl::Status& cause) {
+  model::Reply reply = model::Reply::failed(error);
+  reply.error_text = std::string(cause.message());
+  return reply;
+}
+
+}  // namespace
 
 void Writes::submit(model::Command command, base::Done<model::Reply> done) {
   if (const model::Error error = check(command); error != model::Error::kNone)
     return std::move(done)(model::Reply::failed(error));
   if (env_.options.gate) {
-    if (const absl::Status status = refusal_of(command, env_.options.gate); !status.ok()) {
-      model::Reply reply = model::Reply::failed(model::Error::kPluginFails);
-      reply.error_text = std::string(status.message());
-      return std::move(done)(std::move(reply));
-    }
+    if (const absl::Status status = refusal_of(command, env_.options.gate); !status.ok())
+      return std::move(done)(rejection(model::Error::kPluginFails, status));
   }
+  if (const absl::Status status = reserve_prefix_quotas(command, done); !status.ok())
+    return std::move(done)(rejection(model::Error::kPrefixQuota, status));
   if (!deps_.quota.admits(command)) return deps_.quota.reject(std::move(done));
   if (auto* grant = std::get_if<model::LeaseGrantRequest>(&command.body)) complete_grant(*grant);
   const auto [bytes, tombstones] = deps_.slot.read()->memory_for(command);
@@ -25,6 +36,34 @@ void Writes::submit(model::Command command, base::Done<model::Reply> done) {
   if (bytes == 0) [[likely]]
     return preload_and_propose(std::move(command), std::move(done));
   reserve_and_propose(bytes, std::move(command), std::move(done));
+}
+
+absl::Status Writes::reserve_prefix_quotas(const model::Command& command,
+                                           base::Done<model::Reply>& done) const {
+  if (env_.options.prefix_quotas == nullptr) return absl::OkStatus();
+  const PlannedPuts puts = planned_puts(command, nullptr);
+  if (puts.empty()) return absl::OkStatus();
+  // A write that the engine will deny must neither use up another user's quota nor reveal it.
+  if (deps_.authorizer.required()) {
+    const std::shared_ptr<const model::AuthRules> rules = deps_.slot.read()->auth_rules();
+    const model::Caller user{.user = command.caller.user, .auth_revision = model::kAnyAuthRevision};
+    for (const model::PlannedPut& put : puts) {
+      if (rules->check_range(user, model::Access::kWrite, {put.key, {}}) != model::Error::kNone)
+        return absl::OkStatus();
+    }
+  }
+  model::PrefixQuotas& quotas = *env_.options.prefix_quotas;
+  if (puts.size() == 1 && quotas.try_admit(puts[0].key, puts[0].bytes)) [[likely]]
+    return absl::OkStatus();
+  KEELSON_ASSIGN_OR_RETURN(auto reservation,
+                           quotas.admit(planned_puts(command, &*deps_.slot.read())));
+  if (reservation == nullptr) return absl::OkStatus();
+  done = [reservation = std::move(reservation),
+          respond = std::move(done)](model::Reply reply) mutable {
+    reservation.reset();
+    std::move(respond)(std::move(reply));
+  };
+  return absl::OkStatus();
 }
 
 void Writes::reserve_and_propose(int64_t bytes, model::Command command,

@@ -4,7 +4,7 @@
 // local reasons. In this order, a write must pass:
 //   1. for a lease revoke, the permission check, while the engine skips it (unchecked_writes());
 //   2. the WriteGate, which is closed for keys that cannot be encrypted just now;
-//   3. the Quota;
+//   3. the quotas of its prefixes, and then the Quota, so that the former raise no alarm;
 //   4. the memory budget, if its response or its tombstones are large.
 // Then the evicted values that it needs are read from disk, and it goes to Proposals. A write that
 // fails before that has had no effect.
@@ -45,6 +45,9 @@ class Writes {
   void reserve_and_propose(int64_t bytes, model::Command command, base::Done<model::Reply> done);
   void preload_and_propose(model::Command command, base::Done<model::Reply> done);
   model::Error check(const model::Command& command) const;
+  // On success, `done` holds the write's reservation.
+  absl::Status reserve_prefix_quotas(const model::Command& command,
+                                     base::Done<model::Reply>& done) const;
   void complete_grant(model::LeaseGrantRequest& grant) const;
 
   const Environment env_;
