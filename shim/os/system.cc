@@ -4,8 +4,11 @@
 #include <pthread.h>
 #include <sched.h>
 #include <sys/random.h>
+#include <sys/resource.h>
 #include <time.h>
+#include <unistd.h>
 
+#include <algorithm>
 #include <random>
 #include <thread>
 
@@ -73,6 +76,16 @@ void prefer_batches() {
     pthread_setschedparam(pthread_self(), SCHED_BATCH, &param);
 }
 
+// Threads whose work no small request waits for. They get a third of the CPU time of the others.
+// Each must start only threads of this list, which could not raise their priority again.
+void yield_if_background(std::string_view name) {
+  constexpr std::string_view kBackground[] = {"backup-full", "backup-upload", "snapshot",
+                                              "inspect"};
+  if (std::ranges::find(kBackground, name) == std::end(kBackground)) return;
+  // On Linux, each thread has its own nice value.
+  setpriority(PRIO_PROCESS, gettid(), getpriority(PRIO_PROCESS, getpid()) + 5);
+}
+
 }  // namespace
 
 base::MonotonicTime SystemClock::now() const {
@@ -99,6 +112,7 @@ std::unique_ptr<base::Thread> SystemThreads::start(std::string name, std::functi
   std::thread thread([batches, name = std::move(name), body = std::move(body)] {
     pthread_setname_np(pthread_self(), name.c_str());
     if (batches) prefer_batches();
+    yield_if_background(name);
     body();
   });
   return std::make_unique<SystemThread>(std::move(thread));

@@ -37,13 +37,13 @@ void append_events(const model::RevisionEvents& revision, const View& view, size
 }  // namespace
 
 void Fanout::queue_history(Stream& stream) {
-  if (stream.in_history || stream.in_blocked || stream.reads_history || stream.history.empty())
-    return;
+  if (stream.in_history || !stream.may_read_history()) return;
   stream.in_history = true;
   history_.push_back(&stream);
 }
 
 void Fanout::history_round() {
+  while (Stream* stream = paused_.resume(now_)) queue_history(*stream);
   for (size_t steps = 0; steps < options_.history_steps && !history_.empty(); ++steps) {
     Stream& stream = *history_.front();
     history_.pop_front();
@@ -121,6 +121,7 @@ bool Fanout::send_history(Watcher& watcher, const model::HistoryChunk& chunk, si
   size_t events = 0, bytes = 0, seen = 0;
   auto flush = [&] {
     if (events == 0) return;
+    paused_.pace(watcher, message.size(), now_);
     if (chunk.memory)
       message.share(base::share_reserved(std::exchange(message.head, {}), chunk.memory));
     sent(watcher, std::exchange(message, base::Payload(head)), std::exchange(events, 0));

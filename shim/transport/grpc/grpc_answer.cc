@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/base/prefetch.h"
 #include "shim/transport/grpc/grpc_call.h"
 #include "shim/transport/grpc/grpc_wire.h"
 #include "shim/transport/http2/h2_session.h"
@@ -35,6 +36,7 @@ H2Stream::Left GrpcCall::produce(H2Writer& out) {
   if (!responded_ && out_bytes_ > 0) write_head(out);
   for (int frames = 0; out_bytes_ > 0; ++frames) {
     if (frames == kFramesPerTurn || out.gather()->full()) return Left::kMore;
+    if (pacer_ && must_pause()) return Left::kNothing;
     const size_t n = out.data(*this, out_bytes_);
     if (n == 0) return Left::kNoRoom;
     write(n, *out.gather());
@@ -42,6 +44,27 @@ H2Stream::Left GrpcCall::produce(H2Writer& out) {
   if (!done_) return Left::kNothing;
   write_end(out);
   return Left::kEnded;
+}
+
+bool GrpcCall::must_pause() {
+  constexpr size_t kPacedBytes = 64 << 10;
+  if (unpaced_bytes_ < kPacedBytes) return pause_timer_.armed();
+  const size_t bytes = std::exchange(unpaced_bytes_, 0);
+  // Others gain more from the memory of this response than from the pause.
+  const auto& memory_wanted = session->shared().options.memory_wanted;
+  if (memory_wanted && memory_wanted()) return false;
+  // Nor may pacing make a call miss its deadline, so the second half of its time is unpaced.
+  base::Duration pause = base::Duration::max();
+  if (deadline_) pause = begun_ + (*deadline_ - begun_) / 2 - session->loop().now();
+  if (pause > base::Duration(0)) pause = std::min(pause, pacer_(bytes));
+  if (pause <= base::Duration(0)) return false;
+  session->loop().timers().set(pause_timer_, session->loop().now() + pause);
+  return true;
+}
+
+void GrpcCall::on_pause_end(void* self) {
+  auto* call = static_cast<GrpcCall*>(self);
+  call->session->queue(*call);
 }
 
 void GrpcCall::write_head(H2Writer& out) {
@@ -76,6 +99,11 @@ bool GrpcCall::write_part(OutMessage& message, size_t& length, Gather& gather) {
     part = message.payload.head;
   else
     part = message.payload.tail[message.part - 2].bytes;
+  // The records of a list lie apart, where the processor does not look ahead by itself.
+  if (message.at == 0 && message.part >= 1 && message.part <= message.payload.tail.size()) {
+    const std::string_view next = message.payload.tail[message.part - 1].bytes;
+    base::prefetch(next.data(), std::min<size_t>(next.size(), 1024));
+  }
   const size_t n = std::min(length, part.size() - message.at);
   gather.append_stable(part.substr(message.at, n));
   message.at += n;
@@ -95,7 +123,8 @@ void GrpcCall::watch_for_stall() {
 // As INTERNAL_ERROR, after which etcd's client resumes a watch but repeats no write.
 void GrpcCall::on_stall_timeout(void* self) {
   const std::shared_ptr<GrpcCall> call = static_cast<GrpcCall*>(self)->shared_from_this();
-  if (call->written_ || call->out_bytes_ == 0 || !call->session->shared().options.memory_wanted())
+  if (call->written_ || call->out_bytes_ == 0 || call->pause_timer_.armed() ||
+      !call->session->shared().options.memory_wanted())
     return call->watch_for_stall();
   call->session->reset(*call, h2::kInternalError);
 }
@@ -109,6 +138,7 @@ void GrpcCall::uncount(size_t bytes) {
 
 void GrpcCall::write(size_t length, Gather& gather) {
   out_bytes_ -= length;
+  unpaced_bytes_ += length;
   uncount(length);
   written_ = true;
   while (length > 0) {

@@ -30,7 +30,8 @@ GrpcCall::GrpcCall(const MethodEntry& entry, std::shared_ptr<const CallInfo> inf
     : entry_(entry),
       info_(std::move(info)),
       timer_(&GrpcCall::on_deadline, this),
-      stall_timer_(&GrpcCall::on_stall_timeout, this) {}
+      stall_timer_(&GrpcCall::on_stall_timeout, this),
+      pause_timer_(&GrpcCall::on_pause_end, this) {}
 
 GrpcCall::~GrpcCall() = default;
 
@@ -343,6 +344,7 @@ void GrpcCall::resume() {
 
 void GrpcCall::on_closed() {
   session->loop().timers().cancel(stall_timer_);
+  session->loop().timers().cancel(pause_timer_);
   session->loop().timers().cancel(timer_);
   cancelled_.store(true, std::memory_order_release);
   count_handled(kCanceled);

@@ -338,6 +338,10 @@ bool Connection::send_gathered() {
     }
     if (!send_pieces(first, count, total)) return false;
     if (!gather.full()) break;
+    // A large response to a fast client must not keep the loop from its other connections.
+    if (ending_ || blocked_) continue;
+    mark_dirty();
+    break;
   }
   return true;
 }
