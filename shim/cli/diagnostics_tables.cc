@@ -77,6 +77,19 @@ std::string key_table(const std::string& title, const std::vector<diagnostics::K
   return figure_table(title, std::move(rows));
 }
 
+std::string quota_table(const std::vector<model::QuotaUsage>& quotas) {
+  FigureRows rows = {
+      {"LIVE", "MAX LIVE", "KEYS", "MAX KEYS", "MAX WRITES/S", "REJECTED", "PREFIX"}};
+  for (const model::QuotaUsage& usage : quotas) {
+    const auto& [bytes, keys, rate] = usage.limits;
+    rows.push_back({format_bytes(usage.bytes), bytes ? format_bytes(*bytes) : "-",
+                    std::to_string(usage.keys), keys ? std::to_string(*keys) : "-",
+                    rate ? absl::StrCat(*rate) : "-", std::to_string(usage.rejected()),
+                    usage.prefix});
+  }
+  return figure_table("Quotas", std::move(rows));
+}
+
 }  // namespace
 
 std::string space_tables(const diagnostics::SpaceReport& report, size_t top) {
@@ -93,7 +106,7 @@ std::string space_tables(const diagnostics::SpaceReport& report, size_t top) {
                                 ", which a compaction would remove")},
       {"Writes:", absl::StrCat(total.writes, " puts and deletes ", since)},
   };
-  return format_columns(summary, SIZE_MAX) +
+  return format_columns(summary, SIZE_MAX) + quota_table(report.quotas) +
          group_table("By resource", "RESOURCE", report.resources) +
          group_table("By namespace", "NAMESPACE", report.namespaces) + pair_table(report, top) +
          key_table("Largest keys, including their history", report.largest_keys) +

@@ -7,10 +7,12 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "api/proto/rpc.grpc.pb.h"
 #include "shim/client/auth_change.h"
 #include "shim/client/connection.h"
 #include "shim/client/stream.h"
+#include "shim/os/system.h"
 
 namespace keelson::client {
 
@@ -30,7 +32,16 @@ class EtcdChannel final : public model::Channel {
     return connection_->call([&](auto* context) { return kv_.Put(context, in, &out); });
   }
   absl::Status call(const pb::TxnRequest& in, pb::TxnResponse& out) override {
-    return connection_->call([&](auto* context) { return kv_.Txn(context, in, &out); });
+    // A write over a quota's rate has had no effect, so a migration or a restore just slows down.
+    constexpr base::Duration kPause = std::chrono::milliseconds(100);
+    for (base::Duration waited{0};; waited += kPause) {
+      absl::Status status =
+          connection_->call([&](auto* context) { return kv_.Txn(context, in, &out); });
+      const bool over_rate = absl::IsResourceExhausted(status) &&
+                             absl::EndsWith(status.message(), " writes per second");
+      if (!over_rate || waited >= connection_->timeout()) return status;
+      os::sleep(kPause);
+    }
   }
   absl::Status call(const pb::CompactionRequest& in, pb::CompactionResponse& out) override {
     return connection_->call([&](auto* context) { return kv_.Compact(context, in, &out); });

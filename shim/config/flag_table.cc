@@ -17,9 +17,9 @@ constexpr std::string_view kObsolete = "No effect: etcd ignores this flag too.";
 
 constexpr FlagSpec kFlags[] = {
     {"backend-batch-interval", kDuration, "0s", "backend-batch-interval", kWarned, kMember,
-     "No effect: writes reach the database file within two seconds, in checkpoints."},
+     "No effect: writes reach the database file within seconds, in checkpoints."},
     {"backend-batch-limit", kInt, "0", "backend-batch-limit", kWarned, kMember,
-     "No effect: writes reach the database file within two seconds, in checkpoints."},
+     "No effect: writes reach the database file within seconds, in checkpoints."},
     {"backend-bbolt-freelist-type", kString, "", "backend-bbolt-freelist-type", kWarned, kMember,
      "No effect: free pages of the database file are never reused."},
     {"data-dir", kString, "", "data-dir", kBuilt, kMember,
@@ -346,6 +346,8 @@ constexpr FlagSpec kFlags[] = {
     {"value-cache-dir", kString, "", "value-cache-dir", kBuilt, kKeelson,
      "Directory where the SQL backends keep a temporary, encrypted file of values "
      "that do not fit in memory. If empty, the SQLite file's directory or the data directory."},
+    {"quota-config", kString, "", "quota-config", kBuilt, kKeelson,
+     "YAML file with limits on the bytes, keys and write rate of key prefixes. It is reloaded."},
     {"io-threads", kUint, "0", "io-threads", kBuilt, kKeelson,
      "Number of network I/O threads. 0 means one per CPU core."},
     {"upgrade-cluster-version", kBool, "false", "upgrade-cluster-version", kBuilt, kKeelson,

@@ -1,5 +1,6 @@
 #include "shim/diagnostics/member_reports.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "api/base/status.h"
@@ -31,6 +32,7 @@ MemberReports::MemberReports(CollectorOptions options,
                              const std::vector<CertificateFile>& certificates,
                              const MemberDeps& deps)
     : runtime_(deps.runtime),
+      quotas_(deps.quotas),
       state_(deps.state, waiter_),
       resources_(runtime_.metrics),
       certificates_(certificates, runtime_.files, runtime_.metrics),
@@ -74,6 +76,7 @@ absl::StatusOr<SpaceReport> MemberReports::compute_space_report(const SpaceLimit
     report = scan_space(source, check, limits);
     return report.status();
   }));
+  report->quotas = quotas_.status(std::min(limits.resources, kMaxListLength)).usage;
   return report;
 }
 

@@ -47,6 +47,7 @@ class MemberReports final : public Reports {
   };
 
   const base::Runtime& runtime_;
+  const model::PrefixQuotas& quotas_;
   base::Waiter waiter_;  // of the background thread
   StoppableReader state_;
   ResourceMetrics resources_;

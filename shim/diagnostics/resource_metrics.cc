@@ -15,23 +15,14 @@ namespace {
 
 using OnPath = absl::FunctionRef<void(std::string_view path, ResourceCounts& counts)>;
 
-int64_t size_of(const model::Record& record) {
-  return static_cast<int64_t>(record.key().size() + record.value_size());
-}
-
 // Reports the keys and bytes of each path at `revision`.
 absl::Status count_paths(const backends::CheckpointSource& source, backends::InterruptCheck check,
                          Revision revision, OnPath on_path) {
-  using Next = backends::KeyVersions::Next;
   OpenGroups<ResourceCounts> paths;
-  KEELSON_RETURN_IF_ERROR(scan_versions(source, check, "", [&](const model::Record& record, bool) {
-    if (record.mod() > revision) return Next::kOlderVersion;
-    if (record.tombstone()) return Next::kNextKey;
-    const std::string_view key = record.key();
+  KEELSON_RETURN_IF_ERROR(scan_live_keys(source, check, revision, [&](auto key, int64_t bytes) {
     ResourceCounts& counts = paths.find(key, split_key(key).resource, {}, on_path);
     ++counts.keys;
-    counts.bytes += size_of(record);
-    return Next::kNextKey;
+    counts.bytes += bytes;
   }));
   paths.close_all(on_path);
   return absl::OkStatus();
@@ -82,17 +73,9 @@ void ResourceMetrics::on_events(std::span<const model::RevisionEvents> batch, Re
     for (const model::Event& event : revision.events) {
       ResourceCounts& counts = table_->counts_of(split_key(event.record->key()).resource);
       ++counts.writes;
-      if (event.type == model::EventType::kPut) {
-        ++counts.keys;
-        counts.bytes += size_of(*event.record);
-      }
-      // Event::previous skips earlier changes of the same transaction. The version chain does not,
-      // and only this thread cuts it.
-      const model::Record* replaced = event.record->previous();
-      if (replaced != nullptr && !replaced->tombstone()) {
-        --counts.keys;
-        counts.bytes -= size_of(*replaced);
-      }
+      const auto [old_bytes, bytes] = size_change(event);
+      counts.keys += (bytes > 0 ? 1 : 0) - (old_bytes > 0 ? 1 : 0);
+      counts.bytes += bytes - old_bytes;
     }
   }
 }
@@ -144,8 +127,6 @@ bool ResourceMetrics::replace_table(const std::vector<std::string>& paths, Origi
 
 absl::Status ResourceMetrics::count_keys(backends::StateReader& state, const Origin& origin) {
   KEELSON_RETURN_IF_ERROR(state.read_state([&](const auto& source, auto check) {
-    if (source.compacted() > origin.revision)
-      return absl::AbortedError("the revision to count was compacted");
     return count_paths(source, check, origin.revision, [&](auto path, const auto& found) {
       const base::Lock lock(mutex_);
       ResourceCounts& counts = table_->counts_of(path);

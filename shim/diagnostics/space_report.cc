@@ -72,6 +72,38 @@ std::vector<KeyUsage> read_keys(const json& in) {
   return out;
 }
 
+json quota_json(const model::QuotaUsage& usage) {
+  json out;
+  out["prefix"] = usage.prefix;
+  out["bytes"] = usage.bytes;
+  out["keys"] = usage.keys;
+  out["writes"] = usage.writes;
+  out["rejected_bytes"] = usage.rejected_bytes;
+  out["rejected_keys"] = usage.rejected_keys;
+  out["rejected_rate"] = usage.rejected_rate;
+  out["rejecting"] = usage.rejecting;
+  const model::QuotaLimits& limits = usage.limits;
+  if (limits.bytes) out["max_bytes"] = *limits.bytes;
+  if (limits.keys) out["max_keys"] = *limits.keys;
+  if (limits.writes_per_second) out["max_writes_per_second"] = *limits.writes_per_second;
+  return out;
+}
+
+model::QuotaUsage read_quota(const json& in) {
+  const auto limit = [&](const char* name) {
+    return in.contains(name) ? std::optional(in[name].get<double>()) : std::nullopt;
+  };
+  return {in.at("prefix"),
+          {limit("max_bytes"), limit("max_keys"), limit("max_writes_per_second")},
+          in.at("bytes"),
+          in.at("keys"),
+          in.at("writes"),
+          in.at("rejected_bytes"),
+          in.at("rejected_keys"),
+          in.at("rejected_rate"),
+          in.at("rejecting")};
+}
+
 }  // namespace
 
 Usage& Usage::operator+=(const Usage& other) {
@@ -97,6 +129,7 @@ void to_json(json& out, const SpaceReport& report) {
   out["namespaces"] = namespaces_json(report.namespaces);
   out["largest_keys"] = keys_json(report.largest_keys);
   out["most_written_keys"] = keys_json(report.most_written_keys);
+  for (const model::QuotaUsage& usage : report.quotas) out["quotas"].push_back(quota_json(usage));
 }
 
 absl::StatusOr<SpaceReport> parse_space_report(std::string_view text) {
@@ -113,6 +146,7 @@ absl::StatusOr<SpaceReport> parse_space_report(std::string_view text) {
     out.namespaces = read_namespaces(in.at("namespaces"));
     out.largest_keys = read_keys(in.at("largest_keys"));
     out.most_written_keys = read_keys(in.at("most_written_keys"));
+    for (const json& each : in.value("quotas", json())) out.quotas.push_back(read_quota(each));
     return out;
   } catch (const json::exception& error) {
     return absl::InvalidArgumentError("invalid space report: " + printable(error.what()));

@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "api/base/ids.h"
+#include "api/model/prefix_quotas.h"
 
 namespace keelson::diagnostics {
 
@@ -68,6 +69,8 @@ struct SpaceReport {
   std::vector<NamespaceUsage> namespaces;   // Kubernetes' only; all other keys count under ""
   std::vector<KeyUsage> largest_keys;       // by total_bytes()
   std::vector<KeyUsage> most_written_keys;  // by writes, then by version
+  // Only from a server with quotas; at most SpaceLimits::resources, as in QuotaStatus::usage.
+  std::vector<model::QuotaUsage> quotas;
 };
 
 // The stable JSON form (docs/operating/diagnostics.md); `nlohmann::json(report)` calls it. Fields

@@ -9,7 +9,7 @@ set_source_files_properties(make_log.cc make_server.cc PROPERTIES SKIP_UNITY_BUI
 target_link_libraries(shim_main PUBLIC shim_concurrency shim_tracing shim_cli shim_discovery shim_cluster shim_gateway shim_http shim_rpc shim_watch shim_transport shim_config shim_os
                                        raft_peer backends_native backends_memory backends_sqlite backends_postgres
                                        backends_mysql backends_sql backends_migrate backends_migrate_live backends_backup backends_objects
-                                       shim_console shim_diagnostics
+                                       shim_console shim_diagnostics shim_quota
                                        backends_store backends_crypt nlohmann_json::nlohmann_json)
 
 # keelson_server(NAME [file...]) is the server, with these files in the place of shim/main's.

@@ -8,6 +8,7 @@
 #include "shim/auth/authenticator.h"
 #include "shim/main/event_sinks.h"
 #include "shim/main/startup.h"
+#include "shim/quota/quotas.h"
 #include "shim/rpc/context.h"
 #include "shim/transport/service.h"
 #include "shim/watch/hub.h"
@@ -25,6 +26,7 @@ struct Components {
   auth::Authenticator& authenticator;
   crypt::KeyManager& key_manager;
   model::Encryption& encryption;
+  quota::Quotas& quotas;
   rpc::ServiceContext& context;
   transport::MethodTable& methods;  // likewise
 };

@@ -144,7 +144,8 @@ Diagnostics::Diagnostics(const Components& components, model::Backups& backups)
           collector_options(components.startup), certificate_files(components.startup),
           diagnostics::MemberDeps{components.runtime, components.store.store(),
                                   components.store.cluster(), components.store.state_reader(),
-                                  components.log, components.key_manager, backups})) {
+                                  components.log, components.key_manager, backups,
+                                  components.quotas})) {
   components.sinks.add(reports_->event_sink());
   diagnostics::add_diagnostics_methods(components.methods, components.context, *reports_);
 }

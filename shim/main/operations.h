@@ -1,4 +1,5 @@
-// The components that serve operators: backups, diagnostics and the console. Main thread only.
+// The components that serve operators: quotas, backups, diagnostics and the console.
+// Main thread only.
 #pragma once
 
 #include "api/base/status.h"
@@ -14,19 +15,24 @@ class Operations {
  public:
   // Registers methods, metrics and event sinks. REQUIRES: the store has not started.
   explicit Operations(const Components& components)
-      : backups_(components),
+      : quotas_(components.quotas),
+        state_(components.store.state_reader()),
+        backups_(components),
         diagnostics_(components, backups_),
         console_(components, diagnostics_, backups_) {
+    components.sinks.add(quotas_);
     rpc::add_backup_methods(components.methods, components.context, backups_);
   }
 
   // Before the store starts, so that a mistake in the flags does not cost a recovery.
   absl::Status open() {
+    KEELSON_RETURN_IF_ERROR(quotas_.load());
     KEELSON_RETURN_IF_ERROR(backups_.open());
     return console_.listen();
   }
   // Once the store has recovered.
   void start() {
+    quotas_.start(state_);
     backups_.start();
     diagnostics_.start();
     console_.start();
@@ -36,9 +42,12 @@ class Operations {
     console_.stop();
     diagnostics_.stop();
     backups_.stop();
+    quotas_.stop();
   }
 
  private:
+  quota::Quotas& quotas_;
+  backends::StateReader& state_;
   Backups backups_;
   Diagnostics diagnostics_;
   Console console_;

@@ -61,15 +61,23 @@ absl::Status write_encrypted_snapshot(crypt::KeyManager& key_manager,
   return native::give_checkpoint(crypt::EncryptedSnapshot(source, keys, keyring), taker);
 }
 
+struct StoreHooks {
+  crypt::KeyManager& key_manager;
+  cluster::PeerServer* peers;  // null without Raft
+  auth::Authenticator& authenticator;
+  quota::Quotas& quotas;
+};
+
 // Adds what connects the store to other modules.
 store::StoreOptions wired_store_options(const Startup& startup, const Runtime& runtime,
-                                        crypt::KeyManager& key_manager, cluster::PeerServer* peers,
-                                        auth::Authenticator& authenticator) {
+                                        const StoreHooks& hooks) {
+  crypt::KeyManager& key_manager = hooks.key_manager;
   store::StoreOptions out = store_options(startup, runtime.random);
-  out.members = member_options(startup, runtime, peers);
+  out.members = member_options(startup, runtime, hooks.peers);
   out.heap = &os::process_heap();
-  out.simple_tokens = authenticator.simple_tokens();
-  out.invalid_auth_token = authenticator.has_invalid_options();
+  out.simple_tokens = hooks.authenticator.simple_tokens();
+  out.invalid_auth_token = hooks.authenticator.has_invalid_options();
+  if (hooks.quotas.enabled()) out.prefix_quotas = &hooks.quotas;
   out.write_snapshot = native::give_checkpoint;
   if (key_manager.configured()) {
     out.gate = [&key_manager](std::string_view key) { return key_manager.check_writable(key); };
@@ -303,7 +311,10 @@ absl::Status start_store(const Startup& startup, const Runtime& runtime, store::
   // A failed corruption check explains more than the missing network that follows from it.
   if (peers != nullptr) KEELSON_RETURN_IF_ERROR(peers->data_status());
   KEELSON_RETURN_IF_ERROR(started);
-  return cluster::check_cluster_version(store.cluster().cluster_version());
+  KEELSON_RETURN_IF_ERROR(cluster::check_cluster_version(store.cluster().cluster_version()));
+  KEELSON_LOG(runtime.logger, kInfo, "kvstore restored",
+              {"current-rev", store.store().published_revision()});
+  return absl::OkStatus();
 }
 
 // Starts the store behind a front end that serves probes already, and stops both.
@@ -318,8 +329,9 @@ absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lif
   };
   KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<backends::Log> log,
                            make_log(startup, runtime, key_manager, connect));
+  quota::Quotas quotas(startup.flags().text("quota-config"), runtime);
   auto store = store::make_store(
-      wired_store_options(startup, runtime, key_manager, peers.get(), authenticator),
+      wired_store_options(startup, runtime, {key_manager, peers.get(), authenticator, quotas}),
       {*log, runtime.clock, runtime.threads, runtime.logger, runtime.metrics});
   authenticator.set_store(store->store());
   if (peers)
@@ -343,7 +355,7 @@ absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lif
   add_methods(front_end.methods, context, hub, encryption);
   concurrency::Services locks(front_end.methods, context, hub, runtime.threads);
   Operations operations({startup, runtime, *log, *store, sinks, hub, authenticator, key_manager,
-                         encryption, context, front_end.methods});
+                         encryption, quotas, context, front_end.methods});
   complete_methods(front_end.methods, context, startup, runtime);
   // Handlers and metrics refer to everything above, so the servers end first.
   const absl::Cleanup close_front_end = [&] {
@@ -355,8 +367,6 @@ absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lif
   };
   KEELSON_RETURN_IF_ERROR(operations.open());
   KEELSON_RETURN_IF_ERROR(start_store(startup, runtime, *store, peers.get()));
-  KEELSON_LOG(runtime.logger, kInfo, "kvstore restored",
-              {"current-rev", store->store().published_revision()});
   hub.start(runtime.threads);
   key_manager.start(runtime.threads);
   operations.start();

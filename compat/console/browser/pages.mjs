@@ -32,6 +32,7 @@ const PAGES = {
   },
   async space(visit, page) {
     await visit.open('space');
+    await visit.see('Quotas', '521 of 900');
     await visit.see('customresourcedefinitions', /events.*2,400/s, 'kube-scheduler');
     const area = async (name) => {
       const box = await page.locator(`a.tile[title^="${name}:"]`).boundingBox();

@@ -26,9 +26,13 @@ type Latency = {from_ms: number; to_ms: number} & Record<SeriesName, {total: Poi
 interface Usage { keys: number; bytes: number; history_versions: number; history_bytes: number; writes: number }
 interface Group extends Usage { name: string; remainder: boolean; prefix?: string; namespaces?: Group[] }
 interface KeySpace extends Usage { key: string; key_size: number; resource: string; namespace: string }
+interface Quota {
+  prefix: string; bytes: number; keys: number; max_bytes?: number; max_keys?: number; max_writes_per_second?: number;
+  rejected_bytes: number; rejected_keys: number; rejected_rate: number;
+}
 interface Space {
   revision: number; compacted: number; total: Usage; resources: Group[];
-  largest_keys: KeySpace[]; most_written_keys: KeySpace[];
+  largest_keys: KeySpace[]; most_written_keys: KeySpace[]; quotas?: Quota[];
 }
 
 interface Version {

@@ -13,6 +13,7 @@ DoctorReport diagnose(const Facts& facts) {
                       {}};
   check_cluster(facts, report.findings);
   check_storage(facts, report.findings);
+  check_prefix_quotas(facts, report.findings);
   check_postgres(facts, report.findings);
   check_mysql(facts, report.findings);
   check_protection(facts, report.findings);

@@ -31,6 +31,7 @@ class Check {
 // Each file of checks has one entry point.
 void check_cluster(const Facts& facts, std::vector<Finding>& out);
 void check_storage(const Facts& facts, std::vector<Finding>& out);
+void check_prefix_quotas(const Facts& facts, std::vector<Finding>& out);
 void check_postgres(const Facts& facts, std::vector<Finding>& out);
 void check_mysql(const Facts& facts, std::vector<Finding>& out);
 void check_protection(const Facts& facts, std::vector<Finding>& out);

@@ -16,6 +16,7 @@ namespace {
 
 constexpr base::Duration kStoreTimeout = std::chrono::seconds(5);
 constexpr base::Duration kDatabaseTimeout = std::chrono::seconds(8);
+constexpr size_t kMaxQuotaFindings = 10;
 // Starts a value that kube-apiserver has encrypted.
 constexpr std::string_view kKubeEncrypted = "k8s:enc:";
 
@@ -83,6 +84,7 @@ Facts Collector::collect() {
   collect_disks(facts);
   facts.certificates = certificates_.refresh();
   facts.backups = deps_.backups.status();
+  facts.quotas = deps_.quotas.status(kMaxQuotaFindings);
   collect_encryption(metrics, facts.encryption);
   facts.now_seconds =
       std::chrono::duration_cast<std::chrono::seconds>(runtime.clock.wall().since_epoch).count();

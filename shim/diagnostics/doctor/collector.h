@@ -36,6 +36,7 @@ struct MemberDeps {
   backends::Log& log;
   const crypt::KeyManager& key_manager;
   const model::Backups& backups;
+  const model::PrefixQuotas& quotas;
 };
 
 // Thread-safe, but collect() is for one thread. REQUIRES: the store has started before any call.

@@ -11,6 +11,7 @@
 #include "api/base/clock.h"
 #include "api/model/backup.h"
 #include "api/model/cluster.h"
+#include "api/model/prefix_quotas.h"
 #include "api/model/store.h"
 #include "backends/mysql/server_settings.h"
 #include "backends/postgres/server_settings.h"
@@ -86,6 +87,7 @@ struct Facts {
 
   std::vector<CertificateStatus> certificates;
   model::BackupStatus backups;
+  model::QuotaStatus quotas;
   EncryptionFacts encryption;
 };
 

@@ -95,6 +95,7 @@ TEST(FlagTable, HasNothingElseButOurOwn) {
                               "value-cache-bytes",
                               "value-cache-dir",
                               "io-threads",
+                              "quota-config",
                               "encryption-config",
                               "encryption-prefix",
                               "encryption-seal-snapshots",

@@ -15,6 +15,7 @@ const MEASURES = [
   {id: 'writes', label: 'Writes', of: (usage) => usage.writes, format: format.count},
 ];
 const KEYS_SHOWN = 15;
+const QUOTAS_SHOWN = 20;
 const MAX_REPORTED_KEY = 1024;  // bytes
 const PADDING_PX = 96;  // of the page and the card
 
@@ -78,6 +79,20 @@ function keyTable(title, keys, resource) {
   return card(title, table(title, ['Key', '>With history', '>Writes'], rows, 'None among the store’s top keys.'));
 }
 
+/** @param {Quota[]} quotas */
+function quotaTable(quotas) {
+  /** @type {(used: number, limit: number | undefined, text: (value: number) => string) => string} */
+  const usage = (used, limit, text) => (limit ? `${text(used)} of ${text(limit)}` : text(used));
+  const rows = quotas.map((quota) => [
+    link('keys', {prefix: quota.prefix}, code(quota.prefix)),
+    meter(Math.max(quota.bytes / (quota.max_bytes ?? Infinity), quota.keys / (quota.max_keys ?? Infinity)), 1),
+    usage(quota.bytes, quota.max_bytes, format.bytes), usage(quota.keys, quota.max_keys, format.count),
+    String(quota.max_writes_per_second ?? 'unlimited'),
+    format.count(quota.rejected_bytes + quota.rejected_keys + quota.rejected_rate),
+  ]);
+  return card('Quotas', table('Quotas', ['Prefix', 'Used', '>Live', '>Keys', '>Writes allowed per second', '>Rejected'], rows));
+}
+
 /** @param {import('../view.js').View} view @param {Space} report */
 function render(view, report) {
   const measure = MEASURES.find((each) => each.id === view.param('by')) ?? MEASURES[0];
@@ -99,6 +114,7 @@ function render(view, report) {
         [each.label, href('space', {resource: resource?.name, by: each.id}), each === measure]))),
       measure.of(total) === 0 ? muted('Nothing to show.')
         : treemap(groups.map((group) => tileOf(group, measure, resource)), byId('main').clientWidth - PADDING_PX)),
+    ...(report.quotas && !resource ? [quotaTable(report.quotas.slice(0, QUOTAS_SHOWN))] : []),
     groupTable(groups, measure, total, resource),
     h('div', {class: 'columns'}, keyTable('Largest keys', report.largest_keys, resource),
       keyTable('Most written keys', report.most_written_keys, resource)));

@@ -1,0 +1,43 @@
+#include "shim/quota/kubernetes.h"
+
+#include <cstdint>
+#include <cstring>
+
+#include "api/base/wire.h"
+#include "shim/diagnostics/key_group.h"
+
+namespace keelson::quota {
+namespace {
+
+std::string_view field_of(std::string_view message, uint32_t number) {
+  for (base::wire::Reader reader(message); reader.next();) {
+    if (reader.field() == number) return reader.bytes();
+  }
+  return {};
+}
+
+}  // namespace
+
+bool is_api_server_key(std::string_view key) {
+  // Every put comes here, and rfind() compares byte by byte.
+  const auto* slash = static_cast<const char*>(memrchr(key.data(), '/', key.size()));
+  if (slash == nullptr) return key == "compact_rev_key";
+  const std::string_view directory(key.data(), slash + 1);
+  if (directory.ends_with("/leases/kube-system/"))
+    return key.substr(directory.size()).starts_with("apiserver-");
+  // A namespace may have such a name too.
+  return (directory.ends_with("/masterleases/") || directory.ends_with("/peerserverleases/")) &&
+         diagnostics::split_key(key).name_space.empty();
+}
+
+bool is_terminating(std::string_view value) {
+  constexpr std::string_view kProtobuf("k8s\0", 4);
+  constexpr uint32_t kRaw = 2, kMetadata = 1, kDeletionTimestamp = 9;
+  if (!value.starts_with(kProtobuf))
+    return value.find(value.starts_with('{') ? R"("deletionTimestamp":")" : "deletionTimestamp") !=
+           std::string_view::npos;
+  const std::string_view object = field_of(value.substr(kProtobuf.size()), kRaw);
+  return !field_of(field_of(object, kMetadata), kDeletionTimestamp).empty();
+}
+
+}  // namespace keelson::quota

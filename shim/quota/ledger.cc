@@ -1,0 +1,155 @@
+#include "shim/quota/ledger.h"
+
+#include <algorithm>
+#include <tuple>
+#include <vector>
+
+#include "shim/diagnostics/key_scan.h"
+#include "shim/diagnostics/largest.h"
+#include "shim/quota/kubernetes.h"
+
+namespace keelson::quota {
+namespace {
+
+constexpr size_t kMaxUnusedAccounts = 1000;
+
+struct ByUrgency {
+  bool operator()(const model::QuotaUsage& a, const model::QuotaUsage& b) const {
+    const auto rank = [](const model::QuotaUsage& usage) {
+      return std::tuple(!usage.rejecting, -usage.fullness(), std::string_view(usage.prefix));
+    };
+    return rank(a) < rank(b);
+  }
+};
+
+}  // namespace
+
+// An account with a pending put is not idle, so the entries stay valid.
+class Ledger::Charges final : public model::PrefixQuotas::Reservation {
+ public:
+  using List = absl::InlinedVector<std::pair<Entry*, Charge>, 2>;
+
+  Charges(std::shared_ptr<Ledger> ledger, List list)
+      : ledger_(std::move(ledger)), list_(std::move(list)) {}
+  ~Charges() override {
+    const base::Lock lock(ledger_->mutex_);
+    for (const auto& [entry, charge] : list_) {
+      if (charge.puts > 0) entry->second.release(charge);
+    }
+  }
+
+ private:
+  const std::shared_ptr<Ledger> ledger_;
+  const List list_;
+};
+
+Ledger::Entry& Ledger::entry_of(std::string_view prefix) {
+  const auto at = accounts_.lower_bound(prefix);
+  if (at != accounts_.end() && at->first == prefix) return *at;
+  return *accounts_.emplace_hint(at, prefix, rules_.limits_of(prefix));
+}
+
+void Ledger::count(std::string_view key, int64_t bytes) {
+  for (const std::string_view prefix : rules_.prefixes_of(key)) {
+    const base::Lock lock(mutex_);
+    entry_of(prefix).second.count(key, bytes);
+  }
+}
+
+void Ledger::apply(std::span<const model::RevisionEvents> batch, base::MonotonicTime now) {
+  const base::Lock lock(mutex_);
+  for (const model::RevisionEvents& revision : batch) {
+    for (const model::Event& event : revision.events) {
+      const std::string_view key = event.record->key();
+      const auto [old_bytes, bytes] = diagnostics::size_change(event);
+      for (const std::string_view prefix : rules_.prefixes_of(key))
+        entry_of(prefix).second.apply(key, old_bytes, bytes, now);
+    }
+  }
+}
+
+bool Ledger::try_admit(std::string_view key, int64_t bytes, base::MonotonicTime now) {
+  if (is_api_server_key(key)) return false;
+  absl::InlinedVector<Account*, 4> accounts;
+  const base::Lock lock(mutex_);
+  for (const std::string_view prefix : rules_.prefixes_of(key)) {
+    const auto at = accounts_.find(prefix);
+    if (at == accounts_.end() || !at->second.has_ample_room(bytes, now)) return false;
+    accounts.push_back(&at->second);
+  }
+  for (Account* account : accounts) account->admit_unreserved(bytes);
+  return true;
+}
+
+Ledger::Admission Ledger::admit(std::span<const model::PlannedPut> puts, base::MonotonicTime now) {
+  Charges::List charges;
+  base::Lock lock(mutex_);
+  for (const model::PlannedPut& put : puts) {
+    for (const std::string_view prefix : rules_.prefixes_of(put.key)) {
+      Entry& entry = entry_of(prefix);
+      auto* charge = std::ranges::find(charges, &entry, &Charges::List::value_type::first);
+      if (charge == charges.end()) charge = &charges.emplace_back(&entry, Charge());
+      entry.second.add(put, charge->second);
+    }
+  }
+  if (charges.empty()) return nullptr;
+  for (const auto& [entry, charge] : charges) {
+    absl::Status status = entry->second.check(entry->first, charge, now);
+    if (status.ok()) continue;
+    // Rejected requests with ever new prefixes must not fill the memory.
+    for (const auto& each : charges) {
+      if (accounts_.size() > kMaxUnusedAccounts && each.first->second.unused())
+        accounts_.erase(accounts_.find(each.first->first));
+    }
+    return status;
+  }
+  for (const auto& [entry, charge] : charges) entry->second.reserve(charge);
+  lock.unlock();
+  return std::make_unique<Charges>(shared_from_this(), std::move(charges));
+}
+
+void Ledger::filter(absl::FunctionRef<bool(const std::string&, Account&)> keep) {
+  constexpr size_t kAccountsPerLock = 256;
+  for (std::string next;;) {
+    const base::Lock lock(mutex_);
+    auto at = accounts_.lower_bound(next);
+    for (size_t i = 0; i < kAccountsPerLock && at != accounts_.end(); ++i)
+      at = keep(at->first, at->second) ? std::next(at) : accounts_.erase(at);
+    if (at == accounts_.end()) return;
+    next = at->first;
+  }
+}
+
+void Ledger::inherit(Ledger& old) {
+  old.filter([this](const std::string& prefix, Account& account) {
+    const base::Lock lock(mutex_);
+    if (!rules_.rules_of(prefix).empty()) entry_of(prefix).second.inherit(account);
+    return true;
+  });
+}
+
+void Ledger::remove_idle_accounts(base::MonotonicTime now) {
+  filter([now](const std::string&, Account& account) { return !account.idle(now); });
+}
+
+model::QuotaStatus Ledger::status(size_t max_prefixes, base::MonotonicTime now) {
+  model::QuotaStatus out;
+  diagnostics::Largest<model::QuotaUsage, ByUrgency> listed(max_prefixes);
+  std::vector<bool> used(rules_.all().size());
+  filter([&](const std::string& prefix, const Account& account) {
+    model::QuotaUsage usage = account.usage(now);
+    usage.prefix = prefix;
+    listed.add(std::move(usage));
+    for (const size_t rule : rules_.rules_of(prefix)) used[rule] = true;
+    ++out.prefixes;
+    return true;
+  });
+  out.usage = listed.take();
+  for (model::QuotaUsage& usage : out.usage) usage.prefix = display_name(usage.prefix);
+  for (size_t rule = 0; rule < used.size(); ++rule) {
+    if (!used[rule]) out.unused_rules.push_back(display_name(rules_.all()[rule].pattern));
+  }
+  return out;
+}
+
+}  // namespace keelson::quota

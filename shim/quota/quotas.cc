@@ -1,0 +1,148 @@
+#include "shim/quota/quotas.h"
+
+#include <utility>
+
+#include "api/base/status.h"
+#include "shim/diagnostics/key_scan.h"
+#include "shim/quota/quota_file.h"
+#include "shim/quota/quota_metrics.h"
+
+namespace keelson::quota {
+namespace {
+
+constexpr base::Duration kPollInterval = std::chrono::milliseconds(500);
+constexpr uint64_t kPollsPerCleanup = 20;
+constexpr size_t kMaxFileBytes = size_t{16} << 20;
+
+absl::StatusOr<std::string> read_text(base::FileSystem& files, const std::string& path) {
+  base::FileInfo info;
+  KEELSON_RETURN_IF_ERROR(files.stat(path, info).status());
+  if (info.kind != base::FileInfo::Kind::kFile || info.size > kMaxFileBytes)
+    return absl::InvalidArgumentError("expected a regular file of at most 16 MiB");
+  std::unique_ptr<base::File> file;
+  KEELSON_RETURN_IF_ERROR(files.open(path, base::OpenMode::kRead, 0, file).status());
+  std::string text;
+  KEELSON_RETURN_IF_ERROR(file->read_at(0, info.size, text).status());
+  return text;
+}
+
+}  // namespace
+
+Quotas::Quotas(std::string file, const base::Runtime& runtime)
+    : file_(std::move(file)), runtime_(runtime), ledger_(std::make_shared<Ledger>(rules_)) {}
+
+absl::Status Quotas::load() {
+  if (!enabled()) return absl::OkStatus();
+  KEELSON_RETURN_IF_ERROR(
+      base::with_context("--quota-config " + file_, use(read_text(runtime_.files, file_))));
+  add_quota_metrics(*this, runtime_);
+  return absl::OkStatus();
+}
+
+absl::Status Quotas::use(const absl::StatusOr<std::string>& text) {
+  used_text_ = text;
+  KEELSON_RETURN_IF_ERROR(text.status());
+  KEELSON_ASSIGN_OR_RETURN(rules_, parse_quota_file(*text));
+  const base::Lock lock(mutex_);
+  stale_ = true;
+  return absl::OkStatus();
+}
+
+void Quotas::start(backends::StateReader& state) {
+  if (!enabled()) return;
+  count_if_stale(state);
+  thread_ = runtime_.threads.start("quotas", [this, &state] { run(state); });
+}
+
+void Quotas::stop() {
+  waiter_.stop();
+  thread_.reset();
+}
+
+void Quotas::run(backends::StateReader& state) {
+  for (uint64_t polls = 1; waiter_.sleep(kPollInterval); ++polls) {
+    reload();
+    count_if_stale(state);
+    if (polls % kPollsPerCleanup == 0) ledger()->remove_idle_accounts(runtime_.clock.now());
+  }
+}
+
+void Quotas::reload() {
+  const absl::StatusOr<std::string> text = read_text(runtime_.files, file_);
+  // The first half of a file that is being written may be valid, so two readings must agree.
+  if (std::exchange(last_text_, text) != text || text == used_text_) return;
+  const std::string error = base::error_text(use(text));
+  if (!error.empty()) {
+    KEELSON_LOG(runtime_.logger, kWarn, "rejected the quota file; the previous limits still apply",
+                {"file", file_}, {"error", error});
+  }
+  const base::Lock lock(mutex_);
+  error_ = error;
+}
+
+void Quotas::count_if_stale(backends::StateReader& state) {
+  base::Lock lock(mutex_);
+  if (!stale_) return;
+  lock.unlock();
+  const auto next = std::make_shared<Ledger>(rules_);
+  lock.lock();
+  const std::shared_ptr<Ledger> old = ledger_;  // so that it is not freed under the mutex
+  const Revision revision = revision_;
+  counting_ = next;
+  lock.unlock();
+  const absl::Status counted = state.read_state([&](const auto& source, auto check) {
+    return diagnostics::scan_live_keys(
+        source, [&] { return waiter_.stopped() ? absl::CancelledError() : check(); }, revision,
+        [&](std::string_view key, int64_t bytes) { next->count(key, bytes); });
+  });
+  if (counted.ok()) next->inherit(*old);
+  lock.lock();
+  // Each failure is temporary, such as a snapshot install, and the next poll tries again.
+  if (std::exchange(counting_, nullptr) != next || !counted.ok()) return lock.unlock();
+  ledger_ = next;
+  stale_ = false;
+  lock.unlock();
+  KEELSON_LOG(runtime_.logger, kInfo, "enforcing prefix quotas", {"file", file_},
+              {"rules", rules_.all().size()});
+}
+
+std::shared_ptr<Ledger> Quotas::ledger() const {
+  const base::Lock lock(mutex_);
+  return ledger_;
+}
+
+bool Quotas::try_admit(std::string_view key, int64_t bytes) {
+  const base::MonotonicTime now = runtime_.clock.now();
+  const base::Lock lock(mutex_);
+  return ledger_->try_admit(key, bytes, now);
+}
+
+Ledger::Admission Quotas::admit(std::span<const model::PlannedPut> puts) {
+  return ledger()->admit(puts, runtime_.clock.now());
+}
+
+model::QuotaStatus Quotas::status(size_t max_prefixes) const {
+  model::QuotaStatus out = ledger()->status(max_prefixes, runtime_.clock.now());
+  out.file = file_;
+  const base::Lock lock(mutex_);
+  out.error = error_;
+  return out;
+}
+
+void Quotas::on_events(std::span<const model::RevisionEvents> batch, Revision published) {
+  if (!enabled()) return;
+  const base::MonotonicTime now = runtime_.clock.now();
+  const base::Lock lock(mutex_);
+  revision_ = published;
+  ledger_->apply(batch, now);
+  if (counting_ != nullptr) counting_->apply(batch, now);
+}
+
+void Quotas::on_reset(Revision published, Revision, bool) {
+  const base::Lock lock(mutex_);
+  revision_ = published;
+  counting_ = nullptr;
+  stale_ = true;
+}
+
+}  // namespace keelson::quota
