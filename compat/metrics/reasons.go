@@ -40,8 +40,10 @@ var still = map[string]string{
 
 // fleeting families may be seen moved or not: the hub's backlog is back at zero within a turn, most often
 // before a page can be read. tests/shim/watch looks at it between turns. A defragmentation of little data
-// is over as soon.
-var fleeting = map[string]bool{"etcd_debugging_mvcc_pending_events_total": true, "etcd_disk_defrag_inflight": true}
+// is over as soon. The scheduler acts only if requests are slow, which compat/isolation brings about.
+var fleeting = map[string]bool{"etcd_debugging_mvcc_pending_events_total": true, "etcd_disk_defrag_inflight": true,
+	"keelson_scheduler_queued_requests": true, "keelson_scheduler_throttled_callers": true, "keelson_scheduler_rejected_total": true,
+	"keelson_scheduler_wait_duration_seconds": true, "keelson_scheduler_paced_bytes_total": true}
 
 const (
 	noGo        = "there is no Go runtime"

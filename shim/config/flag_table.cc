@@ -348,6 +348,9 @@ constexpr FlagSpec kFlags[] = {
      "that do not fit in memory. If empty, the SQLite file's directory or the data directory."},
     {"quota-config", kString, "", "quota-config", kBuilt, kKeelson,
      "YAML file with limits on the bytes, keys and write rate of key prefixes. It is reloaded."},
+    {"fair-scheduling", kBool, "true", "fair-scheduling", kBuilt, kKeelson,
+     "Slow down large transfers and callers that flood the server while they delay other "
+     "requests."},
     {"io-threads", kUint, "0", "io-threads", kBuilt, kKeelson,
      "Number of network I/O threads. 0 means one per CPU core."},
     {"upgrade-cluster-version", kBool, "false", "upgrade-cluster-version", kBuilt, kKeelson,

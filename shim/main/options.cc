@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "api/base/request_timeout.h"
+#include "shim/diagnostics/key_group.h"
 #include "shim/main/buffer_limits.h"
 
 namespace keelson::main {
@@ -97,6 +99,15 @@ native::NativeOptions native_options(const Startup& startup) {
   // more, and no destructor may try to write again.
   out.fatal = [](const std::string&) { _exit(1); };
   return out;
+}
+
+scheduler::Scheduler::Options scheduler_options(const Startup& startup) {
+  store::StoreOptions store;
+  limit_buffers(startup, store);
+  return {.cores = os::usable_cores(),
+          .max_queued_bytes = store.max_queued_bytes,
+          .request_timeout = base::request_timeout(startup.config.election_timeout),
+          .resource_of = [](std::string_view key) { return diagnostics::split_key(key).resource; }};
 }
 
 watch::HubOptions hub_options(const Startup& startup) {

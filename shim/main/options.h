@@ -5,6 +5,7 @@
 #include "backends/state/store/make_store.h"
 #include "shim/main/startup.h"
 #include "shim/os/logger.h"
+#include "shim/scheduler/scheduler.h"
 #include "shim/watch/hub.h"
 
 namespace keelson::main {
@@ -17,6 +18,7 @@ store::StoreOptions store_options(const Startup& startup, base::Random& random);
 // The process ends when the native log can write no more.
 native::NativeOptions native_options(const Startup& startup);
 
+scheduler::Scheduler::Options scheduler_options(const Startup& startup);
 watch::HubOptions hub_options(const Startup& startup);
 
 }  // namespace keelson::main

@@ -329,6 +329,7 @@ absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lif
   };
   KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<backends::Log> log,
                            make_log(startup, runtime, key_manager, connect));
+  scheduler::Scheduler scheduler(scheduler_options(startup), runtime);
   quota::Quotas quotas(startup.flags().text("quota-config"), runtime);
   auto store = store::make_store(
       wired_store_options(startup, runtime, {key_manager, peers.get(), authenticator, quotas}),
@@ -349,6 +350,7 @@ absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lif
       store->store(), store->cluster(), startup.config.limits, runtime.clock,
       runtime.logger, runtime.metrics,  runtime.digests,       startup.shown_quota_bytes()};
   context.authenticator = &authenticator;
+  if (startup.flags().boolean("fair-scheduling")) context.scheduler = &scheduler;
   if (startup.flags().is_set("emulated-etcd-version"))
     context.status_version = startup.flags().text("emulated-etcd-version");
   crypt::Control encryption(key_manager, runtime.threads, startup.encryption_warning);
@@ -377,6 +379,7 @@ absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lif
   operations.stop();
   authenticator.stop();
   encryption.stop();
+  scheduler.stop();
   hub.stop();
   store->stop();
   key_manager.stop();

@@ -18,6 +18,9 @@
 namespace keelson::auth {
 class Authenticator;
 }
+namespace keelson::scheduler {
+class Scheduler;
+}
 
 namespace keelson::rpc {
 
@@ -32,6 +35,7 @@ struct ServiceContext {
   int64_t quota_bytes = 0;  // what Status tells
   // Null: no credentials are valid, and the Auth service cannot be added.
   auth::Authenticator* authenticator = nullptr;
+  scheduler::Scheduler* scheduler = nullptr;  // null: requests are served as they come
   // Snapshots that clients are reading.
   std::shared_ptr<std::atomic<int>> open_snapshots = std::make_shared<std::atomic<int>>(0);
   std::string status_version{base::kEtcdVersion};  // --emulated-etcd-version

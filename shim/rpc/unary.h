@@ -12,6 +12,7 @@
 #include "shim/rpc/answer.h"
 #include "shim/rpc/caller.h"
 #include "shim/rpc/context.h"
+#include "shim/rpc/scheduled.h"
 #include "shim/transport/service.h"
 
 namespace keelson::rpc {
@@ -47,9 +48,7 @@ void propose(ServiceContext& context, transport::CallPtr call, std::string messa
   if (model::Error error = credential_error(identity, command); error != model::Error::kNone) {
     return fail(*call, error);
   }
-  context.store.propose(std::move(command), [&context, call = std::move(call)](model::Reply reply) {
-    answer(*call, context, std::move(reply));
-  });
+  schedule_command(context, std::move(call), std::move(command));
 }
 
 // For requests whose fields are all checked at apply.

@@ -96,6 +96,7 @@ TEST(FlagTable, HasNothingElseButOurOwn) {
                               "value-cache-dir",
                               "io-threads",
                               "quota-config",
+                              "fair-scheduling",
                               "encryption-config",
                               "encryption-prefix",
                               "encryption-seal-snapshots",
