@@ -38,6 +38,7 @@ var actions = []action{
 	{"list-everything", plan.always, listEverything},
 	{"large-delete", plan.always, deleteUnderWatchers},
 	{"cold-history", func(p plan) bool { return p.tinyCache }, watchColdHistory},
+	{"flood", func(p plan) bool { return p.quotas }, flood},
 
 	{"rolling-restart", plan.durable, restartAll},
 	{"move-leader", plan.cluster, moveLeader},

@@ -48,7 +48,7 @@ var backends = []backend{{harness.Native, 3}, {harness.Postgres, 2}, {harness.Na
 // plan is the backend and the features of one round.
 type plan struct {
 	backend
-	tls, auth, encryption, backups, tinyCache, tightVolume, memoryLimit bool
+	tls, auth, encryption, backups, tinyCache, tightVolume, memoryLimit, quotas bool
 }
 
 func newPlan(seed uint64) plan {
@@ -62,6 +62,7 @@ func newPlan(seed uint64) plan {
 	p.tinyCache = percent(60) && p.durable()
 	p.tightVolume = percent(40) && (p.native() || p.kind == harness.SQLite)
 	p.memoryLimit = percent(40) && p.durable()
+	p.quotas = percent(80)
 	return p
 }
 
@@ -85,6 +86,6 @@ func (p plan) ballastKeys() int {
 }
 
 func (p plan) String() string {
-	return fmt.Sprintf("%d × %s; TLS %t, auth %t, encryption %t, backups %t, tiny cache %t, tight volume %t, memory limit %t",
-		p.size, p.kind, p.tls, p.auth, p.encryption, p.backups, p.tinyCache, p.tightVolume, p.memoryLimit)
+	return fmt.Sprintf("%d × %s; TLS %t, auth %t, encryption %t, backups %t, tiny cache %t, tight volume %t, memory limit %t, quotas %t",
+		p.size, p.kind, p.tls, p.auth, p.encryption, p.backups, p.tinyCache, p.tightVolume, p.memoryLimit, p.quotas)
 }

@@ -94,6 +94,9 @@ func (r *round) step(a action) {
 		harm()
 		stopChore()
 		r.awaitRecovery()
+		if r.quotas {
+			r.checkQuotaUsage()
+		}
 		return nil
 	}))
 	r.kube.awaitProgress()

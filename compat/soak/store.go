@@ -48,6 +48,7 @@ func (r *round) startStore() {
 		r.keys = []string{"key0"}
 		r.configureKeys(r.keys...)
 	}
+	r.configureQuotas(1)
 	if r.cluster() {
 		r.lines = harness.NewLines()
 		t.Cleanup(r.lines.Close)
@@ -83,6 +84,7 @@ func (r *round) flags() []string {
 	add(r.encryption, "--encryption-config="+r.keyFile())
 	add(r.backups, "--backup-url="+r.backupURL(), "--backup-archive-interval=500ms", "--backup-retention-count=2")
 	add(r.tinyCache, fmt.Sprint("--value-cache-bytes=", mib))
+	add(r.quotas, "--quota-config="+r.quotaFile())
 	add(r.native(), "--max-wals=1")
 	// The shares that the server takes of a cgroup's limit.
 	add(r.memoryLimit, fmt.Sprint("--memory-limit-bytes=", container*7/10), fmt.Sprint("--memory-start-limit-bytes=", container*9/10))

@@ -71,6 +71,7 @@ SANITIZED_SERVERS = (
     Selection("differential", _only("Native") + " -ops=1000", _only("Native|SQL"), cold_values=True),
     Selection("gateway", _only("EveryRouteRespondsAsEtcd|WebSocket|CallsEndWhenTheClientLeaves|"
                                "ShutdownEndsStreams")),
+    Selection("isolation", _only("Reload|UsageStaysExact|ConcurrentWritesStayWithinTheLimit")),
     Selection("diagnostics", _only("DoctorOnEachBackend|DoctorOnAWrongEndpoint|DoctorWhileMembersFail|"
                                    "EndpointSnapshotAndStoreAgree|ResourceMetricsFollowWritesAndRestarts")),
 )
@@ -118,6 +119,7 @@ SUITES = [
     Suite("operations", 15, ("etcd",), parallel=4),
     Suite("peers", 20, ("etcd", "etcd-3.6"), targets=("raft_member",)),
     Suite("s3", 25, packages=VENV, targets=("objects_s3_client",)),
+    Suite("isolation", 40, ("etcd",), parallel=4),
     Suite("memory", 55),
     Suite("watchmem", 10),
     Suite("released", 40, packages=("xz-utils",)),
