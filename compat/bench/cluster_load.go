@@ -19,7 +19,7 @@ var clusterGoals = []goal{
 	{"all", "CPU of all members: cores", func(s sample) float64 { return s.cpu / s.seconds }, noGoal},
 	{"all", "the same per achieved renewal: us", cpuOf, noGoal},
 	{renewals, "renewal: p50 ms", p50Of, noGoal},
-	{renewals, "renewal: p99 ms", p99Of, noGoal},
+	{renewals, "renewal: p99 ms", p99Of, atMost(.05)},
 	{renewals, "renewal: max ms", worstOf, noGoal},
 	{"watch", "watch delay: p50 ms", p50Of, noGoal},
 	{"watch", "watch delay: p99 ms", p99Of, noGoal},

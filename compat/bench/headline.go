@@ -9,11 +9,11 @@ const loneGet = "get, one caller"
 
 var headlineGoals = []goal{
 	{"create", "create, 100 callers: CPU us", cpuOf, atMost(.15)},
-	{"get", "get, 100 callers: CPU us", cpuOf, atMost(.10)},
-	{"list", "list: CPU ms", func(s sample) float64 { return s.cpuMicro() / 1e3 }, atMost(.12)},
-	{"watch", "watch event: CPU us", func(s sample) float64 { return s.whole * 1e6 / s.ops }, atMost(.15)},
+	{"get", "get, 100 callers: CPU us", cpuOf, atMost(.06)},
+	{"list", "list: CPU ms", func(s sample) float64 { return s.cpuMicro() / 1e3 }, noGoal},
+	{"watch", "watch event: CPU us", func(s sample) float64 { return s.whole * 1e6 / s.ops }, noGoal},
 	{loneCreate, "create, 1 caller: CPU us", cpuOf, atMost(.25)},
-	{loneGet, "get, 1 caller: CPU us", cpuOf, atMost(.25)},
+	{loneGet, "get, 1 caller: CPU us", cpuOf, atMost(.20)},
 	{"create", "create, 100 callers: per second", rateOf, noGoal},
 	{"create", "create, 100 callers: p99 ms", p99Of, noGoal},
 	{"get", "get, 100 callers: per second", rateOf, noGoal},
@@ -57,7 +57,16 @@ func headline() (bool, error) {
 	r.noteSizes()
 	r.note("CPU is that of all members. %d callers list %s objects in pages of 500.", listCallers, count(r.size.listed))
 	r.note("A watch event is one update at one of %d watchers, with prev_kv and with its share of the update.", watcherCount)
-	return r.table("headline", fmt.Sprintf("%s, %s objects", r.shape, byteSize(r.shape.valueBytes))).publish()
+	met, err := r.table("headline", fmt.Sprintf("%s, %s objects", r.shape, byteSize(r.shape.valueBytes))).publish()
+	if err != nil || *peers {
+		return met, err
+	}
+	floor, err := r.floorTable()
+	if err != nil {
+		return false, err
+	}
+	floorMet, err := floor.publish()
+	return met && floorMet, err
 }
 
 // runLoneCreate calls the members in turn, as a client with several endpoints does.

@@ -23,10 +23,11 @@ const usage = `usage: ./dev bench [FLAG...]
 
 Runs, for -run:
   headline     three members with mTLS, 4 KiB objects, 100 callers and one
-  single       one member in plaintext, 1 KiB objects; also encryption, authentication and backup
+  single       one member in plaintext, 1 KiB objects; also encryption, authentication, backup and quotas
   large-store  memory, restart, slowest write and bytes written with -objects objects
   growth       Keelson's CPU per create and hot get with -objects objects, and with a tenth of them
   cluster      the load of a Kubernetes cluster of -nodes nodes, at a fixed rate
+  tenants      the latency of 19 tenants beside one that floods the store
   all          everything that docs/performance.md shows: the above, -members 3 and -kine. Some phases are
                smaller, so a missed goal does not fail it
 
@@ -37,8 +38,8 @@ var (
 	runNames = flag.String("run", "", "comma-separated runs (default headline,single; with -only, single)")
 	short    = flag.Bool("short", false, "small sizes and one round, to see that it works")
 	rounds   = flag.Int("rounds", 0,
-		"rounds of every phase (default 5; 3 for headline and -kine; 1 for large-store, growth and cluster, and with "+
-			"-short; -run all has 3 for headline and single, 9 for the cost of features, and otherwise 1)")
+		"rounds of every phase (default 5; 3 for headline, tenants and -kine; 1 for large-store, growth and cluster, and with "+
+			"-short; -run all has 3 for headline, single and tenants, 9 for the cost of features, and otherwise 1)")
 	only = flag.String("only", "",
 		"regular expression: phases of single, headline or -members to run; creates of other phases run as needed")
 	folder = flag.String("dir", "", "where the data folders go (default: the temporary folder); a real disk")
@@ -47,6 +48,7 @@ var (
 		"measure plaintext clusters of 2 to 9 members, with leader kills; with -run, the members of headline and cluster")
 	peers       = flag.Bool("etcd-only", false, "measure etcd alone, to hold the loader against another")
 	keelsonOnly = flag.Bool("keelson-only", false, "measure Keelson alone")
+	baseline    = flag.String("baseline", "", "compare with this other build of keelson instead of etcd")
 	jsonFile    = flag.String("json", "", "also write the results to this file")
 
 	authToken = flag.String("auth-token", "simple", "the server's --auth-token in the phase \"authenticated\"")
@@ -57,7 +59,7 @@ var (
 	memoryLimit = flag.Int64("memory-limit-bytes", 0, "Keelson's --memory-limit-bytes, against etcd and in growth")
 	coldRestart = flag.Bool("cold", false, "large-store: evict the data files from the page cache before the restart")
 	nodes       = flag.Int("nodes", 0, "cluster: nodes, each of which renews its lease every 10 s (default 100,000)")
-	duration    = flag.Duration("duration", 0, "cluster: how long the load lasts on each server (default 1m)")
+	duration    = flag.Duration("duration", 0, "how long a load lasts in cluster (default 1m) and tenants (default 20s)")
 )
 
 // A run prints its tables and tells whether all their goals were met.
@@ -65,10 +67,11 @@ type run func() (bool, error)
 
 var runs = map[string]run{
 	"headline": headline, "single": againstEtcd, "large-store": largeStore, "growth": growth, "cluster": clusterLoad,
+	"tenants": tenants,
 }
 
 // allRuns are those of -run all.
-var allRuns = []run{headline, againstEtcd, largeStore, growth, clusterLoad, clusters(3), againstKine}
+var allRuns = []run{headline, againstEtcd, largeStore, growth, clusterLoad, tenants, clusters(3), againstKine}
 
 func runningAll() bool { return *runNames == "all" }
 
@@ -100,6 +103,9 @@ func main() {
 }
 
 func chooseRuns() ([]run, error) {
+	if description := os.Getenv(floodVariable); description != "" {
+		return []run{func() (bool, error) { return true, runFlood(description) }}, nil
+	}
 	if flag.Arg(0) == "plot" && flag.NArg() >= 3 {
 		return []run{func() (bool, error) { return true, plot(flag.Arg(1), flag.Args()[2:]) }}, nil
 	}
@@ -143,8 +149,8 @@ func checkFlags() error {
 	switch {
 	case flag.NArg() > 0:
 		return errors.New(`the commands are "plot DIRECTORY FILE..." and "report DIRECTORY FILE"; -help lists the flags`)
-	case runningAll() && (*only != "" || *peers || *keelsonOnly):
-		return errors.New("-run all cannot be combined with -only, -etcd-only or -keelson-only")
+	case runningAll() && (*only != "" || *baseline != "" || *peers || *keelsonOnly):
+		return errors.New("-run all cannot be combined with -only, -baseline, -etcd-only or -keelson-only")
 	case *kine && *runNames != "":
 		return errors.New("-kine cannot be combined with -run")
 	case *peers && *keelsonOnly:

@@ -20,10 +20,11 @@ type sample struct {
 	database float64
 	// Of compactions: slices of removal, and those of more than a millisecond.
 	slices, longSlices float64
-	anon               float64 // MiB of anonymous memory at the end of the phase, in the largest member
-	peakAnon           float64 // the most that was seen during it
-	written            float64 // MiB that reached the block device
-	share              float64 // of an open loop: the percentage of the offered operations that succeeded
+	anon               float64    // MiB of anonymous memory at the end of the phase, in the largest member
+	peakAnon           float64    // the most that was seen during it
+	written            float64    // MiB that reached the block device
+	share              float64    // of an open loop: the percentage of the offered operations that succeeded
+	serial             serialTime // of the first member
 }
 
 func (s sample) rate() float64     { return s.ops / s.seconds }
@@ -35,12 +36,13 @@ func (s sample) databaseMicro() float64 { return s.database * 1e6 / s.ops }
 type meter struct {
 	pids   []int
 	before time.Duration
+	serial serialTime
 	start  time.Time
 }
 
 func startMeter(pids []int) (*meter, error) {
 	before, err := cpuTime(pids)
-	return &meter{pids: pids, before: before, start: time.Now()}, err
+	return &meter{pids: pids, before: before, serial: readSerialTime(pids[0]), start: time.Now()}, err
 }
 
 // stop ends the phase; `latencies` are those of its calls, in any order.
@@ -51,6 +53,8 @@ func (m *meter) stop(ops int, latencies []time.Duration) (sample, error) {
 		return s, err
 	}
 	s.cpu = (after - m.before).Seconds()
+	serial := readSerialTime(m.pids[0])
+	s.serial = serialTime{serial.log - m.serial.log, serial.apply - m.serial.apply}
 	for _, pid := range m.pids {
 		resident, anon, err := memoryMiB(pid)
 		if err != nil {

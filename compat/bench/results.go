@@ -110,7 +110,7 @@ func (r row) higherIsBetter() bool {
 
 // behind tells whether Keelson's value in the row is worse than another store's, as far as the printed digits show.
 func (t table) behind(r row) bool {
-	return len(t.Servers) == 2 && t.Servers[1] == "keelson" && number(r.Values[0]) != number(r.Values[1]) &&
+	return t.Name != floorName && len(t.Servers) == 2 && t.Servers[1] == "keelson" && number(r.Values[0]) != number(r.Values[1]) &&
 		(r.Values[1] < r.Values[0]) == r.higherIsBetter()
 }
 

@@ -43,14 +43,18 @@ func againstEtcd() (bool, error) {
 	r.noteSizes()
 	r.note("The large lists have %s objects, and the store that restarts %s.", count(r.size.large), count(r.size.stored))
 	r.note("A compaction removes %s revisions; rounds of that phase: %d.", count(r.size.compacted), r.size.pauseTimes)
+	r.notes = append(r.notes, r.ceilingNotes()...)
 	met, err := r.report("single", r.shape.String()+", 1 KiB objects")
+	for _, note := range r.ceilingNotes() {
+		fmt.Println(note)
+	}
 	if err != nil {
 		return false, err
 	}
 	for _, part := range []struct {
 		name string
 		run  func(sizes) (bool, error)
-	}{{sealedCreate, protected}, {authenticatedName, authenticated}, {backupName, backups}} {
+	}{{sealedCreate, protected}, {authenticatedName, authenticated}, {backupName, backups}, {isolatedName, isolated}} {
 		if *peers || !r.wanted(part.name) {
 			continue
 		}

@@ -92,8 +92,8 @@ func (r *runner) row(g goal) row {
 			rounds[i] = append(rounds[i], g.figure(s))
 		}
 	}
-	// An absolute goal is Keelson's, and the row checks it against the last server.
-	if g.bound.Absolute && *peers {
+	// An absolute goal is Keelson's, and the row checks it against the last server. Ratios are set for etcd.
+	if g.bound.Absolute && *peers || !g.bound.Absolute && r.contenders[0].name == "baseline" {
 		g.bound = noGoal
 	}
 	return newRow(g.what, rounds, g.bound)

@@ -48,16 +48,23 @@ func (s shape) String() string {
 
 // etcd's only flag beside those of the harness: its default quota of 2 GiB would end the larger phases.
 func etcdContenders() []contender {
-	return []contender{
+	out := []contender{
 		{"etcd", harness.Options{Kind: harness.Etcd, Flags: []string{"--quota-backend-bytes=8589934592"}}, nil},
 		{"keelson", harness.Options{Kind: harness.Native, Flags: keelsonFlags()}, nil},
 	}
+	if *baseline != "" {
+		out[0] = out[1]
+		out[0].name, out[0].options.Binary = "baseline", callerPath(*baseline)
+	}
+	return out
 }
 
 // scaleContenders are etcdContenders for the runs whose stores can outgrow 8 GiB.
 func scaleContenders() []contender {
 	out := etcdContenders()
-	out[0].options.Flags = []string{"--quota-backend-bytes=137438953472"}
+	if *baseline == "" {
+		out[0].options.Flags = []string{"--quota-backend-bytes=137438953472"}
+	}
 	return out
 }
 
