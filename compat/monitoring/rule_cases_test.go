@@ -158,6 +158,23 @@ var spaceCases = []ruleCase{
 	quiet("FastGrowth", "etcd_mvcc_db_total_size_in_use_in_bytes 9000+400x100", "etcd_server_quota_backend_bytes 10000", memoryLimit),
 	quiet("FastGrowth", "keelson_memory_data_bytes +50", memoryLimit), // a new store
 
+	fires("PrefixQuotaLowSpace", warning, "prefix=/a/ limit=keys", "/a/ uses 90% of its keys.",
+		`keelson_quota_used{limit="keys",prefix="/a/"} 90`, `keelson_quota_limit{limit="keys",prefix="/a/"} 100`),
+	quiet("PrefixQuotaLowSpace", `keelson_quota_used{limit="keys",prefix="/a/"} 70`,
+		`keelson_quota_used{limit="bytes",prefix="/a/"} 9000`, `keelson_quota_limit{limit="keys",prefix="/a/"} 100`),
+
+	fires("PrefixQuotaRejectsWrites", warning, "prefix=/a/ limit=bytes", "Writes to /a/ exceed its limit on bytes.",
+		`keelson_quota_rejected_total{limit="bytes",prefix="/a/"} +1`),
+	quiet("PrefixQuotaRejectsWrites", `keelson_quota_rejected_total{limit="bytes",prefix="/a/"} 0+0x3 500+0x30`),
+
+	fires("QuotaConfigRejected", warning, a, "a still uses the previous limits, and would not start with the new file.",
+		"keelson_quota_config_rejected 1"),
+	quiet("QuotaConfigRejected", "keelson_quota_config_rejected 0"),
+
+	fires("CallerOverload", warning, a+" class=write", "a rejects 2 write requests per second.",
+		`keelson_scheduler_rejected_total{class="write"} +120`),
+	quiet("CallerOverload", `keelson_scheduler_rejected_total{class="write"} 0+0x3 500+0x30`),
+
 	fires("NoSpaceAlarm", critical, "server_id=1", "keelson rejects writes because member 1 is full.",
 		`etcd_debugging_server_alarms{alarm_type="NOSPACE",server_id="1"} 1`,
 		`etcd_debugging_server_alarms{alarm_type="NOSPACE",server_id="1",instance="b"} 1`),

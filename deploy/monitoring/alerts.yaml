@@ -295,6 +295,49 @@ groups:
         {{ $labels.job }} rejects writes because the data of member {{ $labels.server_id }} differs.
       runbook_url: file:///usr/share/doc/keelson/runbooks.md#keelsoncorruptalarm
 
+- name: keelson-isolation
+  rules:
+  - alert: KeelsonPrefixQuotaLowSpace
+    expr: |
+      max by (cluster, namespace, job, prefix, limit) (
+        keelson_quota_used{job=~".*keelson.*"} / keelson_quota_limit) > 0.8
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: A prefix is close to its quota.
+      description: >-
+        {{ $labels.prefix }} uses {{ $value | humanizePercentage }} of its {{ $labels.limit }}.
+      runbook_url: file:///usr/share/doc/keelson/runbooks.md#keelsonprefixquotalowspace
+  - alert: KeelsonPrefixQuotaRejectsWrites
+    expr: |
+      sum by (cluster, namespace, job, prefix, limit) (
+        rate(keelson_quota_rejected_total{job=~".*keelson.*"}[2m])) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: A prefix quota keeps rejecting writes.
+      description: >-
+        Writes to {{ $labels.prefix }} exceed its limit on {{ $labels.limit }}.
+      runbook_url: file:///usr/share/doc/keelson/runbooks.md#keelsonprefixquotarejectswrites
+  - alert: KeelsonQuotaConfigRejected
+    expr: keelson_quota_config_rejected{job=~".*keelson.*"} == 1
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: The quota file was rejected.
+      description: >-
+        {{ $labels.instance }} still uses the previous limits, and would not start with the new file.
+      runbook_url: file:///usr/share/doc/keelson/runbooks.md#keelsonquotaconfigrejected
+  - alert: KeelsonCallerOverload
+    expr: rate(keelson_scheduler_rejected_total{job=~".*keelson.*"}[2m]) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: A caller sends more than it can be served.
+      description: >-
+        {{ $labels.instance }} rejects {{ $value | humanize }} {{ $labels.class }} requests per second.
+      runbook_url: file:///usr/share/doc/keelson/runbooks.md#keelsoncalleroverload
+
 - name: keelson-disk
   rules:
   - alert: KeelsonDiskFull
