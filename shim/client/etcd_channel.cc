@@ -38,7 +38,7 @@ class EtcdChannel final : public model::Channel {
       absl::Status status =
           connection_->call([&](auto* context) { return kv_.Txn(context, in, &out); });
       const bool over_rate = absl::IsResourceExhausted(status) &&
-                             absl::EndsWith(status.message(), " writes per second");
+                             absl::StrContains(status.message(), " writes per second");
       if (!over_rate || waited >= connection_->timeout()) return status;
       os::sleep(kPause);
     }
