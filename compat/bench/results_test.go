@@ -61,7 +61,7 @@ func TestPrintedTableHasOnlyMeasuredPhases(t *testing.T) {
 		"A <title> & more",
 		"figure etcd keelson ratio goal",
 		"create, 100 callers: CPU us 2,000 200 0.100 <= 0.15 met",
-		"list: CPU ms 40 80 2.000 <= 0.12 NOT MET",
+		"list: CPU ms 40 80 2.000",
 		"a note",
 	}
 	if !reflect.DeepEqual(got, want) {

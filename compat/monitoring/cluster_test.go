@@ -116,10 +116,12 @@ func TestThreeMembers(t *testing.T) {
 	t.Parallel()
 	backups := filepath.Join(t.TempDir(), "backups")
 	harness.Must(t, os.Mkdir(backups, 0o700))
+	quotas := filepath.Join(t.TempDir(), "quotas.yaml")
+	harness.Must(t, os.WriteFile(quotas, []byte("quotas: [{prefix: '/registry/{resource}/', keys: 2}]"), 0o600))
 	var members []*harness.Server // in the order of targets
 	var targets []string
 	harness.StartCluster(t, serverOptions(t, harness.Native, backups), 3, func(_ int, member *harness.Server) error {
-		member.Flags = append(member.Flags, "--quota-backend-bytes=4194304")
+		member.Flags = append(member.Flags, "--quota-backend-bytes=4194304", "--quota-config="+quotas)
 		members, targets = append(members, member), append(targets, addMetricsURL(t, member))
 		return nil
 	})
@@ -146,6 +148,14 @@ func TestThreeMembers(t *testing.T) {
 		s.await(t, "firing", "ticket", lowSpace)
 		removeFiller(t, members[0])
 		s.await(t, "resolved", "ticket", lowSpace)
+	})
+	step("full prefix", func(t *testing.T) {
+		const key = "/registry/pods/default/second"
+		full := labels{"alertname": "KeelsonPrefixQuotaLowSpace", "prefix": "/registry/pods/", "limit": "keys"}
+		harness.MustValue(client.Put(t.Context(), key, ""))(t)
+		s.await(t, "firing", "ticket", full)
+		harness.MustValue(client.Delete(t.Context(), key))(t)
+		s.await(t, "resolved", "ticket", full)
 	})
 	step("stale backup", func(t *testing.T) { loseBackupDirectory(t, s, backups) })
 	step("healthy again", s.awaitHealthy)
