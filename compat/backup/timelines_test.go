@@ -258,3 +258,14 @@ func TestEmptiedDestination(t *testing.T) {
 	d.expectRestore(harness.Native, readKeys(t, client))
 	awaitMetric(t, server, "keelson_backup_gaps_total", 1)
 }
+
+// TestRemovedFullBackups leaves the head, as when a destination is emptied just before the server replaces that.
+func TestRemovedFullBackups(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	server, client := d.serve(harness.Native)
+	harness.Must(t, os.RemoveAll(filepath.Join(d.url, filepath.Dir(d.backUp(server).Path))))
+	d.backUp(server)
+	awaitMetric(t, server, "keelson_backup_gaps_total", 1)
+	d.expectRestore(harness.Native, readKeys(t, client))
+}

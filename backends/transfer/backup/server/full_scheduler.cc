@@ -44,6 +44,7 @@ void FullScheduler::step(const Step& step) {
 
 absl::Status FullScheduler::refresh(const std::string& timeline) {
   KEELSON_ASSIGN_OR_RETURN(std::vector<FullEntry> fulls, list_fulls(context_.objects, timeline));
+  const bool empty = fulls.empty();
   std::erase_if(
       fulls, [&](const FullEntry& entry) { return !entry.complete() || entry.name == damaged_; });
   for (; !fulls.empty(); fulls.pop_back()) {
@@ -57,6 +58,13 @@ absl::Status FullScheduler::refresh(const std::string& timeline) {
   next_refresh_ = context_.runtime.clock.now() + kRefreshInterval;
   base::Lock lock(mutex_);
   if (timeline != timeline_) broken_at_ = absl::InfinitePast();
+  // The archiver misses an emptied destination if it was just about to replace the head.
+  if (timeline == timeline_ && empty && !fulls_.empty()) {
+    context_.counters.gaps.add();
+    KEELSON_LOG(context_.runtime.logger, kWarn,
+                "the full backups are gone; check that the destination is still mounted",
+                {"timeline", timeline});
+  }
   fulls_ = std::move(fulls);
   timeline_ = timeline;
   return absl::OkStatus();
