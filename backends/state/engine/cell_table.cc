@@ -6,6 +6,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/check.h"
+#include "api/base/prefetch.h"
 
 namespace keelson::engine {
 
@@ -14,6 +15,7 @@ constexpr int kTagShift = 48;  // user space addresses end there
 // With each change after a resize() so many cells are moved, or slots looked at: by the sizes that
 // it chooses, all are moved long before the next one.
 constexpr size_t kMovedAtOnce = 8, kLookedAtAtOnce = 64;
+constexpr size_t kBytesThroughKey = sizeof(model::Record) + 96;  // of a typical record
 // One cell in so many slots is few enough to give memory back.
 constexpr size_t kSparse = 8;
 
@@ -139,12 +141,16 @@ void CellTable::resize() {
 bool CellTable::move_some() {
   if (older_ == nullptr) return false;
   const size_t end = std::min(moved_ + kLookedAtAtOnce, older_->capacity);
-  for (size_t moves = 0; moved_ < end && moves < kMovedAtOnce; ++moved_) {
+  // Each key is two cache misses away, which overlap if they are taken in stages.
+  std::array<Cell*, kMovedAtOnce> cells{};
+  size_t count = 0;
+  for (; moved_ < end && count < cells.size(); ++moved_) {
     const Slot slot = older_->at(moved_);
     if (slot == kEmpty || slot == kGone) continue;
-    place(cell_of(slot));
-    ++moves;
+    __builtin_prefetch(cells[count++] = cell_of(slot));
   }
+  for (size_t i = 0; i < count; ++i) base::prefetch(cells[i]->newest(), kBytesThroughKey);
+  for (size_t i = 0; i < count; ++i) place(cells[i]);
   if (moved_ < older_->capacity) return true;
   slots_.load(std::memory_order_relaxed)->older.store(nullptr, std::memory_order_release);
   retire(older_);
