@@ -18,9 +18,8 @@ constexpr int64_t kMinSeats = 256;
 // does, and lasts for several intervals, unlike a burst.
 constexpr int64_t kBusySeats = 4, kFloodSeats = 8;
 constexpr int kFloodIntervals = 2;
-// A flood sends less when it is served later. Load that comes at its own pace does not, and
-// throttling must not make its queue overflow. So it ends at this delay or this growth of the
-// queue.
+// A flood sends less when it is served later. Load that comes at its own pace does not, and its
+// queue must not overflow. So throttling ends at this delay or this growth of the queue.
 constexpr base::Duration kMaxThrottleDelay = std::chrono::milliseconds(500);
 constexpr int64_t kMaxQueueGrowth = 4, kMinThrottledQueue = 128;
 // Throttled requests start in batches of this size, so that they still share syncs and wake-ups.
@@ -106,13 +105,14 @@ bool Lane::enqueue(const Request& request, Job job) {
     Caller& caller = callers_[request.caller];
     const base::Duration tolerated = options_.timeout / 4;
     const Waiting* oldest = caller.queue.oldest(request.resource);
-    if (oldest != nullptr && now - oldest->since > tolerated) {
+    if (oldest != nullptr && now - *oldest->since > tolerated) {
       // The backlog of a stall, such as an election, gets some time to drain.
       if (!caller.backlogged_since) caller.backlogged_since = now;
       restricted = now - *caller.backlogged_since > tolerated;
       if (restricted) return reject(std::move(job), model::Error::kRequestTooManyRequests);
     }
-    caller.queue.push(request.resource, {request, now, std::move(job)});
+    const auto since = caller.arrivals.insert(caller.arrivals.end(), now);
+    caller.queue.push(request.resource, {request, since, std::move(job)});
     count_queued(caller, request, 1);
     dispatch(caller, now);
     const int64_t queued = caller.queued;
@@ -177,18 +177,20 @@ void Lane::count_queued(Caller& caller, const Request& request, int sign) {
 void Lane::dispatch(Caller& caller, base::MonotonicTime now) {
   const bool batch_due = !caller.throttled || caller.paid_until <= now;
   while (!caller.queue.empty()) {
-    const base::Duration waited = now - caller.queue.next().since;
+    const base::Duration waited = now - *caller.queue.next().since;
     const bool fails = stopped_ || waited > options_.timeout;
     if (!fails && caller.held() >= ordinary_seats_) return;
+    // The oldest request may wait behind a newer one of another resource.
+    const base::MonotonicTime due = caller.arrivals.front() + kMaxThrottleDelay;
     const bool overdue =
-        waited >= kMaxThrottleDelay ||
+        now >= due ||
         caller.queued_seats > std::max(kMaxQueueGrowth * caller.flood_seats, kMinThrottledQueue);
     if (!fails && !overdue && !(batch_due && within_rate(caller, now))) {
-      wanted_poll_ =
-          std::min({wanted_poll_, caller.paid_until, now + (kMaxThrottleDelay - waited)});
+      wanted_poll_ = std::min({wanted_poll_, caller.paid_until, due});
       return;
     }
     auto [request, since, job] = caller.queue.pop();
+    caller.arrivals.erase(since);
     count_queued(caller, request, -1);
     if (waited > base::Duration(0)) waited_.observe(base::seconds(waited));
     if (fails) {
@@ -209,6 +211,7 @@ void Lane::reject(Job job, model::Error error) {
 void Lane::shed_excess(Caller& newest) {
   const auto evict = [this](Caller& caller) {
     Waiting evicted = caller.queue.evict();
+    caller.arrivals.erase(evicted.since);
     count_queued(caller, evicted.request, -1);
     reject(std::move(evicted.job), model::Error::kRequestTooManyRequests);
   };
@@ -262,6 +265,7 @@ void Lane::throttle_floods(base::MonotonicTime now) {
   int64_t most_wanted = 0;
   for (const auto& [id, caller] : callers_) most_wanted = std::max(most_wanted, caller.peak_wanted);
   double fastest_flood = 0;
+  int64_t floods = 0, bystander_seats = 0;
   for (auto& [id, caller] : callers_) {
     // A pause ends a flood too, though no interval ends during it.
     const bool paused = length > 2 * kInterval && caller.held() + caller.queued == 0;
@@ -273,7 +277,9 @@ void Lane::throttle_floods(base::MonotonicTime now) {
                                   static_cast<double>(caller.granted) / base::seconds(length));
     if (!caller.throttled)
       caller.flood_seats = std::max(caller.flood_seats * 63 / 64, caller.peak_wanted);
+    if (!busiest && !deps_.congestion.flooding(id).is_set(now)) bystander_seats += caller.granted;
     if (!busiest) continue;
+    ++floods;
     deps_.congestion.flooding(id).set(now);
     deps_.congestion.loaded.set(now);
     fastest_flood = std::max(fastest_flood, caller.recent_rate);
@@ -285,6 +291,10 @@ void Lane::throttle_floods(base::MonotonicTime now) {
   } else if (fastest_flood > 0) {
     rate_ = std::max(std::min(rate_, fastest_flood) * factor, options_.min_rate);
   }
+  // Bystanders that make most of the load delay each other, and would gain nothing from less.
+  bystander_rate_ +=
+      (static_cast<double>(bystander_seats) / base::seconds(length) - bystander_rate_) / 8;
+  if (floods > 0) rate_ = std::max(rate_, bystander_rate_ / static_cast<double>(2 * floods));
   for (auto& [id, caller] : callers_)
     caller.throttled = caller.busiest_intervals == kFloodIntervals &&
                        rate_ < std::min(2 * caller.recent_rate, kSaturatingRate);
@@ -306,8 +316,7 @@ void Lane::update_seats(base::MonotonicTime now) {
       fastest_since_ = now;
     }
   }
-  // Enough to keep the store busy. More would only wait in the log, where nothing can overtake
-  // them.
+  // Enough to keep the store busy. More would only wait in the log, which has no priorities.
   const auto saturating = static_cast<int64_t>(kSaturatingRate * idle_.mean_seconds());
   ordinary_seats_ = std::clamp(options_.total_seats / std::max<int64_t>(busy, 1), kBusySeats,
                                std::max(saturating, kMinSeats));

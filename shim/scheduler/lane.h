@@ -11,6 +11,7 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -105,7 +106,7 @@ class Lane {
   static constexpr base::MonotonicTime kNever{base::Duration::max()};
   struct Waiting {
     Request request;
-    base::MonotonicTime since;
+    std::list<base::MonotonicTime>::iterator since;  // in its caller's `arrivals`
     Job job;
   };
   struct Caller {
@@ -113,6 +114,7 @@ class Lane {
 
     std::array<int64_t, 2> seats{};  // by the parity of their generation
     RoundRobin<Waiting> queue;
+    std::list<base::MonotonicTime> arrivals;  // of the waiting requests, oldest first
     int64_t queued = 0, queued_seats = 0, queued_bytes = 0;
     int64_t granted = 0, peak_wanted = 0;  // seats, in this interval
     double recent_rate = 0;                // the highest of the last intervals
@@ -157,7 +159,8 @@ class Lane {
   absl::node_hash_map<CallerId, Caller> callers_;
   IdleLatency idle_;
   Feedback feedback_;
-  double rate_;  // seats per second of each flood
+  double rate_;                // seats per second of each flood
+  double bystander_rate_ = 0;  // of all bystanders together
   int64_t ordinary_seats_;
   int64_t queued_bytes_ = 0;
   uint64_t generation_ = 0;

@@ -176,6 +176,31 @@ TEST_F(LaneTest, ALoadThatComesAtItsOwnPaceIsServedWhole) {
   EXPECT_LT(callers_[kFlood].worst, 100ms);
 }
 
+TEST_F(LaneTest, AnotherResourceDoesNotProlongThrottling) {
+  open(0);
+  every_[kOther] = 10ms;
+  run(200ms);
+  base::Duration worst{0};
+  for (int i = 0; i < 1000; ++i) {
+    congestion_.record_bystander(true);
+    submit(kFlood, 'b');
+    run(4ms, {{kFlood, 600}});
+    worst = std::max(worst, callers_[kFlood].worst);
+  }
+  EXPECT_THAT(failed_, testing::IsEmpty());
+  EXPECT_LT(worst, 700ms);
+}
+
+TEST_F(LaneTest, TheBusiestCallerIsNotBlamedForTheLoadOfManyOthers) {
+  open(0);
+  run(200ms, {{kOther, 1}});
+  std::map<CallerId, int> load = {{kFlood, 16}};
+  for (CallerId id = kOther; id < kOther + 64; ++id) load[id] = 1;
+  run(500ms, load);
+  run(500ms, load);
+  EXPECT_GT(callers_[kFlood].served, 15 * callers_[kOther].served);
+}
+
 TEST(Bandwidth, FollowsTheDelayOfSmallRequests) {
   const base::MonotonicTime now{1h};
   Congestion congestion;
