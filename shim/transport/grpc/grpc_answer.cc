@@ -53,18 +53,20 @@ bool GrpcCall::must_pause() {
   // Others gain more from the memory of this response than from the pause.
   const auto& memory_wanted = session->shared().options.memory_wanted;
   if (memory_wanted && memory_wanted()) return false;
-  // Nor may pacing make a call miss its deadline, so the second half of its time is unpaced.
+  const base::MonotonicTime now = session->loop().now();
+  if (session->draining() || session->answers().has_urgent_waiter(now)) return false;
   base::Duration pause = base::Duration::max();
-  if (deadline_) pause = begun_ + (*deadline_ - begun_) / 2 - session->loop().now();
+  if (deadline_) pause = end_of_pacing() - now;
   if (pause > base::Duration(0)) pause = std::min(pause, pacer_(bytes));
   if (pause <= base::Duration(0)) return false;
-  session->loop().timers().set(pause_timer_, session->loop().now() + pause);
+  session->loop().timers().set(pause_timer_, now + pause);
   return true;
 }
 
 void GrpcCall::on_pause_end(void* self) {
   auto* call = static_cast<GrpcCall*>(self);
-  call->session->queue(*call);
+  if (call->responded_) return call->session->queue(*call);
+  call->session->answers().expedite(*call->deadline_);  // it waits behind other responses
 }
 
 void GrpcCall::write_head(H2Writer& out) {

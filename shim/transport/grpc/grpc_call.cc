@@ -50,6 +50,7 @@ void GrpcCall::begin(Encoding encoding, const std::string& encoding_name,
 
 void GrpcCall::go_on() {
   if (done_) return;
+  session->loop().timers().cancel(pause_timer_);
   if (!entry_.method->open) return run_unary();
   handler_ = entry_.method->open(shared_from_this());
   resume();
@@ -311,7 +312,10 @@ void GrpcCall::begin_unary() {
   begun_unary_ = true;
   if (session->answers().crowded()) [[unlikely]] {
     may_list_ = entry_.method->may_list != nullptr && entry_.method->may_list(request_);
-    if (!session->answers().admit(*this, may_list_)) return hold(request_.size());
+    if (!session->answers().admit(*this, may_list_)) {
+      if (deadline_) session->loop().timers().set(pause_timer_, end_of_pacing());
+      return hold(request_.size());
+    }
   }
   run_unary();
 }

@@ -94,6 +94,8 @@ class GrpcCall final : public Call,
   void watch_for_stall();
   static void on_stall_timeout(void* self);
   bool must_pause();
+  // Pacing must not make a call miss its deadline, so it ends halfway. REQUIRES: a deadline.
+  base::MonotonicTime end_of_pacing() const { return begun_ + (*deadline_ - begun_) / 2; }
   static void on_pause_end(void* self);
 
   const MethodEntry& entry_;

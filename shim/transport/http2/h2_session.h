@@ -49,6 +49,7 @@ class H2Session final : public Protocol {
   Gather* gather() { return writer_.gather(); }
   RequestRoom& requests() { return requests_; }
   AnswerRoom& answers() { return answers_; }
+  bool draining() const { return draining_; }
   // Ends the stream at once; it is closed when this returns.
   void reset(H2Stream& stream, h2::ErrorCode code);
 
