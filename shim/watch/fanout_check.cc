@@ -42,8 +42,7 @@ size_t check_watchers(const Stream& stream, Revision revision, size_t& live) {
   }
   KEELSON_CHECK(length(stream.pending) == pending, "pending watchers are listed");
   KEELSON_CHECK(length(stream.history) == history, "watchers in history are listed");
-  KEELSON_CHECK(history == 0 || stream.in_history || stream.in_blocked || stream.reads_history,
-                "history goes on");
+  KEELSON_CHECK(history == 0 || stream.in_history || !stream.may_read_history(), "history goes on");
   KEELSON_CHECK(pending == 0 || stream.in_dirty || stream.in_blocked, "delivery goes on");
   return history;
 }

@@ -138,6 +138,7 @@ bool Fanout::send_history(Watcher& watcher, const model::HistoryChunk& chunk, si
     std::string alone;
     append_events(revision, view, size, cut ? alone : message.head);
     if (cut) {
+      paused_.pace(watcher, size, now_);
       const auto block = base::share_reserved(std::move(alone), chunk.memory);
       send_fragments(watcher, current(), {block, *block}, count);
     } else {

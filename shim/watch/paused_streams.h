@@ -14,11 +14,13 @@ namespace keelson::watch {
 class PausedStreams {
  public:
   // Counts the bytes of a message of past events.
-  void pace(const Watcher& watcher, size_t bytes, base::MonotonicTime now) {
+  void pace(Watcher& watcher, size_t bytes, base::MonotonicTime now) {
     // Later events are not paced, or a watch might never catch up with the writes.
-    if (watcher.next > watcher.created_at) return;
+    if (watcher.next > watcher.created_at || watcher.paused >= kMaxPause) return;
     Stream& stream = *watcher.stream;
-    const base::Duration pause = stream.sink->pace_history(bytes);
+    const base::Duration pause =
+        std::min(stream.sink->pace_history(bytes), kMaxPause - watcher.paused);
+    watcher.paused += pause;
     if (pause > base::Duration(0) && !std::exchange(stream.history_paused, true))
       until_.emplace(now + pause, &stream);
   }
@@ -41,6 +43,9 @@ class PausedStreams {
   }
 
  private:
+  // A watch that a compaction overtakes makes its client list again, which costs more.
+  static constexpr base::Duration kMaxPause = std::chrono::seconds(1);
+
   std::multimap<base::MonotonicTime, Stream*> until_;
 };
 

@@ -46,7 +46,8 @@ struct Watcher {
   bool sent_since_tick = false;  // events went out since the last progress tick
   // No progress below it is told: the start that was asked for, or where the store stood.
   Revision begins = 0;
-  Revision created_at = 0;  // the store's revision then
+  Revision created_at = 0;   // the store's revision then
+  base::Duration paused{0};  // in total, while it read history
   // Nothing below was or will be sent. Live and not pending: everything up to the hub's revision
   // has been seen as well, whatever `next` says.
   Revision next = 0;

@@ -56,6 +56,18 @@ TEST_F(HubTest, AWatcherWaitsWhileHistoryIsUnavailable) {
   EXPECT_EQ(values(client.sink->received), up_to(4));
 }
 
+TEST_F(HubTest, HistoryIsPausedForASecondAtMost) {
+  make(small());
+  for (int i = 0; i < 2000; ++i) put("a", padded(i));
+  Client client = open();
+  client.sink->pause = std::chrono::minutes(1);
+  create(client, {.key = "a", .start = 2});
+  EXPECT_LT(values(client.sink->received).size(), 2000u);
+  clock.time = clock.time + std::chrono::seconds(1);
+  settle();
+  EXPECT_EQ(values(client.sink->received), up_to(2000));
+}
+
 TEST_F(HubTest, AStuckStreamQueuesLittleAndCatchesUp) {
   make(small());
   Client stuck = open(), reader = open();
