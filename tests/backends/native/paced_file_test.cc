@@ -35,5 +35,27 @@ TEST(PacedFile, ReportsTheSlowestSync) {
   }
 }
 
+TEST(PacedFile, SyncsSmallPiecesUntilItIsUrgentOrLate) {
+  SlowSyncFile file;
+  PacedFile paced(file, /*sync_every=*/8 << 20, {}, &file.clock);
+  bool urgent = false;
+  paced.start_slowly([&] { return urgent; });
+  const std::string data = std::string(512 << 10, 'a') + "end";
+  const auto syncs_of_a_write = [&] {
+    const base::MonotonicTime start = file.clock.now();
+    EXPECT_TRUE(paced.write_at(0, data).ok());
+    return (file.clock.now() - start) / file.latency;
+  };
+  EXPECT_EQ(syncs_of_a_write(), 4);
+  std::string written;
+  ASSERT_TRUE(file.read_at(0, data.size(), written).ok());
+  EXPECT_TRUE(written == data);
+  urgent = true;
+  EXPECT_EQ(syncs_of_a_write(), 0);
+  urgent = false;
+  file.clock.advance(std::chrono::seconds(2));
+  EXPECT_EQ(syncs_of_a_write(), 0);
+}
+
 }  // namespace
 }  // namespace keelson::native
