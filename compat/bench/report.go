@@ -20,6 +20,7 @@ var generatedBlock = regexp.MustCompile(`(?s)(<!-- bench:(\S+) -->\n)(.*?)(<!-- 
 var summaryFigures = map[string][]string{
 	"headline":    {"create, 100 callers: CPU us", "get, 100 callers: CPU us", "create, 100 callers: per second"},
 	"large-store": {"restart after SIGKILL: s", "anonymous memory at its peak: MiB"},
+	"tenants":     {"beside the flood: p99 ms", "writes of the flood: per second"},
 	"kine":        {"create: per second"},
 }
 
