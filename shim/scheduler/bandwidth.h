@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 
 #include "absl/container/flat_hash_map.h"
 #include "api/base/clock.h"
@@ -29,11 +30,18 @@ class Bandwidth {
     base::MonotonicTime paid_until = {};
   };
 
+  double lowest_rate(base::MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
   const double min_rate_, max_rate_;
   Congestion& congestion_;
   base::Mutex mutex_;
   absl::flat_hash_map<CallerId, Share> shares_ ABSL_GUARDED_BY(mutex_);
   base::MonotonicTime next_cleanup_ ABSL_GUARDED_BY(mutex_);
+  struct {
+    base::MonotonicTime time;
+    int64_t requests = 0;
+    double per_second = 0;
+  } bystanders_ ABSL_GUARDED_BY(mutex_);  // as last sampled
 };
 
 }  // namespace keelson::scheduler

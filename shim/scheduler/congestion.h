@@ -33,12 +33,15 @@ struct Congestion {
 
   // Two callers may share an entry. One is then no bystander while the other floods.
   Recently& flooding(CallerId caller) { return floods[caller % floods.size()]; }
-  void record_bystander(bool slow) { harm += slow ? kSlowWeight : -1; }
+  void record_bystander(bool slow) {
+    harm += slow ? kSlowWeight : -1;
+    ++bystander_requests;
+  }
 
   std::array<Recently, 4096> floods;
   Recently loaded;   // by any flood or large transfer
   Recently delayed;  // small requests are slow on average, whoever makes them
-  std::atomic<int64_t> harm{0};
+  std::atomic<int64_t> harm{0}, bystander_requests{0};
 };
 
 // Follows Congestion::harm for one rate. Each slow request of a bystander lowers that rate, and

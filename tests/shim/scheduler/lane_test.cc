@@ -213,12 +213,26 @@ TEST(Bandwidth, FollowsTheDelayOfSmallRequests) {
   congestion.delayed.set(now);
   EXPECT_EQ(seconds(1, 1000), 1);
   for (int i = 0; i < 20; ++i) {
-    congestion.record_bystander(true);
+    congestion.harm += Congestion::kSlowWeight;
     seconds(1, 0);
   }
   EXPECT_EQ(seconds(1, 300), 1 + 3);
   EXPECT_EQ(seconds(2, 1000), 1) << "its transfer has delayed nobody";
   EXPECT_EQ(seconds(1, 100'000, 5s), 0);
+}
+
+TEST(Bandwidth, KeepsAShareBesideBusyBystanders) {
+  Congestion congestion;
+  Bandwidth bandwidth(8 << 20, 256 << 20, congestion);
+  base::MonotonicTime now{1h}, paused_until;
+  size_t sent = 0;
+  for (int request = 0; request < 5000; ++request, now = now + 200us) {
+    congestion.record_bystander(true);
+    if (now < paused_until) continue;
+    paused_until = now + bandwidth.charge(1, 64 << 10, now);
+    sent += 64 << 10;
+  }
+  EXPECT_NEAR(sent >> 20, 73, 5);
 }
 
 }  // namespace
