@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"keelson/compat/harness"
 )
@@ -38,12 +39,24 @@ func isolated(size sizes) (bool, error) {
 		{"get", "get with quotas and scheduling: CPU us", cpuOf, atMost(1.05)},
 	})
 	r.root = directory
-	for range size.rounds {
+	pairs := 2 * size.rounds
+	for range pairs {
 		if err := r.interleave(choose(0, 60, 10)); err != nil {
 			return false, err
 		}
+		slices.Reverse(r.contenders)
 	}
-	r.note("The servers take turns every %s creates and twice as many gets.", count(interleavedWrites))
+	// The medians would come from one pair, and the ratios of pairs differ by as much as the goal allows.
+	for _, servers := range r.samples {
+		for name, samples := range servers {
+			var total sample
+			for _, s := range samples {
+				total.ops, total.cpu = total.ops+s.ops, total.cpu+s.cpu
+			}
+			servers[name] = []sample{total}
+		}
+	}
+	r.note("Means of %d pairs of servers, which take turns every %s creates and twice as many gets.", pairs, count(interleavedWrites))
 	return r.table(isolatedName, "Quotas and fair scheduling").publish()
 }
 
