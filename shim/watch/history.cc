@@ -119,9 +119,9 @@ bool Fanout::send_history(Watcher& watcher, const model::HistoryChunk& chunk, si
   heads_.append(current(), {.watch_id = watcher.spec.id}, head);
   base::Payload message(head);
   size_t events = 0, bytes = 0, seen = 0;
+  bool fits = true;
   auto flush = [&] {
     if (events == 0) return;
-    paused_.pace(watcher, message.size(), now_);
     if (chunk.memory)
       message.share(base::share_reserved(std::exchange(message.head, {}), chunk.memory));
     sent(watcher, std::exchange(message, base::Payload(head)), std::exchange(events, 0));
@@ -129,16 +129,13 @@ bool Fanout::send_history(Watcher& watcher, const model::HistoryChunk& chunk, si
   for (const model::RevisionEvents& revision : chunk.revisions) {
     const auto [size, count] = measure(revision, view);
     if (count == 0) continue;
-    if (bytes != 0 && bytes + size > limit) {
-      flush();
-      return false;
-    }
+    fits = bytes == 0 || bytes + size <= limit;
+    if (!fits) break;
     bool cut = watcher.spec.fragment && count > 1 && size + 64 >= options_.fragment_bytes;
     if (cut) flush();
     std::string alone;
     append_events(revision, view, size, cut ? alone : message.head);
     if (cut) {
-      paused_.pace(watcher, size, now_);
       const auto block = base::share_reserved(std::move(alone), chunk.memory);
       send_fragments(watcher, current(), {block, *block}, count);
     } else {
@@ -150,7 +147,8 @@ bool Fanout::send_history(Watcher& watcher, const model::HistoryChunk& chunk, si
     watcher.mean_event_bytes = std::max<size_t>(bytes / seen, 16);
   }
   flush();
-  return true;
+  if (bytes > 0) paused_.pace(watcher, bytes, now_);
+  return fits;
 }
 
 }  // namespace keelson::watch

@@ -13,7 +13,7 @@ namespace keelson::watch {
 
 class PausedStreams {
  public:
-  // Counts the bytes of a message of past events.
+  // Counts the bytes of past events that were sent.
   void pace(Watcher& watcher, size_t bytes, base::MonotonicTime now) {
     // Later events are not paced, or a watch might never catch up with the writes.
     if (watcher.next > watcher.created_at || watcher.paused >= kMaxPause) return;
