@@ -40,7 +40,8 @@ func TestVerdicts(t *testing.T) {
 }
 
 func exampleTable() table {
-	r := newRunner(etcdContenders(), nil, headlineGoals[:3])
+	list := headlineGoals[2]
+	r := newRunner(etcdContenders(), nil, []goal{headlineGoals[0], headlineGoals[1], {"list", list.what, list.figure, atMost(.12)}})
 	r.keep("create", "etcd", sample{ops: 1000, cpu: 2})
 	r.keep("create", "keelson", sample{ops: 1000, cpu: .2})
 	r.keep("list", "etcd", sample{ops: 10, cpu: .4})
@@ -61,7 +62,7 @@ func TestPrintedTableHasOnlyMeasuredPhases(t *testing.T) {
 		"A <title> & more",
 		"figure etcd keelson ratio goal",
 		"create, 100 callers: CPU us 2,000 200 0.100 <= 0.15 met",
-		"list: CPU ms 40 80 2.000",
+		"list: CPU ms 40 80 2.000 <= 0.12 NOT MET",
 		"a note",
 	}
 	if !reflect.DeepEqual(got, want) {
