@@ -14,13 +14,13 @@ namespace keelson::watch {
 class PausedStreams {
  public:
   // Counts the bytes of past events that were sent.
-  void pace(Watcher& watcher, size_t bytes, base::MonotonicTime now) {
-    // Later events are not paced, or a watch might never catch up with the writes.
-    if (watcher.next > watcher.created_at || watcher.paused >= kMaxPause) return;
+  void pace(const Watcher& watcher, size_t bytes, base::MonotonicTime now) {
     Stream& stream = *watcher.stream;
+    // Later events are not paced, or a watch might never catch up with the writes.
+    if (watcher.next > watcher.created_at || stream.total_pause >= kMaxPause) return;
     const base::Duration pause =
-        std::min(stream.sink->pace_history(bytes), kMaxPause - watcher.paused);
-    watcher.paused += pause;
+        std::min(stream.sink->pace_history(bytes), kMaxPause - stream.total_pause);
+    stream.total_pause += pause;
     if (pause > base::Duration(0) && !std::exchange(stream.history_paused, true))
       until_.emplace(now + pause, &stream);
   }

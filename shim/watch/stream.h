@@ -46,8 +46,7 @@ struct Watcher {
   bool sent_since_tick = false;  // events went out since the last progress tick
   // No progress below it is told: the start that was asked for, or where the store stood.
   Revision begins = 0;
-  Revision created_at = 0;   // the store's revision then
-  base::Duration paused{0};  // in total, while it read history
+  Revision created_at = 0;  // the store's revision then
   // Nothing below was or will be sent. Live and not pending: everything up to the hub's revision
   // has been seen as well, whatever `next` says.
   Revision next = 0;
@@ -100,8 +99,9 @@ struct Stream {
   // One read of history at a time runs on another thread. Its watcher is null once that has ended.
   bool reads_history = false;
   Watcher* history_reader = nullptr;
-  bool history_paused = false;  // by its sink
-  size_t queued = 0;            // the sink's queued_bytes() when last asked
+  bool history_paused = false;    // by its sink
+  base::Duration total_pause{0};  // since `history` was last empty
+  size_t queued = 0;              // the sink's queued_bytes() when last asked
 
   // A manual progress request waits until the hub has seen this revision and all is sent; then the
   // stream is listed in the fanout.
