@@ -115,9 +115,9 @@ bool Lane::enqueue(const Request& request, Job job) {
     caller.queue.push(request.resource, {request, since, std::move(job)});
     count_queued(caller, request, 1);
     dispatch(caller, now);
-    const int64_t queued = caller.queued;
+    const size_t queued = caller.arrivals.size();
     shed_excess(caller);
-    restricted = caller.throttled || caller.queued < queued;
+    restricted = caller.throttled || caller.arrivals.size() < queued;
   });
   return restricted;
 }
@@ -167,7 +167,6 @@ Ticket Lane::grant(CallerId id, Caller& caller, int64_t seats, base::MonotonicTi
 
 void Lane::count_queued(Caller& caller, const Request& request, int sign) {
   const int64_t bytes = sign * (request.bytes + kBytesPerWaitingRequest);
-  caller.queued += sign;
   caller.queued_seats += sign * request.seats;
   caller.queued_bytes += bytes;
   queued_bytes_ += bytes;
@@ -215,7 +214,7 @@ void Lane::shed_excess(Caller& newest) {
     count_queued(caller, evicted.request, -1);
     reject(std::move(evicted.job), model::Error::kRequestTooManyRequests);
   };
-  if (newest.queued > kMaxQueuedPerCaller) evict(newest);
+  if (std::ssize(newest.arrivals) > kMaxQueuedPerCaller) evict(newest);
   while (queued_bytes_ > options_.max_queued_bytes) {
     const auto bytes_of = [](const auto& entry) { return entry.second.queued_bytes; };
     evict(std::ranges::max_element(callers_, {}, bytes_of)->second);
@@ -236,7 +235,7 @@ void Lane::end_interval(base::MonotonicTime now) {
     Caller& caller = at->second;
     for (int64_t i = 0; i < expired; ++i) caller.seats[(generation_ + i) % 2] = 0;
     dispatch(caller, now);
-    throttled += caller.throttled && caller.queued > 0 ? 1 : 0;
+    throttled += caller.throttled && !caller.queue.empty() ? 1 : 0;
     const bool idle = caller.peak_wanted == 0;
     caller.granted = 0;
     caller.peak_wanted = caller.held() + caller.queued_seats;
@@ -268,7 +267,7 @@ void Lane::throttle_floods(base::MonotonicTime now) {
   int64_t floods = 0, bystander_seats = 0;
   for (auto& [id, caller] : callers_) {
     // A pause ends a flood too, though no interval ends during it.
-    const bool paused = length > 2 * kInterval && caller.held() + caller.queued == 0;
+    const bool paused = length > 2 * kInterval && caller.held() == 0 && caller.queue.empty();
     const bool busiest = !paused && most_wanted >= kFloodSeats &&
                          caller.peak_wanted >= std::max(kBusySeats, most_wanted / 4);
     caller.busiest_intervals =

@@ -115,7 +115,7 @@ class Lane {
     std::array<int64_t, 2> seats{};  // by the parity of their generation
     RoundRobin<Waiting> queue;
     std::list<base::MonotonicTime> arrivals;  // of the waiting requests, oldest first
-    int64_t queued = 0, queued_seats = 0, queued_bytes = 0;
+    int64_t queued_seats = 0, queued_bytes = 0;
     int64_t granted = 0, peak_wanted = 0;  // seats, in this interval
     double recent_rate = 0;                // the highest of the last intervals
     int busiest_intervals = 0;             // in a row, in which it was among the busiest
