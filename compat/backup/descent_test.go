@@ -50,6 +50,31 @@ func TestSharedDestination(t *testing.T) {
 	}
 }
 
+// TestInstancesStartTwoTimelines hides one instance's timeline while another starts, as if both had started at once.
+func TestInstancesStartTwoTimelines(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	first, client := d.serve(harness.Postgres, "--backup-archive-interval=1h")
+	folder, hidden := filepath.Join(d.url, d.list()[0].Name), filepath.Join(t.TempDir(), "hidden")
+	harness.Must(t, os.Rename(folder, hidden))
+	time.Sleep(time.Second) // the names of timelines have whole seconds
+	options := d.options(harness.Postgres)
+	options.Name, options.Database = "second", first.Database
+	second := harness.Start(t, options)
+	revision := put(t, client, "key", "value")
+	awaitArchived(t, second, revision)
+	harness.Must(t, os.Rename(hidden, folder))
+	wanted := readKeys(t, client)
+	harness.Must(t, first.Stop())
+
+	all := d.list()
+	if r := d.expectRestore(harness.Native, wanted); len(all) != 2 || r.Timeline != all[1].Name {
+		t.Fatalf("restored %s of %+v", r.Timeline, all)
+	}
+	d.expectRestore(harness.Native, wanted, toRevision(revision))
+	d.verify()
+}
+
 // TestLineOfDescent restores from backend to backend, and never needs --timeline until a store branches off.
 func TestLineOfDescent(t *testing.T) {
 	t.Parallel()

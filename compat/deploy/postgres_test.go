@@ -31,11 +31,10 @@ func createDatabase(r *release, kind harness.Kind) string {
 func startInstances(k *kubelet, suffix string) (pods []*pod, clients []*clientv3.Client) {
 	deployment := k.get("Deployment", fullName)
 	for i := range 2 {
-		p := k.start(deployment, fmt.Sprintf("%s-%s%d", fullName, suffix, i))
+		pods = append(pods, k.start(deployment, fmt.Sprintf("%s-%s%d", fullName, suffix, i)))
+	}
+	for _, p := range pods {
 		p.awaitReady()
-		pods = append(pods, p)
-		// Instances that first start together may each begin a timeline, and a restore then needs --timeline.
-		k.awaitArchived(pods, 1)
 		clients = append(clients, connect(k.t, k.url(p, "https", fullName, "client"), clientTLS(k.t, k.secret("client"), "")))
 	}
 	return pods, clients

@@ -55,6 +55,7 @@ bool parse_optional_time(const Json& json, const char* field, absl::Time& out) {
 // The fields that release 11f7a95 does not write.
 bool parse_optional_fields(const Json& json, Head& out) {
   out.raft_state = json.value("raft_state", "");
+  out.merged_into = json.value("merged_into", "");
   if (json.contains("interval_ms"))
     out.interval = absl::Milliseconds(json.at("interval_ms").get<uint32_t>());
   if (json.contains("parent")) {
@@ -83,6 +84,7 @@ void add_optional_fields(const Head& head, OrderedJson& out) {
     out["parent_revision"] = head.parent->revision;
     out["renamed"] = head.parent->renamed;
   }
+  if (!head.merged_into.empty()) out["merged_into"] = head.merged_into;
   for (const TimeGap& gap : head.time_gaps)
     out["time_gaps"].push_back(OrderedJson::array({time_text(gap.from), time_text(gap.to)}));
 }

@@ -60,6 +60,8 @@ struct Head {
   absl::Duration interval = absl::Seconds(5);  // between the heartbeats of the writer
   absl::Time created = absl::InfiniteFuture();
   std::optional<Parent> parent;
+  // Two members started timelines at once, and the writer of this one has moved to that one.
+  std::string merged_into;
   std::vector<TimeGap> time_gaps;  // ascending
   // A file is lost, so no full backup up to this time leads to the head.
   absl::Time broken_at = absl::InfinitePast();

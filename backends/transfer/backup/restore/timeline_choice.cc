@@ -15,8 +15,19 @@ const Parent* parent_record(const Timeline& timeline) {
   return timeline.head.ok() && timeline.head->parent ? &*timeline.head->parent : nullptr;
 }
 
+// The timeline that its writer has moved to, once that can be restored at least as far. Or null.
+const Timeline* merged_into(std::span<const Timeline> timelines, const Timeline& timeline) {
+  const Timeline* at = &timeline;
+  for (const Timeline& later : timelines) {
+    if (at->head.ok() && at->head->merged_into == later.name && later.name > at->name) at = &later;
+  }
+  const bool covers = !at->fulls.empty() && extent_of(*at).last >= extent_of(timeline).last;
+  return at != &timeline && covers ? at : nullptr;
+}
+
 // Members that start together may each create a timeline, and then leave all but one unused.
 bool is_unused(std::span<const Timeline> timelines, const Timeline& timeline) {
+  if (merged_into(timelines, timeline) != nullptr) return true;
   return timeline.failure.ok() && timeline.fulls.empty() && timeline.chain.empty() &&
          std::ranges::any_of(timelines, [&](const Timeline& other) {
            return other.name > timeline.name &&
@@ -62,6 +73,8 @@ class TimelineChoice {
     KEELSON_RETURN_IF_ERROR(check_destination());
     std::vector<const Timeline*> matches;
     for (const Timeline& timeline : timelines_) {
+      const Timeline* merged = merged_into(timelines_, timeline);
+      if (merged != nullptr && reaches(*merged)) continue;
       if (!timeline.fulls.empty() && reaches(timeline)) matches.push_back(&timeline);
     }
     if (matches.empty()) return no_match();

@@ -82,11 +82,21 @@ absl::Status Archiver::finish() {
   return active() ? writer_.release(*tip_) : absl::OkStatus();
 }
 
-absl::Status Archiver::follow(bool force) {
-  if (context_.runtime.clock.now() >= next_search_) {
-    KEELSON_ASSIGN_OR_RETURN(SearchResult newer, search());
-    if (newer.found) join(*std::move(newer.found));
+absl::Status Archiver::join_newer() {
+  KEELSON_ASSIGN_OR_RETURN(SearchResult newer, search());
+  if (!newer.found) return absl::OkStatus();
+  const auto parent = [](const Tip& tip) { return tip.head.parent.value_or(Parent()).timeline; };
+  // A restore would otherwise take the two timelines for those of two stores.
+  if (active() && parent(*tip_) == parent(*newer.found)) {
+    tip_->head.merged_into = newer.found->timeline;
+    KEELSON_RETURN_IF_ERROR(writer_.release(*tip_));
   }
+  join(*std::move(newer.found));
+  return absl::OkStatus();
+}
+
+absl::Status Archiver::follow(bool force) {
+  if (context_.runtime.clock.now() >= next_search_) KEELSON_RETURN_IF_ERROR(join_newer());
   absl::StatusOr<Head> head = read_head(context_.objects, tip_->timeline);
   if (is_missing_or_damaged(head.status())) {
     context_.counters.gaps.add();
@@ -253,6 +263,8 @@ absl::Status Archiver::create_if_due(const SearchResult& result, bool force) {
     KEELSON_ASSIGN_OR_RETURN(parent.timeline, restored_from(context_));
   }
   KEELSON_ASSIGN_OR_RETURN(tip_, writer_.create(position, parent));
+  // An instance that has only just started may be creating one too.
+  next_search_ = context_.runtime.clock.now() + intervals(1);
   parent_.reset();
   ownership_.on_new_timeline();
   KEELSON_LOG(context_.runtime.logger, kInfo, "started a new backup timeline",

@@ -46,6 +46,7 @@ class Archiver {
  private:
   // Looks for the newest timeline of this history that is newer than the current one.
   absl::StatusOr<SearchResult> search();
+  absl::Status join_newer();
   absl::Status follow(bool force);
   absl::Status join_or_create(bool force);
   absl::Status create_if_due(const SearchResult& result, bool force);

@@ -127,6 +127,7 @@ absl::Status TimelineWriter::release(Tip& tip) {
 absl::Status TimelineWriter::commit(Tip& tip, Head head) {
   head.index = std::max(head.index, context_.store.status().applied);
   head.writer_id = id_;
+  head.merged_into.clear();
   head.interval = absl::FromChrono(context_.options.archive_interval);
   head.raft_state = raft_state(context_);
   head.writer_member = context_.cluster.local_id();

@@ -126,6 +126,24 @@ TEST_F(ChooseTimeline, OneWithoutFilesCountsOnlyIfItIsTheNewest) {
   EXPECT_EQ(choice(), "1");
 }
 
+TEST_F(ChooseTimeline, AMergedOneServesOnlyThePointsThatTheOtherLacks) {
+  add(1, 5);
+  add(10, 20, 0);
+  add(11, 19, 0);
+  timelines_[1].head->merged_into = timelines_[2].name;
+  EXPECT_EQ(choice(), "ask") << "revision 20 would be lost";
+  add(12, 30, 0);
+  timelines_[2].fulls.clear();
+  timelines_[2].head->merged_into = timelines_[3].name;
+  EXPECT_EQ(choice(), "3");
+  EXPECT_EQ(at(15), "3");
+  EXPECT_EQ(at_revision(15), "3");
+  EXPECT_EQ(at(10), "1");
+  EXPECT_EQ(at(3), "0");
+  timelines_[3].fulls.clear();
+  EXPECT_EQ(choice(), "ask");
+}
+
 TEST_F(ChooseTimeline, AHeadThatNamesItselfAsParentEnds) {
   Head& head = add(10, 20);
   head.parent = Parent{timelines_[0].name};
