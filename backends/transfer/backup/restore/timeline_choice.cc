@@ -15,7 +15,7 @@ const Parent* parent_record(const Timeline& timeline) {
   return timeline.head.ok() && timeline.head->parent ? &*timeline.head->parent : nullptr;
 }
 
-// The timeline that its writer has moved to, once that can be restored at least as far. Or null.
+// The timeline that its store has moved to, once that can be restored at least as far. Or null.
 const Timeline* merged_into(std::span<const Timeline> timelines, const Timeline& timeline) {
   const Timeline* at = &timeline;
   for (const Timeline& later : timelines) {

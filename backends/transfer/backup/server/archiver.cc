@@ -31,6 +31,10 @@ absl::Status no_quorum() {
       "database connection");
 }
 
+bool are_siblings(const Head& a, const Head& b) {
+  return a.parent.value_or(Parent()).timeline == b.parent.value_or(Parent()).timeline;
+}
+
 }  // namespace
 
 Archiver::Archiver(const Context& context, ChangeBuffer& buffer)
@@ -84,10 +88,13 @@ absl::Status Archiver::finish() {
 
 absl::Status Archiver::join_newer() {
   KEELSON_ASSIGN_OR_RETURN(SearchResult newer, search());
-  if (!newer.found) return absl::OkStatus();
-  const auto parent = [](const Tip& tip) { return tip.head.parent.value_or(Parent()).timeline; };
+  if (!newer.found) {
+    // A failure must not stop the archiving. The next search repeats it.
+    if (active()) merge_stale_siblings().IgnoreError();
+    return absl::OkStatus();
+  }
   // A restore would otherwise take the two timelines for those of two stores.
-  if (active() && parent(*tip_) == parent(*newer.found)) {
+  if (active() && are_siblings(tip_->head, newer.found->head)) {
     tip_->head.merged_into = newer.found->timeline;
     KEELSON_RETURN_IF_ERROR(writer_.release(*tip_));
   }
@@ -95,9 +102,33 @@ absl::Status Archiver::join_newer() {
   return absl::OkStatus();
 }
 
+absl::Status Archiver::merge_stale_siblings() {
+  KEELSON_ASSIGN_OR_RETURN(const auto names, list_timelines(context_.objects));
+  const absl::Time earliest = *time_of_timeline(tip_->timeline) - kMaxClockSkew;
+  for (const std::string& name : names) {
+    if (name >= tip_->timeline || *time_of_timeline(name) < earliest ||
+        cluster_of_timeline(name) != context_.cluster.cluster_id())
+      continue;
+    absl::StatusOr<Head> head = read_head(context_.objects, name);
+    if (!head.ok() || !head->merged_into.empty() || !are_siblings(*head, tip_->head) ||
+        !is_outdated(*head))
+      continue;
+    KEELSON_ASSIGN_OR_RETURN(const bool own, ownership_.is_recorded(name));
+    if (!own || history_.match(*head, history_.synchronize()) != LocalHistory::Match::kSame)
+      continue;
+    head->merged_into = tip_->timeline;
+    KEELSON_RETURN_IF_ERROR(write_head(context_.objects, name, *head));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Archiver::follow(bool force) {
   if (context_.runtime.clock.now() >= next_search_) KEELSON_RETURN_IF_ERROR(join_newer());
   absl::StatusOr<Head> head = read_head(context_.objects, tip_->timeline);
+  if (head.ok() && !head->merged_into.empty()) {
+    KEELSON_RETURN_IF_ERROR(join_newer());
+    head = read_head(context_.objects, tip_->timeline);
+  }
   if (is_missing_or_damaged(head.status())) {
     context_.counters.gaps.add();
     leave(base::error_text(head.status()) + "; check that the destination is still mounted", true);
@@ -282,8 +313,7 @@ absl::Status Archiver::create_if_due(const SearchResult& result, bool force) {
 void Archiver::join(Tip tip) {
   KEELSON_LOG(context_.runtime.logger, kInfo, "found a backup timeline with this member's history",
               {"timeline", tip.timeline}, {"archived-revision", tip.head.revision});
-  outdated_ = wall_time(context_.runtime.clock) - tip.head.time >
-              absl::FromChrono(intervals(kTakeoverIntervals + 1));
+  outdated_ = is_outdated(tip.head);
   waiting_since_ = context_.runtime.clock.now();
   owed_ = 0;
   moved_ = false;
@@ -311,6 +341,11 @@ void Archiver::leave(const std::string& reason, bool same_history) {
 void Archiver::abandon(const std::string& reason) {
   abandoned_.insert(tip_->timeline);
   leave(reason, true);
+}
+
+bool Archiver::is_outdated(const Head& head) const {
+  return wall_time(context_.runtime.clock) - head.time >
+         absl::FromChrono(intervals(kTakeoverIntervals + 1));
 }
 
 int Archiver::takeover_by_others() const {

@@ -47,6 +47,8 @@ class Archiver {
   // Looks for the newest timeline of this history that is newer than the current one.
   absl::StatusOr<SearchResult> search();
   absl::Status join_newer();
+  // Sets Head::merged_into for writers that died before they could move to this timeline.
+  absl::Status merge_stale_siblings();
   absl::Status follow(bool force);
   absl::Status join_or_create(bool force);
   absl::Status create_if_due(const SearchResult& result, bool force);
@@ -62,6 +64,7 @@ class Archiver {
   absl::Status save_last_changes(const Position& position, bool future);
   absl::Status handle_future_head(bool force);
   bool should_take_over(const Position& position, bool elected) const;
+  bool is_outdated(const Head& head) const;
   bool vacant() const { return outdated_ || tip_->head.writer_id.empty(); }
   bool alone() const { return context_.cluster.members().size() <= 1; }
   // 0 for the member that should write; the others wait longer, each by a different amount.
