@@ -67,17 +67,22 @@ class Account {
   bool rejecting(base::MonotonicTime now) const;
 
   const Limits limits_;
-  int64_t bytes_ = 0, keys_ = 0, api_server_keys_ = 0;
+  int64_t api_server_keys_ = 0;
   Charge pending_;
-  Charge unreserved_;  // an estimate: any applied put is taken for one of these
-  bool admitted_any_ = false;
   // The size from which each key has grown since the prefix became full, by the key's hash.
   absl::flat_hash_map<size_t, int64_t> grown_from_;
+  // What every put writes shares one cache line, since it moves between cores.
+  alignas(64) int64_t bytes_ = 0;
+  int64_t keys_ = 0;
+  struct {
+    int64_t bytes = 0, puts = 0;
+  } unreserved_;  // an estimate: any applied put is taken for one of these
   // A token bucket. Only an admission caps it at the burst, so that a member that applies minutes
   // of writes at once, after a restart or a pause, has the tokens of those minutes.
   double tokens_ = kUnlimited;
   base::MonotonicTime refilled_;
   int64_t prepaid_ = 0;  // pending puts whose tokens are taken, and which are not applied yet
+  bool admitted_any_ = false;
   struct Counters {
     int64_t writes = 0, rejected_bytes = 0, rejected_keys = 0, rejected_rate = 0;
     std::optional<base::MonotonicTime> last_rejection;

@@ -46,7 +46,7 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
   void filter(absl::FunctionRef<bool(const std::string& prefix, Account&)> keep);
 
   const Rules rules_;
-  base::Mutex mutex_;
+  alignas(64) base::Mutex mutex_;  // apart from the rules, which every core reads
   Accounts accounts_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -59,7 +59,7 @@ class Quotas final : public model::PrefixQuotas, public model::EventSink {
   absl::StatusOr<std::string> used_text_, last_text_;
   Rules rules_{{}};
 
-  mutable base::Mutex mutex_;
+  alignas(64) mutable base::Mutex mutex_;  // in one cache line with the pointer that puts read
   std::shared_ptr<Ledger> ledger_ ABSL_GUARDED_BY(mutex_);    // never null
   std::shared_ptr<Ledger> counting_ ABSL_GUARDED_BY(mutex_);  // its successor, or null
   bool stale_ ABSL_GUARDED_BY(mutex_) = false;                // the rules or the state are newer

@@ -66,6 +66,7 @@ void Lane::locked(const auto& change) {
   // Without it, requests could wait for seats whose holders never finish.
   if (queued_bytes_ > 0 || throttled_.value() > 0)
     wanted_poll_ = std::min(wanted_poll_, now + kPollInterval);
+  if (wanted_poll_ == kNever && decided_.empty()) return;
   const base::MonotonicTime poll_at = std::exchange(wanted_poll_, kNever);
   const bool start_polling = poll_at < next_poll_;
   if (start_polling) next_poll_ = poll_at;

@@ -109,18 +109,18 @@ class Lane {
     std::list<base::MonotonicTime>::iterator since;  // in its caller's `arrivals`
     Job job;
   };
-  struct Caller {
+  struct alignas(64) Caller {
     int64_t held() const { return seats[0] + seats[1]; }
 
-    std::array<int64_t, 2> seats{};  // by the parity of their generation
+    std::array<int64_t, 2> seats{};        // by the parity of their generation
+    int64_t granted = 0, peak_wanted = 0;  // seats, in this interval
+    int64_t queued_seats = 0, queued_bytes = 0;
+    bool throttled = false;
     RoundRobin<Waiting> queue;
     std::list<base::MonotonicTime> arrivals;  // of the waiting requests, oldest first
-    int64_t queued_seats = 0, queued_bytes = 0;
-    int64_t granted = 0, peak_wanted = 0;  // seats, in this interval
-    double recent_rate = 0;                // the highest of the last intervals
-    int busiest_intervals = 0;             // in a row, in which it was among the busiest
-    int64_t flood_seats = 0;               // the most that it wanted before it was throttled
-    bool throttled = false;
+    double recent_rate = 0;                   // the highest of the last intervals
+    int busiest_intervals = 0;                // in a row, in which it was among the busiest
+    int64_t flood_seats = 0;                  // the most that it wanted before it was throttled
     base::MonotonicTime paid_until;  // while throttled: the time that its seats take at the rate
     std::optional<base::MonotonicTime> backlogged_since;
   };
@@ -155,7 +155,11 @@ class Lane {
   base::Counter& rejected_;
   base::Histogram& waited_;
 
-  base::Mutex mutex_;  // guards the rest, in lambdas that clang's analysis cannot follow
+  // Guards the rest, in lambdas that clang's analysis cannot follow. Requests start and finish on
+  // different cores, so what they write shares one cache line, here and in Caller.
+  alignas(64) base::Mutex mutex_;
+  base::Duration latency_sum_{0}, fastest_ = base::Duration::max();
+  int64_t latency_count_ = 0;
   absl::node_hash_map<CallerId, Caller> callers_;
   IdleLatency idle_;
   Feedback feedback_;
@@ -165,8 +169,6 @@ class Lane {
   int64_t queued_bytes_ = 0;
   uint64_t generation_ = 0;
   base::MonotonicTime generation_start_, interval_start_, fastest_since_;
-  base::Duration latency_sum_{0}, fastest_ = base::Duration::max();
-  int64_t latency_count_ = 0;
   Decisions decided_;
   // When poll() will run at the latest, and when it should.
   base::MonotonicTime next_poll_ = kNever, wanted_poll_ = kNever;
