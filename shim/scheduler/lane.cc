@@ -20,7 +20,7 @@ constexpr int64_t kBusySeats = 4, kFloodSeats = 8;
 constexpr int kFloodIntervals = 2;
 // A flood sends less when it is served later. Load that comes at its own pace does not, and its
 // queue must not overflow. So throttling ends at this delay or this growth of the queue.
-constexpr base::Duration kMaxThrottleDelay = std::chrono::milliseconds(500);
+constexpr base::Duration kMaxThrottleDelay = std::chrono::seconds(1);
 constexpr int64_t kMaxQueueGrowth = 4, kMinThrottledQueue = 128;
 // Throttled requests start in batches of this size, so that they still share syncs and wake-ups.
 constexpr int64_t kBatchSeats = 4;

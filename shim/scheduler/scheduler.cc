@@ -13,7 +13,7 @@ namespace {
 constexpr size_t kBytesPerSeat = 16 << 10;
 constexpr int64_t kKeysPerSeat = 8;
 // What each throttled caller is guaranteed, per second and core: about a hundredth of that core.
-constexpr double kWritesPerCore = 50, kGetsPerCore = 500, kBytesPerCore = 4 << 20;
+constexpr double kWritesPerCore = 50, kGetsPerCore = 500, kBytesPerCore = 2 << 20;
 constexpr double kMaxPacedBytesPerCore = 128 << 20;
 
 int64_t seats_of(const Work& work) {

@@ -176,6 +176,19 @@ TEST_F(LaneTest, ALoadThatComesAtItsOwnPaceIsServedWhole) {
   EXPECT_LT(callers_[kFlood].worst, 100ms);
 }
 
+TEST_F(LaneTest, AFloodWithAlmostASecondOfOpenRequestsIsHeldToTheGuaranteedRate) {
+  open(0);
+  every_[kOther] = 10ms;
+  run(200ms);
+  int served = 0;
+  for (int i = 0; i < 1000; ++i) {
+    congestion_.record_bystander(true);
+    run(4ms, {{kFlood, 450}});
+    if (i >= 500) served += callers_[kFlood].served;
+  }
+  EXPECT_NEAR(served, 2 * 500, 50);
+}
+
 TEST_F(LaneTest, AnotherResourceDoesNotProlongThrottling) {
   open(0);
   every_[kOther] = 10ms;
@@ -184,11 +197,11 @@ TEST_F(LaneTest, AnotherResourceDoesNotProlongThrottling) {
   for (int i = 0; i < 1000; ++i) {
     congestion_.record_bystander(true);
     submit(kFlood, 'b');
-    run(4ms, {{kFlood, 600}});
+    run(4ms, {{kFlood, 1200}});
     worst = std::max(worst, callers_[kFlood].worst);
   }
   EXPECT_THAT(failed_, testing::IsEmpty());
-  EXPECT_LT(worst, 700ms);
+  EXPECT_LT(worst, 1400ms);
 }
 
 TEST_F(LaneTest, TheBusiestCallerIsNotBlamedForTheLoadOfManyOthers) {
