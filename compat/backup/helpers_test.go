@@ -136,7 +136,16 @@ func (d destination) list() []timeline {
 // unbroken returns the only timeline, which must have no gap.
 func (d destination) unbroken() timeline {
 	d.t.Helper()
-	all := d.list()
+	var all []timeline
+	// A full backup can arrive before the changes that lead up to it.
+	harness.Eventually(d.t, func() error {
+		if all = d.list(); len(all) == 1 && len(all[0].Restorable) > 1 {
+			if next := all[0].Restorable[1]; next.First == next.Last {
+				return fmt.Errorf("the changes up to revision %d are not archived: %+v", next.Last, all)
+			}
+		}
+		return nil
+	})
 	if len(all) != 1 || len(all[0].Restorable) != 1 {
 		d.t.Fatalf("expected one timeline without gaps: %+v", all)
 	}
