@@ -185,7 +185,6 @@ void Fanout::create(StreamId id, WatchSpec spec, Revision now) {
   if (watcher.next > revision_) return attach(watcher);
   watcher.state = Watcher::State::kHistory;
   metrics_.slow_watchers.add(1);
-  if (stream->history.empty()) stream->total_pause = {};
   stream->history.push_back(watcher);
   Revision compacted = store_.compacted_revision();
   if (watcher.next < compacted) return end_by_compaction(watcher, compacted);

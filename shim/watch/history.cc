@@ -53,9 +53,7 @@ void Fanout::history_round() {
       block(stream);
       continue;
     }
-    Watcher& watcher = *stream.history.front();
-    stream.history.erase(watcher);
-    stream.history.push_back(watcher);
+    Watcher& watcher = stream.history.rotate();
     history_step(watcher);
     queue_history(stream);
   }

@@ -16,6 +16,7 @@ class PausedStreams {
   // Counts the bytes of past events that were sent.
   void pace(const Watcher& watcher, size_t bytes, base::MonotonicTime now) {
     Stream& stream = *watcher.stream;
+    if (!stream.history_paused && !stream.history.any_marked()) stream.total_pause = {};
     // Later events are not paced, or a watch might never catch up with the writes.
     if (watcher.next > watcher.created_at || stream.total_pause >= kMaxPause) return;
     const base::Duration pause =
@@ -29,6 +30,7 @@ class PausedStreams {
     if (until_.empty() || until_.begin()->first > now) return nullptr;
     Stream* stream = until_.extract(until_.begin()).mapped();
     stream->history_paused = false;
+    stream->history.mark_all();  // the total stands until these have caught up
     return stream;
   }
   // Before the stream is destroyed.

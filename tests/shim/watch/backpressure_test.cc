@@ -83,6 +83,27 @@ TEST_F(HubTest, ThePausesOfConcurrentWatchesDoNotAddUp) {
   }
 }
 
+TEST_F(HubTest, OverlappingWatchesDoNotEscapePauses) {
+  make(small());
+  for (int i = 0; i < 2000; ++i) put("a", padded(i));
+  Client client = open();
+  client.sink->pause = std::chrono::minutes(1);
+  create(client, {.key = "a", .start = 1500});
+  client.sink->stuck = true;
+  clock.time = clock.time + std::chrono::seconds(1);
+  settle();
+  create(client, {.key = "a", .start = 2});
+  ASSERT_EQ(metric("etcd_debugging_mvcc_slow_watcher_total"), 2);
+  client.sink->stuck = false;
+  client.sink->queued = 0;
+  hub->writable(client.id);
+  settle();
+  EXPECT_EQ(metric("etcd_debugging_mvcc_slow_watcher_total"), 1);
+  clock.time = clock.time + std::chrono::seconds(1);
+  settle();
+  EXPECT_EQ(metric("etcd_debugging_mvcc_slow_watcher_total"), 0);
+}
+
 TEST_F(HubTest, AStuckStreamQueuesLittleAndCatchesUp) {
   make(small());
   Client stuck = open(), reader = open();
