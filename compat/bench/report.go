@@ -111,7 +111,7 @@ func (r results) originText() string {
 	for _, t := range r.Tables {
 		rounds = append(rounds, fmt.Sprintf("%s %d", t.Name, len(t.Rows[0].Rounds[0])))
 	}
-	return paragraph("Keelson %s at commit %s, measured on %s by `%s` with %s.\nEach figure is the median of its rounds: %s.",
+	return paragraph("Keelson %s at commit %s, measured on %s by `%s` with %s.\nUnless its table says otherwise, a figure is the median of its rounds: %s.",
 		r.Version, r.Commit, r.Started.Format("2006-01-02"), r.Command, r.machine(), strings.Join(slices.Compact(rounds), ", "))
 }
 

@@ -64,7 +64,7 @@ func TestReport(t *testing.T) {
 	for name, lines := range map[string][]string{
 		"performance.md": {
 			"Keelson 1.2.3 at commit abcdef12, measured on 2026-01-31 by `./dev bench -run=all` with 2 cores (Z80) and 8 GiB of memory.",
-			"Each figure is the median of its rounds: headline 3, kine 1.",
+			"Unless its table says otherwise, a figure is the median of its rounds: headline 3, kine 1.",
 			"![Three members](images/bench-headline.svg)",
 			"| create, 100 callers: CPU µs | 2,000 | 100 | 0.050 |",
 			"| create, 100 callers: per second | 1,000 | 500 | **0.50 (behind)** |",
