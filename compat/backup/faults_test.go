@@ -242,3 +242,32 @@ func TestShutdownWhileTheDirectoryHangs(t *testing.T) {
 	}
 	harness.Must(t, server.AwaitLog("a call to the backup destination hangs", timeout))
 }
+
+// TestRoleChangeWithinAGap expects archiving to go on although the revision of a change of roles is lost.
+func TestRoleChangeWithinAGap(t *testing.T) {
+	t.Parallel()
+	d, mount := newSmallDirectory(t, 4)
+	server, client := d.serve(harness.Native)
+	awaitArchived(t, server, put(t, client, "key", "archived"))
+	server.Kill()
+	free := fill(t, mount)
+	harness.Must(t, server.Start())
+	client = connect(t, server)
+	put(t, client, "key", "lost")
+	server.Kill()
+	harness.Must(t, server.Start())
+	client = connect(t, server)
+	awaitMetric(t, server, `keelson_backup_failures_total{operation="archive"}`, 1)
+	harness.MustValue(client.RoleAdd(bounded(t), "reader"))(t)
+	last := put(t, client, "key", "after the gap")
+	compact(t, client, last)
+
+	free()
+	awaitArchived(t, server, last)
+	d.verify()
+	r := d.restore(harness.Options{Kind: harness.Native})
+	harness.Must(t, r.Start())
+	restoredClient := connect(t, r.Server)
+	expectKeys(t, restoredClient, readKeys(t, client))
+	harness.MustValue(restoredClient.RoleGet(bounded(t), "reader"))(t)
+}

@@ -83,7 +83,11 @@ absl::Status TimelineWriter::append(const std::string& timeline, Head& head, Rev
   KEELSON_RETURN_IF_ERROR(auth_.sample());
   for (const auto& state : auth_.after(head.auth_index)) {
     if (state->mark == head.auth) continue;
-    KEELSON_RETURN_IF_ERROR(catch_up(std::min(state->revision, to)));
+    if (state->revision > head.revision) {
+      // A change among revisions that are lost is archived after the gap.
+      const Revision revision = std::max(state->revision, history_.first_available());
+      KEELSON_RETURN_IF_ERROR(catch_up(std::min(revision, to)));
+    }
     KEELSON_RETURN_IF_ERROR(append_auth(timeline, head, *state));
   }
   return catch_up(to);
