@@ -73,6 +73,8 @@ func TestInstancesStartTwoTimelines(t *testing.T) {
 			folder, hidden := filepath.Join(d.url, d.list()[0].Name), filepath.Join(t.TempDir(), "hidden")
 			harness.Must(t, os.Rename(folder, hidden))
 			time.Sleep(4 * time.Second) // the next timeline sorts later, and takes this one's head for outdated
+			early, earlyKeys := put(t, client, "key", "only in the first timeline"), readKeys(t, client)
+			put(t, client, "key", "in the full backup of the second")
 			second := start("second")
 			revision := put(t, client, "key", "value")
 			awaitArchived(t, second, revision)
@@ -96,6 +98,9 @@ func TestInstancesStartTwoTimelines(t *testing.T) {
 			}
 			d.expectRestore(harness.Native, wanted, toRevision(revision))
 			d.verify()
+			if ending != "killed" {
+				d.expectRestore(harness.Native, earlyKeys, toRevision(early))
+			}
 		})
 	}
 }

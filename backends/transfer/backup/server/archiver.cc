@@ -35,6 +35,11 @@ bool are_siblings(const Head& a, const Head& b) {
   return a.parent.value_or(Parent()).timeline == b.parent.value_or(Parent()).timeline;
 }
 
+void log_merge(const Context& context, const std::string& timeline, const Head& head) {
+  KEELSON_LOG(context.runtime.logger, kInfo, "merged backup timelines that started together",
+              {"timeline", timeline}, {"merged-into", head.merged_into});
+}
+
 }  // namespace
 
 Archiver::Archiver(const Context& context, ChangeBuffer& buffer)
@@ -86,47 +91,67 @@ absl::Status Archiver::finish() {
   return active() ? writer_.release(*tip_) : absl::OkStatus();
 }
 
-absl::Status Archiver::join_newer() {
-  KEELSON_ASSIGN_OR_RETURN(SearchResult newer, search());
-  if (!newer.found) {
-    // A failure must not stop the archiving. The next search repeats it.
-    if (active()) merge_stale_siblings().IgnoreError();
-    return absl::OkStatus();
+absl::Status Archiver::converge_timelines() {
+  KEELSON_ASSIGN_OR_RETURN(SearchResult result, search());
+  if (result.found) {
+    // A restore would otherwise take the two timelines for those of two stores.
+    if (active() && are_siblings(tip_->head, result.found->head)) {
+      search_soon();  // in case this fails
+      KEELSON_RETURN_IF_ERROR(merge_into(*result.found));
+    }
+    join(*std::move(result.found));
+  } else if (active()) {
+    for (const std::string& name : result.older) {
+      // A failure must not stop the archiving. The next search repeats it.
+      if (const absl::Status status = merge_if_stale(name); !status.ok()) {
+        KEELSON_LOG(context_.runtime.logger, kWarn, "failed to merge a backup timeline",
+                    {"timeline", name}, {"error", base::error_text(status)});
+      }
+    }
   }
-  // A restore would otherwise take the two timelines for those of two stores.
-  if (active() && are_siblings(tip_->head, newer.found->head)) {
-    tip_->head.merged_into = newer.found->timeline;
-    KEELSON_RETURN_IF_ERROR(writer_.release(*tip_));
-  }
-  join(*std::move(newer.found));
   return absl::OkStatus();
 }
 
-absl::Status Archiver::merge_stale_siblings() {
-  KEELSON_ASSIGN_OR_RETURN(const auto names, list_timelines(context_.objects));
-  const absl::Time earliest = *time_of_timeline(tip_->timeline) - kMaxClockSkew;
-  for (const std::string& name : names) {
-    if (name >= tip_->timeline || *time_of_timeline(name) < earliest ||
-        cluster_of_timeline(name) != context_.cluster.cluster_id())
-      continue;
-    absl::StatusOr<Head> head = read_head(context_.objects, name);
-    if (!head.ok() || !head->merged_into.empty() || !are_siblings(*head, tip_->head) ||
-        !is_outdated(*head))
-      continue;
-    KEELSON_ASSIGN_OR_RETURN(const bool own, ownership_.is_recorded(name));
-    if (!own || history_.match(*head, history_.synchronize()) != LocalHistory::Match::kSame)
-      continue;
-    head->merged_into = tip_->timeline;
-    KEELSON_RETURN_IF_ERROR(write_head(context_.objects, name, *head));
+absl::Status Archiver::merge_into(const Tip& newer) {
+  // Only this timeline can restore the revisions before the other's first full backup.
+  KEELSON_ASSIGN_OR_RETURN(const auto fulls, list_fulls(context_.objects, newer.timeline));
+  const Revision first = fulls.empty() ? newer.head.revision : fulls.front().name.revision;
+  Position position = history_.synchronize();
+  if (tip_->head.revision < first && first <= position.revision &&
+      history_.first_available() <= tip_->head.revision + 1 &&
+      history_.match(tip_->head, position) == LocalHistory::Match::kSame) {
+    position.revision = first;
+    position.current = false;
+    KEELSON_RETURN_IF_ERROR(writer_.advance(*tip_, position));
   }
+  Tip merged = *tip_;  // this member stays the writer if the release fails
+  merged.head.merged_into = newer.timeline;
+  KEELSON_RETURN_IF_ERROR(writer_.release(merged));
+  log_merge(context_, merged.timeline, merged.head);
+  return absl::OkStatus();
+}
+
+absl::Status Archiver::merge_if_stale(const std::string& older) {
+  if (*time_of_timeline(older) < *time_of_timeline(tip_->timeline) - kMaxClockSkew)
+    return absl::OkStatus();
+  absl::StatusOr<Head> head = read_head(context_.objects, older);
+  if (!head.ok() || !head->merged_into.empty() || !are_siblings(*head, tip_->head) ||
+      !is_outdated(*head))
+    return absl::OkStatus();
+  KEELSON_ASSIGN_OR_RETURN(const bool own, ownership_.is_recorded(older));
+  if (!own || history_.match(*head, history_.synchronize()) != LocalHistory::Match::kSame)
+    return absl::OkStatus();
+  head->merged_into = tip_->timeline;
+  KEELSON_RETURN_IF_ERROR(write_head(context_.objects, older, *head));
+  log_merge(context_, older, *head);
   return absl::OkStatus();
 }
 
 absl::Status Archiver::follow(bool force) {
-  if (context_.runtime.clock.now() >= next_search_) KEELSON_RETURN_IF_ERROR(join_newer());
+  if (context_.runtime.clock.now() >= next_search_) KEELSON_RETURN_IF_ERROR(converge_timelines());
   absl::StatusOr<Head> head = read_head(context_.objects, tip_->timeline);
   if (head.ok() && !head->merged_into.empty()) {
-    KEELSON_RETURN_IF_ERROR(join_newer());
+    KEELSON_RETURN_IF_ERROR(converge_timelines());
     head = read_head(context_.objects, tip_->timeline);
   }
   if (is_missing_or_damaged(head.status())) {
@@ -201,6 +226,7 @@ absl::Status Archiver::write_if_due(const Position& position, bool force) {
   }
   KEELSON_LOG(context_.runtime.logger, kInfo, "taking over backups", {"timeline", tip_->timeline},
               {"previous-writer", head.writer_name});
+  search_soon();  // the previous writer may have left a timeline to merge
   return writer_.advance(*tip_, position);
 }
 
@@ -295,7 +321,7 @@ absl::Status Archiver::create_if_due(const SearchResult& result, bool force) {
   }
   KEELSON_ASSIGN_OR_RETURN(tip_, writer_.create(position, parent));
   // An instance that has only just started may be creating one too.
-  next_search_ = context_.runtime.clock.now() + intervals(1);
+  search_soon();
   parent_.reset();
   ownership_.on_new_timeline();
   KEELSON_LOG(context_.runtime.logger, kInfo, "started a new backup timeline",

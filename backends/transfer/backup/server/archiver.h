@@ -46,9 +46,13 @@ class Archiver {
  private:
   // Looks for the newest timeline of this history that is newer than the current one.
   absl::StatusOr<SearchResult> search();
-  absl::Status join_newer();
-  // Sets Head::merged_into for writers that died before they could move to this timeline.
-  absl::Status merge_stale_siblings();
+  void search_soon() { next_search_ = context_.runtime.clock.now() + intervals(1); }
+  // Moves to the newest timeline of this history, and merges those that started together with it.
+  absl::Status converge_timelines();
+  // Ends the timeline that this member writes.
+  absl::Status merge_into(const Tip& newer);
+  // Sets Head::merged_into for a writer that died before it could move to this timeline.
+  absl::Status merge_if_stale(const std::string& older);
   absl::Status follow(bool force);
   absl::Status join_or_create(bool force);
   absl::Status create_if_due(const SearchResult& result, bool force);

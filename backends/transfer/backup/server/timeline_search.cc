@@ -1,5 +1,6 @@
 #include "backends/transfer/backup/server/timeline_search.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -9,17 +10,29 @@
 
 namespace keelson::backup {
 
+namespace {
+
+// Oldest first.
+absl::StatusOr<std::vector<std::string>> cluster_timelines(const Context& context) {
+  KEELSON_ASSIGN_OR_RETURN(std::vector<std::string> names, list_timelines(context.objects));
+  std::erase_if(names, [&](const std::string& name) {
+    return cluster_of_timeline(name) != context.cluster.cluster_id();
+  });
+  return names;
+}
+
+}  // namespace
+
 absl::StatusOr<SearchResult> search_timelines(const Context& context, LocalHistory& history,
                                               const Ownership& ownership,
                                               const SearchScope& scope) {
-  KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, list_timelines(context.objects));
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, cluster_timelines(context));
   using enum SearchScope::Unconfirmed;
   SearchResult out;
+  out.older.assign(names.begin(), std::ranges::lower_bound(names, scope.after));
   bool seen_own = false;
   for (auto name = names.rbegin(); name != names.rend() && *name > scope.after; ++name) {
-    if (cluster_of_timeline(*name) != context.cluster.cluster_id() ||
-        scope.abandoned.contains(*name))
-      continue;
+    if (scope.abandoned.contains(*name)) continue;
     absl::StatusOr<Head> head = read_head(context.objects, *name);
     if (absl::IsPermissionDenied(head.status())) out.denied = head.status();
     if (is_unusable(head.status())) continue;
@@ -51,10 +64,9 @@ absl::StatusOr<SearchResult> search_timelines(const Context& context, LocalHisto
 
 absl::StatusOr<std::vector<Tip>> own_timelines(const Context& context,
                                                const std::string& location) {
-  KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, list_timelines(context.objects));
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, cluster_timelines(context));
   std::vector<Tip> out;
   for (const std::string& name : names) {
-    if (cluster_of_timeline(name) != context.cluster.cluster_id()) continue;
     absl::StatusOr<Head> head = read_head(context.objects, name);
     if (!head.ok() || !has_writer(context.objects, name, location).value_or(false)) continue;
     // The instance that wrote it last need not exist any more.

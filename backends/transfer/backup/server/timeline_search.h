@@ -25,6 +25,7 @@ struct SearchResult {
   Parent previous;           // otherwise this store's last one, if its last revision is compacted
   bool undecided = false;    // one may be this cluster's, but its last revision is compacted
   absl::Status denied;       // one may be, but permission to read it was denied
+  std::vector<std::string> older;  // this cluster's timelines before SearchScope::after
 };
 
 absl::StatusOr<SearchResult> search_timelines(const Context& context, LocalHistory& history,
