@@ -53,6 +53,7 @@ func TestKeysOfAnAPIServer(t *testing.T) {
 			}
 		}
 	}
+	delete(inShop, "events") // the API server may record some of its own
 	expectEqual(t, "objects in the namespace", inShop,
 		map[string]int64{"secrets": 1, "endpoints": 1, "services": 1, "ingresses": 1, "widgets.example.com": 1})
 	expectEqual(t, "definitions", live["customresourcedefinitions.apiextensions.k8s.io"], int64(1))
