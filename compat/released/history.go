@@ -2,10 +2,11 @@ package released
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"regexp"
+	"os"
+	"path/filepath"
 	"strings"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -14,21 +15,25 @@ import (
 )
 
 // Write gives a new store a history with something of everything: versions, deletes, transactions, leases,
-// bytes that are no text, and a compaction. With `saved` its first half is in a checkpoint, not in the log.
-func Write(s *harness.Server, saved bool) error {
-	before, err := s.Metrics()
+// bytes that are no text, and a compaction.
+func (s Store) Write(server *harness.Server) error {
+	before, err := server.Metric(checkpointCount)
+	if err == nil {
+		err = Append(server, "a")
+	}
+	switch {
+	case err != nil:
+	case s.Saved:
+		err = awaitCheckpoint(server, before)
+	case s.Reused:
+		err = reusePages(server)
+	case s.Bumped:
+		err = saveBump(server)
+	}
 	if err != nil {
 		return err
 	}
-	if err := Append(s, "a"); err != nil {
-		return err
-	}
-	if saved {
-		if err := awaitCheckpoint(s, checkpointCount.FindString(before)); err != nil {
-			return err
-		}
-	}
-	return Append(s, "b")
+	return Append(server, "b")
 }
 
 // Append writes below a prefix of its own, one letter, and compacts in the middle.
@@ -95,32 +100,60 @@ func (w *writer) grant(id, seconds int64) {
 	w.do(answer, err)
 }
 
-var checkpointCount = regexp.MustCompile(`(?m)^etcd_disk_backend_commit_duration_seconds_count .*$`)
+const checkpointCount = "etcd_disk_backend_commit_duration_seconds_count"
 
-// awaitCheckpoint waits until the state was saved again; the native store does that when its log has grown.
-func awaitCheckpoint(s *harness.Server, countBefore string) error {
+func awaitCheckpoint(s *harness.Server, countBefore float64) error {
+	return harness.Poll(2*limit, func() error { return exceeds(s, checkpointCount, countBefore) })
+}
+
+func exceeds(s *harness.Server, series string, bound float64) error {
+	value, err := s.Metric(series)
+	return errors.Join(err, harness.Expect(value > bound, "%s is still %v", series, value))
+}
+
+// reusePages has compacted rows removed from the database file, and new ones saved without its growing.
+func reusePages(s *harness.Server) error {
 	client, err := s.Client()
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	for {
-		page, err := s.Metrics()
-		if err != nil {
-			return err
+	w := &writer{ctx: ctx, client: client}
+	saved := func(write func()) int64 {
+		before, err := s.Metric(checkpointCount)
+		write()
+		w.do(nil, errors.Join(err, awaitCheckpoint(s, before)))
+		file, err := os.Stat(filepath.Join(s.DataDir, "member", "snap", "db"))
+		if w.do(nil, err); err != nil {
+			return 0
 		}
-		if checkpointCount.FindString(page) != countBefore {
-			return nil
-		}
-		if s.Kind != harness.Native {
-			time.Sleep(time.Second)
-		} else if _, err = client.Put(ctx, "/large", strings.Repeat("x", 1<<20)); err != nil {
-			return err
-		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
+		return file.Size()
 	}
+	var revision int64
+	for w.err == nil && exceeds(s, "keelson_database_reclaimed_bytes_total", 0) != nil {
+		saved(func() {
+			for range 8 {
+				revision = w.put("/large", strings.Repeat("x", 1<<20))
+			}
+		})
+		w.do(client.Compact(ctx, revision, clientv3.WithCompactPhysical()))
+	}
+	before := saved(func() { w.put("/large", "") })
+	after := saved(func() { w.put("/reused", strings.Repeat("y", 1<<20)) })
+	return errors.Join(w.err, harness.Expect(after <= before, "the file grew from %d to %d bytes", before, after))
+}
+
+// saveBump has a revision bump saved in a checkpoint, along with a role whose name is stored in chunks.
+func saveBump(s *harness.Server) error {
+	client, err := s.Client()
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	_, err = client.RoleAdd(ctx, strings.Repeat("r", maxRowKey+1))
+	return errors.Join(err, Bump(s), s.Start(), awaitCheckpoint(s, 0))
 }

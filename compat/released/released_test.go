@@ -2,6 +2,7 @@ package released
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,14 +14,12 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// firstRelease has no encrypted stores and no cluster.
-const firstRelease = "b51fe5c"
-
-func releases(t *testing.T) []string {
+// releasesWith returns the folders of the releases that have NAME.txt.
+func releasesWith(t *testing.T, name string) []string {
 	t.Helper()
-	folders, err := filepath.Glob(filepath.Join(Folder(), "*", "surface.txt"))
+	folders, err := filepath.Glob(filepath.Join(Folder(), "*", name+".txt"))
 	if err != nil || len(folders) == 0 {
-		t.Fatalf("no releases in %s: %v", Folder(), err)
+		t.Fatalf("no release in %s has %s: %v", Folder(), name, err)
 	}
 	for i := range folders {
 		folders[i] = filepath.Dir(folders[i])
@@ -38,15 +37,15 @@ func expected(t *testing.T, release, name string) []string {
 // TestStores has the built server open every store of every release: twice, for the first start may write
 // what the second one reads, and once more behind writes of its own.
 func TestStores(t *testing.T) {
-	for _, release := range releases(t) {
-		for _, store := range Stores {
-			if store.Encrypts != "" && filepath.Base(release) == firstRelease {
-				continue
-			}
+	for _, store := range Stores {
+		for _, release := range releasesWith(t, store.Name) {
 			t.Run(filepath.Base(release)+"/"+store.Name, func(t *testing.T) {
 				t.Parallel()
 				options, err := store.Unpack(release, t.TempDir())
 				harness.Must(t, err)
+				if store.Kind.SQL() {
+					harness.Must(t, ForgetServer(options))
+				}
 				s := harness.Start(t, options)
 				wanted := expected(t, release, store.Name)
 				sees(t, s, wanted)
@@ -69,12 +68,38 @@ func TestStores(t *testing.T) {
 	}
 }
 
+// TestRestoredStores opens SQL stores that name the database server on which they were written. They are on another one
+// now, so the revision must be bumped, and the keys must stay.
+func TestRestoredStores(t *testing.T) {
+	for _, release := range releasesWith(t, "bumped-sqlite") {
+		for _, store := range Stores {
+			if !store.Kind.SQL() || !slices.Contains(releasesWith(t, store.Name), release) {
+				continue
+			}
+			t.Run(filepath.Base(release)+"/"+store.Name, func(t *testing.T) {
+				t.Parallel()
+				wanted := expected(t, release, store.Name)
+				found := view(t, harness.Start(t, harness.MustValue(store.Unpack(release, t.TempDir()))(t)))
+				if revisionOf(t, found) < revisionOf(t, wanted)+1_000_000_000 {
+					t.Errorf("%s after %s", found[0], wanted[0])
+				}
+				if difference := Difference(newestKeys(wanted)[1:], newestKeys(found)[1:]); difference != "" {
+					t.Error(difference)
+				}
+			})
+		}
+	}
+}
+
+func revisionOf(t *testing.T, view []string) (revision int64) {
+	t.Helper()
+	harness.MustValue(fmt.Sscanf(view[0], "revision %d", &revision))(t)
+	return revision
+}
+
 // TestCluster starts the built server on all three members of a release, writes, and restarts them.
 func TestCluster(t *testing.T) {
-	for _, release := range releases(t) {
-		if filepath.Base(release) == firstRelease {
-			continue
-		}
+	for _, release := range releasesWith(t, "cluster") {
 		t.Run(filepath.Base(release), func(t *testing.T) {
 			cluster, err := NewCluster("", t.TempDir())
 			harness.Must(t, err)
@@ -104,12 +129,7 @@ func TestCluster(t *testing.T) {
 func TestBackups(t *testing.T) {
 	binary := harness.MustValue(harness.KeelsonBinary())(t)
 	for _, store := range BackedUp {
-		archives := harness.MustValue(filepath.Glob(filepath.Join(Folder(), "*", store.Name+".tar.xz")))(t)
-		if len(archives) == 0 {
-			t.Fatalf("no release has %s", store.Name)
-		}
-		for _, archive := range archives {
-			release := filepath.Dir(archive)
+		for _, release := range releasesWith(t, store.Name) {
 			t.Run(filepath.Base(release)+"/"+store.Name, func(t *testing.T) {
 				t.Parallel()
 				folder := t.TempDir()
@@ -132,7 +152,7 @@ func TestBackups(t *testing.T) {
 				if difference := Difference(newest, newestKeys(harness.MustValue(store.RestoredView(binary, folder))(t))); difference != "" {
 					t.Fatal(difference)
 				}
-				restores("--to-revision=" + strings.TrimSuffix(strings.Fields(wanted[0])[1], ","))
+				restores(fmt.Sprint("--to-revision=", revisionOf(t, wanted)))
 			})
 		}
 	}
@@ -183,7 +203,7 @@ func TestNames(t *testing.T) {
 		harness.Must(t, err)
 		found = append(found, served...)
 	}
-	for _, release := range releases(t) {
+	for _, release := range releasesWith(t, "surface") {
 		for _, name := range expected(t, release, "surface") {
 			if !slices.Contains(found, name) {
 				t.Errorf("%s of %s is gone", name, filepath.Base(release))

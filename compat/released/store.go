@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 
 	"keelson/compat/harness"
 )
@@ -21,6 +20,8 @@ type Store struct {
 	Name     string
 	Kind     harness.Kind
 	Saved    bool   // the first half of its history is in a checkpoint, not in the log
+	Reused   bool   // its database file has rows in pages that compacted rows had before
+	Bumped   bool   // it has a revision bump in its checkpoint, and one at the end of its log
 	Encrypts string // the selector of its EncryptionConfiguration; "" for a plaintext store
 	Snapshot bool   // kept as an encrypted snapshot, which `keelson migrate` restores
 }
@@ -28,16 +29,24 @@ type Store struct {
 // The long values stay plaintext, so that the files compress.
 const shortValues = "prefixes: [/a/key-, /b/key-, /c/]"
 
-// Stores are those of each release.
+// Stores are those of the newest release. Earlier ones lack some.
 var Stores = []Store{
 	{Name: "native", Kind: harness.Native},
 	{Name: "checkpoint", Kind: harness.Native, Saved: true},
 	{Name: "sqlite", Kind: harness.SQLite, Saved: true},
 	{Name: "postgres", Kind: harness.Postgres, Saved: true},
+	{Name: "mysql", Kind: harness.MySQL, Saved: true},
+	{Name: "reused-pages", Kind: harness.Native, Reused: true},
+	{Name: "bumped-sqlite", Kind: harness.SQLite, Bumped: true},
+	{Name: "bumped-postgres", Kind: harness.Postgres, Bumped: true},
+	{Name: "bumped-mysql", Kind: harness.MySQL, Bumped: true},
 	{Name: "encrypted-native", Kind: harness.Native, Encrypts: "all: true"},
 	{Name: "encrypted-checkpoint", Kind: harness.Native, Saved: true, Encrypts: shortValues},
 	{Name: "encrypted-sqlite", Kind: harness.SQLite, Saved: true, Encrypts: shortValues},
 	{Name: "encrypted-postgres", Kind: harness.Postgres, Saved: true, Encrypts: shortValues},
+	{Name: "encrypted-mysql", Kind: harness.MySQL, Saved: true, Encrypts: shortValues},
+	{Name: "encrypted-reused-pages", Kind: harness.Native, Reused: true, Encrypts: shortValues},
+	{Name: "encrypted-bumped-mysql", Kind: harness.MySQL, Bumped: true, Encrypts: shortValues},
 	{Name: "encrypted-snapshot", Kind: harness.Native, Encrypts: shortValues, Snapshot: true},
 }
 
@@ -101,33 +110,16 @@ func (s Store) restoreSnapshot(release, folder string) error {
 
 // Pack writes the data of a server that was stopped into the release's folder.
 func (s Store) Pack(server *harness.Server, release string) error {
-	if s.Kind != harness.Postgres {
-		return s.packFolders(release, server.Dir, filepath.Base(server.DataDir))
+	if s.Kind.Remote() {
+		return s.dump(server, release)
 	}
-	database, err := harness.SharedPostgres()
-	if err != nil {
-		return err
-	}
-	dump, err := database.Dump(harness.DatabaseOf(server.Database), schema)
-	if err != nil {
-		return err
-	}
-	file := filepath.Join(release, s.Name+".sql")
-	if err := os.WriteFile(file, fence.ReplaceAll([]byte(dump), nil), 0o644); err != nil {
-		return err
-	}
-	return run("xz", "--force", file)
+	return s.packFolders(release, server.Dir, filepath.Base(server.DataDir))
 }
 
 func (s Store) packFolders(release, parent string, names ...string) error {
 	return run(append([]string{"tar", "--create", "--xz", "--sparse", "--hole-detection=raw", "--owner=0", "--group=0",
 		"--file=" + filepath.Join(release, s.Name+".tar.xz"), "--directory=" + parent}, names...)...)
 }
-
-const schema = "keelson"
-
-// fence is what newer versions of pg_dump write for psql, and older versions of psql do not know.
-var fence = regexp.MustCompile(`(?m)^\\(un)?restrict .*\n`)
 
 // Unpack makes the store again and gives what starts a server on it.
 func (s Store) Unpack(release, folder string) (harness.Options, error) {
@@ -138,26 +130,12 @@ func (s Store) Unpack(release, folder string) (harness.Options, error) {
 	if s.Snapshot {
 		return options, s.restoreSnapshot(release, folder)
 	}
-	if s.Kind != harness.Postgres {
-		return options, run("tar", "--extract", "--xz", "--no-same-owner", "--file="+filepath.Join(release, s.Name+".tar.xz"),
-			"--directory="+folder)
-	}
-	database, err := harness.SharedPostgres()
-	if err != nil {
+	if s.Kind.Remote() {
+		options.Database, err = s.load(release)
 		return options, err
 	}
-	if options.Database, err = database.CreateDatabase(); err != nil {
-		return options, err
-	}
-	dump, err := exec.Command("xz", "--decompress", "--stdout", filepath.Join(release, s.Name+".sql.xz")).Output()
-	if err != nil {
-		return options, err
-	}
-	name := harness.DatabaseOf(options.Database)
-	if _, err = database.Exec(name, "CREATE SCHEMA "+schema+" AUTHORIZATION keelson"); err != nil {
-		return options, err
-	}
-	return options, database.Load(name, schema, string(dump), true)
+	return options, run("tar", "--extract", "--xz", "--no-same-owner", "--file="+filepath.Join(release, s.Name+".tar.xz"),
+		"--directory="+folder)
 }
 
 func run(arguments ...string) error {

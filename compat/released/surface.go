@@ -17,7 +17,8 @@ var (
 func Flags(binary string) ([]string, error) {
 	var out []string
 	for _, name := range []string{"", "migrate", "encryption status", "encryption rotate", "encryption verify",
-		"encryption inspect", "backup now", "backup list", "backup verify", "restore", "inspect", "doctor"} {
+		"encryption inspect", "backup now", "backup list", "backup verify", "backup prune", "restore", "inspect", "doctor",
+		"bump-revision"} {
 		command := append(strings.Fields(name), "--help")
 		text, err := exec.Command(binary, command...).Output()
 		if err != nil {

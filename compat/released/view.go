@@ -31,7 +31,7 @@ func View(s *harness.Server) ([]string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	v := &viewer{ctx: ctx, conn: conn}
-	for _, part := range []func() error{v.hashes, v.keys, v.leases, v.members, v.history} {
+	for _, part := range []func() error{v.hashes, v.keys, v.leases, v.members, v.longRoles, v.history} {
 		if err := part(); err != nil {
 			return nil, err
 		}
@@ -117,6 +117,19 @@ func (v *viewer) members() error {
 	}
 	v.say("alarms %v", alarms.Alarms)
 	return nil
+}
+
+// maxRowKey is the longest key that an SQL store keeps in a row of its own (docs/formats/sql_tables.md).
+const maxRowKey = 2600
+
+func (v *viewer) longRoles() error {
+	answer, err := pb.NewAuthClient(v.conn).RoleList(v.ctx, &pb.AuthRoleListRequest{})
+	for _, role := range answer.GetRoles() {
+		if len(role) > maxRowKey {
+			v.say("role with a name of %d bytes", len(role))
+		}
+	}
+	return err
 }
 
 // history watches all that is kept.

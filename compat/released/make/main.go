@@ -5,6 +5,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -81,8 +82,14 @@ func write(store released.Store, backups bool, binary, folder string) ([]string,
 }
 
 func writeStore(store released.Store, server *harness.Server, folder string) ([]string, error) {
-	if err := released.Write(server, store.Saved); err != nil {
+	if err := store.Write(server); err != nil {
 		return nil, err
+	}
+	// Packed before the server applies the last bump, because it then saves a checkpoint.
+	if store.Bumped {
+		if err := errors.Join(released.Bump(server), store.Pack(server, folder), server.Start()); err != nil {
+			return nil, err
+		}
 	}
 	view, err := released.View(server)
 	if err != nil {
@@ -94,6 +101,9 @@ func writeStore(store released.Store, server *harness.Server, folder string) ([]
 	}
 	if err := save(folder, store.Name, view); err != nil {
 		return nil, err
+	}
+	if store.Bumped {
+		return served, nil
 	}
 	if store.Snapshot {
 		return served, store.SaveSnapshot(server, folder)
@@ -136,7 +146,7 @@ func writeCluster(binary, folder string) error {
 	if err := cluster.Each((*harness.Server).Start); err != nil {
 		return err
 	}
-	if err := released.Write(cluster.Members[0], true); err != nil {
+	if err := (released.Store{Saved: true}).Write(cluster.Members[0]); err != nil {
 		return err
 	}
 	view, err := cluster.View()
