@@ -19,7 +19,7 @@ func NewCustom(t *testing.T, kind harness.Kind, size int, customize func(i int, 
 		f.members = append(f.members, f.prepare(kind))
 	}
 	for i, m := range f.members {
-		if kind == harness.Postgres {
+		if kind.Remote() {
 			m.Database = f.members[0].Database
 		} else {
 			m.Flags = append(m.Flags, "--initial-cluster="+f.initialCluster())

@@ -12,7 +12,7 @@ import (
 	"keelson/compat/harness"
 )
 
-const previousCommit = "11f7a9535027922a8c50b3065650076b308d0f1e"
+const previousCommit = "36914e7ef5e0ab7e725738ca4cb10dc99a815d6b"
 
 // PreviousBinary returns the server of the previous release: KEELSON_PREVIOUS_BIN, or else a build of its commit from this
 // repository's history, which is kept below build/.

@@ -22,6 +22,7 @@ func TestMain(m *testing.M) { harness.Main(m) }
 func TestNative(t *testing.T)            { rollingUpgrade(t, harness.Native, 3, false) }
 func TestNativeEncrypted(t *testing.T)   { rollingUpgrade(t, harness.Native, 3, true) }
 func TestPostgresEncrypted(t *testing.T) { rollingUpgrade(t, harness.Postgres, 2, true) }
+func TestMySQLEncrypted(t *testing.T)    { rollingUpgrade(t, harness.MySQL, 2, true) }
 
 // rollingUpgrade replaces one binary at a time under load. While versions are mixed, each of them leads, the key is
 // rotated, and an old server restarts, so it has to read everything that the new ones wrote.

@@ -148,8 +148,8 @@ SUITES = [
         Selection("encryption", _only("NoSecretIsFound") + "/mysql"),
         Selection("differential", _only("MySQL")),
         Selection("kill", _only("MySQL")))),
-    # Builds the previous release first, which used libjwt.
-    Suite("upgrade", 600, packages=("libjwt-dev",), timeout=3600, prove_only=True),
+    # Builds the previous release first.
+    Suite("upgrade", 600, timeout=3600, prove_only=True),
     Suite("arm64", 900, kind="arm64", packages=PACKAGING, prove={}, prove_only=True,
           command=("-R", f"^({'|'.join(ARM64_PROGRAMS)}|.*_purity)$"), selections=(
         Selection("conformance", _only("Memory|Native|SQLite|Postgres"), arm64=True),
