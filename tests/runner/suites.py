@@ -122,7 +122,7 @@ SUITES = [
     Suite("isolation", 40, ("etcd",), parallel=4),
     Suite("memory", 55),
     Suite("watchmem", 10),
-    Suite("released", 40, packages=("xz-utils",)),
+    Suite("released", 70, packages=("xz-utils",)),
     Suite("package", 65, packages=PACKAGING, prove_tools=("etcd",),
           selections=(Selection("packaging/...", "-skip=^TestArm64$"),)),
     Suite("upstream", 45, (*ETCD_CLI, "etcd-common.test")),
