@@ -7,6 +7,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "api/base/duration_text.h"
+#include "api/base/passwords.h"
 #include "api/base/status.h"
 #include "api/base/url.h"
 
@@ -62,6 +63,15 @@ absl::StatusOr<MysqlDsn::Server> parse_tcp_server(std::string_view address) {
                           static_cast<uint16_t>(port)};
 }
 
+// Connecting would fail with an error that quotes the host, which may be part of the password.
+bool is_malformed_host(std::string_view host) {
+  const std::string_view ipv6 = host.substr(0, host.find('%'));
+  return host.find_first_of("/&=") != kAbsent ||
+         (host.find(':') != kAbsent &&
+          (std::ranges::count(ipv6, ':') < 2 ||
+           ipv6.find_first_not_of("0123456789abcdefABCDEF:.") != kAbsent));
+}
+
 // Returns whether the address has kine's form.
 absl::StatusOr<bool> parse_address(std::string_view address, MysqlDsn& out) {
   const std::string_view network = address.substr(0, address.find('('));
@@ -79,6 +89,10 @@ absl::StatusOr<bool> parse_address(std::string_view address, MysqlDsn& out) {
   }
   for (const std::string& each : split_at(address, ',')) {
     KEELSON_ASSIGN_OR_RETURN(out.servers.emplace_back(), parse_tcp_server(each));
+    if (is_malformed_host(out.servers.back().host)) {
+      return malformed_dsn(
+          "malformed host; @ must follow the password, and in a parameter, write @ as %40");
+    }
   }
   return kine;
 }
@@ -92,7 +106,7 @@ absl::StatusOr<MysqlDsn::Tls> parse_tls_mode(const std::string& value) {
   return malformed_dsn("tls must be true, false, skip-verify or preferred");
 }
 
-absl::Status parse_parameters(std::string_view query, MysqlDsn& out) {
+absl::Status parse_parameters(std::string_view query, const MysqlTlsFiles& files, MysqlDsn& out) {
   std::optional<MysqlDsn::Tls> tls;
   for (const std::string& item : split_at(query, '&')) {
     if (item.empty()) continue;
@@ -120,6 +134,9 @@ absl::Status parse_parameters(std::string_view query, MysqlDsn& out) {
           "session variable");
     }
   }
+  if (!files.ca.empty()) out.ca_file = files.ca;
+  if (!files.cert.empty()) out.cert_file = files.cert;
+  if (!files.key.empty()) out.key_file = files.key;
   if (out.cert_file.empty() != out.key_file.empty())
     return malformed_dsn("a client certificate and its key must be set together");
   const bool has_files = !out.ca_file.empty() || !out.cert_file.empty();
@@ -131,16 +148,20 @@ absl::Status parse_parameters(std::string_view query, MysqlDsn& out) {
 
 }  // namespace
 
-absl::StatusOr<MysqlDsn> parse_mysql_dsn(std::string_view url) {
+absl::StatusOr<MysqlDsn> parse_mysql_dsn(std::string_view url, const MysqlTlsFiles& files) {
   if (take_url_scheme(url) != "mysql") return malformed_dsn("it must start with mysql://");
-  if (url.empty()) url = "root@unix(/var/run/mysqld/mysqld.sock)/";  // kine's default
+  if (url.empty()) {  // kine's defaults
+    url = files.ca.empty() && files.cert.empty() ? "root@unix(/var/run/mysqld/mysqld.sock)/"
+                                                 : "root@tcp(127.0.0.1)/";
+  }
   // A password may have any character, so the text is split from its end, as kine does.
   const size_t at = url.rfind('@', url.rfind('/'));
   const std::string_view credentials = url.substr(0, at == kAbsent ? 0 : at);
   const std::string_view rest = url.substr(at == kAbsent ? 0 : at + 1);
   const std::string_view place = rest.substr(0, rest.find('?'));
   const size_t slash = place.rfind('/');
-  if (slash == kAbsent) return malformed_dsn("the address must be followed by /DATABASE");
+  if (slash == kAbsent || is_rest_of_password(place.substr(slash + 1), at != kAbsent))
+    return malformed_dsn("the address must be followed by /DATABASE, with any @ in it as %40");
 
   MysqlDsn out;
   KEELSON_ASSIGN_OR_RETURN(const bool kine, parse_address(place.substr(0, slash), out));
@@ -153,7 +174,7 @@ absl::StatusOr<MysqlDsn> parse_mysql_dsn(std::string_view url) {
   }
   out.database = slash + 1 == place.size() ? "kubernetes" : unescape_uri(place.substr(slash + 1));
   KEELSON_RETURN_IF_ERROR(
-      parse_parameters(rest.substr(std::min(rest.size(), place.size() + 1)), out));
+      parse_parameters(rest.substr(std::min(rest.size(), place.size() + 1)), files, out));
   return out;
 }
 

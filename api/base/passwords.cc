@@ -59,23 +59,15 @@ void mark_named_passwords(std::string_view text, std::vector<bool>& secret) {
   }
 }
 
-void mark_url_password(std::string_view text, std::vector<bool>& secret) {
-  size_t colon = text.find(':', text.find("//"));
-  // A message about a masked URL may have an @ of its own, as MySQL's have.
-  while (colon != std::string_view::npos && text.substr(colon + 1).starts_with("***@"))
-    colon = text.find(':', text.find("//", colon));
-  const size_t end = text.rfind('@');
-  if (colon == std::string_view::npos || end == std::string_view::npos) return;
-  for (size_t at = colon + 1; at < end; ++at) secret[at] = true;
-}
-
-}  // namespace
-
-// Both rules see the original text, because either could hide what the other looks for.
-std::string mask_passwords(std::string_view text) {
+// Masks named passwords, and from after `colon` to the last @. Both rules see the original text,
+// because either could hide what the other looks for.
+std::string mask_from(std::string_view text, size_t colon) {
   std::vector<bool> secret(text.size());
   mark_named_passwords(text, secret);
-  mark_url_password(text, secret);
+  const size_t end = text.rfind('@');
+  if (colon != std::string_view::npos && end != std::string_view::npos) {
+    for (size_t at = colon + 1; at < end; ++at) secret[at] = true;
+  }
   std::string out;
   for (size_t i = 0; i < text.size(); ++i) {
     if (!secret[i]) {
@@ -85,6 +77,34 @@ std::string mask_passwords(std::string_view text) {
     }
   }
   return out;
+}
+
+}  // namespace
+
+std::string mask_passwords(std::string_view text) {
+  size_t colon = text.find(':', text.find("//"));
+  // A message about a masked URL may have an @ of its own, as MySQL's have.
+  while (colon != std::string_view::npos && text.substr(colon + 1).starts_with("***@"))
+    colon = text.find(':', text.find("//", colon));
+  return mask_from(text, colon);
+}
+
+std::string mask_url(std::string_view text) {
+  const size_t colon = text.find(':');
+  const bool of_scheme = colon != std::string_view::npos && colon + 1 == text.find("//");
+  return mask_from(text, of_scheme ? text.find(':', colon + 1) : colon);
+}
+
+std::string mask_flag_name(std::string_view name) {
+  const size_t end = name.find_first_of(" :");
+  if (end == std::string_view::npos) return std::string(name);
+  return std::string(name.substr(0, end + 1)).append(kPasswordMask);
+}
+
+bool is_rest_of_password(std::string_view database, bool url_has_user) {
+  const size_t at = database.find('@');
+  return at != std::string_view::npos &&
+         (!url_has_user || database.find_first_of(":/.(", at) != std::string_view::npos);
 }
 
 }  // namespace keelson::base

@@ -15,4 +15,15 @@ inline constexpr std::string_view kPasswordMask = "***";
 // survives a second call.
 std::string mask_passwords(std::string_view text);
 
+// The same for text that is one URL and no message, however malformed. It needs no "//": the
+// password starts at the first colon that is not that of "SCHEME://".
+std::string mask_url(std::string_view text);
+
+// The name of an unknown flag, without a value that follows it after a space or colon instead of =.
+std::string mask_flag_name(std::string_view name);
+
+// Whether what a URL seems to name as its database is rather the end of a password with an
+// unescaped /, followed by @ and the real address.
+bool is_rest_of_password(std::string_view database, bool url_has_user);
+
 }  // namespace keelson::base

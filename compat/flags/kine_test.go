@@ -110,7 +110,7 @@ func TestUnescapedPasswordsAreNotShown(t *testing.T) {
 		server.Kill()
 		output, _ := run(t, server.Binary, "migrate", "--from=postgres:"+url, "--to=snapshot:out")
 		for _, text := range []string{server.Log(), output} {
-			if err == nil || strings.Contains(text, "s3cret") || !strings.Contains(text, "***") {
+			if err == nil || strings.Contains(text, "s3cret") || !strings.Contains(text, "***") && !strings.Contains(text, "keyword=value") {
 				t.Errorf("%s: %s", url, text)
 			}
 		}

@@ -2,6 +2,7 @@
 
 #include <span>
 
+#include "api/base/passwords.h"
 #include "shim/cli/client_flags.h"
 #include "shim/cli/manual.h"
 #include "shim/cli/output.h"
@@ -23,7 +24,8 @@ int exit_code(const Command& command, const absl::Status& status) {
 absl::Status run_command(CommandTable table, const Command& command,
                          std::span<const std::string> arguments) {
   if (command.handler == nullptr && !arguments.empty()) {
-    if (!arguments[0].starts_with('-')) return usage_error("unknown command " + arguments[0]);
+    if (!arguments[0].starts_with('-'))
+      return usage_error("unknown command " + base::mask_url(arguments[0]));
     arguments = arguments.first(1);  // a group ignores whatever follows --help
   }
   KEELSON_ASSIGN_OR_RETURN(const FlagValues flags, FlagValues::parse(command.flags, arguments));

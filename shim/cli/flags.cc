@@ -5,6 +5,7 @@
 
 #include "absl/strings/cord.h"
 #include "api/base/check.h"
+#include "api/base/passwords.h"
 #include "shim/config/text.h"
 
 namespace keelson::cli {
@@ -38,11 +39,12 @@ absl::StatusOr<FlagValues> FlagValues::parse(std::span<const Flag> flags,
       return previous != nullptr && previous->secret ? "after --" + std::string(previous->name)
                                                      : text;
     };
-    if (!argument.starts_with("-")) return usage_error("unexpected argument " + shown(argument));
+    if (!argument.starts_with("-"))
+      return usage_error("unexpected argument " + shown(base::mask_url(argument)));
     const size_t equals = argument.find('=');
     const std::string name = argument.substr(0, equals);
     const Flag* flag = out.find(name.substr(name.starts_with("--") ? 2 : 1));
-    if (flag == nullptr) return usage_error("unknown flag " + shown(name));
+    if (flag == nullptr) return usage_error("unknown flag " + shown(base::mask_flag_name(name)));
     previous = flag;
     std::string value = "true";
     if (equals != std::string::npos) {

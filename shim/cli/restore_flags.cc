@@ -101,12 +101,13 @@ absl::StatusOr<migrate::Options> parse_restore_destination(const FlagValues& val
     return usage_error("--to or --prefix is required, or --only-key or --namespace");
   migrate::Options out;
   const absl::StatusOr<migrate::Endpoint> parsed = parse_store_url(text, values, environment, true);
-  if (!parsed.ok() && text.starts_with("postgres"))
+  if (!parsed.ok() && (text.starts_with("postgres") || text.starts_with("mysql")))
     return usage_error("--to: " + base::error_text(parsed.status()));
   if (parsed.ok()) out.to = *parsed;
   if (!parsed.ok() || is_kine(out.to.kind) || out.to.kind == migrate::Kind::kEtcd) {
     return usage_error(
-        "--to must be native:DIR, sqlite:FILE, postgres:URL or snapshot:FILE; for a running "
+        "--to must be native:DIR, sqlite:FILE, postgres:URL, mysql:URL or snapshot:FILE; for a "
+        "running "
         "server, use --prefix");
   }
   out.postgres_schema = values.text("backend-schema");

@@ -1,5 +1,8 @@
 #include "shim/cli/store_flags.h"
 
+#include <map>
+
+#include "shim/config/conninfo.h"
 #include "shim/config/store_url.h"
 
 namespace keelson::cli {
@@ -10,6 +13,21 @@ namespace {
 std::string default_data_dir(const Environment& environment) {
   const std::string directory = environment("ETCD_DATA_DIR"), name = environment("ETCD_NAME");
   return !directory.empty() ? directory : (name.empty() ? "default" : name) + ".etcd";
+}
+
+// Later errors show the place, in which a password can be found only if it is well-formed.
+absl::Status read_address(base::Backend backend, const Environment& environment,
+                          migrate::Endpoint& store) {
+  if (backend == base::Backend::kPostgres) {
+    std::map<std::string, std::string> parameters;
+    return base::to_status(config::read_conninfo(store.place, parameters));
+  }
+  if (backend != base::Backend::kMysql) return absl::OkStatus();
+  const base::MysqlTlsFiles files{environment("ETCD_BACKEND_CA_FILE"),
+                                  environment("ETCD_BACKEND_CERT_FILE"),
+                                  environment("ETCD_BACKEND_KEY_FILE")};
+  KEELSON_ASSIGN_OR_RETURN(store.mysql, base::parse_mysql_dsn(store.place, files));
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -55,15 +73,13 @@ absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text, const
              kine ? url->kine_place : url->places.back()};
       break;
     case base::Backend::kMysql:
-      out = {kine ? Kind::kKineMysql : Kind::kMysql,
-             config::with_mysql_tls(url->kine_place, environment("ETCD_BACKEND_CA_FILE"),
-                                    environment("ETCD_BACKEND_CERT_FILE"),
-                                    environment("ETCD_BACKEND_KEY_FILE"))};
+      out = {kine ? Kind::kKineMysql : Kind::kMysql, url->kine_place};
       break;
     case base::Backend::kNative:
     case base::Backend::kMemory:
       return absl::InternalError("the URL does not name a SQL database");
   }
+  KEELSON_RETURN_IF_ERROR(read_address(url->backend, environment, out));
   if (kine) return out;
   if (out.kind == Kind::kMysql)
     KEELSON_RETURN_IF_ERROR(config::check_schema(flags.text("backend-schema"), url->backend));

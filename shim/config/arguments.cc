@@ -1,6 +1,6 @@
 #include "shim/config/arguments.h"
 
-#include "shim/config/mask.h"
+#include "api/base/passwords.h"
 #include "shim/config/spelling.h"
 #include "shim/config/text.h"
 
@@ -22,7 +22,7 @@ ArgumentsResult parse_arguments(const std::vector<std::string>& arguments, Value
     }
     std::string name = argument.substr(argument[1] == '-' ? 2 : 1);
     if (name.empty() || name[0] == '-' || name[0] == '=')
-      return fail("bad flag syntax: " + masked(argument) + "; expected --name=value");
+      return fail("bad flag syntax: " + base::mask_url(argument) + "; expected --name=value");
     size_t equals = name.find('=');
     bool has_value = equals != std::string::npos;
     std::string value = has_value ? name.substr(equals + 1) : "";
@@ -35,7 +35,7 @@ ArgumentsResult parse_arguments(const std::vector<std::string>& arguments, Value
       }
       const FlagSpec* similar = similar_flag(name);
       const bool suggest = similar != nullptr && !similar->name.starts_with("yaml:");
-      return fail("flag provided but not defined: -" + name +
+      return fail("flag provided but not defined: -" + base::mask_flag_name(name) +
                   (suggest ? "\nDid you mean --" + std::string(similar->name) + "?" : ""));
     }
     const FlagSpec& spec = flag_table()[static_cast<size_t>(flag)];
@@ -48,9 +48,9 @@ ArgumentsResult parse_arguments(const std::vector<std::string>& arguments, Value
     }
     std::string error = values.set(flag, value);
     if (error.empty()) continue;
-    return fail(
-        masked(is_bool ? "invalid boolean value " + quoted(value) + " for -" + name + ": " + error
-                       : "invalid value " + quoted(value) + " for flag -" + name + ": " + error));
+    return fail(base::mask_url(
+        is_bool ? "invalid boolean value " + quoted(value) + " for -" + name + ": " + error
+                : "invalid value " + quoted(value) + " for flag -" + name + ": " + error));
   }
   result.positional.assign(arguments.begin() + static_cast<ptrdiff_t>(i), arguments.end());
   return result;

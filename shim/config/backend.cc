@@ -5,6 +5,7 @@
 #include <map>
 
 #include "api/base/mysql_dsn.h"
+#include "api/base/passwords.h"
 #include "api/base/status.h"
 #include "api/base/url.h"
 #include "shim/config/conninfo.h"
@@ -49,6 +50,12 @@ std::string scheme_of(std::string_view url) {
   return valid ? std::string(scheme) : "";
 }
 
+std::string_view path_of(std::string_view url) {
+  base::take_url_scheme(url);
+  url.remove_prefix(std::min(url.size(), url.find('/')));
+  return url.substr(0, url.find('?'));
+}
+
 std::string read_sqlite(Config& config, std::vector<Note>& notes) {
   const std::string& text = config.values.text("backend-url");
   const absl::StatusOr<StoreUrl> url = parse_store_url(text, config.data_dir);
@@ -69,7 +76,7 @@ std::string read_sqlite(Config& config, std::vector<Note>& notes) {
   return "";
 }
 
-// Joins the TLS files with the address, so that nothing behind this has to know of them.
+// With TLS files, `url` becomes the keyword=value form of its parameters and those files.
 std::string add_tls(const Values& values, std::string& url) {
   std::map<std::string, std::string> parameters;
   const std::string error = read_conninfo(url, parameters);
@@ -84,7 +91,7 @@ std::string add_tls(const Values& values, std::string& url) {
       return "--" + std::string(flag) + " and " + std::string(name) +
              " in --backend-url conflict; set only one";
     }
-    url = with_parameter(url, name, values.text(flag));
+    parameters.emplace(name, values.text(flag));
   }
   bool ca = !values.text("backend-ca-file").empty();
   bool cert = !values.text("backend-cert-file").empty();
@@ -92,19 +99,25 @@ std::string add_tls(const Values& values, std::string& url) {
     return "--backend-cert-file and --backend-key-file must be set together";
   }
   if (!ca && !cert) return "";
-  const std::string& mode = parameters["sslmode"];
+  // The backend keeps such a password out of its errors only while it is in a URI.
+  if (is_postgres_uri(url) &&
+      base::is_rest_of_password(path_of(url), parameters.contains("user"))) {
+    return "cannot parse --backend-url: write / as %2F in the password, and @ as %40 in the "
+           "database's name";
+  }
+  std::string& mode = parameters["sslmode"];
   if (mode == "disable" || mode == "allow" || mode == "prefer") {
     return "sslmode=" + mode +
            " in --backend-url may send data unencrypted; with --backend-ca-file or "
            "--backend-cert-file it must be require, verify-ca or verify-full";
   }
-  if (!mode.empty()) return "";
-  if (!ca && !parameters.contains("sslrootcert")) {
+  if (mode.empty() && !ca && !parameters.contains("sslrootcert")) {
     return "--backend-cert-file requires --backend-ca-file to verify the database server, or an "
            "explicit sslmode in "
            "--backend-url";
   }
-  url = with_parameter(url, "sslmode", "verify-full");
+  if (mode.empty()) mode = "verify-full";
+  url = write_conninfo(parameters);
   return "";
 }
 
@@ -168,15 +181,16 @@ std::string read_postgres(Config& config, std::vector<Note>& notes) {
 
 std::string read_mysql(Config& config) {
   const Values& values = config.values;
-  std::string url = values.text("backend-url");
+  const std::string& url = values.text("backend-url");
   if (!url.starts_with("mysql://"))
     return "--backend=mysql requires --backend-url=mysql://user:password@host:port/database";
-  url = with_mysql_tls(url, values.text("backend-ca-file"), values.text("backend-cert-file"),
-                       values.text("backend-key-file"));
-  config.sql.url = url;
+  absl::StatusOr<base::MysqlDsn> dsn =
+      base::parse_mysql_dsn(url, {values.text("backend-ca-file"), values.text("backend-cert-file"),
+                                  values.text("backend-key-file")});
+  if (!dsn.ok()) return base::error_text(dsn.status());
+  config.sql.mysql = *std::move(dsn);
   config.sql.schema = values.text("backend-schema");
-  absl::Status status = base::parse_mysql_dsn(url).status();
-  status.Update(check_schema(config.sql.schema, base::Backend::kMysql));
+  const absl::Status status = check_schema(config.sql.schema, base::Backend::kMysql);
   return status.ok() ? check_connections(values) : base::error_text(status);
 }
 

@@ -12,6 +12,7 @@
 #include "api/base/clock.h"
 #include "api/base/limits.h"
 #include "api/base/log.h"
+#include "api/base/mysql_dsn.h"
 #include "shim/config/auto_compaction.h"
 #include "shim/config/discovery.h"
 #include "shim/config/values.h"
@@ -52,10 +53,11 @@ struct InitialMember {
 // Of the SQL backends.
 struct SqlConfig {
   // postgres: all that libpq is told, with the TLS files and the password; never log it. sqlite:
-  // the path of the file. mysql: the URL, likewise complete.
+  // the path of the file.
   std::string url;
-  std::string schema;  // a plain identifier; in MySQL, the prefix of the tables
-  bool listen = true;  // NOTIFY wakes readers; else they poll
+  base::MysqlDsn mysql;  // instead of `url`, with the TLS files
+  std::string schema;    // a plain identifier; in MySQL, the prefix of the tables
+  bool listen = true;    // NOTIFY wakes readers; else they poll
   // What the URL can mean, `url` included, in order of preference; see store_url.h.
   std::vector<std::string> places;
 };

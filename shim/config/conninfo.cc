@@ -35,27 +35,22 @@ std::string read_conninfo(std::string_view text, std::map<std::string, std::stri
   for (const PQconninfoOption* option = options.get(); option->keyword != nullptr; ++option) {
     if (option->val != nullptr) out[option->keyword] = option->val;
   }
+  // libpq takes a password for the port if no @ follows it, or only after a /.
+  if (const auto port = out.find("port"); port != out.end()) {
+    const std::string first = port->second.substr(0, port->second.find(','));
+    if (first.find_first_not_of("0123456789+ \t\r\n") != std::string::npos)
+      return "malformed port; in a URI, percent-encode special characters in the user name and "
+             "password";
+  }
   // libpq reports ssl=true and requiressl as an sslmode. They must not count as a choice against
   // verify-full, which is the default with --backend-ca-file.
   if (text.find("sslmode") == std::string_view::npos) out.erase("sslmode");
   return "";
 }
 
-std::string with_parameter(std::string_view text, std::string_view name, std::string_view value) {
-  std::string out(text);
-  if (is_postgres_uri(text)) {
-    // libpq allows a ? in the user name and password.
-    const size_t end = text.find_first_of("@/", text.find("://") + 3);
-    const size_t host = end != std::string_view::npos && text[end] == '@' ? end : 0;
-    const size_t query = text.find('?', host);
-    if (query == std::string_view::npos) {
-      out.push_back('?');
-    } else if (query + 1 < text.size() && !text.ends_with('&')) {
-      out.push_back('&');
-    }
-    return out.append(name).append("=").append(percent_encode(value));
-  }
-  base::append_setting(out, name, value);
+std::string write_conninfo(const std::map<std::string, std::string>& parameters) {
+  std::string out;
+  for (const auto& [name, value] : parameters) base::append_setting(out, name, value);
   return out;
 }
 

@@ -17,7 +17,7 @@ std::string read_conninfo(std::string_view text, std::map<std::string, std::stri
 // Escapes `text` for use as the value of a URI's parameter.
 std::string percent_encode(std::string_view text);
 
-// `text` with one more parameter, whatever its form.
-std::string with_parameter(std::string_view text, std::string_view name, std::string_view value);
+// The keyword=value form of `parameters`.
+std::string write_conninfo(const std::map<std::string, std::string>& parameters);
 
 }  // namespace keelson::config

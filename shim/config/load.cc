@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/base/etcd_version.h"
+#include "api/base/passwords.h"
 #include "api/base/status.h"
 #include "shim/config/arguments.h"
 #include "shim/config/config.h"
@@ -74,7 +75,7 @@ std::string read_environment(const Sources& sources, std::span<const FlagSpec> t
     used.push_back(key);
     std::string wrong = values.set(flag, *value);
     if (!wrong.empty()) {
-      error = masked("invalid value " + quoted(*value) + " for " + key + ": " + wrong);
+      error = base::mask_url("invalid value " + quoted(*value) + " for " + key + ": " + wrong);
     } else {
       outcome.notes.push_back(
           {LogLevel::kInfo,

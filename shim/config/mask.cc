@@ -1,25 +1,40 @@
 #include "shim/config/mask.h"
 
-#include <cctype>
+#include <algorithm>
+#include <map>
 
+#include "absl/strings/ascii.h"
 #include "api/base/passwords.h"
+#include "shim/config/conninfo.h"
+#include "shim/config/store_url.h"
 
 namespace keelson::config {
 
 namespace {
 
-std::string lower(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+std::string folded_name(std::string_view name) {
+  std::string out = absl::AsciiStrToLower(std::string(name));
+  std::ranges::replace(out, '_', '-');
   return out;
 }
 
 // Of a flag, with its dashes, or of a variable. --discovery-user may hold user:password.
 bool names_secret(std::string_view name) {
-  const std::string folded = lower(name);
-  return folded.find("password") != std::string::npos ||
-         folded.find("secret") != std::string::npos || folded.ends_with("discovery-user") ||
-         folded.ends_with("discovery_user");
+  return name.find("password") != std::string::npos || name.find("secret") != std::string::npos ||
+         name.ends_with("discovery-user");
+}
+
+bool names_database(std::string_view name) {
+  return name.find("backend-url") != std::string::npos || name == "--endpoint" ||
+         name == "-endpoint";
+}
+
+// In any other text, the password may be anywhere.
+bool is_database_url(std::string_view text) {
+  const absl::StatusOr<StoreUrl> url = parse_store_url(text, "");
+  if (url.ok() && url->backend != base::Backend::kPostgres) return true;
+  std::map<std::string, std::string> parameters;
+  return read_conninfo(url.ok() ? url->kine_place : text, parameters).empty();
 }
 
 }  // namespace
@@ -29,7 +44,9 @@ std::string masked(std::string_view text) {
 }
 
 std::string masked_value(std::string_view name, std::string_view value) {
-  return names_secret(name) && !value.empty() ? std::string(base::kPasswordMask) : masked(value);
+  const std::string folded = folded_name(name);
+  const bool hidden = names_secret(folded) || (names_database(folded) && !is_database_url(value));
+  return hidden && !value.empty() ? std::string(base::kPasswordMask) : base::mask_url(value);
 }
 
 std::vector<std::string> masked(const std::vector<std::string>& arguments) {
@@ -39,8 +56,10 @@ std::vector<std::string> masked(const std::vector<std::string>& arguments) {
   for (const std::string& argument : arguments) {
     const size_t equals = argument.find('=');
     const bool flag = argument.starts_with("-");
-    if (flag && equals != std::string::npos && names_secret(argument.substr(0, equals))) {
-      out.push_back(argument.substr(0, equals + 1) + std::string(base::kPasswordMask));
+    // An = after a colon is part of a URL that lacks its own.
+    if (flag && equals < argument.find(':')) {
+      out.push_back(argument.substr(0, equals + 1) +
+                    masked_value(argument.substr(0, equals), argument.substr(equals + 1)));
     } else if (!flag && after_secret) {
       out.emplace_back(base::kPasswordMask);
     } else {

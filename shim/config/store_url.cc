@@ -268,18 +268,6 @@ absl::StatusOr<StoreUrl> parse_store_url(std::string_view text, const std::strin
   return out;
 }
 
-std::string with_mysql_tls(std::string url, const std::string& ca, const std::string& cert,
-                           const std::string& key) {
-  for (const auto& [name, file] :
-       {std::pair("tls-ca=", ca), {"tls-cert=", cert}, {"tls-key=", key}}) {
-    if (file.empty()) continue;
-    if (url == "mysql://") url += "root@tcp(127.0.0.1)/";  // kine's default with TLS
-    url += url.find('?', url.rfind('@') + 1) == kNoMatch ? "?" : "&";
-    url += name + percent_encode(file);
-  }
-  return url;
-}
-
 absl::StatusOr<std::string> default_schema(const StoreUrl& url) {
   if (url.schema.empty()) return std::string(kDefaultSchema);
   if (!url.schema_in_options && check_schema(url.schema).ok()) return url.schema;

@@ -38,10 +38,6 @@ struct StoreUrl {
 // unknown scheme, Unimplemented for an engine of kine that Keelson lacks, else InvalidArgument.
 absl::StatusOr<StoreUrl> parse_store_url(std::string_view text, const std::string& data_dir);
 
-// A MySQL URL with those of the files that are not "".
-std::string with_mysql_tls(std::string url, const std::string& ca, const std::string& cert,
-                           const std::string& key);
-
 // The default of --backend-schema for `url`. InvalidArgument if the operator has to choose one,
 // because kDefaultSchema might be shared with another cluster.
 absl::StatusOr<std::string> default_schema(const StoreUrl& url);

@@ -233,7 +233,7 @@ void note_warned(const Values& values, std::vector<Note>& notes) {
     std::string name(table[i].name.starts_with("yaml:") ? table[i].yaml : table[i].name);
     notes.push_back({base::LogLevel::kWarn,
                      "flag is accepted but has no effect",
-                     {{"flag", name}, {"value", masked(values.text(flag))}}});
+                     {{"flag", name}, {"value", masked_value(name, values.text(flag))}}});
   }
 }
 

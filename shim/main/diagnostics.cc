@@ -65,7 +65,7 @@ std::vector<diagnostics::CertificateFile> certificate_files(const Startup& start
     out.push_back({"database-client", files.cert_file});
     out.push_back(ca_certificate("database-ca", files.ca_file));
   } else if (startup.config.backend == base::Backend::kMysql) {
-    const base::MysqlDsn dsn = base::parse_mysql_dsn(startup.config.sql.url).value();
+    const base::MysqlDsn& dsn = startup.config.sql.mysql;
     out.push_back({"database-client", dsn.cert_file, dsn.key_file});
     out.push_back(ca_certificate("database-ca", dsn.ca_file));
   }
@@ -98,7 +98,7 @@ diagnostics::CollectorOptions collector_options(const Startup& startup) {
       out.postgres_url = startup.config.sql.url;
       break;
     case base::Backend::kMysql:
-      out.mysql = base::parse_mysql_dsn(startup.config.sql.url).value();
+      out.mysql = startup.config.sql.mysql;
       break;
     case base::Backend::kMemory:
       break;

@@ -44,8 +44,10 @@ std::optional<migrate::Kind> kind_shared_with_kine(base::Backend backend) {
 void warn_about_kine_tables(Startup& startup, const Runtime& runtime) {
   const std::optional<migrate::Kind> kind = kind_shared_with_kine(startup.config.backend);
   if (!kind) return;
-  const migrate::Endpoint store{
-      .kind = *kind, .place = startup.config.sql.url, .schema = startup.config.sql.schema};
+  const migrate::Endpoint store{.kind = *kind,
+                                .place = startup.config.sql.url,
+                                .schema = startup.config.sql.schema,
+                                .mysql = startup.config.sql.mysql};
   for (const std::string& table :
        migrate::find_kine_tables(store, runtime.files, runtime.digests)) {
     startup.encryption_warning =

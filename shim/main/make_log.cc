@@ -119,12 +119,11 @@ LogPtr make_postgres(const Startup& startup, const Runtime& runtime,
 
 absl::StatusOr<LogPtr> make_mysql(const Startup& startup, const Runtime& runtime,
                                   crypt::KeyManager& key_manager) {
-  mysql::MysqlOptions options{.dsn = {},
+  mysql::MysqlOptions options{.dsn = startup.config.sql.mysql,
                               .schema = startup.config.sql.schema,
                               .create_database = startup.flags().is_set("endpoint"),
                               .require_durability = !startup.flags().boolean("unsafe-no-fsync"),
                               .max_request_bytes = startup.config.limits.max_request_bytes};
-  KEELSON_ASSIGN_OR_RETURN(options.dsn, base::parse_mysql_dsn(startup.config.sql.url));
   return make_sql(startup, runtime, key_manager,
                   std::make_unique<mysql::MysqlDatabase>(std::move(options)));
 }

@@ -48,8 +48,8 @@ absl::StatusOr<std::string> database_location(const config::SqlConfig& sql) {
 
 // Every table of a copy is new, but so is that of a replica, which takes over the backups. So only
 // the address counts, and a revision bump starts the next timeline.
-absl::StatusOr<std::string> mysql_location(const config::SqlConfig& sql) {
-  KEELSON_ASSIGN_OR_RETURN(const base::MysqlDsn dsn, base::parse_mysql_dsn(sql.url));
+std::string mysql_location(const config::SqlConfig& sql) {
+  const base::MysqlDsn& dsn = sql.mysql;
   std::set<std::string> servers;
   for (const base::MysqlDsn::Server& server : dsn.servers)
     servers.insert(server.name() + local_machine(server.host));

@@ -46,9 +46,11 @@ std::string shown(const Endpoint& endpoint) {
   // The kind doubles as the URL's scheme.
   if ((kind.ends_with("postgres") && endpoint.place.starts_with("postgres://")) ||
       endpoint.place.starts_with("mysql://")) {
-    return kind + base::mask_passwords(endpoint.place.substr(endpoint.place.find(':')));
+    return kind + base::mask_url(endpoint.place.substr(endpoint.place.find(':')));
   }
-  return kind + ":" + base::mask_passwords(endpoint.place);
+  // The name of a file may have a colon and an @.
+  const bool remote = kind.ends_with("postgres") || endpoint.kind == Kind::kEtcd;
+  return kind + ":" + (remote ? base::mask_url : base::mask_passwords)(endpoint.place);
 }
 
 }  // namespace keelson::migrate

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "api/base/mysql_dsn.h"
 
 namespace keelson::migrate {
 
@@ -27,7 +28,8 @@ struct Endpoint {
   std::string place;  // a path, a URL, an address; may hold a password
   // If the URL can mean several places: all of them, until locate() has set `place`.
   std::vector<std::string> places = {};
-  std::string schema = {};  // of Keelson's tables, if the URL names one
+  std::string schema = {};    // of Keelson's tables, if the URL names one
+  base::MysqlDsn mysql = {};  // what to connect to, with the TLS files; `place` is then only shown
   friend bool operator==(const Endpoint&, const Endpoint&) = default;
 };
 

@@ -194,8 +194,7 @@ std::vector<std::string> find_kine_tables(const Endpoint& store, base::FileSyste
     at = probe(store.place, store.schema).at;
     query = "SELECT quote_ident(schemaname) || '.kine' FROM pg_tables WHERE tablename = 'kine'";
   } else if (store.kind == Kind::kMysql) {
-    at.database = std::make_unique<mysql::MysqlDatabase>(
-        mysql::MysqlOptions{.dsn = base::parse_mysql_dsn(store.place).value()});
+    at.database = std::make_unique<mysql::MysqlDatabase>(mysql::MysqlOptions{.dsn = store.mysql});
     at.session = at.database->connect({}).value_or(nullptr);
     query = "SHOW TABLES LIKE 'kine'";
   } else {

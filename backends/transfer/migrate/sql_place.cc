@@ -33,9 +33,8 @@ absl::StatusOr<SqlPlace> open_sql(const Endpoint& at, const std::string& schema,
     KEELSON_ASSIGN_OR_RETURN(out.database,
                              sqlite::SqliteDatabase::open({at.place}, parts.files, parts.digests));
   } else if (at.kind == Kind::kMysql) {
-    KEELSON_ASSIGN_OR_RETURN(base::MysqlDsn dsn, base::parse_mysql_dsn(at.place));
     out.database = std::make_unique<mysql::MysqlDatabase>(
-        mysql::MysqlOptions{.dsn = std::move(dsn),
+        mysql::MysqlOptions{.dsn = at.mysql,
                             .schema = schema,
                             .create_database = create_database,
                             .limit_idle_time = false});

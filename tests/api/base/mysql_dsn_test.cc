@@ -24,6 +24,7 @@ TEST(MysqlDsn, KinesForm) {
   EXPECT_EQ(describe("mysql://u:a@b/c?d:%41@tcp([::1]:7)/k?parseTime=true"),
             "u|a@b/c?d:%41|::1:7|k");
   EXPECT_EQ(describe("mysql://u:p@unix(/a/b.sock)/k"), "u|p|/a/b.sock|k");
+  EXPECT_EQ(describe("mysql://u:p@tcp(fe80::1%eth0:7)/a@b"), "u|p|fe80::1%eth0:7|a@b");
 }
 
 TEST(MysqlDsn, UrlForm) {
@@ -38,9 +39,10 @@ TEST(MysqlDsn, UrlForm) {
 }
 
 TEST(MysqlDsn, MistakesAreRefusedWithoutThePassword) {
-  for (const std::string rest : {"db", "db:0/k", "db:x/k", "tcp(db/k", "udp(db)/k",
-                                 "db/k?tls=maybe", "db/k?tls=false&tls-ca=a", "db/k?tls-cert=a",
-                                 "db/k?sslMode=x", "db/k?timeout=5", "db/k?x"}) {
+  for (const std::string rest :
+       {"db", "db:0/k", "db:x/k", "tcp(db/k", "udp(db)/k", "db/k?tls=maybe",
+        "db/k?tls=false&tls-ca=a", "db/k?tls-cert=a", "db/k?sslMode=x", "db/k?timeout=5", "db/k?x",
+        "db/k?a=b@c&tls-ca=/d", "s3cret/x@db:1"}) {
     const std::string url = "mysql://u:s3cret@" + rest;
     EXPECT_THAT(error_message(parse_mysql_dsn(url)), testing::StartsWith("invalid MySQL URL"))
         << rest;

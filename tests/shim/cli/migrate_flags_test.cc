@@ -183,7 +183,9 @@ TEST(MigrateFlags, ARevisionIsANumber) {
 
 // A store's address may hold a password.
 TEST(MigrateFlags, NoComplaintRepeatsAnAddress) {
-  for (const std::string place : {"postgre://u:secret@h/d", "mysql:secret", "secret"}) {
+  for (const std::string place :
+       {"postgre://u:secret@h/d", "mysql:secret", "secret", "u:secret@tcp(h)/d",
+        "postgres:u:secret@h/d", "kine-postgres://u:secret/d"}) {
     EXPECT_THAT(parse({"--from=" + place, "--to=native:/d"}).error,
                 testing::AllOf(StartsWith("--from: "), testing::Not(HasSubstr("secret"))));
   }
@@ -192,6 +194,18 @@ TEST(MigrateFlags, NoComplaintRepeatsAnAddress) {
 TEST(MigrateFlags, NoErrorRepeatsAMisplacedPassword) {
   EXPECT_EQ(error_with({"--user", "root", "secret"}), "unexpected argument after --user");
   EXPECT_EQ(error_with({"--password=", "-secret"}), "unknown flag after --password");
+  EXPECT_EQ(error_with({"u:secret@tcp(h)/d"}), "unexpected argument u:***@tcp(h)/d");
+  EXPECT_EQ(error_with({"--to u:secret@tcp(h)/d"}), "unknown flag --to ***");
+}
+
+// The file was appended to the URL, where it became part of the last parameter.
+TEST(MigrateFlags, MysqlIsVerifiedWhateverTheQueryHolds) {
+  const Outcome outcome = parse({"--from=kine-mysql://u@h/d?a=b@c", "--to=mysql://u@h/d?a=b@c"},
+                                {{"ETCD_BACKEND_CA_FILE", "ca"}});
+  for (const migrate::Endpoint& store : {outcome.flags.options.from, outcome.flags.options.to}) {
+    EXPECT_EQ(store.mysql.ca_file, "ca");
+    EXPECT_EQ(store.mysql.tls, base::MysqlDsn::Tls::kVerified);
+  }
 }
 
 TEST(MigrateFlags, EtcdctlVariablesAreDefaultsAndOnlyForServers) {

@@ -46,28 +46,20 @@ TEST(Backend, VariablesAndFile) {
       "backend: postgres\nbackend-url: postgres://h/d\nbackend-schema: s\nbackend-listen: false\n"
       "backend-max-connections: 9\nbackend-ca-file: /ca\n");
   ASSERT_EQ(outcome.exit_code, -1) << error_of(outcome);
-  EXPECT_EQ(outcome.config.sql.url, "postgres://h/d?sslrootcert=/ca&sslmode=verify-full");
+  EXPECT_EQ(outcome.config.sql.url, "dbname='d' host='h' sslmode='verify-full' sslrootcert='/ca'");
   EXPECT_EQ(outcome.config.sql.schema, "s");
   EXPECT_FALSE(outcome.config.sql.listen);
 }
 
 TEST(Backend, TlsFilesJoinTheAddress) {
-  const std::pair<std::vector<std::string>, const char*> cases[] = {
-      {{"--backend-ca-file=/c a"}, "postgres://h/d?sslrootcert=/c%20a&sslmode=verify-full"},
-      {{"--backend-ca-file=/ca", "--backend-cert-file=/c", "--backend-key-file=/k"},
-       "postgres://h/d?sslrootcert=/ca&sslcert=/c&sslkey=/k&sslmode=verify-full"},
-  };
-  for (const auto& [arguments, url] : cases) {
-    EXPECT_EQ(postgres(arguments, "postgres://h/d").config.sql.url, url);
-  }
-  EXPECT_EQ(postgres({"--backend-ca-file=/ca"}, "postgres://h/d?sslmode=verify-ca").config.sql.url,
-            "postgres://h/d?sslmode=verify-ca&sslrootcert=/ca");
-  EXPECT_EQ(postgres({"--backend-ca-file=/c'a"}, "host=h").config.sql.url,
-            "host=h sslrootcert='/c\\'a' sslmode='verify-full'");
-  EXPECT_EQ(postgres({"--backend-cert-file=/c", "--backend-key-file=/k"},
-                     "host=h sslrootcert=/ca sslmode=verify-ca")
+  EXPECT_EQ(postgres({"--backend-ca-file=/c'a"}, "postgres://h?sslmode=verify-ca").config.sql.url,
+            "host='h' sslmode='verify-ca' sslrootcert='/c\\'a'");
+  EXPECT_EQ(postgres({"--backend-cert-file=/c", "--backend-key-file=/k"}, "host=h sslrootcert=/ca")
                 .config.sql.url,
-            "host=h sslrootcert=/ca sslmode=verify-ca sslcert='/c' sslkey='/k'");
+            "host='h' sslcert='/c' sslkey='/k' sslmode='verify-full' sslrootcert='/ca'");
+  const base::MysqlDsn dsn =
+      with_backend({"--endpoint=mysql://", "--cert-file=/c", "--key-file=/k"}).config.sql.mysql;
+  EXPECT_EQ(dsn.servers.at(0).name() + dsn.cert_file + dsn.key_file, "127.0.0.1:3306/c/k");
 }
 
 TEST(Backend, Sqlite) {

@@ -1,4 +1,4 @@
-// Parsing and extending PostgreSQL connection strings.
+// Parsing and writing PostgreSQL connection strings.
 #include "shim/config/conninfo.h"
 
 #include <gtest/gtest.h>
@@ -32,7 +32,7 @@ TEST(Conninfo, ErrorsDoNotContainThePassword) {
         "password=x hunter=y", "postgres://u:hunter%@h", "postgres://u:hunter%00@h",
         "postgres://u:hunter@[::1", "postgres://u:hunter@[::1]x", "postgres://u:x/?hunter=y@h",
         "postgres://h?password=x&hunter", "postgres://h?password=x&hunter=y",
-        "postgres:/u:hunter@h?port=1"}) {
+        "postgres:/u:hunter@h?port=1", "postgres://u:hunter/d"}) {
     ConninfoMap out;
     const std::string error = read_conninfo(text, out);
     EXPECT_NE(error, "") << text;
@@ -51,13 +51,9 @@ TEST(Conninfo, OnlyAnExplicitSslmodeCounts) {
   EXPECT_EQ(parsed_conninfo("postgres://h?sslmode=require")["sslmode"], "require");
 }
 
-TEST(Conninfo, AddingAParameterKeepsTheOthers) {
-  for (const char* text : {"host=h", "postgres://", "postgres://h/d?", "postgres://h/d?user=a@b",
-                           "postgres://h/d?port=1&", "postgres://u:p?x@h/d"}) {
-    ConninfoMap expected = parsed_conninfo(text);
-    expected["sslkey"] = "/a b'&@";
-    EXPECT_EQ(parsed_conninfo(with_parameter(text, "sslkey", "/a b'&@")), expected) << text;
-  }
+TEST(Conninfo, WrittenParametersAreReadBack) {
+  const ConninfoMap parameters = {{"host", ""}, {"password", "a' port=1 \\"}, {"sslkey", "/a b&@"}};
+  EXPECT_EQ(parsed_conninfo(write_conninfo(parameters)), parameters);
 }
 
 }  // namespace

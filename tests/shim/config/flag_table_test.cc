@@ -8,6 +8,7 @@
 #include <map>
 #include <set>
 
+#include "api/base/passwords.h"
 #include "shim/config/config.h"
 #include "shim/config/text.h"
 
@@ -151,7 +152,7 @@ TEST(FlagTable, FlagsThatEtcdDoesNotKnowAreUnknown) {
   for (const char* name : {"bogus", "experimental-name", "yaml:allowed-cn"}) {
     Outcome outcome = run_flag({std::string("--") + name + "=x"});
     EXPECT_EQ(outcome.exit_code, 2);
-    EXPECT_EQ(outcome.err, "flag provided but not defined: -" + std::string(name) + "\n");
+    EXPECT_EQ(outcome.err, "flag provided but not defined: -" + base::mask_flag_name(name) + "\n");
     EXPECT_TRUE(outcome.show_usage);
   }
 }

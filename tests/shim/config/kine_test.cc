@@ -24,9 +24,10 @@ TEST(Kine, ACommandLineOfKamaji) {
   ASSERT_EQ(outcome.exit_code, -1) << error_of(outcome);
   const Config& config = outcome.config;
   EXPECT_EQ(config.backend, base::Backend::kPostgres);
-  EXPECT_EQ(config.sql.url,
-            "postgres://k:pw@pg:5432/tenant_1?sslrootcert=/certs/ca.crt&sslcert=/certs/server.crt"
-            "&sslkey=/certs/server.key&sslmode=verify-full");
+  EXPECT_EQ(
+      config.sql.url,
+      "dbname='tenant_1' host='pg' password='pw' port='5432' sslcert='/certs/server.crt' "
+      "sslkey='/certs/server.key' sslmode='verify-full' sslrootcert='/certs/ca.crt' user='k'");
   EXPECT_EQ(texts_of(config.listen_client), std::vector<std::string>{"https://0.0.0.0:2399"});
   EXPECT_EQ(texts_of(config.advertise_client), std::vector<std::string>{"https://127.0.0.1:2399"});
   EXPECT_EQ(texts_of(config.listen_metrics), std::vector<std::string>{"https://0.0.0.0:9090"});
@@ -169,7 +170,7 @@ TEST(Kine, Variables) {
                           {"KINE_LOG_FORMAT", "plain"}},
                          ""});
   ASSERT_EQ(outcome.exit_code, -1) << error_of(outcome);
-  EXPECT_EQ(outcome.config.sql.url, "postgres://h/d?sslrootcert=/ca&sslmode=verify-full");
+  EXPECT_EQ(outcome.config.sql.url, "dbname='d' host='h' sslmode='verify-full' sslrootcert='/ca'");
   EXPECT_EQ(texts_of(outcome.config.listen_client), std::vector<std::string>{"http://0.0.0.0:1"});
   EXPECT_TRUE(outcome.config.log.console);
   // Without an endpoint they say nothing, and the names that old etcds read stay unknown.

@@ -52,6 +52,18 @@ TEST(Mask, HidesTheValueOfAFlagThatNamesOne) {
                                       "--discovery-user", "***"}));
 }
 
+TEST(Mask, ShowsADatabaseUrlOnlyIfItIsWellFormed) {
+  const std::pair<const char*, const char*> cases[] = {
+      {"mysql://u:p@tcp(h:3306)/k", "mysql://u:***@tcp(h:3306)/k"},
+      {"postgres://h:1/k", "postgres://h:1/k"},
+      {"host=h password=p port=1", "host=h password=*** port=1"},
+      {"sqlite:///k.db", "sqlite:///k.db"},
+      {"u:p@tcp(h:3306)/k", "***"},
+      {"postgres://u:p/k", "***"},
+      {"Server=h;Uid=u;Pwd=p", "***"}};
+  for (const auto& [url, shown] : cases) EXPECT_EQ(masked_value("ETCD_BACKEND_URL", url), shown);
+}
+
 // Whatever is said about a configuration, the password is not part of it.
 TEST(Mask, NothingThatIsLoggedHoldsAPassword) {
   const std::string secret = "Xs3cretX";

@@ -132,8 +132,7 @@ class MysqlKineTable final : public KineTable {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<KineTable>> open_kine_mysql(const std::string& url, KineUse use) {
-  KEELSON_ASSIGN_OR_RETURN(base::MysqlDsn dsn, base::parse_mysql_dsn(url));
+absl::StatusOr<std::unique_ptr<KineTable>> open_kine_mysql(base::MysqlDsn dsn, KineUse use) {
   auto table = std::make_unique<MysqlKineTable>(std::move(dsn), use);
   KEELSON_RETURN_IF_ERROR(table->connect());
   return table;

@@ -28,7 +28,7 @@ absl::StatusOr<std::unique_ptr<KineTable>> open_kine(const Endpoint& endpoint, K
                                                      const Parts& parts) {
   if (endpoint.kind == Kind::kKineSqlite) return open_kine_sqlite(endpoint.place, use, parts);
   KEELSON_CHECK(is_kine(endpoint.kind), "the endpoint is a kine database");
-  auto table = endpoint.kind == Kind::kKineMysql ? open_kine_mysql(endpoint.place, use)
+  auto table = endpoint.kind == Kind::kKineMysql ? open_kine_mysql(endpoint.mysql, use)
                                                  : open_kine_postgres(endpoint.place);
   if (!table.ok())
     return base::with_context("cannot connect to " + shown(endpoint), table.status());

@@ -99,6 +99,6 @@ absl::StatusOr<std::unique_ptr<KineTable>> open_kine(const Endpoint& endpoint, K
 absl::StatusOr<std::unique_ptr<KineTable>> open_kine_sqlite(const std::string& path, KineUse use,
                                                             const Parts& parts);
 absl::StatusOr<std::unique_ptr<KineTable>> open_kine_postgres(const std::string& url);
-absl::StatusOr<std::unique_ptr<KineTable>> open_kine_mysql(const std::string& url, KineUse use);
+absl::StatusOr<std::unique_ptr<KineTable>> open_kine_mysql(base::MysqlDsn dsn, KineUse use);
 
 }  // namespace keelson::migrate
