@@ -122,6 +122,17 @@ func TestTheServerFindsTheCopyOrRefuses(t *testing.T) {
 		harness.Must(t, s.Stop())
 		onServer(t, options, wanted)
 	})
+	t.Run("kine's search_path and another schema", func(t *testing.T) {
+		url := harness.KinePostgres(newDatabase(t))
+		query(t, harness.DatabaseOf(url), "CREATE SCHEMA k3s AUTHORIZATION keelson; CREATE TABLE k3s.kine (id integer)")
+		mustMigrate(t, snapshot, url)
+		options := withBackendURL(t, url+"&search_path=k3s")
+		expectNoStart(t, options, "the URL's search_path; there is a store in keelson")
+		onServer(t, withBackendURL(t, url+"&options=-csearch_path%3Dk3s"), wanted)
+		expectNoStart(t, options, "pass --backend-schema=keelson") // also once the copy has been served
+		options.Flags = []string{"--backend-schema=keelson"}
+		onServer(t, options, wanted)
+	})
 	t.Run("a default database of another role", func(t *testing.T) {
 		p := harness.StartPostgres(t)
 		for _, statement := range []string{"CREATE ROLE plain LOGIN PASSWORD 'p'", "CREATE DATABASE kubernetes", "CREATE DATABASE plain OWNER plain"} {

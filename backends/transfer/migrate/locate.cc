@@ -9,6 +9,7 @@
 #include "backends/sql/text.h"
 #include "backends/sqlite/sqlite_database.h"
 #include "backends/sqlite/unfinished.h"
+#include "backends/transfer/migrate/other_schemas.h"
 #include "backends/transfer/migrate/sql_place.h"
 
 namespace keelson::migrate {
@@ -172,6 +173,7 @@ absl::Status locate_database(std::string& url, const std::vector<std::string>& p
         ", which clusters with another search_path would share: pass --backend-schema, with a "
         "different name for each cluster in the database");
   }
+  KEELSON_RETURN_IF_ERROR(check_other_schemas(*own.at.session, schema));
   const std::string other = find_unserved_schema(own.at, schema);
   if (other.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError(
