@@ -113,7 +113,10 @@ func cutAtCommit(r *round) {
 
 // dropConnection loses the database's side of one connection, and tells the instance nothing.
 func dropConnection(r *round) {
-	const connections = 4 // that an instance keeps open
+	connections := 4 // that an instance keeps open
+	if r.kind == harness.MySQL {
+		connections = 3 // none listens
+	}
 	m := r.victim()
 	r.await(m.Name+" has its connections", recovery, func() error {
 		return harness.Expect(m.proxy.Connections() >= connections, "it has %d", m.proxy.Connections())
