@@ -1,11 +1,11 @@
 #include "backends/mysql/mysql_database.h"
 
 #include <algorithm>
-#include <numeric>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/mysql/mysql_session.h"
 #include "backends/sql/text.h"
@@ -22,53 +22,71 @@ std::vector<std::string> MysqlDatabase::servers() const {
   return names;
 }
 
-void MysqlDatabase::prefer(const std::string& server) {
-  for (size_t i = 0; i < options_.dsn.servers.size(); ++i) {
-    if (options_.dsn.servers[i].name() == server) preferred_ = i;
-  }
+size_t MysqlDatabase::index_of(const std::string& address) const {
+  const auto& servers = options_.dsn.servers;
+  if (servers.size() == 1) return 0;
+  const auto found = std::ranges::find(servers, address, &base::MysqlDsn::Server::name);
+  KEELSON_CHECK(found != servers.end(), "the address is one of servers()");
+  return static_cast<size_t>(found - servers.begin());
 }
 
-absl::Status MysqlDatabase::check_primary(Connection& connection) const {
-  bool primary = false;
-  KEELSON_RETURN_IF_ERROR(connection
-                              .query("SELECT 1 FROM DUAL WHERE " + dialect_.writable,
-                                     [&](const sql::Row&) { primary = true; })
-                              .status());
-  if (!primary) return sql::error(sql::kRejected, "it is a replica, or read_only is set");
+absl::StatusOr<sql::ServerRole> MysqlDatabase::read_role(Connection& connection) const {
+  sql::ServerRole server;
+  const auto replica = [&](const char* detail) {
+    server.role = sql::Role::kReplica;
+    server.detail = detail;
+    return server;
+  };
+  bool writable = false;
+  const auto read = [&](const sql::Row& row) {
+    writable = row.integer(0) != 0;
+    server.key = row.text(1);
+  };
+  KEELSON_RETURN_IF_ERROR(
+      connection.query(dialect_.expand("SELECT {writable}, {process}"), read).status());
+  if (!writable) return replica("it is a replica, or read-only");
   // MariaDB without Galera reports no UUID.
   KEELSON_ASSIGN_OR_RETURN(const std::string cluster,
                            connection.status_variable("wsrep_cluster_state_uuid"));
   if (!cluster.empty()) {
+    server.key = cluster;
     KEELSON_ASSIGN_OR_RETURN(const std::string ready, connection.status_variable("wsrep_ready"));
-    if (ready == "ON") return absl::OkStatus();
+    if (ready == "ON") return server;
     return sql::error(sql::kConnectionLost, "the Galera node has no quorum, or is still joining");
   }
-  if (!options_.dsn.check_replication) return absl::OkStatus();
+  if (!options_.dsn.check_replication) return server;
   // Replicas often lack read_only, and writing to one would start a second history.
   KEELSON_ASSIGN_OR_RETURN(const std::string sources, connection.status_variable("Slaves_running"));
-  if (sources.empty() || sources == "0") return absl::OkStatus();
-  return sql::error(sql::kRejected,
-                    "it is a replica, although read_only is not set; if it is also the primary, "
-                    "add check-replication=false to the URL");
+  if (sources.empty() || sources == "0") return server;
+  return replica(
+      "it is a replica, although read_only is not set; if it is also the primary, add "
+      "check-replication=false to the URL");
 }
 
-absl::Status MysqlDatabase::create_database(Address address) const {
-  const std::string name = sql::replaced(std::exchange(address.dsn.database, ""), {{"`", "``"}});
-  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> connection, Connection::open(address));
+absl::Status MysqlDatabase::check_primary(Connection& connection) const {
+  KEELSON_ASSIGN_OR_RETURN(const sql::ServerRole server, read_role(connection));
+  return base::to_status(server.detail, sql::kRejected);
+}
+
+absl::StatusOr<std::unique_ptr<Connection>> MysqlDatabase::open_without_database(
+    size_t index) const {
+  Address address{options_.dsn, options_.dsn.servers[index], sockets_};
+  address.dsn.database.clear();
+  return Connection::open(address);
+}
+
+absl::Status MysqlDatabase::create_database(size_t index) const {
+  const std::string name = sql::replaced(options_.dsn.database, {{"`", "``"}});
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> connection,
+                           open_without_database(index));
   KEELSON_RETURN_IF_ERROR(check_primary(*connection));
   return connection->query("CREATE DATABASE IF NOT EXISTS `" + name + "`").status();
 }
 
-absl::StatusOr<std::unique_ptr<Connection>> MysqlDatabase::open_server(size_t index,
-                                                                       bool allow_replica) const {
+absl::StatusOr<std::unique_ptr<Connection>> MysqlDatabase::open_server(size_t index) const {
   const Address address{options_.dsn, options_.dsn.servers[index], sockets_};
   absl::StatusOr<std::unique_ptr<Connection>> connection = Connection::open(address);
-  if (absl::IsNotFound(connection.status()) && options_.create_database && !has_connected_) {
-    KEELSON_RETURN_IF_ERROR(create_database(address));
-    connection = Connection::open(address);
-  }
   KEELSON_RETURN_IF_ERROR(connection.status());
-  if (!allow_replica) KEELSON_RETURN_IF_ERROR(check_primary(**connection));
   for (const auto& [name, value] : options_.dsn.variables) {
     const absl::Status status =
         (*connection)->query(absl::StrCat("SET ", name, " = ", value)).status();
@@ -81,28 +99,43 @@ absl::StatusOr<std::unique_ptr<Connection>> MysqlDatabase::open_server(size_t in
   return connection;
 }
 
-absl::StatusOr<std::unique_ptr<Connection>> MysqlDatabase::open_primary(
-    const sql::ConnectOptions& options) const {
-  const std::string& only = options.server;
+absl::StatusOr<std::unique_ptr<Connection>> MysqlDatabase::open_primary() const {
+  const auto open = [&](size_t index) -> absl::StatusOr<std::unique_ptr<Connection>> {
+    absl::StatusOr<std::unique_ptr<Connection>> connection = open_server(index);
+    if (absl::IsNotFound(connection.status()) && options_.create_database && !has_connected_) {
+      KEELSON_RETURN_IF_ERROR(create_database(index));
+      connection = open_server(index);
+    }
+    if (connection.ok()) KEELSON_RETURN_IF_ERROR(check_primary(**connection));
+    return connection;
+  };
   const auto& servers = options_.dsn.servers;
+  const size_t chosen = chosen_;
   absl::StatusCode code = sql::kConnectionLost;
   std::vector<std::string> reasons;
-  // By name after the preferred one, so instances that lose the same server choose the same.
-  const size_t first = preferred_;
-  std::vector<size_t> order(servers.size());
-  std::iota(order.begin(), order.end(), 0);
-  std::ranges::sort(order, {}, [&](size_t i) { return std::pair(i != first, servers[i].name()); });
-  for (const size_t index : order) {
-    if (!only.empty() && servers[index].name() != only) continue;
-    absl::StatusOr<std::unique_ptr<Connection>> connection =
-        open_server(index, options.allow_replica);
-    if (connection.ok() && only.empty() && index != first) preferred_ = index;
+  for (size_t index = 0; index < servers.size(); ++index) {
+    if (chosen != kNotChosen && index != chosen) continue;
+    absl::StatusOr<std::unique_ptr<Connection>> connection = open(index);
     if (connection.ok()) return connection;
     if (connection.status().code() != sql::kConnectionLost) code = sql::kRejected;
     reasons.push_back("the database server " + servers[index].name() + ": " +
                       base::error_text(connection.status()));
   }
   return sql::error(code, absl::StrJoin(reasons, "; "));
+}
+
+absl::StatusOr<sql::Contact> MysqlDatabase::contact(const std::string& address) const {
+  const size_t index = index_of(address);
+  absl::StatusOr<std::unique_ptr<Connection>> connection = open_server(index);
+  const bool has_database = !absl::IsNotFound(connection.status());
+  if (!has_database) connection = open_without_database(index);
+  KEELSON_RETURN_IF_ERROR(connection.status());
+  sql::Contact out;
+  KEELSON_ASSIGN_OR_RETURN(out.server, read_role(**connection));
+  if (!has_database) return out;
+  KEELSON_ASSIGN_OR_RETURN(
+      out.session, MysqlSession::open(dialect_, *std::move(connection), options_.limit_idle_time));
+  return out;
 }
 
 absl::Status MysqlDatabase::check_settings(Connection& connection) const {
@@ -123,8 +156,8 @@ absl::Status MysqlDatabase::check_settings(Connection& connection) const {
 
 // Later connections do not check the settings: a replica that has taken over is better than none.
 absl::StatusOr<std::unique_ptr<sql::Session>> MysqlDatabase::connect(
-    const sql::ConnectOptions& options) const {
-  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<Connection> connection, open_primary(options));
+    const sql::ConnectOptions& /*options*/) const {
+  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<Connection> connection, open_primary());
   if (!has_connected_) KEELSON_RETURN_IF_ERROR(check_settings(*connection));
   has_connected_ = true;
   return MysqlSession::open(dialect_, std::move(connection), options_.limit_idle_time);

@@ -35,24 +35,30 @@ class MysqlDatabase final : public sql::Database {
   absl::StatusOr<std::unique_ptr<sql::Session>> connect(
       const sql::ConnectOptions& options) const override;
   std::vector<std::string> servers() const override;
-  void prefer(const std::string& server) override;
+  bool has_several_primaries() const override { return !options_.dsn.check_replication; }
+  absl::StatusOr<sql::Contact> contact(const std::string& address) const override;
+  void use_server(const std::string& address) override { chosen_ = index_of(address); }
   void interrupt() override { sockets_->interrupt(); }
   void close() override { sockets_->close(); }
 
-  // To the first server that is a primary, or as `options` say.
-  absl::StatusOr<std::unique_ptr<Connection>> open_primary(
-      const sql::ConnectOptions& options = {}) const;
+  // To the server that connect() would use.
+  absl::StatusOr<std::unique_ptr<Connection>> open_primary() const;
 
  private:
-  absl::StatusOr<std::unique_ptr<Connection>> open_server(size_t index, bool allow_replica) const;
-  absl::Status create_database(Address address) const;
+  static constexpr size_t kNotChosen = SIZE_MAX;
+
+  size_t index_of(const std::string& address) const;
+  absl::StatusOr<std::unique_ptr<Connection>> open_server(size_t index) const;
+  absl::StatusOr<sql::ServerRole> read_role(Connection& connection) const;
+  absl::StatusOr<std::unique_ptr<Connection>> open_without_database(size_t index) const;
+  absl::Status create_database(size_t index) const;
   absl::Status check_primary(Connection& connection) const;
   absl::Status check_settings(Connection& connection) const;
 
   const MysqlOptions options_;
   const sql::Dialect dialect_;
   const std::shared_ptr<sql::Sockets> sockets_ = std::make_shared<sql::Sockets>();
-  mutable std::atomic<size_t> preferred_{0};  // an index of the DSN's servers
+  std::atomic<size_t> chosen_{kNotChosen};  // an index of the DSN's servers
   mutable std::atomic<bool> has_connected_{false};
 };
 

@@ -2,7 +2,6 @@
 
 #include <sys/socket.h>
 
-#include <algorithm>
 #include <chrono>
 
 #include "absl/strings/numbers.h"
@@ -84,10 +83,8 @@ absl::Status Connection::lost() const {
 }
 
 bool Connection::server_lacks_statement() const {
-  const std::vector<ServerInfo> all = servers();
-  const auto own = std::ranges::find(all, server(), &ServerInfo::name);
   std::unique_ptr<Connection> probe;
-  if (!open(own == all.end() ? conninfo_ : own->conninfo, sockets_, probe).ok()) return false;
+  if (!open(conninfo_, sockets_, probe).ok()) return false;
   probe->is_probe_ = true;
   bool lacks = false;
   const sql::Param process = int64_t{pooled_ ? 0 : server_process()};
@@ -182,17 +179,6 @@ absl::Status Connection::wait_notified(base::Duration at_most, std::vector<std::
   if (idle_ < sql::kProbeInterval) return {};
   idle_ = {};
   return command("SELECT 1");
-}
-
-std::string Connection::server() const {
-  return std::string(PQhost(handle_.get())) + ":" + PQport(handle_.get());
-}
-
-// As libpq knows them, so those from the environment and from a service file, too.
-std::vector<ServerInfo> Connection::servers() const {
-  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> used(PQconninfo(handle_.get()),
-                                                                          &PQconninfoFree);
-  return used == nullptr ? std::vector<ServerInfo>{} : each_server(used.get());
 }
 
 }  // namespace keelson::postgres

@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "api/base/clock.h"
-#include "backends/postgres/conninfo.h"
 #include "backends/sql/driver/session.h"
 #include "backends/sql/driver/sockets.h"
 
@@ -24,8 +23,8 @@ namespace keelson::postgres {
 // has moved for a while and the server, asked over another connection, is not running it.
 class Connection {
  public:
-  // Takes the first server of the conninfo that answers. kConnectionLost with the reason of each
-  // that does not. `sockets` may break the connection from another thread.
+  // REQUIRES: `conninfo` names one server. Fails with kConnectionLost.
+  // `sockets` may break the connection from another thread.
   static absl::Status open(const std::string& conninfo, std::shared_ptr<sql::Sockets> sockets,
                            std::unique_ptr<Connection>& out);
   ~Connection();
@@ -52,10 +51,6 @@ class Connection {
   int server_process() const { return PQbackendPID(handle_.get()); }
   // Says that a pooler is in between, so that any process of this role may run the statements.
   void set_pooled() { pooled_ = true; }
-  // host:port
-  std::string server() const;
-  // All that the conninfo names, if there are several.
-  std::vector<ServerInfo> servers() const;
 
   // For libpqxx. The borrower must not close or reset it.
   PGconn* handle() const { return handle_.get(); }

@@ -130,4 +130,16 @@ std::vector<ServerInfo> each_server(const PQconninfoOption* options) {
   return out;
 }
 
+// Only a connection object resolves the defaults. The invalid option stops it before the network.
+std::vector<ServerInfo> find_servers(const std::string& conninfo) {
+  const std::unique_ptr<PGconn, decltype(&PQfinish)> unconnected(
+      PQconnectStart((conninfo + " target_session_attrs=none").c_str()), &PQfinish);
+  const Options resolved(PQconninfo(unconnected.get()), &PQconninfoFree);
+  if (resolved == nullptr) return {};
+  std::vector<ServerInfo> servers = each_server(resolved.get());
+  for (ServerInfo& server : servers)
+    base::append_setting(server.conninfo, "target_session_attrs", "any");
+  return servers;
+}
+
 }  // namespace keelson::postgres

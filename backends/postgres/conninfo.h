@@ -20,11 +20,13 @@ std::string redact_connect_error(const std::string& url, std::string error);
 
 // One of several servers that a text names.
 struct ServerInfo {
-  std::string name;  // host:port, as Connection::server() has it
+  std::string name;  // host:port
   std::string conninfo;
 };
 // The same options for each of their servers alone, in their order; none if there is only one.
 // `options` end with one that has no keyword. Pure.
 std::vector<ServerInfo> each_server(const PQconninfoOption* options);
+// Likewise, with the hosts of the environment or a service file, and for servers in any role.
+std::vector<ServerInfo> find_servers(const std::string& conninfo);
 
 }  // namespace keelson::postgres

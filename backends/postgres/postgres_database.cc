@@ -86,7 +86,6 @@ absl::StatusOr<std::unique_ptr<sql::Session>> PostgresDatabase::connect(
   where.key_head = with_schema(kKeyHead, options_.schema);
   where.idle_limit = options_.idle_limit;
   where.load_limit = options_.idle_limit == "0" ? "0" : kLoadLimit;
-  where.connect = options;
   where.stateless = !options_.listen;
   where.listen = options.listen && options_.listen;
   where.must_be_own = options_.listen && !own_sessions_.load();
@@ -99,8 +98,15 @@ std::vector<std::string> PostgresDatabase::servers() const {
   return primary_->names();
 }
 
-void PostgresDatabase::prefer(const std::string& server) {
-  primary_->prefer(server);
+absl::StatusOr<sql::Contact> PostgresDatabase::contact(const std::string& address) const {
+  PostgresSession::Where where;
+  where.schema = options_.schema;
+  where.stateless = true;
+  return PostgresSession::contact(dialect_, std::move(where), *primary_, address, sockets_);
+}
+
+void PostgresDatabase::use_server(const std::string& address) {
+  primary_->use(address);
 }
 
 }  // namespace keelson::postgres

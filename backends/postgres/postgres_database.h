@@ -40,7 +40,8 @@ class PostgresDatabase final : public sql::Database {
   absl::StatusOr<std::unique_ptr<sql::Session>> connect(
       const sql::ConnectOptions& options) const override;
   std::vector<std::string> servers() const override;
-  void prefer(const std::string& server) override;
+  absl::StatusOr<sql::Contact> contact(const std::string& address) const override;
+  void use_server(const std::string& address) override;
   void interrupt() override { sockets_->interrupt(); }
   // A connection that is being made ends by libpq's connect_timeout.
   void close() override { sockets_->close(); }

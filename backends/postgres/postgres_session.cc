@@ -62,11 +62,29 @@ absl::StatusOr<std::unique_ptr<sql::Session>> PostgresSession::open(
     const std::shared_ptr<sql::Sockets>& sockets) {
   std::unique_ptr<Connection> connection;
   ServerFacts facts;
-  KEELSON_RETURN_IF_ERROR(primary.connect(sockets, connection, facts, where.connect));
+  KEELSON_RETURN_IF_ERROR(primary.connect(sockets, connection, facts));
   std::unique_ptr<PostgresSession> session(
       new PostgresSession(dialect, std::move(where), std::move(connection)));
   KEELSON_RETURN_IF_ERROR(session->prepare_session(facts, primary, sockets));
   return session;
+}
+
+absl::StatusOr<sql::Contact> PostgresSession::contact(
+    const sql::Dialect& dialect, Where where, Primary& primary, const std::string& address,
+    const std::shared_ptr<sql::Sockets>& sockets) {
+  KEELSON_CHECK(where.stateless, "a few reads need no settings");
+  std::unique_ptr<Connection> connection;
+  ServerFacts facts;
+  KEELSON_RETURN_IF_ERROR(primary.contact(address, sockets, connection, facts));
+  sql::Contact out{{.key = std::to_string(facts.started_at)}, nullptr};
+  if (facts.recovering) {
+    out.server.role = sql::Role::kReplica;
+    out.server.detail = kInRecovery;
+  } else if (facts.read_only) {
+    out.server.role = sql::Role::kReadOnlyPrimary;
+  }
+  out.session.reset(new PostgresSession(dialect, std::move(where), std::move(connection)));
+  return out;
 }
 
 absl::Status PostgresSession::prepare_session(const ServerFacts& facts, Primary& primary,

@@ -23,15 +23,18 @@ class PostgresSession final : public sql::Session {
     std::string key_head;  // the statement kKeyHead of postgres_database.cc
     // How long a transaction may be idle, and one that reads one state; "0": as long as it likes.
     std::string idle_limit, load_limit;
-    sql::ConnectOptions connect;
     bool listen = false;
     bool stateless = false;    // also without a pooler that shows
     bool must_be_own = false;  // refuse a pooler that pools transactions
   };
-  // kRejected if no server can be written to, or the pooler is unsuitable.
+  // kRejected if the server is a standby, or the pooler is unsuitable.
   static absl::StatusOr<std::unique_ptr<sql::Session>> open(
       const sql::Dialect& dialect, Where where, Primary& primary,
       const std::shared_ptr<sql::Sockets>& sockets);
+  // As sql::Database::contact().
+  static absl::StatusOr<sql::Contact> contact(const sql::Dialect& dialect, Where where,
+                                              Primary& primary, const std::string& address,
+                                              const std::shared_ptr<sql::Sockets>& sockets);
 
   absl::StatusOr<int64_t> run(std::string_view sql, sql::Params params, sql::RowFn row) override;
   absl::Status begin(sql::Isolation isolation) override;

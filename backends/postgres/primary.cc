@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/postgres/settings.h"
 
@@ -9,95 +12,82 @@ namespace keelson::postgres {
 
 namespace {
 
-absl::Status ask(Connection& connection, ServerFacts& out) {
-  const std::string text = "SELECT pg_is_in_recovery(), pg_backend_pid(), ";
-  return connection.query(text + std::string(kSuitable), {}, [&](const sql::Row& row) {
-    out.recovering = row.integer(0) != 0;
-    out.pooled = row.integer(1) != connection.server_process();
-    out.suitable = row.integer(2) != 0;
-  });
-}
+constexpr char kStartedAt[] =
+    "SELECT CAST(date_part('epoch', pg_postmaster_start_time()) * 1000000 AS BIGINT)";
 
-absl::Status open(const std::string& conninfo, const std::shared_ptr<sql::Sockets>& sockets,
-                  std::unique_ptr<Connection>& out, ServerFacts& facts) {
-  facts = {};
-  std::unique_ptr<Connection> connection;
-  absl::Status error = Connection::open(conninfo, sockets, connection);
-  if (error.ok()) error = ask(*connection, facts);
-  if (facts.pooled) connection->set_pooled();
-  if (error.ok()) out = std::move(connection);
-  return error;
+absl::Status ask(Connection& connection, ServerFacts& out) {
+  const std::string text = absl::StrCat(kStartedAt, ", pg_is_in_recovery(), pg_backend_pid(), ",
+                                        "current_setting('default_transaction_read_only') = 'on', ",
+                                        std::string(kSuitable));
+  KEELSON_RETURN_IF_ERROR(connection.query(text, {}, [&](const sql::Row& row) {
+    out.started_at = row.integer(0);
+    out.recovering = row.integer(1) != 0;
+    out.pooled = row.integer(2) != connection.server_process();
+    out.read_only = row.integer(3) != 0;
+    out.suitable = row.integer(4) != 0;
+  }));
+  // Proxies keep a query on the primary if it has a volatile function, as only the first one does.
+  bool same = false;
+  KEELSON_RETURN_IF_ERROR(connection.query(
+      kStartedAt, {}, [&](const sql::Row& row) { same = row.integer(0) == out.started_at; }));
+  if (same) return absl::OkStatus();
+  return sql::error(
+      sql::kRejected,
+      "a proxy sends some statements to a standby: turn its load balancing off, in "
+      "Pgpool-II with load_balance_mode, or connect to the database servers directly");
 }
 
 }  // namespace
 
-std::vector<ServerInfo> Primary::known() const {
-  std::scoped_lock lock(mutex_);
-  return servers_;
-}
-
-void Primary::learn(std::vector<ServerInfo> servers, const std::string& found) {
-  std::stable_partition(servers.begin(), servers.end(),
-                        [&](const ServerInfo& server) { return server.name == found; });
-  std::scoped_lock lock(mutex_);
-  servers_ = std::move(servers);
+Primary::Primary(const std::string& url) : url_(url), conninfo_(make_conninfo(url)) {
+  if (conninfo_.ok()) servers_ = find_servers(*conninfo_);
+  if (servers_.empty()) servers_.push_back({"", conninfo_.value_or("")});
 }
 
 std::vector<std::string> Primary::names() const {
   std::vector<std::string> out;
-  for (const ServerInfo& server : known()) out.push_back(server.name);
+  if (servers_.size() == 1) return out;
+  for (const ServerInfo& server : servers_) out.push_back(server.name);
   return out;
 }
 
-absl::Status Primary::connect(const std::shared_ptr<sql::Sockets>& sockets,
-                              std::unique_ptr<Connection>& out, ServerFacts& facts,
-                              const sql::ConnectOptions& options) {
-  if (!conninfo_.ok()) return sql::error(sql::kRejected, base::error_text(conninfo_.status()));
-  const std::vector<ServerInfo> servers = known();
-  const auto named = std::ranges::find(servers, options.server, &ServerInfo::name);
-  absl::Status status = named == servers.end() ? find(sockets, out, facts)
-                                               : open(named->conninfo, sockets, out, facts);
-  if (status.ok() && facts.recovering && !options.allow_replica) status = sql::not_writable_error();
-  if (status.ok()) return status;
-  return sql::error(status.code(), redact_connect_error(url_, base::error_text(status)));
+const ServerInfo& Primary::server_named(const std::string& name) const {
+  const auto found = std::ranges::find(servers_, name, &ServerInfo::name);
+  KEELSON_CHECK(found != servers_.end(), "the name is one of names()");
+  return *found;
 }
 
-absl::Status Primary::find(const std::shared_ptr<sql::Sockets>& sockets,
-                           std::unique_ptr<Connection>& out, ServerFacts& facts) {
-  std::vector<ServerInfo> servers = known();
+absl::Status Primary::contact(const std::string& name, const std::shared_ptr<sql::Sockets>& sockets,
+                              std::unique_ptr<Connection>& out, ServerFacts& facts) const {
+  if (!conninfo_.ok()) return sql::error(sql::kRejected, base::error_text(conninfo_.status()));
+  facts = {};
+  std::unique_ptr<Connection> connection;
+  absl::Status status = Connection::open(server_named(name).conninfo, sockets, connection);
+  if (status.ok()) status = ask(*connection, facts);
+  if (!status.ok())
+    return sql::error(status.code(), redact_connect_error(url_, base::error_text(status)));
+  if (facts.pooled) connection->set_pooled();
+  out = std::move(connection);
+  return absl::OkStatus();
+}
+
+absl::Status Primary::connect(const std::shared_ptr<sql::Sockets>& sockets,
+                              std::unique_ptr<Connection>& out, ServerFacts& facts) const {
+  const ServerInfo* chosen = chosen_;
   absl::StatusCode code = sql::kConnectionLost;
-  std::string reasons;
-  auto refuse = [&](const std::string& reason) {
-    reasons.append(reasons.empty() ? "" : "; ").append(reason);
-  };
-  auto refuse_standby = [&](const std::string& name) {
-    code = sql::kRejected;
-    refuse("the database server " + name + " is in recovery and cannot be written to");
-  };
-  std::string asked;
-  if (servers.empty()) {
-    // The first one that answers, and the names of all.
-    if (absl::Status error = open(*conninfo_, sockets, out, facts); !error.ok()) return error;
-    servers = out->servers();
-    asked = out->server();
-    if (!facts.recovering) {
-      learn(std::move(servers), asked);
-      return {};
-    }
-    refuse_standby(asked);
-  }
-  for (const ServerInfo& server : servers) {
+  std::vector<std::string> reasons;
+  for (const ServerInfo& server : servers_) {
+    if (chosen != nullptr && &server != chosen) continue;
+    absl::Status status = contact(server.name, sockets, out, facts);
+    if (status.ok() && !facts.recovering) return status;
     out.reset();
-    if (server.name == asked) continue;
-    const absl::Status error = open(server.conninfo, sockets, out, facts);
-    if (error.ok() && !facts.recovering) {
-      learn(servers, server.name);
-      return {};
-    }
-    error.ok() ? refuse_standby(server.name) : refuse(base::error_text(error));
+    if (status.code() != sql::kConnectionLost) code = sql::kRejected;
+    const char* space = server.name.empty() ? "" : " ";
+    reasons.push_back(
+        status.ok() ? absl::StrCat("the database server", space, server.name, ": ", kInRecovery)
+                    : base::error_text(status));
   }
-  out.reset();
-  return sql::error(code, reasons);
+  return sql::error(code, absl::StrJoin(reasons, "; "));
 }
 
 }  // namespace keelson::postgres

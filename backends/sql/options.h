@@ -8,6 +8,7 @@
 
 #include "api/base/clock.h"
 #include "api/base/digest.h"
+#include "api/base/file.h"
 #include "api/base/log.h"
 #include "api/base/metrics.h"
 #include "api/base/random.h"
@@ -35,9 +36,11 @@ struct SqlOptions {
   // its address. The time doubles while the silence lasts.
   base::Duration reconnect_after = std::chrono::seconds(10);
   // After a failover, for the other instances to confirm that they lost nothing.
-  base::Duration witness_timeout = std::chrono::seconds(10);
+  base::Duration witness_timeout = std::chrono::milliseconds(2500);
   // Between checks for a second primary, if the URL names several servers; else six times this.
   base::Duration survey_interval = std::chrono::seconds(5);
+  // For the position file (position_file.h). Created if it is missing. "": there is no such file.
+  std::string data_dir;
   // Reading the log pauses while more bytes than this wait to be applied. 0: never.
   size_t max_unapplied_bytes = 0;
 
@@ -47,6 +50,7 @@ struct SqlOptions {
 
 // All outlive the log.
 struct SqlRuntime {
+  base::FileSystem& files;
   base::Digests& digests;
   base::Clock& clock;
   base::Threads& threads;

@@ -6,9 +6,9 @@
 #include "backends/sql/log/log_loop.h"
 #include "backends/sql/log/member.h"
 #include "backends/sql/log/notification_loop.h"
+#include "backends/sql/log/position_saver.h"
 #include "backends/sql/log/watchdog.h"
 #include "backends/sql/tables/schema.h"
-#include "backends/sql/tables/store_copies.h"
 
 namespace keelson::sql {
 namespace {
@@ -87,17 +87,26 @@ class SqlLog final : public backends::Log, public backends::SharedDatabase {
                  reader_, writer_}};
   Barrier barrier_{env_, progress_, queue_};
   NotificationLoop notifications_{env_, progress_, queue_, registry_};
+  PositionSaver position_saver_{env_, progress_};
   Watchdog watchdog_{env_, progress_, listener_, barrier_};
 };
 
 absl::StatusOr<std::unique_ptr<Session>> SqlLog::open_tables() {
-  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<Session> session,
-                           connect_to_store(*database_, env_.logger));
+  SavedPosition saved = position_saver_.read();
+  KEELSON_ASSIGN_OR_RETURN(const Choice choice, survey_.choose_first_server(saved));
+  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<Session> session, database_->connect({}));
   KEELSON_RETURN_IF_ERROR(refuse_kine(*session));
   KEELSON_RETURN_IF_ERROR(prepare_schema(*session, env_.random));
   KEELSON_ASSIGN_OR_RETURN(cluster_, read_cluster_id(*session));
-  survey_.set_cluster(cluster_);
-  guard_.set_cluster(cluster_);
+  if (saved.memory.cluster == cluster_) {
+    guard_.set_saved_position(saved.position);
+    progress_.set_bumped(saved.bumped);
+  } else {
+    saved.memory = {};
+    saved.memory.cluster = cluster_;
+  }
+  progress_.change_memory([&](Memory& memory) { memory = saved.memory; });
+  guard_.expect(choice);
   return session;
 }
 
@@ -121,6 +130,7 @@ absl::Status SqlLog::start(backends::LogListener& listener) {
   listener_.report_available(registry_.member());
   loop_.start(std::move(session));
   maintenance_.serve(listener);
+  position_saver_.start();
   watchdog_.start();
   if (database_->exclusive()) return absl::OkStatus();
   barrier_.start();
@@ -133,13 +143,16 @@ void SqlLog::stop() {
   if (!std::exchange(running_, false)) return maintenance_.stop();
   watchdog_.enter(Watchdog::Phase::kDraining);
   notifications_.request_stop();
+  survey_.request_stop();
   loop_.stop();
+  position_saver_.stop();
   if (spill_ != nullptr) spill_->stop();
   barrier_.stop();
   watchdog_.enter(Watchdog::Phase::kFinishing);
   maintenance_.stop();
-  survey_.stop();
+  survey_.join();
   notifications_.join();
+  database_->interrupt();  // ends the probes of silent servers
   watchdog_.enter(Watchdog::Phase::kStopped);
 
   listener_.refuse_expired();

@@ -4,6 +4,7 @@
 //
 //   driver/  what an engine implements: Database, Session and Dialect
 //   tables/  the schema and the statements, the same for every engine
+//   choice/  which of several database servers to use
 //   crypt/   encryption at rest
 //   log/     the components that this class connects, and their threads
 #pragma once

@@ -3,10 +3,12 @@
 package failover
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -105,6 +107,45 @@ func revision(t *testing.T, instance *harness.Server) (out int64) {
 		return err
 	})
 	return out
+}
+
+func put(t *testing.T, instance *harness.Server, value string) {
+	t.Helper()
+	client := harness.MustValue(instance.Client())(t)
+	defer client.Close()
+	harness.Eventually(t, func() error {
+		_, err := client.Put(t.Context(), "key", value)
+		return err
+	})
+}
+
+// read gives "" if the key is missing or the read fails.
+func read(t *testing.T, instance *harness.Server, options ...clientv3.OpOption) string {
+	client := harness.MustValue(instance.Client())(t)
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	defer cancel()
+	response, err := client.Get(ctx, "key", options...)
+	if err != nil || len(response.Kvs) == 0 {
+		return ""
+	}
+	return string(response.Kvs[0].Value)
+}
+
+// expectValue fails if the first value that the instance serves is another.
+func expectValue(t *testing.T, instance *harness.Server, wanted string) {
+	t.Helper()
+	var found string
+	harness.Await(t, "the key can be read", func() bool { found = read(t, instance); return found != "" })
+	harness.Must(t, harness.Expect(found == wanted, "the value is %q instead of %q", found, wanted))
+}
+
+func expectRefusal(t *testing.T, instance *harness.Server, phrases ...string) {
+	t.Helper()
+	err := instance.Start()
+	for _, phrase := range phrases {
+		harness.Must(t, harness.Expect(err != nil && strings.Contains(err.Error(), phrase), "the start does not say %q: %v", phrase, err))
+	}
 }
 
 func awaitTimelines(t *testing.T, instance *harness.Server, backups string, wanted int) {

@@ -1,12 +1,9 @@
 package failover
 
 import (
-	"context"
-	"errors"
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
 	"keelson/compat/harness"
 )
@@ -48,30 +45,8 @@ func (c *copies) copy(from, to int) {
 // write puts a value through an instance that knows only that server.
 func (c *copies) write(server int, value string) {
 	instance := harness.Start(c.t, c.options(server))
-	client := harness.MustValue(instance.Client())(c.t)
-	harness.MustValue(client.Put(c.t.Context(), "key", value))(c.t)
-	harness.Must(c.t, errors.Join(client.Close(), instance.Stop()))
-}
-
-// read gives "" if the key is missing or the read fails.
-func (c *copies) read(instance *harness.Server) string {
-	client := harness.MustValue(instance.Client())(c.t)
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
-	defer cancel()
-	response, err := client.Get(ctx, "key")
-	if err != nil || len(response.Kvs) == 0 {
-		return ""
-	}
-	return string(response.Kvs[0].Value)
-}
-
-// expect fails if the first value that the instance serves is another.
-func (c *copies) expect(instance *harness.Server, wanted string) {
-	c.t.Helper()
-	var found string
-	harness.Await(c.t, "the key can be read", func() bool { found = c.read(instance); return found != "" })
-	harness.Must(c.t, harness.Expect(found == wanted, "the value is %q instead of %q", found, wanted))
+	put(c.t, instance, value)
+	harness.Must(c.t, instance.Stop())
 }
 
 func (c *copies) command(arguments ...string) (string, error) {
@@ -86,21 +61,22 @@ func TestAFormerPrimaryLosesToANewerCopy(t *testing.T) {
 	c.copy(0, 1)
 	c.write(1, "new")
 	c.copy(1, 2)
-	c.expect(harness.Start(t, c.options(0, 2)), "new")
+	expectValue(t, harness.Start(t, c.options(0, 2)), "new")
 }
 
-func TestTheLaterOfTwoTakeoversWins(t *testing.T) {
+// The later of two takeovers won, by the clocks of the two servers.
+func TestTheOperatorDecidesBetweenTwoTakeovers(t *testing.T) {
 	c := startCopies(t, 3)
 	c.write(0, "old")
 	c.copy(0, 1)
 	c.copy(0, 2)
 	c.write(1, "earlier")
 	c.write(2, "later")
-	for _, options := range []harness.Options{c.options(1, 2), c.options(2, 1)} {
-		instance := harness.Start(t, options)
-		c.expect(instance, "later")
-		harness.Must(t, instance.Stop())
-	}
+	instance := harness.PrepareForTest(t, c.options(2, 1))
+	expectRefusal(t, instance, "each taken over without the other", "keelson bump-revision")
+	harness.MustValue(c.command("bump-revision", "--backend-url="+c.url(1)))(t)
+	harness.Must(t, instance.Start())
+	expectValue(t, instance, "earlier")
 }
 
 func TestOnlyAnOperatorFallsBackToAFormerPrimary(t *testing.T) {
@@ -117,12 +93,12 @@ func TestOnlyAnOperatorFallsBackToAFormerPrimary(t *testing.T) {
 	c.servers[1].Kill()
 	harness.Must(t, instance.AwaitLog("a former primary", harness.Timeout))
 	harness.Must(t, c.servers[1].Start())
-	c.expect(instance, "new")
+	expectValue(t, instance, "new")
 
 	before := revision(t, instance)
 	c.servers[1].Kill()
 	harness.MustValue(c.command("bump-revision", "--backend-url="+c.url(0, 1)))(t)
-	c.expect(instance, "old")
+	expectValue(t, instance, "old")
 	harness.Must(t, harness.Expect(revision(t, instance) > before, "the revision went back"))
 }
 
@@ -136,7 +112,7 @@ func TestSubcommandsChooseTheServerAsInstancesDo(t *testing.T) {
 		file := "sqlite:" + copied.Dir + "/data/keelson.sqlite"
 		harness.MustValue(c.command("migrate", "--from="+url, "--to="+file))(t)
 		instance := harness.Start(t, copied)
-		c.expect(instance, "new")
+		expectValue(t, instance, "new")
 		harness.Must(t, instance.Stop())
 		if out, err := c.command("migrate", "--from="+file, "--to="+url); err == nil {
 			t.Errorf("a second store was created: %s", out)
@@ -144,14 +120,35 @@ func TestSubcommandsChooseTheServerAsInstancesDo(t *testing.T) {
 	}
 }
 
-func TestAStoreThatWasCreatedBesideAnUnreachableOneIsReported(t *testing.T) {
+func TestNoStoreIsCreatedWhileAServerIsUnreachable(t *testing.T) {
 	c := startCopies(t, 2)
 	c.write(1, "real")
 	c.servers[1].Kill()
-	instance := harness.Start(t, c.options(0, 1))
-	harness.Must(t, instance.AwaitLog("some database servers are unreachable", harness.Timeout))
+	instance := harness.PrepareForTest(t, c.options(0, 1))
+	expectRefusal(t, instance, "omit it from the URL once")
 	harness.Must(t, c.servers[1].Start())
+	harness.Must(t, instance.Start())
+	expectValue(t, instance, "real")
+
+	c.write(0, "in another store")
 	harness.Must(t, instance.AwaitLog("with another cluster ID", harness.Timeout))
-	err := instance.Restart()
-	harness.Must(t, harness.Expect(err != nil && strings.Contains(err.Error(), "hold different stores"), "the start: %v", err))
+	harness.Must(t, instance.Stop())
+	expectRefusal(t, instance, "hold different stores")
+}
+
+// It gives the tables a new creation time, as a restore from a dump does.
+func TestOptimizeTableCausesNoBump(t *testing.T) {
+	c := startCopies(t, 1)
+	optimize := func() {
+		harness.MustValue(c.servers[0].Exec(c.database, "DO SLEEP(1); OPTIMIZE TABLE keelson_identity"))(t)
+	}
+	first, second := harness.Start(t, c.options(0)), harness.Start(t, c.options(0))
+	optimize()
+	harness.Must(t, second.Restart())
+	harness.Must(t, first.Stop())
+	put(t, second, "value")
+	harness.Must(t, second.Stop())
+	optimize()
+	harness.Must(t, second.Start())
+	expectNoBump(t, second)
 }

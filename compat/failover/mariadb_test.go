@@ -2,9 +2,10 @@ package failover
 
 import (
 	"context"
-	"strings"
 	"testing"
 	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"keelson/compat/harness"
 )
@@ -67,14 +68,16 @@ func TestTwoPrimariesAreReported(t *testing.T) {
 		return harness.MustValue(old.Metric("keelson_sql_other_primaries"))(t) == 1
 	})
 
-	client := harness.MustValue(old.Client())(t)
-	defer client.Close()
-	harness.MustValue(client.Put(t.Context(), "key", "only on the old primary"))(t)
+	put(t, old, "only on the old primary")
 
-	// An instance that cannot reach the old primary takes the store to the new one, and the other one follows.
-	p.startInstance("new", harness.MySQLURL(p.database, p.replica.Port))
-	harness.Await(t, "the instance follows the newer primary", func() bool { return revision(t, old) > bump })
+	// An instance that cannot reach the old primary takes the store to the new one.
+	put(t, p.startInstance("new", harness.MySQLURL(p.database, p.replica.Port)), "on the new primary")
 	harness.Must(t, old.AwaitLog("another database server also accepts writes", harness.Timeout))
+	harness.Must(t, old.AwaitLog("keelson bump-revision", harness.Timeout))
+	awaitUnready(t, old)
+	harness.Must(t, harness.Expect(read(t, old, clientv3.WithSerializable()) == "only on the old primary", "its write is gone"))
+	p.exec(p.primary, "SET GLOBAL read_only = ON")
+	expectValue(t, old, "on the new primary")
 }
 
 // A former primary was rebuilt, and is writable and empty.
@@ -88,8 +91,7 @@ func TestNoStoreIsCreatedBesideAnExistingOne(t *testing.T) {
 	options := harness.Options{Kind: harness.MySQL, Database: harness.MySQLURL(harness.DatabaseOf(url), empty.Port, full.Port)}
 	harness.Must(t, harness.Start(t, options).Stop())
 	harness.MustValue(full.Exec("mysql", "SET GLOBAL read_only = ON"))(t)
-	err := harness.PrepareForTest(t, options).Start()
-	harness.Must(t, harness.Expect(err != nil && strings.Contains(err.Error(), "the writable one has no store"), "the start: %v", err))
+	expectRefusal(t, harness.PrepareForTest(t, options), "only replicas have the store")
 	tables := harness.MustValue(empty.Exec(harness.DatabaseOf(url), "SHOW TABLES"))(t)
 	harness.Must(t, harness.Expect(tables == "", "the empty server has got %s", tables))
 }

@@ -19,6 +19,7 @@ func startPatroni(t *testing.T, synchronous bool) pair {
 	p.primary = harness.StartPatroni(t, "first", options)
 	p.primary.Await(t, "SELECT pg_is_in_recovery()", "f")
 	p.replica = harness.StartPatroni(t, "second", options)
+	p.replica.Await(t, "SELECT pg_is_in_recovery()", "t")
 	p.primary.Await(t, "SELECT sync_state FROM pg_stat_replication WHERE state = 'streaming'",
 		map[bool]string{true: "sync", false: "async"}[synchronous])
 	return p

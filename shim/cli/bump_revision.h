@@ -1,4 +1,5 @@
-// keelson bump-revision: for a rollback of an SQL database that the servers cannot detect.
+// keelson bump-revision: for a rollback or a failover of an SQL database that the servers cannot
+// judge by themselves.
 #pragma once
 
 #include "absl/status/status.h"

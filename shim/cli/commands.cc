@@ -111,7 +111,8 @@ constexpr Command kCommands[] = {
      .usage = "--backend-url URL [flags]",
      .description = "Skips revisions and marks the earlier ones as compacted, so that clients list "
                     "again. Servers do that by themselves when they detect a failover or a "
-                    "restore. On PostgreSQL and MySQL, servers may be running.",
+                    "restore. It also makes this database server the one that instances use, if "
+                    "they cannot tell. On PostgreSQL and MySQL, servers may be running.",
      .flags = kBumpFlags,
      .handler = run_bump_revision},
     {.path = "encryption", .summary = "Manage encryption at rest", .usage = "COMMAND [flags]"},

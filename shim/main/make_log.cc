@@ -48,16 +48,18 @@ absl::StatusOr<LogPtr> make_native(const Startup& startup, const Runtime& runtim
                           runtime.logger, runtime.metrics, &key_manager, std::move(connect)});
 }
 
+// With a database server, it may not be set or exist yet.
+std::string sql_data_dir(const Startup& startup) {
+  return startup.config.data_dir.empty() ? startup.config.name + ".etcd" : startup.config.data_dir;
+}
+
 values::SpillOptions spill_options(const Startup& startup) {
   values::SpillOptions out;
   out.directory = startup.flags().text("value-cache-dir");
   if (out.directory.empty() && startup.backend().has_files()) {
     out.directory = base::folder_of(startup.config.sql.url);
   } else if (out.directory.empty()) {
-    // Nothing else needs a data directory with a database server, so it may not be set or exist
-    // yet.
-    out.directory =
-        startup.config.data_dir.empty() ? startup.config.name + ".etcd" : startup.config.data_dir;
+    out.directory = sql_data_dir(startup);
     out.create_directory = true;
   }
   out.directory_in_memory = os::on_tmpfs(out.directory);
@@ -72,6 +74,7 @@ LogPtr make_sql(const Startup& startup, const Runtime& runtime, crypt::KeyManage
   log_options.name = startup.config.name;
   log_options.peer_urls = startup.peer_urls;
   log_options.client_urls = startup.client_urls();
+  log_options.data_dir = sql_data_dir(startup);
   // What the log holds cannot be followed any further, and nothing may be acknowledged any more.
   log_options.fatal = [](const std::string&) { _exit(1); };
   // Checkpoints of SQLite hold up its one writer, so they are small.
@@ -89,8 +92,8 @@ LogPtr make_sql(const Startup& startup, const Runtime& runtime, crypt::KeyManage
   database = sql::with_timing(std::move(database), timing, runtime.clock, runtime.logger);
   return sql::make_sql_log(
       std::move(log_options), std::move(database),
-      sql::SqlRuntime{runtime.digests, runtime.clock, runtime.threads, runtime.random,
-                      runtime.logger, runtime.metrics, &key_manager},
+      sql::SqlRuntime{runtime.files, runtime.digests, runtime.clock, runtime.threads,
+                      runtime.random, runtime.logger, runtime.metrics, &key_manager},
       std::make_unique<values::SpillWriter>(
           spill_options(startup),
           values::SpillParts{runtime.files, runtime.clock, runtime.logger, runtime.metrics}));

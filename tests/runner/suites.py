@@ -107,7 +107,7 @@ SUITES = [
     Suite("monitoring", 45, packages=("prometheus", "prometheus-alertmanager"), parallel=4),
     Suite("interop", 35, targets=("interop_server",)),
     Suite("kill", 15, ("etcd",)),
-    Suite("sql", 280, packages=("pgbouncer",), parallel=4, targets=("installed", "backends_contract_test")),
+    Suite("sql", 280, packages=("pgbouncer", "pgpool2"), parallel=4, targets=("installed", "backends_contract_test")),
     Suite("failover", 150, ("kube-apiserver", "informer"), packages=VENV),
     Suite("migrate", 130, (*ETCD_CLI, "kine", "kube-apiserver")),
     Suite("adopt", 40, ("etcd", "etcd-3.6"), parallel=6),

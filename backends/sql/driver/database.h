@@ -2,20 +2,38 @@
 // engine has to provide.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "api/base/status.h"
 #include "backends/sql/driver/dialect.h"
 #include "backends/sql/driver/session.h"
 
 namespace keelson::sql {
 
 struct ConnectOptions {
-  bool listen = false;         // for Session::wait_for_notifications()
-  std::string server = "";     // only this one of Database::servers()
-  bool allow_replica = false;  // with `server`
+  bool listen = false;  // for Session::wait_for_notifications()
+};
+
+enum class Role : uint8_t {
+  kPrimary,
+  kReadOnlyPrimary,  // has the newest data, but rejects writes
+  kReplica,          // or any server on which nothing proves a read to be current
+};
+
+struct ServerRole {
+  Role role = Role::kPrimary;
+  std::string key = "";     // equal for all addresses of one server or Galera cluster; "": unknown
+  std::string detail = "";  // why it counts as a replica
+};
+
+struct Contact {
+  ServerRole server;
+  std::unique_ptr<Session> session;  // null if the server lacks the database
 };
 
 // Thread-safe. Must outlive its sessions.
@@ -29,13 +47,20 @@ class Database {
   // Whether sessions can wait for notifications.
   virtual bool notifies() const { return false; }
 
-  // Connects to a primary; of several servers, the last one that was found is tried first. Fails if
-  // its settings are unsafe. Errors contain no password.
+  // Connects to the server of use_server(), and before that to the first primary. Fails on a
+  // replica, or if the settings are unsafe. Errors contain no password.
   virtual absl::StatusOr<std::unique_ptr<Session>> connect(const ConnectOptions& options) const = 0;
-  // The names of the servers, if the URL has several. Complete once connect() has succeeded.
+
+  // The addresses of the URL, if it has several. Its only one is "" in the methods below.
   virtual std::vector<std::string> servers() const { return {}; }
-  // Makes connect() try this one first.
-  virtual void prefer(const std::string& /*server*/) {}
+  // Whether the operator has declared that the servers all accept writes and replicate them.
+  virtual bool has_several_primaries() const { return false; }
+  // Connects to that server for a few reads, whatever its role and its settings.
+  virtual absl::StatusOr<Contact> contact(const std::string& /*address*/) const {
+    KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<Session> session, connect({}));
+    return Contact{{}, std::move(session)};
+  }
+  virtual void use_server(const std::string& /*address*/) {}
 
   // Breaks all connections, so that their statements fail with kConnectionLost.
   virtual void interrupt() {}

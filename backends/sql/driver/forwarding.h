@@ -68,7 +68,11 @@ class ForwardingDatabase : public Database {
     return inner_->connect(options);
   }
   std::vector<std::string> servers() const override { return inner_->servers(); }
-  void prefer(const std::string& server) override { inner_->prefer(server); }
+  bool has_several_primaries() const override { return inner_->has_several_primaries(); }
+  absl::StatusOr<Contact> contact(const std::string& address) const override {
+    return inner_->contact(address);
+  }
+  void use_server(const std::string& address) override { inner_->use_server(address); }
   void interrupt() override { inner_->interrupt(); }
   void close() override { inner_->close(); }
 

@@ -102,6 +102,9 @@ std::nullopt_t Barrier::fail(const absl::Status& status) {
 std::optional<Index> Barrier::read_last_index() {
   const bool new_session = session_ == nullptr;
   if (new_session) {
+    // An attempt could block this thread for seconds after another server has taken over.
+    if (progress_.is_silent(env_.clock.now()) && progress_.memory().home_away_since)
+      return std::nullopt;
     absl::StatusOr<std::unique_ptr<Session>> session = env_.database.connect({});
     if (!session.ok()) return fail(session.status());
     session_ = *std::move(session);
@@ -110,12 +113,13 @@ std::optional<Index> Barrier::read_last_index() {
   const Position position = progress_.position();
   const absl::StatusOr<Head> head = read_head(*session_, position);
   if (!head.ok() || head->process != progress_.server_process()) {
-    // Only the log thread can verify a server, and its connection may still lead to the old one.
-    if (head.ok() && new_session) queue_.request({.reconnect = true});
+    // The log thread's connection may still lead to the old server.
+    if (head.ok() && new_session) progress_.request_survey();
     return fail(head.ok() ? other_server_error() : head.status());
   }
   failed_before_ = false;
   progress_.note_contact(env_.clock.now());
+  if (progress_.superseded()) return std::nullopt;
   const bool ahead = head->at.seq > position.seq;
   if (!head->same_history || ahead) queue_.request({.read = true});
   // Either empty batches follow, or another history whose beginning is truncated.

@@ -6,6 +6,7 @@
 
 #include "api/base/status.h"
 #include "backends/sql/tables/loader.h"
+#include "backends/sql/tables/log_check.h"
 #include "backends/sql/tables/log_table.h"
 #include "backends/sql/tables/schema.h"
 
@@ -14,8 +15,6 @@ namespace keelson::sql {
 namespace {
 
 constexpr base::Duration kRecheckInterval = std::chrono::seconds(1);
-// If the URL's only address leads to a former primary for this long, that is taken to be intended.
-constexpr base::Duration kFailbackDelay = std::chrono::seconds(30);
 
 // The instances that were live when the newest heartbeat was written.
 absl::StatusOr<std::vector<InstanceRow>> last_live_instances(Session& session) {
@@ -51,14 +50,19 @@ HistoryGuard::HistoryGuard(const Environment& env, Progress& progress)
           "keelson_sql_last_revision_bump_timestamp_seconds",
           "Time of the last revision bump by any instance or operator, or 0 if there was none.")) {}
 
+void HistoryGuard::expect(const Choice& choice) {
+  address_ = choice.server.address;
+  process_ = choice.server.identity.process;
+  at_home_ = choice.at_home;
+  claimed_ = false;
+}
+
 absl::StatusOr<bool> HistoryGuard::check(Session& session, const Instance& instance) {
   KEELSON_ASSIGN_OR_RETURN(const ServerIdentity server, session.identify());
   KEELSON_ASSIGN_OR_RETURN(const ClusterId cluster, read_cluster_id(session));
-  if (cluster != cluster_ && cluster != ClusterId()) {
-    return error(kConnectionLost,
-                 "the database server holds a store with another cluster ID; if that is intended, "
-                 "restart this instance");
-  }
+  if (process_ == 0) process_ = server.process;
+  if (server.process != process_ || cluster != progress_.memory().cluster)
+    return other_server_error();
   KEELSON_ASSIGN_OR_RETURN(Plan planned, plan(session, server, instance));
   absl::Status written;
   if (planned.changed) {
@@ -74,6 +78,7 @@ absl::StatusOr<bool> HistoryGuard::check(Session& session, const Instance& insta
     // Reads go on, as they do whenever the database takes no writes.
     if (written.code() != kNoWrites) KEELSON_RETURN_IF_ERROR(written);
   }
+  claimed_ = claimed_ || written.ok();
   const ServerRecord& record = planned.record;
   if (written.ok() && (!record.witnesses.empty() || planned.bump == Bump::kUndecided)) return false;
   warn_if_postponed(planned, written);
@@ -83,8 +88,8 @@ absl::StatusOr<bool> HistoryGuard::check(Session& session, const Instance& insta
                       : absl::OkStatus();
   next_check_.reset();
   if (!written.ok() || record.due_bump != 0) next_check_ = env_.clock.now() + kRecheckInterval;
-  if (written.ok()) adopt(server, record);
-  progress_.set_server({server, epoch_, append_error_.ok()});
+  if (written.ok()) adopt(record);
+  progress_.set_server({server, address_, append_error_.ok()});
   return true;
 }
 
@@ -93,57 +98,56 @@ absl::StatusOr<HistoryGuard::Plan> HistoryGuard::plan(Session& session,
                                                       const ServerIdentity& server,
                                                       const Instance& instance) {
   KEELSON_ASSIGN_OR_RETURN(const ServerRecord stored, read_server_record(session));
-  if (is_superseded(server, stored)) {
-    return error(kConnectionLost,
-                 "the connection leads to a former primary that still accepts writes; stop that "
-                 "server, or to give up the newer data, run `keelson bump-revision` on it");
-  }
-  // Once per epoch, since this instance may be unable to reach that server.
-  if (!server.group.empty() && !server_.empty() && stored.server != server.id &&
-      stored.epoch > std::max(epoch_, std::exchange(followed_epoch_, stored.epoch))) {
-    return error(kConnectionLost, "the other instances have moved to another node");
-  }
   KEELSON_ASSIGN_OR_RETURN(const bool lost, has_lost_history(session, stored, instance));
   // A bump that this instance has not seen is already above its revisions.
-  const bool healed = stored.bumped >= seen_bumped_ + kDefaultBump;
+  const bool healed = stored.bumped >= progress_.bumped() + kDefaultBump;
   unhealed_loss_ = (unhealed_loss_ || lost) && !healed;
   Plan out{stored};
-  if (stored.server == server.id && stored.due_bump == 0 && !unhealed_loss_) return out;
+  const std::optional<int64_t> epoch = epoch_to_take(server, stored);
+  if (!epoch && stored.due_bump == 0 && !unhealed_loss_) return out;
 
   ServerRecord& record = out.record;
   KEELSON_ASSIGN_OR_RETURN(const int64_t now, session.query_integer("SELECT {now}"));
   KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> last_live, last_live_instances(session));
-  const bool moved = !stored.server.empty() && stored.server != server.id;
+  bool moved = epoch && !stored.server.empty() && stored.server != server.id;
+  if (moved && stored.names(server)) {  // the tables were rebuilt, or loaded from a dump
+    KEELSON_ASSIGN_OR_RETURN(const bool unchanged, is_as_it_was_left(session));
+    moved = !unchanged;
+  }
   if (moved || unhealed_loss_) {
-    const int64_t lost_bumps = std::max<int64_t>(0, seen_bumped_ - stored.bumped);
+    const int64_t lost_bumps = std::max<int64_t>(0, progress_.bumped() - stored.bumped);
     record.due_bump = std::max(stored.due_bump, lost_bumps + bump_amount(stored, now));
     record.witnesses.clear();
   }
-  if (stored.server != server.id || (unhealed_loss_ && stored.epoch < epoch_)) {
-    record.server = server.id;
-    record.epoch = next_epoch(std::max(stored.epoch, epoch_), now);
-    record.changed_at = now;
-    if (record.created_at == 0) record.created_at = now;
-  }
+  if (epoch) record.take_over(server, {*epoch, now});
   const bool provable = stored.due_bump == 0 || !stored.witnesses.empty();
   if (moved && provable && !unhealed_loss_ && !env_.database.exclusive() &&
       std::ranges::all_of(last_live, supports_bump)) {
     for (const InstanceRow& each : last_live) record.witnesses.push_back(each.id);
-    record.due_at = now + env_.options.witness_timeout / std::chrono::milliseconds(1);
+    record.due_at = now + kLiveMilliseconds;
   }
 
   // An instance that never saw the old server proves nothing, and a restarted one never will.
-  bool confirmed = !server_.empty() && std::erase(record.witnesses, env_.instance) != 0;
+  bool confirmed = has_served_ && std::erase(record.witnesses, env_.instance) != 0;
   if (!server.group.empty() && confirm_by_heartbeats(last_live, now, record)) confirmed = true;
   const bool replaces_witness = std::ranges::any_of(last_live, [&](const InstanceRow& each) {
     return each.member == static_cast<int64_t>(instance.member.value()) &&
            std::ranges::count(record.witnesses, each.id) != 0;
   });
   if (confirmed && record.witnesses.empty()) record.due_bump = record.due_at = 0;
-  if (now >= record.due_at || replaces_witness) record.witnesses.clear();
+  if (has_waited_for_witnesses(record) || replaces_witness) record.witnesses.clear();
   if (record.due_bump != 0 && record.witnesses.empty()) out.bump = decide_bump(last_live, now);
   out.changed = out.bump == Bump::kNow || record != stored;
   return out;
+}
+
+// While the database stands still, as Galera does for seconds after a failure, nobody can confirm.
+bool HistoryGuard::has_waited_for_witnesses(const ServerRecord& record) {
+  constexpr base::Duration kMaxStep = std::chrono::milliseconds(250);
+  const base::MonotonicTime now = env_.clock.now();
+  if (wait_.takeover != record.takeover()) wait_ = {record.takeover(), now};
+  wait_.counted += std::min(now - std::exchange(wait_.last_look, now), kMaxStep);
+  return wait_.counted >= env_.options.witness_timeout;
 }
 
 // The row of an older release may come from a dump, so only a new heartbeat postpones the bump.
@@ -155,28 +159,40 @@ HistoryGuard::Bump HistoryGuard::decide_bump(std::vector<InstanceRow> instances,
     return now - each.heartbeat_age > *bump_due_since_;
   };
   if (std::ranges::any_of(instances, lives)) return Bump::kPostponed;
-  const bool silent =
-      std::chrono::milliseconds(now - *bump_due_since_) >= env_.options.witness_timeout;
-  return silent ? Bump::kNow : Bump::kUndecided;
+  return now - *bump_due_since_ >= kLiveMilliseconds ? Bump::kNow : Bump::kUndecided;
 }
 
 absl::StatusOr<bool> HistoryGuard::has_lost_history(Session& session, const ServerRecord& record,
                                                     const Instance& instance) const {
-  KEELSON_ASSIGN_OR_RETURN(const Head head,
-                           read_head(session, instance.position.value_or(Position())));
-  if (!instance.position) return false;
-  if (instance.diverged || !head.same_history || record.epoch < epoch_) return true;
-  // The others went on after a failover without this instance, and the evidence is truncated.
-  return !head.hash_compared && record.epoch != epoch_ && record.due_bump == 0;
+  const std::optional<Position> known = instance.position ? instance.position : saved_position_;
+  KEELSON_ASSIGN_OR_RETURN(const Head head, read_head(session, known.value_or(Position())));
+  if (!known) return false;
+  KEELSON_ASSIGN_OR_RETURN(History history, compare_history(session, env_.digests, *known, head));
+  if (history == History::kOther) {
+    const absl::Status intact = check_batch(session, env_.digests, known->seq).status();
+    if (absl::IsDataLoss(intact)) env_.fatal(intact);
+    KEELSON_RETURN_IF_ERROR(intact);
+  }
+  // Nothing is appended while a bump is due, so the truncation preceded the takeover.
+  if (history == History::kUnknown && record.due_bump != 0) history = History::kSame;
+  return instance.diverged || may_have_lost_writes(history, progress_.memory().takeover,
+                                                   record.takeover(), !instance.position);
 }
 
-bool HistoryGuard::is_superseded(const ServerIdentity& server, const ServerRecord& record) const {
-  if (server_.empty() || server.id == server_) return false;
-  if (record.server != server.id || record.epoch > epoch_) return false;
-  // With several servers, the current one may only be restarting, and the other was nobody's
-  // choice.
-  return !env_.database.servers().empty() ||
-         env_.clock.now() - progress_.last_contact() < kFailbackDelay;
+// A clean stop removes an instance's row, so no other has been using this server.
+absl::StatusOr<bool> HistoryGuard::is_as_it_was_left(Session& session) const {
+  if (has_served_ || !saved_position_) return false;
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> instances, read_instances(session));
+  KEELSON_ASSIGN_OR_RETURN(const Head head, read_head(session, *saved_position_));
+  return instances.empty() && head.at == *saved_position_;
+}
+
+std::optional<int64_t> HistoryGuard::epoch_to_take(const ServerIdentity& server,
+                                                   const ServerRecord& stored) const {
+  // Instances on different Galera nodes would otherwise take over in turn, without end.
+  if (claimed_ && !server.group.empty() && !stored.names(server)) return std::nullopt;
+  return takeover_epoch(progress_.memory().takeover, stored.takeover(), stored.server == server.id,
+                        at_home_);
 }
 
 absl::Status HistoryGuard::carry_out(Session& session, Plan& plan) {
@@ -195,7 +211,8 @@ void HistoryGuard::report(const Plan& plan, int64_t amount) {
                                : "the database may have lost writes in a failover or a restore; "
                                  "bumped the revision",
                 {"amount", amount}, {"server", plan.record.server});
-  } else if (plan.changed && plan.record.due_bump == 0 && !server_.empty()) {
+  } else if (plan.changed && plan.record.due_bump == 0 && has_served_ &&
+             !plan.record.names(progress_.server().identity)) {
     KEELSON_LOG(env_.logger, kInfo, "the database has failed over without losing a write",
                 {"server", plan.record.server});
   }
@@ -211,19 +228,19 @@ void HistoryGuard::warn_if_postponed(const Plan& plan, const absl::Status& writt
   if (warnings_.is_due(message, env_.clock.now())) KEELSON_LOG(env_.logger, kError, message);
 }
 
-void HistoryGuard::adopt(const ServerIdentity& server, const ServerRecord& record) {
-  server_ = server.id;
-  epoch_ = record.epoch;
+void HistoryGuard::adopt(const ServerRecord& record) {
+  at_home_ = has_served_ = true;
+  progress_.change_memory([&](Memory& memory) { memory.settle(address_, record.takeover()); });
 }
 
 void HistoryGuard::on_load(const ServerRecord& record) {
   last_bump_seconds_.set(record.bumped_at / 1000);
-  seen_bumped_ = record.bumped;
+  progress_.set_bumped(record.bumped);
 }
 
 void HistoryGuard::on_bump(int64_t bumped) {
-  if (bumped <= seen_bumped_) return;  // it was in the loaded record
-  seen_bumped_ = bumped;
+  if (bumped <= progress_.bumped()) return;  // it was in the loaded record
+  progress_.set_bumped(bumped);
   last_bump_seconds_.set(env_.clock.wall().since_epoch / std::chrono::seconds(1));
 }
 

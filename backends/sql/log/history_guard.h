@@ -25,7 +25,10 @@ class HistoryGuard {
  public:
   HistoryGuard(const Environment& env, Progress& progress);
 
-  void set_cluster(ClusterId cluster) { cluster_ = cluster; }
+  // What the instance had read before this start.
+  void set_saved_position(const Position& position) { saved_position_ = position; }
+  // From now on check() accepts only that server.
+  void expect(const Choice& choice);
 
   struct Instance {
     MemberId member;
@@ -41,7 +44,9 @@ class HistoryGuard {
   const absl::Status& append_error() const { return append_error_; }
 
   // Whether the record has other bumps than this instance's state.
-  bool has_other_bumps(const ServerRecord& record) const { return record.bumped != seen_bumped_; }
+  bool has_other_bumps(const ServerRecord& record) const {
+    return record.bumped != progress_.bumped();
+  }
   // For the record that belongs to a loaded state.
   void on_load(const ServerRecord& record);
   // For a bump in the log, with the counter of its batch.
@@ -50,6 +55,11 @@ class HistoryGuard {
  private:
   // kPostponed: an instance of an older release is live. kUndecided: one may be.
   enum class Bump : uint8_t { kNone, kNow, kUndecided, kPostponed };
+  struct WitnessWait {
+    Takeover takeover;
+    base::MonotonicTime last_look;
+    base::Duration counted{0};
+  };
   struct Plan {
     ServerRecord record;
     bool changed = false;
@@ -60,24 +70,31 @@ class HistoryGuard {
                             const Instance& instance);
   absl::StatusOr<bool> has_lost_history(Session& session, const ServerRecord& record,
                                         const Instance& instance) const;
+  absl::StatusOr<bool> is_as_it_was_left(Session& session) const;
+  bool has_waited_for_witnesses(const ServerRecord& record);
   Bump decide_bump(std::vector<InstanceRow> instances, int64_t now);
-  bool is_superseded(const ServerIdentity& server, const ServerRecord& record) const;
+  std::optional<int64_t> epoch_to_take(const ServerIdentity& server,
+                                       const ServerRecord& stored) const;
   absl::Status carry_out(Session& session, Plan& plan);
   void report(const Plan& plan, int64_t amount);
   void warn_if_postponed(const Plan& plan, const absl::Status& written);
-  void adopt(const ServerIdentity& server, const ServerRecord& record);
+  void adopt(const ServerRecord& record);
 
   const Environment& env_;
   Progress& progress_;
   base::Counter& bumps_;
   base::Gauge& last_bump_seconds_;
-  std::string server_;  // the last one that was verified
-  ClusterId cluster_;
-  int64_t epoch_ = 0;
-  int64_t followed_epoch_ = 0;  // the last one for which it gave way to another node of a group
+  std::optional<Position> saved_position_;
+  // Of the chosen server.
+  std::string address_;
+  int64_t process_ = 0;  // 0: not known yet
+  bool at_home_ = false;
+  bool claimed_ = false;  // the record has named it since it was chosen
+
+  WitnessWait wait_;
+  bool has_served_ = false;                // on any server
   std::optional<int64_t> bump_due_since_;  // on the database's clock
   Repeated warnings_;
-  int64_t seen_bumped_ = 0;  // ServerRecord::bumped, as of this instance's state
   bool unhealed_loss_ = false;
   std::optional<base::MonotonicTime> next_check_;
   absl::Status append_error_;

@@ -10,24 +10,17 @@ namespace keelson::sql {
 namespace {
 
 constexpr base::Duration kTurnRetryInterval = std::chrono::milliseconds(100);
+// Each attempt connects to every server of the URL.
+constexpr base::Duration kReconnectInterval = std::chrono::milliseconds(250);
 // While the database takes no writes.
 constexpr base::Duration kLeaseResetInterval = std::chrono::seconds(1);
 constexpr base::Duration kNewSessionInterval = std::chrono::seconds(5);
 
 }  // namespace
 
-absl::Status LogLoop::move_to_newest_primary(std::unique_ptr<Session>& session) const {
-  if (env_.database.servers().empty()) return absl::OkStatus();
-  const std::optional<std::string> server = deps_.survey.find_newest_primary();
-  if (!server) return absl::OkStatus();
-  env_.database.prefer(*server);
-  session.reset();
-  KEELSON_ASSIGN_OR_RETURN(session, env_.database.connect({}));
-  return absl::OkStatus();
-}
-
 void LogLoop::start(std::unique_ptr<Session> session) {
   session_ = std::move(session);
+  deps_.progress.set_connected(true);
   thread_ = env_.threads.start("sql-log", [this] { run(); });
 }
 
@@ -41,22 +34,32 @@ void LogLoop::run() {
     const ProposalQueue::Requests requests =
         deps_.queue.wait(std::max(base::Duration(0), next_read_ - env_.clock.now()));
     if (requests.stop) break;
-    if (requests.reconnect) session_.reset();
+    if (requests.reconnect) disconnect();
+    verify_again_ = verify_again_ || requests.verify;
     const bool was_connected = session_ != nullptr;
     if (try_turn(requests.read)) continue;
     next_read_ = {};
     // A broken connection is replaced at once, but proposals must not hurry further attempts.
-    if (!was_connected || session_ != nullptr) deps_.queue.sleep(kTurnRetryInterval);
+    if (session_ != nullptr) {
+      deps_.queue.sleep(kTurnRetryInterval);
+    } else if (!was_connected) {
+      deps_.queue.sleep(kReconnectInterval);
+    }
   }
   while (session_ != nullptr && try_turn(false) && !deps_.queue.empty()) {
   }
+  disconnect();
+}
+
+void LogLoop::disconnect() {
   session_.reset();
+  deps_.progress.set_connected(false);
 }
 
 bool LogLoop::try_turn(bool read_now) {
   if (session_ == nullptr && !reconnect()) return false;
   const absl::Status status = take_turn(read_now);
-  if (status.ok()) return !deps_.in_flight.batch;
+  if (status.ok()) return !deps_.in_flight.batch && !deps_.progress.superseded();
   if (env_.database.exclusive()) {
     // After a failed write or sync, the contents of a local file are unknown.
     env_.fatal(status);
@@ -66,22 +69,21 @@ bool LogLoop::try_turn(bool read_now) {
   if (losses_.is_due(text, env_.clock.now())) {
     KEELSON_LOG(env_.logger, kWarn, "lost the connection to the database", {"error", text});
   }
-  session_.reset();
+  disconnect();
   return false;
 }
 
+absl::Status LogLoop::connect() {
+  KEELSON_ASSIGN_OR_RETURN(const Choice choice, deps_.survey.choose_server());
+  deps_.guard.expect(choice);
+  KEELSON_ASSIGN_OR_RETURN(session_, env_.database.connect({}));
+  verified_ = false;
+  return absl::OkStatus();
+}
+
 bool LogLoop::reconnect() {
-  absl::StatusOr<std::unique_ptr<Session>> session = env_.database.connect({});
-  absl::Status status = session.status();
-  // All servers of a group accept writes, but the instances should agree on one. And the last
-  // attempt may have reached a server that must not be used.
-  if (status.ok() && (!verified_ || !deps_.progress.server().identity.group.empty()))
-    status = move_to_newest_primary(*session);
-  if (status.ok()) {
-    session_ = *std::move(session);
-    verified_ = false;
-    return true;
-  }
+  const absl::Status status = connect();
+  if (status.ok()) return true;
   const std::string text = base::error_text(status);
   if (connect_errors_.is_due(text, env_.clock.now())) {
     KEELSON_LOG(env_.logger, kWarn, "cannot reach the database", {"error", text});
@@ -94,7 +96,8 @@ absl::Status LogLoop::take_turn(bool read_now) {
   Session& session = *session_;
   LogReader& reader = deps_.reader;
   const bool reconnected = !verified_;
-  if (reconnected || session.renew_if_expired() || deps_.guard.recheck_due(env_.clock.now())) {
+  if (std::exchange(verify_again_, false) || reconnected || session.renew_if_expired() ||
+      deps_.guard.recheck_due(env_.clock.now())) {
     KEELSON_RETURN_IF_ERROR(reader.verify_server(session));
     KEELSON_RETURN_IF_ERROR(reader.catch_up(session));
     verified_ = true;
@@ -103,7 +106,12 @@ absl::Status LogLoop::take_turn(bool read_now) {
     KEELSON_LOG(env_.logger, kInfo, "reconnected to the database", {"seq", reader.position().seq});
     connect_errors_.end();
     losses_.end();
+    deps_.progress.set_connected(true);
     report_available();
+  }
+  if (deps_.progress.superseded()) {
+    deps_.listener.report_unavailable();
+    return reader.catch_up(session);  // the choice depends on all that this server has
   }
   if (deps_.in_flight.batch) KEELSON_RETURN_IF_ERROR(deps_.writer.resolve(session));
   if (deps_.in_flight.batch) return absl::OkStatus();
@@ -127,6 +135,7 @@ void LogLoop::on_no_writes() {
   // No lease may expire while none can be renewed.
   if (now >= next_lease_reset_) {
     next_lease_reset_ = now + kLeaseResetInterval;
+    if (!env_.database.servers().empty()) deps_.progress.request_survey();
     report_available();
   }
   // A session keeps the read-only setting that its role had when it began.

@@ -15,14 +15,14 @@ namespace keelson::sql {
 class LogLoop {
  public:
   struct Dependencies {
-    const Progress& progress;
+    Progress& progress;
     ProposalQueue& queue;
     ListenerProxy& listener;
     const InFlight& in_flight;
     Encryption& encryption;
-    const HistoryGuard& guard;
+    HistoryGuard& guard;
     const InstanceRegistry& registry;
-    const ServerSurvey& survey;
+    ServerSurvey& survey;
     LogReader& reader;
     LogWriter& writer;
   };
@@ -39,8 +39,8 @@ class LogLoop {
   bool try_turn(bool read_now);
   absl::Status take_turn(bool read_now);
   bool reconnect();
-  // If the URL has several servers, replaces `session` with one on that with the newest history.
-  absl::Status move_to_newest_primary(std::unique_ptr<Session>& session) const;
+  absl::Status connect();
+  void disconnect();
   void on_no_writes();
   void report_available() { deps_.listener.report_available(deps_.registry.member()); }
 
@@ -48,6 +48,7 @@ class LogLoop {
   const Dependencies deps_;
   std::unique_ptr<Session> session_;
   bool verified_ = true;  // the server of `session_`
+  bool verify_again_ = false;
   Repeated connect_errors_, losses_;
   base::MonotonicTime next_read_;
   base::MonotonicTime next_lease_reset_, next_session_;  // while the database takes no writes

@@ -7,6 +7,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "api/base/check.h"
 #include "api/base/status.h"
+#include "backends/sql/tables/log_check.h"
 #include "backends/sql/tables/log_table.h"
 #include "backends/state/engine/extensions.h"
 
@@ -109,8 +110,13 @@ absl::StatusOr<LogReader::Reload> LogReader::read_log(Session& session, int64_t 
 absl::StatusOr<LogReader::Reload> LogReader::deliver(Session& session, const LogRow& row,
                                                      std::string_view stored) {
   if (row.first_index != position_.next_index ||
-      row.after.hash != chain_hash(env_.digests, position_.hash, row.id, row.first_index, stored))
-    return Reload::kDiverged;
+      row.after.hash != chain_hash(env_.digests, position_.hash, row.id, row.first_index, stored)) {
+    const absl::StatusOr<bool> intact = check_batch(session, env_.digests, row.after.seq);
+    if (absl::IsDataLoss(intact.status())) env_.fatal(intact.status());
+    KEELSON_RETURN_IF_ERROR(intact.status());
+    // If that cannot be told, a checkpoint has replaced the batch.
+    return *intact ? Reload::kDiverged : Reload::kTruncated;
+  }
   std::optional<Batch>& in_flight = deps_.in_flight.batch;
   // The writer has fenced its batch off with an empty one.
   if (in_flight && in_flight->id == row.id && row.entries == 0)

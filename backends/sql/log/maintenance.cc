@@ -83,10 +83,11 @@ base::Duration Maintenance::run_round() {
   std::string_view task = "connect";
   const auto round = [&]() -> absl::StatusOr<base::Duration> {
     has_connected_ = true;
-    if (session_ == nullptr) {
+    const bool new_session = session_ == nullptr;
+    if (new_session) {
       KEELSON_ASSIGN_OR_RETURN(session_, env_.database.connect({}));
     }
-    session_->renew_if_expired();
+    if (new_session || session_->renew_if_expired()) KEELSON_RETURN_IF_ERROR(check_server());
     task = "heartbeat";
     KEELSON_RETURN_IF_ERROR(heartbeat_if_due());
     return listener == nullptr ? kRoundInterval : maintain(*listener, task);
@@ -96,13 +97,23 @@ base::Duration Maintenance::run_round() {
   return delay.value_or(kRoundInterval);
 }
 
+absl::Status Maintenance::check_server() {
+  KEELSON_ASSIGN_OR_RETURN(const int64_t process, session_->query_integer("SELECT {process}"));
+  return process == deps_.progress.server_process() ? absl::OkStatus() : other_server_error();
+}
+
 absl::Status Maintenance::heartbeat_if_due() {
   const base::MonotonicTime now = env_.clock.now();
   if (now < next_heartbeat_ && !deps_.registry.has_unseen_announcement()) return absl::OkStatus();
   // After a failover, HistoryGuard needs the heartbeats as they were on the old server.
-  KEELSON_ASSIGN_OR_RETURN(const int64_t process, session_->query_integer("SELECT {process}"));
-  if (process != deps_.progress.server_process()) return other_server_error();
+  KEELSON_RETURN_IF_ERROR(check_server());
   next_heartbeat_ = now + kHeartbeatInterval;
+  // Another process may have taken over, and be waiting for this instance as a witness.
+  KEELSON_ASSIGN_OR_RETURN(const ServerRecord record, read_server_record(*session_));
+  if (record.takeover() != deps_.progress.memory().takeover) {
+    deps_.queue.request({.verify = true});
+    deps_.progress.request_survey();
+  }
   return deps_.registry.heartbeat(*session_, deps_.progress.position().seq);
 }
 

@@ -22,7 +22,7 @@ namespace keelson::sql {
 class Maintenance {
  public:
   struct Dependencies {
-    const Progress& progress;
+    Progress& progress;
     ProposalQueue& queue;
     Encryption& encryption;
     Reencryption& reencryption;
@@ -47,6 +47,7 @@ class Maintenance {
   void run();
   // Returns the time until the next round.
   base::Duration run_round();
+  absl::Status check_server();
   absl::Status heartbeat_if_due();
   absl::StatusOr<base::Duration> maintain(backends::LogListener& listener, std::string_view& task);
   void on_error(std::string_view task, const absl::Status& status);

@@ -14,6 +14,7 @@ void ProposalQueue::push(std::vector<backends::Proposal> proposals, base::Monoto
 void ProposalQueue::request(Requests requests) {
   const base::Lock lock(mutex_);
   requests_.read |= requests.read;
+  requests_.verify |= requests.verify;
   requests_.reconnect |= requests.reconnect;
   requests_.stop |= requests.stop;
   if (std::exchange(waiting_, false) || requests.stop) wake_.notify_one();
@@ -21,7 +22,7 @@ void ProposalQueue::request(Requests requests) {
 
 ProposalQueue::Requests ProposalQueue::wait(base::Duration timeout) {
   base::Lock lock(mutex_);
-  if (queue_.empty() && !requests_.read && !requests_.reconnect && !requests_.stop) {
+  if (queue_.empty() && requests_ == Requests()) {
     waiting_ = true;
     lock.wait_for(wake_, timeout,
                   [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !waiting_; });

@@ -21,8 +21,10 @@ class ProposalQueue {
  public:
   struct Requests {
     bool read = false;       // the log may have batches that are not read yet
-    bool reconnect = false;  // new connections lead to another server
+    bool verify = false;     // the server's record or identity has changed
+    bool reconnect = false;  // another server is to be used
     bool stop = false;       // stays set
+    friend bool operator==(const Requests&, const Requests&) = default;
   };
 
   void push(std::vector<backends::Proposal> proposals, base::MonotonicTime now);

@@ -2,71 +2,133 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_join.h"
-#include "backends/sql/tables/store_copies.h"
 
 namespace keelson::sql {
 
-ServerSurvey::ServerSurvey(const Environment& env, const Progress& progress, ProposalQueue& queue)
+namespace {
+constexpr base::Duration kUrgentSurveyInterval = std::chrono::milliseconds(400);
+}  // namespace
+
+ServerSurvey::ServerSurvey(const Environment& env, Progress& progress, ProposalQueue& queue)
     : env_(env),
       progress_(progress),
       queue_(queue),
       other_primaries_(env.metrics.gauge(
           "keelson_sql_other_primaries",
-          "Number of other database servers that accept writes to a copy of this store.")) {}
+          "Number of other database servers that accept writes to a copy of this store.")),
+      chooser_(env.database, {env.digests, env.clock, env.threads}) {}
+
+absl::StatusOr<Choice> ServerSurvey::choose_first_server(SavedPosition& saved) {
+  const base::Lock lock(mutex_);
+  return chooser_.choose_at_start(saved.memory, saved.position, env_.logger);
+}
+
+absl::StatusOr<Choice> ServerSurvey::choose_server() {
+  const base::Lock lock(mutex_);
+  Choice choice = choose(std::nullopt);
+  if (choice.action != Choice::Action::kUse) return error(kConnectionLost, choice.reason);
+  env_.database.use_server(choice.server.address);
+  // The other threads may be waiting for the old server.
+  if (choice.server.identity.process != progress_.server_process()) env_.database.interrupt();
+  progress_.set_superseded(false);
+  return choice;
+}
+
+Choice ServerSurvey::choose(const std::optional<Observation>& in_use) {
+  // Read first, so that no observation is older than the memory.
+  Memory memory = progress_.memory();
+  Choice choice = chooser_.choose(memory, progress_.position(), in_use);
+  progress_.change_memory([&](Memory& current) {
+    memory.home = current.home;
+    memory.takeover = current.takeover;
+    current = memory;
+  });
+  // A server that is merely silent may go on as soon as it responds.
+  const bool contested = std::ranges::any_of(chooser_.observations(), [&](const Observation& each) {
+    return each.cluster == memory.cluster && each.takeover.epoch >= memory.takeover.epoch &&
+           each.takeover != memory.takeover;
+  });
+  if (choice.action != Choice::Action::kUse) progress_.set_superseded(contested || in_use);
+  return choice;
+}
 
 void ServerSurvey::start() {
-  thread_ = env_.threads.start("sql-survey", [this] {
-    const int factor = env_.database.servers().empty() ? 6 : 1;
-    while (waiter_.sleep(factor * env_.options.survey_interval)) survey();
-  });
+  thread_ = env_.threads.start("sql-survey", [this] { run(); });
 }
 
-void ServerSurvey::stop() {
-  waiter_.stop();
-  thread_.reset();
-}
-
-std::optional<std::string> ServerSurvey::find_newest_primary() const {
-  std::vector<StoreCopy> copies = find_writable_copies(env_.database, waiter_);
-  std::erase_if(copies, [&](const StoreCopy& each) { return each.cluster != cluster_; });
-  if (copies.empty()) return std::nullopt;
-  const auto oldest = std::ranges::min_element(copies, {}, &StoreCopy::rank);
-  const auto newest = std::ranges::max_element(copies, {}, &StoreCopy::rank);
-  // Among equals, Database::connect() has made a choice that all instances share.
-  if (!newest->recorded && newest->epoch == oldest->epoch) return std::nullopt;
-  return newest->server;
+void ServerSurvey::run() {
+  const base::Duration interval =
+      (env_.database.servers().empty() ? 6 : 1) * env_.options.survey_interval;
+  base::MonotonicTime next = env_.clock.now() + interval;
+  while (waiter_.sleep(kUrgentSurveyInterval)) {
+    const bool urgent = progress_.take_survey_request() || progress_.superseded() || is_silent() ||
+                        progress_.memory().home_away_since;
+    if (!urgent && env_.clock.now() < next) continue;
+    next = env_.clock.now() + interval;
+    survey();
+  }
 }
 
 void ServerSurvey::survey() {
-  std::vector<StoreCopy> others = find_writable_copies(env_.database, waiter_);
-  const VerifiedServer own = progress_.server();
-  std::erase_if(
-      others, [&](const StoreCopy& each) { return each.identity.process == own.identity.process; });
-  const auto used_epoch = [&](const StoreCopy& each) {
-    return each.recorded && each.cluster == cluster_ ? each.epoch : -1;
-  };
-  const auto best = std::ranges::max_element(others, {}, used_epoch);
-  if (best != others.end() && used_epoch(*best) > own.epoch) {
-    KEELSON_LOG(env_.logger, kWarn, "other instances use another database server; following them",
-                {"server", best->server});
-    env_.database.prefer(best->server);
-    queue_.request({.reconnect = true});
+  const base::Lock lock(mutex_);
+  if (!progress_.connected()) {
+    other_primary_since_.reset();
+    return other_primaries_.set(0);
   }
-  std::erase_if(others, [&](const StoreCopy& each) {
-    return !own.identity.group.empty() && each.identity.group == own.identity.group;
-  });
-  // A single sighting may be this instance's own server, just after a restart or a failover.
-  const bool confirmed = std::exchange(suspected_, !others.empty()) && suspected_;
+  const VerifiedServer own = progress_.server();
+  std::optional<Observation> in_use;
+  if (!is_silent()) {
+    const Memory memory = progress_.memory();
+    in_use.emplace();
+    in_use->address = own.address;
+    in_use->server.key = own.identity.group;
+    in_use->cluster = memory.cluster;
+    in_use->takeover = memory.takeover;
+    in_use->self_named = in_use->old_connection = true;
+    in_use->identity = own.identity;
+  }
+  const Choice choice = choose(in_use);
+  report_other_primaries(own);
+  if (choice.action != Choice::Action::kUse) {
+    if (progress_.superseded() && warnings_.is_due(choice.reason, env_.clock.now())) {
+      KEELSON_LOG(env_.logger, kError,
+                  "stopped serving: another database server may be the primary",
+                  {"reason", choice.reason});
+    }
+  } else if (choice.server.identity.process == own.identity.process) {
+    progress_.set_superseded(false);
+    if (choice.server.identity.id != own.identity.id) queue_.request({.verify = true});
+  } else {
+    KEELSON_LOG(env_.logger, kWarn, "another database server has taken over; moving to it",
+                {"server", choice.server.address});
+    env_.database.use_server(choice.server.address);
+    queue_.request({.reconnect = true});
+    if (is_silent()) env_.database.interrupt();
+  }
+}
+
+void ServerSurvey::report_other_primaries(const VerifiedServer& own) {
+  std::vector<std::string> others;
+  for (const Observation& each : chooser_.observations()) {
+    if (each.cluster == ClusterId() || each.server.role != Role::kPrimary ||
+        each.identity.process == own.identity.process ||
+        (!own.identity.group.empty() && each.identity.group == own.identity.group))
+      continue;
+    others.push_back(each.address.empty() ? "at the same address" : each.address);
+    if (each.cluster != progress_.memory().cluster) others.back() += " (with another cluster ID)";
+  }
+  // A brief sighting may be this instance's own server after a restart, or a switchover.
+  const base::MonotonicTime now = env_.clock.now();
+  if (others.empty()) other_primary_since_.reset();
+  if (!others.empty() && !other_primary_since_) other_primary_since_ = now;
+  const bool confirmed =
+      now - other_primary_since_.value_or(now) > env_.options.survey_interval / 2;
   other_primaries_.set(confirmed ? static_cast<int64_t>(others.size()) : 0);
-  if (!confirmed) return;
-  const std::string names =
-      absl::StrJoin(others, ", ", [&](std::string* out, const StoreCopy& each) {
-        out->append(each.server.empty() ? "at the same address" : each.server);
-        if (each.cluster != cluster_) out->append(" (with another cluster ID)");
-      });
-  if (warnings_.is_due(names, env_.clock.now())) {
+  const std::string names = absl::StrJoin(others, ", ");
+  if (confirmed && warnings_.is_due(names, now)) {
     KEELSON_LOG(env_.logger, kError, "another database server also accepts writes to this store",
                 {"server", names});
   }

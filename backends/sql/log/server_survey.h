@@ -1,13 +1,15 @@
-// Looks for other servers that accept writes to this store, over new connections. If instances
-// followed two primaries, each group would have its own history.
+// Decides which database server this instance uses (choice/rule.h): at a start, for each new
+// connection of the log thread, and on a thread of its own while that connection lasts.
 #pragma once
 
 #include <memory>
 #include <optional>
 #include <string>
 
-#include "api/base/ids.h"
+#include "absl/status/statusor.h"
+#include "api/base/mutex.h"
 #include "api/base/waiter.h"
+#include "backends/sql/choice/chooser.h"
 #include "backends/sql/log/environment.h"
 #include "backends/sql/log/progress.h"
 #include "backends/sql/log/proposal_queue.h"
@@ -15,30 +17,39 @@
 
 namespace keelson::sql {
 
-// find_newest_primary() is thread-safe; the other methods are the owner's.
+// choose_server() is thread-safe; the other methods are the owner's.
 class ServerSurvey {
  public:
-  ServerSurvey(const Environment& env, const Progress& progress, ProposalQueue& queue);
+  ServerSurvey(const Environment& env, Progress& progress, ProposalQueue& queue);
 
-  void set_cluster(ClusterId cluster) { cluster_ = cluster; }
-  // The writable server with the highest epoch, preferably one that instances have used. Nothing if
-  // none stands out. Blocks while it connects to each server.
-  std::optional<std::string> find_newest_primary() const;
+  // Both block while they connect to each server, and make the database use the chosen one. An
+  // error says why there is none, and what to do.
+  absl::StatusOr<Choice> choose_first_server(SavedPosition& saved);
+  absl::StatusOr<Choice> choose_server();
 
-  // From now on it reports a second primary, and moves this instance to one with a higher epoch.
+  // From now on it reports a second primary, moves the log thread to a server that has taken over,
+  // and sets Progress::superseded() while it cannot.
   void start();
-  void stop();
+  void request_stop() { waiter_.stop(); }
+  void join() { thread_.reset(); }
 
  private:
+  void run();
   void survey();
+  bool is_silent() const { return progress_.is_silent(env_.clock.now()); }
+  Choice choose(const std::optional<Observation>& in_use) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void report_other_primaries(const VerifiedServer& own) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const Environment& env_;
-  const Progress& progress_;
+  Progress& progress_;
   ProposalQueue& queue_;
-  ClusterId cluster_;
   base::Gauge& other_primaries_;
-  bool suspected_ = false;  // the last survey found another primary
+  base::Mutex mutex_;  // held for a whole choice
+  ServerChooser chooser_ ABSL_GUARDED_BY(mutex_);
+  // The thread's.
+  std::optional<base::MonotonicTime> other_primary_since_;
   Repeated warnings_;
+
   base::Waiter waiter_;
   std::unique_ptr<base::Thread> thread_;
 };

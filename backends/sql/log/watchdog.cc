@@ -8,7 +8,6 @@ namespace {
 
 constexpr base::Duration kInterval = std::chrono::milliseconds(200);
 constexpr base::Duration kReadTimeout = std::chrono::seconds(5);  // below etcd's request timeout
-constexpr base::Duration kUnavailableAfter = std::chrono::seconds(2);
 constexpr base::Duration kMaxReconnectDelay = std::chrono::minutes(5);
 constexpr base::Duration kDrainTimeout = std::chrono::seconds(2);
 constexpr base::Duration kFinishTimeout = std::chrono::seconds(5);
@@ -54,7 +53,7 @@ void Watchdog::run() {
 // The log thread may be waiting for a commit whose synchronous standby is dead, so a barrier asks
 // as well. If nothing responds, the kernel of a frozen server may be keeping the connections up.
 void Watchdog::check_silence(base::MonotonicTime now) {
-  if (now - progress_.last_contact() <= kUnavailableAfter) return next_reconnect_.reset();
+  if (!progress_.is_silent(now)) return next_reconnect_.reset();
   if (listener_.available() && listener_.try_report_unavailable())
     KEELSON_LOG(env_.logger, kWarn, "the database is not responding");
   barrier_.request([](const backends::BarrierReply&) {});

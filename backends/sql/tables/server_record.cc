@@ -22,7 +22,25 @@ namespace {
 
 constexpr std::string_view kRecordBucket = "server", kRecordKey = "record";
 
+std::string without_creation_time(std::string id) {
+  constexpr std::string_view kWord = " created ";
+  const size_t start = id.rfind(kWord);
+  if (start != std::string::npos) id.erase(start, id.find(' ', start + kWord.size()) - start);
+  return id;
+}
+
 }  // namespace
+
+void ServerRecord::take_over(const ServerIdentity& identity, const Takeover& takeover) {
+  server = identity.id;
+  epoch = takeover.epoch;
+  changed_at = takeover.time;
+  if (created_at == 0) created_at = takeover.time;
+}
+
+bool ServerRecord::names(const ServerIdentity& identity) const {
+  return without_creation_time(server) == without_creation_time(identity.id);
+}
 
 absl::StatusOr<ServerRecord> read_server_record(Session& session) {
   KEELSON_ASSIGN_OR_RETURN(const std::optional<std::string> text,
@@ -72,6 +90,7 @@ absl::Status append_bump(Session& session, int64_t amount, ServerRecord& record)
 }
 
 absl::StatusOr<int64_t> bump_revision(Session& session, int64_t amount) {
+  KEELSON_ASSIGN_OR_RETURN(const ServerIdentity identity, session.identify());
   const absl::Status status = session.transaction([&]() -> absl::Status {
     KEELSON_RETURN_IF_ERROR(session.lock(true).status());
     KEELSON_RETURN_IF_ERROR(lock_head(session));
@@ -87,7 +106,7 @@ absl::StatusOr<int64_t> bump_revision(Session& session, int64_t amount) {
     KEELSON_ASSIGN_OR_RETURN(ServerRecord record, read_server_record(session));
     KEELSON_ASSIGN_OR_RETURN(const int64_t now, session.query_integer("SELECT {now}"));
     amount = std::max(amount == 0 ? bump_amount(record, now) : amount, record.due_bump);
-    if (live.empty()) record.epoch = next_epoch(record.epoch, now);
+    record.take_over(identity, {std::max(record.epoch + 1, now), now});
     return append_bump(session, amount, record);
   });
   if (!status.ok()) return status;

@@ -8,6 +8,7 @@
 #include "backends/contract/formats/member_json.h"
 #include "backends/native/startup/seed.h"
 #include "backends/native/startup/unfinished.h"
+#include "backends/sql/choice/position_file.h"
 #include "backends/transfer/migrate/claim.h"
 #include "backends/transfer/migrate/destination.h"
 #include "backends/transfer/migrate/outgoing.h"
@@ -105,6 +106,8 @@ class NativeDestination final : public Destination {
     IoError error = parts_.files.list(folder_, names);
     std::erase(names, native::kUnfinishedMember);
     std::erase(names, "lost+found");  // of a new file system
+    std::erase_if(names,
+                  [](const std::string& name) { return name.starts_with(sql::kPositionFile); });
     if (error.ok() && !names.empty()) {
       return absl::AlreadyExistsError(folder_ + " is not empty: it contains " + names.front());
     }

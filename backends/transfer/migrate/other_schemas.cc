@@ -21,8 +21,7 @@ absl::Status check_other_schemas(sql::Session& session, const std::string& schem
       "the database contains kine's table, and no store in the schema ", schema,
       ", which is chosen by --backend-schema, or else by the URL's search_path",
       "; there is a store in ", absl::StrJoin(others, " and in "),
-      ". If this cluster was migrated there, pass --backend-schema=",
-      single ? others[0] : "NAME",
+      ". If this cluster was migrated there, pass --backend-schema=", single ? others[0] : "NAME",
       single && others[0] == "keelson"
           ? ", or move search_path into the URL's options, where only kine follows it"
           : "",

@@ -5,7 +5,7 @@
 #include "api/base/status.h"
 #include "backends/mysql/mysql_database.h"
 #include "backends/postgres/postgres_database.h"
-#include "backends/sql/tables/store_copies.h"
+#include "backends/sql/choice/chooser.h"
 #include "backends/sqlite/sqlite_database.h"
 #include "backends/sqlite/unfinished.h"
 
@@ -41,7 +41,8 @@ absl::StatusOr<SqlPlace> open_sql(const Endpoint& at, const std::string& schema,
   } else {
     out.database = make_postgres_database(at.place, at.schema.empty() ? schema : at.schema);
   }
-  auto session = sql::connect_to_store(*out.database, parts.logger);
+  auto session = sql::connect_to_store(*out.database, {parts.digests, parts.clock, parts.threads},
+                                       parts.logger);
   KEELSON_RETURN_IF_ERROR(base::with_context("cannot connect to " + shown(at), session.status()));
   out.session = *std::move(session);
   return out;

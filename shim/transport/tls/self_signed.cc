@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "api/base/check.h"
+#include "api/base/replace_file.h"
 
 namespace keelson::transport {
 namespace {
@@ -92,18 +93,6 @@ std::string text_of(BIO* bio) {
   return {text, static_cast<size_t>(size)};
 }
 
-// Whole under its name, or not there at all.
-base::IoError write_file(base::FileSystem& files, const std::string& path, uint32_t permissions,
-                         const std::string& text) {
-  const std::string draft = path + ".tmp";
-  if (files.exists(draft)) (void)files.remove(draft);
-  std::unique_ptr<base::File> file;
-  base::IoError error = files.open(draft, base::OpenMode::kCreateNew, permissions, file);
-  if (error.ok()) error = file->write_at(0, text);
-  if (error.ok()) error = file->sync_all();
-  return error.ok() ? files.rename(draft, path) : error;
-}
-
 struct Pair {
   std::string cert_file, key_file;
 };
@@ -121,8 +110,8 @@ std::string make_pair(const TlsOptions& options, const Pair& pair, int64_t now,
   // Half of an older pair would not fit the new one, whenever the process ends.
   for (const std::string& old : {pair.cert_file, pair.key_file})
     if (error.ok() && files.exists(old)) error = files.remove(old);
-  if (error.ok()) error = write_file(files, pair.key_file, 0600, text_of(key_text.get()));
-  if (error.ok()) error = write_file(files, pair.cert_file, 0644, text_of(cert_text.get()));
+  if (error.ok()) error = base::replace_file(files, pair.key_file, 0600, text_of(key_text.get()));
+  if (error.ok()) error = base::replace_file(files, pair.cert_file, 0644, text_of(cert_text.get()));
   if (error.ok()) error = files.sync_dir(options.self_signed_dir);
   return error.text();
 }

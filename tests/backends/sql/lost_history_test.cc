@@ -1,5 +1,8 @@
 // Failovers and restores: the revision is bumped unless it is proven that no write was lost.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
+
+#include <fstream>
 
 #include "backends/sql/tables/server_record.h"
 #include "tests/backends/sql/server_harness.h"
@@ -81,6 +84,22 @@ TEST_F(LostHistory, AWitnessThatStaysAwayProvesNothing) {
   EXPECT_EQ(bumps_after_a_write(*a), 1);
 }
 
+// Galera's pause after a node's failure used up the time of the witnesses.
+TEST_F(LostHistory, WitnessesAreNotLateWhileTheDatabaseStandsStill) {
+  const auto a = start("a"), b = start("b");
+  b->faults.unreachable = true;
+  fail_over({a.get()}, false);
+  ASSERT_TRUE(eventually([&] {
+    return !sql::read_server_record(*shared_.file->connect({}).value()).value().witnesses.empty();
+  }));
+  a->faults.frozen = true;
+  std::this_thread::sleep_for(std::chrono::seconds(4));  // longer than witness_timeout
+  a->faults.frozen = false;
+  b->faults.server = server_;
+  b->faults.unreachable = false;
+  EXPECT_EQ(bumps_after_a_write(*a), 0);
+}
+
 TEST_F(LostHistory, InstancesThatRememberNothingBumpOnce) {
   ASSERT_EQ(start("a")->put("key"), model::Error::kNone);
   EXPECT_EQ(bumps_after_a_write(*start("a")), 0) << "the same server";
@@ -89,6 +108,50 @@ TEST_F(LostHistory, InstancesThatRememberNothingBumpOnce) {
   const auto again = start("a");
   EXPECT_EQ(bumps_after_a_write(*again), 1);
   EXPECT_EQ(again->get("key"), "key");
+}
+
+TEST_F(LostHistory, ARollbackOfTheSameServerIsNoticedAfterARestart) {
+  shared_.data_dirs = TempFolders::make("data");
+  ASSERT_EQ(start("a")->put("kept"), model::Error::kNone);
+  copy_tables("", "replica_");
+  ASSERT_EQ(start("b")->put("lost"), model::Error::kNone);
+  EXPECT_EQ(bumps_after_a_write(*start("a")), 0) << "a position that is merely behind";
+  copy_tables("replica_", "");
+  EXPECT_EQ(bumps_after_a_write(*start("a")), 1);
+  EXPECT_EQ(bumps_after_a_write(*start("b")), 1) << "the first bump covers its loss too";
+}
+
+TEST_F(LostHistory, AnUnusablePositionFileStopsNoStart) {
+  shared_.data_dirs = TempFolders::make("data");
+  ASSERT_EQ(start("a")->put("key"), model::Error::kNone);
+  std::ofstream(shared_.data_dirs + "/a/sql_position.json") << "{\"seq\": 9";
+  EXPECT_EQ(bumps_after_a_write(*start("a")), 0);
+  std::ofstream(shared_.data_dirs + "/b") << "a file, so nothing can be written below it";
+  EXPECT_EQ(bumps_after_a_write(*start("b")), 0);
+}
+
+TEST_F(LostHistory, ThePositionInAnotherStoreCausesNoBump) {
+  shared_.data_dirs = TempFolders::make("data");
+  ASSERT_EQ(start("a")->put("key"), model::Error::kNone);
+  SharedFile other(machine_);
+  other.data_dirs = shared_.data_dirs;
+  Server server(machine_, other, "a");
+  ASSERT_OK(server.start());
+  EXPECT_EQ(bumps_after_a_write(server), 0);
+}
+
+// A mismatch of the checksum was taken for another history, and the bump hid the corruption.
+TEST_F(LostHistory, ACorruptBatchIsReportedAndNotBumped) {
+  ASSERT_EQ(start("a")->put("key"), model::Error::kNone);
+  const int64_t last = shared_.number("SELECT seq FROM log_head");
+  std::string commands;
+  sql::append_command("intact", commands);
+  ASSERT_OK(shared_.file->connect({}).value()->append({{7, 1}, 1, commands}));
+  shared_.run("UPDATE log SET commands = replace(commands, 'intact', 'broken') WHERE instance = 7");
+  Server server(machine_, shared_, "a");
+  EXPECT_EQ(server.start().code(), absl::StatusCode::kDataLoss);
+  EXPECT_THAT(server.process->fatal, testing::HasSubstr("does not match its checksum"));
+  EXPECT_EQ(shared_.number("SELECT seq FROM log_head"), last + 1);
 }
 
 TEST_F(LostHistory, ALostBumpIsExceeded) {

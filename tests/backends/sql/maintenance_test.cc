@@ -12,11 +12,17 @@ namespace {
 // Maintenance and what it depends on. Every byte of log makes a checkpoint due.
 struct MaintainedLog {
   MaintainedLog(Machine& machine, base::Clock& clock, sql::Database& database)
-      : env{{machine.digests, clock, machine.threads, *machine.random, machine.logger, metrics},
-            {.name = "", .peer_urls = {}, .client_urls = {}, .checkpoint_bytes = 1, .fatal = {}},
+      : env{{*machine.files, machine.digests, clock, machine.threads, *machine.random,
+             machine.logger, metrics},
+            {.name = "",
+             .peer_urls = {},
+             .client_urls = {},
+             .checkpoint_bytes = 1,
+             .data_dir = "",
+             .fatal = {}},
             database,
             5} {
-    progress.set_server({{"file", 1}, 1, true});
+    progress.set_server({{"file", 1}, "", true});
     EXPECT_OK(registry.join(*database.connect({}).value()));
   }
   void serve(backends::LogListener& listener) {

@@ -37,6 +37,7 @@ struct SharedFile {
   int64_t unsaved() { return number("SELECT h.seq - c.applied_seq FROM log_head h, checkpoint c"); }
 
   std::unique_ptr<sqlite::SqliteDatabase> file;
+  std::string data_dirs;  // if set, servers keep their position files below it
 };
 
 // A log and a store on it. Steps of the checkpoint tables come kStepAge apart: after that time what
@@ -48,6 +49,7 @@ struct Server {
          store::StoreOptions with = {}, std::optional<values::SpillOptions> spill = {}) {
     sql::SqlOptions options;
     options.name = name;
+    if (!shared.data_dirs.empty()) options.data_dir = shared.data_dirs + "/" + name;
     options.client_urls = {"http://" + name};
     options.checkpoint_interval = kStepAge;
     options.witness_timeout = std::chrono::seconds(3);

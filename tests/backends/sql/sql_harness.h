@@ -102,10 +102,11 @@ struct Process {
           *spill, values::SpillParts{*machine.files, machine.clock, machine.logger, metrics});
       options.max_unapplied_bytes = 1;
     }
-    log = sql::make_sql_log(std::move(options), std::move(database),
-                            sql::SqlRuntime{machine.digests, machine.clock, machine.threads,
-                                            *machine.random, machine.logger, metrics},
-                            std::move(writer));
+    log = sql::make_sql_log(
+        std::move(options), std::move(database),
+        sql::SqlRuntime{*machine.files, machine.digests, machine.clock, machine.threads,
+                        *machine.random, machine.logger, metrics},
+        std::move(writer));
   }
   void propose(backends::ProposalId id, std::string data) {
     std::vector<backends::Proposal> one;

@@ -1,0 +1,74 @@
+#include "backends/sql/choice/chooser.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "api/base/status.h"
+#include "api/base/waiter.h"
+
+namespace keelson::sql {
+
+namespace {
+constexpr base::Duration kStartRetryInterval = std::chrono::milliseconds(500);
+}  // namespace
+
+Choice ServerChooser::decide(Memory& memory, const Position& position,
+                             const std::optional<Observation>& in_use) {
+  std::vector<Observation>& servers = situation_.servers;
+  servers = prober_.observe(position, /*patient=*/situation_.starting);
+  if (in_use && std::ranges::none_of(servers, [&](const Observation& each) {
+        return each.address == in_use->address && each.identity.process == in_use->identity.process;
+      }))
+    servers.push_back(*in_use);
+  situation_.now = clock_.now();
+  situation_.several_primaries = database_.has_several_primaries();
+  situation_.grace = grace_;
+  return choose_server(memory, situation_);
+}
+
+Choice ServerChooser::choose(Memory& memory, const Position& position,
+                             const std::optional<Observation>& in_use) {
+  Choice choice = decide(memory, position, in_use);
+  if (choice.action != Choice::Action::kUse || choice.at_home) return choice;
+  // Home may have writes that were acknowledged after `position` was saved or read.
+  const std::vector<Observation>& servers = situation_.servers;
+  const auto home = std::ranges::find(servers, memory.home, &Observation::address);
+  if (home == servers.end() || home->server.role != Role::kPrimary ||
+      home->cluster != memory.cluster || home->history == History::kOther ||
+      home->head.seq <= position.seq)
+    return choice;
+  return decide(memory, Position(home->head), in_use);
+}
+
+absl::StatusOr<Choice> ServerChooser::choose_at_start(Memory& memory, const Position& position,
+                                                      base::Logger& logger) {
+  Choice choice{.action = Choice::Action::kUse, .server = {}, .at_home = true, .reason = ""};
+  if (database_.exclusive() || (database_.servers().empty() && memory.cluster == ClusterId()))
+    return choice;
+  situation_.starting = true;
+  for (std::string logged;; base::Waiter().sleep(kStartRetryInterval)) {
+    choice = choose(memory, position, std::nullopt);
+    if (choice.action != Choice::Action::kWait) break;
+    if (std::exchange(logged, choice.reason) != choice.reason)
+      KEELSON_LOG(logger, kWarn, "waiting for the database", {"reason", choice.reason});
+  }
+  situation_.starting = false;
+  if (choice.action == Choice::Action::kRefuse) {
+    const bool answered = std::ranges::any_of(
+        situation_.servers, [](const Observation& each) { return each.error.empty(); });
+    return error(answered ? kRejected : kConnectionLost, choice.reason);
+  }
+  database_.use_server(choice.server.address);
+  return choice;
+}
+
+absl::StatusOr<std::unique_ptr<Session>> connect_to_store(Database& database,
+                                                          const ProbeParts& parts,
+                                                          base::Logger& logger) {
+  Memory none;
+  KEELSON_RETURN_IF_ERROR(
+      ServerChooser(database, parts).choose_at_start(none, {}, logger).status());
+  return database.connect({});
+}
+
+}  // namespace keelson::sql

@@ -1,0 +1,48 @@
+#include "backends/sql/choice/position_file.h"
+
+#include <nlohmann/json.hpp>
+
+#include "api/base/bytes.h"
+#include "api/base/hex.h"
+
+namespace keelson::sql {
+
+std::string encode_position(const SavedPosition& saved) {
+  const nlohmann::json json = {{"cluster_id", saved.memory.cluster.value()},
+                               {"home", saved.memory.home},
+                               {"epoch", saved.memory.takeover.epoch},
+                               {"changed_at", saved.memory.takeover.time},
+                               {"rivals", saved.memory.rivals},
+                               {"seq", saved.position.seq},
+                               {"next_index", saved.position.next_index},
+                               {"hash", base::hex_bytes(saved.position.hash)},
+                               {"bumped", saved.bumped}};
+  return json.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace) + "\n";
+}
+
+absl::StatusOr<SavedPosition> decode_position(std::string_view text) {
+  absl::Status malformed = absl::DataLossError("the file is malformed");
+  SavedPosition saved;
+  std::string hash;
+  try {
+    const nlohmann::json json = nlohmann::json::parse(text);
+    saved.memory.cluster = ClusterId(json.at("cluster_id").get<uint64_t>());
+    json.at("home").get_to(saved.memory.home);
+    json.at("epoch").get_to(saved.memory.takeover.epoch);
+    json.at("changed_at").get_to(saved.memory.takeover.time);
+    json.at("rivals").get_to(saved.memory.rivals);
+    json.at("seq").get_to(saved.position.seq);
+    json.at("next_index").get_to(saved.position.next_index);
+    json.at("hash").get_to(hash);
+    json.at("bumped").get_to(saved.bumped);
+  } catch (const nlohmann::json::exception&) {
+    return malformed;
+  }
+  if (hash.size() != 2 * saved.position.hash.size() ||
+      hash.find_first_not_of("0123456789abcdef") != std::string::npos)
+    return malformed;
+  saved.position.hash = base::bytes_from_hex(hash);
+  return saved;
+}
+
+}  // namespace keelson::sql

@@ -1,0 +1,27 @@
+// The file in which an instance keeps its Memory and its position in the log, so that it notices a
+// restored or stale database after a restart. It is optional: without it, an instance starts as
+// one that remembers nothing. The format is in docs/formats/sql_tables.md. Thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "backends/sql/choice/rule.h"
+
+namespace keelson::sql {
+
+inline constexpr std::string_view kPositionFile = "sql_position.json";  // in the data directory
+
+struct SavedPosition {
+  Memory memory;
+  Position position;
+  int64_t bumped = 0;  // ServerRecord::bumped, as of `position`
+};
+
+std::string encode_position(const SavedPosition& saved);
+// DataLoss if `text` is malformed.
+absl::StatusOr<SavedPosition> decode_position(std::string_view text);
+
+}  // namespace keelson::sql
