@@ -28,6 +28,9 @@ struct Dialect {
   std::string process;   // a cheap, non-zero integer; see ServerIdentity::process
   std::string after = "(main, sub) > ($1, $2)";  // must be able to use the primary key
   std::string values = "VALUES ";                // precedes the rows in (a, b) IN (...)
+  // Where the primary key of kv holds the values too: a query that returns a row if kv has the
+  // index `revisions` on (main, sub).
+  std::string find_revision_index = "";
 
   // Run as they are, before and after the tables are created. Without `transactional_ddl` they may
   // be repeated.
@@ -36,6 +39,13 @@ struct Dialect {
   std::vector<std::string> after_drop = {};  // removes the tables that those have added
   // If false, a schema change commits the open transaction.
   bool transactional_ddl = true;
+  bool live_view = true;  // whether a store has the view kv_live, which only people read
+  // Optional changes to new and existing tables. At each start, `statement` is tried if the query
+  // `needed` returns a row.
+  struct Adjustment {
+    std::string needed, statement;
+  };
+  std::vector<Adjustment> adjustments = {};
 
   // Of a row of etcd_rows, in bytes. Larger rows are split (bucket_rows.h).
   size_t max_row_key = size_t{1} << 29;

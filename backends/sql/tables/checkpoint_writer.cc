@@ -66,11 +66,15 @@ absl::Status plan_removals(Session& session, const CheckpointSource& source,
     return row.main <= compacted;
   });
   auto next = kept.begin();
-  return scan_key_rows(session, -1, compacted, [&](const RowRevision& row, int64_t bytes) {
+  const auto is_removed = [&](const RowRevision& row) {
     while (next != kept.end() && *next < row) ++next;
-    if (next == kept.end() || *next != row) journal.remove_key_row(row, bytes);
-    return absl::OkStatus();
-  });
+    return next == kept.end() || *next != row;
+  };
+  return scan_key_rows(session, -1, compacted, is_removed,
+                       [&](const RowRevision& row, int64_t bytes) {
+                         journal.remove_key_row(row, bytes);
+                         return absl::OkStatus();
+                       });
 }
 
 absl::Status plan_buckets(Session& session, const CheckpointSource& source, Journal& journal) {

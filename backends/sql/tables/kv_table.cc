@@ -14,7 +14,7 @@ namespace keelson::sql {
 namespace {
 
 constexpr int64_t kPortionBytes = int64_t{1} << 20;
-constexpr size_t kRowsPerDelete = 1000;
+constexpr size_t kRowsPerStatement = 1000;
 constexpr int64_t kLastSub = std::numeric_limits<int64_t>::max();
 
 using Portion = std::vector<std::pair<std::string, std::string>>;
@@ -31,6 +31,36 @@ absl::Status insert_portion(Session& session, const crypt::Keys& keys, const Por
     ++row;
     return true;
   });
+}
+
+// Runs `statement`, which ends with WHERE, on `rows`. Without the condition on `main` alone,
+// SQLite scans the table for several rows, and MariaDB does so to delete a single one.
+absl::Status run_on_rows(Session& session, const char* statement, std::span<const RowRevision> rows,
+                         RowFn result) {
+  while (!rows.empty()) {
+    const size_t count = std::min(rows.size(), kRowsPerStatement);
+    std::string mains, pairs;
+    for (const RowRevision& row : rows.first(count)) {
+      const char* comma = mains.empty() ? "" : ",";
+      absl::StrAppend(&mains, comma, row.main);
+      absl::StrAppend(&pairs, comma, "(", row.main, ",", row.sub, ")");
+    }
+    KEELSON_RETURN_IF_ERROR(session.execute(
+        absl::StrCat(statement, " main IN (", mains, ") AND (main, sub) IN ({values}", pairs, ")"),
+        {}, result));
+    rows = rows.subspan(count);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> statement_for_listing(Session& session) {
+  int64_t indexed = 0;
+  if (const std::string& find = session.dialect().find_revision_index; !find.empty()) {
+    KEELSON_ASSIGN_OR_RETURN(indexed, session.query_integer(find));
+  }
+  return absl::StrCat("SELECT main, sub FROM {s}kv ",
+                      indexed != 0 ? "FORCE INDEX (revisions) " : "",
+                      "WHERE {after} AND main <= $3 ORDER BY main, sub LIMIT 20000");
 }
 
 }  // namespace
@@ -57,33 +87,32 @@ absl::Status insert_key_rows(Session& session, TransactionChain& chain, const cr
 
 absl::Status scan_key_rows(
     Session& session, Revision after, Revision last,
+    absl::FunctionRef<bool(const RowRevision& row)> select,
     absl::FunctionRef<absl::Status(const RowRevision& row, int64_t bytes)> visit) {
-  constexpr std::string_view kStatement =
-      "SELECT main, sub, length(value) + coalesce(length({key}), 0) FROM {s}kv "
-      "WHERE {after} AND main <= $3 ORDER BY main, sub LIMIT 20000";
+  constexpr char kSizes[] =
+      "SELECT main, sub, length(value) + coalesce(length({key}), 0) FROM {s}kv WHERE";
+  KEELSON_ASSIGN_OR_RETURN(const std::string list, statement_for_listing(session));
   for (RowRevision from{after, kLastSub};;) {
-    std::vector<std::pair<RowRevision, int64_t>> page;
+    const RowRevision start = from;
+    std::vector<RowRevision> selected;
     KEELSON_RETURN_IF_ERROR(
-        session.execute(kStatement, {from.main, from.sub, last}, [&](const Row& row) {
-          page.emplace_back(RowRevision{row.integer(0), row.integer(1)}, row.integer(2));
+        session.execute(list, {start.main, start.sub, last}, [&](const Row& row) {
+          from = {row.integer(0), row.integer(1)};
+          if (select(from)) selected.push_back(from);
         }));
-    if (page.empty()) return absl::OkStatus();
-    for (const auto& [row, bytes] : page) KEELSON_RETURN_IF_ERROR(visit(row, kRowOverhead + bytes));
-    from = page.back().first;
+    if (from == start) return absl::OkStatus();
+    std::vector<std::pair<RowRevision, int64_t>> sizes;
+    KEELSON_RETURN_IF_ERROR(run_on_rows(session, kSizes, selected, [&](const Row& row) {
+      sizes.emplace_back(RowRevision{row.integer(0), row.integer(1)}, row.integer(2));
+    }));
+    std::ranges::sort(sizes);
+    for (const auto& [row, bytes] : sizes)
+      KEELSON_RETURN_IF_ERROR(visit(row, kRowOverhead + bytes));
   }
 }
 
 absl::Status delete_key_rows(Session& session, std::span<const RowRevision> rows) {
-  while (!rows.empty()) {
-    const size_t count = std::min(rows.size(), kRowsPerDelete);
-    std::string statement = "DELETE FROM {s}kv WHERE (main, sub) IN ({values}";
-    for (const RowRevision& row : rows.first(count))
-      absl::StrAppend(&statement, "(", row.main, ",", row.sub, "),");
-    statement.back() = ')';
-    KEELSON_RETURN_IF_ERROR(session.execute(statement));
-    rows = rows.subspan(count);
-  }
-  return absl::OkStatus();
+  return run_on_rows(session, "DELETE FROM {s}kv WHERE", rows, ignore_row);
 }
 
 absl::Status delete_key_rows_after(Session& session, TransactionChain& chain, Revision revision) {
@@ -94,8 +123,9 @@ absl::Status delete_key_rows_after(Session& session, TransactionChain& chain, Re
     rows.push_back(row);
     return chain.reserve(bytes);
   };
+  const auto all = [](const RowRevision&) { return true; };
   KEELSON_RETURN_IF_ERROR(
-      scan_key_rows(session, revision, std::numeric_limits<Revision>::max(), add));
+      scan_key_rows(session, revision, std::numeric_limits<Revision>::max(), all, add));
   return delete_key_rows(session, rows);
 }
 

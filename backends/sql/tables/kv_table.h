@@ -19,10 +19,12 @@ namespace keelson::sql {
 absl::Status insert_key_rows(Session& session, TransactionChain& chain, const crypt::Keys& keys,
                              absl::FunctionRef<void(const backends::RowVisitor&)> walk);
 
-// Visits the rows after the revision `after` up to `last`, in order, with the size that deleting
-// them adds to a transaction. `visit` may use the session.
+// Offers the rows after the revision `after` up to `last` to `select`, in order. Visits those that
+// it selects, in order, with the size that deleting them adds to a transaction. The database reads
+// only their values. `visit` may use the session.
 absl::Status scan_key_rows(
     Session& session, Revision after, Revision last,
+    absl::FunctionRef<bool(const RowRevision& row)> select,
     absl::FunctionRef<absl::Status(const RowRevision& row, int64_t bytes)> visit);
 
 absl::Status delete_key_rows(Session& session, std::span<const RowRevision> rows);

@@ -16,6 +16,9 @@ namespace {
 // Client libraries hold a whole result in memory.
 constexpr int64_t kBytesPerRead = int64_t{4} << 20;
 constexpr int64_t kRowsPerRead = 2000;
+// MySQL reads a value to measure it. This much is still in its cache when the values are fetched.
+constexpr int64_t kBytesPerPlan = int64_t{16} << 20;
+constexpr int64_t kMaxRowsPerPlan = 20000;
 
 absl::Status incomplete(const std::string& detail) {
   return error(kRejected, "the database is incomplete: table " + detail +
@@ -112,11 +115,11 @@ absl::Status Loader::read_key_rows(const backends::RowVisitor& visit) {
 absl::StatusOr<std::vector<int64_t>> Loader::plan_reads(const RowRevision& after, Revision last) {
   constexpr std::string_view kSizes =
       "SELECT length(value) + coalesce(length({key}), 0) FROM {s}kv "
-      "WHERE {after} AND main <= $3 ORDER BY main, sub LIMIT 20000";
+      "WHERE {after} AND main <= $3 ORDER BY main, sub LIMIT $4";
   std::vector<int64_t> counts;
-  int64_t bytes = 0;
+  int64_t bytes = 0, total = 1;
   KEELSON_RETURN_IF_ERROR(
-      session_.execute(kSizes, {after.main, after.sub, last}, [&](const Row& row) {
+      session_.execute(kSizes, {after.main, after.sub, last, rows_per_plan_}, [&](const Row& row) {
         const int64_t size = row.integer(0);
         if (counts.empty() || bytes + size > kBytesPerRead || counts.back() == kRowsPerRead) {
           counts.push_back(0);
@@ -124,7 +127,10 @@ absl::StatusOr<std::vector<int64_t>> Loader::plan_reads(const RowRevision& after
         }
         ++counts.back();
         bytes += size;
+        total += size;
       }));
+  rows_per_plan_ = std::clamp<int64_t>(rows_per_plan_ * kBytesPerPlan / total, 1,
+                                       std::min(4 * rows_per_plan_, kMaxRowsPerPlan));
   return counts;
 }
 

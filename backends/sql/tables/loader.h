@@ -60,7 +60,8 @@ class Loader final : public backends::CheckpointReader {
   RowMap meta_;
   crypt::ScanResult* scan_result_ = nullptr;
   ProgressFn progress_;
-  bool encrypted_ = false;  // kv has the column `seed`
+  int64_t rows_per_plan_ = 100;  // adapts to their size
+  bool encrypted_ = false;       // kv has the column `seed`
   std::string decrypted_;
   absl::Status failure_;
 };

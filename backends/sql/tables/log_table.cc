@@ -106,11 +106,11 @@ absl::Status fence_instance(Session& session, int64_t instance) {
   return raise_applied_counter(session, {instance, kFenced});
 }
 
-absl::StatusOr<int64_t> first_batch_within(Session& session, int64_t bytes) {
+absl::StatusOr<int64_t> first_batch_within(Session& session, int64_t bytes, int64_t after) {
   return session.query_integer(
       "SELECT min(seq) FROM (SELECT seq, sum(length(commands)) OVER (ORDER BY seq DESC) AS held "
-      "FROM {s}log) sums WHERE held <= $1",
-      {bytes});
+      "FROM {s}log WHERE seq > $2) sums WHERE held <= $1",
+      {bytes, after});
 }
 
 absl::Status truncate_log(Session& session, int64_t seq, int64_t max_bytes) {
@@ -118,16 +118,22 @@ absl::Status truncate_log(Session& session, int64_t seq, int64_t max_bytes) {
       "SELECT seq, length(commands) FROM {s}log WHERE seq > $1 AND seq <= $2 ORDER BY seq "
       "LIMIT 20000";
   for (int64_t done = 0; done < seq;) {
-    int64_t last = 0, bytes = 0;
+    std::vector<int64_t> ends;  // of transactions; each batch is measured once
+    int64_t bytes = 0;
     KEELSON_RETURN_IF_ERROR(session.execute(kSizes, {done, seq}, [&](const Row& row) {
-      if (bytes >= max_bytes) return;
-      last = row.integer(0);
+      if (ends.empty() || bytes >= max_bytes) {
+        ends.emplace_back();
+        bytes = 0;
+      }
+      ends.back() = row.integer(0);
       bytes += kRowOverhead + row.integer(1);
     }));
-    if (last == 0) break;
-    KEELSON_RETURN_IF_ERROR(
-        session.execute("DELETE FROM {s}log WHERE seq > $1 AND seq <= $2", {done, last}));
-    done = last;
+    if (ends.empty()) break;
+    for (const int64_t last : ends) {
+      KEELSON_RETURN_IF_ERROR(
+          session.execute("DELETE FROM {s}log WHERE seq > $1 AND seq <= $2", {done, last}));
+      done = last;
+    }
   }
   return session.execute(
       "DELETE FROM {s}applied_batches WHERE instance NOT IN (SELECT id FROM {s}instances) "
