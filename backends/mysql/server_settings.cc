@@ -1,8 +1,12 @@
 #include "backends/mysql/server_settings.h"
 
+#include <utility>
+
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "api/base/status.h"
 #include "backends/mysql/connection.h"
 #include "backends/sql/tables/batch.h"
@@ -23,7 +27,8 @@ absl::StatusOr<ServerSettings> read_server_settings(Connection& connection) {
   constexpr std::string_view kStatements =
       "SHOW GLOBAL VARIABLES WHERE variable_name IN ('version', 'innodb_flush_log_at_trx_commit', "
       "'log_bin', 'sync_binlog', 'binlog_format', 'max_allowed_packet', 'max_connections', "
-      "'wsrep_on', 'rpl_semi_sync_master_enabled', 'rpl_semi_sync_source_enabled'); "
+      "'wsrep_on', 'rpl_semi_sync_master_enabled', 'rpl_semi_sync_source_enabled', "
+      "'group_replication_group_name', 'group_replication_single_primary_mode'); "
       "SHOW GLOBAL STATUS WHERE variable_name IN ('Threads_connected', 'Slaves_connected', "
       "'Rpl_semi_sync_master_status', 'Rpl_semi_sync_source_status', 'wsrep_cluster_size')";
   ServerSettings out;
@@ -50,10 +55,35 @@ std::vector<SettingProblem> durability_problems(const ServerSettings& server) {
   return out;
 }
 
+std::vector<SettingProblem> unsupported_problems(const ServerSettings& server) {
+  std::vector<SettingProblem> out;
+  const std::string version = server.text("version");
+  const bool mariadb = absl::StrContains(version, "MariaDB");
+  const std::vector<std::string> parts = absl::StrSplit(version, '.');
+  // Older ones lack SKIP LOCKED, which checkpoints need.
+  const std::pair<int, int> oldest = mariadb ? std::pair(10, 6) : std::pair(8, 0);
+  std::pair<int, int> release;
+  if (parts.size() > 2 && absl::SimpleAtoi(parts[0], &release.first) &&
+      absl::SimpleAtoi(parts[1], &release.second) && release < oldest) {
+    const char* product = mariadb ? "MariaDB " : "MySQL ";
+    out.push_back(
+        {absl::StrCat(product, version.substr(0, version.find('-')), " is not supported"),
+         absl::StrCat("upgrade the database server to ", product, oldest.first, ".", oldest.second,
+                      " or later, or move the store with `keelson migrate`")});
+  }
+  if (server.is_in_group() && server.text("group_replication_single_primary_mode") == "OFF") {
+    out.push_back(
+        {"Group Replication in multi-primary mode is not supported, because its members "
+         "serve stale reads",
+         "run SELECT group_replication_switch_to_single_primary_mode() on a member"});
+  }
+  return out;
+}
+
 std::vector<SettingProblem> write_problems(const ServerSettings& server, size_t max_request_bytes) {
   constexpr size_t kMiB = size_t{1} << 20;
-  std::vector<SettingProblem> out;
-  // Escaping can double a batch.
+  std::vector<SettingProblem> out = unsupported_problems(server);
+  // Base64 adds a third to a batch, but an earlier release on the same database can double it.
   const size_t needed_mib = 2 * (sql::kBatchBytes + max_request_bytes) / kMiB + 2;
   const int64_t packet = server.number("max_allowed_packet");
   if (packet < static_cast<int64_t>(needed_mib * kMiB)) {

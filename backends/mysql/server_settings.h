@@ -18,6 +18,7 @@ struct ServerSettings {
 
   std::string text(const std::string& name) const;  // "" if it is missing
   int64_t number(const std::string& name) const;    // 0 if it is no number
+  bool is_in_group() const { return !text("group_replication_group_name").empty(); }
 };
 absl::StatusOr<ServerSettings> read_server_settings(Connection& connection);
 
@@ -26,7 +27,10 @@ struct SettingProblem {
 };
 // The settings under which a power failure loses acknowledged writes. Pure.
 std::vector<SettingProblem> durability_problems(const ServerSettings& server);
-// Those under which writes fail. `max_request_bytes` is that of Keelson's clients. Pure.
+// The reasons why no store can run on the server, although one can be read there. Pure.
+std::vector<SettingProblem> unsupported_problems(const ServerSettings& server);
+// Those, and the settings under which writes fail. `max_request_bytes` is that of Keelson's
+// clients. Pure.
 std::vector<SettingProblem> write_problems(const ServerSettings& server, size_t max_request_bytes);
 
 }  // namespace keelson::mysql
