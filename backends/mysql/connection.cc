@@ -4,11 +4,14 @@
 
 #include <charconv>
 #include <mutex>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "api/base/check.h"
+#include "api/base/mutex.h"
 #include "api/base/status.h"
+#include "backends/mysql/server_error.h"
 
 namespace keelson::mysql {
 
@@ -57,35 +60,31 @@ void set_tls_options(MYSQL* handle, const base::MysqlDsn& dsn, Tls mode) {
   mysql_options(handle, MYSQL_OPT_SSL_KEY, dsn.key_file.c_str());
 }
 
-// What an error number of the server or the library means to the log (driver/errors.h).
-absl::StatusCode status_code(unsigned number) {
-  switch (number) {
-    case 1020:  // a row has changed
-    case 1050:  // the table exists
-    case 1062:  // a duplicate key
-    case 1205:  // a lock timeout
-    case 1213:  // a deadlock, or a conflict with another Galera node
-      return sql::kConflict;
-    case 1021:  // the disk is full
-    case 1114:  // the table is full
-    case 1792:  // a read-only transaction
-      return sql::kNoWrites;
-    case 1047:  // a Galera node without a quorum
-    case 1053:  // a shutdown
-    case 1180:  // an error during the commit
-    case 1290:  // read_only, which marks a replica
-    case 1317:  // an interrupted statement
-    case 1836:  // innodb_read_only
-    case 1927:  // a killed connection
-    case 4031:  // an idle connection
-      return sql::kConnectionLost;
-    default:
-      break;
+// The open connections of this process, as their servers and their IDs there.
+class OwnConnections {
+ public:
+  using Key = std::pair<std::string, int64_t>;
+  void add(const Key& key) {
+    const base::Lock lock(mutex_);
+    keys_.insert(key);
   }
-  const bool network = number >= 1152 && number <= 1161;
-  const bool library = number / 1000 == 2 || number / 1000 == 5;
-  const bool proxy = number >= 9000;
-  return network || library || proxy ? sql::kConnectionLost : sql::kRejected;
+  void remove(const Key& key) {
+    const base::Lock lock(mutex_);
+    keys_.extract(key);
+  }
+  bool contains(const Key& key) const {
+    const base::Lock lock(mutex_);
+    return keys_.contains(key);
+  }
+
+ private:
+  mutable base::Mutex mutex_;
+  std::multiset<Key> keys_ ABSL_GUARDED_BY(mutex_);  // a restarted server repeats IDs
+};
+
+OwnConnections& own_connections() {
+  static auto* const connections = new OwnConnections;
+  return *connections;
 }
 
 }  // namespace
@@ -94,21 +93,29 @@ Connection::Connection(Address address) : address_(std::move(address)), handle_(
 
 Connection::~Connection() {
   mysql_close(handle_);
+  own_connections().remove({server_, id_});
   if (socket_ >= 0) address_.sockets->remove(socket_);
 }
 
 absl::StatusOr<std::unique_ptr<Connection>> Connection::open(const Address& address) {
   std::unique_ptr<Connection> connection(new Connection(address));
   KEELSON_RETURN_IF_ERROR(connection->connect());
-  KEELSON_RETURN_IF_ERROR(connection
-                              ->query("SELECT CONNECTION_ID(), @@max_allowed_packet",
-                                      [&](const sql::Row& row) {
-                                        connection->id_ = row.integer(0);
-                                        connection->max_packet_bytes_ =
-                                            static_cast<size_t>(row.integer(1));
-                                      })
-                              .status());
+  // A server may ignore the handshake's character set, and init_connect may change it.
+  constexpr std::string_view kStatements =
+      "SET NAMES binary; "
+      "SELECT CONNECTION_ID(), @@max_allowed_packet, CONCAT_WS(' ', @@hostname, @@port)";
+  const auto note = [&](const sql::Row& row) {
+    connection->id_ = row.integer(0);
+    connection->max_packet_bytes_ = static_cast<size_t>(row.integer(1));
+    connection->server_ = row.text(2);
+    own_connections().add({connection->server_, connection->id_});
+  };
+  KEELSON_RETURN_IF_ERROR(connection->query(kStatements, note).status());
   return connection;
+}
+
+bool Connection::is_of_this_process(int64_t id) const {
+  return own_connections().contains({server_, id});
 }
 
 absl::Status Connection::connect() {
@@ -133,9 +140,10 @@ absl::Status Connection::connect() {
                          dsn.database.empty() ? nullptr : dsn.database.c_str(), server.port,
                          local ? server.host.c_str() : nullptr,
                          CLIENT_MULTI_STATEMENTS | CLIENT_FOUND_ROWS) == nullptr) {
-    const bool missing = mysql_errno(handle_) == kUnknownDatabase;
-    return sql::error(missing ? absl::StatusCode::kNotFound : sql::kConnectionLost,
-                      base::error_text(last_error()));
+    const unsigned number = mysql_errno(handle_);
+    return sql::error(
+        number == kUnknownDatabase ? absl::StatusCode::kNotFound : sql::kConnectionLost,
+        absl::StrCat(mysql_error(handle_), " (error ", number, ")"));
   }
   // Unless it verifies the server, the library falls back to plaintext.
   if (dsn.tls >= Tls::kUnverified && mysql_get_ssl_cipher(handle_) == nullptr)
@@ -145,9 +153,7 @@ absl::Status Connection::connect() {
 }
 
 absl::Status Connection::last_error() const {
-  const unsigned number = mysql_errno(handle_);
-  return sql::error(status_code(number),
-                    absl::StrCat(mysql_error(handle_), " (error ", number, ")"));
+  return statement_error(mysql_errno(handle_), mysql_error(handle_));
 }
 
 // False if that cannot be found out.
@@ -202,41 +208,11 @@ absl::StatusOr<int64_t> Connection::query(std::string_view text, sql::RowFn row)
   }
 }
 
-void Connection::append_literal(const sql::Param& param, std::string& out) const {
-  if (const auto* number = std::get_if<int64_t>(&param)) return absl::StrAppend(&out, *number);
-  if (std::holds_alternative<std::monostate>(param)) return absl::StrAppend(&out, "NULL");
-  const auto* text = std::get_if<sql::Text>(&param);
-  const std::string_view value = text != nullptr ? text->view : std::get<sql::Bytes>(param).view;
-  out += '\'';
-  const size_t start = out.size();
-  out.resize(start + 2 * value.size() + 1);
-  const size_t size =
-      value.empty() ? 0
-                    : mysql_real_escape_string(handle_, &out[start], value.data(), value.size());
-  KEELSON_CHECK(size <= 2 * value.size(), "bytes can be escaped");
-  out.resize(start + size);
-  out += '\'';
-}
-
-std::string Connection::bind(std::string_view statement, sql::Params params) const {
-  std::string out;
-  for (size_t at = 0; !params.empty() && (at = statement.find('$')) != std::string_view::npos;) {
-    const auto index = static_cast<size_t>(statement.at(at + 1) - '1');
-    KEELSON_CHECK(index < params.size(), "every parameter has a value");
-    out += statement.substr(0, at);
-    append_literal(params[index], out);
-    statement.remove_prefix(at + 2);
-  }
-  out += statement;
-  return out;
-}
-
 absl::StatusOr<std::string> Connection::status_variable(std::string_view name) {
   std::string value;
-  KEELSON_RETURN_IF_ERROR(
-      query(bind("SHOW GLOBAL STATUS LIKE $1", {sql::Text{name}}), [&](const sql::Row& row) {
-        value = row.text(1);
-      }).status());
+  KEELSON_RETURN_IF_ERROR(query(absl::StrCat("SHOW GLOBAL STATUS LIKE '", std::string(name), "'"),
+                                [&](const sql::Row& row) { value = row.text(1); })
+                              .status());
   return value;
 }
 

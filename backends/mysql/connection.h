@@ -36,12 +36,13 @@ class Connection {
   Connection& operator=(const Connection&) = delete;
 
   // Runs one or more statements, up to the first that fails. Returns the rows that they matched.
+  // Values get into `text` only through literals.h.
   absl::StatusOr<int64_t> query(std::string_view text, sql::RowFn row = sql::ignore_row);
-  // `statement` with literals in place of $1 to $9.
-  std::string bind(std::string_view statement, sql::Params params) const;
-  void append_literal(const sql::Param& param, std::string& out) const;
   // The value of a global status variable; "" if the server has none of that name.
+  // REQUIRES: `name` is a plain identifier.
   absl::StatusOr<std::string> status_variable(std::string_view name);
+  // Whether the connection with that ID on the same server is an open one of this process.
+  bool is_of_this_process(int64_t id) const;
 
  private:
   explicit Connection(Address address);
@@ -52,8 +53,9 @@ class Connection {
 
   const Address address_;
   st_mysql* const handle_;
-  int socket_ = -1;  // its handle in Address::sockets
-  int64_t id_ = 0;   // on the server; a proxy's handshake names another
+  int socket_ = -1;     // its handle in Address::sockets
+  int64_t id_ = 0;      // on the server; a proxy's handshake names another
+  std::string server_;  // its host and port, as it names them itself
   size_t max_packet_bytes_ = SIZE_MAX;
   bool is_probe_ = false;  // of server_lacks_statement(), so any silence counts as a loss
 };

@@ -1,5 +1,6 @@
 #include "backends/mysql/mysql_session.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -8,20 +9,25 @@
 #include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "api/base/status.h"
+#include "backends/mysql/literals.h"
+#include "backends/mysql/server_settings.h"
 #include "backends/sql/crypt/keyring_fence.h"
 
 namespace keelson::mysql {
 
 namespace {
 
-// Only MariaDB runs /*M! */, and only MySQL runs /*!80000 */.
+// Only MariaDB runs /*M! */, and only MySQL runs /*!50720 */ and /*!80000 */. These override the
+// URL's session variables.
 constexpr char kSessionSettings[] =
-    "SET SESSION sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION', autocommit = 1, "
+    "SET NAMES binary; SET SESSION sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION', "
+    "autocommit = 1, "
     "completion_type = 0, time_zone = '+00:00', sql_safe_updates = 0, sql_big_selects = 1, "
     "sql_select_limit = 18446744073709551615, innodb_lock_wait_timeout = 20, "
     "lock_wait_timeout = 20, wait_timeout = 28800 "
     "/*M! , max_statement_time = 0, idle_transaction_timeout = 0, "
     "idle_readonly_transaction_timeout = 0, idle_write_transaction_timeout = 0 */ "
+    "/*M!100318 , in_predicate_conversion_threshold = 0 */ "
     "/*!80000 , max_execution_time = 0, information_schema_stats_expiry = 0 */; "
     "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED";
 
@@ -31,21 +37,56 @@ constexpr char kLimitReader[] = "SET wait_timeout = 30; ";
 constexpr char kEndLimit[] = "; SET wait_timeout = 28800";
 
 // The head is locked first, so the conditions see what a holder of the lock has written. $5 is the
-// batch's ID as bytes, $6 the keyring fence or NULL, and $7 the server's process or 0.
+// batch's ID as bytes, $6 the keyring fence or NULL, and $7 the server's process or 0. ROW_COUNT()
+// is that of the statement before; a join in its place is much slower.
 constexpr std::string_view kAppend =
-    "SELECT seq, next_index, hash, $4 INTO @seq, @first, @hash, @commands FROM {s}log_head "
-    "WHERE one = 1 FOR UPDATE; "
+    "SELECT seq, next_index, hash, "
+    "UNHEX(SHA2(CONCAT(hash, $5, UNHEX(LPAD(HEX(next_index), 16, '0')), @commands), 256)) "
+    "INTO @seq, @first, @previous, @hash FROM {s}log_head WHERE one = 1 FOR UPDATE; "
     "INSERT INTO {s}log (seq, instance, counter, first_index, entries, hash, commands) "
-    "SELECT @seq + 1, $1, $2, @first, $3, "
-    "UNHEX(SHA2(CONCAT(@hash, $5, UNHEX(LPAD(HEX(@first), 16, '0')), @commands), 256)), @commands "
-    "FROM {s}log_head WHERE {writable} AND $7 IN (0, {process}) AND NOT EXISTS "
+    "SELECT @seq + 1, $1, $2, @first, $3, @hash, @commands "
+    "FROM DUAL WHERE @seq IS NOT NULL AND {writable} AND $7 IN (0, {process}) AND NOT EXISTS "
     "(SELECT 1 FROM {s}applied_batches WHERE instance = $1 AND counter >= $2) AND coalesce($6 = "
     "coalesce((SELECT value FROM {s}etcd_rows WHERE bucket = 'keyring'), ''), TRUE); "
-    "UPDATE {s}log_head h JOIN {s}log l ON l.seq = @seq + 1 AND l.instance = $1 AND l.counter = $2 "
-    "SET h.seq = l.seq, h.next_index = l.first_index + l.entries, h.hash = l.hash; "
-    "SELECT seq, next_index, hash FROM {s}log_head WHERE seq > @seq";
+    "UPDATE {s}log_head SET seq = @seq + 1, next_index = @first + $3, hash = @hash "
+    "WHERE one = 1 AND ROW_COUNT() = 1; "
+    "SELECT @seq + 1, @first + $3, @hash FROM DUAL WHERE ROW_COUNT() = 1";
 
-constexpr size_t kInsertBytes = size_t{1} << 20;
+// read_only does not stop a privileged user, and a global transaction_read_only does not stop an
+// older session. So this precedes every write, in the same packet. Outside stored programs, a
+// subquery with two rows is the portable way to fail (server_error.cc).
+constexpr std::string_view kWriteGuard =
+    "SET @writable = (SELECT 1 UNION ALL SELECT 0 FROM DUAL WHERE NOT {writable}); ";
+
+// Every connection of Keelson holds the named lock that this prefix and its ID make, except on
+// Galera, which has no named locks.
+constexpr std::string_view kOwnConnectionLock = "keelson connection ";
+
+constexpr char kFindRevisionIndex[] =
+    "SELECT 1 FROM information_schema.statistics WHERE table_schema = DATABASE() AND "
+    "table_name = '{s}kv' AND index_name = 'revisions'";
+
+// The server copies a statement several times, which is cheaper while it fits in the CPU's cache.
+constexpr size_t kInsertBytes = size_t{256} << 10;
+
+bool may_write(std::string_view statement) {
+  constexpr std::string_view kReads[] = {"SELECT ", "SHOW ", "SET ", "DO ", "START ", "ROLLBACK"};
+  return std::ranges::none_of(kReads, [&](auto start) { return statement.starts_with(start); });
+}
+
+std::vector<sql::Dialect::Adjustment> adjustments(const sql::Dialect& dialect) {
+  const std::string table =
+      "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = ";
+  return {
+      // A dump names a view's definer, and only that user or an administrator can load it.
+      {dialect.expand(table + "'{s}kv_live' AND table_type = 'VIEW'"),
+       dialect.expand("DROP VIEW IF EXISTS {s}kv_live")},
+      // InnoDB keeps the rows in the primary key, so listing their revisions would read them all.
+      // Adding the index does that once, and stops a whole Galera cluster meanwhile.
+      {dialect.expand(absl::StrCat(table, "'{s}kv' AND data_length < 1 << 29 AND NOT EXISTS (",
+                                   kFindRevisionIndex, ")")),
+       dialect.expand("CREATE INDEX revisions ON {s}kv (main, sub)")}};
+}
 
 }  // namespace
 
@@ -60,17 +101,23 @@ sql::Dialect make_dialect(const std::string& schema) {
   dialect.key = "`key`";
   dialect.table_options = " ENGINE = InnoDB ROW_FORMAT = DYNAMIC";
   dialect.now = "CAST(UNIX_TIMESTAMP(NOW(3)) * 1000 AS SIGNED)";
-  dialect.writable = "CAST(@@read_only AS CHAR) IN ('0', 'OFF')";
+  // super_read_only implies read_only.
+  dialect.writable =
+      "(CAST(@@read_only AS CHAR) IN ('0', 'OFF') AND @@innodb_read_only = 0 "
+      "/*M! AND @@global.tx_read_only = 0 */ /*!50720 AND @@global.transaction_read_only = 0 */)";
   dialect.process = "(CRC32(CONCAT_WS(' ', @@hostname, @@port, @@server_id, @@datadir)) + 1)";
   dialect.after = "(main > $1 OR (main = $1 AND sub > $2))";
   dialect.values = "";
+  dialect.find_revision_index = dialect.expand(kFindRevisionIndex);
   dialect.transactional_ddl = false;
+  dialect.live_view = false;
   // Named locks outlive a transaction, and Galera has none. Row 2 is for
   // sync_visible_commits().
   dialect.before_schema = {
       dialect.expand("CREATE TABLE IF NOT EXISTS {s}lock (one BIGINT PRIMARY KEY, "
                      "taken BIGINT NOT NULL){table_options}"),
       dialect.expand("INSERT IGNORE INTO {s}lock (one, taken) VALUES (1, 0), (2, 0)")};
+  dialect.adjustments = adjustments(dialect);
   dialect.after_drop = {dialect.expand("DROP TABLE {s}lock")};
   return dialect;
 }
@@ -80,9 +127,10 @@ MysqlSession::MysqlSession(const sql::Dialect& dialect, std::unique_ptr<Connecti
     : Session(dialect),
       connection_(std::move(connection)),
       limit_idle_time_(limit_idle_time),
-      append_(dialect.expand(kAppend)) {}
+      append_(dialect.expand(kAppend)),
+      write_guard_(dialect.expand(kWriteGuard)) {}
 
-absl::StatusOr<std::unique_ptr<sql::Session>> MysqlSession::open(
+absl::StatusOr<std::unique_ptr<MysqlSession>> MysqlSession::open(
     const sql::Dialect& dialect, std::unique_ptr<Connection> connection, bool limit_idle_time) {
   std::unique_ptr<MysqlSession> session(
       new MysqlSession(dialect, std::move(connection), limit_idle_time));
@@ -91,23 +139,29 @@ absl::StatusOr<std::unique_ptr<sql::Session>> MysqlSession::open(
 }
 
 absl::Status MysqlSession::configure() {
-  const auto note = [&](const sql::Row& row) {
-    (row.text(0) == "log_bin" ? binary_log_ : galera_) = row.text(1) == "ON";
-  };
+  ServerSettings session;
   KEELSON_RETURN_IF_ERROR(
       execute(absl::StrCat(kSessionSettings,
-                           "; SHOW VARIABLES WHERE variable_name IN ('wsrep_on', 'log_bin')"),
-              {}, note));
+                           "; SHOW VARIABLES WHERE variable_name IN ('wsrep_on', 'log_bin', "
+                           "'group_replication_group_name', 'group_replication_consistency')"),
+              {}, [&](const sql::Row& row) { session.values.emplace(row.text(0), row.text(1)); }));
+  binary_log_ = session.text("log_bin") == "ON";
+  galera_ = session.text("wsrep_on") == "ON";
   // Each statement then waits until this node has applied what the cluster has committed.
   if (galera_) return execute("SET SESSION wsrep_sync_wait = 7");
+  // By MySQL 8.0's default, a new primary responds before it has applied the old one's commits.
+  if (session.is_in_group() && session.text("group_replication_consistency") == "EVENTUAL") {
+    KEELSON_RETURN_IF_ERROR(
+        execute("SET SESSION group_replication_consistency = 'BEFORE_ON_PRIMARY_FAILOVER'"));
+  }
   return execute("DO GET_LOCK(CONCAT($1, CONNECTION_ID()), 0)", {sql::Text{kOwnConnectionLock}});
 }
 
 absl::StatusOr<int64_t> MysqlSession::run(std::string_view sql, sql::Params params,
                                           sql::RowFn row) {
-  absl::StatusOr<int64_t> rows = params.empty()
-                                     ? connection_->query(sql, row)
-                                     : connection_->query(connection_->bind(sql, params), row);
+  std::string text = may_write(sql) ? write_guard_ : "";
+  append_statement(sql, params, text);
+  absl::StatusOr<int64_t> rows = connection_->query(text, row);
   failed_ = open_ && (failed_ || !rows.ok());
   return rows;
 }
@@ -136,15 +190,19 @@ void MysqlSession::rollback() {
   if (std::exchange(open_, false)) execute(absl::StrCat("ROLLBACK", kEndLimit)).IgnoreError();
 }
 
-// One packet holds the whole transaction, so no lock is held while this process could pause.
+// One packet holds the whole transaction, so no lock is held while this process could pause. It
+// needs no guard, because its INSERT has the condition {writable}.
 absl::StatusOr<sql::Position> MysqlSession::append(const sql::Append& batch) {
   std::string id(16, '\0');
   base::store_be64(id.data(), static_cast<uint64_t>(batch.id.instance));
   base::store_be64(&id[8], static_cast<uint64_t>(batch.id.counter));
   const bool own_transaction = !std::exchange(open_, true);
-  const std::string statements = own_transaction ? absl::StrCat(kLimitWriter, "START TRANSACTION; ",
-                                                                append_, "; COMMIT", kEndLimit)
-                                                 : append_;
+  // The server decodes the batch before it takes the lock. @seq stays NULL if there is no head.
+  const std::string statements =
+      own_transaction
+          ? absl::StrCat("SET wait_timeout = 5, @commands = $4, @seq = NULL; START TRANSACTION; ",
+                         append_, "; COMMIT", kEndLimit)
+          : absl::StrCat("SET @commands = $4, @seq = NULL; ", append_);
   const sql::Param fence = batch.fence ? sql::Param(sql::Bytes{*batch.fence}) : sql::Param();
   std::optional<sql::Position> after;
   const absl::Status status =
@@ -189,7 +247,7 @@ absl::Status MysqlSession::insert_rows(std::string_view table,
     for (; more && statement.size() < kInsertBytes; more = next(row)) {
       statement += statement.size() == head.size() ? "(" : ",(";
       for (const sql::Param& value : row) {
-        connection_->append_literal(value, statement);
+        append_literal(value, statement);
         statement += ',';
       }
       statement.back() = ')';
@@ -246,6 +304,19 @@ absl::StatusOr<sql::DatabaseSize> MysqlSession::size() {
                     "table_schema = DATABASE() AND table_name IN ('{s}kv', '{s}log', "
                     "'{s}etcd_rows')"));
   return sql::DatabaseSize{bytes, bytes};
+}
+
+// The server does not show what an idle connection did last. Those of other users are hidden
+// without the privilege PROCESS.
+absl::StatusOr<std::string> MysqlSession::find_foreign_client() {
+  std::string client;
+  KEELSON_RETURN_IF_ERROR(
+      execute("SELECT id, CONCAT(user, '@', host) FROM information_schema.processlist "
+              "WHERE db = DATABASE() AND IS_USED_LOCK(CONCAT($1, id)) IS NULL",
+              {sql::Text{kOwnConnectionLock}}, [&](const sql::Row& row) {
+                if (!connection_->is_of_this_process(row.integer(0))) client = row.text(1);
+              }));
+  return client;
 }
 
 // A replica has another server ID, and a dump creates the tables again. Galera's nodes may share

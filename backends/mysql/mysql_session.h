@@ -12,14 +12,11 @@ namespace keelson::mysql {
 // The tables are named SCHEMA_TABLE. REQUIRES: `schema` is a plain identifier.
 sql::Dialect make_dialect(const std::string& schema);
 
-// Every connection of Keelson holds the named lock that this prefix and its ID make, except on
-// Galera. It tells them from kine's.
-inline constexpr std::string_view kOwnConnectionLock = "keelson connection ";
-
+// A statement that may write, and a commit, fail with kConnectionLost unless {writable} holds.
 class MysqlSession final : public sql::Session {
  public:
   // With `limit_idle_time`, the server ends a transaction whose client has paused.
-  static absl::StatusOr<std::unique_ptr<sql::Session>> open(const sql::Dialect& dialect,
+  static absl::StatusOr<std::unique_ptr<MysqlSession>> open(const sql::Dialect& dialect,
                                                             std::unique_ptr<Connection> connection,
                                                             bool limit_idle_time);
 
@@ -38,6 +35,10 @@ class MysqlSession final : public sql::Session {
   absl::Status block_appends() override;
   absl::Status sync_visible_commits() override;
 
+  // USER@HOST of a connection to this database that is not Keelson's, or "". On Galera it sees one
+  // node, and recognizes only the connections of this process.
+  absl::StatusOr<std::string> find_foreign_client();
+
  private:
   MysqlSession(const sql::Dialect& dialect, std::unique_ptr<Connection> connection,
                bool limit_idle_time);
@@ -47,6 +48,7 @@ class MysqlSession final : public sql::Session {
   const std::unique_ptr<Connection> connection_;
   const bool limit_idle_time_;
   const std::string append_;  // without the start and the end of its transaction
+  const std::string write_guard_;
   bool galera_ = false, binary_log_ = false;
   bool open_ = false;    // a transaction
   bool failed_ = false;  // a statement of it, which the server does not always roll back

@@ -105,7 +105,7 @@ func TestMySQLWithUnusualDefaults(t *testing.T) {
 	for range writers {
 		harness.Must(t, <-results)
 	}
-	harness.Await(t, "a checkpoint is saved", func() bool { return c.ask("SELECT count(*) > 0 FROM keelson_kv_live") == "1" })
+	harness.Await(t, "a checkpoint is saved", func() bool { return c.ask("SELECT count(*) > 0 FROM keelson_kv") == "1" })
 	c.grow(2)
 	harness.Must(t, c.equalHashes(harness.MustValue(c.awaitAll())(t)))
 }

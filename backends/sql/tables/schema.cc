@@ -56,14 +56,6 @@ absl::Status create_table(Session& session, const Table& table) {
                                       table.columns, "){table_options}"));
 }
 
-absl::Status create_view(Session& session) {
-  if (session.dialect().transactional_ddl) return session.execute(kLiveView);
-  // Another instance may create it at the same moment. And only people read it, so a MySQL user
-  // without the privilege CREATE VIEW, as Kamaji creates them, does without.
-  const absl::Status status = session.execute(kLiveView);
-  return status.code() == kConflict || status.code() == kRejected ? absl::OkStatus() : status;
-}
-
 absl::Status create_tables(Session& session) {
   const Dialect& dialect = session.dialect();
   // Otherwise adding them later would commit the transaction that stores the first keyring.
@@ -73,7 +65,7 @@ absl::Status create_tables(Session& session) {
   const std::string kv =
       absl::StrCat(kKvColumns, encryption ? "seed {bigint}, " : "", "PRIMARY KEY (main, sub)");
   KEELSON_RETURN_IF_ERROR(create_table(session, {"kv", kv.c_str()}));
-  KEELSON_RETURN_IF_ERROR(create_view(session));
+  if (dialect.live_view) KEELSON_RETURN_IF_ERROR(session.execute(kLiveView));
   if (encryption) KEELSON_RETURN_IF_ERROR(create_table(session, kSeeds));
   for (const Table& table : kTables) KEELSON_RETURN_IF_ERROR(create_table(session, table));
   for (const std::string& statement : dialect.after_schema)
@@ -145,6 +137,16 @@ absl::StatusOr<int64_t> create_or_upgrade(Session& session, base::Random& random
   return version;
 }
 
+// The user may lack a privilege, and another instance may make the same change at the same moment.
+absl::Status adjust_tables(Session& session) {
+  for (const auto& [needed, statement] : session.dialect().adjustments) {
+    KEELSON_ASSIGN_OR_RETURN(const int64_t found, session.query_integer(needed));
+    const absl::Status status = found == 0 ? absl::OkStatus() : session.execute(statement);
+    if (status.code() == kConnectionLost) return status;
+  }
+  return absl::OkStatus();
+}
+
 absl::Status explain(const absl::Status& status) {
   std::string text = "cannot create or upgrade the database schema: " + base::error_text(status);
   if (text.find("permission denied") != std::string::npos)
@@ -163,7 +165,7 @@ absl::Status prepare_schema(Session& session, base::Random& random, int64_t firs
         "a migration into this database was not finished: wait for `keelson migrate` or "
         "`keelson restore`, or run it again");
   }
-  if (*version <= kEncryptedVersion) return absl::OkStatus();
+  if (*version <= kEncryptedVersion) return adjust_tables(session);
   return absl::FailedPreconditionError(absl::StrCat("the database has schema version ", *version,
                                                     ", but this release supports up to version ",
                                                     kEncryptedVersion, "; upgrade Keelson"));

@@ -42,15 +42,8 @@ class MysqlKineTable final : public KineTable {
 
   absl::StatusOr<bool> exists() override { return session_->has_table("kine"); }
 
-  // The server does not show what an idle connection did last. Those of other users are hidden
-  // without the privilege PROCESS.
   absl::Status check_unused() override {
-    std::string client;
-    KEELSON_RETURN_IF_ERROR(session_->execute(
-        "SELECT CONCAT(user, '@', host) FROM information_schema.processlist WHERE db = DATABASE() "
-        "AND id <> CONNECTION_ID() AND IS_USED_LOCK(CONCAT($1, id)) IS NULL",
-        {sql::Text{mysql::kOwnConnectionLock}},
-        [&](const sql::Row& row) { client = row.text(0); }));
+    KEELSON_ASSIGN_OR_RETURN(const std::string client, session_->find_foreign_client());
     if (client.empty()) return absl::OkStatus();
     return absl::FailedPreconditionError("kine or another client is still connected, as " + client +
                                          "; stop kine first");
@@ -59,9 +52,7 @@ class MysqlKineTable final : public KineTable {
   absl::Status begin_snapshot() override { return session_->begin(sql::Isolation::kSnapshot); }
 
   absl::Status begin_write() override {
-    KEELSON_ASSIGN_OR_RETURN(
-        const int64_t locked,
-        query_integer("SELECT GET_LOCK(CONCAT('keelson migrate ', MD5(DATABASE())), 3)"));
+    KEELSON_ASSIGN_OR_RETURN(const int64_t locked, lock());
     if (locked == 0) return claimed_error("table kine");
     KEELSON_RETURN_IF_ERROR(execute(kCreateKineTable));
     KEELSON_ASSIGN_OR_RETURN(const bool interrupted, is_unfinished());
@@ -107,13 +98,28 @@ class MysqlKineTable final : public KineTable {
     unmark_ = !unfinished;
     KEELSON_ASSIGN_OR_RETURN(const bool marked, is_unfinished());
     if (marked) return absl::OkStatus();
-    return execute("ALTER TABLE kine RENAME COLUMN old_value TO " + mark_);
+    return rename_column("old_value", mark_);
   }
 
  private:
+  // A lock's name has at most 64 characters. Every release uses MD5 where the server has it, so
+  // that they exclude each other; MySQL 9.6 does not.
+  absl::StatusOr<int64_t> lock() {
+    const auto take = [&](const std::string& hash) {
+      return query_integer("SELECT GET_LOCK(CONCAT('keelson migrate ', " + hash + "), 3)");
+    };
+    const absl::StatusOr<int64_t> locked = take("MD5(DATABASE())");
+    if (locked.status().code() != sql::kRejected) return locked;
+    return take("LEFT(SHA2(DATABASE(), 256), 32)");
+  }
+
+  // kine also runs on servers that lack RENAME COLUMN.
+  absl::Status rename_column(const std::string& from, const std::string& to) {
+    return execute("ALTER TABLE kine CHANGE COLUMN " + from + " " + to + " MEDIUMBLOB");
+  }
+
   absl::Status commit_transaction() override {
-    return unmark_ ? execute("ALTER TABLE kine RENAME COLUMN " + mark_ + " TO old_value")
-                   : absl::OkStatus();
+    return unmark_ ? rename_column(mark_, "old_value") : absl::OkStatus();
   }
 
   absl::Status query(const std::string& statement, std::span<const int64_t> params,
@@ -125,7 +131,7 @@ class MysqlKineTable final : public KineTable {
   const mysql::MysqlDatabase database_;
   sql::Dialect dialect_ = database_.dialect();
   const std::string mark_ = "`" + std::string(kKineUnfinished) + "`";
-  std::unique_ptr<sql::Session> session_;
+  std::unique_ptr<mysql::MysqlSession> session_;
   std::vector<int64_t> batch_ends_;  // the last ID of each insert()
   bool unmark_ = false;
 };
