@@ -44,7 +44,9 @@ absl::StatusOr<sql::ServerRole> MysqlDatabase::read_role(Connection& connection)
   };
   KEELSON_RETURN_IF_ERROR(
       connection.query(dialect_.expand("SELECT {writable}, {process}"), read).status());
-  if (!writable) return replica("it is a replica, or read-only");
+  if (!writable)
+    return replica(
+        "it is a replica, or read_only, innodb_read_only or transaction_read_only is set");
   // MariaDB without Galera reports no UUID.
   KEELSON_ASSIGN_OR_RETURN(const std::string cluster,
                            connection.status_variable("wsrep_cluster_state_uuid"));
@@ -139,13 +141,13 @@ absl::StatusOr<sql::Contact> MysqlDatabase::contact(const std::string& address) 
 }
 
 absl::Status MysqlDatabase::check_settings(Connection& connection) const {
-  if (!options_.require_durability && options_.max_request_bytes == 0) return absl::OkStatus();
+  if (!options_.require_support) return absl::OkStatus();
   KEELSON_ASSIGN_OR_RETURN(const ServerSettings server, read_server_settings(connection));
   std::vector<std::string> problems;
-  if (options_.max_request_bytes != 0) {
-    for (const auto& [summary, advice] : write_problems(server, options_.max_request_bytes))
-      problems.push_back(absl::StrCat(summary, ": ", advice));
-  }
+  for (const auto& [summary, advice] : options_.max_request_bytes == 0
+                                           ? unsupported_problems(server)
+                                           : write_problems(server, options_.max_request_bytes))
+    problems.push_back(absl::StrCat(summary, ": ", advice));
   if (options_.require_durability) {
     for (const auto& [summary, advice] : durability_problems(server))
       problems.push_back(absl::StrCat(summary, ": ", advice, ", or pass --unsafe-no-fsync"));

@@ -19,8 +19,9 @@ struct MysqlOptions {
   base::MysqlDsn dsn;
   std::string schema = "keelson";  // the tables are named SCHEMA_TABLE
   bool create_database = false;    // if the first connection finds none
-  // The first connection fails unless commits are durable and requests of this size fit; 0 skips
-  // the latter check.
+  // The first connection fails unless a store can run on the server. The next two add that commits
+  // are durable, and that requests of this size fit.
+  bool require_support = false;
   bool require_durability = false;
   size_t max_request_bytes = 0;
   bool limit_idle_time = true;  // see MysqlSession::open()

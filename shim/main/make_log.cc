@@ -125,6 +125,7 @@ absl::StatusOr<LogPtr> make_mysql(const Startup& startup, const Runtime& runtime
   mysql::MysqlOptions options{.dsn = startup.config.sql.mysql,
                               .schema = startup.config.sql.schema,
                               .create_database = startup.flags().is_set("endpoint"),
+                              .require_support = true,
                               .require_durability = !startup.flags().boolean("unsafe-no-fsync"),
                               .max_request_bytes = startup.config.limits.max_request_bytes};
   return make_sql(startup, runtime, key_manager,

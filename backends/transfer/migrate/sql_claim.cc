@@ -42,7 +42,7 @@ SqlClaim::~SqlClaim() {
 
 absl::Status SqlClaim::acquire() {
   if (to_.kind == Kind::kSqlite) return acquire_file();
-  KEELSON_ASSIGN_OR_RETURN(at_, open_sql(to_, schema_, parts_, /*create_database=*/true));
+  KEELSON_ASSIGN_OR_RETURN(at_, open_sql(to_, schema_, parts_, /*destination=*/true));
   return mark_tables();
 }
 

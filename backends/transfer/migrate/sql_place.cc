@@ -23,7 +23,7 @@ std::unique_ptr<sql::Database> make_postgres_database(const std::string& url,
 }
 
 absl::StatusOr<SqlPlace> open_sql(const Endpoint& at, const std::string& schema, const Parts& parts,
-                                  bool create_database) {
+                                  bool destination) {
   SqlPlace out;
   if (at.kind == Kind::kSqlite) {
     KEELSON_RETURN_IF_ERROR(sqlite::refuse_unfinished(at.place, parts.files));
@@ -33,11 +33,12 @@ absl::StatusOr<SqlPlace> open_sql(const Endpoint& at, const std::string& schema,
     KEELSON_ASSIGN_OR_RETURN(out.database,
                              sqlite::SqliteDatabase::open({at.place}, parts.files, parts.digests));
   } else if (at.kind == Kind::kMysql) {
-    out.database = std::make_unique<mysql::MysqlDatabase>(
-        mysql::MysqlOptions{.dsn = at.mysql,
-                            .schema = schema,
-                            .create_database = create_database,
-                            .limit_idle_time = false});
+    out.database =
+        std::make_unique<mysql::MysqlDatabase>(mysql::MysqlOptions{.dsn = at.mysql,
+                                                                   .schema = schema,
+                                                                   .create_database = destination,
+                                                                   .require_support = destination,
+                                                                   .limit_idle_time = false});
   } else {
     out.database = make_postgres_database(at.place, at.schema.empty() ? schema : at.schema);
   }

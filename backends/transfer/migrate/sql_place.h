@@ -21,8 +21,8 @@ std::unique_ptr<sql::Database> make_postgres_database(const std::string& url,
                                                       const std::string& schema);
 
 // Of Keelson's own tables. An SQLite file must exist, and is locked for as long as the database
-// lives. `create_database` applies to MySQL, where kine does that too.
+// lives. On MySQL, a `destination` must be supported, and its database is created, as kine does.
 absl::StatusOr<SqlPlace> open_sql(const Endpoint& at, const std::string& schema, const Parts& parts,
-                                  bool create_database = false);
+                                  bool destination = false);
 
 }  // namespace keelson::migrate
