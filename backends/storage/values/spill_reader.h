@@ -12,8 +12,8 @@ namespace keelson::values {
 
 // Records are handed out whole. Once they exceed the memory, the oldest are stored, so the engine
 // evicts them as it goes and ends with the newest in its cache. If they cannot be stored, the
-// load goes on up to SpillOptions::max_load_bytes and then fails with ResourceExhausted.
-// One thread.
+// load goes on up to SpillOptions::max_load_bytes. Then it takes most of the disk's reserved bytes,
+// and if that does not help, fails with ResourceExhausted. One thread.
 class SpillReader final : public backends::CheckpointReader {
  public:
   // Both outlive it. REQUIRES: `store` is empty, and is the engine's ValueStore.
@@ -34,6 +34,7 @@ class SpillReader final : public backends::CheckpointReader {
   backends::CheckpointReader& rows_;
   SpillStore& store_;
   absl::Status failure_, store_failure_;
+  bool uses_reserve_ = false;
   std::optional<model::RowId> last_;
   int64_t total_bytes_ = 0;               // the memory of all rows so far, estimated
   int64_t stored_bytes_ = 0;              // of their values, as far as they can be evicted

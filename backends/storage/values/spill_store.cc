@@ -46,8 +46,8 @@ absl::Status SpillStore::open() {
   return absl::OkStatus();
 }
 
-absl::Status SpillStore::flush(Revision revision) {
-  KEELSON_RETURN_IF_ERROR(file_->flush(options_.reserved_bytes));
+absl::Status SpillStore::flush(Revision revision, uint64_t reserved_bytes) {
+  KEELSON_RETURN_IF_ERROR(file_->flush(reserved_bytes));
   values_->set_stored(file_->rows(), revision);
   return absl::OkStatus();
 }
@@ -76,21 +76,22 @@ absl::Status SpillStore::append(const backends::CheckpointSource& source, Procee
     const model::RowId id = engine_row_id(key);
     file_->add(id, row);
     if (!file_->buffer_full()) return true;
-    status = flush(id.main - 1);  // the revision may have more rows
+    status = flush(id.main - 1, options_.reserved_bytes);  // the revision may have more rows
     return whole = status.ok() && proceed();
   });
   status.Update(source.failure());
-  if (status.ok() && whole) status = flush(source.revision());
+  if (status.ok() && whole) status = flush(source.revision(), options_.reserved_bytes);
   return note_outcome(status);
 }
 
-absl::Status SpillStore::append(std::span<const model::RecordRef> records, Revision revision) {
+absl::Status SpillStore::append(std::span<const model::RecordRef> records, Revision revision,
+                                uint64_t reserved_bytes) {
   absl::Status status = open();
   for (size_t i = 0; status.ok() && i < records.size(); ++i) {
     file_->add(model::RowId::of(*records[i]), records[i]->row());
-    if (file_->buffer_full()) status = flush(records[i]->mod() - 1);
+    if (file_->buffer_full()) status = flush(records[i]->mod() - 1, reserved_bytes);
   }
-  return note_outcome(status.ok() ? flush(revision) : status);
+  return note_outcome(status.ok() ? flush(revision, reserved_bytes) : status);
 }
 
 // Rows count too, because each takes memory in the file's table however small it is.

@@ -34,7 +34,9 @@ class SpillStore {
   // Stores the rows that are not stored yet. REQUIRES: `source` is of this store's state.
   absl::Status append(const backends::CheckpointSource& source, Proceed proceed);
   // The same during a load: with `records`, all rows up to `revision` are stored.
-  absl::Status append(std::span<const model::RecordRef> records, Revision revision);
+  // `reserved_bytes` replaces that of the options.
+  absl::Status append(std::span<const model::RecordRef> records, Revision revision,
+                      uint64_t reserved_bytes);
 
   uint64_t file_bytes() const { return file_ == nullptr ? 0 : file_->bytes(); }
   // Whether more than half of the file is dead, given the rows that the state has.
@@ -54,7 +56,7 @@ class SpillStore {
 
  private:
   absl::Status open();
-  absl::Status flush(Revision revision);
+  absl::Status flush(Revision revision, uint64_t reserved_bytes);
   absl::Status note_outcome(absl::Status status);
 
   const SpillOptions options_;

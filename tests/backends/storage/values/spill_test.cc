@@ -366,5 +366,21 @@ TEST_F(Spill, WithoutADiskALoadMayUseTheStartLimitAndNoMore) {
   EXPECT_THAT(error_message(status), HasSubstr("--value-cache-dir"));
 }
 
+// An SQLite file had grown into the reserved bytes, so the server did not start again.
+TEST_F(Spill, ALoadTakesTheReservedBytesRatherThanFail) {
+  options_.max_load_bytes = 6 * kMiB;
+  options_.reserved_bytes = 16 * kMiB;
+  disk_.set_capacity(16 * kMiB);
+  start(kMiB);
+  put_values(reference_, 5 * kValuesPerMiB);
+  ASSERT_OK(load(reference_));
+  EXPECT_EQ(disk_.bytes(0).size(), 0U) << "memory is enough";
+
+  put_values(reference_, 7 * kValuesPerMiB);
+  ASSERT_OK(load(reference_));
+  EXPECT_LT(engine().required_bytes(), 6 * kMiB);
+  EXPECT_TRUE(has_rows_of(reference_));
+}
+
 }  // namespace
 }  // namespace keelson::values
