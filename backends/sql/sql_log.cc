@@ -52,6 +52,10 @@ class SqlLog final : public backends::Log, public backends::SharedDatabase {
   backends::Damage damage() const override {
     return reader_.damaged() ? backends::Damage::kRepairing : backends::Damage::kNone;
   }
+  backends::DiskSpace disk_space() const override {
+    using enum backends::DiskSpace;
+    return database_->out_of_space() ? kExhausted : kEnough;
+  }
   // A database server reclaims space by itself.
   void reclaim(base::Done<model::Error> done) override {
     if (database_->exclusive()) return maintenance_.reclaim(std::move(done));

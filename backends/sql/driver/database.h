@@ -62,6 +62,11 @@ class Database {
   }
   virtual void use_server(const std::string& /*address*/) {}
 
+  // A database file keeps disk space for this many bytes, which checkpoints may still add to it.
+  virtual void expect_growth(int64_t /*bytes*/) {}
+  // Whether only that space is left. Cheap.
+  virtual bool out_of_space() const { return false; }
+
   // Breaks all connections, so that their statements fail with kConnectionLost.
   virtual void interrupt() {}
   // Likewise, and makes connect() fail from now on.

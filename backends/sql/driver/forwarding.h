@@ -73,6 +73,8 @@ class ForwardingDatabase : public Database {
     return inner_->contact(address);
   }
   void use_server(const std::string& address) override { inner_->use_server(address); }
+  void expect_growth(int64_t bytes) override { inner_->expect_growth(bytes); }
+  bool out_of_space() const override { return inner_->out_of_space(); }
   void interrupt() override { inner_->interrupt(); }
   void close() override { inner_->close(); }
 
