@@ -79,7 +79,9 @@ absl::Status insert_key_rows(Session& session, TransactionChain& chain, const cr
   walk([&](std::string_view key, std::string_view value) {
     portion.emplace_back(key, value);
     bytes += kRowOverhead + static_cast<int64_t>(value.size());
-    return (bytes < kPortionBytes && chain.fits(bytes)) || flush();
+    if (bytes < kPortionBytes && chain.fits(bytes)) return true;
+    // A full transaction ends now: SQLite's appends would wait while the next rows are read.
+    return flush() && (status = chain.reserve(0)).ok();
   });
   if (status.ok() && !portion.empty()) flush();
   return status;
