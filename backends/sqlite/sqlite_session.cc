@@ -15,6 +15,8 @@ using sql::Param;
 namespace {
 
 constexpr int64_t kMaxOnlineVacuumPages = 32 * 1024;
+constexpr int64_t kPageBytes = 4096;
+constexpr int64_t kShortWalPages = 64;
 
 class ColumnsOf final : public sql::Row {
  public:
@@ -74,13 +76,20 @@ absl::StatusOr<std::unique_ptr<sql::Session>> SqliteSession::open(const std::str
   sqlite3* handle = nullptr;
   const int flags =
       SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX | (setup.create ? SQLITE_OPEN_CREATE : 0);
-  const int code = sqlite3_open_v2(path.c_str(), &handle, flags, nullptr);
+  const int code = sqlite3_open_v2(path.c_str(), &handle, flags, shared.vfs);
   std::unique_ptr<SqliteSession> session(new SqliteSession(handle, shared));
   const std::string context = "cannot open the database " + path;
   if (code != SQLITE_OK)
     return sql::error(sql::kConnectionLost, context + ": " + sqlite3_errstr(code));
   session->busy_milliseconds_ = setup.busy_milliseconds;
   sqlite3_busy_timeout(handle, setup.busy_milliseconds);
+  if (shared.wal != nullptr) {
+    const auto on_commit = [](void* wal, sqlite3*, const char*, int pages) {
+      static_cast<WalCheckpointer*>(wal)->set_pages(pages);
+      return SQLITE_OK;
+    };
+    sqlite3_wal_hook(handle, on_commit, shared.wal);  // replaces SQLite's own checkpoints
+  }
   for (std::string_view pragma : setup.statements)
     KEELSON_RETURN_IF_ERROR(base::with_context(context, session->execute(pragma)));
   return session;
@@ -92,9 +101,10 @@ SqliteSession::~SqliteSession() {
   sqlite3_close(handle_);
 }
 
-absl::Status SqliteSession::failed(int code) const {
+absl::Status SqliteSession::failed(int code) {
   const std::string text = sqlite3_errmsg(handle_);
-  switch (code & 0xff) {
+  last_error_ = code & 0xff;
+  switch (last_error_) {
     case SQLITE_CONSTRAINT:
       return {sql::kConflict, text};
     case SQLITE_FULL:
@@ -163,31 +173,64 @@ absl::StatusOr<int64_t> SqliteSession::run(std::string_view sql, sql::Params par
   const Statement* statement = &once;
   KEELSON_RETURN_IF_ERROR(sql.size() > kLongestKept ? make(sql, 0, once) : prepare(sql, statement));
   // Another session may be writing; a statement that reads does not mind, and is not held up.
-  std::unique_lock<WriterLock> alone;
-  const bool reads = sqlite3_stmt_readonly(statement->handle.get()) != 0;
-  if (!open_ && !writing_.owns_lock() && !reads) alone = std::unique_lock(shared_.writer);
-  return step(*statement, params, row);
+  if (writing_.owns_lock() || sqlite3_stmt_readonly(statement->handle.get()) != 0)
+    return step(*statement, params, row);
+  KEELSON_RETURN_IF_ERROR(begin_write(sql));
+  absl::StatusOr<int64_t> changed = step(*statement, params, row);
+  if (!open_) end_write();
+  return changed;
+}
+
+absl::Status SqliteSession::begin_write(std::string_view purpose) {
+  if (writing_.owns_lock()) return {};
+  shared_.writer.lock(purpose);
+  writing_ = std::unique_lock(shared_.writer, std::adopt_lock);
+  last_error_ = SQLITE_OK;
+  absl::Status error = shared_.wal == nullptr ? absl::OkStatus() : shared_.wal->failure();
+  // Not by execute(), which may drop the statement that the caller has prepared.
+  if (error.ok() && open_) {
+    const int code = sqlite3_exec(handle_, "BEGIN IMMEDIATE", nullptr, nullptr, nullptr);
+    if (code != SQLITE_OK) error = failed(code);
+  }
+  if (!error.ok()) writing_.unlock();
+  return error;
+}
+
+void SqliteSession::end_write() {
+  if (!writing_.owns_lock()) return;
+  // On a full volume the WAL must stay short, and a write that did not fit has lengthened it.
+  if (shared_.wal != nullptr && (last_error_ == SQLITE_FULL ||
+                                 (volume_is_full() && shared_.wal->pages() >= kShortWalPages))) {
+    shared_.wal->note_outcome(copy_wal(SQLITE_CHECKPOINT_TRUNCATE).status());
+  }
+  refill_reserve();
+  writing_.unlock();
+}
+
+void SqliteSession::refill_reserve() {
+  if (shared_.reserve == nullptr) return;
+  shared_.reserve->refill(shared_.wal->pages() * kPageBytes, [this] {
+    const sql::DatabaseSize bytes = size().value_or(sql::DatabaseSize());
+    return bytes.total - bytes.in_use;
+  });
+}
+
+bool SqliteSession::volume_is_full() const {
+  return shared_.reserve != nullptr && shared_.reserve->room().refused;
 }
 
 absl::Status SqliteSession::begin(sql::Isolation isolation) {
   KEELSON_CHECK(!open_, "one transaction at a time");
-  const bool reads = isolation == sql::Isolation::kSnapshot;
-  if (!reads) writing_ = std::unique_lock(shared_.writer);
-  absl::Status error = execute(reads ? "BEGIN" : "BEGIN IMMEDIATE");
-  open_ = error.ok();
-  if (!open_ && writing_.owns_lock()) writing_.unlock();
-  return error;
+  if (isolation == sql::Isolation::kSnapshot) KEELSON_RETURN_IF_ERROR(execute("BEGIN"));
+  open_ = true;
+  return {};
 }
 
 absl::Status SqliteSession::commit() {
-  absl::Status error = execute("COMMIT");
-  if (!error.ok()) {
-    rollback();
-    return error;
-  }
-  open_ = false;
-  if (writing_.owns_lock()) writing_.unlock();
-  return {};
+  const bool begun = writing_.owns_lock() || sqlite3_get_autocommit(handle_) == 0;
+  absl::Status error = begun ? execute("COMMIT") : absl::OkStatus();
+  rollback();
+  return error;
 }
 
 void SqliteSession::rollback() {
@@ -195,7 +238,9 @@ void SqliteSession::rollback() {
   // An error may have rolled back already.
   if (sqlite3_get_autocommit(handle_) == 0) (void)execute("ROLLBACK");
   open_ = false;
-  if (writing_.owns_lock()) writing_.unlock();
+  if (std::exchange(growth_limited_, false)) (void)execute("PRAGMA max_page_count = 4294967294");
+  end_write();
+  tables_ = {};
 }
 
 absl::StatusOr<sql::Position> SqliteSession::append(const sql::Append& batch) {
@@ -206,6 +251,12 @@ absl::StatusOr<sql::Position> SqliteSession::append(const sql::Append& batch) {
 }
 
 absl::Status SqliteSession::append_open(const sql::Append& batch, sql::Position& out) {
+  KEELSON_RETURN_IF_ERROR(begin_write("appending to the log"));
+  if (shared_.reserve != nullptr &&
+      !has_room_for(shared_.reserve->room(), std::ssize(batch.commands))) {
+    return sql::error(sql::kNoWrites,
+                      "the disk is full, except for the room to delete and compact");
+  }
   sql::Position head;
   absl::Status error =
       execute("SELECT seq, next_index, hash FROM log_head", {}, [&](const sql::Row& row) {
@@ -244,18 +295,32 @@ absl::Status SqliteSession::insert_rows(std::string_view table,
     names.append(i == 0 ? "" : ", ").append(columns[i]);
     places.append(i == 0 ? "$" : ", $").append(std::to_string(i + 1));
   }
+  const std::string insert = "INSERT INTO " + std::string(table);
+  KEELSON_RETURN_IF_ERROR(begin_write(insert));
   const Statement* statement = nullptr;
-  absl::Status error = prepare(
-      "INSERT INTO " + std::string(table) + " (" + names + ") VALUES (" + places + ")", statement);
+  absl::Status error = prepare(insert + " (" + names + ") VALUES (" + places + ")", statement);
   std::vector<Param> row(columns.size());
   while (error.ok() && next(row)) error = step(*statement, row, sql::ignore_row).status();
   return error;
 }
 
-// BEGIN IMMEDIATE is the lock.
 absl::StatusOr<bool> SqliteSession::lock(bool /*wait*/) {
   KEELSON_CHECK(open_, "the lock belongs to a transaction");
+  if (shared_.tables == nullptr || tables_.owns_lock()) return true;
+  KEELSON_CHECK(!writing_.owns_lock(), "the lock is taken before the first write");
+  tables_ = std::unique_lock(*shared_.tables);
+  if (volume_is_full()) KEELSON_RETURN_IF_ERROR(limit_growth());
   return true;
+}
+
+// A commit whose new pages fit in the WAL but not in the file would end all writes, deletes too.
+absl::Status SqliteSession::limit_growth() {
+  KEELSON_ASSIGN_OR_RETURN(const int64_t pages, query_integer("PRAGMA page_count"));
+  const int64_t spare =
+      shared_.reserve->held() / kPageBytes - shared_.wal->pages() - kShortWalPages;
+  growth_limited_ = true;
+  return execute("PRAGMA max_page_count = " +
+                 std::to_string(pages + std::max<int64_t>(spare, 0) / 2));
 }
 
 absl::StatusOr<bool> SqliteSession::has_table(std::string_view table) {
@@ -278,7 +343,25 @@ absl::StatusOr<sql::ServerIdentity> SqliteSession::identify() {
 }
 
 absl::Status SqliteSession::clean_up() {
-  return execute("PRAGMA wal_checkpoint(PASSIVE)");
+  if (shared_.wal == nullptr) return copy_wal(SQLITE_CHECKPOINT_PASSIVE).status();
+  return shared_.wal->run([this](bool locked) {
+    const bool truncate = locked && volume_is_full();
+    absl::Status status =
+        copy_wal(truncate ? SQLITE_CHECKPOINT_TRUNCATE : SQLITE_CHECKPOINT_PASSIVE).status();
+    if (truncate) refill_reserve();
+    return status;
+  });
+}
+
+// A truncation holds the write lock while it waits for readers, so it must not wait.
+absl::StatusOr<bool> SqliteSession::copy_wal(int mode) {
+  sqlite3_busy_timeout(handle_, 0);
+  const int code = sqlite3_wal_checkpoint_v2(handle_, nullptr, mode, nullptr, nullptr);
+  sqlite3_busy_timeout(handle_, busy_milliseconds_);
+  if (code == SQLITE_BUSY) return true;
+  if (code != SQLITE_OK) return failed(code);
+  if (mode == SQLITE_CHECKPOINT_TRUNCATE && shared_.wal != nullptr) shared_.wal->set_pages(0);
+  return false;
 }
 
 // A file that was made without auto_vacuum, as the shell makes one from a dump. Writers wait, so
@@ -292,8 +375,8 @@ absl::Status SqliteSession::rewrite(int64_t pages) {
   absl::Status error = execute("PRAGMA auto_vacuum = INCREMENTAL");
   if (error.ok()) error = execute("VACUUM");
   // There is no folder for the copy that it makes first.
-  const bool no_place = (sqlite3_errcode(handle_) & 0xff) == SQLITE_CANTOPEN;
-  if (!error.ok() && no_place) return sql::error(sql::kRejected, base::error_text(error));
+  if (!error.ok() && last_error_ == SQLITE_CANTOPEN)
+    return sql::error(sql::kRejected, base::error_text(error));
   return error.ok() ? clean_up() : error;
 }
 
@@ -317,14 +400,11 @@ absl::StatusOr<bool> SqliteSession::scrub(std::string& warning) {
   return false;
 }
 
-// The checkpoint holds the write lock while it waits for readers, so it must not wait.
 absl::StatusOr<bool> SqliteSession::truncate_wal() {
-  bool blocked = false;
-  sqlite3_busy_timeout(handle_, 0);
-  absl::Status error = execute("PRAGMA wal_checkpoint(TRUNCATE)", {},
-                               [&](const sql::Row& row) { blocked = row.integer(0) != 0; });
-  sqlite3_busy_timeout(handle_, busy_milliseconds_);
-  if (!error.ok()) return error;
+  KEELSON_RETURN_IF_ERROR(clean_up());  // most of the work, beside writes
+  KEELSON_RETURN_IF_ERROR(begin_write("truncating the WAL"));
+  absl::StatusOr<bool> blocked = copy_wal(SQLITE_CHECKPOINT_TRUNCATE);
+  end_write();
   return blocked;
 }
 
@@ -332,13 +412,13 @@ absl::StatusOr<bool> SqliteSession::release_space(bool all) {
   constexpr int64_t kPortion = 1000;         // pages, of 4 KiB; some 10 ms, and a sync
   constexpr int64_t kSparePages = 4 * 1024;  // the log's rows come and go
   constexpr int64_t kSparePart = 10;
-  constexpr int64_t kIncremental = 2;
   KEELSON_ASSIGN_OR_RETURN(const int64_t pages, query_integer("PRAGMA page_count"));
   KEELSON_ASSIGN_OR_RETURN(const int64_t free, query_integer("PRAGMA freelist_count"));
   KEELSON_ASSIGN_OR_RETURN(const int64_t kind, query_integer("PRAGMA auto_vacuum"));
-  const int64_t kept = all ? 0 : std::max(kSparePages, pages / kSparePart);
+  // On a full volume, the reserve needs the space.
+  const int64_t kept = all || volume_is_full() ? 0 : std::max(kSparePages, pages / kSparePart);
   if (free <= kept) return false;
-  if (kind != kIncremental) {
+  if (kind != kIncrementalVacuum) {
     if (all) KEELSON_RETURN_IF_ERROR(rewrite(pages - free));
     return false;
   }

@@ -1,4 +1,6 @@
-// One connection to an SQLite file.
+// One connection to an SQLite file. A transaction takes the file's one write lock only with its
+// first write, so appends do not wait while a checkpoint reads. Until then, each statement sees the
+// newest commit, as in READ COMMITTED.
 #pragma once
 
 #include <sqlite3.h>
@@ -11,11 +13,15 @@
 
 #include "api/base/digest.h"
 #include "backends/sql/driver/session.h"
+#include "backends/sqlite/reserve.h"
+#include "backends/sqlite/wal_checkpointer.h"
 #include "backends/sqlite/writer_lock.h"
 
 namespace keelson::sqlite {
 
 const sql::Dialect& sqlite_dialect();
+
+inline constexpr int64_t kIncrementalVacuum = 2;  // as PRAGMA auto_vacuum reports it
 
 class SqliteSession final : public sql::Session {
  public:
@@ -24,6 +30,11 @@ class SqliteSession final : public sql::Session {
     WriterLock& writer;
     base::Digests& digests;
     std::string_view identity = "";
+    WriterLock* tables = nullptr;  // for lock(); null if there is only one session
+    // Only a server has these.
+    WalCheckpointer* wal = nullptr;
+    Reserve* reserve = nullptr;
+    const char* vfs = nullptr;
   };
   // How a connection begins.
   struct Setup {
@@ -69,15 +80,25 @@ class SqliteSession final : public sql::Session {
   absl::StatusOr<int64_t> step(const Statement& statement, sql::Params params, sql::RowFn row);
   absl::Status append_open(const sql::Append& batch, sql::Position& out);
   absl::Status rewrite(int64_t pages);
-  absl::Status failed(int code) const;
+  absl::Status failed(int code);
+  // Takes the writer lock, and begins SQLite's transaction if the caller's is open.
+  absl::Status begin_write(std::string_view purpose);
+  void end_write();
+  // Returns whether a reader or another copy has prevented a part of it.
+  absl::StatusOr<bool> copy_wal(int mode);
+  absl::Status limit_growth();
+  void refill_reserve();
+  bool volume_is_full() const;
 
   sqlite3* const handle_;
   const Shared shared_;
   int busy_milliseconds_ = 0;
   // Prepared once each. Emptied when they are too many, so none is kept over another's preparation.
   std::map<std::string, Statement, std::less<>> statements_;
-  std::unique_lock<WriterLock> writing_;  // of the open transaction, when it may write
+  std::unique_lock<WriterLock> writing_, tables_;
   bool open_ = false;
+  bool growth_limited_ = false;  // for the open transaction
+  int last_error_ = SQLITE_OK;   // since the last write began
 };
 
 }  // namespace keelson::sqlite

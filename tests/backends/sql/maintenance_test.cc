@@ -48,6 +48,7 @@ class Unhearing : public backends::LogListener {
   void on_failed(std::span<const backends::ProposalId>, backends::AppendFailure) override {}
   void on_leadership(const backends::Leadership&) override {}
   void on_install(backends::CheckpointReader&, bool) override {}
+  std::unique_ptr<backends::CheckpointSource> unpinned_checkpoint() override { return nullptr; }
 };
 
 // Its state is of a history that the database has left, and while it gives it the log's thread

@@ -274,6 +274,7 @@ TEST_P(StuckAppend, DoesNotKeepWhatIsBehindIt) {
   ASSERT_OK(process.log->start(process.recorder));
   auto writer = shared.connect({}).value();
   ASSERT_TRUE(writer->begin(sql::Isolation::kReadCommitted).ok());
+  ASSERT_OK(writer->execute("UPDATE log_head SET seq = seq"));
   process.propose(1, "stuck");
   process.recorder.wait_for(std::chrono::milliseconds(500), [](const Recorded&) { return false; });
   process.propose(2, "behind it");
