@@ -109,6 +109,7 @@ absl::StatusOr<LogPtr> make_sqlite(const Startup& startup, const Runtime& runtim
   if (!database->warning().empty()) {
     KEELSON_LOG(runtime.logger, kWarn, database->warning(), {"path", startup.config.sql.url});
   }
+  database->serve(runtime.files, runtime.clock, runtime.threads, runtime.logger);
   return make_sql(startup, runtime, key_manager, std::move(database));
 }
 

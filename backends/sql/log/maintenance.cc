@@ -120,6 +120,7 @@ absl::Status Maintenance::heartbeat_if_due() {
 absl::StatusOr<base::Duration> Maintenance::maintain(backends::LogListener& listener,
                                                      std::string_view& task) {
   const base::MonotonicTime now = env_.clock.now();
+  checkpointer_.measure_once(listener);
   if ((reclaimer_.needs_checkpoint() && !checkpointer_.backing_off(now)) ||
       checkpointer_.due(now) || deps_.reencryption.needs_checkpoint(now)) {
     task = "checkpoint";
