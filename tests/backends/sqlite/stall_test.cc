@@ -6,6 +6,7 @@
 #include <future>
 
 #include "api/model/key_value.h"
+#include "backends/sql/driver/forwarding.h"
 #include "backends/sql/tables/kv_table.h"
 #include "backends/sql/tables/schema.h"
 #include "tests/support/eventually.h"
@@ -85,6 +86,21 @@ TEST_F(Stall, ACheckpointReadsValuesWithoutTheWriteLock) {
   }));
   ASSERT_OK(session->commit());
   EXPECT_EQ(session->query_integer("SELECT count(*) FROM kv").value(), 40);
+}
+
+// Each statement of a compaction read the whole table.
+TEST_F(Stall, DeletedRowsAreFoundByTheirKey) {
+  struct Explaining final : sql::ForwardingSession {
+    using ForwardingSession::ForwardingSession;
+    absl::StatusOr<int64_t> run(std::string_view text, sql::Params params, sql::RowFn) override {
+      return inner_->run("EXPLAIN QUERY PLAN " + std::string(text), params,
+                         [&](const sql::Row& row) { plan += row.text(3); });
+    }
+    std::string plan;
+  } session(file_->dialect(), file_->connect({}).value());
+  const sql::RowRevision rows[] = {{2, 0}, {5, 1}, {9, 0}};
+  ASSERT_OK(sql::delete_key_rows(session, rows));
+  EXPECT_THAT(session.plan, testing::ContainsRegex("SEARCH (TABLE )?kv"));
 }
 
 TEST_F(Stall, ACommitLeavesTheWalToAnotherThread) {
