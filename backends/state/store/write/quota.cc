@@ -183,6 +183,7 @@ void Quota::check_alarm() {
 }
 
 std::optional<MemberId> Quota::obsolete_alarm() {
+  const bool first = !std::exchange(checked_, true);
   int64_t clear_below = clear_below_;
   const Usage now = usage();
   const std::vector<model::AlarmMember> alarms = deps_.slot.read()->alarms();
@@ -199,6 +200,9 @@ std::optional<MemberId> Quota::obsolete_alarm() {
     if (clear_below == 0) clear_below_.compare_exchange_strong(clear_below, kAnyRows);
     return std::nullopt;
   }
+  // A restart frees the value cache file, so a full SQLite volume may have some room again.
+  if (first && deps_.member.leaderless() && deps_.log.sole_writer())
+    clear_below_.compare_exchange_strong(clear_below, now.rows);
   if (now.rows >= clear_below) return std::nullopt;
   return raised->member;
 }

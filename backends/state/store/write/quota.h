@@ -77,6 +77,7 @@ class Quota {
   std::atomic<bool> backing_off_{false};  // enforce_limits() has failed since check_alarm()
   std::atomic<bool> obsolete_{false};     // the own alarm is kept although there is space
   base::MonotonicTime keep_until_ ABSL_GUARDED_BY(apply_lock);  // while obsolete_
+  bool checked_ ABSL_GUARDED_BY(apply_lock) = false;            // since the start
   // The alarm is cleared only below this many bytes of rows; 0: the store has not been full.
   std::atomic<int64_t> clear_below_{0};
 };
