@@ -69,6 +69,10 @@ func TestLoginOnAFullDisk(t *testing.T) {
 		forEach(t, []harness.Kind{harness.Native, harness.SQLite}, func(t *testing.T, kind harness.Kind) {
 			server := prepare(t, harness.Options{Kind: kind, Flags: []string{tokens.flag(t, time.Hour)}})
 			server.UseSmallDisk(smallDisk)
+			if kind == harness.SQLite { // with its reserve, it would keep logging small entries
+				reserve := filepath.Join(server.DataDir, "keelson.sqlite.reserve")
+				server.Before = append(server.Before, "sh", "-ec", `mkdir "$0"; exec "$@"`, reserve)
+			}
 			harness.Must(t, server.Start())
 			c := dial(t, server.ClientURL, nil)
 			c.run(setup...)

@@ -90,12 +90,12 @@ func (d *day) held() int64 {
 	return int64(len(d.leases))*perLease*row + 2*perCompact*(row+100)
 }
 
-// sizesOf gives the bytes of the database's files by name.
+// sizesOf gives the bytes of the database's files by name. The reserve holds no data.
 func sizesOf(folder string) map[string]int64 {
 	sizes := map[string]int64{}
 	files, _ := filepath.Glob(filepath.Join(folder, "keelson.sqlite*"))
 	for _, file := range files {
-		if info, err := os.Stat(file); err == nil {
+		if info, err := os.Stat(file); err == nil && !strings.HasSuffix(file, ".reserve") {
 			sizes[filepath.Base(file)] = info.Size()
 		}
 	}
