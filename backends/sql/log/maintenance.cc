@@ -134,7 +134,10 @@ absl::StatusOr<base::Duration> Maintenance::maintain(backends::LogListener& list
   task = "space reclamation";
   KEELSON_ASSIGN_OR_RETURN(const bool reclaiming, reclaimer_.step(*session_, now));
   task = "re-encryption";
-  KEELSON_ASSIGN_OR_RETURN(const bool reencrypting, deps_.reencryption.advance(*session_, now));
+  bool reencrypting = false;
+  if (now >= next_reencryption_) {
+    KEELSON_ASSIGN_OR_RETURN(reencrypting, deps_.reencryption.advance(*session_, now));
+  }
   if (now >= next_measurement_) {
     next_measurement_ = now + kMeasurementInterval;
     reclaimer_.measure(*session_);
@@ -160,6 +163,7 @@ void Maintenance::on_error(std::string_view task, const absl::Status& status) {
   if (no_writes) {
     next_heartbeat_ = now + kDelayAfterFailure;
     checkpointer_.back_off(next_heartbeat_);
+    next_reencryption_ = next_heartbeat_;  // or its failures would postpone every checkpoint
   }
   // After a failed write or sync, the contents of a local file are unknown.
   if (lost && env_.database.exclusive()) return env_.fatal(status);

@@ -63,7 +63,7 @@ class Maintenance {
   std::unique_ptr<Session> session_;
   bool has_connected_ = false;  // or tried to
   Repeated failures_;
-  base::MonotonicTime next_heartbeat_, next_measurement_;
+  base::MonotonicTime next_heartbeat_, next_measurement_, next_reencryption_;
 
   base::Mutex mutex_;
   std::condition_variable wake_;
