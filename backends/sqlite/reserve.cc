@@ -65,6 +65,7 @@ Room Reserve::room() const {
 
 void Reserve::refill(int64_t wal_bytes, absl::FunctionRef<int64_t()> free_page_bytes) {
   base::Lock lock(mutex_);
+  wal_bytes_ = wal_bytes;
   const int64_t growth = growth_;
   Room room{.pending = std::max<int64_t>(growth, 0) + wal_bytes, .working = room_.working};
   const int64_t margin = margin_of(room), target = room.pending + room.working + margin;
@@ -105,10 +106,17 @@ bool Reserve::shrink(int64_t target) {
   return true;
 }
 
-void Reserve::spend(absl::FunctionRef<bool()> retry) {
+void Reserve::spend(bool for_wal, absl::FunctionRef<bool()> retry) {
   const base::Lock lock(mutex_);
-  while (held_ > 0 && shrink(std::max<int64_t>(held_ - kReserveStepBytes, 0)) && !retry()) {
+  const int64_t kept = for_wal ? wal_bytes_ : 0;
+  while (held_ > kept && shrink(std::max(held_ - kReserveStepBytes, kept)) && !retry()) {
   }
+}
+
+bool Reserve::lacks(int64_t bytes) const {
+  uint64_t free = 0;
+  if (!files_.free_bytes(path_, free).ok()) return false;
+  return free == 0 ? room().refused : free < static_cast<uint64_t>(bytes);
 }
 
 }  // namespace keelson::sqlite

@@ -40,8 +40,10 @@ class Reserve {
   // Resizes the file and judges the room. Call it after each write transaction.
   void refill(int64_t wal_bytes, absl::FunctionRef<int64_t()> free_page_bytes);
   // After a write has failed for lack of space: frees some until `retry` returns true, or none is
-  // left.
-  void spend(absl::FunctionRef<bool()> retry);
+  // left. A write to the WAL leaves what it takes to copy the WAL, or that could never be emptied.
+  void spend(bool for_wal, absl::FunctionRef<bool()> retry);
+  // Whether the file system reports that it has less than this outside the reserve.
+  bool lacks(int64_t bytes) const;
 
   int64_t held() const;
   // As of the last refill().
@@ -59,6 +61,7 @@ class Reserve {
   mutable base::Mutex mutex_;
   std::unique_ptr<base::File> file_ ABSL_GUARDED_BY(mutex_);
   int64_t held_ ABSL_GUARDED_BY(mutex_) = 0;
+  int64_t wal_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   Room room_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -6,6 +6,7 @@
 
 #include <map>
 #include <string>
+#include <utility>
 
 #include "api/base/mutex.h"
 #include "backends/sqlite/reserve.h"
@@ -32,6 +33,7 @@ class ReserveVfs {
   struct Methods : sqlite3_io_methods {
     const sqlite3_io_methods* real;
     Reserve* reserve;
+    bool wal;
   };
 
   static int open(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags, int* result);
@@ -43,7 +45,7 @@ class ReserveVfs {
   sqlite3_vfs* const real_;
   Vfs vfs_;
   base::Mutex mutex_;
-  std::map<const sqlite3_io_methods*, Methods> methods_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::pair<const sqlite3_io_methods*, bool>, Methods> methods_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace keelson::sqlite

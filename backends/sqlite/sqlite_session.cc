@@ -372,6 +372,8 @@ absl::Status SqliteSession::rewrite(int64_t pages) {
             "the database was created without auto_vacuum and is too large to vacuum online: "
             "stop the server and run sqlite3 FILE 'PRAGMA auto_vacuum = INCREMENTAL; VACUUM'"};
   }
+  if (shared_.reserve != nullptr && shared_.reserve->lacks(pages * kPageBytes))
+    return {sql::kNoWrites, "the disk has no room for a copy of the database, which VACUUM needs"};
   absl::Status error = execute("PRAGMA auto_vacuum = INCREMENTAL");
   if (error.ok()) error = execute("VACUUM");
   // There is no folder for the copy that it makes first.

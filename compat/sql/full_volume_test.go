@@ -130,6 +130,25 @@ func TestSQLiteRecoversOnAVolumeThatAnotherProgramHasFilled(t *testing.T) {
 	}
 }
 
+// A rotation ends with a copy of the database in the WAL. Its attempts filled the volume, and held off all checkpoints.
+func TestSQLiteServesWhileAKeyRotationLacksRoom(t *testing.T) {
+	keys := filepath.Join(t.TempDir(), "keys.yaml")
+	harness.Must(t, harness.WriteEncryptionConfig(keys, "all: true", "key"))
+	s := startOnVolume(t, 110, "--encryption-config="+keys)
+	for i := range 50 {
+		harness.Must(t, s.put(fmt.Sprint("/old/", i), 10, 10, 100_000))
+	}
+	harness.MustValue(s.Encryption("rotate"))(t)
+	harness.Must(t, s.AwaitLog("no room for a copy of the database", harness.Timeout))
+	harness.Must(t, s.put("/new", 1, 10, 10))
+	deleted := harness.MustValue(s.client.Delete(t.Context(), "/old/", clientv3.WithPrefix()))(t)
+	harness.MustValue(s.client.Compact(t.Context(), deleted.Header.Revision, clientv3.WithCompactPhysical()))(t)
+	for range 5 { // makes a checkpoint due
+		harness.Must(t, s.put("/new", 10, 10, 100_000))
+	}
+	harness.Must(t, s.AwaitOnlyKey("key", harness.Timeout))
+}
+
 // An earlier release has left no reserve.
 func TestSQLiteStartsOnAFullVolumeWithoutAReserve(t *testing.T) {
 	s := startOnVolume(t, 100)

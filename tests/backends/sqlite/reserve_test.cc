@@ -103,12 +103,15 @@ TEST_F(ReserveTest, IsSpentOnlyAsFarAsAWriteNeedsIt) {
   fill();
   std::unique_ptr<base::File> database;
   ASSERT_TRUE(disk_.open("/db", base::OpenMode::kCreate, 0600, database).ok());
-  reserve.spend([&] { return database->allocate(10 * kMegabyte).ok(); });
+  reserve.spend(false, [&] { return database->allocate(10 * kMegabyte).ok(); });
   EXPECT_FALSE(exhausted(reserve, 20 * kMegabyte)) << "free pages are room too";
   EXPECT_TRUE(exhausted(reserve));
   EXPECT_EQ(reserve.room().available, whole - 10 * kMegabyte);
 
-  reserve.spend([] { return false; });
+  reserve.refill(kMegabyte, [] { return int64_t{0}; });
+  reserve.spend(true, [] { return false; });
+  EXPECT_EQ(reserve.held(), kMegabyte) << "the WAL can still be copied";
+  reserve.spend(false, [] { return false; });
   fill();
   EXPECT_TRUE(exhausted(reserve));
   EXPECT_EQ(reserve.room().available, 0);
