@@ -111,6 +111,8 @@ absl::StatusOr<bool> Checkpointer::save(Session& session, backends::LogListener&
   if (*result == CheckpointResult::kRetry) return postpone();
   if (*result == CheckpointResult::kWrongHistory) deps_.queue.request({.read = true});
   unsaved_bytes_ -= bytes;
+  // What was read but not yet applied, such as a bump, must not wait for the next write.
+  if (source->index().value() + 1 < position.next_index) ++unsaved_bytes_;
   report_growth();
   if (*result == CheckpointResult::kSaved) {
     const base::Duration took = env_.clock.now() - started;
@@ -126,8 +128,9 @@ absl::Status Checkpointer::truncate(Session& session, int64_t lowest_seq) {
   int64_t last = header.at.seq;
   // The only instance of an exclusive database has applied what the tables hold.
   if (lowest_seq < last && !env_.database.exclusive()) {
-    KEELSON_ASSIGN_OR_RETURN(const int64_t first_retained,
-                             first_batch_within(session, env_.options.retained_log_bytes));
+    KEELSON_ASSIGN_OR_RETURN(
+        const int64_t first_retained,
+        first_batch_within(session, env_.options.retained_log_bytes, lowest_seq));
     last = std::min(last, std::max(lowest_seq, first_retained - 1));
   }
   KEELSON_RETURN_IF_ERROR(truncate_log(session, last, transaction_bytes_));

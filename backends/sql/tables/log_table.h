@@ -48,7 +48,7 @@ absl::Status fence_instance(Session& session, int64_t instance);
 
 // The lowest seq above `after` from which the rest of the log has at most `bytes`; 0 if there is
 // none. MySQL reads each of those batches to measure it.
-absl::StatusOr<int64_t> first_batch_within(Session& session, int64_t bytes, int64_t after = 0);
+absl::StatusOr<int64_t> first_batch_within(Session& session, int64_t bytes, int64_t after);
 // Deletes the batches up to `seq`, about `max_bytes` per transaction.
 // REQUIRES: no open transaction.
 absl::Status truncate_log(Session& session, int64_t seq, int64_t max_bytes);
