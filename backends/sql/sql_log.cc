@@ -149,7 +149,6 @@ void SqlLog::stop() {
   notifications_.request_stop();
   survey_.request_stop();
   loop_.stop();
-  position_saver_.stop();
   if (spill_ != nullptr) spill_->stop();
   barrier_.stop();
   watchdog_.enter(Watchdog::Phase::kFinishing);
@@ -158,6 +157,7 @@ void SqlLog::stop() {
   notifications_.join();
   database_->interrupt();  // ends the probes of silent servers
   watchdog_.enter(Watchdog::Phase::kStopped);
+  position_saver_.stop();
 
   listener_.refuse_expired();
   in_flight_.fail(backends::AppendFailure::kUnknown);

@@ -43,7 +43,7 @@ class TimedSession final : public ForwardingSession {
   TimedSession(const TimingContext& context, ConnectOptions options, std::unique_ptr<Session> inner)
       : ForwardingSession(context.database.dialect(), std::move(inner)),
         context_(context),
-        options_(std::move(options)),
+        options_(options),
         renewed_at_(context.clock.now()) {}
 
   // The old connection is closed last, so that a database that refuses new ones causes no outage.

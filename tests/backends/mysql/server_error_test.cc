@@ -1,3 +1,4 @@
+// What the server's errors mean to the log, and that they repeat no value.
 #include "backends/mysql/server_error.h"
 
 #include <gtest/gtest.h>

@@ -1,3 +1,4 @@
+// Which MySQL and MariaDB servers are refused.
 #include "backends/mysql/server_settings.h"
 
 #include <gtest/gtest.h>
