@@ -37,8 +37,9 @@ constexpr char kLimitReader[] = "SET wait_timeout = 30; ";
 constexpr char kEndLimit[] = "; SET wait_timeout = 28800";
 
 // The head is locked first, so the conditions see what a holder of the lock has written. $5 is the
-// batch's ID as bytes, $6 the keyring fence or NULL, and $7 the server's process or 0. ROW_COUNT()
-// is that of the statement before; a join in its place is much slower.
+// batch's ID as bytes, $6 the keyring fence or NULL, and $7 the server's process or 0. The head
+// moves if the row is there. A join would be slower, and MariaDB resets ROW_COUNT() when it finds
+// that the client has gone, but still commits.
 constexpr std::string_view kAppend =
     "SELECT seq, next_index, hash, "
     "UNHEX(SHA2(CONCAT(hash, $5, UNHEX(LPAD(HEX(next_index), 16, '0')), @commands), 256)) "
@@ -48,9 +49,11 @@ constexpr std::string_view kAppend =
     "FROM DUAL WHERE @seq IS NOT NULL AND {writable} AND $7 IN (0, {process}) AND NOT EXISTS "
     "(SELECT 1 FROM {s}applied_batches WHERE instance = $1 AND counter >= $2) AND coalesce($6 = "
     "coalesce((SELECT value FROM {s}etcd_rows WHERE bucket = 'keyring'), ''), TRUE); "
+    "SELECT count(*) INTO @added FROM {s}log WHERE seq = @seq + 1 AND instance = $1 AND counter = "
+    "$2; "
     "UPDATE {s}log_head SET seq = @seq + 1, next_index = @first + $3, hash = @hash "
-    "WHERE one = 1 AND ROW_COUNT() = 1; "
-    "SELECT @seq + 1, @first + $3, @hash FROM DUAL WHERE ROW_COUNT() = 1";
+    "WHERE one = 1 AND @added = 1; "
+    "SELECT @seq + 1, @first + $3, @hash FROM DUAL WHERE @added = 1";
 
 // read_only does not stop a privileged user, and a global transaction_read_only does not stop an
 // older session. So this precedes every write, in the same packet. Outside stored programs, a

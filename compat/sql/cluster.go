@@ -119,12 +119,12 @@ func (c *cluster) hold(statement string) (end func()) {
 	}
 }
 
-// holdMySQLHead locks the head of the log until end is called.
-func (c *cluster) holdMySQLHead() (end func()) {
+// holdMySQL keeps the locks of a statement until end is called.
+func (c *cluster) holdMySQL(statement string) (end func()) {
 	c.t.Helper()
 	done := make(chan error, 1)
 	go func() {
-		_, err := c.server.Exec(c.database, "BEGIN; UPDATE keelson_log_head SET seq = seq; DO SLEEP(55)")
+		_, err := c.server.Exec(c.database, "BEGIN; "+statement+"; DO SLEEP(55)")
 		done <- err
 	}()
 	var id string

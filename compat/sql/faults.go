@@ -94,7 +94,7 @@ func outlive(c *cluster, random *rand.Rand) error {
 	waiting := "SELECT count(*) FROM pg_stat_activity WHERE usename = 'keelson' AND wait_event_type = 'Lock'"
 	if c.kind == harness.MySQL {
 		waiting = "SELECT count(*) FROM information_schema.processlist WHERE info LIKE 'SELECT seq, next_index, hash, %' AND time > 0"
-		defer c.holdMySQLHead()()
+		defer c.holdMySQL("UPDATE keelson_log_head SET seq = seq")()
 	} else {
 		defer c.hold("SET TRANSACTION ISOLATION LEVEL READ COMMITTED; UPDATE keelson.log_head SET seq = seq")()
 	}

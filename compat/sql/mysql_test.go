@@ -31,6 +31,22 @@ func TestMySQLDroppedConnectionIsReplaced(t *testing.T) {
 	dropEachConnection(t, newClusterOn(t, harness.MySQL, connectionsPerInstance-1)) // none listens
 }
 
+// The server committed the batch of a client that had gone, without moving the head. No append succeeded afterwards.
+func TestMySQLAppendOutlivesItsConnection(t *testing.T) {
+	t.Parallel()
+	c := newClusterOn(t, harness.MySQL, 1)
+	one := c.instances[0]
+	release := c.holdMySQL("SELECT * FROM keelson_log WHERE seq > 1000000 FOR UPDATE") // the gap after the last row
+	go func() { _, _ = one.put(t.Context(), "key", "in doubt") }()
+	harness.Await(t, "the insert waits for the lock", func() bool {
+		return c.ask("SELECT count(*) FROM information_schema.processlist WHERE info LIKE 'INSERT INTO keelson_log %' AND time > 0") != "0"
+	})
+	one.proxy.DropServerSide(0)
+	release()
+	harness.Await(t, "the append is committed", func() bool { return c.ask("SELECT count(*) FROM keelson_log WHERE commands LIKE '%in doubt%'") == "1" })
+	harness.Must(t, harness.Expect(c.ask("SELECT max(l.seq) = max(h.seq) FROM keelson_log l, keelson_log_head h") == "1", "the head has not moved"))
+}
+
 func TestMySQLDumpIsLoadedUnderLiveInstances(t *testing.T) {
 	t.Parallel()
 	c := newClusterOn(t, harness.MySQL, 2)
