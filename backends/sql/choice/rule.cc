@@ -192,9 +192,16 @@ const Copy* find_successor(const Memory& memory, const Situation& situation, con
   return nullptr;
 }
 
-bool holds_position(const Memory& memory, const Observation& seen) {
-  // Without a memory, it is enough that no failover has happened since the copy was last used.
-  if (memory.cluster == ClusterId()) return seen.self_named || seen.takeover.epoch == 0;
+// Whether the copy has all that the instance may have acknowledged or read.
+bool lacks_nothing(const Memory& memory, const Situation& situation, const Copy& copy) {
+  const Observation& seen = *copy.seen;
+  if (situation.starting) {
+    // The others may have gone on at home. A store without a takeover has never been served.
+    const bool in_use =
+        claim_of(memory, copy, is_home_listed(memory, situation)) == Claim::kTakenOver;
+    if (!in_use && seen.takeover.epoch != 0) return false;
+    if (memory.cluster == ClusterId()) return true;
+  }
   // Only the same server has appended since, so what it truncated was the same history.
   if (seen.history == History::kUnknown) return seen.takeover == memory.takeover;
   return seen.history == History::kSame;
@@ -235,7 +242,7 @@ Choice choose_among_copies(Memory& memory, const Situation& situation, const Cop
   const std::string name = name_of(*successor->seen);
   // A proxy falls back to a former primary whenever the current one restarts.
   const bool failback = is_former_primary(memory, *successor);
-  if (!failback && (successor->home || holds_position(memory, *successor->seen)))
+  if (!failback && (successor->home || lacks_nothing(memory, situation, *successor)))
     return accept(Action::kUse, *successor);
   if (home != copies.end()) {
     return refuse(absl::StrCat(name, " has taken over without writes that ", name_of(*home->seen),

@@ -178,10 +178,9 @@ class Surveyor {
     }
     require(!is_former_primary(chosen), "a former primary is used");
     require(!self_.true_rival[chosen] || is_self_named(chosen), "a rival is taken over");
-    if (!self_.remembers) {
-      require(is_self_named(chosen) || self_.true_home_away == Timer::kExpired,
-              "without a memory, a server is taken over at once");
-    } else if (!leads_through(data(chosen).log, self_.position) && !is_undetectable(chosen)) {
+    require(self_.running || is_self_named(chosen) || self_.true_home_away == Timer::kExpired,
+            "a start takes a server over at once");
+    if (!leads_through(data(chosen).log, self_.position) && !is_undetectable(chosen)) {
       require(!home_works, "a working primary's writes are abandoned");
       require(self_.true_home_away == Timer::kExpired,
               "writes are abandoned without a grace period");
