@@ -124,7 +124,10 @@ std::vector<ServerInfo> each_server(const PQconninfoOption* options) {
       own[name] = parts[std::min(i, parts.size() - 1)];  // one port is that of all
       base::append_setting(server.conninfo, name, own[name]);
     }
-    server.name = own["host"].empty() ? own["hostaddr"] : own["host"];
+    // Several addresses may share the host name of one certificate.
+    const bool shared =
+        !own["hostaddr"].empty() && std::ranges::count(lists["host"], own["host"]) > 1;
+    server.name = own["host"].empty() || shared ? own["hostaddr"] : own["host"];
     server.name += ":" + (own["port"].empty() ? std::string("5432") : own["port"]);
   }
   return out;

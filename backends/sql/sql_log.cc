@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "api/base/bytes.h"
 #include "api/base/status.h"
 #include "backends/sql/log/log_loop.h"
 #include "backends/sql/log/member.h"
@@ -97,6 +98,7 @@ class SqlLog final : public backends::Log, public backends::SharedDatabase {
 
 absl::StatusOr<std::unique_ptr<Session>> SqlLog::open_tables() {
   SavedPosition saved = position_saver_.read();
+  const ClusterId last_cluster = saved.memory.cluster;
   KEELSON_ASSIGN_OR_RETURN(const Choice choice, survey_.choose_first_server(saved));
   KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<Session> session, database_->connect({}));
   KEELSON_RETURN_IF_ERROR(refuse_kine(*session));
@@ -106,6 +108,12 @@ absl::StatusOr<std::unique_ptr<Session>> SqlLog::open_tables() {
     guard_.set_saved_position(saved.position);
     progress_.set_bumped(saved.bumped);
   } else {
+    if (last_cluster != ClusterId()) {
+      KEELSON_LOG(env_.logger, kWarn,
+                  "the database holds a new or another store than at the last start",
+                  {"last-cluster-id", base::hex_id(last_cluster.value())},
+                  {"last-seq", saved.position.seq});
+    }
     saved.memory = {};
     saved.memory.cluster = cluster_;
   }
@@ -155,7 +163,6 @@ void SqlLog::stop() {
   maintenance_.stop();
   survey_.join();
   notifications_.join();
-  database_->interrupt();  // ends the probes of silent servers
   watchdog_.enter(Watchdog::Phase::kStopped);
   position_saver_.stop();
 

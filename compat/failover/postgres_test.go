@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"net/http"
 	"os/exec"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"keelson/compat/harness"
 )
@@ -113,6 +115,28 @@ func TestAWorkingPrimaryIsNotAbandonedBehindOneAddress(t *testing.T) {
 	awaitUnready(t, old)
 	harness.Must(t, p.primary.Stop())
 	expectValue(t, old, "on the new primary")
+}
+
+// The first proxy drains: it keeps its connections, and takes no new ones. The second address became a rival.
+func TestAServerIsNotItsOwnRival(t *testing.T) {
+	p := startPostgresPair(t)
+	first, second := p.proxy(), p.proxy()
+	second.Refuse(true)
+	harness.Must(t, p.start("creator", first.Port).Stop())
+	instance := p.start("a", first.Port, second.Port)
+	second.Refuse(false)
+	first.Refuse(true)
+	// Each survey, every 5 s, brings a session. The fifth comes after the grace period.
+	sessions := func() int {
+		text := harness.MustValue(p.primary.Exec("postgres", "SELECT sessions FROM pg_stat_database WHERE datname = '"+p.database+"'"))(t)
+		return harness.MustValue(strconv.Atoi(text))(t)
+	}
+	put(t, instance, "before")
+	before := sessions() + 4 // its own four may not be counted yet
+	harness.Await(t, "five surveys have run", func() bool { time.Sleep(time.Second); return sessions() >= before+5 })
+	first.Cut()
+	put(t, instance, "after")
+	expectNoBump(t, instance)
 }
 
 func TestASwitchoverFromAReadOnlyPrimary(t *testing.T) {

@@ -10,16 +10,23 @@ namespace keelson::sql {
 
 namespace {
 constexpr base::Duration kStartRetryInterval = std::chrono::milliseconds(500);
+
+void add_old_connection(Observation in_use, std::vector<Observation>& servers) {
+  for (const Observation& each : servers) {
+    if (each.identity.process != in_use.identity.process) continue;
+    if (each.address == in_use.address) return;
+    in_use.server = each.server;  // so that the server is not its own rival
+  }
+  servers.push_back(std::move(in_use));
+}
+
 }  // namespace
 
 Choice ServerChooser::decide(Memory& memory, const Position& position,
                              const std::optional<Observation>& in_use) {
   std::vector<Observation>& servers = situation_.servers;
   servers = prober_.observe(position, /*patient=*/situation_.starting);
-  if (in_use && std::ranges::none_of(servers, [&](const Observation& each) {
-        return each.address == in_use->address && each.identity.process == in_use->identity.process;
-      }))
-    servers.push_back(*in_use);
+  if (in_use) add_old_connection(*in_use, servers);
   situation_.now = clock_.now();
   situation_.several_primaries = database_.has_several_primaries();
   situation_.grace = grace_;
@@ -57,6 +64,12 @@ absl::StatusOr<Choice> ServerChooser::choose_at_start(Memory& memory, const Posi
     const bool answered = std::ranges::any_of(
         situation_.servers, [](const Observation& each) { return each.error.empty(); });
     return error(answered ? kRejected : kConnectionLost, choice.reason);
+  }
+  for (const Observation& each : situation_.servers) {
+    if (each.error.empty() || memory.cluster != ClusterId()) continue;
+    KEELSON_LOG(logger, kWarn,
+                "a database server is unreachable, and may have newer data than the chosen one",
+                {"chosen", choice.server.address}, {"error", each.error});
   }
   database_.use_server(choice.server.address);
   return choice;

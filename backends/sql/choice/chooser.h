@@ -17,6 +17,8 @@ class ServerChooser {
   // `database` must outlive it.
   ServerChooser(Database& database, const ProbeParts& parts, base::Duration grace = kGracePeriod)
       : database_(database), clock_(parts.clock), grace_(grace), prober_(database, parts) {}
+  // Breaks all connections of the database, so that no probe of a silent server lasts.
+  ~ServerChooser() { database_.interrupt(); }
 
   // For a running instance that has read up to `position`. `in_use` describes the server of its
   // connection, if that still works.

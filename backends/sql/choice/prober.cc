@@ -1,5 +1,6 @@
 #include "backends/sql/choice/prober.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "api/base/status.h"
@@ -11,6 +12,7 @@ namespace {
 
 constexpr base::Duration kPatience = std::chrono::seconds(1);
 constexpr base::Duration kPatienceWhileSilent = std::chrono::milliseconds(200);
+constexpr base::Duration kPatienceAtStart = std::chrono::seconds(10);
 // A new connection may succeed where an earlier one hangs, but an overloaded server needs no more.
 constexpr int kMaxProbesPerAddress = 3;
 
@@ -87,11 +89,17 @@ std::vector<Observation> Prober::observe(const Position& position, bool patient)
   std::vector<const Probe*> started;
   started.reserve(addresses_.size());
   for (size_t i = 0; i < addresses_.size(); ++i) started.push_back(start(i, position));
+  const base::MonotonicTime patient_until = parts_.clock.now() + kPatienceAtStart;
+  const auto has_answered = [](const Probe* probe) {
+    return probe != nullptr && probe->result && probe->result->error.empty();
+  };
   for (const Probe* probe : started) {
     if (probe == nullptr) continue;
     const auto finished = [&] { return probe->result.has_value(); };
-    lock.wait_for(finished_, probe->deadline - parts_.clock.now(), finished);
-    while (patient && !finished()) lock.wait(finished_);
+    lock.wait_for(finished_, (patient ? patient_until : probe->deadline) - parts_.clock.now(),
+                  finished);
+    while (patient && !finished() && std::ranges::none_of(started, has_answered))
+      lock.wait(finished_);
   }
   std::vector<Observation> out;
   out.reserve(addresses_.size());

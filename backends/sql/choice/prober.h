@@ -30,8 +30,8 @@ class Prober {
   Prober(const Database& database, const ProbeParts& parts);
 
   // One observation for each address, with the history compared to `position`. A server counts as
-  // unreachable if it takes about a second longer than it last did. With `patient`, only the
-  // driver's timeouts apply.
+  // unreachable if it takes about a second longer than it last did. With `patient`, it gets
+  // 10 s, and more while no other has answered.
   std::vector<Observation> observe(const Position& position, bool patient);
 
  private:

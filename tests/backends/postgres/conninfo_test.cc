@@ -93,6 +93,7 @@ TEST(Conninfo, EachServerForItself) {
   EXPECT_EQ(servers("host=a,b hostaddr=127.0.0.1,127.0.0.2 port=7"),
             (Servers{{"a:7", {{"host", "a"}, {"hostaddr", "127.0.0.1"}, {"port", "7"}}},
                      {"b:7", {{"host", "b"}, {"hostaddr", "127.0.0.2"}, {"port", "7"}}}}));
+  EXPECT_EQ(servers("host=a,a hostaddr=127.0.0.1,127.0.0.2").at(1).first, "127.0.0.2:5432");
   EXPECT_EQ(servers("hostaddr=127.0.0.1,127.0.0.2"),
             (Servers{{"127.0.0.1:5432", {{"hostaddr", "127.0.0.1"}}},
                      {"127.0.0.2:5432", {{"hostaddr", "127.0.0.2"}}}}));
