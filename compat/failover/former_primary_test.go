@@ -146,9 +146,7 @@ func TestOptimizeTableCausesNoBump(t *testing.T) {
 	optimize()
 	harness.Must(t, second.Restart())
 	harness.Must(t, first.Stop())
-	put(t, second, "value")
-	harness.Must(t, second.Stop())
 	optimize()
-	harness.Must(t, second.Start())
+	harness.Must(t, second.Restart())
 	expectNoBump(t, second)
 }

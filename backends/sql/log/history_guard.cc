@@ -109,11 +109,7 @@ absl::StatusOr<HistoryGuard::Plan> HistoryGuard::plan(Session& session,
   ServerRecord& record = out.record;
   KEELSON_ASSIGN_OR_RETURN(const int64_t now, session.query_integer("SELECT {now}"));
   KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> last_live, last_live_instances(session));
-  bool moved = epoch && !stored.server.empty() && stored.server != server.id;
-  if (moved && stored.names(server)) {  // the tables were rebuilt, or loaded from a dump
-    KEELSON_ASSIGN_OR_RETURN(const bool unchanged, is_as_it_was_left(session));
-    moved = !unchanged;
-  }
+  const bool moved = epoch && !stored.server.empty() && stored.server != server.id;
   if (moved || unhealed_loss_) {
     const int64_t lost_bumps = std::max<int64_t>(0, progress_.bumped() - stored.bumped);
     record.due_bump = std::max(stored.due_bump, lost_bumps + bump_amount(stored, now));
@@ -177,14 +173,6 @@ absl::StatusOr<bool> HistoryGuard::has_lost_history(Session& session, const Serv
   if (history == History::kUnknown && record.due_bump != 0) history = History::kSame;
   return instance.diverged || may_have_lost_writes(history, progress_.memory().takeover,
                                                    record.takeover(), !instance.position);
-}
-
-// A clean stop removes an instance's row, so no other has been using this server.
-absl::StatusOr<bool> HistoryGuard::is_as_it_was_left(Session& session) const {
-  if (has_served_ || !saved_position_) return false;
-  KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> instances, read_instances(session));
-  KEELSON_ASSIGN_OR_RETURN(const Head head, read_head(session, *saved_position_));
-  return instances.empty() && head.at == *saved_position_;
 }
 
 std::optional<int64_t> HistoryGuard::epoch_to_take(const ServerIdentity& server,

@@ -70,7 +70,6 @@ class HistoryGuard {
                             const Instance& instance);
   absl::StatusOr<bool> has_lost_history(Session& session, const ServerRecord& record,
                                         const Instance& instance) const;
-  absl::StatusOr<bool> is_as_it_was_left(Session& session) const;
   bool has_waited_for_witnesses(const ServerRecord& record);
   Bump decide_bump(std::vector<InstanceRow> instances, int64_t now);
   std::optional<int64_t> epoch_to_take(const ServerIdentity& server,

@@ -48,6 +48,9 @@ void LogLoop::run() {
   }
   while (session_ != nullptr && try_turn(false) && !deps_.queue.empty()) {
   }
+  // Only a running instance can tell rebuilt tables from a restore, so the next start would bump.
+  if (session_ != nullptr && !env_.database.exclusive() && !deps_.progress.superseded())
+    deps_.reader.verify_server(*session_).IgnoreError();
   disconnect();
 }
 
