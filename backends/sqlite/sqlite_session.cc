@@ -413,7 +413,8 @@ absl::StatusOr<bool> SqliteSession::truncate_wal() {
 absl::StatusOr<bool> SqliteSession::release_space(bool all) {
   constexpr int64_t kPortion = 1000;         // pages, of 4 KiB; some 10 ms, and a sync
   constexpr int64_t kSparePages = 4 * 1024;  // the log's rows come and go
-  constexpr int64_t kSparePart = 10;
+  constexpr int64_t kSparePart = 10, kStep = 4;
+  constexpr base::Duration kMaxPortionTime = std::chrono::milliseconds(100);
   KEELSON_ASSIGN_OR_RETURN(const int64_t pages, query_integer("PRAGMA page_count"));
   KEELSON_ASSIGN_OR_RETURN(const int64_t free, query_integer("PRAGMA freelist_count"));
   KEELSON_ASSIGN_OR_RETURN(const int64_t kind, query_integer("PRAGMA auto_vacuum"));
@@ -424,8 +425,16 @@ absl::StatusOr<bool> SqliteSession::release_space(bool all) {
     if (all) KEELSON_RETURN_IF_ERROR(rewrite(pages - free));
     return false;
   }
-  KEELSON_RETURN_IF_ERROR(execute("PRAGMA incremental_vacuum(" + std::to_string(kPortion) + ")"));
-  if (free - kPortion > kept) return true;
+  // Each page is read under the write lock, so on a slow disk the portion ends early.
+  int64_t released = 0;
+  KEELSON_RETURN_IF_ERROR(transaction([&] {
+    do {
+      KEELSON_RETURN_IF_ERROR(execute("PRAGMA incremental_vacuum(" + std::to_string(kStep) + ")"));
+      released += kStep;
+    } while (released < std::min(free, kPortion) && shared_.writer.held_for() < kMaxPortionTime);
+    return absl::OkStatus();
+  }));
+  if (free - released > kept) return true;
   // The file becomes shorter when SQLite's own log has been brought into it.
   KEELSON_RETURN_IF_ERROR(clean_up());
   return false;

@@ -31,6 +31,11 @@ void WriterLock::unlock() {
   released_.notify_all();
 }
 
+base::Duration WriterLock::held_for() {
+  const base::Lock lock(mutex_);
+  return clock_ == nullptr ? base::Duration(0) : clock_->now() - since_;
+}
+
 void WriterLock::report_if_stalled() {
   if (clock_ == nullptr || purpose_.empty()) return;
   const base::MonotonicTime now = clock_->now();

@@ -23,6 +23,8 @@ class WriterLock {
 
   void lock(std::string_view purpose = "");
   void unlock();
+  // For the holder. Zero without report_stalls().
+  base::Duration held_for();
 
  private:
   void report_if_stalled() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

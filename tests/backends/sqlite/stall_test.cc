@@ -103,6 +103,27 @@ TEST_F(Stall, DeletedRowsAreFoundByTheirKey) {
   EXPECT_THAT(session.plan, testing::ContainsRegex("SEARCH (TABLE )?kv"));
 }
 
+// At 20 ms for each read, one step of a defragmentation held up writes for a minute.
+TEST_F(Stall, FreePagesAreReleasedInShortSteps) {
+  struct SlowDisk final : base::Clock {
+    base::MonotonicTime now() const override { return {milliseconds(20) * ++reads}; }
+    base::WallTime wall() const override { return {}; }
+    mutable int reads = 0;
+  } clock;
+  sqlite::WriterLock writer;
+  writer.report_stalls(clock, machine_.logger);
+  auto session = sqlite::SqliteSession::open(path_, {writer, machine_.digests}, {}).value();
+  ASSERT_OK(session->append({.id = {1, 1}, .commands = std::string(2'000'000, 'c')}).status());
+  ASSERT_OK(session->execute("DELETE FROM log"));
+  const auto free_pages = [&] { return session->query_integer("PRAGMA freelist_count").value(); };
+  const int64_t before = free_pages();
+  EXPECT_TRUE(session->release_space(true).value());
+  EXPECT_THAT(before - free_pages(), testing::AllOf(testing::Gt(0), testing::Lt(50)));
+  while (session->release_space(true).value()) {
+  }
+  EXPECT_EQ(free_pages(), 0);
+}
+
 TEST_F(Stall, ACommitLeavesTheWalToAnotherThread) {
   constexpr uintmax_t kBytes = 8'000'000;
   GatedThreads threads;
