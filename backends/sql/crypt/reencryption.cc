@@ -137,25 +137,29 @@ absl::Status Reencryption::rewrite_rows(Session& session) {
     return absl::OkStatus();
   }
   std::vector<RowRevision> outdated;
-  int64_t bytes = 0;
   RowRevision last = after_;
   const auto on_row = [&](const Row& row) {
-    if (bytes >= kReencryptBatchBytes) return;
     last = {row.integer(0), row.integer(1)};
     if (row.null(3)) return;
     const crypt::SeedId seed = seed_for(*target_, row.integer(2) != 0, row.bytes(3));
     if (static_cast<int64_t>(seed.value()) == row.integer(4)) return;
     outdated.push_back(last);
-    bytes += row.integer(5);
   };
+  // Without the sizes of the values: MySQL would read them all, for each batch again.
   KEELSON_RETURN_IF_ERROR(
-      session.execute("SELECT main, sub, tombstone, {key}, coalesce(seed, 0), length(value) "
+      session.execute("SELECT main, sub, tombstone, {key}, coalesce(seed, 0) "
                       "FROM {s}kv WHERE {after} ORDER BY main, sub LIMIT $3",
                       {after_.main, after_.sub, count}, on_row));
   const auto rewrite_all = [&]() -> absl::Status {
     KEELSON_RETURN_IF_ERROR(session.lock(true).status());
     KEELSON_RETURN_IF_ERROR(check_keyring(session, *target_));
-    for (const RowRevision& row : outdated) KEELSON_RETURN_IF_ERROR(rewrite(session, row));
+    int64_t bytes = 0;
+    for (const RowRevision& row : outdated) {
+      KEELSON_ASSIGN_OR_RETURN(const int64_t size, rewrite(session, row));
+      if ((bytes += size) < kReencryptBatchBytes) continue;
+      last = row;
+      break;
+    }
     return absl::OkStatus();
   };
   absl::Status status = outdated.empty() ? absl::OkStatus() : session.transaction(rewrite_all);
@@ -167,8 +171,8 @@ absl::Status Reencryption::rewrite_rows(Session& session) {
   return status;
 }
 
-// A compaction may have deleted the row in the meantime.
-absl::Status Reencryption::rewrite(Session& session, const RowRevision& row) {
+// Returns the size of the value. A compaction may have deleted the row in the meantime.
+absl::StatusOr<int64_t> Reencryption::rewrite(Session& session, const RowRevision& row) {
   std::string key, value;
   bool exists = false, encrypted = false;
   KEELSON_RETURN_IF_ERROR(session.execute(
@@ -179,7 +183,7 @@ absl::Status Reencryption::rewrite(Session& session, const RowRevision& row) {
         value = columns.bytes(1);
         encrypted = columns.integer(2) != 0;
       }));
-  if (!exists) return absl::OkStatus();
+  if (!exists) return int64_t{0};
   const crypt::DataContext context = context_of(row, key);
   if (std::string decrypted; encrypted) {
     const absl::Status status = decrypt_value(*encryption_.keys(), context, value, decrypted);
@@ -195,8 +199,10 @@ absl::Status Reencryption::rewrite(Session& session, const RowRevision& row) {
     target_->encrypt(seed, context, value, envelope);
     value = std::move(envelope);
   }
-  return session.execute("UPDATE {s}kv SET value = $3, seed = $4 WHERE main = $1 AND sub = $2",
-                         {row.main, row.sub, Bytes{value}, static_cast<int64_t>(seed.value())});
+  KEELSON_RETURN_IF_ERROR(
+      session.execute("UPDATE {s}kv SET value = $3, seed = $4 WHERE main = $1 AND sub = $2",
+                      {row.main, row.sub, Bytes{value}, static_cast<int64_t>(seed.value())}));
+  return static_cast<int64_t>(value.size());
 }
 
 absl::Status Reencryption::check_log_truncated(Session& session, base::MonotonicTime now) {

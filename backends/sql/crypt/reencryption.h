@@ -53,7 +53,7 @@ class Reencryption {
   std::string progress() const;
   absl::StatusOr<bool> begin(Session& session);
   absl::Status rewrite_rows(Session& session);
-  absl::Status rewrite(Session& session, const RowRevision& row);
+  absl::StatusOr<int64_t> rewrite(Session& session, const RowRevision& row);
   absl::Status check_log_truncated(Session& session, base::MonotonicTime now);
   absl::Status scrub(Session& session);
   absl::StatusOr<bool> try_truncate_wal(Session& session);
