@@ -184,8 +184,11 @@ absl::StatusOr<int64_t> Connection::query(std::string_view text, sql::RowFn row)
                                    " bytes; raise the server's max_allowed_packet, which is ",
                                    max_packet_bytes_));
   }
+  // A rollback would otherwise wait just as long.
+  if (abandoned_) return sql::error(sql::kConnectionLost, "the connection has been given up");
   if (mysql_send_query(handle_, text.data(), text.size()) != 0) return last_error();
   if (!await_response()) {
+    abandoned_ = true;
     return sql::error(sql::kConnectionLost,
                       "no response, and the server is not running the statement; a proxy may have "
                       "dropped the connection");

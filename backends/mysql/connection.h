@@ -57,7 +57,8 @@ class Connection {
   int64_t id_ = 0;      // on the server; a proxy's handshake names another
   std::string server_;  // its host and port, as it names them itself
   size_t max_packet_bytes_ = SIZE_MAX;
-  bool is_probe_ = false;  // of server_lacks_statement(), so any silence counts as a loss
+  bool abandoned_ = false;  // a statement got no response
+  bool is_probe_ = false;   // of server_lacks_statement(), so any silence counts as a loss
 };
 
 }  // namespace keelson::mysql
