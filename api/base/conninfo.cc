@@ -43,4 +43,16 @@ std::string describe_conninfo_error(std::string_view conninfo, std::string_view 
   return "expected a postgres:// URI or keyword=value pairs (host=... port=... dbname=...)";
 }
 
+std::string describe_malformed_address(std::string_view keyword, std::string_view value) {
+  const std::string_view first = value.substr(0, value.find(','));
+  const bool port =
+      keyword == "port" && first.find_first_not_of("0123456789+ \t\r\n") != std::string_view::npos;
+  // Unix sockets start with / or @.
+  const bool host =
+      keyword == "host" && !first.starts_with('/') && first.find('@', 1) != std::string_view::npos;
+  if (!port && !host) return "";
+  return "malformed " + std::string(keyword) +
+         "; in a URI, percent-encode special characters in the user name and password";
+}
+
 }  // namespace keelson::base

@@ -20,4 +20,8 @@ inline void append_setting(std::string& line, std::string_view name, std::string
 // quotes the offending text, which is often the password.
 std::string describe_conninfo_error(std::string_view conninfo, std::string_view libpq_message);
 
+// An unescaped / or @ in a URI's password makes libpq take part of it for the port or the host, and
+// the error of connecting would quote that part. Returns "" if the parameter is no such one.
+std::string describe_malformed_address(std::string_view keyword, std::string_view value);
+
 }  // namespace keelson::base

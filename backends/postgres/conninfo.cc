@@ -35,17 +35,6 @@ std::string_view default_of(std::string_view name) {
   return {};
 }
 
-// An unescaped / or @ in a URI's password makes libpq take part of it for the port or the host.
-// Connecting would fail with an error that quotes that part.
-bool is_malformed_address(std::string_view keyword, std::string_view list) {
-  const std::string_view first = list.substr(0, list.find(','));
-  if (keyword == "port")
-    return first.find_first_not_of("0123456789+ \t\r\n") != std::string_view::npos;
-  // Unix sockets start with / or @.
-  return keyword == "host" && !first.starts_with('/') &&
-         first.find('@', 1) != std::string_view::npos;
-}
-
 bool has_ambiguous_password(std::string_view url) {
   if (!url.starts_with("postgres://") && !url.starts_with("postgresql://")) return false;
   url.remove_prefix(url.find("://") + 3);
@@ -87,11 +76,8 @@ absl::StatusOr<std::string> make_conninfo(const std::string& url) {
   for (const PQconninfoOption* option = parsed.get(); option->keyword != nullptr; ++option) {
     const std::string_view ours = default_of(option->keyword);
     if (option->val != nullptr) {
-      if (is_malformed_address(option->keyword, option->val)) {
-        return absl::InvalidArgumentError(
-            std::string("invalid connection string: malformed ") + option->keyword +
-            "; in a URI, percent-encode special characters in the user name and password");
-      }
+      const std::string wrong = base::describe_malformed_address(option->keyword, option->val);
+      if (!wrong.empty()) return absl::InvalidArgumentError("invalid connection string: " + wrong);
       base::append_setting(line, option->keyword, option->val);
     } else if (!ours.empty()) {
       base::append_setting(line, option->keyword, ours);

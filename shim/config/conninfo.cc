@@ -33,14 +33,10 @@ std::string read_conninfo(std::string_view text, std::map<std::string, std::stri
   const std::unique_ptr<char, decltype(&PQfreemem)> owned_error(error, &PQfreemem);
   if (options == nullptr) return base::describe_conninfo_error(text, error == nullptr ? "" : error);
   for (const PQconninfoOption* option = options.get(); option->keyword != nullptr; ++option) {
-    if (option->val != nullptr) out[option->keyword] = option->val;
-  }
-  // libpq takes a password for the port if no @ follows it, or only after a /.
-  if (const auto port = out.find("port"); port != out.end()) {
-    const std::string first = port->second.substr(0, port->second.find(','));
-    if (first.find_first_not_of("0123456789+ \t\r\n") != std::string::npos)
-      return "malformed port; in a URI, percent-encode special characters in the user name and "
-             "password";
+    if (option->val == nullptr) continue;
+    std::string wrong = base::describe_malformed_address(option->keyword, option->val);
+    if (!wrong.empty()) return wrong;
+    out[option->keyword] = option->val;
   }
   // libpq reports ssl=true and requiressl as an sslmode. They must not count as a choice against
   // verify-full, which is the default with --backend-ca-file.
