@@ -15,8 +15,8 @@ inline constexpr std::string_view kPasswordMask = "***";
 // survives a second call.
 std::string mask_passwords(std::string_view text);
 
-// The same for text that is one URL and no message, however malformed. It needs no "//": the
-// password starts at the first colon that is not that of "SCHEME://".
+// The same for text with at most one URL, however malformed. It needs no "//": the password starts
+// at the first colon that is not that of "SCHEME://".
 std::string mask_url(std::string_view text);
 
 // The name of an unknown flag, without a value that follows it after a space or colon instead of =.

@@ -26,7 +26,7 @@ func (s Store) Write(server *harness.Server) error {
 	case s.Saved:
 		err = awaitCheckpoint(server, before)
 	case s.Reused:
-		err = reusePages(server)
+		err = withWriter(server, func(w *writer) { w.reusePages(server) })
 	case s.Bumped:
 		err = saveBump(server)
 	}
@@ -38,6 +38,11 @@ func (s Store) Write(server *harness.Server) error {
 
 // Append writes below a prefix of its own, one letter, and compacts in the middle.
 func Append(s *harness.Server, prefix string) error {
+	return withWriter(s, func(w *writer) { w.history(prefix) })
+}
+
+// withWriter returns the first error of `write`.
+func withWriter(s *harness.Server, write func(*writer)) error {
 	client, err := s.Client()
 	if err != nil {
 		return err
@@ -46,6 +51,12 @@ func Append(s *harness.Server, prefix string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	w := &writer{ctx: ctx, client: client}
+	write(w)
+	return w.err
+}
+
+func (w *writer) history(prefix string) {
+	ctx, client := w.ctx, w.client
 	name := func(i int) string { return fmt.Sprintf("/%s/key-%02d", prefix, i) }
 	lease := int64(prefix[0]) * 100
 	for i := range int64(3) {
@@ -69,7 +80,6 @@ func Append(s *harness.Server, prefix string) error {
 	w.put("/"+prefix+"/long", strings.Repeat("long value ", 10000))
 	w.do(client.Compact(ctx, compacted, clientv3.WithCompactPhysical()))
 	w.put(name(0), "behind the compaction")
-	return w.err
 }
 
 // writer keeps the first error.
@@ -112,15 +122,7 @@ func exceeds(s *harness.Server, series string, bound float64) error {
 }
 
 // reusePages has compacted rows removed from the database file, and new ones saved without its growing.
-func reusePages(s *harness.Server) error {
-	client, err := s.Client()
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
-	w := &writer{ctx: ctx, client: client}
+func (w *writer) reusePages(s *harness.Server) {
 	saved := func(write func()) int64 {
 		before, err := s.Metric(checkpointCount)
 		write()
@@ -138,22 +140,15 @@ func reusePages(s *harness.Server) error {
 				revision = w.put("/large", strings.Repeat("x", 1<<20))
 			}
 		})
-		w.do(client.Compact(ctx, revision, clientv3.WithCompactPhysical()))
+		w.do(w.client.Compact(w.ctx, revision, clientv3.WithCompactPhysical()))
 	}
 	before := saved(func() { w.put("/large", "") })
 	after := saved(func() { w.put("/reused", strings.Repeat("y", 1<<20)) })
-	return errors.Join(w.err, harness.Expect(after <= before, "the file grew from %d to %d bytes", before, after))
+	w.do(nil, harness.Expect(after <= before, "the file grew from %d to %d bytes", before, after))
 }
 
 // saveBump has a revision bump saved in a checkpoint, along with a role whose name is stored in chunks.
 func saveBump(s *harness.Server) error {
-	client, err := s.Client()
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
-	_, err = client.RoleAdd(ctx, strings.Repeat("r", maxRowKey+1))
+	err := withWriter(s, func(w *writer) { w.do(w.client.RoleAdd(w.ctx, strings.Repeat("r", maxRowKey+1))) })
 	return errors.Join(err, Bump(s), s.Start(), awaitCheckpoint(s, 0))
 }

@@ -107,8 +107,7 @@ absl::StatusOr<migrate::Options> parse_restore_destination(const FlagValues& val
   if (!parsed.ok() || is_kine(out.to.kind) || out.to.kind == migrate::Kind::kEtcd) {
     return usage_error(
         "--to must be native:DIR, sqlite:FILE, postgres:URL, mysql:URL or snapshot:FILE; for a "
-        "running "
-        "server, use --prefix");
+        "running server, use --prefix");
   }
   out.postgres_schema = values.text("backend-schema");
   out.disable_auth = values.boolean("disable-auth");

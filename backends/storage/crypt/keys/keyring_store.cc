@@ -1,5 +1,6 @@
 #include "backends/storage/crypt/keys/keyring_store.h"
 
+#include "api/base/replace_file.h"
 #include "api/base/status.h"
 
 namespace keelson::crypt {
@@ -53,12 +54,7 @@ absl::Status KeyringFile::load(Keyring& out) {
 }
 
 absl::Status KeyringFile::write(const Keyring& keyring) {
-  const std::string temp_path = path_ + ".tmp";
-  std::unique_ptr<base::File> file;
-  IoError error = files_.open(temp_path, OpenMode::kCreate, 0600, file);
-  if (error.ok()) error = file->write_at(0, encode(keyring));
-  if (error.ok()) error = file->sync_all();
-  if (error.ok()) error = files_.rename(temp_path, path_);
+  IoError error = base::replace_file(files_, path_, 0600, encode(keyring));
   if (!error.ok()) return error.status();
   error = files_.sync_dir(base::folder_of(path_));
   unsynced_ = !error.ok();
