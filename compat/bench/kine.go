@@ -61,7 +61,7 @@ const kineAsItComes = "SQLite, kine as it comes: its commits are not synced"
 func againstKine() (bool, error) {
 	good := true
 	for _, c := range comparisons {
-		if runningAll() && c.title == kineAsItComes {
+		if (runningAll() || *baseline != "" || *keelsonOnly) && c.title == kineAsItComes {
 			continue
 		}
 		met, err := c.run()
@@ -81,10 +81,7 @@ func (c comparison) run() (bool, error) {
 	}
 	defer os.RemoveAll(root)
 	r := newRunner(nil, kinePhases(), kineGoals)
-	r.root, r.size = root, kineSizes()
-	if *rounds > 0 {
-		r.size.rounds = *rounds
-	}
+	r.root = root
 	if c.server != "" {
 		if r.database, err = harness.NewDatabase(c.server); err != nil {
 			return false, err
@@ -94,6 +91,7 @@ func (c comparison) run() (bool, error) {
 	} else {
 		r.contenders = c.onSQLite(root)
 	}
+	r.heed(kineSizes(), kineSizes())
 	if err := r.allRounds(); err != nil {
 		return false, err
 	}
@@ -110,10 +108,8 @@ func (c comparison) onServer(database harness.Database) []contender {
 		}
 		return url, err
 	}
-	return []contender{
-		{"kine", harness.Options{Kind: harness.Kine}, plain},
-		{"keelson", harness.Options{Kind: c.server}, database.CreateDatabase},
-	}
+	return besidePeer(contender{"kine", harness.Options{Kind: harness.Kine}, plain},
+		contender{"keelson", harness.Options{Kind: c.server}, database.CreateDatabase})
 }
 
 func (c comparison) onSQLite(root string) []contender {
@@ -122,8 +118,6 @@ func (c comparison) onSQLite(root string) []contender {
 		files++
 		return harness.KineSQLite(filepath.Join(root, fmt.Sprintf("kine-%d.db", files)), c.synchronous), nil
 	}
-	return []contender{
-		{"kine", harness.Options{Kind: harness.Kine}, file},
-		{"keelson", harness.Options{Kind: harness.SQLite}, nil},
-	}
+	return besidePeer(contender{"kine", harness.Options{Kind: harness.Kine}, file},
+		contender{"keelson", harness.Options{Kind: harness.SQLite}, nil})
 }

@@ -48,7 +48,7 @@ var (
 		"measure plaintext clusters of 2 to 9 members, with leader kills; with -run, the members of headline and cluster")
 	peers       = flag.Bool("etcd-only", false, "measure etcd alone, to hold the loader against another")
 	keelsonOnly = flag.Bool("keelson-only", false, "measure Keelson alone")
-	baseline    = flag.String("baseline", "", "compare with this other build of keelson instead of etcd")
+	baseline    = flag.String("baseline", "", "compare with this other build of keelson instead of etcd or kine")
 	jsonFile    = flag.String("json", "", "also write the results to this file")
 
 	authToken = flag.String("auth-token", "simple", "the server's --auth-token in the phase \"authenticated\"")

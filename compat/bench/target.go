@@ -48,15 +48,18 @@ func (s shape) String() string {
 
 // etcd's only flag beside those of the harness: its default quota of 2 GiB would end the larger phases.
 func etcdContenders() []contender {
-	out := []contender{
-		{"etcd", harness.Options{Kind: harness.Etcd, Flags: []string{"--quota-backend-bytes=8589934592"}}, nil},
-		{"keelson", harness.Options{Kind: harness.Native, Flags: keelsonFlags()}, nil},
-	}
+	return besidePeer(
+		contender{"etcd", harness.Options{Kind: harness.Etcd, Flags: []string{"--quota-backend-bytes=8589934592"}}, nil},
+		contender{"keelson", harness.Options{Kind: harness.Native, Flags: keelsonFlags()}, nil})
+}
+
+// besidePeer pairs Keelson with `peer`, or with the build that -baseline names.
+func besidePeer(peer, keelson contender) []contender {
 	if *baseline != "" {
-		out[0] = out[1]
-		out[0].name, out[0].options.Binary = "baseline", callerPath(*baseline)
+		peer = keelson
+		peer.name, peer.options.Binary = "baseline", callerPath(*baseline)
 	}
-	return out
+	return []contender{peer, keelson}
 }
 
 // scaleContenders are etcdContenders for the runs whose stores can outgrow 8 GiB.
