@@ -14,6 +14,9 @@
 namespace keelson::sql {
 namespace {
 
+constexpr base::Duration kConflictRetryPeriod = std::chrono::seconds(30);
+constexpr base::Duration kConflictRetryInterval = std::chrono::milliseconds(20);
+
 class SqlLog final : public backends::Log, public backends::SharedDatabase {
  public:
   SqlLog(SqlOptions options, std::unique_ptr<Database> database, const SqlRuntime& runtime,
@@ -64,6 +67,7 @@ class SqlLog final : public backends::Log, public backends::SharedDatabase {
   }
 
  private:
+  absl::Status retry_conflicts(absl::FunctionRef<absl::Status()> step);
   absl::StatusOr<std::unique_ptr<Session>> open_tables();
 
   const std::unique_ptr<Database> database_;
@@ -96,13 +100,24 @@ class SqlLog final : public backends::Log, public backends::SharedDatabase {
   Watchdog watchdog_{env_, progress_, listener_, barrier_};
 };
 
+// Galera has no locks between nodes. It rolls back the later of two transactions instead, so any
+// write of a start may lose against a running instance.
+absl::Status SqlLog::retry_conflicts(absl::FunctionRef<absl::Status()> step) {
+  const base::MonotonicTime deadline = env_.clock.now() + kConflictRetryPeriod;
+  absl::Status status = step();
+  while (status.code() == kConflict && env_.clock.now() < deadline &&
+         queue_.sleep(kConflictRetryInterval))
+    status = step();
+  return status;
+}
+
 absl::StatusOr<std::unique_ptr<Session>> SqlLog::open_tables() {
   SavedPosition saved = position_saver_.read();
   const ClusterId last_cluster = saved.memory.cluster;
   KEELSON_ASSIGN_OR_RETURN(const Choice choice, survey_.choose_first_server(saved));
   KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<Session> session, database_->connect({}));
   KEELSON_RETURN_IF_ERROR(refuse_kine(*session));
-  KEELSON_RETURN_IF_ERROR(prepare_schema(*session, env_.random));
+  KEELSON_RETURN_IF_ERROR(retry_conflicts([&] { return prepare_schema(*session, env_.random); }));
   KEELSON_ASSIGN_OR_RETURN(cluster_, read_cluster_id(*session));
   if (saved.memory.cluster == cluster_) {
     guard_.set_saved_position(saved.position);
@@ -129,7 +144,8 @@ absl::Status SqlLog::start(backends::LogListener& listener) {
       make_member_id(env_.digests, cluster_, env_.options.name, env_.options.client_urls));
   maintenance_.start();
   if (spill_ != nullptr) spill_->start(listener, env_.threads);
-  if (absl::Status status = reader_.recover(*session); !status.ok()) {
+  if (absl::Status status = retry_conflicts([&] { return reader_.recover(*session); });
+      !status.ok()) {
     if (spill_ != nullptr) spill_->stop();
     return status;
   }

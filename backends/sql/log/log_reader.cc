@@ -39,7 +39,7 @@ absl::Status LogReader::verify_server(Session& session) {
 
 absl::Status LogReader::recover(Session& session) {
   KEELSON_RETURN_IF_ERROR(verify_server(session));
-  KEELSON_RETURN_IF_ERROR(load(session));
+  if (!loaded_) KEELSON_RETURN_IF_ERROR(load(session));
   KEELSON_RETURN_IF_ERROR(
       base::with_context("cannot read the log up to its head", catch_up(session)));
   recovered_ = true;

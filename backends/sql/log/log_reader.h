@@ -41,7 +41,7 @@ class LogReader {
 
   // Runs HistoryGuard::check() to its end. Comes first on every new connection.
   absl::Status verify_server(Session& session);
-  // The first load, and the log after it.
+  // The first load, and the log after it. It can be repeated after kConflict.
   absl::Status recover(Session& session);
   // Delivers everything up to the log's head.
   absl::Status catch_up(Session& session);

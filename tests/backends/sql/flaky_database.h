@@ -27,6 +27,8 @@ struct Faults {
   std::atomic<bool> freeze_at_append{false};  // the next append sets `frozen`
   std::atomic<bool> leave{false};  // becomes unreachable at the first connection that is cut
   std::atomic<int> refused{0};     // so many appends are, as by a role without rights
+  // Of the other writes, the one with this number loses a conflict, as against another Galera node.
+  std::atomic<int> conflict_at{0};
   // The database takes no writes. Connections that were made meanwhile take none afterwards either,
   // as where that is a setting of the role.
   std::atomic<bool> no_writes{false};
@@ -81,8 +83,14 @@ class FlakyDatabase::Flaky final : public sql::ForwardingSession {
                           database_.faults_.load_reads.fetch_sub(1) > 0;
     if (lost() || !reads_on) return cut();
     if (reads_only() && !text.starts_with("SELECT")) return no_writes();
+    if (!text.starts_with("SELECT")) KEELSON_RETURN_IF_ERROR(conflict());
     return inner_->run(text, params, row);
   }
+  absl::StatusOr<bool> lock(bool wait) override {
+    KEELSON_RETURN_IF_ERROR(conflict());
+    return inner_->lock(wait);
+  }
+  absl::Status sync_visible_commits() override { return conflict(); }
   absl::Status begin(sql::Isolation isolation) override {
     loads_ = isolation == sql::Isolation::kSnapshot;
     return lost() ? cut() : inner_->begin(isolation);
@@ -121,6 +129,10 @@ class FlakyDatabase::Flaky final : public sql::ForwardingSession {
   bool reads_only() const { return made_read_only_ || database_.faults_.no_writes; }
   static absl::Status no_writes() {
     return {sql::kNoWrites, "cannot do that in a read-only transaction"};
+  }
+  absl::Status conflict() const {
+    if (--database_.faults_.conflict_at != 0) return absl::OkStatus();
+    return sql::error(sql::kConflict, "deadlock");
   }
   void wait_frozen() const {
     while (database_.faults_.frozen && !database_.severed_) {

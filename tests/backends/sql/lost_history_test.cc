@@ -64,6 +64,22 @@ TEST_F(LostHistory, ALosslessFailoverBumpsNothing) {
   EXPECT_EQ(bumps_after_a_write(*start("c")), 0);
 }
 
+// On Galera, an instance exited if one of its first writes met that of a running instance.
+TEST_F(LostHistory, AStartRepeatsEachWriteThatLosesAConflict) {
+  const auto running = start("a");
+  ASSERT_EQ(running->put("key"), model::Error::kNone);
+  int write = 0;
+  for (bool reached = true; reached;) {
+    Server starting(machine_, shared_, "b");
+    starting.faults.conflict_at = ++write;
+    ASSERT_OK(starting.start()) << write;
+    reached = starting.faults.conflict_at.exchange(0) <= 0;
+    EXPECT_EQ(starting.get("key"), "key");
+    EXPECT_EQ(bumps_after_a_write(starting), 0);
+  }
+  EXPECT_GT(write, 3);
+}
+
 TEST_F(LostHistory, ALossIsBumpedOnceForAllInstances) {
   const auto a = start("a"), b = start("b");
   ASSERT_EQ(a->put("kept"), model::Error::kNone);
