@@ -3,7 +3,9 @@ package sql
 import (
 	"bytes"
 	"fmt"
+	"os"
 	osexec "os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,6 +13,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"keelson/compat/encryption"
 	"keelson/compat/harness"
 )
 
@@ -122,22 +125,54 @@ func TestMySQLDumpIsLoadedByAnotherUser(t *testing.T) {
 	}
 }
 
-// To remove one row, a checkpoint measured all values, and its DELETE scanned the table.
-func TestMySQLCompactionReadsOnlyWhatItRemoves(t *testing.T) {
-	t.Parallel()
-	const keys, keysPerTxn, valueBytes = 4000, 100, 5000 // values of this size are stored within the primary key
+// filledMySQL has one instance, whose Secrets exceed the database's cache.
+func filledMySQL(t *testing.T, keys, valueBytes int) *cluster {
 	server := harness.StartMySQL(t, "--innodb-buffer-pool-size=8M")
 	c := emptyCluster(t, server, harness.MustValue(server.CreateDatabase())(t))
 	c.grow(1)
-	one, value := c.instances[0], make([]byte, valueBytes)
-	for first := 0; first < keys; first += keysPerTxn {
-		var txn pb.TxnRequest
-		for i := range keysPerTxn {
-			put := &pb.PutRequest{Key: fmt.Append(nil, "key", first+i), Value: value}
-			txn.Success = append(txn.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}})
+	value := make([]byte, valueBytes)
+	var txn pb.TxnRequest
+	for i := range keys {
+		put := &pb.PutRequest{Key: fmt.Append(nil, "/registry/secrets/default/", i), Value: value}
+		txn.Success = append(txn.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}})
+		if len(txn.Success)*valueBytes >= 500_000 || i == keys-1 {
+			harness.MustValue(c.instances[0].KV.Txn(t.Context(), &txn))(t)
+			txn.Success = nil
 		}
-		harness.MustValue(one.KV.Txn(t.Context(), &txn))(t)
 	}
+	return c
+}
+
+// bytesRead is what InnoDB has read from its files.
+func (c *cluster) bytesRead() int {
+	return harness.MustValue(strconv.Atoi(strings.Fields(c.ask("SHOW GLOBAL STATUS LIKE 'Innodb_data_read'"))[1]))(c.t)
+}
+
+// Each step of 1 MiB measured the next 2,000 values, which MySQL has to read for that.
+func TestMySQLReencryptionReadsEachValueAFewTimes(t *testing.T) {
+	t.Parallel()
+	const keys, valueBytes = 800, 50_000
+	c := filledMySQL(t, keys, valueBytes)
+	c.saveCheckpoint()
+	config := filepath.Join(t.TempDir(), "encryption.yaml")
+	keyring := encryption.Configuration(encryption.NewKey("aesgcm", "first"), encryption.Key{})
+	harness.Must(t, os.WriteFile(config, []byte(keyring), 0o600))
+	before, process := c.bytesRead(), c.instances[0].Process
+	process.Flags = append(process.Flags, "--encryption-config="+config)
+	harness.Must(t, process.Restart())
+	harness.Await(t, "all is encrypted", func() bool {
+		return strings.Contains(process.Log(), "all stored data matches the encryption configuration")
+	})
+	read := c.bytesRead() - before
+	harness.Must(t, harness.Expect(read < 12*keys*valueBytes, "the database read %d bytes", read))
+}
+
+// To remove one row, a checkpoint measured all values, and its DELETE scanned the table.
+func TestMySQLCompactionReadsOnlyWhatItRemoves(t *testing.T) {
+	t.Parallel()
+	const keys, valueBytes = 4000, 5000 // values of this size are stored within the primary key
+	c := filledMySQL(t, keys, valueBytes)
+	one := c.instances[0]
 	harness.MustValue(one.put(t.Context(), "changed", "old"))(t)
 	harness.Await(t, "the log is truncated", func() bool {
 		c.saveCheckpoint()
@@ -147,15 +182,12 @@ func TestMySQLCompactionReadsOnlyWhatItRemoves(t *testing.T) {
 	harness.Await(t, "the deleted batches are purged", func() bool {
 		return c.ask("SELECT count FROM information_schema.innodb_metrics WHERE name = 'trx_rseg_history_len'") == "0"
 	})
-	bytesRead := func() int {
-		return harness.MustValue(strconv.Atoi(strings.Fields(c.ask("SHOW GLOBAL STATUS LIKE 'Innodb_data_read'"))[1]))(t)
-	}
-	before := bytesRead()
+	before := c.bytesRead()
 	harness.MustValue(one.put(t.Context(), "changed", "new"))(t)
 	harness.Await(t, "the old row is removed", func() bool {
 		c.saveCheckpoint()
 		return c.ask("SELECT count(*) FROM keelson_kv WHERE main = "+old) == "0"
 	})
-	read := bytesRead() - before
+	read := c.bytesRead() - before
 	harness.Must(t, harness.Expect(read < keys*valueBytes/4, "the database read %d bytes", read))
 }
