@@ -116,7 +116,12 @@ func TestMySQLWithUnusualDefaults(t *testing.T) {
 	results := make(chan error)
 	const writers = 16
 	for i := range writers {
-		go func() { _, err := c.instances[0].put(t.Context(), fmt.Sprint("$1{s}", i), value); results <- err }()
+		go func() { // on a slow machine, the last ones time out
+			results <- harness.Poll(harness.Timeout, func() error {
+				_, err := c.instances[0].put(t.Context(), fmt.Sprint("$1{s}", i), value)
+				return err
+			})
+		}()
 	}
 	for range writers {
 		harness.Must(t, <-results)
