@@ -162,6 +162,7 @@ absl::StatusOr<bool> HistoryGuard::has_lost_history(Session& session, const Serv
                                                     const Instance& instance) const {
   const std::optional<Position> known = instance.position ? instance.position : saved_position_;
   KEELSON_ASSIGN_OR_RETURN(const Head head, read_head(session, known.value_or(Position())));
+  KEELSON_RETURN_IF_ERROR(check_head(session));
   if (!known) return false;
   KEELSON_ASSIGN_OR_RETURN(History history, compare_history(session, env_.digests, *known, head));
   if (history == History::kOther) {

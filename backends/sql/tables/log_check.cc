@@ -55,4 +55,16 @@ absl::StatusOr<bool> check_batch(Session& session, base::Digests& digests, int64
                    "or restore the store from a backup"));
 }
 
+absl::Status check_head(Session& session) {
+  KEELSON_ASSIGN_OR_RETURN(
+      const int64_t behind,
+      session.query_integer("SELECT 1 FROM {s}log_head h, {s}checkpoint c WHERE h.seq < "
+                            "c.applied_seq OR h.seq < (SELECT max(seq) FROM {s}log)"));
+  if (behind == 0) return absl::OkStatus();
+  return error(kRejected,
+               "the table log_head is older than the other tables; unless a dump is being "
+               "restored, the database is corrupt: check its log, and use a replica or restore "
+               "the store from a backup");
+}
+
 }  // namespace keelson::sql

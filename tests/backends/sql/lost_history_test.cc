@@ -170,6 +170,24 @@ TEST_F(LostHistory, ACorruptBatchIsReportedAndNotBumped) {
   EXPECT_EQ(shared_.number("SELECT seq FROM log_head"), last + 1);
 }
 
+// After a faulty crash recovery of the database, instances appended bumps behind the checkpoint.
+TEST_F(LostHistory, AHeadThatIsOlderThanTheLogIsReportedAndNotBumped) {
+  shared_.data_dirs = TempFolders::make("positions");
+  ASSERT_EQ(start("a")->put("key"), model::Error::kNone);
+  const auto expect_refusal = [&] {
+    const int64_t head = shared_.number("SELECT seq FROM log_head");
+    EXPECT_THAT(std::string(Server(machine_, shared_, "a").start().message()),
+                testing::HasSubstr("log_head is older than the other tables"));
+    EXPECT_EQ(shared_.number("SELECT seq FROM log_head"), head);
+  };
+  ASSERT_OK(shared_.file->connect({}).value()->append({.id = {7, 1}, .commands = ""}).status());
+  shared_.run("UPDATE log_head SET seq = seq - 1");
+  expect_refusal();
+  shared_.run("UPDATE checkpoint SET applied_seq = (SELECT max(seq) FROM log)");
+  shared_.run("DELETE FROM log");
+  expect_refusal();
+}
+
 TEST_F(LostHistory, ALostBumpIsExceeded) {
   const auto a = start("a");
   copy_tables("", "replica_");
