@@ -9,6 +9,7 @@
 #include "backends/sql/tables/batch.h"
 #include "backends/sql/tables/bucket_rows.h"
 #include "backends/sql/tables/loader.h"
+#include "backends/sql/tables/log_check.h"
 #include "backends/sql/tables/log_table.h"
 #include "backends/state/engine/command_codec.h"
 #include "backends/state/engine/engine.h"
@@ -95,6 +96,7 @@ absl::StatusOr<int64_t> bump_revision(Session& session, int64_t amount) {
     KEELSON_RETURN_IF_ERROR(session.lock(true).status());
     KEELSON_RETURN_IF_ERROR(lock_head(session));
     KEELSON_RETURN_IF_ERROR(Loader::open(session).status());
+    KEELSON_RETURN_IF_ERROR(check_head(session));
     KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> live,
                              read_instances(session, kLiveMilliseconds));
     for (const InstanceRow& instance : live) {

@@ -178,6 +178,8 @@ TEST_F(LostHistory, AHeadThatIsOlderThanTheLogIsReportedAndNotBumped) {
     const int64_t head = shared_.number("SELECT seq FROM log_head");
     EXPECT_THAT(std::string(Server(machine_, shared_, "a").start().message()),
                 testing::HasSubstr("log_head is older than the other tables"));
+    EXPECT_EQ(sql::bump_revision(*shared_.file->connect({}).value(), 1).status().code(),
+              sql::kRejected);
     EXPECT_EQ(shared_.number("SELECT seq FROM log_head"), head);
   };
   ASSERT_OK(shared_.file->connect({}).value()->append({.id = {7, 1}, .commands = ""}).status());
