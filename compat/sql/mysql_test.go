@@ -126,6 +126,8 @@ func TestMySQLWithUnusualDefaults(t *testing.T) {
 	for range writers {
 		harness.Must(t, <-results)
 	}
+	log := c.instances[0].Process.Log()
+	harness.Must(t, harness.Expect(!strings.Contains(log, "the database rejects writes"), "a batch was refused: %s", log))
 	harness.Await(t, "a checkpoint is saved", func() bool { return c.ask("SELECT count(*) > 0 FROM keelson_kv") == "1" })
 	c.grow(2)
 	harness.Must(t, c.equalHashes(harness.MustValue(c.awaitAll())(t)))

@@ -57,12 +57,13 @@ absl::StatusOr<bool> check_batch(Session& session, base::Digests& digests, int64
 
 absl::Status check_head(Session& session) {
   KEELSON_ASSIGN_OR_RETURN(
-      const int64_t behind,
+      const int64_t mismatch,
       session.query_integer("SELECT 1 FROM {s}log_head h, {s}checkpoint c WHERE h.seq < "
-                            "c.applied_seq OR h.seq < (SELECT max(seq) FROM {s}log)"));
-  if (behind == 0) return absl::OkStatus();
+                            "c.applied_seq OR h.seq < (SELECT max(seq) FROM {s}log) OR "
+                            "h.hash <> (SELECT l.hash FROM {s}log l WHERE l.seq = h.seq)"));
+  if (mismatch == 0) return absl::OkStatus();
   return error(kRejected,
-               "the table log_head is older than the other tables; unless a dump is being "
+               "the table log_head does not match the other tables; unless a dump is being "
                "restored, the database is corrupt: check its log, and use a replica or restore "
                "the store from a backup");
 }

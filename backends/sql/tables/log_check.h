@@ -25,7 +25,7 @@ absl::StatusOr<History> compare_history(Session& session, base::Digests& digests
 // if either is missing.
 absl::StatusOr<bool> check_batch(Session& session, base::Digests& digests, int64_t seq);
 
-// kRejected if the log or the checkpoint goes beyond the head, so that no append could succeed.
+// kRejected if the head is not the end of the log, so that no append could be read back.
 // That is no DataLoss, because it also holds for a moment while a dump is loaded.
 absl::Status check_head(Session& session);
 

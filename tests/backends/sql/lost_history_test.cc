@@ -170,19 +170,20 @@ TEST_F(LostHistory, ACorruptBatchIsReportedAndNotBumped) {
   EXPECT_EQ(shared_.number("SELECT seq FROM log_head"), last + 1);
 }
 
-// After a faulty crash recovery of the database, instances appended bumps behind the checkpoint.
-TEST_F(LostHistory, AHeadThatIsOlderThanTheLogIsReportedAndNotBumped) {
+TEST_F(LostHistory, AHeadThatIsNotTheEndOfTheLogIsReportedAndNotBumped) {
   shared_.data_dirs = TempFolders::make("positions");
   ASSERT_EQ(start("a")->put("key"), model::Error::kNone);
   const auto expect_refusal = [&] {
     const int64_t head = shared_.number("SELECT seq FROM log_head");
     EXPECT_THAT(std::string(Server(machine_, shared_, "a").start().message()),
-                testing::HasSubstr("log_head is older than the other tables"));
+                testing::HasSubstr("log_head does not match the other tables"));
     EXPECT_EQ(sql::bump_revision(*shared_.file->connect({}).value(), 1).status().code(),
               sql::kRejected);
     EXPECT_EQ(shared_.number("SELECT seq FROM log_head"), head);
   };
   ASSERT_OK(shared_.file->connect({}).value()->append({.id = {7, 1}, .commands = ""}).status());
+  shared_.run("UPDATE log_head SET hash = zeroblob(length(hash))");
+  expect_refusal();
   shared_.run("UPDATE log_head SET seq = seq - 1");
   expect_refusal();
   shared_.run("UPDATE checkpoint SET applied_seq = (SELECT max(seq) FROM log)");

@@ -210,6 +210,7 @@ TEST(SqlLog, AProcessEndsWhileItsDatabaseIsFrozenInALoad) {
   ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return r.outcomes.contains(1); }));
   armed = true;
   auto session = file->connect({}).value();
+  ASSERT_OK(session->execute("DELETE FROM log"));
   ASSERT_TRUE(session->execute("UPDATE log_head SET hash = zeroblob(32)").ok());
   reads.get_future().wait();
   // Longer than it takes to see that the database does not answer.
