@@ -22,11 +22,11 @@ var tenantGoals = []goal{
 	{quietPhase, "without the flood: p50 ms", p50Of, noGoal},
 	{quietPhase, "without the flood: p99 ms", p99Of, noGoal},
 	{floodPhase, "beside the flood: p50 ms", p50Of, noGoal},
-	{floodPhase, "beside the flood: p99 ms", p99Of, noGoal},
+	{floodPhase, "beside the flood: p99 ms", p99Of, atMost(.5)},
 	{floodPhase, "beside the flood: max ms", worstOf, noGoal},
-	{"slowdown", "p99 beside the flood, as a multiple of that without", p99Of, bound{Limit: 3, Absolute: true}},
+	{"slowdown", "p99 beside the flood, as a multiple of that without", p99Of, noGoal},
 	{floodPhase, "served beside the flood: % of offered", shareOf, bound{Limit: 100, AtLeast: true, Absolute: true}},
-	{floodWrites, "writes of the flood: per second", rateOf, noGoal},
+	{floodWrites, "writes of the flood: per second", rateOf, atLeast(1)},
 	{floodLists, "lists of the flood: per second", rateOf, noGoal},
 }
 

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -94,54 +93,20 @@ func TestWritesThatExpireInTheQueueAreDropped(t *testing.T) {
 	}
 }
 
-func TestPacedTransfersArriveWhole(t *testing.T) {
-	const objects, size = 100, 256 << 10
-	s := startWithSlowDisk(t, 0)
-	c, ctx := connect(t, s), t.Context()
-	for i := range objects {
-		harness.Must(t, put(t, c, fmt.Sprintf("/a/%03d", i), size))
-	}
-	// A disk that stalls now and then delays the small requests of many callers.
-	for range 16 {
-		other := connect(t, s)
-		repeat(t, 1, func(ctx context.Context, _ int) {
-			_, _ = other.Put(ctx, "small", "")
-			time.Sleep(100 * time.Millisecond)
+// Slow syncs used to be blamed on the busiest caller, and on large transfers.
+func TestASlowDiskQueuesNobody(t *testing.T) {
+	s := startWithSlowDisk(t, 30*time.Millisecond)
+	var writes atomic.Int64
+	for _, workers := range []int{1, 32} {
+		c := connect(t, s)
+		repeat(t, workers, func(ctx context.Context, _ int) {
+			if errorOf(c.Put(ctx, "key", "")) == nil {
+				writes.Add(1)
+			}
 		})
 	}
-	repeat(t, 1, func(context.Context, int) {
-		_ = s.BreakDisk(harness.DiskFault{Call: "sync", Path: ".wal", Delay: 200 * time.Millisecond})
-		time.Sleep(200 * time.Millisecond)
-		s.HealDisk()
-		time.Sleep(time.Second)
-	})
-	for name, transfer := range map[string]func() int{
-		"list": func() int { return len(harness.MustValue(c.Get(ctx, "/a/", clientv3.WithPrefix()))(t).Kvs) },
-		"stream": func() (count int) {
-			request := &pb.RangeRequest{Key: []byte("/a/"), RangeEnd: []byte("/a0")}
-			stream := harness.MustValue(pb.NewKVClient(c.ActiveConnection()).RangeStream(ctx, request))(t)
-			for chunk, err := stream.Recv(); err == nil; chunk, err = stream.Recv() {
-				count += len(chunk.RangeResponse.Kvs)
-			}
-			return count
-		},
-		"watch": func() (count int) {
-			for response := range c.Watch(ctx, "/a/", clientv3.WithPrefix(), clientv3.WithRev(1)) {
-				if count += len(response.Events); count >= objects {
-					break
-				}
-			}
-			return count
-		},
-	} {
-		paced := func() float64 { return harness.MustValue(s.Metric("keelson_scheduler_paced_bytes_total"))(t) }
-		before := paced()
-		harness.Await(t, "a paced "+name, func() bool {
-			count := transfer()
-			harness.Must(t, harness.Expect(count == objects, "a %s has %d objects", name, count))
-			return paced() > before
-		})
-	}
+	harness.Await(t, "a thousand writes", func() bool { return writes.Load() > 1000 })
+	awaitMetric(t, s, `keelson_scheduler_wait_duration_seconds_count{class="write"}`, 0)
 }
 
 // Lists used to hold their seats while they waited for the leader.

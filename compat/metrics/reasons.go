@@ -30,6 +30,7 @@ var still = map[string]string{
 	"keelson_database_reclaimed_bytes_total":       "the file stays below its slack; compat/scale fills one",
 	"keelson_database_repairs_total":               "the file is intact; compat/cluster damages some",
 	"keelson_memory_reserved_bytes":                "no response is large",
+	"keelson_scheduler_paced_bytes_total":          "remains for released dashboards; 0",
 	"keelson_memory_limit_bytes":                   "set at start",
 	"os_fd_limit":                                  "set at start",
 	"process_max_fds":                              "set at start",
@@ -40,10 +41,10 @@ var still = map[string]string{
 
 // fleeting families may be seen moved or not: the hub's backlog is back at zero within a turn, most often
 // before a page can be read. tests/shim/watch looks at it between turns. A defragmentation of little data
-// is over as soon. The scheduler acts only if requests are slow, which compat/isolation brings about.
+// is over as soon. The scheduler acts only under overload, which compat/isolation brings about.
 var fleeting = map[string]bool{"etcd_debugging_mvcc_pending_events_total": true, "etcd_disk_defrag_inflight": true,
 	"keelson_scheduler_queued_requests": true, "keelson_scheduler_throttled_callers": true, "keelson_scheduler_rejected_total": true,
-	"keelson_scheduler_wait_duration_seconds": true, "keelson_scheduler_paced_bytes_total": true}
+	"keelson_scheduler_wait_duration_seconds": true}
 
 const (
 	noGo        = "there is no Go runtime"

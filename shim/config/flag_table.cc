@@ -349,8 +349,8 @@ constexpr FlagSpec kFlags[] = {
     {"quota-config", kString, "", "quota-config", kBuilt, kKeelson,
      "YAML file with limits on the bytes, keys and write rate of key prefixes. It is reloaded."},
     {"fair-scheduling", kBool, "true", "fair-scheduling", kBuilt, kKeelson,
-     "Slow down large transfers and callers that flood the server while they delay other "
-     "requests."},
+     "Share an overloaded server evenly among its callers, and evaluate large lists off the "
+     "I/O threads."},
     {"io-threads", kUint, "0", "io-threads", kBuilt, kKeelson,
      "Number of network I/O threads. 0 means one per CPU core."},
     {"upgrade-cluster-version", kBool, "false", "upgrade-cluster-version", kBuilt, kKeelson,

@@ -39,7 +39,6 @@ class RangeStream : public std::enable_shared_from_this<RangeStream> {
     if (identity_.error != Error::kNone) return fail(*call_, identity_.error);
     caller_ = identity_.caller(&call_->peer());
     request_.caller = &caller_;
-    call_->pace(pacer_of(context_, *call_, identity_.user));
     context_.store.range_stream(request_,
                                 [self = shared_from_this()](model::Store::CursorReply reply) {
                                   if (reply.error != Error::kNone) return self->refuse(reply.error);

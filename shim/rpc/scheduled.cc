@@ -15,8 +15,6 @@ namespace {
 using scheduler::Ticket;
 using scheduler::Work;
 
-constexpr int64_t kKeysOfAnUpdate = 3;  // kube-apiserver's comparison, put and get
-
 // Adds up the work of a request. Both branches of a transaction count.
 struct WorkEstimate {
   void operator()(const model::RangeRequest& range) {
@@ -98,8 +96,7 @@ bool make_serializable(model::TxnRequest& txn) {
 auto release_and_answer(ServiceContext& context, transport::CallPtr call, Ticket ticket) {
   return
       [&context, call = std::move(call), ticket = std::move(ticket)](model::Reply reply) mutable {
-        ticket.release(reply.error == model::Error::kNone ? Ticket::Outcome::kServed
-                                                          : Ticket::Outcome::kFailed);
+        ticket.release();
         answer(*call, context, std::move(reply));
       };
 }
@@ -122,13 +119,6 @@ struct WaitingRange {
 
 }  // namespace
 
-transport::Pacer pacer_of(const ServiceContext& context, const transport::Call& call,
-                          std::string_view user) {
-  if (context.scheduler == nullptr) return nullptr;
-  return [scheduler = context.scheduler, caller = scheduler::Caller(user, call.peer()).id](
-             size_t bytes) { return scheduler->pace(caller, bytes); };
-}
-
 void schedule_command(ServiceContext& context, transport::CallPtr call, model::Command&& command) {
   // These free space, and a physical compaction takes long by itself.
   if (std::holds_alternative<model::CompactionRequest>(command.body) ||
@@ -140,7 +130,6 @@ void schedule_command(ServiceContext& context, transport::CallPtr call, model::C
   estimate.work.bytes = command.storage->size();
   const std::string_view user = command.caller.user;
   const Work& work = estimate.work;
-  if (work.keys > kKeysOfAnUpdate) call->pace(pacer_of(context, *call, user));
   const bool barrier = context.scheduler != nullptr && work.is_list() &&
                        make_serializable(std::get<model::TxnRequest>(command.body));
   auto start = [&context, command = std::move(command)](auto started, Ticket ticket) mutable {
@@ -158,7 +147,6 @@ void schedule_range(ServiceContext& context, transport::CallPtr call, model::Ran
   estimate(request);
   estimate.work.bytes = request.key.size() + request.range_end.size();
   request.share_records = true;
-  if (estimate.work.keys > 1) call->pace(pacer_of(context, *call, identity.user));
   Wait wait = Wait::kBarrier;
   const bool queued_list = context.scheduler != nullptr && estimate.work.is_list();
   const bool barrier = queued_list && !std::exchange(request.serializable, true);

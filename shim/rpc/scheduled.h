@@ -2,8 +2,6 @@
 // Thread-safe and non-blocking. Without ServiceContext::scheduler, they go straight to the store.
 #pragma once
 
-#include <string_view>
-
 #include "api/model/requests.h"
 #include "shim/auth/identity.h"
 #include "shim/rpc/context.h"
@@ -16,9 +14,5 @@ void schedule_command(ServiceContext& context, transport::CallPtr call, model::C
 // Copies what it needs of `request` and `identity`.
 void schedule_range(ServiceContext& context, transport::CallPtr call, model::RangeRequest request,
                     const auth::Identity& identity);
-
-// For large transfers to the call's client, which is anonymous if `user` is empty. May be empty.
-transport::Pacer pacer_of(const ServiceContext& context, const transport::Call& call,
-                          std::string_view user);
 
 }  // namespace keelson::rpc

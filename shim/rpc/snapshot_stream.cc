@@ -58,7 +58,6 @@ class SnapshotStream final : public model::SnapshotReceiver,
     pb::SnapshotRequest request;
     if (!parse_request(*call_, MethodKind::kStreaming, message_, request)) return;
     if (!slot_->taken()) return fail(*call_, Error::kTooManySnapshots);
-    call_->pace(pacer_of(context_, *call_, identify(context_, *call_).user));
     context_.store.snapshot(shared_from_this());
   }
   // The client has taken enough to get more.

@@ -10,7 +10,6 @@
 #include "api/model/errors.h"
 #include "shim/rpc/caller.h"
 #include "shim/rpc/request_gate.h"
-#include "shim/rpc/scheduled.h"
 
 namespace keelson::rpc {
 
@@ -114,15 +113,11 @@ model::Error authorize_watch(ServiceContext& context, const transport::Call& cal
 // The hub's way to the client. The io thread counts the creates that it hands to the hub.
 class CallSink : public watch::StreamSink {
  public:
-  CallSink(transport::CallPtr call, transport::Pacer pacer)
-      : call_(std::move(call)), pacer_(std::move(pacer)) {}
+  explicit CallSink(transport::CallPtr call) : call_(std::move(call)) {}
   void send(base::Payload message) override { call_->send(std::move(message)); }
   size_t queued_bytes() const override { return call_->queued_bytes(); }
   // Before the answer, so that whoever sees that one written sees this as well.
   void takes_create() override { waiting_.fetch_sub(1, std::memory_order_relaxed); }
-  base::Duration pace_history(size_t bytes) override {
-    return pacer_ ? pacer_(bytes) : base::Duration(0);
-  }
   void finish(model::Error error) override {
     call_->finish({model::code_of(error), std::string(model::text_of(error))});
   }
@@ -132,7 +127,6 @@ class CallSink : public watch::StreamSink {
 
  private:
   transport::CallPtr call_;
-  const transport::Pacer pacer_;
   std::atomic<size_t> waiting_{0};
 };
 
@@ -143,8 +137,7 @@ class WatchHandler : public transport::StreamHandler {
       : call_(std::move(call)),
         context_(context),
         hub_(hub),
-        sink_(std::make_shared<CallSink>(
-            call_, pacer_of(context, *call_, identify(context, *call_).user))) {
+        sink_(std::make_shared<CallSink>(call_)) {
     watch::StreamOptions options;
     options.needs_leader = call_->header("hasleader") == "true";
     options.client = call_->peer().address;

@@ -1,9 +1,8 @@
-// Fair queuing for one class of requests.
+// Fair queuing for one class of requests (docs/decisions/0021-scheduling.md).
 //
 // As in Kubernetes' API Priority and Fairness, a request holds seats while it runs: one, or more if
-// it is large. Each caller may hold a limited number. Its further requests wait, with a queue for
-// each resource. A caller that floods the store also gets its seats at a limited rate while
-// bystanders are delayed (docs/decisions/0021-scheduling.md).
+// it is large. Requests wait only while all seats are taken. A free seat then goes to the caller
+// that holds the fewest, and within a caller the resources take turns.
 //
 // Thread-safe and non-blocking.
 #pragma once
@@ -11,8 +10,8 @@
 #include <array>
 #include <cstdint>
 #include <functional>
-#include <list>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -22,11 +21,20 @@
 #include "api/base/metrics.h"
 #include "api/base/mutex.h"
 #include "api/model/errors.h"
-#include "shim/scheduler/congestion.h"
-#include "shim/scheduler/idle_latency.h"
 #include "shim/scheduler/round_robin.h"
 
 namespace keelson::scheduler {
+
+// The hash of a user's name, a certificate's common name or a connection's address.
+using CallerId = uint64_t;
+
+// A caller that holds fewer seats never waits, even if the others hold all.
+inline constexpr int64_t kGuaranteedSeats = 4;
+
+// Whether a caller's next request starts. It depends on no latency, so no disk can mislead it.
+constexpr bool may_start(int64_t held_by_caller, int64_t held_by_all, int64_t total_seats) {
+  return held_by_all < total_seats || held_by_caller < kGuaranteedSeats;
+}
 
 class Lane;
 
@@ -36,12 +44,10 @@ class Ticket {
   Ticket() = default;
   Ticket(Ticket&& other) noexcept
       : lane_(std::exchange(other.lane_, nullptr)), grant_(other.grant_) {}
-  ~Ticket() { release(Outcome::kDropped); }
+  ~Ticket() { release(); }
 
   explicit operator bool() const { return lane_ != nullptr; }
-  // A dropped request is not charged. Only the latency of a served one says something about load.
-  enum class Outcome : uint8_t { kServed, kFailed, kDropped };
-  void release(Outcome outcome);
+  void release();
 
  private:
   friend class Lane;
@@ -49,7 +55,6 @@ class Ticket {
     CallerId caller = 0;
     int64_t seats = 0;
     uint64_t generation = 0;
-    base::MonotonicTime time;
   };
   Ticket(Lane& lane, const Grant& grant) : lane_(&lane), grant_(grant) {}
 
@@ -63,10 +68,8 @@ using Job = absl::AnyInvocable<void(model::Error, Ticket) &&>;
 class Lane {
  public:
   struct Options {
-    const char* name = "";       // the label "class" of the metrics
-    int64_t fixed_seats = 0;     // of each caller; 0: they follow the latency
-    int64_t total_seats = 4096;  // are divided among the busy callers
-    double min_rate = 1;         // seats per second of a throttled caller
+    const char* name = "";  // the label "class" of the metrics
+    int64_t total_seats = 0;
     // A request loses its seats after one to two times this, so that those which wait for a leader
     // or a hung disk do not hold up the others.
     base::Duration seat_lifetime = std::chrono::milliseconds(250);
@@ -79,7 +82,6 @@ class Lane {
   struct Dependencies {
     const base::Clock& clock;
     base::Registry& metrics;
-    Congestion& congestion;
     // As Executor::post(), never inline. Every job must have been called before the lane ends.
     std::function<void(base::Duration delay, base::Executor::Job)> post;
   };
@@ -96,33 +98,33 @@ class Lane {
   Ticket try_start(CallerId caller, int64_t seats);
   // Runs `job` on the executor when it has its seats. If the queues are full, the newest request of
   // the longest one fails with kRequestTooManyRequests, which may happen before this returns.
-  // True if the caller is being throttled, or this has rejected one of its requests.
+  // True if this has rejected a request of the same caller.
   bool enqueue(const Request& request, Job job);
   // Fails the requests that wait, and all later ones, with kStopped.
   void stop();
 
  private:
   friend class Ticket;
-  static constexpr base::MonotonicTime kNever{base::Duration::max()};
   struct Waiting {
     Request request;
-    std::list<base::MonotonicTime>::iterator since;  // in its caller's `arrivals`
+    base::MonotonicTime since;
     Job job;
   };
-  struct alignas(64) Caller {
+  struct Caller {
     int64_t held() const { return seats[0] + seats[1]; }
 
-    std::array<int64_t, 2> seats{};        // by the parity of their generation
-    int64_t granted = 0, peak_wanted = 0;  // seats, in this interval
-    int64_t queued_seats = 0, queued_bytes = 0;
-    bool throttled = false;
+    std::array<int64_t, 2> seats{};  // by the parity of their generation
+    int64_t queued = 0, queued_bytes = 0;
     RoundRobin<Waiting> queue;
-    std::list<base::MonotonicTime> arrivals;  // of the waiting requests, oldest first
-    double recent_rate = 0;                   // the highest of the last intervals
-    int busiest_intervals = 0;                // in a row, in which it was among the busiest
-    int64_t flood_seats = 0;                  // the most that it wanted before it was throttled
-    base::MonotonicTime paid_until;  // while throttled: the time that its seats take at the rate
     std::optional<base::MonotonicTime> backlogged_since;
+    uint64_t last_turn = 0;  // orders the callers that hold as many seats
+  };
+  // A caller with waiting requests. The least is served next.
+  struct Turn {
+    int64_t held;
+    uint64_t last_turn;
+    CallerId caller;
+    auto operator<=>(const Turn&) const = default;
   };
   // A job that is called once the mutex is released.
   struct Decided {
@@ -130,49 +132,37 @@ class Lane {
     model::Error error;
     Ticket ticket;
   };
-  using Decisions = std::vector<Decided>;
 
   // Calls `change` with the time under the mutex, and then carries out what it has decided.
   void locked(const auto& change);
-  void finish(const Ticket::Grant& grant, Ticket::Outcome outcome);
+  void finish(const Ticket::Grant& grant);
   void poll();
 
-  // These need the mutex.
-  bool within_rate(const Caller& caller, base::MonotonicTime now) const;
-  Ticket grant(CallerId id, Caller& caller, int64_t seats, base::MonotonicTime now);
+  // These need the mutex. A caller changes only within update(), which keeps `turns_` in order.
+  void update(CallerId id, const auto& change);
+  Ticket grant(CallerId id, Caller& caller, int64_t seats);
   void count_queued(Caller& caller, const Request& request, int sign);
-  void dispatch(Caller& caller, base::MonotonicTime now);
+  Waiting take_next(Caller& caller, base::MonotonicTime now);
+  void dispatch(base::MonotonicTime now);
   void reject(Job job, model::Error error);
-  void shed_excess(Caller& newest);
-  void end_interval(base::MonotonicTime now);
-  void measure(const Ticket::Grant& grant, base::MonotonicTime now);
-  void throttle_floods(base::MonotonicTime now);
-  void update_seats(base::MonotonicTime now);
+  void reject_newest(CallerId id);
+  void expire_seats(base::MonotonicTime now);
 
   const Options options_;
   const Dependencies deps_;
-  base::Gauge &queued_, &throttled_;
+  base::Gauge &queued_, &waiting_callers_;
   base::Counter& rejected_;
   base::Histogram& waited_;
 
-  // Guards the rest, in lambdas that clang's analysis cannot follow. Requests start and finish on
-  // different cores, so what they write shares one cache line, here and in Caller.
+  // Guards the rest, in lambdas that clang's analysis cannot follow.
   alignas(64) base::Mutex mutex_;
-  base::Duration latency_sum_{0}, fastest_ = base::Duration::max();
-  int64_t latency_count_ = 0;
+  int64_t held_ = 0, queued_bytes_ = 0;
+  uint64_t generation_ = 0, turn_count_ = 0;
+  base::MonotonicTime generation_start_;
   absl::node_hash_map<CallerId, Caller> callers_;
-  IdleLatency idle_;
-  Feedback feedback_;
-  double rate_;                // seats per second of each flood
-  double bystander_rate_ = 0;  // of all bystanders together
-  int64_t ordinary_seats_;
-  int64_t queued_bytes_ = 0;
-  uint64_t generation_ = 0;
-  base::MonotonicTime generation_start_, interval_start_, fastest_since_;
-  Decisions decided_;
-  // When poll() will run at the latest, and when it should.
-  base::MonotonicTime next_poll_ = kNever, wanted_poll_ = kNever;
-  bool stopped_ = false;
+  std::set<Turn> turns_;
+  std::vector<Decided> decided_;
+  bool polling_ = false, stopped_ = false;
 };
 
 }  // namespace keelson::scheduler

@@ -12,28 +12,27 @@ namespace {
 
 constexpr size_t kBytesPerSeat = 16 << 10;
 constexpr int64_t kKeysPerSeat = 8;
-// What each throttled caller is guaranteed, per second and core: about a hundredth of that core.
-constexpr double kWritesPerCore = 50, kGetsPerCore = 500, kBytesPerCore = 2 << 20;
-constexpr double kMaxPacedBytesPerCore = 128 << 20;
+// Enough to keep a slow disk busy; etcd takes 5,000 proposals. More would only wait in the log,
+// where nothing can overtake.
+constexpr int64_t kTotalSeats = 4096;
 
 int64_t seats_of(const Work& work) {
   if (work.is_list()) return 1;
   return 1 + static_cast<int64_t>(work.bytes / kBytesPerSeat) + work.keys / kKeysPerSeat;
 }
 
-Lane::Options small_requests(const char* name, double per_core, const Scheduler::Options& options) {
-  Lane::Options out{.name = name,
-                    .min_rate = per_core * static_cast<double>(options.cores),
-                    .max_queued_bytes = static_cast<int64_t>(options.max_queued_bytes),
-                    .timeout = options.request_timeout};
-  // The store rejects what exceeds its own limit, whoever the caller is.
-  out.total_seats = std::min<int64_t>(out.total_seats, out.max_queued_bytes / 2 / kBytesPerSeat);
-  return out;
+Lane::Options small_requests(const char* name, const Scheduler::Options& options) {
+  const auto max_queued_bytes = static_cast<int64_t>(options.max_queued_bytes);
+  return {.name = name,
+          // The store rejects what exceeds its own limit, whoever the caller is.
+          .total_seats = std::min<int64_t>(kTotalSeats, max_queued_bytes / 2 / kBytesPerSeat),
+          .max_queued_bytes = max_queued_bytes,
+          .timeout = options.request_timeout};
 }
 
 Lane::Options lists(const Scheduler::Options& options) {
   return {.name = "list",
-          .fixed_seats = 2 * static_cast<int64_t>(std::max<size_t>(options.cores, 2)),
+          .total_seats = 2 * static_cast<int64_t>(std::max<size_t>(options.cores, 2)),
           .seat_lifetime = std::chrono::seconds(1),
           .max_queued_bytes = static_cast<int64_t>(options.max_queued_bytes),
           .timeout = std::chrono::minutes(1)};  // kube-apiserver's own
@@ -57,20 +56,14 @@ Scheduler::Scheduler(const Options& options, const base::Runtime& runtime)
     : options_(options),
       clock_(runtime.clock),
       logger_(runtime.logger),
-      paced_bytes_(
-          runtime.metrics.counter("keelson_scheduler_paced_bytes_total",
-                                  "Bytes of lists, snapshots and watch history after which their "
-                                  "transfer paused for the sake of small requests.")),
-      bandwidth_(kBytesPerCore * static_cast<double>(options.cores),
-                 kMaxPacedBytesPerCore * static_cast<double>(options.cores), congestion_),
       dispatcher_(runtime.threads, clock_, {"scheduler"}),
       list_readers_(runtime.threads, clock_, {"list", std::max<size_t>(options.cores / 2, 2)}),
-      writes_(small_requests("write", kWritesPerCore, options),
-              {clock_, runtime.metrics, congestion_, post_to(dispatcher_)}),
-      gets_(small_requests("get", kGetsPerCore, options),
-            {clock_, runtime.metrics, congestion_, post_to(dispatcher_)}),
-      lists_(lists(options), {clock_, runtime.metrics, congestion_, post_to(list_readers_)}) {
+      writes_(small_requests("write", options), {clock_, runtime.metrics, post_to(dispatcher_)}),
+      gets_(small_requests("get", options), {clock_, runtime.metrics, post_to(dispatcher_)}),
+      lists_(lists(options), {clock_, runtime.metrics, post_to(list_readers_)}) {
   KEELSON_CHECK(options.cores > 0 && options.resource_of != nullptr, "the options are complete");
+  runtime.metrics.counter("keelson_scheduler_paced_bytes_total",
+                          "Always 0. It remains for dashboards of earlier releases.");
 }
 
 Ticket Scheduler::try_start(CallerId caller, const Work& work) {
@@ -87,14 +80,8 @@ void Scheduler::enqueue(const Caller& caller, const Work& work, Job job) {
   const std::string name(now < due ? "" : caller.name), prefix(now < due ? "" : resource);
   if (!lane_of(work).enqueue(request, std::move(job)) || now < due) return;
   if (!next_warning_.compare_exchange_strong(due, now + std::chrono::minutes(1))) return;
-  KEELSON_LOG(logger_, kWarn, "slowing down a caller that overloads this member",
+  KEELSON_LOG(logger_, kWarn, "rejecting requests of a caller that overloads this member",
               {"caller-name", name}, {"prefix", prefix});
-}
-
-base::Duration Scheduler::pace(CallerId caller, size_t bytes) {
-  const base::Duration pause = bandwidth_.charge(caller, bytes, clock_.now());
-  if (pause > base::Duration(0)) paced_bytes_.add(bytes);
-  return pause;
 }
 
 void Scheduler::stop() {

@@ -1,7 +1,7 @@
-// Keeps one caller from delaying the others (docs/operating/scheduling.md).
+// Shares an overloaded member among its callers (docs/operating/scheduling.md).
 //
 // It acts before the store sees a request, so members and instances need not agree on it. Lease
-// keep-alives, live watch events, Raft and administrative requests never pass through it.
+// keep-alives, watch events, Raft and administrative requests never pass through it.
 //
 // Thread-safe and non-blocking.
 #pragma once
@@ -14,7 +14,6 @@
 #include "api/base/executor.h"
 #include "api/base/peer.h"
 #include "api/base/runtime.h"
-#include "shim/scheduler/bandwidth.h"
 #include "shim/scheduler/lane.h"
 
 namespace keelson::scheduler {
@@ -53,8 +52,6 @@ class Scheduler {
   // As in Lane. A list always goes through enqueue(), so that it leaves the I/O thread.
   Ticket try_start(CallerId caller, const Work& work);
   void enqueue(const Caller& caller, const Work& work, Job job);
-  // As Bandwidth::charge().
-  base::Duration pace(CallerId caller, size_t bytes);
   // Fails the requests that wait, and waits for running jobs. Call it before the store stops.
   void stop();
 
@@ -67,9 +64,6 @@ class Scheduler {
   const base::Clock& clock_;
   base::Logger& logger_;
   std::atomic<base::Duration> next_warning_{};
-  base::Counter& paced_bytes_;
-  Congestion congestion_;
-  Bandwidth bandwidth_;
   base::Executor dispatcher_, list_readers_;
   Lane writes_, gets_, lists_;
 };

@@ -100,7 +100,6 @@ class TracedCall final : public transport::Call {
   void add_trailing_metadata(std::string name, std::string value) override {
     call_->add_trailing_metadata(std::move(name), std::move(value));
   }
-  void pace(const transport::Pacer& pacer) override { call_->pace(pacer); }
   void send(base::Payload message) override { call_->send(std::move(message)); }
   size_t queued_bytes() const override { return call_->queued_bytes(); }
   bool cancelled() const override { return call_->cancelled(); }

@@ -34,9 +34,6 @@ using base::HttpResponse;
 using base::Metadata;
 using base::Peer;
 
-// Receives the bytes that a transfer has sent, and returns how long it must pause. Thread-safe.
-using Pacer = std::function<base::Duration(size_t bytes)>;
-
 // One RPC on the server side. Held by shared_ptr by the transport and whoever will answer.
 // Thread-safe: any thread may send and finish; effects happen on the connection's io thread.
 class Call {
@@ -55,9 +52,6 @@ class Call {
   // of names that end in "-bin" are any bytes, the transport encodes them.
   virtual void add_initial_metadata(std::string, std::string) {}
   virtual void add_trailing_metadata(std::string, std::string) {}
-  // Limits how fast the responses are sent after their first 64 KiB, where the transport can.
-  // REQUIRES: before the first send(); `pacer` is empty, or valid while the server runs.
-  virtual void pace(const Pacer& /*pacer*/) {}
 
   // Queues one message, without gRPC's five-byte prefix. After finish() or the end of the call it
   // is dropped. Order is kept.

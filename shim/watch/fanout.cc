@@ -126,7 +126,6 @@ void Fanout::drop_stream(Stream& stream) {
   for (auto& [id, watcher] : stream.watchers) forget(*watcher);
   if (stream.in_dirty) std::erase(dirty_, &stream);
   if (stream.in_history) std::erase(history_, &stream);
-  paused_.remove(stream);
   if (stream.in_blocked) std::erase(blocked_, &stream);
   if (stream.in_notify) std::erase(notify_, &stream);
   if (stream.progress_target) std::erase(progress_, &stream);
@@ -175,7 +174,6 @@ void Fanout::create(StreamId id, WatchSpec spec, Revision now) {
   watcher.stream = stream;
   watcher.next = spec.start == 0 ? now + 1 : spec.start;
   watcher.begins = spec.start == 0 ? now : spec.start;
-  watcher.created_at = now;
   if (watcher.begins > revision_) stream->ahead.insert(watcher.begins);
   watcher.spec = std::move(spec);
   stream->watchers.emplace(watcher.spec.id, std::move(owned));
@@ -319,7 +317,7 @@ void Fanout::end_turn(base::Duration took) {
 std::optional<base::MonotonicTime> Fanout::next_deadline() const {
   std::optional<base::MonotonicTime> deadline = next_tick_;
   if (!blocked_.empty() && (!deadline || next_poll_ < *deadline)) deadline = next_poll_;
-  return paused_.earliest(deadline);
+  return deadline;
 }
 
 }  // namespace keelson::watch

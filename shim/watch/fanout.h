@@ -40,7 +40,6 @@
 #include "api/model/store.h"
 #include "shim/watch/group.h"
 #include "shim/watch/listing.h"
-#include "shim/watch/paused_streams.h"
 #include "shim/watch/response.h"
 #include "shim/watch/stream.h"
 
@@ -234,7 +233,6 @@ class Fanout {
   std::vector<Stream*> blocked_;      // streams whose queue is long
   std::vector<Stream*> progress_;     // streams with a progress request to answer
   std::vector<Stream*> notify_;       // streams with a progress ticker
-  PausedStreams paused_;              // streams that must not read history just now
   size_t window_ = 0;                 // bytes of chunks held by groups
   size_t queued_ = 0;                 // sum of Stream::queued
   base::MonotonicTime next_poll_;

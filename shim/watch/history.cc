@@ -43,7 +43,6 @@ void Fanout::queue_history(Stream& stream) {
 }
 
 void Fanout::history_round() {
-  while (Stream* stream = paused_.resume(now_)) queue_history(*stream);
   for (size_t steps = 0; steps < options_.history_steps && !history_.empty(); ++steps) {
     Stream& stream = *history_.front();
     history_.pop_front();
@@ -145,7 +144,6 @@ bool Fanout::send_history(Watcher& watcher, const model::HistoryChunk& chunk, si
     watcher.mean_event_bytes = std::max<size_t>(bytes / seen, 16);
   }
   flush();
-  if (bytes > 0) paused_.pace(watcher, bytes, now_);
   return fits;
 }
 

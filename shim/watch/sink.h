@@ -3,7 +3,6 @@
 
 #include <cstddef>
 
-#include "api/base/clock.h"
 #include "api/base/payload.h"
 #include "api/model/errors.h"
 
@@ -20,8 +19,6 @@ class StreamSink {
   virtual size_t queued_bytes() const = 0;
   // A create() is being worked on; its answer is the next message, unless the stream ends first.
   virtual void takes_create() {}
-  // Counts bytes of past events, and returns how long the stream must wait before it reads more.
-  virtual base::Duration pace_history(size_t /*bytes*/) { return base::Duration(0); }
   // Ends the stream with an error (kNone: with success) after everything queued.
   virtual void finish(model::Error error) = 0;
 };

@@ -46,7 +46,6 @@ struct Watcher {
   bool sent_since_tick = false;  // events went out since the last progress tick
   // No progress below it is told: the start that was asked for, or where the store stood.
   Revision begins = 0;
-  Revision created_at = 0;  // the store's revision then
   // Nothing below was or will be sent. Live and not pending: everything up to the hub's revision
   // has been seen as well, whatever `next` says.
   Revision next = 0;
@@ -57,7 +56,6 @@ struct Watcher {
 
   Watcher* list_before = nullptr;  // neighbours in stream->pending or stream->history
   Watcher* list_after = nullptr;
-  uint64_t list_marks = 0;  // how often that list had been marked when this joined it
 
   model::KeyRange range() const { return {spec.key, spec.end}; }
 };
@@ -69,47 +67,28 @@ class WatcherList {
   bool empty() const { return front_ == nullptr; }
   Watcher* front() const { return front_; }
   void push_back(Watcher& watcher) {
-    link(watcher);
-    watcher.list_marks = marks_;
-    ++size_;
-  }
-  // REQUIRES: the watcher is in this list.
-  void erase(Watcher& watcher) {
-    unlink(watcher);
-    if (watcher.list_marks != marks_) --marked_;
-    --size_;
-  }
-  // Moves the first watcher to the back, and returns it. REQUIRES: !empty().
-  Watcher& rotate() {
-    Watcher& watcher = *front_;
-    unlink(watcher);
-    link(watcher);
-    return watcher;
-  }
-  // Marks the watchers that are in the list now, until they leave it.
-  void mark_all() {
-    ++marks_;
-    marked_ = size_;
-  }
-  bool any_marked() const { return marked_ > 0; }
-
- private:
-  void link(Watcher& watcher) {
     watcher.list_before = back_;
     watcher.list_after = nullptr;
     (back_ ? back_->list_after : front_) = &watcher;
     back_ = &watcher;
   }
-  void unlink(Watcher& watcher) {
+  // REQUIRES: the watcher is in this list.
+  void erase(Watcher& watcher) {
     (watcher.list_before ? watcher.list_before->list_after : front_) = watcher.list_after;
     (watcher.list_after ? watcher.list_after->list_before : back_) = watcher.list_before;
     watcher.list_before = watcher.list_after = nullptr;
   }
+  // Moves the first watcher to the back, and returns it. REQUIRES: !empty().
+  Watcher& rotate() {
+    Watcher& watcher = *front_;
+    erase(watcher);
+    push_back(watcher);
+    return watcher;
+  }
 
+ private:
   Watcher* front_ = nullptr;
   Watcher* back_ = nullptr;
-  size_t size_ = 0, marked_ = 0;
-  uint64_t marks_ = 0;
 };
 
 struct Stream {
@@ -126,9 +105,7 @@ struct Stream {
   // One read of history at a time runs on another thread. Its watcher is null once that has ended.
   bool reads_history = false;
   Watcher* history_reader = nullptr;
-  bool history_paused = false;    // by its sink
-  base::Duration total_pause{0};  // no watcher in `history` has waited longer
-  size_t queued = 0;              // the sink's queued_bytes() when last asked
+  size_t queued = 0;  // the sink's queued_bytes() when last asked
 
   // A manual progress request waits until the hub has seen this revision and all is sent; then the
   // stream is listed in the fanout.
@@ -142,9 +119,7 @@ struct Stream {
   base::MonotonicTime next_tick;
   base::Duration tick{0};
 
-  bool may_read_history() const {
-    return !history.empty() && !in_blocked && !reads_history && !history_paused;
-  }
+  bool may_read_history() const { return !history.empty() && !in_blocked && !reads_history; }
 };
 
 }  // namespace keelson::watch

@@ -36,7 +36,6 @@ H2Stream::Left GrpcCall::produce(H2Writer& out) {
   if (!responded_ && out_bytes_ > 0) write_head(out);
   for (int frames = 0; out_bytes_ > 0; ++frames) {
     if (frames == kFramesPerTurn || out.gather()->full()) return Left::kMore;
-    if (pacer_ && must_pause()) return Left::kNothing;
     const size_t n = out.data(*this, out_bytes_);
     if (n == 0) return Left::kNoRoom;
     write(n, *out.gather());
@@ -44,29 +43,6 @@ H2Stream::Left GrpcCall::produce(H2Writer& out) {
   if (!done_) return Left::kNothing;
   write_end(out);
   return Left::kEnded;
-}
-
-bool GrpcCall::must_pause() {
-  constexpr size_t kPacedBytes = 64 << 10;
-  if (unpaced_bytes_ < kPacedBytes) return pause_timer_.armed();
-  const size_t bytes = std::exchange(unpaced_bytes_, 0);
-  // Others gain more from the memory of this response than from the pause.
-  const auto& memory_wanted = session->shared().options.memory_wanted;
-  if (memory_wanted && memory_wanted()) return false;
-  const base::MonotonicTime now = session->loop().now();
-  if (session->draining() || session->answers().has_urgent_waiter(now)) return false;
-  base::Duration pause = base::Duration::max();
-  if (deadline_) pause = end_of_pacing() - now;
-  if (pause > base::Duration(0)) pause = std::min(pause, pacer_(bytes));
-  if (pause <= base::Duration(0)) return false;
-  session->loop().timers().set(pause_timer_, now + pause);
-  return true;
-}
-
-void GrpcCall::on_pause_end(void* self) {
-  auto* call = static_cast<GrpcCall*>(self);
-  if (call->responded_) return call->session->queue(*call);
-  call->session->answers().expedite(*call->deadline_);  // it waits behind other responses
 }
 
 void GrpcCall::write_head(H2Writer& out) {
@@ -125,8 +101,7 @@ void GrpcCall::watch_for_stall() {
 // As INTERNAL_ERROR, after which etcd's client resumes a watch but repeats no write.
 void GrpcCall::on_stall_timeout(void* self) {
   const std::shared_ptr<GrpcCall> call = static_cast<GrpcCall*>(self)->shared_from_this();
-  if (call->written_ || call->out_bytes_ == 0 || call->pause_timer_.armed() ||
-      !call->session->shared().options.memory_wanted())
+  if (call->written_ || call->out_bytes_ == 0 || !call->session->shared().options.memory_wanted())
     return call->watch_for_stall();
   call->session->reset(*call, h2::kInternalError);
 }
@@ -140,7 +115,6 @@ void GrpcCall::uncount(size_t bytes) {
 
 void GrpcCall::write(size_t length, Gather& gather) {
   out_bytes_ -= length;
-  unpaced_bytes_ += length;
   uncount(length);
   written_ = true;
   while (length > 0) {

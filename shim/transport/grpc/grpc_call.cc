@@ -30,8 +30,7 @@ GrpcCall::GrpcCall(const MethodEntry& entry, std::shared_ptr<const CallInfo> inf
     : entry_(entry),
       info_(std::move(info)),
       timer_(&GrpcCall::on_deadline, this),
-      stall_timer_(&GrpcCall::on_stall_timeout, this),
-      pause_timer_(&GrpcCall::on_pause_end, this) {}
+      stall_timer_(&GrpcCall::on_stall_timeout, this) {}
 
 GrpcCall::~GrpcCall() = default;
 
@@ -50,7 +49,6 @@ void GrpcCall::begin(Encoding encoding, const std::string& encoding_name,
 
 void GrpcCall::go_on() {
   if (done_) return;
-  session->loop().timers().cancel(pause_timer_);
   if (!entry_.method->open) return run_unary();
   handler_ = entry_.method->open(shared_from_this());
   resume();
@@ -312,10 +310,7 @@ void GrpcCall::begin_unary() {
   begun_unary_ = true;
   if (session->answers().crowded()) [[unlikely]] {
     may_list_ = entry_.method->may_list != nullptr && entry_.method->may_list(request_);
-    if (!session->answers().admit(*this, may_list_)) {
-      if (deadline_) session->loop().timers().set(pause_timer_, end_of_pacing());
-      return hold(request_.size());
-    }
+    if (!session->answers().admit(*this, may_list_)) return hold(request_.size());
   }
   run_unary();
 }
@@ -348,7 +343,6 @@ void GrpcCall::resume() {
 
 void GrpcCall::on_closed() {
   session->loop().timers().cancel(stall_timer_);
-  session->loop().timers().cancel(pause_timer_);
   session->loop().timers().cancel(timer_);
   cancelled_.store(true, std::memory_order_release);
   count_handled(kCanceled);

@@ -42,7 +42,6 @@ class GrpcCall final : public Call,
   std::optional<base::MonotonicTime> deadline() const override { return deadline_; }
   void add_initial_metadata(std::string name, std::string value) override;
   void add_trailing_metadata(std::string name, std::string value) override;
-  void pace(const Pacer& pacer) override { pacer_ = pacer; }
   void send(base::Payload message) override;
   void finish(Status status) override;
   void answer(base::Payload message) override;
@@ -93,10 +92,6 @@ class GrpcCall final : public Call,
   static void on_deadline(void* self);
   void watch_for_stall();
   static void on_stall_timeout(void* self);
-  bool must_pause();
-  // Pacing must not make a call miss its deadline, so it ends halfway. REQUIRES: a deadline.
-  base::MonotonicTime end_of_pacing() const { return begun_ + (*deadline_ - begun_) / 2; }
-  static void on_pause_end(void* self);
 
   const MethodEntry& entry_;
   const std::shared_ptr<const CallInfo> info_;
@@ -115,9 +110,7 @@ class GrpcCall final : public Call,
   bool scheduled_ = false;  // in the inbox
 
   // The io thread's.
-  Timer timer_, stall_timer_, pause_timer_;
-  Pacer pacer_;  // set before the first message passes through mutex_
-  size_t unpaced_bytes_ = 0;
+  Timer timer_, stall_timer_;
   bool written_ = false;  // since stall_timer_ was set
   Deframer deframer_;
   std::unique_ptr<StreamHandler> handler_;

@@ -4,13 +4,11 @@
 
 #include <sys/types.h>
 
-#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <list>
 
-#include "api/base/clock.h"
 #include "shim/transport/http2/h2_limits.h"
 #include "shim/transport/http2/h2_streams.h"
 #include "shim/transport/http2/unread_answers.h"
@@ -42,13 +40,6 @@ class AnswerRoom {
   void begin_list() { unread_.begin_list(); }
   void end_list() { unread_.end_list(); }
 
-  // Whether pacing a response would hold up a call that must not wait for it: a small one, or a
-  // list for which expedite() was called.
-  bool has_urgent_waiter(base::MonotonicTime now) const {
-    return !waiting_[0].empty() || (!waiting_[1].empty() && now < urgent_until_);
-  }
-  void expedite(base::MonotonicTime deadline) { urgent_until_ = std::max(urgent_until_, deadline); }
-
   // After each write, when answers have gone out.
   void after_flush() {
     if (!waiting_[0].empty() || !waiting_[1].empty()) run_waiting();
@@ -65,7 +56,6 @@ class AnswerRoom {
   size_t told_ = 0;  // of unread_, what the server knows
   // Calls that admit() made wait: any, and those whose answer may be a list.
   std::array<std::list<int32_t>, 2> waiting_;
-  base::MonotonicTime urgent_until_;
 };
 
 }  // namespace keelson::transport

@@ -1,13 +1,16 @@
-// A lane in simulated time, before a store that serves one request after the other.
+// A lane in simulated time, before a store that processes one request after the other and then
+// syncs them in groups.
 #include "shim/scheduler/lane.h"
 
 #include <gmock/gmock.h>
 
+#include <cmath>
+#include <functional>
 #include <list>
 #include <map>
+#include <random>
 #include <string>
 
-#include "shim/scheduler/bandwidth.h"
 #include "tests/support/manual_clock.h"
 
 namespace keelson::scheduler {
@@ -26,15 +29,14 @@ class LaneTest : public testing::Test {
     run_due_jobs();
     running_.clear();
   }
-  void open(int64_t fixed_seats, int64_t max_queued_bytes = 1 << 30) {
+  void open(int64_t total_seats, int64_t max_queued_bytes = 1 << 30) {
     const auto post = [this](base::Duration delay, base::Executor::Job job) {
       jobs_.emplace(clock_.now() + delay, std::move(job));
     };
-    lane_.emplace(Lane::Options{.fixed_seats = fixed_seats,
-                                .min_rate = 500,
-                                .max_queued_bytes = max_queued_bytes,
-                                .timeout = 8s},
-                  Lane::Dependencies{clock_, metrics_, congestion_, post});
+    lane_.emplace(
+        Lane::Options{
+            .total_seats = total_seats, .max_queued_bytes = max_queued_bytes, .timeout = 8s},
+        Lane::Dependencies{clock_, metrics_, post});
   }
   void submit(CallerId caller, char resource = 'a', int64_t bytes = 0) {
     ++callers_[caller].open;
@@ -45,10 +47,22 @@ class LaneTest : public testing::Test {
       }
       started_.push_back(resource);
       store_free_ = std::max(store_free_, clock_.now()) + service_;
-      running_.push_back({std::move(ticket), caller, since, store_free_ + disk_});
+      running_.push_back({std::move(ticket), caller, since, store_free_});
     };
     if (Ticket ticket = lane_->try_start(caller, 1)) return job(Error::kNone, std::move(ticket));
+    ++callers_[caller].queued;
     lane_->enqueue({caller, 1, static_cast<uint64_t>(resource), bytes}, job);
+  }
+  void sync() {
+    if (clock_.now() < sync_ends_) return;
+    for (; syncing_ > 0; --syncing_, running_.pop_front()) {
+      Totals& caller = callers_[running_.front().caller];
+      --caller.open, ++caller.served;
+      caller.worst = std::max(caller.worst, clock_.now() - running_.front().since);
+    }
+    for (auto at = running_.begin(); at != running_.end() && at->processed <= clock_.now(); ++at)
+      ++syncing_;
+    if (syncing_ > 0) sync_ends_ = clock_.now() + sync_time_(syncing_);
   }
   void run_due_jobs() {
     while (!jobs_.empty() && jobs_.begin()->first <= clock_.now())
@@ -59,12 +73,7 @@ class LaneTest : public testing::Test {
     for (auto& [id, caller] : callers_) caller = {.open = caller.open};
     for (; time > 0s; time -= kStep) {
       clock_.advance(kStep);
-      for (; !running_.empty() && running_.front().ends <= clock_.now(); running_.pop_front()) {
-        Totals& caller = callers_[running_.front().caller];
-        --caller.open, ++caller.served;
-        caller.worst = std::max(caller.worst, clock_.now() - running_.front().since);
-        running_.front().ticket.release(Ticket::Outcome::kServed);
-      }
+      sync();
       for (const auto& [id, open] : load) {
         for (int i = callers_[id].open; i < open; ++i) submit(id);
       }
@@ -78,20 +87,21 @@ class LaneTest : public testing::Test {
   struct Running {
     Ticket ticket;
     CallerId caller;
-    base::MonotonicTime since, ends;
+    base::MonotonicTime since, processed;
   };
   struct Totals {
-    int open = 0, served = 0;
+    int open = 0, served = 0, queued = 0;
     base::Duration worst{0};
   };
   tests::ManualClock clock_;
   base::Registry metrics_;
-  Congestion congestion_;
   std::optional<Lane> lane_;
   std::multimap<base::MonotonicTime, base::Executor::Job> jobs_;
   std::list<Running> running_;
-  base::Duration service_ = 200us, disk_ = 1ms;  // 5,000 requests per second
-  base::MonotonicTime store_free_;
+  base::Duration service_ = 20us;
+  std::function<base::Duration(int requests)> sync_time_ = [](int) { return 1ms; };
+  int syncing_ = 0;  // the first of running_
+  base::MonotonicTime store_free_, sync_ends_;
   std::map<CallerId, base::Duration> every_;
   std::map<CallerId, Totals> callers_;
   std::string started_;                  // the resources, in order
@@ -99,153 +109,97 @@ class LaneTest : public testing::Test {
 };
 
 TEST_F(LaneTest, ResourcesTakeTurnsAndCallersDoNotWaitForEachOther) {
-  open(1);
-  for (const char resource : std::string("aaaabbc")) submit(kFlood, resource);
+  open(kGuaranteedSeats);
+  for (const char resource : std::string("....aaabbc")) submit(kFlood, resource);
   submit(kOther, 'x');
   run(20ms);
-  EXPECT_EQ(started_, "axabcaba");
+  EXPECT_EQ(started_, "....xabcaba");
 }
 
 TEST_F(LaneTest, AFullQueueRejectsTheLongestOne) {
-  open(1, 550'000);
-  for (int i = 0; i < 7; ++i) submit(kFlood, 'a', 100'000);
+  open(kGuaranteedSeats, 550'000);
+  for (int i = 0; i < kGuaranteedSeats + 6; ++i) submit(kFlood, 'a', 100'000);
   submit(kFlood, 'b', 100'000);
-  for (int i = 0; i < 2; ++i) submit(kOther, 'x', 100'000);
+  for (int i = 0; i < kGuaranteedSeats + 1; ++i) submit(kOther, 'x', 100'000);
   EXPECT_EQ(failed_[Error::kRequestTooManyRequests], "aaa");
   lane_->stop();
   EXPECT_THAT(failed_[Error::kStopped], testing::UnorderedElementsAre('a', 'a', 'a', 'b', 'x'));
 }
 
 TEST_F(LaneTest, HungRequestsLoseTheirSeatsAndWaitsEnd) {
-  open(1);
-  disk_ = 1h;
-  for (int i = 0; i < 100; ++i) submit(kFlood);
+  open(kGuaranteedSeats);
+  sync_time_ = [](int) { return 1h; };
+  for (int i = 0; i < 200; ++i) submit(kFlood);
   run(1s);
-  EXPECT_EQ(started_, "aa");
+  EXPECT_EQ(std::ssize(started_), 2 * kGuaranteedSeats);
   run(8s);
-  EXPECT_EQ(started_.size() + failed_[Error::kTimeout].size(), 100u);
+  EXPECT_THAT(failed_[Error::kTimeout], testing::Not(testing::IsEmpty()));
+  EXPECT_EQ(started_.size() + failed_[Error::kTimeout].size(), 200u);
 }
 
 TEST_F(LaneTest, ALastingBacklogRejectsOnlyItsOwnResource) {
-  open(1);
-  disk_ = 10ms;
-  run(3900ms, {{kFlood, 600}});
+  open(kGuaranteedSeats);
+  sync_time_ = [](int) { return 10ms; };
+  run(3900ms, {{kFlood, 2400}});
   EXPECT_THAT(failed_, testing::IsEmpty());
-  run(200ms, {{kFlood, 600}});
+  run(200ms, {{kFlood, 2400}});
   submit(kFlood, 'b');
   run(30ms);
   EXPECT_THAT(failed_[Error::kRequestTooManyRequests], testing::MatchesRegex("a+"));
   EXPECT_THAT(started_, testing::Contains('b'));
 }
 
-TEST_F(LaneTest, AFloodIsSlowedOnlyWhileAnotherCallerGains) {
-  open(0);
-  every_[kOther] = 10ms;
-  run(200ms);
-  run(500ms, {{kFlood, 200}});
-  EXPECT_GT(callers_[kOther].worst, 30ms);
-  run(5s, {{kFlood, 200}});
-  EXPECT_LT(callers_[kOther].worst, 10ms);
-  EXPECT_GT(callers_[kFlood].served, 5 * 2000);
-  every_[kOther] = 1s;
-  run(2s, {{kFlood, 100}, {3, 100}});
-  run(5s, {{kFlood, 100}, {3, 100}});
-  EXPECT_GT(callers_[kFlood].served + callers_[3].served, 5 * 4700);
+TEST_F(LaneTest, BusyCallersGetEqualSharesHoweverMuchTheyAsk) {
+  open(100);
+  const std::map<CallerId, int> load = {{kFlood, 2000}, {kOther, 100}};
+  run(100ms, load);
+  run(1s, load);
+  EXPECT_NEAR(callers_[kOther].served, callers_[kFlood].served, 0.05 * callers_[kFlood].served);
 }
 
-TEST_F(LaneTest, ASlowerDiskLeavesTheGuaranteedRateAndThenBecomesTheNorm) {
-  open(0);
-  every_[kOther] = 10ms;
-  run(200ms);
-  disk_ = 10ms;
-  run(2s, {{kFlood, 50}});
-  EXPECT_GT(callers_[kFlood].served, 2 * 480);
-  run(20s, {{kFlood, 50}});
-  run(1s, {{kFlood, 50}});
-  EXPECT_GT(callers_[kFlood].served, 2500);
+// The parameter is how long a sync of so many requests takes.
+class OnAnyDisk : public LaneTest,
+                  public testing::WithParamInterface<std::function<base::Duration(int)>> {
+ protected:
+  OnAnyDisk() {
+    sync_time_ = GetParam();
+    every_[kOther] = 20ms;
+  }
+};
+
+// A median of 4 ms and a 99th percentile of 25.
+base::Duration uneven_sync(std::mt19937& random) {
+  return std::chrono::microseconds(
+      std::lround(std::lognormal_distribution(std::log(4000.0), 0.79)(random)));
 }
 
-// Throttling cannot reduce such a load. Its queue used to grow until its requests were rejected.
-TEST_F(LaneTest, ALoadThatComesAtItsOwnPaceIsServedWhole) {
-  open(0);
-  every_ = {{kOther, 10ms}, {kFlood, 500us}};
-  run(200ms);
-  disk_ = 10ms;
-  run(5s);
+INSTANTIATE_TEST_SUITE_P(
+    Lane, OnAnyDisk,
+    testing::Values([](int) { return 1ms; }, [](int) { return 30ms; },
+                    [random = std::mt19937(56)](int) mutable { return uneven_sync(random); },
+                    [syncs = 0](int) mutable { return ++syncs % 20 < 15 ? 2ms : 60ms; },
+                    [](int requests) { return 1ms + requests * 100us; }));
+
+TEST_P(OnAnyDisk, NobodyWaitsWhileASeatIsFree) {
+  open(4096);
+  run(2s);
+  run(10s, {{kFlood, 32}});
+  run(2s, {{kFlood, 1000}, {3, 1000}});
   EXPECT_THAT(failed_, testing::IsEmpty());
-  EXPECT_LT(callers_[kFlood].worst, 100ms);
+  EXPECT_THAT(metrics_.text(), testing::HasSubstr("wait_duration_seconds_count{class=\"\"} 0\n"));
 }
 
-TEST_F(LaneTest, AFloodWithAlmostASecondOfOpenRequestsIsHeldToTheGuaranteedRate) {
-  open(0);
-  every_[kOther] = 10ms;
-  run(200ms);
-  int served = 0;
-  for (int i = 0; i < 1000; ++i) {
-    congestion_.record_bystander(true);
-    run(4ms, {{kFlood, 450}});
-    if (i >= 500) served += callers_[kFlood].served;
-  }
-  EXPECT_NEAR(served, 2 * 500, 50);
-}
-
-TEST_F(LaneTest, AnotherResourceDoesNotProlongThrottling) {
-  open(0);
-  every_[kOther] = 10ms;
-  run(200ms);
-  base::Duration worst{0};
-  for (int i = 0; i < 1000; ++i) {
-    congestion_.record_bystander(true);
-    submit(kFlood, 'b');
-    run(4ms, {{kFlood, 1200}});
-    worst = std::max(worst, callers_[kFlood].worst);
-  }
+TEST_P(OnAnyDisk, AFloodWaitsInItsOwnQueueAndKeepsTheStoreBusy) {
+  constexpr int kSeats = 256;
+  every_[kOther] = 200ms;
+  open(kSeats);
+  run(5s, {{kFlood, kSeats}});
+  const Totals flood = callers_[kFlood], other = callers_[kOther];
+  run(5s, {{kFlood, 10 * kSeats}});
   EXPECT_THAT(failed_, testing::IsEmpty());
-  EXPECT_LT(worst, 1400ms);
-}
-
-TEST_F(LaneTest, TheBusiestCallerIsNotBlamedForTheLoadOfManyOthers) {
-  open(0);
-  run(200ms, {{kOther, 1}});
-  std::map<CallerId, int> load = {{kFlood, 16}};
-  for (CallerId id = kOther; id < kOther + 64; ++id) load[id] = 1;
-  run(500ms, load);
-  run(500ms, load);
-  EXPECT_GT(callers_[kFlood].served, 15 * callers_[kOther].served);
-}
-
-TEST(Bandwidth, FollowsTheDelayOfSmallRequests) {
-  const base::MonotonicTime now{1h};
-  Congestion congestion;
-  Bandwidth bandwidth(100, 1000, congestion);
-  const auto seconds = [&](CallerId caller, size_t bytes, base::Duration later = 0s) {
-    return std::chrono::round<std::chrono::seconds>(bandwidth.charge(caller, bytes, now + later))
-        .count();
-  };
-  EXPECT_EQ(seconds(1, 100'000), 0);
-  congestion.delayed.set(now);
-  EXPECT_EQ(seconds(1, 1000), 1);
-  for (int i = 0; i < 20; ++i) {
-    congestion.harm += Congestion::kSlowWeight;
-    seconds(1, 0);
-  }
-  EXPECT_EQ(seconds(1, 300), 1 + 3);
-  EXPECT_EQ(seconds(2, 1000), 1) << "its transfer has delayed nobody";
-  EXPECT_EQ(seconds(1, 100'000, 5s), 0);
-}
-
-TEST(Bandwidth, KeepsAShareBesideBusyBystanders) {
-  Congestion congestion;
-  Bandwidth bandwidth(8 << 20, 256 << 20, congestion);
-  base::MonotonicTime now{1h}, paused_until;
-  size_t sent = 0;
-  for (int request = 0; request < 5000; ++request, now = now + 200us) {
-    congestion.record_bystander(true);
-    if (now < paused_until) continue;
-    paused_until = now + bandwidth.charge(1, 64 << 10, now);
-    sent += 64 << 10;
-  }
-  EXPECT_NEAR(sent >> 20, 73, 5);
+  EXPECT_GT(callers_[kFlood].served, 0.8 * flood.served);
+  EXPECT_EQ(callers_[kOther].queued, 0);
+  EXPECT_LT(callers_[kOther].worst, 3 * other.worst);
 }
 
 }  // namespace

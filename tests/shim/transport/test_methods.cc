@@ -127,10 +127,6 @@ void add_test_methods(MethodTable& methods, Seen& seen) {
     call->finish({});
   };
   unary("Huge", huge, [](std::string_view) { return true; });
-  unary("Paced", [huge](const CallPtr& call, const std::string& message) {
-    call->pace([](size_t) { return std::chrono::milliseconds(500); });
-    huge(call, message);
-  });
   const auto stream = [&](const char* name, auto open, bool client_streaming = true) {
     Method method;
     method.path = std::string("/test.Test/") + name;

@@ -33,7 +33,6 @@ struct Seen {
 // /test.Test/Status    unary: "CODE TEXT" ends the call so
 // /test.Test/Never     unary: no answer; the call is kept in Seen
 // /test.Test/Huge      unary: "N" is answered with N MiB, as a list
-// /test.Test/Paced     the same, with pauses that add up to 8 s per MiB
 // /test.Test/Answers   server-streaming: each message back
 // /test.Test/Stream    both ways: each message back
 // /test.Test/Endless   the same, and only the client ends it

@@ -56,54 +56,6 @@ TEST_F(HubTest, AWatcherWaitsWhileHistoryIsUnavailable) {
   EXPECT_EQ(values(client.sink->received), up_to(4));
 }
 
-TEST_F(HubTest, HistoryIsPausedForASecondAtMost) {
-  make(small());
-  for (int i = 0; i < 2000; ++i) put("a", padded(i));
-  Client client = open();
-  client.sink->pause = std::chrono::minutes(1);
-  create(client, {.key = "a", .start = 2});
-  EXPECT_LT(values(client.sink->received).size(), 2000u);
-  clock.time = clock.time + std::chrono::seconds(1);
-  settle();
-  EXPECT_EQ(values(client.sink->received), up_to(2000));
-}
-
-TEST_F(HubTest, ThePausesOfConcurrentWatchesDoNotAddUp) {
-  make(small());
-  for (int i = 0; i < 2000; ++i) put("a", padded(i));
-  Client client = open();
-  client.sink->pause = std::chrono::minutes(1);
-  for (int round = 0; round < 2; ++round) {
-    for (int i = 0; i < 3; ++i) create(client, {.key = "a", .start = 2});
-    EXPECT_EQ(metric("etcd_debugging_mvcc_slow_watcher_total"), 3);
-    clock.time = clock.time + std::chrono::seconds(1);
-    settle();
-    EXPECT_EQ(metric("etcd_debugging_mvcc_slow_watcher_total"), 0);
-    EXPECT_EQ(metric("etcd_debugging_mvcc_events_total"), 6000 * (round + 1));
-  }
-}
-
-TEST_F(HubTest, OverlappingWatchesDoNotEscapePauses) {
-  make(small());
-  for (int i = 0; i < 2000; ++i) put("a", padded(i));
-  Client client = open();
-  client.sink->pause = std::chrono::minutes(1);
-  create(client, {.key = "a", .start = 1500});
-  client.sink->stuck = true;
-  clock.time = clock.time + std::chrono::seconds(1);
-  settle();
-  create(client, {.key = "a", .start = 2});
-  ASSERT_EQ(metric("etcd_debugging_mvcc_slow_watcher_total"), 2);
-  client.sink->stuck = false;
-  client.sink->queued = 0;
-  hub->writable(client.id);
-  settle();
-  EXPECT_EQ(metric("etcd_debugging_mvcc_slow_watcher_total"), 1);
-  clock.time = clock.time + std::chrono::seconds(1);
-  settle();
-  EXPECT_EQ(metric("etcd_debugging_mvcc_slow_watcher_total"), 0);
-}
-
 TEST_F(HubTest, AStuckStreamQueuesLittleAndCatchesUp) {
   make(small());
   Client stuck = open(), reader = open();

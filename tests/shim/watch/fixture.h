@@ -59,10 +59,8 @@ class FakeSink : public StreamSink {
     finished = true;
     finish_error = error;
   }
-  base::Duration pace_history(size_t) override { return pause; }
   size_t bytes() const { return bytes_; }
 
-  base::Duration pause{0};
   bool stuck = false;
   size_t queued = 0;
   bool finished = false;
