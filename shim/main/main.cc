@@ -163,7 +163,7 @@ int run(const config::Outcome& outcome, base::Clock& clock, base::Logger& logger
   log_settings(startup, logger);
   warn_about_certificates(startup, *files, clock, logger);
 
-  os::SystemThreads threads("log");
+  os::SystemThreads threads;
   auto random = os::make_system_random();
   base::Registry registry;
   add_process_metrics(startup, registry);

@@ -2,13 +2,9 @@
 
 #include <openssl/evp.h>
 #include <pthread.h>
-#include <sched.h>
 #include <sys/random.h>
-#include <sys/resource.h>
 #include <time.h>
-#include <unistd.h>
 
-#include <algorithm>
 #include <random>
 #include <thread>
 
@@ -68,24 +64,6 @@ class OpenSslSha256 : public base::Sha256 {
   std::unique_ptr<EVP_MD_CTX, FreeContext> context_;
 };
 
-// A policy that somebody chose for the process is left alone, and a refusal costs only speed.
-void prefer_batches() {
-  int policy = 0;
-  sched_param param{};
-  if (pthread_getschedparam(pthread_self(), &policy, &param) == 0 && policy == SCHED_OTHER)
-    pthread_setschedparam(pthread_self(), SCHED_BATCH, &param);
-}
-
-// Threads whose work no small request waits for. They get a third of the CPU time of the others.
-// Each must start only threads of this list, which could not raise their priority again.
-void yield_if_background(std::string_view name) {
-  constexpr std::string_view kBackground[] = {"backup-full", "backup-upload", "snapshot",
-                                              "inspect"};
-  if (std::ranges::find(kBackground, name) == std::end(kBackground)) return;
-  // On Linux, each thread has its own nice value.
-  setpriority(PRIO_PROCESS, gettid(), getpriority(PRIO_PROCESS, getpid()) + 5);
-}
-
 }  // namespace
 
 base::MonotonicTime SystemClock::now() const {
@@ -108,11 +86,8 @@ std::unique_ptr<base::Random> make_system_random() {
 
 std::unique_ptr<base::Thread> SystemThreads::start(std::string name, std::function<void()> body) {
   KEELSON_CHECK(name.size() <= 15, "the kernel keeps 15 bytes of a thread's name");
-  const bool batches = name != prompt_;
-  std::thread thread([batches, name = std::move(name), body = std::move(body)] {
+  std::thread thread([name = std::move(name), body = std::move(body)] {
     pthread_setname_np(pthread_self(), name.c_str());
-    if (batches) prefer_batches();
-    yield_if_background(name);
     body();
   });
   return std::make_unique<SystemThread>(std::move(thread));

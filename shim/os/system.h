@@ -27,16 +27,11 @@ void sleep(base::Duration duration);
 std::unique_ptr<base::Random> make_system_random();
 
 // Kernel threads. Signals stay with whoever had them: a new thread inherits the caller's mask.
-// Thread-safe. A thread that cannot be started ends the process. Threads run under SCHED_BATCH
-// (sched(7)), which needs no privilege: one that wakes does not push aside what runs just now.
-// The one named `prompt` does. docs/decisions/0007 says why.
+// Thread-safe. A thread that cannot be started ends the process. A thread inherits its scheduling
+// policy and nice value (docs/decisions/0007-thread-scheduling.md).
 class SystemThreads : public base::Threads {
  public:
-  explicit SystemThreads(std::string prompt = "") : prompt_(std::move(prompt)) {}
   std::unique_ptr<base::Thread> start(std::string name, std::function<void()> body) override;
-
- private:
-  const std::string prompt_;
 };
 
 // OpenSSL's. Thread-safe.

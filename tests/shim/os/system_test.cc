@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 #include <pthread.h>
 #include <sched.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <set>
@@ -50,25 +52,14 @@ TEST(SystemThreads, AreNamedAndJoined) {
   EXPECT_EQ(name, "keelson-fifteen");
 }
 
-int policy_of_new_thread(const std::string& prompt = "") {
-  SystemThreads threads(prompt);
-  std::atomic<int> policy{-1};
-  threads.start("policy", [&] { policy = sched_getscheduler(0); });
-  return policy;
-}
-
-TEST(SystemThreads, DoNotPreemptOnWakeUp) {
-  EXPECT_EQ(policy_of_new_thread(), SCHED_BATCH);
-  EXPECT_EQ(policy_of_new_thread("policy"), SCHED_OTHER);
-}
-
-TEST(SystemThreads, LeaveAChosenPolicyAlone) {
-  std::thread idle([] {
-    const sched_param param{};
-    ASSERT_EQ(sched_setscheduler(0, SCHED_IDLE, &param), 0);
-    EXPECT_EQ(policy_of_new_thread(), SCHED_IDLE);
-  });
-  idle.join();
+// SCHED_BATCH or a higher nice value makes a request wait for the time slices of other programs.
+TEST(SystemThreads, KeepThePolicyAndNiceValueOfTheProcess) {
+  const auto scheduling = [] {
+    return std::pair(sched_getscheduler(0), getpriority(PRIO_PROCESS, gettid()));
+  };
+  const auto expected = scheduling();
+  for (const char* name : {"io-0", "apply", "snapshot", "backup-full"})
+    SystemThreads().start(name, [&] { EXPECT_EQ(scheduling(), expected) << name; });
 }
 
 TEST(OpenSslDigests, KnownAnswers) {
