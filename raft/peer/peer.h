@@ -28,7 +28,7 @@ class Peer {
   bool provisional() const { return provisional_; }
   void set_urls(std::vector<std::string> urls) { state_->set_urls(std::move(urls)); }
   std::optional<base::MonotonicTime> active_since() const { return state_->active_since(); }
-  std::shared_ptr<const PeerState> state() const { return state_; }
+  std::shared_ptr<PeerState> state() const { return state_; }
 
   void send(const core::Message& message);
   void send_snapshot(node::OutgoingSnapshot snapshot);

@@ -113,6 +113,17 @@ void PeerNetwork::stop() {
   impl_->stop();
 }
 
+Client PeerNetwork::client() {
+  KEELSON_CHECK(impl_->context().client != nullptr, "start() was called");
+  const auto find = [this](const std::string& url) -> std::shared_ptr<PeerState> {
+    for (const auto& peer : impl_->peers().all()) {
+      if (peer->state()->has_url(url)) return peer->state();
+    }
+    return nullptr;
+  };
+  return {*impl_->context().client, find};
+}
+
 void PeerNetwork::set_member(MemberId member, std::vector<std::string> peer_urls) {
   if (member == impl_->context().identity.self || impl_->filter().removed(member)) return;
   impl_->peers().set(member, std::move(peer_urls));

@@ -24,6 +24,7 @@
 #include "api/base/threads.h"
 #include "raft/node/network.h"
 #include "raft/peer/headers.h"
+#include "raft/peer/request.h"
 
 namespace keelson::peer {
 
@@ -57,6 +58,8 @@ class PeerNetwork final : public node::Network {
   void start(base::HttpClient& client, node::Inbound& node);
   // Cancels work in flight. The node may still be called until the transport is destroyed.
   void stop();
+  // For other requests to the peers; valid while this object lives. REQUIRES: start() was called.
+  Client client();
 
   void set_member(MemberId member, std::vector<std::string> peer_urls) override;
   void remove_member(MemberId member) override;

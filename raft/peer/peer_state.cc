@@ -25,8 +25,24 @@ void PeerState::set_urls(std::vector<std::string> urls) {
                   {"remote-peer-id", base::hex_id(id.value())}, {"url", url});
   }
   const base::Lock lock(mutex_);
+  const std::string current = addresses_.empty() ? "" : addresses_[current_].url;
   addresses_ = std::move(addresses);
-  current_ = 0;
+  current_ = find_url(current);
+  if (current_ == addresses_.size()) current_ = 0;
+}
+
+size_t PeerState::find_url(std::string_view url) const {
+  return std::ranges::find(addresses_, url, &Address::url) - addresses_.begin();
+}
+
+bool PeerState::has_url(std::string_view url) const {
+  const base::Lock lock(mutex_);
+  return find_url(url) < addresses_.size();
+}
+
+void PeerState::mark_reachable(std::string_view url) {
+  const base::Lock lock(mutex_);
+  if (const size_t found = find_url(url); found < addresses_.size()) current_ = found;
 }
 
 std::optional<PeerState::Address> PeerState::address() const {
@@ -38,6 +54,7 @@ std::optional<PeerState::Address> PeerState::address() const {
 void PeerState::mark_unreachable(const Address& address) {
   const base::Lock lock(mutex_);
   if (addresses_.empty() || addresses_[current_].url != address.url) return;
+  if (std::ranges::count(incoming_, address.url) > 0) return;
   current_ = (current_ + 1) % addresses_.size();
 }
 
@@ -53,6 +70,16 @@ base::HttpAsk PeerState::make_request(const Address& address, std::string method
   return out;
 }
 
+void PeerState::set_incoming_stream(StreamKind kind, std::string url) {
+  const base::Lock lock(mutex_);
+  incoming_[static_cast<size_t>(kind)] = std::move(url);
+}
+
+void PeerState::set_outgoing_stream(StreamKind kind, bool open) {
+  const base::Lock lock(mutex_);
+  outgoing_[static_cast<size_t>(kind)] = open;
+}
+
 void PeerState::activate() {
   const base::Lock lock(mutex_);
   if (active_since_) return;
@@ -63,6 +90,8 @@ void PeerState::activate() {
 
 void PeerState::deactivate(std::string_view action, std::string_view reason) {
   const base::Lock lock(mutex_);
+  const bool receives = !incoming_[0].empty() || !incoming_[1].empty();
+  if (receives && (outgoing_[0] || outgoing_[1])) return;
   const base::MonotonicTime now = context.clock.now();
   const bool was_active = active_since_.has_value();
   active_since_.reset();

@@ -1,6 +1,10 @@
 // The state that all connections to one peer share: its URLs, its metrics and whether it is active.
+//
+// The outcome of the last request decides, with one exception. An open stream has heartbeats and a
+// timeout, so it is newer evidence than the failure of a request, which may be minutes old.
 #pragma once
 
+#include <array>
 #include <functional>
 #include <optional>
 #include <string>
@@ -11,6 +15,7 @@
 #include "api/base/http_client.h"
 #include "api/base/log.h"
 #include "api/base/mutex.h"
+#include "raft/peer/frames.h"
 #include "raft/peer/headers.h"
 #include "raft/peer/message_filter.h"
 #include "raft/peer/metrics.h"
@@ -55,16 +60,23 @@ class PeerState {
   };
   // The current address, or nullopt if the peer has none.
   std::optional<Address> address() const;
-  // Switches to the next URL, if `address` is still the current one.
+  bool has_url(std::string_view url) const;
+  // Makes `url` the current one, if the peer still has it.
+  void mark_reachable(std::string_view url);
+  // Switches to the next URL, if `address` is still the current one and no stream comes from it.
   void mark_unreachable(const Address& address);
   // Builds a request to `address` with this member's headers.
   base::HttpAsk make_request(const Address& address, std::string method, std::string path) const;
 
+  // The URL from which that stream is being read; empty when it has ended.
+  void set_incoming_stream(StreamKind kind, std::string url);
+  void set_outgoing_stream(StreamKind kind, bool open);
   // Marks the peer active: it has connected or accepted a request.
   void activate();
-  // Marks the peer inactive because `action`, such as "dial stream message", failed.
+  // Marks the peer inactive because `action`, such as "dial stream message", failed. Does nothing
+  // while streams are open in both directions.
   void deactivate(std::string_view action, std::string_view reason);
-  // When the peer became active; nullopt if the last attempt failed or none was made.
+  // When the peer became active; nullopt if it is not.
   std::optional<base::MonotonicTime> active_since() const;
 
   const Context& context;
@@ -72,9 +84,14 @@ class PeerState {
   const PeerMetrics metrics;
 
  private:
+  // Its position in addresses_, or their number.
+  size_t find_url(std::string_view url) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
   mutable base::Mutex mutex_;
   std::vector<Address> addresses_ ABSL_GUARDED_BY(mutex_);
   size_t current_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::array<std::string, 2> incoming_ ABSL_GUARDED_BY(mutex_);  // by StreamKind
+  std::array<bool, 2> outgoing_ ABSL_GUARDED_BY(mutex_) = {};
   std::optional<base::MonotonicTime> active_since_ ABSL_GUARDED_BY(mutex_);
   base::MonotonicTime next_warning_ ABSL_GUARDED_BY(mutex_);  // rate-limits repeated failures
 };

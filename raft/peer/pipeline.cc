@@ -63,6 +63,7 @@ void Pipeline::post(std::string message) {
 
 void Pipeline::on_response(const PeerState::Address& address, const base::HttpResult& result) {
   if (const std::string error = check_post_response(*peer_, result); error.empty()) {
+    peer_->mark_reachable(address.url);
     peer_->activate();
   } else {
     peer_->mark_unreachable(address);

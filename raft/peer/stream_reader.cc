@@ -31,6 +31,8 @@ class StreamReader::Receiver final : public base::HttpReceiver {
     status_ = head.status;
     if (status_ != 200) return;
     frames_ = make_reader(reader_->kind_, peer_.context.identity.self, peer_.id);
+    peer_.set_incoming_stream(reader_->kind_, address_.url);
+    peer_.mark_reachable(address_.url);
     peer_.activate();
     log_change("established TCP streaming connection with remote peer", "");
   }
@@ -54,6 +56,7 @@ class StreamReader::Receiver final : public base::HttpReceiver {
   void on_whole() override {}
 
   void on_end(std::string_view error) override {
+    peer_.set_incoming_stream(reader_->kind_, "");
     if (!reader_->stopped()) report(error_.empty() ? error : error_);
     reader_->on_closed();
     if (status_ == 410) peer_.context.filter.node().on_removed();

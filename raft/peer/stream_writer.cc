@@ -48,6 +48,7 @@ std::unique_ptr<base::HttpReceiver> StreamWriter::attach(
     }
     if (responder_ != nullptr) responder_->finish();
     responder_ = std::move(responder);
+    peer_->set_outgoing_stream(kind_, true);
     frames_ = make_writer(kind_);
     next_heartbeat_ = context.clock.now() + kLinkHeartbeatInterval;
   }
@@ -61,6 +62,7 @@ void StreamWriter::detach(const base::HttpAnswer& responder, std::string_view er
     const base::Lock lock(mutex_);
     if (responder_.get() != &responder) return;  // a newer stream has replaced it
     responder_ = nullptr;
+    peer_->set_outgoing_stream(kind_, false);
     if (stopped_) return;
   }
   peer_->deactivate("write stream " + std::string(stream_name(kind_)), error);

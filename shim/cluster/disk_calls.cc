@@ -9,7 +9,6 @@
 #include "api/base/bytes.h"
 #include "api/base/status.h"
 #include "raft/peer/headers.h"
-#include "raft/peer/request.h"
 #include "raft/peer/responses.h"
 
 namespace keelson::cluster {
@@ -69,7 +68,7 @@ base::HttpHandler disk_pages(ClusterId cluster, node::Inbound& inbound, base::Ht
   };
 }
 
-void ask_about_disk(base::HttpClient& client, const backends::Identity& self,
+void ask_about_disk(const peer::Client& client, const backends::Identity& self,
                     const std::vector<std::string>& urls,
                     base::Done<absl::StatusOr<node::DiskReport>> done) {
   peer::Request request = disk_request(self, "GET", kDiskPath);
@@ -87,7 +86,7 @@ void ask_about_disk(base::HttpClient& client, const backends::Identity& self,
       });
 }
 
-void ask_for_state(base::HttpClient& client, const backends::Identity& self,
+void ask_for_state(const peer::Client& client, const backends::Identity& self,
                    const std::vector<std::string>& urls, Index at_least,
                    base::Done<absl::Status> done) {
   peer::Request request = disk_request(self, "POST", kRepairPath);

@@ -9,6 +9,7 @@
 #include "api/base/http_client.h"
 #include "backends/contract/log.h"
 #include "raft/node/network.h"
+#include "raft/peer/request.h"
 
 namespace keelson::cluster {
 
@@ -16,10 +17,10 @@ namespace keelson::cluster {
 base::HttpHandler disk_pages(ClusterId cluster, node::Inbound& inbound, base::HttpHandler others);
 
 // As in node::Network.
-void ask_about_disk(base::HttpClient& client, const backends::Identity& self,
+void ask_about_disk(const peer::Client& client, const backends::Identity& self,
                     const std::vector<std::string>& urls,
                     base::Done<absl::StatusOr<node::DiskReport>> done);
-void ask_for_state(base::HttpClient& client, const backends::Identity& self,
+void ask_for_state(const peer::Client& client, const backends::Identity& self,
                    const std::vector<std::string>& urls, Index at_least,
                    base::Done<absl::Status> done);
 

@@ -7,7 +7,6 @@
 #include "api/base/bytes.h"
 #include "api/base/waiter.h"
 #include "raft/peer/headers.h"
-#include "raft/peer/request.h"
 #include "raft/peer/responses.h"
 
 namespace keelson::cluster {
@@ -104,7 +103,7 @@ base::HttpHandler hash_page(model::Store& store, model::Cluster& cluster,
   };
 }
 
-void ask_for_hashes(base::HttpClient& client, const std::vector<model::Member>& members,
+void ask_for_hashes(const peer::Client& client, const std::vector<model::Member>& members,
                     const HashQuestion& question, base::Done<std::vector<MemberHash>> done) {
   std::vector<base::Done<MemberHash>> each =
       base::gather<MemberHash>(members.size(), std::move(done));

@@ -10,6 +10,7 @@
 #include "api/base/ids.h"
 #include "api/model/cluster.h"
 #include "api/model/store.h"
+#include "raft/peer/request.h"
 
 namespace keelson::cluster {
 
@@ -30,7 +31,7 @@ struct MemberHash {
 };
 
 // Asks all at once. `done` gets one answer for each; `client` outlives that.
-void ask_for_hashes(base::HttpClient& client, const std::vector<model::Member>& members,
+void ask_for_hashes(const peer::Client& client, const std::vector<model::Member>& members,
                     const HashQuestion& question, base::Done<std::vector<MemberHash>> done);
 
 }  // namespace keelson::cluster

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "api/proto/lease.pb.h"
-#include "raft/peer/request.h"
 #include "raft/peer/responses.h"
 
 namespace keelson::cluster {
@@ -130,7 +129,7 @@ base::HttpHandler lease_handler(model::Store& store, model::Cluster& cluster,
   };
 }
 
-void forward_lease_request(base::HttpClient& client, const model::Member& leader,
+void forward_lease_request(const peer::Client& client, const model::Member& leader,
                            const store::LeaseQuestion& request,
                            base::Done<model::LeaseReply> done) {
   peer::Request out;

@@ -8,6 +8,7 @@
 #include "api/model/cluster.h"
 #include "api/model/store.h"
 #include "backends/state/store/membership/member_options.h"
+#include "raft/peer/request.h"
 
 namespace keelson::cluster {
 
@@ -16,7 +17,7 @@ base::HttpHandler lease_handler(model::Store& store, model::Cluster& cluster,
                                 base::HttpHandler others);
 
 // The follower's side. `client` outlives the response.
-void forward_lease_request(base::HttpClient& client, const model::Member& leader,
+void forward_lease_request(const peer::Client& client, const model::Member& leader,
                            const store::LeaseQuestion& request, base::Done<model::LeaseReply> done);
 
 }  // namespace keelson::cluster

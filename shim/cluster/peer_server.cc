@@ -39,19 +39,19 @@ class PeerServer::Link final : public node::Network {
     network_.stop();
     peers_.set_client(nullptr);
     peers_.server_->drain(base::Duration::zero());  // failing requests may try another URL
-    client_.reset();
+    http_.reset();
     peers_.server_.reset();
   }
 
   absl::Status start(node::Inbound& inbound) {
     std::string error;
-    client_ = peers_.server_->http_client(
+    http_ = peers_.server_->http_client(
         {peers_.options_.peer_client_tls, kIdleTimeout, peers_.options_.local_address}, error);
-    if (client_ == nullptr) return absl::FailedPreconditionError(error);
+    if (http_ == nullptr) return absl::FailedPreconditionError(error);
     peers_.routes_ = network_.routes();
-    network_.start(*client_, inbound);
+    network_.start(*http_, inbound);
     peers_.connected_ = true;
-    peers_.set_client(client_.get());
+    peers_.set_client(&client_.emplace(network_.client()));
     return absl::OkStatus();
   }
 
@@ -78,18 +78,19 @@ class PeerServer::Link final : public node::Network {
   }
   void ask_about_disk(const std::vector<std::string>& urls,
                       base::Done<absl::StatusOr<node::DiskReport>> done) override {
-    cluster::ask_about_disk(*client_, identity_, urls, std::move(done));
+    cluster::ask_about_disk(network_.client(), identity_, urls, std::move(done));
   }
   void ask_for_state(const std::vector<std::string>& urls, Index at_least,
                      base::Done<absl::Status> done) override {
-    cluster::ask_for_state(*client_, identity_, urls, at_least, std::move(done));
+    cluster::ask_for_state(network_.client(), identity_, urls, at_least, std::move(done));
   }
 
  private:
   PeerServer& peers_;
   const backends::Identity identity_;
   peer::PeerNetwork network_;
-  std::unique_ptr<base::HttpClient> client_;
+  std::unique_ptr<base::HttpClient> http_;
+  std::optional<peer::Client> client_;
 };
 
 PeerServer::PeerServer(const Options& options, const base::Runtime& runtime)
@@ -153,7 +154,7 @@ std::unique_ptr<node::Network> PeerServer::connect(const backends::Identity& ide
 
 void PeerServer::promote(const model::Member& leader, const model::MembershipChange& promotion,
                          base::Done<model::Error> done) {
-  const bool sent = with_client([&](base::HttpClient& client) {
+  const bool sent = with_client([&](const peer::Client& client) {
     forward_promotion(client, leader, promotion, std::move(done));
   });
   if (!sent) std::move(done)(model::Error::kNotLeader);
@@ -161,7 +162,7 @@ void PeerServer::promote(const model::Member& leader, const model::MembershipCha
 
 void PeerServer::forward_lease(const model::Member& leader, const store::LeaseQuestion& request,
                                base::Done<model::LeaseReply> done) {
-  const bool sent = with_client([&](base::HttpClient& client) {
+  const bool sent = with_client([&](const peer::Client& client) {
     forward_lease_request(client, leader, request, std::move(done));
   });
   if (sent) return;
@@ -171,7 +172,7 @@ void PeerServer::forward_lease(const model::Member& leader, const store::LeaseQu
 }
 
 void PeerServer::fetch_hashes(Revision revision, base::Done<std::vector<MemberHash>> done) {
-  const bool sent = with_client([&](base::HttpClient& client) {
+  const bool sent = with_client([&](const peer::Client& client) {
     ask_for_hashes(client, others(), {cluster_->cluster_id(), revision, options_.request_timeout()},
                    std::move(done));
   });
@@ -180,7 +181,7 @@ void PeerServer::fetch_hashes(Revision revision, base::Done<std::vector<MemberHa
 
 void PeerServer::fetch_versions(base::Done<std::vector<MemberVersion>> done) {
   const MemberVersion own = own_version(*cluster_);
-  const bool sent = with_client([&](base::HttpClient& client) {
+  const bool sent = with_client([&](const peer::Client& client) {
     ask_for_versions(client, others(), options_.request_timeout(),
                      [own, done = std::move(done)](std::vector<MemberVersion> all) mutable {
                        all.push_back(own);
@@ -210,15 +211,15 @@ absl::Status PeerServer::compare_data(const backends::Identity& identity) {
 }
 
 // Returns once the previous client is no longer in use.
-void PeerServer::set_client(base::HttpClient* client) {
+void PeerServer::set_client(const peer::Client* client) {
   base::Lock lock(mutex_);
   client_ = client;
   while (client_users_ > 0) lock.wait(idle_);
 }
 
 // Not under the mutex: a response may arrive before `send` returns, and cause another request.
-bool PeerServer::with_client(absl::FunctionRef<void(base::HttpClient&)> send) {
-  base::HttpClient* client = nullptr;
+bool PeerServer::with_client(absl::FunctionRef<void(const peer::Client&)> send) {
+  const peer::Client* client = nullptr;
   {
     const base::Lock lock(mutex_);
     if (client_ == nullptr) return false;

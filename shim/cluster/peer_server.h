@@ -70,9 +70,9 @@ class PeerServer final : private peer::ClusterView {
   void downgrade(base::Done<peer::Downgrade> done) override;
   std::vector<model::Member> others() const;
   absl::Status compare_data(const backends::Identity& identity);
-  void set_client(base::HttpClient* client);
+  void set_client(const peer::Client* client);
   // Returns false without calling `send` while there is no network.
-  bool with_client(absl::FunctionRef<void(base::HttpClient&)> send);
+  bool with_client(absl::FunctionRef<void(const peer::Client&)> send);
 
   const Options& options_;
   const base::Runtime& runtime_;
@@ -90,8 +90,8 @@ class PeerServer final : private peer::ClusterView {
   MemberId self_;                     // once connected
   node::Inbound* inbound_ = nullptr;  // likewise
   base::Mutex mutex_;
-  base::HttpClient* client_ ABSL_GUARDED_BY(mutex_) = nullptr;  // while there is a network
-  int client_users_ ABSL_GUARDED_BY(mutex_) = 0;                // in with_client()
+  const peer::Client* client_ ABSL_GUARDED_BY(mutex_) = nullptr;  // while there is a network
+  int client_users_ ABSL_GUARDED_BY(mutex_) = 0;                  // in with_client()
   std::condition_variable idle_;
 };
 

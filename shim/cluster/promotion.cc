@@ -7,7 +7,6 @@
 #include "api/base/bytes.h"
 #include "backends/contract/formats/member_json.h"
 #include "raft/peer/headers.h"
-#include "raft/peer/request.h"
 #include "raft/peer/responses.h"
 
 namespace keelson::cluster {
@@ -103,7 +102,7 @@ base::HttpHandler promotion_handler(model::Store& store, model::Cluster& cluster
   };
 }
 
-void forward_promotion(base::HttpClient& client, const model::Member& leader,
+void forward_promotion(const peer::Client& client, const model::Member& leader,
                        const model::MembershipChange& promotion, base::Done<Error> done) {
   peer::Request request;
   request.method = "POST";

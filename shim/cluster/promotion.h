@@ -10,6 +10,7 @@
 #include "api/base/http_client.h"
 #include "api/model/cluster.h"
 #include "api/model/store.h"
+#include "raft/peer/request.h"
 
 namespace keelson::cluster {
 
@@ -22,7 +23,7 @@ base::HttpHandler promotion_handler(model::Store& store, model::Cluster& cluster
                                     RequireRoot require_root);
 
 // The follower's side. `client` outlives the response.
-void forward_promotion(base::HttpClient& client, const model::Member& leader,
+void forward_promotion(const peer::Client& client, const model::Member& leader,
                        const model::MembershipChange& promotion, base::Done<model::Error> done);
 
 }  // namespace keelson::cluster

@@ -6,7 +6,6 @@
 
 #include "api/base/etcd_version.h"
 #include "api/base/waiter.h"
-#include "raft/peer/request.h"
 
 namespace keelson::cluster {
 
@@ -51,7 +50,7 @@ MemberVersion own_version(model::Cluster& cluster) {
   return {cluster.local_id(), kOwn, base::parse_version(cluster.cluster_version())};
 }
 
-void ask_for_versions(base::HttpClient& client, const std::vector<model::Member>& members,
+void ask_for_versions(const peer::Client& client, const std::vector<model::Member>& members,
                       base::Duration patience, base::Done<std::vector<MemberVersion>> done) {
   std::vector<base::Done<MemberVersion>> each =
       base::gather<MemberVersion>(members.size(), std::move(done));

@@ -11,6 +11,7 @@
 #include "api/base/http_client.h"
 #include "api/base/version.h"
 #include "api/model/cluster.h"
+#include "raft/peer/request.h"
 
 namespace keelson::cluster {
 
@@ -24,7 +25,7 @@ struct MemberVersion {
 MemberVersion own_version(model::Cluster& cluster);
 
 // Asks all at once (GET /version). `client` outlives the answers.
-void ask_for_versions(base::HttpClient& client, const std::vector<model::Member>& members,
+void ask_for_versions(const peer::Client& client, const std::vector<model::Member>& members,
                       base::Duration patience, base::Done<std::vector<MemberVersion>> done);
 
 // --- pure ---

@@ -1,5 +1,6 @@
 #include "shim/diagnostics/doctor/peer_probe.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "absl/time/time.h"
@@ -17,14 +18,36 @@ constexpr int kRoundTrips = 3;
 struct TimedResponse {
   absl::StatusOr<std::string> body = absl::DeadlineExceededError("timed out");
   base::Duration round_trip{0};
-  base::WallTime received;
+  base::WallTime received = {};
 };
+
+// Asks all URLs at once, so that a silent one does not count toward the round trip of another.
+void get_from_any_url(base::HttpClient& client, const base::Clock& clock,
+                      const std::vector<std::string>& urls, const char* path,
+                      base::Done<TimedResponse> done) {
+  auto each = base::gather<TimedResponse>(
+      urls.size(), [done = std::move(done)](std::vector<TimedResponse> all) mutable {
+        std::ranges::stable_partition(all, [](const TimedResponse& one) { return one.body.ok(); });
+        std::move(done)(all.empty() ? TimedResponse{absl::UnavailableError("peer has no URL")}
+                                    : std::move(all[0]));
+      });
+  for (size_t i = 0; i < urls.size(); ++i) {
+    peer::request_with_failover(
+        client, {urls[i]}, {.path = path, .timeout = kProbeTimeout},
+        [&clock, sent = clock.now(), one = std::move(each[i])](base::HttpResult result) mutable {
+          TimedResponse out{std::move(result.response.body), clock.now() - sent, clock.wall()};
+          if (result.error.empty() && result.response.status != 200)
+            result.error = "HTTP status " + std::to_string(result.response.status);
+          if (!result.error.empty()) out.body = absl::UnavailableError(result.error);
+          std::move(one)(std::move(out));
+        });
+  }
+}
 
 // Sends a GET to each peer whose probe has not failed. The result has an element for every peer.
 std::vector<TimedResponse> get_from_all(base::HttpClient& client, const base::Clock& clock,
                                         base::Waiter& waiter, const std::vector<PeerFacts>& peers,
                                         const char* path) {
-  // Members have few peer URLs, which are tried in turn.
   auto responses = waiter.get<std::vector<TimedResponse>>(4 * kProbeTimeout, [&](auto done) {
     auto each = base::gather<TimedResponse>(peers.size(), std::move(done));
     for (size_t i = 0; i < peers.size(); ++i) {
@@ -32,15 +55,7 @@ std::vector<TimedResponse> get_from_all(base::HttpClient& client, const base::Cl
         std::move(each[i])({peers[i].probe.status(), {}, {}});
         continue;
       }
-      peer::request_with_failover(
-          client, peers[i].member.peer_urls, {.path = path, .timeout = kProbeTimeout},
-          [&clock, sent = clock.now(), one = std::move(each[i])](base::HttpResult result) mutable {
-            TimedResponse out{std::move(result.response.body), clock.now() - sent, clock.wall()};
-            if (result.error.empty() && result.response.status != 200)
-              result.error = "HTTP status " + std::to_string(result.response.status);
-            if (!result.error.empty()) out.body = absl::UnavailableError(result.error);
-            std::move(one)(std::move(out));
-          });
+      get_from_any_url(client, clock, peers[i].member.peer_urls, path, std::move(each[i]));
     }
   });
   return responses ? *std::move(responses) : std::vector<TimedResponse>(peers.size());

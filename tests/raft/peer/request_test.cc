@@ -15,7 +15,7 @@ base::HttpResult ask(TestMember& from, std::vector<std::string> urls, const std:
   std::promise<base::HttpResult> result;
   Request request;
   request.path = path;
-  request_with_failover(from.client(), std::move(urls), request,
+  request_with_failover(from.network().client(), std::move(urls), request,
                         [&](base::HttpResult got) { result.set_value(std::move(got)); });
   return result.get_future().get();
 }
@@ -31,6 +31,22 @@ TEST(PeerRequest, FailsOverToTheNextUrl) {
   EXPECT_NE(ask(a, {a.url(), nobody}, path).error, "");
   EXPECT_EQ(ask(a, {}, path).error, "peer has no URL");
   EXPECT_EQ(ask(a, {"wrong"}, path).error, "\"wrong\" is not a valid peer URL");
+}
+
+// The first URL is that of a stranger, whose response would give it away.
+TEST(PeerRequest, GoesFirstToTheUrlThatRaftUses) {
+  TestMember a(1), b(2), stranger(3, ClusterId(0xc2));
+  stranger.view.state.enabled = true;
+  const std::vector<std::string> urls = {"http://127.0.0.1:0" + std::to_string(stranger.port()),
+                                         b.url()};
+  b.know(a);
+  a.network().set_member(b.id(), urls);
+  ASSERT_TRUE(tests::eventually([&] {
+    return std::ranges::count(a.logger.messages(),
+                              "established TCP streaming connection with remote peer") >= 2;
+  }));
+  a.network().set_member(b.id(), urls);  // as after any change of the membership
+  EXPECT_EQ(ask(a, urls, "/downgrade/enabled").response.body, "false");
 }
 
 }  // namespace
