@@ -5,8 +5,25 @@
 
 namespace keelson::base {
 
+void MemoryBudget::set_state_bytes(int64_t all, int64_t required) {
+  required_.store(required, std::memory_order_relaxed);
+  if (state_.exchange(all) > all && has_waiters_) release_and_serve(0);
+}
+
 int64_t MemoryBudget::capacity() const {
-  return std::max(min_capacity_, total_ - state_.load(std::memory_order_relaxed));
+  return std::max(min_capacity_, total_ - required_.load(std::memory_order_relaxed));
+}
+
+int64_t MemoryBudget::available() const {
+  return std::max(min_capacity_, total_ - state_);
+}
+
+// Waiters do not add up: they can take turns, and a flood of lists must not empty the cache.
+void MemoryBudget::update_max_state() {
+  int64_t needed = reserved_ - headroom_;
+  for (const Waiter& waiter : waiters_)
+    needed = std::max(needed, waiter.bytes + std::min(reserved_, headroom_));
+  max_state_.store(needed > min_capacity_ ? total_ - needed : kNoLimit, std::memory_order_relaxed);
 }
 
 int64_t MemoryBudget::reserved() const {
@@ -19,18 +36,13 @@ int64_t MemoryBudget::with_room_to_grow(int64_t bytes) const {
   return bytes <= kMaxOrdinaryBytes ? std::min(larger, kMaxOrdinaryBytes) : larger;
 }
 
-bool MemoryBudget::has_waiters() const {
-  const Lock lock(mutex_);
-  return !waiters_.empty();
-}
-
 bool MemoryBudget::overdrawn() const {
-  return reserved() > capacity() + headroom_;
+  return reserved() > available() + headroom_;
 }
 
 bool MemoryBudget::fits(int64_t bytes, Priority priority) const {
   const int64_t headroom = priority == Priority::kNormal ? headroom_ : headroom_ / 2;
-  return reserved_ + bytes <= capacity() + (bytes <= kMaxOrdinaryBytes ? headroom : 0);
+  return reserved_ + bytes <= available() + (bytes <= kMaxOrdinaryBytes ? headroom : 0);
 }
 
 Reservation MemoryBudget::try_reserve(int64_t bytes, Priority priority) {
@@ -41,6 +53,7 @@ Reservation MemoryBudget::try_reserve(int64_t bytes, Priority priority) {
     };
     if (!fits(bytes, priority) || std::ranges::any_of(waiters_, comes_first)) return nullptr;
     reserved_ += bytes;
+    update_max_state();
   }
   return make_reservation(bytes);
 }
@@ -50,6 +63,7 @@ void MemoryBudget::reserve(int64_t bytes, Priority priority, MonotonicTime deadl
   {
     const Lock lock(mutex_);
     waiters_.push_back({bytes, priority, deadline, std::move(done)});
+    has_waiters_ = true;
   }
   release_and_serve(0);
 }
@@ -72,6 +86,8 @@ void MemoryBudget::release_and_serve(int64_t bytes, MonotonicTime now) {
         late.splice(late.end(), waiters_, waiter);
       }
     }
+    has_waiters_ = !waiters_.empty();
+    update_max_state();
   }
   for (Waiter& waiter : served) std::move(waiter.done)(make_reservation(waiter.bytes));
   for (Waiter& waiter : late) std::move(waiter.done)(nullptr);
@@ -81,6 +97,7 @@ Reservation MemoryBudget::overdraw(int64_t bytes) {
   {
     const Lock lock(mutex_);
     reserved_ += bytes;
+    update_max_state();
   }
   return make_reservation(bytes);
 }

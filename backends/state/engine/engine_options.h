@@ -21,6 +21,7 @@ struct CacheOptions {
   int64_t memory_bytes = 0;                      // values are evicted to keep the state below this
   int64_t value_bytes = 0;                       // and to keep those that can be evicted below this
   std::shared_ptr<base::MemoryBudget> budget = nullptr;  // of responses; null: they are unlimited
+  int64_t min_bytes = 0;  // of values that stay cached, whatever the responses need
   // A response up to this size needs no reservation, which keeps the lock off the common path.
   int64_t unreserved_bytes = int64_t{32} << 10;
   // Called on any thread when a value cannot be read.

@@ -2,6 +2,7 @@
 // describes how it works.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <functional>
@@ -62,6 +63,8 @@ struct StoreOptions {
   int64_t value_cache_bytes = 0;
   // For large responses and deletes; null: they are unlimited.
   std::shared_ptr<base::MemoryBudget> memory_budget;
+  // The part of the value cache that does not yield to responses, for the values not yet saved.
+  int64_t min_cache_bytes() const { return std::min(value_cache_bytes, memory_limit_bytes / 32); }
   // Defragmented after compactions; must outlive the store. Null: records are never relocated.
   base::Heap* heap = nullptr;
   base::Duration slow_apply = std::chrono::milliseconds(100);  // --warning-apply-duration

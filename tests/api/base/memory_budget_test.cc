@@ -12,12 +12,12 @@ namespace {
 
 TEST(MemoryBudget, HasWhatTheStateLeavesButNeverLessThanItsMinimum) {
   const auto budget = std::make_shared<MemoryBudget>(100, 10);
-  budget->set_state_bytes(40);
+  budget->set_state_bytes(40, 40);
   Reservation first = budget->try_reserve(50);
   ASSERT_NE(first, nullptr);
   EXPECT_EQ(budget->try_reserve(11), nullptr);
   EXPECT_NE(budget->try_reserve(10), nullptr);
-  budget->set_state_bytes(500);
+  budget->set_state_bytes(500, 500);
   first.reset();
   EXPECT_EQ(budget->try_reserve(11), nullptr);
   EXPECT_NE(budget->try_reserve(10), nullptr);
@@ -52,6 +52,26 @@ TEST(MemoryBudget, AWaitEndsWhenTheBytesAreFreedOrAtItsDeadline) {
   ASSERT_EQ(results.size(), 2u);
   EXPECT_EQ(budget->reserved(), 50);
   EXPECT_FALSE(budget->has_waiters());
+}
+
+TEST(MemoryBudget, TheCacheYieldsToTheLargestWaiterOnly) {
+  const auto budget = std::make_shared<MemoryBudget>(100, 10);
+  budget->set_state_bytes(70, 20);
+  EXPECT_EQ(budget->capacity(), 80);
+  EXPECT_GT(budget->max_state_bytes(), 100);
+  std::vector<Reservation> results;
+  for (const int bytes : {60, 50, 50}) {
+    budget->reserve(bytes, MemoryBudget::Priority::kNormal, MonotonicTime(),
+                    [&](Reservation memory) { results.push_back(std::move(memory)); });
+  }
+  EXPECT_EQ(budget->max_state_bytes(), 40);
+  EXPECT_EQ(budget->reserved(), 0);
+  budget->set_state_bytes(40, 20);
+  EXPECT_EQ(budget->reserved(), 60);
+  EXPECT_EQ(budget->max_state_bytes(), 40);
+  budget->expire(MonotonicTime() + std::chrono::seconds(1));
+  results.clear();
+  EXPECT_GT(budget->max_state_bytes(), 100);
 }
 
 TEST(MemoryBudget, RoomToGrowKeepsARequestPossibleAndOrdinary) {

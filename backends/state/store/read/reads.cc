@@ -248,6 +248,7 @@ void Reads::reserve(int64_t bytes,
               });
   };
   budget.reserve(bytes, priority, env_.clock.now() + env_.request_timeout(), std::move(hand_over));
+  deps_.wake();
   if (deps_.member.stopped()) end_waits_for_memory(env_.options);
 }
 

@@ -38,7 +38,7 @@ class Reads {
     const EngineSlot& slot;
     const Authorizer& authorizer;
     Barriers& barriers;
-    WakeApplier wake;  // so that it caches the values that were read from disk
+    WakeApplier wake;  // so that it caches what was read from disk, or evicts for a response
   };
   Reads(const Environment& env, const Dependencies& deps);
 

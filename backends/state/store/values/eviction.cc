@@ -11,26 +11,17 @@ bool Eviction::run_slice() {
   engine::Engine& engine = deps_.slot.writer();
   evicting_ = engine.cache_slice();
   if (env_.options.memory_budget != nullptr) {
-    env_.options.memory_budget->set_state_bytes(
-        std::max(engine.resident_bytes() + engine.retired_bytes(), bytes_with_full_cache()));
+    const int64_t all = engine.resident_bytes() + engine.retired_bytes();
+    const int64_t cache = engine.values() == nullptr ? 0 : env_.options.min_cache_bytes();
+    env_.options.memory_budget->set_state_bytes(all, engine.required_bytes() + cache);
   }
   return evicting_;
 }
 
-// The cache fills without asking the budget, so responses must never get its share.
-int64_t Eviction::bytes_with_full_cache() const {
-  const engine::Engine& engine = deps_.slot.writer();
-  if (engine.values() == nullptr) return 0;
-  return std::min(engine.required_bytes() + env_.options.value_cache_bytes,
-                  env_.options.memory_limit_bytes);
-}
-
 // Unsaved and retired values have grown into memory that responses had reserved before.
 bool Eviction::crowds_responses(int64_t state_bytes) const {
-  const StoreOptions& options = env_.options;
-  return options.memory_budget != nullptr && options.value_cache_bytes != 0 &&
-         state_bytes > bytes_with_full_cache() + options.memory_limit_bytes / 32 &&
-         options.memory_budget->overdrawn();
+  const base::MemoryBudget* budget = env_.options.memory_budget.get();
+  return budget != nullptr && state_bytes > budget->max_state_bytes() && budget->overdrawn();
 }
 
 bool Eviction::must_wait() {

@@ -37,7 +37,6 @@ class Eviction {
 
  private:
   bool cache_is_full() KEELSON_APPLY_LOCKED;
-  int64_t bytes_with_full_cache() const KEELSON_APPLY_LOCKED;
   bool crowds_responses(int64_t state_bytes) const KEELSON_APPLY_LOCKED;
   bool waits_for_reader() KEELSON_APPLY_LOCKED;
   void raise_alarm() KEELSON_APPLY_LOCKED;

@@ -12,6 +12,7 @@ std::shared_ptr<engine::Engine> make_engine(const StoreOptions& options, backend
       .memory_bytes = limit - limit / 5,
       .value_bytes = options.value_cache_bytes,
       .budget = options.memory_budget,
+      .min_bytes = options.min_cache_bytes(),
       .on_unreadable = [&unreadable, values](const absl::Status& error) {
         unreadable.report(*values, error);
       }};

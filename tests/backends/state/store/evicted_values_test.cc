@@ -118,8 +118,8 @@ TEST(EvictedValues, TheCacheDoesNotGrowIntoReservedMemory) {
 
   const base::Reservation responses = budget->try_reserve(38 << 20);
   ASSERT_NE(responses, nullptr);
-  for (const char* key : {"a", "b", "c"})
-    ASSERT_EQ(harness.put(key, std::string(1'000'000, 'v')).error, Error::kNone);
+  for (const char* key : {"a", "b"})
+    ASSERT_EQ(harness.put(key, std::string(1'100'000, 'v')).error, Error::kNone);
   Harness::eventually([&] { return budget->overdrawn(); });
   const int requests = log.fake->requests;
   Awaited<model::Reply> put = harness.propose(put_command("d", "value"));
@@ -127,6 +127,23 @@ TEST(EvictedValues, TheCacheDoesNotGrowIntoReservedMemory) {
   EXPECT_FALSE(put.ready());
   log.store_values();
   EXPECT_EQ(put.get().error, Error::kNone);
+}
+
+TEST(EvictedValues, TheCacheYieldsToAResponse) {
+  LogWithValues log;
+  StoreOptions options = plain_options();
+  options.memory_limit_bytes = 32 << 20;
+  options.value_cache_bytes = 30 << 20;
+  options.memory_budget = std::make_shared<base::MemoryBudget>(24 << 20, 0);
+  Harness harness(log, options);
+  harness.start();
+  for (char key = 'a'; key < 'q'; ++key)
+    ASSERT_EQ(harness.put(std::string(1, key), std::string(1'000'000, 'v')).error, Error::kNone);
+  log.store_values();
+
+  Awaited<model::Reply> list;
+  harness.store().range({.key = "a", .range_end = "z"}, list.done());
+  EXPECT_GT(list.get().body.size(), 16'000'000u);
 }
 
 class FullOfUnsavedValues : public testing::Test {
