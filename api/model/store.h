@@ -125,6 +125,18 @@ class RangeCursor {
   virtual void next_from_disk(size_t max_keys, size_t max_bytes, base::Done<Chunk> done) {
     std::move(done)(next(max_keys, max_bytes));
   }
+
+  // What the chunks will add up to. The fields are those of Chunk.
+  struct Summary {
+    Error error = Error::kNone;
+    size_t kvs_bytes = 0;
+    Revision revision = 0;
+    Term term = {};
+    bool more = false;
+    int64_t count = 0;
+  };
+  // Reads the index only. REQUIRES: the range is sorted by key, and no chunk has been read.
+  virtual Summary summarize() = 0;
 };
 
 // Events of revisions [from, to] in `range`, stopping after `max_events` matching events or

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "shim/rpc/answer.h"
+#include "shim/rpc/large_range.h"
 #include "shim/scheduler/scheduler.h"
 
 namespace keelson::rpc {
@@ -155,6 +156,7 @@ void schedule_range(ServiceContext& context, transport::CallPtr call, model::Ran
     request.caller = &caller;
     model::Reply reply;
     wait = context.store.range_now(request, reply);
+    if (can_answer_in_parts(request, reply.error)) wait = Wait::kDisk;
     if (wait == Wait::kNothing) return answer(*call, context, std::move(reply));
   }
   auto waiting = std::make_unique<WaitingRange>(request, identity, call->peer());
@@ -162,9 +164,13 @@ void schedule_range(ServiceContext& context, transport::CallPtr call, model::Ran
   estimate.work.key = waiting->request.key;
   auto start = [&context, wait, waiting = std::move(waiting)](auto started, Ticket ticket) mutable {
     const model::RangeRequest& range = waiting->request;
-    auto done = [respond = release_and_answer(context, std::move(started), std::move(ticket)),
+    auto done = [&context, call = std::move(started), ticket = std::move(ticket),
                  keep = std::move(waiting)](model::Reply reply) mutable {
-      respond(std::move(reply));
+      ticket.release();
+      const model::RangeRequest& asked = keep->request;
+      if (can_answer_in_parts(asked, reply.error)) [[unlikely]]
+        return answer_in_parts(context, std::move(call), asked, reply.error, std::move(keep));
+      answer(*call, context, std::move(reply));
     };
     if (wait == Wait::kDisk) return context.store.range_from_disk(range, std::move(done));
     context.store.range(range, std::move(done));

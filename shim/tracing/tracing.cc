@@ -101,6 +101,9 @@ class TracedCall final : public transport::Call {
     call_->add_trailing_metadata(std::move(name), std::move(value));
   }
   void send(base::Payload message) override { call_->send(std::move(message)); }
+  bool begin_parts(size_t size, const std::function<void()>& on_writable) override {
+    return call_->begin_parts(size, on_writable);
+  }
   size_t queued_bytes() const override { return call_->queued_bytes(); }
   bool cancelled() const override { return call_->cancelled(); }
   void finish(transport::Status status) override {

@@ -64,6 +64,12 @@ class Call {
     send(std::move(message));
     finish({});
   }
+  // Begins the response of a unary call, of `size` bytes. Each send() then adds a part that is not
+  // empty. `on_writable` is as in StreamHandler, and is destroyed at the end of the call. False,
+  // without effect, if the transport cannot do that or the call has ended.
+  virtual bool begin_parts(size_t /*size*/, const std::function<void()>& /*on_writable*/) {
+    return false;
+  }
   // Bytes queued here and not yet handed to the socket: back-pressure for streams. Approximate.
   virtual size_t queued_bytes() const = 0;
   // The call is over: answered, or the peer is gone, the deadline passed, the call was reset.

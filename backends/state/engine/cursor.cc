@@ -2,6 +2,8 @@
 
 #include <limits>
 
+#include "api/base/check.h"
+
 namespace keelson::engine {
 
 Cursor::Cursor(const std::unique_ptr<StateMachine>& machine, const model::RangeRequest& request,
@@ -45,6 +47,27 @@ model::Error Cursor::sort_keys(const Snapshot& state) {
   sorted_keys_.reserve(result.records.size());
   for (const model::Record* record : result.records) sorted_keys_.emplace_back(record->key());
   return error == model::Error::kNone ? values.error() : error;
+}
+
+model::RangeCursor::Summary Cursor::summarize() {
+  constexpr uint64_t kKeysPerStep = 4096;
+  KEELSON_CHECK(sort_target_ == model::SortTarget::kKey && returned_ == 0, "as summarize() says");
+  const Epochs::Pin pin = machine_->pin();
+  const View& view = machine_->view();
+  if (machine_.get() != opened_on_ || revision_ < view.state.compact)
+    return {.error = model::Error::kCompacted};
+  const auto all = static_cast<uint64_t>(count_only_ ? 0 : count_);
+  Summary out{.revision = header_, .term = view.term, .more = all > left_, .count = count_};
+  std::string from = next_key_;
+  for (uint64_t left = std::min(all, left_); left > 0;) {
+    absl::InlinedVector<const model::Record*, 4> records;
+    collect(view.state, {from, end_}, revision_, std::min(left, kKeysPerStep), records);
+    KEELSON_CHECK(!records.empty(), "the range has as many keys as were counted");
+    for (const model::Record* record : records) out.kvs_bytes += encoded_size(*record, columns_);
+    left -= records.size();
+    from.assign(records.back()->key()).push_back('\0');
+  }
+  return out;
 }
 
 model::RangeCursor::Chunk Cursor::read(size_t max_keys, size_t max_bytes, Evicted evicted,

@@ -28,6 +28,7 @@ class Cursor final : public model::RangeCursor {
   void next_from_disk(size_t max_keys, size_t max_bytes, base::Done<Chunk> done) override {
     std::move(done)(read(max_keys, max_bytes, Evicted::kLoad, ValueLoader::IfBusy::kOverdraw));
   }
+  Summary summarize() override;
 
  private:
   static constexpr uint64_t kMaxKeys = 1 << 20;  // of one chunk

@@ -24,6 +24,18 @@ std::string too_large(size_t size) {
          std::to_string(kMostSent) + ")";
 }
 
+class PartsHandler final : public StreamHandler {
+ public:
+  explicit PartsHandler(std::function<void()> on_writable) : on_writable_(std::move(on_writable)) {}
+  void on_message(std::string) override {}
+  void on_half_close() override {}
+  void on_writable() override { on_writable_(); }
+  void on_end() override {}
+
+ private:
+  const std::function<void()> on_writable_;
+};
+
 }  // namespace
 
 GrpcCall::GrpcCall(const MethodEntry& entry, std::shared_ptr<const CallInfo> info)
@@ -82,7 +94,7 @@ void GrpcCall::send(base::Payload message) {
       above_.store(true, std::memory_order_relaxed);
     outbox_.push_back(std::move(message));
     // A plain unary answer travels with its status.
-    if (entry_.plain_unary || scheduled_) return;
+    if ((entry_.plain_unary && !in_parts_) || scheduled_) return;
     direct = here();
     push = !direct;
     scheduled_ = push;
@@ -122,6 +134,23 @@ void GrpcCall::answer(base::Payload message) {
   complete();
 }
 
+bool GrpcCall::begin_parts(size_t size, const std::function<void()>& on_writable) {
+  if (!entry_.plain_unary || size > kMostSent) return false;
+  std::string prefix(sizeof OutMessage::prefix, '\0');
+  base::store_be32(prefix.data() + 1, static_cast<uint32_t>(size));
+  {
+    std::lock_guard lock(mutex_);
+    if (finish_called_) return false;
+    KEELSON_CHECK(outbox_.empty() && !scheduled_, "the parts are the whole response");
+    in_parts_ = scheduled_ = true;
+    parts_handler_ = std::make_unique<PartsHandler>(on_writable);
+    queued_.fetch_add(prefix.size(), std::memory_order_relaxed);
+    outbox_.emplace_back(std::move(prefix));
+  }
+  info_->inbox->push(shared_from_this());
+  return true;
+}
+
 void GrpcCall::deliver() {
   hand_over(true);
 }
@@ -129,14 +158,20 @@ void GrpcCall::deliver() {
 // `from_inbox`: it has just left it. Otherwise another thread may have queued it meanwhile.
 void GrpcCall::hand_over(bool from_inbox) {
   absl::InlinedVector<base::Payload, 1> outbox;
+  std::unique_ptr<StreamHandler> parts_handler;
   bool finished;
   {
     std::lock_guard lock(mutex_);
     outbox.swap(outbox_);
+    parts_handler = std::move(parts_handler_);
     if (from_inbox) scheduled_ = false;
     finished = finish_called_;
   }
   if (session == nullptr || done_) return;  // nobody is there any more
+  if (parts_handler != nullptr) {
+    handler_ = std::move(parts_handler);
+    entry_.sent->add();
+  }
   // A unary answer with an error status has no message.
   if (!(finished && entry_.plain_unary && status_.code != kOk))
     for (base::Payload& message : outbox) enqueue(std::move(message));
@@ -176,18 +211,19 @@ void GrpcCall::enqueue(base::Payload payload) {
   message.prefix[0] = 0;
   base::store_be32(message.prefix + 1, static_cast<uint32_t>(size));
   message.payload = std::move(payload);
-  message.left = size + sizeof message.prefix;
+  message.part = in_parts_ ? 1 : 0;  // the first of those is the prefix of all
+  message.left = size + (in_parts_ ? 0 : sizeof message.prefix);
   out_bytes_ += message.left;
   // A list, known by its request or by its size. So is a stream's large message, which its sender
   // paces: a watch that is not read must not stop the connection's gets and puts.
-  const bool list =
-      may_list_ || (size >= kHeldInAnyCase &&
-                    (!entry_.plain_unary || size > session->shared().options.max_message_bytes));
+  const bool list = may_list_ || in_parts_ ||
+                    (size >= kHeldInAnyCase &&
+                     (!entry_.plain_unary || size > session->shared().options.max_message_bytes));
   if (list) list_bytes_ += message.left;
   watch_for_stall();
   session->answers().count(static_cast<ssize_t>(message.left), list);
   session->loop().count_sent(size);
-  entry_.sent->add();
+  if (!in_parts_) entry_.sent->add();
 }
 
 void GrpcCall::count_handled(int code) {

@@ -45,6 +45,7 @@ class GrpcCall final : public Call,
   void send(base::Payload message) override;
   void finish(Status status) override;
   void answer(base::Payload message) override;
+  bool begin_parts(size_t size, const std::function<void()>& on_writable) override;
   size_t queued_bytes() const override { return queued_.load(std::memory_order_relaxed); }
   bool cancelled() const override { return cancelled_.load(std::memory_order_acquire); }
 
@@ -108,6 +109,8 @@ class GrpcCall final : public Call,
   Status status_;
   bool finish_called_ = false;
   bool scheduled_ = false;  // in the inbox
+  bool in_parts_ = false;   // set before the first hand_over(), which may then read it unlocked
+  std::unique_ptr<StreamHandler> parts_handler_;  // until it becomes handler_
 
   // The io thread's.
   Timer timer_, stall_timer_;

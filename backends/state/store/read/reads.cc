@@ -104,6 +104,10 @@ class HeldCursor final : public model::RangeCursor {
       }));
     });
   }
+  Summary summarize() override {
+    const auto pinned = loan_->get();
+    return pinned ? cursor_->summarize() : Summary{.error = engine::kKeysReleased};
+  }
 
  private:
   Chunk timed(absl::FunctionRef<Chunk()> read) {

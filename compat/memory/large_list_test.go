@@ -1,0 +1,52 @@
+package memory
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"keelson/compat/harness"
+)
+
+// kube-apiserver reads 10,000 objects a page at its start, whatever their size.
+func TestAListThatIsLargerThanTheMemory(t *testing.T) {
+	const objects = 80
+	value := func(i int) string { return strings.Repeat(fmt.Sprintf("%04d", i), 200_000) }
+	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL} {
+		t.Run(string(kind), func(t *testing.T) {
+			s := harness.Start(t, harness.Options{Kind: kind, Flags: []string{"--memory-limit-bytes=64Mi", "--memory-start-limit-bytes=90Mi"}})
+			c, ctx := connect(t, s), t.Context()
+			for i := range objects {
+				harness.Retry(t, func(ctx context.Context) error {
+					_, err := c.Put(ctx, largeKey(i), value(i))
+					return err
+				})
+			}
+			revision := harness.MustValue(c.Delete(ctx, largeKey(0)))(t).Header.Revision
+			// A client that gives up leaves nothing behind.
+			brief, cancel := context.WithTimeout(ctx, 20*time.Millisecond)
+			defer cancel()
+			_, _ = c.Get(brief, "/large/", clientv3.WithPrefix())
+
+			for _, limit := range []int{0, objects - 1} {
+				list := harness.MustValue(c.Get(ctx, "/large/", clientv3.WithPrefix(), clientv3.WithRev(revision-1), clientv3.WithLimit(int64(limit))))(t)
+				if list.Header.Revision != revision || list.Count != objects || list.More != (limit > 0) || len(list.Kvs) != objects-min(limit, 1) {
+					t.Fatalf("limit %d: revision %d, %d of %d keys, more: %t", limit, list.Header.Revision, len(list.Kvs), list.Count, list.More)
+				}
+				for i, kv := range list.Kvs {
+					harness.Must(t, harness.Expect(string(kv.Key) == largeKey(i) && string(kv.Value) == value(i), "key %d differs", i))
+				}
+			}
+			_, err := c.Get(ctx, "/large/", clientv3.WithPrefix(), clientv3.WithSort(clientv3.SortByKey, clientv3.SortDescend))
+			harness.Must(t, harness.Expect(strings.Contains(fmt.Sprint(err), "would not fit"), "a sorted list gives %v", err))
+			harness.Await(t, "the memory is returned", func() bool {
+				text := harness.MustValue(s.Metrics())(t)
+				return field(t, text, "keelson_memory_reserved_bytes ")+field(t, text, "etcd_mvcc_db_open_read_transactions ") == 0
+			})
+		})
+	}
+}

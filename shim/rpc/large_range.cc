@@ -1,0 +1,60 @@
+#include "shim/rpc/large_range.h"
+
+#include <string>
+#include <utility>
+
+#include "api/base/wire.h"
+#include "shim/rpc/answer.h"
+#include "shim/rpc/cursor_sender.h"
+#include "shim/rpc/kv_checks.h"
+
+namespace keelson::rpc {
+namespace {
+
+class LargeRange final : public CursorSender {
+ public:
+  using CursorSender::CursorSender;
+
+  void start(const ServiceContext& context, std::unique_ptr<model::RangeCursor> cursor,
+             model::Error error_without_parts) {
+    const model::RangeCursor::Summary all = cursor->summarize();
+    if (all.error != model::Error::kNone) return fail(*call_, all.error);
+    append_header(before_keys_, context, all.revision, all.term);
+    base::wire::append_bool(after_keys_, 3, all.more);
+    base::wire::append_int(after_keys_, 4, all.count);
+    if (!call_->begin_parts(before_keys_.size() + all.kvs_bytes + after_keys_.size(),
+                            [self = shared_from_this()] { self->pump(); }))
+      return fail(*call_, error_without_parts);
+    send_from(std::move(cursor));
+  }
+
+ private:
+  base::Payload encode(model::RangeCursor::Chunk chunk) override {
+    base::Payload part(std::exchange(before_keys_, {}));
+    if (chunk.last) chunk.kvs += after_keys_;
+    part.share(base::share_reserved(std::move(chunk.kvs), std::move(chunk.memory)));
+    return part;
+  }
+
+  std::string before_keys_, after_keys_;  // the other fields of the RangeResponse
+};
+
+}  // namespace
+
+bool can_answer_in_parts(const model::RangeRequest& request, model::Error error) {
+  return (error == model::Error::kResponseExceedsMemory || error == model::Error::kMemoryBusy) &&
+         !request.range().single() && request.sort_target == model::SortTarget::kKey &&
+         check_stream(request) == model::Error::kNone;
+}
+
+void answer_in_parts(ServiceContext& context, transport::CallPtr call, model::RangeRequest request,
+                     model::Error error, std::shared_ptr<const void> keep) {
+  request.serializable = true;
+  context.store.range_stream(request, [&context, call = std::move(call), error,
+                                       keep = std::move(keep)](model::Store::CursorReply reply) {
+    if (reply.error != model::Error::kNone) return fail(*call, reply.error);
+    std::make_shared<LargeRange>(call)->start(context, std::move(reply.cursor), error);
+  });
+}
+
+}  // namespace keelson::rpc
