@@ -45,9 +45,10 @@ console::HostCheck console_hosts(const Startup& startup) {
   return console::HostCheck(addresses);
 }
 
-transport::ServerOptions console_server_options(transport::ServerOptions options) {
+transport::ServerOptions console_server_options(const Startup& startup) {
+  transport::ServerOptions options = server_options(startup);
   options.io_threads = 1;
-  options.max_connections = 64;
+  options.max_connections = console_connections(startup);
   options.max_concurrent_streams = 32;
   options.max_message_bytes = 4096;  // the only body is a login
   options.max_held_bytes = 16 << 20;
@@ -98,7 +99,7 @@ absl::Status Console::listen() {
       if (trust_of(url, startup.config.tls) != trust) continue;
       if (!server) {
         server =
-            transport::Server::make(console_server_options(server_options(startup)),
+            transport::Server::make(console_server_options(startup),
                                     {kNoConsoleMethods, console_->handler(trust), runtime.threads,
                                      runtime.clock, runtime.logger, runtime.metrics});
       }

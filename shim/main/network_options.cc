@@ -11,10 +11,10 @@ namespace keelson::main {
 
 namespace {
 
-// Descriptors that are not for connections; etcd keeps as many.
-constexpr uint64_t kOwnDescriptors = 150;
-// Clients cannot take the connections of the metrics and console listeners.
-constexpr uint64_t kMinConnections = 16, kMetricsConnections = 128, kConsoleConnections = 128;
+// For files, listeners, peers and databases. Each I/O thread takes two more. With eight of those
+// and a metrics listener, that is etcd's reserve of 150.
+constexpr uint64_t kOwnDescriptors = 118;
+constexpr uint64_t kMinConnections = 16;
 constexpr uint32_t kMaxPort = 65535;
 
 uint32_t port_of(const config::Url& url) {
@@ -28,13 +28,22 @@ std::vector<transport::Listen> wildcards_last(std::vector<transport::Listen> lis
   return listeners;
 }
 
-uint64_t all_connections(const Startup& startup) {
-  return std::max(startup.descriptor_limit, kOwnDescriptors + kMinConnections) - kOwnDescriptors;
-}
-
+// Clients cannot take the connections of the metrics and console listeners.
 uint64_t metrics_connections(const Startup& startup) {
   if (startup.config.listen_metrics.empty()) return 0;
-  return std::min(all_connections(startup) / 4, kMetricsConnections);
+  return std::clamp<uint64_t>(startup.descriptor_limit / 64, 8, 128);
+}
+
+// By default one for each core, unless their descriptors would be missed for connections.
+uint64_t io_threads(const Startup& startup) {
+  if (const uint64_t given = startup.flags().number("io-threads"); given != 0) return given;
+  return std::clamp<uint64_t>(startup.descriptor_limit / 128, 1, os::usable_cores());
+}
+
+uint64_t client_connections(const Startup& startup) {
+  const uint64_t reserved = kOwnDescriptors + 2 * io_threads(startup) +
+                            metrics_connections(startup) + console_connections(startup);
+  return std::max(startup.descriptor_limit, reserved + kMinConnections) - reserved;
 }
 
 // A certificate of our own, where an https address needs one.
@@ -104,6 +113,11 @@ cluster::CheckOptions check_options(const Startup& startup) {
 
 }  // namespace
 
+uint64_t console_connections(const Startup& startup) {
+  if (startup.config.listen_console.empty()) return 0;
+  return std::clamp<uint64_t>(startup.descriptor_limit / 32, 8, 64);
+}
+
 absl::Status check_ports(const config::Config& config) {
   for (const auto* urls : {&config.listen_client, &config.listen_client_http,
                            &config.listen_metrics, &config.listen_console, &config.listen_peer}) {
@@ -157,7 +171,7 @@ transport::TlsOptions client_tls(const config::Config& config) {
 transport::ServerOptions server_options(const Startup& startup) {
   const config::Values& flags = startup.flags();
   transport::ServerOptions out;
-  out.io_threads = static_cast<int>(flags.number("io-threads"));
+  out.io_threads = static_cast<int>(io_threads(startup));
   out.max_message_bytes = startup.config.limits.max_message_bytes();
   out.max_concurrent_streams = startup.config.limits.max_concurrent_streams;
   out.reuse_address = flags.boolean("socket-reuse-address");
@@ -166,10 +180,7 @@ transport::ServerOptions server_options(const Startup& startup) {
   out.keepalive_interval = flags.duration("grpc-keepalive-interval");
   out.keepalive_timeout = flags.duration("grpc-keepalive-timeout");
   out.timed_calls = flags.text("metrics") == "extensive";
-  uint64_t connections = all_connections(startup) - metrics_connections(startup);
-  if (!startup.config.listen_console.empty())
-    connections -= std::min(connections / 4, kConsoleConnections);
-  out.max_connections = connections;
+  out.max_connections = client_connections(startup);
   return out;
 }
 

@@ -1,7 +1,7 @@
 // The options of listeners, TLS and peers, from the flags. Pure.
 #pragma once
 
-#include <cstddef>
+#include <cstdint>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -24,6 +24,7 @@ transport::TlsOptions client_tls(const config::Config& config);
 // The limits on connections leave descriptors for the log, whose files must open when they are due.
 transport::ServerOptions server_options(const Startup& startup);
 transport::ServerOptions metrics_server_options(const Startup& startup);
+uint64_t console_connections(const Startup& startup);
 
 cluster::Options cluster_options(const Startup& startup);
 

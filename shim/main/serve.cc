@@ -417,6 +417,15 @@ void check_value_cache_dir(const Startup& startup, const Runtime& runtime) {
   }
 }
 
+// kube-apiserver opens a connection for each kind of resource.
+void warn_about_few_descriptors(const Startup& startup, base::Logger& logger) {
+  constexpr size_t kAmpleConnections = 2048;
+  const size_t connections = server_options(startup).max_connections;
+  if (connections >= kAmpleConnections) return;
+  KEELSON_LOG(logger, kWarn, "the limit on open files leaves few client connections; raise it",
+              {"open-files", startup.descriptor_limit}, {"connections", connections});
+}
+
 void warn_about_unused_flags(const Startup& startup, base::Logger& logger) {
   if (!startup.backend().durable && startup.memory.data != 0 &&
       startup.quota_bytes() > startup.memory.data) {
@@ -442,6 +451,7 @@ std::string encryption_prefix(const config::Values& flags) {
 absl::Status serve(Startup startup, const Runtime& runtime, const Lifecycle& lifecycle) {
   KEELSON_RETURN_IF_ERROR(locate_store(startup, runtime));
   warn_about_unused_flags(startup, runtime.logger);
+  warn_about_few_descriptors(startup, runtime.logger);
   if (startup.flags().boolean("memory-mlock")) lock_memory(runtime.logger);
   check_directory_permissions(startup.config.data_dir, runtime);
   check_directory_permissions(startup.flags().text("wal-dir"), runtime);

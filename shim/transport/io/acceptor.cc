@@ -101,6 +101,9 @@ void Acceptor::squeeze_in(int fd, Peer peer, size_t at, size_t others) {
   loop.post([&loop, fd, at, others, this, peer = std::move(peer)]() mutable {
     if (loop.make_room()) return loop.adopt(fd, listener_, std::move(peer));
     if (others > 0) return squeeze_in(fd, std::move(peer), (at + 1) % loops_.size(), others - 1);
+    KEELSON_LOG(home_.shared().logger, kWarn,
+                "refused a connection because all are in use; raise the limit on open files",
+                {"remote-addr", peer.address}, {"limit", home_.shared().options.max_connections});
     ::close(fd);
     home_.shared().forget_connection();
   });

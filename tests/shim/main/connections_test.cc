@@ -58,17 +58,19 @@ class Idle {
 };
 
 // Idle connections could take every descriptor of the process; the next segment of the log then did
-// not open, and the process ended. 150 stay free, as with etcd, and the metrics listener has
+// not open, and the process ended. 120 stay free, and the metrics listener has
 // connections of its own. The one that has been idle for longest makes room for a new one.
 TEST(Connections, LeaveDescriptorsToTheLog) {
   const int port = free_port(), metrics = free_port();
   const std::string url = "http://127.0.0.1:" + std::to_string(port);
   ChildOptions options;
   options.folder = make_folder();
-  options.descriptors = 250;
+  options.descriptors = 120 + 8 + 75;
   options.arguments = {"--listen-client-urls=" + url, "--advertise-client-urls=" + url,
-                       "--listen-metrics-urls=http://127.0.0.1:" + std::to_string(metrics)};
+                       "--listen-metrics-urls=http://127.0.0.1:" + std::to_string(metrics),
+                       "--io-threads=1"};
   Child child(options);
+  EXPECT_THAT(child.wait_line("few client connections"), testing::HasSubstr(R"("connections":75)"));
   ASSERT_NE(child.wait_line("serving client traffic"), "");
   const size_t own = child.open_descriptors();
   {
@@ -82,7 +84,7 @@ TEST(Connections, LeaveDescriptorsToTheLog) {
       std::this_thread::sleep_for(std::chrono::milliseconds(10));
       open = child.open_descriptors();
     }
-    EXPECT_LE(open, own + 75) << "a quarter is the metrics listener's";
+    EXPECT_LE(open, own + 75) << "eight are the metrics listener's";
     EXPECT_GE(open, own + 70);
     EXPECT_THAT(http_get(metrics, "/health"), testing::HasSubstr(R"("health":"true")"));
     idle.clear();

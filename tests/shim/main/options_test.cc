@@ -69,10 +69,11 @@ TEST(Options, SomeFlagsApplyOnlyIfSet) {
 }
 
 TEST(Options, ClientsLeaveDescriptorsForTheLogAndTheMetrics) {
-  EXPECT_EQ(server_options(startup_from({})).max_connections, 1000u);
-  const Startup startup = startup_from({"--listen-metrics-urls=http://127.0.0.1:1"});
-  EXPECT_EQ(server_options(startup).max_connections, 872u);
-  EXPECT_EQ(metrics_server_options(startup).max_connections, 128u);
+  Startup startup = startup_from({"--listen-metrics-urls=http://127.0.0.1:1"});
+  startup.descriptor_limit = 1024;
+  EXPECT_GE(server_options(startup).max_connections, 1024u - 150) << "etcd's, on any machine";
+  EXPECT_LE(server_options(startup).max_connections, 1024u - 118 - 16);
+  EXPECT_EQ(metrics_server_options(startup).max_connections, 16u);
 }
 
 // The resolver reads 127.1 as 127.0.0.1 without asking a name server.
