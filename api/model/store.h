@@ -95,6 +95,7 @@ struct StoreStatus {
   bool repairing = false;      // stored values are damaged, and will be replaced
   int64_t db_size = 0;         // of the member's database file; at least db_size_in_use
   int64_t db_size_in_use = 0;  // what the quota counts: the rows of all kept revisions
+  int64_t db_size_quota = 0;   // the quota, or else the db_size at which writes will stop
   int64_t keys = 0;            // live keys
   int64_t pending_proposals = 0;
   std::vector<AlarmMember> alarms;

@@ -142,6 +142,8 @@ struct LogStatus {
   // Since when the saved checkpoint lacks an applied entry; none if it is current, or not tracked.
   std::optional<base::MonotonicTime> unsaved_since = std::nullopt;
   bool disk_full = false;  // writes are rejected until the operator frees space
+  // The bytes by which db_size may still grow; none if that is unknown.
+  std::optional<int64_t> disk_room = std::nullopt;
 };
 
 enum class DiskSpace : uint8_t {

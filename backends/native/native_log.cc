@@ -103,6 +103,7 @@ backends::LogStatus NativeLog::status() {
   if (running_) {
     out.db_size = static_cast<int64_t>(database_writer_->saved_bytes());
     out.unsaved_since = checkpointer_->unsaved_since();
+    out.disk_room = checkpointer_->disk_room();
   }
   out.db_size_in_use = out.db_size;
   return out;

@@ -8,7 +8,7 @@ var still = map[string]string{
 	"etcd_server_version":                          "a label; 1",
 	"etcd_server_id":                               "a label; 1",
 	"etcd_server_feature_enabled":                  "set at start, see TestFeatureGates",
-	"etcd_server_quota_backend_bytes":              "set at start",
+	"keelson_backend_quota_bytes":                  "set at start",
 	"etcd_server_has_leader":                       "one member always leads",
 	"etcd_server_is_leader":                        "one member always leads",
 	"etcd_server_is_learner":                       "one member is a voter",
@@ -42,7 +42,9 @@ var still = map[string]string{
 // fleeting families may be seen moved or not: the hub's backlog is back at zero within a turn, most often
 // before a page can be read. tests/shim/watch looks at it between turns. A defragmentation of little data
 // is over as soon. The scheduler acts only under overload, which compat/isolation brings about.
-var fleeting = map[string]bool{"etcd_debugging_mvcc_pending_events_total": true, "etcd_disk_defrag_inflight": true,
+// Without a quota, the reported one follows the free disk space.
+var fleeting = map[string]bool{"etcd_server_quota_backend_bytes": true,
+	"etcd_debugging_mvcc_pending_events_total": true, "etcd_disk_defrag_inflight": true,
 	"keelson_scheduler_queued_requests": true, "keelson_scheduler_throttled_callers": true, "keelson_scheduler_rejected_total": true,
 	"keelson_scheduler_wait_duration_seconds": true}
 

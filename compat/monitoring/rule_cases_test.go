@@ -55,7 +55,7 @@ const (
 	request     = "etcd_server_request_duration_seconds"
 	roundTrip   = "etcd_network_peer_round_trip_time_seconds"
 	memoryLimit = "keelson_memory_limit_bytes 10000"
-	quota       = "etcd_server_quota_backend_bytes 1000"
+	quota       = "keelson_backend_quota_bytes 1000"
 	certificate = `keelson_certificate_expiry_timestamp_seconds{usage="peer",file="p.crt"} `
 )
 
@@ -143,7 +143,7 @@ var spaceCases = []ruleCase{
 	fires("QuotaLowSpace", warning, a, "a uses 85% of its quota.", "etcd_mvcc_db_total_size_in_use_in_bytes 850", quota, memoryLimit),
 	fires("QuotaLowSpace", both, a, "a uses 96% of its quota.", "etcd_mvcc_db_total_size_in_use_in_bytes 960", quota, memoryLimit),
 	quiet("QuotaLowSpace", "etcd_mvcc_db_total_size_in_use_in_bytes 790", quota, memoryLimit),
-	quiet("QuotaLowSpace", "etcd_mvcc_db_total_size_in_use_in_bytes 9600", "etcd_server_quota_backend_bytes 10000", memoryLimit),
+	quiet("QuotaLowSpace", "etcd_mvcc_db_total_size_in_use_in_bytes 9600", "keelson_backend_quota_bytes 0", memoryLimit),
 
 	fires("MemoryLowSpace", warning, a, "a uses 85% of its memory limit.", "keelson_memory_data_bytes 8500", memoryLimit),
 	fires("MemoryLowSpace", both, a, "a uses 96% of its memory limit.", "keelson_memory_data_bytes 9600", memoryLimit),
@@ -154,8 +154,8 @@ var spaceCases = []ruleCase{
 	fires("FastGrowth", warning, a, "At its current growth, a reaches its quota or memory limit within four hours.",
 		"etcd_mvcc_db_total_size_in_use_in_bytes 300+4x100", quota),
 	quiet("FastGrowth", "keelson_memory_data_bytes 3000+10x100", memoryLimit, "etcd_mvcc_db_total_size_in_use_in_bytes 300+1x100", quota),
-	// Without a quota, a store may outgrow the memory limit that the metric shows instead.
-	quiet("FastGrowth", "etcd_mvcc_db_total_size_in_use_in_bytes 9000+400x100", "etcd_server_quota_backend_bytes 10000", memoryLimit),
+	// Without a quota, a store may outgrow its memory limit.
+	quiet("FastGrowth", "etcd_mvcc_db_total_size_in_use_in_bytes 9000+400x100", "keelson_backend_quota_bytes 0", memoryLimit),
 	quiet("FastGrowth", "keelson_memory_data_bytes +50", memoryLimit), // a new store
 
 	fires("PrefixQuotaLowSpace", warning, "prefix=/a/ limit=keys", "/a/ uses 90% of its keys.",

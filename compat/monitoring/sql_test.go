@@ -35,6 +35,7 @@ func TestPostgres(t *testing.T) {
 	const job = "keelson/tenant/store"
 	database := harness.StartPostgres(t)
 	options := serverOptions(t, harness.Postgres, t.TempDir())
+	options.Flags = append(options.Flags, "--quota-backend-bytes=1Gi") // which the dashboard plots
 	var err error
 	options.Database, err = database.CreateDatabase()
 	harness.Must(t, err)

@@ -217,11 +217,10 @@ groups:
 
 - name: keelson-space
   rules:
-  # Without a quota, etcd_server_quota_backend_bytes shows the memory limit.
   - alert: KeelsonQuotaLowSpace
     expr: |
       etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*keelson.*"}
-      / (etcd_server_quota_backend_bytes != keelson_memory_limit_bytes) > 0.8
+      / (keelson_backend_quota_bytes > 0) > 0.8
     for: 10m
     labels: {severity: warning}
     annotations:
@@ -231,7 +230,7 @@ groups:
   - alert: KeelsonQuotaLowSpace
     expr: |
       etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*keelson.*"}
-      / (etcd_server_quota_backend_bytes != keelson_memory_limit_bytes) > 0.95
+      / (keelson_backend_quota_bytes > 0) > 0.95
     for: 2m
     labels: {severity: critical}
     annotations:
@@ -263,9 +262,8 @@ groups:
           > keelson_memory_limit_bytes
         and keelson_memory_data_bytes > keelson_memory_limit_bytes / 4)
       or (predict_linear(etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*keelson.*"}[4h], 4 * 3600)
-          > etcd_server_quota_backend_bytes
-        and etcd_mvcc_db_total_size_in_use_in_bytes > etcd_server_quota_backend_bytes / 4
-        unless etcd_server_quota_backend_bytes == keelson_memory_limit_bytes)
+          > (keelson_backend_quota_bytes > 0)
+        and etcd_mvcc_db_total_size_in_use_in_bytes > keelson_backend_quota_bytes / 4)
     for: 30m
     labels: {severity: warning}
     annotations:

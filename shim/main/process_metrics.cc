@@ -46,9 +46,8 @@ void add_process_metrics(const Startup& startup, base::Registry& registry) {
              {{"server_version", std::string(base::kEtcdVersion)}})
       .set(1);
   registry
-      .gauge("etcd_server_quota_backend_bytes",
-             "Backend quota in bytes; writes are rejected above it.")
-      .set(startup.shown_quota_bytes());
+      .gauge("keelson_backend_quota_bytes", "The value of --quota-backend-bytes; 0 without one.")
+      .set(startup.quota_bytes());
   registry
       .gauge("keelson_memory_limit_bytes",
              "Memory limit for data in bytes; writes are rejected above it.")

@@ -348,7 +348,7 @@ absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lif
   store->set_event_sink(&sinks);
   rpc::ServiceContext context{
       store->store(), store->cluster(), startup.config.limits, runtime.clock,
-      runtime.logger, runtime.metrics,  runtime.digests,       startup.shown_quota_bytes()};
+      runtime.logger, runtime.metrics,  runtime.digests};
   context.authenticator = &authenticator;
   if (startup.flags().boolean("fair-scheduling")) context.scheduler = &scheduler;
   if (startup.flags().is_set("emulated-etcd-version"))

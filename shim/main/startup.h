@@ -47,8 +47,6 @@ struct Startup {
   base::BackendTraits backend() const { return base::traits(config.backend); }
   std::vector<std::string> client_urls() const { return config::texts_of(config.advertise_client); }
   int64_t quota_bytes() const;  // 0: none
-  // The quota in Status and the metrics: without one, the memory limit.
-  int64_t shown_quota_bytes() const { return quota_bytes() != 0 ? quota_bytes() : memory.data; }
   size_t min_evicted_value_bytes() const;
 };
 

@@ -31,8 +31,7 @@ struct ServiceContext {
   base::Clock& clock;
   base::Logger& logger;
   base::Registry& metrics;
-  base::Digests& digests;   // of snapshots
-  int64_t quota_bytes = 0;  // what Status tells
+  base::Digests& digests;  // of snapshots
   // Null: no credentials are valid, and the Auth service cannot be added.
   auth::Authenticator* authenticator = nullptr;
   scheduler::Scheduler* scheduler = nullptr;  // null: requests are served as they come

@@ -74,7 +74,7 @@ void status(ServiceContext& context, CallPtr call, const pb::StatusRequest&) {
   response.set_storageversion(now.storage_version);
   response.set_dbsize(now.db_size);
   response.set_dbsizeinuse(now.db_size_in_use);
-  response.set_dbsizequota(context.quota_bytes);
+  response.set_dbsizequota(now.db_size_quota);
   response.set_leader(now.leader.value());
   response.set_islearner(now.is_learner);
   response.set_raftindex(now.committed.value());

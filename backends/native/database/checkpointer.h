@@ -74,6 +74,7 @@ class Checkpointer {
   std::optional<base::MonotonicTime> unsaved_since() const;
   // See DiskBudget.
   backends::DiskSpace disk_space() const { return disk_.space(wal_bytes_); }
+  int64_t disk_room() const { return disk_.left(wal_bytes_); }
   bool has_spare_room() const { return disk_.has_spare_room(wal_bytes_); }
 
  private:

@@ -1,7 +1,7 @@
 // Keeps enough of the disk to get out of NOSPACE: room for the log entries and tombstones of a
 // delete, and for the steps that then reclaim the space.
 //
-// measure() and the plain getters are for one thread; space() and has_spare_room() are thread-safe.
+// measure() and the plain getters are for one thread; the others are thread-safe.
 // Sizes are in bytes.
 #pragma once
 
@@ -34,14 +34,15 @@ class DiskBudget {
 
   // These assume that the writes since measure() take their size twice, in the WAL and in the file.
   backends::DiskSpace space(uint64_t wal_bytes) const;
+  // What further writes may take; negative once the reserve is in use.
+  int64_t left(uint64_t wal_bytes) const {
+    return limit_.load(std::memory_order_relaxed) - 2 * static_cast<int64_t>(wal_bytes);
+  }
   // Whether this member will outlast one that runs out of space now.
   bool has_spare_room(uint64_t wal_bytes) const { return left(wal_bytes) >= 2 * reserve(); }
 
  private:
   int64_t reserve() const { return static_cast<int64_t>(segment_bytes_ / 8 * 3); }
-  int64_t left(uint64_t wal_bytes) const {
-    return limit_.load(std::memory_order_relaxed) - 2 * static_cast<int64_t>(wal_bytes);
-  }
 
   base::FileSystem& files_;
   const Directory& directory_;

@@ -104,6 +104,19 @@ void ReplicatedStore::defragment(base::Done<model::Error> done) {
   });
 }
 
+// etcd's alerts compare it with the size. Where no end is known, it is too large for them to fire.
+int64_t ReplicatedStore::db_size_quota(int64_t db_size, const backends::LogStatus& log,
+                                       const engine::Engine& engine) const {
+  constexpr int64_t kUnknown = int64_t{1} << 50;
+  if (options_.quota_bytes != 0) return options_.quota_bytes;
+  int64_t room = log.disk_room.value_or(kUnknown);
+  const int64_t memory_room = options_.memory_limit_bytes - engine.required_bytes();
+  // Values that can be evicted take next to nothing of the memory limit.
+  if (options_.memory_limit_bytes != 0 && (engine.values() == nullptr || memory_room <= 0))
+    room = std::min(room, memory_room);
+  return db_size + std::clamp<int64_t>(room, 0, kUnknown - db_size);
+}
+
 model::StoreStatus ReplicatedStore::status() {
   const backends::LogStatus log = log_.status();
   model::StoreStatus status;
@@ -123,6 +136,7 @@ model::StoreStatus ReplicatedStore::status() {
   constexpr int64_t kEmptyFile = 16 << 10;
   status.db_size_in_use = std::max(kEmptyFile, engine->live_row_bytes());
   status.db_size = std::max(status.db_size_in_use, member_.leaderless() ? 0 : log.db_size);
+  status.db_size_quota = db_size_quota(status.db_size, log, *engine);
   status.keys = engine->live_keys();
   status.pending_proposals = static_cast<int64_t>(proposals_.pending());
   status.repairing = log_.damage() == backends::Damage::kRepairing;

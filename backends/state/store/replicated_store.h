@@ -57,6 +57,9 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
   void stop() override;
 
  private:
+  int64_t db_size_quota(int64_t db_size, const backends::LogStatus& log,
+                        const engine::Engine& engine) const;
+
   using ReplyDone = base::Done<model::Reply>;
   using LeaseDone = base::Done<model::LeaseReply>;
 

@@ -73,6 +73,9 @@ void register_computed_metrics(const Environment& env, const MetricSources& from
   gauge("etcd_mvcc_db_total_size_in_use_in_bytes",
         "Size of all retained revisions, which the quota limits.",
         [from] { return from.store.status().db_size_in_use; });
+  gauge("etcd_server_quota_backend_bytes",
+        "The backend quota; without one, the database size at which writes will stop.",
+        [from] { return from.store.status().db_size_quota; });
   gauge("keelson_memory_data_bytes", "Memory used by the data, without the value cache.",
         [from] { return from.slot.read()->required_bytes(); });
   gauge("keelson_value_cache_bytes", "Memory used by values that can be evicted.", [from] {
