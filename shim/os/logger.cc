@@ -4,8 +4,10 @@
 
 #include <array>
 #include <atomic>
+#include <map>
 
 #include "api/base/digest.h"
+#include "api/base/mutex.h"
 #include "shim/os/log_record.h"
 
 namespace keelson::os {
@@ -40,6 +42,28 @@ class Sampler {
   std::array<Slot, 4096> slots_;
 };
 
+// Counts each warning and error per minute. Clients can cause many of them at will, and at the
+// sampler's rate they would still fill a disk, or push all else out of a rotated log.
+class RepeatCounter {
+ public:
+  static constexpr int64_t kMaxPerMinute = 100;
+
+  // Including this one.
+  int64_t count(std::string_view message, base::MonotonicTime now) {
+    const base::Lock lock(mutex_);
+    if (now >= window_end_) {
+      counts_.clear();
+      window_end_ = now + std::chrono::minutes(1);
+    }
+    return ++counts_[base::fnv1a64(message)];
+  }
+
+ private:
+  base::Mutex mutex_;
+  std::map<uint64_t, int64_t> counts_ ABSL_GUARDED_BY(mutex_);
+  base::MonotonicTime window_end_ ABSL_GUARDED_BY(mutex_);
+};
+
 class SystemLogger : public base::Logger {
  public:
   SystemLogger(base::LogLevel level, bool console, std::vector<std::unique_ptr<LogSink>> sinks,
@@ -50,18 +74,35 @@ class SystemLogger : public base::Logger {
 
   void write(base::LogLevel level, std::string_view caller, std::string_view message,
              std::initializer_list<base::LogField> fields) override {
-    if (!enabled(level) || !sampler_.admits(level, message, clock_.now())) return;
-    LogRecord record{level, clock_.wall(), caller, message, fields};
-    std::string line = console_ ? console_line(record) : json_line(record);
-    for (const auto& sink : sinks_) sink->write(level, line);
+    if (!enabled(level)) return;
+    if (level == base::LogLevel::kWarn || level == base::LogLevel::kError) {
+      const int64_t count = repeats_.count(message, clock_.now());
+      if (count == RepeatCounter::kMaxPerMinute + 1) {
+        emit({level,
+              clock_.wall(),
+              caller,
+              "omitting a repeated message for up to a minute",
+              {{"message", message}}});
+      }
+      if (count > RepeatCounter::kMaxPerMinute) return;
+    } else if (!sampler_.admits(level, message, clock_.now())) {
+      return;
+    }
+    emit({level, clock_.wall(), caller, message, fields});
   }
 
  private:
+  void emit(const LogRecord& record) {
+    const std::string line = console_ ? console_line(record) : json_line(record);
+    for (const auto& sink : sinks_) sink->write(record.level, line);
+  }
+
   const base::LogLevel level_;
   const bool console_;
   const std::vector<std::unique_ptr<LogSink>> sinks_;
   const base::Clock& clock_;
   Sampler sampler_;
+  RepeatCounter repeats_;
 };
 
 }  // namespace

@@ -20,8 +20,8 @@ struct LogOptions {
 };
 
 // Makes a logger that writes each record to every output. The clock must outlive it. Returns "" or
-// an error ("open sink ..."). Per level and message the first 100 records of a second are written,
-// then each 100th: a storm of one message does not become the load.
+// an error ("open sink ..."). A warning or an error is written at most 100 times a minute. Of any
+// other message, the first 100 records of a second are written, then each 100th.
 std::string make_logger(const LogOptions& options, const base::Clock& clock,
                         std::unique_ptr<base::Logger>& out);
 

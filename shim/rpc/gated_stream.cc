@@ -41,7 +41,7 @@ class GatedStream final : public transport::StreamHandler {
   void on_message(std::string message) override {
     base::Lock lock(state_->mutex);
     const bool waiting = !state_->held.empty();
-    if (!waiting && gate_.identify(*call_).accepted()) {
+    if (!waiting && (gate_.identify(*call_).accepted() || !gate_.needs_identity(message))) {
       return state_->handler->on_message(std::move(message));
     }
     const size_t bytes = sizeof(std::string) + message.size();

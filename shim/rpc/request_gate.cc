@@ -9,6 +9,7 @@
 #include "shim/rpc/answer.h"
 #include "shim/rpc/caller.h"
 #include "shim/rpc/gated_stream.h"
+#include "shim/rpc/watch_service.h"
 
 namespace keelson::rpc {
 
@@ -92,6 +93,12 @@ auth::Identity RequestGate::identify(const transport::Call& call) const {
 
 bool RequestGate::must_confirm(const transport::Call& call) const {
   return administers_ && context_.store.auth_required() && credentials_of(call).token;
+}
+
+bool RequestGate::needs_identity(std::string_view message) const {
+  if (path_ != "/etcdserverpb.Watch/Watch") return true;
+  WatchRequest request;
+  return !decode(message, request) || request.kind == WatchRequest::Kind::kCreate;
 }
 
 // No Watch: it is checked only once, and would go on after the member has caught up.

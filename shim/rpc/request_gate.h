@@ -37,6 +37,8 @@ class RequestGate {
 
   // The caller as far as it is known without waiting. Unless it is accepted(), call resolve().
   auth::Identity identify(const transport::Call& call) const;
+  // False for the progress and cancel requests of a watch, which outlives its token.
+  bool needs_identity(std::string_view message) const;
   // See auth::Credentials::local_read.
   bool is_local_read(std::string_view message) const;
   // Ends the call if the rule rejects it; otherwise calls `proceed`, possibly on another thread.

@@ -133,6 +133,19 @@ TEST_F(LoggerTest, SamplesPerSecondLevelAndMessage) {
   EXPECT_EQ(burst(LogLevel::kInfo, "storm", 100), 100u);
 }
 
+TEST_F(LoggerTest, NoWarningIsWrittenWithoutEnd) {
+  auto log = logger(LogLevel::kInfo);
+  for (int i = 0; i < 5000; ++i) {
+    log->write(LogLevel::kWarn, "c", "invalid auth token", {});
+    clock_.advance(std::chrono::milliseconds(10));
+  }
+  ASSERT_EQ(lines_.size(), 101u);
+  log->write(LogLevel::kWarn, "c", "another", {});
+  clock_.advance(std::chrono::seconds(10));
+  log->write(LogLevel::kWarn, "c", "invalid auth token", {});
+  EXPECT_EQ(lines_.size(), 103u);
+}
+
 TEST_F(LoggerTest, OutputsAreOpenedOrRefused) {
   std::unique_ptr<base::Logger> log;
   LogOptions options;
