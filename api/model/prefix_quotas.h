@@ -16,6 +16,9 @@
 
 namespace keelson::model {
 
+// How many bytes each key may grow while its prefix is full.
+inline constexpr int64_t kQuotaHeadroom = 1 << 10;
+
 // A put that a command may make, and what it would replace in this member's published state.
 struct PlannedPut {
   std::string_view key, value;
@@ -26,17 +29,19 @@ struct PlannedPut {
 // An absent limit does not apply.
 struct QuotaLimits {
   std::optional<int64_t> bytes, keys;
-  std::optional<double> writes_per_second;
+  std::optional<double> writes_per_second, bytes_per_second = std::nullopt;
 };
 
 struct QuotaUsage {
-  std::string prefix;  // printable
+  std::string prefix;  // printable, except from usage_of()
   QuotaLimits limits;
   int64_t bytes = 0, keys = 0;
   int64_t writes = 0;  // puts that the cluster has applied since this process started
   // The requests that this process has rejected, by limit.
   int64_t rejected_bytes = 0, rejected_keys = 0, rejected_rate = 0;
-  bool rejecting = false;  // one of them in the last minute
+  bool rejecting = false;          // one of them in the last minute
+  int64_t written_bytes = 0;       // of `writes`
+  int64_t rejected_byte_rate = 0;  // the part of rejected_rate that exceeded bytes_per_second
 
   int64_t rejected() const { return rejected_bytes + rejected_keys + rejected_rate; }
   // The larger share of the limits on bytes and keys that is used; 1 at the limit.
@@ -75,6 +80,8 @@ class PrefixQuotas {
   virtual absl::StatusOr<std::unique_ptr<Reservation>> admit(std::span<const PlannedPut> puts) = 0;
   // Takes time in proportion to the number of prefixes.
   virtual QuotaStatus status(size_t max_prefixes) const = 0;
+  // Of each prefix of the key that has a quota, even if it holds nothing yet.
+  virtual std::vector<QuotaUsage> usage_of(std::string_view key) const = 0;
 };
 
 }  // namespace keelson::model

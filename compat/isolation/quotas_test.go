@@ -167,6 +167,29 @@ func TestDeniedWritesUseNoQuota(t *testing.T) {
 	}
 }
 
+func TestMetricsOfTenants(t *testing.T) {
+	t.Parallel()
+	file := newQuotaFile(t, `{prefix: "/*/{resource}/*/", keys: 200, bytes-per-second: 1Mi}, {prefix: "/*/nodes/", keys: 1}`)
+	for _, byRule := range []bool{false, true} {
+		s := harness.Start(t, file.options(harness.Memory, "--bcrypt-cost=4", fmt.Sprint("--quota-metrics-by-rule=", byRule)))
+		c, ctx := connect(t, s), t.Context()
+		harness.Must(t, errors.Join(errorOf(c.UserAdd(ctx, "root", "password")), errorOf(c.UserGrantRole(ctx, "root", "root"))))
+		for i := range 100 {
+			harness.Must(t, put(t, c, fmt.Sprint("/a/pods/takeover-plan/", i), 100))
+		}
+		harness.Must(t, s.AwaitLog(`"rules":["/*/nodes/"]`, harness.Timeout))
+		expectOutput(t, s, "inspect", "100 200 1.0 MiB 0 /a/pods/takeover-plan/")
+		harness.Must(t, errorOf(c.AuthEnable(ctx)))
+		if byRule {
+			awaitMetric(t, s, quotaSeries("used", "keys", "/*/{resource}/*/"), 100)
+		} else {
+			harness.Must(t, s.AwaitLog("--quota-metrics-by-rule to hide", harness.Timeout))
+		}
+		named := strings.Contains(harness.MustValue(s.Metrics())(t), "takeover-plan")
+		harness.Must(t, harness.Expect(named != byRule, "by rule: %t; the namespace is named: %t", byRule, named))
+	}
+}
+
 // The keys are counted anew while they change: for new rules, after a restart, and after a snapshot from the leader.
 func TestUsageStaysExact(t *testing.T) {
 	t.Parallel()

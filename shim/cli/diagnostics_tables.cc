@@ -81,11 +81,13 @@ std::string quota_table(const std::vector<model::QuotaUsage>& quotas) {
   FigureRows rows = {
       {"LIVE", "MAX LIVE", "KEYS", "MAX KEYS", "MAX WRITES/S", "REJECTED", "PREFIX"}};
   for (const model::QuotaUsage& usage : quotas) {
-    const auto& [bytes, keys, rate] = usage.limits;
+    const auto& [bytes, keys, put_rate, byte_rate] = usage.limits;
+    std::string rates = put_rate ? absl::StrCat(*put_rate) : "";
+    if (byte_rate)
+      absl::StrAppend(&rates, put_rate ? ", " : "", format_bytes(static_cast<int64_t>(*byte_rate)));
     rows.push_back({format_bytes(usage.bytes), bytes ? format_bytes(*bytes) : "-",
                     std::to_string(usage.keys), keys ? std::to_string(*keys) : "-",
-                    rate ? absl::StrCat(*rate) : "-", std::to_string(usage.rejected()),
-                    usage.prefix});
+                    rates.empty() ? "-" : rates, std::to_string(usage.rejected()), usage.prefix});
   }
   return figure_table("Quotas", std::move(rows));
 }

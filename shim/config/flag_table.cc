@@ -50,8 +50,7 @@ constexpr FlagSpec kFlags[] = {
     {"listen-client-http-urls", kUrls, "", "listen-client-http-urls", kBuilt, kMember,
      "URLs to listen on for HTTP requests only. If set, --listen-client-urls serves gRPC only."},
     {"listen-client-urls", kUrls, "http://localhost:2379", "listen-client-urls", kBuilt, kMember,
-     "URLs to listen on for client requests. Both 0.0.0.0 and [::] mean all IPv4 and IPv6 "
-     "addresses."},
+     "URLs to listen on for client requests. 0.0.0.0 and [::] mean all IPv4 and IPv6 addresses."},
     {"listen-peer-urls", kUrls, "http://localhost:2380", "listen-peer-urls", kBuilt, kMember,
      "URLs to listen on for peer traffic (native backend). A single-member cluster starts even if "
      "it cannot bind them."},
@@ -348,11 +347,12 @@ constexpr FlagSpec kFlags[] = {
      "that do not fit in memory. If empty, the SQLite file's directory or the data directory."},
     {"quota-config", kString, "", "quota-config", kBuilt, kKeelson,
      "YAML file with limits on the bytes, keys and write rate of key prefixes. It is reloaded."},
+    {"quota-metrics-by-rule", kBool, "false", "quota-metrics-by-rule", kBuilt, kKeelson,
+     "Label the quota metrics with the rules of --quota-config, so that they name no namespace."},
     {"fair-scheduling", kBool, "true", "fair-scheduling", kBuilt, kKeelson,
-     "Share an overloaded server evenly among its callers, and evaluate large lists off the "
-     "I/O threads."},
+     "Share an overloaded server evenly among its callers."},
     {"io-threads", kUint, "0", "io-threads", kBuilt, kKeelson,
-     "Number of network I/O threads. 0 means one per CPU core."},
+     "Number of network I/O threads. 0 means one per CPU core, if 128 files may be open for each."},
     {"upgrade-cluster-version", kBool, "false", "upgrade-cluster-version", kBuilt, kKeelson,
      "Raise cluster version 3.6 to 3.7 once all members support it, as etcd does. A rollback to "
      "etcd 3.6 then needs `etcdctl downgrade`."},

@@ -86,6 +86,7 @@ json quota_json(const model::QuotaUsage& usage) {
   if (limits.bytes) out["max_bytes"] = *limits.bytes;
   if (limits.keys) out["max_keys"] = *limits.keys;
   if (limits.writes_per_second) out["max_writes_per_second"] = *limits.writes_per_second;
+  if (limits.bytes_per_second) out["max_bytes_per_second"] = *limits.bytes_per_second;
   return out;
 }
 
@@ -94,7 +95,8 @@ model::QuotaUsage read_quota(const json& in) {
     return in.contains(name) ? std::optional(in[name].get<double>()) : std::nullopt;
   };
   return {in.at("prefix"),
-          {limit("max_bytes"), limit("max_keys"), limit("max_writes_per_second")},
+          {limit("max_bytes"), limit("max_keys"), limit("max_writes_per_second"),
+           limit("max_bytes_per_second")},
           in.at("bytes"),
           in.at("keys"),
           in.at("writes"),

@@ -16,7 +16,7 @@ class Operations {
   // Registers methods, metrics and event sinks. REQUIRES: the store has not started.
   explicit Operations(const Components& components)
       : quotas_(components.quotas),
-        state_(components.store.state_reader()),
+        store_(components.store),
         backups_(components),
         diagnostics_(components, backups_),
         console_(components, diagnostics_, backups_) {
@@ -32,7 +32,7 @@ class Operations {
   }
   // Once the store has recovered.
   void start() {
-    quotas_.start(state_);
+    quotas_.start(store_.state_reader(), store_.store());
     backups_.start();
     diagnostics_.start();
     console_.start();
@@ -47,7 +47,7 @@ class Operations {
 
  private:
   quota::Quotas& quotas_;
-  backends::StateReader& state_;
+  store::RunningStore& store_;
   Backups backups_;
   Diagnostics diagnostics_;
   Console console_;

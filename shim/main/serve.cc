@@ -330,7 +330,9 @@ absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lif
   KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<backends::Log> log,
                            make_log(startup, runtime, key_manager, connect));
   scheduler::Scheduler scheduler(scheduler_options(startup), runtime);
-  quota::Quotas quotas(startup.flags().text("quota-config"), runtime);
+  quota::Quotas quotas(
+      {startup.flags().text("quota-config"), startup.flags().boolean("quota-metrics-by-rule")},
+      runtime);
   auto store = store::make_store(
       wired_store_options(startup, runtime, {key_manager, peers.get(), authenticator, quotas}),
       {*log, runtime.clock, runtime.threads, runtime.logger, runtime.metrics});
@@ -346,9 +348,9 @@ absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lif
   sinks.add(hub);
   sinks.add(leader_sink);
   store->set_event_sink(&sinks);
-  rpc::ServiceContext context{
-      store->store(), store->cluster(), startup.config.limits, runtime.clock,
-      runtime.logger, runtime.metrics,  runtime.digests};
+  rpc::ServiceContext context{store->store(), store->cluster(), startup.config.limits,
+                              runtime.clock,  runtime.logger,   runtime.metrics,
+                              runtime.digests};
   context.authenticator = &authenticator;
   if (startup.flags().boolean("fair-scheduling")) context.scheduler = &scheduler;
   if (startup.flags().is_set("emulated-etcd-version"))

@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/base/check.h"
-#include "api/base/seconds.h"
 #include "shim/diagnostics/text.h"
 #include "shim/quota/kubernetes.h"
 
@@ -14,9 +13,6 @@ namespace keelson::quota {
 namespace {
 
 constexpr std::hash<std::string_view> kHash;
-// Members may spend the same token at once. The debt is repaid up to a second of the rate, or up to
-// this many puts. More would block this member for long after one without limits took a flood.
-constexpr double kMinDebt = 8;
 
 }  // namespace
 
@@ -39,116 +35,140 @@ bool Account::is_exempt(std::string_view key, int64_t bytes, bool creates) const
          is_api_server_key(key);
 }
 
-void Account::refill(base::MonotonicTime now) {
-  if (now <= refilled_) return;
-  tokens_ += limits_.writes_per_second.value_or(0) * base::seconds(now - refilled_);
-  refilled_ = now;
+void Counters::report(model::QuotaUsage& out) const {
+  out.writes = writes;
+  out.written_bytes = written_bytes;
+  out.rejected_bytes = rejected_bytes;
+  out.rejected_keys = rejected_keys;
+  out.rejected_rate = rejected_put_rate + rejected_byte_rate;
+  out.rejected_byte_rate = rejected_byte_rate;
 }
 
-void Account::apply(std::string_view key, int64_t old_bytes, int64_t bytes,
-                    base::MonotonicTime now) {
-  resize(key, old_bytes, bytes);
-  if (bytes_ <= limits_.bytes.value_or(bytes_)) {
+void Account::increment(int64_t Counters::*counter, int64_t amount) {
+  counters_.*counter += amount;
+  totals_.*counter += amount;
+}
+
+void Account::track_headroom(std::string_view key, int64_t old_bytes, int64_t bytes) {
+  if (!over_bytes() && keys_ <= max_keys_.value_or(keys_)) {
+    bootstrap_bytes_ = 0;
+  } else if ((old_bytes == 0 || bytes == 0) && is_bootstrap_key(key)) {
+    const int64_t size = std::max({old_bytes, bytes, kMinBootstrapObjectBytes});
+    bootstrap_bytes_ = std::max<int64_t>(bootstrap_bytes_ + (bytes == 0 ? -size : size), 0);
+  }
+  if (!over_bytes()) {
     if (!grown_from_.empty()) grown_from_ = {};
   } else if (bytes == 0) {
     grown_from_.erase(kHash(key));
   } else if (old_bytes > 0 && bytes > old_bytes) {
     // A larger step was admitted while there was room, and must not prevent the key's deletion.
-    grown_from_.try_emplace(kHash(key), std::max(old_bytes, bytes - kHeadroom));
+    const int64_t headroom = is_bootstrap_key(key) ? kLargeHeadroom : model::kQuotaHeadroom;
+    grown_from_.try_emplace(kHash(key), std::max(old_bytes, bytes - headroom));
   }
+}
+
+void Account::apply(std::string_view key, int64_t old_bytes, int64_t bytes, RateCost cost,
+                    base::MonotonicTime now) {
+  resize(key, old_bytes, bytes);
+  track_headroom(key, old_bytes, bytes);
   if (bytes == 0) return;
-  ++counters_.writes;
+  increment(&Counters::writes);
+  increment(&Counters::written_bytes, bytes);
   unreserved_.puts = std::max<int64_t>(unreserved_.puts - 1, 0);
   unreserved_.bytes = unreserved_.puts == 0 ? 0 : std::max<int64_t>(unreserved_.bytes - bytes, 0);
-  if (!limits_.writes_per_second || is_exempt(key, bytes, old_bytes == 0)) return;
-  if (prepaid_ > 0) {
-    --prepaid_;
-    return;
-  }
-  refill(now);
-  tokens_ = std::max(tokens_ - 1, -std::max(*limits_.writes_per_second, kMinDebt));
+  if (is_exempt(key, bytes, old_bytes == 0)) return;
+  put_tokens_.apply(cost.puts, now);
+  byte_tokens_.apply(cost.bytes, now);
 }
 
-bool Account::has_ample_room(int64_t bytes, base::MonotonicTime now) {
+bool Account::has_ample_room(int64_t bytes, RateCost cost, base::MonotonicTime now) {
   constexpr int64_t kMargin = 64;
   const int64_t puts = (unreserved_.puts + 1) * kMargin;
-  if (limits_.keys && keys_ + pending_.keys + puts > *limits_.keys) return false;
-  if (limits_.bytes &&
-      bytes_ + pending_.bytes + (unreserved_.bytes + bytes) * kMargin > *limits_.bytes)
+  if (max_keys_ && keys_ + pending_.keys + puts > *max_keys_) return false;
+  if (max_bytes_ && bytes_ + pending_.bytes + (unreserved_.bytes + bytes) * kMargin > *max_bytes_)
     return false;
-  return !limits_.writes_per_second || static_cast<double>(puts) <= spendable_tokens(now);
+  return (cost.puts == 0 || static_cast<double>(puts) <= put_tokens_.spendable(now)) &&
+         (cost.bytes == 0 || byte_tokens_.spendable(now) > 0);
 }
 
-void Account::admit_unreserved(int64_t bytes) {
+void Account::admit_unreserved(int64_t bytes, RateCost cost) {
   unreserved_.bytes += bytes;
   ++unreserved_.puts;
-  prepay(1);
+  prepay(cost);
 }
 
-double Account::spendable_tokens(base::MonotonicTime now) {
-  refill(now);
-  return tokens_ = std::min(tokens_, limits_.burst);
-}
-
-void Account::prepay(int64_t puts) {
+void Account::prepay(RateCost cost) {
   admitted_any_ = true;
-  prepaid_ += puts;
-  tokens_ -= static_cast<double>(puts);
+  put_tokens_.prepay(cost.puts);
+  byte_tokens_.prepay(cost.bytes);
 }
 
-void Account::add(const model::PlannedPut& put, Charge& charge) const {
-  if (is_exempt(put.key, put.bytes, put.old_bytes == 0)) return;
+void Account::add(const model::PlannedPut& put, RateCost cost, Charge& charge) const {
+  const bool creates = put.old_bytes == 0;
+  if (is_exempt(put.key, put.bytes, creates)) return;
   ++charge.puts;
+  charge.cost.add(cost);
   if (put.bytes <= put.old_bytes) return;
   charge.bytes += put.bytes - put.old_bytes;
-  if (put.old_bytes == 0) {
+  if (creates) {
+    const bool admitted_anyway = put.bytes <= kLargeHeadroom &&
+                                 bootstrap_bytes_ + pending_.bytes < kMaxBootstrapBytes &&
+                                 is_bootstrap_key(put.key);
     ++charge.keys;
-    charge.beyond_headroom = true;
+    if (!admitted_anyway) charge.needs_keys = charge.needs_bytes = true;
+    return;
   }
   // The rest reads the value, so it is skipped while there is room.
-  if (charge.beyond_headroom || !limits_.bytes) return;
-  if (bytes_ + pending_.bytes + charge.bytes <= *limits_.bytes) return;
+  if (charge.needs_bytes || !max_bytes_) return;
+  if (bytes_ + pending_.bytes + charge.bytes <= *max_bytes_) return;
   const auto grown = grown_from_.find(kHash(put.key));
   const int64_t growth = put.bytes - (grown == grown_from_.end() ? put.old_bytes : grown->second);
-  charge.beyond_headroom =
-      growth > kHeadroom && (growth > kTerminatingHeadroom || !is_terminating(put.value));
+  charge.needs_bytes =
+      growth > model::kQuotaHeadroom &&
+      (growth > kLargeHeadroom || !(is_bootstrap_key(put.key) || is_terminating(put.value)));
 }
 
 absl::Status Account::check(std::string_view prefix, const Charge& charge,
                             base::MonotonicTime now) {
   using diagnostics::format_bytes;
-  const auto reject = [&](int64_t& counter, const auto&... reason) {
-    ++counter;
-    counters_.last_rejection = now;
+  const auto reject = [&](int64_t Counters::*counter, const auto&... reason) {
+    increment(counter);
+    last_rejection_ = now;
     return absl::ResourceExhaustedError(
         absl::StrCat("keelson: quota exceeded for prefix ", display_name(prefix), ": ", reason...));
   };
   const int64_t keys = keys_ + pending_.keys, bytes = bytes_ + pending_.bytes;
-  if (charge.keys > 0 && limits_.keys && keys + charge.keys > *limits_.keys) {
-    return reject(counters_.rejected_keys, keys, " of ", *limits_.keys,
+  if (charge.needs_keys && max_keys_ && keys + charge.keys > *max_keys_) {
+    return reject(&Counters::rejected_keys, keys, " of ", *max_keys_,
                   " keys are in use, and the request adds ", charge.keys);
   }
-  if (charge.beyond_headroom && limits_.bytes && bytes + charge.bytes > *limits_.bytes) {
-    return reject(counters_.rejected_bytes, format_bytes(bytes), " of ",
-                  format_bytes(*limits_.bytes), " are in use, and the request adds ",
-                  format_bytes(charge.bytes));
+  if (charge.needs_bytes && max_bytes_ && bytes + charge.bytes > *max_bytes_) {
+    return reject(&Counters::rejected_bytes, format_bytes(bytes), " of ", format_bytes(*max_bytes_),
+                  " are in use, and the request adds ", format_bytes(charge.bytes));
   }
-  if (charge.puts == 0 || !limits_.writes_per_second) return absl::OkStatus();
-  const auto puts = static_cast<double>(charge.puts);
-  if (puts <= spendable_tokens(now)) return absl::OkStatus();
-  if (puts > limits_.burst) {
-    return reject(counters_.rejected_rate, "the request has ", charge.puts,
-                  " puts, but the burst is ", limits_.burst);
+  // Any token admits a write of any size, so that small ones cannot starve it.
+  // Clients that retry look for " writes per second" in both messages.
+  if (charge.cost.bytes > 0 && byte_tokens_.spendable(now) <= 0) {
+    return reject(&Counters::rejected_byte_rate, "more than ",
+                  format_bytes(static_cast<int64_t>(*byte_tokens_.rate().per_second)),
+                  " of writes per second");
   }
-  return reject(counters_.rejected_rate, "more than ", *limits_.writes_per_second,
-                " writes per second");
+  const auto puts = static_cast<double>(charge.cost.puts);
+  if (puts == 0 || puts <= put_tokens_.spendable(now)) return absl::OkStatus();
+  const Rate& rate = put_tokens_.rate();
+  if (puts > rate.burst) {
+    return reject(&Counters::rejected_put_rate, "the request has ", charge.cost.puts,
+                  " puts, but the burst is ", rate.burst);
+  }
+  return reject(&Counters::rejected_put_rate, "more than ", *rate.per_second, " writes per second");
 }
 
 void Account::reserve(const Charge& charge) {
   pending_.bytes += charge.bytes;
   pending_.keys += charge.keys;
   pending_.puts += charge.puts;
-  prepay(charge.puts);
+  pending_.cost.add(charge.cost);
+  prepay(charge.cost);
 }
 
 // A put whose comparison failed gets no refund, since it has gone through the log too.
@@ -157,41 +177,39 @@ void Account::release(const Charge& charge) {
   pending_.bytes -= charge.bytes;
   pending_.keys -= charge.keys;
   pending_.puts -= charge.puts;
-  prepaid_ = std::min(prepaid_, pending_.puts + unreserved_.puts);
+  pending_.cost.add(charge.cost, -1);
+  put_tokens_.limit_prepaid(pending_.cost.puts + unreserved_.puts);
+  byte_tokens_.limit_prepaid(pending_.cost.bytes + unreserved_.bytes);
 }
 
 void Account::inherit(Account& old) {
   counters_ = old.counters_;
-  const bool same_rate = limits_.writes_per_second == old.limits_.writes_per_second &&
-                         limits_.burst == old.limits_.burst;
-  if (same_rate) {
-    tokens_ = old.tokens_;
-    refilled_ = old.refilled_;
-  }
-  if (!same_rate || limits_.bytes != old.limits_.bytes || limits_.keys != old.limits_.keys)
-    counters_.last_rejection.reset();
+  const bool same_put_rate = put_tokens_.inherit(old.put_tokens_);
+  const bool same_byte_rate = byte_tokens_.inherit(old.byte_tokens_);
+  if (same_put_rate && same_byte_rate && max_bytes_ == old.max_bytes_ && max_keys_ == old.max_keys_)
+    last_rejection_ = old.last_rejection_;
   grown_from_ = std::exchange(old.grown_from_, {});
+  bootstrap_bytes_ = old.bootstrap_bytes_;
 }
 
 bool Account::rejecting(base::MonotonicTime now) const {
-  return counters_.last_rejection && now - *counters_.last_rejection < std::chrono::minutes(1);
+  return last_rejection_ && now - *last_rejection_ < std::chrono::minutes(1);
 }
 
 bool Account::idle(base::MonotonicTime now) {
-  refill(now);
-  return keys_ == 0 && pending_.puts == 0 && tokens_ >= limits_.burst && !rejecting(now);
+  return keys_ == 0 && pending_.puts == 0 && put_tokens_.full(now) && byte_tokens_.full(now) &&
+         !rejecting(now);
 }
 
 model::QuotaUsage Account::usage(base::MonotonicTime now) const {
-  return {.prefix = {},
-          .limits = {limits_.bytes, limits_.keys, limits_.writes_per_second},
-          .bytes = bytes_,
-          .keys = keys_,
-          .writes = counters_.writes,
-          .rejected_bytes = counters_.rejected_bytes,
-          .rejected_keys = counters_.rejected_keys,
-          .rejected_rate = counters_.rejected_rate,
-          .rejecting = rejecting(now)};
+  model::QuotaUsage out{.prefix = {},
+                        .limits = {max_bytes_, max_keys_, put_tokens_.rate().per_second,
+                                   byte_tokens_.rate().per_second},
+                        .bytes = bytes_,
+                        .keys = keys_,
+                        .rejecting = rejecting(now)};
+  counters_.report(out);
+  return out;
 }
 
 }  // namespace keelson::quota

@@ -1,7 +1,9 @@
 #include "shim/quota/kubernetes.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <cstring>
+#include <utility>
 
 #include "api/base/wire.h"
 #include "shim/diagnostics/key_group.h"
@@ -28,6 +30,36 @@ bool is_api_server_key(std::string_view key) {
   // A namespace may have such a name too.
   return (directory.ends_with("/masterleases/") || directory.ends_with("/peerserverleases/")) &&
          diagnostics::split_key(key).name_space.empty();
+}
+
+bool is_bootstrap_key(std::string_view key) {
+  // The directory of the resource, and the start of what follows it.
+  static constexpr std::pair<std::string_view, std::string_view> kKeys[] = {
+      {"/clusterroles/", "system:"},
+      {"/clusterroles/", "admin"},
+      {"/clusterroles/", "cluster-admin"},
+      {"/clusterroles/", "edit"},
+      {"/clusterroles/", "view"},
+      {"/clusterrolebindings/", "system:"},
+      {"/clusterrolebindings/", "cluster-admin"},
+      {"/roles/", "kube-"},
+      {"/rolebindings/", "kube-"},
+      {"/serviceaccounts/", "kube-system/"},
+      {"/configmaps/", "kube-system/extension-apiserver-"},
+      {"/configmaps/", "kube-system/kube-apiserver-"},
+      {"/namespaces/", "kube-"},
+      {"/priorityclasses/", "system-"},
+      {"/flowschemas/", ""},
+      {"/prioritylevelconfigurations/", ""},
+      {"/apiregistration.k8s.io/apiservices/", ""},
+      {"/servicecidrs/", "kubernetes"},
+      {"/ipaddresses/", ""},
+      {"/ranges/", ""},
+  };
+  const std::string_view resource = diagnostics::split_key(key).resource;
+  return std::ranges::any_of(kKeys, [&](const auto& each) {
+    return resource.ends_with(each.first) && key.substr(resource.size()).starts_with(each.second);
+  });
 }
 
 bool is_terminating(std::string_view value) {

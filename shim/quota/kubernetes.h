@@ -9,6 +9,10 @@ namespace keelson::quota {
 // and the leases by which it announces its address and identity.
 bool is_api_server_key(std::string_view key);
 
+// Whether it may be that of an object which kube-apiserver or the controller manager creates at its
+// start, and exits without. A new release has more of them.
+bool is_bootstrap_key(std::string_view key);
+
 // Whether the value is an object with a deletionTimestamp, in Protobuf, JSON or CBOR. False if
 // kube-apiserver has encrypted it. May be true for an object that only mentions that field.
 bool is_terminating(std::string_view value);

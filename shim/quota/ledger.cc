@@ -22,6 +22,17 @@ struct ByUrgency {
   }
 };
 
+// Keeps the usage with its own limit, since alerts divide the two.
+void keep_fuller(int64_t& used, std::optional<int64_t>& limit, int64_t other_used,
+                 std::optional<int64_t> other_limit) {
+  const auto rank = [](int64_t amount, std::optional<int64_t> of) {
+    return std::pair(of ? static_cast<double>(amount) / static_cast<double>(*of) : -1, amount);
+  };
+  if (rank(other_used, other_limit) <= rank(used, limit)) return;
+  used = other_used;
+  limit = other_limit;
+}
+
 }  // namespace
 
 // An account with a pending put is not idle, so the entries stay valid.
@@ -46,7 +57,8 @@ class Ledger::Charges final : public model::PrefixQuotas::Reservation {
 Ledger::Entry& Ledger::entry_of(std::string_view prefix) {
   const auto at = accounts_.lower_bound(prefix);
   if (at != accounts_.end() && at->first == prefix) return *at;
-  return *accounts_.emplace_hint(at, prefix, rules_.limits_of(prefix));
+  return *accounts_.try_emplace(at, std::string(prefix), rules_.limits_of(prefix),
+                                totals_[rules_.rules_of(prefix).at(0)]);
 }
 
 void Ledger::count(std::string_view key, int64_t bytes) {
@@ -62,22 +74,28 @@ void Ledger::apply(std::span<const model::RevisionEvents> batch, base::Monotonic
     for (const model::Event& event : revision.events) {
       const std::string_view key = event.record->key();
       const auto [old_bytes, bytes] = diagnostics::size_change(event);
-      for (const std::string_view prefix : rules_.prefixes_of(key))
-        entry_of(prefix).second.apply(key, old_bytes, bytes, now);
+      RateCost cost{1, bytes};
+      for (const std::string_view prefix : rules_.prefixes_of(key)) {
+        Account& account = entry_of(prefix).second;
+        account.apply(key, old_bytes, bytes, cost, now);
+        cost = account.pass_on(cost);
+      }
     }
   }
 }
 
 bool Ledger::try_admit(std::string_view key, int64_t bytes, base::MonotonicTime now) {
   if (is_api_server_key(key)) return false;
-  absl::InlinedVector<Account*, 4> accounts;
+  absl::InlinedVector<std::pair<Account*, RateCost>, 4> accounts;
+  RateCost cost{1, bytes};
   const base::Lock lock(mutex_);
   for (const std::string_view prefix : rules_.prefixes_of(key)) {
     const auto at = accounts_.find(prefix);
-    if (at == accounts_.end() || !at->second.has_ample_room(bytes, now)) return false;
-    accounts.push_back(&at->second);
+    if (at == accounts_.end() || !at->second.has_ample_room(bytes, cost, now)) return false;
+    accounts.emplace_back(&at->second, cost);
+    cost = at->second.pass_on(cost);
   }
-  for (Account* account : accounts) account->admit_unreserved(bytes);
+  for (const auto& [account, its_cost] : accounts) account->admit_unreserved(bytes, its_cost);
   return true;
 }
 
@@ -85,11 +103,13 @@ Ledger::Admission Ledger::admit(std::span<const model::PlannedPut> puts, base::M
   Charges::List charges;
   base::Lock lock(mutex_);
   for (const model::PlannedPut& put : puts) {
+    RateCost cost{1, put.bytes};
     for (const std::string_view prefix : rules_.prefixes_of(put.key)) {
       Entry& entry = entry_of(prefix);
       auto* charge = std::ranges::find(charges, &entry, &Charges::List::value_type::first);
       if (charge == charges.end()) charge = &charges.emplace_back(&entry, Charge());
-      entry.second.add(put, charge->second);
+      entry.second.add(put, cost, charge->second);
+      cost = entry.second.pass_on(cost);
     }
   }
   if (charges.empty()) return nullptr;
@@ -148,6 +168,42 @@ model::QuotaStatus Ledger::status(size_t max_prefixes, base::MonotonicTime now) 
   for (model::QuotaUsage& usage : out.usage) usage.prefix = display_name(usage.prefix);
   for (size_t rule = 0; rule < used.size(); ++rule) {
     if (!used[rule]) out.unused_rules.push_back(display_name(rules_.all()[rule].pattern));
+  }
+  return out;
+}
+
+std::vector<model::QuotaUsage> Ledger::usage_of(std::string_view key, base::MonotonicTime now) {
+  std::vector<model::QuotaUsage> out;
+  const base::Lock lock(mutex_);
+  for (const std::string_view prefix : rules_.prefixes_of(key)) {
+    const Limits limits = rules_.limits_of(prefix);
+    const auto at = accounts_.find(prefix);
+    out.push_back(at != accounts_.end()
+                      ? at->second.usage(now)
+                      : model::QuotaUsage{.prefix = {}, .limits = {limits.bytes, limits.keys, {}}});
+    out.back().prefix = prefix;
+  }
+  return out;
+}
+
+std::vector<model::QuotaUsage> Ledger::usage_by_rule(base::MonotonicTime now) {
+  std::vector<model::QuotaUsage> out(rules_.all().size());
+  const auto lower = [](auto& limit, const auto& other) {
+    if (other && (!limit || *other < *limit)) limit = other;
+  };
+  filter([&](const std::string& prefix, const Account& account) {
+    const model::QuotaUsage usage = account.usage(now);
+    model::QuotaUsage& rule = out[rules_.rules_of(prefix).at(0)];
+    keep_fuller(rule.bytes, rule.limits.bytes, usage.bytes, usage.limits.bytes);
+    keep_fuller(rule.keys, rule.limits.keys, usage.keys, usage.limits.keys);
+    lower(rule.limits.writes_per_second, usage.limits.writes_per_second);
+    lower(rule.limits.bytes_per_second, usage.limits.bytes_per_second);
+    return true;
+  });
+  for (size_t i = 0; i < out.size(); ++i) {
+    out[i].prefix = display_name(rules_.all()[i].pattern);
+    const base::Lock lock(mutex_);
+    totals_[i].report(out[i]);
   }
   return out;
 }

@@ -54,14 +54,17 @@ absl::Status read_field(const YAML::Node& key, const std::string& text, Rule& ru
   std::optional<double> whole, decimal;
   if (uint64_t parsed = 0; absl::SimpleAtoi(text, &parsed)) whole = parsed;
   if (double parsed = 0; absl::SimpleAtod(text, &parsed) && parsed > 0) decimal = parsed;
-  if (name == "bytes")
-    return set(rule.bytes, base::parse_size(text), "a size above 0 such as 512Mi, or unlimited");
+  if (name == "bytes" || name == "bytes-per-second") {
+    return set(name == "bytes" ? rule.bytes : rule.bytes_per_second, base::parse_size(text),
+               "a size above 0 such as 2Mi, or unlimited");
+  }
   if (name == "keys") return set(rule.keys, whole, "a whole number above 0, or unlimited");
   if (name == "writes-per-second")
     return set(rule.writes_per_second, decimal, "a number above 0, or unlimited");
   if (name == "burst") return set(rule.burst, whole, "a whole number above 0");
   return invalid(key.Mark(), "unknown field \"" + name +
-                                 "\"; expected prefix, bytes, keys, writes-per-second or burst");
+                                 "\"; expected prefix, bytes, keys, writes-per-second, burst or "
+                                 "bytes-per-second");
 }
 
 absl::StatusOr<Rule> read_rule(const YAML::Node& node) {
@@ -78,8 +81,10 @@ absl::StatusOr<Rule> read_rule(const YAML::Node& node) {
   if (rule.pattern.empty()) return invalid(node.Mark(), "the rule has no prefix");
   if (rule.burst && rule.writes_per_second.value_or(kUnlimited) == kUnlimited)
     return invalid(node.Mark(), "burst needs a number for writes-per-second in the same rule");
-  if (!rule.bytes && !rule.keys && !rule.writes_per_second)
-    return invalid(node.Mark(), "the rule sets none of bytes, keys and writes-per-second");
+  if (!rule.bytes && !rule.keys && !rule.writes_per_second && !rule.bytes_per_second) {
+    return invalid(node.Mark(),
+                   "the rule sets none of bytes, keys, writes-per-second and bytes-per-second");
+  }
   return rule;
 }
 

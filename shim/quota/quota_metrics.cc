@@ -3,6 +3,7 @@
 #include <array>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "api/base/mutex.h"
@@ -10,29 +11,26 @@
 namespace keelson::quota {
 namespace {
 
-// A pattern lets clients create prefixes, but they must not be able to create series without end.
-constexpr size_t kMaxPrefixes = 256;
-
 // Shares one walk over the accounts between the families of a scrape, and between frequent scrapes
 // if the walk takes long.
 class StatusCache {
  public:
-  StatusCache(const model::PrefixQuotas& quotas, const base::Clock& clock)
-      : quotas_(quotas), clock_(clock) {}
+  StatusCache(std::function<model::QuotaStatus()> read, const base::Clock& clock)
+      : read_(std::move(read)), clock_(clock) {}
 
   model::QuotaStatus get() {
     constexpr int kLifetimeInWalks = 100;
     const base::Lock lock(mutex_);
     const base::MonotonicTime now = clock_.now();
-    if (status_.prefixes <= kMaxPrefixes || now >= expires_) {
-      status_ = quotas_.status(kMaxPrefixes);
+    if (status_.prefixes <= kMaxPrefixesWithMetrics || now >= expires_) {
+      status_ = read_();
       expires_ = now + (clock_.now() - now) * kLifetimeInWalks;
     }
     return status_;
   }
 
  private:
-  const model::PrefixQuotas& quotas_;
+  const std::function<model::QuotaStatus()> read_;
   const base::Clock& clock_;
   base::Mutex mutex_;
   model::QuotaStatus status_ ABSL_GUARDED_BY(mutex_);
@@ -40,14 +38,15 @@ class StatusCache {
 };
 
 // The values of the label "limit". The last stands for no label.
-constexpr std::array<const char*, 4> kLimitNames = {"bytes", "keys", "writes-per-second", nullptr};
+constexpr std::array<const char*, 5> kLimitNames = {"bytes", "keys", "writes-per-second",
+                                                    "bytes-per-second", nullptr};
 using ByLimit = std::array<std::optional<double>, kLimitNames.size()>;
 
 }  // namespace
 
-void add_quota_metrics(const model::PrefixQuotas& quotas, const base::Runtime& runtime) {
+void add_quota_metrics(std::function<model::QuotaStatus()> status, const base::Runtime& runtime) {
   using Usage = const model::QuotaUsage&;
-  const auto cache = std::make_shared<StatusCache>(quotas, runtime.clock);
+  const auto cache = std::make_shared<StatusCache>(std::move(status), runtime.clock);
   const auto family = [&](const char* name, const char* help, ByLimit (*read)(Usage)) {
     runtime.metrics.computed_family(name, help, [cache, read] {
       std::vector<base::Sample> out;
@@ -62,18 +61,24 @@ void add_quota_metrics(const model::PrefixQuotas& quotas, const base::Runtime& r
     });
   };
   family("keelson_quota_limit", "The limits of each prefix with a quota.", [](Usage usage) {
-    return ByLimit{usage.limits.bytes, usage.limits.keys, usage.limits.writes_per_second};
+    return ByLimit{usage.limits.bytes, usage.limits.keys, usage.limits.writes_per_second,
+                   usage.limits.bytes_per_second};
   });
   family("keelson_quota_used", "Live bytes and keys of each prefix with a quota.", [](Usage usage) {
     return ByLimit{usage.bytes, usage.keys};
   });
   family("keelson_quota_writes_total", "Puts that the cluster has applied below the prefix.",
          [](Usage usage) {
-           return ByLimit{{{}, {}, {}, usage.writes}};
+           return ByLimit{{{}, {}, {}, {}, usage.writes}};
+         });
+  family("keelson_quota_written_bytes_total", "Bytes that the cluster has put below the prefix.",
+         [](Usage usage) {
+           return ByLimit{{{}, {}, {}, {}, usage.written_bytes}};
          });
   family("keelson_quota_rejected_total", "Requests that this member rejected for a prefix quota.",
          [](Usage usage) {
-           return ByLimit{usage.rejected_bytes, usage.rejected_keys, usage.rejected_rate};
+           return ByLimit{usage.rejected_bytes, usage.rejected_keys,
+                          usage.rejected_rate - usage.rejected_byte_rate, usage.rejected_byte_rate};
          });
   runtime.metrics.computed("keelson_quota_config_rejected",
                            "1 while the quota file is invalid and earlier limits apply.", false,

@@ -1,5 +1,6 @@
 #include "shim/quota/quotas.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "api/base/status.h"
@@ -28,14 +29,22 @@ absl::StatusOr<std::string> read_text(base::FileSystem& files, const std::string
 
 }  // namespace
 
-Quotas::Quotas(std::string file, const base::Runtime& runtime)
-    : file_(std::move(file)), runtime_(runtime), ledger_(std::make_shared<Ledger>(rules_)) {}
+Quotas::Quotas(Options options, const base::Runtime& runtime)
+    : file_(std::move(options.file)),
+      metrics_by_rule_(options.metrics_by_rule),
+      runtime_(runtime),
+      ledger_(std::make_shared<Ledger>(rules_)) {}
 
 absl::Status Quotas::load() {
   if (!enabled()) return absl::OkStatus();
   KEELSON_RETURN_IF_ERROR(
       base::with_context("--quota-config " + file_, use(read_text(runtime_.files, file_))));
-  add_quota_metrics(*this, runtime_);
+  const auto for_metrics = [this] {
+    model::QuotaStatus out = status(metrics_by_rule_ ? 0 : kMaxPrefixesWithMetrics);
+    if (metrics_by_rule_) out.usage = ledger()->usage_by_rule(runtime_.clock.now());
+    return out;
+  };
+  add_quota_metrics(for_metrics, runtime_);
   return absl::OkStatus();
 }
 
@@ -43,15 +52,17 @@ absl::Status Quotas::use(const absl::StatusOr<std::string>& text) {
   used_text_ = text;
   KEELSON_RETURN_IF_ERROR(text.status());
   KEELSON_ASSIGN_OR_RETURN(rules_, parse_quota_file(*text));
+  warned_of_unused_ = warned_of_labels_ = false;
   const base::Lock lock(mutex_);
   stale_ = true;
   return absl::OkStatus();
 }
 
-void Quotas::start(backends::StateReader& state) {
+void Quotas::start(backends::StateReader& state, model::Store& store) {
   if (!enabled()) return;
   count_if_stale(state);
-  thread_ = runtime_.threads.start("quotas", [this, &state] { run(state); });
+  warn_about_rules(store);
+  thread_ = runtime_.threads.start("quotas", [this, &state, &store] { run(state, store); });
 }
 
 void Quotas::stop() {
@@ -59,12 +70,36 @@ void Quotas::stop() {
   thread_.reset();
 }
 
-void Quotas::run(backends::StateReader& state) {
+void Quotas::run(backends::StateReader& state, model::Store& store) {
   for (uint64_t polls = 1; waiter_.sleep(kPollInterval); ++polls) {
     reload();
     count_if_stale(state);
+    warn_about_rules(store);
     if (polls % kPollsPerCleanup == 0) ledger()->remove_idle_accounts(runtime_.clock.now());
   }
+}
+
+// Once for each version of the file. Authentication may be enabled later, and a new store is empty.
+void Quotas::warn_about_rules(model::Store& store) {
+  constexpr int64_t kMinKeysToJudge = 100;  // a new Kubernetes cluster has more
+  const auto names_directories = [](const Rule& rule) {
+    return rule.pattern.find(kAnyDirectory) != std::string::npos;
+  };
+  if (!metrics_by_rule_ && store.auth_required() && !std::exchange(warned_of_labels_, true) &&
+      std::ranges::any_of(rules_.all(), names_directories)) {
+    KEELSON_LOG(runtime_.logger, kWarn,
+                "/metrics needs no login, and names each namespace that a quota with */ matches; "
+                "set --quota-metrics-by-rule to hide them",
+                {"file", file_});
+  }
+  if (const base::Lock lock(mutex_); stale_) return;
+  if (warned_of_unused_ || store.status().keys < kMinKeysToJudge) return;
+  warned_of_unused_ = true;
+  const std::vector<std::string> unused = status(0).unused_rules;
+  if (unused.empty()) return;
+  KEELSON_LOG(runtime_.logger, kWarn,
+              "these quota rules match no key; compare them with the output of keelson inspect",
+              {"file", file_}, {"rules", unused});
 }
 
 void Quotas::reload() {
@@ -127,6 +162,10 @@ model::QuotaStatus Quotas::status(size_t max_prefixes) const {
   const base::Lock lock(mutex_);
   out.error = error_;
   return out;
+}
+
+std::vector<model::QuotaUsage> Quotas::usage_of(std::string_view key) const {
+  return ledger()->usage_of(key, runtime_.clock.now());
 }
 
 void Quotas::on_events(std::span<const model::RevisionEvents> batch, Revision published) {

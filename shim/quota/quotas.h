@@ -15,6 +15,7 @@
 #include "api/base/waiter.h"
 #include "api/model/event_sink.h"
 #include "api/model/prefix_quotas.h"
+#include "api/model/store.h"
 #include "backends/contract/state_reader.h"
 #include "shim/quota/ledger.h"
 
@@ -24,8 +25,11 @@ namespace keelson::quota {
 // store's start.
 class Quotas final : public model::PrefixQuotas, public model::EventSink {
  public:
-  // Without a file, it limits nothing and starts no thread.
-  Quotas(std::string file, const base::Runtime& runtime);
+  struct Options {
+    std::string file;  // without one, it limits nothing and starts no thread
+    bool metrics_by_rule = false;
+  };
+  Quotas(Options options, const base::Runtime& runtime);
   ~Quotas() override { stop(); }
 
   bool enabled() const { return !file_.empty(); }
@@ -34,12 +38,13 @@ class Quotas final : public model::PrefixQuotas, public model::EventSink {
   absl::Status load();
   // Counts the keys, so that the first write is checked. REQUIRES: load() has succeeded, and the
   // store has started and runs until stop().
-  void start(backends::StateReader& state);
+  void start(backends::StateReader& state, model::Store& store);
   void stop();  // idempotent
 
   bool try_admit(std::string_view key, int64_t bytes) override;
   Ledger::Admission admit(std::span<const model::PlannedPut> puts) override;
   model::QuotaStatus status(size_t max_prefixes) const override;
+  std::vector<model::QuotaUsage> usage_of(std::string_view key) const override;
 
   void on_events(std::span<const model::RevisionEvents> batch, Revision published) override;
   void on_compacted(Revision) override {}
@@ -47,17 +52,20 @@ class Quotas final : public model::PrefixQuotas, public model::EventSink {
   void on_leader(bool) override {}
 
  private:
-  void run(backends::StateReader& state);
+  void run(backends::StateReader& state, model::Store& store);
+  void warn_about_rules(model::Store& store);
   void reload();
   absl::Status use(const absl::StatusOr<std::string>& text);
   void count_if_stale(backends::StateReader& state);
   std::shared_ptr<Ledger> ledger() const;
 
   const std::string file_;
+  const bool metrics_by_rule_;
   const base::Runtime& runtime_;
   // Owned by the thread, once that runs.
   absl::StatusOr<std::string> used_text_, last_text_;
   Rules rules_{{}};
+  bool warned_of_unused_ = false, warned_of_labels_ = false;  // for these rules
 
   alignas(64) mutable base::Mutex mutex_;  // in one cache line with the pointer that puts read
   std::shared_ptr<Ledger> ledger_ ABSL_GUARDED_BY(mutex_);    // never null

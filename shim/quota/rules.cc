@@ -1,6 +1,7 @@
 #include "shim/quota/rules.h"
 
 #include <algorithm>
+#include <functional>
 #include <span>
 #include <utility>
 
@@ -77,6 +78,7 @@ Rules::Prefixes Rules::prefixes_of(std::string_view key) const {
     const std::string_view prefix = key.substr(0, head + rest);
     if (rest > 0 && std::ranges::count(out, prefix) == 0) out.push_back(prefix);
   }
+  std::ranges::sort(out, std::greater(), &std::string_view::size);
   return out;
 }
 
@@ -99,18 +101,19 @@ Limits Rules::limits_of(std::string_view prefix) const {
     }
     return std::nullopt;
   };
-  Limits out;
-  out.bytes = first(&Rule::bytes);
-  out.keys = first(&Rule::keys);
   // A burst belongs to the rate of its own rule.
-  for (const size_t i : matching) {
-    const std::optional<double> rate = rules_[i].writes_per_second;
-    if (!rate) continue;
-    if (rate != kUnlimited) out.writes_per_second = rate;
-    out.burst = rules_[i].burst.value_or(std::max(*rate * kDefaultBurstSeconds, 1.0));
-    break;
-  }
-  return out;
+  const auto rate = [&](std::optional<double> Rule::*field) -> Rate {
+    for (const size_t i : matching) {
+      const std::optional<double> limit = rules_[i].*field;
+      if (!limit) continue;
+      if (limit == kUnlimited) return {std::nullopt, 0, true};
+      const auto burst = field == &Rule::writes_per_second ? rules_[i].burst : std::nullopt;
+      return {limit, burst.value_or(std::max(*limit * kDefaultBurstSeconds, 1.0))};
+    }
+    return {};
+  };
+  return {first(&Rule::bytes), first(&Rule::keys), rate(&Rule::writes_per_second),
+          rate(&Rule::bytes_per_second)};
 }
 
 }  // namespace keelson::quota

@@ -22,11 +22,21 @@ inline constexpr double kUnlimited = std::numeric_limits<double>::infinity();
 // An absent limit is left to less specific rules.
 struct Rule {
   std::string pattern;
-  std::optional<double> bytes, keys, writes_per_second, burst;
+  std::optional<double> bytes, keys, writes_per_second, burst, bytes_per_second;
 };
 
-struct Limits : model::QuotaLimits {
-  double burst = 0;  // puts that may come at once; only with a rate
+// A limit on puts or bytes.
+struct Rate {
+  std::optional<double> per_second;
+  double burst = 0;  // what may come at once
+  // A rule calls it unlimited, so these writes do not count toward that rate of a shorter prefix.
+  bool exempts = false;
+  bool operator==(const Rate&) const = default;
+};
+
+struct Limits {
+  std::optional<int64_t> bytes, keys;
+  Rate put_rate, byte_rate;
 };
 
 class Rules {
@@ -36,7 +46,7 @@ class Rules {
   // REQUIRES: the patterns differ, none is empty, and each wildcard is a whole directory.
   explicit Rules(std::vector<Rule> rules);
 
-  // The distinct prefixes of `key` that a rule matches. They point into the key.
+  // The distinct prefixes of `key` that a rule matches, the longest first. They point into the key.
   Prefixes prefixes_of(std::string_view key) const;
   // The positions in all() of the rules that match exactly `prefix`, the most specific first.
   absl::InlinedVector<size_t, 4> rules_of(std::string_view prefix) const;

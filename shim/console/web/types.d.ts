@@ -28,6 +28,7 @@ interface Group extends Usage { name: string; remainder: boolean; prefix?: strin
 interface KeySpace extends Usage { key: string; key_size: number; resource: string; namespace: string }
 interface Quota {
   prefix: string; bytes: number; keys: number; max_bytes?: number; max_keys?: number; max_writes_per_second?: number;
+  max_bytes_per_second?: number;
   rejected_bytes: number; rejected_keys: number; rejected_rate: number;
 }
 interface Space {

@@ -97,6 +97,7 @@ TEST(FlagTable, HasNothingElseButOurOwn) {
                               "value-cache-dir",
                               "io-threads",
                               "quota-config",
+                              "quota-metrics-by-rule",
                               "fair-scheduling",
                               "encryption-config",
                               "encryption-prefix",

@@ -21,9 +21,9 @@ using namespace std::chrono_literals;
 
 class LedgerTest : public testing::Test {
  protected:
-  void configure(const std::string& limits) {
+  void configure(const std::string& limits, const std::string& more_rules = "") {
     const auto next = std::make_shared<Ledger>(
-        parse_quota_file("quotas: [{prefix: '/*/', " + limits + "}]").value());
+        parse_quota_file("quotas: [{prefix: '/*/', " + limits + "}, " + more_rules + "]").value());
     for (const auto& [key, bytes] : sizes_) {
       if (bytes > 0) next->count(key, bytes);
     }
@@ -95,14 +95,14 @@ TEST_F(LedgerTest, EachKeyHasItsOwnBoundedHeadroom) {
   configure("bytes: 100");
   int64_t size = 5000;
   while (size < 100'000 && put("/a/1", size + 1)) ++size;
-  EXPECT_EQ(size, 5000 + kHeadroom);
+  EXPECT_EQ(size, 5000 + model::kQuotaHeadroom);
   configure("bytes: 100");
   EXPECT_FALSE(put("/a/1", size + 1));
   EXPECT_TRUE(put("/a/1", size));
-  EXPECT_TRUE(put("/a/2", 5000 + kHeadroom));
+  EXPECT_TRUE(put("/a/2", 5000 + model::kQuotaHeadroom));
   const char* terminating = R"({"metadata":{"deletionTimestamp":"2026-01-01T00:00:00Z"}})";
-  EXPECT_TRUE(put("/a/1", 5000 + kTerminatingHeadroom, terminating));
-  EXPECT_FALSE(put("/a/1", 5001 + kTerminatingHeadroom, terminating));
+  EXPECT_TRUE(put("/a/1", 5000 + kLargeHeadroom, terminating));
+  EXPECT_FALSE(put("/a/1", 5001 + kLargeHeadroom, terminating));
   EXPECT_FALSE(put("/a/3", 10, terminating));
 }
 
@@ -129,6 +129,85 @@ TEST_F(LedgerTest, CatchingUpDoesNotUseUpTheRate) {
   for (int i = 0; i < 500; ++i) apply("/a/other", 10);
   clock_.advance(2s);
   EXPECT_EQ(puts_until_rejected(), 10);
+}
+
+TEST_F(LedgerTest, AnUpdateLoopWritesItsByteRateWhateverItsSize) {
+  for (const int64_t size : {1000, 400'000, 1'500'000}) {
+    ledger_ = nullptr;
+    configure("bytes-per-second: 100kB");
+    int64_t written = 0;
+    for (int step = 0; step < 20'000; ++step, clock_.advance(5ms))
+      written += put("/a/report", size) ? size : 0;
+    EXPECT_NEAR(written, (5 + 100) * 100'000, size + 1000) << size;
+  }
+  while (put("/a/report", 1000)) continue;
+  EXPECT_THAT(error_message(admit("/a/report", 10)), testing::HasSubstr("of writes per second"));
+  EXPECT_TRUE(put("/b/report", 1000));
+}
+
+TEST_F(LedgerTest, TheByteRateCountsTheWritesOfOtherMembers) {
+  configure("bytes-per-second: 1000");
+  ASSERT_TRUE(put("/a/key", 1000));
+  apply("/a/other", 10'000);
+  apply("/a/other", 10);
+  clock_.advance(5900ms);
+  EXPECT_FALSE(put("/a/key", 10));
+  clock_.advance(200ms);
+  EXPECT_TRUE(put("/a/key", 10));
+}
+
+TEST_F(LedgerTest, AnUnlimitedRateExemptsFromThatRateOfAShorterPrefixOnly) {
+  configure("keys: 3, writes-per-second: 1, burst: 2, bytes-per-second: 1000",
+            "{prefix: '/*/leases/', keys: unlimited, writes-per-second: unlimited}");
+  for (int i = 0; i < 10; ++i) EXPECT_TRUE(put("/a/leases/1", 100));
+  EXPECT_EQ(puts_until_rejected(), 2);
+  EXPECT_TRUE(put("/a/leases/2", 100));
+  EXPECT_THAT(error_message(admit("/a/leases/3", 100)), testing::HasSubstr("3 of 3 keys"));
+  EXPECT_TRUE(put("/a/leases/2", 5000));
+  EXPECT_THAT(error_message(admit("/a/leases/2", 100)), testing::HasSubstr("B of writes"));
+}
+
+TEST_F(LedgerTest, ALargeValueIsNotExemptFromTheByteRateOfAShorterPrefix) {
+  configure("bytes-per-second: 1000", "{prefix: '/*/leases/', bytes-per-second: unlimited}");
+  EXPECT_TRUE(put("/a/leases/large", 250'000));
+  EXPECT_FALSE(put("/a/leases/large", 250'000));
+  EXPECT_TRUE(put("/a/leases/small", kMaxExemptBytes));
+}
+
+TEST_F(LedgerTest, ARuleReportsTheUsageAndTheLimitOfOnePrefix) {
+  configure("keys: 100",
+            "{prefix: '/a/*/', writes-per-second: 10}, {prefix: '/*/pods/', bytes: 1MB},"
+            "{prefix: '/*/*/', bytes: 1000}");
+  ASSERT_TRUE(put("/a/pods/1", 500'000) && put("/a/secrets/1", 100));
+  EXPECT_THAT(ledger_->usage_by_rule(clock_.now()),
+              testing::Each(testing::Property(&model::QuotaUsage::fullness, testing::Le(0.5))));
+}
+
+TEST_F(LedgerTest, AFullPrefixAdmitsABoundedNumberOfBootstrapObjects) {
+  configure("bytes: 100, keys: 1");
+  ASSERT_TRUE(put("/a/pods/shop/web", 100));
+  EXPECT_FALSE(put("/a/clusterroles/of-a-user", 500));
+  EXPECT_FALSE(put("/a/configmaps/clusterroles/system:in-a-namespace-of-that-name", 500));
+  EXPECT_FALSE(put("/a/clusterroles/system:large", kLargeHeadroom + 1));
+  EXPECT_TRUE(put("/a/roles/kube-system/system:controller:new", 500));
+  EXPECT_TRUE(put("/a/roles/kube-system/system:controller:new", 500 + kLargeHeadroom));
+  EXPECT_FALSE(put("/a/roles/kube-system/system:controller:new", 501 + kLargeHeadroom));
+  int keys = 1;
+  while (keys < 40'000 && put("/a/ipaddresses/" + std::to_string(keys), 500)) ++keys;
+  EXPECT_EQ(keys, kMaxBootstrapBytes / kMinBootstrapObjectBytes);
+}
+
+TEST_F(LedgerTest, TheCountersOfARuleOutliveItsPrefixes) {
+  configure("keys: 2");
+  ASSERT_TRUE(put("/a/1", 10) && put("/b/1", 10) && put("/b/2", 10) && !put("/b/3", 10));
+  EXPECT_EQ(ledger_->usage_by_rule(clock_.now()).at(0).keys, 2);
+  for (const char* key : {"/b/1", "/b/2"}) apply(key, 0);
+  ledger_->remove_idle_accounts(clock_.now() + 1h);
+  const model::QuotaUsage rule = ledger_->usage_by_rule(clock_.now()).at(0);
+  EXPECT_EQ(rule.prefix, "/*/");
+  EXPECT_EQ(rule.fullness(), 0.5);
+  EXPECT_EQ(rule.writes, 3);
+  EXPECT_EQ(rule.rejected_keys, 1);
 }
 
 TEST_F(LedgerTest, TheExemptionOfTheApiServerIsBounded) {

@@ -46,11 +46,11 @@ TEST(QuotaFile, ASpecificRuleOverridesTheLimitsThatItNames) {
   const Limits specific = rules.limits_of("/a/b/"), general = rules.limits_of("/x/y/");
   EXPECT_EQ(specific.bytes, 2000);
   EXPECT_EQ(specific.keys, std::nullopt);
-  EXPECT_EQ(specific.writes_per_second, 100);
-  EXPECT_EQ(specific.burst, 500);
+  EXPECT_EQ(specific.put_rate.per_second, 100);
+  EXPECT_EQ(specific.put_rate.burst, 500);
   EXPECT_EQ(general.bytes, 1024);
   EXPECT_EQ(general.keys, 10);
-  EXPECT_EQ(general.burst, 3);
+  EXPECT_EQ(general.put_rate.burst, 3);
 }
 
 TEST(QuotaFile, ReadsFilesFromWindows) {
@@ -83,6 +83,7 @@ TEST(QuotaFile, NamesEachMistake) {
       {rule + "keys: 18446744073709551615", "whole number"},
       {rule + "writes-per-second: nan", "above 0"},
       {rule + "writes-per-second: inf", "above 0"},
+      {rule + "bytes-per-second: 1Mi/s", "a size above 0"},
       {rule + "burst: 5", "burst needs"},
       {rule + "keys: 1\n  prefix: /b/", "line 4: prefix is given twice"},
       {rule + "keys: 1\n- {prefix: /a/, bytes: 1}", "line 4: the prefix /a/ has a rule already"},

@@ -87,7 +87,8 @@ function quotaTable(quotas) {
     link('keys', {prefix: quota.prefix}, code(quota.prefix)),
     meter(Math.max(quota.bytes / (quota.max_bytes ?? Infinity), quota.keys / (quota.max_keys ?? Infinity)), 1),
     usage(quota.bytes, quota.max_bytes, format.bytes), usage(quota.keys, quota.max_keys, format.count),
-    String(quota.max_writes_per_second ?? 'unlimited'),
+    [quota.max_writes_per_second, quota.max_bytes_per_second && format.bytes(quota.max_bytes_per_second)]
+      .filter(Boolean).join(', ') || 'unlimited',
     format.count(quota.rejected_bytes + quota.rejected_keys + quota.rejected_rate),
   ]);
   return card('Quotas', table('Quotas', ['Prefix', 'Used', '>Live', '>Keys', '>Writes allowed per second', '>Rejected'], rows));
