@@ -40,6 +40,11 @@ class WatchRequest;
 class WatchResponse;
 }  // namespace etcdserverpb
 
+namespace keelson {
+class QuotasRequest;
+class QuotasResponse;
+}  // namespace keelson
+
 namespace keelson::model {
 
 using PermissionRange = std::pair<std::string, std::string>;  // key and range_end
@@ -102,6 +107,8 @@ class Channel {
   virtual absl::Status call(const etcdserverpb::HashKVRequest&, etcdserverpb::HashKVResponse&) = 0;
   virtual absl::Status call(const etcdserverpb::AuthStatusRequest&,
                             etcdserverpb::AuthStatusResponse&) = 0;
+  // Keelson's own, so etcd responds Unimplemented.
+  virtual absl::Status call(const QuotasRequest&, QuotasResponse&) = 0;
   virtual absl::Status change_auth(const AuthChange&) = 0;
 
   // These send the requests, half-close the stream, and read until it ends.

@@ -161,6 +161,7 @@ var serverRows = []row{
 	{needs: rootRole, command: "Backup.Now", mayFail: true}, // there is no --backup-url
 	{needs: rootRole, command: "Diagnostics.Inspect keys:1"},
 	{needs: rootRole, command: "Diagnostics.Doctor"},
+	{needs: rootRole, command: "Diagnostics.Quotas"},
 }
 
 var authRows = []row{

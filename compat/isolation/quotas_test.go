@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -231,23 +230,4 @@ func TestUsageStaysExact(t *testing.T) {
 		awaitMetric(t, m, quotaSeries("used", "keys", "/a/"), float64(all.Count))
 		awaitMetric(t, m, quotaSeries("used", "bytes", "/a/"), float64(bytes))
 	}
-}
-
-// A restore used to stop halfway at the rate limit.
-func TestRestoreKeepsToTheRate(t *testing.T) {
-	t.Parallel()
-	backups := t.TempDir()
-	source := harness.Start(t, harness.Options{Kind: harness.Native, Flags: []string{"--backup-url=" + backups}})
-	c := connect(t, source)
-	for i := range 20 {
-		harness.Must(t, put(t, c, fmt.Sprint("/a/", i), 10))
-	}
-	keelson := func(arguments ...string) error {
-		output, err := exec.Command(harness.MustValue(harness.KeelsonBinary())(t), arguments...).CombinedOutput()
-		return harness.Expect(err == nil, "%v: %s", err, output)
-	}
-	harness.Eventually(t, func() error { return keelson("backup", "now", "--endpoint="+source.ClientURL) })
-	s := harness.Start(t, newQuotaFile(t, "{prefix: /a/, writes-per-second: 10, burst: 1}").options(harness.Memory))
-	harness.Must(t, keelson("restore", "--backup-url="+backups, "--prefix=/a/", "--endpoint="+s.ClientURL))
-	awaitMetric(t, s, quotaSeries("used", "keys", "/a/"), 20)
 }

@@ -68,6 +68,7 @@ constexpr Flag kRestoreFlags[] = {
      "kube-apiserver's --etcd-prefix, for --namespace. Defaults to --encryption-prefix."},
     {"dry-run", "", "Show which keys would be written into the running server."},
     {"skip-existing", "", "Only create the keys that the running server lacks."},
+    {"prune", "", "Also delete the keys of --prefix or --namespace that the backup lacks."},
     kEndpointsToChange,
     kEndpoint,
     kWriteOut,
@@ -125,7 +126,7 @@ constexpr Command kBackupCommands[] = {
          "usable only after it has been read back and verified. What is encrypted in the backup is "
          "encrypted in the new store.\n"
          "With --prefix, --only-key or --namespace, creates or replaces keys in a running server, "
-         "and deletes none.\n"
+         "and deletes none without --prune.\n"
          "STORE is one of:",
      .terms = kRestoreStores,
      .flags = kRestoreFlags,

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "absl/strings/str_format.h"
+#include "backends/transfer/backup/restore/key_checks.h"
 #include "shim/cli/backup_access.h"
 #include "shim/cli/backup_report.h"
 #include "shim/cli/columns.h"
@@ -77,7 +78,8 @@ absl::Status restore_store(const RestoreFlags& flags, BackupAccess& access, bool
 // Lists the keys that differ as they are handled, and then the totals.
 class KeyReport {
  public:
-  KeyReport(bool json, bool dry_run) : json_(json), dry_run_(dry_run) {}
+  KeyReport(bool json, const backup::KeyOptions& options)
+      : json_(json), dry_run_(options.dry_run), prune_(options.prune) {}
 
   void add(std::string_view key, KeyOutcome outcome) {
     const auto index = static_cast<size_t>(outcome);
@@ -92,6 +94,7 @@ class KeyReport {
     result["dry_run"] = dry_run_;
     std::string totals;
     for (size_t i = 0; i < counts_.size(); ++i) {
+      if (i == static_cast<size_t>(KeyOutcome::kDeleted) && !prune_) continue;
       result[kActions[i]] = counts_[i];
       totals += absl::StrFormat("%s%s %d", i == 0 ? "" : ", ", kActions[i], counts_[i]);
     }
@@ -104,9 +107,9 @@ class KeyReport {
   }
 
  private:
-  static constexpr std::array<const char*, 5> kActions = {"create", "replace", "unchanged", "skip",
-                                                          "conflict"};
-  const bool json_, dry_run_;
+  static constexpr std::array<const char*, 6> kActions = {"create", "replace",  "unchanged",
+                                                          "skip",   "conflict", "delete"};
+  const bool json_, dry_run_, prune_;
   std::array<size_t, kActions.size()> counts_ = {};
   nlohmann::ordered_json keys_ = nlohmann::ordered_json::array();
 };
@@ -119,6 +122,30 @@ void warn_about_siblings(const std::string& prefix, const std::vector<std::strin
     return;
   print_message("warning: --prefix also matches " + escaped(*sibling) +
                 "; --only-key selects one key");
+}
+
+// Checks what can be known before the first write, and returns the keys to delete.
+absl::StatusOr<std::vector<backup::ExtraKey>> prepare(const migrate::State& state,
+                                                      const std::vector<std::string>& keys,
+                                                      const backup::KeyOptions& options,
+                                                      model::Channel& server,
+                                                      backup::RestoreReport& point) {
+  const auto warn = [&](const std::string& text) {
+    print_message("warning: " + text);
+    point.notes.push_back(text);
+  };
+  KEELSON_ASSIGN_OR_RETURN(const std::string lower,
+                           backup::revision_warning(point.revision, keys.front(), server));
+  if (!lower.empty()) warn(lower);
+  std::vector<backup::ExtraKey> extra;
+  if (options.prune) {
+    KEELSON_ASSIGN_OR_RETURN(extra, backup::find_extra_keys(keys, options, server));
+  }
+  const absl::Status fits = backup::check_quotas(state, keys, extra, options, server);
+  if (absl::IsResourceExhausted(fits)) return fits;
+  // A user who may write these keys need not be root.
+  if (!fits.ok()) warn("the prefix quotas were not checked: " + base::error_text(fits));
+  return extra;
 }
 
 absl::Status restore_keys(const FlagValues& values, const RestoreFlags& flags,
@@ -137,7 +164,13 @@ absl::Status restore_keys(const FlagValues& values, const RestoreFlags& flags,
   KEELSON_ASSIGN_OR_RETURN(const auto keys, backup::select_keys(*state, *flags.keys));
   for (const std::string& prefix : flags.keys->prefixes) warn_about_siblings(prefix, keys);
   KEELSON_ASSIGN_OR_RETURN(const auto server, client::dial_to(target)(kRequestTimeout));
-  KeyReport report(wants_json(values), flags.keys->dry_run);
+  KEELSON_ASSIGN_OR_RETURN(const auto extra, prepare(*state, keys, *flags.keys, *server, point));
+  KeyReport report(wants_json(values), *flags.keys);
+  for (const backup::ExtraKey& each : extra) {
+    KEELSON_ASSIGN_OR_RETURN(const KeyOutcome outcome,
+                             backup::delete_key(each, *flags.keys, *server));
+    report.add(each.key, outcome);
+  }
   for (const std::string& key : keys) {
     KEELSON_ASSIGN_OR_RETURN(const KeyOutcome outcome,
                              backup::restore_key(*state, key, *flags.keys, *server));

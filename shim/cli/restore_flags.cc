@@ -126,7 +126,17 @@ absl::StatusOr<backup::KeyOptions> parse_key_options(const FlagValues& values) {
   if (!etcd_prefix.starts_with('/')) etcd_prefix.insert(0, "/");  // as kube-apiserver does
   backup::KeyOptions out{values.all("prefix"),      values.all("only-key"),
                          values.all("namespace"),   without_trailing_slashes(etcd_prefix),
-                         values.boolean("dry-run"), values.boolean("skip-existing")};
+                         values.boolean("dry-run"), values.boolean("skip-existing"),
+                         values.boolean("prune")};
+  if (out.prune && out.prefixes.empty() && out.namespaces.empty())
+    return usage_error("--prune requires --prefix or --namespace");
+  if (out.prune && out.skip_existing)
+    return usage_error("--prune and --skip-existing cannot be used together");
+  for (const std::string& prefix : out.prefixes) {
+    if (!out.prune || prefix.ends_with('/')) continue;
+    return usage_error("with --prune, --prefix must end with a slash; " + config::quoted(prefix) +
+                       " would also delete the keys of longer names");
+  }
   for (const std::string& name : out.namespaces) {
     if (name.find_first_of("/,") == std::string::npos) continue;
     return usage_error("--namespace takes one name, such as shop, and may be repeated; not " +
@@ -155,9 +165,9 @@ absl::StatusOr<RestoreFlags> parse_restore_flags(const FlagValues& values,
     out.source.bump = 0;
   }
   if (out.keys) return out;
-  KEELSON_RETURN_IF_ERROR(reject_flags(values,
-                                       {"dry-run", "skip-existing", "endpoint", "endpoints"},
-                                       "requires --prefix, --only-key or --namespace"));
+  KEELSON_RETURN_IF_ERROR(
+      reject_flags(values, {"dry-run", "skip-existing", "prune", "endpoint", "endpoints"},
+                   "requires --prefix, --only-key or --namespace"));
   KEELSON_ASSIGN_OR_RETURN(out.destination, parse_restore_destination(values, environment));
   if (values.is_set("bump-revision")) {
     KEELSON_ASSIGN_OR_RETURN(out.source.bump, parse_count(values, "bump-revision", 0));

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "api/proto/diagnostics.grpc.pb.h"
 #include "api/proto/rpc.grpc.pb.h"
 #include "shim/client/auth_change.h"
 #include "shim/client/connection.h"
@@ -34,12 +35,14 @@ class EtcdChannel final : public model::Channel {
   absl::Status call(const pb::TxnRequest& in, pb::TxnResponse& out) override {
     // A write over a quota's rate has had no effect, so a migration or a restore just slows down.
     constexpr base::Duration kPause = std::chrono::milliseconds(100);
+    // One large value can use up minutes of a low byte rate.
+    constexpr base::Duration kMaxWait = std::chrono::minutes(30);
     for (base::Duration waited{0};; waited += kPause) {
       absl::Status status =
           connection_->call([&](auto* context) { return kv_.Txn(context, in, &out); });
       const bool over_rate = absl::IsResourceExhausted(status) &&
                              absl::StrContains(status.message(), " writes per second");
-      if (!over_rate || waited >= connection_->timeout()) return status;
+      if (!over_rate || waited >= kMaxWait) return status;
       os::sleep(kPause);
     }
   }
@@ -65,6 +68,10 @@ class EtcdChannel final : public model::Channel {
   }
   absl::Status call(const pb::AuthStatusRequest& in, pb::AuthStatusResponse& out) override {
     return connection_->call([&](auto* context) { return auth_.AuthStatus(context, in, &out); });
+  }
+  absl::Status call(const QuotasRequest& in, QuotasResponse& out) override {
+    Diagnostics::Stub stub(connection_->channel());
+    return connection_->call([&](auto* context) { return stub.Quotas(context, in, &out); });
   }
   absl::Status change_auth(const model::AuthChange& change) override {
     return send_auth_change(*connection_, change);

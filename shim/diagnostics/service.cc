@@ -1,6 +1,7 @@
 #include "shim/diagnostics/service.h"
 
 #include <nlohmann/json.hpp>
+#include <set>
 #include <utility>
 
 #include "api/proto/diagnostics.pb.h"
@@ -21,10 +22,28 @@ base::Done<absl::StatusOr<Report>> respond_with_json(transport::CallPtr call) {
   };
 }
 
+QuotasResponse quotas_of(const QuotasRequest& request, const model::PrefixQuotas& quotas) {
+  QuotasResponse response;
+  std::set<std::string> seen;
+  for (const std::string& key : request.keys()) {
+    for (const model::QuotaUsage& usage : quotas.usage_of(key)) {
+      if ((!usage.limits.bytes && !usage.limits.keys) || !seen.insert(usage.prefix).second)
+        continue;
+      PrefixQuota& quota = *response.add_quotas();
+      quota.set_prefix(usage.prefix);
+      quota.set_bytes(usage.bytes);
+      quota.set_keys(usage.keys);
+      quota.set_max_bytes(usage.limits.bytes.value_or(0));
+      quota.set_max_keys(usage.limits.keys.value_or(0));
+    }
+  }
+  return response;
+}
+
 }  // namespace
 
 void add_diagnostics_methods(transport::MethodTable& table, rpc::ServiceContext& context,
-                             Reports& reports) {
+                             Reports& reports, const model::PrefixQuotas& quotas) {
   rpc::add_admin_method<InspectRequest>(
       table, context, "/keelson.Diagnostics/Inspect",
       [&reports](transport::CallPtr call, const InspectRequest& request) {
@@ -35,6 +54,11 @@ void add_diagnostics_methods(transport::MethodTable& table, rpc::ServiceContext&
       table, context, "/keelson.Diagnostics/Doctor",
       [&reports](transport::CallPtr call, const DoctorRequest&) {
         reports.doctor(respond_with_json<DoctorReport>(std::move(call)));
+      });
+  rpc::add_admin_method<QuotasRequest>(
+      table, context, "/keelson.Diagnostics/Quotas",
+      [&quotas](const transport::CallPtr& call, const QuotasRequest& request) {
+        rpc::respond(*call, quotas_of(request, quotas));
       });
 }
 

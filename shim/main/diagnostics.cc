@@ -147,7 +147,8 @@ Diagnostics::Diagnostics(const Components& components, model::Backups& backups)
                                   components.log, components.key_manager, backups,
                                   components.quotas})) {
   components.sinks.add(reports_->event_sink());
-  diagnostics::add_diagnostics_methods(components.methods, components.context, *reports_);
+  diagnostics::add_diagnostics_methods(components.methods, components.context, *reports_,
+                                       components.quotas);
 }
 
 Diagnostics::~Diagnostics() = default;

@@ -78,6 +78,7 @@ inline constexpr AccessRow kAccessTable[] = {
     {"/keelson.Backup/Now", AccessRule::kRoot},
     {"/keelson.Diagnostics/Inspect", AccessRule::kRoot},
     {"/keelson.Diagnostics/Doctor", AccessRule::kRoot},
+    {"/keelson.Diagnostics/Quotas", AccessRule::kRoot},
     {"/grpc.health.v1.Health/Check", AccessRule::kPublic},
     {"/grpc.health.v1.Health/List", AccessRule::kPublic},
     {"/grpc.health.v1.Health/Watch", AccessRule::kPublic},

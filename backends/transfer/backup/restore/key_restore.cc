@@ -1,8 +1,11 @@
 #include "backends/transfer/backup/restore/key_restore.h"
 
+#include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
@@ -26,6 +29,31 @@ absl::Status ensure_lease(const migrate::State& state, LeaseId id, model::Channe
   return absl::StrContains(status.message(), "lease already exists") ? absl::OkStatus() : status;
 }
 
+// 0 stands for a key that does not exist.
+pb::TxnRequest txn_if_unchanged(const std::string& key, Revision mod_revision) {
+  pb::TxnRequest txn;
+  pb::Compare& unchanged = *txn.add_compare();
+  unchanged.set_key(key);
+  unchanged.set_target(pb::Compare::MOD);
+  unchanged.set_mod_revision(mod_revision);
+  return txn;
+}
+
+absl::Status list_keys(const std::string& prefix, model::Channel& server,
+                       absl::FunctionRef<void(const mvccpb::KeyValue&)> each) {
+  constexpr int64_t kKeysPerPage = 1000;
+  pb::RangeRequest list;
+  list.set_key(prefix);
+  list.set_range_end(model::prefix_end(prefix));
+  list.set_keys_only(true);
+  list.set_limit(kKeysPerPage);
+  for (pb::RangeResponse page;; list.set_key(page.kvs().rbegin()->key() + '\0')) {
+    KEELSON_RETURN_IF_ERROR(server.call(list, page));
+    for (const mvccpb::KeyValue& kv : page.kvs()) each(kv);
+    if (!page.more() || page.kvs().empty()) return absl::OkStatus();
+  }
+}
+
 absl::StatusOr<KeyOutcome> write_key(const migrate::State& state, const model::KeyValue& kv,
                                      const KeyOptions& options, model::Channel& server) {
   pb::RangeRequest get;
@@ -38,11 +66,7 @@ absl::StatusOr<KeyOutcome> write_key(const migrate::State& state, const model::K
   const KeyOutcome outcome = exists ? KeyOutcome::kReplaced : KeyOutcome::kCreated;
   if (options.dry_run) return outcome;
   if (kv.lease != 0) KEELSON_RETURN_IF_ERROR(ensure_lease(state, kv.lease, server));
-  pb::TxnRequest txn;
-  pb::Compare& unchanged = *txn.add_compare();
-  unchanged.set_key(get.key());
-  unchanged.set_target(pb::Compare::MOD);
-  unchanged.set_mod_revision(exists ? current.kvs(0).mod_revision() : 0);
+  pb::TxnRequest txn = txn_if_unchanged(get.key(), exists ? current.kvs(0).mod_revision() : 0);
   pb::PutRequest& put = *txn.add_success()->mutable_request_put();
   put.set_key(get.key());
   put.set_value(std::string(kv.value));
@@ -107,6 +131,40 @@ absl::StatusOr<KeyOutcome> restore_key(const migrate::State& state, const std::s
   }));
   if (outcome.ok()) return outcome;
   return base::with_context("cannot restore " + absl::CEscape(key), outcome.status());
+}
+
+absl::StatusOr<std::vector<ExtraKey>> find_extra_keys(const std::vector<std::string>& selected,
+                                                      const KeyOptions& options,
+                                                      model::Channel& server) {
+  std::map<std::string, Revision> found;
+  const auto add = [&](const mvccpb::KeyValue& kv) { found[kv.key()] = kv.mod_revision(); };
+  for (const std::string& prefix : options.prefixes)
+    KEELSON_RETURN_IF_ERROR(list_keys(prefix, server, add));
+  if (!options.namespaces.empty()) {
+    KEELSON_RETURN_IF_ERROR(list_keys(options.etcd_prefix + "/", server, [&](const auto& kv) {
+      if (std::ranges::count(options.namespaces, namespace_of(kv.key(), options.etcd_prefix)) > 0)
+        add(kv);
+    }));
+  }
+  for (const std::string& key : selected) found.erase(key);
+  std::vector<ExtraKey> out;
+  out.reserve(found.size());
+  for (const auto& [key, mod_revision] : found) out.push_back({key, mod_revision});
+  return out;
+}
+
+absl::StatusOr<KeyOutcome> delete_key(const ExtraKey& extra, const KeyOptions& options,
+                                      model::Channel& server) {
+  if (options.dry_run) return KeyOutcome::kDeleted;
+  pb::TxnRequest txn = txn_if_unchanged(extra.key, extra.mod_revision);
+  txn.add_success()->mutable_request_delete_range()->set_key(extra.key);
+  txn.add_failure()->mutable_request_range()->set_key(extra.key);
+  pb::TxnResponse response;
+  KEELSON_RETURN_IF_ERROR(
+      base::with_context("cannot delete " + absl::CEscape(extra.key), server.call(txn, response)));
+  // The garbage collector may have been faster, once the owner was gone.
+  const bool gone = response.succeeded() || response.responses(0).response_range().count() == 0;
+  return gone ? KeyOutcome::kDeleted : KeyOutcome::kConflict;
 }
 
 }  // namespace keelson::backup

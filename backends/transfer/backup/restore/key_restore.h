@@ -18,6 +18,7 @@ struct KeyOptions {
   std::string etcd_prefix;              // kube-apiserver's, without a slash at the end
   bool dry_run = false;
   bool skip_existing = false;  // only create the keys that are missing
+  bool prune = false;          // also delete the selected keys that the backup lacks
 };
 
 enum class KeyOutcome : uint8_t {
@@ -26,6 +27,13 @@ enum class KeyOutcome : uint8_t {
   kUnchanged,  // it has the value of the backup already
   kSkipped,    // by KeyOptions::skip_existing
   kConflict,   // a client changed it between the read and the write, and that change stays
+  kDeleted,    // by KeyOptions::prune
+};
+
+// A key of the server that the selection covers and the backup lacks.
+struct ExtraKey {
+  std::string key;
+  Revision mod_revision = 0;
 };
 
 // The namespace of the object at `key`, or the name of a Namespace; "" for all other keys.
@@ -39,5 +47,13 @@ absl::StatusOr<std::vector<std::string>> select_keys(const migrate::State& state
 // Writes one key in a revision of its own, as Kubernetes expects. REQUIRES: `state` has it.
 absl::StatusOr<KeyOutcome> restore_key(const migrate::State& state, const std::string& key,
                                        const KeyOptions& options, model::Channel& server);
+
+// Ascending. `selected` is from select_keys().
+absl::StatusOr<std::vector<ExtraKey>> find_extra_keys(const std::vector<std::string>& selected,
+                                                      const KeyOptions& options,
+                                                      model::Channel& server);
+// Deletes it unless a client has written it since.
+absl::StatusOr<KeyOutcome> delete_key(const ExtraKey& extra, const KeyOptions& options,
+                                      model::Channel& server);
 
 }  // namespace keelson::backup

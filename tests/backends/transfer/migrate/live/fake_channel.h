@@ -51,6 +51,9 @@ class FakeChannel final : public model::Channel {
   absl::Status call(const pb::AuthStatusRequest& in, pb::AuthStatusResponse& out) override {
     return forward(in, out);
   }
+  absl::Status call(const QuotasRequest&, QuotasResponse&) override {
+    return absl::UnimplementedError("as etcd");
+  }
   absl::Status change_auth(const model::AuthChange& in) override { return forward(in); }
   absl::Status watch(const pb::WatchRequest& in,
                      const model::OnResponse<pb::WatchResponse>& out) override {
