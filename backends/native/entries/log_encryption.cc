@@ -60,7 +60,7 @@ absl::Status DirectoryKeyring::scan(std::shared_ptr<const crypt::Keys> keys, cry
   constexpr int kAttempts = 10;
   absl::Status previous;
   for (int attempt = 1;; ++attempt) {
-    out = {};
+    out.reset();
     Index index;
     KEELSON_RETURN_IF_ERROR(count_rows(keys, index, out));
     if (depth == crypt::ScanDepth::kCheckpoint) return absl::OkStatus();

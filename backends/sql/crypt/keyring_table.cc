@@ -155,7 +155,7 @@ absl::Status KeyringTable::write(Session& session, const Keyring& before, const 
 
 absl::Status KeyringTable::scan(std::shared_ptr<const crypt::Keys> keys, crypt::ScanDepth depth,
                                 crypt::ScanResult& out) {
-  out = {};
+  out.reset();
   KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<Session> session, database_.connect({}));
   const absl::Cleanup rollback = [&] { session->rollback(); };
   KEELSON_RETURN_IF_ERROR(session->begin(Isolation::kSnapshot));

@@ -204,6 +204,30 @@ std::string resource_warning(const ResourceName& name) {
   return name.resource.ends_with('s') ? "" : "resource names are plural";
 }
 
+std::string storage_root(std::string_view storage_prefix) {
+  return root_of(storage_prefix);
+}
+
+bool starts_with_built_in(std::string_view path) {
+  const size_t slash = path.find('/');
+  return slash != std::string_view::npos && is_known_directory(path.substr(0, slash));
+}
+
+std::vector<std::string_view> possible_storage_prefixes(std::string_view key) {
+  constexpr size_t kMaxDirectories = 3;
+  std::vector<std::string_view> out;
+  for (size_t slash = key.find('/', 1); slash != std::string_view::npos;) {
+    out.push_back(key.substr(0, slash + 1));
+    const std::string_view rest = key.substr(slash + 1);
+    // What follows a resource or an API group is a namespace or a custom resource.
+    if (out.size() == kMaxDirectories || starts_with_built_in(rest) ||
+        rest.substr(0, rest.find('/')).find('.') != std::string_view::npos)
+      break;
+    slash = key.find('/', slash + 1);
+  }
+  return out;
+}
+
 std::string resource_of(std::string_view key, std::string_view storage_prefix) {
   const std::string root_prefix = root_of(storage_prefix);
   const size_t root = root_prefix.size();

@@ -31,7 +31,7 @@ class KeyringStore {
   // Decrypts and counts the stored data. A value that cannot be decrypted is an error.
   virtual absl::Status scan(std::shared_ptr<const Keys> keys, ScanDepth, ScanResult& out) {
     (void)keys;
-    out = {};
+    out.reset();
     return absl::OkStatus();
   }
 
