@@ -28,6 +28,7 @@ Runs, for -run:
   growth       Keelson's CPU per create and hot get with -objects objects, and with a tenth of them
   cluster      the load of a Kubernetes cluster of -nodes nodes, at a fixed rate
   tenants      the latency of 19 tenants beside one that floods the store
+  ordinary     uneven syncs, busy cores, both, and 2 ms between members; -only chooses among them
   all          everything that docs/performance.md shows: the above, -members 3 and -kine. Some phases are
                smaller, so a missed goal does not fail it
 
@@ -38,8 +39,8 @@ var (
 	runNames = flag.String("run", "", "comma-separated runs (default headline,single; with -only, single)")
 	short    = flag.Bool("short", false, "small sizes and one round, to see that it works")
 	rounds   = flag.Int("rounds", 0,
-		"rounds of every phase (default 5; 3 for headline, tenants and -kine; 1 for large-store, growth and cluster, and with "+
-			"-short; -run all has 3 for headline, single and tenants, 9 for the cost of features, and otherwise 1)")
+		"rounds of every phase (default 5; 3 for headline, tenants, ordinary and -kine; 1 for large-store, growth and cluster, and with "+
+			"-short; -run all has 3 for headline, single, tenants and ordinary, 9 for the cost of features, and otherwise 1)")
 	only = flag.String("only", "",
 		"regular expression: phases of single, headline or -members to run; creates of other phases run as needed")
 	folder = flag.String("dir", "", "where the data folders go (default: the temporary folder); a real disk")
@@ -59,7 +60,7 @@ var (
 	memoryLimit = flag.Int64("memory-limit-bytes", 0, "Keelson's --memory-limit-bytes, against etcd and in growth")
 	coldRestart = flag.Bool("cold", false, "large-store: evict the data files from the page cache before the restart")
 	nodes       = flag.Int("nodes", 0, "cluster: nodes, each of which renews its lease every 10 s (default 100,000)")
-	duration    = flag.Duration("duration", 0, "how long a load lasts in cluster (default 1m) and tenants (default 20s)")
+	duration    = flag.Duration("duration", 0, "how long a load lasts in cluster (default 1m), tenants (default 20s) and ordinary (default 6s)")
 )
 
 // A run prints its tables and tells whether all their goals were met.
@@ -67,11 +68,11 @@ type run func() (bool, error)
 
 var runs = map[string]run{
 	"headline": headline, "single": againstEtcd, "large-store": largeStore, "growth": growth, "cluster": clusterLoad,
-	"tenants": tenants,
+	"tenants": tenants, "ordinary": ordinary,
 }
 
 // allRuns are those of -run all.
-var allRuns = []run{headline, againstEtcd, largeStore, growth, clusterLoad, tenants, clusters(3), againstKine}
+var allRuns = []run{headline, againstEtcd, largeStore, growth, clusterLoad, tenants, ordinary, clusters(3), againstKine}
 
 func runningAll() bool { return *runNames == "all" }
 

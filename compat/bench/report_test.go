@@ -124,7 +124,8 @@ func TestReportWritesNothingOnError(t *testing.T) {
 // The report depends on the names of figures: for the README's rows, and for the direction in which a row is better.
 func TestNamesOfFigures(t *testing.T) {
 	for name, goals := range map[string][]goal{"headline": headlineGoals, "single": etcdGoals, "large-store": largeStoreGoals(),
-		"growth": growthGoals, "cluster": clusterGoals, "members": memberGoals, "kine": kineGoals, "tenants": tenantGoals} {
+		"growth": growthGoals, "cluster": clusterGoals, "members": memberGoals, "kine": kineGoals, "tenants": tenantGoals,
+		"ordinary": ordinaryGoals(1)} {
 		for _, figure := range summaryFigures[name] {
 			if !slices.ContainsFunc(goals, func(g goal) bool { return g.what == figure }) {
 				t.Errorf("%s does not measure %q", name, figure)

@@ -33,6 +33,9 @@ type shape struct {
 	mutualTLS  bool // for clients and peers
 	valueBytes int
 	unique     bool // every write has a new random value, instead of the same one
+	// As in condition.
+	unevenSyncs bool
+	roundTrip   time.Duration // with mutualTLS only
 }
 
 func (s shape) String() string {
@@ -80,7 +83,8 @@ type target struct {
 	clients []*clientv3.Client
 	objects map[string][]int64 // prefix -> mod revision of each object there
 	value   string
-	unique  bool // see shape
+	unique  bool           // see shape
+	lines   *harness.Lines // between the members, if they are apart
 }
 
 // openTarget starts a fresh server, or a cluster, in a folder of its own below `root`.
@@ -96,8 +100,16 @@ func openTarget(c contender, root string, s shape) (*target, error) {
 			return nil, err
 		}
 	}
-	servers := make([]*harness.Server, 1)
+	if s.unevenSyncs {
+		if options.Before, err = harness.UnevenSyncs(folder); err != nil {
+			return nil, err
+		}
+	}
+	servers, lines := make([]*harness.Server, 1), harness.NewLines()
 	switch {
+	case s.roundTrip > 0:
+		lines.Latency = s.roundTrip / 2
+		servers, err = harness.NewMutualTLSCluster(options, s.members, func(_ int, m *harness.Server) error { return lines.Connect(m) })
 	case s.mutualTLS:
 		servers, err = harness.NewMutualTLSCluster(options, s.members)
 	case s.members > 1:
@@ -108,7 +120,7 @@ func openTarget(c contender, root string, s shape) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &target{name: c.name, folder: folder, server: servers[0], members: servers,
+	t := &target{name: c.name, folder: folder, server: servers[0], members: servers, lines: lines,
 		objects: map[string][]int64{}, value: randomValue("", s.valueBytes), unique: s.unique}
 	return t, t.connect()
 }
@@ -139,6 +151,7 @@ func (t *target) close() {
 	for _, m := range t.members {
 		m.Kill()
 	}
+	t.lines.Close()
 	_ = os.RemoveAll(t.folder)
 }
 

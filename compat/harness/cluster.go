@@ -58,14 +58,14 @@ func StartAll(servers ...*Server) error {
 
 // NewMutualTLSCluster is NewCluster with certificates required of clients and of peers, as kubeadm sets etcd up.
 // It writes a new certificate authority to options.Dir. `size` may be 1.
-func NewMutualTLSCluster(options Options, size int) ([]*Server, error) {
+func NewMutualTLSCluster(options Options, size int, each ...MemberOption) ([]*Server, error) {
 	files, err := NewTLS(options.Dir)
 	if err != nil {
 		return nil, err
 	}
 	files.ClientAuth = true
 	options.TLS = files
-	return NewCluster(options, size, WithPeerTLS(files.PeerFlags()...))
+	return NewCluster(options, size, append([]MemberOption{WithPeerTLS(files.PeerFlags()...)}, each...)...)
 }
 
 // PrepareCluster is Prepare for the `size` members of one new cluster, in folders of their own below options.Dir.

@@ -12,6 +12,9 @@ import (
 // known by the process that has the socket. So what one server sends to another can be held or slowed, each way for
 // itself. What was held comes late, as with TCP over a network that heals. TLS passes untouched.
 type Lines struct {
+	// Latency is added each way, also after Heal. Set it before Connect.
+	Latency time.Duration
+
 	lock      sync.Mutex
 	changed   *sync.Cond // something was released or closed
 	servers   []*Server
@@ -127,9 +130,10 @@ func (l *Lines) join(conn net.Conn, to *Server, target string) {
 
 // carry takes one direction of a connection until that ends, of which the other side hears no earlier than it may.
 func (l *Lines) carry(c *crossing, from, to net.Conn, along way) {
-	buffer := make([]byte, 1<<15)
+	buffer, arriving := make([]byte, 1<<15), delayed(from, l.Latency)
+	defer arriving.Close()
 	for {
-		n, ended := from.Read(buffer)
+		n, ended := arriving.Read(buffer)
 		l.lock.Lock()
 		for l.held[along] && l.crossings[c] {
 			l.changed.Wait()

@@ -25,16 +25,32 @@ type APIServer struct {
 // those of StoreFlags do.
 func StartAPIServer(t testing.TB, flags ...string) *APIServer {
 	t.Helper()
-	of := newest
-	of.flags = slices.Concat(of.flags, flags)
-	server, err := newAPIServer(of, t.TempDir())
-	harness.Must(t, err)
-	t.Cleanup(server.stop)
-	a := &APIServer{server, newClient(server.url())}
-	harness.Must(t, server.start())
-	harness.Must(t, server.awaitReady(a.client))
+	a := harness.MustValue(LaunchAPIServer(t.TempDir(), flags...))(t)
+	t.Cleanup(a.Kill)
 	return a
 }
+
+// LaunchAPIServer is StartAPIServer outside a test. The server keeps its files in `folder`, and runs until Kill.
+func LaunchAPIServer(folder string, flags ...string) (*APIServer, error) {
+	of := newest
+	of.flags = slices.Concat(of.flags, flags)
+	server, err := newAPIServer(of, folder)
+	if err != nil {
+		return nil, err
+	}
+	a := &APIServer{server, newClient(server.url())}
+	if err = server.start(); err == nil {
+		err = server.awaitReady(a.client)
+	}
+	if err != nil {
+		a.Kill()
+		return nil, err
+	}
+	return a, nil
+}
+
+// Kill ends the server.
+func (a *APIServer) Kill() { a.server.stop() }
 
 // URL is where it serves, with a self-signed certificate.
 func (a *APIServer) URL() string { return a.server.url() }

@@ -49,6 +49,8 @@ var backends = []backend{{harness.Native, 3}, {harness.Postgres, 2}, {harness.Na
 type plan struct {
 	backend
 	tls, auth, encryption, backups, tinyCache, tightVolume, memoryLimit, quotas bool
+	// The conditions of an ordinary machine.
+	unevenSyncs, busyCores, membersApart bool
 }
 
 func newPlan(seed uint64) plan {
@@ -63,6 +65,9 @@ func newPlan(seed uint64) plan {
 	p.tightVolume = percent(40) && (p.native() || p.kind == harness.SQLite)
 	p.memoryLimit = percent(40) && p.durable()
 	p.quotas = percent(80)
+	p.unevenSyncs = percent(40) && p.localLog()
+	p.busyCores = percent(20) && !sanitized
+	p.membersApart = percent(40) && p.cluster()
 	return p
 }
 
@@ -86,6 +91,8 @@ func (p plan) ballastKeys() int {
 }
 
 func (p plan) String() string {
-	return fmt.Sprintf("%d × %s; TLS %t, auth %t, encryption %t, backups %t, tiny cache %t, tight volume %t, memory limit %t, quotas %t",
-		p.size, p.kind, p.tls, p.auth, p.encryption, p.backups, p.tinyCache, p.tightVolume, p.memoryLimit, p.quotas)
+	return fmt.Sprintf("%d × %s; TLS %t, auth %t, encryption %t, backups %t, tiny cache %t, tight volume %t, memory limit %t, quotas %t, "+
+		"uneven syncs %t, busy cores %t, 2 ms apart %t",
+		p.size, p.kind, p.tls, p.auth, p.encryption, p.backups, p.tinyCache, p.tightVolume, p.memoryLimit, p.quotas,
+		p.unevenSyncs, p.busyCores, p.membersApart)
 }

@@ -53,6 +53,12 @@ func (r *round) startStore() {
 		r.lines = harness.NewLines()
 		t.Cleanup(r.lines.Close)
 	}
+	if r.membersApart {
+		r.lines.Latency = time.Millisecond
+	}
+	if r.busyCores {
+		t.Cleanup(harness.MustValue(harness.OccupyCores())(t))
+	}
 	for i := range r.size {
 		if r.remote() && r.database == nil {
 			r.database = harness.StartDatabase(t, r.kind)
@@ -96,6 +102,9 @@ func (r *round) prepare(i int) *member {
 	options := harness.Options{Kind: r.kind, Name: name, Dir: filepath.Join(r.dir, name), TLS: r.files, Flags: r.flags(),
 		Database: "set by createDatabase", ReadyTimeout: recovery}
 	r.must(os.Mkdir(options.Dir, 0o700))
+	if r.unevenSyncs {
+		options.Before = harness.MustValue(harness.UnevenSyncs(options.Dir))(t)
+	}
 	m := &member{Server: harness.PrepareForTest(t, options)}
 	r.must(m.UseFaultyDisk())
 	if r.tightVolume {

@@ -1,0 +1,76 @@
+// Runs a command whose fsync and fdatasync calls each wait for a random time first (conditions.go).
+// seccomp hands them to a child process, which works for Go programs too, unlike a preloaded library.
+// usage: uneven_syncs MEDIAN_MS P99_MS COMMAND...
+#define _GNU_SOURCE
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <math.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+enum { kConcurrentSyncs = 8 };
+static int listener;
+static double median_ms, p99_ms;
+
+static double uniform(void) { return (random() + 1.0) / (RAND_MAX + 2.0); }
+
+// Log-normal, by the Box-Muller transform.
+static double draw_ms(void) {
+  const double normal = sqrt(-2 * log(uniform())) * cos(2 * M_PI * uniform());
+  return median_ms * pow(p99_ms / median_ms, normal / 2.326);
+}
+
+static void* delay_syncs(void* unused) {
+  for (;;) {
+    struct seccomp_notif call = {0};
+    if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) != 0) continue;
+    usleep(1000 * draw_ms());
+    struct seccomp_notif_resp proceed = {.id = call.id, .flags = SECCOMP_USER_NOTIF_FLAG_CONTINUE};
+    ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &proceed);
+  }
+  return unused;
+}
+
+static int intercept_syncs(void) {
+  struct sock_filter rules[] = {
+      BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_fsync, 2, 0),
+      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_fdatasync, 1, 0),
+      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
+  };
+  struct sock_fprog filter = {sizeof rules / sizeof *rules, rules};
+  prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+  // A real sync is not interrupted by a signal either. That needs Linux 5.19.
+  return syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER,
+                 SECCOMP_FILTER_FLAG_NEW_LISTENER | SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV |
+                     SECCOMP_FILTER_FLAG_SPEC_ALLOW,
+                 &filter);
+}
+
+int main(int argc, char** argv) {
+  if (argc < 4) return 2;
+  median_ms = atof(argv[1]);
+  p99_ms = atof(argv[2]);
+  const pid_t command = getpid();
+  listener = intercept_syncs();
+  const pid_t child = listener < 0 ? -1 : fork();
+  if (child != 0) {
+    if (child > 0) execvp(argv[3], argv + 3);
+    perror("uneven_syncs");
+    return 1;
+  }
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  if (getppid() != command) return 0;
+  srandom(command);
+  pthread_t thread;
+  for (int i = 1; i < kConcurrentSyncs; ++i) pthread_create(&thread, NULL, delay_syncs, NULL);
+  delay_syncs(NULL);
+}
