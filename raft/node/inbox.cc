@@ -22,16 +22,16 @@ bool replace_heartbeat(std::vector<core::Message>& queue, core::Message& message
 }
 }  // namespace
 
-// Only the first input wakes the thread.
+// Each input may wake the thread, since the batch of an earlier one may end much later.
 template <class Add>
 void Inbox::put(Add add) {
   bool was_waiting = false;
   {
     base::Lock lock(mutex_);
     add(inputs_);
-    was_waiting = std::exchange(waiting_, false);
+    was_waiting = waiting_;
   }
-  if (was_waiting) wake_.notify_one();
+  if (was_waiting) signal_->wake_after_batch();
 }
 
 void Inbox::propose(std::vector<Proposal> proposals) {
@@ -69,7 +69,7 @@ void Inbox::close() {
     closed_ = true;
     waiting_ = false;
   }
-  wake_.notify_one();
+  signal_->wake();
 }
 
 bool Inbox::empty() {
@@ -85,9 +85,9 @@ bool Inbox::wait(Inputs& inputs, std::optional<base::Duration> timeout) {
     return !waiting_;
   };
   if (!timeout) {
-    while (!ready()) lock.wait(wake_);
+    while (!ready()) lock.wait(signal_->changed);
   } else if (!ready() && *timeout > base::Duration::zero()) {
-    lock.wait_for(wake_, *timeout, ready);
+    lock.wait_for(signal_->changed, *timeout, ready);
   }
   waiting_ = false;
   std::swap(inputs, inputs_);

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <condition_variable>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "absl/functional/any_invocable.h"
 #include "api/base/clock.h"
 #include "api/base/mutex.h"
+#include "api/base/wake_batch.h"
 #include "raft/core/message.h"
 #include "raft/node/proposal_tracker.h"
 #include "raft/node/read_index_queue.h"
@@ -57,11 +59,16 @@ class Inbox {
  private:
   static constexpr size_t kMaxReads = 100'000;
 
+  struct Signal final : base::Wakeable {
+    void wake() override { changed.notify_one(); }
+    std::condition_variable changed;
+  };
+
   template <class Add>
   void put(Add add);
 
   base::Mutex mutex_;
-  std::condition_variable wake_;
+  const std::shared_ptr<Signal> signal_ = std::make_shared<Signal>();
   Inputs inputs_ ABSL_GUARDED_BY(mutex_);
   bool waiting_ ABSL_GUARDED_BY(mutex_) = false;  // wait() needs a notification
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/base/injected_bug.h"
+#include "api/base/wake_batch.h"
 
 namespace keelson::node {
 
@@ -41,6 +42,7 @@ void ReadIndexQueue::handle_response(const core::ReadState& state) {
     confirmed.push_back(std::move(read));
     return true;
   });
+  const base::WakeBatch batch;
   for (PendingRead& read : confirmed) std::move(read.done)(state.index);
 }
 

@@ -5,6 +5,7 @@
 
 #include "api/base/check.h"
 #include "api/base/status.h"
+#include "api/base/wake_batch.h"
 #include "backends/contract/formats/member_json.h"
 #include "raft/peer/headers.h"
 #include "raft/peer/info_handler.h"
@@ -65,7 +66,7 @@ class PeerServer::Link final : public node::Network {
       using enum core::MessageType;
       return message.type == kPropose || message.type == kAppend || message.type == kAppendResponse;
     };
-    const transport::AnswerBatch one_wake_up;
+    const base::WakeBatch one_wake_up;
     std::optional<transport::DirectSend> direct;
     if (std::ranges::none_of(messages, replicates)) direct.emplace();
     network_.send(std::move(messages));

@@ -92,10 +92,6 @@ store::StoreOptions wired_store_options(const Startup& startup, const Runtime& r
     KEELSON_LOG(logger, kFatal, "failed to apply the log; exiting", {"error", sentence});
     _exit(1);
   };
-  out.respond_batch = [](absl::FunctionRef<void()> respond) {
-    transport::AnswerBatch batch;
-    respond();
-  };
   return out;
 }
 
@@ -339,9 +335,7 @@ absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lif
   authenticator.set_store(store->store());
   if (peers)
     peers->set_store(*store, std::bind_front(&auth::Authenticator::require_root, &authenticator));
-  auto scope = rpc::make_turn_scope();
-  watch::Hub hub({store->store(), store->cluster(), runtime.clock, runtime.random, runtime.metrics,
-                  scope.get()},
+  watch::Hub hub({store->store(), store->cluster(), runtime.clock, runtime.random, runtime.metrics},
                  hub_options(startup));
   LeaderSink leader_sink(authenticator);
   EventSinks sinks;

@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "api/base/wake_batch.h"
 #include "api/proto/rpc.pb.h"
 #include "shim/rpc/answer.h"
 #include "shim/rpc/paced_stream.h"
@@ -79,7 +80,7 @@ class SnapshotStream final : public model::SnapshotReceiver,
     return full() ? Room::kFull : Room::kFree;
   }
   void take(std::string_view bytes) override {
-    transport::AnswerBatch batch;
+    const base::WakeBatch batch;
     while (!bytes.empty()) {
       const std::string_view more = bytes.substr(0, kBlobBytes - next_.blob().size());
       bytes.remove_prefix(more.size());

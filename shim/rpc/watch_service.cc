@@ -181,15 +181,6 @@ class WatchHandler : public transport::StreamHandler {
   watch::StreamId stream_;
 };
 
-class BatchScope : public watch::TurnScope {
- public:
-  void begin() override { batch_.emplace(); }
-  void end() override { batch_.reset(); }
-
- private:
-  std::optional<transport::AnswerBatch> batch_;
-};
-
 }  // namespace
 
 bool decode(std::string_view bytes, WatchRequest& out) {
@@ -217,10 +208,6 @@ void add_watch_methods(transport::MethodTable& methods, ServiceContext& context,
   add_stream(methods, context, kMethod, [&context, &hub](transport::CallPtr call) {
     return std::make_unique<WatchHandler>(std::move(call), context, hub);
   });
-}
-
-std::unique_ptr<watch::TurnScope> make_turn_scope() {
-  return std::make_unique<BatchScope>();
 }
 
 }  // namespace keelson::rpc

@@ -23,7 +23,4 @@ struct WatchRequest {
 // twice is merged, unknown fields and filters are skipped. Pure.
 bool decode(std::string_view bytes, WatchRequest& out);
 
-// A TurnScope for Hub::Parts: the answers of one turn wake each io thread once.
-std::unique_ptr<watch::TurnScope> make_turn_scope();
-
 }  // namespace keelson::rpc

@@ -78,16 +78,6 @@ class Call {
 };
 using CallPtr = std::shared_ptr<Call>;
 
-// While one lives on a thread, answers given by that thread wake the io threads only at its end:
-// one wake-up per batch. For threads that answer many calls in a row. May be nested; must be short.
-class AnswerBatch {
- public:
-  AnswerBatch();
-  ~AnswerBatch();
-  AnswerBatch(const AnswerBatch&) = delete;
-  AnswerBatch& operator=(const AnswerBatch&) = delete;
-};
-
 // Receives a streaming call's messages. All methods run on the connection's io thread, one at a
 // time; the object is destroyed there after on_end().
 class StreamHandler {

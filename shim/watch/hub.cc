@@ -5,6 +5,8 @@
 #include <utility>
 #include <variant>
 
+#include "api/base/wake_batch.h"
+
 namespace keelson::watch {
 
 namespace {
@@ -30,7 +32,6 @@ Hub::Hub(Parts parts, HubOptions options)
       rest_(options.rest),
       store_(parts.store),
       clock_(parts.clock),
-      scope_(parts.scope),
       fanout_(options, parts.store, parts.cluster, parts.random, parts.metrics),
       inbox_(options.inbox_bytes) {
   inbox_.reset(parts.store.published_revision(), false);
@@ -166,14 +167,13 @@ bool Hub::run_once() {
   mail_.clear();
   inbox_.take(mail_);
   begun_ = clock_.now();
-  if (scope_) scope_->begin();
+  const base::WakeBatch batch;
   heard_ = false;
   if (mail_.leader == true) fanout_.leader(true);  // before streams that need one are opened
   execute_all();
   hear();
   if (mail_.leader == false) fanout_.leader(false);
   bool more = fanout_.serve(begun_);
-  if (scope_) scope_->end();
   measure();
   inbox_.lose_interest(fanout_.take_ended());
   return more;

@@ -36,7 +36,6 @@ class Hub : public model::EventSink {
     base::Clock& clock;
     base::Random& random;  // used by the hub's thread only
     base::Registry& metrics;
-    TurnScope* scope = nullptr;
   };
   Hub(Parts parts, HubOptions options);
   ~Hub() override;  // stops
@@ -93,7 +92,6 @@ class Hub : public model::EventSink {
   const base::Duration rest_;
   model::Store& store_;
   base::Clock& clock_;
-  TurnScope* scope_;
   Fanout fanout_;
   Inbox inbox_;
   const std::shared_ptr<Relay> relay_ = std::make_shared<Relay>();

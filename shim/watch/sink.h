@@ -23,12 +23,4 @@ class StreamSink {
   virtual void finish(model::Error error) = 0;
 };
 
-// Brackets each turn of the hub's thread, so that the sends of one turn can share wake-ups.
-class TurnScope {
- public:
-  virtual ~TurnScope() = default;
-  virtual void begin() = 0;
-  virtual void end() = 0;
-};
-
 }  // namespace keelson::watch

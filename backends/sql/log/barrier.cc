@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/base/status.h"
+#include "api/base/wake_batch.h"
 #include "backends/sql/tables/log_table.h"
 
 namespace keelson::sql {
@@ -30,6 +31,7 @@ void Barrier::request(ReplyDone done) {
 }
 
 void Barrier::respond(std::vector<Request> requests, const backends::BarrierReply& reply) {
+  const base::WakeBatch batch;
   for (Request& request : requests) std::move(request.done)(reply);
 }
 

@@ -84,9 +84,6 @@ struct StoreOptions {
   // For simulations: the store starts no threads. Its owner calls RunningStore::step(), and hashes,
   // disk reads and snapshots run on the caller's thread.
   bool stepped = false;
-  // Must call `respond`, which sends many responses in a row. The server wraps it so that each I/O
-  // thread is woken once. Empty: called directly.
-  std::function<void(absl::FunctionRef<void()> respond)> respond_batch;
 };
 
 // Each must outlive the store.

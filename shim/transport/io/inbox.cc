@@ -3,35 +3,17 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "api/base/check.h"
-#include "shim/transport/service.h"
 
 namespace keelson::transport {
 namespace {
 
-// What the AnswerBatch of this thread still has to wake.
-struct HeldWakes {
-  int depth = 0;
-  std::vector<std::shared_ptr<Inbox>> inboxes;
-};
-thread_local HeldWakes held;
 thread_local DirectSend* direct_send = nullptr;
 
 }  // namespace
-
-AnswerBatch::AnswerBatch() {
-  ++held.depth;
-}
-
-AnswerBatch::~AnswerBatch() {
-  if (--held.depth > 0) return;
-  for (const std::shared_ptr<Inbox>& inbox : held.inboxes) inbox->wake();
-  held.inboxes.clear();
-}
 
 DirectSend::DirectSend() {
   KEELSON_CHECK(direct_send == nullptr, "direct sends are not nested");
@@ -73,7 +55,8 @@ Inbox::~Inbox() {
 
 void Inbox::push(std::shared_ptr<InboxItem> item) {
   if (direct_send != nullptr)
-    return direct_send->items_.push_back({shared_from_this(), std::move(item)});
+    return direct_send->items_.push_back(
+        {std::static_pointer_cast<Inbox>(shared_from_this()), std::move(item)});
   InboxItem* raw = item.get();
   raw->self_ = std::move(item);
   InboxItem* old = head_.load(std::memory_order_relaxed);
@@ -82,10 +65,7 @@ void Inbox::push(std::shared_ptr<InboxItem> item) {
   } while (!head_.compare_exchange_weak(old, raw, std::memory_order_seq_cst));
   if (closed_.load(std::memory_order_seq_cst)) return drop_all();
   // Even where the queue was not empty: who filled it may be in a batch that ends much later.
-  if (held.depth == 0) return wake();
-  const auto is_this = [this](const std::shared_ptr<Inbox>& inbox) { return inbox.get() == this; };
-  if (std::none_of(held.inboxes.begin(), held.inboxes.end(), is_this))
-    held.inboxes.push_back(shared_from_this());
+  wake_after_batch();
 }
 
 void Inbox::wake() {

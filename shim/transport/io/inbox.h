@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "api/base/wake_batch.h"
+
 namespace keelson::transport {
 
 // Something that is delivered on an io thread. An item may be queued once at a time.
@@ -27,20 +29,20 @@ class InboxItem {
 };
 
 // A queue of many writers and one reader. push() costs one compare-and-swap; only the push that
-// finds the reader asleep makes a system call (an eventfd, edge-triggered, never read), in an
-// AnswerBatch at its end. It outlives the io thread as long as a call refers to it; after close()
-// items are dropped.
-class Inbox : public std::enable_shared_from_this<Inbox> {
+// finds the reader asleep makes a system call (an eventfd, edge-triggered, never read), in a
+// base::WakeBatch at its end. It outlives the io thread as long as a call refers to it; after
+// close() items are dropped.
+class Inbox final : public base::Wakeable {
  public:
   Inbox();
-  ~Inbox();
+  ~Inbox() override;
   Inbox(const Inbox&) = delete;
   Inbox& operator=(const Inbox&) = delete;
 
   // Any thread. The item must not be queued already.
   void push(std::shared_ptr<InboxItem> item);
   // Any thread: wakes the reader if it sleeps.
-  void wake();
+  void wake() override;
 
   // The rest is for the io thread.
   int wake_fd() const { return wake_fd_; }

@@ -108,6 +108,7 @@ void IoLoop::poll() {
   now_ = shared_.clock.now();
   std::vector<Connection*> again;
   again.swap(readable_);
+  const base::WakeBatch batch;  // the log gets the requests of this turn together
   for (int i = 0; i < n; ++i)
     if (events[i].data.ptr != nullptr)
       static_cast<EventTarget*>(events[i].data.ptr)->on_events(events[i].events);

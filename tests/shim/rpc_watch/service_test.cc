@@ -1,11 +1,9 @@
 // The Watch method over a call that keeps what it is sent.
 #include <gtest/gtest.h>
-#include <poll.h>
 
 #include "api/proto/rpc.pb.h"
 #include "shim/os/system.h"
 #include "shim/rpc/watch_service.h"
-#include "shim/transport/io/inbox.h"
 #include "tests/shim/watch/fixture.h"
 #include "tests/support/quiet_logger.h"
 
@@ -170,23 +168,6 @@ TEST_F(WatchServiceTest, OnWritableReachesTheHub) {
   stream.handler->on_writable();
   settle();
   EXPECT_EQ(stream.call->lines.size(), 2u);
-}
-
-TEST(TurnScope, MayBeUsedAgain) {
-  struct Item : transport::InboxItem {
-    void deliver() override {}
-  };
-  auto scope = make_turn_scope();
-  for (int i = 0; i < 3; ++i) {
-    const auto inbox = std::make_shared<transport::Inbox>();
-    ASSERT_TRUE(inbox->prepare_sleep());
-    pollfd wake{inbox->wake_fd(), POLLIN, 0};
-    scope->begin();
-    inbox->push(std::make_shared<Item>());
-    EXPECT_EQ(::poll(&wake, 1, 0), 0) << "woken before the end of round " << i;
-    scope->end();
-    EXPECT_EQ(::poll(&wake, 1, 0), 1) << "not woken after round " << i;
-  }
 }
 
 }  // namespace

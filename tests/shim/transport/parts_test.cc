@@ -5,6 +5,7 @@
 #include <random>
 #include <thread>
 
+#include "api/base/wake_batch.h"
 #include "shim/transport/grpc/deframe.h"
 #include "shim/transport/grpc/grpc_wire.h"
 #include "shim/transport/http/http_exchange.h"
@@ -180,7 +181,7 @@ TEST(Inbox, ManyWritersOneReader) {
     for (int w = 0; w < 4; ++w)
       writers.push_back(threads.start("w", [&, w] {
         for (int i = 0; i < 500; ++i) {
-          const AnswerBatch batch;
+          const base::WakeBatch batch;
           auto item = std::make_shared<Item>();
           item->log = &log;
           item->number = w * 1000 + i;
@@ -211,7 +212,7 @@ TEST(Inbox, AnotherThreadsBatchHoldsNobodyUp) {
   const auto inbox = std::make_shared<Inbox>();
   ASSERT_TRUE(inbox->prepare_sleep());
   pollfd wake{inbox->wake_fd(), POLLIN, 0};
-  const AnswerBatch batch;
+  const base::WakeBatch batch;
   inbox->push(std::make_shared<Item>());
   EXPECT_EQ(::poll(&wake, 1, 0), 0) << "the batch has not ended";
   std::thread([&] { inbox->push(std::make_shared<Item>()); }).join();

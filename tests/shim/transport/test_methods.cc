@@ -5,6 +5,7 @@
 #include <thread>
 #include <utility>
 
+#include "api/base/wake_batch.h"
 #include "tests/shim/transport/test_server.h"
 
 namespace keelson::transport {
@@ -81,7 +82,7 @@ class PausingStream : public StreamBase {
 void late(const CallPtr& call, std::string message) {
   std::thread([call, message = std::move(message)] {
     std::this_thread::sleep_for(std::chrono::milliseconds(5));
-    const AnswerBatch batch;
+    const base::WakeBatch batch;
     answer(*call, message);
   }).detach();
 }

@@ -8,6 +8,7 @@
 #include "api/base/check.h"
 #include "api/base/seconds.h"
 #include "api/base/status.h"
+#include "api/base/wake_batch.h"
 #include "api/model/auth.h"
 #include "backends/state/engine/write_memory.h"
 #include "backends/state/store/auth/auth_effects.h"
@@ -298,18 +299,14 @@ void Applier::publish() {
   for (Response& response : responses_) {
     if (response.reply.revision == 0) response.reply.revision = revision;
   }
-  if (!env_.options.respond_batch || responses_.empty()) {
-    respond();
-  } else {
-    env_.options.respond_batch([this]() KEELSON_APPLY_LOCKED { respond(); });
+  {
+    const base::WakeBatch batch;  // of its own, so that writes do not wait for the reads below
+    for (Response& response : responses_) std::move(response.done)(std::move(response.reply));
   }
+  responses_.clear();
+  const base::WakeBatch batch;
   deps_.barriers.on_published(applied_);
   if (std::exchange(lease_revoked_, false)) deps_.leases.retry_all();
-}
-
-void Applier::respond() {
-  for (Response& response : responses_) std::move(response.done)(std::move(response.reply));
-  responses_.clear();
 }
 
 }  // namespace keelson::store

@@ -97,7 +97,6 @@ class Applier {
                       base::MonotonicTime now) KEELSON_APPLY_LOCKED;
   void install(Work& work) KEELSON_APPLY_LOCKED;
   void publish() KEELSON_APPLY_LOCKED;
-  void respond() KEELSON_APPLY_LOCKED;
   void note_progress() KEELSON_APPLY_LOCKED;
   bool run_slice() KEELSON_APPLY_LOCKED;
   void tick(base::MonotonicTime now) KEELSON_APPLY_LOCKED;
