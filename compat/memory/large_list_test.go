@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 
 	"keelson/compat/harness"
 )
@@ -49,4 +51,27 @@ func TestAListThatIsLargerThanTheMemory(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAListDoesNotWaitForOneThatIsUnread(t *testing.T) {
+	s := harness.Start(t, harness.Options{Kind: harness.Native, Flags: []string{"--memory-limit-bytes=64Mi", "--memory-start-limit-bytes=90Mi"}})
+	c := connect(t, s)
+	for i := range 20 {
+		harness.MustValue(c.Put(t.Context(), largeKey(i), strings.Repeat("v", mib)))(t)
+	}
+	harness.Eventually(t, func() error { // until the values are saved, and can be evicted for it
+		ctx, cancel := context.WithCancel(t.Context())
+		unread := harness.MustValue(harness.MustDial(t, s).NewStream(ctx, &grpc.StreamDesc{}, pb.KV_Range_FullMethodName))(t)
+		harness.Must(t, unread.SendMsg(&pb.RangeRequest{Key: []byte("/large/"), RangeEnd: []byte("/large0")}))
+		harness.MustValue(unread.Header())(t)
+		reserved := field(t, harness.MustValue(s.Metrics())(t), "keelson_memory_reserved_bytes ")
+		if t.Cleanup(cancel); reserved < 20*mib {
+			cancel()
+		}
+		return harness.Expect(reserved >= 20*mib, "%.0f bytes are reserved", reserved)
+	})
+	list := harness.MustValue(c.Get(t.Context(), "/large/", clientv3.WithPrefix()))(t)
+	// A wait would have ended by the reset of the unread one.
+	reserved := field(t, harness.MustValue(s.Metrics())(t), "keelson_memory_reserved_bytes ")
+	harness.Must(t, harness.Expect(len(list.Kvs) == 20 && reserved >= 20*mib, "%d keys; %.0f bytes are reserved", len(list.Kvs), reserved))
 }

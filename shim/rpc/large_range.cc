@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "api/base/wire.h"
+#include "api/model/plain_list.h"
 #include "shim/rpc/answer.h"
 #include "shim/rpc/cursor_sender.h"
-#include "shim/rpc/kv_checks.h"
 
 namespace keelson::rpc {
 namespace {
@@ -15,17 +15,21 @@ class LargeRange final : public CursorSender {
  public:
   using CursorSender::CursorSender;
 
-  void start(const ServiceContext& context, std::unique_ptr<model::RangeCursor> cursor,
-             model::Error error_without_parts) {
+  // False, without effect, if the transport cannot send parts.
+  bool start(const ServiceContext& context, std::unique_ptr<model::RangeCursor> cursor) {
     const model::RangeCursor::Summary all = cursor->summarize();
-    if (all.error != model::Error::kNone) return fail(*call_, all.error);
+    if (all.error != model::Error::kNone) {
+      fail(*call_, all.error);
+      return true;
+    }
     append_header(before_keys_, context, all.revision, all.term);
     base::wire::append_bool(after_keys_, 3, all.more);
     base::wire::append_int(after_keys_, 4, all.count);
     if (!call_->begin_parts(before_keys_.size() + all.kvs_bytes + after_keys_.size(),
                             [self = shared_from_this()] { self->pump(); }))
-      return fail(*call_, error_without_parts);
+      return false;
     send_from(std::move(cursor));
+    return true;
   }
 
  private:
@@ -43,17 +47,21 @@ class LargeRange final : public CursorSender {
 
 bool can_answer_in_parts(const model::RangeRequest& request, model::Error error) {
   return (error == model::Error::kResponseExceedsMemory || error == model::Error::kMemoryBusy) &&
-         !request.range().single() && request.sort_target == model::SortTarget::kKey &&
-         check_stream(request) == model::Error::kNone;
+         model::is_plain_list(request);
 }
 
 void answer_in_parts(ServiceContext& context, transport::CallPtr call, model::RangeRequest request,
-                     model::Error error, std::shared_ptr<const void> keep) {
+                     std::shared_ptr<const void> keep) {
   request.serializable = true;
-  context.store.range_stream(request, [&context, call = std::move(call), error,
+  request.share_records = false;  // as a whole, it must wait for memory like any other response
+  context.store.range_stream(request, [&context, call = std::move(call), request,
                                        keep = std::move(keep)](model::Store::CursorReply reply) {
     if (reply.error != model::Error::kNone) return fail(*call, reply.error);
-    std::make_shared<LargeRange>(call)->start(context, std::move(reply.cursor), error);
+    if (std::make_shared<LargeRange>(call)->start(context, std::move(reply.cursor))) return;
+    if (call->cancelled()) return fail(*call, model::Error::kCanceled);
+    context.store.range_from_disk(request, [&context, call, keep](model::Reply whole) {
+      answer(*call, context, std::move(whole));
+    });
   });
 }
 

@@ -14,10 +14,10 @@ namespace keelson::rpc {
 // Whether a request that failed with `error` can still be answered in that way.
 bool can_answer_in_parts(const model::RangeRequest& request, model::Error error);
 
-// Fails the call with `error` if its transport cannot send parts. A compaction that overtakes the
-// transfer ends the call within the response. REQUIRES: can_answer_in_parts(), and the request has
-// passed its read barrier. `keep` owns what the request points to.
+// Tries the whole response once more if the transport cannot send parts. A compaction that
+// overtakes the transfer ends the call within the response. REQUIRES: can_answer_in_parts(), and
+// the request has passed its read barrier. `keep` owns what the request points to.
 void answer_in_parts(ServiceContext& context, transport::CallPtr call, model::RangeRequest request,
-                     model::Error error, std::shared_ptr<const void> keep);
+                     std::shared_ptr<const void> keep);
 
 }  // namespace keelson::rpc

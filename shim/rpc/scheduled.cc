@@ -169,7 +169,7 @@ void schedule_range(ServiceContext& context, transport::CallPtr call, model::Ran
       ticket.release();
       const model::RangeRequest& asked = keep->request;
       if (can_answer_in_parts(asked, reply.error)) [[unlikely]]
-        return answer_in_parts(context, std::move(call), asked, reply.error, std::move(keep));
+        return answer_in_parts(context, std::move(call), asked, std::move(keep));
       answer(*call, context, std::move(reply));
     };
     if (wait == Wait::kDisk) return context.store.range_from_disk(range, std::move(done));

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "api/base/check.h"
+#include "api/model/plain_list.h"
 #include "backends/state/store/read/read_queue.h"
 
 namespace keelson::store {
@@ -59,6 +60,16 @@ bool reads_one_key(const model::Command& command) {
   const auto compares_one = [](const model::Compare& compare) { return compare.range().single(); };
   return std::ranges::all_of(txn.compare, compares_one) &&
          std::ranges::all_of(txn.success, single) && std::ranges::all_of(txn.failure, single);
+}
+
+// Long enough to evict values for it. Waiting for other responses would help nobody.
+std::optional<base::Duration> max_memory_wait(const model::RangeRequest& request) {
+  if (!request.share_records || !model::is_plain_list(request)) return std::nullopt;
+  return std::chrono::milliseconds(100);
+}
+
+std::optional<base::Duration> max_memory_wait(const model::Command&) {
+  return std::nullopt;
 }
 
 // etcd's rule: only a flat list of serializable ranges in both branches needs no barrier.
@@ -181,7 +192,8 @@ template <class Request>
 void Reads::respond_from_disk(Request request, ReadTimer::Read read,
                               base::Done<model::Reply> done) {
   base::Executor& readers = reads_one_key(request) ? key_readers_ : range_readers_;
-  post_attempt(readers, Priority::kNormal,
+  const MemoryWait wait{.limit = max_memory_wait(request)};
+  post_attempt(readers, wait,
                [this, request = std::move(request), read, done = std::move(done)](
                    model::Error error, engine::MemoryTicket& ticket) mutable {
                  model::Reply reply =
@@ -195,9 +207,9 @@ void Reads::respond_from_disk(Request request, ReadTimer::Read read,
                });
 }
 
-void Reads::post_attempt(base::Executor& readers, Priority priority, Attempt attempt,
+void Reads::post_attempt(base::Executor& readers, MemoryWait wait, Attempt attempt,
                          base::Reservation memory, int64_t bytes) {
-  post_read(readers, [this, &readers, priority, attempt = std::move(attempt),
+  post_read(readers, [this, &readers, wait, attempt = std::move(attempt),
                       memory = std::move(memory), bytes](model::Error error) mutable {
     engine::MemoryTicket ticket{.granted = bytes};
     const bool finished = attempt(error, ticket);
@@ -205,16 +217,16 @@ void Reads::post_attempt(base::Executor& readers, Priority priority, Attempt att
     if (finished) return;
     const int64_t wanted =
         bytes == 0 ? ticket.wanted : env_.options.memory_budget->with_room_to_grow(ticket.wanted);
-    auto resume = [this, &readers, priority, attempt = std::move(attempt), wanted](
+    auto resume = [this, &readers, wait, attempt = std::move(attempt), wanted](
                       base::Reservation granted, model::Error refused) mutable {
       if (granted)
-        return post_attempt(readers, priority, std::move(attempt), std::move(granted), wanted);
+        return post_attempt(readers, wait, std::move(attempt), std::move(granted), wanted);
       engine::MemoryTicket none;
       attempt(refused == model::Error::kWriteExceedsMemory ? model::Error::kResponseExceedsMemory
                                                            : refused,
               none);
     };
-    reserve(wanted, std::move(resume), priority);
+    reserve(wanted, std::move(resume), wait.priority, wait.limit);
   });
 }
 
@@ -236,7 +248,7 @@ void Reads::preload(model::Command command,
 
 void Reads::reserve(int64_t bytes,
                     absl::AnyInvocable<void(base::Reservation, model::Error) &&> then,
-                    Priority priority) {
+                    Priority priority, std::optional<base::Duration> max_wait) {
   base::MemoryBudget& budget = *env_.options.memory_budget;
   if (bytes > budget.capacity()) return std::move(then)(nullptr, model::Error::kWriteExceedsMemory);
   if (base::Reservation memory = budget.try_reserve(bytes, priority))
@@ -251,14 +263,15 @@ void Reads::reserve(int64_t bytes,
                 std::move(then)(std::move(memory), error);
               });
   };
-  budget.reserve(bytes, priority, env_.clock.now() + env_.request_timeout(), std::move(hand_over));
+  budget.reserve(bytes, priority, env_.clock.now() + max_wait.value_or(env_.request_timeout()),
+                 std::move(hand_over));
   deps_.wake();
   if (deps_.member.stopped()) end_waits_for_memory(env_.options);
 }
 
 void Reads::history_from_disk(const model::HistoryRequest& request,
                               base::Done<model::HistoryChunk> done) {
-  post_attempt(history_readers_, Priority::kLow,
+  post_attempt(history_readers_, {Priority::kLow},
                [this, request, done = std::move(done)](model::Error error,
                                                        engine::MemoryTicket& ticket) mutable {
                  model::HistoryChunk chunk =
@@ -339,7 +352,7 @@ void Reads::open_stream(const model::RangeRequest& request,
     return std::move(done)(model::Store::CursorReply{error, nullptr});
   }
   const auto post = [this](int64_t bytes, base::Done<model::Error> job) {
-    post_attempt(range_readers_, Priority::kNormal,
+    post_attempt(range_readers_, {},
                  [this, bytes, job = std::move(job)](model::Error late,
                                                      engine::MemoryTicket& ticket) mutable {
                    const auto& budget = env_.options.memory_budget;

@@ -14,6 +14,8 @@
 // Thread-safe and non-blocking. Checked: a transaction here has no writes.
 #pragma once
 
+#include <optional>
+
 #include "absl/functional/any_invocable.h"
 #include "api/base/done.h"
 #include "api/base/executor.h"
@@ -51,10 +53,11 @@ class Reads {
   void history_from_disk(const model::HistoryRequest& request,
                          base::Done<model::HistoryChunk> done);
 
-  // Waits for memory, for one request timeout at most. `then` may run on any thread.
+  // Waits for memory, by default for one request timeout at most. `then` may run on any thread.
   // REQUIRES: StoreOptions::memory_budget.
   void reserve(int64_t bytes, absl::AnyInvocable<void(base::Reservation, model::Error) &&> then,
-               base::MemoryBudget::Priority priority = base::MemoryBudget::Priority::kNormal);
+               base::MemoryBudget::Priority priority = base::MemoryBudget::Priority::kNormal,
+               std::optional<base::Duration> max_wait = std::nullopt);
   // Reads the evicted values that a write needs, so that applying it does not wait for the disk.
   // `then` gets the command back on a "disk-get" thread, with an error if it must not be proposed.
   void preload(model::Command command,
@@ -66,7 +69,12 @@ class Reads {
   // Unless the error is kNone, it must only fail its request. False: it waits for the ticket.
   using Attempt = absl::AnyInvocable<bool(model::Error, engine::MemoryTicket&)>;
 
-  void post_attempt(base::Executor& readers, base::MemoryBudget::Priority priority, Attempt attempt,
+  struct MemoryWait {
+    base::MemoryBudget::Priority priority = base::MemoryBudget::Priority::kNormal;
+    std::optional<base::Duration> limit = std::nullopt;  // as in reserve()
+  };
+
+  void post_attempt(base::Executor& readers, MemoryWait wait, Attempt attempt,
                     base::Reservation memory = nullptr, int64_t bytes = 0);
   model::Reply evaluate(const model::RangeRequest& request, ReadTimer::Read read,
                         engine::Evicted evicted, engine::MemoryTicket* ticket = nullptr);
