@@ -4,6 +4,7 @@
 
 #include <fstream>
 
+#include "backends/sql/tables/batch.h"
 #include "backends/sql/tables/server_record.h"
 #include "tests/backends/sql/server_harness.h"
 #include "tests/support/status.h"
