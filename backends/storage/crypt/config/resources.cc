@@ -108,21 +108,6 @@ bool is_known_directory(std::string_view directory) {
   });
 }
 
-// Go's path.Join("/", prefix), ending in a slash.
-std::string root_of(std::string_view prefix) {
-  std::string root = "/";
-  while (!prefix.empty()) {
-    const std::string_view part = prefix.substr(0, prefix.find('/'));
-    prefix.remove_prefix(std::min(prefix.size(), part.size() + 1));
-    if (part == "..") {
-      if (root.size() > 1) root.resize(root.rfind('/', root.size() - 2) + 1);
-    } else if (!part.empty() && part != ".") {
-      root.append(part).push_back('/');
-    }
-  }
-  return root;
-}
-
 void add_prefixes(const ResourceName& name, const std::string& root, ResourcePrefixes& out) {
   bool known = name.any_resource();
   for (const BuiltIn& each : kBuiltIn) {
@@ -139,6 +124,22 @@ void add_prefixes(const ResourceName& name, const std::string& root, ResourcePre
 }
 
 }  // namespace
+
+// Go's path.Join("/", prefix), ending in a slash.
+std::string storage_root(std::string_view storage_prefix) {
+  std::string_view prefix = storage_prefix;
+  std::string root = "/";
+  while (!prefix.empty()) {
+    const std::string_view part = prefix.substr(0, prefix.find('/'));
+    prefix.remove_prefix(std::min(prefix.size(), part.size() + 1));
+    if (part == "..") {
+      if (root.size() > 1) root.resize(root.rfind('/', root.size() - 2) + 1);
+    } else if (!part.empty() && part != ".") {
+      root.append(part).push_back('/');
+    }
+  }
+  return root;
+}
 
 std::string ResourceName::text() const {
   return group.empty() && !any_resource() ? resource : resource + "." + group;
@@ -167,7 +168,7 @@ absl::Status parse_resource(std::string_view text, ResourceName& out) {
 }
 
 ResourcePrefixes prefixes_of(const ResourceName& name, std::string_view storage_prefix) {
-  const std::string root = root_of(storage_prefix);
+  const std::string root = storage_root(storage_prefix);
   if (name.everything()) return {{root}, {}};
   ResourcePrefixes out;
   add_prefixes(name, root, out);
@@ -204,10 +205,6 @@ std::string resource_warning(const ResourceName& name) {
   return name.resource.ends_with('s') ? "" : "resource names are plural";
 }
 
-std::string storage_root(std::string_view storage_prefix) {
-  return root_of(storage_prefix);
-}
-
 bool starts_with_built_in(std::string_view path) {
   const size_t slash = path.find('/');
   return slash != std::string_view::npos && is_known_directory(path.substr(0, slash));
@@ -229,7 +226,7 @@ std::vector<std::string_view> possible_storage_prefixes(std::string_view key) {
 }
 
 std::string resource_of(std::string_view key, std::string_view storage_prefix) {
-  const std::string root_prefix = root_of(storage_prefix);
+  const std::string root_prefix = storage_root(storage_prefix);
   const size_t root = root_prefix.size();
   const bool below = key.starts_with(root_prefix);
   const std::string_view rest = below ? key.substr(root) : std::string_view();
