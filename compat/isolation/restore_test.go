@@ -54,6 +54,21 @@ func TestRestoreOfATenant(t *testing.T) {
 		}
 		expectText(t, harness.MustValue(restore(s, "--prefix=/a/", "--prune"))(t), "create 20, replace 0, unchanged 0, skip 0, conflict 0, delete 1.")
 	})
+	t.Run("deletes no more than its writes need", func(t *testing.T) {
+		s := harness.Start(t, newQuotaFile(t, "{prefix: /a/, keys: 21}").options(harness.Memory))
+		c := connect(t, s)
+		harness.Must(t, errors.Join(put(t, c, "/a/x", 10), put(t, c, "/a/y", 10)))
+		expectText(t, harness.MustValue(restore(s, "--prefix=/a/", "--prune"))(t), "delete    /a/x\ncreate    /a/pods/shop/9\ndelete    /a/y\n")
+	})
+	t.Run("deletes nothing if the store is full", func(t *testing.T) {
+		s := harness.Start(t, harness.Options{Kind: harness.Memory, Flags: []string{"--quota-backend-bytes=1048576"}})
+		c := connect(t, s)
+		harness.Must(t, put(t, c, "/a/later", 100))
+		harness.Must(t, harness.Expect(put(t, c, "/large", 1<<20+1<<10) != nil, "the quota admitted a larger write"))
+		output, err := restore(s, "--prefix=/a/", "--prune")
+		expectText(t, output, "database space exceeded")
+		harness.Must(t, harness.Expect(err != nil && count(c, "/a/later") == 1, "the key is gone: %s", output))
+	})
 	t.Run("prunes only the selection", func(t *testing.T) {
 		for _, s := range []*harness.Server{source, harness.Start(t, harness.Options{Kind: harness.Etcd})} {
 			c := connect(t, s)

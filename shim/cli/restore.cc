@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <memory>
 
 #include "absl/strings/str_format.h"
@@ -166,16 +167,8 @@ absl::Status restore_keys(const FlagValues& values, const RestoreFlags& flags,
   KEELSON_ASSIGN_OR_RETURN(const auto server, client::dial_to(target)(kRequestTimeout));
   KEELSON_ASSIGN_OR_RETURN(const auto extra, prepare(*state, keys, *flags.keys, *server, point));
   KeyReport report(wants_json(values), *flags.keys);
-  for (const backup::ExtraKey& each : extra) {
-    KEELSON_ASSIGN_OR_RETURN(const KeyOutcome outcome,
-                             backup::delete_key(each, *flags.keys, *server));
-    report.add(each.key, outcome);
-  }
-  for (const std::string& key : keys) {
-    KEELSON_ASSIGN_OR_RETURN(const KeyOutcome outcome,
-                             backup::restore_key(*state, key, *flags.keys, *server));
-    report.add(key, outcome);
-  }
+  KEELSON_RETURN_IF_ERROR(backup::restore_keys(*state, keys, extra, *flags.keys, *server,
+                                               std::bind_front(&KeyReport::add, &report)));
   return report.finish(point);
 }
 

@@ -138,6 +138,7 @@ absl::Status Account::check(std::string_view prefix, const Charge& charge,
         absl::StrCat("keelson: quota exceeded for prefix ", display_name(prefix), ": ", reason...));
   };
   const int64_t keys = keys_ + pending_.keys, bytes = bytes_ + pending_.bytes;
+  // `restore --prune` looks for " are in use, and the request adds " in both messages.
   if (charge.needs_keys && max_keys_ && keys + charge.keys > *max_keys_) {
     return reject(&Counters::rejected_keys, keys, " of ", *max_keys_,
                   " keys are in use, and the request adds ", charge.keys);

@@ -11,7 +11,7 @@
 namespace keelson::backup {
 
 // ResourceExhausted if a prefix quota would stop the restore halfway, as the server is now.
-// PermissionDenied if the caller may not ask. `extra` is deleted first, then `keys` are written.
+// PermissionDenied if the caller may not ask. `extra` makes room for `keys` where needed.
 absl::Status check_quotas(const migrate::State& state, const std::vector<std::string>& keys,
                           const std::vector<ExtraKey>& extra, const KeyOptions& options,
                           model::Channel& server);

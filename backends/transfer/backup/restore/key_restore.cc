@@ -5,7 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "absl/functional/function_ref.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
@@ -76,6 +75,37 @@ absl::StatusOr<KeyOutcome> write_key(const migrate::State& state, const model::K
   return response.succeeded() ? outcome : KeyOutcome::kConflict;
 }
 
+absl::StatusOr<KeyOutcome> restore_key(const migrate::State& state, const std::string& key,
+                                       const KeyOptions& options, model::Channel& server) {
+  absl::StatusOr<KeyOutcome> outcome;
+  KEELSON_RETURN_IF_ERROR(state.each_key({key, ""}, [&](const model::KeyValue& kv) {
+    outcome = write_key(state, kv, options, server);
+    return false;
+  }));
+  if (outcome.ok()) return outcome;
+  return base::with_context("cannot restore " + absl::CEscape(key), outcome.status());
+}
+
+// Deletes it unless a client has written it since.
+absl::StatusOr<KeyOutcome> delete_key(const ExtraKey& extra, const KeyOptions& options,
+                                      model::Channel& server) {
+  if (options.dry_run) return KeyOutcome::kDeleted;
+  pb::TxnRequest txn = txn_if_unchanged(extra.key, extra.mod_revision);
+  txn.add_success()->mutable_request_delete_range()->set_key(extra.key);
+  txn.add_failure()->mutable_request_range()->set_key(extra.key);
+  pb::TxnResponse response;
+  KEELSON_RETURN_IF_ERROR(
+      base::with_context("cannot delete " + absl::CEscape(extra.key), server.call(txn, response)));
+  // The garbage collector may have been faster, once the owner was gone.
+  const bool gone = response.succeeded() || response.responses(0).response_range().count() == 0;
+  return gone ? KeyOutcome::kDeleted : KeyOutcome::kConflict;
+}
+
+bool prefix_is_full(const absl::Status& status) {
+  return absl::IsResourceExhausted(status) &&
+         absl::StrContains(status.message(), " are in use, and the request adds ");
+}
+
 }  // namespace
 
 // Below the prefix come the resource, the namespace and the name. The resource has two segments
@@ -122,17 +152,6 @@ absl::StatusOr<std::vector<std::string>> select_keys(const migrate::State& state
   return out;
 }
 
-absl::StatusOr<KeyOutcome> restore_key(const migrate::State& state, const std::string& key,
-                                       const KeyOptions& options, model::Channel& server) {
-  absl::StatusOr<KeyOutcome> outcome;
-  KEELSON_RETURN_IF_ERROR(state.each_key({key, ""}, [&](const model::KeyValue& kv) {
-    outcome = write_key(state, kv, options, server);
-    return false;
-  }));
-  if (outcome.ok()) return outcome;
-  return base::with_context("cannot restore " + absl::CEscape(key), outcome.status());
-}
-
 absl::StatusOr<std::vector<ExtraKey>> find_extra_keys(const std::vector<std::string>& selected,
                                                       const KeyOptions& options,
                                                       model::Channel& server) {
@@ -153,18 +172,27 @@ absl::StatusOr<std::vector<ExtraKey>> find_extra_keys(const std::vector<std::str
   return out;
 }
 
-absl::StatusOr<KeyOutcome> delete_key(const ExtraKey& extra, const KeyOptions& options,
-                                      model::Channel& server) {
-  if (options.dry_run) return KeyOutcome::kDeleted;
-  pb::TxnRequest txn = txn_if_unchanged(extra.key, extra.mod_revision);
-  txn.add_success()->mutable_request_delete_range()->set_key(extra.key);
-  txn.add_failure()->mutable_request_range()->set_key(extra.key);
-  pb::TxnResponse response;
-  KEELSON_RETURN_IF_ERROR(
-      base::with_context("cannot delete " + absl::CEscape(extra.key), server.call(txn, response)));
-  // The garbage collector may have been faster, once the owner was gone.
-  const bool gone = response.succeeded() || response.responses(0).response_range().count() == 0;
-  return gone ? KeyOutcome::kDeleted : KeyOutcome::kConflict;
+absl::Status restore_keys(const migrate::State& state, const std::vector<std::string>& keys,
+                          std::span<const ExtraKey> extra, const KeyOptions& options,
+                          model::Channel& server,
+                          absl::FunctionRef<void(std::string_view, KeyOutcome)> report) {
+  const auto delete_next = [&]() -> absl::Status {
+    KEELSON_ASSIGN_OR_RETURN(const KeyOutcome outcome, delete_key(extra.front(), options, server));
+    report(extra.front().key, outcome);
+    extra = extra.subspan(1);
+    return absl::OkStatus();
+  };
+  for (const std::string& key : keys) {
+    absl::StatusOr<KeyOutcome> outcome = restore_key(state, key, options, server);
+    while (prefix_is_full(outcome.status()) && !extra.empty()) {
+      KEELSON_RETURN_IF_ERROR(delete_next());
+      outcome = restore_key(state, key, options, server);
+    }
+    KEELSON_RETURN_IF_ERROR(outcome.status());
+    report(key, *outcome);
+  }
+  while (!extra.empty()) KEELSON_RETURN_IF_ERROR(delete_next());
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::backup

@@ -1,10 +1,12 @@
 // Writes keys of a restore point into a running server, through the etcd API. Blocks; one thread.
 #pragma once
 
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "api/model/etcd_channel.h"
 #include "backends/transfer/migrate/state.h"
 
@@ -44,16 +46,17 @@ std::string_view namespace_of(std::string_view key, std::string_view etcd_prefix
 absl::StatusOr<std::vector<std::string>> select_keys(const migrate::State& state,
                                                      const KeyOptions& options);
 
-// Writes one key in a revision of its own, as Kubernetes expects. REQUIRES: `state` has it.
-absl::StatusOr<KeyOutcome> restore_key(const migrate::State& state, const std::string& key,
-                                       const KeyOptions& options, model::Channel& server);
-
 // Ascending. `selected` is from select_keys().
 absl::StatusOr<std::vector<ExtraKey>> find_extra_keys(const std::vector<std::string>& selected,
                                                       const KeyOptions& options,
                                                       model::Channel& server);
-// Deletes it unless a client has written it since.
-absl::StatusOr<KeyOutcome> delete_key(const ExtraKey& extra, const KeyOptions& options,
-                                      model::Channel& server);
+
+// Writes each of `keys` in a revision of its own, as Kubernetes expects, and then deletes `extra`,
+// so a restore that stops halfway has removed nothing. Only a full prefix quota makes it delete
+// earlier, and no more than the next write needs. REQUIRES: `state` has the keys.
+absl::Status restore_keys(const migrate::State& state, const std::vector<std::string>& keys,
+                          std::span<const ExtraKey> extra, const KeyOptions& options,
+                          model::Channel& server,
+                          absl::FunctionRef<void(std::string_view key, KeyOutcome)> report);
 
 }  // namespace keelson::backup
