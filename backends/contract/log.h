@@ -42,7 +42,7 @@
 #include "backends/contract/checkpoint.h"
 #include "backends/contract/raft_membership.h"
 #include "backends/contract/shared_database.h"
-#include "backends/contract/value_store.h"
+#include "backends/contract/storage.h"
 
 namespace keelson::backends {
 
@@ -146,19 +146,6 @@ struct LogStatus {
   std::optional<int64_t> disk_room = std::nullopt;
 };
 
-enum class DiskSpace : uint8_t {
-  kEnough,
-  kLow,        // NOSPACE is not cleared yet
-  kExhausted,  // only the room to delete and compact is left, so the store raises NOSPACE
-};
-
-// Of the values that the log has stored locally.
-enum class Damage : uint8_t {
-  kNone,
-  kRepairing,     // it will install an intact state; meanwhile it may report no leader
-  kUnrepairable,  // the store raises CORRUPT
-};
-
 // Thread-safe, except for start() and stop(), which alone may wait for I/O. A `done` callback may
 // run on any thread.
 class Log {
@@ -189,20 +176,13 @@ class Log {
 
   // The rest is optional.
 
-  // At most one of these is not null. They are constant, and live as long as the log.
+  // These are constant, and live as long as the log. At most one of the first two is not null.
   virtual RaftMembership* raft_membership() { return nullptr; }
   virtual SharedDatabase* shared_database() { return nullptr; }
-  // Where evicted values are read from, for the state that is being installed or was installed
-  // last. Null: all values stay in memory. REQUIRES: before start(), or within on_install().
-  virtual std::shared_ptr<ValueStore> values() { return nullptr; }
-  // Reports that a load() of `values` has failed for good. damage() tells what becomes of that.
-  virtual void report_damage(const ValueStore& /*values*/) {}
-  virtual Damage damage() const { return Damage::kUnrepairable; }
-  // Called for every write. A member that the others can do without is never kExhausted.
-  virtual DiskSpace disk_space() const { return DiskSpace::kEnough; }
-  // Returns unused disk space to the file system, for `etcdctl defrag`, while requests are served.
-  // After an error nothing has changed. A call waits for earlier ones.
-  virtual void reclaim(base::Done<model::Error> done) { std::move(done)(model::Error::kNone); }
+  virtual Storage& storage() {
+    static Storage none;
+    return none;
+  }
 };
 
 }  // namespace keelson::backends

@@ -47,12 +47,14 @@ namespace keelson::native {
 
 class NativeLog final : public backends::Log,
                         public backends::RaftMembership,
+                        private backends::Storage,
                         private node::Application {
  public:
   NativeLog(NativeOptions options, NativeParts parts);
   ~NativeLog() override;
 
   backends::RaftMembership* raft_membership() override { return this; }
+  backends::Storage& storage() override { return *this; }
   bool sole_writer() const override {
     return applied_.load(std::memory_order_acquire) >= alone_since_.load(std::memory_order_acquire);
   }

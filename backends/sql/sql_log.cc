@@ -17,7 +17,9 @@ namespace {
 constexpr base::Duration kConflictRetryPeriod = std::chrono::seconds(30);
 constexpr base::Duration kConflictRetryInterval = std::chrono::milliseconds(20);
 
-class SqlLog final : public backends::Log, public backends::SharedDatabase {
+class SqlLog final : public backends::Log,
+                     public backends::SharedDatabase,
+                     private backends::Storage {
  public:
   SqlLog(SqlOptions options, std::unique_ptr<Database> database, const SqlRuntime& runtime,
          std::unique_ptr<values::SpillWriter> spill)
@@ -47,6 +49,7 @@ class SqlLog final : public backends::Log, public backends::SharedDatabase {
   std::vector<model::Member> live_members() override { return registry_.members(); }
   uint64_t level() const override { return encryption_.level(); }
 
+  backends::Storage& storage() override { return *this; }
   std::shared_ptr<backends::ValueStore> values() override {
     return spill_ == nullptr ? nullptr : spill_->values();
   }

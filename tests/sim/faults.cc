@@ -95,7 +95,8 @@ void Faults::strike_machine(Machine& machine) {
       return transfer_leadership();
     case 10:  // it repairs itself from a peer
       world_.trace.note("damage", {machine.number()});
-      return machine.arrive([&machine] { machine.log().report_damage(*machine.log().values()); });
+      return machine.arrive(
+          [&machine] { machine.log().storage().report_damage(*machine.log().storage().values()); });
     default:
       machine.clock.jump_wall(std::chrono::seconds(random_.between(0, 7200)) -
                               std::chrono::hours(1));

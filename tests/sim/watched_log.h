@@ -14,6 +14,7 @@ namespace keelson::sim {
 
 class WatchedLog final : public backends::Log,
                          private backends::RaftMembership,
+                         private backends::Storage,
                          private backends::LogListener {
  public:
   WatchedLog(native::NativeOptions options, const native::NativeParts& parts, Truth& truth)
@@ -26,6 +27,7 @@ class WatchedLog final : public backends::Log,
     return log_.start(*this);
   }
   backends::Identity identity() const override { return log_.identity(); }
+  backends::Storage& storage() override { return *this; }
   std::shared_ptr<backends::ValueStore> values() override { return log_.values(); }
   void append(std::vector<backends::Proposal> proposals) override {
     asked_ = true;

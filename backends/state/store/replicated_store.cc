@@ -17,7 +17,7 @@ ReplicatedStore::ReplicatedStore(StoreOptions options, const StoreDependencies& 
       log_(deps.log),
       member_(log_),
       log_state_(options_.election_timeout),
-      unreadable_(deps.clock, deps.logger, log_),
+      unreadable_(deps.clock, deps.logger, log_.storage()),
       slot_(make_engine(options_, log_, unreadable_)),
       authorizer_(options_.simple_tokens, log_state_),
       proposals_(env_, log_, member_),
@@ -95,7 +95,7 @@ void ReplicatedStore::defragment(base::Done<model::Error> done) {
   };
   auto reclaim = [this, finish = std::move(finish)](model::Error error) mutable {
     if (error != model::Error::kNone) return finish(error);
-    log_.reclaim(std::move(finish));
+    log_.storage().reclaim(std::move(finish));
   };
   // The barrier includes compactions that other members have acknowledged. If it fails, the local
   // ones are still worth the work.
@@ -139,7 +139,7 @@ model::StoreStatus ReplicatedStore::status() {
   status.db_size_quota = db_size_quota(status.db_size, log, *engine);
   status.keys = engine->live_keys();
   status.pending_proposals = static_cast<int64_t>(proposals_.pending());
-  status.repairing = log_.damage() == backends::Damage::kRepairing;
+  status.repairing = log_.storage().damage() == backends::Damage::kRepairing;
   if (status.repairing) status.errors.emplace_back(model::kRepairingFault);
   if (log.disk_full) status.errors.emplace_back("keelson: the disk is full");
   status.invalid_auth_token = options_.invalid_auth_token;

@@ -219,11 +219,11 @@ TEST_P(AnyLog, AnswersEachReclaimOnce) {
   ASSERT_OK(life.start());
   life.settle_one();
   Answer<Error> first, second, last;
-  life.log->reclaim(first.done());
-  life.log->reclaim(second.done());
+  life.log->storage().reclaim(first.done());
+  life.log->storage().reclaim(second.done());
   EXPECT_EQ(first.get(), Error::kNone);
   EXPECT_EQ(second.get(), Error::kNone);
-  life.log->reclaim(last.done());
+  life.log->storage().reclaim(last.done());
   life.stop();
   EXPECT_TRUE(last.came()) << "before stop() returns";
 }
@@ -448,7 +448,7 @@ TEST_P(OwnedLog, ReclaimsOnceThereIsAStateToSave) {
   life.witness.withhold(1);
   life.settle_one();
   Answer<Error> answer;
-  life.log->reclaim(answer.done());
+  life.log->storage().reclaim(answer.done());
   EXPECT_EQ(answer.get(), Error::kNone);
   EXPECT_EQ(life.witness.look([](Witness& w) { return w.withheld(); }), 0);
   EXPECT_GT(life.witness.look([](Witness& w) { return w.saved(); }), 0);

@@ -63,7 +63,7 @@ class CatchUpTest : public NativeCluster {
   // Writes enough that only retention keeps the snapshot's segment.
   void write_past_a_checkpoint() {
     write(400);
-    members_[leader_]->log->reclaim([](model::Error) {});
+    members_[leader_]->log->storage().reclaim([](model::Error) {});
     wait(seconds(1));
   }
   // Returns the number of snapshots that it took.

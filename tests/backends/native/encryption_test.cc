@@ -164,7 +164,7 @@ TEST_F(LogEncryptionTest, ASnapshotIsRefusedIfTheKeysChangeDuringItsTransfer) {
     Life life(disk);
     ASSERT_OK(life.start());
     write(life, 1, "/registry/secrets/a");
-    life.log().reclaim([&](model::Error error) { saved.set_value(error); });
+    life.log().storage().reclaim([&](model::Error error) { saved.set_value(error); });
     ASSERT_EQ(saved.get_future().get(), model::Error::kNone);
   }
   configure(key('a') + key('b'));

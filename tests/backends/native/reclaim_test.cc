@@ -16,7 +16,7 @@ constexpr char kDatabase[] = "/data/member/snap/db";
 
 std::future<Error> reclaim(backends::Log& log) {
   auto answer = std::make_shared<std::promise<Error>>();
-  log.reclaim([answer](Error error) { answer->set_value(error); });
+  log.storage().reclaim([answer](Error error) { answer->set_value(error); });
   return answer->get_future();
 }
 

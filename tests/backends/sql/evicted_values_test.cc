@@ -31,8 +31,8 @@ class EvictedValues : public testing::Test {
   }
   static void expect_evicted_and_readable(Server& server) {
     ASSERT_EQ(server.keys(false), kKeys);
-    EXPECT_TRUE(
-        eventually([&] { return server.process->log->values()->stored_through() > kKeys; }));
+    EXPECT_TRUE(eventually(
+        [&] { return server.process->log->storage().values()->stored_through() > kKeys; }));
     for (int i = 0; i < kKeys; ++i)
       EXPECT_TRUE(server.get(std::to_string(i)) == large_value(i)) << i;
     EXPECT_GT(values::read_histogram(server.process->metrics).sum(), 0);
@@ -87,18 +87,18 @@ TEST_F(EvictedValues, ADamagedFileIsWrittenAgainWithoutGoingBack) {
       "CREATE TRIGGER no_checkpoint BEFORE INSERT ON kv BEGIN SELECT RAISE(FAIL, 'no'); END");
   fill(*server);
   backends::Log& log = *server->process->log;
-  const std::shared_ptr<backends::ValueStore> damaged = log.values();
-  log.report_damage(*damaged);
-  EXPECT_EQ(log.damage(), backends::Damage::kRepairing);
+  const std::shared_ptr<backends::ValueStore> damaged = log.storage().values();
+  log.storage().report_damage(*damaged);
+  EXPECT_EQ(log.storage().damage(), backends::Damage::kRepairing);
   EXPECT_TRUE(eventually([&] {
     EXPECT_EQ(server->keys(true), kKeys);
-    return log.damage() == backends::Damage::kNone;
+    return log.storage().damage() == backends::Damage::kNone;
   }));
   EXPECT_EQ(server->keys(true), kKeys);
-  EXPECT_NE(log.values(), damaged);
+  EXPECT_NE(log.storage().values(), damaged);
   expect_evicted_and_readable(*server);
-  log.report_damage(*damaged);
-  EXPECT_EQ(log.damage(), backends::Damage::kNone) << "that file has been replaced";
+  log.storage().report_damage(*damaged);
+  EXPECT_EQ(log.storage().damage(), backends::Damage::kNone) << "that file has been replaced";
 }
 
 TEST_F(EvictedValues, WithoutADirectoryTheStartIsRefused) {

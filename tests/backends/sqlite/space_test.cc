@@ -145,7 +145,7 @@ class Alone {
   }
   model::Error reclaim() {
     std::promise<model::Error> answer;
-    process_.log->reclaim([&](model::Error error) { answer.set_value(error); });
+    process_.log->storage().reclaim([&](model::Error error) { answer.set_value(error); });
     return answer.get_future().get();
   }
   backends::LogStatus status() { return process_.log->status(); }

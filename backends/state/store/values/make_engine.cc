@@ -5,7 +5,7 @@ namespace keelson::store {
 std::shared_ptr<engine::Engine> make_engine(const StoreOptions& options, backends::Log& log,
                                             UnreadableValues& unreadable) {
   const int64_t limit = options.memory_limit_bytes;
-  const std::shared_ptr<backends::ValueStore> values = log.values();
+  const std::shared_ptr<backends::ValueStore> values = log.storage().values();
   // The last fifth takes the writes that arrive while a checkpoint is being saved.
   const engine::CacheOptions cache{
       .values = values,

@@ -9,24 +9,24 @@
 #include "api/base/clock.h"
 #include "api/base/log.h"
 #include "api/base/status.h"
-#include "backends/contract/log.h"
+#include "backends/contract/storage.h"
 
 namespace keelson::store {
 
 // Thread-safe.
 class UnreadableValues {
  public:
-  UnreadableValues(const base::Clock& clock, base::Logger& logger, backends::Log& log)
-      : clock_(clock), logger_(logger), log_(log) {}
+  UnreadableValues(const base::Clock& clock, base::Logger& logger, backends::Storage& storage)
+      : clock_(clock), logger_(logger), storage_(storage) {}
 
   void report(const backends::ValueStore& values, const absl::Status& error) {
     constexpr base::Duration kLogInterval = std::chrono::seconds(1);  // clients retry
-    log_.report_damage(values);
+    storage_.report_damage(values);
     pending_ = true;
     const base::MonotonicTime now = clock_.now();
     if (now < next_log_.load()) return;
     next_log_ = now + kLogInterval;
-    if (log_.damage() != backends::Damage::kUnrepairable) {
+    if (storage_.damage() != backends::Damage::kUnrepairable) {
       KEELSON_LOG(logger_, kError, "failed to read a stored value",
                   {"error", base::error_text(error)});
       return;
@@ -39,7 +39,7 @@ class UnreadableValues {
   bool take() {
     if (!pending_.load(std::memory_order_relaxed)) [[likely]]
       return false;
-    const backends::Damage damage = log_.damage();
+    const backends::Damage damage = storage_.damage();
     return damage != backends::Damage::kRepairing && pending_.exchange(false) &&
            damage == backends::Damage::kUnrepairable;
   }
@@ -48,7 +48,7 @@ class UnreadableValues {
  private:
   const base::Clock& clock_;
   base::Logger& logger_;
-  backends::Log& log_;
+  backends::Storage& storage_;
   std::atomic<bool> pending_{false};
   std::atomic<base::MonotonicTime> next_log_{};
 };

@@ -55,7 +55,7 @@ Quota::Quota(const Environment& env, const Dependencies& deps)
 
 Quota::Usage Quota::usage() const {
   EngineSlot::Reading engine = deps_.slot.read();
-  return {engine->live_row_bytes(), engine->required_bytes(), deps_.log.disk_space()};
+  return {engine->live_row_bytes(), engine->required_bytes(), deps_.log.storage().disk_space()};
 }
 
 void Quota::log_disk_exhausted() const {
@@ -140,7 +140,7 @@ void Quota::reject(base::Done<model::Reply> done) {
 void Quota::enforce_limits() {
   const engine::Engine& engine = deps_.slot.applied();
   const Usage now{engine.live_row_bytes(), engine.required_bytes()};
-  const bool by_disk = deps_.log.disk_space() == backends::DiskSpace::kExhausted;
+  const bool by_disk = deps_.log.storage().disk_space() == backends::DiskSpace::kExhausted;
   if ((quota_ == 0 || now.rows < quota_) && (memory_ == 0 || now.memory < memory_) && !by_disk)
     return;
   // A sole writer sees every command in admits().

@@ -29,7 +29,7 @@ int64_t space_cost(const model::Command& command);
 class Quota {
  public:
   struct Dependencies {
-    const backends::Log& log;
+    backends::Log& log;
     const LocalMember& member;
     const LogState& log_state;
     const EngineSlot& slot;

@@ -15,7 +15,7 @@ namespace {
 using model::Error;
 
 // The memory log, with values that the test stores.
-class LogWithValues final : public backends::Log {
+class LogWithValues final : public backends::Log, private backends::Storage {
  public:
   bool sole_writer() const override { return true; }
   absl::Status start(backends::LogListener& listener) override {
@@ -23,6 +23,7 @@ class LogWithValues final : public backends::Log {
     return log_.start(listener);
   }
   backends::Identity identity() const override { return log_.identity(); }
+  backends::Storage& storage() override { return *this; }
   std::shared_ptr<backends::ValueStore> values() override { return fake; }
   void append(std::vector<backends::Proposal> proposals) override {
     log_.append(std::move(proposals));

@@ -191,7 +191,7 @@ TEST_F(PageReuse, GoesOnAfterAReadErrorOnADiskWithoutRoomForACopy) {
   compact();
   for (int i = 0; i < 10; ++i) member->pass(std::chrono::seconds(3));
   EXPECT_GT(member->metric("keelson_database_reclaimed_bytes_total"), 1'500'000);
-  EXPECT_EQ(member->log().damage(), backends::Damage::kNone);
+  EXPECT_EQ(member->log().storage().damage(), backends::Damage::kNone);
   expect_values();
 }
 

@@ -114,7 +114,7 @@ void serve_secrets(Workshop& shop, crypt::KeyManager& key_manager, const std::st
   ASSERT_OK(log.start(state));
   state.put(log, "/s/a", kCanary);
   std::promise<model::Error> saved;
-  log.reclaim([&](model::Error error) { saved.set_value(error); });
+  log.storage().reclaim([&](model::Error error) { saved.set_value(error); });
   ASSERT_EQ(saved.get_future().get(), model::Error::kNone);
   state.put(log, "/s/b", kCanary);
   state.put(log, "/plain", "p");
