@@ -10,7 +10,6 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "api/base/clock.h"
@@ -145,19 +144,44 @@ class SnapshotReceiver {
   virtual void end(Error error) = 0;              // kNone: all bytes were given
 };
 
-class Store {
+// What the health checks and other reports need.
+class StoreHealth {
  public:
-  virtual ~Store() = default;
+  virtual ~StoreHealth() = default;
 
-  // The defaults of these four are for a store without users. The store itself checks the caller
-  // of each range, put, delete, transaction, lease revoke and auth change.
+  virtual StoreStatus status() = 0;
+  // Whether clients must authenticate. Cheap enough for every request.
+  virtual bool auth_required() const = 0;
+  // Completes once every write that was acknowledged before the call is visible to reads.
+  virtual void read_barrier(base::Done<Error> done) = 0;
+};
 
-  // Whether clients must authenticate. This and auth_revision() are cheap enough for every request.
-  virtual bool auth_required() const { return false; }
-  virtual uint64_t auth_revision() const { return 1; }
-  virtual std::shared_ptr<const AuthRules> auth_rules() { return nullptr; }  // as published
+// What watches need.
+class StoreHistory {
+ public:
+  virtual ~StoreHistory() = default;
+
+  // Does not wait. After kValueEvicted, call history_from_disk(). kMemoryBusy is temporary.
+  virtual HistoryChunk history_now(const HistoryRequest& request) = 0;
+  // The caller keeps the bytes of the range until `done` is called.
+  virtual void history_from_disk(const HistoryRequest& request, base::Done<HistoryChunk> done) = 0;
+  // An evicted record with its value, if that can be had without waiting. Otherwise null.
+  virtual RecordRef load_value(const Record& evicted) = 0;
+  virtual Revision published_revision() = 0;
+  virtual Revision compacted_revision() = 0;  // -1 before any compaction
+  virtual Term term() = 0;                    // for response headers
+};
+
+// What the RPC services need besides.
+class Store : public StoreHealth, public StoreHistory {
+ public:
+  // The store itself checks the caller of each range, put, delete, transaction, lease revoke and
+  // auth change.
+
+  virtual uint64_t auth_revision() const = 0;                 // cheap enough for every request
+  virtual std::shared_ptr<const AuthRules> auth_rules() = 0;  // as published
   // kNone if the caller may access every key of the lease, or there is no such lease.
-  virtual Error check_lease(const Caller&, Access, LeaseId) { return Error::kNone; }
+  virtual Error check_lease(const Caller& caller, Access access, LeaseId id) = 0;
 
   // Reads. The service checks a request's fields (empty key, sort options), and keeps the bytes
   // that the request refers to until `done` is called.
@@ -168,20 +192,16 @@ class Store {
   enum class Wait : uint8_t { kNothing, kBarrier, kDisk };
   // The fast path of range(), on the calling thread. Unless it returns kNothing, the reply is not
   // valid: call range() after kBarrier, and range_from_disk() after kDisk.
-  virtual Wait range_now(const RangeRequest&, Reply&) { return Wait::kBarrier; }
+  virtual Wait range_now(const RangeRequest& request, Reply& reply) = 0;
   // As range(), without the barrier and without another attempt in memory.
-  virtual void range_from_disk(const RangeRequest& request, base::Done<Reply> done) {
-    range(request, std::move(done));
-  }
-  virtual int64_t count_keys(KeyRange) { return 0; }  // live ones; quick, and checks no permission
+  virtual void range_from_disk(const RangeRequest& request, base::Done<Reply> done) = 0;
+  virtual int64_t count_keys(KeyRange range) = 0;  // live ones; quick, and checks no permission
   struct CursorReply {
     Error error = Error::kNone;
     std::unique_ptr<RangeCursor> cursor;  // null after an error
   };
   // Opens a cursor at one revision, after a read barrier unless the range is serializable.
   virtual void range_stream(const RangeRequest& request, base::Done<CursorReply> done) = 0;
-  // Completes once every write that was acknowledged before the call is visible to reads.
-  virtual void read_barrier(base::Done<Error> done) = 0;
 
   // Appends the command to the log, and responds once it is applied here; to a physical compaction
   // once its rows are removed. A transaction without writes is served as a read. The service checks
@@ -197,24 +217,12 @@ class Store {
   virtual void lease_time_to_live(LeaseId id, bool keys, base::Done<LeaseReply> done) = 0;
   virtual std::vector<LeaseId> leases() = 0;  // in any order
 
-  // For watches and backups. history() may wait for the disk and for memory, so neither an I/O
-  // thread nor the watch hub may call it. kMemoryBusy is temporary.
+  // As history_now(), but it waits for the disk and for memory, so not for an I/O thread.
   virtual HistoryChunk history(const HistoryRequest& request) = 0;
-  // The same without waiting. After kValueEvicted, call history_from_disk().
-  virtual HistoryChunk history_now(const HistoryRequest& request) { return history(request); }
-  // The caller keeps the bytes of the range until `done` is called.
-  virtual void history_from_disk(const HistoryRequest& request, base::Done<HistoryChunk> done) {
-    std::move(done)(history(request));
-  }
-  // An evicted record with its value, if that can be had without waiting. Otherwise null.
-  virtual RecordRef load_value(const Record&) { return {}; }
   // The first key of the range that is deleted, and whose last value is not compacted. Checks no
   // permission. Walks the index up to that key, so not for an I/O thread. REQUIRES: !single().
   virtual DeletedKey first_deleted(KeyRange range) = 0;
-  virtual Revision published_revision() = 0;
-  virtual Revision compacted_revision() = 0;  // -1 before any compaction
 
-  virtual StoreStatus status() = 0;
   virtual void hash(base::Done<HashReply> done) = 0;
   virtual void hash_kv(Revision revision, base::Done<HashReply> done) = 0;
   virtual void defragment(base::Done<Error> done) = 0;

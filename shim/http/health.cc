@@ -13,7 +13,7 @@ transport::HttpResponse text(int status, std::string body) {
           std::move(body)};
 }
 
-bool has_alarm(model::Store& store, model::AlarmType type) {
+bool has_alarm(model::StoreHealth& store, model::AlarmType type) {
   for (const model::AlarmMember& alarm : store.status().alarms) {
     if (alarm.type == type) return true;
   }
@@ -33,7 +33,7 @@ std::string_view alarm_name(model::AlarmType type) {
 }
 
 // The first alarm that is not excluded, as /health words it; "" for none.
-std::string alarm_reason(model::Store& store, const std::vector<std::string>& excluded) {
+std::string alarm_reason(model::StoreHealth& store, const std::vector<std::string>& excluded) {
   for (const model::AlarmMember& alarm : store.status().alarms) {
     std::string name(alarm_name(alarm.type));
     if (std::find(excluded.begin(), excluded.end(), name) == excluded.end()) return "ALARM " + name;
@@ -55,7 +55,7 @@ transport::HttpResponse while_starting(std::string_view path, const Query& query
   return text(503, "the server is starting; see its log for progress\n");
 }
 
-Health::Health(model::Store& store, base::Logger& logger, base::Registry& metrics,
+Health::Health(model::StoreHealth& store, base::Logger& logger, base::Registry& metrics,
                std::function<std::string()> encryption_fault)
     : store_(store),
       logger_(logger),

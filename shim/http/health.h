@@ -27,7 +27,7 @@ transport::HttpResponse while_starting(std::string_view path, const Query& query
 class Health {
  public:
   // `encryption_fault` as HttpOptions has it.
-  Health(model::Store& store, base::Logger& logger, base::Registry& metrics,
+  Health(model::StoreHealth& store, base::Logger& logger, base::Registry& metrics,
          std::function<std::string()> encryption_fault);
 
   // /health: alarms, then leader, then a read; ?serializable=true reads locally, ?exclude=ALARM.
@@ -57,7 +57,7 @@ class Health {
   void read_through_log(base::Done<model::Error> done);
   void answer_health(std::string reason, const Respond& respond);
 
-  model::Store& store_;
+  model::StoreHealth& store_;
   base::Logger& logger_;
   const std::function<std::string()> encryption_fault_;
   std::vector<Named> live_, ready_;

@@ -73,7 +73,7 @@ class Router {
                                  "Scrapes in flight, including this one.")),
         options_(std::move(options)) {}
 
-  void on_ready(model::Store& store, model::Cluster& cluster) {
+  void on_ready(model::StoreHealth& store, model::Cluster& cluster) {
     KEELSON_CHECK(!ready_, "the start ends once");
     store_ = &store;
     cluster_ = &cluster;
@@ -239,7 +239,7 @@ class Router {
   base::Gauge& pages_now_;
   HttpOptions options_;
   std::atomic<bool> ready_{false};  // what follows is set
-  model::Store* store_ = nullptr;
+  model::StoreHealth* store_ = nullptr;
   model::Cluster* cluster_ = nullptr;
   std::optional<Health> health_;
 };
@@ -247,15 +247,16 @@ class Router {
 
 Handlers make_handlers(base::Logger& logger, base::Registry& metrics, HttpOptions options) {
   auto router = std::make_shared<Router>(logger, metrics, std::move(options));
-  return {
-      [router](HttpRequest request, Respond respond) {
-        router->serve_client(std::move(request), std::move(respond));
-      },
-      [router](const HttpRequest& request, Respond respond) {
-        router->serve_metrics(request, std::move(respond));
-      },
-      [router](model::Store& store, model::Cluster& cluster) { router->on_ready(store, cluster); },
-      [router](const HttpRequest& head) { return router->route_stream(head); }};
+  return {[router](HttpRequest request, Respond respond) {
+            router->serve_client(std::move(request), std::move(respond));
+          },
+          [router](const HttpRequest& request, Respond respond) {
+            router->serve_metrics(request, std::move(respond));
+          },
+          [router](model::StoreHealth& store, model::Cluster& cluster) {
+            router->on_ready(store, cluster);
+          },
+          [router](const HttpRequest& head) { return router->route_stream(head); }};
 }
 
 }  // namespace keelson::http

@@ -39,7 +39,7 @@ struct Handlers {
   transport::HttpHandler metrics;
   // Ends the start, during which /metrics and the liveness probes succeed and all else answers 503.
   // Called once; both outlive the last request.
-  std::function<void(model::Store&, model::Cluster&)> on_ready;
+  std::function<void(model::StoreHealth&, model::Cluster&)> on_ready;
   // Passes the client listeners' requests to the gateway. `clients` responds to the rejected ones.
   base::HttpStreamRoutes client_streams;
 };

@@ -65,7 +65,7 @@ Metrics::Metrics(base::Registry& registry)
       tick_seconds(send_loop(registry, "progress_duration_seconds",
                              "Time to send a stream's progress notifications.")) {}
 
-Fanout::Fanout(const HubOptions& options, model::Store& store, model::Cluster& cluster,
+Fanout::Fanout(const HubOptions& options, model::StoreHistory& store, model::Cluster& cluster,
                base::Random& random, base::Registry& metrics)
     : options_(options),
       store_(store),
@@ -87,7 +87,7 @@ Revision Fanout::current() {
 
 // The ids too: a log may know them only after its recovery, which is after this is made.
 void Fanout::read_identity() {
-  heads_.set(cluster_.cluster_id(), cluster_.local_id(), store_.status().term);
+  heads_.set(cluster_.cluster_id(), cluster_.local_id(), store_.term());
   term_read_ = now_;
 }
 

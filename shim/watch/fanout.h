@@ -105,7 +105,7 @@ struct Metrics {
 // Everything handed in outlives the fanout. Not thread-safe.
 class Fanout {
  public:
-  Fanout(const HubOptions& options, model::Store& store, model::Cluster& cluster,
+  Fanout(const HubOptions& options, model::StoreHistory& store, model::Cluster& cluster,
          base::Random& random, base::Registry& metrics);
   ~Fanout();
 
@@ -207,7 +207,7 @@ class Fanout {
   void tick_stream(Stream& stream);
 
   const HubOptions options_;
-  model::Store& store_;
+  model::StoreHistory& store_;
   model::Cluster& cluster_;
   base::Random& random_;
   Metrics metrics_;

@@ -31,7 +31,7 @@ namespace keelson::watch {
 class Hub : public model::EventSink {
  public:
   struct Parts {
-    model::Store& store;
+    model::StoreHistory& store;
     model::Cluster& cluster;
     base::Clock& clock;
     base::Random& random;  // used by the hub's thread only
@@ -90,7 +90,7 @@ class Hub : public model::EventSink {
 
   const size_t rest_messages_;
   const base::Duration rest_;
-  model::Store& store_;
+  model::StoreHistory& store_;
   base::Clock& clock_;
   Fanout fanout_;
   Inbox inbox_;

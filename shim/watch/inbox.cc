@@ -30,7 +30,7 @@ void Inbox::post(Command command) {
   add(std::move(command), lock);
 }
 
-void Inbox::request(Command command, model::Store& store) {
+void Inbox::request(Command command, model::StoreHistory& store) {
   std::unique_lock lock(mutex_);
   command.now = store.published_revision();
   add(std::move(command), lock);

@@ -76,7 +76,7 @@ class Inbox {
   void post(Command command);
   // Posts what a client asks for and notes where the store stands. That is looked up under the
   // lock: a state that replaced the one looked at is in the mail behind the request.
-  void request(Command command, model::Store& store);
+  void request(Command command, model::StoreHistory& store);
   void events(std::span<const model::RevisionEvents> batch, Revision published);
   void reset(Revision published, bool went_back);
   void compacted(Revision revision);

@@ -14,7 +14,7 @@ bool has_evicted_previous(const model::Event& event) {
 }  // namespace
 
 LoadedRevision::LoadedRevision(const model::RevisionEvents& revision, GroupTable& groups,
-                               model::Store& store)
+                               model::StoreHistory& store)
     : events_(revision) {
   if (groups.size() == 0 || std::ranges::none_of(revision.events, has_evicted_previous)) return;
   copy_.assign(revision.events.begin(), revision.events.end());

@@ -13,7 +13,8 @@ namespace keelson::watch {
 // the others must read the revision from the history. `revision` outlives it.
 class LoadedRevision {
  public:
-  LoadedRevision(const model::RevisionEvents& revision, GroupTable& groups, model::Store& store);
+  LoadedRevision(const model::RevisionEvents& revision, GroupTable& groups,
+                 model::StoreHistory& store);
   LoadedRevision(const LoadedRevision&) = delete;
   LoadedRevision& operator=(const LoadedRevision&) = delete;
 

@@ -112,6 +112,7 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
   }
   Revision published_revision() override { return slot_.read()->revision(); }
   Revision compacted_revision() override { return slot_.read()->compact_revision(); }
+  Term term() override { return log_.status().term; }
   model::StoreStatus status() override;
   void hash(base::Done<model::HashReply> done) override { hashes_.hash(std::move(done)); }
   void hash_kv(Revision revision, base::Done<model::HashReply> done) override {

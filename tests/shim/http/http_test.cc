@@ -12,8 +12,7 @@
 namespace keelson::http {
 namespace {
 
-// A store of which only status and barrier are asked.
-class FakeStore : public model::Store {
+class FakeStore : public model::StoreHealth {
  public:
   model::StoreStatus now;
   model::Error barrier = model::Error::kNone;
@@ -22,22 +21,9 @@ class FakeStore : public model::Store {
     now.leader = MemberId(1);
     now.storage_version = "3.7.0";
   }
-  void range(const model::RangeRequest&, base::Done<model::Reply>) override {}
-  void range_stream(const model::RangeRequest&, base::Done<CursorReply>) override {}
-  void read_barrier(base::Done<model::Error> done) override { std::move(done)(barrier); }
-  void propose(model::Command, base::Done<model::Reply>) override {}
-  void lease_keep_alive(LeaseId, base::Done<model::LeaseReply>) override {}
-  void lease_time_to_live(LeaseId, bool, base::Done<model::LeaseReply>) override {}
-  std::vector<LeaseId> leases() override { return {}; }
-  model::HistoryChunk history(const model::HistoryRequest&) override { return {}; }
-  model::DeletedKey first_deleted(model::KeyRange) override { return {}; }
-  Revision published_revision() override { return 1; }
-  Revision compacted_revision() override { return -1; }
   model::StoreStatus status() override { return now; }
-  void hash(base::Done<model::HashReply>) override {}
-  void hash_kv(Revision, base::Done<model::HashReply>) override {}
-  void defragment(base::Done<model::Error>) override {}
-  void snapshot(std::shared_ptr<model::SnapshotReceiver>) override {}
+  bool auth_required() const override { return false; }
+  void read_barrier(base::Done<model::Error> done) override { std::move(done)(barrier); }
 };
 
 class FakeCluster : public model::Cluster {

@@ -10,6 +10,7 @@
 #include "shim/rpc/kv_service.h"
 #include "shim/rpc/lease_service.h"
 #include "shim/rpc/maintenance_service.h"
+#include "tests/shim/rpc/stub_store.h"
 #include "tests/shim/watch/fake_store.h"
 #include "tests/support/fake_call.h"
 #include "tests/support/manual_clock.h"
@@ -19,7 +20,7 @@ namespace keelson::rpc {
 namespace {
 
 // Looks at the caller when it answers, which is after the service has returned.
-class AskingStore : public watch::FakeStore {
+class AskingStore : public StubStore {
  public:
   void range(const model::RangeRequest& request, base::Done<model::Reply> done) override {
     later([this, &request, done = std::move(done)]() mutable {

@@ -7,6 +7,7 @@
 #include "api/proto/rpc.pb.h"
 #include "shim/os/system.h"
 #include "shim/rpc/lease_service.h"
+#include "tests/shim/rpc/stub_store.h"
 #include "tests/shim/watch/fake_store.h"
 #include "tests/support/fake_call.h"
 #include "tests/support/manual_clock.h"
@@ -15,7 +16,7 @@
 namespace keelson::rpc {
 namespace {
 
-class LateStore : public watch::FakeStore {
+class LateStore : public StubStore {
  public:
   void lease_keep_alive(LeaseId, base::Done<model::LeaseReply> done) override {
     waiting.push_back(std::move(done));

@@ -4,6 +4,7 @@
 #include "api/proto/rpc.pb.h"
 #include "shim/os/system.h"
 #include "shim/rpc/watch_service.h"
+#include "tests/shim/rpc/stub_store.h"
 #include "tests/shim/watch/fixture.h"
 #include "tests/support/quiet_logger.h"
 
@@ -39,7 +40,7 @@ class WatchServiceTest : public watch::HubTest {
   void SetUp() override {
     HubTest::SetUp();
     context = std::make_unique<ServiceContext>(
-        ServiceContext{store, cluster, {}, clock, logger, *metrics, digests});
+        ServiceContext{without_users, cluster, {}, clock, logger, *metrics, digests});
     add_watch_methods(methods, *context, *hub);
     ASSERT_EQ(methods.methods().size(), 1u);
     EXPECT_EQ(methods.methods()[0].path, "/etcdserverpb.Watch/Watch");
@@ -63,6 +64,7 @@ class WatchServiceTest : public watch::HubTest {
     ask(stream, request);
   }
 
+  StubStore without_users;
   transport::MethodTable methods;
   tests::QuietLogger logger;
   os::OpenSslDigests digests;

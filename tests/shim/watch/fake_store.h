@@ -22,7 +22,7 @@ struct Op {
 };
 
 // Thread-safe: the hub's thread reads while a test writes.
-class FakeStore : public model::Store {
+class FakeStore : public model::StoreHistory {
  public:
   struct Entry {
     Revision revision = 0;
@@ -78,7 +78,6 @@ class FakeStore : public model::Store {
     return *log_[static_cast<size_t>(revision - 2)];
   }
 
-  model::DeletedKey first_deleted(model::KeyRange) override { return {}; }
   Revision published_revision() override {
     std::lock_guard lock(mutex_);
     return revision_;
@@ -87,7 +86,7 @@ class FakeStore : public model::Store {
     std::lock_guard lock(mutex_);
     return compacted_;
   }
-  model::HistoryChunk history(const model::HistoryRequest& request) override {
+  model::HistoryChunk history(const model::HistoryRequest& request) {
     std::lock_guard lock(mutex_);
     ++history_calls;
     const auto& [from, to, range, with_previous, max_events, max_revisions] = request;
@@ -142,33 +141,13 @@ class FakeStore : public model::Store {
     if (!loads_values) return {};
     return log_[static_cast<size_t>(evicted.mod() - 2)]->events[evicted.sub()].record;
   }
-  model::StoreStatus status() override {
-    model::StoreStatus status;
-    status.term = Term(3);
-    status.leader = MemberId(1);
-    return status;
-  }
-
-  // Not for watches.
-  void range(const model::RangeRequest&, base::Done<model::Reply>) override { unexpected(); }
-  void range_stream(const model::RangeRequest&, base::Done<CursorReply>) override { unexpected(); }
-  void read_barrier(base::Done<model::Error>) override { unexpected(); }
-  void propose(model::Command, base::Done<model::Reply>) override { unexpected(); }
-  void lease_keep_alive(LeaseId, base::Done<model::LeaseReply>) override { unexpected(); }
-  void lease_time_to_live(LeaseId, bool, base::Done<model::LeaseReply>) override { unexpected(); }
-  std::vector<LeaseId> leases() override { return {}; }
-  void hash(base::Done<model::HashReply>) override { unexpected(); }
-  void hash_kv(Revision, base::Done<model::HashReply>) override { unexpected(); }
-  void defragment(base::Done<model::Error>) override { unexpected(); }
-  void snapshot(std::shared_ptr<model::SnapshotReceiver>) override { unexpected(); }
+  Term term() override { return Term(3); }
 
   size_t history_calls = 0, loads = 0;
   bool loads_values = true;
   model::Error history_error = model::Error::kNone;
 
  private:
-  static void unexpected() { KEELSON_CHECK(false, "the hub has no business there"); }
-
   mutable std::mutex mutex_;
   std::vector<std::unique_ptr<Entry>> log_;  // log_[r - 2]
   std::map<std::string, model::RecordRef> state_;
