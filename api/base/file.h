@@ -36,6 +36,11 @@ class File {
   virtual bool read_cached(uint64_t /*offset*/, size_t /*size*/, std::string& /*out*/) {
     return false;
   }
+  // As read_at(), but from the disk, and the system's cache keeps what it has. Where that is not
+  // possible, it is read_at(). REQUIRES: `offset` and `size` are multiples of 4096.
+  virtual IoError read_uncached(uint64_t offset, size_t size, std::string& out) {
+    return read_at(offset, size, out);
+  }
   // Starts to bring a range into the system's cache, without waiting for it. Advisory.
   virtual void prefetch(uint64_t /*offset*/, size_t /*size*/) {}
   // Writes all of `bytes` at `offset`, extending the file if needed.
@@ -61,9 +66,11 @@ class File {
     out = 0;
     return {};
   }
-  // Whether it is certain that no other handle or mapping of the file exists, in any process.
-  // Handles that cannot read (O_PATH) do not count.
-  virtual bool is_only_handle() { return false; }
+  // Whether another handle or mapping of the file exists, in any process. Handles that cannot read
+  // (O_PATH) do not count. Unknown for a file of another user, or on a network file system.
+  enum class OtherHandles : uint8_t { kNone, kSome, kUnknown };
+  virtual OtherHandles other_handles() { return OtherHandles::kUnknown; }
+  bool is_only_handle() { return other_handles() == OtherHandles::kNone; }
   // Exclusive lock held until close. etcd's kinds: an OFD lock on WAL segments, flock on the db.
   // EWOULDBLOCK when another process holds it. A file that was opened to be read gets a shared one
   // where the system gives no other for it: OFD always, flock on NFS.
@@ -121,6 +128,8 @@ class FileSystem {
     out = 0;
     return {};
   }
+  // What this process may still write there; kUnlimitedBytes if the file system reports no size.
+  static constexpr uint64_t kUnlimitedBytes = uint64_t{1} << 60;
   virtual IoError free_bytes(const std::string& path, uint64_t& out) = 0;
   // The one path without links, "." and ".." of what is there or would be made there. Tests' file
   // systems have no links.

@@ -6,7 +6,6 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
-#include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -15,6 +14,7 @@
 #include <climits>
 #include <csignal>
 #include <cstdlib>
+#include <fstream>
 #include <utility>
 
 namespace keelson::os {
@@ -61,6 +61,22 @@ class PosixFile : public base::File {
     const iovec buffer{out.data(), size};
     return ::preadv2(fd_, &buffer, 1, static_cast<off_t>(offset), RWF_NOWAIT) ==
            static_cast<ssize_t>(size);
+  }
+
+  // O_DIRECT needs a handle of its own, since other threads read unaligned ranges from this one.
+  IoError read_uncached(uint64_t offset, size_t size, std::string& out) override {
+    constexpr size_t kAlignment = 4096;
+    const std::string link = "/proc/self/fd/" + std::to_string(fd_);
+    const int direct = ::open(link.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC);
+    if (direct < 0) return read_at(offset, size, out);
+    const PosixFile closes(direct, path_);
+    out.resize(size + kAlignment);
+    const size_t skip = kAlignment - reinterpret_cast<uintptr_t>(out.data()) % kAlignment;
+    const ssize_t count = uninterrupted(
+        [&] { return ::pread(direct, out.data() + skip, size, static_cast<off_t>(offset)); });
+    if (count < 0) return errno == EINVAL ? read_at(offset, size, out) : failed("pread", path_);
+    out.erase(0, skip).resize(static_cast<size_t>(count));
+    return {};
   }
 
   IoError write_at(uint64_t offset, std::string_view bytes) override {
@@ -122,7 +138,7 @@ class PosixFile : public base::File {
 
   // Linux grants a write lease only to a file's only handle. It cannot see readers on other hosts,
   // so only local file systems count.
-  bool is_only_handle() override {
+  OtherHandles other_handles() override {
     constexpr uint64_t kZfs = 0x2FC12FC1, kBcachefs = 0xCA451A4E;
     constexpr uint64_t kLocal[] = {EXT4_SUPER_MAGIC,
                                    XFS_SUPER_MAGIC,
@@ -133,11 +149,15 @@ class PosixFile : public base::File {
                                    kZfs,
                                    kBcachefs};
     struct statfs info {};
-    if (::fstatfs(fd_, &info) != 0) return false;
-    const bool local = std::ranges::count(kLocal, static_cast<uint32_t>(info.f_type)) != 0;
     // An open() during the lease signals its holder, by default with the fatal SIGIO.
-    return local && ::fcntl(fd_, F_SETSIG, SIGURG) == 0 && ::fcntl(fd_, F_SETLEASE, F_WRLCK) == 0 &&
-           ::fcntl(fd_, F_SETLEASE, F_UNLCK) == 0;
+    if (::fstatfs(fd_, &info) != 0 ||
+        std::ranges::count(kLocal, static_cast<uint32_t>(info.f_type)) == 0 ||
+        ::fcntl(fd_, F_SETSIG, SIGURG) != 0) {
+      return OtherHandles::kUnknown;
+    }
+    if (::fcntl(fd_, F_SETLEASE, F_WRLCK) != 0)
+      return errno == EAGAIN ? OtherHandles::kSome : OtherHandles::kUnknown;
+    return ::fcntl(fd_, F_SETLEASE, F_UNLCK) == 0 ? OtherHandles::kNone : OtherHandles::kUnknown;
   }
 
   // As etcd: an open-file-description lock on the whole file, flock where the kernel has none.
@@ -185,6 +205,16 @@ int open_flags(base::OpenMode mode) {
       return O_RDWR | O_CREAT | O_EXCL;
   }
   return O_RDONLY;
+}
+
+// Root in a user namespace is an ordinary user to the file system.
+bool is_root_of_the_host() {
+  static const bool root = [] {
+    uint64_t inside = 0, outside = 0;
+    std::ifstream("/proc/self/uid_map") >> inside >> outside;
+    return ::geteuid() == 0 && inside == 0 && outside == 0;
+  }();
+  return root;
 }
 
 class PosixFileSystem : public base::FileSystem {
@@ -259,9 +289,14 @@ class PosixFileSystem : public base::FileSystem {
     return {};
   }
   IoError free_bytes(const std::string& path, uint64_t& out) override {
-    struct statvfs info {};
-    if (::statvfs(path.c_str(), &info) != 0) return failed("statvfs", path);
-    out = uint64_t{info.f_bavail} * info.f_frsize;
+    struct statfs info {};
+    if (::statfs(path.c_str(), &info) != 0) return failed("statfs", path);
+    const auto block = static_cast<uint64_t>(info.f_frsize);
+    out = info.f_blocks == 0 ? kUnlimitedBytes : std::min(info.f_bavail * block, kUnlimitedBytes);
+    // Of the blocks that ext4 reserves, it keeps this much from root too.
+    constexpr uint64_t kExt4OwnBlocks = 4096;
+    if (info.f_type == EXT4_SUPER_MAGIC && info.f_bfree > kExt4OwnBlocks && is_root_of_the_host())
+      out = std::max(out, (info.f_bfree - kExt4OwnBlocks) * block);
     return {};
   }
 

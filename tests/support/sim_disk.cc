@@ -69,9 +69,10 @@ class SimFile : public base::File {
     out = node_->bytes.size();
     return {};
   }
-  bool is_only_handle() override {
+  OtherHandles other_handles() override {
     std::lock_guard lock(disk_.mutex_);
-    return !stale() && node_->handles == 1;
+    if (stale() || disk_.hides_handles) return OtherHandles::kUnknown;
+    return node_->handles == 1 ? OtherHandles::kNone : OtherHandles::kSome;
   }
   IoError lock_ofd() override { return take(node_->ofd_locked, ofd_); }
   IoError lock_flock() override { return take(node_->flocked, flock_); }

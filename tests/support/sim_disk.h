@@ -42,6 +42,8 @@ class SimDisk : public base::FileSystem {
   uint64_t operations() const;  // changing ones so far
   // Called at every sync, whose time it may count. Set before the disk is used.
   std::function<void()> on_sync;
+  // As a network file system does. Set before the disk is used.
+  bool hides_handles = false;
 
   // The machine loses power and comes back: every open file is stale, locks are gone.
   void crash();

@@ -5,6 +5,7 @@
 #include <iterator>
 
 #include "absl/strings/str_cat.h"
+#include "api/base/file.h"
 #include "api/base/status.h"
 #include "shim/diagnostics/doctor/checks.h"
 #include "shim/diagnostics/text.h"
@@ -129,6 +130,8 @@ void check_disk(const Facts& facts, const DiskFacts& disk, Check& check) {
                      "The free space is unknown: " + base::error_text(disk.free_bytes.status()),
                      "Check that " + disk.directory + " exists and is mounted.");
   }
+  if (*disk.free_bytes == base::FileSystem::kUnlimitedBytes)
+    return check.ok(disk.directory + " is on a file system that reports no size.");
   // The database file may grow to 1.5 times its rows.
   const bool grows = disk.holds_checkpoint && base::traits(facts.settings.backend).raft;
   const int64_t rows = facts.status.db_size_in_use;
