@@ -28,6 +28,11 @@ std::string change_of_leader(MemberId self, MemberId before, MemberId leader, Te
   return out + " at term " + std::to_string(term.value());
 }
 
+int64_t bytes_of(const std::vector<node::Proposal>& proposals) {
+  int64_t bytes = 0;
+  for (const node::Proposal& each : proposals) bytes += std::ssize(each.data);
+  return bytes;
+}
 }  // namespace
 
 NativeLog::NativeLog(NativeOptions options, NativeParts parts)
@@ -76,7 +81,9 @@ void NativeLog::append(std::vector<backends::Proposal> proposals) {
       inbox_.run([this, id = proposal.id, change = proposal.change] { propose(id, *change); });
     }
   }
-  if (!out.empty()) inbox_.propose(std::move(out));
+  if (out.empty()) return;
+  disk_.add_queued(bytes_of(out));
+  inbox_.propose(std::move(out));
 }
 
 void NativeLog::read_barrier(base::Done<backends::BarrierReply> done) {
@@ -103,7 +110,7 @@ backends::LogStatus NativeLog::status() {
   if (running_) {
     out.db_size = static_cast<int64_t>(database_writer_->saved_bytes());
     out.unsaved_since = checkpointer_->unsaved_since();
-    out.disk_room = checkpointer_->disk_room();
+    out.disk_room = disk_.left();
   }
   out.db_size_in_use = out.db_size;
   return out;
@@ -138,6 +145,16 @@ void NativeLog::save_last_checkpoint() {
   (void)wait_and_turn(base::Duration::zero());  // writes the snapshot record
 }
 
+void NativeLog::on_checkpoint(wal::SnapshotRecord record) {
+  inbox_.run([this, record = std::move(record)]() mutable { saved_ = std::move(record); });
+}
+
+void NativeLog::on_no_room() {
+  inbox_.run([this] {
+    if (storage_->free_space()) checkpointer_->released();
+  });
+}
+
 // --- The log thread ---
 
 void NativeLog::run() {
@@ -164,13 +181,14 @@ std::optional<base::MonotonicTime> NativeLog::step() {
   KEELSON_CHECK(options_.stepped && node_ != nullptr, "step() needs a started log without threads");
   (void)wait_and_turn(base::Duration::zero());
   catch_up_->step();
-  checkpointer_->step();
-  return inbox_.empty() ? node_->next_wakeup() : parts_.clock.now();
+  const bool more = checkpointer_->step();
+  return !more && inbox_.empty() ? node_->next_wakeup() : parts_.clock.now();
 }
 
 void NativeLog::turn(node::Inputs& work) {
   catch_up_->add_work(work);
   if (repair_ != nullptr && repair_->active()) work.tasks.emplace_back([this] { step_repair(); });
+  const int64_t queued = bytes_of(work.proposals);
   node_->process(work);
   if (catch_up_->update_retention()) checkpointer_->released();
   storage_->sync_late();
@@ -184,11 +202,12 @@ void NativeLog::turn(node::Inputs& work) {
     saved_.reset();
     checkpointer_->released();
   }
-  checkpointer_->log_grew(storage_->take_written());
+  checkpointer_->log_grew(storage_->take_written(), Index(last_));
+  if (queued > 0) disk_.add_queued(-queued);
 }
 
 void NativeLog::report_disk_space() {
-  quorum_space_.update(checkpointer_->disk_space(), parts_.clock.now(), members_.roster(),
+  quorum_space_.update(disk_.tight(), parts_.clock.now(), members_.roster(),
                        metadata_.member, network_.get());
   const bool full = node_->disk_full();
   if (full == disk_full_.load(std::memory_order_relaxed)) [[likely]]

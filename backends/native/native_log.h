@@ -48,6 +48,7 @@ namespace keelson::native {
 class NativeLog final : public backends::Log,
                         public backends::RaftMembership,
                         private backends::Storage,
+                        private CheckpointListener,
                         private node::Application {
  public:
   NativeLog(NativeOptions options, NativeParts parts);
@@ -78,6 +79,7 @@ class NativeLog final : public backends::Log,
   void report_damage(const backends::ValueStore& values) override;
   backends::Damage damage() const override;
   backends::DiskSpace disk_space() const override;
+  bool short_of_space() const override { return disk_.state().short_of_space; }
   void stop() override;
 
   // Runs one iteration of all threads. Returns when the next is due without new input, if ever.
@@ -98,6 +100,12 @@ class NativeLog final : public backends::Log,
   std::shared_ptr<Database> make_database();
   void make_checkpointer(const Recovery& recovery);
   void save_last_checkpoint();
+
+  // --- the checkpoint thread ---
+  Index store_applied() const override { return Index(applied_); }
+  void on_checkpoint(wal::SnapshotRecord record) override;
+  void on_no_room() override;
+  void on_damage() override { report_damage(*values_); }
 
   // --- the log thread ---
   void run();
@@ -143,6 +151,7 @@ class NativeLog final : public backends::Log,
   const NativeParts parts_;
   LogMetrics metrics_;
   Directory directory_;
+  DiskBudget disk_{parts_.files, directory_, options_};
   LogEncryption encryption_;
   Metadata metadata_;
   backends::LogListener* listener_ = nullptr;

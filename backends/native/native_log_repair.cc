@@ -87,13 +87,13 @@ node::DiskReport NativeLog::disk_report() const {
   if (!running_) return {};
   return {.member = metadata_.member,
           .intact = !repair_->active(),
-          .has_spare_room = checkpointer_->has_spare_room(),
+          .has_spare_room = disk_.has_spare_room(),
           .leads = MemberId(leader_) == metadata_.member};
 }
 
 backends::DiskSpace NativeLog::disk_space() const {
   if (!running_) return backends::DiskSpace::kEnough;
-  const backends::DiskSpace own = checkpointer_->disk_space();
+  const backends::DiskSpace own = disk_.space();
   return alone_since_ != UINT64_MAX ? own : quorum_space_.for_cluster(own);
 }
 

@@ -39,11 +39,11 @@ absl::Status NativeLog::start(backends::LogListener& listener) {
   KEELSON_RETURN_IF_ERROR(recovery.finish(directory_));
   // Before anything is answered: what was read is durable when this returns.
   std::unique_ptr<wal::Wal> files;
-  base::IoError error = wal::Wal::open(parts_.files, directory_.wal_options(), recovery.log(),
+  const base::IoError error = wal::Wal::open(parts_.files, directory_.wal_options(), recovery.log(),
                                        std::move(held), files);
   if (!error.ok()) return error.status();
   directory_.warn_about_unknown_files();
-  storage_ = std::make_unique<WalStorage>(std::move(files), recovery.log().state,
+  storage_ = std::make_unique<WalStorage>(std::move(files), recovery.log().state, recovery.recorded(),
                                           WalStorageParts{options_, parts_, metrics_, encryption_});
   if (recovery.ahead()) {
     KEELSON_RETURN_IF_ERROR(storage_->restart_after(*recovery.ahead(), recovery.log().state));
@@ -54,10 +54,10 @@ absl::Status NativeLog::start(backends::LogListener& listener) {
   // Otherwise a full disk must not prevent the start, and the schedule tries again.
   const bool required = directory_.log_is_elsewhere();
   if (!recovery.has_checkpoint() && (required || options_.keep_database_current)) {
-    error = checkpointer_->save();
+    const absl::Status saved = checkpointer_->save().error;
+    if (!saved.ok() && required)
+      return base::with_context("cannot write the initial database file", saved);
   }
-  if (!error.ok() && required)
-    return base::with_context("cannot write the initial database file", error.status());
   make_repair();
   running_ = true;
   checkpointer_->start();
@@ -121,21 +121,20 @@ void NativeLog::make_checkpointer(const Recovery& recovery) {
     inbox_.run([this, why = std::move(why)] { on_fatal_error(why); });
   };
   database_writer_ = std::make_unique<DatabaseWriter>(
-      DatabaseWriterParts{options_, parts_, metrics_, directory_, encryption_, *listener_, fatal},
+      DatabaseWriterParts{options_, parts_, metrics_, directory_, encryption_, *listener_, disk_,
+                          fatal},
       database_, recovery.checkpoint_index(), recovery.checkpoint_bytes());
-  CheckpointParts parts{
-      options_, parts_, directory_, encryption_, *database_writer_, storage_->files(), {}, {},
-      {},       {},     {},         {}};
-  parts.saved = [this](wal::SnapshotRecord record) {
-    inbox_.run([this, record = std::move(record)]() mutable { saved_ = std::move(record); });
-  };
-  parts.end_segment = [this] { inbox_.run([this] { end_segment(); }); };
-  parts.extend_log = [this](Index until) { inbox_.run([this, until] { extend_log(until); }); };
-  parts.applied = [this] { return Index(applied_); };
-  parts.has_leader = [this] { return leader_ != 0; };
-  parts.on_damage = [this] { report_damage(*values_); };
-  checkpointer_ =
-      std::make_unique<Checkpointer>(std::move(parts), recovery.bytes_after_checkpoint());
+  disk_.add_written(recovery.bytes_after_checkpoint(), recovery.log().last);
+  wal::Wal& files = storage_->files();
+  checkpointer_ = std::make_unique<Checkpointer>(
+      CheckpointParts{options_, parts_, directory_, *database_writer_, disk_, files, *this},
+      ReencryptionParts{
+          .system = parts_,
+          .encryption = encryption_,
+          .files = files,
+          .end_segment = [this] { inbox_.run([this] { end_segment(); }); },
+          .extend_log = [this](Index until) { inbox_.run([this, until] { extend_log(until); }); },
+          .has_leader = [this] { return leader_ != 0; }});
 }
 
 // A member that is its own quorum leads when this returns.

@@ -370,6 +370,25 @@ IoError Wal::prepare_spare(uint64_t at_most, bool zero_fill) {
   return {};
 }
 
+// A file that cannot be removed is reused by the next spare.
+void Wal::drop_spare() {
+  if (std::exchange(making_, nullptr) != nullptr)
+    (void)files_.remove(path(std::to_string(spare_count_ % 2) + ".tmp"));
+  std::unique_lock lock(side_mutex_);
+  const std::unique_ptr<base::File> spare = std::move(spare_);
+  const std::string spare_path = spare_path_;
+  lock.unlock();
+  if (spare != nullptr) (void)files_.remove(spare_path);
+}
+
+// Only zeros are cut off, so a failure or a crash may leave either size.
+void Wal::trim_tail() {
+  const uint64_t size = offset_ + options_.segment_bytes / kTightDivisor;
+  if (reserved_ <= size) return;
+  reserved_ = size;
+  (void)held_.back().file->truncate(size);
+}
+
 void Wal::uncache_finished() {
   std::unique_lock lock(side_mutex_);
   const std::string finished = std::exchange(finished_path_, {});

@@ -91,6 +91,10 @@ class Wal {
   // zeros in a call it takes several, and the disk is never busy with them for long. Any thread,
   // one at a time. Without `zero_fill`, those bytes are only reserved.
   base::IoError prepare_spare(uint64_t at_most = UINT64_MAX, bool zero_fill = true);
+  // Frees the space of the spare, finished or not. The thread of prepare_spare().
+  void drop_spare();
+  // Frees the unused space of the current segment, but for that of a segment on a tight disk.
+  void trim_tail();
   // Drops the segment that was finished last from the page cache. It is rarely read again, and its
   // pages serve the next one, or the database file. Takes milliseconds. Any thread.
   void uncache_finished();

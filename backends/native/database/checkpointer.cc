@@ -1,43 +1,28 @@
 #include "backends/native/database/checkpointer.h"
 
 #include <algorithm>
-#include <cerrno>
+#include <chrono>
+#include <iterator>
 #include <utility>
 
 #include "api/base/check.h"
 #include "api/base/status.h"
+#include "api/base/waiter.h"
 #include "backends/native/replication/members_snapshot.h"
 
 namespace keelson::native {
 
-using base::IoError;
-
 namespace {
 // The thread looks again after so many appended bytes.
 constexpr uint64_t kLookEvery = uint64_t{512} << 10;
-// Zeros of the next segment for each byte of this one: it is whole when half of this one is full.
-constexpr uint64_t kZerosPerByte = 2;
-// Zeros save a fixed cost per sync and add one per byte, so larger batches are better off without.
-constexpr uint64_t kMaxZeroFilledBatch = uint64_t{24} << 10;
 constexpr uint64_t kMaxPacedBytes = uint64_t{32} << 20;  // of the WAL, since the last checkpoint
-// What failed is tried again behind so many bytes of the log.
-constexpr uint64_t kTryAgain = uint64_t{8} << 20;
 // The state cannot be had while compaction removes rows; one that is asked for waits for that.
 constexpr base::Duration kAskAgain = std::chrono::milliseconds(20);
-// Neither a change of the keys nor the age of the file is signalled.
-constexpr base::Duration kPollInterval = std::chrono::milliseconds(200);
+constexpr base::Duration kStateTimeout = std::chrono::minutes(1);
 // A store without room for its newest values asks for a checkpoint after every write.
 constexpr base::Duration kRequestInterval = std::chrono::milliseconds(40);
-// A failed rewrite may have read the whole file, so the next waits this many times as long as it
-// took. One that only returns space or repairs the file also waits for the delay.
-constexpr int kRewriteRetryFactor = 10;
-constexpr base::Duration kRewriteRetryDelay = std::chrono::seconds(30);
 // How long a stop waits for the store to apply what is committed.
 constexpr base::Duration kApplyTimeout = std::chrono::seconds(5);
-
-bool is_interruption(const IoError& error) {
-  return error.code == EAGAIN || error.code == ECANCELED;
-}
 
 CheckpointSchedule::Limits schedule_limits(const NativeOptions& options) {
   return {.record_bytes = options.checkpoint_bytes,
@@ -47,11 +32,12 @@ CheckpointSchedule::Limits schedule_limits(const NativeOptions& options) {
 }
 }  // namespace
 
-Checkpointer::Checkpointer(CheckpointParts parts, uint64_t behind)
-    : parts_(std::move(parts)),
-      schedule_(schedule_limits(parts_.options), parts_.database.saved_index().value()),
-      tended_bytes_(behind),
-      wal_bytes_(behind) {}
+Checkpointer::Checkpointer(const CheckpointParts& parts, ReencryptionParts reencryption)
+    : parts_(parts),
+      planner_(schedule_limits(parts.options), parts.database.saved_index().value()),
+      segments_(parts.files, parts.system.logger,
+                std::min(kLookEvery, parts.options.checkpoint_bytes), parts.disk.wal_bytes()),
+      reencryption_(std::move(reencryption)) {}
 
 // --- The thread ---
 
@@ -68,21 +54,17 @@ void Checkpointer::start() {
 }
 
 void Checkpointer::stop() {
-  std::vector<Defragmentation> left;
   {
     base::Lock lock(mutex_);
-    if (!running_) return;
-    running_ = false;
+    if (!std::exchange(running_, false)) return;
   }
-  stopping_ = true;
   wake_.notify_one();
   thread_.reset();
-  stopping_ = false;
-  {
-    base::Lock lock(mutex_);
-    left = std::exchange(defragmentations_, {});
-  }
-  for (Defragmentation& each : left) std::move(each.done)(model::Error::kStopped);
+  parts_.database.abandon_rewrite();
+  planner_.report({Task::kRewrite, {}, 0}, Outcome::kPostponed, {}, 0);
+  take_defragmentations();
+  for (Defragmentation& each : std::exchange(serving_, {}))
+    std::move(each.done)(model::Error::kStopped);
 }
 
 void Checkpointer::wake() {
@@ -93,16 +75,16 @@ void Checkpointer::wake() {
   wake_.notify_one();
 }
 
-void Checkpointer::log_grew(uint64_t bytes) {
+void Checkpointer::log_grew(uint64_t bytes, Index last) {
   if (bytes == 0) return;
-  wal_batches_.fetch_add(1, std::memory_order_relaxed);
-  const uint64_t now = wal_bytes_.fetch_add(bytes) + bytes;
-  const uint64_t every = std::min(kLookEvery, parts_.options.checkpoint_bytes);
-  if (now / every != (now - bytes) / every) wake();
+  parts_.disk.add_written(bytes, last);
+  if (!segments_.on_batch(bytes, parts_.disk.wal_bytes())) return;
+  if (parts_.disk.tight()) parts_.files.set_tight(true);  // the thread may be busy for long
+  wake();
 }
 
 void Checkpointer::released() {
-  released_ = true;
+  segments_.on_released();
   wake();
 }
 
@@ -114,7 +96,7 @@ void Checkpointer::defragment(base::Done<model::Error> done) {
   {
     base::Lock lock(mutex_);
     if (running_) {
-      defragmentations_.push_back({parts_.system.clock.now(), std::move(done)});
+      asked_.push_back({parts_.system.clock.now(), std::move(done)});
       woken_ = true;
       wake_.notify_one();
       return;
@@ -123,206 +105,198 @@ void Checkpointer::defragment(base::Done<model::Error> done) {
   std::move(done)(model::Error::kStopped);
 }
 
-// No failure here is final, except that of a sync: the log is whole without a spare, with old
-// segments, and without a newer checkpoint. A full disk shows at the next segment.
+// Neither a change of the keys nor the age of the file is signalled.
 void Checkpointer::run() {
   base::Lock lock(mutex_);
   while (running_) {
-    const bool pending = requested_ || !defragmentations_.empty();
-    lock.wait_for(wake_, pending ? kAskAgain : kPollInterval,
+    const bool pending = requested_ || !asked_.empty() || !serving_.empty();
+    lock.wait_for(wake_, pending ? kAskAgain : Planner::kInterval,
                   [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !running_ || woken_; });
     if (!running_) return;
     woken_ = false;
     lock.unlock();
-    run_once();
+    const bool more = run_round();
     lock.lock();
+    woken_ = woken_ || more;
   }
 }
 
-void Checkpointer::step() {
+bool Checkpointer::step() {
   KEELSON_CHECK(parts_.options.stepped, "step() takes the place of the thread");
-  run_once();
+  return run_round();
 }
 
-// A spare comes first, for the log would wait for it; then what frees space; then what takes long.
-void Checkpointer::run_once() {
-  tend_segments();
-  defragment_now();
-  save_if_due();
-  reclaim_space();
-  if (parts_.encryption.configured()) reencrypt();
-  rewrite_if_useful();
-  parts_.database.close_replaced();
+// A spare comes first, for the log would wait for it.
+bool Checkpointer::run_round() {
+  bool more = segments_.step(parts_.disk.wal_bytes());
+  parts_.database.free_replaced();
+  if (!planner_.busy()) take_defragmentations();
+  const bool reencrypt = !planner_.busy() && reencryption_.step(parts_.listener.store_applied());
+  for (;;) {
+    measure_disk();
+    const base::MonotonicTime now = parts_.system.clock.now();
+    const Task task = planner_.next(
+        now,
+        {.log = {parts_.listener.store_applied().value(), parts_.database.saved_index().value(),
+                 parts_.disk.wal_bytes(), requested_, parts_.disk.tight()},
+         .defragment = !serving_.empty(),
+         .reencrypt = reencrypt,
+         .damage = parts_.database.damaged()});
+    current_at_ = planner_.schedule().stale_since().value_or(now);
+    if (task == Task::kNothing) return more;
+    const Outcome outcome = perform(task).outcome;
+    more = more || outcome == Outcome::kMore || planner_.saves_next();
+  }
 }
-
-// --- Segments ---
 
 void Checkpointer::measure_disk() {
-  const uint64_t now = wal_bytes_;
-  disk_.measure(
-      {now, now - saved_wal_bytes_, parts_.database.reusable_bytes(), parts_.database.rows()});
-  parts_.files.set_tight(disk_.tight());
+  parts_.disk.measure(parts_.database.usage());
+  parts_.files.set_tight(parts_.disk.tight());
 }
 
-void Checkpointer::tend_segments() {
-  measure_disk();
-  const uint64_t now = wal_bytes_;
-  if (now - tended_bytes_ >= std::min(kLookEvery, parts_.options.checkpoint_bytes)) {
-    const uint64_t grown = now - std::exchange(tended_bytes_, now);
-    const bool small_batches = grown <= wal_batches_.exchange(0) * kMaxZeroFilledBatch;
-    parts_.files.uncache_finished();
-    if (now >= spare_retry_at_) prepare_spare(grown * kZerosPerByte, small_batches);
+// --- Steps ---
+
+StepResult Checkpointer::perform(Task task) {
+  const Planner::Step step{task, parts_.system.clock.now(), parts_.disk.wal_bytes()};
+  const bool replacing = planner_.busy() || task == Task::kRewrite;
+  StepResult result;
+  if (task == Task::kSave || task == Task::kSaveAndRecord) {
+    result = append(task == Task::kSaveAndRecord);
+  } else if (task == Task::kRewrite) {
+    result = rewrite();
+  } else if (task == Task::kVerify) {
+    parts_.database.scrub();
+  } else {
+    result = reclaim(task);
   }
-  if (released_.exchange(false) && remove_segment()) released();
+  planner_.report(step, result.outcome, parts_.system.clock.now(),
+                  parts_.database.saved_index().value());
+  if (replacing && !planner_.busy() && !serving_.empty()) end_defragmentations(result);
+  return result;
 }
 
-void Checkpointer::prepare_spare(uint64_t at_most, bool zero_fill) {
-  IoError error = parts_.files.prepare_spare(at_most, zero_fill);
-  if (error.ok()) return;
-  spare_retry_at_ = wal_bytes_ + kTryAgain;
-  KEELSON_LOG(parts_.system.logger, kWarn, "failed to preallocate a WAL segment",
-              {"error", error.text()});
-}
-
-bool Checkpointer::remove_segment() {
-  bool more = false;
-  IoError error = parts_.files.remove_released(more);
-  if (error.ok()) return more;
-  KEELSON_LOG(parts_.system.logger, kWarn, "failed to remove a WAL segment",
-              {"error", error.text()});
-  return more;
-}
-
-// --- Checkpoints ---
-
-void Checkpointer::save_if_due() {
-  const base::MonotonicTime now = parts_.system.clock.now();
-  const CheckpointSchedule::Due due =
-      schedule_.due(now, {parts_.applied().value(), parts_.database.saved_index().value(),
-                          wal_bytes_, requested_, disk_.tight()});
-  current_at_ = schedule_.stale_since().value_or(now);
-  if (due != CheckpointSchedule::Due::kNothing)
-    (void)save(due == CheckpointSchedule::Due::kSaveAndRecord);
-}
-
-IoError Checkpointer::save(bool record) {
+StepResult Checkpointer::append(bool record) {
   const base::MonotonicTime started = parts_.system.clock.now();
-  const uint64_t wal_bytes = wal_bytes_;
   const bool requested = requested_.exchange(false);
-  wal::SnapshotRecord saved;
   // Writes may wait for the memory or the disk space that it frees, and under a heavy load small
   // pieces would cost more CPU time than they save in latency.
   const auto urgent = [this, requested] {
     const base::Lock lock(mutex_);
-    return parts_.options.stepped || !running_ || rewriting_ || !defragmentations_.empty() ||
-           requested || requested_ || disk_.tight() ||
-           wal_bytes_ - saved_wal_bytes_ > kMaxPacedBytes;
+    return parts_.options.stepped || !running_ || planner_.busy() || !serving_.empty() ||
+           !asked_.empty() || requested || requested_ || parts_.disk.tight() ||
+           parts_.disk.unsaved(parts_.database.saved_index()) > kMaxPacedBytes;
   };
-  IoError error = parts_.database.append(record ? &saved : nullptr, urgent);
-  if (error.ok()) {
-    on_saved(started, wal_bytes, record ? &saved : nullptr);
-  } else if (error.code != DatabaseWriter::kCannotAppend) {
-    on_failed(error);
-  } else if (!rewriting_ && started >= next_rewrite_) {
-    error = rewrite();
-    if (!error.ok()) on_failed(error);
-  }
-  if (!error.ok() && requested) requested_ = true;
-  return error;
-}
-
-IoError Checkpointer::rewrite() {
-  const base::MonotonicTime started = parts_.system.clock.now();
-  const uint64_t wal_bytes = wal_bytes_;
   wal::SnapshotRecord saved;
-  rewriting_ = true;
-  IoError error = parts_.database.rewrite(saved, [this] { return while_rewriting(); });
-  rewriting_ = false;
-  if (!is_interruption(error)) rewrite_error_ = error.text();
-  if (error.ok()) {
-    next_rewrite_ = next_optional_rewrite_ = {};
-    on_saved(started, wal_bytes, &saved);
-  } else if (!is_interruption(error)) {
-    const base::MonotonicTime now = parts_.system.clock.now();
-    next_rewrite_ = now + kRewriteRetryFactor * (now - started);
-    next_optional_rewrite_ = std::max(next_rewrite_, now + kRewriteRetryDelay);
+  StepResult result = parts_.database.append(record ? &saved : nullptr, urgent);
+  if (result.done()) on_saved(started, record ? &saved : nullptr);
+  if (result.failed()) on_failed(result, /*needed=*/true);
+  if (!result.done() && requested) requested_ = true;
+  return result;
+}
+
+StepResult Checkpointer::rewrite() {
+  const base::MonotonicTime started = parts_.system.clock.now();
+  const Planner::Reasons reasons = planner_.reasons();
+  wal::SnapshotRecord saved;
+  StepResult result = parts_.database.rewrite(saved, /*optional=*/!reasons.checkpoint);
+  const bool in_place = reasons.defragment && result.outcome == Outcome::kNoRoom;
+  if (in_place) parts_.database.begin_defragmentation();
+  if (result.done()) on_saved(started, &saved);
+  if (result.failed() && (!in_place || reasons.checkpoint)) on_failed(result, reasons.checkpoint);
+  // An unreadable value has been reported by the store.
+  if (reasons.damage && result.outcome == Outcome::kNoRoom) parts_.listener.on_damage();
+  if (!reasons.reencrypt) return result;
+  if (result.outcome == Outcome::kPostponed) reencryption_.on_rewrite_postponed();
+  if (result.failed()) reencryption_.on_rewrite_failed(result.error);
+  if (result.done()) {
+    parts_.database.close_replaced();  // it holds what must be gone when this is reported
+    reencryption_.on_rewritten();
   }
-  return error;
+  return result;
 }
 
-// Checkpoints do not depend on this one, so its failure does not delay them.
-IoError Checkpointer::rewrite_and_log() {
-  IoError error = rewrite();
-  if (!error.ok()) log_failure(error);
-  return error;
+StepResult Checkpointer::reclaim(Task task) {
+  StepResult result = parts_.database.reclaim();
+  if (result.failed() || (task == Task::kDefragmentInPlace && !result.error.ok())) {
+    KEELSON_LOG(parts_.system.logger, kWarn, "failed to reclaim space in the database file",
+                {"error", base::error_text(result.error)});
+  }
+  return result;
 }
 
-// A rewrite may take minutes, in which the log and the store still need this thread.
-bool Checkpointer::while_rewriting() {
-  tend_segments();
-  save_if_due();
-  return !stopping_;
-}
-
-void Checkpointer::on_saved(base::MonotonicTime started, uint64_t wal_bytes,
-                            wal::SnapshotRecord* record) {
-  schedule_.on_saved(started);
-  next_reclaim_ = {};
-  saved_wal_bytes_ = std::max(saved_wal_bytes_, wal_bytes);
+void Checkpointer::on_saved(base::MonotonicTime started, wal::SnapshotRecord* record) {
   parts_.database.set_failing(false);
   if (record == nullptr) return;
-  const base::MonotonicTime now = parts_.system.clock.now();
-  schedule_.on_recorded(now, record->index.value(), wal_bytes);
-  next_waste_check_ = {};
-  remove_old_snapshots(record->index);
-  KEELSON_LOG(parts_.system.logger, kInfo, "saved snapshot",
-              {"snapshot-index", record->index.value()},
-              {"snapshot-bytes", parts_.database.saved_bytes()}, {"took", now - started});
-  // A member that joins has applied nothing yet, and every log begins with that record.
-  if (record->index != Index()) parts_.saved(std::move(*record));
-}
-
-void Checkpointer::on_failed(const IoError& error) {
-  if (is_interruption(error)) return;
-  schedule_.on_failed(parts_.system.clock.now(), wal_bytes_);
-  parts_.database.set_failing(true);
-  log_failure(error);
-}
-
-void Checkpointer::log_failure(const IoError& error) const {
-  if (is_interruption(error)) return;
-  KEELSON_LOG(parts_.system.logger, kError, "failed to save a checkpoint", {"error", error.text()});
-}
-
-// The next checkpoint retries after a failure.
-void Checkpointer::remove_old_snapshots(Index saved) {
   absl::Status status = remove_snap_files(parts_.system.files, parts_.directory.snapshots(),
                                           parts_.files.oldest(), parts_.options.max_snapshots);
-  status.Update(parts_.directory.remove_received(saved));
-  if (status.ok()) return;
-  KEELSON_LOG(parts_.system.logger, kWarn, "failed to remove an old snapshot file",
-              {"error", base::error_text(status)});
+  status.Update(parts_.directory.remove_received(record->index));
+  if (!status.ok()) {  // the next checkpoint tries again
+    KEELSON_LOG(parts_.system.logger, kWarn, "failed to remove an old snapshot file",
+                {"error", base::error_text(status)});
+  }
+  KEELSON_LOG(parts_.system.logger, kInfo, "saved snapshot",
+              {"snapshot-index", record->index.value()},
+              {"snapshot-bytes", parts_.database.saved_bytes()},
+              {"took", parts_.system.clock.now() - started});
+  // A member that joins has applied nothing yet, and every log begins with that record.
+  if (record->index != Index()) parts_.listener.on_checkpoint(std::move(*record));
+}
+
+// `needed`: checkpoints do not go on without it.
+void Checkpointer::on_failed(const StepResult& result, bool needed) {
+  KEELSON_LOG(parts_.system.logger, kError, "failed to save a checkpoint",
+              {"error", base::error_text(result.error)});
+  if (!needed) return;
+  parts_.database.set_failing(true);
+  if (result.outcome != Outcome::kNoRoom) return;
+  measure_disk();
+  segments_.drop_spare(parts_.disk.wal_bytes());
+  parts_.listener.on_no_room();
+}
+
+void Checkpointer::take_defragmentations() {
+  const base::Lock lock(mutex_);
+  std::ranges::move(asked_, std::back_inserter(serving_));
+  asked_.clear();
+}
+
+void Checkpointer::end_defragmentations(const StepResult& result) {
+  const bool postponed = result.outcome == Outcome::kPostponed;
+  if (postponed && parts_.system.clock.now() - serving_.front().asked < kStateTimeout) return;
+  const model::Error error = result.done() ? model::Error::kNone
+                             : postponed   ? model::Error::kTimeout
+                                           : model::Error::kNotReclaimed;
+  for (Defragmentation& each : std::exchange(serving_, {})) std::move(each.done)(error);
 }
 
 std::optional<base::MonotonicTime> Checkpointer::unsaved_since() const {
-  if (parts_.applied() <= parts_.database.saved_index()) return std::nullopt;
+  if (parts_.listener.store_applied() <= parts_.database.saved_index()) return std::nullopt;
   return current_at_.load();
 }
 
-void Checkpointer::save_at_stop(Index committed) {
+// --- The start and the stop ---
+
+StepResult Checkpointer::save() {
   KEELSON_CHECK(thread_ == nullptr, "one checkpoint is written at a time");
+  StepResult result = perform(Task::kSaveAndRecord);
+  while (result.outcome == Outcome::kNeedsRewrite || result.outcome == Outcome::kMore)
+    result = perform(Task::kRewrite);
+  return result;
+}
+
+void Checkpointer::save_at_stop(Index committed) {
   // False: `timeout` has passed, or no other thread runs that could make progress.
   auto wait = [this, waited = base::Duration::zero()](base::Duration timeout) mutable {
     if (parts_.options.stepped || waited >= timeout) return false;
-    base::Lock lock(mutex_);
-    lock.wait_for(wake_, kAskAgain, [] { return false; });
+    base::Waiter().sleep(kAskAgain);
     waited += kAskAgain;
     return true;
   };
-  while (parts_.applied() < committed && wait(kApplyTimeout)) {
+  while (parts_.listener.store_applied() < committed && wait(kApplyTimeout)) {
   }
-  committed = std::max(committed, parts_.applied());
-  while (Index(schedule_.recorded()) < committed && save().code == EAGAIN && wait(kStateTimeout)) {
+  committed = std::max(committed, parts_.listener.store_applied());
+  while (Index(planner_.schedule().recorded()) < committed &&
+         save().outcome == Outcome::kPostponed && wait(kStateTimeout)) {
   }
   const Index saved = parts_.database.saved_index();
   if (saved >= committed) return;

@@ -5,9 +5,9 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "backends/contract/checkpoint.h"
 #include "backends/native/database/paced_file.h"
 #include "backends/storage/bbolt/transaction.h"
@@ -26,6 +26,8 @@ struct FileContents {
   std::vector<crypt::SeedId> seeds;  // that its rows may be encrypted with
   bool encrypted = false;
   bool outdated = false;  // the next checkpoint is needed even if nothing was applied
+
+  bool is_readable_with(const crypt::Keyring& keyring) const;
 };
 
 // One thread at a time, except that rows() is thread-safe.
@@ -43,27 +45,32 @@ class DatabaseFile {
   // Null if the file cannot be appended to.
   const FileContents* contents() const { return contents_ ? &*contents_ : nullptr; }
 
-  // Whether the file plus the newer rows of `source` would be that state.
+  // Whether the file plus the newer rows of `source` would be that state, so that a
+  // CheckpointTransaction can save it.
   bool can_append(const backends::CheckpointSource& source, const crypt::Keys& keys);
-  // Brings the file to the state of `source`, durably. `out` is the file itself, paced. `go_on` is
-  // called every few megabytes; false ends it with ECANCELED. After an error the file has its
-  // earlier state, unless a sync has failed. REQUIRES: can_append().
-  base::IoError append(const backends::CheckpointSource& source,
-                       const std::shared_ptr<const crypt::Keys>& keys, PacedFile& out,
-                       absl::FunctionRef<bool()> go_on);
   // Notes that the file has the state of `source` already, and makes sure that it is durable.
   base::IoError confirm(const backends::CheckpointSource& source, PacedFile& out);
   // Whether `other` shows this file's last checkpoint. True if it cannot be read, since a new file
   // needs room that the disk may lack. REQUIRES: contents().
   bool is_visible_in(base::File& other) const;
 
-  // The rest is for reclaiming space. REQUIRES: contents().
+  // The rest REQUIRES contents(). `out` is the file itself, paced.
 
-  // Commits what `fill` adds to a transaction. Errors as for append().
-  base::IoError transact(PacedFile& out, uint64_t min_txid, bbolt::Transaction::Placed placed,
-                         absl::FunctionRef<base::IoError(bbolt::Transaction&)> fill);
-  // Whether another process may be copying the file, so that replaced pages cannot be freed.
-  bool is_shared() const { return !rows_->file().is_only_handle(); }
+  base::IoError begin(PacedFile& out, bbolt::Transaction::Placed placed,
+                      std::optional<bbolt::Transaction>& transaction);
+  // Rolls back instead if `filled` is an error. After an error the file has its earlier state,
+  // unless a sync has failed.
+  base::IoError commit(bbolt::Transaction& transaction, PacedFile& out, uint64_t min_txid,
+                       base::IoError filled);
+  void roll_back(PacedFile& out);
+
+  // Whether another process may be copying the file, or keeps a hard link to it.
+  bool is_shared() const;
+  // Whether replaced pages may be freed: a shared file gives them up only to prevent NOSPACE.
+  bool may_free_pages();
+  void set_short_of_space(bool short_of_space) { short_of_space_ = short_of_space; }
+  // Whether may_free_pages() has disregarded a reader since the last call.
+  bool take_disregarded_reader() { return std::exchange(disregarded_reader_, false); }
   // Frees the replaced pages now instead of two transactions later. Returns the free end of the
   // file to the file system if that is at least `min_truncated` bytes.
   base::IoError release_now(PacedFile& out, uint64_t min_truncated);
@@ -75,17 +82,17 @@ class DatabaseFile {
   uint64_t size() const;  // in bytes
 
  private:
+  friend class CheckpointTransaction;
+
   base::IoError mirror_meta_page(PacedFile& out);
   base::IoError sync_loaded_state(PacedFile& out);
   void release_pages();
-  base::IoError add_keys(const backends::CheckpointSource& source, bbolt::Transaction& transaction,
-                         absl::FunctionRef<bool()> go_on) const;
-  base::IoError add_buckets(const backends::CheckpointSource& source, std::string& finished,
-                            bbolt::Transaction& transaction, absl::FunctionRef<bool()> go_on) const;
 
   const std::shared_ptr<values::RowFile> rows_;
   const size_t min_value_bytes_;
   std::optional<FileContents> contents_;
+  uint64_t size_before_ = 0;  // the open transaction
+  bool short_of_space_ = false, disregarded_reader_ = false;
 };
 
 inline constexpr std::string_view kFinishedCompactionRow = "finishedCompactRev";

@@ -1,6 +1,7 @@
 #include "backends/native/database/database_writer.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include "absl/strings/str_replace.h"
@@ -16,20 +17,6 @@ namespace keelson::native {
 using base::IoError;
 
 namespace {
-// A new file is renamed once a round of catching up has added less than this, or after the last.
-constexpr uint64_t kCaughtUpBytes = uint64_t{16} << 20;
-constexpr int kMaxCatchUpRounds = 8;
-// For an open() that looked up the name just before the file was replaced.
-constexpr base::Duration kLateOpenTime = std::chrono::seconds(1);
-
-IoError state_unavailable() {
-  return {EAGAIN, "reading the state for a checkpoint"};
-}
-
-IoError superseded() {
-  return {EAGAIN, "a newer snapshot was installed during the checkpoint"};
-}
-
 bool is_compacting(const backends::CheckpointSource& source) {
   return backends::find_row(source, backends::Bucket::kMeta, kScheduledCompactionRow) !=
          backends::find_row(source, backends::Bucket::kMeta, kFinishedCompactionRow);
@@ -70,10 +57,11 @@ std::optional<RoomToLeave> DatabaseWriter::room_to_leave() const {
   return RoomToLeave{files, folder, kRoomToLeave};
 }
 
-// For `bytes` more, besides what is left to the log.
-IoError DatabaseWriter::check_room(uint64_t bytes) const {
-  const std::optional<RoomToLeave> room = room_to_leave();
-  const uint64_t needed = bytes + (room ? room->bytes : 0);
+// A small copy is simply tried.
+IoError DatabaseWriter::check_room_for_copy(const backends::CheckpointSource& source) const {
+  const auto bytes = static_cast<uint64_t>(source.key_totals().bytes);
+  if (bytes <= kSyncEvery) return {};
+  const uint64_t needed = bytes + kRoomToLeave + (room_to_leave() ? kRoomToLeave : 0);
   return RoomToLeave{parts_.system.files, parts_.directory.snapshots(), needed}.check();
 }
 
@@ -100,16 +88,30 @@ bool DatabaseWriter::is_overwritten(Database& database) {
   return true;
 }
 
-// A backup by hard links must keep its content.
-bool DatabaseWriter::is_linked(const DatabaseFile& file) {
+// A backup by hard links keeps its content, unless that would stop the checkpoints.
+bool DatabaseWriter::should_spare_link(const DatabaseFile& file,
+                                       const backends::CheckpointSource& source) {
   uint64_t names = 0;
-  const bool linked = !file.rows()->file().names(names).ok() || names > 1;
-  if (!std::exchange(linked_, linked) && linked) {
-    KEELSON_LOG(parts_.system.logger, kWarn,
-                "the database file has another hard link; writing a new one",
-                {"path", parts_.directory.database()});
+  if (file.rows()->file().names(names).ok() && names <= 1) return false;
+  if (!check_room_for_copy(source).ok()) {
+    warn_of_torn_copies();
+    return false;
   }
-  return linked;
+  KEELSON_LOG(parts_.system.logger, kWarn,
+              "the database file has another hard link; writing a new one",
+              {"path", parts_.directory.database()});
+  return true;
+}
+
+void DatabaseWriter::warn_of_torn_copies() {
+  const base::MonotonicTime now = parts_.system.clock.now();
+  if (now < next_torn_warning_) return;
+  next_torn_warning_ = now + std::chrono::minutes(1);
+  KEELSON_LOG(parts_.system.logger, kWarn,
+              "the disk is short of space, so the database file is changed although another "
+              "process may be reading it; a copy that is made now may be torn, which keelson "
+              "detects but etcdutl does not",
+              {"path", parts_.directory.database()});
 }
 
 IoError DatabaseWriter::prepare_record(const backends::CheckpointSource& source,
@@ -126,138 +128,151 @@ void DatabaseWriter::note_size(const DatabaseFile& file) {
   rows_ = pages.large.rows();
 }
 
-void DatabaseWriter::check_sync(const PacedFile& paced, const std::string& error) {
-  if (!paced.sync_failed()) return;
-  sync_failed_ = true;
-  parts_.fatal("cannot sync the database file: " + error);
+StepResult DatabaseWriter::check_failure(const PacedFile& paced, StepResult result) {
+  if (!result.failed()) return result;
+  // The descriptor still has the name that the file was created under.
+  const std::string text = absl::StrReplaceAll(
+      result.error.message(), {{parts_.directory.temp_database(), parts_.directory.database()}});
+  if (paced.sync_failed()) {
+    sync_failed_ = true;
+    parts_.fatal("cannot sync the database file: " + text);
+  }
+  return {result.outcome, {result.error.code(), text}};
 }
 
-void DatabaseWriter::on_saved(const State& state, Index index) {
-  const DatabaseFile& file = *state.database->file;
-  last_saved_ = state.database;
+void DatabaseWriter::on_saved(const std::shared_ptr<Database>& database, Index index) {
+  DatabaseFile& file = *database->file;
+  last_saved_ = database;
   saved_index_ = index.value();
   note_size(file);
-  state.database->values->set_stored(file.rows(), file.contents()->revision);
+  database->values->set_stored(file.rows(), file.contents()->revision);
+  if (file.take_disregarded_reader()) warn_of_torn_copies();
 }
 
-IoError DatabaseWriter::append(wal::SnapshotRecord* record, std::function<bool()> urgent) {
+// It leaves no room to the WAL, whose segments only a checkpoint can free.
+StepResult DatabaseWriter::append(wal::SnapshotRecord* record, std::function<bool()> urgent) {
   const base::MonotonicTime started = parts_.system.clock.now();
   const State state = with_database(parts_.listener.unpinned_checkpoint());
-  if (state.source == nullptr) return state_unavailable();
+  if (state.source == nullptr) return {Outcome::kPostponed};
   const backends::CheckpointSource& source = *state.source;
   const std::shared_ptr<const crypt::Keys> keys = parts_.encryption.keys();
   DatabaseFile* file = state.database->file.get();
-  IoError cannot_append{kCannotAppend, "appending to " + parts_.directory.database()};
+  cannot_grow_ = false;
   needs_rewrite_ = file == nullptr || is_overwritten(*state.database) ||
-                   !file->can_append(source, *keys) || is_linked(*file);
-  if (needs_rewrite_) return cannot_append;
+                   !file->can_append(source, *keys) || should_spare_link(*file, source);
+  if (needs_rewrite_) return {Outcome::kNeedsRewrite};
   const bool changed = source.index() != saved_index() || file->contents()->outdated;
-  PacedFile paced(file->rows()->file(), kSyncEvery, room_to_leave(), &parts_.system.clock);
+  PacedFile paced(file->rows()->file(), kSyncEvery, std::nullopt, &parts_.system.clock);
   paced.start_slowly(std::move(urgent));
-  IoError error = changed ? file->append(source, keys, paced, [] { return true; })
-                          : file->confirm(source, paced);
-  // The descriptor still has the name that the file was created under.
-  if (!error.ok()) {
-    error.what = absl::StrReplaceAll(
-        error.what, {{parts_.directory.temp_database(), parts_.directory.database()}});
-  }
-  check_sync(paced, error.text());
-  if (!error.ok()) return error;
+  file->set_short_of_space(parts_.disk.state().short_of_space);
+  const StepResult result = changed
+                                ? CheckpointTransaction(*file, source, keys, paced).step(UINT64_MAX)
+                                : StepResult::of(file->confirm(source, paced));
+  cannot_grow_ = result.outcome == Outcome::kNoRoom;
+  if (!result.done()) return check_failure(paced, result);
   {
     const base::Lock lock(naming_);
-    if (database_ != state.database) return superseded();
+    if (database_ != state.database) return {Outcome::kPostponed};
     if (!has_name(*file)) {
       KEELSON_LOG(parts_.system.logger, kWarn,
                   "the database file was removed or replaced; writing it again",
                   {"path", parts_.directory.database()});
       file->set_contents(std::nullopt);
-      return cannot_append;
+      return {Outcome::kNeedsRewrite};
     }
-    on_saved(state, source.index());
+    if (changed) grew_ = file->size() > saved_bytes_;
+    on_saved(state.database, source.index());
   }
   if (changed) {
     parts_.metrics.checkpoint_sync_seconds.observe(base::seconds(paced.longest_sync()));
     parts_.metrics.checkpoint_seconds.observe(base::seconds(parts_.system.clock.now() - started));
   }
-  return record == nullptr ? IoError{} : prepare_record(source, *record);
+  return record == nullptr ? result : StepResult::of(prepare_record(source, *record));
 }
 
-// Writes the pinned state, and then what was applied meanwhile. The pin keeps those rows too.
-IoError DatabaseWriter::fill(DatabaseFile& file, const State& pinned,
-                             std::unique_ptr<backends::CheckpointSource>& newest,
-                             absl::FunctionRef<bool()> go_on) {
-  const std::shared_ptr<const crypt::Keys> keys = parts_.encryption.keys();
-  PacedFile paced(file.rows()->file(), kSyncEvery, room_to_leave(), &parts_.system.clock);
-  const auto wanted = [&] { return is_current(*pinned.database) && go_on(); };
-  IoError error = file.append(*pinned.source, keys, paced, wanted);
-  Index written = pinned.source->index();
-  bool last = false;
-  for (int round = 1; error.ok() && written < saved_index(); ++round) {
-    State next = with_database(parts_.listener.unpinned_checkpoint());
-    if (next.database != pinned.database) return superseded();
-    newest = std::move(next.source);
-    written = newest->index();
-    const uint64_t before = file.contents()->pages.layout.size();
-    // The old file must not get ahead again in the last round.
-    error = file.append(*newest, keys, paced, [&] { return last || wanted(); });
-    last = error.ok() && (round >= kMaxCatchUpRounds ||
-                          file.contents()->pages.layout.size() - before < kCaughtUpBytes);
-  }
-  parts_.metrics.checkpoint_sync_seconds.observe(base::seconds(paced.longest_sync()));
-  return error.ok() || is_current(*pinned.database) ? error : superseded();
-}
-
-IoError DatabaseWriter::write_and_rename(const State& pinned, wal::SnapshotRecord& record,
-                                         absl::FunctionRef<bool()> go_on) {
-  base::FileSystem& files = parts_.system.files;
-  const std::string path = parts_.directory.temp_database();
+StepResult DatabaseWriter::begin_rewrite() {
+  State pinned = with_database(parts_.listener.checkpoint());
+  if (pinned.source == nullptr) return {Outcome::kPostponed};
+  replaced_.close_now(/*even_if_open=*/false);  // the new file may need the space
   std::unique_ptr<base::File> created;
-  IoError error = files.open(path, base::OpenMode::kCreate, 0600, created);
-  if (!error.ok()) return error;
-  const std::shared_ptr<base::File> handle = std::move(created);
-  auto file = std::make_unique<DatabaseFile>(handle, parts_.directory.database(),
-                                             parts_.options.min_evicted_value_bytes);
-  file->set_contents(FileContents());
-  std::unique_ptr<backends::CheckpointSource> newest;
-  error = fill(*file, pinned, newest, go_on);
-  if (error.ok()) error = prepare_record(newest ? *newest : *pinned.source, record);
-  if (!error.ok()) return error;
-  std::unique_ptr<DatabaseFile>& current = pinned.database->file;
-  const base::Lock lock(naming_);
-  if (database_ != pinned.database || suspended_) return superseded();
-  error = parts_.directory.install_database(path, handle);
-  if (!error.ok()) {
-    // The old file may have lost its name, so nothing more is appended to it.
-    if (current != nullptr) current->set_contents(std::nullopt);
-    return error;
+  IoError error = check_room_for_copy(*pinned.source);
+  if (error.ok()) {
+    error = parts_.system.files.open(parts_.directory.temp_database(), base::OpenMode::kCreate,
+                                     0600, created);
   }
-  if (current != nullptr) replaced_.push_back({current->rows(), parts_.system.clock.now()});
-  current = std::move(file);
-  ++generation_;
-  on_saved(pinned, record.index);
+  if (!error.ok()) return StepResult::of(error);
+  rewrite_ = {pinned.database, std::move(created), parts_.system.clock.now(), nullptr};
+  auto file = std::make_unique<DatabaseFile>(rewrite_->handle, parts_.directory.database(),
+                                             parts_.options.min_evicted_value_bytes);
+  rewrite_->copy = std::make_unique<DatabaseCopy>(std::move(file), std::move(pinned.source),
+                                                  parts_.encryption.keys(), room_to_leave(),
+                                                  parts_.system.clock);
   return {};
 }
 
-IoError DatabaseWriter::rewrite(wal::SnapshotRecord& record, absl::FunctionRef<bool()> go_on) {
-  const base::MonotonicTime started = parts_.system.clock.now();
-  const State pinned = with_database(parts_.listener.checkpoint());
-  if (pinned.source == nullptr) return state_unavailable();
-  close_replaced_at_once();  // the new file may need the space
-  const uint64_t bytes_before = saved_bytes_;
-  const auto least_bytes = static_cast<uint64_t>(pinned.source->key_totals().bytes);
-  IoError error = least_bytes > kSyncEvery ? check_room(least_bytes + kRoomToLeave) : IoError{};
-  if (error.ok()) error = write_and_rename(pinned, record, go_on);
-  if (!error.ok()) {
-    // Gives the space back, which the log may need.
-    (void)parts_.system.files.remove(parts_.directory.temp_database());
-    return error;
+StepResult DatabaseWriter::continue_rewrite(wal::SnapshotRecord& record) {
+  DatabaseCopy& copy = *rewrite_->copy;
+  if (copy.between_rounds()) {
+    State next = with_database(parts_.listener.unpinned_checkpoint());
+    if (next.database != rewrite_->database) return {Outcome::kPostponed};
+    copy.catch_up_with(std::move(next.source));
   }
-  const base::Duration took = parts_.system.clock.now() - started;
+  StepResult result = copy.step(parts_.options.file_slack_bytes / 6);
+  if (!is_current(*rewrite_->database)) return {Outcome::kPostponed};
+  if (!result.done()) return result;
+  if (copy.source().index() < saved_index()) return {Outcome::kMore};
+  result = StepResult::of(prepare_record(copy.source(), record));
+  return result.done() ? install_copy(record) : result;
+}
+
+StepResult DatabaseWriter::install_copy(const wal::SnapshotRecord& record) {
+  const std::shared_ptr<Database>& database = rewrite_->database;
+  const base::Lock lock(naming_);
+  if (database_ != database || suspended_) return {Outcome::kPostponed};
+  const IoError error =
+      parts_.directory.install_database(parts_.directory.temp_database(), rewrite_->handle);
+  if (!error.ok()) {
+    // The old file may have lost its name, so nothing more is appended to it.
+    if (database->file != nullptr) database->file->set_contents(std::nullopt);
+    return StepResult::of(error);
+  }
+  if (database->file != nullptr) replaced_.add(database->file->rows(), parts_.system.clock.now());
+  database->file = rewrite_->copy->release();
+  cannot_grow_ = false;
+  ++generation_;
+  on_saved(database, record.index);
+  return {};
+}
+
+StepResult DatabaseWriter::rewrite(wal::SnapshotRecord& record, bool optional) {
+  const uint64_t bytes_before = saved_bytes_;
+  StepResult result;
+  if (!rewrite_) {
+    result = begin_rewrite();
+  } else if (optional && parts_.disk.state().low) {
+    result = StepResult::of({ENOSPC, "a copy of " + parts_.directory.database()});
+  }
+  if (result.done()) result = continue_rewrite(record);
+  if (result.outcome == Outcome::kMore) return result;
+  if (!result.done()) {
+    abandon_rewrite();
+    return result;
+  }
+  const base::Duration took = parts_.system.clock.now() - rewrite_->started;
+  parts_.metrics.checkpoint_sync_seconds.observe(base::seconds(rewrite_->copy->longest_sync()));
   parts_.metrics.checkpoint_seconds.observe(base::seconds(took));
   parts_.metrics.rewrites.add();
   KEELSON_LOG(parts_.system.logger, kInfo, "rewrote the database file",
               {"previous-bytes", bytes_before}, {"bytes", saved_bytes()}, {"took", took});
-  return {};
+  rewrite_.reset();
+  return result;
+}
+
+// Gives the space back, which the log may need.
+void DatabaseWriter::abandon_rewrite() {
+  if (!rewrite_) return;
+  rewrite_.reset();
+  (void)parts_.system.files.remove(parts_.directory.temp_database());
 }
 
 // Null unless this thread has saved the current state in it.
@@ -267,73 +282,69 @@ DatabaseFile* DatabaseWriter::current_file(std::shared_ptr<Database>& holder) {
   return file != nullptr && file->contents() != nullptr ? file : nullptr;
 }
 
-absl::Status DatabaseWriter::reclaim(const Reclaimer::Disk& disk) {
+StepResult DatabaseWriter::reclaim() {
   std::shared_ptr<Database> database;
   DatabaseFile* file = current_file(database);
   const State state = with_database(file ? parts_.listener.unpinned_checkpoint() : nullptr);
-  if (file == nullptr || state.database != database || damaged_.lock() == file->rows() ||
-      is_linked(*file) || (reclaimer_.busy() && is_overwritten(*database))) {
-    return absl::FailedPreconditionError("the database file cannot be changed in place");
+  if (file != nullptr && state.database != database) return {Outcome::kPostponed};
+  if (file == nullptr || damaged() || (reclaimer_.busy() && is_overwritten(*database))) {
+    return {Outcome::kBlocked,
+            absl::FailedPreconditionError("the database file cannot be changed in place")};
   }
   PacedFile paced(file->rows()->file(), kSyncEvery);
   const uint64_t leaf_pages = file->contents()->pages.large.leaf_pages();
-  absl::Status status = reclaimer_.step(*file, *state.source, paced, disk);
-  check_sync(paced, base::error_text(status));
-  if (absl::IsDataLoss(status)) request_verification();  // the error may have been temporary
+  const DiskBudget::State disk = parts_.disk.state();
+  file->set_short_of_space(disk.short_of_space);
+  StepResult result = check_failure(paced, reclaimer_.step(*file, *state.source, paced, disk));
+  if (absl::IsDataLoss(result.error)) request_verification();  // it may have been temporary
+  if (result.outcome == Outcome::kBlocked && is_wasteful(*file, *state.source))
+    result.outcome = Outcome::kNeedsRewrite;
   const base::Lock lock(naming_);
-  if (database_ != state.database || file->contents() == nullptr) return status;
+  if (database_ != state.database || file->contents() == nullptr) return result;
   const uint64_t left = std::min(leaf_pages, file->contents()->pages.large.leaf_pages());
   parts_.metrics.reclaimed_bytes.add((leaf_pages - left) * bbolt::kPageSize);
-  on_saved(state, saved_index());
-  return status;
+  on_saved(database, saved_index());
+  return result;
 }
 
-bool DatabaseWriter::wasteful() {
-  const uint64_t slack = parts_.options.file_slack_bytes;
-  const uint64_t taken = saved_bytes_ - std::min<uint64_t>(saved_bytes_, reusable_bytes_);
-  if (taken <= slack) return false;
-  const State state = with_database(parts_.listener.unpinned_checkpoint());
-  if (state.source == nullptr || is_compacting(*state.source)) return false;
-  const DatabaseFile* file = state.database->file.get();
-  if (file == nullptr || file->contents() == nullptr) return false;
-  const bbolt::FileState& pages = file->contents()->pages;
-  const uint64_t live = live_bytes(*state.source, *file->contents()) +
+// Whether a copy would free enough, and leaves the disk with space.
+bool DatabaseWriter::is_wasteful(const DatabaseFile& file,
+                                 const backends::CheckpointSource& source) const {
+  const uint64_t unused = reusable_bytes_ + parts_.options.file_slack_bytes;
+  const uint64_t size = saved_bytes_ - std::min<uint64_t>(saved_bytes_, unused);
+  const bbolt::FileState& pages = file.contents()->pages;
+  const uint64_t live = live_bytes(source, *file.contents()) +
                         (pages.used_pages() - pages.large.leaf_pages()) * bbolt::kPageSize;
-  const uint64_t size = taken - slack;
-  if (size <= live + live / 2 || !file->is_shared()) return false;
-  if (size > 2 * live) return true;
+  const uint64_t room = parts_.disk.state().room, needed = live + parts_.disk.margin();
+  if (size <= live + live / 2 || room < needed || is_compacting(source)) return false;
   // Sooner if the new file fits now, but would not by then.
-  uint64_t free = 0;
-  return parts_.system.files.free_bytes(parts_.directory.snapshots(), free).ok() &&
-         free > live + kRoomToLeave && free < 2 * live;
+  return size > 2 * live || room < needed + live;
 }
 
-void DatabaseWriter::note_damage(const DatabaseFile& file, const absl::Status& error) {
-  damaged_ = file.rows();
-  KEELSON_LOG(parts_.system.logger, kError, "the database file is corrupt; writing it again",
-              {"path", parts_.directory.database()}, {"error", base::error_text(error)});
-}
-
-bool DatabaseWriter::scrub() {
+void DatabaseWriter::scrub() {
+  const uint64_t generation = generation_;
   std::shared_ptr<Database> database;
   const DatabaseFile* file = current_file(database);
   const base::MonotonicTime now = parts_.system.clock.now();
   if (file == nullptr) {
     verification_requested_ = verifying_ = false;
-    return false;
+    return;
   }
   if (verification_requested_ && !verifying_.exchange(true)) scrubber_.begin_pass(*file, now);
   verification_requested_ = false;
   const absl::StatusOr<bool> intact = scrubber_.step(*file, now);
   if (!intact.ok()) {
-    if (damaged_.lock() != file->rows()) note_damage(*file, intact.status());
+    if (std::exchange(damaged_generation_, generation) != generation) {
+      KEELSON_LOG(parts_.system.logger, kError, "the database file is corrupt; writing it again",
+                  {"path", parts_.directory.database()},
+                  {"error", base::error_text(intact.status())});
+    }
     verifying_ = false;
   } else if (*intact) {
-    damaged_.reset();
+    damaged_generation_.reset();
     if (verifying_) ++generation_;
     verifying_ = false;
   }
-  return damaged_.lock() == file->rows();
 }
 
 void DatabaseWriter::set_failing(bool failing) {
@@ -347,19 +358,9 @@ void DatabaseWriter::set_failing(bool failing) {
   parts_.listener.on_values_stored();
 }
 
-void DatabaseWriter::close_replaced_at_once() {
-  std::erase_if(replaced_, [](const Replaced& each) { return each.rows.use_count() == 1; });
-}
-
-void DatabaseWriter::close_replaced() {
-  std::erase_if(replaced_, [now = parts_.system.clock.now()](const Replaced& each) {
-    if (each.rows.use_count() > 1) return false;
-    // A backup job may still be reading the file. Its close then frees the space.
-    if (!each.rows->file().is_only_handle()) return true;
-    if (now - each.since < kLateOpenTime) return false;
-    base::free_in_steps(each.rows->file());
-    return true;
-  });
+void DatabaseWriter::free_replaced() {
+  if (replaced_.free_unused(parts_.system.clock.now(), parts_.disk.state().short_of_space))
+    warn_of_torn_copies();
 }
 
 void DatabaseWriter::suspend(bool suspended) {

@@ -1,39 +1,61 @@
 #include "backends/native/database/disk_budget.h"
 
-#include <algorithm>
-
 namespace keelson::native {
 
+using backends::DiskSpace;
+
 namespace {
-constexpr int64_t kUnlimited = int64_t{1} << 60;
 // Of a tombstone with a key as long as Kubernetes has them.
 constexpr uint64_t kTombstoneBytes = 128;
+constexpr uint64_t kSpansPerSegment = 128;
 
 int64_t free_bytes(base::FileSystem& files, const std::string& path) {
+  constexpr uint64_t kUnlimited = base::FileSystem::kUnlimitedBytes;
   uint64_t bytes = 0;
   if (!files.free_bytes(path, bytes).ok()) return kUnlimited;
-  return static_cast<int64_t>(std::min<uint64_t>(bytes, kUnlimited));
+  return static_cast<int64_t>(std::min(bytes, kUnlimited));
 }
 }  // namespace
 
-// The WAL's file system may be the same or another. Free pages are of no use to the WAL.
-void DiskBudget::measure(const Use& use) {
-  const uint64_t wanted = use.unsaved + use.rows * kTombstoneBytes;
-  const auto growth = static_cast<int64_t>(wanted - std::min(wanted, use.reusable));
-  const int64_t for_wal = free_bytes(files_, directory_.log());
-  const int64_t free = std::min(for_wal, free_bytes(files_, directory_.snapshots()) - growth);
-  const int64_t room = free - reserve();
-  room_ = static_cast<uint64_t>(std::max<int64_t>(room, 0));
-  // A full segment takes its successor's space at once.
-  tight_ = room_ < 3 * segment_bytes_;
-  limit_ = room + 2 * static_cast<int64_t>(use.wal_bytes);
+void DiskBudget::add_written(uint64_t bytes, Index last) {
+  const base::Lock lock(mutex_);
+  if (unsaved_.empty() || unsaved_.back().bytes > options_.segment_bytes / kSpansPerSegment)
+    unsaved_.emplace_back();
+  unsaved_.back() = {unsaved_.back().bytes + bytes, last};
+  unsaved_bytes_ += bytes;
+  wal_bytes_ += bytes;
 }
 
-backends::DiskSpace DiskBudget::space(uint64_t wal_bytes) const {
-  const int64_t room = left(wal_bytes);
-  return room < 0               ? backends::DiskSpace::kExhausted
-         : room < reserve() / 2 ? backends::DiskSpace::kLow
-                                : backends::DiskSpace::kEnough;
+// By index, since a checkpoint lacks the entries that were written but not yet applied.
+uint64_t DiskBudget::unsaved(Index saved) {
+  const base::Lock lock(mutex_);
+  for (; !unsaved_.empty() && unsaved_.front().last <= saved; unsaved_.pop_front())
+    unsaved_bytes_ -= unsaved_.front().bytes;
+  return unsaved_bytes_;
+}
+
+// The WAL's file system may be the same or another. Free pages are of no use to the WAL.
+void DiskBudget::measure(const File& file) {
+  const auto written = static_cast<int64_t>(wal_bytes_);
+  const uint64_t values = unsaved(file.saved), wanted = values + file.rows * kTombstoneBytes;
+  const uint64_t reused = std::min(file.grew ? wanted - values : wanted, file.reusable);
+  const auto growth = static_cast<int64_t>(wanted - reused);
+  const int64_t for_file = file.cannot_grow ? 0 : free_bytes(files_, directory_.snapshots());
+  const int64_t free = std::min(free_bytes(files_, directory_.log()), for_file - growth);
+  reusable_ = file.grew ? 0 : file.reusable - reused;
+  limit_ = free - reserve() + 2 * written;
+}
+
+DiskSpace DiskBudget::space() const {
+  const int64_t room = left();
+  if (room < 0) return DiskSpace::kExhausted;
+  return room < reserve() / 2 ? DiskSpace::kLow : DiskSpace::kEnough;
+}
+
+DiskBudget::State DiskBudget::state() const {
+  const auto room = static_cast<uint64_t>(std::max<int64_t>(left(), 0));
+  const bool low = space() != DiskSpace::kEnough;
+  return {.room = room, .low = low, .short_of_space = low || room + reusable_ < margin()};
 }
 
 }  // namespace keelson::native

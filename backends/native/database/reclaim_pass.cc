@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cerrno>
 #include <limits>
+#include <optional>
+#include <utility>
 
 #include "api/base/check.h"
 #include "api/base/status.h"
@@ -103,50 +105,57 @@ IoError ReclaimPass::copy(const Window& window, size_t leaf, base::File& file,
   return {};
 }
 
-absl::Status ReclaimPass::step(DatabaseFile& file, const backends::CheckpointSource& source,
-                               PacedFile& out, uint64_t max_bytes) {
+StepResult ReclaimPass::replace(const Window& window, const std::vector<bool>& chosen,
+                                uint64_t evacuate_from, DatabaseFile& file, PacedFile& out) const {
+  Moves moves;
+  const auto placed = [&](std::string_view key, uint64_t offset, size_t size) {
+    const model::RowId id = row_id(key);
+    moves.places.push_back({id.main, id.sub, static_cast<uint32_t>(size), offset});
+  };
+  std::optional<bbolt::Transaction> transaction;
+  IoError error = file.begin(out, placed, transaction);
+  if (!error.ok()) return StepResult::of(error);
+  transaction->begin_splice(bucket_name(Bucket::kKey), window.begin, window.end);
+  for (size_t i = window.begin; i < window.end && error.ok(); ++i) {
+    const bbolt::Child& leaf = window.leaves[i];
+    const bool moves_down =
+        leaf.page >= evacuate_from && transaction->lowest_fit(leaf.pages) < leaf.page;
+    if (chosen[i - window.begin] || moves_down) {
+      error = copy(window, i, out, *transaction, moves);
+    } else {
+      transaction->keep_leaf(i);
+    }
+  }
+  if (error.ok()) transaction->end_bucket();
+  error = file.commit(*transaction, out, 0, std::move(error));
+  if (!moves.damage.ok())
+    return {Outcome::kFailed, absl::DataLossError(base::error_text(moves.damage))};
+  if (error.ok()) file.rows()->move(moves.replaced, moves.places, file.contents()->pages.txid);
+  return StepResult::of(error);
+}
+
+StepResult ReclaimPass::step(DatabaseFile& file, const backends::CheckpointSource& source,
+                             PacedFile& out, uint64_t max_bytes) {
   KEELSON_CHECK(!done_ && file.contents() != nullptr, "the pass is under way");
   const FileContents& contents = *file.contents();
   Window leaves = window(contents, source);
   // After the walk, since a later compaction may begin to remove rows at any time.
-  if (source.removed_through() > contents.compacted)
-    return absl::UnavailableError("the database file lacks a compaction");
+  if (source.removed_through() > contents.compacted) return {Outcome::kNeedsCheckpoint};
   const uint64_t used = contents.pages.used_pages();
   const uint64_t evacuate_from = shrinks_ ? used + used / 32 : UINT64_MAX;
   const std::vector<bool> chosen = choose(leaves, evacuate_from, max_bytes);
   const size_t after_window = leaves.leaves.size() - leaves.end;
   if (shrinks_ || std::ranges::count(chosen, true) > 0) {
-    Moves moves;
-    const auto placed = [&](std::string_view key, uint64_t offset, size_t size) {
-      const model::RowId id = row_id(key);
-      moves.places.push_back({id.main, id.sub, static_cast<uint32_t>(size), offset});
-    };
-    const IoError error = file.transact(out, 0, placed, [&](bbolt::Transaction& transaction) {
-      transaction.begin_splice(bucket_name(Bucket::kKey), leaves.begin, leaves.end);
-      for (size_t i = leaves.begin; i < leaves.end; ++i) {
-        const bbolt::Child& leaf = leaves.leaves[i];
-        const bool moves_down =
-            leaf.page >= evacuate_from && transaction.lowest_fit(leaf.pages) < leaf.page;
-        if (!chosen[i - leaves.begin] && !moves_down) {
-          transaction.keep_leaf(i);
-        } else if (IoError failed = copy(leaves, i, out, transaction, moves); !failed.ok()) {
-          return failed;
-        }
-      }
-      transaction.end_bucket();
-      return IoError{};
-    });
-    if (!moves.damage.ok()) return absl::DataLossError(base::error_text(moves.damage));
-    if (!error.ok()) return absl::InternalError(error.text());
-    file.rows()->move(moves.replaced, moves.places, contents.pages.txid);
+    StepResult result = replace(leaves, chosen, evacuate_from, file, out);
+    if (!result.done()) return result;
   }
   next_leaf_ = contents.pages.large.leaves().size() - after_window;
   done_ = after_window == 0;
-  if (!done_) return absl::OkStatus();
+  if (!done_) return {};
   file.rows()->forget_removed();
   if (!finished_row_.empty()) file.set_finished_compaction(finished_row_);
   if (shrinks_) file.relocate_small_buckets();
-  return absl::OkStatus();
+  return {};
 }
 
 }  // namespace keelson::native

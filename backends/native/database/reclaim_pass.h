@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "backends/contract/checkpoint.h"
 #include "backends/native/database/database_file.h"
+#include "backends/native/database/step_result.h"
 
 namespace keelson::native {
 
@@ -23,10 +24,10 @@ class ReclaimPass {
   ReclaimPass(const backends::CheckpointSource& source, bool shrinks);
 
   // Copies about `max_bytes` at most. The file has the same state afterwards, whatever the result.
-  // Unavailable: a checkpoint must come first. DataLoss: a leaf is damaged or cannot be read.
+  // kNeedsCheckpoint, kDone or a failure, which is DataLoss if a leaf is damaged or cannot be read.
   // REQUIRES: !done(), and file.contents().
-  absl::Status step(DatabaseFile& file, const backends::CheckpointSource& source, PacedFile& out,
-                    uint64_t max_bytes);
+  StepResult step(DatabaseFile& file, const backends::CheckpointSource& source, PacedFile& out,
+                  uint64_t max_bytes);
   bool done() const { return done_; }
   bool shrinks() const { return shrinks_; }
   Revision compacted() const { return compacted_; }
@@ -52,6 +53,8 @@ class ReclaimPass {
   bool has_dead_rows(const Window& window, size_t leaf) const;
   bool is_dead(const Window& window, size_t leaf) const;
   std::vector<bool> choose(Window& window, uint64_t evacuate_from, uint64_t max_bytes) const;
+  StepResult replace(const Window& window, const std::vector<bool>& chosen, uint64_t evacuate_from,
+                     DatabaseFile& file, PacedFile& out) const;
   base::IoError copy(const Window& window, size_t leaf, base::File& file,
                      bbolt::Transaction& transaction, Moves& moves) const;
 

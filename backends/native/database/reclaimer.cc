@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "api/base/status.h"
 #include "backends/storage/crypt/envelope/envelope.h"
 
 namespace keelson::native {
@@ -19,7 +18,7 @@ void Reclaimer::defragment() {
 }
 
 void Reclaimer::plan(const DatabaseFile& file, const backends::CheckpointSource& source,
-                     const Disk& disk) {
+                     const DiskBudget::State& disk) {
   const bbolt::FileState& pages = file.contents()->pages;
   const ReclaimSchedule::Due due =
       schedule_->due(clock_.now(), {.live = live_bytes(source, *file.contents()),
@@ -32,18 +31,17 @@ void Reclaimer::plan(const DatabaseFile& file, const backends::CheckpointSource&
   if (due == ReclaimSchedule::Due::kShrink) todo_ = {Task::kShrink, Task::kTruncate};
 }
 
-absl::Status Reclaimer::finish(Task task, DatabaseFile& file, PacedFile& out) {
-  if (file.contents()->outdated)
-    return absl::UnavailableError("the small buckets have yet to move");
+StepResult Reclaimer::finish(Task task, DatabaseFile& file, PacedFile& out) {
+  if (file.contents()->outdated) return {Outcome::kNeedsCheckpoint};  // moves the small buckets
   const base::IoError error =
       task == Task::kTruncate ? file.release_now(out, 1) : file.erase_free_pages(out);
-  if (!error.ok()) return absl::InternalError(error.text());
+  if (!error.ok()) return StepResult::of(error);
   todo_.pop_front();
-  return absl::OkStatus();
+  return {busy() ? Outcome::kMore : Outcome::kDone};
 }
 
-absl::Status Reclaimer::step(DatabaseFile& file, const backends::CheckpointSource& source,
-                             PacedFile& out, const Disk& disk) {
+StepResult Reclaimer::step(DatabaseFile& file, const backends::CheckpointSource& source,
+                           PacedFile& out, const DiskBudget::State& disk) {
   const uint64_t slack = options_.file_slack_bytes;
   if (file_.lock() != file.rows()) {
     file_ = file.rows();
@@ -56,10 +54,11 @@ absl::Status Reclaimer::step(DatabaseFile& file, const backends::CheckpointSourc
   const bool releases = pages.replaced_pages * bbolt::kPageSize > slack / 8;
   const uint64_t min_truncated = disk.low ? slack / 32 + 1 : slack;
   const bool truncates = file.size() >= pages.free.end() * bbolt::kPageSize + min_truncated;
-  if (!busy() && !releases && !truncates) return absl::OkStatus();
-  if (file.is_shared())
-    return absl::AbortedError(
-        "another process has the database file open, or it is on a network file system");
+  if (!busy() && !releases && !truncates) return {};
+  if (!file.may_free_pages()) {
+    return {Outcome::kBlocked,
+            absl::AbortedError("another process may be reading the database file")};
+  }
   if (!pass_ && !todo_.empty()) {
     if (todo_.front() > Task::kShrink) return finish(todo_.front(), file, out);
     pass_.emplace(source, todo_.front() == Task::kShrink);
@@ -67,11 +66,12 @@ absl::Status Reclaimer::step(DatabaseFile& file, const backends::CheckpointSourc
   }
   if (pass_) {
     // Small enough for the disk's reserve, and so that checkpoints come in between.
-    KEELSON_RETURN_IF_ERROR(pass_->step(file, source, out, disk.low ? slack / 24 + 1 : slack / 6));
+    StepResult result = pass_->step(file, source, out, disk.low ? slack / 24 + 1 : slack / 6);
+    if (!result.done()) return result;
     if (pass_->done()) pass_.reset();
   }
   const base::IoError error = file.release_now(out, min_truncated);
-  return error.ok() ? absl::OkStatus() : absl::InternalError(error.text());
+  return error.ok() && busy() ? StepResult{Outcome::kMore} : StepResult::of(error);
 }
 
 }  // namespace keelson::native

@@ -7,8 +7,8 @@
 #include <memory>
 #include <optional>
 
-#include "absl/status/status.h"
 #include "backends/native/database/database_file.h"
+#include "backends/native/database/disk_budget.h"
 #include "backends/native/database/reclaim_pass.h"
 #include "backends/native/database/reclaim_schedule.h"
 #include "backends/native/options.h"
@@ -21,19 +21,14 @@ uint64_t live_bytes(const backends::CheckpointSource& source, const FileContents
 // One thread. A step with another file starts anew.
 class Reclaimer {
  public:
-  struct Disk {
-    uint64_t room = 0;  // in bytes, for further writes
-    bool low = false;
-  };
-
   // Both outlive it.
   Reclaimer(const NativeOptions& options, const base::Clock& clock)
       : options_(options), clock_(clock) {}
 
-  // Does a bounded amount of what is due. Errors as for ReclaimPass::step(); FailedPrecondition
-  // while another process has the file open. REQUIRES: file.contents().
-  absl::Status step(DatabaseFile& file, const backends::CheckpointSource& source, PacedFile& out,
-                    const Disk& disk);
+  // Does a bounded amount of what is due. Results as for ReclaimPass::step(), kMore and kBlocked.
+  // REQUIRES: file.contents().
+  StepResult step(DatabaseFile& file, const backends::CheckpointSource& source, PacedFile& out,
+                  const DiskBudget::State& disk);
   // Whether step() has more to do at once.
   bool busy() const { return pass_.has_value() || !todo_.empty(); }
   // Makes the next steps remove all compacted rows, shrink the file and erase its free pages.
@@ -42,8 +37,9 @@ class Reclaimer {
  private:
   enum class Task : uint8_t { kRemove, kShrink, kTruncate, kErase };
 
-  void plan(const DatabaseFile& file, const backends::CheckpointSource& source, const Disk& disk);
-  absl::Status finish(Task task, DatabaseFile& file, PacedFile& out);
+  void plan(const DatabaseFile& file, const backends::CheckpointSource& source,
+            const DiskBudget::State& disk);
+  StepResult finish(Task task, DatabaseFile& file, PacedFile& out);
 
   const NativeOptions& options_;
   const base::Clock& clock_;

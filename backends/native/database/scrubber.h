@@ -1,4 +1,4 @@
-// Verifies the checksums of the pages in use, a little at a time.
+// Verifies the checksums of the pages in use, on the disk and a little at a time.
 //
 // Damage to a compacted row, or to one whose value is in memory, would otherwise show only at the
 // next start, when it is too late to write the file again.
@@ -31,7 +31,8 @@ class Scrubber {
   std::weak_ptr<values::RowFile> file_;
   base::MonotonicTime next_step_;
   bool failed_ = false;  // the last step
-  // Within the tree of bucket `key`. Pages that shift between two steps wait for the next pass.
+  // Within the tree of bucket `key`; the other buckets count as one more level. Pages that shift
+  // between two steps wait for the next pass.
   size_t level_ = 0, next_ = 0;
 };
 

@@ -23,8 +23,8 @@ constexpr base::Duration kSpaceErrorInterval = std::chrono::seconds(10);
 }  // namespace
 
 WalStorage::WalStorage(std::unique_ptr<wal::Wal> files, const core::HardState& state,
-                       const WalStorageParts& parts)
-    : parts_(parts), files_(std::move(files)), state_(state) {}
+                       Index recorded, const WalStorageParts& parts)
+    : parts_(parts), files_(std::move(files)), state_(state), checkpoint_(recorded) {}
 
 // On a full disk, the preallocated segment still has space. The reservation covers a snapshot
 // record too.
@@ -125,6 +125,12 @@ uint64_t WalStorage::retained_bytes(Index first) const {
   if (first >= checkpoint_) return 0;
   const bool all = parts_.encryption.reencrypting();
   return files_->releasable_bytes(checkpoint_, all) - files_->releasable_bytes(first, all);
+}
+
+bool WalStorage::free_space() {
+  if (failed()) return false;
+  files_->trim_tail();
+  return release();
 }
 
 bool WalStorage::release() {

@@ -25,8 +25,9 @@ struct WalStorageParts {
 // Log thread only, except for the methods of files() that allow another thread.
 class WalStorage final : public node::Storage {
  public:
-  // The objects in `parts` outlive it. `state` is the WAL's last hard state.
-  WalStorage(std::unique_ptr<wal::Wal> files, const core::HardState& state,
+  // The objects in `parts` outlive it. `state` is the WAL's last hard state, and `recorded` the
+  // last checkpoint that both the WAL and the database file have.
+  WalStorage(std::unique_ptr<wal::Wal> files, const core::HardState& state, Index recorded,
              const WalStorageParts& parts);
 
   bool has_space(size_t entries, uint64_t bytes) override;
@@ -43,6 +44,8 @@ class WalStorage final : public node::Storage {
   // Keeps the segments with entries from `first` on, even if a checkpoint covers them; nullopt ends
   // that. Returns true if this released segments.
   [[nodiscard]] bool retain_from(std::optional<Index> first);
+  // Frees what the WAL can do without. Returns true if this released segments.
+  [[nodiscard]] bool free_space();
   // The disk space that retain_from(first) costs.
   uint64_t retained_bytes(Index first) const;
   // Continues the WAL after a snapshot from the leader, discarding all earlier entries.
@@ -74,7 +77,7 @@ class WalStorage final : public node::Storage {
   base::MonotonicTime next_space_error_;  // rate-limits the log message
   bool unsynced_ = false;                 // only with acknowledge_before_sync
   uint64_t taken_ = 0;
-  Index checkpoint_;  // the last one that this process recorded
+  Index checkpoint_;  // the last one that was recorded
   std::optional<Index> retained_from_;
 };
 

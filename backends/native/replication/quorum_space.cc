@@ -11,10 +11,10 @@ namespace keelson::native {
 
 using backends::DiskSpace;
 
-void QuorumSpace::update(DiskSpace own, base::MonotonicTime now, const backends::Roster& roster,
+void QuorumSpace::update(bool tight, base::MonotonicTime now, const backends::Roster& roster,
                          MemberId self, node::Network* network) {
   constexpr base::Duration kQuestionInterval = std::chrono::milliseconds(100);
-  if (own == DiskSpace::kEnough) [[likely]] {
+  if (!tight) [[likely]] {
     others_.store(Others::kUnknown, std::memory_order_relaxed);
     return;
   }

@@ -5,8 +5,8 @@
 #include <atomic>
 
 #include "api/base/clock.h"
-#include "backends/contract/log.h"
 #include "backends/contract/roster.h"
+#include "backends/contract/storage.h"
 #include "raft/node/network.h"
 
 namespace keelson::native {
@@ -14,9 +14,10 @@ namespace keelson::native {
 // It outlives the network.
 class QuorumSpace {
  public:
-  // By the log thread, regularly. `network` is null if there are no other members.
-  void update(backends::DiskSpace own, base::MonotonicTime now, const backends::Roster& roster,
-              MemberId self, node::Network* network);
+  // By the log thread, regularly. `network` is null if there are no other members. It asks from
+  // the time that the disk is `tight`, so that the answer is there when fast writes exhaust it.
+  void update(bool tight, base::MonotonicTime now, const backends::Roster& roster, MemberId self,
+              node::Network* network);
   // What `own` means for the cluster. Thread-safe.
   backends::DiskSpace for_cluster(backends::DiskSpace own) const;
 

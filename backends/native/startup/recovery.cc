@@ -277,6 +277,14 @@ size_t Recovery::position(Index index) const {
   return std::min<size_t>(places.size(), index.value() - places.front().index.value() + 1);
 }
 
+Index Recovery::recorded() const {
+  Index out;
+  for (const wal::SnapshotRecord& record : log_.snapshots) {
+    if (record.index <= std::min(at_, log_.state.commit)) out = std::max(out, record.index);
+  }
+  return out;
+}
+
 uint64_t Recovery::bytes_after_checkpoint() const {
   uint64_t out = 0;
   for (size_t i = position(at_); i < log_.entries.size(); ++i) {

@@ -52,6 +52,8 @@ class Recovery {
   bool has_checkpoint() const { return checkpoint_ != nullptr; }
   Index checkpoint_index() const { return at_; }
   uint64_t checkpoint_bytes() const { return checkpoint_bytes_; }
+  // The last checkpoint that the WAL has recorded, up to this one.
+  Index recorded() const;
   // The approximate size of the WAL after the checkpoint.
   uint64_t bytes_after_checkpoint() const;
   // Whether the WAL is new. Entries without a hard state are the remains of a torn first write.

@@ -180,9 +180,13 @@ Child describe_page(std::string_view image, size_t page_size,
 }
 
 absl::Status read_page(base::File& file, const Child& page, std::string& out) {
-  const size_t size = page.pages * kPageSize;
-  KEELSON_RETURN_IF_ERROR(file.read_at(page.page * kPageSize, size, out).status());
-  const bool intact = out.size() == size && base::crc32c(0, out) == page.crc;
+  KEELSON_RETURN_IF_ERROR(
+      file.read_at(page.page * kPageSize, page.pages * kPageSize, out).status());
+  return check_page(page, out);
+}
+
+absl::Status check_page(const Child& page, std::string_view image) {
+  const bool intact = image.size() == page.pages * kPageSize && base::crc32c(0, image) == page.crc;
   return intact ? absl::OkStatus() : corrupt_page(page.page, "checksum mismatch");
 }
 

@@ -125,6 +125,8 @@ absl::Status parse_page(std::string_view page, uint16_t flags, std::vector<Eleme
 Child describe_page(std::string_view image, size_t page_size, const std::vector<Element>& elements);
 // Reads a page that this process has described earlier. DataLoss if it has changed since.
 absl::Status read_page(base::File& file, const Child& page, std::string& out);
+// The same check for bytes that were read otherwise.
+absl::Status check_page(const Child& page, std::string_view image);
 absl::Status corrupt_page(uint64_t page, std::string_view reason);
 
 }  // namespace keelson::bbolt

@@ -50,10 +50,7 @@ class NativeMember {
   }
 
   void settle() {
-    for (int round = 0; round < 8; ++round) {
-      log_.step();
-      step_store();
-    }
+    for (int idle = 0; idle < 8; step_store()) idle += log_.step() != clock_.now();
   }
   void step_store() {
     while (store_->step() == base::Duration(0)) {

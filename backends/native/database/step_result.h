@@ -1,0 +1,36 @@
+// How a bounded step of work on the database file has ended.
+#pragma once
+
+#include <cerrno>
+#include <cstdint>
+
+#include "absl/status/status.h"
+#include "api/base/file.h"
+
+namespace keelson::native {
+
+enum class Outcome : uint8_t {
+  kDone,
+  kMore,             // another step of the same task is due
+  kPostponed,        // the store's state cannot be had now, or has been replaced
+  kNeedsCheckpoint,  // before the task can go on
+  kNeedsRewrite,     // the task cannot be done in this file
+  kBlocked,          // the file may not be changed now, as while another process reads it
+  kNoRoom,
+  kFailed,
+};
+
+struct [[nodiscard]] StepResult {
+  Outcome outcome = Outcome::kDone;
+  absl::Status error = {};  // set with kBlocked, kNoRoom and kFailed
+
+  // No errno but ENOSPC has a meaning of its own.
+  static StepResult of(const base::IoError& error) {
+    if (error.ok()) return {};
+    return {error.code == ENOSPC ? Outcome::kNoRoom : Outcome::kFailed, error.status()};
+  }
+  bool done() const { return outcome == Outcome::kDone; }
+  bool failed() const { return outcome == Outcome::kNoRoom || outcome == Outcome::kFailed; }
+};
+
+}  // namespace keelson::native
