@@ -91,6 +91,8 @@ class CheckpointReader {
   // The first error that ended a call of rows() early. If it is not OK, the rows that were visited
   // are not the whole state.
   virtual absl::Status failure() const { return absl::OkStatus(); }
+  // The same after a check of what has not been read. Damage explains any error of a reader.
+  virtual absl::Status verify() { return failure(); }
 };
 
 // The value of one row of a small bucket. `checkpoint` is a CheckpointSource or a CheckpointReader.

@@ -103,7 +103,7 @@ class LogListener {
   // The rest is for logs that save checkpoints, so that they can drop old entries.
 
   // Replaces the whole state; the entries after source.index() follow. `went_back`: entries that
-  // were delivered are no longer in the log. If source.failure() is set in the end, nothing is
+  // were delivered are no longer in the log. If source.verify() fails in the end, nothing is
   // installed: the log then fails start(), or delivers nothing until it has installed a state.
   // An older state of the same history becomes visible only once the entries have come again.
   virtual void on_install(CheckpointReader& source, bool went_back) = 0;

@@ -26,7 +26,7 @@ struct LogMetrics {
         reclaimed_bytes(registry.counter("keelson_database_reclaimed_bytes_total",
                                          "Bytes of member/snap/db that became free for reuse.")),
         repairs(registry.counter("keelson_database_repairs_total",
-                                 "Times that a damaged member/snap/db was replaced from a peer.")),
+                                 "Times that a damaged member/snap/db was repaired.")),
         snapshot_sync_seconds(histogram(registry, "etcd_snap_db_fsync_duration_seconds",
                                         "Latency of the final sync of a received snapshot.")),
         snapshot_save_seconds(registry.histogram("etcd_snap_db_save_total_duration_seconds",

@@ -207,8 +207,8 @@ void NativeLog::turn(node::Inputs& work) {
 }
 
 void NativeLog::report_disk_space() {
-  quorum_space_.update(disk_.tight(), parts_.clock.now(), members_.roster(),
-                       metadata_.member, network_.get());
+  quorum_space_.update(disk_.tight(), parts_.clock.now(), members_.roster(), metadata_.member,
+                       network_.get());
   const bool full = node_->disk_full();
   if (full == disk_full_.load(std::memory_order_relaxed)) [[likely]]
     return;
@@ -272,6 +272,7 @@ bool NativeLog::accept_conf_change(const core::Entry& entry, core::ConfChange& c
   // Before another member can acknowledge anything.
   if (members_.roster().members.size() > 1) alone_since_ = UINT64_MAX;
   update_peer(change.node);
+  remember_peers();
   if (members_.roster().removed.contains(metadata_.member)) removed_ = parts_.clock.now();
   return true;
 }

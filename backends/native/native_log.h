@@ -1,10 +1,8 @@
 // The native Log: Raft on etcd's data directory. A single member is a one-node Raft cluster.
 //
-//   directory.h       paths and file locks
-//   bootstrap.h       cluster bootstrap
-//   recovery.h        loading the checkpoint and the WAL at startup
+//   startup.h         the start: the directory, loading the state, cluster bootstrap
 //   wal_storage.h     Raft's stable storage
-//   checkpointer.h    scheduling checkpoints and removing old WAL segments
+//   checkpointer.h    the thread that saves checkpoints and removes old WAL segments
 //   database_writer.h appending to the database file, and replacing it
 //   log_encryption.h  encryption at rest
 //   log_members.h     cluster membership
@@ -37,10 +35,9 @@
 #include "backends/native/replication/catch_up.h"
 #include "backends/native/replication/peer_receiver.h"
 #include "backends/native/replication/quorum_space.h"
-#include "backends/native/startup/bootstrap.h"
 #include "backends/native/startup/directory.h"
 #include "backends/native/startup/member_id.h"
-#include "backends/native/startup/recovery.h"
+#include "backends/native/startup/startup.h"
 #include "raft/node/node.h"
 
 namespace keelson::native {
@@ -90,15 +87,9 @@ class NativeLog final : public backends::Log,
 
  private:
   // --- the starting thread ---
-  absl::Status recover(std::optional<Recovery>& recovery, std::vector<wal::HeldSegment>& held);
-  absl::Status load_state(Recovery& recovery, backends::LogListener& listener);
-  absl::Status begin(const Recovery& recovery, const BootstrapPlan& plan);
-  bool should_bootstrap(const BootstrapPlan& plan) const;
-  absl::Status bootstrap(const BootstrapPlan& plan, core::RestoredState& out);
-  absl::Status force_new_cluster(core::RestoredState& out);
-  absl::Status force_commit(std::vector<core::Entry> entries, core::RestoredState& out);
+  absl::Status begin(Started& started);
   std::shared_ptr<Database> make_database();
-  void make_checkpointer(const Recovery& recovery);
+  void make_checkpointer(const Started& started);
   void save_last_checkpoint();
 
   // --- the checkpoint thread ---
@@ -130,6 +121,7 @@ class NativeLog final : public backends::Log,
   absl::Status connect();
   void update_peer(MemberId member);
   void update_all_peers();
+  void remember_peers();
   void on_snapshot_needed(core::Message message) override;
   bool install(const core::Snapshot& snapshot, const core::HardState& state) override;
   absl::Status load_snapshot(const core::Snapshot& snapshot, LogMembers& members);
@@ -139,7 +131,6 @@ class NativeLog final : public backends::Log,
   void check_deadlines();
 
   // --- native_log_repair.cc ---
-  absl::Status repair_at_start(absl::Status error, std::vector<wal::HeldSegment>& held);
   void make_repair();
   void step_repair();
   void report_leadership();

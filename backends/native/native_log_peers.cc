@@ -9,6 +9,7 @@
 #include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/native/native_log.h"
+#include "backends/native/repair/known_peers.h"
 #include "backends/native/replication/sent_snapshot.h"
 #include "backends/native/startup/voter_check.h"
 
@@ -41,6 +42,16 @@ void NativeLog::update_peer(MemberId member) {
 void NativeLog::update_all_peers() {
   for (const auto& [id, member] : members_.roster().members) update_peer(id);
   for (MemberId id : members_.roster().removed) update_peer(id);
+  remember_peers();
+}
+
+// After a failure, the next change or start tries again.
+void NativeLog::remember_peers() {
+  const absl::Status status =
+      save_peers(parts_.files, directory_, repair_sources(members_.roster(), metadata_.member));
+  if (status.ok()) return;
+  KEELSON_LOG(parts_.logger, kWarn, "failed to save the peers' URLs for a repair",
+              {"error", base::error_text(status)});
 }
 
 // Withheld entries are read back from the WAL, so Raft need not keep them.
@@ -149,6 +160,7 @@ absl::Status NativeLog::load_snapshot(const core::Snapshot& snapshot, LogMembers
   metrics_.installing_snapshot.set(1);
   const absl::Cleanup installed = [this] { metrics_.installing_snapshot.set(0); };
   database_ = make_database();
+  values_ = database_->values.get();
   KEELSON_ASSIGN_OR_RETURN(const auto checkpoint,
                            database_writer_->adopt(snapshot.index, database_));
   KEELSON_RETURN_IF_ERROR(reconcile_voters(snapshot.members, *checkpoint, parts_.logger));

@@ -3,34 +3,10 @@
 #include <utility>
 
 #include "api/base/bytes.h"
-#include "api/base/status.h"
 #include "backends/native/native_log.h"
-#include "backends/native/repair/startup_repair.h"
 #include "backends/native/replication/sent_snapshot.h"
 
 namespace keelson::native {
-
-absl::Status NativeLog::repair_at_start(absl::Status error, std::vector<wal::HeldSegment>& held) {
-  StartupRepair repair(options_, parts_, directory_, held);
-  const bool missing = directory_.database_file() == nullptr;
-  if (!parts_.connect || (missing && !absl::IsDataLoss(error)) || !repair.applies()) return error;
-  KEELSON_LOG(parts_.logger, kWarn, "the database file is damaged; repairing it from a peer",
-              {"error", base::error_text(error)});
-  metadata_ = repair.metadata();
-  absl::Status status = encryption_.start_for_repair();
-  receiver_.set_has_state(false);
-  if (status.ok()) network_ = parts_.connect(identity(), receiver_);
-  if (status.ok() && network_ == nullptr)
-    status = absl::UnavailableError("the peer transport is not running");
-  if (status.ok()) status = repair.run(receiver_.fetch(), *network_);
-  if (status.ok()) {
-    metrics_.repairs.add();
-    return status;
-  }
-  network_.reset();
-  return {error.code(),
-          base::error_text(error) + "; the repair failed: " + base::error_text(status)};
-}
 
 void NativeLog::make_repair() {
   const auto install = [this](const core::Snapshot& snapshot, LogMembers& members) {

@@ -35,6 +35,8 @@ struct NativeOptions {
   // The initial cluster, including this member; IDs are ignored. It must be the same on all
   // members. Empty: a single-member cluster.
   std::vector<model::Member> initial_members;
+  // The peer URLs of each member in --initial-cluster, whatever the state. Only for a repair.
+  std::vector<std::vector<std::string>> listed_peers;
   // Set to join an existing cluster, to which this member has already been added.
   std::optional<backends::Identity> joins;
   // Removes all other members at startup, for disaster recovery.
@@ -55,6 +57,8 @@ struct NativeOptions {
   uint64_t quota_bytes = 0;  // the database file is kept below it if possible; 0: none
   size_t min_evicted_value_bytes = backends::kMinEvictedValueBytes;
   size_t load_threads = 1;  // that read the database file at a start; 1: the starting thread
+  // A member that has lost its database file prefers a peer to replaying more WAL than this.
+  uint64_t max_replay_bytes = UINT64_MAX;
   uint64_t segment_bytes = 64'000'000;
   // --snapshot-catchup-entries: applied entries kept in memory for lagging followers, up to
   // `kept_bytes`. A follower that needs older ones gets a snapshot. As in etcd, 0 means 5,000.
@@ -74,6 +78,10 @@ struct NativeOptions {
   // Called on the log thread after a failed write or sync of the WAL. Empty: the process ends. If
   // it returns, as in tests, nothing is committed or acknowledged any more.
   std::function<void(const std::string&)> fatal;
+
+  uint64_t catchup_entries() const {
+    return kept_entries == 0 ? kDefaultCatchupEntries : kept_entries;
+  }
 };
 
 // Called by start() once the member's identity is known. The network delivers incoming messages to

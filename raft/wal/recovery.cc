@@ -49,13 +49,22 @@ IoError write_copy(base::FileSystem& files, const std::string& path, std::string
 
 class Scanner {
  public:
-  Scanner(base::FileSystem& files, const std::string& dir, Recovered& out)
-      : files_(files), dir_(dir), out_(out) {}
+  Scanner(base::FileSystem& files, const std::string& dir, Index from, Recovered& out)
+      : files_(files), dir_(dir), from_(from), out_(out) {}
 
-  absl::Status run(Index from) {
+  absl::Status run() {
+    absl::Status status = segments();
+    if (out_.skipped.ok()) return status;
+    const bool complete = status.ok() && seen_state_ && !out_.entries.empty() &&
+                          out_.entries.front().index <= from_.next();
+    return complete ? status : out_.skipped;
+  }
+
+ private:
+  absl::Status segments() {
     std::vector<std::string> names;
     KEELSON_RETURN_IF_ERROR(files_.list(dir_, names).status());
-    KEELSON_RETURN_IF_ERROR(pick_segments(names, from, out_.segments));
+    KEELSON_RETURN_IF_ERROR(pick_segments(names, from_, out_.segments));
     if (out_.segments.empty())
       return absl::DataLossError("no write-ahead log segment found in " + dir_);
     const uint64_t first = out_.segments.front().first.value();
@@ -67,7 +76,6 @@ class Scanner {
     return absl::OkStatus();
   }
 
- private:
   absl::Status segment(size_t position) {
     const SegmentName& name = out_.segments[position];
     std::string bytes;
@@ -81,33 +89,48 @@ class Scanner {
       size_t size = 0;
       std::string_view rest = std::string_view(bytes).substr(offset);
       FrameResult result = read_frame(rest, record, size);
-      if (result == FrameResult::kEnd) {
-        if (last && holds_synced_records(rest))
-          return at(name, offset, absl::DataLossError(kNotTorn));
-        break;
-      }
-      bool sum_ok = result == FrameResult::kRecord && check_sum(record);
-      if (result == FrameResult::kRecord && sum_ok) {
+      if (result == FrameResult::kRecord && check_sum(record)) {
         const absl::Status status = take(record, position, bytes);
         if (!status.ok()) return at(name, offset, status);
         offset += size;
         continue;
       }
-      const bool chain = result == FrameResult::kRecord && record.type == RecordType::kCrc;
+      // Also what a copy of a segment under another number looks like, so it is never skipped.
+      if (result == FrameResult::kRecord && record.type == RecordType::kCrc)
+        return at(name, offset, absl::DataLossError("checksum mismatch"));
       const bool torn =
-          last && !chain &&
-          (result == FrameResult::kShort || has_zero_sector(rest.substr(0, size), offset));
-      if (!torn) {
-        const bool parsed = result == FrameResult::kRecord;
-        return at(name, offset,
-                  absl::DataLossError(parsed ? "checksum mismatch" : "corrupt record"));
-      }
-      if (holds_synced_records(rest)) return at(name, offset, absl::DataLossError(kNotTorn));
-      out_.torn = true;
-      break;
+          result == FrameResult::kShort || has_zero_sector(rest.substr(0, size), offset);
+      const absl::Status damage = at(name, offset, judge(result, rest, last, torn));
+      if (damage.ok()) break;
+      if (from_ == Index()) return damage;
+      offset += skip(damage, rest);
+      if (offset == bytes.size()) break;
     }
     if (last) out_.end = offset;
     return absl::OkStatus();
+  }
+
+  // Of a frame that is no good record. OK if the segment ends there.
+  absl::Status judge(FrameResult result, std::string_view rest, bool last, bool looks_torn) {
+    const bool ends = result == FrameResult::kEnd;
+    if (!ends && !(last && looks_torn)) {
+      return absl::DataLossError(result == FrameResult::kRecord ? "checksum mismatch"
+                                                                : "corrupt record");
+    }
+    if (holds_synced_records(rest)) return absl::DataLossError(kNotTorn);
+    out_.torn = !ends;
+    return absl::OkStatus();
+  }
+
+  // Returns how far the next good record is. Only what follows counts.
+  size_t skip(const absl::Status& damage, std::string_view rest) {
+    out_.skipped.Update(damage);
+    out_.entries.clear();
+    foreign_.reset();
+    seen_state_ = false;
+    const ChainedRecord next = next_chained_record(rest);
+    out_.crc = next.crc_before;
+    return next.offset;
   }
 
   // The running checksum; a crc record may start it, as when reading begins at a later segment.
@@ -138,6 +161,7 @@ class Scanner {
       case RecordType::kState:
         if (!core::decode(record.data, out_.state))
           return absl::DataLossError("malformed hard state");
+        seen_state_ = true;
         if (foreign && out_.state.commit >= foreign->index) {
           out_.entries.clear();
           out_.last = foreign->index;
@@ -147,6 +171,9 @@ class Scanner {
       case RecordType::kSnapshot: {
         SnapshotRecord snapshot;
         if (!decode(record.data, snapshot)) return absl::DataLossError("malformed snapshot record");
+        // Nobody is elected in term 1, so only a restore writes a vote there.
+        if (out_.state.term == Term(1) && out_.state.vote != MemberId())
+          out_.restored_at = snapshot.index;
         if (replaces_log(snapshot)) {
           foreign_ = std::move(snapshot);
         } else {
@@ -198,15 +225,17 @@ class Scanner {
 
   base::FileSystem& files_;
   const std::string& dir_;
+  const Index from_;
   Recovered& out_;
   bool seen_metadata_ = false;
+  bool seen_state_ = false;                // since the last skipped record
   std::optional<SnapshotRecord> foreign_;  // the last record, if it replaces the log
 };
 }  // namespace
 
 absl::Status recover(base::FileSystem& files, const std::string& dir, Index from, Recovered& out) {
   out = {};
-  return Scanner(files, dir, out).run(from);
+  return Scanner(files, dir, from, out).run();
 }
 
 // Without room for the copy the start goes on: what is cut off was never acknowledged.

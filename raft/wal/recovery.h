@@ -4,6 +4,9 @@
 // opened to be written, after a copy to *.broken; any other corruption is a DataLoss error.
 // So is a tail that looks torn, or like the end, but has synced records behind it (remains.h):
 // etcd, whose database file is ahead of what such a cut leaves, would not serve it either.
+//
+// Corrupt records are skipped if nothing that the caller needs can have been among them: a hard
+// state follows them, and so do all entries after the caller's checkpoint.
 #pragma once
 
 #include <cstdint>
@@ -41,9 +44,12 @@ struct Recovered {
   uint32_t crc = 0;                       // the running checksum at the end
   uint64_t end = 0;                       // offset of the end in the last segment
   bool torn = false;                      // what lies behind the end has to go
+  absl::Status skipped;                   // the first corruption that was skipped
+  Index restored_at;  // if the log begins with a restored snapshot, which no entry has: its index
 };
 
-// Reads every segment in `dir` from the one that holds `from` on. DataLoss, or an I/O error.
+// Reads every segment in `dir` from the one that holds `from` on, which is the index of the
+// checkpoint, or 0. DataLoss, or an I/O error.
 absl::Status recover(base::FileSystem& files, const std::string& dir, Index from, Recovered& out);
 
 // Cuts the torn tail, if there is one, and keeps a copy of its segment.

@@ -25,6 +25,17 @@ class Remains {
     return found_;
   }
 
+  ChainedRecord first_chained() {
+    for (size_t at = not_zero(0); at < rest_.size() && work_left_ > 0; at = not_zero(at + kUnit)) {
+      if (follow(at) == at) continue;
+      Record before;
+      size_t size = 0;
+      read_frame(rest_.substr(at), before, size);
+      return {at + size, before.crc};
+    }
+    return {rest_.size(), 0};
+  }
+
  private:
   size_t not_zero(size_t at) const {
     for (; at + kUnit <= rest_.size(); at += kUnit) {
@@ -74,6 +85,10 @@ class Remains {
 
 bool holds_synced_records(std::string_view rest) {
   return Remains(rest).synced();
+}
+
+ChainedRecord next_chained_record(std::string_view rest) {
+  return Remains(rest).first_chained();
 }
 
 }  // namespace keelson::wal

@@ -2,6 +2,8 @@
 // behind damage, records that were synced long before. Pure, thread-safe.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <string_view>
 
 namespace keelson::wal {
@@ -13,5 +15,13 @@ namespace keelson::wal {
 // each of which goes on from the one before it. Takes time in proportion to `rest`, whatever it
 // holds.
 bool holds_synced_records(std::string_view rest);
+
+// The first record in `rest` whose checksum goes on from that of the frame before it. Without one,
+// `offset` is the size of `rest`, and the checksum 0. Takes time as above.
+struct ChainedRecord {
+  size_t offset = 0;
+  uint32_t crc_before = 0;
+};
+ChainedRecord next_chained_record(std::string_view rest);
 
 }  // namespace keelson::wal

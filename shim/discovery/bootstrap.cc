@@ -82,6 +82,7 @@ absl::Status set_members(const config::Config& config, const LocalMember& self,
   std::string error = config::check_bootstrap(config, members, is_own);
   if (!same.ok()) error += " (" + base::error_text(same.status()) + ")";
   const bool joins = config.values.text("initial-cluster-state") == "existing";
+  out.listed = members;
   if (self.initialized && (joins || !error.empty())) return absl::OkStatus();
   for (const config::InitialMember& member : members) {
     if (member.name == config.name && !self.initialized) out.peer_urls = member.peer_urls;

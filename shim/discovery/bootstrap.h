@@ -21,6 +21,7 @@ struct LocalMember {
 
 struct Bootstrap {
   std::vector<config::InitialMember> members;  // empty if only the log can tell
+  std::vector<config::InitialMember> listed;   // by the flags, even if the log overrules them
   bool joins = false;                          // the members are a running cluster
   std::vector<std::string> peer_urls;  // this member's; at a first start, as spelled in `members`
   std::string cluster_token;

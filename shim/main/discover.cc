@@ -19,6 +19,8 @@ absl::Status discover(base::Digests& digests, base::Logger& logger, Startup& out
   for (const config::InitialMember& member : found.members) {
     out.initial_members.push_back({{}, member.name, member.peer_urls, {}, false});
   }
+  for (const config::InitialMember& member : found.listed)
+    out.listed_peers.push_back(member.peer_urls);
   out.joins = found.joins;
   out.peer_urls = found.peer_urls;
   out.config.cluster_token = found.cluster_token;

@@ -8,7 +8,7 @@
 
 namespace keelson::main {
 
-// Sets `initial_members`, `joins` and what discovery implies in `out`.
+// Sets `initial_members`, `listed_peers`, `joins` and what discovery implies in `out`.
 // At a first start it blocks until discovery is complete and this member's names resolve.
 // Fails if discovery does, or if the initial cluster does not have this member with its own
 // addresses.

@@ -80,6 +80,8 @@ native::NativeOptions native_options(const Startup& startup) {
   out.max_learners = flags.number("max-learners");
   out.force_new_cluster = flags.boolean("force-new-cluster");
   out.initial_members = startup.initial_members;
+  out.listed_peers = startup.listed_peers;
+  if (startup.memory.data > 0) out.max_replay_bytes = static_cast<uint64_t>(startup.memory.data);
   out.kept_entries = flags.number("snapshot-catchup-entries");
   limit_buffers(startup, out);
   out.min_evicted_value_bytes = startup.min_evicted_value_bytes();

@@ -38,6 +38,7 @@ struct Startup {
   // As the flags give them, until discover() has run.
   std::vector<std::string> peer_urls;
   std::vector<model::Member> initial_members;  // which this member bootstraps with, or joins
+  std::vector<std::vector<std::string>> listed_peers;  // see native::NativeOptions
   bool joins = false;
 
   std::vector<diagnostics::Finding> findings;  // about the configuration, for the doctor

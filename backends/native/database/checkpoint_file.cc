@@ -103,10 +103,10 @@ absl::Status give_checkpoint(const backends::CheckpointSource& source,
 }
 
 absl::StatusOr<std::unique_ptr<CheckpointFile>> CheckpointFile::open(
-    std::shared_ptr<base::File> file) {
+    std::shared_ptr<base::File> file, bbolt::Reader::State state) {
   std::unique_ptr<CheckpointFile> checkpoint(new CheckpointFile());
   checkpoint->file_ = std::move(file);
-  KEELSON_ASSIGN_OR_RETURN(checkpoint->reader_, bbolt::Reader::open(*checkpoint->file_));
+  KEELSON_ASSIGN_OR_RETURN(checkpoint->reader_, bbolt::Reader::open(*checkpoint->file_, state));
   KEELSON_RETURN_IF_ERROR(checkpoint->read_meta());
   return checkpoint;
 }

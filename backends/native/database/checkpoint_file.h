@@ -38,7 +38,8 @@ absl::Status give_checkpoint(const backends::CheckpointSource& source,
 class CheckpointFile : public backends::CheckpointReader {
  public:
   // DataLoss if the file is corrupt, FailedPrecondition for a storage version above 3.7.
-  static absl::StatusOr<std::unique_ptr<CheckpointFile>> open(std::shared_ptr<base::File> file);
+  static absl::StatusOr<std::unique_ptr<CheckpointFile>> open(
+      std::shared_ptr<base::File> file, bbolt::Reader::State state = bbolt::Reader::State::kNewest);
 
   // DataLoss if one of the ten buckets is missing. write_checkpoint() creates all of them, and so
   // does etcd before it applies an entry, so a missing bucket means that its name is corrupt.

@@ -28,7 +28,7 @@ DatabaseLoader::DatabaseLoader(CheckpointFile& file, std::shared_ptr<const crypt
       decrypts_(file.sealed() || keys_->encrypts()),
       decrypting_(file, keys_) {}
 
-void DatabaseLoader::verify() {
+void DatabaseLoader::check_sum() {
   if (!std::exchange(verified_, true)) corruption_ = file_.check_pages();
 }
 
@@ -40,13 +40,13 @@ absl::Status DatabaseLoader::failure() const {
   return first;
 }
 
-absl::Status DatabaseLoader::finish() {
-  verify();
+absl::Status DatabaseLoader::verify() {
+  check_sum();
   return failure();
 }
 
 void DatabaseLoader::rows(Bucket bucket, const backends::RowVisitor& visit) {
-  if (bucket == Bucket::kKey) verify();
+  if (bucket == Bucket::kKey) check_sum();
   if (!corruption_.ok()) return;
   if (decrypts_) return decrypting_.rows(bucket, visit);
   file_.rows(bucket, visit);
@@ -133,7 +133,7 @@ bool DatabaseLoader::key_records(int64_t memory_bytes, const backends::RecordVis
             return true;
           });
   if (progress_.pieces == scan.pieces() && failure().ok()) attach();
-  verify();
+  check_sum();
   return true;
 }
 

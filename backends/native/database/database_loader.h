@@ -33,8 +33,7 @@ class DatabaseLoader final : public backends::CheckpointReader {
   void rows(backends::Bucket bucket, const backends::RowVisitor& visit) override;
   bool key_records(int64_t memory_bytes, const backends::RecordVisitor& visit) override;
   absl::Status failure() const override;
-  // Verifies the checksum, unless that is done, and returns failure().
-  absl::Status finish();
+  absl::Status verify() override;
 
  private:
   // The rows of one piece of the scan.
@@ -52,7 +51,7 @@ class DatabaseLoader final : public backends::CheckpointReader {
     base::MonotonicTime started, logged;
   };
 
-  void verify();
+  void check_sum();
   Piece read_piece(const bbolt::BucketScan& scan, size_t number, std::string& scratch) const;
   bool deliver(Piece& piece, const backends::RecordVisitor& visit);
   void log_progress(size_t of_pieces);

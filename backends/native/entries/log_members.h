@@ -27,6 +27,7 @@ class LogMembers {
 
   // Replaces the membership with the checkpoint's.
   absl::Status load(backends::CheckpointReader& checkpoint);
+  void clear() { roster_ = {}; }
   // Applies a committed entry. Fails if it is malformed, or shows that this member has lost track
   // of the voters.
   absl::Status apply(const core::Entry& entry, MemberChange& out);

@@ -216,7 +216,7 @@ void Repair::finish() {
   damage_ = Damage::kNone;
   damaged_generation_.reset();
   searches_ = failures_ = 0;
-  if (std::exchange(discarded_, false)) remove_saved_peers(parts_.system.files, parts_.directory);
+  discarded_ = false;
   retry_after(base::Duration::zero());
 }
 

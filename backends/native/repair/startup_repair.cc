@@ -8,8 +8,6 @@
 #include "api/base/bytes.h"
 #include "api/base/status.h"
 #include "api/base/waiter.h"
-#include "backends/native/database/checkpoint_file.h"
-#include "backends/native/entries/read_roster.h"
 #include "backends/native/repair/known_peers.h"
 
 namespace keelson::native {
@@ -22,49 +20,32 @@ constexpr int kStartupAttempts = 15;
 constexpr base::Duration kFetchPollInterval = std::chrono::milliseconds(10);
 }  // namespace
 
-// An intact file of another member, version or age is a mistake that a repair would only hide.
-bool StartupRepair::database_is_damaged() {
-  if (directory_.database_file() == nullptr) return true;
-  const auto opened = CheckpointFile::open(directory_.database_file());
-  if (!opened.ok()) return !absl::IsFailedPrecondition(opened.status());
-  CheckpointFile& file = **opened;
-  if (absl::StatusOr<backends::Roster> roster = read_roster(file); roster.ok())
-    roster_ = *std::move(roster);
-  if (!file.check_buckets().ok() || !file.check_pages().ok()) return true;
-  // etcd's file has no checksum.
-  for (int i = 0; i < backends::kBucketCount && !file.pages().layout().sum; ++i)
-    file.rows(static_cast<backends::Bucket>(i), [](auto, auto) { return true; });
-  return !file.failure().ok();
+absl::Status StartupRepair::prepare(const std::optional<backends::Roster>& roster) {
+  // Older segments only widen the choice of states that the WAL can continue.
+  absl::Status read = wal::recover(parts_.files, directory_.log(), held_.front().name.first, log_);
+  if (!read.ok())
+    read = wal::recover(parts_.files, directory_.log(), held_.back().name.first, log_);
+  const bool whole =
+      read.ok() && decode(log_.metadata, metadata_) && log_.state.commit <= log_.last;
+  peers_ =
+      known_peers(parts_.files, directory_, options_,
+                  roster ? repair_sources(*roster, metadata_.member) : std::vector<PeerUrls>());
+  // Only a member that has never had a peer lacks the file, unless an earlier release ran last.
+  const bool alone = roster && roster->members.contains(metadata_.member) &&
+                     repair_sources(*roster, metadata_.member).empty() &&
+                     !parts_.files.exists(directory_.peers_file());
+  if (peers_.empty() || alone || options_.force_new_cluster || !parts_.connect ||
+      (options_.stepped && !parts_.pass_time)) {
+    return absl::NotFoundError("no peer is known");
+  }
+  return whole ? absl::OkStatus() : absl::DataLossError("the write-ahead log is damaged too");
 }
 
-void StartupRepair::add_peer(const PeerUrls& urls) {
-  const bool own = std::ranges::find_first_of(urls, options_.peer_urls) != urls.end();
-  if (!own && std::ranges::find(peers_, urls) == peers_.end()) peers_.push_back(urls);
-}
-
-bool StartupRepair::applies() {
-  if (options_.force_new_cluster || (options_.stepped && !parts_.pass_time)) return false;
-  if (!database_is_damaged()) return false;
-  if (!wal::recover(parts_.files, directory_.log(), held_.front().name.first, log_).ok() ||
-      !decode(log_.metadata, metadata_) || log_.state.commit > log_.last) {
-    return false;
-  }
-  if (roster_) {
-    for (const PeerUrls& urls : repair_sources(*roster_, metadata_.member)) add_peer(urls);
-    if (peers_.empty() && roster_->members.contains(metadata_.member)) return false;
-  }
-  for (const PeerUrls& urls : saved_peers(parts_.files, directory_)) add_peer(urls);
-  for (const model::Member& member : options_.initial_members) add_peer(member.peer_urls);
-  return !peers_.empty();
-}
-
-// The WAL may lack the entries before that.
-Index StartupRepair::last_recorded() const {
-  Index last = log_.entries.empty() ? log_.last : Index(log_.entries.front().index.value() - 1);
-  for (const wal::SnapshotRecord& record : log_.snapshots) {
-    if (record.index <= log_.state.commit) last = std::max(last, record.index);
-  }
-  return last;
+// The WAL continues any state from there on, so a peer that is behind will do.
+Index StartupRepair::before_first_entry() const {
+  const Index index =
+      log_.entries.empty() ? log_.last : Index(log_.entries.front().index.value() - 1);
+  return std::max(index, log_.restored_at);
 }
 
 bool StartupRepair::pass_time(base::Duration time) const {
@@ -84,7 +65,7 @@ Phase StartupRepair::attempt(StateFetch& fetch, node::Network& network) const {
   fetch.search(network, peers_);
   if (const Phase phase = wait_while_busy(fetch); phase != Phase::kFound) return phase;
   network.set_member(fetch.source(), fetch.source_urls());  // or its snapshot would be refused
-  fetch.request(network, std::max(last_recorded(), Index(1)));
+  fetch.request(network, std::max(before_first_entry(), Index(1)));
   return wait_while_busy(fetch);
 }
 
@@ -98,7 +79,8 @@ absl::Status StartupRepair::discard() {
 absl::Status StartupRepair::continue_wal_after(const core::Snapshot& snapshot) {
   const auto entry = std::ranges::find(log_.entries, snapshot.index, &wal::EntryPlace::index);
   const bool has_entry = entry != log_.entries.end() && entry->term == snapshot.term;
-  if (has_entry || snapshot.index == last_recorded()) return absl::OkStatus();
+  if (has_entry || (entry == log_.entries.end() && snapshot.index == before_first_entry()))
+    return absl::OkStatus();
   if (snapshot.index <= log_.state.commit)
     return absl::DataLossError("the peer's state and the write-ahead log have different histories");
   core::HardState state = log_.state;
@@ -139,7 +121,6 @@ absl::Status StartupRepair::run(StateFetch& fetch, node::Network& network) {
   // In this order, since a start refuses a file that is ahead of the WAL.
   KEELSON_RETURN_IF_ERROR(continue_wal_after(snapshot));
   KEELSON_RETURN_IF_ERROR(directory_.install_received(snapshot.index));
-  remove_saved_peers(parts_.files, directory_);
   KEELSON_LOG(parts_.logger, kInfo, "repaired the database file from a peer",
               {"peer-id", base::hex_id(fetch.source().value())},
               {"snapshot-index", snapshot.index.value()});

@@ -25,16 +25,15 @@ class StartupRepair {
                 std::vector<wal::HeldSegment>& held)
       : options_(options), parts_(parts), directory_(directory), held_(held) {}
 
-  // Whether the database file is at fault, the WAL is intact, and there are peers to ask.
-  bool applies();
-  const Metadata& metadata() const { return metadata_; }  // REQUIRES: applies()
-  // Blocks until the file is replaced or the attempts are used up. REQUIRES: applies().
+  // Checks that the WAL is intact. NotFound: there is no peer to ask. `roster` is that of the
+  // database file, if that much can be read.
+  absl::Status prepare(const std::optional<backends::Roster>& roster);
+  const Metadata& metadata() const { return metadata_; }  // REQUIRES: prepare()
+  // Blocks until the file is replaced or the attempts are used up. REQUIRES: prepare().
   absl::Status run(StateFetch& fetch, node::Network& network);
 
  private:
-  bool database_is_damaged();
-  void add_peer(const PeerUrls& urls);
-  Index last_recorded() const;
+  Index before_first_entry() const;
   bool pass_time(base::Duration time) const;
   StateFetch::Phase wait_while_busy(StateFetch& fetch) const;
   StateFetch::Phase attempt(StateFetch& fetch, node::Network& network) const;
@@ -45,7 +44,6 @@ class StartupRepair {
   const NativeParts& parts_;
   Directory& directory_;
   std::vector<wal::HeldSegment>& held_;
-  std::optional<backends::Roster> roster_;  // of the damaged file, if that much can be read
   wal::Recovered log_;
   Metadata metadata_;
   std::vector<PeerUrls> peers_;

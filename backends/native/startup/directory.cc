@@ -176,7 +176,8 @@ void Directory::warn_about_unknown_files() const {
   } folders[] = {
       {"ignored file in member directory", member(),
        [](std::string_view name) {
-         return name == "wal" || name == "snap" || name == "wal.tmp" || name == "seeds.json";
+         return name == "wal" || name == "snap" || name == "wal.tmp" || name == "seeds.json" ||
+                name == "peers" || name == "peers.tmp";
        }},
       {"ignored file in WAL directory", log_,
        [](std::string_view name) {

@@ -3,6 +3,7 @@
 //   DATA_DIR/member/snap/db   the last checkpoint, as etcd's database file
 //   DATA_DIR/member/wal/      the write-ahead log, or elsewhere with --wal-dir
 //   DATA_DIR/member/seeds.json   the keyring, if encryption is configured
+//   DATA_DIR/member/peers     the URLs of the other members, for a repair
 #pragma once
 
 #include <memory>
@@ -30,8 +31,7 @@ class Directory {
   std::string temp_database() const { return snapshots() + "/db.tmp"; }  // being written
   // etcd's name for a snapshot that was received from the leader but is not installed yet.
   std::string received(Index index) const;
-  // The peers to ask for a repair, saved before a damaged database file is removed.
-  std::string repair_peers() const { return snapshots() + "/repair-peers"; }
+  std::string peers_file() const { return member() + "/peers"; }
   std::string keyring_file() const { return member() + "/seeds.json"; }
   wal::WalOptions wal_options() const;
 

@@ -26,14 +26,19 @@ std::string number(Index index) {
 
 }  // namespace
 
-absl::Status Recovery::read() {
+absl::Status Recovery::read(Base base, uint64_t max_replay_bytes) {
+  base_ = base;
   KEELSON_RETURN_IF_ERROR(read_parts(directory_.database()));
   KEELSON_RETURN_IF_ERROR(find_received());
   KEELSON_RETURN_IF_ERROR(check_identity());
-  if (checkpoint_ == nullptr) return check_history({});
-  const absl::StatusOr<backends::Roster> roster = read_roster(*checkpoint_);
+  const absl::StatusOr<backends::Roster> roster =
+      checkpoint_ ? read_roster(*checkpoint_) : backends::Roster();
   if (!roster.ok()) return base::with_context(directory_.database(), roster.status());
   KEELSON_RETURN_IF_ERROR(check_member(*roster));
+  if (absl::Status status = check_start_of_wal(max_replay_bytes); !status.ok()) {
+    fault_ = Fault::kCheckpointTooOld;
+    return status;
+  }
   return check_history(*roster);
 }
 
@@ -60,9 +65,12 @@ absl::Status Recovery::explain(absl::Status error) {
 }
 
 absl::Status Recovery::read_parts(const std::string& database) {
-  KEELSON_RETURN_IF_ERROR(open_checkpoint(database));
+  if (base_ != Base::kNothing || received_ != Index())
+    KEELSON_RETURN_IF_ERROR(open_checkpoint(database));
   last_delivered_ = at_ = checkpoint_ ? checkpoint_->index() : Index();
-  return wal::recover(parts_.files, directory_.log(), at_, log_);
+  absl::Status status = wal::recover(parts_.files, directory_.log(), at_, log_);
+  if (absl::IsDataLoss(status)) fault_ = Fault::kWal;
+  return status;
 }
 
 // After a crash, the WAL may record a received snapshot whose file has not been renamed yet.
@@ -79,6 +87,11 @@ absl::Status Recovery::find_received() {
 absl::Status Recovery::finish(Directory& directory) {
   KEELSON_CHECK(delivered_, "nothing is changed before the whole state is loaded");
   if (log_.torn) KEELSON_LOG(parts_.logger, kWarn, "repaired WAL", {"path", directory_.log()});
+  if (!log_.skipped.ok()) {
+    KEELSON_LOG(parts_.logger, kWarn,
+                "skipped corrupt WAL records that the database file does not need; check the disk",
+                {"error", base::error_text(log_.skipped)});
+  }
   if (received_ != Index()) {
     KEELSON_RETURN_IF_ERROR(
         directory.install_database(directory.received(received_), checkpoint_->file()).status());
@@ -97,7 +110,9 @@ absl::Status Recovery::open_checkpoint(const std::string& path) {
     file = std::move(received);
   }
   KEELSON_RETURN_IF_ERROR(file->size(checkpoint_bytes_).status());
-  auto opened = CheckpointFile::open(std::move(file));
+  const bool older = base_ == Base::kOlderCheckpoint && received_ == Index();
+  auto opened = CheckpointFile::open(
+      std::move(file), older ? bbolt::Reader::State::kOlder : bbolt::Reader::State::kNewest);
   if (!opened.ok()) return base::with_context(path, opened.status());
   checkpoint_ = *std::move(opened);
   KEELSON_RETURN_IF_ERROR(base::with_context(path, checkpoint_->check_buckets()));
@@ -116,7 +131,7 @@ absl::Status Recovery::check_identity() {
 
 bool Recovery::known_plaintext() const {
   return !metadata_.ours && !parts_.files.exists(directory_.keyring_file()) &&
-         !(checkpoint_ && checkpoint_->sealed());
+         !encrypted_checkpoint();
 }
 
 // --wal-dir can easily point to the WAL of another member.
@@ -134,32 +149,48 @@ absl::Status Recovery::check_member(const backends::Roster& roster) const {
                                        ": check --data-dir and --wal-dir");
 }
 
-// The WAL must contain every entry after the database file, from the same history. Where etcd has
-// the same check, the error begins with etcd's text, which recovery guides quote.
+// The WAL must contain every entry after the checkpoint. Here and below, an error of a check that
+// etcd has too begins with etcd's text, which recovery guides quote.
+absl::Status Recovery::check_start_of_wal(uint64_t max_replay_bytes) const {
+  const std::vector<wal::EntryPlace>& entries = log_.entries;
+  const Index first = entries.empty() ? log_.last.next() : entries.front().index;
+  const bool from_nothing = rebuilds() && at_ == Index();
+  std::string problem;
+  if (first > at_.next()) {
+    problem = "entries from index " + number(at_.next()) + " on are missing";
+  } else if (at_ < log_.restored_at) {
+    problem = "it lacks the snapshot that this directory was restored from";
+  } else if (from_nothing && std::ranges::any_of(entries, &wal::EntryPlace::sealed) &&
+             !parts_.files.exists(directory_.keyring_file())) {
+    problem = "it is encrypted, and " + directory_.keyring_file() + " is missing";
+  } else if (from_nothing && bytes_after_checkpoint() > max_replay_bytes) {
+    problem = "it is too large to be replayed in memory";
+  } else {
+    return absl::OkStatus();
+  }
+  const Index recorded = last_record(log_.last);
+  if (recorded <= at_)
+    return absl::DataLossError("the write-ahead log begins after the database file: " + problem);
+  return absl::DataLossError(
+      "failed to find database snapshot file (snap: snapshot file doesn't exist): member/snap/db "
+      "is "
+      "missing or older (index " +
+      number(at_) + ") than the write-ahead log's snapshot record (index " + number(recorded) +
+      "), and the log cannot make up for that: " + problem);
+}
+
+// The WAL must reach the checkpoint, and be of the same history.
 absl::Status Recovery::check_history(const backends::Roster& roster) {
   const std::vector<wal::EntryPlace>& entries = log_.entries;
   const std::string at = " (index " + number(at_) + ")";
-  // A record of a later checkpoint than the file: the file was lost, or replaced by an older one.
-  for (const wal::SnapshotRecord& snapshot : log_.snapshots) {
-    if (snapshot.index > at_ && snapshot.index <= log_.state.commit) {
-      return absl::DataLossError(
-          "failed to find database snapshot file (snap: snapshot file doesn't exist): "
-          "member/snap/db is missing or older" +
-          at + " than the write-ahead log's snapshot record (index " + number(snapshot.index) +
-          ")");
-    }
-  }
-  if (!entries.empty() && entries.front().index > at_.next()) {
-    return absl::DataLossError(
-        "the write-ahead log begins after the database file: entries from index " +
-        number(at_.next()) + " on are missing");
-  }
   if (log_.state.commit > log_.last) {
+    fault_ = Fault::kWal;
     return absl::DataLossError("the write-ahead log ends at index " + number(log_.last) +
                                ", before the commit index " + number(log_.state.commit));
   }
   if (log_.last < at_) {
     if (metadata_.ours || roster.members.size() < 2) {
+      fault_ = Fault::kWal;
       return absl::DataLossError(
           "adjusted commit index is ahead of the last WAL entry: the write-ahead log ends at "
           "index " +
@@ -193,16 +224,18 @@ absl::Status Recovery::deliver_uncommitted(backends::LogListener& listener, LogM
   return replay(log_.last, listener, members);
 }
 
-absl::Status Recovery::deliver(backends::LogListener& listener, LogMembers& members) {
+absl::Status Recovery::deliver(backends::LogListener& listener, LogMembers& members,
+                               Database& database) {
   KEELSON_CHECK(metadata_.member != MemberId() && !delivered_, "once, after read()");
   delivered_ = true;
   if (checkpoint_) {
     const std::string path = directory_.database();
-    const LoadParts load{options_, parts_, path, database_};
+    const LoadParts load{options_, parts_, path, database};
     KEELSON_RETURN_IF_ERROR(
         base::with_context(path, install(*checkpoint_, encryption_, load, listener, members)));
-    KEELSON_RETURN_IF_ERROR(check_anonymous_writes());
   }
+  changed_listener_ = true;
+  if (checkpoint_) KEELSON_RETURN_IF_ERROR(check_anonymous_writes());
   KEELSON_RETURN_IF_ERROR(replay(log_.state.commit, listener, members));
   if (!members.sole_voter(metadata_.member)) return absl::OkStatus();
   log_.state.commit = std::max(log_.state.commit, log_.last);
@@ -230,7 +263,7 @@ absl::Status install(CheckpointFile& checkpoint, const LogEncryption& encryption
   DatabaseLoader loader(checkpoint, encryption.keys(), parts);
   absl::Status roster = members.load(checkpoint);
   if (roster.ok()) listener.on_install(loader, false);
-  KEELSON_RETURN_IF_ERROR(loader.finish());
+  KEELSON_RETURN_IF_ERROR(loader.verify());
   return roster;
 }
 
@@ -277,10 +310,11 @@ size_t Recovery::position(Index index) const {
   return std::min<size_t>(places.size(), index.value() - places.front().index.value() + 1);
 }
 
-Index Recovery::recorded() const {
+// One beyond the commit index is the remains of a torn write.
+Index Recovery::last_record(Index at_most) const {
   Index out;
   for (const wal::SnapshotRecord& record : log_.snapshots) {
-    if (record.index <= std::min(at_, log_.state.commit)) out = std::max(out, record.index);
+    if (record.index <= std::min(at_most, log_.state.commit)) out = std::max(out, record.index);
   }
   return out;
 }

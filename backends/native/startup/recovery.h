@@ -28,17 +28,22 @@ absl::Status install(CheckpointFile& checkpoint, const LogEncryption& encryption
 // intact files that this member must not use.
 class Recovery {
  public:
-  // All outlive it. `database` gets the file that the state is loaded from.
-  Recovery(const Directory& directory, const NativeOptions& options, const NativeParts& parts,
-           const LogEncryption& encryption, Database& database)
-      : directory_(directory),
-        options_(options),
-        parts_(parts),
-        encryption_(encryption),
-        database_(database) {}
+  // What the WAL is replayed on. For the last, it must have every entry since the cluster began.
+  enum class Base : uint8_t { kNewestCheckpoint, kOlderCheckpoint, kNothing };
+  // What an error of read() is due to, if that is known.
+  enum class Fault : uint8_t { kUnknown, kWal, kCheckpointTooOld };
 
+  // All outlive it.
+  Recovery(const Directory& directory, const NativeOptions& options, const NativeParts& parts,
+           const LogEncryption& encryption)
+      : directory_(directory), options_(options), parts_(parts), encryption_(encryption) {}
+
+  // A WAL that has to replace the whole database file may have up to `max_replay_bytes`.
   // REQUIRES: the directory is locked.
-  absl::Status read();
+  absl::Status read(Base base = Base::kNewestCheckpoint, uint64_t max_replay_bytes = UINT64_MAX);
+  Fault fault() const { return fault_; }
+  // Whether the listener has got a checkpoint or entries, which cannot be taken back.
+  bool changed_listener() const { return changed_listener_; }
   // Whether the member may take part in its cluster with this directory; see old_etcd.h and
   // voter_check.h. Reading the data needs no such check. REQUIRES: read().
   absl::Status check_membership();
@@ -50,10 +55,13 @@ class Recovery {
   const Metadata& metadata() const { return metadata_; }
   const wal::Recovered& log() const { return log_; }
   bool has_checkpoint() const { return checkpoint_ != nullptr; }
+  bool encrypted_checkpoint() const { return checkpoint_ && checkpoint_->sealed(); }
+  // Whether the WAL stands in for writes that the database file has lost.
+  bool rebuilds() const { return base_ != Base::kNewestCheckpoint || last_record(log_.last) > at_; }
   Index checkpoint_index() const { return at_; }
   uint64_t checkpoint_bytes() const { return checkpoint_bytes_; }
   // The last checkpoint that the WAL has recorded, up to this one.
-  Index recorded() const;
+  Index recorded() const { return last_record(at_); }
   // The approximate size of the WAL after the checkpoint.
   uint64_t bytes_after_checkpoint() const;
   // Whether the WAL is new. Entries without a hard state are the remains of a torn first write.
@@ -63,8 +71,8 @@ class Recovery {
   const std::optional<wal::SnapshotRecord>& ahead() const { return ahead_; }
 
   // Delivers the checkpoint and the committed entries after it. For a sole voter, every entry on
-  // disk is committed.
-  absl::Status deliver(backends::LogListener& listener, LogMembers& members);
+  // disk is committed. `database` gets the file that the state is loaded from.
+  absl::Status deliver(backends::LogListener& listener, LogMembers& members, Database& database);
   // For offline readers: delivers the entries after the WAL's commit index too, because the cluster
   // may have acknowledged them. REQUIRES: deliver().
   absl::Status deliver_uncommitted(backends::LogListener& listener, LogMembers& members);
@@ -82,6 +90,8 @@ class Recovery {
   absl::Status open_checkpoint(const std::string& path);
   absl::Status check_identity();
   absl::Status check_member(const backends::Roster& roster) const;
+  Index last_record(Index at_most) const;
+  absl::Status check_start_of_wal(uint64_t max_replay_bytes) const;
   absl::Status check_history(const backends::Roster& roster);
   absl::Status check_anonymous_writes() const;
   void restart_after_checkpoint(const backends::Roster& roster);
@@ -93,7 +103,8 @@ class Recovery {
   const NativeOptions& options_;
   const NativeParts& parts_;
   const LogEncryption& encryption_;
-  Database& database_;
+  Base base_ = Base::kNewestCheckpoint;
+  Fault fault_ = Fault::kUnknown;
   Metadata metadata_;
   std::unique_ptr<CheckpointFile> checkpoint_;  // null where there is no database file
   uint64_t checkpoint_bytes_ = 0;
@@ -103,6 +114,7 @@ class Recovery {
   std::optional<wal::SnapshotRecord> ahead_;
   Index last_delivered_;
   bool delivered_ = false;  // deliver() was called
+  bool changed_listener_ = false;
 };
 
 }  // namespace keelson::native

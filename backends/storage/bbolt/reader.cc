@@ -47,28 +47,30 @@ bool parse_meta(std::string_view head, uint64_t id, size_t page_size, Meta& out)
   return true;
 }
 
-// The valid one with the higher transaction. Where the second one is follows from the page size,
-// which the first one names; without that one each size is tried.
-bool newest_meta(std::string_view head, Meta& out) {
+// Where the second one is follows from the page size, which the first one names; without that one
+// each size is tried.
+bool find_meta(std::string_view head, Reader::State state, Meta& out) {
   for (size_t page_size = kMinPageSize; page_size <= kMaxPageSize; page_size *= 2) {
     Meta metas[2];
     const bool first = parse_meta(head, 0, page_size, metas[0]);
     const bool second = parse_meta(head, 1, page_size, metas[1]);
     if (!first && !second) continue;
-    out = !first || (second && metas[1].txid > metas[0].txid) ? metas[1] : metas[0];
-    return true;
+    const int newest = !first || (second && metas[1].txid > metas[0].txid) ? 1 : 0;
+    const bool older = state == Reader::State::kOlder;
+    out = metas[older ? 1 - newest : newest];
+    return !older || (first && second && out.sum.has_value());
   }
   return false;
 }
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Reader>> Reader::open(base::File& file) {
+absl::StatusOr<std::unique_ptr<Reader>> Reader::open(base::File& file, State state) {
   std::unique_ptr<Reader> reader(new Reader(file));
-  KEELSON_RETURN_IF_ERROR(reader->read_meta());
+  KEELSON_RETURN_IF_ERROR(reader->read_meta(state));
   return reader;
 }
 
-absl::Status Reader::read_meta() {
+absl::Status Reader::read_meta(State state) {
   uint64_t size = 0;
   std::string head;
   KEELSON_RETURN_IF_ERROR(file_.size(size).status());
@@ -78,7 +80,8 @@ absl::Status Reader::read_meta() {
   if (size < 3 * kMinPageSize) {
     return absl::DataLossError("database file of " + std::to_string(size) + " bytes is too short");
   }
-  if (!newest_meta(head, meta)) return absl::DataLossError("database file has no valid meta page");
+  if (!find_meta(head, state, meta))
+    return absl::DataLossError("database file has no valid meta page");
   if (meta.pages > size / meta.page_size)
     return absl::DataLossError("database file is shorter than its meta page says");
   page_size_ = meta.page_size;

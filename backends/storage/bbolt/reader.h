@@ -24,9 +24,13 @@ class Reader {
   // Called with each row; the views are valid during the call. False ends the walk.
   using Visitor = std::function<bool(std::string_view key, std::string_view value)>;
 
-  // Picks the valid meta page with the higher transaction and reads the root bucket.
-  // `file` outlives the reader.
-  static absl::StatusOr<std::unique_ptr<Reader>> open(base::File& file);
+  // The older state is intact until the next transaction, so it is offered only if it has a
+  // checksum that can tell.
+  enum class State : uint8_t { kNewest, kOlder };
+  // Picks among the valid meta pages by their transaction, and reads the root bucket. `file`
+  // outlives the reader.
+  static absl::StatusOr<std::unique_ptr<Reader>> open(base::File& file,
+                                                      State state = State::kNewest);
 
   uint64_t txid() const { return txid_; }
   uint64_t pages() const { return pages_; }  // the file's high-water mark, in pages
@@ -79,7 +83,7 @@ class Reader {
   };
 
   explicit Reader(base::File& file) : file_(file) {}
-  absl::Status read_meta();
+  absl::Status read_meta(State state);
   absl::Status read_root(uint64_t root);
   absl::Status load(uint64_t page, std::string& out);
   absl::Status descend(std::vector<Child>& level, uint64_t& pages_left,

@@ -117,6 +117,9 @@ class HistoryListener : public backends::LogListener {
       return true;
     });
     installed_ = source.index().value();
+    if (source.verify().ok()) return;
+    history_.clear();
+    roster_ = {};
   }
   absl::Status refusal() override { return refuses; }
   std::unique_ptr<backends::CheckpointSource> checkpoint() override {

@@ -110,7 +110,7 @@ void StoreListener::on_install(backends::CheckpointReader& source, bool went_bac
   work.engine = deps_.make_engine();
   work.error = work.engine->restore(source, env_.clock.now(), env_.options.memory_refuse_bytes);
   // After a failed read the state is incomplete, so an error of restore() means nothing.
-  if (const absl::Status read = source.failure(); !read.ok()) {
+  if (const absl::Status read = source.verify(); !read.ok()) {
     KEELSON_LOG(env_.logger, kWarn, "cannot read the saved state",
                 {"error", base::error_text(read)});
     return;

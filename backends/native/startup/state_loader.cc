@@ -1,0 +1,168 @@
+#include "backends/native/startup/state_loader.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "api/base/status.h"
+#include "backends/native/entries/read_roster.h"
+#include "backends/native/repair/known_peers.h"
+#include "backends/native/repair/startup_repair.h"
+
+namespace keelson::native {
+
+namespace {
+using Base = Recovery::Base;
+
+// What a second look shows of a database file that could not be loaded.
+struct FileReport {
+  bool intact = false;
+  Index index;                             // 0 if that cannot be read
+  std::optional<backends::Roster> roster;  // likewise
+};
+
+FileReport examine(const std::shared_ptr<base::File>& handle) {
+  FileReport out;
+  if (handle == nullptr) return out;
+  const auto pages = bbolt::Reader::open(*handle);
+  out.intact = pages.ok() && (*pages)->check().ok();
+  const auto opened = CheckpointFile::open(handle);
+  if (!opened.ok()) {
+    out.intact = out.intact && absl::IsFailedPrecondition(opened.status());
+    return out;
+  }
+  CheckpointFile& file = **opened;
+  out.index = file.index();
+  if (absl::StatusOr<backends::Roster> roster = read_roster(file); roster.ok())
+    out.roster = *std::move(roster);
+  // etcd's file has no checksum.
+  for (int i = 0; i < backends::kBucketCount && !file.pages().layout().sum; ++i)
+    file.rows(static_cast<backends::Bucket>(i), [](auto, auto) { return true; });
+  out.intact = out.intact && file.check_buckets().ok() && file.failure().ok();
+  return out;
+}
+
+absl::Status with_advice(const absl::Status& error, const std::string& advice) {
+  return {error.code(), base::error_text(error) + "; " + advice};
+}
+
+class StateLoader {
+ public:
+  StateLoader(const StartupParts& parts, std::vector<wal::HeldSegment>& held)
+      : parts_(parts), held_(held), empty_(parts.database) {}
+
+  absl::Status run();
+  std::unique_ptr<Recovery> release() { return std::move(recovery_); }
+
+ private:
+  absl::Status load(Base base);
+  absl::Status read_and_deliver(Base base);
+  // Whether no other copy can follow the last load().
+  bool is_final() const { return recovery_->changed_listener() || !parts_.listener.refusal().ok(); }
+  absl::Status load_other_copy(const absl::Status& error);
+  absl::Status fetch_from_peer();
+
+  const StartupParts& parts_;
+  std::vector<wal::HeldSegment>& held_;
+  const std::shared_ptr<Database> empty_;
+  std::unique_ptr<Recovery> recovery_;
+  FileReport file_;
+};
+
+absl::Status StateLoader::run() {
+  absl::Status error = load(Base::kNewestCheckpoint);
+  if (error.ok() || is_final()) return error;
+  const Recovery::Fault fault = recovery_->fault();
+  file_ = examine(parts_.directory.database_file());
+  const bool missing = parts_.directory.database_file() == nullptr;
+  if (fault == Recovery::Fault::kCheckpointTooOld ||
+      (!file_.intact && (!missing || absl::IsDataLoss(error)))) {
+    return load_other_copy(error);
+  }
+  if (fault != Recovery::Fault::kWal) return error;
+  return with_advice(
+      error,
+      absl::StrCat("if the cluster has other members, replace this one. Otherwise go on from "
+                   "the database file, which is intact up to entry ",
+                   file_.index.value(), ": keelson migrate --skip-hash-check --from snapshot:",
+                   parts_.directory.database(), " --to native:NEW_DATA_DIR"));
+}
+
+absl::Status StateLoader::load_other_copy(const absl::Status& error) {
+  KEELSON_LOG(parts_.system.logger, kWarn, "cannot use the database file; trying the other copies",
+              {"error", base::error_text(error)});
+  absl::Status status;
+  for (const Base base : {Base::kOlderCheckpoint, Base::kNothing}) {
+    status = load(base);
+    if (status.ok() || is_final()) return status;
+  }
+  const absl::Status fetched = fetch_from_peer();
+  if (fetched.ok()) return load(Base::kNewestCheckpoint);
+  const std::string restore = "restore the newest backup or snapshot (see disk_failures.md)";
+  if (absl::IsNotFound(fetched))
+    return with_advice(error, "no other copy is whole and no peer is known, so " + restore);
+  return with_advice(error, "the repair failed: " + base::error_text(fetched) +
+                                "; start the other members and then this one, or replace it. Only "
+                                "if they are all lost, " +
+                                restore);
+}
+
+// If the state cannot be served, the directory is left unchanged.
+absl::Status StateLoader::load(Base base) {
+  parts_.members.clear();
+  recovery_ = std::make_unique<Recovery>(parts_.directory, parts_.options, parts_.system,
+                                         parts_.encryption);
+  absl::Status status = read_and_deliver(base);
+  return status.ok() ? status : recovery_->explain(std::move(status));
+}
+
+absl::Status StateLoader::read_and_deliver(Base base) {
+  Recovery& recovery = *recovery_;
+  // Without a checkpoint, all values stay in memory. A peer is then the safer way.
+  const bool has_peers =
+      !known_peers(parts_.system.files, parts_.directory, parts_.options).empty();
+  KEELSON_RETURN_IF_ERROR(
+      recovery.read(base, has_peers ? parts_.options.max_replay_bytes : UINT64_MAX));
+  if (base != Base::kNewestCheckpoint && recovery.log().last < file_.index)
+    return absl::DataLossError("the write-ahead log ends before the damaged checkpoint");
+  parts_.database = recovery.has_checkpoint() ? parts_.make_database() : empty_;
+  KEELSON_RETURN_IF_ERROR(recovery.check_membership());
+  const auto start_encryption = [&] {
+    const bool needs_file = base == Base::kNewestCheckpoint || recovery.encrypted_checkpoint();
+    return needs_file ? parts_.encryption.start(/*read_only=*/false)
+                      : parts_.encryption.start_for_repair();
+  };
+  const bool plain = recovery.known_plaintext();
+  if (!plain) KEELSON_RETURN_IF_ERROR(start_encryption());
+  KEELSON_RETURN_IF_ERROR(recovery.deliver(parts_.listener, parts_.members, *parts_.database));
+  KEELSON_RETURN_IF_ERROR(parts_.listener.refusal());
+  return plain ? start_encryption() : absl::OkStatus();
+}
+
+// NotFound if there is no peer to ask.
+absl::Status StateLoader::fetch_from_peer() {
+  recovery_.reset();  // the repair may need the space of the file
+  parts_.database = empty_;
+  StartupRepair repair(parts_.options, parts_.system, parts_.directory, held_);
+  KEELSON_RETURN_IF_ERROR(repair.prepare(file_.roster));
+  KEELSON_LOG(parts_.system.logger, kWarn,
+              "the database file is damaged; repairing it from a peer");
+  KEELSON_RETURN_IF_ERROR(parts_.encryption.start_for_repair());
+  node::Network* network = parts_.connect({repair.metadata().cluster, repair.metadata().member});
+  if (network == nullptr) return absl::UnavailableError("the peer transport is not running");
+  const absl::Status status = repair.run(parts_.fetch, *network);
+  if (!status.ok()) return absl::UnavailableError(base::error_text(status));
+  parts_.metrics.repairs.add();
+  return absl::OkStatus();
+}
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Recovery>> load_state(const StartupParts& parts,
+                                                     std::vector<wal::HeldSegment>& held) {
+  StateLoader loader(parts, held);
+  KEELSON_RETURN_IF_ERROR(loader.run());
+  return loader.release();
+}
+
+}  // namespace keelson::native
