@@ -227,8 +227,8 @@ class Store : public StoreHealth, public StoreHistory {
   virtual void hash_kv(Revision revision, base::Done<HashReply> done) = 0;
   virtual void defragment(base::Done<Error> done) = 0;
   // A receiver that is slow holds back the removal of compacted revisions, so one that reads next
-  // to nothing for minutes, or for which memory runs short, is given up: kSnapshotNotRead,
-  // kSnapshotInTheWay.
+  // to nothing for minutes, or for which memory or space runs short, is given up: kSnapshotNotRead,
+  // kSnapshotInTheWay, kSnapshotHoldsSpace.
   virtual void snapshot(std::shared_ptr<SnapshotReceiver> receiver) = 0;
 };
 

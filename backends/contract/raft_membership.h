@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "api/base/clock.h"
 #include "api/base/done.h"
@@ -15,11 +16,14 @@ namespace keelson::backends {
 // the quorum.
 struct MembersView {
   bool open = false;   // this member can reach peers, so members can be added and removed
-  bool leads = false;  // `matches` is valid only then
+  bool leads = false;  // `matches` and `silent` are valid only then
   // Since when each peer has been connected without interruption; the others are missing.
   std::map<MemberId, base::MonotonicTime> heard_since;
   // The last entry that is known to be on each member's disk, the leader's included.
   std::map<MemberId, Index> matches;
+  // The members that have not answered the leader lately, and the removed ones. A healthy member is
+  // among them for up to a heartbeat interval at a time.
+  std::set<MemberId> silent = {};
 };
 
 // Thread-safe and never blocks. `done` may run on any thread.

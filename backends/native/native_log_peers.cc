@@ -186,8 +186,12 @@ backends::MembersView NativeLog::members_view() {
     if (network_ != nullptr) {
       if (const auto since = network_->active_since(id)) out.heard_since[id] = *since;
     }
-    if (const core::Progress* progress = raft.progress(id)) out.matches[id] = progress->match();
+    const core::Progress* progress = raft.progress(id);
+    if (progress == nullptr) continue;
+    out.matches[id] = progress->match();
+    if (!progress->recently_active()) out.silent.insert(id);
   }
+  out.silent.insert(members_.roster().removed.begin(), members_.roster().removed.end());
   return out;
 }
 

@@ -34,7 +34,7 @@ ReplicatedStore::ReplicatedStore(StoreOptions options, const StoreDependencies& 
       gate_(env_, {member_, slot_, wake_}),
       removal_(env_, {member_, slot_, gate_, quota_, wake_}),
       hashes_(env_, {slot_, gate_, wake_}),
-      snapshots_(env_, {member_, slot_, gate_}),
+      snapshots_(env_, {member_, slot_, gate_, log_.storage()}),
       applier_(env_, {log_, member_, log_state_, slot_, progress_, proposals_, barriers_, leases_,
                       publisher_, removal_, hashes_, quota_, compaction_timer_, auth_, eviction_}),
       loop_(env_, slot_, applier_),

@@ -67,15 +67,15 @@ void Applier::update_learner() {
 
 base::Duration Applier::run_round(std::vector<Work>& batch) {
   KEELSON_CHECK(begun_, "rounds follow the recovery");
-  // The first check must precede any removal, to see whether the store was full when it stopped.
-  if (next_tick_ == base::MonotonicTime()) deps_.quota.check_alarm();
   if (!batch.empty() && halt_.ok()) apply_batch(batch);
   if (!halt_.ok()) [[unlikely]] {
     report_halt(batch);
     return kTick;
   }
   deps_.auth.tick();
+  const bool was_ready = deps_.publisher.done();
   deps_.publisher.tick();
+  if (!was_ready && deps_.publisher.done()) deps_.quota.adopt_alarms();
   const bool more = run_slice();
   if (deps_.eviction.starved()) [[unlikely]]
     return kTick;  // without progress, so the watchdog takes over

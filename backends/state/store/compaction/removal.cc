@@ -84,8 +84,10 @@ bool Removal::run_slice() {
   const bool more = remove_paced(begun);
   if (started_ && (more || !paused_until_)) measure(begun, removed_before);
   // A client may download a snapshot for hours, so a physical compaction does not wait for the rows
-  // that one pins. A defragmentation has to free them, and waits until its deadline.
-  const bool held = deps_.gate.held_memory().any() && engine.removal_due();
+  // that one pins, nor for checkpoints that fail. A defragmentation has to free them, and waits
+  // until its deadline.
+  const bool unsaved = engine.values() != nullptr && engine.values()->failing() && !more;
+  const bool held = (deps_.gate.held_memory().any() || unsaved) && engine.removal_due();
   const auto finished = [&](const Waiting& request) {
     return (held && !request.deadline) || engine.compaction_finished(request.revision);
   };

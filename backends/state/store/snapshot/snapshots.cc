@@ -87,7 +87,7 @@ void Snapshots::send(std::shared_ptr<model::SnapshotReceiver> receiver) {
 }
 
 bool Snapshots::with_pinned_state(PinnedVisitor visit) {
-  if (deps_.gate.removal_has_priority()) deps_.gate.yield_to_removal();
+  if (deps_.gate.removal_has_priority() || space_is_short()) deps_.gate.yield_to_removal();
   const std::shared_ptr<EngineLoan> loan = deps_.slot.lend();
   const std::shared_ptr<engine::Engine> engine = loan->get();
   std::unique_ptr<backends::CheckpointSource> source = pin_state(engine, deps_.gate);
@@ -96,6 +96,7 @@ bool Snapshots::with_pinned_state(PinnedVisitor visit) {
   deps_.gate.held_memory().open(deps_.slot.read()->required_bytes());
   visit(*source, [&] {
     if (deps_.member.stopped()) return Error::kStopped;
+    if (space_is_short()) return Error::kSnapshotHoldsSpace;
     return loan->get() == nullptr || memory_is_short(*engine) ? Error::kSnapshotInTheWay
                                                               : Error::kNone;
   });
@@ -110,9 +111,8 @@ absl::Status Snapshots::read_state(Visitor visit) {
   with_pinned_state([&](const backends::CheckpointSource& source, auto ended) {
     result = visit(source, [&] {
       const Error error = ended();
-      if (error != Error::kNone) return absl::AbortedError(std::string(model::text_of(error)));
-      if (!near_quota()) return absl::OkStatus();
-      return absl::AbortedError("aborted to let a compaction free space below the backend quota");
+      return error == Error::kNone ? absl::OkStatus()
+                                   : absl::AbortedError(std::string(model::text_of(error)));
     });
   });
   return result;
@@ -140,12 +140,13 @@ void Snapshots::run(model::SnapshotReceiver& receiver) {
   receiver.end(error);
 }
 
-// The quota counts compacted rows until they are removed, so a reader could cause NOSPACE.
-bool Snapshots::near_quota() {
+// The quota and the disk count compacted rows until they are removed, so a reader could cause
+// NOSPACE. While checkpoints fail, they would stay without it too.
+bool Snapshots::space_is_short() {
   const int64_t quota = env_.options.quota_bytes;
-  if (quota == 0) return false;
   EngineSlot::Reading now = deps_.slot.read();
-  return now->removal_due() && now->live_row_bytes() > quota / 10 * 9;
+  return now->removal_due() && (now->values() == nullptr || !now->values()->failing()) &&
+         ((quota != 0 && now->live_row_bytes() > quota / 10 * 9) || deps_.storage.short_of_space());
 }
 
 // Whether memory runs short for rows that only snapshots keep: those of a compaction, or a whole

@@ -1,7 +1,7 @@
 // Streams the published state to clients as a database file, and lends it to backups.
 //
 // The state is pinned meanwhile, which delays compaction. So a download is aborted if its client
-// stops reading, or if memory runs short. Thread-safe.
+// stops reading, or if memory or space runs short. Thread-safe.
 #pragma once
 
 #include <memory>
@@ -22,6 +22,7 @@ class Snapshots final : public backends::StateReader {
     const LocalMember& member;
     const EngineSlot& slot;
     RemovalGate& gate;
+    const backends::Storage& storage;
   };
   Snapshots(const Environment& env, const Dependencies& deps);
 
@@ -37,7 +38,7 @@ class Snapshots final : public backends::StateReader {
   // False, without calling `visit`, while the keys are released.
   bool with_pinned_state(PinnedVisitor visit);
   void run(model::SnapshotReceiver& receiver);
-  bool near_quota();
+  bool space_is_short();
   bool memory_is_short(const engine::Engine& pinned);
 
   const Environment env_;

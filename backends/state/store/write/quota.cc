@@ -69,7 +69,8 @@ bool Quota::own_alarm_raised() const {
 }
 
 bool Quota::may_clear(MemberId member) const {
-  if (member == deps_.member.id() || !deps_.member.leaderless()) return member == deps_.member.id();
+  if (member == deps_.member.id()) return true;
+  if (!deps_.member.leaderless()) return absent_.contains(env_.clock.now(), member);
   return std::ranges::count(deps_.member.members(*deps_.slot.read()), member, &model::Member::id) ==
          0;
 }
@@ -183,10 +184,12 @@ void Quota::check_alarm() {
 }
 
 std::optional<MemberId> Quota::obsolete_alarm() {
-  const bool first = !std::exchange(checked_, true);
   int64_t clear_below = clear_below_;
   const Usage now = usage();
   const std::vector<model::AlarmMember> alarms = deps_.slot.read()->alarms();
+  backends::RaftMembership* raft = deps_.log.raft_membership();
+  if (raft != nullptr && !alarms.empty() && !deps_.log.sole_writer())
+    raft->view_members([this](const auto& view) { absent_.observe(env_.clock.now(), view); });
   const auto raised =
       std::find_if(alarms.begin(), alarms.end(), [&](const model::AlarmMember& alarm) {
         return alarm.type == model::AlarmType::kNoSpace && may_clear(alarm.member);
@@ -200,11 +203,13 @@ std::optional<MemberId> Quota::obsolete_alarm() {
     if (clear_below == 0) clear_below_.compare_exchange_strong(clear_below, kAnyRows);
     return std::nullopt;
   }
-  // A restart frees the value cache file, so a full SQLite volume may have some room again.
-  if (first && deps_.member.leaderless() && deps_.log.sole_writer())
-    clear_below_.compare_exchange_strong(clear_below, now.rows);
-  if (now.rows >= clear_below) return std::nullopt;
-  return raised->member;
+  const bool of_absent_member = raft != nullptr && raised->member != deps_.member.id();
+  return of_absent_member || now.rows < clear_below ? std::optional(raised->member) : std::nullopt;
+}
+
+void Quota::adopt_alarms() {
+  clear_below_ = kAnyRows;
+  check_alarm();
 }
 
 void Quota::clear(MemberId member) {

@@ -3,7 +3,8 @@
 //
 // A command is rejected only before it goes into the log; committed entries are always applied.
 // Members and SQL instances may have different limits. They agree through the alarm, which is in
-// the log: each raises its own, and leaves those of other members and live instances alone.
+// the log: each raises and clears its own. That of an absent member is cleared by the leader, and
+// that of an instance that is gone by the others.
 #pragma once
 
 #include <atomic>
@@ -19,6 +20,7 @@
 #include "backends/state/store/interfaces.h"
 #include "backends/state/store/local_member.h"
 #include "backends/state/store/log_state.h"
+#include "backends/state/store/write/absent_members.h"
 
 namespace keelson::store {
 
@@ -43,7 +45,7 @@ class Quota {
   bool admits_tombstones(int64_t bytes) const;
   // Fails a command that was not admitted, after raising the alarm. Thread-safe.
   void reject(base::Done<model::Reply> done);
-  // Call it periodically. Clears the alarm of this process, or of an instance that is gone, once a
+  // Call it periodically. Clears an alarm once a
   // tenth of each limit is free and the data has shrunk since the rejection. So a request that is
   // too large for a half-full store does not raise the alarm over and over, and an alarm that a
   // client has raised in a store with free space stays.
@@ -51,6 +53,9 @@ class Quota {
   // Scripts written for etcd compact, defragment and expect `alarm disarm` to report the alarm. So
   // a sole writer, which sees every write first, keeps it until the next write or for 10 seconds.
   void check_alarm() KEELSON_APPLY_LOCKED;
+  // Call it when the process has caught up after its start. The cause of an earlier alarm is not
+  // known, so it lasts only while the store is nearly full.
+  void adopt_alarms() KEELSON_APPLY_LOCKED;
   // After each batch: raises this member's alarm if writes that others admitted have taken it to
   // one of its limits. If the proposal fails, it is retried after the next check_alarm().
   void enforce_limits() KEELSON_APPLY_LOCKED;
@@ -77,7 +82,7 @@ class Quota {
   std::atomic<bool> backing_off_{false};  // enforce_limits() has failed since check_alarm()
   std::atomic<bool> obsolete_{false};     // the own alarm is kept although there is space
   base::MonotonicTime keep_until_ ABSL_GUARDED_BY(apply_lock);  // while obsolete_
-  bool checked_ ABSL_GUARDED_BY(apply_lock) = false;            // since the start
+  AbsentMembers absent_;
   // The alarm is cleared only below this many bytes of rows; 0: the store has not been full.
   std::atomic<int64_t> clear_below_{0};
 };
