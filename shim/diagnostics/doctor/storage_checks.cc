@@ -142,8 +142,13 @@ void check_disk(const Facts& facts, const DiskFacts& disk, Check& check) {
     summary += " The database file takes " + format_bytes(facts.status.db_size) + ", of which " +
                format_bytes(rows) + " are in use.";
   }
-  const int64_t wanted = growth + kLowFreeBytes;
+  // A member that falls behind receives a snapshot beside its own file.
+  const int64_t snapshot = grows && facts.members.size() > 1 ? rows + rows / 8 : 0;
+  const int64_t wanted = growth + snapshot + kLowFreeBytes;
   if (free >= wanted) return check.ok(summary);
+  if (free < snapshot)
+    summary +=
+        " The leader's snapshot would not fit, so this member may not catch up after a stop.";
   check.add(free < kMinFreeBytes ? kCritical : kWarning, summary,
             "Keep " + format_bytes(wanted) +
                 " free: grow the disk or remove other files, but none of Keelson's.");

@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "api/base/file.h"
 #include "api/base/metrics.h"
 
 namespace keelson::diagnostics {
@@ -118,10 +119,15 @@ TEST_F(Doctor, JudgesSpace) {
   facts.status.db_size_in_use = 95;
   expect("quota", kCritical, "95%");
   facts.file_bytes = facts.status.db_size = facts.status.db_size_in_use = 20 * kGiB;
+  expect("disk", kWarning, "Keep 33.5 GiB free");
+  expect("disk", kWarning, "snapshot would not fit");
+  facts.members.resize(1);
   expect("disk", kWarning, "Keep 11.0 GiB free");
   facts.file_bytes = facts.status.db_size = 30 * kGiB;
   facts.status.db_size_in_use = 20 * kGiB;
   expect("disk", kOk, "takes 30.0 GiB, of which 20.0 GiB are in use");
+  facts.disks[0].free_bytes = base::FileSystem::kUnlimitedBytes;
+  expect("disk", kOk, "reports no size");
   facts.disks[0].free_bytes = kGiB / 8;
   expect("disk", kCritical, "128.0 MiB free");
   facts.disk_full = true;
