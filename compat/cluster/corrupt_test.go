@@ -66,9 +66,6 @@ func TestSpoiledMemberDoesNotStart(t *testing.T) {
 	}
 	m := f.members[1]
 	f.spoilMember(m)
-	if m.Start() == nil || !strings.Contains(m.LogTail(2000), "checksum mismatch") {
-		t.Error("it starts on what the disk has changed")
-	}
 	m.dropSum(t)
 	if m.Start() == nil || !strings.Contains(m.LogTail(2000), "found data inconsistency with peers") {
 		t.Error("it starts")

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -115,8 +116,10 @@ func TestAReaderKeepsTheDatabaseFileThatItOpened(t *testing.T) {
 		t.Fatal("the member does not have its database file open")
 	}
 	defragment()
-	harness.Await(t, "the member closes the replaced file", func() bool { return !m.HasOpen(opened) })
+	time.Sleep(2 * time.Second) // after which it frees a file without readers
 	if size, err := io.Copy(io.Discard, file); size != opened.Size() || size < 10_000_000 {
 		t.Errorf("read %d of %d bytes: %v", size, opened.Size(), err)
 	}
+	harness.Must(t, file.Close())
+	harness.Await(t, "the member closes the replaced file", func() bool { return !m.HasOpen(opened) })
 }

@@ -110,7 +110,8 @@ func TestRepairOnAVolumeWithoutRoomForACopy(t *testing.T) {
 
 func TestRepairAtTheStart(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t, harness.Native, 3)
+	f := newFleet(t, harness.Native, 3, shortWAL)
+	f.outgrowFirstSegment()
 	f.putKeys("k", 30)
 	f.sameHash()
 	damaged := f.members[1:]
@@ -127,7 +128,7 @@ func TestRepairAtTheStart(t *testing.T) {
 func TestRepairAtTheStartWithoutRoomForACopy(t *testing.T) {
 	t.Parallel()
 	const keys = 800
-	f := newFleet(t, harness.Native, 3, noValueCache)
+	f := newFleet(t, harness.Native, 3, noValueCache, shortWAL)
 	f.putKeys("k", keys)
 	f.sameHash()
 	m := f.members[2]

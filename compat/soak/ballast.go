@@ -2,7 +2,6 @@ package soak
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -93,9 +92,7 @@ func (r *round) mustWrite(what string, write func(context.Context) error) {
 	})
 	if full {
 		r.makeRoom()
-		r.retry(what+" after a delete and a compaction", func(ctx context.Context) error {
-			return cmp.Or(r.disarm(ctx), write(ctx))
-		})
+		r.retry(what+" after a delete and a compaction", write)
 	}
 }
 
@@ -150,19 +147,6 @@ func (r *round) makeRoom() {
 	r.missing = r.ballastKeys() / 2
 	r.remove(ballast, r.missing)
 	r.compact()
-}
-
-// disarm clears NOSPACE, and no other alarm.
-func (r *round) disarm(ctx context.Context) error {
-	maintenance := r.anyone().maintenance
-	list, err := maintenance.Alarm(ctx, &pb.AlarmRequest{})
-	for _, alarm := range list.GetAlarms() {
-		if err == nil {
-			_, err = maintenance.Alarm(ctx,
-				&pb.AlarmRequest{Action: pb.AlarmRequest_DEACTIVATE, MemberID: alarm.MemberID, Alarm: pb.AlarmType_NOSPACE})
-		}
-	}
-	return err
 }
 
 func (r *round) revision() (revision int64) {

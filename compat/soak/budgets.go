@@ -65,6 +65,9 @@ func (r *round) checkBudgets() {
 		}
 		// etcd's file is a tenth larger than the rows.
 		inUse := r.peakInUse.Load()
+		if r.otherOwner || r.foreignReader {
+			continue // the file grows until a copy is worthwhile, or the disk is short of space
+		}
 		if peak, budget := m.peakFile.Load(), inUse*11/10*3/2+64*mib; peak > budget {
 			r.failf("disk budget: the database file of %s had %d MiB; %d MiB in use allow %d MiB", m.Name, peak/mib, inUse/mib, budget/mib)
 		}

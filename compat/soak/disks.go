@@ -87,6 +87,23 @@ func hangReads(r *round) {
 	r.awaitProgress(10, r.others(m)...)
 }
 
+// giveFilesAway does what fsGroup leaves behind when a pod's user changes.
+func (r *round) giveFilesAway(m *member) {
+	if r.otherOwner {
+		_ = os.Chown(m.databaseFile(), 65532, 65532) // a new member has none
+	}
+}
+
+// keepFileOpen is a scanner that takes long for the database file.
+func (r *round) keepFileOpen(ctx context.Context, m *member) {
+	for r.foreignReader && sleep(ctx, time.Second) {
+		if file, err := os.Open(m.databaseFile()); err == nil {
+			sleep(ctx, 20*time.Second)
+			_ = file.Close()
+		}
+	}
+}
+
 // damage flips bits all over the database file.
 func (r *round) damage(m *member) {
 	m.mayExit.Store(true)

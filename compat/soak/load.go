@@ -46,9 +46,8 @@ func overfill(r *round) {
 	r.remove(scratch, count)
 	r.compact()
 	r.retry("writes return after a delete and a compaction", func(ctx context.Context) error {
-		disarmed := r.disarm(ctx)
 		_, err := m.put(ctx, ballastValue, keysOf(ballast, 0, batch)...)
-		return cmp.Or(disarmed, err)
+		return err
 	})
 }
 

@@ -51,6 +51,8 @@ type plan struct {
 	tls, auth, encryption, backups, tinyCache, tightVolume, memoryLimit, quotas bool
 	// The conditions of an ordinary machine.
 	unevenSyncs, busyCores, membersApart bool
+	// The environment of a native member.
+	otherOwner, foreignReader, reservedBlocks, stateExisting bool
 }
 
 func newPlan(seed uint64) plan {
@@ -68,6 +70,10 @@ func newPlan(seed uint64) plan {
 	p.unevenSyncs = percent(40) && p.localLog()
 	p.busyCores = percent(20) && !sanitized
 	p.membersApart = percent(40) && p.cluster()
+	p.otherOwner = percent(25) && p.native()
+	p.foreignReader = percent(25) && p.native()
+	p.reservedBlocks = percent(40) && p.tightNative()
+	p.stateExisting = percent(50) && p.native()
 	return p
 }
 
@@ -92,7 +98,7 @@ func (p plan) ballastKeys() int {
 
 func (p plan) String() string {
 	return fmt.Sprintf("%d × %s; TLS %t, auth %t, encryption %t, backups %t, tiny cache %t, tight volume %t, memory limit %t, quotas %t, "+
-		"uneven syncs %t, busy cores %t, 2 ms apart %t",
+		"uneven syncs %t, busy cores %t, 2 ms apart %t, other owner %t, foreign reader %t, reserved blocks %t, state existing %t",
 		p.size, p.kind, p.tls, p.auth, p.encryption, p.backups, p.tinyCache, p.tightVolume, p.memoryLimit, p.quotas,
-		p.unevenSyncs, p.busyCores, p.membersApart)
+		p.unevenSyncs, p.busyCores, p.membersApart, p.otherOwner, p.foreignReader, p.reservedBlocks, p.stateExisting)
 }

@@ -53,7 +53,7 @@ func runRound(t *testing.T, seed uint64, length time.Duration, only *regexp.Rege
 	}
 	r.random = rand.New(rand.NewPCG(seed, 1))
 	r.startStore()
-	defer background(r.forEach(r.sampleSizes, r.sampleStatus)...)()
+	defer background(r.forEach(r.sampleSizes, r.sampleStatus, r.keepFileOpen)...)()
 	r.missing = r.ballastKeys()
 	r.replenish()
 	r.kube = startKube(r)

@@ -74,6 +74,12 @@ func (r *round) startStore() {
 		}
 	}
 	r.must(harness.StartAll(r.servers()...))
+	for _, m := range r.members {
+		if r.stateExisting {
+			m.Flags = append(m.Flags, "--initial-cluster-state=existing")
+		}
+		r.giveFilesAway(m)
+	}
 	if r.auth {
 		r.enableAuth()
 	}
@@ -105,10 +111,17 @@ func (r *round) prepare(i int) *member {
 	if r.unevenSyncs {
 		options.Before = harness.MustValue(harness.UnevenSyncs(options.Dir))(t)
 	}
+	if r.otherOwner { // root could otherwise take a lease on any file
+		options.Before = append(options.Before, "setpriv", "--bounding-set=-lease", "--inh-caps=-lease")
+	}
 	m := &member{Server: harness.PrepareForTest(t, options)}
 	r.must(m.UseFaultyDisk())
 	if r.tightVolume {
-		m.volume = harness.MountVolume(t, filepath.Join(m.Dir, "volume"), r.volumeSize())
+		mount := harness.MountVolume
+		if r.reservedBlocks {
+			mount = harness.MountReservedVolume
+		}
+		m.volume = mount(t, filepath.Join(m.Dir, "volume"), r.volumeSize())
 		m.DataDir = filepath.Join(m.volume.Path, "data")
 	}
 	if r.cluster() {
@@ -240,6 +253,7 @@ func (m *member) excuses(ending string) bool {
 // launch returns when the member is ready. REQUIRES: m.process is held.
 func (r *round) launch(m *member) error {
 	return harness.Poll(recovery, func() error {
+		r.giveFilesAway(m)
 		err := m.Start()
 		if _, ending, _ := strings.Cut(fmt.Sprint(err), "ended before it was ready: "); m.excuses(ending) {
 			return err

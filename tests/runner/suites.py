@@ -137,7 +137,7 @@ SUITES = [
     Suite("diagnostics", 90, ("etcd", "kube-apiserver"), parallel=4),
     Suite("console", 60, ("kube-apiserver",), packages=("chromium", "fonts-liberation", "npm"), parallel=4),
     Suite("deploy", 35, ("etcd", "kube-apiserver", "kubeadm", "helm"), packages=VENV, parallel=4),
-    Suite("soak", 220, ("kube-apiserver",),
+    Suite("soak", 220, ("kube-apiserver",), packages=("e2fsprogs",),
           selections=(Selection("soak/...", "-duration=3m -round=90s -seed=56", "-duration=60m"),)),
     Suite("fuzz", 120, kind="fuzz", preset="fuzz", targets=("fuzz_all",)),
     Suite("mysql", 600, (*ETCD_CLI, "kine", "kube-apiserver"), parallel=4, prove={"KEELSON_MYSQL": "oracle"}, prove_only=True,

@@ -174,11 +174,11 @@ class Adoption : public testing::Test {
     const native::Directory directory(options, parts);
     const native::LogEncryption encryption(nullptr, disk_, directory);
     native::Database database{};
-    native::Recovery recovery(directory, options, parts, encryption, database);
+    native::Recovery recovery(directory, options, parts, encryption);
     native::LogMembers members(1);
     KEELSON_RETURN_IF_ERROR(recovery.read());
     KEELSON_RETURN_IF_ERROR(recovery.check_membership());
-    KEELSON_RETURN_IF_ERROR(recovery.deliver(listener_, members));
+    KEELSON_RETURN_IF_ERROR(recovery.deliver(listener_, members, database));
     return recovery.restore(members, options.kept_entries, out);
   }
 

@@ -62,6 +62,14 @@ bool checksum_holds(std::string database) {
   return file.ok() && (*file)->check_pages().ok();
 }
 
+// So that a start has no other copy to fall back on.
+std::string without_older_checkpoint(std::string database) {
+  const auto txid = [&](size_t page) {
+    return base::load_le64(database.data() + page * 4096 + 64);
+  };
+  return database.replace(txid(0) < txid(1) ? 0 : 4096, 4096, 4096, '\0');
+}
+
 TEST(Directory, FirstDayIsEtcds) {
   SimDisk disk(1);
   uint64_t member = 0;
@@ -201,7 +209,7 @@ TEST(Directory, AMissingSegmentIsRefused) {
 TEST(Directory, ADamagedDatabaseIsRefused) {
   SimDisk disk(1);
   grow(disk);
-  const std::string good = disk.contents("/data/member/snap/db");
+  const std::string good = without_older_checkpoint(disk.contents("/data/member/snap/db"));
   int refused = 0;
   for (size_t page = 0; page < good.size() / 4096; ++page) {
     // The inside of a row has no checksum in this format: only pages with a header are looked at.
@@ -225,7 +233,8 @@ TEST(Directory, ADamagedDatabaseIsRefused) {
 TEST(Directory, ADatabaseWithoutABucketIsRefused) {
   SimDisk disk(1);
   grow(disk);
-  const std::string path = "/data/member/snap/db", good = disk.contents(path);
+  const std::string path = "/data/member/snap/db";
+  const std::string good = without_older_checkpoint(disk.contents(path));
   for (const std::string name : {"lease", "members_removed"}) {
     std::string bad = good;
     const size_t at = bad.rfind(name);  // in the newest root

@@ -64,6 +64,24 @@ TEST_F(PosixFileTest, NoticesOtherHandlesAndMappings) {
                                         info.f_type == BTRFS_SUPER_MAGIC);
 }
 
+TEST_F(PosixFileTest, ReadsPastTheCacheAndKeepsNoHandle) {
+  std::unique_ptr<base::File> file;
+  ASSERT_TRUE(files_->open(path("a"), OpenMode::kCreateNew, 0600, file).ok());
+  const std::string last(4096, 'b');
+  ASSERT_TRUE(file->write_at(0, std::string(4096, 'a') + last).ok());
+  const base::File::OtherHandles before = file->other_handles();
+  std::string read;
+  ASSERT_TRUE(file->read_uncached(4096, 8192, read).ok());
+  EXPECT_EQ(read, last);
+  EXPECT_EQ(file->other_handles(), before);
+}
+
+TEST_F(PosixFileTest, AFileSystemWithoutASizeIsNotFull) {
+  uint64_t free = 0;
+  ASSERT_TRUE(files_->free_bytes("/proc", free).ok());
+  EXPECT_EQ(free, base::FileSystem::kUnlimitedBytes);
+}
+
 TEST_F(PosixFileTest, CountsNames) {
   std::unique_ptr<base::File> file;
   ASSERT_TRUE(files_->open(path("a"), OpenMode::kCreateNew, 0600, file).ok());

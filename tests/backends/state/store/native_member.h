@@ -26,6 +26,7 @@ class NativeMember {
     tests::ManualClock* clock = nullptr;
     std::function<bool(base::Duration)> pass_time = nullptr;
     std::shared_ptr<base::MemoryBudget> budget = nullptr;
+    bool keeps_whole_wal = false;
   };
 
   explicit NativeMember(tests::SimDisk& disk, uint64_t slack_bytes = 256 << 10)
@@ -104,7 +105,7 @@ class NativeMember {
       options.initial_members.push_back({{}, "m" + std::to_string(i), {url(i)}, {}, false});
     options.segment_bytes = 16 << 10;
     options.checkpoint_bytes = 16 << 10;
-    options.max_wals = 1;
+    options.max_wals = setup.keeps_whole_wal ? 0 : 1;
     options.file_slack_bytes = slack_bytes;
     options.min_evicted_value_bytes = 1;
     options.stepped = true;

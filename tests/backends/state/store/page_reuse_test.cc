@@ -147,6 +147,82 @@ TEST_F(PageReuse, ASlowCopyIsConsistent) {
   expect_values();
 }
 
+// The disk has room for the data and a half. A reader is known, or cannot be ruled out.
+TEST_F(PageReuse, NoReaderStopsTheStore) {
+  start();
+  for (int i = 0; i < 40; ++i) update(i * 10, 10, 400, 10'000, 10'000);
+  uint64_t free = 0;
+  ASSERT_OK(disk.free_bytes("/", free).status());
+  disk.set_capacity(UINT64_MAX - free + 2'000'000);
+  std::unique_ptr<base::File> reader;
+  ASSERT_OK(disk.open(NativeMember::kDatabase, base::OpenMode::kRead, 0, reader).status());
+  for (int i = 0; i < 400; ++i) {
+    ASSERT_EQ(update(i * 2, 2, 400, 10'000, 10'000), Error::kNone) << i;
+    if (i % 5 == 0) compact();
+    if (i == 50) {
+      EXPECT_EQ(member->metric("keelson_database_reclaimed_bytes_total"), 0) << "there is room";
+    }
+    if (i == 200) reader.reset(), disk.hides_handles = true;
+  }
+  EXPECT_EQ(member->metric("keelson_database_rewrites_total"), 1);
+  start();
+  expect_values();
+}
+
+TEST_F(PageReuse, AReplacedFileStaysWholeUntilItsSpaceIsNeeded) {
+  start();
+  for (int i = 0; i < 100; ++i) update(i * 10, 10, 1000, 10'000, 10'000);
+  std::unique_ptr<base::File> reader;
+  ASSERT_OK(disk.open(NativeMember::kDatabase, base::OpenMode::kRead, 0, reader).status());
+  ASSERT_EQ(member->defragment(), Error::kNone);
+  member->pass(std::chrono::minutes(1));
+  std::string copy;
+  ASSERT_OK(reader->read_at(0, SIZE_MAX, copy).status());
+  EXPECT_OK(check_copy(copy));
+  uint64_t free = 0;
+  ASSERT_OK(disk.free_bytes("/", free).status());
+  disk.set_capacity(UINT64_MAX - free + 200'000);
+  member->pass(std::chrono::seconds(1));
+  ASSERT_OK(reader->read_at(0, SIZE_MAX, copy).status());
+  EXPECT_EQ(check_copy(copy).code(), absl::StatusCode::kDataLoss);
+}
+
+TEST_F(PageReuse, CheckpointsGoOnDuringARewrite) {
+  start();
+  for (int i = 0; i < 40; ++i) update(i * 10, 10, 400, 10'000, 10'000);
+  Awaited<Error> rewritten;
+  member->log().storage().reclaim(rewritten.done());
+  int writes = 0;
+  for (; !rewritten.ready(); ++writes) {
+    const std::string key = "k" + std::to_string(writes);
+    values[key] = "during the rewrite " + std::to_string(writes) + ".";
+    member->store().propose(put_command(key, values[key]), [](const model::Reply&) {});
+    for (int step = 0; step < 2; ++step) member->log().step(), member->step_store();
+    if (writes == 10) {
+      EXPECT_NE(file().find("during the rewrite 8."), std::string::npos);
+    }
+  }
+  EXPECT_EQ(rewritten.get(), Error::kNone);
+  EXPECT_GT(writes, 10);
+  start();
+  expect_values();
+}
+
+TEST_F(PageReuse, APhysicalCompactionDoesNotWaitForACheckpointWithoutRoom) {
+  start();
+  ASSERT_EQ(update(0, 1, 1, 10, 10), Error::kNone);
+  disk.set_capacity(0);
+  Awaited<model::Reply> compacted;
+  member->store().propose(put_command("k0", std::string(9000, 'v')), [](const model::Reply&) {});
+  member->settle();
+  member->store().propose(
+      command_of(model::CompactionRequest{member->store().published_revision(), true}),
+      compacted.done());
+  member->pass(std::chrono::seconds(3));
+  ASSERT_TRUE(compacted.ready());
+  EXPECT_EQ(compacted.get().error, Error::kNone);
+}
+
 TEST_F(PageReuse, TheFileShrinksOnceItHasBeenTooLargeForAWhile) {
   start();
   for (int i = 0; i < 40; ++i) update(i * 10, 10, 400, 10'000, 10'000);

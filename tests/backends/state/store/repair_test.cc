@@ -2,13 +2,10 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <array>
-#include <functional>
-#include <memory>
 #include <string>
 #include <vector>
 
-#include "tests/backends/state/store/native_member.h"
+#include "tests/backends/state/store/trio.h"
 #include "tests/support/sanitizer.h"
 #include "tests/support/seed.h"
 
@@ -16,93 +13,7 @@ namespace keelson::store {
 namespace {
 
 using model::Error;
-using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-class Trio {
- public:
-  explicit Trio(uint64_t seed = 1)
-      : disks{tests::SimDisk(seed), tests::SimDisk(2), tests::SimDisk(3)} {
-    for (int i = 0; i < 3; ++i) EXPECT_OK(start(i));
-    EXPECT_TRUE(run_until([&] { return leader() >= 0; }));
-    EXPECT_TRUE(put("bad", "the first value" + std::string(100'000, 'v')));
-    EXPECT_TRUE(put("good", "the second value"));
-    run_for(seconds(3));
-  }
-
-  absl::Status start(int i) {
-    members[i].reset();
-    const auto pass_time = [this](base::Duration time) {
-      run_for(time);
-      return true;
-    };
-    auto member = std::make_unique<NativeMember>(
-        disks[i], 256 << 10, NativeMember::Setup{i + 1, &network, &clock, pass_time});
-    absl::Status status = member->start();
-    if (status.ok()) members[i] = std::move(member);
-    return status;
-  }
-  void run_for(base::Duration time) {
-    run_until([] { return false; }, time);
-  }
-  bool run_until(const std::function<bool()>& condition, base::Duration limit = seconds(20)) {
-    for (const base::MonotonicTime end = clock.now() + limit; clock.now() < end;) {
-      do {
-        for (const auto& member : members) {
-          if (member == nullptr) continue;
-          member->log().step();
-          member->step_store();
-        }
-      } while (network.deliver());
-      if (condition()) return true;
-      clock.advance(milliseconds(50));
-    }
-    return false;
-  }
-  int leader() {
-    for (int i = 0; i < 3; ++i) {
-      if (members[i] != nullptr && members[i]->log().raft().role() == core::Role::kLeader) return i;
-    }
-    return -1;
-  }
-  bool put(const std::string& key, const std::string& value) {
-    if (!run_until([&] { return leader() >= 0; })) return false;
-    Awaited<model::Reply> reply;
-    members[leader()]->store().propose(put_command(key, value), reply.done());
-    return run_until([&] { return reply.ready(); }) && reply.get().error == Error::kNone;
-  }
-  // A client finds the damage.
-  void damage_running(int i) {
-    damage(disks[i], "first");
-    EXPECT_EQ(members[i]->range("bad").error, Error::kValueUnreadable);
-  }
-  bool repaired(int i) {
-    return members[i]->metric("keelson_database_repairs_total") > 0 &&
-           members[i]->store().status().fresh;
-  }
-  void expect_healthy() {
-    EXPECT_TRUE(put("after", "the repair"));
-    run_for(seconds(2));
-    const model::Reply all = members[leader()]->range("a", "z");
-    for (const auto& member : members) {
-      EXPECT_EQ(member->fatal(), "");
-      EXPECT_EQ(member->range("a", "z").error, Error::kNone);
-      EXPECT_TRUE(member->range("a", "z").body == all.body);
-      EXPECT_TRUE(member->store().status().alarms.empty());
-      EXPECT_TRUE(member->store().status().errors.empty());
-    }
-  }
-  void leave_room(int i, uint64_t bytes) {
-    uint64_t free = 0;
-    EXPECT_OK(disks[i].free_bytes("/", free).status());
-    disks[i].set_capacity(UINT64_MAX - free + bytes);
-  }
-
-  tests::ManualClock clock;
-  tests::LocalNetwork network;
-  std::array<tests::SimDisk, 3> disks;
-  std::array<std::unique_ptr<NativeMember>, 3> members;
-};
 
 TEST(Repair, ALeaderStepsDownAndRepairsItself) {
   Trio trio;
@@ -217,6 +128,8 @@ TEST(Repair, AtTheStartWhateverIsLeftOfTheFile) {
 
 TEST(Repair, AStartWithoutAHealthyPeerChangesNothing) {
   Trio trio;
+  ASSERT_TRUE(trio.put("begins a segment", "v"));  // so the WAL cannot replace the file
+  trio.run_for(seconds(35));
   for (auto& member : trio.members) member.reset();
   damage(trio.disks[0], "first");
   const std::string before = trio.disks[0].contents(NativeMember::kDatabase);
@@ -270,23 +183,6 @@ TEST(Repair, SurvivesAPowerLossAtAnyDiskOperation) {
       EXPECT_GT(operation, 8u);
     }
   }
-}
-
-TEST(QuorumSpace, OnlyDisksThatTheQuorumNeedsRaiseTheAlarm) {
-  Trio trio;
-  const int leader = trio.leader();
-  trio.leave_room((leader + 1) % 3, 0);
-  trio.run_for(seconds(2));
-  EXPECT_TRUE(trio.put("one", "disk is full"));
-  trio.leave_room(leader, 0);
-  trio.run_for(seconds(2));
-  EXPECT_FALSE(trio.put("two", "disks are full"));
-  const std::vector<model::AlarmMember> alarms = trio.members[leader]->store().status().alarms;
-  ASSERT_FALSE(alarms.empty());
-  EXPECT_EQ(alarms.front().type, model::AlarmType::kNoSpace);
-  trio.disks[leader].set_capacity(UINT64_MAX);
-  trio.run_for(seconds(3));
-  EXPECT_TRUE(trio.put("one", "disk is still full"));
 }
 
 }  // namespace

@@ -184,6 +184,23 @@ TEST_F(SnapshotTest, ItEndsBeforeMemoryIsFull) {
   EXPECT_EQ(receiver_->error(), Error::kSnapshotInTheWay);
 }
 
+TEST_F(SnapshotTest, ItEndsBeforeTheQuotaIsFullAndOnlyThen) {
+  StoreOptions options = giving(10 << 20);
+  options.quota_bytes = 10'000'000;
+  Harness harness(log_, options);
+  harness.start();
+  harness.store().snapshot(receiver_);
+  receiver_->allow(1);
+  receiver_->settle();
+  const Revision last = harness.fill(85, std::string(100'000, 'v'));
+  EXPECT_EQ(harness.propose(command_of(model::CompactionRequest{last, false})).get().error,
+            Error::kNone);
+  receiver_->await_check();
+  EXPECT_FALSE(receiver_->ended());
+  harness.fill(10, std::string(100'000, 'v'));
+  EXPECT_EQ(receiver_->error(), Error::kSnapshotHoldsSpace);
+}
+
 // A client may read for hours, and others ask for nothing but that the rows are gone for them.
 TEST_F(SnapshotTest, APhysicalCompactionDoesNotWaitForIt) {
   Harness harness(log_, giving(10 << 20));

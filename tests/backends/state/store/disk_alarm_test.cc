@@ -1,0 +1,94 @@
+// When the disks of a cluster raise NOSPACE, and when it ends without a command.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <vector>
+
+#include "tests/backends/state/store/trio.h"
+
+namespace keelson::store {
+namespace {
+
+using model::Error;
+using std::chrono::seconds;
+
+TEST(QuorumSpace, OnlyDisksThatTheQuorumNeedsRaiseTheAlarm) {
+  Trio trio;
+  const int leader = trio.leader();
+  trio.leave_room((leader + 1) % 3, 0);
+  trio.run_for(seconds(2));
+  EXPECT_TRUE(trio.put("one", "disk is full"));
+  trio.leave_room(leader, 0);
+  trio.run_for(seconds(2));
+  EXPECT_FALSE(trio.put("two", "disks are full"));
+  const std::vector<model::AlarmMember> alarms = trio.members[leader]->store().status().alarms;
+  ASSERT_FALSE(alarms.empty());
+  EXPECT_EQ(alarms.front().type, model::AlarmType::kNoSpace);
+  trio.disks[leader].set_capacity(UINT64_MAX);
+  trio.run_for(seconds(3));
+  EXPECT_TRUE(trio.put("one", "disk is still full"));
+}
+
+void raise_alarm(Trio& trio, MemberId of) {
+  Awaited<model::Reply> reply;
+  trio.members[trio.leader()]->store().propose(
+      command_of(
+          model::AlarmRequest{model::AlarmAction::kActivate, of, model::AlarmType::kNoSpace}),
+      reply.done());
+  ASSERT_TRUE(trio.run_until([&] { return reply.ready(); }));
+}
+
+TEST(DiskAlarm, EndsAtAStartWithRoomAndOnlyThen) {
+  Trio trio(1, {.alone = true});
+  trio.leave_room(0, 1000);
+  trio.run_for(seconds(1));
+  ASSERT_FALSE(trio.put("key", "value"));
+  ASSERT_OK(trio.start(0));
+  trio.disks[0].set_capacity(0);
+  trio.run_for(seconds(30));
+  EXPECT_EQ(trio.members[0]->store().status().alarms.size(), 1u);
+  trio.members[0].reset();
+  trio.disks[0].set_capacity(UINT64_MAX);
+  ASSERT_OK(trio.start(0));
+  trio.expect_healthy();
+}
+
+TEST(DiskAlarm, ThatOfAStoppedMemberEndsAfterTenSeconds) {
+  Trio trio;
+  const int stopped = (trio.leader() + 1) % 3;
+  raise_alarm(trio, trio.members[stopped]->log().identity().member);
+  trio.run_for(seconds(30));
+  EXPECT_FALSE(trio.put("key", "value")) << "the member runs, and answers for its own alarm";
+  trio.members[stopped].reset();
+  trio.run_for(seconds(9));
+  EXPECT_FALSE(trio.put("key", "value")) << "it may only be restarting";
+  trio.run_for(seconds(5));
+  EXPECT_TRUE(trio.put("key", "value"));
+}
+
+TEST(DiskAlarm, ThatOfAStoppedMemberStaysWhileTheQuorumLacksRoom) {
+  Trio trio;
+  const int leader = trio.leader(), stopped = (leader + 1) % 3, full = (leader + 2) % 3;
+  raise_alarm(trio, trio.members[stopped]->log().identity().member);
+  trio.members[stopped].reset();
+  trio.disks[full].set_capacity(0);
+  trio.run_for(seconds(30));
+  EXPECT_FALSE(trio.members[leader]->store().status().alarms.empty());
+  EXPECT_FALSE(trio.put("key", "value"));
+  trio.disks[full].set_capacity(UINT64_MAX);
+  trio.run_for(seconds(3));
+  EXPECT_TRUE(trio.put("key", "value"));
+}
+
+TEST(DiskAlarm, OneThatNamesNoMemberOutlastsRestarts) {
+  Trio trio;
+  raise_alarm(trio, MemberId());
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_OK(trio.start(i));
+    trio.run_for(seconds(15));
+  }
+  EXPECT_FALSE(trio.put("key", "value"));
+}
+
+}  // namespace
+}  // namespace keelson::store
