@@ -24,6 +24,7 @@ class MysqlSession final : public sql::Session {
   absl::Status begin(sql::Isolation isolation) override;
   absl::Status commit() override;
   void rollback() override;
+  bool in_transaction() const override { return open_; }
   absl::StatusOr<sql::Position> append(const sql::Append& batch) override;
   absl::Status insert_rows(std::string_view table, std::span<const std::string_view> columns,
                            sql::NextRowFn next) override;

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/sql/crypt/key_status.h"
 #include "backends/sql/tables/bucket_rows.h"
@@ -33,6 +34,7 @@ absl::Status check_fence(Session& session, std::string_view fence) {
 }
 
 absl::Status check_keyring(Session& session, const crypt::Keys& keys) {
+  KEELSON_CHECK(session.in_transaction(), "the keyring cannot change meanwhile");
   KEELSON_RETURN_IF_ERROR(check_fence(session, fence_of(keys)));
   if (keys.keyring().epoch > 0 || !keys.encrypts()) return absl::OkStatus();
   bool equal = false;
@@ -46,6 +48,7 @@ absl::Status check_keyring(Session& session, const crypt::Keys& keys) {
 }
 
 absl::Status update_fence(Session& session, const crypt::Keyring& keyring) {
+  KEELSON_CHECK(session.in_transaction(), "the fence changes with its keyring");
   const std::string mark = crypt::digest_rules(keyring.rules, keyring.epoch);
   if (absl::Status status = check_fence(session, mark); status.code() != kStaleKeyring)
     return status;
@@ -54,6 +57,7 @@ absl::Status update_fence(Session& session, const crypt::Keyring& keyring) {
 }
 
 absl::Status fence_legacy_instances(Session& session) {
+  KEELSON_CHECK(session.in_transaction(), "no instance registers meanwhile");
   KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> instances, read_instances(session));
   for (const InstanceRow& instance : instances) {
     if (!decode_key_status(instance.key_status).keys.legacy) continue;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
+#include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/sql/crypt/keyring_fence.h"
 #include "backends/sql/tables/instance_table.h"
@@ -53,6 +54,7 @@ absl::Status count_log(Session& session, const crypt::Keys& keys, int64_t after,
 }  // namespace
 
 absl::Status put_keyring(Session& session, const Keyring& keyring, bool shared) {
+  KEELSON_CHECK(session.in_transaction(), "the keyring changes with its fence");
   KEELSON_RETURN_IF_ERROR(add_encryption_schema(session));
   KEELSON_RETURN_IF_ERROR(session.erase_securely());
   KEELSON_RETURN_IF_ERROR(set_schema_version(session, kEncryptedVersion));

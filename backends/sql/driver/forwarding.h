@@ -22,6 +22,7 @@ class ForwardingSession : public Session {
   absl::Status begin(Isolation isolation) override { return inner_->begin(isolation); }
   absl::Status commit() override { return inner_->commit(); }
   void rollback() override { inner_->rollback(); }
+  bool in_transaction() const override { return inner_->in_transaction(); }
   absl::StatusOr<Position> append(const Append& batch) override { return inner_->append(batch); }
   absl::Status insert_rows(std::string_view table, std::span<const std::string_view> columns,
                            NextRowFn next) override {

@@ -128,6 +128,8 @@ class Session {
   virtual absl::Status commit() = 0;
   // Does nothing outside a transaction.
   virtual void rollback() = 0;
+  // From begin() until commit() or rollback(), also if the connection is lost meanwhile.
+  virtual bool in_transaction() const = 0;
 
   // Advances log_head under its row lock and inserts the batch, in the open transaction or in one
   // that holds no lock while this process could pause. Returns the position after the batch.

@@ -77,6 +77,7 @@ void LogWriter::reject(const absl::Status& status) {
 }
 
 absl::Status LogWriter::resolve(Session& session) {
+  KEELSON_CHECK(deps_.in_flight.batch, "a batch is in flight");
   Batch& batch = *deps_.in_flight.batch;
   bool found = false;
   const absl::Status looked = session.transaction([&]() -> absl::Status {

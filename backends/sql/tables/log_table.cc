@@ -2,6 +2,7 @@
 
 #include <limits>
 
+#include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/sql/tables/transaction_chain.h"
 
@@ -41,6 +42,7 @@ absl::StatusOr<Head> read_head(Session& session, const Position& reached) {
 }
 
 absl::Status lock_head(Session& session) {
+  KEELSON_CHECK(session.in_transaction(), "the lock belongs to a transaction");
   return session.execute("UPDATE {s}log_head SET seq = seq");
 }
 
@@ -92,6 +94,7 @@ absl::StatusOr<bool> has_batch(Session& session, const BatchId& id) {
 }
 
 absl::Status record_applied_batches(Session& session, int64_t from, int64_t to) {
+  KEELSON_CHECK(session.in_transaction(), "it is part of a checkpoint");
   std::vector<BatchId> newest;
   KEELSON_RETURN_IF_ERROR(session.execute(
       "SELECT instance, max(counter) FROM {s}log WHERE seq > $1 AND seq <= $2 GROUP BY instance",
@@ -103,6 +106,7 @@ absl::Status record_applied_batches(Session& session, int64_t from, int64_t to) 
 }
 
 absl::Status fence_instance(Session& session, int64_t instance) {
+  KEELSON_CHECK(session.in_transaction(), "appends are blocked meanwhile");
   return raise_applied_counter(session, {instance, kFenced});
 }
 
@@ -114,6 +118,7 @@ absl::StatusOr<int64_t> first_batch_within(Session& session, int64_t bytes, int6
 }
 
 absl::Status truncate_log(Session& session, int64_t seq, int64_t max_bytes) {
+  KEELSON_CHECK(!session.in_transaction(), "each part is committed by itself");
   constexpr std::string_view kSizes =
       "SELECT seq, length(commands) FROM {s}log WHERE seq > $1 AND seq <= $2 ORDER BY seq "
       "LIMIT 20000";

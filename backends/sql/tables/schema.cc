@@ -3,6 +3,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "api/base/check.h"
 #include "api/base/status.h"
 
 namespace keelson::sql {
@@ -188,6 +189,7 @@ absl::StatusOr<ClusterId> read_cluster_id(Session& session) {
 }
 
 absl::Status add_encryption_schema(Session& session) {
+  KEELSON_CHECK(session.in_transaction(), "the schema is locked");
   KEELSON_ASSIGN_OR_RETURN(const bool exists, session.has_table(kSeeds.name));
   if (exists) return absl::OkStatus();
   KEELSON_RETURN_IF_ERROR(session.execute("ALTER TABLE {s}kv ADD COLUMN seed {bigint}"));
@@ -195,6 +197,7 @@ absl::Status add_encryption_schema(Session& session) {
 }
 
 absl::Status drop_tables(Session& session) {
+  KEELSON_CHECK(session.in_transaction(), "the schema is locked");
   // Until the first rows are gone, a crash leaves tables that prepare_schema() can complete.
   for (const char* table : {"schema_version", "checkpoint", "identity", "log_head"})
     KEELSON_RETURN_IF_ERROR(session.execute(absl::StrCat("DELETE FROM {s}", table)));

@@ -55,6 +55,7 @@ absl::StatusOr<ServerRecord> read_server_record(Session& session) {
 }
 
 absl::Status write_server_record(Session& session, const ServerRecord& record) {
+  KEELSON_CHECK(session.in_transaction(), "the head of the log is locked");
   const nlohmann::json json = record;
   return put_row(session, kRecordBucket, kRecordKey, json.dump(-1, ' ', true));
 }
@@ -74,6 +75,7 @@ bool supports_bump(const InstanceRow& instance) {
 }
 
 absl::Status append_bump(Session& session, int64_t amount, ServerRecord& record) {
+  KEELSON_CHECK(session.in_transaction(), "the bump and its record are atomic");
   KEELSON_CHECK(amount > 0, "a bump raises the revision");
   model::Command command;
   command.body = model::RevisionBumpRequest{amount};

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/sql/tables/bucket_rows.h"
 
@@ -19,7 +20,9 @@ absl::Status call(const std::function<absl::Status()>& hook) {
 }  // namespace
 
 TransactionChain::TransactionChain(Session& session, Options options)
-    : session_(session), options_(std::move(options)) {}
+    : session_(session), options_(std::move(options)) {
+  KEELSON_CHECK(session.in_transaction(), "a chain begins with the lock held");
+}
 
 absl::Status TransactionChain::reserve(int64_t bytes) {
   if (bytes_ == 0 || fits(bytes)) {
