@@ -68,7 +68,7 @@ void Faults::die(Machine& machine, End how) {
 }
 
 void Faults::strike_machine(Machine& machine) {
-  switch (random_.below(12)) {
+  switch (random_.below(13)) {
     case 0:
       return die(machine, End::kPower);
     case 1:
@@ -97,6 +97,11 @@ void Faults::strike_machine(Machine& machine) {
       world_.trace.note("damage", {machine.number()});
       return machine.arrive(
           [&machine] { machine.log().storage().report_damage(*machine.log().storage().values()); });
+    case 11:  // it starts from another copy, and may lose power again meanwhile
+      die(machine, End::kPower);
+      machine.damage_database(random_);
+      machine.disk_may_fail = random_.chance(50);
+      return machine.disk.die_after(machine.disk_may_fail ? random_.between(1, 40) : 0);
     default:
       machine.clock.jump_wall(std::chrono::seconds(random_.between(0, 7200)) -
                               std::chrono::hours(1));

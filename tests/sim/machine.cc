@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "api/base/status.h"
 #include "tests/sim/lease_forwarding.h"
 
@@ -170,12 +171,15 @@ bool Machine::start() {
   common_.trace.note("start", {number_, static_cast<int64_t>(error.size())}, error);
   if (!status.ok() || !dead_.empty()) {
     const bool needs_space = disk_full_ && (error + dead_).ends_with("No space left on device");
-    if (!needs_space && !may_die(error + dead_)) {
-      common_.trace.crash("member cannot start: " + error + dead_);
-    }
+    const bool explained = needs_space || may_die(error + dead_);
+    const std::string why = error + dead_;
     end(End::kPower);
+    if (explained) return false;
+    if (absl::StrContains(why, "no other copy is whole") && undo_damage()) return start();
+    common_.trace.crash("member cannot start: " + why);
     return false;
   }
+  intact_database_.clear();
   id_ = process_->log->identity().member;
   cluster_id_ = process_->log->identity().cluster;
   common_.truth.recovered(process_->store->store());

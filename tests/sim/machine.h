@@ -70,6 +70,9 @@ class Machine {
   // A bit of its write-ahead log changes on the disk. Then the process may refuse to start, or end,
   // and say why; but it may not serve what it finds. REQUIRES: !up().
   void rot(tests::SeededRandom& choice);
+  // Its database file loses a page, goes back to an earlier copy or disappears. The process must
+  // start with all that it has promised, or refuse; then the file is put back. REQUIRES: !up().
+  void damage_database(tests::SeededRandom& choice);
   // While the disk is full no file grows.
   void set_disk_full(bool full);
   using Files = std::map<std::string, std::string>;  // contents by path
@@ -110,6 +113,7 @@ class Machine {
   void wake(base::Duration time);
   bool may_die(const std::string& why);
   bool passes_bootstrap_check();
+  bool undo_damage();
 
   Common& common_;
   const int number_;
@@ -123,7 +127,9 @@ class Machine {
   uint64_t life_ = 0;
   base::Duration paused_until_{0};
   std::optional<base::Duration> wakes_;
-  std::string dead_;  // why the process has to end
+  std::string dead_;              // why the process has to end
+  std::string intact_database_;   // from damage_database() until a start succeeds
+  std::string earlier_database_;  // as of the last damage_database()
   bool ending_ = false;
   bool rotten_ = false, lost_ = false, disk_full_ = false;
   std::unique_ptr<Process> process_;
