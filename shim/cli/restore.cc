@@ -167,7 +167,7 @@ absl::Status restore_keys(const FlagValues& values, const RestoreFlags& flags,
   KEELSON_ASSIGN_OR_RETURN(const auto server, client::dial_to(target)(kRequestTimeout));
   KEELSON_ASSIGN_OR_RETURN(const auto extra, prepare(*state, keys, *flags.keys, *server, point));
   KeyReport report(wants_json(values), *flags.keys);
-  KEELSON_RETURN_IF_ERROR(backup::restore_keys(*state, keys, extra, *flags.keys, *server,
+  KEELSON_RETURN_IF_ERROR(backup::restore_keys(*state, {keys, extra}, *flags.keys, *server,
                                                std::bind_front(&KeyReport::add, &report)));
   return report.finish(point);
 }

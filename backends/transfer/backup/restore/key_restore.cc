@@ -172,17 +172,17 @@ absl::StatusOr<std::vector<ExtraKey>> find_extra_keys(const std::vector<std::str
   return out;
 }
 
-absl::Status restore_keys(const migrate::State& state, const std::vector<std::string>& keys,
-                          std::span<const ExtraKey> extra, const KeyOptions& options,
-                          model::Channel& server,
+absl::Status restore_keys(const migrate::State& state, KeyChanges changes,
+                          const KeyOptions& options, model::Channel& server,
                           absl::FunctionRef<void(std::string_view, KeyOutcome)> report) {
+  std::span<const ExtraKey> extra = changes.extra;
   const auto delete_next = [&]() -> absl::Status {
     KEELSON_ASSIGN_OR_RETURN(const KeyOutcome outcome, delete_key(extra.front(), options, server));
     report(extra.front().key, outcome);
     extra = extra.subspan(1);
     return absl::OkStatus();
   };
-  for (const std::string& key : keys) {
+  for (const std::string& key : changes.keys) {
     absl::StatusOr<KeyOutcome> outcome = restore_key(state, key, options, server);
     while (prefix_is_full(outcome.status()) && !extra.empty()) {
       KEELSON_RETURN_IF_ERROR(delete_next());

@@ -51,12 +51,16 @@ absl::StatusOr<std::vector<ExtraKey>> find_extra_keys(const std::vector<std::str
                                                       const KeyOptions& options,
                                                       model::Channel& server);
 
+struct KeyChanges {
+  std::span<const std::string> keys;
+  std::span<const ExtraKey> extra;
+};
+
 // Writes each of `keys` in a revision of its own, as Kubernetes expects, and then deletes `extra`,
 // so a restore that stops halfway has removed nothing. Only a full prefix quota makes it delete
 // earlier, and no more than the next write needs. REQUIRES: `state` has the keys.
-absl::Status restore_keys(const migrate::State& state, const std::vector<std::string>& keys,
-                          std::span<const ExtraKey> extra, const KeyOptions& options,
-                          model::Channel& server,
+absl::Status restore_keys(const migrate::State& state, KeyChanges changes,
+                          const KeyOptions& options, model::Channel& server,
                           absl::FunctionRef<void(std::string_view key, KeyOutcome)> report);
 
 }  // namespace keelson::backup
