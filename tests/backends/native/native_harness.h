@@ -117,9 +117,7 @@ class HistoryListener : public backends::LogListener {
       return true;
     });
     installed_ = source.index().value();
-    if (source.verify().ok()) return;
-    history_.clear();
-    roster_ = {};
+    if (!source.verify().ok()) history_.clear(), roster_ = {};
   }
   absl::Status refusal() override { return refuses; }
   std::unique_ptr<backends::CheckpointSource> checkpoint() override {

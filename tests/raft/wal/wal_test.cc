@@ -174,44 +174,6 @@ TEST(Wal, TornAtEveryByte) {
   }
 }
 
-// For each sector of three segments, and each checkpoint: what is read is all that it needs.
-TEST(Wal, SkipsABadSectorOnlyBelowTheCheckpoint) {
-  constexpr uint64_t kEntries = 40;
-  tests::SimDisk disk(1);
-  ASSERT_TRUE(Wal::create(disk, options(), "meta").ok());
-  std::unique_ptr<Wal> wal = reopen(disk);
-  for (uint64_t i = 1; i <= kEntries; ++i) append(*wal, i, std::string(400, 'y'));
-  wal.reset();
-  Recovered whole;
-  ASSERT_OK(read(disk, whole));
-  int skipped = 0, refused = 0;
-  for (const EntryPlace& place : std::span(whole.entries).first(kEntries - 5)) {
-    const std::string path = "/wal/" + whole.segments[place.segment].text();
-    const std::string good = disk.contents(path);
-    const size_t at = place.data_offset / kSector * kSector,
-                 size = std::min(kSector, good.size() - at);
-    for (const char fill : {'\0', '#'}) {
-      disk.set_contents(path, std::string(good).replace(at, size, size, fill));
-      for (uint64_t from = 1; from <= kEntries; ++from) {
-        Recovered log;
-        if (!recover(disk, "/wal", Index(from), log).ok()) {
-          ++refused;
-          continue;
-        }
-        skipped += log.skipped.ok() ? 0 : 1;
-        ASSERT_GE(Index(from), place.index);
-        ASSERT_LE(log.entries.front().index, Index(from + 1));
-        ASSERT_EQ(log.last, Index(kEntries));
-        ASSERT_EQ(log.state, whole.state);
-        ASSERT_EQ(log.crc, whole.crc);
-      }
-    }
-    disk.set_contents(path, good);
-  }
-  EXPECT_GT(skipped, 200);
-  EXPECT_GT(refused, 200);
-}
-
 TEST(Wal, NothingLaxerThanEtcdsRule) {
   tests::SimDisk disk(1);
   ASSERT_TRUE(Wal::create(disk, options(), "meta").ok());

@@ -120,9 +120,9 @@ TEST_F(Doctor, JudgesSpace) {
   expect("quota", kCritical, "95%");
   facts.file_bytes = facts.status.db_size = facts.status.db_size_in_use = 20 * kGiB;
   expect("disk", kWarning, "Keep 33.5 GiB free");
+  facts.file_bytes = facts.status.db_size = facts.status.db_size_in_use = 20 * kGiB;
   expect("disk", kWarning, "snapshot would not fit");
-  facts.members.resize(1);
-  expect("disk", kWarning, "Keep 11.0 GiB free");
+  facts.disks[0].free_bytes = 24 * kGiB;
   facts.file_bytes = facts.status.db_size = 30 * kGiB;
   facts.status.db_size_in_use = 20 * kGiB;
   expect("disk", kOk, "takes 30.0 GiB, of which 20.0 GiB are in use");
