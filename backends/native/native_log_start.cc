@@ -85,14 +85,14 @@ void NativeLog::make_checkpointer(const Started& started) {
   const auto fatal = [this](std::string why) {
     inbox_.run([this, why = std::move(why)] { on_fatal_error(why); });
   };
+  wal::Wal& files = storage_->files();
   database_writer_ = std::make_unique<DatabaseWriter>(
       DatabaseWriterParts{options_, parts_, metrics_, directory_, encryption_, *listener_, disk_,
-                          fatal},
+                          files, fatal},
       database_, started.checkpoint_index, started.checkpoint_bytes);
   disk_.add_written(started.unsaved_bytes, started.raft.entries.empty()
                                                ? started.raft.applied
                                                : started.raft.entries.back().index);
-  wal::Wal& files = storage_->files();
   checkpointer_ = std::make_unique<Checkpointer>(
       CheckpointParts{options_, parts_, directory_, *database_writer_, disk_, files, *this},
       ReencryptionParts{

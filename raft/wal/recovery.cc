@@ -92,6 +92,7 @@ class Scanner {
       if (result == FrameResult::kRecord && check_sum(record)) {
         const absl::Status status = take(record, position, bytes);
         if (!status.ok()) return at(name, offset, status);
+        if (out_.last >= from_) out_.earlier_crcs.push_back(out_.crc);
         offset += size;
         continue;
       }

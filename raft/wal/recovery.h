@@ -42,6 +42,7 @@ struct Recovered {
   std::vector<EntryPlace> entries;        // consecutive; what was overwritten is gone
   Index last;                             // the next entry comes behind this one
   uint32_t crc = 0;                       // the running checksum at the end
+  std::vector<uint32_t> earlier_crcs;     // the same at each record from entry `from` on
   uint64_t end = 0;                       // offset of the end in the last segment
   bool torn = false;                      // what lies behind the end has to go
   absl::Status skipped;                   // the first corruption that was skipped

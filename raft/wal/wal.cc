@@ -211,7 +211,7 @@ IoError Wal::open(base::FileSystem& files, const WalOptions& options, const Reco
   if (IoError error = files.sync_dir(options.dir); !error.ok()) return error;
   wal->metadata_ = recovered.metadata;
   wal->state_ = recovered.state;
-  wal->crc_ = recovered.crc;
+  wal->synced_crc_ = wal->crc_ = recovered.crc;
   wal->offset_ = recovered.end;
   wal->reserved_ = size;
   wal->last_index_ = recovered.last;
@@ -286,6 +286,7 @@ IoError Wal::sync() {
   if (!options_.unsafe_no_fsync) {
     if (IoError error = held_.back().file->sync_data(); !error.ok()) return error;
   }
+  synced_crc_ = crc_;
   return offset_ >= std::max(cut_at_, segment_bytes()) ? cut() : IoError{};
 }
 

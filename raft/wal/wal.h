@@ -107,6 +107,8 @@ class Wal {
   void set_tight(bool tight) { tight_.store(tight, std::memory_order_relaxed); }
   // The first entry that any segment in the directory may hold. Any thread.
   Index oldest() const { return Index(oldest_); }
+  // The running checksum at the last record that is synced. Any thread.
+  uint32_t synced_crc() const { return synced_crc_; }
 
   uint64_t bytes_written() const { return bytes_written_; }
 
@@ -136,6 +138,7 @@ class Wal {
   uint64_t making_bytes_ = 0, zeroed_ = 0;  // its size, and how much of that is filled
   int spare_count_ = 0;
   std::atomic<uint64_t> oldest_{0};
+  std::atomic<uint32_t> synced_crc_{0};
   std::atomic<bool> tight_{false};
   std::mutex side_mutex_;              // guards what follows, shared with the other thread
   std::unique_ptr<base::File> spare_;  // at spare_path_

@@ -87,7 +87,7 @@ IoError CheckpointTransaction::add_small_buckets() {
   return error;
 }
 
-StepResult CheckpointTransaction::step(uint64_t max_bytes) {
+StepResult CheckpointTransaction::step(uint64_t max_bytes, uint32_t log_crc) {
   IoError error = transaction_ ? IoError{} : begin();
   if (!error.ok()) return abort(StepResult::of(error));
   bool more = false;
@@ -101,6 +101,7 @@ StepResult CheckpointTransaction::step(uint64_t max_bytes) {
     transaction_->end_bucket();
     error = add_small_buckets();
   }
+  transaction_->set_stamp({source_.index().value(), log_crc});
   error = file_.commit(*transaction_, out_, txid_of(source_), std::move(error));
   if (!error.ok()) return abort(StepResult::of(error));
   note_contents();

@@ -22,8 +22,8 @@ class CheckpointTransaction {
 
   // Writes whole revisions of about `max_bytes`. After kDone the state is durable. After a failure
   // or kNeedsRewrite the file has its earlier state, unless a sync has failed.
-  // REQUIRES: all earlier steps gave kMore.
-  StepResult step(uint64_t max_bytes);
+  // `log_crc` is as in bbolt::Stamp. REQUIRES: all earlier steps gave kMore.
+  StepResult step(uint64_t max_bytes, uint32_t log_crc);
 
  private:
   base::IoError begin();

@@ -221,6 +221,7 @@ StepResult Checkpointer::reclaim(Task task) {
     KEELSON_LOG(parts_.system.logger, kWarn, "failed to reclaim space in the database file",
                 {"error", base::error_text(result.error)});
   }
+  if (result.outcome == Outcome::kNoRoom) take_room_from_wal();
   return result;
 }
 
@@ -248,7 +249,10 @@ void Checkpointer::on_failed(const StepResult& result, bool needed) {
               {"error", base::error_text(result.error)});
   if (!needed) return;
   parts_.database.set_failing(true);
-  if (result.outcome != Outcome::kNoRoom) return;
+  if (result.outcome == Outcome::kNoRoom) take_room_from_wal();
+}
+
+void Checkpointer::take_room_from_wal() {
   measure_disk();
   segments_.drop_spare(parts_.disk.wal_bytes());
   parts_.listener.on_no_room();

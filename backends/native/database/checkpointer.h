@@ -98,6 +98,7 @@ class Checkpointer {
   StepResult reclaim(Task task);
   void on_saved(base::MonotonicTime started, wal::SnapshotRecord* record);
   void on_failed(const StepResult& result, bool needed);
+  void take_room_from_wal();
   void take_defragmentations();
   void end_defragmentations(const StepResult& result);
 

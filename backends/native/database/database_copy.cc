@@ -21,9 +21,9 @@ DatabaseCopy::DatabaseCopy(std::unique_ptr<DatabaseFile> file, Source pinned,
   transaction_.emplace(*file_, *pinned_, keys_, paced_);
 }
 
-StepResult DatabaseCopy::step(uint64_t max_bytes) {
+StepResult DatabaseCopy::step(uint64_t max_bytes, uint32_t log_crc) {
   KEELSON_CHECK(!between_rounds(), "a round has begun");
-  StepResult result = transaction_->step(last_round_ ? UINT64_MAX : max_bytes);
+  StepResult result = transaction_->step(last_round_ ? UINT64_MAX : max_bytes, log_crc);
   KEELSON_CHECK(result.outcome != Outcome::kNeedsRewrite, "no pinned row is removed");
   if (!result.done()) return result;
   transaction_.reset();

@@ -23,7 +23,7 @@ class DatabaseCopy {
   // Writes about `max_bytes`. kDone: the round is over, and the file durably has source(). Once
   // little is missing, a round takes one step, so that the old file cannot get ahead again.
   // REQUIRES: !between_rounds().
-  StepResult step(uint64_t max_bytes);
+  StepResult step(uint64_t max_bytes, uint32_t log_crc);
   bool between_rounds() const { return !transaction_.has_value(); }
   // Begins a round. REQUIRES: between_rounds().
   void catch_up_with(Source newer);

@@ -21,6 +21,8 @@ struct FileContents {
   bbolt::FileState pages;
   Revision revision = -1;   // it lacks no row up to here, apart from compacted ones
   Revision compacted = -1;  // meta/scheduledCompactRev
+  // Set while the engine has later rows whose values the file lacks (without_compacted_values.h).
+  std::optional<Revision> loadable_through;
   // meta/finishedCompactRev, "" if there is none. The rows of later compactions may still be there.
   std::string finished_compaction;
   std::vector<crypt::SeedId> seeds;  // that its rows may be encrypted with
@@ -77,6 +79,7 @@ class DatabaseFile {
   // Makes the next checkpoint write all small buckets again, to the lowest free pages.
   void relocate_small_buckets();
   void set_finished_compaction(std::string row) { contents_->finished_compaction = std::move(row); }
+  void set_loadable_through(std::optional<Revision> last) { contents_->loadable_through = last; }
   // Overwrites the free pages, which may hold deleted values.
   base::IoError erase_free_pages(PacedFile& out);
   uint64_t size() const;  // in bytes

@@ -8,6 +8,7 @@
 #include "api/base/check.h"
 #include "api/base/seconds.h"
 #include "api/base/status.h"
+#include "backends/native/database/without_compacted_values.h"
 #include "backends/native/entries/log_members.h"
 #include "backends/native/entries/read_roster.h"
 #include "backends/native/replication/members_snapshot.h"
@@ -145,8 +146,28 @@ void DatabaseWriter::on_saved(const std::shared_ptr<Database>& database, Index i
   last_saved_ = database;
   saved_index_ = index.value();
   note_size(file);
-  database->values->set_stored(file.rows(), file.contents()->revision);
+  const FileContents& contents = *file.contents();
+  database->values->set_stored(file.rows(), contents.loadable_through.value_or(contents.revision));
+  database->values->allow_removal_through(contents.revision);
   if (file.take_disregarded_reader()) warn_of_torn_copies();
+}
+
+// Without room for all unsaved rows, deleting and compacting them must help.
+StepResult DatabaseWriter::write_transaction(DatabaseFile& file,
+                                             const backends::CheckpointSource& source,
+                                             std::shared_ptr<const crypt::Keys> keys,
+                                             PacedFile& out) {
+  const uint32_t log_crc = parts_.log.synced_crc();
+  const Revision saved = file.contents()->revision;
+  StepResult result = CheckpointTransaction(file, source, keys, out).step(UINT64_MAX, log_crc);
+  if (result.outcome != Outcome::kNoRoom || file.contents() == nullptr ||
+      source.compacted() <= saved) {
+    return result;
+  }
+  const WithoutCompactedValues smaller(source);
+  result = CheckpointTransaction(file, smaller, keys, out).step(UINT64_MAX, log_crc);
+  if (result.done() && !file.contents()->loadable_through) file.set_loadable_through(saved);
+  return result;
 }
 
 // It leaves no room to the WAL, whose segments only a checkpoint can free.
@@ -165,9 +186,9 @@ StepResult DatabaseWriter::append(wal::SnapshotRecord* record, std::function<boo
   PacedFile paced(file->rows()->file(), kSyncEvery, std::nullopt, &parts_.system.clock);
   paced.start_slowly(std::move(urgent));
   file->set_short_of_space(parts_.disk.state().short_of_space);
-  const StepResult result = changed
-                                ? CheckpointTransaction(*file, source, keys, paced).step(UINT64_MAX)
-                                : StepResult::of(file->confirm(source, paced));
+  if (file->contents()->loadable_through && !is_compacting(source)) file->set_loadable_through({});
+  const StepResult result = changed ? write_transaction(*file, source, keys, paced)
+                                    : StepResult::of(file->confirm(source, paced));
   cannot_grow_ = result.outcome == Outcome::kNoRoom;
   if (!result.done()) return check_failure(paced, result);
   {
@@ -217,7 +238,7 @@ StepResult DatabaseWriter::continue_rewrite(wal::SnapshotRecord& record) {
     if (next.database != rewrite_->database) return {Outcome::kPostponed};
     copy.catch_up_with(std::move(next.source));
   }
-  StepResult result = copy.step(parts_.options.file_slack_bytes / 6);
+  StepResult result = copy.step(parts_.options.file_slack_bytes / 6, parts_.log.synced_crc());
   if (!is_current(*rewrite_->database)) return {Outcome::kPostponed};
   if (!result.done()) return result;
   if (copy.source().index() < saved_index()) return {Outcome::kMore};

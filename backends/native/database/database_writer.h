@@ -32,6 +32,7 @@ struct DatabaseWriterParts {
   LogEncryption& encryption;
   backends::LogListener& listener;
   const DiskBudget& disk;
+  const wal::Wal& log;
   // A sync of the database file has failed, so the process must end.
   std::function<void(std::string)> fatal;
 };
@@ -106,6 +107,8 @@ class DatabaseWriter {
   void warn_of_torn_copies();
   base::IoError prepare_record(const backends::CheckpointSource& source,
                                wal::SnapshotRecord& record) const;
+  StepResult write_transaction(DatabaseFile& file, const backends::CheckpointSource& source,
+                               std::shared_ptr<const crypt::Keys> keys, PacedFile& out);
   StepResult begin_rewrite();
   StepResult continue_rewrite(wal::SnapshotRecord& record);
   StepResult install_copy(const wal::SnapshotRecord& record);

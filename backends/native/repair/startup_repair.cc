@@ -20,13 +20,13 @@ constexpr int kStartupAttempts = 15;
 constexpr base::Duration kFetchPollInterval = std::chrono::milliseconds(10);
 }  // namespace
 
-absl::Status StartupRepair::prepare(const std::optional<backends::Roster>& roster) {
+absl::Status StartupRepair::prepare(const std::optional<backends::Roster>& roster, Index saved) {
   // Older segments only widen the choice of states that the WAL can continue.
   absl::Status read = wal::recover(parts_.files, directory_.log(), held_.front().name.first, log_);
   if (!read.ok())
     read = wal::recover(parts_.files, directory_.log(), held_.back().name.first, log_);
-  const bool whole =
-      read.ok() && decode(log_.metadata, metadata_) && log_.state.commit <= log_.last;
+  const bool whole = read.ok() && decode(log_.metadata, metadata_) &&
+                     std::max(log_.state.commit, saved) <= log_.last;
   peers_ =
       known_peers(parts_.files, directory_, options_,
                   roster ? repair_sources(*roster, metadata_.member) : std::vector<PeerUrls>());

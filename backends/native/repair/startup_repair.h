@@ -26,8 +26,8 @@ class StartupRepair {
       : options_(options), parts_(parts), directory_(directory), held_(held) {}
 
   // Checks that the WAL is intact. NotFound: there is no peer to ask. `roster` is that of the
-  // database file, if that much can be read.
-  absl::Status prepare(const std::optional<backends::Roster>& roster);
+  // database file, if that much can be read, and `saved` an entry that the WAL once had.
+  absl::Status prepare(const std::optional<backends::Roster>& roster, Index saved);
   const Metadata& metadata() const { return metadata_; }  // REQUIRES: prepare()
   // Blocks until the file is replaced or the attempts are used up. REQUIRES: prepare().
   absl::Status run(StateFetch& fetch, node::Network& network);

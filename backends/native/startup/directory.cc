@@ -4,6 +4,8 @@
 #include <cerrno>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "api/base/bytes.h"
 #include "api/base/status.h"
 #include "backends/native/startup/unfinished.h"
@@ -96,7 +98,17 @@ absl::Status Directory::check_wal_location(bool has_wal) {
 absl::Status Directory::missing_wal_error() const {
   return absl::FailedPreconditionError(
       name() + " has a database file, but there is no write-ahead log in " + log_ +
-      ": set --wal-dir to the directory that contains the log");
+      ": set --wal-dir to the directory that contains the log. If the log is lost: " +
+      advice_without_wal());
+}
+
+std::string Directory::advice_without_wal() const {
+  return absl::StrCat(
+      "if the cluster has other members, replace this one. Otherwise go on from the database file "
+      "(see disk_failures.md): keelson migrate --skip-hash-check --from snapshot:",
+      database(), " --to native:NEW_DATA_DIR --name ", options_.name,
+      " --initial-advertise-peer-urls ", absl::StrJoin(options_.peer_urls, ","),
+      parts_.files.exists(keyring_file()) ? " --encryption-config FILE" : "");
 }
 
 absl::Status Directory::in_use_error() const {

@@ -32,6 +32,7 @@ class Directory {
   // etcd's name for a snapshot that was received from the leader but is not installed yet.
   std::string received(Index index) const;
   std::string peers_file() const { return member() + "/peers"; }
+  std::string advice_without_wal() const;  // for an operator whose WAL is damaged or lost
   std::string keyring_file() const { return member() + "/seeds.json"; }
   wal::WalOptions wal_options() const;
 

@@ -151,6 +151,12 @@ absl::Status Recovery::check_member(const backends::Roster& roster) const {
 
 // The WAL must contain every entry after the checkpoint. Here and below, an error of a check that
 // etcd has too begins with etcd's text, which recovery guides quote.
+// Index and term are no proof: almost any two histories begin with the same terms.
+bool Recovery::is_stamped_by_log() const {
+  const bbolt::Stamp stamp = checkpoint_->pages().layout().stamp;
+  return stamp.index == at_.value() && std::ranges::count(log_.earlier_crcs, stamp.log_crc) != 0;
+}
+
 absl::Status Recovery::check_start_of_wal(uint64_t max_replay_bytes) const {
   const std::vector<wal::EntryPlace>& entries = log_.entries;
   const Index first = entries.empty() ? log_.last.next() : entries.front().index;
@@ -160,6 +166,9 @@ absl::Status Recovery::check_start_of_wal(uint64_t max_replay_bytes) const {
     problem = "entries from index " + number(at_.next()) + " on are missing";
   } else if (at_ < log_.restored_at) {
     problem = "it lacks the snapshot that this directory was restored from";
+  } else if (at_ != Index() && at_ < last_record(log_.last) && !from_peer_ &&
+             !is_stamped_by_log()) {
+    problem = "nothing shows that the file came from this log";
   } else if (from_nothing && std::ranges::any_of(entries, &wal::EntryPlace::sealed) &&
              !parts_.files.exists(directory_.keyring_file())) {
     problem = "it is encrypted, and " + directory_.keyring_file() + " is missing";
@@ -173,8 +182,7 @@ absl::Status Recovery::check_start_of_wal(uint64_t max_replay_bytes) const {
     return absl::DataLossError("the write-ahead log begins after the database file: " + problem);
   return absl::DataLossError(
       "failed to find database snapshot file (snap: snapshot file doesn't exist): member/snap/db "
-      "is "
-      "missing or older (index " +
+      "is missing or older (index " +
       number(at_) + ") than the write-ahead log's snapshot record (index " + number(recorded) +
       "), and the log cannot make up for that: " + problem);
 }

@@ -38,6 +38,9 @@ class Recovery {
            const LogEncryption& encryption)
       : directory_(directory), options_(options), parts_(parts), encryption_(encryption) {}
 
+  // The database file has just come from a peer, so Raft's index and term prove its history.
+  void set_from_peer() { from_peer_ = true; }
+  bool from_peer() const { return from_peer_; }
   // A WAL that has to replace the whole database file may have up to `max_replay_bytes`.
   // REQUIRES: the directory is locked.
   absl::Status read(Base base = Base::kNewestCheckpoint, uint64_t max_replay_bytes = UINT64_MAX);
@@ -91,6 +94,7 @@ class Recovery {
   absl::Status check_identity();
   absl::Status check_member(const backends::Roster& roster) const;
   Index last_record(Index at_most) const;
+  bool is_stamped_by_log() const;
   absl::Status check_start_of_wal(uint64_t max_replay_bytes) const;
   absl::Status check_history(const backends::Roster& roster);
   absl::Status check_anonymous_writes() const;
@@ -104,6 +108,7 @@ class Recovery {
   const NativeParts& parts_;
   const LogEncryption& encryption_;
   Base base_ = Base::kNewestCheckpoint;
+  bool from_peer_ = false;
   Fault fault_ = Fault::kUnknown;
   Metadata metadata_;
   std::unique_ptr<CheckpointFile> checkpoint_;  // null where there is no database file

@@ -83,8 +83,8 @@ absl::StatusOr<Started> start_up(const StartupParts& parts) {
   out.unsaved_bytes = recovery->bytes_after_checkpoint();
   out.needs_checkpoint = !recovery->has_checkpoint() || recovery->rebuilds();
   out.needs_segment = !recovery->log().skipped.ok();
-  if (recovery->rebuilds()) {
-    parts.metrics.repairs.add();
+  if (recovery->rebuilds() || recovery->from_peer()) parts.metrics.repairs.add();
+  if (recovery->rebuilds() && !recovery->from_peer()) {
     KEELSON_LOG(
         parts.system.logger, kWarn,
         "recovered what the database file had lost from the write-ahead log; check the disk",

@@ -20,11 +20,13 @@ struct FileReport {
   bool intact = false;
   Index index;                             // 0 if that cannot be read
   std::optional<backends::Roster> roster;  // likewise
+  Index stamped;  // this member's WAL had that entry, if the file is its own
 };
 
 FileReport examine(const std::shared_ptr<base::File>& handle) {
   FileReport out;
   if (handle == nullptr) return out;
+  out.index = out.stamped = Index(bbolt::Reader::newest_stamp(*handle).index);
   const auto pages = bbolt::Reader::open(*handle);
   out.intact = pages.ok() && (*pages)->check().ok();
   const auto opened = CheckpointFile::open(handle);
@@ -68,6 +70,9 @@ class StateLoader {
   const std::shared_ptr<Database> empty_;
   std::unique_ptr<Recovery> recovery_;
   FileReport file_;
+  bool fetched_ = false;
+  // Without a checkpoint, all values stay in memory. A peer is then the safer way.
+  bool prefers_peer_ = !known_peers(parts_.system.files, parts_.directory, parts_.options).empty();
 };
 
 absl::Status StateLoader::run() {
@@ -82,11 +87,8 @@ absl::Status StateLoader::run() {
   }
   if (fault != Recovery::Fault::kWal) return error;
   return with_advice(
-      error,
-      absl::StrCat("if the cluster has other members, replace this one. Otherwise go on from "
-                   "the database file, which is intact up to entry ",
-                   file_.index.value(), ": keelson migrate --skip-hash-check --from snapshot:",
-                   parts_.directory.database(), " --to native:NEW_DATA_DIR"));
+      error, absl::StrCat("the database file is intact up to entry ", file_.index.value(), "; ",
+                          parts_.directory.advice_without_wal()));
 }
 
 absl::Status StateLoader::load_other_copy(const absl::Status& error) {
@@ -99,6 +101,10 @@ absl::Status StateLoader::load_other_copy(const absl::Status& error) {
   }
   const absl::Status fetched = fetch_from_peer();
   if (fetched.ok()) return load(Base::kNewestCheckpoint);
+  if (std::exchange(prefers_peer_, false) && !held_.empty()) {
+    status = load(Base::kNothing);
+    if (status.ok() || is_final()) return status;
+  }
   const std::string restore = "restore the newest backup or snapshot (see disk_failures.md)";
   if (absl::IsNotFound(fetched))
     return with_advice(error, "no other copy is whole and no peer is known, so " + restore);
@@ -113,17 +119,15 @@ absl::Status StateLoader::load(Base base) {
   parts_.members.clear();
   recovery_ = std::make_unique<Recovery>(parts_.directory, parts_.options, parts_.system,
                                          parts_.encryption);
+  if (fetched_) recovery_->set_from_peer();
   absl::Status status = read_and_deliver(base);
   return status.ok() ? status : recovery_->explain(std::move(status));
 }
 
 absl::Status StateLoader::read_and_deliver(Base base) {
   Recovery& recovery = *recovery_;
-  // Without a checkpoint, all values stay in memory. A peer is then the safer way.
-  const bool has_peers =
-      !known_peers(parts_.system.files, parts_.directory, parts_.options).empty();
   KEELSON_RETURN_IF_ERROR(
-      recovery.read(base, has_peers ? parts_.options.max_replay_bytes : UINT64_MAX));
+      recovery.read(base, prefers_peer_ ? parts_.options.max_replay_bytes : UINT64_MAX));
   if (base != Base::kNewestCheckpoint && recovery.log().last < file_.index)
     return absl::DataLossError("the write-ahead log ends before the damaged checkpoint");
   parts_.database = recovery.has_checkpoint() ? parts_.make_database() : empty_;
@@ -145,7 +149,7 @@ absl::Status StateLoader::fetch_from_peer() {
   recovery_.reset();  // the repair may need the space of the file
   parts_.database = empty_;
   StartupRepair repair(parts_.options, parts_.system, parts_.directory, held_);
-  KEELSON_RETURN_IF_ERROR(repair.prepare(file_.roster));
+  KEELSON_RETURN_IF_ERROR(repair.prepare(file_.roster, file_.stamped));
   KEELSON_LOG(parts_.system.logger, kWarn,
               "the database file is damaged; repairing it from a peer");
   KEELSON_RETURN_IF_ERROR(parts_.encryption.start_for_repair());
@@ -153,7 +157,7 @@ absl::Status StateLoader::fetch_from_peer() {
   if (network == nullptr) return absl::UnavailableError("the peer transport is not running");
   const absl::Status status = repair.run(parts_.fetch, *network);
   if (!status.ok()) return absl::UnavailableError(base::error_text(status));
-  parts_.metrics.repairs.add();
+  fetched_ = true;
   return absl::OkStatus();
 }
 }  // namespace

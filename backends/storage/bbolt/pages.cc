@@ -33,6 +33,8 @@ std::string meta_page(uint64_t txid, const Layout& layout, uint64_t id) {
   base::store_le64(at + 40, layout.pages);
   base::store_le64(at + 48, txid);
   base::store_le64(at + 56, base::fnv1a64({at, 56}));
+  base::store_le64(at + kMetaSize, layout.stamp.index);
+  base::store_le32(at + kMetaSize + 8, layout.stamp.log_crc);
   if (layout.sum) out.replace(kPageSize - kSumSize, kSumSize, sum_text(layout));
   return out;
 }

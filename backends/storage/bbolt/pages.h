@@ -15,6 +15,14 @@
 
 namespace keelson::bbolt {
 
+// Ties a state to the log that it came from. It follows bbolt's fields in the meta page, where
+// other programs write zeros.
+struct Stamp {
+  uint64_t index = 0;    // of the last entry in the state; 0: there is no stamp
+  uint32_t log_crc = 0;  // the log's running checksum at a synced record, that entry's or a later
+  friend bool operator==(const Stamp&, const Stamp&) = default;
+};
+
 // What the first two pages say of the others.
 struct Layout {
   uint64_t root = 0;   // the page of the bucket that holds the buckets
@@ -24,6 +32,7 @@ struct Layout {
   // that the root leads to.
   std::optional<uint32_t> sum;
   bool tree_sum = false;
+  Stamp stamp = {};
   uint64_t size() const { return pages * kPageSize; }
   friend bool operator==(const Layout&, const Layout&) = default;
 };

@@ -21,6 +21,7 @@ struct Meta {
   std::optional<uint32_t> sum;
   uint64_t id = 0;
   bool tree_sum = false;
+  Stamp stamp = {};
 };
 
 // The meta page `id` in `head`, the beginning of the file, if pages were of `page_size`.
@@ -42,6 +43,7 @@ bool parse_meta(std::string_view head, uint64_t id, size_t page_size, Meta& out)
          id};
   const char* end = page + kPageSize - kSumSize;
   if (page_size != kPageSize || head.size() < begin + kPageSize) return true;
+  out.stamp = {base::load_le64(at + kMetaSize), base::load_le32(at + kMetaSize + 8)};
   out.tree_sum = base::load_le32(end) == kTreeSumMark;
   if (out.tree_sum || base::load_le32(end) == kFileSumMark) out.sum = base::load_le32(end + 4);
   return true;
@@ -70,6 +72,14 @@ absl::StatusOr<std::unique_ptr<Reader>> Reader::open(base::File& file, State sta
   return reader;
 }
 
+Stamp Reader::newest_stamp(base::File& file) {
+  std::string head;
+  Meta meta;
+  const bool found =
+      file.read_at(0, 2 * kPageSize, head).ok() && find_meta(head, State::kNewest, meta);
+  return found ? meta.stamp : Stamp();
+}
+
 absl::Status Reader::read_meta(State state) {
   uint64_t size = 0;
   std::string head;
@@ -90,6 +100,7 @@ absl::Status Reader::read_meta(State state) {
   root_ = meta.root;
   sum_ = meta.sum;
   tree_sum_ = meta.tree_sum;
+  stamp_ = meta.stamp;
   meta_page_ = meta.id;
   return read_root(meta.root);
 }
@@ -194,7 +205,7 @@ absl::StatusOr<FileState> Reader::load_state(std::string_view large, std::vector
   const uint64_t end = std::max(pages_, size / kPageSize);
   unused.push_back({pages_, end - pages_});
   state.replaced_pages += end - pages_;
-  state.layout = {root_, pages_, tree_sum, true};
+  state.layout = {root_, pages_, tree_sum, true, stamp_};
   state.txid = txid_;
   state.meta_page = meta_page_;
   state.free = FreePages(end);

@@ -31,12 +31,14 @@ class Reader {
   // outlives the reader.
   static absl::StatusOr<std::unique_ptr<Reader>> open(base::File& file,
                                                       State state = State::kNewest);
+  // Needs only a meta page, so it works on a file that cannot be opened.
+  static Stamp newest_stamp(base::File& file);
 
   uint64_t txid() const { return txid_; }
   uint64_t pages() const { return pages_; }  // the file's high-water mark, in pages
   size_t page_size() const { return page_size_; }
   uint64_t meta_page() const { return meta_page_; }  // which of the two is in effect
-  Layout layout() const { return {root_, pages_, sum_, tree_sum_}; }
+  Layout layout() const { return {root_, pages_, sum_, tree_sum_, stamp_}; }
   std::vector<std::string> buckets() const;  // ascending
   bool has(std::string_view bucket) const;
 
@@ -99,6 +101,7 @@ class Reader {
   uint64_t pages_ = 0, txid_ = 0, root_ = 0, meta_page_ = 0;
   std::optional<uint32_t> sum_;  // as in Layout
   bool tree_sum_ = false;
+  Stamp stamp_;
   std::vector<Bucket> buckets_;
   std::string consumed_;
   // Leaves lie one behind the other in files of our writer: they are read a window at a time, which

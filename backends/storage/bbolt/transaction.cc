@@ -175,7 +175,7 @@ base::IoError Transaction::prepare() {
   root_ = pages_.write(root);
   pages_.flush();
   const Layout layout{root_.page, pages_.free().end(),
-                      *state_.layout.sum - replaced_sum_ + pages_.tree_sum(), true};
+                      *state_.layout.sum - replaced_sum_ + pages_.tree_sum(), true, stamp_};
   base::IoError error = pages_.error();
   // The checksum lies in another sector than the rest of its meta page. It becomes durable first,
   // while that page is still the older one, so that a torn write cannot make the two disagree.

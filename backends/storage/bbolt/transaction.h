@@ -38,6 +38,7 @@ class Transaction {
   // The lowest free page from which `pages` would fit.
   uint64_t lowest_fit(uint64_t pages) { return pages_.free().lowest(pages).page; }
 
+  void set_stamp(Stamp stamp) { stamp_ = stamp; }  // in place of the file's
   // Writes the remaining pages. Until commit(), readers see the file as it was.
   base::IoError prepare();
   // Makes the transaction durable, with an ID of at least `min_txid`. After an error the file has
@@ -63,6 +64,7 @@ class Transaction {
   std::vector<Extent> replaced_;
   uint32_t replaced_sum_ = 0;
   Child root_;
+  Stamp stamp_ = state_.layout.stamp;
   std::optional<Layout> prepared_;
 
   // Of the current bucket.

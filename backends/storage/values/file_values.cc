@@ -58,7 +58,8 @@ void FileValues::prefetch(const model::Record& evicted) {
 }
 
 Revision FileValues::removable_through() const {
-  return delays_removal_ ? stored_through_.load() : ValueStore::removable_through();
+  return delays_removal_ ? std::max(stored_through_.load(), removable_through_.load())
+                         : ValueStore::removable_through();
 }
 
 }  // namespace keelson::values

@@ -34,6 +34,8 @@ class FileValues final : public backends::ValueStore {
   void set_failing(bool failing) { failing_ = failing; }
   // Whether compactions wait for their revision to be stored.
   void set_delays_removal(bool delays) { delays_removal_ = delays; }
+  // They need not wait up to here, although those values cannot be loaded.
+  void allow_removal_through(Revision revision) { removable_through_ = revision; }
 
   size_t min_value_bytes() const override { return parts_.min_value_bytes; }
   Revision stored_through() const override { return stored_through_; }
@@ -49,7 +51,7 @@ class FileValues final : public backends::ValueStore {
   std::shared_ptr<RowFile> file() const;
 
   const FileValuesParts parts_;
-  std::atomic<Revision> stored_through_{0};
+  std::atomic<Revision> stored_through_{0}, removable_through_{0};
   std::atomic<int64_t> memory_bytes_{0};
   std::atomic<bool> failing_{false}, delays_removal_{false};
   mutable base::Mutex mutex_;

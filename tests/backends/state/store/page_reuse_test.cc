@@ -208,6 +208,32 @@ TEST_F(PageReuse, CheckpointsGoOnDuringARewrite) {
   expect_values();
 }
 
+TEST_F(PageReuse, UnsavedRowsThatDoNotFitCanBeDeleted) {
+  start();
+  for (int i = 0; i < 40; ++i) update(i * 10, 10, 400, 10'000, 10'000);
+  const std::string saved = file();
+  member.emplace(disk, kSlack, NativeMember::Setup{.keeps_whole_wal = true});
+  ASSERT_OK(member->start());
+  for (int i = 0; i < 100; ++i) member->propose(put_command("large", std::string(10'000, 'v')));
+  ASSERT_EQ(update(0, 2, 400, 10'000, 10'000), Error::kNone);
+  member.reset();
+  disk.set_contents(NativeMember::kDatabase, saved);
+  uint64_t free = 0;
+  ASSERT_OK(disk.free_bytes("/", free).status());
+  disk.set_capacity(UINT64_MAX - free + 200'000);
+  start();
+  member->pass(std::chrono::seconds(10));
+  ASSERT_EQ(update(2, 1, 400, 10, 10), Error::kNoSpace);
+  member->propose(command_of(model::DeleteRangeRequest{.key = "large", .range_end = ""}));
+  compact();
+  for (int i = 0; i < 3; ++i) member->pass(std::chrono::seconds(5));
+  ASSERT_EQ(update(2, 1, 400, 10, 10), Error::kNone);
+  expect_values();
+  EXPECT_OK(check_copy(file()));
+  start();
+  expect_values();
+}
+
 TEST_F(PageReuse, APhysicalCompactionDoesNotWaitForACheckpointWithoutRoom) {
   start();
   ASSERT_EQ(update(0, 1, 1, 10, 10), Error::kNone);

@@ -24,6 +24,7 @@ constexpr size_t kPage = bbolt::kPageSize;
 struct Past {
   tests::SimDisk& disk;
   std::string first_file, recent_file;  // before the first write, and before the last few
+  bool alone;
 };
 
 void zero(tests::SimDisk& disk, const std::string& path, size_t at, size_t bytes) {
@@ -56,6 +57,23 @@ void damage_wal(tests::SimDisk& disk, const std::string& text) {
   ADD_FAILURE() << "the WAL lacks " << text;
 }
 
+// With the same member ID, about the same index and the same term.
+std::string file_of_another_history(bool alone) {
+  Trio other(1, {.alone = alone});
+  EXPECT_TRUE(other.put("of another history", std::string(20'000, 'w')));
+  EXPECT_TRUE(other.put("begins one", "w"));
+  other.run_for(seconds(35));
+  return other.disks[0].contents(kDatabase);
+}
+
+void lose_wal_from(tests::SimDisk& disk, const std::string& text) {
+  for (const auto& [path, bytes] : files_of(disk)) {
+    const size_t at = path.ends_with(".wal") ? bytes.find(text) : std::string::npos;
+    if (at != std::string::npos) return zero(disk, path, at, bytes.size() - at);
+  }
+  ADD_FAILURE() << "the WAL lacks " << text;
+}
+
 enum class Needs { kRecentWal, kWholeWalOrPeer, kOperator };
 
 struct Harm {
@@ -74,6 +92,8 @@ constexpr Harm kHarms[] = {
      [](Past& past) { damage_wal(past.disk, "recent 1"); }},
     {"a very old file", Needs::kWholeWalOrPeer,
      [](Past& past) { past.disk.set_contents(kDatabase, past.first_file); }},
+    {"an older file of another history", Needs::kWholeWalOrPeer,
+     [](Past& past) { past.disk.set_contents(kDatabase, file_of_another_history(past.alone)); }},
     {"a bad value", Needs::kWholeWalOrPeer, [](Past& past) { damage(past.disk, "first"); }},
     {"a bad row in a small bucket", Needs::kWholeWalOrPeer,
      [](Past& past) { damage(past.disk, "\"peerURLs"); }},
@@ -83,6 +103,11 @@ constexpr Harm kHarms[] = {
      [](Past& past) { past.disk.set_contents(kDatabase, ""); }},
     {"no file", Needs::kWholeWalOrPeer,
      [](Past& past) { ASSERT_OK(past.disk.remove(kDatabase).status()); }},
+    {"a torn checkpoint and a WAL that has lost its end", Needs::kOperator,
+     [](Past& past) {
+       zero_newest(past.disk, true);
+       lose_wal_from(past.disk, "recent 3");
+     }},
     {"a bad WAL sector after the checkpoint", Needs::kOperator,
      [](Past& past) {
        past.disk.set_contents(kDatabase, past.recent_file);
@@ -97,7 +122,7 @@ std::string inflict(Trio& trio, const Harm& harm, const std::string& first_file)
   EXPECT_TRUE(trio.put("ends a segment", std::string(20'000, 'v')));
   EXPECT_TRUE(trio.put("begins one", "v"));
   trio.run_for(seconds(35));
-  Past past{disk, first_file, disk.contents(kDatabase)};
+  Past past{disk, first_file, disk.contents(kDatabase), trio.shape.alone};
   for (int i = 0; i < 4; ++i) {
     EXPECT_TRUE(trio.put("key " + std::to_string(i), "recent " + std::to_string(i)));
     trio.run_for(seconds(i == 3 ? 35 : 3));  // the WAL records the last checkpoint
