@@ -10,6 +10,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"keelson/compat/harness"
 )
@@ -51,6 +53,24 @@ func TestAListThatIsLargerThanTheMemory(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAListInPartsIsRefusedIfItsRevisionIsCompacted(t *testing.T) {
+	s := harness.Start(t, harness.Options{Kind: harness.Native, Flags: []string{"--memory-limit-bytes=64Mi", "--memory-start-limit-bytes=90Mi"}})
+	c, ctx := connect(t, s), t.Context()
+	for i := range 80 {
+		harness.Retry(t, func(ctx context.Context) error {
+			_, err := c.Put(ctx, largeKey(i), strings.Repeat("v", mib))
+			return err
+		})
+	}
+	unread := harness.MustValue(harness.MustDial(t, s).NewStream(ctx, &grpc.StreamDesc{}, pb.KV_Range_FullMethodName))(t)
+	harness.Must(t, unread.SendMsg(&pb.RangeRequest{Key: []byte("/large/"), RangeEnd: []byte("/large0")}))
+	harness.MustValue(unread.Header())(t)
+	harness.MustValue(c.Compact(ctx, harness.MustValue(c.Put(ctx, "later", ""))(t).Header.Revision))(t)
+	err := unread.RecvMsg(&pb.RangeResponse{})
+	harness.Must(t, harness.Expect(status.Code(err) == codes.ResourceExhausted, "the list gives %v", err))
+	harness.Await(t, "the log names the cause", func() bool { return strings.Contains(s.Log(), "has been compacted") })
 }
 
 func TestAListDoesNotWaitForOneThatIsUnread(t *testing.T) {

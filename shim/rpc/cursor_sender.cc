@@ -50,6 +50,7 @@ void CursorSender::on_read(model::RangeCursor::Chunk chunk) {
 void CursorSender::deliver(model::RangeCursor::Chunk chunk) {
   if (chunk.error != model::Error::kNone) {
     cursor_.reset();
+    on_error(chunk.error);
     return fail(*call_, chunk.error);
   }
   const bool last = chunk.last;

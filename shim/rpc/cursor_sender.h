@@ -24,6 +24,8 @@ class CursorSender : public std::enable_shared_from_this<CursorSender> {
   void send_from(std::unique_ptr<model::RangeCursor> cursor);
   // What to send for a chunk without an error.
   virtual base::Payload encode(model::RangeCursor::Chunk chunk) = 0;
+  // The call is about to fail with the error of a chunk.
+  virtual void on_error(model::Error) {}
 
   const transport::CallPtr call_;
 

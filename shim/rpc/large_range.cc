@@ -13,7 +13,8 @@ namespace {
 
 class LargeRange final : public CursorSender {
  public:
-  using CursorSender::CursorSender;
+  LargeRange(transport::CallPtr call, base::Logger& logger)
+      : CursorSender(std::move(call)), logger_(logger) {}
 
   // False, without effect, if the transport cannot send parts.
   bool start(const ServiceContext& context, std::unique_ptr<model::RangeCursor> cursor) {
@@ -39,7 +40,13 @@ class LargeRange final : public CursorSender {
     part.share(base::share_reserved(std::move(chunk.kvs), std::move(chunk.memory)));
     return part;
   }
+  // The client learns only that its stream was reset.
+  void on_error(model::Error error) override {
+    KEELSON_LOG(logger_, kWarn, "aborted a list that does not fit in memory; use pages",
+                {"error", model::text_of(error)});
+  }
 
+  base::Logger& logger_;
   std::string before_keys_, after_keys_;  // the other fields of the RangeResponse
 };
 
@@ -57,7 +64,8 @@ void answer_in_parts(ServiceContext& context, transport::CallPtr call, model::Ra
   context.store.range_stream(request, [&context, call = std::move(call), request,
                                        keep = std::move(keep)](model::Store::CursorReply reply) {
     if (reply.error != model::Error::kNone) return fail(*call, reply.error);
-    if (std::make_shared<LargeRange>(call)->start(context, std::move(reply.cursor))) return;
+    if (std::make_shared<LargeRange>(call, context.logger)->start(context, std::move(reply.cursor)))
+      return;
     if (call->cancelled()) return fail(*call, model::Error::kCanceled);
     context.store.range_from_disk(request, [&context, call, keep](model::Reply whole) {
       answer(*call, context, std::move(whole));

@@ -101,6 +101,8 @@ void GrpcCall::watch_for_stall() {
 // As INTERNAL_ERROR, after which etcd's client resumes a watch but repeats no write.
 void GrpcCall::on_stall_timeout(void* self) {
   const std::shared_ptr<GrpcCall> call = static_cast<GrpcCall*>(self)->shared_from_this();
+  // That is ResourceExhausted, as for any other response that does not fit in memory.
+  if (call->cut_short_) return call->session->reset(*call, h2::kEnhanceYourCalm);
   if (call->written_ || call->out_bytes_ == 0 || !call->session->shared().options.memory_wanted())
     return call->watch_for_stall();
   call->session->reset(*call, h2::kInternalError);

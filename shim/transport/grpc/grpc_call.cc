@@ -172,6 +172,12 @@ void GrpcCall::hand_over(bool from_inbox) {
     handler_ = std::move(parts_handler);
     entry_.sent->add();
   }
+  // After half a message, a client would disregard the status. A handler may be on the stack.
+  cut_short_ = finished && in_parts_ && (responded_ || out_bytes_ > 0) && status_.code != kOk;
+  if (cut_short_) {
+    count_handled(status_.code);
+    return session->loop().timers().set(stall_timer_, session->loop().now());
+  }
   // A unary answer with an error status has no message.
   if (!(finished && entry_.plain_unary && status_.code != kOk))
     for (base::Payload& message : outbox) enqueue(std::move(message));

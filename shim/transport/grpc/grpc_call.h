@@ -114,7 +114,8 @@ class GrpcCall final : public Call,
 
   // The io thread's.
   Timer timer_, stall_timer_;
-  bool written_ = false;  // since stall_timer_ was set
+  bool written_ = false;    // since stall_timer_ was set
+  bool cut_short_ = false;  // a response in parts has failed, and stall_timer_ resets the stream
   Deframer deframer_;
   std::unique_ptr<StreamHandler> handler_;
   std::string request_;  // of a unary method, until it runs
