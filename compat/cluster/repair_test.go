@@ -129,6 +129,7 @@ func TestRepairAtTheStartWithoutRoomForACopy(t *testing.T) {
 	t.Parallel()
 	const keys = 800
 	f := newFleet(t, harness.Native, 3, noValueCache, shortWAL)
+	f.outgrowFirstSegment()
 	f.putKeys("k", keys)
 	f.sameHash()
 	m := f.members[2]

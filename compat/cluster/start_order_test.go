@@ -117,7 +117,8 @@ func TestStartAfterEachDamage(t *testing.T) {
 	t.Parallel()
 	for _, base := range []startCase{{size: 1, flags: "new"}, {size: 1, flags: "existing"},
 		{size: 3, flags: "new"}, {size: 3, flags: "existing"}, {size: 3, flags: "kubeadm"}} {
-		for _, c := range []startCase{{wholeWAL: true}, {wholeWAL: true, encrypted: true}, {}, {encrypted: true}} {
+		// An encrypted store removes its first segment at once.
+		for _, c := range []startCase{{wholeWAL: true}, {}, {encrypted: true}} {
 			c.size, c.flags = base.size, base.flags
 			t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 				t.Parallel()
