@@ -15,10 +15,10 @@ using std::chrono::seconds;
 TEST(QuorumSpace, OnlyDisksThatTheQuorumNeedsRaiseTheAlarm) {
   Trio trio;
   const int leader = trio.leader();
-  trio.leave_room((leader + 1) % 3, 0);
+  trio.disks[(leader + 1) % 3].set_capacity(0);  // also of what its WAL gives up
   trio.run_for(seconds(2));
   EXPECT_TRUE(trio.put("one", "disk is full"));
-  trio.leave_room(leader, 0);
+  trio.disks[leader].set_capacity(0);
   trio.run_for(seconds(2));
   EXPECT_FALSE(trio.put("two", "disks are full"));
   const std::vector<model::AlarmMember> alarms = trio.members[leader]->store().status().alarms;
