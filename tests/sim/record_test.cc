@@ -130,8 +130,8 @@ bool whole(World& world) {
   return members.size() > 2 && std::ranges::none_of(members, &model::Member::is_learner);
 }
 
-// A bit of the log or of the database file changes at rest. Whoever reads it says so and ends, and
-// is replaced by a new member, which the others bring up to date.
+// A bit of the log or of the database file changes at rest. A member without another copy says so
+// and ends, and is replaced by a new member, which the others bring up to date.
 TEST(Disk, ABitChanges) {
   const Outcome sum = tell({.trouble =
                                 [](World& world, tests::SeededRandom& random) {
@@ -142,7 +142,7 @@ TEST(Disk, ABitChanges) {
                                 },
                             .changes_members = true},
                            8);
-  EXPECT_GT(sum.lost, 8u);
+  EXPECT_GT(sum.lost, 0u);
 }
 
 }  // namespace
