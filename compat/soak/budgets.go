@@ -65,7 +65,7 @@ func (r *round) checkBudgets() {
 		}
 		// etcd's file is a tenth larger than the rows.
 		inUse := r.peakInUse.Load()
-		if r.otherOwner || r.foreignReader {
+		if r.fileIsShared() {
 			continue // the file grows until a copy is worthwhile, or the disk is short of space
 		}
 		if peak, budget := m.peakFile.Load(), inUse*11/10*3/2+64*mib; peak > budget {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -38,6 +39,9 @@ func defragment(r *round) {
 	m := r.anyone()
 	r.retry(m.Name+" defragments", func(ctx context.Context) error {
 		_, err := m.maintenance.Defragment(ctx, &pb.DefragmentRequest{})
+		if r.tightVolume && r.fileIsShared() && strings.Contains(fmt.Sprint(err), "failed to reclaim space") {
+			return nil // no copy fits, and a reader forbids working in place
+		}
 		return err
 	})
 }

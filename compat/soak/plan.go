@@ -85,6 +85,9 @@ func (p plan) cluster() bool     { return p.native() && p.size > 1 }
 func (p plan) localLog() bool    { return p.durable() && !p.remote() }
 func (p plan) tightNative() bool { return p.native() && p.tightVolume }
 
+// fileIsShared says whether members must assume that another process reads their database file.
+func (p plan) fileIsShared() bool { return p.otherOwner || p.foreignReader }
+
 // reencrypts is false on a tight volume, because re-encryption waits for room for a copy of the data.
 func (p plan) reencrypts() bool { return p.encryption && !p.tightVolume }
 
