@@ -57,7 +57,8 @@ StepResult Reclaimer::step(DatabaseFile& file, const backends::CheckpointSource&
   if (!busy() && !releases && !truncates) return {};
   if (!file.may_free_pages()) {
     return {Outcome::kBlocked,
-            absl::AbortedError("another process may be reading the database file")};
+            absl::AbortedError("another process may be reading the database file, as is assumed "
+                               "if it has another owner or is on a network file system")};
   }
   if (!pass_ && !todo_.empty()) {
     if (todo_.front() > Task::kShrink) return finish(todo_.front(), file, out);

@@ -149,14 +149,14 @@ absl::Status Recovery::check_member(const backends::Roster& roster) const {
                                        ": check --data-dir and --wal-dir");
 }
 
-// The WAL must contain every entry after the checkpoint. Here and below, an error of a check that
-// etcd has too begins with etcd's text, which recovery guides quote.
 // Index and term are no proof: almost any two histories begin with the same terms.
 bool Recovery::is_stamped_by_log() const {
   const bbolt::Stamp stamp = checkpoint_->pages().layout().stamp;
   return stamp.index == at_.value() && std::ranges::count(log_.earlier_crcs, stamp.log_crc) != 0;
 }
 
+// The WAL must contain every entry after the checkpoint. Here and below, an error of a check that
+// etcd has too begins with etcd's text, which recovery guides quote.
 absl::Status Recovery::check_start_of_wal(uint64_t max_replay_bytes) const {
   const std::vector<wal::EntryPlace>& entries = log_.entries;
   const Index first = entries.empty() ? log_.last.next() : entries.front().index;
