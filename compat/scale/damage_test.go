@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -72,21 +71,16 @@ func TestATornCopyIsRejected(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			harness.Must(t, os.WriteFile(path, content, 0o600))
-			logged := len(s.Log())
-			err := s.Start()
-			s.Kill()
-			if err == nil {
-				t.Fatal("the server starts")
-			}
-			if log := s.Log()[logged:]; !strings.Contains(err.Error(), "exit status 1") || !damageReport.MatchString(log) {
-				t.Errorf("the server does not report a corrupt file: %v", err)
-			}
-			if !bytes.Equal(readFile(t, path), content) {
-				t.Error("the server changed the file")
-			}
 			if output, err := migrate(t); err == nil || !damageReport.Match(output) {
 				t.Errorf("migrate does not report a corrupt file: %v\n%s", err, output)
 			}
+			logged := len(s.Log())
+			harness.Must(t, s.Start()) // from the WAL, which is whole
+			defer s.Kill()
+			if !damageReport.MatchString(s.Log()[logged:]) {
+				t.Error("the server does not report a corrupt file")
+			}
+			d.list(t, connect(t, s), d.keys())
 		})
 	}
 	harness.Must(t, os.WriteFile(path, whole, 0o600))

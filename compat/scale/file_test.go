@@ -240,7 +240,7 @@ func TestTheFileShrinksByReplacement(t *testing.T) {
 	t.Parallel()
 	s, c := startNative(t, noCache)
 	d := newDataset(t, 8*mib)
-	for range 6 {
+	for range 10 { // more waste than a file may keep
 		d.writeAll(t, c)
 	}
 	awaitCheckpoint(t, s)
