@@ -5,6 +5,7 @@ import importlib
 import io
 import json
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -155,17 +156,41 @@ class TimeLimit(unittest.TestCase):
 
 
 class Scripts(InFolder):
-    def test_another_distribution_gets_a_list_and_no_apt(self):
-        (self.folder / "os-release").write_text('ID="fedora"\n')
-        for name in ("dpkg-query", "apt-get"):
-            (self.folder / name).write_text(f"#!/bin/sh\ntouch {self.folder}/{name}.ran\nexit 127\n")
-            (self.folder / name).chmod(0o755)
-        env = dict(os.environ, KEELSON_OS_RELEASE=str(self.folder / "os-release"),
-                   PATH=f"{self.folder}:{os.environ['PATH']}")
-        done = subprocess.run([ROOT / "deploy/install_packages", "build"], env=env, capture_output=True, text=True,
-                              check=True)
-        self.assertIn("libpqxx-dev", done.stderr)
-        self.assertFalse((self.folder / "apt-get.ran").exists())
+    def install_as_a_user(self, os_release: str, sudo_status: int | None) -> tuple[int, str, str]:
+        """The status and messages of the installer where nothing is installed, and what it has run as root."""
+        folder = Path(tempfile.mkdtemp(dir=self.folder))
+        (folder / "os-release").write_text(os_release)
+        (folder / "ran").touch()
+        for name in ("bash", "sed", "tr", "fold", "realpath"):
+            (folder / name).symlink_to(shutil.which(name) or name)
+        scripts = {"id": "echo 1000", "dpkg-query": "exit 1", "apt-get": f"echo apt-get >>{folder}/ran"}
+        if sudo_status is not None:
+            scripts["sudo"] = f'echo "$*" >>{folder}/ran; exit {sudo_status}'
+        for name, text in scripts.items():
+            (folder / name).write_text(f"#!/bin/sh\n{text}\n")
+            (folder / name).chmod(0o755)
+        done = subprocess.run([ROOT / "deploy/install_packages", "build"], capture_output=True, text=True, check=False,
+                              env={"KEELSON_OS_RELEASE": str(folder / "os-release"), "PATH": str(folder)})
+        return done.returncode, done.stderr, (folder / "ran").read_text()
+
+    def test_another_distribution_gets_a_list_and_no_apt(self) -> None:
+        status, messages, ran = self.install_as_a_user('ID="rocky"\nID_LIKE="rhel centos fedora"\n', sudo_status=0)
+        self.assertEqual((0, ""), (status, ran))
+        self.assertIn("libpqxx-dev", messages)
+
+    def test_debian_and_its_derivatives_install_through_sudo(self) -> None:
+        for os_release in ("ID=debian", "ID=ubuntu\nID_LIKE=debian", 'ID=pop\nID_LIKE="ubuntu debian"',
+                           "ID=elementary\nID_LIKE=ubuntu"):
+            status, _, ran = self.install_as_a_user(os_release, sudo_status=0)
+            self.assertEqual(0, status, os_release)
+            self.assertRegex(ran, r"^\S+/deploy/install_packages g\+\+ .* libpqxx-dev ", os_release)
+
+    def test_without_privileges_only_debian_stops(self) -> None:
+        for sudo_status in (None, 1):
+            for os_release, expected in (("ID=debian", 1), ("ID=ubuntu\nID_LIKE=debian", 0)):
+                status, messages, _ = self.install_as_a_user(os_release, sudo_status)
+                self.assertEqual(expected, status, os_release)
+                self.assertRegex(messages, r"Install them as root:\n  \S+/deploy/install_packages g\+\+ ")
 
     def dev_package(self, own: str, *arguments: str) -> subprocess.CompletedProcess[str]:
         """Runs a copy of ./dev on a machine of that architecture, where CPack names the package after its preset."""
