@@ -106,7 +106,8 @@ inline Note problem(std::string message, std::pair<std::string_view, std::string
 }
 
 struct Sources {
-  std::vector<std::string> arguments;                            // without the program's name
+  std::string program;                 // the name or path that it was called by
+  std::vector<std::string> arguments;  // without the program's name
   std::vector<std::pair<std::string, std::string>> environment;  // all of it
   // Reads a file; returns "" or an error like "open /nope: no such file or directory".
   std::function<std::string(const std::string& path, std::string& contents)> read_file;

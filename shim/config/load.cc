@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "api/base/build_info.h"
 #include "api/base/etcd_version.h"
 #include "api/base/passwords.h"
 #include "api/base/status.h"
@@ -203,6 +204,15 @@ std::string describe_positional(const std::string& argument, const std::string& 
   return error + "; expected --name=value, with quotes around a value that contains spaces";
 }
 
+// Installers take the first version that `etcd --version` prints, or parse the text as YAML.
+std::string version_text(std::string_view program) {
+  const std::string own = "Keelson Version: " + std::string(base::kKeelsonVersion) + "\n";
+  const std::string etcd = "etcd Version: " + std::string(base::kEtcdVersion) + "\n";
+  const bool as_etcd = program.substr(program.rfind('/') + 1) == "etcd";
+  return (as_etcd ? etcd + own : own + etcd) + "Git SHA: " + std::string(base::kKeelsonCommit) +
+         "\n";
+}
+
 // True when there is nothing more to do: help, version or a bad command line.
 bool read_arguments(const Sources& sources, Outcome& outcome) {
   ArgumentsResult parsed = parse_arguments(sources.arguments, outcome.config.values);
@@ -218,9 +228,7 @@ bool read_arguments(const Sources& sources, Outcome& outcome) {
     const std::vector<std::string> shown = masked(sources.arguments);
     fail(outcome, describe_positional(shown[first], first == 0 ? "" : shown[first - 1]));
   } else if (outcome.config.values.boolean("version")) {
-    outcome.out =
-        "Keelson Version: " KEELSON_VERSION "\netcd Version: " + std::string(base::kEtcdVersion) +
-        "\n";
+    outcome.out = version_text(sources.program);
     outcome.exit_code = 0;
   }
   return outcome.exit_code >= 0;

@@ -16,7 +16,6 @@ target_include_directories(shim_console_assets PRIVATE ${CMAKE_SOURCE_DIR})
 
 keelson_module(shim_console
                DEPS api_base api_model backends_crypt shim_auth shim_diagnostics shim_http shim_watch
-               LIBS shim_console_assets absl::function_ref absl::strings OpenSSL::Crypto
+               LIBS build_info shim_console_assets absl::function_ref absl::strings OpenSSL::Crypto
                     nlohmann_json::nlohmann_json)
 keelson_cold_code(shim_console)
-target_compile_definitions(shim_console PRIVATE KEELSON_VERSION="${PROJECT_VERSION}")

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/base/build_info.h"
 #include "api/base/bytes.h"
 #include "api/base/seconds.h"
 #include "api/base/status.h"
@@ -141,7 +142,7 @@ JsonOrError report_status(const RouteCall& call) {
   const double now = base::seconds(sources.runtime.clock.wall().since_epoch);
   return Json{{"name", sources.name},
               {"backend", base::traits(sources.backend).name},
-              {"version", KEELSON_VERSION},
+              {"version", base::kKeelsonVersion},
               {"cluster_id", base::hex_id(sources.cluster.cluster_id().value())},
               {"cluster_version", sources.cluster.cluster_version()},
               {"uptime_seconds", now - metrics.sum("process_start_time_seconds")},

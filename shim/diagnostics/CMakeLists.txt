@@ -1,5 +1,4 @@
 keelson_module(shim_diagnostics FOLDERS doctor
                DEPS api_base api_model api_proto backends backends_crypt backends_mysql backends_postgres raft_peer
                     shim_cluster shim_rpc shim_transport
-               LIBS absl::hash absl::str_format absl::time nlohmann_json::nlohmann_json OpenSSL::Crypto)
-target_compile_definitions(shim_diagnostics PRIVATE KEELSON_VERSION="${PROJECT_VERSION}")
+               LIBS build_info absl::hash absl::str_format absl::time nlohmann_json::nlohmann_json OpenSSL::Crypto)

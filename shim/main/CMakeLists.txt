@@ -16,7 +16,6 @@ target_link_libraries(shim_main PUBLIC shim_concurrency shim_tracing shim_cli sh
 function(keelson_server name)
   add_executable(${name} ${CMAKE_SOURCE_DIR}/shim/main/main.cc ${ARGN})
   keelson_own_code(${name})
-  target_compile_definitions(${name} PRIVATE KEELSON_VERSION="${PROJECT_VERSION}")
   # The linker keeps the first copy of each template, so the optimised hot path precedes cold code.
   target_link_libraries(${name} PRIVATE backends_engine backends_store shim_transport shim_rpc shim_watch raft_node
                                         raft_core raft_peer raft_wal backends_native backends_sql shim_main)

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "api/base/build_info.h"
 #include "api/base/etcd_version.h"
 #include "api/base/status.h"
 #include "raft/wal/wal.h"
@@ -53,6 +54,7 @@ std::string read_file(const std::string& path, std::string& contents) {
 
 config::Sources sources(int argc, char** argv) {
   config::Sources out;
+  out.program = argv[0];
   out.arguments.assign(argv + 1, argv + argc);
   for (char** entry = environ; *entry; ++entry) {
     std::string text = *entry;
@@ -118,9 +120,10 @@ void log_settings(const Startup& startup, base::Logger& logger) {
   const config::Config& config = startup.config;
   const config::Values& values = config.values;
   KEELSON_LOG(logger, kInfo, "starting an etcd server", {"etcd-version", base::kEtcdVersion},
-              {"keelson-version", KEELSON_VERSION}, {"backend", startup.backend().name},
-              {"member-initialized", startup.initialized}, {"name", config.name},
-              {"data-dir", config.data_dir}, {"heartbeat-interval", config.heartbeat},
+              {"keelson-version", base::kKeelsonVersion}, {"git-sha", base::kKeelsonCommit},
+              {"backend", startup.backend().name}, {"member-initialized", startup.initialized},
+              {"name", config.name}, {"data-dir", config.data_dir},
+              {"heartbeat-interval", config.heartbeat},
               {"election-timeout", config.election_timeout},
               {"snapshot-count", values.number("snapshot-count")},
               {"snapshot-catchup-entries", values.number("snapshot-catchup-entries")},

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "api/base/build_info.h"
 #include "api/base/bytes.h"
 #include "api/base/etcd_version.h"
 #include "shim/config/mask.h"
@@ -44,6 +45,11 @@ void add_process_metrics(const Startup& startup, base::Registry& registry) {
   registry
       .gauge("etcd_server_version", "The version, in the label; always 1.",
              {{"server_version", std::string(base::kEtcdVersion)}})
+      .set(1);
+  registry
+      .gauge("keelson_build_info", "Keelson's version and commit, in the labels; always 1.",
+             {{"commit", std::string(base::kKeelsonCommit)},
+              {"version", std::string(base::kKeelsonVersion)}})
       .set(1);
   registry
       .gauge("keelson_backend_quota_bytes", "The value of --quota-backend-bytes; 0 without one.")

@@ -1,5 +1,6 @@
 #include "shim/diagnostics/doctor/checks.h"
 
+#include "api/base/build_info.h"
 #include "shim/diagnostics/text.h"
 
 namespace keelson::diagnostics {
@@ -8,7 +9,7 @@ DoctorReport diagnose(const Facts& facts) {
   const MemberSettings& settings = facts.settings;
   DoctorReport report{printable(settings.name),
                       base::traits(settings.backend).name,
-                      KEELSON_VERSION,
+                      std::string(base::kKeelsonVersion),
                       facts.now_seconds * 1000,
                       {}};
   check_cluster(facts, report.findings);

@@ -26,7 +26,7 @@ Execution execute(const std::vector<std::string>& arguments, CommandTable table 
   testing::internal::CaptureStderr();
   std::optional<int> code = run_subcommand(arguments, table);
   if (!code) {
-    const config::Outcome outcome = config::load({arguments, {}, nullptr});
+    const config::Outcome outcome = config::load({"keelson", arguments, {}, nullptr});
     print_outcome(outcome);
     code = outcome.exit_code;
   }

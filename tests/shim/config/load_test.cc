@@ -209,6 +209,21 @@ TEST(Load, OtherExits) {
   EXPECT_EQ(run({{"--config-file=/nope", "--bogus"}, {}, ""}).exit_code, 2);
 }
 
+TEST(Load, TheFirstVersionIsThatOfTheProgramsName) {
+  for (const auto& [program, first] : {std::pair{"etcd", "etcd"},
+                                       {"/usr/local/bin/etcd", "etcd"},
+                                       {"/opt/etcd/keelson", "Keelson"},
+                                       {"kine", "Keelson"}}) {
+    Sources sources;
+    sources.program = program;
+    sources.arguments = {"--version"};
+    const std::string text = load(sources).out;
+    EXPECT_THAT(text, testing::StartsWith(std::string(first) + " Version: ")) << program;
+    for (const char* field : {"etcd Version: 3.7.4\n", "Keelson Version: ", "\nGit SHA: "})
+      EXPECT_THAT(text, HasSubstr(field)) << program;
+  }
+}
+
 TEST(Load, SettingsArrive) {
   Outcome outcome = run({{"--name=n",
                           "--listen-client-urls=http://127.0.0.1:33,https://[::1]:34",
