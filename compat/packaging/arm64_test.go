@@ -93,6 +93,9 @@ func checkArm64Image(t *testing.T, built image) {
 		}
 		execute(t, slices.Concat(built.emulator(), []string{built.program(words[0])}, words[1:])...)
 	}
+	for _, tool := range []string{"etcdctl", "etcdutl"} {
+		execute(t, append(built.emulator(), filepath.Join(built.root, "usr/local/bin", tool), "version")...)
+	}
 }
 
 // checkCRCInstructions looks at the instructions that qemu translates while a server creates its WAL.

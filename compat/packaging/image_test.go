@@ -18,9 +18,9 @@ import (
 
 // image is an unpacked container image.
 type image struct {
-	root, architecture string
-	Args, Env          []string
-	Cwd                string
+	root, name, architecture string
+	Args, Env                []string
+	Cwd                      string
 }
 
 // unpack makes the image of a package.
@@ -55,7 +55,7 @@ func unpackArchive(t *testing.T, archive string) image {
 		Annotations map[string]string
 	}
 	harness.Must(t, json.Unmarshal(text, &config))
-	config.Process.root = filepath.Join(bundle, "rootfs")
+	config.Process.root, config.Process.name = filepath.Join(bundle, "rootfs"), name
 	config.Process.architecture = config.Annotations["org.opencontainers.image.architecture"]
 	return config.Process
 }
@@ -68,6 +68,46 @@ func (i image) enter(t *testing.T, options ...string) []string {
 	return slices.Concat([]string{"env", "-i"}, i.Env, []string{chroot}, options, []string{i.root})
 }
 
+// run does what `docker run IMAGE ARGUMENT...` does, and returns the output.
+func (i image) run(t *testing.T, arguments ...string) string {
+	t.Helper()
+	return execute(t, slices.Concat(i.enter(t), i.Args, arguments)...)
+}
+
+func checkCommandLines(t *testing.T, built image) {
+	for line, first := range map[string]string{
+		"--version":                     "Keelson Version: ",
+		"keelson --version":             "Keelson Version: ",
+		"etcd --version":                "etcd Version: 3.7.",
+		"/usr/local/bin/etcd --version": "etcd Version: 3.7.",
+		"etcdctl version":               "etcdctl version: 3.7.",
+		"etcdutl version":               "etcdutl version: 3.7.",
+	} {
+		if output := built.run(t, strings.Fields(line)...); !strings.HasPrefix(output, first) {
+			t.Errorf("%q prints %q", line, output)
+		}
+	}
+	if output := built.run(t, "restore", "--help"); !strings.Contains(output, "keelson restore") {
+		t.Errorf("a subcommand prints %q", output)
+	}
+}
+
+func backUpAndRestore(t *testing.T, built image) {
+	folder := built.volume(t)
+	snapshot := filepath.Join(folder, "snapshot.db")
+	server := harness.Start(t, harness.Options{Kind: harness.Native, Dir: folder, Binary: "etcd",
+		Before: append(built.enter(t), built.Args...)})
+	built.run(t, "etcdctl", "--endpoints="+server.ClientURL, "put", "key", "saved")
+	built.run(t, "etcdctl", "--endpoints="+server.ClientURL, "snapshot", "save", snapshot)
+	built.run(t, "etcdctl", "--endpoints="+server.ClientURL, "put", "key", "later")
+	harness.Must(t, errors.Join(server.Stop(), os.RemoveAll(server.DataDir)))
+	built.run(t, "etcdutl", "snapshot", "restore", snapshot, "--data-dir="+server.DataDir)
+	harness.Must(t, server.Start())
+	if value := built.run(t, "etcdctl", "--endpoints="+server.ClientURL, "get", "key", "--print-value-only"); value != "saved\n" {
+		t.Errorf("the restored server has %q", value)
+	}
+}
+
 func testImage(t *testing.T, file string) {
 	built := unpack(t, file)
 	if len(built.Args) != 1 {
@@ -78,9 +118,13 @@ func testImage(t *testing.T, file string) {
 		t.Errorf("it has no CA certificates for S3: %v", err)
 	}
 	programs := strings.Fields(execute(t, "find", built.root, "-regex", ".*/s?bin/[^/]*", "-printf", "%f\n"))
-	if slices.Sort(programs); !slices.Equal(programs, []string{"chmod", "cp", "etcd", "keelson", "kine", "sh"}) {
+	if slices.Sort(programs); !slices.Equal(programs, []string{"chmod", "cp", "etcd", "etcdctl", "etcdutl", "keelson", "kine", "sh"}) {
 		t.Errorf("it has the programs %q", programs)
 	}
+	t.Run("review", func(t *testing.T) { review(t, built) })
+	t.Run("command lines", func(t *testing.T) { checkCommandLines(t, built) })
+	t.Run("version", func(t *testing.T) { checkVersion(t, file, built) })
+	t.Run("backup job", func(t *testing.T) { backUpAndRestore(t, built) })
 	t.Run("Kamaji", func(t *testing.T) { testKamaji(t, built) })
 	t.Run("static pod", func(t *testing.T) { exchange(t, built) })
 	t.Run("unprivileged", func(t *testing.T) { runUnprivileged(t, built) })
