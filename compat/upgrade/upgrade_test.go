@@ -25,7 +25,7 @@ func TestPostgresEncrypted(t *testing.T) { rollingUpgrade(t, harness.Postgres, 2
 func TestMySQLEncrypted(t *testing.T)    { rollingUpgrade(t, harness.MySQL, 2, true) }
 
 // rollingUpgrade replaces one binary at a time under load. While versions are mixed, each of them leads, the key is
-// rotated, and an old server restarts, so it has to read everything that the new ones wrote.
+// rotated, and an old server restarts, so it has to read everything that the new ones wrote. In the end all roll back.
 func rollingUpgrade(t *testing.T, kind harness.Kind, size int, encrypted bool) {
 	previous, err := previousBinary()
 	harness.Must(t, err)
@@ -76,6 +76,9 @@ func rollingUpgrade(t *testing.T, kind harness.Kind, size int, encrypted bool) {
 		useKeys("key3")
 		for _, s := range servers {
 			restart(s, current)
+		}
+		for _, s := range servers {
+			restart(s, previous)
 		}
 	})
 	// Both releases have written the backups, and both must read them.
