@@ -19,7 +19,7 @@ func (i image) has(name string) bool {
 }
 
 func review(t *testing.T, built image) {
-	for _, name := range []string{"etc/apt/sources.list", "etc/apt/apt.conf.d", "etc/hostname", "etc/resolv.conf", "var/cache", "var/lib/apt", "var/log"} {
+	for _, name := range []string{"etc/apt", "etc/hostname", "etc/resolv.conf", "var/cache", "var/lib/apt", "var/log"} {
 		if built.has(name) {
 			t.Errorf("it has the builder's /%s", name)
 		}
