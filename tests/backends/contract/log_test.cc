@@ -367,7 +367,8 @@ TEST_P(SavingLog, AsksAgainForACheckpointThatItCouldNotHave) {
     Running life(*place_);
     ASSERT_OK(life.start());
     life.witness.withhold(1);
-    ASSERT_TRUE(life.settle_until([](Witness& w) { return w.saved() > 0; }));
+    // SQLite takes one only to measure it, and stop() may interrupt the last.
+    ASSERT_TRUE(life.settle_until([](Witness& w) { return w.saved() >= 3; }));
     EXPECT_EQ(life.witness.look([](Witness& w) { return w.withheld(); }), 0);
     life.stop();
     before = life.witness.rows();
