@@ -18,9 +18,7 @@ if(KEELSON_MOLD AND NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
 endif()
 
 add_compile_options(-fno-omit-frame-pointer)
-if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
-  add_compile_options(-msse4.2)  # CRC-32C of every WAL record
-else()
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   add_compile_options(-fsigned-char)  # as on amd64, where the sanitizers and the fuzzers run
 endif()
 

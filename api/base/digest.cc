@@ -5,7 +5,7 @@
 #include "api/base/bytes.h"
 #include "api/base/crc32c_portable.h"
 
-#if defined(__SSE4_2__)
+#if defined(__x86_64__)
 #include <nmmintrin.h>
 #elif defined(__aarch64__)
 #include <arm_acle.h>
@@ -33,7 +33,7 @@ constexpr std::array<uint32_t, 64> kByteShifts = [] {
 }();
 }  // namespace
 
-#if defined(__SSE4_2__)
+#if defined(__x86_64__)
 
 namespace {
 constexpr size_t kStripeBits = 7, kStripe = size_t{1} << kStripeBits;
@@ -50,9 +50,8 @@ uint32_t skip_stripe(uint64_t crc) {
   for (size_t i = 0; i < 4; ++i) shifted ^= kTables[i * 256 + (crc >> i * 8 & 255)];
   return shifted;
 }
-}  // namespace
 
-uint32_t crc32c(uint32_t crc, std::string_view bytes) {
+[[gnu::target("sse4.2")]] uint32_t crc32c_sse42(uint32_t crc, std::string_view bytes) {
   uint64_t state = ~crc;
   const char* at = bytes.data();
   size_t left = bytes.size();
@@ -75,6 +74,13 @@ uint32_t crc32c(uint32_t crc, std::string_view bytes) {
     state = _mm_crc32_u8(static_cast<uint32_t>(state), static_cast<uint8_t>(*at));
   }
   return ~static_cast<uint32_t>(state);
+}
+}  // namespace
+
+uint32_t crc32c(uint32_t crc, std::string_view bytes) {
+  // The default processor of many hypervisors, kvm64, has no SSE 4.2.
+  static const bool kHasInstructions = (__builtin_cpu_init(), __builtin_cpu_supports("sse4.2"));
+  return kHasInstructions ? crc32c_sse42(crc, bytes) : crc32c_portable(crc, bytes);
 }
 
 #elif defined(__aarch64__)
