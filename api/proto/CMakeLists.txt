@@ -42,7 +42,7 @@ target_link_libraries(api_proto_all PUBLIC api_proto)
 keelson_cold_code(api_proto_all)
 
 add_library(api_grpc STATIC ${stubs})
-target_link_libraries(api_grpc PUBLIC api_proto PkgConfig::grpcpp)
+target_link_libraries(api_grpc PUBLIC api_proto grpcpp)
 set_target_properties(api_grpc PROPERTIES UNITY_BUILD ${KEELSON_UNITY})
 # The stubs only forward to the library, and optimising their templates takes minutes.
 target_compile_options(api_grpc PRIVATE -O0 -g0)

@@ -5,7 +5,7 @@ target_link_libraries(support_hostile_log PUBLIC backends backends_engine)
 
 add_library(support_grpc_mount STATIC grpc_mount.cc)
 keelson_own_code(support_grpc_mount)
-target_link_libraries(support_grpc_mount PUBLIC shim_transport PkgConfig::grpcpp)
+target_link_libraries(support_grpc_mount PUBLIC shim_transport grpcpp)
 
 add_library(support_sim_disk STATIC sim_disk.cc)
 keelson_own_code(support_sim_disk)
