@@ -68,7 +68,7 @@ func TestHardening_3_7_1_SnapshotMessageSize(t *testing.T) {
 
 // Puts in a nested transaction did not count against the quota.
 func TestHardening_3_7_1_NestedTxnQuota(t *testing.T) {
-	forEach(t, allServers, func(t *testing.T, kind harness.Kind) {
+	forEach(t, harness.EtcdAndBackends, func(t *testing.T, kind harness.Kind) {
 		_, c := start(t, harness.Options{Kind: kind, Flags: []string{"--quota-backend-bytes=300000"}})
 		put := func(key string, size int) string {
 			return nest(3, "success", fmt.Sprintf("success:{request_put:{key:%q value:%q}}", key, strings.Repeat("v", size)))

@@ -12,7 +12,7 @@ import (
 
 // These RPCs had no authentication check (GHSA-q8m4-xhhv-38mg).
 func TestCVE_2026_33413_UncheckedRPCs(t *testing.T) {
-	forEach(t, allServers, func(t *testing.T, kind harness.Kind) {
+	forEach(t, harness.EtcdAndBackends, func(t *testing.T, kind harness.Kind) {
 		f := newFixture(t, kind)
 		outsider := f.login("outsider")
 		for _, c := range []struct{ name, command, asOutsider string }{
@@ -35,7 +35,7 @@ func TestCVE_2026_33413_UncheckedRPCs(t *testing.T) {
 
 // Operations in a nested transaction were not checked (GHSA-rfx7-8w68-q57q).
 func TestCVE_2026_33343_NestedTxn(t *testing.T) {
-	forEach(t, allServers, func(t *testing.T, kind harness.Kind) {
+	forEach(t, harness.EtcdAndBackends, func(t *testing.T, kind harness.Kind) {
 		f := newFixture(t, kind)
 		owner := f.login("owner")
 		for _, depth := range []int{1, 2, 3, 4, 16, 100} {
@@ -54,7 +54,7 @@ func TestCVE_2026_33343_NestedTxn(t *testing.T) {
 
 // A put with prev_kv in a transaction returned a value to a user who could only write.
 func TestCVE_2026_44283_PrevKVInTxn(t *testing.T) {
-	forEach(t, allServers, func(t *testing.T, kind harness.Kind) {
+	forEach(t, harness.EtcdAndBackends, func(t *testing.T, kind harness.Kind) {
 		writer := newFixture(t, kind).login("writer")
 		for depth := range 3 {
 			writer.run(nest(depth, "success", `success:{request_put:{key:"/app/key"}}`))
@@ -65,7 +65,7 @@ func TestCVE_2026_44283_PrevKVInTxn(t *testing.T) {
 
 // A put in a transaction could attach a key to a lease that has another user's keys.
 func TestCVE_2026_44283_LeaseInTxn(t *testing.T) {
-	forEach(t, allServers, func(t *testing.T, kind harness.Kind) {
+	forEach(t, harness.EtcdAndBackends, func(t *testing.T, kind harness.Kind) {
 		owner := newFixture(t, kind).login("owner")
 		for depth := range 3 {
 			owner.run(nest(depth, "success", `success:{request_put:{key:"/app/key" lease:1}}`))
@@ -76,7 +76,7 @@ func TestCVE_2026_44283_LeaseInTxn(t *testing.T) {
 
 // A watch from a key onwards was checked as a watch of that key alone.
 func TestGHSA_xg4h_6gfc_h4m8_OpenEndedWatch(t *testing.T) {
-	forEach(t, allServers, func(t *testing.T, kind harness.Kind) {
+	forEach(t, harness.EtcdAndBackends, func(t *testing.T, kind harness.Kind) {
 		f := newFixture(t, kind)
 		watch := f.login("reader").open(timeoutContext(t), `Watch.Watch create_request:{key:"/app/key" range_end:"\0"}`)
 		expectEqual(t, "open-ended watch", watch.receive().err, denied)

@@ -8,7 +8,7 @@ import (
 
 // Encryption rewrites log entries. They must keep their user, or a replay would decide them differently.
 func TestEncryptedLogKeepsUsers(t *testing.T) {
-	kinds := harness.Turn(t, harness.Seed(t), harness.Native, harness.SQLite, harness.Postgres, harness.MySQL)
+	kinds := harness.Turn(t, harness.Seed(t), harness.DurableBackends...)
 	forEach(t, kinds, func(t *testing.T, kind harness.Kind) {
 		for _, selector := range []string{"all: true", "prefixes: [/app/, /secret/]"} {
 			config := tempFile(t, nil)

@@ -13,11 +13,7 @@ import (
 	"keelson/compat/harness"
 )
 
-var (
-	backends      = []harness.Kind{harness.Native, harness.Memory, harness.SQLite, harness.Postgres}
-	allServers    = append([]harness.Kind{harness.Etcd}, backends...)
-	etcdAndNative = []harness.Kind{harness.Etcd, harness.Native}
-)
+var etcdAndNative = []harness.Kind{harness.Etcd, harness.Native}
 
 const (
 	getKey    = `KV.Range key:"/app/key"`

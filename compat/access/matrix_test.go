@@ -84,9 +84,9 @@ func TestPermissionMatrixWithExpiredToken(t *testing.T) {
 }
 
 func compareWithEtcd(t *testing.T, tokens tokenType, ttl time.Duration, columns []caller) {
-	flag, kinds := tokens.flag(t, ttl), backends
+	flag, kinds := tokens.flag(t, ttl), harness.Backends
 	if tokens == "jwt" { // unlike a simple token, a JWT does not pass through the backend
-		kinds = harness.Turn(t, harness.Seed(t), backends...)
+		kinds = harness.Turn(t, harness.Seed(t), harness.Backends...)
 	}
 	want := runMatrix(newFixture(t, harness.Etcd, flag), columns)
 	t.Logf("%d cells", len(want))

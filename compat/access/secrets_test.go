@@ -20,7 +20,7 @@ import (
 // the metrics or a debug page, even if every request is logged.
 func TestCVE_2021_28235_SecretsInDiagnostics(t *testing.T) {
 	forEachTokenType(t, func(t *testing.T, tokens tokenType) {
-		forEach(t, backends, func(t *testing.T, kind harness.Kind) {
+		forEach(t, harness.Backends, func(t *testing.T, kind harness.Kind) {
 			f := newFixture(t, kind, tokens.flag(t, time.Hour), "--log-level=debug", "--metrics=extensive", "--enable-pprof",
 				"--warning-apply-duration=1ns", "--warning-unary-request-duration=1ns")
 			secrets := append(sendSecrets(f), "canary", "$2a$04")

@@ -147,7 +147,7 @@ func TestARevokedTokenCannotAdministerThroughALaggingMember(t *testing.T) {
 
 func TestRestart(t *testing.T) {
 	forEachTokenType(t, func(t *testing.T, tokens tokenType) {
-		forEach(t, []harness.Kind{harness.Native, harness.SQLite, harness.Postgres}, func(t *testing.T, kind harness.Kind) {
+		forEach(t, harness.DurableBackends, func(t *testing.T, kind harness.Kind) {
 			f := newFixture(t, kind, tokens.flag(t, time.Hour))
 			stale := f.login("reader").token
 			f.admin.run(resetPassword("reader"))
@@ -177,7 +177,7 @@ func TestRestart(t *testing.T) {
 
 // Logins are log entries, so replaying the log could bring their tokens back.
 func TestRestartDoesNotReviveExpiredToken(t *testing.T) {
-	forEach(t, []harness.Kind{harness.Native, harness.SQLite, harness.Postgres}, func(t *testing.T, kind harness.Kind) {
+	forEach(t, harness.DurableBackends, func(t *testing.T, kind harness.Kind) {
 		f := newFixture(t, kind, "--auth-token-ttl=1")
 		token := f.login("root").awaitExpiry().token
 		f.admin.run(putKey)
@@ -238,7 +238,7 @@ func TestGatewayIgnoresServerCertificate(t *testing.T) {
 
 // Each request on an open stream is checked against the current permissions.
 func TestOpenStreamsFollowPermissionChanges(t *testing.T) {
-	forEach(t, allServers, func(t *testing.T, kind harness.Kind) {
+	forEach(t, harness.EtcdAndBackends, func(t *testing.T, kind harness.Kind) {
 		const keepAlive = "Lease.LeaseKeepAlive ID:1"
 		f := newFixture(t, kind)
 		owner, ctx := f.login("owner"), timeoutContext(t)
@@ -259,7 +259,7 @@ func TestOpenStreamsFollowPermissionChanges(t *testing.T) {
 
 // Lease expiry, automatic compaction and health checks have no client whose credentials they could use.
 func TestServerTasksNeedNoCredentials(t *testing.T) {
-	forEach(t, backends, func(t *testing.T, kind harness.Kind) {
+	forEach(t, harness.Backends, func(t *testing.T, kind harness.Kind) {
 		f := newFixture(t, kind, "--auto-compaction-retention=1s")
 		for _, path := range []string{"/health", "/livez", "/readyz", "/metrics", "/version"} {
 			f.anonymous.expectStatus(http.StatusOK, f.anonymous.httpRequest("GET", path, nil))

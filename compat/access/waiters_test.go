@@ -9,7 +9,7 @@ import (
 
 // Every waiter failed at its turn and left its key, which then led the election with nobody to use it.
 func TestWaitersAcrossEnablingAndDisabling(t *testing.T) {
-	forEach(t, backends, func(t *testing.T, kind harness.Kind) {
+	forEach(t, harness.Backends, func(t *testing.T, kind harness.Kind) {
 		f, ctx := newFixture(t, kind), timeoutContext(t)
 		awaitQueue := func(length int64) {
 			harness.Await(t, "the queue's length", func() bool {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"keelson/compat/harness"
@@ -66,7 +67,7 @@ func TestMigrateKeepsAuthUnlessTold(t *testing.T) {
 	t.Parallel()
 	from := "snapshot:" + filepath.Join(t.TempDir(), "snapshot")
 	harness.Must(t, errorOf(migrate(t, "native:"+protectedEtcd(t).DataDir, from)))
-	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL} {
+	for _, kind := range harness.DurableBackends {
 		t.Run(string(kind), func(t *testing.T) {
 			forceDisable(t, migrateTo(t, from, kind, "authentication stays enabled"), "k")
 			c := restart(t, migrateTo(t, from, kind, "disabled in the destination", "--disable-auth"))
@@ -139,12 +140,12 @@ func runTool(t *testing.T, name string, arguments ...string) {
 
 func TestUsersSurviveSnapshotsInBothDirections(t *testing.T) {
 	t.Parallel()
-	kinds := []harness.Kind{harness.Native, harness.Etcd, harness.Postgres, harness.SQLite, harness.Etcd}
+	kinds := slices.Concat([]harness.Kind{harness.Native, harness.Etcd}, harness.SQLBackends, []harness.Kind{harness.Etcd})
 	travel(t, kinds, func(from *harness.Server, to harness.Kind) *harness.Server {
 		file := filepath.Join(t.TempDir(), "snapshot")
 		runTool(t, "etcdctl", "--endpoints="+from.ClientURL, "--dial-timeout=1m", asRoot, "snapshot", "save", file)
 		from.Kill()
-		if to == harness.Postgres || to == harness.SQLite {
+		if to.SQL() {
 			return migrateTo(t, "snapshot:"+file, to, "authentication stays enabled")
 		}
 		server := prepare(t, harness.Options{Kind: to})
@@ -173,7 +174,7 @@ func TestForceDisableLeftOnDoesNotDisableAgain(t *testing.T) {
 func TestForgottenForceDisableStaysIgnored(t *testing.T) {
 	t.Parallel()
 	const forgotten, substitute = "--force-disable-auth=3", "--force-disable-auth=1000000003"
-	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL} {
+	for _, kind := range harness.DurableBackends {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			server := prepare(t, harness.Options{Kind: kind})

@@ -117,7 +117,7 @@ func TestLineOfDescent(t *testing.T) {
 		client = connect(t, server)
 		awaitArchived(t, server, 1)
 	}
-	for _, kind := range []harness.Kind{harness.Postgres, harness.SQLite, harness.Native} {
+	for _, kind := range slices.Backward(harness.DurableBackends) {
 		put(t, client, "before", string(kind))
 		states[time.Now()] = readKeys(t, client)
 		harness.Must(t, server.Stop())
@@ -126,8 +126,8 @@ func TestLineOfDescent(t *testing.T) {
 	awaitArchived(t, server, put(t, client, "last", ""))
 	all := d.list()
 	for i, each := range all[1:] {
-		if len(all) != 4 || each.Parent != all[i].Name {
-			t.Fatalf("expected a line of four timelines: %+v", all)
+		if len(all) != 1+len(harness.DurableBackends) || each.Parent != all[i].Name {
+			t.Fatalf("expected a line with a further timeline for each restore: %+v", all)
 		}
 	}
 	d.expectRestore(harness.Native, readKeys(t, client))
@@ -227,7 +227,7 @@ func copyStore(t *testing.T, original *harness.Server, options harness.Options) 
 // TestCopyOfAStoppedStore starts the copy first. It used to take the timeline over and delete the original's backups.
 func TestCopyOfAStoppedStore(t *testing.T) {
 	t.Parallel()
-	for _, kind := range durableKinds {
+	for _, kind := range harness.DurableBackends {
 		for _, name := range []string{"default", "staging"} {
 			t.Run(string(kind)+"/"+name, func(t *testing.T) {
 				t.Parallel()

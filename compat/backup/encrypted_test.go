@@ -73,7 +73,7 @@ func TestEncryptedBackups(t *testing.T) {
 	d.verify(both)
 
 	postgres := harness.StartPostgres(t)
-	for _, kind := range durableKinds {
+	for _, kind := range harness.DurableBackends {
 		options := harness.Options{Kind: kind, Flags: []string{config("only-new", "new")}}
 		if kind == harness.Postgres {
 			var err error

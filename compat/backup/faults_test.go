@@ -92,7 +92,7 @@ func TestRestoresUnderFaults(t *testing.T) {
 		member.Kill()
 	}
 	for i := range restores {
-		kind := durableKinds[i%len(durableKinds)]
+		kind := harness.DurableBackends[i%len(harness.DurableBackends)]
 		if i%2 == 0 {
 			revision := 1 + random.Int64N(last)
 			d.expectRestore(kind, l.keysAt(revision), toRevision(revision))

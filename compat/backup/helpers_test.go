@@ -30,8 +30,6 @@ const (
 	defaultBump = 1_000_000_000
 )
 
-var durableKinds = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL}
-
 func TestMain(m *testing.M) { harness.Main(m) }
 
 func expectText(t testing.TB, text string, wanted ...string) {

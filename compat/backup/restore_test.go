@@ -21,7 +21,7 @@ import (
 // TestRestoreToExactTimes backs up each backend, and restores the instant after each write.
 func TestRestoreToExactTimes(t *testing.T) {
 	t.Parallel()
-	for i, kind := range append([]harness.Kind{harness.Memory}, durableKinds...) {
+	for i, kind := range harness.Backends {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			d := newDirectory(t)
@@ -37,7 +37,7 @@ func TestRestoreToExactTimes(t *testing.T) {
 			}
 			d.awaitTime(times[len(times)-1])
 			for step, at := range times {
-				d.expectRestore(durableKinds[(i+step)%len(durableKinds)], states[step], toTime(at))
+				d.expectRestore(harness.DurableBackends[(i+step)%len(harness.DurableBackends)], states[step], toTime(at))
 			}
 			expectText(t, d.fail("restore", "--data-dir", t.TempDir(), toTime(time.Now().Add(time.Hour))),
 				"is outside the backups", "revisions 1 to 5")
@@ -61,7 +61,7 @@ func TestRevisionsHistoryAndLeases(t *testing.T) {
 	last := deleted.Header.Revision
 	awaitArchived(t, server, last)
 
-	for _, kind := range durableKinds {
+	for _, kind := range harness.DurableBackends {
 		for _, c := range []struct {
 			flags    []string
 			revision int64
@@ -123,7 +123,7 @@ func TestAuthIsRestored(t *testing.T) {
 
 	d.expectRestore(harness.Native, wanted, toTime(open))
 	d.expectRestore(harness.Native, protectedKeys, protected, "--disable-auth")
-	for _, kind := range durableKinds {
+	for _, kind := range harness.DurableBackends {
 		r := d.restore(harness.Options{Kind: kind}, protected)
 		harness.Must(t, r.Start())
 		if _, err := connect(t, r.Server).Get(bounded(t), "key"); !errors.Is(err, rpctypes.ErrUserEmpty) {

@@ -17,7 +17,7 @@ import (
 // TestRestartsContinueTheTimeline also checks that a clean shutdown archives the last writes.
 func TestRestartsContinueTheTimeline(t *testing.T) {
 	t.Parallel()
-	for _, kind := range durableKinds {
+	for _, kind := range harness.DurableBackends {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			d := newDirectory(t)

@@ -52,7 +52,7 @@ func TestMatrix(t *testing.T) {
 			t.Errorf("MATRIX.md lists %s as %q", path, state)
 		}
 	}
-	for _, kind := range []harness.Kind{harness.Native, harness.Memory, harness.SQLite, harness.Postgres, harness.MySQL} {
+	for _, kind := range harness.Backends {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			conn := harness.MustDial(t, harness.Start(t, harness.Options{Kind: kind}))

@@ -20,7 +20,7 @@ func TestAWatchBeginsWhenItIsAskedFor(t *testing.T) {
 	if *rewrite {
 		return
 	}
-	for _, kind := range []harness.Kind{harness.Memory, harness.Native, harness.SQLite, harness.Postgres, harness.MySQL} {
+	for _, kind := range harness.Backends {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			server := harness.Start(t, harness.Options{Kind: kind})

@@ -136,7 +136,7 @@ func TestHeadersAndMethods(t *testing.T) {
 
 func TestAuthOnLoopback(t *testing.T) {
 	t.Parallel()
-	for _, kind := range backends {
+	for _, kind := range harness.Backends {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			server, v := start(t, harness.Options{Kind: kind})

@@ -112,7 +112,7 @@ func TestPages(t *testing.T) {
 
 func TestEmptyStoreAndLogin(t *testing.T) {
 	t.Parallel()
-	for _, kind := range harness.Turn(t, harness.Seed(t), harness.SQLite, harness.Postgres, harness.Memory) {
+	for _, kind := range harness.Turn(t, harness.Seed(t), harness.Backends...) {
 		server, v := start(t, harness.Options{Kind: kind})
 		browse(t, "login.mjs", v, server)
 	}

@@ -18,8 +18,6 @@ import (
 
 const timeout = harness.Timeout
 
-var backends = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.Memory}
-
 // dataRoutes are all routes that return data, with parameters that succeed after prepareRoutes.
 var dataRoutes = []string{"status", "latency", "keys", "keys/deleted", "versions?key=a", "value?key=a", "watches", "leases", "lease?id=7",
 	"backups", "encryption", "encryption/counts", "space", "doctor"}

@@ -110,7 +110,7 @@ func deletedKeys(v visitor, prefix string) map[string]int64 {
 
 func TestDeletedKeysAreFoundUntilTheyAreCompacted(t *testing.T) {
 	t.Parallel()
-	for _, kind := range backends {
+	for _, kind := range harness.Backends {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			server, v := start(t, harness.Options{Kind: kind})

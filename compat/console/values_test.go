@@ -49,7 +49,7 @@ func TestConfidentialValues(t *testing.T) {
 		"/copies/json":                     {`{"data":{"password":"` + canary + `"}, "kind" : "Secret"}`},
 		"/registry/pods/shop/by-apiserver": {"before encryption " + canary, "k8s:enc:aescbc:v1:key:" + canary},
 	}
-	for _, kind := range backends {
+	for _, kind := range harness.Backends {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			server, v := start(t, harness.Options{Kind: kind})
@@ -84,7 +84,7 @@ func TestConfidentialValues(t *testing.T) {
 
 func TestEncryptedResources(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres} {
+	for _, kind := range harness.DurableBackends {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			const encrypted, added = "/registry/configmaps/shop/a", "/registry/pods/shop/a"

@@ -20,8 +20,6 @@ import (
 
 const timeout = harness.Timeout
 
-var backends = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL, harness.Memory}
-
 func TestMain(m *testing.M) { harness.Main(m) }
 
 func expectEqual(t *testing.T, what string, got, want any) {
@@ -42,7 +40,7 @@ func expectText(t *testing.T, text string, parts ...string) {
 
 func forEachBackend(t *testing.T, test func(*testing.T, *harness.Server)) {
 	t.Parallel()
-	for _, kind := range backends {
+	for _, kind := range harness.Backends {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			test(t, harness.Start(t, harness.Options{Kind: kind}))

@@ -54,15 +54,9 @@ func TestNative(t *testing.T) {
 func TestSQL(t *testing.T) {
 	t.Parallel()
 	ops := operations(t)
-	for _, kind := range harness.Turn(t, seed(t), harness.SQLite, harness.Postgres) {
+	for _, kind := range harness.Turn(t, seed(t), harness.SQLBackends...) {
 		t.Run(string(kind), func(t *testing.T) { run(t, kind, ops, max(600, ops/60)) })
 	}
-}
-
-func TestMySQL(t *testing.T) {
-	t.Parallel()
-	ops := operations(t)
-	run(t, harness.MySQL, ops, max(600, ops/60))
 }
 
 // TestMemory has no restarts: the memory backend forgets.
@@ -75,7 +69,7 @@ func TestItself(t *testing.T) { run(t, harness.Etcd, min(1500, max(1, operations
 func TestAuth(t *testing.T) {
 	t.Parallel()
 	ops := operations(t)
-	for _, kind := range harness.Turn(t, seed(t), harness.Native, harness.SQLite, harness.Postgres, harness.MySQL) {
+	for _, kind := range harness.Turn(t, seed(t), harness.DurableBackends...) {
 		t.Run(string(kind), func(t *testing.T) {
 			compare(t, kind, ops, seed(t), &generator{restarts: max(600, ops/60), auth: true, queued: authSetup()})
 		})

@@ -171,7 +171,7 @@ func secrets() int {
 // Secrets older than the protection, and newer ones; another key and other seeds under way; restarts without the old
 // key, and at last without any; etcd on the directory before and after the way back.
 func TestNoSecretIsFound(t *testing.T) {
-	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL} {
+	for _, kind := range harness.DurableBackends {
 		for _, provider := range []string{"aesgcm", "aescbc", "secretbox"} {
 			t.Run(string(kind)+"/"+provider, func(t *testing.T) {
 				t.Parallel()

@@ -236,7 +236,7 @@ func placeOf(options harness.Options) string {
 	switch options.Kind {
 	case harness.SQLite:
 		return "sqlite:" + filepath.Join(data, "keelson.sqlite")
-	case harness.Postgres:
+	case harness.Postgres, harness.MySQL:
 		return options.Database
 	default:
 		return "native:" + data
@@ -245,9 +245,11 @@ func placeOf(options harness.Options) string {
 
 // A store that is sealed is moved with its configuration, and only with it.
 func TestASealedStoreIsMigrated(t *testing.T) {
-	next := map[harness.Kind]harness.Kind{
-		harness.Native: harness.SQLite, harness.SQLite: harness.Native, harness.Postgres: harness.Native}
-	for from, to := range next {
+	for _, from := range harness.DurableBackends {
+		to := harness.Native
+		if from == harness.Native {
+			to = harness.SQLite
+		}
 		t.Run(string(from), func(t *testing.T) { migrateSealed(t, from, to) })
 	}
 }

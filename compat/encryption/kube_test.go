@@ -70,7 +70,7 @@ func (a *apiServer) secretsUnderLoad(ctx context.Context) *atomic.Int64 {
 // A real kube-apiserver works on secrets while their key is exchanged and all of them are sealed anew: no request
 // fails, the watch misses nothing, and the old key is not needed again.
 func TestAnAPIServerWorksThroughARotation(t *testing.T) {
-	for _, kind := range harness.Turn(t, harness.Seed(t), harness.Native, harness.SQLite, harness.Postgres) {
+	for _, kind := range harness.Turn(t, harness.Seed(t), harness.DurableBackends...) {
 		t.Run(string(kind), func(t *testing.T) { rotateUnder(t, kind) })
 	}
 }

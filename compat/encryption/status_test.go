@@ -21,7 +21,7 @@ func (r *run) awaitReason(reason string) {
 // Without a configuration, status said that all data matches it.
 func TestStatusSaysThatEncryptionIsOff(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.Memory} {
+	for _, kind := range harness.Backends {
 		r := newRun(t, kind)
 		for _, command := range []string{"status", "verify"} {
 			if out := r.ask(command); !strings.HasPrefix(out, "Encryption at rest is off") || strings.Contains(out, "match") {

@@ -114,7 +114,7 @@ func TestDefragmentationFreesTheDisk(t *testing.T) {
 func TestSizeIsTheSameOnEveryStore(t *testing.T) {
 	seed := harness.Seed(t)
 	want := map[string]int64{}
-	for _, kind := range []harness.Kind{harness.Memory, harness.Native, harness.SQLite, harness.Postgres} {
+	for _, kind := range harness.Backends {
 		s, err := newSide(harness.Start(t, harness.Options{Kind: kind}))
 		harness.Must(t, err)
 		c := client(t, s.server)

@@ -114,7 +114,7 @@ func TestMemoryMlock(t *testing.T) {
 
 func TestCompactionPausesBetweenBatches(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []harness.Kind{harness.Etcd, harness.Native, harness.SQLite, harness.Postgres, harness.Memory} {
+	for _, kind := range harness.EtcdAndBackends {
 		_, client := start(t, kind, "--compaction-batch-limit=20", "--compaction-sleep-interval=200ms")
 		revision := overwrite(t, client, 70, "value")
 		started := time.Now()

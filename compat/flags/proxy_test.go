@@ -63,7 +63,7 @@ func useServices(t *testing.T, client *clientv3.Client, key string) {
 func TestBehindEtcdProxies(t *testing.T) {
 	t.Parallel()
 	for _, command := range proxyCommands {
-		for _, kind := range []harness.Kind{harness.Etcd, harness.Native, harness.SQLite, harness.Postgres, harness.Memory} {
+		for _, kind := range harness.EtcdAndBackends {
 			t.Run(command+"/"+string(kind), func(t *testing.T) {
 				server := harness.Start(t, harness.Options{Kind: kind, Flags: []string{"--bcrypt-cost=4"}})
 				anonymous, ctx := login(t, startProxy(t, command, server), "", ""), bounded(t)

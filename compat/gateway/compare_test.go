@@ -223,12 +223,11 @@ func recordAll(t *testing.T, kind harness.Kind) *recorder {
 func TestEveryRouteRespondsAsEtcd(t *testing.T) {
 	t.Parallel()
 	want := recordAll(t, harness.Etcd)
-	for _, kind := range []harness.Kind{harness.Native, harness.Memory, harness.SQLite, harness.Postgres} {
+	for _, kind := range harness.Backends {
 		t.Run(string(kind), func(t *testing.T) {
 			got := recordAll(t, kind)
 			for i, request := range got.requests {
-				onSQL := kind == harness.SQLite || kind == harness.Postgres
-				if onSQL && (strings.Contains(request, "member/promote") || strings.Contains(request, "member/remove")) {
+				if kind.SQL() && (strings.Contains(request, "member/promote") || strings.Contains(request, "member/remove")) {
 					equal(t, request+" is refused", strings.Contains(got.responses[i], "cannot be changed on an SQL backend"), true)
 					continue
 				}

@@ -11,7 +11,7 @@ func TestPatroniFailsOver(t *testing.T) {
 	t.Parallel()
 	kinds := []harness.Kind{harness.Native}
 	if harness.Proving() {
-		kinds = []harness.Kind{harness.Etcd, harness.Native, harness.SQLite, harness.Postgres}
+		kinds = append([]harness.Kind{harness.Etcd}, harness.DurableBackends...)
 	}
 	for _, kind := range kinds {
 		t.Run(string(kind), func(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 // ColdValues tells whether KEELSON_COLD_VALUES is set and this server can evict values. It then runs without a value
 // cache, so that a suite reads its values from disk.
 func (s *Server) ColdValues() bool {
-	return os.Getenv("KEELSON_COLD_VALUES") != "" && slices.Contains([]Kind{Native, SQLite, Postgres, MySQL}, s.Kind)
+	return os.Getenv("KEELSON_COLD_VALUES") != "" && slices.Contains(DurableBackends, s.Kind)
 }
 
 // AwaitEviction waits until a server with --value-cache-bytes=1 has evicted all but that byte. Nobody may write

@@ -30,12 +30,6 @@ type Database interface {
 	Remove()
 }
 
-// Remote is whether the backend uses a database server.
-func (k Kind) Remote() bool { return k == Postgres || k == MySQL }
-
-// SQL is whether the backend keeps its log in SQL tables.
-func (k Kind) SQL() bool { return k.Remote() || k == SQLite }
-
 // NewDatabase starts a server for a remote backend. Remove ends it.
 func NewDatabase(kind Kind) (Database, error) {
 	switch kind {

@@ -3,6 +3,7 @@ package harness
 import (
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
 	"testing"
 
@@ -88,11 +89,14 @@ func Seed(t testing.TB) uint64 {
 	return seed
 }
 
-// Turn picks one of several kinds by a seed; the full form of a suite takes them all.
+// Turn picks one of several kinds: the one in KEELSON_BACKEND, or else by a seed. The full form of a suite takes them all.
 func Turn(t testing.TB, seed uint64, kinds ...Kind) []Kind {
 	t.Helper()
 	if Proving() {
 		return kinds
+	}
+	if named := Kind(os.Getenv("KEELSON_BACKEND")); slices.Contains(kinds, named) {
+		return []Kind{named}
 	}
 	chosen := kinds[seed%uint64(len(kinds))]
 	t.Logf("on %s, by the seed %d", chosen, seed)

@@ -20,7 +20,7 @@ import (
 )
 
 func TestQuotasOnEveryBackend(t *testing.T) {
-	for _, kind := range []harness.Kind{harness.Memory, harness.Native, harness.SQLite, harness.Postgres, harness.MySQL} {
+	for _, kind := range harness.Backends {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			options := newQuotaFile(t, `{prefix: "/*/", bytes: 10000, keys: 3}`).options(kind)

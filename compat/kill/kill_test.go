@@ -65,12 +65,10 @@ func TestNothingAcknowledgedIsLost(t *testing.T) { kills(t, harness.Native, harn
 // with the server, before it or after it.
 func TestSQL(t *testing.T) {
 	seed := harness.Seed(t)
-	for _, kind := range harness.Turn(t, seed, harness.SQLite, harness.Postgres) {
+	for _, kind := range harness.Turn(t, seed, harness.SQLBackends...) {
 		t.Run(string(kind), func(t *testing.T) { kills(t, kind, seed, lives()) })
 	}
 }
-
-func TestMySQL(t *testing.T) { kills(t, harness.MySQL, harness.Seed(t), lives()) }
 
 // The checks themselves are checked: they accept what etcd does, and refuse each kind of damage.
 func TestTheChecksAcceptEtcd(t *testing.T) { kills(t, harness.Etcd, harness.Seed(t), 3) }

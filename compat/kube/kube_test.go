@@ -57,7 +57,7 @@ func TestMain(m *testing.M) { harness.Main(m) }
 
 // TestSQL does the same on the logs in SQL, which take turns in the short form.
 func TestSQL(t *testing.T) {
-	for _, kind := range harness.Turn(t, harness.Seed(t), harness.SQLite, harness.Postgres, harness.MySQL) {
+	for _, kind := range harness.Turn(t, harness.Seed(t), harness.SQLBackends...) {
 		t.Run(string(kind), func(t *testing.T) {
 			scenario(t, newest, amount{custom: 1, each: 15, events: 10, kills: 1}, harness.Options{Kind: kind})
 		})

@@ -16,7 +16,7 @@ import (
 )
 
 // SwapDestinations lists the backends that a live migration can write to.
-var SwapDestinations = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL, harness.Etcd}
+var SwapDestinations = slices.Concat(harness.DurableBackends, []harness.Kind{harness.Etcd})
 
 // SwappableStore is a store behind relays, whose addresses stay the same when another store takes its place.
 // It is not safe for concurrent use.

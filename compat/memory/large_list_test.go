@@ -20,7 +20,7 @@ import (
 func TestAListThatIsLargerThanTheMemory(t *testing.T) {
 	const objects = 80
 	value := func(i int) string { return strings.Repeat(fmt.Sprintf("%04d", i), 200_000) }
-	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL} {
+	for _, kind := range harness.DurableBackends {
 		t.Run(string(kind), func(t *testing.T) {
 			s := harness.Start(t, harness.Options{Kind: kind, Flags: []string{"--memory-limit-bytes=64Mi", "--memory-start-limit-bytes=90Mi"}})
 			c, ctx := connect(t, s), t.Context()

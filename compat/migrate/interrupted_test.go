@@ -63,7 +63,7 @@ func mustMigrate(t *testing.T, from, to string, flags ...string) {
 func TestNoServerStartsOnAnUnfinishedRestore(t *testing.T) {
 	wanted, snapshot := loadedEtcd(t)
 	const unfinished = "was not finished"
-	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL} {
+	for _, kind := range harness.DurableBackends {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			options, place := holder(t, kind)

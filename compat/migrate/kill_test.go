@@ -22,7 +22,7 @@ func TestKilledAtAnyMoment(t *testing.T) {
 	if harness.Proving() {
 		rounds = 60
 	}
-	for _, kind := range []harness.Kind{harness.SQLite, harness.Postgres, harness.MySQL, harness.Native} {
+	for _, kind := range harness.DurableBackends {
 		options, place := holder(t, kind)
 		killed, whole := 0, false
 		for i := 0; i < rounds && !whole; i++ {

@@ -68,7 +68,7 @@ func plainEvents(t *testing.T, s *harness.Server, from int64) *watched {
 // A kine that is in use is left without its clients noticing more than a change of address.
 func TestLiveFromKine(t *testing.T) {
 	seed := harness.Seed(t)
-	for _, kind := range harness.Turn(t, seed, harness.SQLite, harness.Postgres, harness.MySQL) {
+	for _, kind := range harness.Turn(t, seed, harness.SQLBackends...) {
 		t.Run(string(kind), func(t *testing.T) { liveFromKine(t, kind, seed) })
 	}
 }

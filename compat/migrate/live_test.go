@@ -244,8 +244,10 @@ func (l *loader) many(count int) error {
 // the way: what watchers of the destination see is what watchers of the source see.
 func TestLive(t *testing.T) {
 	seed := harness.Seed(t)
-	pairs := [][2]harness.Kind{{harness.Etcd, harness.Native}, {harness.Etcd, harness.SQLite},
-		{harness.Native, harness.Etcd}, {harness.Etcd, harness.Postgres}, {harness.SQLite, harness.Native}}
+	pairs := [][2]harness.Kind{{harness.Native, harness.Etcd}, {harness.SQLite, harness.Native}}
+	for _, kind := range harness.DurableBackends {
+		pairs = append(pairs, [2]harness.Kind{harness.Etcd, kind})
+	}
 	if !harness.Proving() {
 		pairs = [][2]harness.Kind{pairs[seed%uint64(len(pairs))]}
 	}

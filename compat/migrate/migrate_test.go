@@ -86,7 +86,7 @@ func onEtcd(t *testing.T, snapshot string, wanted content, flags ...string) {
 func TestAroundAllStores(t *testing.T) {
 	wanted, snapshot := loadedEtcd(t)
 	place := "snapshot:" + snapshot
-	for _, kind := range []harness.Kind{harness.SQLite, harness.Postgres, harness.MySQL, harness.Native} {
+	for _, kind := range harness.DurableBackends {
 		options, next := holder(t, kind)
 		if _, err := migrate(place, next); err != nil {
 			t.Fatal(err)
@@ -188,7 +188,7 @@ func TestThroughKine(t *testing.T) {
 	s := harness.Start(t, first)
 	harness.Must(t, newLoader(seed).loadAsAPIServer(s, 300))
 	wanted := seenPlain(t, s)
-	middle, place := holder(t, harness.Turn(t, seed/2, harness.Native, harness.SQLite, harness.Postgres)[0])
+	middle, place := holder(t, harness.Turn(t, seed/2, harness.DurableBackends...)[0])
 	if middle.Kind == harness.Postgres { // in the place of kine, beside its table
 		middle.Database, place = url, url
 	}

@@ -83,14 +83,12 @@ func TestNative(t *testing.T) {
 
 func TestSQL(t *testing.T) {
 	shareMachine(t)
-	for _, kind := range harness.Turn(t, harness.Seed(t), harness.SQLite, harness.Postgres) {
+	for _, kind := range harness.Turn(t, harness.Seed(t), harness.SQLBackends...) {
 		t.Run(string(kind), func(t *testing.T) {
 			z := largeSizes(t)
 			options := z.options(kind)
-			if kind == harness.Postgres {
-				var err error
-				options.Database, err = harness.StartPostgres(t).CreateDatabase()
-				harness.Must(t, err)
+			if kind.Remote() {
+				options.Database = harness.MustValue(harness.StartDatabase(t, kind).CreateDatabase())(t)
 			}
 			newLargeStore(t, z, options).startAndServe(t)
 		})

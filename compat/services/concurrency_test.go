@@ -24,7 +24,7 @@ func TestLocksAndElectionsMatchEtcd(t *testing.T) {
 		"order": lockOrder, "leases": lockLeases, "cancel": cancelledWaiters, "errors": requestErrors,
 		"election": election, "etcdctl": withEtcdctl,
 	}
-	for _, kind := range []harness.Kind{harness.Etcd, harness.Native, harness.SQLite, harness.Postgres, harness.Memory} {
+	for _, kind := range harness.EtcdAndBackends {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			server := harness.Start(t, harness.Options{Kind: kind})

@@ -101,7 +101,7 @@ func TestSpansMatchEtcd(t *testing.T) {
 	t.Parallel()
 	want := describeSpans(t, harness.Etcd)
 	equal(t, strings.Contains(want, "secret"), false)
-	for _, kind := range []harness.Kind{harness.Native, harness.SQLite, harness.Postgres} {
+	for _, kind := range harness.DurableBackends {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			equal(t, describeSpans(t, kind), want)

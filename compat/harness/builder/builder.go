@@ -14,7 +14,7 @@ import (
 )
 
 // Backends lists the stores that the commands can start.
-var Backends = []harness.Kind{harness.Native, harness.SQLite, harness.Postgres, harness.MySQL, harness.Memory, harness.Etcd, harness.Kine}
+var Backends = slices.Concat(harness.DurableBackends, []harness.Kind{harness.Memory, harness.Etcd, harness.Kine})
 
 // Server builds the backend's server, unless the environment provides it. Other kinds, such as an existing store,
 // need none.

@@ -30,9 +30,9 @@ type exception struct {
 }
 
 var (
-	withoutRaft = []harness.Kind{harness.SQLite, harness.Postgres, harness.MySQL, harness.Memory}
-	onKeelson   = append([]harness.Kind{harness.Native}, withoutRaft...)
-	everywhere  = append([]harness.Kind{harness.Etcd}, onKeelson...)
+	withoutRaft = append([]harness.Kind{harness.Memory}, harness.SQLBackends...)
+	onKeelson   = harness.Backends
+	everywhere  = harness.EtcdAndBackends
 )
 
 // exceptions lists every test that need not pass, apart from those that needsRaft detects. The first match counts.
