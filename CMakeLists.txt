@@ -64,6 +64,7 @@ add_subdirectory(shim/quota)
 add_subdirectory(shim/console)
 add_subdirectory(shim/cli)
 add_subdirectory(shim/main)
+add_subdirectory(shim/static)
 add_subdirectory(deploy)
 
 if(KEELSON_TESTS OR KEELSON_FUZZ)

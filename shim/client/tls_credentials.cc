@@ -154,14 +154,19 @@ absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>> tls_credentials(const 
   return tls::TlsCredentials(options);
 }
 
+void before_handshake(SSL* ssl) {
+  if (is_grpc_session(ssl)) offer_default_algorithms(ssl);
+}
+
 }  // namespace keelson::client
 
 // Takes the place of OpenSSL's function, which gRPC calls just before each handshake. OpenSSL has
-// no callback for this: since 3.2, that of SSL_new() runs before the session is set up.
-extern "C" void SSL_set_connect_state(SSL* ssl) {
+// no callback for this: since 3.2, that of SSL_new() runs before the session is set up. It is weak
+// for the static server, in which shim/static does the same.
+extern "C" [[gnu::weak]] void SSL_set_connect_state(SSL* ssl) {
   static auto* const original =
       reinterpret_cast<void (*)(SSL*)>(dlsym(RTLD_NEXT, "SSL_set_connect_state"));
   KEELSON_CHECK(original != nullptr, "OpenSSL is a shared library");
   original(ssl);
-  if (keelson::client::is_grpc_session(ssl)) keelson::client::offer_default_algorithms(ssl);
+  keelson::client::before_handshake(ssl);
 }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <grpcpp/security/credentials.h>
+#include <openssl/types.h>
 
 #include <memory>
 
@@ -15,5 +16,9 @@ namespace keelson::client {
 // Reads the target's PEM files. InvalidArgument names a file that is unreadable, or a key that does
 // not match the certificate. Thread-safe.
 absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>> tls_credentials(const Target& target);
+
+// Must follow every SSL_set_connect_state() of the process. Changes only the sessions of these
+// credentials. Thread-safe.
+void before_handshake(SSL* ssl);
 
 }  // namespace keelson::client

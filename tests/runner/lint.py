@@ -96,7 +96,7 @@ def _shellcheck() -> str:
 
 LINTERS: dict[str, Callable[[], str]] = {
     "ruff": lambda: _run("tests/runner/tool ruff check --quiet --output-format concise ."),
-    "mypy": lambda: _run("mypy --strict --cache-dir build/lint/mypy tests/runner"),
+    "mypy": lambda: _run("mypy --strict --cache-dir build/lint/mypy tests/runner deploy/archive"),
     "shellcheck": _shellcheck,
     "clang-format": _clang_format,
     "thread rules": _thread_rules,
