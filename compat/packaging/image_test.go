@@ -108,7 +108,8 @@ func backUpAndRestore(t *testing.T, built image) {
 	}
 }
 
-func testImage(t *testing.T, file string) {
+func TestImage(t *testing.T) {
+	file := build(t, 1)
 	built := unpack(t, file)
 	if len(built.Args) != 1 {
 		t.Fatalf("it runs %q", built.Args)

@@ -32,9 +32,6 @@ func TestPackage(t *testing.T) {
 	first, second := build(t, 1), build(t, 2)
 	t.Run("prefix", func(t *testing.T) { comparePrefix(t, first) })
 	t.Run("hardening", func(t *testing.T) { checkHardening(t, first) })
-	if harness.Proving() {
-		t.Run("image", func(t *testing.T) { testImage(t, first) })
-	}
 	t.Run("life", func(t *testing.T) { live(t, first, second) })
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"os/exec"
 	"regexp"
 	"strconv"
 	"testing"
@@ -16,7 +17,7 @@ import (
 var (
 	duration    = flag.Duration("duration", 3*time.Minute, "of all rounds together")
 	roundLength = flag.Duration("round", 3*time.Minute, "the time after which a round starts no further action")
-	defaultSeed = flag.Uint64("seed", 0, "used without KEELSON_SEED; 0 is a fresh one")
+	fromCommit  = flag.Bool("seed-from-commit", false, "without KEELSON_SEED, take the seed from the commit instead of a fresh one")
 	only        = flag.String("actions", "", "a regular expression for the names of the actions to take")
 )
 
@@ -29,8 +30,11 @@ func TestMain(m *testing.M) {
 
 // TestSoak gives its rounds consecutive seeds, so that each can be repeated alone.
 func TestSoak(t *testing.T) {
-	if *defaultSeed != 0 && os.Getenv("KEELSON_SEED") == "" {
-		t.Setenv("KEELSON_SEED", strconv.FormatUint(*defaultSeed, 10))
+	if *fromCommit && os.Getenv("KEELSON_SEED") == "" {
+		// A copy of the source has no commit, and gets a fresh seed.
+		if commit, err := exec.Command("git", "-C", harness.Root(), "rev-parse", "HEAD").Output(); err == nil {
+			t.Setenv("KEELSON_SEED", fmt.Sprint(harness.MustValue(strconv.ParseUint(string(commit[:8]), 16, 64))(t)))
+		}
 	}
 	seed, pattern := harness.Seed(t), harness.MustValue(regexp.Compile(*only))(t)
 	for left := *duration; left > 0; left, seed = left-*roundLength, seed+1 {

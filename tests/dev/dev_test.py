@@ -86,14 +86,19 @@ class Tiers(unittest.TestCase):
         self.assertEqual(sorted(plain), sorted(first))
         self.assertNotEqual(first, second)
         self.assertEqual(first, [suite.title for suite in suites.regular("a")])
-        fixed = [suite.title for suite in suites.essential()] + ["lint", "asan", "tsan"]
+        fixed = [suite.title for suite in suites.ESSENTIAL] + ["lint", "asan", "tsan"]
         self.assertEqual(fixed, first[:len(fixed)])
 
+    def test_ci_starts_with_the_required_suites(self):
+        self.assertEqual(suites.REQUIRED, suites.CI[:len(suites.REQUIRED)])
+        self.assertLessEqual({"released", "sql", "migrate", "access", "soak"}, {suite.name for suite in suites.REQUIRED})
+        self.assertEqual({"release"}, {suite.preset for suite in suites.REQUIRED}, "a second build would not fit")
+
     def test_the_named_go_tests_exist(self):
-        for suite in suites.regular(""):
+        for suite in suites.SUITES + suites.CI:
             for selection in suite.selections:
                 source = "".join(path.read_text() for path in (ROOT / "compat" / selection.package).glob("*_test.go"))
-                if selection.short.startswith("-run="):
+                if selection.short.startswith("-run=^Test("):
                     for name in selection.short.partition("(")[2].partition(")")[0].split("|"):
                         self.assertTrue(f"func Test{name}(" in source, f"{selection.package}: Test{name}")
 
@@ -150,7 +155,7 @@ class TimeLimit(unittest.TestCase):
                          [(result.stopped, result.failed, result.failures[0].test) for result in (go, ctest)])
 
     def test_a_required_suite_runs_after_the_limit(self):
-        with mock.patch.object(suites, "required", lambda: mock.MagicMock(__contains__=lambda *_: True)):
+        with mock.patch.object(suites, "REQUIRED", mock.MagicMock(__contains__=lambda *_: True)):
             status, lines = self.run_scripts(0, needed=(9000, "false"))
         self.assertEqual((1, "0 passed, 1 failed, 0 skipped"), (status, lines[-1]))
 

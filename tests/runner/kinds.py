@@ -31,6 +31,8 @@ def steps_of(suite: Suite, prove: bool) -> list[steps.Step]:
     builds = [steps.compile_targets(suite.preset, targets) for targets in (server, suite.targets) if targets]
     if suite.kind == "arm64":
         builds.append(steps.compile_targets("arm64", ("installed", *ARM64_PROGRAMS)))
+    if suite.archive:
+        builds.append(steps.build_archive(suite.archive))
     tools = suite.tools + (suite.prove_tools if prove else ())
     return [*builds, *map(steps.build_tool, tools), *([lint.FILL_CACHES] if suite.kind == "lint" else [])]
 
@@ -87,10 +89,11 @@ def _run_go(suite: Suite, request: Request, env: dict[str, str]) -> counts.Resul
     total = counts.Result()
     package, _, tests = request.only.partition("/")
     for selection in suite.go_packages:
-        if package in ("", selection.package) and not total.stopped:
+        name = selection.package.partition("/")[0]
+        if package in ("", name) and not total.stopped:
             result = _run_go_package(suite, selection, replace(request, only=tests), env)
-            result.failures = [replace(failure, name=f"{selection.package} {failure.name}",
-                                       test=f"{selection.package}/{failure.test}") for failure in result.failures]
+            result.failures = [replace(failure, name=f"{name} {failure.name}", test=f"{name}/{failure.test}")
+                               for failure in result.failures]
             total.add(result)
     return total
 

@@ -84,7 +84,7 @@ class Run:
 
     def _run_suite(self, index: int) -> counts.Result:
         suite = self._chosen[index]
-        deadline = None if suite in suites.required() else self._deadline
+        deadline = None if suite in suites.REQUIRED else self._deadline
         if deadline is not None and time.monotonic() + self._progress.scaled(self._seconds([suite])) >= deadline:
             return counts.Result(stopped=True)
         try:
@@ -124,21 +124,23 @@ class Run:
 
 def parse(mode: str, arguments: list[str]) -> tuple[argparse.Namespace, list[Suite]]:
     parser = argparse.ArgumentParser(prog=f"./dev {mode}", epilog="suites: " + ", ".join(suites.BY_NAME))
-    parser.add_argument("names", nargs="*", metavar="all|SUITE|PATH",
+    parser.add_argument("names", nargs="*", metavar="all|ci|SUITE|PATH",
                         help="without one, ./dev test runs the essential tests (docs/testing.md)")
     parser.add_argument("--run", default="", metavar="TEST",
                         help="only these tests of one suite: a pattern of go test -run, PROGRAM[/GTEST_FILTER], a "
                              "linter or a fuzz target; PACKAGE/PATTERN in a suite of several Go packages")
     parser.add_argument("--minutes", type=float, metavar="N",
-                        help="skip the suites that do not fit in this time, except the essential tests, lint and asan")
+                        help="skip the suites that do not fit in this time, except the required ones (docs/testing.md)")
     parser.add_argument("--order", default="", metavar="TEXT", help="with all: shuffle the later suites by this text")
     options = parser.parse_intermixed_args(arguments)
     if not options.names and mode == "prove":
         parser.error("name the suites to prove: " + ", ".join(suites.BY_NAME))
-    chosen = [] if options.names else suites.essential()
+    chosen = [] if options.names else suites.ESSENTIAL
     for name in options.names:
         if name == "all":
             chosen += suites.regular(options.order) if mode == "test" else [s for s in suites.SUITES if not s.prove_only]
+        elif name == "ci" and mode == "test":
+            chosen += suites.CI
         elif suite := modules.suite_named(name):
             chosen.append(suite)
         else:

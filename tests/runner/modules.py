@@ -14,7 +14,7 @@ CALLER = Path(os.environ.get("KEELSON_CALLER_DIR", ROOT)).resolve()
 TESTED_BY = {"backends/memory": "tests/backends/contract", "shim/tracing": "services", "tests/fuzz": "fuzz",
              "tests/conformance": "conformance", "tests/runner": "tests/dev", "docs": "tests/tidy",
              "cmake": "tests/dev", "api/proto": "tests/api/model", "tests/support": "unit",
-             "deploy/helm": "deploy", "deploy/monitoring": "monitoring"}
+             "shim/static": "archive", "deploy/archive": "archive", "deploy/helm": "deploy", "deploy/monitoring": "monitoring"}
 
 
 def _module(folder: Path) -> Suite | None:

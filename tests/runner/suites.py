@@ -16,15 +16,6 @@ class Selection:
 
 
 @dataclass(frozen=True)
-class Essential:
-    """The share of a Go suite that the bare `./dev test` runs."""
-
-    tests: str  # top-level tests, as a regular expression
-    seconds: int
-    tools: tuple[str, ...] = ()
-
-
-@dataclass(frozen=True)
 class Suite:
     name: str
     seconds: int  # of the short form on two cores, without builds
@@ -40,7 +31,7 @@ class Suite:
     selections: tuple[Selection, ...] = ()  # of a Go suite; by default the package of its name
     parallel: int = 0  # most tests of a Go package at once; 0: one per core
     timeout: int = 1800  # seconds of a Go package in the short form
-    essential: Essential | None = None
+    archive: str = ""  # the preset whose release archive it needs
     share: str = ""  # which of its tests run, if not all
 
     @property
@@ -59,6 +50,8 @@ def _only(tests: str) -> str:
 ETCD_CLI = ("etcd", "etcdctl", "etcdutl")
 VENV = ("python3-venv",)  # for moto, Patroni and ruff
 PACKAGING = ("dpkg-dev", "file", "mmdebstrap", "umoci")
+DURABLE_BACKENDS = "Native|SQLite|Postgres|MySQL"  # the tests of compat/conformance
+BACKENDS = "Memory|" + DURABLE_BACKENDS
 ARM64_PROGRAMS = ("api_base_test", "engine_test", "raft_wal_test")
 
 # The real server and its subcommands under a sanitizer. Tests that bound memory or time are left out.
@@ -82,15 +75,11 @@ SUITES = [
           prove={"KEELSON_SEEDS": "10000"}),
     Suite("conformance", 150, ("etcd",), parallel=4,  # they mostly wait
           targets=("installed", "hostile_server", "example_server", "grpc_server"),
-          essential=Essential("Etcd|Memory|Native|SQLite|Postgres", 80, ("etcd",))),
-    Suite("cluster", 130, (*ETCD_CLI, "etcd-3.5", "etcd-3.6", "kube-apiserver", "informer"), parallel=6,
-          essential=Essential("Accidents|LeaderFaults", 45)),
-    Suite("encryption", 125, (*ETCD_CLI, "kine", "kube-apiserver"), parallel=6,
-          essential=Essential("NoSecretIsFound", 45, ETCD_CLI)),
-    Suite("backup", 120, ("etcd", "etcdutl"), packages=VENV, parallel=4,
-          essential=Essential("RevisionsHistoryAndLeases|EncryptedBackups", 10)),
-    Suite("kube", 115, ("etcd", "kube-apiserver"), parallel=4, prove_tools=("kube-apiserver-1.36",),
-          essential=Essential("TLS|LeaderKills", 25, ("kube-apiserver",))),
+          selections=(Selection("conformance/...", "-skip=^TestArchive$"),)),
+    Suite("cluster", 130, (*ETCD_CLI, "etcd-3.5", "etcd-3.6", "kube-apiserver", "informer"), parallel=6),
+    Suite("encryption", 125, (*ETCD_CLI, "kine", "kube-apiserver"), parallel=6),
+    Suite("backup", 120, ("etcd", "etcdutl"), packages=VENV, parallel=4),
+    Suite("kube", 115, ("etcd", "kube-apiserver"), parallel=4, prove_tools=("kube-apiserver-1.36",)),
     Suite("lint", 60, ("staticcheck",), kind="lint", targets=("api_proto_headers",),
           packages=(*VENV, "golang-go", "clang-19", "clang-tidy-19", "shellcheck", "mypy")),
     Suite("asan", 420, kind="ctest", preset="asan", targets=("all_tests",), prove={}),
@@ -123,14 +112,15 @@ SUITES = [
     Suite("memory", 55),
     Suite("watchmem", 10),
     Suite("released", 70, packages=("xz-utils",)),
-    Suite("package", 65, packages=PACKAGING, prove_tools=("etcd",),
-          selections=(Selection("packaging/...", "-skip=^TestArm64$"),)),
+    Suite("package", 110, ("etcd",), packages=PACKAGING, selections=(Selection("packaging/...", "-skip=^TestArm64$"),)),
+    Suite("archive", 90, ("etcd-3.6", "etcdctl"), packages=(*PACKAGING, *VENV, "qemu-user"), targets=(), archive="release",
+          parallel=4, selections=(Selection("archive/...", "-skip=^TestArm64$"), Selection("conformance", _only("Archive")))),
     Suite("upstream", 45, (*ETCD_CLI, "etcd-common.test")),
     Suite("localkube", 10, ("etcdutl",), packages=("procps",)),
     Suite("nodes", 1100, (*ETCD_CLI, "kine", "kubeadm", "helm"), packages=PACKAGING, parallel=2, timeout=5400, prove_only=True),
     Suite("scale", 60, (*ETCD_CLI, "kube-apiserver"), parallel=3),
     Suite("cold", 70, (*ETCD_CLI, "etcd-3.6", "kube-apiserver"), parallel=6, selections=(
-        Selection("conformance", _only("Native"), _only("Native|SQLite|Postgres"), cold_values=True),
+        Selection("conformance", _only("Native"), _only(DURABLE_BACKENDS), cold_values=True),
         Selection("differential", _only("Native") + " -ops=1500", _only("Native|SQL|Auth"), cold_values=True),
         Selection("adopt", _only("Directories") + " -seeds=6", "", cold_values=True),
         Selection("encryption", _only("NoSecretIsFound") + "/./aesgcm", "", cold_values=True))),
@@ -138,54 +128,102 @@ SUITES = [
     Suite("console", 60, ("kube-apiserver",), packages=("chromium", "fonts-liberation", "npm"), parallel=4),
     Suite("deploy", 35, ("etcd", "kube-apiserver", "kubeadm", "helm"), packages=VENV, parallel=4),
     Suite("soak", 220, ("kube-apiserver",), packages=("e2fsprogs",),
-          selections=(Selection("soak/...", "-duration=3m -round=90s -seed=56", "-duration=60m"),)),
+          selections=(Selection("soak/...", "-duration=3m -round=90s -seed-from-commit", "-duration=60m"),)),
     Suite("fuzz", 120, kind="fuzz", preset="fuzz", targets=("fuzz_all",)),
-    Suite("mysql", 600, (*ETCD_CLI, "kine", "kube-apiserver"), parallel=4, prove={"KEELSON_MYSQL": "oracle"}, prove_only=True,
-          targets=("installed", "backends_contract_test"), selections=(
+    Suite("mysql", 600, (*ETCD_CLI, "kine", "kube-apiserver"), parallel=4, prove_only=True,
+          prove={"KEELSON_MYSQL": "oracle", "KEELSON_BACKEND": "mysql"}, targets=("installed", "backends_contract_test"), selections=(
         Selection("conformance", _only("MySQL")),
         Selection("sql", "-run=MySQL|LongRoleName"),
         Selection("migrate", "-run=MySQL|AroundAllStores"),
         Selection("encryption", _only("NoSecretIsFound") + "/mysql"),
-        Selection("differential", _only("MySQL")),
-        Selection("kill", _only("MySQL")))),
+        Selection("differential", _only("SQL") + "/mysql"),
+        Selection("kill", _only("SQL") + "/mysql"))),
     # Builds the previous release first.
     Suite("upgrade", 600, timeout=3600, prove_only=True),
-    Suite("arm64", 900, kind="arm64", packages=PACKAGING, prove={}, prove_only=True,
+    Suite("arm64", 900, kind="arm64", packages=PACKAGING, prove={}, prove_only=True, archive="arm64",
           command=("-R", f"^({'|'.join(ARM64_PROGRAMS)}|.*_purity)$"), selections=(
-        Selection("conformance", _only("Memory|Native|SQLite|Postgres"), arm64=True),
-        Selection("packaging", _only("Arm64")))),
+        Selection("conformance", _only(BACKENDS), arm64=True),
+        Selection("packaging", _only("Arm64")),
+        Selection("archive", _only("Arm64")))),
     Suite("fresh", 2600, kind="script", targets=(), packages=("mmdebstrap",), command=("tests/fresh/run",),
           prove_only=True),
 ]
 BY_NAME = {suite.name: suite for suite in SUITES}
 
 
-def _share(suite: Suite, essential: bool) -> Suite:
-    """A Go suite's essential tests, or its other ones."""
-    if suite.essential is None:
+def _share(name: str, seconds: int, tests: str, tools: tuple[str, ...] = (), packages: tuple[str, ...] = ()) -> Suite:
+    """Some top-level tests of a Go suite, with only the tools and packages that these need."""
+    return replace(BY_NAME[name], share="a share", seconds=seconds, tools=tools, packages=packages, targets=("keelson",),
+                   selections=(Selection(name, _only(tests)),))
+
+
+def _programs(name: str, seconds: int, *programs: str) -> Suite:
+    """Some programs of a C++ suite."""
+    return replace(BY_NAME[name], share="a share", seconds=seconds, targets=programs,
+                   command=("-R", f"^({'|'.join(programs)})$"))
+
+
+# What the bare `./dev test` runs.
+ESSENTIAL = [
+    BY_NAME["unit"],
+    BY_NAME["sim"],
+    _share("conformance", 65, "Etcd|" + BACKENDS, ("etcd",)),
+    _share("cluster", 45, "Accidents|LeaderFaults"),
+    _share("encryption", 45, "NoSecretIsFound", ETCD_CLI),
+    _share("backup", 10, "RevisionsHistoryAndLeases|EncryptedBackups"),
+    _share("kube", 25, "TLS|LeaderKills", ("kube-apiserver",)),
+]
+
+# What no time limit leaves out, so what a green run of CI guarantees. It must fit with empty caches.
+REQUIRED = [
+    *ESSENTIAL,
+    _share("released", 50, "Stores|Cluster|Backups|Names", packages=("xz-utils",)),
+    _share("sql", 25, "EveryoneSeesAWriteAtOnce|WatchesHearOfOthersWrites|ALeaseLivesWhoeverKeepsIt|AnOlderStateIsFollowed|"
+                      "MySQLAppendOutlivesItsConnection|MySQLOverTLS|TLSToTheDatabase"),
+    _share("migrate", 30, "AroundAllStores|FromARunningServer|EtcdStartsOnAMadeDirectory", ETCD_CLI),
+    _share("access", 25, "PermissionMatrix|MatrixIsComplete|TokenWorksOnEveryMember|Restart", ("etcd", "etcdctl")),
+    replace(BY_NAME["soak"], share="one round", seconds=110,
+            selections=(Selection("soak", "-duration=90s -seed-from-commit"),)),
+    BY_NAME["lint"],
+]
+
+# What `./dev test ci` runs. With warm caches all of it fits in 50 minutes on a slow machine: to add a test, make room.
+CI = [
+    *REQUIRED,
+    replace(BY_NAME["asan"], share="a share", seconds=200,
+            command=("-E", "^(sim_test|tidy|backends_sql_choice_test|shim_config_test|backends_migrate_test)$")),
+    *(BY_NAME[name] for name in ("kill", "differential", "peers", "adopt", "auth", "isolation", "watchmem", "gateway",
+                                 "services", "interop", "operations", "s3", "monitoring", "harness", "bench", "localkube")),
+    _share("backup", 30, "Model|InstancesTakeOver|RestoreToExactTimes|DamagedAndMissingFiles", packages=VENV),
+    _share("cluster", 30, "Mixed|WipedMembersAreRefused|RepairAtTheStart|ClusterPage", ETCD_CLI),
+    _share("failover", 25, "AFormerPrimaryLosesToANewerCopy|ASwitchoverFromAReadOnlyPrimary"),
+    _share("etcdctl", 15, "Scripts|AlarmStopsWritesUntilDisarmed|SnapshotUnderLoad", ETCD_CLI),
+    _share("scale", 15, "ATornCopyIsRejected|ACorruptValueIsNeverServed|EtcdContinuesAfterAKill", ETCD_CLI),
+    _share("memory", 15, "EverythingAtOnceFitsTheContainer"),
+    _share("diagnostics", 15, "DoctorOnEachBackend|EndpointSnapshotAndStoreAgree", ("etcd",)),
+    _share("console", 10, "ConfidentialValues|AuthOnLoopback|HostHeader|SchemaIsCurrent"),
+    replace(BY_NAME["package"], share="the image", seconds=45, selections=(Selection("packaging", _only("Image")),)),
+    BY_NAME["flags"],
+    BY_NAME["metrics"],
+    BY_NAME["deploy"],
+    _programs("tsan", 90, "backends_store_test", "backends_contract_test", "transport_test", "shim_watch_test"),
+]
+
+
+def _rest(suite: Suite) -> Suite:
+    """A suite without its essential tests."""
+    first = next((essential for essential in ESSENTIAL if essential.name == suite.name), None)
+    if first is None:
         return suite
-    tests, seconds = _only(suite.essential.tests), suite.essential.seconds
-    if essential:
-        return replace(suite, share="essential", seconds=seconds, tools=suite.essential.tools, packages=(),
-                       targets=("keelson",), selections=(Selection(suite.name, tests),))
-    return replace(suite, share="the rest", seconds=suite.seconds - seconds,
-                   selections=(Selection(f"{suite.name}/...", tests.replace("-run=", "-skip=")),))
-
-
-def essential() -> list[Suite]:
-    """What the bare `./dev test` runs."""
-    return [BY_NAME["unit"], BY_NAME["sim"], *(_share(suite, True) for suite in SUITES if suite.essential)]
-
-
-def required() -> list[Suite]:
-    """What no time limit leaves out."""
-    return [*essential(), BY_NAME["lint"], BY_NAME["asan"]]
+    skipped = (selection.short.partition("=")[2] for selection in first.selections + suite.selections)
+    return replace(suite, share="the rest", seconds=suite.seconds - first.seconds,
+                   selections=(Selection(f"{suite.name}/...", "-skip=" + "|".join(skipped)),))
 
 
 def regular(order: str) -> list[Suite]:
     """What `./dev test all` runs. A non-empty `order` shuffles the suites after the sanitizers' C++ tests."""
-    first = [*required(), BY_NAME["tsan"]]
-    others = [_share(suite, False) for suite in SUITES if suite not in first and not suite.prove_only]
+    first = [*ESSENTIAL, BY_NAME["lint"], BY_NAME["asan"], BY_NAME["tsan"]]
+    others = [_rest(suite) for suite in SUITES if suite not in first and not suite.prove_only]
     if order:
         random.Random(order).shuffle(others)
     return first + others
