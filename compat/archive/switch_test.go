@@ -32,8 +32,9 @@ func TestSwitchAndReturn(t *testing.T) {
 	defer client.Close()
 	client.SetEndpoints(members[0].ClientURL, members[1].ClientURL, members[2].ClientURL)
 
-	for _, heading := range []string{"Replacing the file", "Going back"} {
-		stop := write(t, client, heading)
+	// The second time is an update of Keelson.
+	for i, heading := range []string{"Replacing the file", "Replacing the file", "Going back"} {
+		stop := write(t, client, fmt.Sprint(i, "/"))
 		for _, member := range members {
 			before := len(member.Log())
 			follow(t, member, heading)
@@ -47,17 +48,19 @@ func TestSwitchAndReturn(t *testing.T) {
 
 // follow runs a section's commands on a member's machine, whose /usr/local/bin is the member's folder.
 func follow(t *testing.T, member *harness.Server, heading string) {
+	archive := strings.TrimSuffix(filepath.Base(File(t, runtime.GOARCH)), ".tar.gz")
+	places := strings.NewReplacer("/usr/local/bin", member.Dir, "keelson-VERSION-linux-amd64", archive)
 	for _, line := range harness.DocumentedCommands(t, "installers.md", heading) {
-		if line == "systemctl restart etcd" {
-			harness.Must(t, member.Restart())
-			continue
-		}
-		command := exec.Command("timeout", "120", "sh", "-ec", strings.ReplaceAll(line, "/usr/local/bin", member.Dir))
+		line, restart := strings.CutSuffix(places.Replace(line), " && systemctl restart etcd")
+		command := exec.Command("timeout", "120", "sh", "-ec", line)
 		command.Dir = member.Dir
 		command.Env = []string{"PATH=" + member.Dir + ":/usr/bin:/bin", "ETCDCTL_ENDPOINTS=" + member.ClientURL,
 			"ETCDCTL_CACERT=" + member.TLS.CAFile, "ETCDCTL_CERT=" + member.TLS.ClientCert, "ETCDCTL_KEY=" + member.TLS.ClientKey}
 		if out, err := command.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", line, err, out)
+		}
+		if restart {
+			harness.Must(t, member.Restart())
 		}
 	}
 }

@@ -3,6 +3,7 @@ package conformance
 import (
 	"maps"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"keelson/compat/archive"
@@ -12,15 +13,18 @@ import (
 // TestArchive runs the scripts on the static server, with TLS, encryption and a backup to S3. The short form
 // takes one host and one backend. Only the suite archive runs it.
 func TestArchive(t *testing.T) {
-	binary, seed := filepath.Join(archive.Unpack(t, "amd64"), "etcd"), harness.Seed(t)
+	binary, seed := filepath.Join(archive.Unpack(t, runtime.GOARCH), "etcd"), harness.Seed(t)
 	files := harness.MustValue(harness.NewTLS(t.TempDir()))(t)
 	encryption := filepath.Join(t.TempDir(), "encryption.yaml")
 	harness.Must(t, harness.WriteEncryptionConfig(encryption, "all: true", "first"))
 	s3 := harness.StartMoto(t)
 
-	hosts := []string{"bookworm", "trixie", "kvm64"}
+	hosts := []string{"bookworm", "trixie"}
+	if runtime.GOARCH == "amd64" {
+		hosts = append(hosts, "kvm64")
+	}
 	if !harness.Proving() {
-		hosts = []string{hosts[seed%3]}
+		hosts = []string{hosts[seed%uint64(len(hosts))]}
 	}
 	for _, host := range hosts {
 		before := []string{"qemu-x86_64", "-cpu", host}

@@ -39,10 +39,11 @@ void* __wrap_dlopen(const char*, int) {
   return nullptr;
 }
 
-// MariaDB's connector reports this after the name of the login method.
+// MariaDB's connector reports this after the name of the login method. MySQL asks an unknown user
+// for a random one.
 const char* __wrap_dlerror() {
-  return "the static keelson loads no plugins; use another login method, the Debian package or "
-         "the image";
+  return "the static keelson loads no plugins; check the user name, or use another login method, "
+         "the Debian package or the image";
 }
 
 // The roots of every TLS client here, unless SSL_CERT_FILE and SSL_CERT_DIR name others. Debian's

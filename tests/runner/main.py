@@ -195,7 +195,9 @@ def main(command: str, arguments: list[str]) -> int:
         parser = argparse.ArgumentParser(prog="./dev build")
         parser.add_argument("preset", nargs="?", default="release", choices=steps.presets())
         preset = parser.parse_args(arguments[:1]).preset  # further arguments have always been ignored
-        steps.install((*steps.TEST_PACKAGES, *(() if preset in ("release", "debug", "arm64") else steps.CLANG_PACKAGES)))
+        # Here, because sudo could not ask for a password in a step.
+        compilers = {"release": (), "debug": (), "arm64": ("arm64",)}.get(preset, steps.CLANG_PACKAGES)
+        steps.install((*steps.TEST_PACKAGES, *compilers))
         steps.run(steps.compile_targets(preset, []))
         return 0
     if command == "soak":
