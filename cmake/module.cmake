@@ -1,35 +1,5 @@
 # Functions that declare the project's libraries and test binaries.
 
-# keelson_optimise(TARGET LEVEL) adds the options of a level to those of the build type. GCC also gets headers that are
-# precompiled with the same options, which saves a fifth of its time. The presets with clang find missing includes.
-function(keelson_optimise target level)
-  # GCC limits how much inlining may grow a large translation unit, which in a unity build cost 5 % more CPU per write.
-  set(options_hot $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=300>)
-  set(options_cold $<$<CONFIG:Release>:-O1>)
-  set(options_test -O0)
-  target_compile_options(${target} PRIVATE ${options_${level}})
-  if(NOT KEELSON_UNITY OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    return()
-  endif()
-  set(headers precompiled_${level})
-  if(NOT TARGET ${headers})
-    file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/empty.cc CONTENT "")
-    add_library(${headers} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/empty.cc)
-    target_compile_options(${headers} PRIVATE ${KEELSON_WARNINGS} ${options_${level}})
-    target_link_libraries(${headers} PRIVATE absl::base)
-    target_precompile_headers(${headers} PRIVATE <algorithm> <array> <atomic> <chrono> <deque> <functional> <map> <memory>
-                              <mutex> <optional> <set> <span> <string> <unordered_map> <variant> <vector>
-                              <absl/container/flat_hash_map.h> <absl/status/statusor.h> <absl/strings/str_cat.h>
-                              <absl/strings/str_format.h>)
-    if(level STREQUAL "test")
-      target_link_libraries(${headers} PRIVATE GTest::gmock)
-      target_precompile_headers(${headers} PRIVATE <gmock/gmock.h>)
-    endif()
-  endif()
-  set_target_properties(${target} PROPERTIES PRECOMPILE_HEADERS_REUSE_FROM ${headers})
-  target_compile_options(${target} PRIVATE -fpch-preprocess)  # for ccache
-endfunction()
-
 # keelson_own_code(TARGET) turns on the warnings and, with KEELSON_UNITY, compiles the target's
 # sources as one translation unit per folder. Most of a small file's compile time goes into the
 # standard headers. File-local names must therefore be unique within a folder.
@@ -37,7 +7,6 @@ function(keelson_own_code target)
   target_compile_options(${target} PRIVATE ${KEELSON_WARNINGS})
   target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR})
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${KEELSON_UNITY} UNITY_BUILD_MODE GROUP)
-  keelson_optimise(${target} plain)
   get_target_property(sources ${target} SOURCES)
   foreach(source ${sources})
     cmake_path(ABSOLUTE_PATH source)
@@ -47,9 +16,10 @@ function(keelson_own_code target)
   endforeach()
 endfunction()
 
-# keelson_hot_code(TARGET) is for code that runs for every request.
+# keelson_hot_code(TARGET) is for code that runs for every request. GCC limits how much inlining may
+# grow a large translation unit, which in a unity build cost 5 % more CPU per write.
 function(keelson_hot_code target)
-  keelson_optimise(${target} hot)
+  target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=300>)
   keelson_busy_in_tests(${target})
 endfunction()
 
@@ -63,7 +33,7 @@ endfunction()
 
 # keelson_cold_code(TARGET) is for code off the hot path, which compiles faster at -O1.
 function(keelson_cold_code target)
-  keelson_optimise(${target} cold)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
 endfunction()
 
 # keelson_module(NAME [FOLDERS folder...] [DEPS module...] [LIBS external-target...])
@@ -88,7 +58,7 @@ function(keelson_test name)
   add_executable(${name} ${sources})
   keelson_own_code(${name})
   # Optimising GoogleTest's macros takes longer than running them. The code under test is optimised.
-  keelson_optimise(${name} test)
+  target_compile_options(${name} PRIVATE -O0)
   target_link_libraries(${name} PRIVATE ${arg_DEPS} GTest::gmock GTest::gtest_main)
   add_test(NAME ${name} COMMAND ${name})
   add_dependencies(all_tests ${name})

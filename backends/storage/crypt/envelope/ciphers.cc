@@ -188,7 +188,7 @@ bool decrypt_cbc(std::string_view key, std::string_view ciphertext, std::string&
       std::all_of(out.end() - static_cast<std::ptrdiff_t>(padding), out.end(),
                   [&](char each) { return static_cast<unsigned char>(each) == padding; });
   if (!valid) return wipe(out), false;
-  out.erase(out.size() - padding);
+  out.resize(out.size() - padding);
   return true;
 }
 
