@@ -115,6 +115,8 @@ func TestRepairAtTheStart(t *testing.T) {
 	f.putKeys("k", 30)
 	f.sameHash()
 	damaged := f.members[1:]
+	// So both checkpoints of its file have the values. Otherwise the older one and the WAL would suffice.
+	harness.Must(t, damaged[0].Restart())
 	for _, m := range damaged {
 		harness.Must(t, m.Stop())
 	}
