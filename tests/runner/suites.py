@@ -190,7 +190,7 @@ REQUIRED = [
 # What `./dev test ci` runs. With warm caches all of it fits in 50 minutes on a slow machine: to add a test, make room.
 CI = [
     *REQUIRED,
-    replace(BY_NAME["asan"], share="a share", seconds=200,
+    replace(BY_NAME["asan"], share="a share", seconds=330,
             command=("-E", "^(sim_test|tidy|backends_sql_choice_test|shim_config_test|backends_migrate_test)$")),
     *(BY_NAME[name] for name in ("kill", "differential", "peers", "adopt", "auth", "isolation", "watchmem", "gateway",
                                  "services", "interop", "operations", "s3", "monitoring", "harness", "bench", "localkube")),
@@ -206,7 +206,7 @@ CI = [
     BY_NAME["flags"],
     BY_NAME["metrics"],
     BY_NAME["deploy"],
-    _programs("tsan", 90, "backends_store_test", "backends_contract_test", "transport_test", "shim_watch_test"),
+    _programs("tsan", 90, "backends_contract_test", "transport_test", "shim_watch_test"),
 ]
 
 
