@@ -3,21 +3,11 @@ package archive
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
 	"keelson/compat/harness"
 )
-
-func execute(t testing.TB, words ...string) string {
-	t.Helper()
-	out, err := exec.Command(words[0], words[1:]...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%q: %v\n%s", words, err, out)
-	}
-	return string(out)
-}
 
 func only(t testing.TB, pattern string) string {
 	t.Helper()
@@ -38,7 +28,7 @@ func File(t testing.TB, architecture string) string {
 func Unpack(t testing.TB, architecture string) string {
 	t.Helper()
 	folder := t.TempDir()
-	execute(t, "tar", "--extract", "--file="+File(t, architecture), "--directory="+folder)
+	harness.Execute(t, "tar", "--extract", "--file="+File(t, architecture), "--directory="+folder)
 	return only(t, folder+"/*")
 }
 
@@ -50,7 +40,7 @@ type Host string
 func NewHost(t testing.TB, release string) Host {
 	t.Helper()
 	host := Host(filepath.Join(t.TempDir(), "root"))
-	execute(t, "env", "KEELSON_DEBIAN="+release, filepath.Join(harness.Root(), "deploy/image/fresh_debian"), string(host),
+	harness.Execute(t, "env", "KEELSON_DEBIAN="+release, filepath.Join(harness.Root(), "deploy/image/fresh_debian"), string(host),
 		"--variant=extract", "--include=libnss-myhostname")
 	if _, err := os.Stat(host.Path("/lib")); err != nil { // Debian 13's packages rely on this link
 		harness.Must(t, os.Symlink("usr/lib", host.Path("/lib")))

@@ -45,12 +45,12 @@ func putAndGet(t *testing.T, server *harness.Server) {
 // checkContents returns the archive's folder.
 func checkContents(t *testing.T, architecture string, emulator ...string) string {
 	file, folder := File(t, architecture), Unpack(t, architecture)
-	sums := execute(t, "env", "--chdir="+filepath.Dir(file), "sha256sum", "--check", "SHA256SUMS")
+	sums := harness.Execute(t, "env", "--chdir="+filepath.Dir(file), "sha256sum", "--check", "SHA256SUMS")
 	if !strings.Contains(sums, filepath.Base(file)) {
 		t.Errorf("the checksums are those of %s", sums)
 	}
 	run := func(program, argument string) string {
-		return execute(t, slices.Concat(emulator, []string{filepath.Join(folder, program), argument})...)
+		return harness.Execute(t, slices.Concat(emulator, []string{filepath.Join(folder, program), argument})...)
 	}
 	printed := run("etcd", "--version")
 	versions := regexp.MustCompile(`^etcd Version: (\S+)\nKeelson Version: (\S+)\n`).FindStringSubmatch(printed)

@@ -24,8 +24,8 @@ func TestSwitchAndReturn(t *testing.T) {
 		func(_ int, member *harness.Server) error {
 			t.Cleanup(member.Kill)
 			member.Binary = filepath.Join(member.Dir, "etcd")
-			execute(t, "cp", etcd, harness.MustValue(harness.Tool("etcdctl"))(t), File(t, runtime.GOARCH), member.Dir)
-			execute(t, "mv", filepath.Join(member.Dir, "etcd-3.6"), member.Binary)
+			harness.Execute(t, "cp", etcd, harness.MustValue(harness.Tool("etcdctl"))(t), File(t, runtime.GOARCH), member.Dir)
+			harness.Execute(t, "mv", filepath.Join(member.Dir, "etcd-3.6"), member.Binary)
 			return nil
 		}))(t)
 	client := harness.MustValue(members[0].Client())(t)

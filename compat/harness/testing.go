@@ -3,6 +3,7 @@ package harness
 import (
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"slices"
 	"strconv"
 	"testing"
@@ -25,6 +26,16 @@ func MustValue[T any](value T, err error) func(testing.TB) T {
 		Must(t, err)
 		return value
 	}
+}
+
+// Execute runs a program and returns its output. A failure ends the test.
+func Execute(t testing.TB, words ...string) string {
+	t.Helper()
+	out, err := exec.Command(words[0], words[1:]...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%q: %v\n%s", words, err, out)
+	}
+	return string(out)
 }
 
 // Start starts a server for a test in a folder of the test's own (unless options name one). It is

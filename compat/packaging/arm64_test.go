@@ -56,7 +56,7 @@ var leastVersion = regexp.MustCompile(` \(>= [^)]+\)`)
 // compareWithNative expects the dependencies and, but for the server, the files of this machine's package.
 func compareWithNative(t *testing.T, deb, native string) {
 	field := func(file, name string) string {
-		return strings.TrimSpace(execute(t, "dpkg-deb", "--field", file, name))
+		return strings.TrimSpace(harness.Execute(t, "dpkg-deb", "--field", file, name))
 	}
 	if got := field(deb, "Architecture"); got != "arm64" {
 		t.Errorf("its architecture is %s", got)
@@ -66,15 +66,15 @@ func compareWithNative(t *testing.T, deb, native string) {
 		t.Errorf("it depends on\n%s\nand this machine's package on\n%s", got, want)
 	}
 	ours, theirs := t.TempDir(), t.TempDir()
-	execute(t, "dpkg-deb", "--extract", deb, ours)
-	execute(t, "dpkg-deb", "--extract", native, theirs)
+	harness.Execute(t, "dpkg-deb", "--extract", deb, ours)
+	harness.Execute(t, "dpkg-deb", "--extract", native, theirs)
 	for _, root := range []string{ours, theirs} {
 		harness.Must(t, os.Remove(filepath.Join(root, "usr/bin/keelson")))
 		// These two have the date of the build.
-		execute(t, "gunzip", filepath.Join(root, "usr/share/man/man1/keelson.1.gz"),
+		harness.Execute(t, "gunzip", filepath.Join(root, "usr/share/man/man1/keelson.1.gz"),
 			filepath.Join(root, "usr/share/doc/keelson/changelog.Debian.gz"))
 	}
-	execute(t, "diff", "--recursive", `--ignore-matching-lines=^\.TH \|^ -- `, ours, theirs)
+	harness.Execute(t, "diff", "--recursive", `--ignore-matching-lines=^\.TH \|^ -- `, ours, theirs)
 }
 
 func checkArm64Image(t *testing.T, built image) {
@@ -91,10 +91,10 @@ func checkArm64Image(t *testing.T, built image) {
 		if slices.ContainsFunc(file.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_LOAD && p.Align < 64<<10 }) {
 			t.Errorf("%s needs pages below 64 KiB", words[0])
 		}
-		execute(t, slices.Concat(built.emulator(), []string{built.program(words[0])}, words[1:])...)
+		harness.Execute(t, slices.Concat(built.emulator(), []string{built.program(words[0])}, words[1:])...)
 	}
 	for _, tool := range []string{"etcdctl", "etcdutl"} {
-		execute(t, append(built.emulator(), filepath.Join(built.root, "usr/local/bin", tool), "version")...)
+		harness.Execute(t, append(built.emulator(), filepath.Join(built.root, "usr/local/bin", tool), "version")...)
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 // checkHardening looks in the package's server for the effect of each hardening flag of cmake/toolchain.cmake.
 func checkHardening(t *testing.T, deb string) {
 	folder := t.TempDir()
-	execute(t, "dpkg-deb", "--extract", deb, folder)
+	harness.Execute(t, "dpkg-deb", "--extract", deb, folder)
 	server, err := elf.Open(filepath.Join(folder, "usr/bin/keelson"))
 	harness.Must(t, err)
 	defer server.Close()

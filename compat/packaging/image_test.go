@@ -27,7 +27,7 @@ type image struct {
 func unpack(t *testing.T, file string) image {
 	t.Helper()
 	archive := filepath.Join(t.TempDir(), "image.tar")
-	execute(t, filepath.Join(harness.Root(), "deploy", "image", "build"), file, archive)
+	harness.Execute(t, filepath.Join(harness.Root(), "deploy", "image", "build"), file, archive)
 	return unpackArchive(t, archive)
 }
 
@@ -36,7 +36,7 @@ func unpackArchive(t *testing.T, archive string) image {
 	work := t.TempDir()
 	layout, bundle := filepath.Join(work, "layout"), filepath.Join(work, "bundle")
 	harness.Must(t, os.Mkdir(layout, 0o755))
-	execute(t, "tar", "--extract", "--file="+archive, "--directory="+layout)
+	harness.Execute(t, "tar", "--extract", "--file="+archive, "--directory="+layout)
 	text, err := os.ReadFile(filepath.Join(layout, "index.json"))
 	harness.Must(t, err)
 	var index struct {
@@ -47,7 +47,7 @@ func unpackArchive(t *testing.T, archive string) image {
 		t.Fatalf("its index is %s", text)
 	}
 	name := index.Manifests[0].Annotations["org.opencontainers.image.ref.name"]
-	execute(t, "umoci", "unpack", "--image="+layout+":"+name, bundle)
+	harness.Execute(t, "umoci", "unpack", "--image="+layout+":"+name, bundle)
 	text, err = os.ReadFile(filepath.Join(bundle, "config.json"))
 	harness.Must(t, err)
 	var config struct {
@@ -71,7 +71,7 @@ func (i image) enter(t *testing.T, options ...string) []string {
 // run does what `docker run IMAGE ARGUMENT...` does, and returns the output.
 func (i image) run(t *testing.T, arguments ...string) string {
 	t.Helper()
-	return execute(t, slices.Concat(i.enter(t), i.Args, arguments)...)
+	return harness.Execute(t, slices.Concat(i.enter(t), i.Args, arguments)...)
 }
 
 func checkCommandLines(t *testing.T, built image) {
@@ -118,7 +118,7 @@ func TestImage(t *testing.T) {
 	if err != nil || !x509.NewCertPool().AppendCertsFromPEM(bundle) {
 		t.Errorf("it has no CA certificates for S3: %v", err)
 	}
-	programs := strings.Fields(execute(t, "find", built.root, "-regex", ".*/s?bin/[^/]*", "-printf", "%f\n"))
+	programs := strings.Fields(harness.Execute(t, "find", built.root, "-regex", ".*/s?bin/[^/]*", "-printf", "%f\n"))
 	if slices.Sort(programs); !slices.Equal(programs, []string{"chmod", "cp", "etcd", "etcdctl", "etcdutl", "keelson", "kine", "sh"}) {
 		t.Errorf("it has the programs %q", programs)
 	}

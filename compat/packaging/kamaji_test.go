@@ -85,16 +85,16 @@ type pod struct {
 // refuse a key that everybody can read.
 func newPod(t *testing.T, built image, user int, files *harness.TLS) *pod {
 	p := &pod{t: t, root: filepath.Join(t.TempDir(), "root")}
-	execute(t, "cp", "--archive", built.root, p.root)
-	execute(t, "install", "--directory", "--mode=0777", p.root+"/certs", p.root+"/uds", p.root+"/kine/..data")
+	harness.Execute(t, "cp", "--archive", built.root, p.root)
+	harness.Execute(t, "install", "--directory", "--mode=0777", p.root+"/certs", p.root+"/uds", p.root+"/kine/..data")
 	for name, from := range map[string]string{"ca.crt": files.CAFile, "server.crt": files.ClientCert, "server.key": files.ClientKey} {
-		execute(t, "install", "--mode=0644", from, p.root+"/kine/..data/"+name)
+		harness.Execute(t, "install", "--mode=0644", from, p.root+"/kine/..data/"+name)
 		harness.Must(t, os.Symlink("..data/"+name, p.root+"/kine/"+name)) // as the kubelet lays out a Secret
 	}
 	p.enter = slices.Concat([]string{"env", "-i", "GODEBUG=x509ignoreCN=0"}, built.Env,
 		[]string{harness.MustValue(exec.LookPath("unshare"))(t), "--root=" + p.root, "--wd=" + built.Cwd,
 			fmt.Sprint("--setuid=", user), fmt.Sprint("--setgid=", user)})
-	execute(t, slices.Concat(p.enter, []string{"sh", "-c", "cp /kine/*.* /certs && chmod -R 600 /certs/*.*"})...)
+	harness.Execute(t, slices.Concat(p.enter, []string{"sh", "-c", "cp /kine/*.* /certs && chmod -R 600 /certs/*.*"})...)
 	return p
 }
 
@@ -111,7 +111,7 @@ func (p *pod) start(endpoint string) *clientv3.Client {
 		_ = client.Close()
 		sidecar.Kill()
 		if t.Failed() {
-			t.Logf("end of the sidecar's log:\n%s", execute(t, "tail", "--bytes=3000", log))
+			t.Logf("end of the sidecar's log:\n%s", harness.Execute(t, "tail", "--bytes=3000", log))
 		}
 	})
 	harness.Eventually(t, func() error {

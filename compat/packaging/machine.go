@@ -30,20 +30,10 @@ echo "$*" >>/run/systemctl
 case "$*" in *is-enabled*) echo enabled ;; esac
 `
 
-// execute runs a program, whose failure ends the test.
-func execute(t *testing.T, words ...string) string {
-	t.Helper()
-	out, err := exec.Command(words[0], words[1:]...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%q: %v\n%s", words, err, out)
-	}
-	return string(out)
-}
-
 func newMachine(t *testing.T) *machine {
 	t.Helper()
 	m := &machine{t: t, root: filepath.Join(t.TempDir(), "root")}
-	execute(t, filepath.Join(harness.Root(), "deploy", "image", "fresh_debian"), m.root,
+	harness.Execute(t, filepath.Join(harness.Root(), "deploy", "image", "fresh_debian"), m.root,
 		"--include=systemd-standalone-sysusers", "--skip=cleanup/apt")
 	m.enter = []string{"chroot", m.root}
 	if exec.Command("unshare", "--mount", "true").Run() == nil { // some containers allow no mounts, and it does without
@@ -87,7 +77,7 @@ func (m *machine) command(user string, environment []string, arguments ...string
 // run is root at work.
 func (m *machine) run(arguments ...string) string {
 	m.t.Helper()
-	return execute(m.t, m.command("root", []string{"DEBIAN_FRONTEND=noninteractive", "LC_ALL=C"}, arguments...)...)
+	return harness.Execute(m.t, m.command("root", []string{"DEBIAN_FRONTEND=noninteractive", "LC_ALL=C"}, arguments...)...)
 }
 
 var orders = regexp.MustCompile(`(?m)\b(?:daemon-reload|(?:re)?start .*|stop .*)$`)

@@ -20,7 +20,7 @@ import (
 func build(t *testing.T, release int) string {
 	t.Helper()
 	folder, config := t.TempDir(), filepath.Join(harness.BuildFolder(), "CPackConfig.cmake")
-	execute(t, "cpack", "--config", config, "-B", folder, "-D", fmt.Sprintf("CPACK_DEBIAN_PACKAGE_RELEASE=%d", release))
+	harness.Execute(t, "cpack", "--config", config, "-B", folder, "-D", fmt.Sprintf("CPACK_DEBIAN_PACKAGE_RELEASE=%d", release))
 	found, err := filepath.Glob(filepath.Join(folder, "*.deb"))
 	if err != nil || len(found) != 1 {
 		t.Fatalf("CPack made %q, %v", found, err)
@@ -140,7 +140,7 @@ func remove(t *testing.T, m *machine, again string) {
 func comparePrefix(t *testing.T, file string) {
 	t.Helper()
 	prefix := t.TempDir()
-	execute(t, "cmake", "--install", harness.BuildFolder(), "--prefix", prefix)
+	harness.Execute(t, "cmake", "--install", harness.BuildFolder(), "--prefix", prefix)
 	var installed []string
 	harness.Must(t, filepath.WalkDir(prefix, func(path string, entry os.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {

@@ -24,10 +24,10 @@ func review(t *testing.T, built image) {
 			t.Errorf("it has the builder's /%s", name)
 		}
 	}
-	if release := execute(t, "cat", filepath.Join(built.root, "etc/os-release")); !strings.Contains(release, "ID=debian") {
+	if release := harness.Execute(t, "cat", filepath.Join(built.root, "etc/os-release")); !strings.Contains(release, "ID=debian") {
 		t.Errorf("its release is %q", release)
 	}
-	listed := execute(t, "dpkg-query", "--admindir="+filepath.Join(built.root, "var/lib/dpkg"), "--show")
+	listed := harness.Execute(t, "dpkg-query", "--admindir="+filepath.Join(built.root, "var/lib/dpkg"), "--show")
 	for _, entry := range harness.MustValue(os.ReadDir(filepath.Join(built.root, "usr/share/doc")))(t) {
 		if !regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(entry.Name()) + `(:\w+)?\t\d`).MatchString(listed) {
 			t.Errorf("its package list lacks %s", entry.Name())
@@ -57,10 +57,10 @@ func checkVersion(t *testing.T, deb string, built image) {
 	}
 	version := regexp.QuoteMeta(match[1])
 	for pattern, text := range map[string]string{
-		`^` + version + `-\d+\n`:                                    execute(t, "dpkg-deb", "--field", deb, "Version"),
+		`^` + version + `-\d+\n`:                                    harness.Execute(t, "dpkg-deb", "--field", deb, "Version"),
 		`^localhost/keelson:` + version + `$`:                       built.name,
-		`\nversion: ` + version + `\nappVersion: ` + version + `\n`: execute(t, "cat", filepath.Join(harness.Root(), "deploy/helm/keelson/Chart.yaml")),
-		`^## ` + version + `\s`:                                     execute(t, "grep", "--max-count=1", `^## [0-9]`, filepath.Join(harness.Root(), "CHANGELOG.md")),
+		`\nversion: ` + version + `\nappVersion: ` + version + `\n`: harness.Execute(t, "cat", filepath.Join(harness.Root(), "deploy/helm/keelson/Chart.yaml")),
+		`^## ` + version + `\s`:                                     harness.Execute(t, "grep", "--max-count=1", `^## [0-9]`, filepath.Join(harness.Root(), "CHANGELOG.md")),
 	} {
 		if !regexp.MustCompile(pattern).MatchString(text) {
 			t.Errorf("%q does not match %s", text, pattern)
