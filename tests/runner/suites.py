@@ -187,7 +187,7 @@ REQUIRED = [
     BY_NAME["lint"],
 ]
 
-# What `./dev test ci` runs. With warm caches all of it fits in 50 minutes on a slow machine: to add a test, make room.
+# What `./dev test ci` runs. With warm caches all of it should fit in 50 minutes on a slow machine: to add a test, make room.
 CI = [
     *REQUIRED,
     replace(BY_NAME["asan"], share="a share", seconds=330,
