@@ -1,6 +1,6 @@
 // HashKV, Hash and the hashes of compactions: CRC-32C over rows exactly as etcd walks them.
 
-#include "absl/container/flat_hash_set.h"
+#include "absl/container/flat_hash_map.h"
 #include "api/base/digest.h"
 #include "backends/contract/formats/auth_rows.h"
 #include "backends/state/engine/rows.h"
@@ -59,12 +59,12 @@ uint32_t add_rows_to_hash(uint32_t crc, RowWalk walk, auto counts) {
 // Rows above `revision` do not count. Of those at or below `compact` only what a compaction at
 // `revision` would keep: each key's newest version at or below `revision`. `compaction`: the hash
 // of a compaction itself, which also keeps a tombstone at exactly `revision`; asked by a client,
-// such a key is left out. If nothing at all is to be kept, etcd feeds every row. REQUIRES: a
-// RowPin.
+// such a key is left out. If nothing at all is to be kept, etcd feeds every row that the compaction
+// at `compact` has left. The result never depends on how far that removal is. REQUIRES: a RowPin.
 StoredHash hash_rows(const StateMachine& machine, Revision revision, Revision compact,
                      bool compaction) {
-  // First walk: which rows at or below `compact` have a successor, and whether any key lives.
-  absl::flat_hash_set<std::pair<Revision, uint32_t>> superseded;
+  // First walk: when each row at or below `compact` got a successor, and whether any key lives.
+  absl::flat_hash_map<std::pair<Revision, uint32_t>, Revision> superseded_at;
   int64_t kept = 0;
   RowWalk first(machine, 0, revision);
   auto keeps = [&](const Record& record) {
@@ -77,13 +77,14 @@ StoredHash hash_rows(const StateMachine& machine, Revision revision, Revision co
       if (previous != nullptr) kept -= keeps(*previous);
     }
     if (previous == nullptr) return;
-    if (previous->mod() <= compact) superseded.insert(row_of(*previous));
+    if (previous->mod() <= compact) superseded_at[row_of(*previous)] = record.mod();
   })) {
   }
   const auto counts = [&](const Record& record) {
-    if (record.tombstone() && record.mod() == compact) return false;
-    if (record.mod() > compact || kept <= 0) return true;
-    return !superseded.contains(row_of(record)) && keeps(record) != 0;
+    if (record.mod() > compact) return true;
+    if (record.tombstone()) return false;
+    const auto superseded = superseded_at.find(row_of(record));
+    return superseded == superseded_at.end() || (kept <= 0 && superseded->second > compact);
   };
   return {revision, compact,
           add_rows_to_hash(base::crc32c(0, "key"), RowWalk(machine, 0, revision), counts)};

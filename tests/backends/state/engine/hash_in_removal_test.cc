@@ -41,5 +41,22 @@ TEST(HashInRemoval, WaitsForTheSliceUnderWay) {
   EXPECT_TRUE(d.engine.compaction_finished(compact));
 }
 
+// A backup or a snapshot can hold the removal back on one member, and not on the others.
+TEST(HashInRemoval, AStoreWithoutKeysHasOneHashBeforeAndAfter) {
+  Driver d;
+  for (const char* key : {"a", "a", "b", "b", "c"}) d.put(key, "value");
+  d.erase("a");
+  d.erase("c");
+  const Revision compact = d.engine.revision();
+  d.compact(compact);
+  d.erase("b");
+  const uint32_t before = d.engine.hash_kv(0).hash;
+  ASSERT_FALSE(d.engine.compaction_finished(compact));
+  d.settle();
+  EXPECT_EQ(before, naive_hash_kv(SavedRows(*d.engine.checkpoint()).of(backends::Bucket::kKey),
+                                  compact + 1, compact, false));
+  EXPECT_EQ(d.engine.hash_kv(0).hash, before);
+}
+
 }  // namespace
 }  // namespace keelson::engine

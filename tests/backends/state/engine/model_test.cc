@@ -364,9 +364,10 @@ class RandomRun {
     return bytes;
   }
   void do_hash() {
-    // The rows now, removal of a compaction perhaps under way: HashKV must not depend on that,
-    // except where etcd's does, when nothing is to be kept at all.
+    // The removal of a compaction is perhaps under way: HashKV must not depend on that.
+    const uint32_t before = driver_.engine.hash_kv(reference_.current()).hash;
     driver_.settle();
+    ASSERT_EQ(driver_.engine.hash_kv(reference_.current()).hash, before);
     reference_.remove_compacted();
     SavedRows rows(*driver_.engine.checkpoint());
     Revision from = std::max<Revision>(1, reference_.compacted());
