@@ -96,8 +96,9 @@ func checkRoots(t *testing.T, i installed) {
 			if bundle == "" {
 				want = "certificate"
 			}
-			if out, _ := i.run(t, command...); !strings.Contains(out, want) {
-				t.Errorf("with the bundle %q, %s prints %s", bundle, command[0], out)
+			out, status := i.run(t, command...)
+			if !strings.Contains(out, want) || command[0] == "bump-revision" && (status == 0) != (bundle != "") {
+				t.Errorf("with the bundle %q, %s exits with %d and prints %s", bundle, command[0], status, out)
 			}
 		}
 	}
