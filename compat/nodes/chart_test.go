@@ -72,6 +72,7 @@ func (r *release) install() {
 }
 
 func (r *release) replaceVolume() {
+	r.run("kubectl exec keelson-0 -- etcdctl version")
 	r.follow(r.guide("Using etcdctl")...)
 	volume := r.run("kubectl get pvc data-keelson-1 --template={{.spec.volumeName}}") // node-N-DIRECTORY
 	r.run(fmt.Sprintf("rm -r machines/%s/mnt/%s/*; kubectl delete pod keelson-1", volume[:len(volume)-2], volume[len(volume)-1:]))
