@@ -5,6 +5,7 @@ import (
 	"debug/elf"
 	"encoding/json"
 	"fmt"
+	"log"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,7 +17,12 @@ import (
 	"keelson/compat/harness"
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	if err := harness.EnterMountNamespace(); err != nil {
+		log.Fatal(err)
+	}
+	harness.Main(m)
+}
 
 func TestContents(t *testing.T) { checkContents(t, runtime.GOARCH) }
 

@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -15,6 +16,16 @@ import (
 
 	"keelson/compat/harness"
 )
+
+// TestInstall follows docs/operating/service.md in an empty folder.
+func TestInstall(t *testing.T) {
+	t.Parallel()
+	home, bin, archive := t.TempDir(), t.TempDir(), File(t, runtime.GOARCH)
+	harness.Execute(t, "cp", archive, filepath.Join(filepath.Dir(archive), "SHA256SUMS"), home)
+	script := "useradd() { :; }; systemctl() { :; }\n" + strings.Join(commands(t, "service.md", "Release archive", bin), "\n")
+	harness.Execute(t, "env", "--chdir="+home, "bash", "-ec", script)
+	putAndGet(t, harness.Start(t, harness.Options{Kind: harness.Native, Binary: filepath.Join(bin, "keelson")}))
+}
 
 // TestSwitchAndReturn follows docs/operating/installers.md on three members of etcd 3.6 with mutual TLS, under writes.
 func TestSwitchAndReturn(t *testing.T) {
@@ -46,12 +57,58 @@ func TestSwitchAndReturn(t *testing.T) {
 	}
 }
 
-// follow runs a section's commands on a member's machine, whose /usr/local/bin is the member's folder.
-func follow(t *testing.T, member *harness.Server, heading string) {
+// TestAFailedSwitchKeepsEtcd pastes the commands into a shell, which goes on after an error, and then repeats them.
+func TestAFailedSwitchKeepsEtcd(t *testing.T) {
+	t.Parallel()
+	etcd, archive := harness.MustValue(harness.Tool("etcd-3.6"))(t), File(t, runtime.GOARCH)
+	for _, fault := range []string{"full disk", "incomplete archive"} {
+		t.Run(fault, func(t *testing.T) {
+			home, bin := t.TempDir(), harness.MountVolume(t, filepath.Join(t.TempDir(), "bin"), 1<<30)
+			program := filepath.Join(bin.Path, "etcd")
+			paste := func(heading string, wantRestart bool) {
+				script := "etcdctl() { :; }; systemctl() { echo restarted; }\n" +
+					strings.Join(commands(t, "installers.md", heading, bin.Path), "\n")
+				out := harness.Execute(t, "env", "--chdir="+home, "sh", "-c", script)
+				if strings.Contains(out, "restarted") != wantRestart {
+					t.Fatalf("%q prints\n%s", heading, out)
+				}
+			}
+			harness.Execute(t, "cp", etcd, program)
+			running := harness.MustValue(os.Open(program))(t) // its space stays in use, as that of a running member does
+			defer running.Close()
+			harness.Execute(t, "cp", archive, home)
+			if fault == "full disk" {
+				harness.Must(t, bin.Fill())
+			} else {
+				harness.Must(t, os.Truncate(filepath.Join(home, filepath.Base(archive)), 1<<20))
+			}
+			paste("Replacing the file", false)
+			harness.Execute(t, "cmp", etcd, program)
+
+			harness.Must(t, bin.Free())
+			harness.Execute(t, "cp", archive, home)
+			paste("Replacing the file", true)
+			harness.Must(t, bin.Fill())
+			paste("Going back", true)
+			harness.Execute(t, "cmp", etcd, program)
+		})
+	}
+}
+
+// commands are those of a section, for a machine whose programs and units are in the folder bin.
+func commands(t *testing.T, page, heading, bin string) (lines []string) {
 	archive := strings.TrimSuffix(filepath.Base(File(t, runtime.GOARCH)), ".tar.gz")
-	places := strings.NewReplacer("/usr/local/bin", member.Dir, "keelson-VERSION-linux-amd64", archive)
-	for _, line := range harness.DocumentedCommands(t, "installers.md", heading) {
-		line, restart := strings.CutSuffix(places.Replace(line), " && systemctl restart etcd")
+	places := strings.NewReplacer("/usr/local/bin", bin, "/etc/systemd/system", bin, "keelson-VERSION-linux-amd64", archive)
+	for _, line := range harness.DocumentedCommands(t, page, heading) {
+		lines = append(lines, places.Replace(line))
+	}
+	return lines
+}
+
+// follow runs a section's commands in the member's folder.
+func follow(t *testing.T, member *harness.Server, heading string) {
+	for _, line := range commands(t, "installers.md", heading, member.Dir) {
+		line, restart := strings.CutSuffix(line, " && systemctl restart etcd")
 		command := exec.Command("timeout", "120", "sh", "-ec", line)
 		command.Dir = member.Dir
 		command.Env = []string{"PATH=" + member.Dir + ":/usr/bin:/bin", "ETCDCTL_ENDPOINTS=" + member.ClientURL,
