@@ -11,6 +11,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/strip.h"
+#include "api/base/hex.h"
 
 namespace keelson::tests {
 namespace {
@@ -24,7 +25,7 @@ std::optional<std::string> value_of_literal(absl::string_view literal) {
   if (!hex && !absl::ConsumePrefix(&literal, "FROM_BASE64('")) return std::nullopt;
   if (!absl::ConsumeSuffix(&literal, hex ? "'" : "')")) return std::nullopt;
   if (!std::ranges::all_of(literal, is_plain)) return std::nullopt;
-  if (hex) return absl::HexStringToBytes(literal);
+  if (hex) return base::bytes_from_hex(std::string(literal));
   std::string value;
   return absl::Base64Unescape(literal, &value) ? std::optional(value) : std::nullopt;
 }
