@@ -82,7 +82,10 @@ func TestWrongClock(t *testing.T) {
 			if c.offset > 0 {
 				awaitFulls(t, server, 5)
 			}
-			d.awaitTime(time.Now()) // until the next heartbeat, the time of the jump is not known
+			// The time of the jump is not known until a round of archiving has begun after it.
+			for range 2 {
+				awaitArchived(t, server, put(t, client, "key", "corrected"))
+			}
 			put(t, client, "key", "after")
 			at := time.Now()
 			states[at] = readKeys(t, client)
