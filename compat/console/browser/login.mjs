@@ -12,7 +12,7 @@ async function call(method, request, token) {
 
 await inBrowser(async (visit, page) => {
   await visit.load('doctor');
-  for (const [title, text] of Object.entries({Overview: /instance\s*this member/, Latency: 'None in this time range',
+  for (const [title, text] of Object.entries({Overview: /(instance|leader)\s*this member/, Latency: 'None in this time range',
     Space: 'Nothing to show', Watches: 'No watches', Leases: 'No leases', Backups: 'Backups are off',
     Encryption: 'Encryption at rest is off', Doctor: 'Findings', Keys: 'No keys'})) {
     await visit.follow(title);
