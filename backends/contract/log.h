@@ -144,6 +144,9 @@ struct LogStatus {
   bool disk_full = false;  // writes are rejected until the operator frees space
   // The bytes by which db_size may still grow; none if that is unknown.
   std::optional<int64_t> disk_room = std::nullopt;
+  uint64_t unsynced_entries = 0;   // that this member has, but its WAL does not yet
+  base::Duration unsynced_for{0};  // how long the WAL's current write has taken so far
+  bool disk_stalled = false;       // that is too long for a disk that is only slow
 };
 
 // Thread-safe, except for start() and stop(), which alone may wait for I/O. A `done` callback may

@@ -34,10 +34,11 @@ struct LogMetrics {
                                                  base::Histogram::exponential(0.1, 2, 10))),
         installing_snapshot(registry.gauge("etcd_server_snapshot_apply_in_progress_total",
                                            "1 while this member installs a received snapshot.")),
-        late_heartbeats(registry.counter(
-            "etcd_server_heartbeat_send_failures_total",
-            "Heartbeats that the leader sent late, usually because of a slow disk.")),
+        late_heartbeats(registry.counter("etcd_server_heartbeat_send_failures_total",
+                                         "Heartbeats that the leader sent late.")),
         disk_full(registry.gauge("keelson_disk_full", "1 while this member is out of disk space.")),
+        stall_handovers(handovers(registry, "disk_stalled")),
+        link_handovers(handovers(registry, "link_down")),
         value_read_seconds(values::read_histogram(registry)) {}
 
   base::Histogram& sync_seconds;
@@ -54,9 +55,16 @@ struct LogMetrics {
   base::Gauge& installing_snapshot;
   base::Counter& late_heartbeats;
   base::Gauge& disk_full;
+  base::Counter& stall_handovers;
+  base::Counter& link_handovers;
   base::Histogram& value_read_seconds;
 
  private:
+  static base::Counter& handovers(base::Registry& registry, const char* reason) {
+    return registry.counter("keelson_leader_handovers_total",
+                            "Leadership transfers that this member began because of a fault.",
+                            {{"reason", reason}});
+  }
   static base::Histogram& histogram(base::Registry& registry, std::string_view name,
                                     std::string_view help) {
     return registry.histogram(name, help, base::Histogram::exponential(0.001, 2, 14));

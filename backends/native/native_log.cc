@@ -7,6 +7,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/check.h"
+#include "api/base/injected_bug.h"
 #include "api/base/status.h"
 #include "backends/native/entries/conf_change_json.h"
 #include "raft/core/codec.h"
@@ -111,9 +112,17 @@ backends::LogStatus NativeLog::status() {
     out.db_size = static_cast<int64_t>(database_writer_->saved_bytes());
     out.unsaved_since = checkpointer_->unsaved_since();
     out.disk_room = disk_.left();
+    out.unsynced_for = unsynced_for();
+    out.unsynced_entries = unsynced_;
+    out.disk_stalled = disk_stalled();
   }
   out.db_size_in_use = out.db_size;
   return out;
+}
+
+base::Duration NativeLog::unsynced_for() const {
+  const std::optional<base::MonotonicTime> since = wal_->busy_since();
+  return since ? parts_.clock.now() - *since : base::Duration::zero();
 }
 
 void NativeLog::reclaim(base::Done<model::Error> done) {
@@ -123,6 +132,7 @@ void NativeLog::reclaim(base::Done<model::Error> done) {
 
 void NativeLog::stop() {
   if (!running_.exchange(false)) return;
+  saved_index_.stop_waiting();
   checkpointer_->stop();
   // What was appended before is still made durable, and sent. Others say no more, or there would be
   // no end of it.
@@ -131,9 +141,11 @@ void NativeLog::stop() {
   thread_.reset();
   while (options_.stepped && wait_and_turn(base::Duration::zero())) {
   }
+  wal_->stop();
+  turn(work_);  // for what the last saves have committed
   catch_up_->stop();
   network_.reset();
-  storage_->flush_hard_state(true);
+  wal_->flush_hard_state(true);
   node_->stop();
   if (options_.keep_database_current && !paused()) save_last_checkpoint();
 }
@@ -151,8 +163,21 @@ void NativeLog::on_checkpoint(wal::SnapshotRecord record) {
 
 void NativeLog::on_no_room() {
   inbox_.run([this] {
-    if (storage_->free_space()) checkpointer_->released();
+    wal_->run([this] {
+      if (storage_->free_space()) checkpointer_->released();
+    });
   });
+}
+
+// On a full disk the node asks for room on every tick, which also retries the record.
+void NativeLog::on_written() {
+  if (storage_->failed()) return;
+  if (unrecorded_ && storage_->record_checkpoint(*unrecorded_)) {
+    unrecorded_.reset();
+    checkpointer_->released();
+  }
+  checkpointer_->log_grew(storage_->take_written(),
+                          Index(storage_->files().next_index().value() - 1));
 }
 
 // --- The log thread ---
@@ -178,6 +203,14 @@ const core::Raft& NativeLog::raft() const {
 }
 
 std::optional<base::MonotonicTime> NativeLog::step() {
+  (void)wait_and_turn(base::Duration::zero());
+  while (step_wal()) {
+  }
+  const std::optional<base::MonotonicTime> next = step_without_wal();
+  return wal_->busy_since() ? parts_.clock.now() : next;
+}
+
+std::optional<base::MonotonicTime> NativeLog::step_without_wal() {
   KEELSON_CHECK(options_.stepped && node_ != nullptr, "step() needs a started log without threads");
   (void)wait_and_turn(base::Duration::zero());
   catch_up_->step();
@@ -186,24 +219,40 @@ std::optional<base::MonotonicTime> NativeLog::step() {
 }
 
 void NativeLog::turn(node::Inputs& work) {
+  // Nothing commits without a sole voter's disk, and a repair reads entries back from the WAL.
+  wal_->set_blocking(!running_ || paused() || node_->raft().members().sole_voter(metadata_.member));
   catch_up_->add_work(work);
+  if (running_ && handover_ != nullptr && handover_->due())
+    work.tasks.emplace_back([this] { handover_->step(); });
   if (repair_ != nullptr && repair_->active()) work.tasks.emplace_back([this] { step_repair(); });
-  const int64_t queued = bytes_of(work.proposals);
+  const int64_t queued = bytes_of(work.proposals) + static_cast<int64_t>(node_->queued_bytes());
   node_->process(work);
-  if (catch_up_->update_retention()) checkpointer_->released();
-  storage_->sync_late();
-  last_.store(node_->raft().log().last().index.value(), std::memory_order_relaxed);
+  disk_.add_queued(static_cast<int64_t>(node_->queued_bytes()) - queued);
+  catch_up_->update_retention();
+  if (KEELSON_INJECTED(options_.acknowledge_before_sync) &&
+      node_->raft().log().last().index != Index(last_))
+    wal_->run([this] { storage_->sync(); });
+  publish_progress();
   note_alone();
   check_deadlines();
-  if (!node_->is_only_member()) storage_->flush_hard_state(false);
+  if (!node_->is_only_member()) wal_->flush_hard_state(false);
   if (storage_->failed()) return;
   report_disk_space();
-  if (saved_ && storage_->record_checkpoint(*saved_)) {
-    saved_.reset();
-    checkpointer_->released();
-  }
-  checkpointer_->log_grew(storage_->take_written(), Index(last_));
-  if (queued > 0) disk_.add_queued(-queued);
+  // After update_retention(), or it could release what a snapshot of this turn needs.
+  if (saved_)
+    wal_->run([this, record = std::exchange(saved_, std::nullopt)] { unrecorded_ = record; });
+}
+
+void NativeLog::publish_progress() {
+  const core::Raft& raft = node_->raft();
+  const uint64_t last = raft.log().last().index.value();
+  last_.store(last, std::memory_order_relaxed);
+  unsynced_.store(last - std::max(raft.saved_index(), raft.log().before().index).value(),
+                  std::memory_order_relaxed);
+  // Without the term, a restart would let an earlier leader contradict the checkpoint.
+  const core::HardState& saved = raft.saved_state();
+  saved_index_.advance(
+      std::min(raft.saved_index(), saved.term == raft.term() ? raft.commit() : saved.commit));
 }
 
 void NativeLog::report_disk_space() {
@@ -246,11 +295,16 @@ void NativeLog::propose(backends::ProposalId id, const model::MembershipChange& 
 
 // The empty entry lets a checkpoint lie behind all that the segments before hold.
 void NativeLog::end_segment() {
-  // Raft's log may be ahead of the WAL here, and without disk space no segment is started.
-  const Index first = storage_->files().next_index();
-  if (!storage_->begin_segment() || storage_->files().segment_start() != first) return;
-  encryption_.on_segment_started(first);
-  node_->propose({});
+  if (ending_segment_.exchange(true)) return;  // the request is repeated while the disk is slow
+  wal_->run([this] {
+    // Raft's log may be ahead of the WAL here, and without disk space no segment is started.
+    const Index first = storage_->files().next_index();
+    if (storage_->begin_segment() && storage_->files().segment_start() == first) {
+      encryption_.on_segment_started(first);
+      inbox_.propose(std::vector<node::Proposal>(1));
+    }
+    ending_segment_ = false;
+  });
 }
 
 // More than one entry is missing if a new leader has replaced the end of this member's log.
@@ -322,6 +376,7 @@ void NativeLog::on_leadership(MemberId leader, Term term) {
 }
 
 void NativeLog::on_fatal_error(const std::string& why) {
+  saved_index_.stop_waiting();
   if (why.empty()) return;  // WalStorage has reported the failure
   KEELSON_LOG(parts_.logger, kFatal, "stopping this member after a fatal error", {"error", why});
   if (!options_.fatal) std::_Exit(1);

@@ -2,16 +2,17 @@
 //
 //   startup.h         the start: the directory, loading the state, cluster bootstrap
 //   wal_storage.h     Raft's stable storage
+//   wal_queue.h       the thread that writes it
 //   checkpointer.h    the thread that saves checkpoints and removes old WAL segments
 //   database_writer.h appending to the database file, and replacing it
 //   log_encryption.h  encryption at rest
 //   log_members.h     cluster membership
 //   catch_up.h        entries from the WAL for a follower that got a snapshot
 //   peer_receiver.h   messages and snapshots from peers
+//   handover.h        giving up the leadership for a stalled disk or a broken link
 //   repair.h          replacing a damaged database file from a peer
 //
-// The node (raft/node) runs on the thread `log`. Proposals that arrive during a sync are written
-// and synced as one batch by the next, and the same thread delivers them once they are committed.
+// The node (raft/node) runs on the thread `log`. The same thread delivers committed entries.
 #pragma once
 
 #include <atomic>
@@ -28,11 +29,12 @@
 #include "backends/native/database/checkpointer.h"
 #include "backends/native/entries/log_encryption.h"
 #include "backends/native/entries/log_members.h"
-#include "backends/native/entries/wal_storage.h"
+#include "backends/native/entries/wal_queue.h"
 #include "backends/native/log_metrics.h"
 #include "backends/native/options.h"
 #include "backends/native/repair/repair.h"
 #include "backends/native/replication/catch_up.h"
+#include "backends/native/replication/handover.h"
 #include "backends/native/replication/peer_receiver.h"
 #include "backends/native/replication/quorum_space.h"
 #include "backends/native/startup/directory.h"
@@ -82,6 +84,9 @@ class NativeLog final : public backends::Log,
   // Runs one iteration of all threads. Returns when the next is due without new input, if ever.
   // REQUIRES: NativeOptions::stepped, and one thread for all calls.
   std::optional<base::MonotonicTime> step();
+  // Likewise, but the caller decides how long the disk takes. See WalQueue::step().
+  std::optional<base::MonotonicTime> step_without_wal();
+  bool step_wal() { return wal_->step(); }
   // For inspection between steps. REQUIRES: as step(), and started.
   const core::Raft& raft() const;
 
@@ -98,6 +103,9 @@ class NativeLog final : public backends::Log,
   void on_no_room() override;
   void on_damage() override { report_damage(*values_); }
 
+  // --- in the WAL's queue ---
+  void on_written();
+
   // --- the log thread ---
   void run();
   bool wait_and_turn(std::optional<base::Duration> at_most);  // false: stopped
@@ -105,6 +113,7 @@ class NativeLog final : public backends::Log,
   void propose(backends::ProposalId id, const model::MembershipChange& change);
   void end_segment();
   void extend_log(Index until);
+  void publish_progress();
   void note_alone();
   void report_disk_space();
   backends::MembersView members_view();
@@ -136,6 +145,8 @@ class NativeLog final : public backends::Log,
   void report_leadership();
   absl::Status send_state(MemberId to, Index at_least);
   node::DiskReport disk_report() const;  // any thread
+  base::Duration unsynced_for() const;   // any thread
+  bool disk_stalled() const { return unsynced_for() >= 3 * options_.election_timeout; }
   bool paused() const { return repair_ != nullptr && repair_->paused(); }
 
   const NativeOptions options_;
@@ -152,27 +163,31 @@ class NativeLog final : public backends::Log,
   node::Inputs work_;  // scratch
   PeerReceiver receiver_;
   QuorumSpace quorum_space_;
+  std::unique_ptr<Handover> handover_;      // null without a network
   std::unique_ptr<node::Network> network_;  // null: there are no other members
   // The log thread's, once that runs.
   base::SeededRandom random_;
   LogMembers members_;
   std::unique_ptr<WalStorage> storage_;
+  std::unique_ptr<WalQueue> wal_;
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<CatchUp> catch_up_;
   std::unique_ptr<Repair> repair_;
-  std::optional<wal::SnapshotRecord> saved_;   // a checkpoint that the log has not noted yet
-  std::vector<MemberChange> changes_;          // of the entries that are being handed out
-  std::vector<backends::LogEntry> committed_;  // scratch
+  std::optional<wal::SnapshotRecord> saved_;       // a checkpoint for the WAL to record
+  std::optional<wal::SnapshotRecord> unrecorded_;  // the same, once it is in the WAL's queue
+  std::vector<MemberChange> changes_;              // of the entries that are being handed out
+  std::vector<backends::LogEntry> committed_;      // scratch
   uint64_t change_id_ = 0;
   std::optional<base::MonotonicTime> removed_;  // when this member learned of its removal
   std::vector<base::Done<model::Error>> stepping_down_;
   std::optional<base::MonotonicTime> heartbeat_due_;  // while this member leads others
 
-  std::atomic<uint64_t> last_{0}, commit_{0}, term_{0}, leader_{0}, applied_{0};
+  std::atomic<uint64_t> last_{0}, unsynced_{0}, commit_{0}, term_{0}, leader_{0}, applied_{0};
   // This member is the only one, and everything that others may have acknowledged lies before this
   // index. UINT64_MAX: there are others.
   std::atomic<uint64_t> alone_since_{UINT64_MAX};
-  std::atomic<bool> running_{false}, disk_full_{false};
+  SavedIndex saved_index_;
+  std::atomic<bool> running_{false}, disk_full_{false}, ending_segment_{false};
   std::atomic<const backends::ValueStore*> values_{nullptr};  // of database_
   std::shared_ptr<Database> database_;  // of the state that was installed last
   std::unique_ptr<DatabaseWriter> database_writer_;

@@ -11,7 +11,7 @@ namespace keelson::native {
 void NativeLog::make_repair() {
   const auto install = [this](const core::Snapshot& snapshot, LogMembers& members) {
     // The state's entries must be committed in the WAL before its file replaces the old one.
-    storage_->flush_hard_state(true);
+    wal_->flush_hard_state(true);
     return storage_->sync() ? load_snapshot(snapshot, members) : storage_->failure();
   };
   repair_ = std::make_unique<Repair>(RepairParts{
@@ -61,10 +61,13 @@ absl::Status NativeLog::send_state(MemberId to, Index at_least) {
 
 node::DiskReport NativeLog::disk_report() const {
   if (!running_) return {};
+  const bool can_lead =
+      handover_ != nullptr && !repair_->active() && !disk_full_ && !disk_stalled();
   return {.member = metadata_.member,
           .intact = !repair_->active(),
           .has_spare_room = disk_.has_spare_room(),
-          .leads = MemberId(leader_) == metadata_.member};
+          .leads = MemberId(leader_) == metadata_.member,
+          .connected_voters = can_lead ? handover_->connected_voters() : 0};
 }
 
 backends::DiskSpace NativeLog::disk_space() const {

@@ -88,7 +88,7 @@ void NativeLog::make_checkpointer(const Started& started) {
   wal::Wal& files = storage_->files();
   database_writer_ = std::make_unique<DatabaseWriter>(
       DatabaseWriterParts{options_, parts_, metrics_, directory_, encryption_, *listener_, disk_,
-                          files, fatal},
+                          files, saved_index_, fatal},
       database_, started.checkpoint_index, started.checkpoint_bytes);
   disk_.add_written(started.unsaved_bytes, started.raft.entries.empty()
                                                ? started.raft.applied
@@ -118,11 +118,19 @@ absl::Status NativeLog::begin(Started& started) {
   options.kept_bytes = options_.kept_bytes;
   options.raft.flow.bytes = options_.inflight_bytes;
   options.request_timeout = base::request_timeout(options_.election_timeout);
+  if (options_.stepped) saved_index_.stop_waiting();
+  wal_ = std::make_unique<WalQueue>(WalQueueParts{
+      options_, parts_, *storage_, disk_, network_.get(), inbox_, [this] { on_written(); }});
   node_ = std::make_unique<node::Node>(
       options, std::move(started.raft),
-      node::NodeDependencies{*storage_, *this, network_.get(), parts_.clock, random_});
-  catch_up_ = std::make_unique<CatchUp>(
-      CatchUpParts{options_, parts_, encryption_, *storage_, *node_, inbox_, directory_.log()});
+      node::NodeDependencies{*wal_, *this, network_.get(), parts_.clock, random_});
+  catch_up_ = std::make_unique<CatchUp>(CatchUpParts{options_, parts_, encryption_, *storage_,
+                                                     *wal_, *node_, inbox_, directory_.log(),
+                                                     [this] { checkpointer_->released(); }});
+  if (network_ != nullptr) {
+    handover_ = std::make_unique<Handover>(
+        HandoverParts{options_, parts_, metrics_, members_, *wal_, *node_, *network_});
+  }
   if (members_.sole_voter(metadata_.member)) node_->campaign();
   node::Inputs first;
   if (started.needs_segment) first.tasks.emplace_back([this] { end_segment(); });

@@ -75,8 +75,8 @@ struct NativeOptions {
   // Acknowledges before the sync: loses data, and exists to show that the tests notice.
   bool acknowledge_before_sync = false;
   core::InjectedBug injected_bug = core::InjectedBug::kNone;  // likewise
-  // Called on the log thread after a failed write or sync of the WAL. Empty: the process ends. If
-  // it returns, as in tests, nothing is committed or acknowledged any more.
+  // Called on the thread `log` or `wal` after a failed write or sync of the WAL. Empty: the process
+  // ends. If it returns, as in tests, nothing is committed or acknowledged any more.
   std::function<void(const std::string&)> fatal;
 
   uint64_t catchup_entries() const {

@@ -27,6 +27,8 @@ var still = map[string]string{
 	"keelson_encryption_kms_failing":               "no plugin is configured; tests/backends/storage/crypt has one that fails",
 	"keelson_value_read_duration_seconds":          "all values fit in memory; compat/scale reads evicted ones",
 	"keelson_disk_full":                            "the disk has space; compat/cluster fills one",
+	"keelson_wal_unsynced_entries":                 "the disk keeps up; compat/cluster stalls one",
+	"keelson_leader_handovers_total":               "one member has no successor",
 	"keelson_database_reclaimed_bytes_total":       "the file stays below its slack; compat/scale fills one",
 	"keelson_database_repairs_total":               "the file is intact; compat/cluster damages some",
 	"keelson_memory_reserved_bytes":                "no response is large",
@@ -43,11 +45,11 @@ var still = map[string]string{
 // fleeting families may be seen moved or not: the hub's backlog is back at zero within a turn, most often
 // before a page can be read. tests/shim/watch looks at it between turns. A defragmentation of little data
 // is over as soon. The scheduler acts only under overload, which compat/isolation brings about.
-// Without a quota, the reported one follows the free disk space.
+// Without a quota, the reported one follows the free disk space. A page may be read during a sync.
 var fleeting = map[string]bool{"etcd_server_quota_backend_bytes": true,
 	"etcd_debugging_mvcc_pending_events_total": true, "etcd_disk_defrag_inflight": true,
 	"keelson_scheduler_queued_requests": true, "keelson_scheduler_throttled_callers": true, "keelson_scheduler_rejected_total": true,
-	"keelson_scheduler_wait_duration_seconds": true}
+	"keelson_scheduler_wait_duration_seconds": true, "keelson_wal_unsynced_seconds": true}
 
 const (
 	noGo        = "there is no Go runtime"

@@ -121,51 +121,62 @@ void Raft::handle_vote_response(const Message& message) {
     record_vote(message.from, !message.reject);
 }
 
+static std::pair<size_t, size_t> tally(const Members& members,
+                                       const std::map<MemberId, bool>& votes) {
+  size_t grants = 0, rejections = 0;
+  for (const auto& [id, granted] : votes) {
+    if (members.is_voter(id)) ++(granted ? grants : rejections);
+  }
+  return {grants, rejections};
+}
+
 void Raft::record_vote(MemberId from, bool granted) {
   auto& candidate = std::get<Candidate>(role_);
   candidate.votes.emplace(from, granted);
-  size_t grants = 0, rejections = 0;
-  for (MemberId id : members_.voters()) {
-    const auto vote = candidate.votes.find(id);
-    if (vote != candidate.votes.end()) ++(vote->second ? grants : rejections);
-  }
+  const auto [grants, rejections] = tally(members_, candidate.votes);
   if (grants >= members_.quorum())
     return candidate.pre_vote ? become_candidate(CampaignType::kElection) : become_leader();
   if (members_.voters().size() - rejections < members_.quorum()) become_follower(term_, MemberId());
 }
 
-void Raft::become_leader() {
-  Leader leader;
-  const Index last = log_.last().index;
-  leader.pending_conf_index = last;
-  for (const auto* ids : {&members_.voters(), &members_.learners()}) {
+static std::map<MemberId, Progress> initial_progress(const Members& members, const Config& config,
+                                                     Index next) {
+  std::map<MemberId, Progress> peers;
+  for (const auto* ids : {&members.voters(), &members.learners()}) {
     for (MemberId id : *ids) {
-      if (id != config_.self) leader.peers.emplace(id, Progress(last.next(), config_.flow));
+      if (id != config.self) peers.emplace(id, Progress(next, config.flow));
     }
   }
-  role_ = std::move(leader);
+  return peers;
+}
+
+void Raft::become_leader() {
+  auto& leader = std::get<Leader>(role_ = Leader());
+  leader.pending_conf_index = log_.last().index;
+  leader.peers = initial_progress(members_, config_, log_.last().index.next());
   leader_ = config_.self;
   reset_randomized_election_timeout();
   // Thesis 3.6.2 and 6.4: an empty entry of this term commits the entries of earlier terms.
-  auto& state = std::get<Leader>(role_);
-  state.term_start = append_as_leader({Entry()});
+  leader.term_start = append_as_leader({Entry()});
+}
+
+// Whether a quorum has responded since the last call.
+static bool take_active_quorum(const Members& members, MemberId self,
+                               std::map<MemberId, Progress>& peers) {
+  size_t active_voters = members.is_voter(self) ? 1 : 0;
+  for (auto& [id, peer] : peers) {
+    if (peer.recently_active() && members.is_voter(id)) ++active_voters;
+    peer.clear_active();
+  }
+  return active_voters >= members.quorum();
 }
 
 // CheckQuorum (thesis 6.2): a leader that does not hear from a quorum for an election timeout steps
-// down, so that its clients look for another one. It also steps down if its disk stalls for that
-// long: the followers could still commit, but this member could not apply or respond.
+// down, so that its clients look for another one.
 void Raft::tick_leader(Leader& leader) {
   if (election_elapsed_ >= config_.election_ticks) {
     election_elapsed_ = 0;
-    const bool disk_stalled =
-        saved_ < leader.saving_at_last_check && !members_.sole_voter(config_.self);
-    leader.saving_at_last_check = saving_;
-    size_t active_voters = members_.is_voter(config_.self) ? 1 : 0;
-    for (auto& [id, peer] : leader.peers) {
-      if (peer.recently_active() && members_.is_voter(id)) ++active_voters;
-      peer.clear_active();
-    }
-    if (active_voters < members_.quorum() || disk_stalled)
+    if (!take_active_quorum(members_, config_.self, leader.peers))
       return become_follower(term_, MemberId());
     leader.transferee = MemberId();  // abort a transfer that has timed out
   }

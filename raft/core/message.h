@@ -3,9 +3,11 @@
 // Fields and type numbers are those of etcd's raftpb, without its local message types.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "api/base/ids.h"
@@ -49,7 +51,7 @@ struct Snapshot {
 //   their responses     reject
 //   kHeartbeat          commit; context, which the response echoes exactly
 //   kSnapshot           snapshot
-//   kPropose            entries with data only; no term
+//   kPropose            entries with data only; no term; log_term, see is_term_bound()
 //   kReadIndex          one entry, whose data is the sender's request ID; no term, but
 //                       the sender's in log_term, which etcd neither sets nor reads
 //   kReadIndexResponse  the same entry; index, the read index
@@ -74,6 +76,24 @@ inline Message make_message(MessageType type, MemberId to) {
   message.type = type;
   message.to = to;
   return message;
+}
+
+// Whether this is a proposal that only the leader of `log_term` may append, and nobody may forward.
+// Its sender can then tell when it is lost. etcd and releases before 0.5 must never receive one.
+inline bool is_term_bound(const Message& message) {
+  return message.type == MessageType::kPropose && message.log_term != Term();
+}
+
+// Appends `message`, or merges it into an acknowledgement at the end, since the higher index
+// implies the lower.
+inline void append_or_merge(std::vector<Message>& queue, Message message) {
+  const auto acknowledges = [&message](const Message& each) {
+    return each.type == MessageType::kAppendResponse && !each.reject && each.to == message.to &&
+           each.term == message.term;
+  };
+  if (queue.empty() || !acknowledges(queue.back()) || !acknowledges(message))
+    return queue.push_back(std::move(message));
+  queue.back().index = std::max(queue.back().index, message.index);
 }
 
 // The `context` of a kVote during a leadership transfer: members vote even if the leader is active.

@@ -42,7 +42,8 @@ struct ReadState {
 //   6 Apply the committed entries in order. Raft::log() holds them until Raft::compact_log().
 //   7 Serve each of `reads` once its index is applied.
 //
-// Steps 6 and 7 depend only on earlier saves, so they may run before step 3.
+// Steps 6 and 7 need not wait for steps 3 to 5: committed entries are durable on a quorum. But the
+// store's own state must not become durable ahead of Raft::saved_index().
 //
 // Outputs must be saved in order, but the driver may take the next one before that. An output with
 // nothing to save counts as saved once all earlier ones are.

@@ -67,12 +67,17 @@ bool Progress::maybe_update(Index index, Index first) {
     in_flight_bytes_ -= in_flight_.front().bytes;
     in_flight_.pop_front();
   }
+  // A repeated acknowledgement comes from a follower that takes appends, but waits for its disk.
+  // Only their bytes still count.
+  if (!updated && index == match_ && in_flight_.size() > limits_.messages / 2)
+    in_flight_ = {{in_flight_.back().last, in_flight_bytes_}};
   // The probe succeeded, or a follower that needed a snapshot can be served from the log again.
   const bool probe_matched = state_ == State::kProbe && index == match_;
   if (probe_matched || (state_ == State::kSnapshot && updated && match_.next() >= first)) {
     state_ = State::kReplicate;
     paused_ = false;
-    next_ = match_.next();
+    // Compacted entries would need a snapshot, but the follower may only be slow to save them.
+    if (match_.next() >= first) next_ = match_.next();
     sent_commit_ = std::min(sent_commit_, match_);
   }
   return updated;

@@ -19,6 +19,21 @@ Entry read_index_entry(uint64_t id) {
   out.owner = std::move(bytes);
   return out;
 }
+
+// Empties the changes that may not follow `last`. Thesis 4.1: two concurrent ones could create
+// disjoint quorums. A joint configuration (kConfChangeV2) would crash every etcd member.
+void limit_conf_changes(std::vector<Entry>& entries, Index last, Index applied, Index& pending) {
+  for (Entry& entry : entries) {
+    last = last.next();
+    if (entry.type == EntryType::kNormal) [[likely]]
+      continue;
+    if (pending <= applied && entry.type == EntryType::kConfChange) {
+      pending = last;
+    } else {
+      entry = Entry();
+    }
+  }
+}
 }  // namespace
 
 Index Raft::append_as_leader(std::vector<Entry> entries) {
@@ -31,38 +46,35 @@ Index Raft::append_as_leader(std::vector<Entry> entries) {
   return first;
 }
 
-ProposeResult Raft::propose(std::vector<Entry> entries) {
+bool Raft::accepts_proposals() const {
+  const Leader* leader = std::get_if<Leader>(&role_);
+  if (leader == nullptr) return leader_ != MemberId();
+  return leader->transferee == MemberId() && members_.contains(config_.self);
+}
+
+ProposeResult Raft::propose(std::vector<Entry> entries, bool term_bound) {
   using Outcome = ProposeResult::Outcome;
+  if (!accepts_proposals()) return {Outcome::kDropped, {}};
   Leader* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) {
-    if (leader_ == MemberId()) return {Outcome::kDropped, {}};
     Message forward = make_message(MessageType::kPropose, leader_);
     forward.entries = std::move(entries);
+    if (term_bound) forward.log_term = term_;
     send(std::move(forward));
     return {Outcome::kForwarded, {}};
   }
-  if (leader->transferee != MemberId() || !members_.contains(config_.self))
-    return {Outcome::kDropped, {}};
-  Index index = log_.last().index;
-  for (Entry& entry : entries) {
-    index = index.next();
-    if (entry.type == EntryType::kNormal) [[likely]]
-      continue;
-    // Thesis 4.1: two concurrent changes could create disjoint quorums. A joint configuration
-    // (kConfChangeV2) would crash every etcd member.
-    const bool none_pending = leader->pending_conf_index <= applied_ ||
-                              KEELSON_INJECTED(has_bug(InjectedBug::kChangesOverlap));
-    if (none_pending && entry.type == EntryType::kConfChange) {
-      leader->pending_conf_index = index;
-    } else {
-      entry = Entry();
-    }
-  }
+  const bool overlaps = KEELSON_INJECTED(has_bug(InjectedBug::kChangesOverlap));
+  limit_conf_changes(entries, log_.last().index, overlaps ? Index(UINT64_MAX) : applied_,
+                     leader->pending_conf_index);
   return {Outcome::kAppended, append_as_leader(std::move(entries))};
 }
 
 void Raft::handle_proposal(Message& message) {
-  // As in etcd, the sender is not told if the proposal is dropped; its request times out.
+  // As in etcd, the sender is not told if the proposal is dropped.
+  const bool leads_its_term = role() == Role::kLeader && message.log_term == term_;
+  if (is_term_bound(message) && !leads_its_term &&
+      !KEELSON_INJECTED(has_bug(InjectedBug::kProposalOutlivesTerm)))
+    return;
   propose(std::move(message.entries));
 }
 

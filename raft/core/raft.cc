@@ -66,7 +66,7 @@ Raft::Raft(const Config& config, RestoredState restored, base::Random& random)
   // Entries of a new term may have reached the disk without their HardState.
   if (log_.last().term > term_) enter_term(log_.last().term);
   saved_ = saving_ = log_.last().index;
-  saved_commit_ = commit_;
+  saved_state_ = {restored.state.term, restored.state.vote, commit_};
   applying_ = applied_;
   KEELSON_CHECK(restored.before.index <= applied_ && applied_ <= commit_ && commit_ <= saved_,
                 "the restored log is inconsistent with the restored state");
@@ -81,9 +81,17 @@ Role Raft::role() const {
 }
 
 void Raft::tick() {
+  // The time of an election starts when this member's vote or request can leave.
+  const bool vote_saved = saved_state_.term == term_ && saved_state_.vote == vote_;
+  if (!vote_saved && leader_ == MemberId()) return;
   ++election_elapsed_;
+  const bool save_overdue = saved_ < std::min(saving_, std::exchange(saving_at_tick_, saving_));
   if (Leader* leader = std::get_if<Leader>(&role_)) return tick_leader(*leader);
-  if (election_elapsed_ >= randomized_election_timeout_) campaign();
+  if (election_elapsed_ >= randomized_election_timeout_) {
+    // It could not ask for votes, and its new term would cut it off from the next leader.
+    return save_overdue || !vote_saved ? become_follower(term_, MemberId()) : campaign();
+  }
+  if ((save_overdue || !vote_saved) && leader_ != MemberId()) repeat_acknowledgement();
 }
 
 void Raft::step(Message message) {
@@ -114,16 +122,11 @@ bool Raft::handle_higher_term(const Message& message) {
 // A stale leader must learn the current term in order to step down. A stale pre-candidate may have
 // no other way to learn it.
 void Raft::handle_lower_term(const Message& message) {
-  Message response;
-  response.to = message.from;
-  if (message.type == MessageType::kAppend || message.type == MessageType::kHeartbeat) {
-    response.type = MessageType::kAppendResponse;
-  } else if (message.type == MessageType::kPreVote) {
-    response.type = MessageType::kPreVoteResponse;
-    response.reject = true;
-  } else {
-    return;
-  }
+  using enum MessageType;
+  const bool pre_vote = message.type == kPreVote;
+  if (!pre_vote && message.type != kAppend && message.type != kHeartbeat) return;
+  Message response = make_message(pre_vote ? kPreVoteResponse : kAppendResponse, message.from);
+  response.reject = pre_vote;
   send_after_save(std::move(response));
 }
 
@@ -171,7 +174,7 @@ void Raft::send(Message message) {
 void Raft::send_after_save(Message message) {
   message.from = config_.self;
   if (message.term == Term()) message.term = term_;
-  output_.messages_after_save.push_back(std::move(message));
+  append_or_merge(output_.messages_after_save, std::move(message));
 }
 
 void Raft::fail(std::string fatal_error) {
@@ -180,12 +183,20 @@ void Raft::fail(std::string fatal_error) {
 
 void Raft::report_saved(const SaveMark& mark) {
   // After a truncation, an older mark describes entries that a later save will replace.
-  if (mark.truncations == truncations_) saved_ = std::max(saved_, mark.last.index);
-  saved_commit_ = std::max(saved_commit_, mark.commit);
+  if (mark.truncations == truncations_ || KEELSON_INJECTED(has_bug(InjectedBug::kStaleSaveCounted)))
+    saved_ = std::max(saved_, mark.last.index);
+  saved_state_ = {mark.term, mark.vote, std::max(saved_state_.commit, mark.commit)};
   if (role() == Role::kCandidate && mark.term == term_ && mark.vote == config_.self) {
     record_vote(config_.self, true);
   }
   if (Leader* leader = std::get_if<Leader>(&role_)) maybe_commit(*leader);
+}
+
+bool Raft::waits_for_save() const {
+  if (role() == Role::kCandidate || max_appliable_index() < commit_) return true;
+  const Leader* leader = std::get_if<Leader>(&role_);
+  return leader != nullptr &&
+         quorum_match(*leader, log_.last().index) > quorum_match(*leader, saved_);
 }
 
 void Raft::report_applied(Index index) {
@@ -200,7 +211,7 @@ void Raft::report_applied(Index index) {
 }
 
 void Raft::compact_log(Index index) {
-  KEELSON_CHECK(index <= applied_, "cannot compact unapplied entries");
+  KEELSON_CHECK(index <= std::min(applied_, saved_), "cannot compact unapplied or unsaved entries");
   if (index > log_.before().index) log_.compact(index);
 }
 
@@ -209,13 +220,17 @@ void Raft::append(Entry&& entry) {
   log_.append(std::move(entry));
 }
 
-// Entries can be applied once they are committed and saved locally. A configuration change also
-// needs a durable commit index (I17); otherwise, after a crash, the last member of a cluster could
-// wait for one that was removed.
+// Committed entries can be applied whether or not this member has saved them, but not before the
+// snapshot that they follow. A configuration change needs a durable commit index (I17); otherwise,
+// after a crash, the last member of a cluster could wait for one that was removed.
 Index Raft::max_appliable_index() const {
-  const Index ready = std::min(commit_, saved_);
-  const auto unsynced = std::ranges::upper_bound(conf_changes_, saved_commit_);
-  return unsynced == conf_changes_.end() ? ready : std::min(ready, Index(unsynced->value() - 1));
+  const Index snapshot = log_.before().index;
+  if (saved_ < snapshot && !KEELSON_INJECTED(has_bug(InjectedBug::kAppliedBeforeInstall)))
+    return snapshot;
+  if (KEELSON_INJECTED(has_bug(InjectedBug::kUnsyncedChangeApplied))) return commit_;
+  const auto unsynced = std::ranges::upper_bound(conf_changes_, saved_state_.commit);
+  return unsynced == conf_changes_.end() ? commit_
+                                         : std::min(commit_, Index(unsynced->value() - 1));
 }
 
 Output Raft::output() {
@@ -235,7 +250,7 @@ Output Raft::output() {
   out.sync = !out.entries.empty() || out.snapshot || state.term != prev_hard_state_.term ||
              state.vote != prev_hard_state_.vote;
   if (state != prev_hard_state_) out.state = prev_hard_state_ = state;
-  const auto unsynced = std::ranges::upper_bound(conf_changes_, saved_commit_);
+  const auto unsynced = std::ranges::upper_bound(conf_changes_, saved_state_.commit);
   out.sync |= out.state && unsynced != conf_changes_.end() && *unsynced <= state.commit;
   out.mark = {last, term_, vote_, out.sync ? state.commit : Index(), truncations_};
   out.committed_from = applying_.next();

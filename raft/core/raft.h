@@ -76,8 +76,8 @@ class Raft {
   // Starts an election now, so that a sole voter need not wait for a timeout at startup.
   void campaign();
   // Uses only the type and data of `entries`. A configuration change is replaced by an empty entry
-  // if another one is pending.
-  ProposeResult propose(std::vector<Entry> entries);
+  // if another one is pending. See is_term_bound() for `term_bound`.
+  ProposeResult propose(std::vector<Entry> entries, bool term_bound = false);
   // Returns false if no leader is known. Otherwise `id` appears in Output::reads, unless a message
   // is lost or the leader changes. REQUIRES: this member has never used `id` before.
   bool read_index(uint64_t id);
@@ -101,7 +101,7 @@ class Raft {
   // The result of a kSnapshot message: `member` received a snapshot at `index`, or 0 on failure.
   void report_snapshot(MemberId member, Index index);
   // Discards entries up to `index`; followers that need them get a snapshot instead.
-  // REQUIRES: `index` is applied.
+  // REQUIRES: `index` is applied and saved.
   void compact_log(Index index);
   // While `after` is set, the driver can read the entries after it from disk. If `member` needs
   // compacted ones among them, it waits for send_stored_entries() instead of getting a snapshot.
@@ -122,6 +122,11 @@ class Raft {
   Index commit() const { return commit_; }
   Index applied_index() const { return applied_; }
   Index saved_index() const { return saved_; }
+  const HardState& saved_state() const { return saved_state_; }
+  // Whether report_saved() would lead to output now. If not, it can wait for the next input.
+  bool waits_for_save() const;
+  // Whether propose() would append or forward.
+  bool accepts_proposals() const;
   const Log& log() const { return log_; }
   const Members& members() const { return members_; }
   const Config& config() const { return config_; }
@@ -136,9 +141,8 @@ class Raft {
   };
   struct Leader {
     std::map<MemberId, Progress> peers;
-    Index term_start;            // the first entry of this term
-    Index pending_conf_index;    // no configuration change until this index is applied
-    Index saving_at_last_check;  // saving_ at the last quorum check
+    Index term_start;          // the first entry of this term
+    Index pending_conf_index;  // no configuration change until this index is applied
     PendingReads reads;
     std::vector<ReadIndexRequest> deferred_reads;  // arrived before `term_start` was committed
     MemberId transferee;                           // 0 if none
@@ -174,12 +178,13 @@ class Raft {
   void broadcast_heartbeat(Leader& leader);
   void broadcast_append(Leader& leader);
   bool maybe_send_append(MemberId to, Progress& peer);
+  Index quorum_match(const Leader& leader, Index own) const;
   void maybe_commit(Leader& leader);
   void commit_to(Index index);
   void handle_append(Message& message);
   void append_from_leader(Message& message);
   void truncate_after(Index last);
-  void send_append_response(Message response);
+  void repeat_acknowledgement();
   void handle_append_response(const Message& message);
   void handle_heartbeat(const Message& message);
   void handle_heartbeat_response(const Message& message);
@@ -210,7 +215,8 @@ class Raft {
   Members members_;
   Index applied_;
   Index saved_;                      // the last durable entry
-  Index saved_commit_;               // the durable commit index
+  HardState saved_state_;            // durable
+  Index saving_at_tick_;             // saving_ at the previous tick
   std::vector<Index> conf_changes_;  // in the log but not yet applied
   uint64_t truncations_ = 0;         // how often the log was truncated
   // A snapshot that arrived while entries that it would discard were still being applied.

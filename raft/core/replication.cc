@@ -15,6 +15,19 @@ std::string lost_entries_error(Index acknowledged, Index last) {
          "directory";
 }
 
+std::string divergence_error(Index index) {
+  return "committed entry " + std::to_string(index.value()) +
+         " conflicts with the leader's log: the members' histories have diverged";
+}
+
+void reject_append(const Log& log, const Message& append, Message& response) {
+  const Position hint = log.find_conflict_by_term(append.index, append.log_term);
+  response.reject = true;
+  response.index = append.index;
+  response.reject_hint = hint.index;
+  response.log_term = hint.term;
+}
+
 // Returns the last index of the leader's log that may match, given a follower's rejection. Thesis
 // 3.5 backs up one entry at a time. Skipping whole terms on both sides takes only one round trip
 // per term in which the logs differ.
@@ -28,8 +41,11 @@ void Raft::broadcast_heartbeat(Leader& leader) {
   const std::string context = leader.reads.context();
   for (auto& [id, peer] : leader.peers) {
     Message heartbeat = make_message(MessageType::kHeartbeat, id);
-    // Beyond the match index, the follower's log may differ from the leader's.
+    // Beyond the match index, the follower's log may differ from the leader's, or end after a
+    // crash.
     heartbeat.commit = std::min(peer.match(), commit_);
+    if (KEELSON_INJECTED(has_bug(InjectedBug::kHeartbeatCommitsUnsaved)) && peer.match() != Index())
+      heartbeat.commit = std::min(Index(peer.next().value() - 1), commit_);
     heartbeat.context = context;
     peer.sent_commit(heartbeat.commit);
     send(std::move(heartbeat));
@@ -58,13 +74,17 @@ bool Raft::maybe_send_append(MemberId to, Progress& peer) {
   return true;
 }
 
+Index Raft::quorum_match(const Leader& leader, Index own) const {
+  return members_.quorum_value<Index>(
+      [&](MemberId id) { return id == config_.self ? own : leader.peers.at(id).match(); });
+}
+
 // Thesis 3.5 and 10.2.1: an entry is committed once a quorum has saved it, and the leader's disk
 // counts like any other. Only entries of the current term commit by counting replicas (3.6.2).
 void Raft::maybe_commit(Leader& leader) {
   const Index own_match =
       KEELSON_INJECTED(has_bug(InjectedBug::kUnsavedCounted)) ? log_.last().index : saved_;
-  const Index quorum_index = members_.quorum_value<Index>(
-      [&](MemberId id) { return id == config_.self ? own_match : leader.peers.at(id).match(); });
+  const Index quorum_index = quorum_match(leader, own_match);
   if (quorum_index <= commit_) return;
   if (log_.term(quorum_index) != term_ && !KEELSON_INJECTED(has_bug(InjectedBug::kOldTermCounted)))
     return;
@@ -84,29 +104,29 @@ void Raft::handle_append(Message& message) {
   const Index prev = message.index;
   if (deferred_snapshot_) return;  // the snapshot must be installed first
   if (prev <= commit_ && log_.term(prev).value_or(message.log_term) != message.log_term) {
-    return fail("committed entry " + std::to_string(prev.value()) +
-                " conflicts with the leader's log: the members' histories have diverged");
+    return fail(divergence_error(prev));
   }
-  if (prev < commit_ && !KEELSON_INJECTED(has_bug(InjectedBug::kNewerEntriesCut))) {
+  // After a broken connection the leader repeats what this member has applied but not saved.
+  const Index last = Index(prev.value() + message.entries.size());
+  const bool adds = last > commit_ && prev >= log_.before().index;
+  if (prev < commit_ && !adds && !KEELSON_INJECTED(has_bug(InjectedBug::kNewerEntriesCut))) {
     response.index = commit_;  // all logs match up to the commit index
   } else if (!log_.matches({prev, message.log_term})) {
-    const Position hint = log_.find_conflict_by_term(prev, message.log_term);
-    response.reject = true;
-    response.index = prev;
-    response.reject_hint = hint.index;
-    response.log_term = hint.term;
+    reject_append(log_, message, response);
   } else {
-    const Index last = Index(prev.value() + message.entries.size());
     // This needs no response. An older leader repeats such a probe after the next heartbeat.
     const bool only_commits = message.entries.empty() && std::min(message.commit, last) > commit_;
     append_from_leader(message);
+    if (!output_.fatal_error.empty()) return;
     commit_to(KEELSON_INJECTED(has_bug(InjectedBug::kCommitUnchecked))
                   ? std::min(message.commit, log_.last().index)
                   : std::min(message.commit, last));
     if (only_commits) return;
     response.index = last;
   }
-  send_append_response(std::move(response));
+  if (KEELSON_INJECTED(has_bug(InjectedBug::kUnsavedAcknowledged)))
+    return send(std::move(response));
+  send_after_save(std::move(response));
 }
 
 // Thesis 3.5: a conflicting entry is removed with all that follow it. A matching entry causes no
@@ -115,6 +135,8 @@ void Raft::append_from_leader(Message& message) {
   if (KEELSON_INJECTED(has_bug(InjectedBug::kNewerEntriesCut))) truncate_after(message.index);
   for (Entry& entry : message.entries) {
     if (log_.matches({entry.index, entry.term})) continue;
+    if (entry.index <= commit_ && !KEELSON_INJECTED(has_bug(InjectedBug::kNewerEntriesCut)))
+      return fail(divergence_error(entry.index));
     truncate_after(Index(entry.index.value() - 1));
     append(std::move(entry));
   }
@@ -129,17 +151,13 @@ void Raft::truncate_after(Index last) {
   saving_ = std::min(saving_, last);
 }
 
-// Merges consecutive acknowledgements within an output, since the highest index implies the rest.
-void Raft::send_append_response(Message response) {
-  if (KEELSON_INJECTED(has_bug(InjectedBug::kUnsavedAcknowledged)))
-    return send(std::move(response));
-  Message* prev =
-      output_.messages_after_save.empty() ? nullptr : &output_.messages_after_save.back();
-  const bool can_merge = prev != nullptr && prev->type == response.type &&
-                         prev->to == response.to && prev->term == term_ && !prev->reject &&
-                         !response.reject;
-  if (!can_merge) return send_after_save(std::move(response));
-  prev->index = std::max(prev->index, response.index);
+// While acknowledgements wait for the disk, this ends the leader's probing, so that entries keep
+// coming. If the term is not durable, an earlier leader could after a crash still replace entries
+// beyond the durable commit index.
+void Raft::repeat_acknowledgement() {
+  Message response = make_message(MessageType::kAppendResponse, leader_);
+  response.index = std::min(saved_, saved_state_.term == term_ ? commit_ : saved_state_.commit);
+  send(std::move(response));
 }
 
 void Raft::handle_append_response(const Message& message) {

@@ -55,6 +55,7 @@ struct DiskReport {
   bool intact = false;  // it can send its state
   bool has_spare_room = false;
   bool leads = false;
+  size_t connected_voters = 0;  // including itself; 0 if it should not lead, or before release 0.5
 };
 
 // The `context` of a snapshot that answers Network::ask_for_state(). Raft never sees it.
@@ -103,6 +104,10 @@ class Network {
 
   // The time since which `member` has been continuously connected, or nullopt if it is inactive.
   virtual std::optional<base::MonotonicTime> active_since(MemberId member) = 0;
+
+  // Whether `member` last said that it honors core::is_term_bound(). Such a message is never
+  // delivered to a process that does not.
+  virtual bool accepts_term_bound(MemberId) { return false; }
 
   // These go to peer URLs, since a member that has lost its state knows no IDs. `done` may run on
   // any thread. Unimplemented: the peer is etcd or an older release.

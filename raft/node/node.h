@@ -1,8 +1,7 @@
 // Drives one member's Raft: feeds it inputs, then saves, sends and delivers its output.
 //
-// Inputs that queue up during a disk write are saved together by the next process() call, so
-// batches grow with the load and need no timer. A single-member cluster takes the same path, with
-// its own disk as the quorum.
+// It does not wait for saves (docs/decisions/0023-slow-disks.md). Entries for which the storage has
+// no room yet wait here, up to the request timeout, while all other input is handled.
 //
 // A member whose disk is full is suspended until there is space: it steps down, ignores the other
 // members and fails its requests. A sole voter has no successor, so it only rejects writes.
@@ -10,6 +9,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <span>
@@ -42,14 +42,15 @@ class Application {
   virtual void on_committed(std::span<const Committed> entries) = 0;
   virtual void on_proposals_failed(const FailedProposals& proposals) = 0;
   // `leader` is 0 while unknown. This member is reported as leader only after all entries of
-  // earlier terms have been delivered.
+  // earlier terms have been delivered, and not while committed ones are held up for long.
   virtual void on_leadership(MemberId leader, Term term) = 0;
   // The applied index: a snapshot can replace the entries up to it.
   virtual Index applied() = 0;
   // `message.to` needs a snapshot. Report the result with Node::report_snapshot().
   virtual void on_snapshot_needed(core::Message message) = 0;
   // Replaces the store's state with the data received for `snapshot`, and the saved HardState with
-  // `state`. Both are durable on return. Returns false if the disk has failed.
+  // `state`. Both, and all earlier saves, are durable on return. Returns false if the disk has
+  // failed.
   virtual bool install(const core::Snapshot& snapshot, const core::HardState& state) = 0;
   // The node has stopped. `reason` is for the operator; it is empty if Storage has reported it.
   virtual void on_fatal_error(const std::string& reason) = 0;
@@ -118,12 +119,22 @@ class Node {
   bool is_only_member() const;
   bool disk_full() const { return needed_bytes_.has_value(); }
   bool suspended() const;
+  // Whether proposals or committed entries wait for this member's disk.
+  bool clients_wait_for_disk() const;
+  // The size of this member's proposals that Raft has not accepted yet.
+  uint64_t queued_bytes() const { return queued_bytes_; }
 
  private:
   using Batch = std::shared_ptr<const std::vector<Proposal>>;
   struct QueuedBatch {
     Batch batch;
     base::MonotonicTime since;
+    uint64_t bytes = 0;
+  };
+  struct HeldMessage {
+    core::Message message;
+    base::MonotonicTime since;
+    uint64_t total_bytes = 0;  // of this and all earlier ones since the queue was empty
   };
   struct Transfer {
     MemberId to;
@@ -131,19 +142,27 @@ class Node {
     base::Done<TransferResult> done;
   };
 
+  // --- node_inputs.cc ---
   void step_messages(std::vector<core::Message>& messages);
+  bool try_step(core::Message& message);
+  bool resume_waiting();
+  bool can_propose(core::EntryType type) const;
+  bool apply_queue_full() const;
   void tick();
   void advance_initial_ticks();
   void propose_in_batches(std::vector<Proposal>& proposals);
   void propose_or_queue(Batch batch);
-  bool try_propose(const Batch& batch);
-  void propose_queued();
-  bool reserve_space(size_t entries, uint64_t bytes);
+  bool try_propose(const QueuedBatch& queued);
+  void queue_lost_proposals(Term term);
+  void pop_queued();
+  Space reserve_space(size_t entries, uint64_t bytes);
   void mark_disk_full(uint64_t needed_bytes);
 
+  // --- node.cc ---
   void drain_output();
   bool handle_output();
-  bool save(core::Output& output);
+  void save(core::Output& output);
+  void report_saved();
   void send(std::vector<core::Message> messages);
   void deliver_committed(Index from, Index to);
   void apply_conf_change(const core::Entry& entry);
@@ -164,7 +183,13 @@ class Node {
   base::MonotonicTime full_until_;        // the disk counts as full at least until then
 
   base::MonotonicTime now_, last_tick_;
-  std::vector<QueuedBatch> queued_;  // waiting for a leader
+  std::deque<QueuedBatch> queued_;                         // waiting for a leader or for room
+  std::deque<HeldMessage> held_appends_, held_proposals_;  // likewise
+  uint64_t queued_bytes_ = 0;
+  bool storage_behind_ = false;  // it had no room yet for the last entries
+  bool log_full_ = false;        // compact_log() could not get below kept_bytes
+  // Committed entries have waited for a save since then.
+  std::optional<base::MonotonicTime> held_up_since_;
   ProposalTracker proposals_;
   ReadIndexQueue reads_;
   std::vector<Transfer> transfers_;

@@ -17,11 +17,28 @@ void ProposalTracker::appended(Index index, Term term, ProposalId id) {
   appended_.push_back({index, term, id});
 }
 
-void ProposalTracker::forwarded(core::Entry entry, ProposalId id, base::MonotonicTime now) {
-  KEELSON_CHECK(entry.owner != nullptr, "a forwarded entry must own its data");
-  const std::string_view data = entry.data;
-  oldest_ = std::min(oldest_, now);
-  forwarded_.emplace(data, Forwarded{std::move(entry), id, now});
+void ProposalTracker::forwarded(Forwarded proposal) {
+  KEELSON_CHECK(proposal.entry.owner != nullptr, "a forwarded entry must own its data");
+  const std::string_view data = proposal.entry.data;
+  oldest_ = std::min(oldest_, proposal.since);
+  forwarded_.emplace(data, std::move(proposal));
+}
+
+// The terms of committed entries never decrease.
+std::vector<ProposalTracker::Forwarded> ProposalTracker::take_lost(Term term) {
+  std::vector<Forwarded> lost;
+  if (std::exchange(checked_, term) == term) return lost;
+  std::erase_if(forwarded_, [&](const auto& each) {
+    const bool is_lost = each.second.bound_to != Term() && each.second.bound_to < term;
+    if (is_lost) lost.push_back(each.second);
+    return is_lost;
+  });
+  std::ranges::sort(lost, {}, [](const Forwarded& each) { return std::pair(each.since, each.id); });
+  return lost;
+}
+
+void ProposalTracker::on_snapshot() {
+  for (auto& [data, proposal] : forwarded_) proposal.bound_to = Term();
 }
 
 // If a different entry commits at its index, the proposal can never commit. If a snapshot skipped
@@ -55,9 +72,9 @@ void ProposalTracker::expire(base::MonotonicTime cutoff, FailedProposals& failed
   if (cutoff <= oldest_ || forwarded_.empty()) return;
   oldest_ = {base::Duration::max()};
   std::erase_if(forwarded_, [&](const auto& each) {
-    const bool expired = each.second.sent_at < cutoff;
+    const bool expired = each.second.since < cutoff;
     if (expired) failed.unknown.push_back(each.second.id);
-    if (!expired) oldest_ = std::min(oldest_, each.second.sent_at);
+    if (!expired) oldest_ = std::min(oldest_, each.second.since);
     return expired;
   });
 }

@@ -28,15 +28,27 @@ struct FailedProposals {
 
 class ProposalTracker {
  public:
+  struct Forwarded {
+    core::Entry entry;
+    ProposalId id;
+    base::MonotonicTime since;  // when it was first proposed
+    Term bound_to;              // see core::is_term_bound(); 0 if it may commit in any term
+  };
+
   void appended(Index index, Term term, ProposalId id);
-  // Records a proposal that was sent to the leader. REQUIRES: `entry` has an owner.
-  void forwarded(core::Entry entry, ProposalId id, base::MonotonicTime now);
+  // Records a proposal that was sent to the leader. REQUIRES: its entry has an owner.
+  void forwarded(Forwarded proposal);
   bool empty() const { return appended_.empty() && earlier_.empty() && forwarded_.empty(); }
 
   // Returns the proposal that produced a committed entry, or 0. REQUIRES: entries arrive in order,
   // with gaps only where a snapshot was installed.
   ProposalId committed(const core::Entry& entry, FailedProposals& failed);
-  // Reports proposals that were forwarded before `cutoff` as unknown.
+  // Removes the forwarded proposals that can no longer commit, oldest first.
+  // REQUIRES: committed() has seen an entry of `term`.
+  std::vector<Forwarded> take_lost(Term term);
+  // The snapshot may contain any forwarded proposal, so none of them will count as lost.
+  void on_snapshot();
+  // Reports forwarded proposals from before `cutoff` as unknown.
   void expire(base::MonotonicTime cutoff, FailedProposals& failed);
   // Reports all pending proposals as unknown.
   void abandon_all(FailedProposals& failed);
@@ -46,11 +58,6 @@ class ProposalTracker {
     Index index;
     Term term;
     ProposalId id;
-  };
-  struct Forwarded {
-    core::Entry entry;
-    ProposalId id;
-    base::MonotonicTime sent_at;
   };
   // A command's ID is near one of its ends, and every committed entry is looked up.
   struct HashEnds {
@@ -68,7 +75,8 @@ class ProposalTracker {
   std::multimap<Index, Appended> earlier_;  // appended in earlier terms
   std::unordered_multimap<std::string_view, Forwarded, HashEnds>
       forwarded_;               // keyed by the entry's data
-  base::MonotonicTime oldest_;  // none of those was sent earlier
+  base::MonotonicTime oldest_;  // none of those is older
+  Term checked_;                // by take_lost()
 };
 
 }  // namespace keelson::node

@@ -2,23 +2,43 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
+#include <optional>
+#include <vector>
 
-#include "raft/core/types.h"
+#include "raft/core/output.h"
 
 namespace keelson::node {
+
+// The part of a core::Output that waits for the disk.
+struct Save {
+  std::vector<core::Entry> entries;  // replace any from the same index on
+  core::HardState state;
+  bool sync = false;  // otherwise there are no entries, and a crash may lose `state`
+  core::SaveMark mark;
+  std::vector<core::Message> messages;  // to be sent once this save and all earlier ones are done
+};
+
+enum class Space : uint8_t {
+  kEnough,
+  kNotYet,  // the storage has to catch up or to ask the disk, and then wakes the node
+  kFull,
+};
 
 // Called on the node's thread.
 class Storage {
  public:
   virtual ~Storage() = default;
-  // Whether `entries` more entries with `bytes` of data, and a HardState, are certain to fit. The
-  // node checks before it accepts input, so a proposal refused for lack of space is in no log.
-  virtual bool has_space(size_t entries, uint64_t bytes) = 0;
-  // Appends `entries`, replacing any from the same index on, and then `state`. With `sync` they are
-  // durable on return; otherwise a crash may lose them. May modify `entries`. Returns false if the
-  // disk has failed, which is permanent.
-  virtual bool save(std::span<core::Entry> entries, const core::HardState& state, bool sync) = 0;
+  // Whether the next save is certain to fit, if it has `entries` entries with `bytes` of data. The
+  // node asks before it accepts input, so a proposal refused for lack of space is in no log.
+  virtual Space reserve(size_t entries, uint64_t bytes) = 0;
+  // Saves are done in order, before or after this returns.
+  virtual void save(Save save) = 0;
+  // The state of the disk, if a save has been done since the last call.
+  virtual std::optional<core::SaveMark> take_saved() = 0;
+  // Has Node::process() called once take_saved() has something.
+  virtual void wake_when_saved() = 0;
+  // Whether the disk has failed, which is permanent and wakes the node.
+  virtual bool failed() const = 0;
 };
 
 }  // namespace keelson::node

@@ -12,6 +12,11 @@
 
 namespace keelson::peer {
 
+// Term-bound proposals (core::is_term_bound()) travel on a stream whose request had this header, or
+// are posted to this path. Neither reaches etcd or an earlier release that has replaced the peer.
+inline constexpr char kTermBoundHeader[] = "x-keelson-term-bound";
+inline constexpr char kTermBoundPath[] = "/keelson/propose";
+
 // The local member.
 struct Identity {
   MemberId self;

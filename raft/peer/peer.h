@@ -34,10 +34,12 @@ class Peer {
   void send_snapshot(node::OutgoingSnapshot snapshot);
   // Serves the peer's request for a stream.
   std::unique_ptr<base::HttpReceiver> attach(StreamKind kind,
-                                             std::shared_ptr<base::HttpAnswer> responder) {
+                                             std::shared_ptr<base::HttpAnswer> responder,
+                                             bool term_bound) {
     return (kind == StreamKind::kAppends ? appends_out_ : messages_out_)
-        ->attach(std::move(responder));
+        ->attach(std::move(responder), term_bound);
   }
+  bool accepts_term_bound() const { return messages_out_->accepts_term_bound(); }
 
   // Redials, sends link heartbeats and probes when due. Returns the time of the next call.
   base::MonotonicTime tick(base::MonotonicTime now);

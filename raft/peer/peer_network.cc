@@ -162,4 +162,9 @@ std::optional<base::MonotonicTime> PeerNetwork::active_since(MemberId member) {
   return peer == nullptr ? std::nullopt : peer->active_since();
 }
 
+bool PeerNetwork::accepts_term_bound(MemberId member) {
+  const std::shared_ptr<Peer> peer = impl_->peers().find(member);
+  return peer != nullptr && peer->accepts_term_bound();
+}
+
 }  // namespace keelson::peer

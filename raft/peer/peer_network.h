@@ -66,6 +66,7 @@ class PeerNetwork final : public node::Network {
   void send(std::vector<core::Message> messages) override;
   void send_snapshot(node::OutgoingSnapshot snapshot) override;
   std::optional<base::MonotonicTime> active_since(MemberId member) override;
+  bool accepts_term_bound(MemberId member) override;
 
  private:
   class Impl;

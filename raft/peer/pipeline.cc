@@ -30,31 +30,31 @@ std::string check_post_response(const PeerState& peer, const base::HttpResult& r
 }
 
 bool Pipeline::send(const core::Message& message) {
-  std::string body;
-  core::encode(message, body);
+  Post encoded{core::is_term_bound(message) ? kTermBoundPath : "/raft", {}};
+  core::encode(message, encoded.body);
   {
     const base::Lock lock(mutex_);
     if (stopped_) return true;
     if (in_flight_ == kMaxInFlight) {
       size_t bytes = 0;
-      for (const std::string& each : waiting_) bytes += each.size();
+      for (const Post& each : waiting_) bytes += each.body.size();
       if (waiting_.size() == kMaxWaitingMessages || bytes >= kMaxWaitingBytes) return false;
-      waiting_.push_back(std::move(body));
+      waiting_.push_back(std::move(encoded));
       return true;
     }
     ++in_flight_;
   }
-  post(std::move(body));
+  post(std::move(encoded));
   return true;
 }
 
-void Pipeline::post(std::string message) {
+void Pipeline::post(Post message) {
   const std::optional<PeerState::Address> address = peer_->address();
   if (!address) return on_response({}, {"peer has no valid URL", {}});
-  base::HttpAsk call = peer_->make_request(*address, "POST", "/raft");
+  base::HttpAsk call = peer_->make_request(*address, "POST", message.path);
   call.request.headers.emplace_back("content-type", "application/protobuf");
-  peer_->metrics.sent_bytes.add(message.size());
-  call.request.body = std::move(message);
+  peer_->metrics.sent_bytes.add(message.body.size());
+  call.request.body = std::move(message.body);
   base::ask(*peer_->context.client, std::move(call), kMaxPostResponseBytes,
             [self = shared_from_this(), target = *address](const base::HttpResult& result) {
               self->on_response(target, result);
@@ -71,7 +71,7 @@ void Pipeline::on_response(const PeerState::Address& address, const base::HttpRe
     peer_->metrics.sent_failures.add();
     peer_->context.filter.node().on_unreachable(peer_->id);
   }
-  std::string next;
+  Post next;
   {
     const base::Lock lock(mutex_);
     if (waiting_.empty()) {

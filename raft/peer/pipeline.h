@@ -22,14 +22,18 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
   void stop();
 
  private:
-  void post(std::string message);
+  struct Post {
+    const char* path = nullptr;
+    std::string body;
+  };
+  void post(Post message);
   void on_response(const PeerState::Address& address, const base::HttpResult& result);
 
   const std::shared_ptr<PeerState> peer_;
   base::Mutex mutex_;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
   int in_flight_ ABSL_GUARDED_BY(mutex_) = 0;
-  std::deque<std::string> waiting_ ABSL_GUARDED_BY(mutex_);
+  std::deque<Post> waiting_ ABSL_GUARDED_BY(mutex_);
 };
 
 // Returns why the peer did not accept a POST, or "" if it did. Notifies the node if the reason is

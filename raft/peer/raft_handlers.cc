@@ -72,7 +72,7 @@ class MessageReceiver final : public base::HttpReceiver {
 
 base::HttpStreamHandler RaftHandlers::route(const base::HttpRequest& head) {
   Receiver (RaftHandlers::*handler)(const base::HttpRequest&, const Responder&) = nullptr;
-  if (head.path == "/raft") handler = &RaftHandlers::handle_message;
+  if (head.path == "/raft" || head.path == kTermBoundPath) handler = &RaftHandlers::handle_message;
   if (head.path == "/raft/snapshot") handler = &RaftHandlers::handle_snapshot;
   if (head.path.starts_with(kStreamPrefix)) handler = &RaftHandlers::handle_stream;
   if (handler == nullptr) return nullptr;
@@ -149,7 +149,7 @@ RaftHandlers::Receiver RaftHandlers::handle_stream(const base::HttpRequest& head
   }
   if (header(head.headers, "x-raft-to") != base::hex_id(context_.identity.self.value()))
     return reject(412, "to field mismatch");
-  return peer->attach(kind, responder);
+  return peer->attach(kind, responder, header(head.headers, kTermBoundHeader) == "true");
 }
 
 }  // namespace keelson::peer

@@ -112,6 +112,7 @@ void StreamReader::dial() {
   base::HttpAsk call = peer_->make_request(
       *address, "GET", "/raft/stream/" + std::string(stream_name(kind_)) + "/" + self);
   call.request.headers.emplace_back("x-raft-to", base::hex_id(peer_->id.value()));
+  call.request.headers.emplace_back(kTermBoundHeader, "true");
   peer_->context.client->open(std::move(call), [&](std::shared_ptr<base::HttpSender> exchange) {
     const base::Lock lock(mutex_);
     if (stopped_) exchange->cancel();

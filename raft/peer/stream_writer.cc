@@ -31,7 +31,7 @@ class StreamWriter::Receiver final : public base::HttpReceiver {
 };
 
 std::unique_ptr<base::HttpReceiver> StreamWriter::attach(
-    std::shared_ptr<base::HttpAnswer> responder) {
+    std::shared_ptr<base::HttpAnswer> responder, bool term_bound) {
   const Context& context = peer_->context;
   auto receiver = std::make_unique<Receiver>(shared_from_this(), responder);
   responder->set_patience({base::Duration(0), context.io_timeouts.write});
@@ -48,6 +48,7 @@ std::unique_ptr<base::HttpReceiver> StreamWriter::attach(
     }
     if (responder_ != nullptr) responder_->finish();
     responder_ = std::move(responder);
+    term_bound_ = term_bound;
     peer_->set_outgoing_stream(kind_, true);
     frames_ = make_writer(kind_);
     next_heartbeat_ = context.clock.now() + kLinkHeartbeatInterval;
@@ -71,7 +72,8 @@ void StreamWriter::detach(const base::HttpAnswer& responder, std::string_view er
 
 StreamWriter::SendResult StreamWriter::send(const core::Message& message) {
   const base::Lock lock(mutex_);
-  if (responder_ == nullptr) return SendResult::kNoStream;
+  if (responder_ == nullptr || (core::is_term_bound(message) && !term_bound_))
+    return SendResult::kNoStream;
   // The largest message does not count, or one large request would drop everything after it.
   const size_t queued = responder_->queued_bytes();
   largest_ = std::min(largest_, queued);

@@ -1,6 +1,7 @@
 // Sends one stream to one peer, once the peer has requested it.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 
@@ -17,7 +18,10 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
       : peer_(std::move(peer)), kind_(kind) {}
 
   // Responds to the peer's request for the stream. A previous stream is flushed and closed.
-  std::unique_ptr<base::HttpReceiver> attach(std::shared_ptr<base::HttpAnswer> responder);
+  std::unique_ptr<base::HttpReceiver> attach(std::shared_ptr<base::HttpAnswer> responder,
+                                             bool term_bound);
+  // Whether the last request had kTermBoundHeader, even if its stream has ended.
+  bool accepts_term_bound() const { return term_bound_; }
 
   enum class SendResult : uint8_t { kQueued, kNoStream, kFull };
   // Returns kFull and drops the message if the peer reads too slowly.
@@ -36,6 +40,7 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
   const std::shared_ptr<PeerState> peer_;
   const StreamKind kind_;
   base::Mutex mutex_;
+  std::atomic<bool> term_bound_{false};  // written under mutex_
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
   std::shared_ptr<base::HttpAnswer> responder_ ABSL_GUARDED_BY(mutex_);  // null without a stream
   std::unique_ptr<FrameWriter> frames_ ABSL_GUARDED_BY(mutex_);

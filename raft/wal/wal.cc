@@ -300,8 +300,16 @@ uint64_t Wal::segment_bytes() const {
 IoError Wal::cut() {
   HeldSegment next{{held_.back().name.sequence + 1, last_index_.next()}, nullptr};
   std::string spare_path;
-  if (IoError error = take_spare(next.file, spare_path); !error.ok()) {
-    if (error.code != ENOSPC) return error;
+  IoError prepared = take_spare(next.file, spare_path);
+  if (prepared.ok() && kept_room_ > 0) {
+    const uint64_t needed = kept_room_ + metadata_.size() + kHeadRecords;
+    uint64_t size = 0;
+    prepared = next.file->size(size);
+    if (prepared.ok() && size < needed) prepared = next.file->allocate(needed);
+    if (!prepared.ok()) (void)files_.remove(spare_path);
+  }
+  if (!prepared.ok()) {
+    if (prepared.code != ENOSPC) return prepared;
     cut_at_ = offset_ + kCutAgain;
     return {};
   }
@@ -384,7 +392,8 @@ void Wal::drop_spare() {
 
 // Only zeros are cut off, so a failure or a crash may leave either size.
 void Wal::trim_tail() {
-  const uint64_t size = offset_ + options_.segment_bytes / kTightDivisor;
+  const uint64_t size =
+      offset_ + std::max(kept_room_ + kHeadRecords, options_.segment_bytes / kTightDivisor);
   if (reserved_ <= size) return;
   reserved_ = size;
   (void)held_.back().file->truncate(size);

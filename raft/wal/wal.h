@@ -1,11 +1,12 @@
 // The write-ahead log while it is written: appends, syncs, cuts segments, releases old ones.
 //
-// One thread (the log thread) but for prepare_spare() and remove_released(), which any one other
+// One thread at a time, but for prepare_spare() and remove_released(), which any one other
 // thread may call at the same time. A write or sync that fails leaves the file in an unknown state:
 // the caller must end the process. Only a failed reserve() changes nothing: what was to be written
 // is surely not there.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -60,6 +61,10 @@ class Wal {
 
   // Makes room for `bytes` more on the disk. An error (a full disk) leaves the log as it was.
   base::IoError reserve(uint64_t bytes);
+  uint64_t room() const { return reserved_ - std::min(reserved_, offset_); }  // already reserved
+  // So much of room() is kept through a change of segments and trim_tail().
+  void keep_room(uint64_t bytes) { kept_room_ = bytes; }
+  uint64_t kept_room() const { return kept_room_; }
   // On a full disk: goes on in the spare, if there is one and `bytes` fit into it; `used` tells. An
   // error is as final as one of sync(). REQUIRES: everything appended was synced.
   base::IoError use_spare(uint64_t bytes, bool& used);
@@ -105,6 +110,7 @@ class Wal {
   // While the disk is tight, segments are an eighth of their size, and no more than one is kept on
   // release, unless `min_segments` keeps all. Any thread.
   void set_tight(bool tight) { tight_.store(tight, std::memory_order_relaxed); }
+  uint64_t segment_bytes() const;  // of new segments; any thread
   // The first entry that any segment in the directory may hold. Any thread.
   Index oldest() const { return Index(oldest_); }
   // The running checksum at the last record that is synced. Any thread.
@@ -115,7 +121,6 @@ class Wal {
  private:
   Wal(base::FileSystem& files, WalOptions options) : files_(files), options_(std::move(options)) {}
   std::string path(const std::string& name) const { return options_.dir + "/" + name; }
-  uint64_t segment_bytes() const;
   size_t releasable(Index index, bool all) const;
   base::IoError cut();
   base::IoError take_spare(std::unique_ptr<base::File>& file, std::string& spare_path);
@@ -131,6 +136,7 @@ class Wal {
   uint64_t offset_ = 0;
   uint64_t cut_at_ = 0;    // after a cut that found no room: the offset of the next attempt
   uint64_t reserved_ = 0;  // bytes of the last segment that surely have room on the disk
+  uint64_t kept_room_ = 0;
   uint64_t bytes_written_ = 0;
   std::string buffer_;
 

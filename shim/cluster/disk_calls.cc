@@ -17,7 +17,7 @@ namespace {
 constexpr char kDiskPath[] = "/keelson/disk", kRepairPath[] = "/keelson/repair";
 constexpr char kClusterHeader[] = "x-etcd-cluster-id", kMemberHeader[] = "x-server-from";
 constexpr char kIntact[] = "x-keelson-intact", kSpareRoom[] = "x-keelson-spare-room",
-               kLeads[] = "x-keelson-leads";
+               kLeads[] = "x-keelson-leads", kConnectedVoters[] = "x-keelson-connected-voters";
 
 peer::Request disk_request(const backends::Identity& self, const char* method, const char* path) {
   return {.method = method,
@@ -39,7 +39,8 @@ base::HttpResponse report_response(const node::DiskReport& report) {
           {{kMemberHeader, base::hex_id(report.member.value())},
            {kIntact, text(report.intact)},
            {kSpareRoom, text(report.has_spare_room)},
-           {kLeads, text(report.leads)}},
+           {kLeads, text(report.leads)},
+           {kConnectedVoters, std::to_string(report.connected_voters)}},
           ""};
 }
 }  // namespace
@@ -78,11 +79,15 @@ void ask_about_disk(const peer::Client& client, const backends::Identity& self,
       [done = std::move(done)](const base::HttpResult& result) mutable {
         if (absl::Status status = status_of(result); !status.ok()) return std::move(done)(status);
         const base::Metadata& headers = result.response.headers;
+        size_t voters = 0;
+        if (!absl::SimpleAtoi(std::string(peer::header(headers, kConnectedVoters)), &voters))
+          voters = 0;
         std::move(done)(node::DiskReport{
             .member = peer::parse_id(peer::header(headers, kMemberHeader)).value_or(MemberId()),
             .intact = peer::header(headers, kIntact) == "true",
             .has_spare_room = peer::header(headers, kSpareRoom) == "true",
-            .leads = peer::header(headers, kLeads) == "true"});
+            .leads = peer::header(headers, kLeads) == "true",
+            .connected_voters = voters});
       });
 }
 

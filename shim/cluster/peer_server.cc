@@ -61,14 +61,15 @@ class PeerServer::Link final : public node::Network {
   }
   void remove_member(MemberId member) override { network_.remove_member(member); }
   void send(std::vector<core::Message> messages) override {
-    // Writes do better with the I/O thread, which encrypts and batches while the log's one syncs.
-    const auto replicates = [](const core::Message& message) {
-      using enum core::MessageType;
-      return message.type == kPropose || message.type == kAppend || message.type == kAppendResponse;
+    // The I/O thread encrypts larger batches while this one goes on.
+    const auto is_large = [](const core::Message& message) {
+      constexpr size_t kMaxDirectBytes = size_t{16} << 10;
+      return message.entries.size() > 1 ||
+             (!message.entries.empty() && message.entries[0].data.size() > kMaxDirectBytes);
     };
     const base::WakeBatch one_wake_up;
     std::optional<transport::DirectSend> direct;
-    if (std::ranges::none_of(messages, replicates)) direct.emplace();
+    if (std::ranges::none_of(messages, is_large)) direct.emplace();
     network_.send(std::move(messages));
   }
   void send_snapshot(node::OutgoingSnapshot snapshot) override {
@@ -77,6 +78,7 @@ class PeerServer::Link final : public node::Network {
   std::optional<base::MonotonicTime> active_since(MemberId member) override {
     return network_.active_since(member);
   }
+  bool accepts_term_bound(MemberId member) override { return network_.accepts_term_bound(member); }
   void ask_about_disk(const std::vector<std::string>& urls,
                       base::Done<absl::StatusOr<node::DiskReport>> done) override {
     cluster::ask_about_disk(network_.client(), identity_, urls, std::move(done));

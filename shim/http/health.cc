@@ -4,6 +4,8 @@
 #include <atomic>
 #include <utility>
 
+#include "api/model/disk_faults.h"
+
 namespace keelson::http {
 
 namespace {
@@ -104,7 +106,8 @@ Health::Health(model::StoreHealth& store, base::Logger& logger, base::Registry& 
 // nothing is not well.
 void Health::read_through_log(base::Done<model::Error> done) {
   const model::StoreStatus status = store_.status();
-  if (status.stuck) return std::move(done)(model::Error::kTimeout);
+  if (status.stuck || std::ranges::count(status.errors, model::kDiskStalledFault) > 0)
+    return std::move(done)(model::Error::kTimeout);
   if (status.repairing) return std::move(done)(model::Error::kValueUnreadable);
   store_.read_barrier(std::move(done));
 }

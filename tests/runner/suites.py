@@ -76,7 +76,7 @@ SUITES = [
     Suite("conformance", 150, ("etcd",), parallel=4,  # they mostly wait
           targets=("installed", "hostile_server", "example_server", "grpc_server"),
           selections=(Selection("conformance/...", "-skip=^TestArchive$"),)),
-    Suite("cluster", 130, (*ETCD_CLI, "etcd-3.5", "etcd-3.6", "kube-apiserver", "informer"), parallel=6),
+    Suite("cluster", 190, (*ETCD_CLI, "etcd-3.5", "etcd-3.6", "kube-apiserver", "informer"), parallel=6),
     Suite("encryption", 125, (*ETCD_CLI, "kine", "kube-apiserver"), parallel=6),
     Suite("backup", 120, ("etcd", "etcdutl"), packages=VENV, parallel=4),
     Suite("kube", 115, ("etcd", "kube-apiserver"), parallel=4, prove_tools=("kube-apiserver-1.36",)),

@@ -52,6 +52,44 @@ void fill_disk(World& world, Trio trio, tests::SeededRandom& random) {
   world.time.after(seconds(25), [machine] { machine->set_disk_full(false); });
 }
 
+void stall_disk(World& world, Trio trio, tests::SeededRandom& random) {
+  (random.chance(70) ? trio.leader : trio.follower)->wal_stalled_until =
+      world.time.now() + seconds(16);
+  if (world.time.now() + seconds(15) > Story().length) return;
+  world.time.after(seconds(12), [&world] {
+    world.time.after(seconds(3), [&world, before = world.truth.latest()] {
+      if (world.truth.latest() == before) world.trace.fault("one stalled disk stops all writes");
+    });
+  });
+}
+
+void stall_all_or_slow_one(World& world, Trio trio, tests::SeededRandom& random) {
+  if (random.chance(50)) {
+    for (const auto& each : world.machines)
+      each->wal_stalled_until = world.time.now() + milliseconds(random.between(9000, 9500));
+  } else {
+    trio.leader->wal_delay = milliseconds(500);
+  }
+  world.time.after(seconds(12), [&world, trio, term = trio.leader->log().raft().term()] {
+    trio.leader->wal_delay = {};
+    if (trio.leader->log().raft().term() != term) world.trace.fault("slow disks cause an election");
+  });
+}
+
+void lose_proposals(World& world, Trio trio, tests::SeededRandom& random) {
+  const base::Duration length = milliseconds(random.between(300, 3000));
+  if (random.chance(50)) {
+    world.network.clog(trio.follower->id(), trio.leader->id(), world.time.now() + length);
+  } else {
+    world.network.cut(trio.leader->id(), trio.follower->id());
+    world.time.after(length, [&world] { world.network.mend(); });
+  }
+  world.time.after(length / 2, [trio] {
+    trio.leader->arrive(
+        [trio] { trio.leader->cluster().move_leadership(trio.other->id(), [](model::Error) {}); });
+  });
+}
+
 void wipe_follower(World& world, Trio trio, tests::SeededRandom& random) {
   const base::Duration lag = milliseconds(random.between(200, 900));
   world.isolate(*trio.other, lag);
@@ -126,12 +164,31 @@ Story risky_reconfiguration_story() {
           .stays_available = true};
 }
 
+Story stalled_disk_story() {
+  return {.members = 3, .trouble = when_healthy(seconds(20), stall_disk)};
+}
+
+Story shared_stall_story() {
+  return {.members = 3, .trouble = when_healthy(seconds(16), stall_all_or_slow_one)};
+}
+
+Story lost_proposal_story() {
+  return {
+      .members = 3, .trouble = when_healthy(seconds(4), lose_proposals), .stays_available = true};
+}
+
 Story story_of(uint64_t seed) {
   switch (seed % 20) {
     case 3:
       return full_disk_story();
+    case 5:
+      return stalled_disk_story();
     case 7:
       return wiped_member_story();
+    case 9:
+      return shared_stall_story();
+    case 11:
+      return lost_proposal_story();
     case 13:
       return stale_directory_story();
     case 17:

@@ -17,9 +17,15 @@ Story failed_sync_story();
 Story stale_directory_story();
 // While a member is unreachable, an operator asks for changes that would cost the quorum.
 Story risky_reconfiguration_story();
+// One disk at a time stalls for long. The cluster keeps committing.
+Story stalled_disk_story();
+// All disks stall, or one is slow. There is no election.
+Story shared_stall_story();
+// A follower's proposals arrive late, or it misses their commit, while the leader changes.
+Story lost_proposal_story();
 
-// One of the above, except failed_sync_story(), for every fifth seed, otherwise arbitrary faults, a
-// third with auth.
+// One of the above, except failed_sync_story(), for a third of the seeds, otherwise arbitrary
+// faults, a third with auth.
 Story story_of(uint64_t seed);
 
 }  // namespace keelson::sim

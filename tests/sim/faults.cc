@@ -39,6 +39,7 @@ void Faults::end() {
   world_.network.heal();
   for (auto& machine : world_.machines) {
     machine->sync_time = microseconds(500);
+    machine->wal_delay = machine->wal_stalled_until = {};
     machine->set_disk_full(false);
     machine->disk.die_after(0);
     machine->disk.fail_sync_after(0);
@@ -68,7 +69,7 @@ void Faults::die(Machine& machine, End how) {
 }
 
 void Faults::strike_machine(Machine& machine) {
-  switch (random_.below(13)) {
+  switch (random_.below(16)) {
     case 0:
       return die(machine, End::kPower);
     case 1:
@@ -102,10 +103,28 @@ void Faults::strike_machine(Machine& machine) {
       machine.damage_database(random_);
       machine.disk_may_fail = random_.chance(50);
       return machine.disk.die_after(machine.disk_may_fail ? random_.between(1, 40) : 0);
+    case 12:
+      machine.wal_delay = while_(600);
+      return world_.time.after(while_(8000), [&machine] { machine.wal_delay = {}; });
+    case 13:
+    case 14:
+      return stall_wal(machine);
     default:
       machine.clock.jump_wall(std::chrono::seconds(random_.between(0, 7200)) -
                               std::chrono::hours(1));
   }
+}
+
+// The power may fail during the stall, or while the backlog is being written.
+void Faults::stall_wal(Machine& machine) {
+  const base::Duration length = while_(random_.chance(25) ? 12'000 : 2000);
+  world_.trace.note("stall", {machine.number(), length.count()});
+  machine.wal_stalled_until = world_.time.now() + length;
+  if (random_.chance(40)) return;
+  const base::Duration cut = length + microseconds(random_.below(1000)) - microseconds(300);
+  world_.time.after(cut, [this, &machine] {
+    if (!over_ && machine.up()) die(machine, End::kPower);
+  });
 }
 
 // To any member: one that is down, lags or has no vote, too.

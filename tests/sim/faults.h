@@ -27,6 +27,7 @@ class Faults {
   void strike();
   void strike_machine(Machine& machine);
   void strike_lines(Machine& machine);
+  void stall_wal(Machine& machine);
   void transfer_leadership();
   void change_weather();
   void die(Machine& machine, End how);

@@ -18,7 +18,8 @@ using core::InjectedBug;
 struct Case {
   const char* name;
   InjectedBugs bugs;
-  Story (*story)() = nullptr;  // null: arbitrary faults
+  Story (*story)() = nullptr;     // null: arbitrary faults
+  const char* refusal = nullptr;  // if set, the fault is a start that fails with this text
 };
 
 class InjectedBugTest : public testing::TestWithParam<Case> {};
@@ -34,7 +35,10 @@ bool a_checker_catches(uint64_t seed, const Case& bug) {
     Story story = bug.story != nullptr ? bug.story() : Story();
     story.bugs = bug.bugs;
     const Outcome outcome = live(seed, story);
-    if (outcome.fault.empty() || outcome.crashed) _exit(0);
+    if (outcome.fault.empty() ||
+        (bug.refusal != nullptr ? outcome.fault.find(bug.refusal) == std::string::npos
+                                : outcome.crashed))
+      _exit(0);
     std::cout << "seed " << seed << ": " << outcome.fault << '\n' << std::flush;
     _exit(kCaught);
   }
@@ -64,6 +68,22 @@ INSTANTIATE_TEST_SUITE_P(
         Case{"ReadUnconfirmed", {InjectedBug::kReadUnconfirmed}},
         Case{"ReadBeforeOwnEntry", {InjectedBug::kReadBeforeOwnEntry}},
         Case{"MembersNotRestored", {InjectedBug::kMembersNotRestored}},
+        Case{"ResponsesOvertakeSaves", {InjectedBug::kResponsesOvertakeSaves}},
+        Case{"StateBetweenEntries",
+             {InjectedBug::kStateBetweenEntries},
+             nullptr,
+             "not a torn write"},
+        Case{"StateBeforeEntries",
+             {InjectedBug::kStateBeforeEntries},
+             nullptr,
+             "before the commit index"},
+        Case{"CheckpointAheadOfWal",
+             {InjectedBug::kCheckpointAheadOfWal},
+             nullptr,
+             "before the database file"},
+        Case{"FailedSyncIgnored", {InjectedBug::kFailedSyncIgnored}},
+        Case{"ProposalOutlivesTerm", {InjectedBug::kProposalOutlivesTerm}, lost_proposal_story},
+        Case{"RetriedAfterSnapshot", {InjectedBug::kRetriedAfterSnapshot}, lost_proposal_story},
         Case{"AcknowledgedBeforeTheSync", {.forgetful = true}, failed_sync_story},
         Case{"ProgressAheadOfEvents", {.progress_ahead = true}},
         Case{"FullDiskIgnored", {InjectedBug::kFullDiskIgnored}, full_disk_story},

@@ -106,6 +106,8 @@ Machine::Machine(Common& common, int number, std::vector<model::Member> initial_
       random_(seed + 1),
       id_(joins ? joins->member : MemberId()) {
   disk.on_sync = [this] {
+    synced_ = true;
+    if (in_wal_thread_) return;
     const auto most = static_cast<uint64_t>(sync_time.count());
     clock.work(base::Duration(random_.between(most / 10, most)));
   };
@@ -270,9 +272,30 @@ void Machine::run() {
   end(End::kPower);
 }
 
+void Machine::promises(const core::Message& message) {
+  if (!ending_) common_.raft_rules.sent(log().raft(), message, !synced_ && !in_wal_thread_);
+}
+
+// Time passes between a write and its sync, while the rest of the process goes on. Returns whether
+// the next step may follow at once.
+bool Machine::step_wal() {
+  if (clock.moment() < std::max(wal_busy_until_, wal_stalled_until)) return false;
+  in_wal_thread_ = true;
+  synced_ = false;
+  const bool worked = log().step_wal();
+  in_wal_thread_ = false;
+  const auto most = static_cast<uint64_t>((sync_time + wal_delay).count());
+  if (worked && !synced_)
+    wal_busy_until_ = clock.moment() + base::Duration(random_.between(most / 10, most));
+  return worked && synced_;
+}
+
 // Returns when there is something to do again though nothing has come.
 base::Duration Machine::do_all() {
   for (int round = 0; round < 10'000; ++round) {
+    while (step_wal()) {
+    }
+    synced_ = false;
     const std::optional<base::MonotonicTime> log = process_->log->step();
     const base::Duration stall = apply_stalled_until - clock.moment();
     const base::Duration rest = stall.count() > 0 ? stall : process_->store->step();
@@ -283,7 +306,9 @@ base::Duration Machine::do_all() {
     base::MonotonicTime next = now + rest;
     if (log) next = std::min(next, *log);
     if (hub) next = std::min(next, *hub);
-    if (!process_->log->asked() && next > now) return clock.when(next);
+    if (step_wal() || process_->log->asked() || next <= now) continue;
+    const base::Duration wal = std::max(wal_busy_until_, wal_stalled_until);
+    return wal > clock.moment() ? std::min(wal, clock.when(next)) : clock.when(next);
   }
   common_.trace.fault("member " + std::to_string(number_) + " comes to no rest");
   return common_.time.now() + std::chrono::seconds(1);

@@ -97,9 +97,14 @@ class Machine {
   // The process sends something, that is there after `latency`; nothing leaves it after its end.
   void send(base::Duration latency, Act act);
 
+  // Checks a vote or an acknowledgement, and holds the member to it after a crash.
+  void promises(const core::Message& message);
+
   MachineClock clock;
   tests::SimDisk disk;
   base::Duration sync_time = std::chrono::microseconds(500);  // the longest
+  // The WAL's thread takes up to this much longer for a write or sync, and does none before that.
+  base::Duration wal_delay{0}, wal_stalled_until{0};
   // The apply thread does not run before this time, while Raft does.
   base::Duration apply_stalled_until{0};
   // It may die by its disk.
@@ -110,6 +115,7 @@ class Machine {
   std::unique_ptr<Process> make_process();
   void run();
   base::Duration do_all();
+  bool step_wal();
   void wake(base::Duration time);
   bool may_die(const std::string& why);
   bool passes_bootstrap_check();
@@ -130,6 +136,9 @@ class Machine {
   std::string dead_;              // why the process has to end
   std::string intact_database_;   // from damage_database() until a start succeeds
   std::string earlier_database_;  // as of the last damage_database()
+  base::Duration wal_busy_until_{0};
+  bool in_wal_thread_ = false;
+  bool synced_ = false;  // in this step, so Raft may not know yet
   bool ending_ = false;
   bool rotten_ = false, lost_ = false, disk_full_ = false;
   std::unique_ptr<Process> process_;

@@ -21,7 +21,7 @@ class Network::Side final : public node::Network {
   void remove_member(MemberId member) override { removed.insert(member); }
   void send(std::vector<core::Message> messages) override {
     for (core::Message& message : messages) {
-      check_acknowledgement(message);
+      machine.promises(message);
       if (!removed.contains(message.to)) all_.carry(*this, {self, std::move(message), {}});
     }
   }
@@ -34,6 +34,8 @@ class Network::Side final : public node::Network {
     const auto found = connected_since.find(member);
     return found == connected_since.end() ? std::nullopt : std::optional(found->second);
   }
+  // Every fourth machine forwards its proposals as an earlier release does.
+  bool accepts_term_bound(MemberId) override { return machine.number() % 4 != 0; }
   void ask_about_disk(const std::vector<std::string>& urls,
                       base::Done<absl::StatusOr<node::DiskReport>> done) override {
     Side* peer = at(urls);
@@ -71,14 +73,6 @@ class Network::Side final : public node::Network {
       if (url == urls.front() && all_.reaches(self, id) && all_.reaches(id, self)) return side;
     }
     return nullptr;
-  }
-  // Clients notice an early acknowledgement only if the power fails in that very moment.
-  void check_acknowledgement(const core::Message& message) {
-    if (message.type != core::MessageType::kAppendResponse || message.reject) return;
-    const core::Raft& raft = machine.log().raft();
-    if (message.term == raft.term() && message.index > raft.saved_index()) {
-      all_.trace_.fault("a member acknowledges entries that it has not saved");
-    }
   }
 
   sim::Network& all_;

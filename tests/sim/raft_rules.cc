@@ -7,6 +7,13 @@
 
 namespace keelson::sim {
 
+namespace {
+bool is_behind(const core::HardState& state, const core::HardState& other) {
+  return state.term < other.term ||
+         (state.term == other.term && other.vote != MemberId() && state.vote != other.vote);
+}
+}  // namespace
+
 void RaftRules::look(const core::Raft& raft, uint64_t life) {
   const MemberId self = raft.config().self;
   Known& known = known_[self];
@@ -14,13 +21,33 @@ void RaftRules::look(const core::Raft& raft, uint64_t life) {
   if (broken == nullptr) broken = core::violated_log_invariant(raft);
   if (broken == nullptr) broken = broken_since(known, raft, life);
   if (broken != nullptr) trace_.fault("member " + std::to_string(self.value()) + ": " + broken);
+  const bool restarted = life != known.life;
+  if (restarted || !raft.log().matches(known.saved) || raft.saved_index() > known.saved.index)
+    known.saved = {raft.saved_index(), raft.log().term(raft.saved_index()).value_or(Term())};
+  if (restarted || !is_behind(raft.saved_state(), known.saved_state))
+    known.saved_state = raft.saved_state();
   known = {life,
            raft.term(),
            raft.vote(),
            raft.commit(),
-           raft.saved_index(),
-           raft.log().term(raft.saved_index()).value_or(Term()),
+           known.saved,
+           known.saved_state,
            raft.role() == core::Role::kLeader};
+}
+
+// Clients notice an early promise only if the power fails in that very moment.
+void RaftRules::sent(const core::Raft& raft, const core::Message& message, bool reported) {
+  using enum core::MessageType;
+  if (message.reject || message.term != raft.term()) return;
+  Known& known = known_[message.from];
+  if (message.type == kVote || message.type == kVoteResponse) {
+    known.saved_state = {raft.term(), raft.vote(), Index()};
+    if (reported && is_behind(raft.saved_state(), known.saved_state))
+      trace_.fault("a member sends a vote that it has not saved");
+  } else if (message.type == kAppendResponse && message.index > raft.saved_index()) {
+    known.saved = {message.index, raft.log().term(message.index).value_or(Term())};
+    if (reported) trace_.fault("a member acknowledges entries that it has not saved");
+  }
 }
 
 void RaftRules::compare_members(const core::Raft& raft, model::Store& store,
@@ -36,15 +63,15 @@ void RaftRules::compare_members(const core::Raft& raft, model::Store& store,
 
 const char* RaftRules::broken_since(const Known& known, const core::Raft& raft, uint64_t life) {
   const bool same_term = raft.term() == known.term;
-  if (raft.term() < known.term) return "I6: its term falls";
-  if (same_term && known.vote != MemberId() && raft.vote() != known.vote) {
-    return "I6: it gives two votes in a term, or has forgotten one";
-  }
+  const core::HardState floor =
+      life == known.life ? core::HardState{known.term, known.vote, Index()} : known.saved_state;
+  if (is_behind({raft.term(), raft.vote(), Index()}, floor))
+    return "I6: its term falls, or it has changed or forgotten its vote";
   if (life != known.life) {
     // Those of a newer leader may have taken their place in a save that did not come to its end.
     const core::Position last = raft.log().last();
-    const bool lost =
-        last.term < known.saved_term || (last.term == known.saved_term && last.index < known.saved);
+    const bool lost = last.term < known.saved.term ||
+                      (last.term == known.saved.term && last.index < known.saved.index);
     return lost ? "it has lost entries that it had saved" : nullptr;
   }
   if (raft.commit() < known.commit) return "I6: its commit falls";

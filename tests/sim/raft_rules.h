@@ -15,8 +15,10 @@ namespace keelson::sim {
 class RaftRules {
  public:
   explicit RaftRules(Trace& trace) : trace_(trace) {}
-  // REQUIRES: all that Raft gave out is saved. `life`: another one after each start.
+  // `life`: another one after each start.
   void look(const core::Raft& raft, uint64_t life);
+  // `reported`: Raft has been told of every save that is done.
+  void sent(const core::Raft& raft, const core::Message& message, bool reported);
   // Raft and the state machine of one member agree on the voters when they are at the same entry.
   void compare_members(const core::Raft& raft, model::Store& store, model::Cluster& cluster);
   // Its disk has changed by itself.
@@ -27,8 +29,9 @@ class RaftRules {
     uint64_t life = 0;
     Term term;
     MemberId vote;
-    Index commit, saved;
-    Term saved_term;  // of the entry there
+    Index commit;
+    core::Position saved;         // or acknowledged
+    core::HardState saved_state;  // or sent in a vote
     bool leads = false;
   };
   static const char* broken_since(const Known& known, const core::Raft& raft, uint64_t life);

@@ -62,8 +62,9 @@ class WatchedLog final : public backends::Log,
 
   std::optional<base::MonotonicTime> step() {
     asked_ = false;
-    return log_.step();
+    return log_.step_without_wal();
   }
+  bool step_wal() { return log_.step_wal(); }
   // Something was asked of it since the last step().
   bool asked() const { return asked_; }
   bool leads() const { return leads_; }

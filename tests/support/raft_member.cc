@@ -71,7 +71,8 @@ void RaftMember::crash(bool luck) {
     saves_.pop_front();
   }
   if (luck && !saves_.empty()) disk_.save_partly(saves_.front(), world_.random);
-  disk_.crash(luck ? applied_ : Index(), luck ? &world_.random : nullptr);
+  disk_.crash(luck ? std::min(applied_, raft_->saved_index()) : Index(),
+              luck ? &world_.random : nullptr);
   saves_.clear();
   asked_.clear();
   ready_.clear();
@@ -91,7 +92,11 @@ void RaftMember::turn() {
     world_.witness.sends(message);
     world_.send(std::move(message));
   }
-  if (output.committed_from <= output.committed_to) committed_ = output.committed_to;
+  if (output.committed_from <= output.committed_to) {
+    if (output.committed_from != committed_.next())
+      return world_.witness.complain(id(), "I10: it delivers entries before their snapshot");
+    committed_ = output.committed_to;
+  }
   for (const core::ReadState& read : output.reads) {
     const auto asked = asked_.find(read.id);
     if (asked == asked_.end()) continue;
@@ -152,7 +157,8 @@ void RaftMember::apply(uint64_t most) {
 }
 
 void RaftMember::compact(Index index) {
-  disk_.store = std::max(disk_.store, applied_);
+  index = std::min(index, raft_->saved_index());
+  disk_.store = std::max(disk_.store, std::min(applied_, raft_->saved_index()));
   disk_.compact(index);
   raft_->compact_log(index);
 }

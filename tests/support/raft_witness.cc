@@ -127,7 +127,7 @@ void RaftWitness::sends(const core::Message& message) {
     }
   }
   if (message.type == MessageType::kAppendResponse && !message.reject &&
-      message.index > disk.last().index) {
+      message.index > (disk.state.term == message.term ? disk.last().index : disk.synced_commit)) {
     complain(message.from, "I13: it acknowledges what is not on disk");
   }
 }

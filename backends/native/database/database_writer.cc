@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_replace.h"
 #include "api/base/check.h"
+#include "api/base/injected_bug.h"
 #include "api/base/seconds.h"
 #include "api/base/status.h"
 #include "backends/native/database/without_compacted_values.h"
@@ -36,6 +37,9 @@ DatabaseWriter::DatabaseWriter(DatabaseWriterParts parts, std::shared_ptr<Databa
 // The source comes first: if it is not older than the last snapshot, that one is loaded.
 DatabaseWriter::State DatabaseWriter::with_database(
     std::unique_ptr<backends::CheckpointSource> source) {
+  if (source != nullptr && !parts_.saved_in_log.await(source->index()) &&
+      !KEELSON_INJECTED(parts_.options.injected_bug == core::InjectedBug::kCheckpointAheadOfWal))
+    return {};
   const base::Lock lock(naming_);
   if (source == nullptr || source->index() < adopted_ || sync_failed_ || suspended_) return {};
   KEELSON_CHECK(source->index() >= saved_index(), "the database file never goes back");

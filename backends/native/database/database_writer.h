@@ -15,6 +15,7 @@
 #include "backends/native/database/database_copy.h"
 #include "backends/native/database/reclaimer.h"
 #include "backends/native/database/replaced_files.h"
+#include "backends/native/database/saved_index.h"
 #include "backends/native/database/scrubber.h"
 #include "backends/native/entries/log_encryption.h"
 #include "backends/native/log_metrics.h"
@@ -33,6 +34,7 @@ struct DatabaseWriterParts {
   backends::LogListener& listener;
   const DiskBudget& disk;
   const wal::Wal& log;
+  SavedIndex& saved_in_log;
   // A sync of the database file has failed, so the process must end.
   std::function<void(std::string)> fatal;
 };

@@ -35,7 +35,7 @@ class DiskBudget {
   DiskBudget(base::FileSystem& files, const Directory& directory, const NativeOptions& options)
       : files_(files), directory_(directory), options_(options) {}
 
-  // Proposals wait for the log thread; negative once it has taken them.
+  // Entries are on their way to the WAL; negative once they have moved on.
   void add_queued(int64_t bytes) { queued_.fetch_add(bytes, std::memory_order_relaxed); }
   // The WAL has grown, and ends with entry `last`.
   void add_written(uint64_t bytes, Index last);

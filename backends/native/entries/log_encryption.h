@@ -2,7 +2,7 @@
 // are written to the WAL and decrypted on replay. When the keys change, stored data is
 // re-encrypted:
 //
-//   1. The log thread starts a new WAL segment with an empty entry, which is proposed again until
+//   1. The log starts a new WAL segment with an empty entry, which is proposed again until
 //      it is committed.
 //   2. The checkpoint thread saves a checkpoint that includes that entry.
 //   3. All earlier segments are released and removed.
@@ -66,7 +66,7 @@ class LogEncryption {
   std::shared_ptr<const crypt::Keys> keys() const;
 
   // Encrypts the entries that name a protected key. Their data then points into this object until
-  // the next call. Log thread only.
+  // the next call. Only for WalStorage.
   void encrypt(std::span<core::Entry> entries);
   absl::Status decrypt(const wal::EntryPlace& place, std::string_view envelope,
                        std::string& out) const;
@@ -77,7 +77,7 @@ class LogEncryption {
   // The next step of re-encryption. `oldest` is the first index that a segment on disk may hold.
   // After an error, call it again to retry. Checkpoint thread only.
   absl::StatusOr<Step> next_step(Index applied, Index oldest);
-  // Reports, from the log thread, that kEndSegment is done. `first` starts the new segment.
+  // Reports, from any thread, that kEndSegment is done. `first` starts the new segment.
   void on_segment_started(Index first) {
     uint64_t none = 0;  // a repeated request must not move the goal past a saved checkpoint
     segment_start_.compare_exchange_strong(none, first.value());
@@ -99,7 +99,7 @@ class LogEncryption {
 
   crypt::KeyManager* const key_manager_;
   DirectoryKeyring keyring_;
-  std::string envelopes_;  // log thread only
+  std::string envelopes_;  // of encrypt()
   // Checkpoint thread only, except for the atomics.
   std::shared_ptr<const crypt::Keys> target_;     // the keys that data is being re-encrypted with
   std::shared_ptr<const crypt::Keys> scrubbing_;  // the keys when scrub() asked for a checkpoint

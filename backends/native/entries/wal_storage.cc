@@ -18,6 +18,8 @@ using base::IoError;
 // Upper bounds of what frames add: per entry, and for a state or a snapshot record.
 constexpr uint64_t kEntryOverhead = 96 + crypt::kEnvelopeBytes;
 constexpr uint64_t kRecordOverhead = 512;
+// Entries are encrypted and framed in pieces of about this size, which bounds the buffers.
+constexpr uint64_t kWriteBytes = uint64_t{1} << 20;
 constexpr base::Duration kSlowSync = std::chrono::seconds(1);  // as in etcd
 constexpr base::Duration kSpaceErrorInterval = std::chrono::seconds(10);
 }  // namespace
@@ -26,14 +28,21 @@ WalStorage::WalStorage(std::unique_ptr<wal::Wal> files, const core::HardState& s
                        Index recorded, const WalStorageParts& parts)
     : parts_(parts), files_(std::move(files)), state_(state), checkpoint_(recorded) {}
 
+int64_t WalStorage::space_for(size_t entries, uint64_t bytes) {
+  return static_cast<int64_t>(bytes + entries * kEntryOverhead);
+}
+
+int64_t WalStorage::room() const {
+  return static_cast<int64_t>(files_->room()) - static_cast<int64_t>(2 * kRecordOverhead);
+}
+
 // On a full disk, the preallocated segment still has space. The reservation covers a snapshot
 // record too.
-bool WalStorage::has_space(size_t entries, uint64_t bytes) {
+bool WalStorage::make_room(uint64_t bytes) {
   if (failed()) return false;
-  const uint64_t wanted = bytes + entries * kEntryOverhead + 2 * kRecordOverhead;
+  const uint64_t wanted = bytes + 2 * kRecordOverhead;
   IoError error = files_->reserve(wanted);
   if (error.code == ENOSPC) {
-    sync_late();
     bool used = false;
     if (!require(files_->use_spare(wanted, used))) return false;
     if (used) error = files_->reserve(wanted);
@@ -49,32 +58,32 @@ bool WalStorage::has_space(size_t entries, uint64_t bytes) {
   return false;
 }
 
-bool WalStorage::save(std::span<core::Entry> entries, const core::HardState& state, bool sync) {
+bool WalStorage::write(std::span<core::Entry> entries, const core::HardState& state) {
   if (failed()) return false;
-  state_ = state;
-  state_dirty_ = true;
   KEELSON_CHECK(entries.empty() || entries.back().term <= state.term,
                 "no entry is of a future term");
-  if (entries.empty() && !sync) return true;
-  parts_.encryption.encrypt(entries);
-  if (!write(entries)) return false;
-  if (KEELSON_INJECTED(parts_.options.acknowledge_before_sync)) {
-    unsynced_ = true;
-    return true;
+  const core::InjectedBug bug = parts_.options.injected_bug;
+  if (KEELSON_INJECTED(bug == core::InjectedBug::kStateBeforeEntries)) {
+    state_ = state;
+    if (!append({})) return false;
   }
-  return !sync || this->sync();
+  do {
+    size_t count = 0;
+    for (uint64_t bytes = 0; count < entries.size() && bytes < kWriteBytes; ++count)
+      bytes += entries[count].data.size();
+    if (KEELSON_INJECTED(bug == core::InjectedBug::kStateBetweenEntries) && count > 1) {
+      count = 1;
+      state_.commit = std::max(state_.commit, std::min(state.commit, entries.front().index));
+    }
+    if (count == entries.size()) state_ = state;
+    parts_.encryption.encrypt(entries.first(count));
+    if (!append(entries.first(count))) return false;
+    entries = entries.subspan(count);
+  } while (!entries.empty());
+  return true;
 }
 
-void WalStorage::flush_hard_state(bool now) {
-  if (!state_dirty_ || failed()) return;
-  const base::MonotonicTime time = parts_.system.clock.now();
-  if (!now && time - state_flushed_at_ < parts_.options.heartbeat) return;
-  state_flushed_at_ = time;
-  if (files_->reserve(kRecordOverhead).ok()) (void)write({});
-}
-
-bool WalStorage::write(std::span<const core::Entry> entries) {
-  state_dirty_ = false;
+bool WalStorage::append(std::span<const core::Entry> entries) {
   const uint64_t before = files_->bytes_written();
   const base::MonotonicTime started = parts_.system.clock.now();
   if (!require(files_->append(entries, state_))) return false;
@@ -85,9 +94,11 @@ bool WalStorage::write(std::span<const core::Entry> entries) {
 
 bool WalStorage::sync() {
   if (failed()) return false;
-  unsynced_ = false;
   const base::MonotonicTime started = parts_.system.clock.now();
-  if (!require(files_->sync())) return false;
+  const IoError error = files_->sync();
+  if (KEELSON_INJECTED(parts_.options.injected_bug == core::InjectedBug::kFailedSyncIgnored))
+    return true;
+  if (!require(error)) return false;
   const base::Duration took = parts_.system.clock.now() - started;
   parts_.metrics.sync_seconds.observe(base::seconds(took));
   if (took > kSlowSync) [[unlikely]] {
@@ -97,28 +108,17 @@ bool WalStorage::sync() {
   return true;
 }
 
-void WalStorage::sync_late() {
-  if (unsynced_) sync();
-}
-
 bool WalStorage::record_checkpoint(const wal::SnapshotRecord& record) {
   // Without the record the next start reads more of the log than it needs to; nothing is lost.
   if (failed()) return true;
-  if (!has_space(0, 0)) return failed();
+  const uint64_t kept = files_->kept_room();
+  if (files_->room() < kept + kRecordOverhead && !make_room(kept)) return failed();
   // The state in the log may lag behind what is committed, also since before a restart.
   state_.commit = std::max(state_.commit, record.index);
-  if (!write({}) || !require(files_->append_snapshot(record)) || !sync()) return true;
+  if (!append({}) || !require(files_->append_snapshot(record)) || !sync()) return true;
   checkpoint_ = record.index;
-  release();
+  files_->release(needed_from(), parts_.encryption.reencrypting());
   return true;
-}
-
-// Space returns without waiting for the next checkpoint, which may need that space. Most calls do
-// not reach Wal::release(), whose lock is held while a segment is removed.
-bool WalStorage::retain_from(std::optional<Index> first) {
-  if (std::exchange(retained_from_, first) == first || failed()) return false;
-  const Index index = std::min(checkpoint_, first.value_or(checkpoint_));
-  return files_->releasable_bytes(index, parts_.encryption.reencrypting()) > 0 && release();
 }
 
 uint64_t WalStorage::retained_bytes(Index first) const {
@@ -133,23 +133,27 @@ bool WalStorage::free_space() {
   return release();
 }
 
+// Most calls do not reach Wal::release(), whose lock is held while a segment is removed.
 bool WalStorage::release() {
-  return files_->release(std::min(checkpoint_, retained_from_.value_or(checkpoint_)),
-                         parts_.encryption.reencrypting());
+  const bool all = parts_.encryption.reencrypting();
+  return !failed() && files_->releasable_bytes(needed_from(), all) > 0 &&
+         files_->release(needed_from(), all);
+}
+
+Index WalStorage::needed_from() const {
+  return std::min(checkpoint_, Index(retained_from_));
 }
 
 absl::Status WalStorage::restart_after(const wal::SnapshotRecord& record,
                                        const core::HardState& state) {
   if (failed()) return failure_;
   state_ = state;
-  state_dirty_ = false;
   if (require(files_->restart_behind(record, state))) sync();
   return failure_;
 }
 
 bool WalStorage::begin_segment() {
-  sync_late();
-  return has_space(0, 0) && require(files_->begin_segment());
+  return make_room(files_->kept_room()) && require(files_->begin_segment());
 }
 
 uint64_t WalStorage::take_written() {
@@ -167,6 +171,7 @@ bool WalStorage::require(const IoError& error) {
               {"error", text});
   if (!parts_.options.fatal) std::_Exit(1);
   parts_.options.fatal(text);
+  failed_ = true;
   return false;
 }
 

@@ -2,6 +2,7 @@
 // or sync is fatal: it is logged and NativeOptions::fatal is called, and all later writes fail.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <span>
@@ -10,7 +11,6 @@
 #include "backends/native/entries/log_encryption.h"
 #include "backends/native/log_metrics.h"
 #include "backends/native/options.h"
-#include "raft/node/storage.h"
 #include "raft/wal/wal.h"
 
 namespace keelson::native {
@@ -22,28 +22,34 @@ struct WalStorageParts {
   LogEncryption& encryption;
 };
 
-// Log thread only, except for the methods of files() that allow another thread.
-class WalStorage final : public node::Storage {
+// Blocks. One thread at a time, which WalQueue arranges, except where noted.
+class WalStorage {
  public:
   // The objects in `parts` outlive it. `state` is the WAL's last hard state, and `recorded` the
   // last checkpoint that both the WAL and the database file have.
   WalStorage(std::unique_ptr<wal::Wal> files, const core::HardState& state, Index recorded,
              const WalStorageParts& parts);
 
-  bool has_space(size_t entries, uint64_t bytes) override;
-  // Writes the entries and then the hard state in one write, so a readable state never precedes its
-  // entries. A state without entries or `sync` is deferred to the next write.
-  bool save(std::span<core::Entry> entries, const core::HardState& state, bool sync) override;
-  // Writes a deferred hard state: at once if `now`, else at most once per heartbeat interval.
-  // --force-new-cluster relies on the commit index in the WAL.
-  void flush_hard_state(bool now);
+  // An upper bound of the space that entries with `bytes` of data take.
+  static int64_t space_for(size_t entries, uint64_t bytes);
+  // The reserved space that entries may take. Negative if other records are short of it too.
+  int64_t room() const;
+  // Makes room() at least `bytes`. False: the disk is full, or see failure().
+  bool make_room(uint64_t bytes);
+  // Writes the entries and then the hard state, so a readable state never precedes its entries.
+  // Modifies `entries`. False: see failure(). REQUIRES: earlier entries are synced.
+  bool write(std::span<core::Entry> entries, const core::HardState& state);
 
   // Records a saved checkpoint and releases the segments before it. False: the disk has no space
   // for the record; the caller must retry, because the release is what frees space.
   [[nodiscard]] bool record_checkpoint(const wal::SnapshotRecord& record);
   // Keeps the segments with entries from `first` on, even if a checkpoint covers them; nullopt ends
-  // that. Returns true if this released segments.
-  [[nodiscard]] bool retain_from(std::optional<Index> first);
+  // that. Thread-safe.
+  void retain_from(std::optional<Index> first) {
+    retained_from_ = first ? first->value() : UINT64_MAX;
+  }
+  // Releases the segments that are not needed. Returns true if there were any.
+  [[nodiscard]] bool release();
   // Frees what the WAL can do without. Returns true if this released segments.
   [[nodiscard]] bool free_space();
   // The disk space that retain_from(first) costs.
@@ -54,31 +60,27 @@ class WalStorage final : public node::Storage {
   [[nodiscard]] bool begin_segment();
   // Makes all writes durable. False: see failure().
   bool sync();
-  // Runs the sync that NativeOptions::acknowledge_before_sync has put off.
-  void sync_late();
 
-  bool failed() const { return !failure_.ok(); }
+  bool failed() const { return failed_; }  // thread-safe
   const absl::Status& failure() const { return failure_; }
   wal::Wal& files() { return *files_; }
   // Bytes that were written since the last call.
   uint64_t take_written();
 
  private:
-  bool write(std::span<const core::Entry> entries);
-  bool release();
+  bool append(std::span<const core::Entry> entries);
+  Index needed_from() const;
   bool require(const base::IoError& error);
 
   const WalStorageParts parts_;
   const std::unique_ptr<wal::Wal> files_;
   core::HardState state_;
   absl::Status failure_;
-  bool state_dirty_ = false;  // state_ is not written yet
-  base::MonotonicTime state_flushed_at_;
+  std::atomic<bool> failed_{false};
   base::MonotonicTime next_space_error_;  // rate-limits the log message
-  bool unsynced_ = false;                 // only with acknowledge_before_sync
   uint64_t taken_ = 0;
   Index checkpoint_;  // the last one that was recorded
-  std::optional<Index> retained_from_;
+  std::atomic<uint64_t> retained_from_{UINT64_MAX};
 };
 
 }  // namespace keelson::native

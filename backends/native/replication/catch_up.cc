@@ -87,7 +87,7 @@ const core::Progress* CatchUp::progress(MemberId member, const Follower& followe
 
 // --- Sending ---
 
-// A task runs after the acknowledgements are handled and before the WAL is synced.
+// A task runs after the acknowledgements are handled.
 void CatchUp::add_work(node::Inputs& inputs) {
   if (followers_.empty()) [[likely]]
     return;
@@ -115,14 +115,15 @@ void CatchUp::serve(MemberId member, Follower& follower) {
   // the follower would forever stay just behind those.
   const uint64_t window = parts_.options.inflight_bytes;
   const uint64_t buffered = buffer.bytes() + buffer.size() * kBufferedEntryOverhead;
-  if (follower.read != nullptr || !follower.failure.empty() || read >= raft.applied_index() ||
+  const Index readable = std::min(raft.applied_index(), raft.saved_index());
+  if (follower.read != nullptr || !follower.failure.empty() || read >= readable ||
       buffered > window / 2) {
     return;
   }
   follower.read = std::make_shared<WalRead>();
   follower.read->source = follower.source;
   follower.read->from = read.next();
-  follower.read->last = raft.applied_index();
+  follower.read->last = readable;
   follower.read->max_bytes = window - buffered;
   reader_.start(follower.read);
 }
@@ -150,9 +151,9 @@ void CatchUp::drop_acknowledged(Follower& follower, Index match) const {
 
 // --- Retention ---
 
-bool CatchUp::update_retention() {
-  if (followers_.empty() && !retaining_) [[likely]]
-    return false;
+void CatchUp::update_retention() {
+  if (followers_.empty() && retaining_ == 0) [[likely]]
+    return;
   std::optional<Index> first;
   for (auto each = followers_.begin(); each != followers_.end();) {
     auto& [member, follower] = *each;
@@ -165,8 +166,15 @@ bool CatchUp::update_retention() {
       each = followers_.erase(each);
     }
   }
-  retaining_ = first.has_value();
-  return parts_.storage.retain_from(first);
+  parts_.storage.retain_from(first);
+  if (std::exchange(retaining_, followers_.size()) > followers_.size())
+    parts_.queue.run([this] { release(); });
+  for (auto& [member, follower] : followers_) measure(follower);
+}
+
+// Space returns without waiting for the next checkpoint, which may need that space.
+void CatchUp::release() const {
+  if (parts_.storage.release()) parts_.on_released();
 }
 
 bool CatchUp::keeps_retention(MemberId member, Follower& follower) {
@@ -198,22 +206,30 @@ std::string_view CatchUp::reason_to_give_up(const Follower& follower) {
       kMinStallTimeout + std::chrono::seconds(snapshot_bytes / kMinLoadBytesPerSecond);
   if (follower.advanced_at && parts_.system.clock.now() - *follower.advanced_at > timeout)
     return "the member makes no progress";
-  const uint64_t retained = parts_.storage.retained_bytes(follower.buffer.before().index.next());
+  const uint64_t retained = follower.cost->bytes;
   if (retained == 0) return {};
   if (retained > parts_.options.retained_wal_bytes + 2 * snapshot_bytes)
     return "the member is too far behind";
   if (parts_.encryption.reencrypting()) return "re-encryption must remove the old segments";
-  return disk_is_short() ? "the disk is almost full" : "";
+  return follower.cost->disk_is_short ? "the disk is almost full" : "";
 }
 
-bool CatchUp::disk_is_short() {
+void CatchUp::measure(Follower& follower) const {
   const base::MonotonicTime now = parts_.system.clock.now();
-  if (now < next_disk_check_) return false;
-  uint64_t free = 0;
-  const bool known = parts_.system.files.free_bytes(parts_.wal_dir, free).ok();
-  if (known && free < kMinFreeSegments * parts_.options.segment_bytes) return true;
-  next_disk_check_ = now + parts_.options.heartbeat;
-  return false;
+  const Index commit = parts_.node.raft().commit();
+  const auto [index, time] = follower.measured;
+  if (commit == index && now - time < parts_.options.heartbeat) return;
+  if (follower.cost->measuring.exchange(true)) return;
+  follower.measured = {commit, now};
+  parts_.queue.run([this, cost = follower.cost, first = follower.buffer.before().index.next()] {
+    release();
+    cost->bytes = parts_.storage.retained_bytes(first);
+    uint64_t free = 0;
+    cost->disk_is_short = cost->bytes > 0 &&
+                          parts_.system.files.free_bytes(parts_.wal_dir, free).ok() &&
+                          free < kMinFreeSegments * parts_.options.segment_bytes;
+    cost->measuring = false;
+  });
 }
 
 }  // namespace keelson::native

@@ -15,7 +15,7 @@
 #include <string>
 #include <string_view>
 
-#include "backends/native/entries/wal_storage.h"
+#include "backends/native/entries/wal_queue.h"
 #include "backends/native/options.h"
 #include "backends/native/replication/catch_up_reader.h"
 #include "raft/node/node.h"
@@ -28,9 +28,11 @@ struct CatchUpParts {
   const NativeParts& system;
   const LogEncryption& encryption;
   WalStorage& storage;
+  WalQueue& queue;
   node::Node& node;
   node::Inbox& inbox;  // the log thread's, which is woken when a read has finished
   std::string wal_dir;
+  std::function<void()> on_released;  // of segments; on any thread
 };
 
 // Log thread only.
@@ -49,8 +51,8 @@ class CatchUp {
   // Adds a task to `inputs` that sends what has been read, and starts further reads.
   void add_work(node::Inputs& inputs);
   // Ends the retention for followers that no longer need or may have it. Call it after
-  // Node::process(). Returns true if segments were released.
-  [[nodiscard]] bool update_retention();
+  // Node::process().
+  void update_retention();
 
   // Does the work of the reading thread. REQUIRES: NativeOptions::stepped.
   void step() { reader_.step(); }
@@ -58,6 +60,11 @@ class CatchUp {
   void stop() { reader_.stop(); }
 
  private:
+  // What a follower's retention costs. Measured in the WAL's queue, since that may block.
+  struct Cost {
+    std::atomic<bool> measuring{false}, disk_is_short{false};
+    std::atomic<uint64_t> bytes{0};
+  };
   struct Follower {
     Term term;  // of this leadership
     wal::EntryTerms terms;
@@ -70,6 +77,8 @@ class CatchUp {
     std::optional<base::MonotonicTime> advanced_at{};      // unset during the transfer
     std::optional<base::MonotonicTime> in_memory_since{};  // all entries that it lacks
     std::string failure{};
+    std::shared_ptr<Cost> cost = std::make_shared<Cost>();
+    std::pair<Index, base::MonotonicTime> measured{};  // at this index and time
   };
 
   const core::Progress* progress(MemberId member, const Follower& follower) const;
@@ -78,15 +87,16 @@ class CatchUp {
   void drop_acknowledged(Follower& follower, Index match) const;
   bool keeps_retention(MemberId member, Follower& follower);
   std::string_view reason_to_give_up(const Follower& follower);
-  bool disk_is_short();
+  void measure(Follower& follower) const;
+  void release() const;
 
   const CatchUpParts parts_;
   std::map<MemberId, Index> sending_;  // snapshots in transfer, which may outlast their retention
   std::map<MemberId, Follower> followers_;
-  bool retaining_ = false;  // the WAL was last told to retain something
+  size_t retaining_ = 0;  // followers at the last update_retention()
   // Set by the thread of a transfer that failed here, and not at the peer.
   const std::shared_ptr<std::atomic<bool>> unreadable_ = std::make_shared<std::atomic<bool>>(false);
-  base::MonotonicTime next_snapshot_, next_disk_check_;
+  base::MonotonicTime next_snapshot_;
   CatchUpReader reader_;
 };
 

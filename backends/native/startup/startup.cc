@@ -34,7 +34,8 @@ absl::Status force_commit(const StartupParts& parts, std::vector<core::Entry> en
   raft.state.commit = raft.applied = raft.before.index;
   raft.members = core::Members(conf_state(trial.roster()));
   raft.entries.clear();
-  if (!out.storage->save(entries, raft.state, true)) return out.storage->failure();
+  if (!out.storage->write(entries, raft.state) || !out.storage->sync())
+    return out.storage->failure();
   return deliver_entries(entries, parts.members, parts.listener);
 }
 

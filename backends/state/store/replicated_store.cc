@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/base/seconds.h"
+#include "api/model/disk_faults.h"
 #include "backends/state/store/metrics/computed_metrics.h"
 #include "backends/state/store/values/make_engine.h"
 
@@ -141,7 +142,8 @@ model::StoreStatus ReplicatedStore::status() {
   status.pending_proposals = static_cast<int64_t>(proposals_.pending());
   status.repairing = log_.storage().damage() == backends::Damage::kRepairing;
   if (status.repairing) status.errors.emplace_back(model::kRepairingFault);
-  if (log.disk_full) status.errors.emplace_back("keelson: the disk is full");
+  if (log.disk_full) status.errors.emplace_back(model::kDiskFullFault);
+  if (log.disk_stalled) status.errors.emplace_back(model::kDiskStalledFault);
   status.invalid_auth_token = options_.invalid_auth_token;
   if (status.invalid_auth_token && authorizer_.required())
     status.errors.emplace_back(model::kInvalidAuthTokenFault);

@@ -122,6 +122,7 @@ void Collector::collect_disks(Facts& facts) const {
   const backends::LogStatus log = deps_.log.status();
   facts.file_bytes = log.db_size;
   facts.disk_full = log.disk_full;
+  facts.disk_stalled = log.disk_stalled;
   for (const std::string* directory : {&options_.data_dir, &options_.wal_dir}) {
     if (directory->empty()) continue;
     uint64_t bytes = 0;

@@ -79,7 +79,7 @@ struct Facts {
   Latencies commits;
   int64_t memory_bytes = 0;  // keelson_memory_data_bytes
   int64_t file_bytes = 0;    // of the checkpoint
-  bool disk_full = false;
+  bool disk_full = false, disk_stalled = false;
   std::vector<DiskFacts> disks;
   std::optional<absl::StatusOr<postgres::ServerSettings>> postgres;
   std::optional<absl::StatusOr<mysql::ServerSettings>> mysql;

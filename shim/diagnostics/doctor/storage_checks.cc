@@ -69,7 +69,10 @@ void check_fsync(const Facts& facts, Check check) {
   check.add(often_slower(commits, kVerySlowCommit) ? kCritical : kWarning, summary,
             remote ? "Every write waits for a commit. Check the database's disk, its synchronous "
                      "standbys and the network to it."
-                   : "Every write waits for the disk. Use an SSD that nothing else writes to.");
+            : facts.members.size() > 1
+                ? "Writes wait for this disk whenever a quorum needs it. Use an SSD that nothing "
+                  "else writes to."
+                : "Every write waits for the disk. Use an SSD that nothing else writes to.");
 }
 
 struct LimitText {
@@ -165,6 +168,10 @@ void check_storage(const Facts& facts, std::vector<Finding>& out) {
   if (facts.disk_full) {
     disks.add(kCritical, "The disk is full, so this member rejects writes.",
               "Free space, but delete none of Keelson's files. Writes then resume by themselves.");
+  }
+  if (facts.disk_stalled) {
+    disks.add(kCritical, "The disk has stalled, so this member does not count towards a quorum.",
+              "Check the volume and the kernel log. Stop no other member meanwhile.");
   }
   for (const DiskFacts& disk : facts.disks) check_disk(facts, disk, disks);
 }

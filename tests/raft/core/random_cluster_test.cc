@@ -102,7 +102,7 @@ TEST_P(InjectedBugTest, IsNoticed) {
 }
 
 using core::InjectedBug;
-// kReadKeptAcrossTerms and kFullDiskIgnored are in raft/node; tests/sim covers them.
+// The other bugs need a node or a WAL; tests/sim covers them.
 INSTANTIATE_TEST_SUITE_P(
     All, InjectedBugTest,
     testing::Values(InjectedBug::kVoteForgotten, InjectedBug::kVoteForShorterLog,
@@ -110,7 +110,9 @@ INSTANTIATE_TEST_SUITE_P(
                     InjectedBug::kUnsavedAcknowledged, InjectedBug::kCommitUnchecked,
                     InjectedBug::kNewerEntriesCut, InjectedBug::kReadUnconfirmed,
                     InjectedBug::kReadBeforeOwnEntry, InjectedBug::kChangesOverlap,
-                    InjectedBug::kMembersNotRestored),
+                    InjectedBug::kMembersNotRestored, InjectedBug::kStaleSaveCounted,
+                    InjectedBug::kAppliedBeforeInstall, InjectedBug::kUnsyncedChangeApplied,
+                    InjectedBug::kHeartbeatCommitsUnsaved),
     [](const auto& bug) { return "number" + std::to_string(static_cast<int>(bug.param)); });
 
 }  // namespace

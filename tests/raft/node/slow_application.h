@@ -16,14 +16,23 @@ struct SlowApplication final : Application, Storage {
     queued = entries.back().entry->index;
   }
   void on_proposals_failed(const FailedProposals&) override {}
-  void on_leadership(MemberId, Term) override {}
+  void on_leadership(MemberId id, Term) override { leader = id; }
   Index applied() override { return done; }
   void on_snapshot_needed(core::Message) override {}
   bool install(const core::Snapshot&, const core::HardState&) override { return false; }
   void on_fatal_error(const std::string& why) override { ADD_FAILURE() << why; }
-  bool has_space(size_t, uint64_t) override { return true; }
-  bool save(std::span<core::Entry>, const core::HardState&, bool) override { return true; }
+  Space reserve(size_t, uint64_t) override { return space; }
+  void save(Save save) override { mark = save.mark; }
+  std::optional<core::SaveMark> take_saved() override {
+    return stalled ? std::nullopt : std::exchange(mark, std::nullopt);
+  }
+  void wake_when_saved() override {}
+  bool failed() const override { return false; }
 
+  Space space = Space::kEnough;
+  bool stalled = false;
+  std::optional<core::SaveMark> mark;
+  MemberId leader;
   Index queued, done;
 };
 

@@ -23,6 +23,26 @@ TEST(PeerNetwork, TakesWhatIsSentBeforeThereAreStreams) {
   EXPECT_TRUE(b.node.messages[0] == message(Type::kHeartbeat, a, b, 7));
 }
 
+// Without a stream, and then with one. Proposals to a leader that has died are still bound.
+TEST(PeerNetwork, CarriesTermBoundProposals) {
+  TestMember a(1);
+  auto b = std::make_unique<TestMember>(2);
+  a.know(*b);
+  core::Message proposal = message(Type::kPropose, a, *b, 0);
+  proposal.log_term = Term(5);
+  a.network().send({proposal});
+  ASSERT_TRUE(b->node.wait_messages(1));
+  EXPECT_FALSE(a.network().accepts_term_bound(MemberId(2)));
+  b->know(a);
+  ASSERT_TRUE(tests::eventually([&] { return a.network().accepts_term_bound(MemberId(2)); }));
+  a.network().send({proposal});
+  ASSERT_TRUE(b->node.wait_messages(2));
+  EXPECT_TRUE(b->node.messages[0] == proposal && b->node.messages[1] == proposal);
+  b.reset();
+  ASSERT_TRUE(a.hears(TestMember(2), false));
+  EXPECT_TRUE(a.network().accepts_term_bound(MemberId(2)));
+}
+
 // Both directions, both streams, each in its order.
 TEST(PeerNetwork, KeepsTheOrderOfAStream) {
   TestMember a(1), b(2);

@@ -130,6 +130,8 @@ TEST_F(Doctor, JudgesSpace) {
   expect("disk", kOk, "reports no size");
   facts.disks[0].free_bytes = kGiB / 8;
   expect("disk", kCritical, "128.0 MiB free");
+  facts.disk_stalled = true;
+  expect("disk", kCritical, "has stalled");
   facts.disk_full = true;
   expect("disk", kCritical, "is full");
 }

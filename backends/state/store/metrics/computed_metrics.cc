@@ -96,6 +96,10 @@ void register_computed_metrics(const Environment& env, const MetricSources& from
             const auto since = from.log.status().unsaved_since;
             return since ? base::seconds(clock.now() - *since) : 0.0;
           });
+    gauge("keelson_wal_unsynced_entries", "Log entries that this member's disk has not synced yet.",
+          [from] { return from.log.status().unsynced_entries; });
+    gauge("keelson_wal_unsynced_seconds", "Age of the write-ahead log's write in progress.",
+          [from] { return base::seconds(from.log.status().unsynced_for); });
   }
   gauge("etcd_server_is_learner", "1 when this member is a learner.",
         [from] { return from.cluster.is_learner(); });

@@ -21,7 +21,7 @@ TEST(ShippedRaft, IgnoresInjectedBugs) {
   const uint64_t first = run_seed();
   for (uint64_t seed = first; seed < first + 2; ++seed) {
     const uint64_t expected = digest_with(core::InjectedBug::kNone, seed);
-    for (int bug = 1; bug <= static_cast<int>(core::InjectedBug::kMembersNotRestored); ++bug) {
+    for (int bug = 1; bug <= static_cast<int>(core::InjectedBug::kHeartbeatCommitsUnsaved); ++bug) {
       EXPECT_EQ(digest_with(static_cast<core::InjectedBug>(bug), seed), expected) << "bug " << bug;
     }
   }
