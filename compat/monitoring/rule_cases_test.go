@@ -191,6 +191,9 @@ var diskCases = []ruleCase{
 	fires("DiskFull", critical, a, "a cannot extend its write-ahead log and rejects writes.", "keelson_disk_full 1"),
 	quiet("DiskFull", "keelson_disk_full 0"),
 
+	fires("DiskStalled", critical, a, "a cannot sync its write-ahead log and does not count towards a quorum.", "keelson_wal_unsynced_seconds 20"),
+	quiet("DiskStalled", "keelson_wal_unsynced_seconds 1"),
+
 	fires("SlowFsync", warning, a, "The p99 fsync latency on a is 199ms.", latency(fsync, "", 0.1)...),
 	fires("SlowFsync", both, a, "The p99 fsync latency on a is 1.99s.", latency(fsync, "", 1)...),
 	quiet("SlowFsync", latency(fsync, "", 0.01)...),

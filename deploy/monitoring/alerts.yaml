@@ -345,6 +345,14 @@ groups:
       summary: A member's disk is full.
       description: '{{ $labels.instance }} cannot extend its write-ahead log and rejects writes.'
       runbook_url: file:///usr/share/doc/keelson/runbooks.md#keelsondiskfull
+  - alert: KeelsonDiskStalled
+    expr: keelson_wal_unsynced_seconds{job=~".*keelson.*"} > 3
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: A member's disk has stalled.
+      description: '{{ $labels.instance }} cannot sync its write-ahead log and does not count towards a quorum.'
+      runbook_url: file:///usr/share/doc/keelson/runbooks.md#keelsondiskstalled
   - alert: KeelsonSlowFsync
     expr: |
       histogram_quantile(0.99,
