@@ -27,7 +27,7 @@ type fault struct {
 func newOrdeal(t *testing.T, seed uint64) *ordeal {
 	t.Helper()
 	random := rand.New(rand.NewPCG(seed, 0))
-	o := &ordeal{fleet: newFleetOnLines(t, harness.Native, 3), trial: linear.NewTrial(t, random), random: random,
+	o := &ordeal{fleet: newFaultyFleet(t, onlyKeelson), trial: linear.NewTrial(t, random), random: random,
 		places: map[*member]*linear.Server{}}
 	o.trial.Recovery, o.trial.Pause = recovery, 20*time.Millisecond
 	for _, m := range o.members {
@@ -100,9 +100,20 @@ func (o *ordeal) isolate(m *member) {
 }
 
 // part lets two members hear the third only.
-func (o *ordeal) part(a, b *member) {
-	o.lines.Hold(a.Server, b.Server)
-	o.lines.Hold(b.Server, a.Server)
+func (f *fleet) part(a, b *member) {
+	f.lines.Hold(a.Server, b.Server)
+	f.lines.Hold(b.Server, a.Server)
+}
+
+// stall is a delay that only HealDisk ends.
+const stall = time.Hour
+
+// delaySyncs lasts until HealDisk. It has no effect on etcd. REQUIRES: newFaultyFleet.
+func (f *fleet) delaySyncs(delay time.Duration, members ...*member) {
+	f.t.Helper()
+	for _, m := range members {
+		harness.Must(f.t, m.BreakDisk(harness.DiskFault{Call: "sync", Delay: delay}))
+	}
 }
 
 // replace takes a dead member out and brings another in, with nothing on its disk.

@@ -40,14 +40,19 @@ func newFleet(t *testing.T, kind harness.Kind, size int, flags ...string) *fleet
 	return newMixedFleet(t, slices.Repeat([]harness.Kind{kind}, size), flags...)
 }
 
-// newFleetOnLines has TLS between its members, and a network that can fail.
-func newFleetOnLines(t *testing.T, kind harness.Kind, size int) *fleet {
+var (
+	onlyKeelson = []harness.Kind{harness.Native, harness.Native, harness.Native}
+	oneKeelson  = []harness.Kind{harness.Native, harness.Etcd, harness.Etcd}
+)
+
+// newFaultyFleet has TLS between its members. Its network can fail, and so can the disks of Keelson's members.
+func newFaultyFleet(t *testing.T, kinds []harness.Kind, flags ...string) *fleet {
 	t.Helper()
 	files, err := harness.NewTLS(t.TempDir())
 	harness.Must(t, err)
-	f := &fleet{t: t, flags: files.PeerFlags(), lines: harness.NewLines()}
+	f := &fleet{t: t, flags: append(files.PeerFlags(), flags...), lines: harness.NewLines()}
 	t.Cleanup(f.lines.Close)
-	f.found(slices.Repeat([]harness.Kind{kind}, size))
+	f.found(kinds)
 	return f
 }
 
@@ -95,6 +100,9 @@ func (f *fleet) newMember(server *harness.Server) *member {
 	if f.lines != nil {
 		server.PeerURL = strings.Replace(server.PeerURL, "http:", "https:", 1)
 		harness.Must(f.t, f.lines.Connect(server))
+		if server.Kind == harness.Native {
+			harness.Must(f.t, server.UseFaultyDisk())
+		}
 	}
 	m := &member{Server: server, client: harness.MustValue(server.Client())(f.t)}
 	f.t.Cleanup(func() { _ = m.client.Close() })
