@@ -31,6 +31,7 @@ Runs, for -run:
   ordinary     uneven syncs, busy cores, both, and 2 ms between members; -only chooses among them
   all          everything that docs/performance.md shows: the above, -members 3 and -kine. Some phases are
                smaller, so a missed goal does not fail it
+  disks        slow and stalled disks, a frozen leader and a broken link; -only chooses among them
 
 Flags:
 `
@@ -39,7 +40,7 @@ var (
 	runNames = flag.String("run", "", "comma-separated runs (default headline,single; with -only, single)")
 	short    = flag.Bool("short", false, "small sizes and one round, to see that it works")
 	rounds   = flag.Int("rounds", 0,
-		"rounds of every phase (default 5; 3 for headline, tenants, ordinary and -kine; 1 for large-store, growth and cluster, and with "+
+		"rounds of every phase (default 5; 3 for headline, tenants, ordinary and -kine; 1 for large-store, growth, cluster and disks, and with "+
 			"-short; -run all has 3 for headline, single, tenants and ordinary, 9 for the cost of features, and otherwise 1)")
 	only = flag.String("only", "",
 		"regular expression: phases of single, headline or -members to run; creates of other phases run as needed")
@@ -60,7 +61,7 @@ var (
 	memoryLimit = flag.Int64("memory-limit-bytes", 0, "Keelson's --memory-limit-bytes, against etcd and in growth")
 	coldRestart = flag.Bool("cold", false, "large-store: evict the data files from the page cache before the restart")
 	nodes       = flag.Int("nodes", 0, "cluster: nodes, each of which renews its lease every 10 s (default 100,000)")
-	duration    = flag.Duration("duration", 0, "how long a load lasts in cluster (default 1m), tenants (default 20s) and ordinary (default 6s)")
+	duration    = flag.Duration("duration", 0, "how long a load lasts in cluster (default 1m), tenants (default 20s), ordinary (default 6s) and disks (default 15s)")
 )
 
 // A run prints its tables and tells whether all their goals were met.
@@ -68,7 +69,7 @@ type run func() (bool, error)
 
 var runs = map[string]run{
 	"headline": headline, "single": againstEtcd, "large-store": largeStore, "growth": growth, "cluster": clusterLoad,
-	"tenants": tenants, "ordinary": ordinary,
+	"tenants": tenants, "ordinary": ordinary, "disks": disks,
 }
 
 // allRuns are those of -run all.

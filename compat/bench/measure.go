@@ -12,6 +12,7 @@ type sample struct {
 	cpu     float64 // seconds that all its servers spent on a processor
 	rss     float64 // MiB resident at the end of the phase, in all of them
 	p50     float64 // milliseconds
+	p90     float64
 	p99     float64
 	worst   float64
 	whole   float64 // cpu before another load's own cost was taken off it; 0: nothing was
@@ -24,6 +25,7 @@ type sample struct {
 	peakAnon           float64    // the most that was seen during it
 	written            float64    // MiB that reached the block device
 	share              float64    // of an open loop: the percentage of the offered operations that succeeded
+	failed             float64    // of disks: requests that did not succeed
 	serial             serialTime // of the first member
 }
 
@@ -68,7 +70,7 @@ func (m *meter) stop(ops int, latencies []time.Duration) (sample, error) {
 
 func (s *sample) took(latencies []time.Duration) {
 	slices.Sort(latencies)
-	s.p50, s.p99, s.worst = quantile(latencies, .5), quantile(latencies, .99), quantile(latencies, 1)
+	s.p50, s.p90, s.p99, s.worst = quantile(latencies, .5), quantile(latencies, .9), quantile(latencies, .99), quantile(latencies, 1)
 }
 
 // quantile of a sorted list, in milliseconds.

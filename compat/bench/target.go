@@ -36,6 +36,9 @@ type shape struct {
 	// As in condition.
 	unevenSyncs bool
 	roundTrip   time.Duration // with mutualTLS only
+	// For faults, with mutualTLS only.
+	adjustableSyncs bool // by delaySyncs
+	onLines         bool // peers connect through target.lines
 }
 
 func (s shape) String() string {
@@ -106,12 +109,20 @@ func openTarget(c contender, root string, s shape) (*target, error) {
 		}
 	}
 	servers, lines := make([]*harness.Server, 1), harness.NewLines()
+	lines.Latency = s.roundTrip / 2
+	prepare := func(_ int, m *harness.Server) (err error) {
+		if s.adjustableSyncs {
+			m.Before, err = harness.UnevenSyncs(m.Dir)
+			err = errors.Join(err, delaySyncs(0, 0, m))
+		}
+		if s.onLines || s.roundTrip > 0 {
+			err = errors.Join(err, lines.Connect(m))
+		}
+		return err
+	}
 	switch {
-	case s.roundTrip > 0:
-		lines.Latency = s.roundTrip / 2
-		servers, err = harness.NewMutualTLSCluster(options, s.members, func(_ int, m *harness.Server) error { return lines.Connect(m) })
 	case s.mutualTLS:
-		servers, err = harness.NewMutualTLSCluster(options, s.members)
+		servers, err = harness.NewMutualTLSCluster(options, s.members, prepare)
 	case s.members > 1:
 		servers, err = harness.NewCluster(options, s.members)
 	default:

@@ -19,7 +19,14 @@ func UnevenSyncs(dir string) ([]string, error) {
 	if output, err := exec.Command("cc", "-O", "-o", program, source, "-pthread", "-lm").CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("harness: cc: %w\n%s", err, output)
 	}
-	return []string{program, "4", "25"}, nil
+	return []string{program, syncDelayFile(dir)}, SetSyncDelay(dir, 4*time.Millisecond, 25*time.Millisecond)
+}
+
+func syncDelayFile(dir string) string { return filepath.Join(dir, "sync_delay") }
+
+// SetSyncDelay changes the delay of UnevenSyncs(dir), also for syncs that already wait. A median of 0 ends it.
+func SetSyncDelay(dir string, median, p99 time.Duration) error {
+	return replaceFile(syncDelayFile(dir), fmt.Appendf(nil, "%d %d", median.Milliseconds(), p99.Milliseconds()))
 }
 
 // OccupyCores runs a busy program for each core until `stop`.

@@ -40,10 +40,15 @@ func (s *Server) BreakDisk(fault DiskFault) error {
 		once = 1
 	}
 	rule := fmt.Appendf(nil, "%s %s %d %d %d", fault.Call, cmp.Or(fault.Path, "/"), fault.Delay.Milliseconds(), fault.Error, once)
-	if err := os.WriteFile(s.diskRule()+".tmp", rule, 0o600); err != nil {
+	return replaceFile(s.diskRule(), rule)
+}
+
+// replaceFile lets a concurrent reader see either the old or the new content.
+func replaceFile(path string, content []byte) error {
+	if err := os.WriteFile(path+".tmp", content, 0o600); err != nil {
 		return err
 	}
-	return os.Rename(s.diskRule()+".tmp", s.diskRule())
+	return os.Rename(path+".tmp", path)
 }
 
 // DiskBroken tells whether a fault applies. One that happens once no longer does when it has happened.

@@ -1,6 +1,6 @@
 // Runs a command whose fsync and fdatasync calls each wait for a random time first (conditions.go).
 // seccomp hands them to a child process, which works for Go programs too, unlike a preloaded library.
-// usage: uneven_syncs MEDIAN_MS P99_MS COMMAND...
+// usage: uneven_syncs FILE COMMAND...    FILE holds "MEDIAN_MS P99_MS", and may be replaced at any time.
 #define _GNU_SOURCE
 #include <linux/filter.h>
 #include <linux/seccomp.h>
@@ -15,23 +15,34 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-enum { kConcurrentSyncs = 8 };
+enum { kConcurrentSyncs = 8, kRereadMs = 50 };
 static int listener;
-static double median_ms, p99_ms;
+static const char* delay_file;
 
 static double uniform(void) { return (random() + 1.0) / (RAND_MAX + 2.0); }
 
+static double delay_ms(double normal) {
+  FILE* file = fopen(delay_file, "r");
+  if (!file) return 0;
+  double median_ms, p99_ms;
+  const int fields = fscanf(file, "%lf %lf", &median_ms, &p99_ms);
+  fclose(file);
+  return fields == 2 && median_ms > 0 ? median_ms * pow(p99_ms / median_ms, normal / 2.326) : 0;
+}
+
 // Log-normal, by the Box-Muller transform.
-static double draw_ms(void) {
+static void wait_randomly(void) {
   const double normal = sqrt(-2 * log(uniform())) * cos(2 * M_PI * uniform());
-  return median_ms * pow(p99_ms / median_ms, normal / 2.326);
+  for (double waited = 0, left; (left = delay_ms(normal) - waited) > 0; waited += kRereadMs) {
+    usleep(1000 * fmin(left, kRereadMs));
+  }
 }
 
 static void* delay_syncs(void* unused) {
   for (;;) {
     struct seccomp_notif call = {0};
     if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) != 0) continue;
-    usleep(1000 * draw_ms());
+    wait_randomly();
     struct seccomp_notif_resp proceed = {.id = call.id, .flags = SECCOMP_USER_NOTIF_FLAG_CONTINUE};
     ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &proceed);
   }
@@ -56,14 +67,13 @@ static int intercept_syncs(void) {
 }
 
 int main(int argc, char** argv) {
-  if (argc < 4) return 2;
-  median_ms = atof(argv[1]);
-  p99_ms = atof(argv[2]);
+  if (argc < 3) return 2;
+  delay_file = argv[1];
   const pid_t command = getpid();
   listener = intercept_syncs();
   const pid_t child = listener < 0 ? -1 : fork();
   if (child != 0) {
-    if (child > 0) execvp(argv[3], argv + 3);
+    if (child > 0) execvp(argv[2], argv + 2);
     perror("uneven_syncs");
     return 1;
   }
