@@ -24,10 +24,10 @@ type fault struct {
 	do   func(*ordeal)
 }
 
-func newOrdeal(t *testing.T, seed uint64) *ordeal {
+func newOrdeal(t *testing.T, seed uint64, kinds []harness.Kind) *ordeal {
 	t.Helper()
 	random := rand.New(rand.NewPCG(seed, 0))
-	o := &ordeal{fleet: newFaultyFleet(t, onlyKeelson), trial: linear.NewTrial(t, random), random: random,
+	o := &ordeal{fleet: newFaultyFleet(t, kinds), trial: linear.NewTrial(t, random), random: random,
 		places: map[*member]*linear.Server{}}
 	o.trial.Recovery, o.trial.Pause = recovery, 20*time.Millisecond
 	for _, m := range o.members {
@@ -116,6 +116,62 @@ func (f *fleet) delaySyncs(delay time.Duration, members ...*member) {
 	}
 }
 
+// diskVictim is a Keelson member, which is made the leader in half of the cases.
+func (o *ordeal) diskVictim() *member {
+	m := o.anyone()
+	for m.Kind != harness.Native {
+		m = o.anyone()
+	}
+	if o.random.IntN(2) == 0 {
+		o.lead(m)
+	}
+	return m
+}
+
+// healDisks does so after a random time.
+func (o *ordeal) healDisks(longest time.Duration) {
+	o.wait(500*time.Millisecond, longest)
+	for _, m := range o.members {
+		m.HealDisk()
+	}
+}
+
+func slowDisks(o *ordeal) {
+	for _, m := range o.members {
+		o.delaySyncs(time.Duration(10+o.random.IntN(300))*time.Millisecond, m)
+	}
+	o.healDisks(3 * time.Second)
+}
+
+func stallDisk(o *ordeal) {
+	o.delaySyncs(stall, o.diskVictim())
+	o.healDisks(10 * time.Second) // a leader hands over after 7 s
+}
+
+func stallAllDisks(o *ordeal) {
+	o.delaySyncs(stall, o.members...)
+	o.healDisks(4 * time.Second)
+}
+
+// killStalled makes a member lose entries that it has applied but not written.
+func killStalled(o *ordeal) {
+	m := o.diskVictim()
+	o.delaySyncs(stall, m)
+	o.wait(500*time.Millisecond, 2*time.Second)
+	m.Kill()
+	m.HealDisk()
+	harness.Must(o.t, m.Start())
+}
+
+// deposeStalled lets a new leader replace entries that the old one has yet to sync.
+func deposeStalled(o *ordeal) {
+	m := o.diskVictim()
+	o.lead(m)
+	o.delaySyncs(stall, m)
+	partition(func(o *ordeal) { o.isolate(m) })(o)
+	o.healDisks(2 * time.Second)
+}
+
 // replace takes a dead member out and brings another in, with nothing on its disk.
 func replace(o *ordeal) {
 	dead := o.anyone()
@@ -150,6 +206,13 @@ var (
 		{"the lines are slow", partition(func(o *ordeal) {
 			o.lines.Slow(time.Duration(5+o.random.IntN(300)) * time.Millisecond)
 		})},
+	}
+	diskFaults = []fault{
+		{"the disks are slow", slowDisks},
+		{"a disk stalls", stallDisk},
+		{"all disks stall", stallAllDisks},
+		{"a member with a stalled disk is killed", killStalled},
+		{"a leader with a stalled disk is alone", deposeStalled},
 	}
 	losses = []fault{
 		{"a member is replaced", replace},

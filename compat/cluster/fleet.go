@@ -42,6 +42,7 @@ func newFleet(t *testing.T, kind harness.Kind, size int, flags ...string) *fleet
 
 var (
 	onlyKeelson = []harness.Kind{harness.Native, harness.Native, harness.Native}
+	twoKeelson  = []harness.Kind{harness.Etcd, harness.Native, harness.Native}
 	oneKeelson  = []harness.Kind{harness.Native, harness.Etcd, harness.Etcd}
 )
 

@@ -15,10 +15,7 @@ const longAbsence = 6000
 // other kind that has missed what the log no longer has.
 func TestMixed(t *testing.T) {
 	t.Parallel()
-	for name, kinds := range map[string][]harness.Kind{
-		"one of three": {harness.Native, harness.Etcd, harness.Etcd},
-		"two of three": {harness.Etcd, harness.Native, harness.Native},
-	} {
+	for name, kinds := range map[string][]harness.Kind{"one of three": oneKeelson, "two of three": twoKeelson} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := newMixedFleet(t, kinds, "--snapshot-count=300", "--snapshot-catchup-entries=100")

@@ -36,7 +36,11 @@ func kills(t *testing.T, kind harness.Kind, seed uint64, lives int) {
 			t.Fatal(err)
 		}
 	}
-	server := harness.Start(t, options)
+	server := harness.PrepareForTest(t, options)
+	if kind == harness.Native {
+		harness.Must(t, server.UseFaultyDisk())
+	}
+	harness.Must(t, server.Start())
 	r := newRun(server, seed)
 	r.database = database
 	for life := range lives {

@@ -123,10 +123,23 @@ func (r *run) load(life int, l *ledger, compacting bool) error {
 		defer l.lock.Unlock()
 		return cmp.Or(harness.Permanent(errors.Join(l.errs...)), harness.Expect(l.calls >= 10, "only %d writes were acknowledged", l.calls))
 	})
+	delayed := r.delaySyncs()
 	dying.Store(true)
 	err := r.end()
+	r.server.HealDisk()
 	group.Wait()
-	return errors.Join(loaded, err)
+	return errors.Join(loaded, delayed, err)
+}
+
+// delaySyncs lets one life in three of a native server end on a slow or stalled disk.
+func (r *run) delaySyncs() error {
+	if r.server.Kind != harness.Native || r.random.IntN(3) != 0 {
+		return nil
+	}
+	delays := []time.Duration{20 * time.Millisecond, time.Hour}
+	err := r.server.BreakDisk(harness.DiskFault{Call: "sync", Delay: delays[r.random.IntN(len(delays))]})
+	time.Sleep(time.Duration(r.random.Int64N(int64(longestLife))))
+	return err
 }
 
 // end kills the server, and in one life of two its database: at the same moment, or a little before.

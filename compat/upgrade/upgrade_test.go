@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"time"
 
 	"keelson/compat/cluster"
 	"keelson/compat/harness"
@@ -24,6 +25,17 @@ func TestNativeEncrypted(t *testing.T)   { rollingUpgrade(t, harness.Native, 3, 
 func TestPostgresEncrypted(t *testing.T) { rollingUpgrade(t, harness.Postgres, 2, true) }
 func TestMySQLEncrypted(t *testing.T)    { rollingUpgrade(t, harness.MySQL, 2, true) }
 
+// delaySyncs makes a member's disk slow, and then stalls it for longer than a leader waits before it hands over.
+func delaySyncs(t *testing.T, s *harness.Server, check func()) {
+	t.Helper()
+	harness.Must(t, s.BreakDisk(harness.DiskFault{Call: "sync", Delay: 100 * time.Millisecond}))
+	check()
+	harness.Must(t, s.BreakDisk(harness.DiskFault{Call: "sync", Delay: time.Hour}))
+	time.Sleep(9 * time.Second)
+	s.HealDisk()
+	check()
+}
+
 // rollingUpgrade replaces one binary at a time under load. While versions are mixed, each of them leads, the key is
 // rotated, and an old server restarts, so it has to read everything that the new ones wrote. In the end all roll back.
 func rollingUpgrade(t *testing.T, kind harness.Kind, size int, encrypted bool) {
@@ -36,6 +48,7 @@ func rollingUpgrade(t *testing.T, kind harness.Kind, size int, encrypted bool) {
 	backups := "--backup-url=" + filepath.Join(t.TempDir(), "backups")
 	f := cluster.NewCustom(t, kind, size, func(_ int, s *harness.Server) {
 		s.Binary = previous
+		harness.Must(t, s.UseFaultyDisk())
 		s.Flags = append(s.Flags, backups, "--backup-archive-interval=500ms")
 		if encrypted {
 			s.Flags = append(s.Flags, "--encryption-config="+config)
@@ -69,7 +82,13 @@ func rollingUpgrade(t *testing.T, kind harness.Kind, size int, encrypted bool) {
 		for _, s := range servers[:size-1] {
 			restart(s, current)
 			useKeys("key2", "key1")
+			if kind == harness.Native {
+				delaySyncs(t, s, check) // as the leader
+			}
 			restart(last, previous)
+			if kind == harness.Native {
+				delaySyncs(t, s, check) // as a follower of the previous release
+			}
 		}
 		restart(last, current)
 		useKeys("key3", "key2", "key1")
