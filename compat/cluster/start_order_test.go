@@ -153,6 +153,9 @@ func (c startCase) run(t *testing.T) {
 		harness.Must(t, m.Start())
 		for _, each := range []string{key, fmt.Sprint("k-secret-", i), "k-secret", "k-last"} {
 			f.put(each, value)
+			// One sync each, since a hole in the last one passes for a torn write.
+			m.contents(t)
+			f.awaitSynced(m)
 		}
 		before := m.contents(t)
 		harness.Must(t, m.Stop())
