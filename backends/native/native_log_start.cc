@@ -121,6 +121,8 @@ absl::Status NativeLog::begin(Started& started) {
   if (options_.stepped) saved_index_.stop_waiting();
   wal_ = std::make_unique<WalQueue>(WalQueueParts{
       options_, parts_, *storage_, disk_, network_.get(), inbox_, [this] { on_written(); }});
+  // While it blocks: the node takes a new term without waiting to learn whether the disk is full.
+  (void)wal_->reserve(0, 0);
   node_ = std::make_unique<node::Node>(
       options, std::move(started.raft),
       node::NodeDependencies{*wal_, *this, network_.get(), parts_.clock, random_});
