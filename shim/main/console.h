@@ -8,6 +8,7 @@
 #include "api/model/backup.h"
 #include "shim/main/components.h"
 #include "shim/main/diagnostics.h"
+#include "shim/transport/server.h"
 
 namespace keelson::console {
 class Console;
