@@ -101,9 +101,9 @@ Http1Answer::Step Http1Answer::next(std::string_view& in) {
     if (response.status == 101 || ++interim_ > kMostInterim)
       return fail("unexpected status " + std::to_string(response.status)), Step::kError;
   }
-  switch (body_.next(in, response.body, UINT64_MAX)) {
+  switch (body_.next_run(in, data, 0, UINT64_MAX)) {
     case Http1Body::Step::kNeedMore:
-      return Step::kNeedMore;
+      return data.empty() ? Step::kNeedMore : Step::kData;
     case Http1Body::Step::kWhole:
       return Step::kWhole;
     case Http1Body::Step::kError:

@@ -16,10 +16,10 @@ class Http1Answer {
   // The next answer is one to such a request.
   void begin(const HttpRequest& request);
 
-  enum class Step { kNeedMore, kHead, kWhole, kError };
+  enum class Step { kNeedMore, kHead, kData, kWhole, kError };
   // Takes bytes off the front of `in` (kNeedMore may leave some; hand them in again with more
-  // behind). kHead: the head is in, call again for the body, which collects in `response.body` and
-  // may be taken from there between the calls. kError: error() says what is wrong.
+  // behind). Call again after kHead and kData. With kData and kWhole, `data` is the next part of
+  // the body, and refers to `in`. kError: error() says what is wrong.
   Step next(std::string_view& in);
   // The connection has ended. Is the answer whole by that?
   bool ends_with_connection() const { return has_head_ && body_.ends_with_connection(); }
@@ -27,7 +27,8 @@ class Http1Answer {
   bool keep_alive() const { return keep_alive_; }
   const std::string& error() const { return error_; }
 
-  HttpResponse response;
+  HttpResponse response;  // without its body
+  std::string_view data;
 
  private:
   bool fail(std::string_view what);

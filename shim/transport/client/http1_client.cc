@@ -72,29 +72,25 @@ bool Http1Client::wants_read() const {
 
 bool Http1Client::on_bytes(std::string_view bytes) {
   if (stream_ == nullptr) return retire(), false;  // nobody has asked for anything
-  in_.append(bytes);
-  advance();
+  advance(bytes);
   return true;
 }
 
-void Http1Client::advance() {
-  while (stream_ != nullptr && !stream_->paused()) {
-    std::string_view rest = in_;
-    const Http1Answer::Step step = answer_.next(rest);
-    in_.erase(0, in_.size() - rest.size());
-    if (step == Http1Answer::Step::kError) return fail(answer_.error());
-    if (step == Http1Answer::Step::kHead) {
-      stream_->on_head(std::exchange(answer_.response, {}));
-      continue;
-    }
-    std::string& piece = answer_.response.body;
-    if (!piece.empty()) stream_->on_data(piece);
-    piece.clear();
-    if (step == Http1Answer::Step::kWhole) return on_body_end();
-    if (!ended_ || stream_->paused()) return;
-    if (answer_.ends_with_connection()) return on_body_end();
-    return fail("unexpected EOF");
+// Raft's entries pass through here, so only what cannot be parsed yet is copied.
+void Http1Client::advance(std::string_view bytes) {
+  using Step = Http1Answer::Step;
+  if (!in_.empty()) bytes = in_.append(bytes);
+  Step step = Step::kData;
+  while ((step == Step::kHead || step == Step::kData) && stream_ != nullptr && !stream_->paused()) {
+    step = answer_.next(bytes);
+    if (step == Step::kHead) stream_->on_head(std::exchange(answer_.response, {}));
+    if (!answer_.data.empty()) stream_->on_data(answer_.data);
   }
+  in_.assign(bytes);
+  if (step == Step::kError) return fail(answer_.error());
+  if (step == Step::kWhole) return on_body_end();
+  if (step != Step::kNeedMore || !ended_) return;
+  answer_.ends_with_connection() ? on_body_end() : fail("unexpected EOF");
 }
 
 void Http1Client::on_body_end() {

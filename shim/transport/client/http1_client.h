@@ -43,7 +43,7 @@ class Http1Client final : public Protocol, public HttpStream::Carrier {
   void on_give_up(std::string_view error) override;
 
  private:
-  void advance();
+  void advance(std::string_view bytes = {});
   void on_body_end();
   void finish();
   void fail(std::string_view error);

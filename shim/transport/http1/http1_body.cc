@@ -37,20 +37,30 @@ Http1Body::Step Http1Body::fail(int status, const char* text) {
 }
 
 Http1Body::Step Http1Body::next(std::string_view& in, std::string& out, uint64_t most) {
-  if (state_ == State::kLength && left_ + out.size() > most) return fail(413, "body too large");
+  for (std::string_view data;;) {
+    const Step step = next_run(in, data, out.size(), most);
+    out.append(data);
+    if (step != Step::kNeedMore || data.empty()) return step;
+  }
+}
+
+Http1Body::Step Http1Body::next_run(std::string_view& in, std::string_view& data, size_t held,
+                                    uint64_t most) {
+  data = {};
+  if (state_ == State::kLength && left_ + held > most) return fail(413, "body too large");
   while (state_ != State::kDone) {
     if (state_ == State::kLength || state_ == State::kOpen || state_ == State::kChunk) {
       const auto n = static_cast<size_t>(std::min<uint64_t>(left_, in.size()));
-      out.append(in.substr(0, n));
+      data = in.substr(0, n);
       in.remove_prefix(n);
       left_ -= n;
       if (left_ > 0) return Step::kNeedMore;
       state_ = state_ == State::kChunk ? State::kChunkEnd : State::kDone;
-      continue;
+      return state_ == State::kDone ? Step::kWhole : Step::kNeedMore;
     }
     std::string_view line;
     if (!take_line(in, line)) return error_status_ != 0 ? Step::kError : Step::kNeedMore;
-    if (!on_line(line, out.size(), most)) return Step::kError;
+    if (!on_line(line, held, most)) return Step::kError;
   }
   return Step::kWhole;
 }

@@ -21,6 +21,9 @@ class Http1Body {
   // Takes bytes off the front of `in` and adds those of the body to `out`, which may come to `most`
   // bytes. kNeedMore may leave some; hand them in again with more behind.
   Step next(std::string_view& in, std::string& out, uint64_t most);
+  // The same without a copy: stops after one run of the body's bytes, which `data` then refers to.
+  // kNeedMore holds only if `data` is empty. `held` bytes count against `most`.
+  Step next_run(std::string_view& in, std::string_view& data, size_t held, uint64_t most);
   // The connection has ended: is the body whole by that?
   bool ends_with_connection() const { return state_ == State::kOpen; }
   // After kError: what a server answers.

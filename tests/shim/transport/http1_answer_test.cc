@@ -19,14 +19,14 @@ std::string outcome(std::string_view bytes, size_t most) {
   while (true) {
     std::string_view rest = in;
     const Http1Answer::Step step = answer.next(rest);
+    out += answer.data;
     in.erase(0, in.size() - rest.size());
     if (step == Http1Answer::Step::kHead) out = std::to_string(answer.response.status) + " ";
     if (step == Http1Answer::Step::kError) return out + answer.error();
     if (step == Http1Answer::Step::kWhole)
-      return out + answer.response.body + " whole, then " + std::string(in).append(bytes);
-    if (step == Http1Answer::Step::kHead) continue;
-    if (bytes.empty())
-      return out + answer.response.body + (answer.ends_with_connection() ? " whole" : " cut");
+      return out + " whole, then " + std::string(in).append(bytes);
+    if (step == Http1Answer::Step::kHead || step == Http1Answer::Step::kData) continue;
+    if (bytes.empty()) return out + (answer.ends_with_connection() ? " whole" : " cut");
     in.append(bytes.substr(0, most));
     bytes.remove_prefix(std::min(most, bytes.size()));
   }
