@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -98,5 +99,11 @@ inline void append_or_merge(std::vector<Message>& queue, Message message) {
 
 // The `context` of a kVote during a leadership transfer: members vote even if the leader is active.
 inline constexpr char kTransferContext[] = "CampaignTransfer";
+
+inline uint64_t data_bytes(std::span<const Entry> entries) {
+  uint64_t bytes = 0;
+  for (const Entry& entry : entries) bytes += entry.data.size();
+  return bytes;
+}
 
 }  // namespace keelson::core

@@ -45,7 +45,7 @@ void put(std::string& out, Field field, uint64_t value, bool always) {
   if (always || value != 0) wire::append_uint_present(out, field, value);
 }
 
-void put_entry(const Entry& entry, std::string& out) {
+void put_entry(const Entry& entry, std::string& out, std::vector<size_t>* gaps) {
   KEELSON_CHECK(!entry.sealed, "entries encrypted for the local disk are never sent");
   char head[kMaxEntryHead];
   char* end = head;
@@ -63,6 +63,7 @@ void put_entry(const Entry& entry, std::string& out) {
   wire::append_tag(out, kEntries, wire::kBytes);
   wire::append_varint(out, start.size() + entry.data.size());
   out.append(start);
+  if (gaps != nullptr) return gaps->push_back(out.size());
   out.append(entry.data);
 }
 
@@ -184,7 +185,7 @@ void encode(const Snapshot& snapshot, std::string& out) {
   wire::append_message(out, 2, metadata);
 }
 
-void encode(const Message& message, std::string& out) {
+void encode(const Message& message, std::string& out, std::vector<size_t>* gaps) {
   const AlwaysWritten always(message);
   put(out, kType, static_cast<uint64_t>(message.type), true);
   put(out, kTo, message.to.value(), true);
@@ -192,7 +193,7 @@ void encode(const Message& message, std::string& out) {
   put(out, kTerm, message.term.value(), always.term);
   put(out, kLogTerm, message.log_term.value(), always.log_term);
   put(out, kIndex, message.index.value(), always.index);
-  for (const Entry& entry : message.entries) put_entry(entry, out);
+  for (const Entry& entry : message.entries) put_entry(entry, out, gaps);
   put(out, kCommit, message.commit.value(), always.commit);
   if (message.snapshot) put_snapshot(*message.snapshot, out);
   put(out, kReject, message.reject, false);

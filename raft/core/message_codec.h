@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "raft/core/message.h"
 
@@ -19,7 +20,8 @@ namespace keelson::core {
 inline constexpr size_t kMaxEntries = size_t{1} << 19;
 
 // Append to `out`. Entries of proposals and reads are recognized by having no term and no index.
-void encode(const Message& message, std::string& out);
+// With `gaps`, the data of each entry is left out, and its offset in `out` is appended there.
+void encode(const Message& message, std::string& out, std::vector<size_t>* gaps = nullptr);
 void encode(const Snapshot& snapshot, std::string& out);
 
 // Returns false if the input is malformed. The entries' data points into `bytes`, which `owner`

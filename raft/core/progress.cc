@@ -43,11 +43,9 @@ Message Progress::make_append(MemberId to, const Log& source, uint64_t max_bytes
   const std::optional<Term> term = source.term(append.index);
   KEELSON_CHECK(term.has_value(), "an append needs the term of the previous entry");
   append.log_term = *term;
-  uint64_t bytes = 0;
-  if (next_ <= source.last().index && can_send_entries()) {
+  if (next_ <= source.last().index && can_send_entries())
     source.copy(next_, max_bytes, append.entries);
-    for (const Entry& entry : append.entries) bytes += entry.data.size();
-  }
+  const uint64_t bytes = data_bytes(append.entries);
   // An empty append gets no response if it advances the follower's commit index.
   const bool needs_response = state_ == State::kProbe || check_delivery_;
   append.commit = append.entries.empty() && needs_response ? Index() : commit;

@@ -11,12 +11,6 @@ namespace keelson::node {
 namespace {
 // Input goes to the storage and the peers after about this many bytes.
 constexpr uint64_t kMaxBatchBytes = uint64_t{4} << 20;
-
-uint64_t data_bytes(const core::Message& message) {
-  uint64_t bytes = 0;
-  for (const core::Entry& entry : message.entries) bytes += entry.data.size();
-  return bytes;
-}
 }  // namespace
 
 // After compact_log(), the log exceeds kept_bytes only if none of its entries is applied and saved.
@@ -51,7 +45,7 @@ void Node::step_messages(std::vector<core::Message>& messages) {
     // The leader sends appends again, but nobody would repeat a proposal.
     if (!proposes && !held.empty() && before - held.front().total_bytes > options_.kept_bytes)
       continue;
-    const uint64_t total = before + data_bytes(message);
+    const uint64_t total = before + core::data_bytes(message.entries);
     held.push_back({std::move(message), now_, total});
   }
   messages.clear();
@@ -66,7 +60,7 @@ bool Node::try_step(core::Message& message) {
     appends = raft_.role() == core::Role::kLeader;
   }
   const size_t entries = appends ? message.entries.size() : 0;
-  const Space space = reserve_space(entries, appends ? data_bytes(message) : 0);
+  const Space space = reserve_space(entries, appends ? core::data_bytes(message.entries) : 0);
   // Without disk space, drop the message as if it were lost; the leader sends it again.
   if (space == Space::kFull) return true;
   if (space == Space::kNotYet && entries > 0) return false;

@@ -35,9 +35,24 @@ bool is_link_heartbeat(const core::Message& message) {
          message.to == MemberId();
 }
 
+// Like add_framed(), without a copy of large entries.
+void share_framed(const core::Message& message, Chunks& out) {
+  if (message.entries.empty()) return add_framed(message, out.bytes());
+  std::string fields;
+  std::vector<size_t> gaps;
+  core::encode(message, fields, &gaps);
+  append_uint64(fields.size() + core::data_bytes(message.entries), out.bytes());
+  size_t done = 0;
+  for (size_t i = 0; i < gaps.size(); done = gaps[i++]) {
+    out.bytes().append(fields, done, gaps[i] - done);
+    out.share(message.entries[i].data, message.entries[i].owner);
+  }
+  if (done < fields.size()) out.bytes().append(fields, done);
+}
+
 class MessageWriter final : public FrameWriter {
  public:
-  void add(const core::Message& message, Chunks& out) override { add_framed(message, out.bytes()); }
+  void add(const core::Message& message, Chunks& out) override { share_framed(message, out); }
   void add_heartbeat(Chunks& out) override { out.bytes().append(kLinkHeartbeat); }
 };
 
@@ -78,7 +93,7 @@ class AppendWriter final : public FrameWriter {
                            message.log_term == message.term;
     if (!continues) {
       out.bytes().push_back(kFullMessage);
-      add_framed(message, out.bytes());
+      share_framed(message, out);
       last_.advance_past(message);
       return;
     }

@@ -65,9 +65,7 @@ node::Space WalQueue::reserve(size_t entries, uint64_t bytes) {
 
 void WalQueue::save(node::Save save) {
   KEELSON_CHECK(save.sync || save.entries.empty(), "entries are synced");
-  uint64_t bytes = 0;
-  for (const core::Entry& entry : save.entries) bytes += entry.data.size();
-  const int64_t space = WalStorage::space_for(save.entries.size(), bytes);
+  const int64_t space = WalStorage::space_for(save.entries.size(), core::data_bytes(save.entries));
   parts_.disk.add_queued(space);
   if (!save.sync &&
       KEELSON_INJECTED(parts_.options.injected_bug == core::InjectedBug::kResponsesOvertakeSaves))

@@ -296,6 +296,7 @@ bool decode_request(std::string_view bytes, model::Command& out) {
   Envelope envelope;
   if (!open_envelope(bytes, envelope)) return false;
   out.storage = std::make_unique<std::string>();
+  out.storage->reserve(envelope.part.size() + envelope.caller.user.size());
   if (envelope.parts == 1) {
     *out.storage = envelope.part;
   } else {
