@@ -125,6 +125,12 @@ base::Duration NativeLog::unsynced_for() const {
   return since ? parts_.clock.now() - *since : base::Duration::zero();
 }
 
+// A short election timeout speaks of the network, and not of the disk.
+bool NativeLog::disk_stalled() const {
+  return unsynced_for() >=
+         3 * std::max<base::Duration>(options_.election_timeout, std::chrono::seconds(1));
+}
+
 void NativeLog::reclaim(base::Done<model::Error> done) {
   if (!running_) return std::move(done)(model::Error::kStopped);
   checkpointer_->defragment(std::move(done));
@@ -219,8 +225,8 @@ std::optional<base::MonotonicTime> NativeLog::step_without_wal() {
 }
 
 void NativeLog::turn(node::Inputs& work) {
-  // Nothing commits without a sole voter's disk, and a repair reads entries back from the WAL.
-  wal_->set_blocking(!running_ || paused() || node_->raft().members().sole_voter(metadata_.member));
+  // Nothing commits without the only member's disk, and a repair reads entries back from the WAL.
+  wal_->set_blocking(!running_ || paused() || node_->is_only_member());
   catch_up_->add_work(work);
   if (running_ && handover_ != nullptr && handover_->due())
     work.tasks.emplace_back([this] { handover_->step(); });
@@ -249,10 +255,7 @@ void NativeLog::publish_progress() {
   last_.store(last, std::memory_order_relaxed);
   unsynced_.store(last - std::max(raft.saved_index(), raft.log().before().index).value(),
                   std::memory_order_relaxed);
-  // Without the term, a restart would let an earlier leader contradict the checkpoint.
-  const core::HardState& saved = raft.saved_state();
-  saved_index_.advance(
-      std::min(raft.saved_index(), saved.term == raft.term() ? raft.commit() : saved.commit));
+  saved_index_.advance(core::durable_commit(raft));
 }
 
 void NativeLog::report_disk_space() {

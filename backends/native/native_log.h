@@ -146,7 +146,7 @@ class NativeLog final : public backends::Log,
   absl::Status send_state(MemberId to, Index at_least);
   node::DiskReport disk_report() const;  // any thread
   base::Duration unsynced_for() const;   // any thread
-  bool disk_stalled() const { return unsynced_for() >= 3 * options_.election_timeout; }
+  bool disk_stalled() const;             // any thread
   bool paused() const { return repair_ != nullptr && repair_->paused(); }
 
   const NativeOptions options_;

@@ -61,13 +61,14 @@ absl::Status NativeLog::send_state(MemberId to, Index at_least) {
 
 node::DiskReport NativeLog::disk_report() const {
   if (!running_) return {};
-  const bool can_lead =
-      handover_ != nullptr && !repair_->active() && !disk_full_ && !disk_stalled();
+  const bool blocked = disk_full_ || disk_stalled();
+  const bool can_lead = handover_ != nullptr && !repair_->active() && !blocked;
   return {.member = metadata_.member,
           .intact = !repair_->active(),
           .has_spare_room = disk_.has_spare_room(),
           .leads = MemberId(leader_) == metadata_.member,
-          .connected_voters = can_lead ? handover_->connected_voters() : 0};
+          .connected_voters = can_lead ? handover_->connected_voters() : 0,
+          .blocked = blocked};
 }
 
 backends::DiskSpace NativeLog::disk_space() const {

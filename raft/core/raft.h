@@ -239,4 +239,7 @@ class Raft {
 // is none or `raft` is not the leader.
 MemberId successor(const Raft& raft);
 
+// No leader that this member would follow after a crash can contradict the entries up to here.
+Index durable_commit(const Raft& raft);
+
 }  // namespace keelson::core

@@ -156,8 +156,13 @@ void Raft::truncate_after(Index last) {
 // beyond the durable commit index.
 void Raft::repeat_acknowledgement() {
   Message response = make_message(MessageType::kAppendResponse, leader_);
-  response.index = std::min(saved_, saved_state_.term == term_ ? commit_ : saved_state_.commit);
+  response.index = durable_commit(*this);
   send(std::move(response));
+}
+
+Index durable_commit(const Raft& raft) {
+  const HardState& saved = raft.saved_state();
+  return std::min(raft.saved_index(), saved.term == raft.term() ? raft.commit() : saved.commit);
 }
 
 void Raft::handle_append_response(const Message& message) {

@@ -15,6 +15,7 @@
 #include "api/base/clock.h"
 #include "api/base/done.h"
 #include "api/base/ids.h"
+#include "api/base/waiter.h"
 #include "raft/core/message.h"
 
 namespace keelson::node {
@@ -56,6 +57,7 @@ struct DiskReport {
   bool has_spare_room = false;
   bool leads = false;
   size_t connected_voters = 0;  // including itself; 0 if it should not lead, or before release 0.5
+  bool blocked = false;         // the disk is full or has stalled
 };
 
 // The `context` of a snapshot that answers Network::ask_for_state(). Raft never sees it.
@@ -114,6 +116,13 @@ class Network {
   virtual void ask_about_disk(const std::vector<std::string>&,
                               base::Done<absl::StatusOr<DiskReport>> done) {
     std::move(done)(absl::UnimplementedError("this network carries only Raft"));
+  }
+  // Asks all `peers` at once. The reports are in their order.
+  using DiskReports = std::vector<absl::StatusOr<DiskReport>>;
+  void ask_about_disks(const std::vector<std::vector<std::string>>& peers,
+                       base::Done<DiskReports> done) {
+    auto each = base::gather<DiskReports::value_type>(peers.size(), std::move(done));
+    for (size_t i = 0; i < peers.size(); ++i) ask_about_disk(peers[i], std::move(each[i]));
   }
   // Makes the peer send a snapshot at the index or later to this member's registered URLs, with
   // kRepairContext. OK once it has begun.

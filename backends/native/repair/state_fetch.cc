@@ -7,7 +7,6 @@
 
 #include "api/base/check.h"
 #include "api/base/status.h"
-#include "api/base/waiter.h"
 
 namespace keelson::native {
 
@@ -63,16 +62,13 @@ void StateFetch::reset() {
 }
 
 void StateFetch::search(node::Network& network, std::vector<PeerUrls> peers) {
-  using Report = absl::StatusOr<node::DiskReport>;
   base::Lock lock(mutex_);
   const uint64_t attempt = ++attempt_;
   phase_ = Phase::kSearching;
   lock.unlock();
-  std::vector<base::Done<Report>> each = base::gather<Report>(
-      peers.size(), [this, attempt, peers](const std::vector<Report>& reports) {
-        choose(attempt, peers, reports);
-      });
-  for (size_t i = 0; i < peers.size(); ++i) network.ask_about_disk(peers[i], std::move(each[i]));
+  network.ask_about_disks(peers, [this, attempt, peers](const node::Network::DiskReports& reports) {
+    choose(attempt, peers, reports);
+  });
 }
 
 // Another peer than last time if there is one, since that may have failed; and a follower, since

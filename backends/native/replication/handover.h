@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <optional>
+#include <vector>
 
 #include "backends/native/entries/log_members.h"
 #include "backends/native/entries/wal_queue.h"
@@ -36,7 +37,8 @@ class Handover {
 
  private:
   MemberId find_better_connected();
-  MemberId next_current_voter();
+  std::vector<VoterFacts> voters() const;
+  MemberId next_successor();
 
   const HandoverParts parts_;
   HandoverRule rule_;
@@ -45,7 +47,8 @@ class Handover {
   size_t attempts_ = 0;
   std::atomic<size_t> connected_voters_{0};
   std::atomic<bool> asking_{false};
-  std::atomic<uint64_t> better_connected_{0};  // by the last responses
+  std::atomic<uint64_t> better_connected_{0};   // by the last responses
+  std::atomic<bool> none_reaches_more_{false};  // likewise, and all could tell
 };
 
 }  // namespace keelson::native

@@ -5,8 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "api/base/waiter.h"
-
 namespace keelson::native {
 
 using backends::DiskSpace;
@@ -18,27 +16,26 @@ void QuorumSpace::update(bool tight, base::MonotonicTime now, const backends::Ro
     others_.store(Others::kUnknown, std::memory_order_relaxed);
     return;
   }
+  if (network == nullptr) return others_.store(Others::kLackQuorum);
   if (now < next_question_ || asking_.exchange(true)) return;
   next_question_ = now + kQuestionInterval;
-  std::vector<const model::Member*> peers;
+  std::vector<std::vector<std::string>> peers;
   size_t voters = 0;
   for (const auto& [id, member] : roster.members) {
     if (member.is_learner) continue;
     ++voters;
-    if (id != self && network != nullptr && network->active_since(id)) peers.push_back(&member);
+    if (id != self && network->active_since(id)) peers.push_back(member.peer_urls);
   }
   // etcd and older releases cannot tell, and count as having room.
   using Report = absl::StatusOr<node::DiskReport>;
   const auto has_room = [](const Report& report) {
     return report.ok() ? report->has_spare_room : absl::IsUnimplemented(report.status());
   };
-  auto each = base::gather<Report>(peers.size(), [=, this](const std::vector<Report>& reports) {
+  network->ask_about_disks(peers, [=, this](const std::vector<Report>& reports) {
     const auto with_room = static_cast<size_t>(std::ranges::count_if(reports, has_room));
     others_ = with_room > voters / 2 ? Others::kHaveQuorum : Others::kLackQuorum;
     asking_ = false;
   });
-  for (size_t i = 0; i < peers.size(); ++i)
-    network->ask_about_disk(peers[i]->peer_urls, std::move(each[i]));
 }
 
 DiskSpace QuorumSpace::for_cluster(DiskSpace own) const {

@@ -250,6 +250,33 @@ TEST_F(NativeCluster, AMemberWithAFullDiskResignsAndResumes) {
   EXPECT_THAT(ends_, testing::IsEmpty());
 }
 
+TEST_F(NativeCluster, AMemberThatStartsOnAFullDiskAcceptsNoTerm) {
+  start_all(3);
+  ASSERT_TRUE(run_until([&] { return leader() != 0; }));
+  const int full = leader() % 3 + 1;
+  Member& member = *members_[full];
+  member.disk.set_capacity(0);
+  backends::ProposalId next = 0;
+  for (; next < 1000 && !member.log->status().disk_full; ++next) {
+    ASSERT_TRUE(propose(leader(), next + 1, std::to_string(next)));
+  }
+  ASSERT_TRUE(member.log->status().disk_full);
+  // More terms than the rest of the segment could record.
+  for (int i = 0; i < 60; ++i) {
+    crash(full);
+    const int other = 6 - full - leader();
+    members_[leader()]->log->move_leadership(id(other), [](model::Error) {});
+    ASSERT_TRUE(run_until([&] { return leader() == other; }));
+    start(full, options(full, 3)).paused = true;
+    ASSERT_FALSE(run_until([] { return false; }, std::chrono::milliseconds(200)));
+    member.paused = false;  // a heartbeat is its first input
+    ASSERT_TRUE(propose(other, ++next, "term " + std::to_string(i)));
+    ASSERT_THAT(ends_, testing::IsEmpty());
+  }
+  member.disk.set_capacity(UINT64_MAX);
+  EXPECT_TRUE(run_until([&] { return equal(); }));
+}
+
 TEST_F(NativeCluster, ASoleVoterWithAFullDiskKeepsServingReads) {
   Member& member = start(1, options(1, 0));
   member.disk.set_capacity(0);

@@ -39,6 +39,27 @@ TEST(HandoverRule, DoesNotPauseWhileClientsWait) {
   EXPECT_THAT(handovers(70, facts), ElementsAre(20, 40, 60));
 }
 
+// A voter that responds looks silent for a moment after each CheckQuorum.
+TEST(HandoverRule, LeavesAStalledDiskThatKeepsTheOthersFromCommitting) {
+  const auto silent_every = [](uint64_t period) {
+    return [period](uint64_t tick) {
+      return LeaderFacts{Index(1), Index(1), Index(2),          base::MonotonicTime(),
+                         false,    {},       tick % period == 0};
+    };
+  };
+  EXPECT_THAT(handovers(70, silent_every(1)), ElementsAre(20, 40, 60));
+  EXPECT_THAT(handovers(2000, silent_every(10)), IsEmpty());
+}
+
+TEST(HandoverRule, ASuccessorNeedsAWorkingDiskAndAPossibleQuorum) {
+  const VoterFacts leader{MemberId(1)}, current{MemberId(2), Index(9)},
+      stalled{MemberId(3), Index(8)}, hidden{MemberId(4), Index(8), true};
+  EXPECT_THAT(successors({leader, current, hidden}, Index(9)), ElementsAre(current.id));
+  EXPECT_THAT(successors({leader, current, stalled}, Index(9)), IsEmpty());
+  EXPECT_THAT(successors({leader, hidden, hidden}, Index(9)), IsEmpty());
+  EXPECT_THAT(successors({leader, current, hidden, stalled}, Index(9)), IsEmpty());
+}
+
 TEST(HandoverRule, KeepsASlowDisk) {
   const auto facts = [](uint64_t tick) {
     LeaderFacts out = stalled_alone(tick);

@@ -1,4 +1,4 @@
-// A leader of three members whose own disk, or whose followers' disks, stand still.
+// One of three members, at first the leader, whose own disk or whose followers' disks stand still.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -49,6 +49,20 @@ class StalledDisk : public testing::Test {
     inputs.proposals.push_back({0, type, std::string(100, 'v')});
     node_->process(inputs);
   }
+  // Member 2 leads in term 2, and sends an entry of 100 bytes.
+  void successor_appends(uint64_t after, Term term_before, uint64_t commit) {
+    static const std::string data(100, 'v');
+    Inputs inputs;
+    core::Message& append =
+        inputs.messages.emplace_back(core::make_message(Type::kAppend, MemberId(1)));
+    append.from = MemberId(2);
+    append.term = Term(2);
+    append.index = Index(after);
+    append.log_term = term_before;
+    append.commit = Index(commit);
+    append.entries.push_back({Term(2), Index(after + 1), {}, data});
+    node_->process(inputs);
+  }
   void pass_ticks(int ticks) {
     for (; ticks > 0; --ticks) {
       clock_.advance(NodeOptions().tick);
@@ -84,6 +98,30 @@ TEST_F(StalledDisk, UncommittedEntriesAreBounded) {
   EXPECT_FALSE(node_->clients_wait_for_disk());
   for (int i = 0; i < 7; ++i) followers_send(Type::kAppendResponse);
   EXPECT_EQ(last(), 11u);
+}
+
+TEST_F(StalledDisk, WaitingAppendsAreBounded) {
+  successor_appends(1, Term(1), 1);
+  application_.done = Index(1);
+  application_.space = Space::kNotYet;
+  for (uint64_t after = 2; after < 20; ++after) successor_appends(after, Term(2), 1);
+  EXPECT_EQ(last(), 2u);
+  application_.space = Space::kEnough;
+  pass_ticks(1);
+  EXPECT_EQ(last(), 6u);
+}
+
+// After a crash this member would be in term 1 again, where entry 2 is not known to be committed.
+TEST_F(StalledDisk, ACommitIsDurableOnlyWithItsTerm) {
+  propose();
+  application_.stalled = true;
+  successor_appends(2, Term(1), 3);
+  EXPECT_EQ(application_.queued, Index(3));
+  EXPECT_EQ(node_->raft().saved_index(), Index(2));
+  EXPECT_EQ(core::durable_commit(node_->raft()), Index(1));
+  application_.stalled = false;
+  pass_ticks(1);
+  EXPECT_EQ(core::durable_commit(node_->raft()), Index(3));
 }
 
 TEST_F(StalledDisk, ForwardedProposalsOutlastAFailedTransfer) {
