@@ -17,7 +17,8 @@ namespace {
 constexpr char kDiskPath[] = "/keelson/disk", kRepairPath[] = "/keelson/repair";
 constexpr char kClusterHeader[] = "x-etcd-cluster-id", kMemberHeader[] = "x-server-from";
 constexpr char kIntact[] = "x-keelson-intact", kSpareRoom[] = "x-keelson-spare-room",
-               kLeads[] = "x-keelson-leads", kConnectedVoters[] = "x-keelson-connected-voters";
+               kLeads[] = "x-keelson-leads", kConnectedVoters[] = "x-keelson-connected-voters",
+               kBlocked[] = "x-keelson-blocked";
 
 peer::Request disk_request(const backends::Identity& self, const char* method, const char* path) {
   return {.method = method,
@@ -40,6 +41,7 @@ base::HttpResponse report_response(const node::DiskReport& report) {
            {kIntact, text(report.intact)},
            {kSpareRoom, text(report.has_spare_room)},
            {kLeads, text(report.leads)},
+           {kBlocked, text(report.blocked)},
            {kConnectedVoters, std::to_string(report.connected_voters)}},
           ""};
 }
@@ -87,7 +89,8 @@ void ask_about_disk(const peer::Client& client, const backends::Identity& self,
             .intact = peer::header(headers, kIntact) == "true",
             .has_spare_room = peer::header(headers, kSpareRoom) == "true",
             .leads = peer::header(headers, kLeads) == "true",
-            .connected_voters = voters});
+            .connected_voters = voters,
+            .blocked = peer::header(headers, kBlocked) == "true"});
       });
 }
 

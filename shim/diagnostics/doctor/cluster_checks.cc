@@ -70,10 +70,14 @@ void check_availability(const Facts& facts, Check check) {
 
 void check_quorum(const Facts& facts, Check check) {
   int voters = facts.status.is_learner ? 0 : 1, reachable = voters;
+  std::vector<std::string> blocked;
+  if (voters > 0 && (facts.disk_full || facts.disk_stalled))
+    blocked.push_back(member_name(facts, facts.self));
   for (const PeerFacts& peer : facts.peers) {
     if (peer.member.is_learner) continue;
     ++voters;
     if (peer.connected) ++reachable;
+    if (peer.connected && peer.disk_blocked) blocked.push_back(member_name(facts, peer.member.id));
   }
   const int quorum = voters / 2 + 1, margin = reachable - quorum;
   const std::string state = absl::StrCat("Voting members reachable: ", reachable, " of ", voters,
@@ -83,6 +87,12 @@ void check_quorum(const Facts& facts, Check check) {
     check.add(kCritical, state + "This member has lost it.",
               "Start the missing members, or repair the network. If they are lost for good, see "
               "\"Recovering from quorum loss\" in disaster_recovery.md.");
+  } else if (voters > 1 && !blocked.empty()) {
+    check.add(margin < std::ssize(blocked) ? kCritical : kWarning,
+              absl::StrCat(state, "The disk of ", absl::StrJoin(blocked, " and of "),
+                           " is full or has stalled, which leaves ",
+                           reachable - std::ssize(blocked), " to accept writes."),
+              "Run doctor there, and repair the disk before you stop or remove any other member.");
   } else if (reachable < voters) {
     check.add(kWarning, state + (margin == 0 ? "One more failure stops the cluster." : tolerated),
               "Bring back or replace the missing members before you restart any other.");

@@ -105,7 +105,7 @@ void Collector::collect_peers(Facts& facts) {
   }
   // Read before the probes, so that entries in flight do not count as lag.
   const uint64_t committed = deps_.log.status().committed.value();
-  probe_peers(options_.peers, deps_.runtime, waiter_, facts.peers);
+  probe_peers(options_.peers, deps_.log.identity(), deps_.runtime, waiter_, facts.peers);
   const std::optional<backends::MembersView> view = waiter_.get<backends::MembersView>(
       kStoreTimeout,
       [this](auto done) { deps_.log.raft_membership()->view_members(std::move(done)); });

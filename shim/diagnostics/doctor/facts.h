@@ -48,6 +48,7 @@ struct PeerFacts {
   bool connected = false;  // this member receives its Raft messages
   absl::StatusOr<PeerProbe> probe = absl::UnknownError("not probed");
   std::optional<uint64_t> lag = std::nullopt;  // committed entries it lacks; known to the leader
+  bool disk_blocked = false;                   // it reports a full or stalled disk
 };
 
 struct DiskFacts {

@@ -5,6 +5,7 @@
 
 #include "absl/time/time.h"
 #include "raft/peer/request.h"
+#include "shim/cluster/disk_calls.h"
 #include "shim/cluster/startup_client.h"
 
 namespace keelson::diagnostics {
@@ -82,10 +83,22 @@ void note_round_trip(const TimedResponse& response, PeerProbe& probe) {
                -base::Duration::max());
 }
 
+void ask_about_disks(base::HttpClient& client, const backends::Identity& self, base::Waiter& waiter,
+                     std::vector<PeerFacts>& peers) {
+  for (PeerFacts& peer : peers) {
+    if (!peer.probe.ok()) continue;
+    const auto report = waiter.get<absl::StatusOr<node::DiskReport>>(kProbeTimeout, [&](auto done) {
+      cluster::ask_about_disk(client, self, peer.member.peer_urls, std::move(done));
+    });
+    peer.disk_blocked = report && report->ok() && (*report)->blocked;
+  }
+}
+
 }  // namespace
 
-void probe_peers(const cluster::Options& options, const base::Runtime& runtime,
-                 base::Waiter& waiter, std::vector<PeerFacts>& peers) {
+void probe_peers(const cluster::Options& options, const backends::Identity& self,
+                 const base::Runtime& runtime, base::Waiter& waiter,
+                 std::vector<PeerFacts>& peers) {
   if (peers.empty()) return;
   base::Registry unused_metrics;
   cluster::StartupClient client(
@@ -110,6 +123,7 @@ void probe_peers(const cluster::Options& options, const base::Runtime& runtime,
       }
     }
   }
+  ask_about_disks(client.client(), self, waiter, peers);
 }
 
 }  // namespace keelson::diagnostics

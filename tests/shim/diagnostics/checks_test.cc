@@ -81,6 +81,13 @@ TEST_F(Doctor, JudgesAvailability) {
   expect("alarms", kCritical, "CORRUPT is raised for m2");
 }
 
+TEST_F(Doctor, CountsOnlyWorkingDisksTowardsTheQuorum) {
+  facts.peers[0].disk_blocked = true;
+  expect("quorum", kWarning, "leaves 2 to accept writes");
+  facts.disk_stalled = true;
+  expect("quorum", kCritical, "leaves 1 to accept writes");
+}
+
 TEST_F(Doctor, CountsOnlyVotersTowardsTheQuorum) {
   const auto quorum = [&] { return diagnose(facts).findings[1]; };
   EXPECT_THAT(quorum().summary, testing::HasSubstr("tolerates 1 failure."));
