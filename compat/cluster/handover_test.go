@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -63,6 +64,36 @@ func TestALeaderWithAStalledDiskHandsOver(t *testing.T) {
 	}
 }
 
+// Nothing commits under this leader, although the others have a quorum of disks.
+func TestAStalledLeaderThatBlocksTheOthersHandsOver(t *testing.T) {
+	t.Parallel()
+	breakLink := func(f *fleet) { f.part(f.members[0], f.members[2]) }
+	for name, c := range map[string]struct {
+		kinds []harness.Kind
+		fault func(*fleet)
+	}{
+		"link to Keelson": {onlyKeelson, breakLink},
+		"link to etcd":    {oneKeelson, breakLink},
+		"removal": {slices.Repeat([]harness.Kind{harness.Native}, 4), func(f *fleet) {
+			removed := f.members[3]
+			harness.MustValue(f.members[1].client.MemberRemove(f.t.Context(), removed.id))(f.t)
+			removed.Kill()
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f, stalled := newSteadyFleet(t, c.kinds, "--strict-reconfig-check=false")
+			f.delaySyncs(stall, stalled)
+			c.fault(f)
+			f.serve(f.members[1:3]...)
+			if f.handovers(stalled, "disk_stalled") == 0 {
+				t.Error("the leader did not hand over for its disk")
+			}
+			stalled.HealDisk()
+		})
+	}
+}
+
 func TestALeaderWithABrokenLinkHandsOver(t *testing.T) {
 	t.Parallel()
 	f, leader := newSteadyFleet(t, onlyKeelson)
@@ -93,6 +124,11 @@ func TestALeaderStaysWhenAFollowerIsDown(t *testing.T) {
 	f.keepsLeading(leader, func() {
 		f.members[1].Kill()
 		f.servePast(linkHandoverDelay, leader)
+		// No successor could be elected, and reads would stop too.
+		f.delaySyncs(stall, leader)
+		f.putWaits(leader)
+		f.awaitStall(leader, 4*electionTimeout)
+		leader.HealDisk()
 	})
 }
 

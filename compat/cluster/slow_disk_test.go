@@ -1,9 +1,11 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/http"
+	"os/exec"
 	"testing"
 	"time"
 
@@ -21,9 +23,9 @@ const (
 )
 
 // newSteadyFleet is newFaultyFleet with a long election timeout. Its first member leads.
-func newSteadyFleet(t *testing.T, kinds []harness.Kind) (f *fleet, leader *member) {
+func newSteadyFleet(t *testing.T, kinds []harness.Kind, flags ...string) (f *fleet, leader *member) {
 	t.Helper()
-	f = newFaultyFleet(t, kinds, fmt.Sprintf("--election-timeout=%d", electionTimeout.Milliseconds()))
+	f = newFaultyFleet(t, kinds, append(flags, fmt.Sprintf("--election-timeout=%d", electionTimeout.Milliseconds()))...)
 	f.lead(f.members[0])
 	f.serve(f.members...)
 	for _, m := range f.members {
@@ -82,6 +84,21 @@ func (f *fleet) awaitSynced(m *member) {
 	})
 }
 
+func (f *fleet) awaitStall(m *member, length time.Duration) {
+	f.t.Helper()
+	harness.Await(f.t, fmt.Sprint("a stall of ", length), func() bool { return f.metric(m, unsyncedSeconds) > length.Seconds() })
+}
+
+// putWaits proposes the key "waiting", which must not commit yet.
+func (f *fleet) putWaits(m *member) {
+	f.t.Helper()
+	ctx, cancel := context.WithTimeout(f.t.Context(), callLimit)
+	defer cancel()
+	if _, err := m.client.Put(ctx, "waiting", ""); err == nil {
+		f.t.Fatal("a put was acknowledged before a quorum had synced it")
+	}
+}
+
 // heal lets one member after the other sync its whole log, and waits until all are ready.
 func (f *fleet) heal(members ...*member) {
 	f.t.Helper()
@@ -98,12 +115,20 @@ func TestAFollowerWithAStalledDiskServesButIsNotReady(t *testing.T) {
 	t.Parallel()
 	f, leader := newSteadyFleet(t, onlyKeelson)
 	stalled := f.members[1]
+	f.enableAuth()
+	f.serve(stalled)
+	f.awaitSynced(stalled)
 	f.keepsLeading(leader, func() {
 		f.delaySyncs(stall, stalled)
 		f.serve(f.members...)
 		f.awaitProbe(stalled, "/readyz", http.StatusServiceUnavailable)
 		f.awaitProbe(stalled, "/livez", http.StatusOK)
 		f.awaitProbe(leader, "/readyz", http.StatusOK)
+		report, _ := exec.Command(leader.Binary, "doctor", "--endpoints="+leader.ClientURL, "--user=root:"+passwordOf("root")).CombinedOutput()
+		if !bytes.Contains(report, []byte("The disk of "+stalled.Name)) {
+			t.Errorf("the leader's doctor does not name the stalled member:\n%s", report)
+		}
+		f.logIn()
 		f.serve(stalled)
 		if entries, seconds := f.metric(stalled, unsyncedEntries), f.metric(stalled, unsyncedSeconds); entries < 4 || seconds == 0 {
 			t.Errorf("after four puts, %v entries have been unsynced for %v s", entries, seconds)
@@ -111,6 +136,24 @@ func TestAFollowerWithAStalledDiskServesButIsNotReady(t *testing.T) {
 		f.heal(stalled)
 	})
 	f.sameHash()
+}
+
+func TestAStalledSoleVoterWithALearnerServesReads(t *testing.T) {
+	t.Parallel()
+	f, voter := newSteadyFleet(t, []harness.Kind{harness.Native})
+	harness.MustValue(voter.client.MemberAddAsLearner(t.Context(), []string{f.prepare(harness.Native).PeerURL}))(t)
+	f.delaySyncs(stall, voter)
+	f.putWaits(voter)
+	if get := harness.MustValue(voter.client.Get(t.Context(), "waiting"))(t); get.Count != 0 {
+		t.Error("a read returned a write that no disk has synced")
+	}
+	voter.HealDisk()
+	f.serve(voter)
+}
+
+func TestEtcdStartsAfterAPowerCut(t *testing.T) {
+	t.Parallel()
+	CutPower(t, harness.Etcd, harness.MustValue(harness.Tool("etcd"))(t))
 }
 
 // No other member could commit either, so the leader stays. Reads need no disk.
@@ -135,14 +178,8 @@ func TestWritesWaitForAQuorumOfDisks(t *testing.T) {
 			}
 			f.keepsLeading(leader, func() {
 				f.delaySyncs(stall, stalled...)
-				ctx, cancel := context.WithTimeout(t.Context(), callLimit)
-				defer cancel()
-				if _, err := leader.client.Put(ctx, "waiting", ""); err == nil {
-					t.Fatal("a put was acknowledged before a quorum had synced it")
-				}
-				harness.Await(t, "the stall outlasts the delay of a handover", func() bool {
-					return f.metric(stalled[0], unsyncedSeconds) > (diskHandoverDelay + electionTimeout).Seconds()
-				})
+				f.putWaits(leader)
+				f.awaitStall(stalled[0], diskHandoverDelay+electionTimeout)
 				expectKeys(0)
 				f.heal(stalled...) // the leader first, or the others would commit without it
 				f.serve(leader)

@@ -22,10 +22,6 @@ const (
 	page     = 4096
 )
 
-func (m *member) segments(t *testing.T) []string {
-	return harness.MustValue(filepath.Glob(filepath.Join(m.DataDir, "member", "wal", "*.wal")))(t)
-}
-
 // outgrowFirstSegment leaves WALs that cannot replace the database file. REQUIRES: shortWAL.
 func (f *fleet) outgrowFirstSegment() {
 	f.t.Helper()

@@ -25,6 +25,10 @@ func TestNativeEncrypted(t *testing.T)   { rollingUpgrade(t, harness.Native, 3, 
 func TestPostgresEncrypted(t *testing.T) { rollingUpgrade(t, harness.Postgres, 2, true) }
 func TestMySQLEncrypted(t *testing.T)    { rollingUpgrade(t, harness.MySQL, 2, true) }
 
+func TestRollbackAfterAPowerCut(t *testing.T) {
+	cluster.CutPower(t, harness.Native, harness.MustValue(previousBinary())(t))
+}
+
 // delaySyncs makes a member's disk slow, and then stalls it for longer than a leader waits before it hands over.
 func delaySyncs(t *testing.T, s *harness.Server, check func()) {
 	t.Helper()

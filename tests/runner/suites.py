@@ -56,7 +56,7 @@ ARM64_PROGRAMS = ("api_base_test", "engine_test", "raft_wal_test")
 
 # The real server and its subcommands under a sanitizer. Tests that bound memory or time are left out.
 SANITIZED_SERVERS = (
-    Selection("cluster", _only("Accidents|LeaderFaults|CompactionsAreCompared|MembersFindEachOther")),
+    Selection("cluster", _only("Accidents|LeaderFaults|CompactionsAreCompared|MembersFindEachOther|DiskFaults")),
     Selection("sql", _only("EveryoneSeesAWriteAtOnce|WatchesHearOfOthersWrites|ALeaseLivesWhoeverKeepsIt|"
                            "KineTableStaysEmptyAfterAFailure|AListOutlastsARestartOfTheDatabase")),
     Selection("backup", _only("EncryptedBackups|RevisionsHistoryAndLeases|AuthIsRestored|PrefixRestore|"
@@ -195,7 +195,8 @@ CI = [
     *(BY_NAME[name] for name in ("kill", "differential", "peers", "adopt", "auth", "isolation", "watchmem", "gateway",
                                  "services", "interop", "operations", "s3", "monitoring", "harness", "bench", "localkube")),
     _share("backup", 30, "Model|InstancesTakeOver|RestoreToExactTimes|DamagedAndMissingFiles", packages=VENV),
-    _share("cluster", 30, "Mixed|WipedMembersAreRefused|RepairAtTheStart|ClusterPage", ETCD_CLI),
+    _share("cluster", 45, "Mixed|WipedMembersAreRefused|RepairAtTheStart|ClusterPage|EtcdStartsAfterAPowerCut|"
+                          "ALeaderWithAStalledDiskHandsOver|ForwardedWritesSucceedExactlyOnce", ETCD_CLI),
     _share("failover", 25, "AFormerPrimaryLosesToANewerCopy|ASwitchoverFromAReadOnlyPrimary"),
     _share("etcdctl", 15, "Scripts|AlarmStopsWritesUntilDisarmed|SnapshotUnderLoad", ETCD_CLI),
     _share("scale", 15, "ATornCopyIsRejected|ACorruptValueIsNeverServed|EtcdContinuesAfterAKill", ETCD_CLI),
