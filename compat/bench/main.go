@@ -29,9 +29,9 @@ Runs, for -run:
   cluster      the load of a Kubernetes cluster of -nodes nodes, at a fixed rate
   tenants      the latency of 19 tenants beside one that floods the store
   ordinary     uneven syncs, busy cores, both, and 2 ms between members; -only chooses among them
+  disks        slow and stalled disks, a frozen leader and a broken link; -only chooses among them
   all          everything that docs/performance.md shows: the above, -members 3 and -kine. Some phases are
                smaller, so a missed goal does not fail it
-  disks        slow and stalled disks, a frozen leader and a broken link; -only chooses among them
 
 Flags:
 `
@@ -73,7 +73,7 @@ var runs = map[string]run{
 }
 
 // allRuns are those of -run all.
-var allRuns = []run{headline, againstEtcd, largeStore, growth, clusterLoad, tenants, ordinary, clusters(3), againstKine}
+var allRuns = []run{headline, againstEtcd, largeStore, growth, clusterLoad, tenants, ordinary, disks, clusters(3), againstKine}
 
 func runningAll() bool { return *runNames == "all" }
 
