@@ -263,7 +263,7 @@ TEST_F(NativeCluster, AMemberThatStartsOnAFullDiskAcceptsNoTerm) {
   ASSERT_TRUE(member.log->status().disk_full);
   // More terms than the rest of the segment could record.
   for (int i = 0; i < 60; ++i) {
-    crash(full);
+    member.log.reset();
     const int other = 6 - full - leader();
     members_[leader()]->log->move_leadership(id(other), [](model::Error) {});
     ASSERT_TRUE(run_until([&] { return leader() == other; }));

@@ -84,8 +84,10 @@ TEST_F(Doctor, JudgesAvailability) {
 TEST_F(Doctor, CountsOnlyWorkingDisksTowardsTheQuorum) {
   facts.peers[0].disk_blocked = true;
   expect("quorum", kWarning, "leaves 2 to accept writes");
-  facts.disk_stalled = true;
-  expect("quorum", kCritical, "leaves 1 to accept writes");
+  facts.peers[0].disk_blocked = facts.disk_stalled = true;
+  const Finding quorum = diagnose(facts).findings[1];
+  EXPECT_EQ(quorum.severity, kCritical);
+  EXPECT_THAT(quorum.summary, testing::HasSubstr("leaves 1 to accept writes"));
 }
 
 TEST_F(Doctor, CountsOnlyVotersTowardsTheQuorum) {
@@ -137,10 +139,18 @@ TEST_F(Doctor, JudgesSpace) {
   expect("disk", kOk, "reports no size");
   facts.disks[0].free_bytes = kGiB / 8;
   expect("disk", kCritical, "128.0 MiB free");
+  // The check of the quorum reports these too.
+  const auto expect_disk = [&](const std::string& text) {
+    const DoctorReport report = diagnose(std::exchange(facts, healthy_member()));
+    const auto disk = std::ranges::find(report.findings, std::string("disk"), &Finding::check);
+    ASSERT_NE(disk, report.findings.end());
+    EXPECT_EQ(disk->severity, kCritical);
+    EXPECT_THAT(disk->summary, testing::HasSubstr(text));
+  };
   facts.disk_stalled = true;
-  expect("disk", kCritical, "has stalled");
+  expect_disk("has stalled");
   facts.disk_full = true;
-  expect("disk", kCritical, "is full");
+  expect_disk("is full");
 }
 
 TEST_F(Doctor, JudgesCompaction) {
