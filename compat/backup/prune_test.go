@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"keelson/compat/harness"
 )
@@ -142,4 +144,36 @@ func TestPrune(t *testing.T) {
 		d.serve(harness.SQLite, "--backup-archive-interval="+interval)
 		expectText(t, d.fail("backup", "prune", "--remove-timeline="+d.list()[i+1].Name), "stop that server first")
 	}
+}
+
+func TestARestoreOutlastsRetention(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	server, client := d.serve(harness.Native, "--backup-retention-count=1")
+	awaitFulls(t, server, 1)
+	for i := range 3 {
+		awaitArchived(t, server, put(t, client, fmt.Sprint("key", i), "value"))
+	}
+	target := harness.PrepareForTest(t, harness.Options{Kind: harness.Native})
+	harness.Must(t, target.UseFaultyDisk())
+	harness.Must(t, target.BreakDisk(harness.DiskFault{Call: "read", Path: ".db", Delay: 3 * time.Second, Once: true}))
+	restore := exec.CommandContext(bounded(t), target.Binary, append([]string{"restore", "--backup-url=" + d.url}, storeFlags(t, target)...)...)
+	var output strings.Builder
+	restore.Env, restore.Stderr = append(os.Environ(), target.Env...), &output
+	harness.Must(t, restore.Start())
+	harness.Await(t, "the restore reads the first full backup", func() bool { return !target.DiskBroken() })
+	harness.Must(t, restore.Process.Signal(syscall.SIGSTOP))
+	first := harness.MustValue(filepath.Glob(filepath.Join(d.url, "*", "changes", "*.log")))(t)[0]
+	d.backUp(server)
+	harness.Await(t, "retention deletes the first changes", func() bool {
+		_, err := os.Stat(first)
+		return os.IsNotExist(err)
+	})
+	harness.Must(t, restore.Process.Signal(syscall.SIGCONT))
+	if err := restore.Wait(); err != nil {
+		t.Fatalf("%v\n%s", err, &output)
+	}
+	expectText(t, output.String(), "was deleted during the restore")
+	harness.Must(t, target.Start())
+	expectKeys(t, connect(t, target), readKeys(t, client))
 }

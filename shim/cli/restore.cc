@@ -58,8 +58,8 @@ std::string restored_text(const RestoreFlags& flags, const backup::RestoreReport
                          point.bump);
 }
 
-absl::Status restore_store(const RestoreFlags& flags, BackupAccess& access, bool json) {
-  backup::RestoreReport point;
+absl::Status restore_store(const RestoreFlags& flags, BackupAccess& access, bool json,
+                           backup::RestoreReport& point) {
   migrate::Report report;
   const absl::Status status = migrate::migrate(
       std::make_unique<backup::BackupSource>(access.reader(), flags.source, point),
@@ -149,12 +149,11 @@ absl::StatusOr<std::vector<backup::ExtraKey>> prepare(const migrate::State& stat
   return extra;
 }
 
-absl::Status restore_keys(const FlagValues& values, const RestoreFlags& flags,
-                          BackupAccess& access) {
+absl::Status restore_keys(const FlagValues& values, const RestoreFlags& flags, BackupAccess& access,
+                          backup::RestoreReport& point) {
   constexpr base::Duration kRequestTimeout = std::chrono::minutes(1);
   KEELSON_ASSIGN_OR_RETURN(const client::Target target,
                            endpoint_target(values, EndpointUse::kOverwrite));
-  backup::RestoreReport point;
   const std::unique_ptr<migrate::State> state = migrate::make_state(
       flags.destination, access.runtime().parts(), report_progress(access.progress()), false);
   KEELSON_RETURN_IF_ERROR(
@@ -179,8 +178,14 @@ absl::Status run_restore(const FlagValues& values) {
   BackupAccess access;
   KEELSON_RETURN_IF_ERROR(access.open(values, true));
   KEELSON_RETURN_IF_ERROR(configure_access(flags.destination, {}));
-  if (flags.keys) return restore_keys(values, flags, access);
-  return restore_store(flags, access, wants_json(values));
+  constexpr int kAttempts = 3;
+  for (int attempt = 1;; ++attempt) {
+    backup::RestoreReport point;
+    absl::Status status = flags.keys ? restore_keys(values, flags, access, point)
+                                     : restore_store(flags, access, wants_json(values), point);
+    if (!point.expired || attempt == kAttempts) return status;
+    print_message("note: " + base::error_text(status) + "; starting again");
+  }
 }
 
 }  // namespace keelson::cli

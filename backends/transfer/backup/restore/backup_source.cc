@@ -13,6 +13,15 @@
 namespace keelson::backup {
 
 absl::Status BackupSource::load(migrate::State& state) {
+  absl::Status status = load_point(state);
+  report_.expired = is_unreadable(status) && !manifest_path_.empty() &&
+                    absl::IsNotFound(read_manifest(reader_.objects(), manifest_path_).status());
+  if (!report_.expired) return status;
+  return absl::NotFoundError(manifest_path_ +
+                             " was deleted during the restore, probably by retention");
+}
+
+absl::Status BackupSource::load_point(migrate::State& state) {
   KEELSON_ASSIGN_OR_RETURN(const std::vector<Timeline> timelines,
                            load_timelines(reader_.objects(), options_.timeline));
   KEELSON_ASSIGN_OR_RETURN(const RestorePoint point,
@@ -31,7 +40,8 @@ absl::Status BackupSource::load(migrate::State& state) {
         failure.Update(explain_end(reader_.objects(), timeline, range));
       break;
     }
-    const auto manifest = read_manifest(reader_.objects(), full->name.manifest_path(timeline.name));
+    manifest_path_ = full->name.manifest_path(timeline.name);
+    const auto manifest = read_manifest(reader_.objects(), manifest_path_);
     const auto snapshot = manifest.ok() ? reader_.fetch_full(timeline.name, full->name, *manifest)
                                         : manifest.status();
     if (snapshot.ok()) return replay(point, full->name, *manifest, **snapshot, state);

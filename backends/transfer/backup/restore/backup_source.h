@@ -32,6 +32,7 @@ struct RestoreReport {
   std::string full_path;
   size_t segments = 0;
   bool encrypted = false;
+  bool expired = false;            // load() failed, and its full backup is gone: a newer one may do
   std::vector<std::string> notes;  // sentences for the operator
 };
 
@@ -48,6 +49,7 @@ class BackupSource final : public migrate::Source {
  private:
   using SegmentVisitor = absl::FunctionRef<absl::Status(const SegmentName&, Segment&)>;
 
+  absl::Status load_point(migrate::State& state);
   absl::StatusOr<int64_t> choose_bump(const RestorePoint& point);
   absl::Status replay(const RestorePoint& point, const FullName& full, const Manifest& manifest,
                       native::CheckpointFile& snapshot, migrate::State& state);
@@ -57,6 +59,7 @@ class BackupSource final : public migrate::Source {
   BackupReader& reader_;
   const RestoreOptions options_;
   RestoreReport& report_;
+  std::string manifest_path_;  // of the full backup that was tried last
 };
 
 }  // namespace keelson::backup
