@@ -15,6 +15,8 @@ namespace keelson::peer {
 // Not thread-safe.
 class Chunks {
  public:
+  static constexpr size_t kMinSharedBytes = 2048;
+
   // The buffer for appending small items. The reference is valid until share().
   std::string& bytes() {
     if (chunks_.empty() || !chunks_.back().tail.empty()) chunks_.emplace_back();
@@ -33,7 +35,6 @@ class Chunks {
   std::vector<base::Payload> take() { return std::exchange(chunks_, {}); }
 
  private:
-  static constexpr size_t kMinSharedBytes = 2048;
   std::vector<base::Payload> chunks_;
 };
 

@@ -37,11 +37,12 @@ bool is_link_heartbeat(const core::Message& message) {
 
 // Like add_framed(), without a copy of large entries.
 void share_framed(const core::Message& message, Chunks& out) {
-  if (message.entries.empty()) return add_framed(message, out.bytes());
+  const size_t data_bytes = core::data_bytes(message.entries);
+  if (data_bytes < Chunks::kMinSharedBytes) return add_framed(message, out.bytes());
   std::string fields;
   std::vector<size_t> gaps;
   core::encode(message, fields, &gaps);
-  append_uint64(fields.size() + core::data_bytes(message.entries), out.bytes());
+  append_uint64(fields.size() + data_bytes, out.bytes());
   size_t done = 0;
   for (size_t i = 0; i < gaps.size(); done = gaps[i++]) {
     out.bytes().append(fields, done, gaps[i] - done);
