@@ -85,13 +85,19 @@ void note_round_trip(const TimedResponse& response, PeerProbe& probe) {
 
 void ask_about_disks(base::HttpClient& client, const backends::Identity& self, base::Waiter& waiter,
                      std::vector<PeerFacts>& peers) {
-  for (PeerFacts& peer : peers) {
-    if (!peer.probe.ok()) continue;
-    const auto report = waiter.get<absl::StatusOr<node::DiskReport>>(kProbeTimeout, [&](auto done) {
-      cluster::ask_about_disk(client, self, peer.member.peer_urls, std::move(done));
-    });
-    peer.disk_blocked = report && report->ok() && (*report)->blocked;
-  }
+  using Report = absl::StatusOr<node::DiskReport>;
+  const auto reports = waiter.get<std::vector<Report>>(4 * kProbeTimeout, [&](auto done) {
+    auto each = base::gather<Report>(peers.size(), std::move(done));
+    for (size_t i = 0; i < peers.size(); ++i) {
+      if (peers[i].probe.ok()) {
+        cluster::ask_about_disk(client, self, peers[i].member.peer_urls, std::move(each[i]));
+      } else {
+        std::move(each[i])(peers[i].probe.status());
+      }
+    }
+  });
+  for (size_t i = 0; reports && i < peers.size(); ++i)
+    peers[i].disk_blocked = (*reports)[i].ok() && (*reports)[i]->blocked;
 }
 
 }  // namespace
