@@ -287,6 +287,29 @@ TEST_F(NativeCluster, ASoleVoterWithAFullDiskKeepsServingReads) {
   EXPECT_TRUE(run_until([&] { return !member.log->status().disk_full; }));
 }
 
+// Unlike the only member, it saves on the WAL's thread, and so learns of the full disk later.
+TEST_F(NativeCluster, ASoleVoterWithALearnerAndAFullDiskKeepsServingReads) {
+  Member& member = start(1, options(1, 0));
+  ASSERT_TRUE(change(1, 1, {Kind::kAddLearner, MemberId(2), url(2), "", {}}));
+  native::NativeOptions joining = options(2, 0);
+  joining.joins = backends::Identity{member.log->identity().cluster, MemberId(2)};
+  start(2, joining);
+  ASSERT_TRUE(run_until([&] { return equal(); }));
+  member.disk.set_capacity(0);
+  ASSERT_FALSE(propose(1, 2, std::string(20'000, 'x')));
+  EXPECT_EQ(member.listener->failed().at(2), AppendFailure::kRefused);
+  ASSERT_FALSE(run_until([&] { return leader() != 1; }, std::chrono::seconds(10)));
+  std::optional<Error> read;
+  member.log->read_barrier([&](backends::BarrierReply reply) { read = reply.error; });
+  ASSERT_TRUE(run_until([&] { return read.has_value(); }));
+  EXPECT_EQ(*read, Error::kNone);
+  member.disk.set_capacity(UINT64_MAX);
+  ASSERT_TRUE(run_until([&] { return !member.log->status().disk_full; }));
+  EXPECT_TRUE(propose(1, 3, std::string(20'000, 'y')));
+  EXPECT_TRUE(run_until([&] { return equal(); }));
+  EXPECT_THAT(ends_, testing::IsEmpty());
+}
+
 TEST_F(NativeCluster, ASlowSyncIsLogged) {
   Member& member = start(1, options(1, 0));
   EXPECT_THAT(logger_.messages(), testing::Not(testing::Contains("slow fdatasync")));

@@ -9,6 +9,7 @@
 #include <random>
 #include <thread>
 
+#include "backends/native/entries/wal_storage.h"
 #include "tests/backends/native/native_harness.h"
 #include "tests/support/seed.h"
 #include "tests/support/status.h"
@@ -263,6 +264,44 @@ TEST(Crash, AFailedCheckpointGivesBackItsSpace) {
   disk.set_capacity(UINT64_MAX);
   for (int i = 0; i < 1000 && !disk.exists(db); ++i) write(1);
   EXPECT_TRUE(disk.exists(db)) << "it is tried again";
+}
+
+// Raft has accepted those entries, so a failure to write them would be fatal.
+TEST(Crash, OnAFullDiskACheckpointRecordLeavesRoomForQueuedEntries) {
+  SimDisk disk(1);
+  const wal::WalOptions small{.dir = "/wal", .segment_bytes = 8192};
+  std::vector<wal::HeldSegment> held;
+  wal::Recovered empty;
+  std::unique_ptr<wal::Wal> files;
+  ASSERT_OK(wal::Wal::create(disk, small, "meta").status());
+  ASSERT_OK(wal::Wal::lock(disk, small, wal::Wal::Use::kWrite, held).status());
+  ASSERT_OK(wal::recover(disk, small.dir, Index(), empty));
+  ASSERT_OK(wal::Wal::open(disk, small, empty, std::move(held), files).status());
+
+  ManualClock clock;
+  os::OpenSslDigests digests;
+  os::SystemThreads threads;
+  QuietLogger logger;
+  base::Registry registry;
+  const native::NativeParts parts{disk, digests, clock, threads, logger, registry};
+  native::NativeOptions options = Life::small();
+  options.fatal = [](const std::string& why) { ADD_FAILURE() << why; };
+  const native::Directory directory(options, parts);
+  native::LogEncryption encryption(nullptr, disk, directory);
+  native::LogMetrics metrics(registry);
+  native::WalStorage storage(std::move(files), {}, Index(), {options, parts, metrics, encryption});
+
+  constexpr uint64_t kQueued = 6000;
+  ASSERT_TRUE(storage.make_room(kQueued));
+  storage.files().keep_room(kQueued);
+  disk.set_capacity(0);
+  int recorded = 0;
+  while (recorded < 1000 && storage.record_checkpoint({})) ++recorded;
+  EXPECT_GT(recorded, 0);
+  EXPECT_LT(recorded, 1000);
+  EXPECT_GE(storage.files().room(), kQueued);
+  disk.set_capacity(UINT64_MAX);
+  EXPECT_TRUE(storage.record_checkpoint({}));
 }
 
 }  // namespace
