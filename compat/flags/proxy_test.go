@@ -1,6 +1,7 @@
 package flags
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -39,7 +40,11 @@ func login(t *testing.T, address, user, password string) *clientv3.Client {
 func useServices(t *testing.T, client *clientv3.Client, key string) {
 	ctx := bounded(t)
 	lease := harness.MustValue(client.Grant(ctx, 600))(t).ID
-	harness.MustValue(client.KeepAliveOnce(ctx, lease))(t)
+	// The gRPC proxy drops a response that arrives before it has counted the request, and renews again only after a third of the TTL.
+	harness.Retry(t, func(ctx context.Context) error {
+		_, err := client.KeepAliveOnce(ctx, lease)
+		return err
+	})
 	events := client.Watch(ctx, key, clientv3.WithCreatedNotify())
 	if got := <-events; !got.Created {
 		t.Fatalf("the watch was not created: %v", got.Err())
