@@ -28,7 +28,7 @@ void RaftDisk::save(const core::Output& output) {
   }
   for (const core::Entry& entry : output.entries) append(entry);
   if (output.state) state = *output.state;
-  if (output.sync) synced_commit = state.commit;
+  if (output.sync) synced_commit = std::max(state.commit, store);  // as in restored()
 }
 
 void RaftDisk::save_partly(const core::Output& output, SeededRandom& random) {

@@ -15,7 +15,7 @@ struct RaftDisk {
   core::Position before;  // `entries` begin behind it
   std::deque<core::Entry> entries;
   core::HardState state;
-  Index synced_commit;  // of `state`; a commit alone is not synced
+  Index synced_commit;  // survives a crash; a commit index alone is not synced
   Index store;          // the store surely has the entries up to here
 
   core::Position last() const;
