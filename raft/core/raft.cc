@@ -243,8 +243,9 @@ Output Raft::output() {
   const Position last = log_.last();
   if (saving_ < last.index) log_.copy(saving_.next(), UINT64_MAX, out.entries);
   saving_ = last.index;
-  HardState state{term_, vote_, commit_};
-  // A sole voter commits entries by saving them, so the same write can record their commit.
+  // A sole voter commits entries by saving them, so the same write can record their commit. That
+  // stays true if it gains a second voter meanwhile, because every quorum of two includes it.
+  HardState state{term_, vote_, std::max(commit_, prev_hard_state_.commit)};
   if (role() == Role::kLeader && members_.sole_voter(config_.self)) state.commit = last.index;
   if (KEELSON_INJECTED(has_bug(InjectedBug::kVoteForgotten))) state.vote = MemberId();
   out.sync = !out.entries.empty() || out.snapshot || state.term != prev_hard_state_.term ||

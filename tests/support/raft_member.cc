@@ -130,6 +130,8 @@ void RaftMember::saved(const core::Output& output) {
 void RaftMember::end_save() {
   const core::Output output = std::move(saves_.front());
   saves_.pop_front();
+  if (output.state && output.state->commit < disk_.state.commit)
+    world_.witness.complain(id(), "I6: its saved commit index decreases");
   disk_.save(output);
   if (output.snapshot) {
     applied_ = std::max(applied_, output.snapshot->index);
