@@ -45,6 +45,10 @@ void RaftRules::sent(const core::Raft& raft, const core::Message& message, bool 
     if (reported && is_behind(raft.saved_state(), known.saved_state))
       trace_.fault("a member sends a vote that it has not saved");
   } else if (message.type == kAppendResponse && message.index > raft.saved_index()) {
+    // Raft disregards its saved entries once it accepts a snapshot, but they stay on the disk
+    // until the queued responses have left.
+    const bool installs = raft.saved_index() < raft.log().before().index;
+    if (installs && message.index <= known.saved.index) return;
     known.saved = {message.index, raft.log().term(message.index).value_or(Term())};
     if (reported) trace_.fault("a member acknowledges entries that it has not saved");
   }
