@@ -68,6 +68,11 @@ void Machine::damage_database(tests::SeededRandom& choice) {
   earlier_database_ = intact_database_;
 }
 
+// A repair on a full disk removes the file, and a crash may come before the new one arrives.
+void Machine::keep_discarded_database(const std::string& path) {
+  if (path == kDatabase && up() && disk.exists(path)) intact_database_ = disk.contents(path);
+}
+
 // In place of a repair from a peer, for which time would have to pass during a start.
 bool Machine::undo_damage() {
   if (intact_database_.empty()) return false;

@@ -111,6 +111,7 @@ Machine::Machine(Common& common, int number, std::vector<model::Member> initial_
     const auto most = static_cast<uint64_t>(sync_time.count());
     clock.work(base::Duration(random_.between(most / 10, most)));
   };
+  disk.on_remove = [this](const std::string& path) { keep_discarded_database(path); };
 }
 
 Machine::~Machine() {

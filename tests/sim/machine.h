@@ -119,6 +119,7 @@ class Machine {
   void wake(base::Duration time);
   bool may_die(const std::string& why);
   bool passes_bootstrap_check();
+  void keep_discarded_database(const std::string& path);
   bool undo_damage();
 
   Common& common_;
@@ -134,7 +135,7 @@ class Machine {
   base::Duration paused_until_{0};
   std::optional<base::Duration> wakes_;
   std::string dead_;              // why the process has to end
-  std::string intact_database_;   // from damage_database() until a start succeeds
+  std::string intact_database_;   // from its damage or removal until a start succeeds
   std::string earlier_database_;  // as of the last damage_database()
   base::Duration wal_busy_until_{0};
   bool in_wal_thread_ = false;

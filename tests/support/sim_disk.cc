@@ -383,6 +383,7 @@ IoError SimDisk::rename(const std::string& from, const std::string& to) {
 }
 
 IoError SimDisk::remove(const std::string& path) {
+  if (on_remove) on_remove(path);
   std::lock_guard lock(mutex_);
   std::string name;
   NodeRef folder = parent(path, name);

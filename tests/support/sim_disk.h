@@ -42,6 +42,8 @@ class SimDisk : public base::FileSystem {
   uint64_t operations() const;  // changing ones so far
   // Called at every sync, whose time it may count. Set before the disk is used.
   std::function<void()> on_sync;
+  // Called with the path before each removal. Set before the disk is used.
+  std::function<void(const std::string&)> on_remove;
   // As a network file system does. Set before the disk is used.
   bool hides_handles = false;
 
