@@ -17,7 +17,7 @@ constexpr uint32_t kAuthDisable = 1011, kAuthenticate = 1012;
 constexpr uint32_t kUsername = 2;
 
 // Keelson puts a checksum into both meta pages of a file that it writes or receives, unless the
-// sender has another page size.
+// sender has another page size. A destroyed meta page names no page size, and proves nothing.
 bool written_by_bbolt(base::FileSystem& files, const std::string& path) {
   using bbolt::kPageSize;
   std::unique_ptr<base::File> file;
@@ -26,12 +26,13 @@ bool written_by_bbolt(base::FileSystem& files, const std::string& path) {
       !file->read_at(0, 2 * kPageSize, head).ok() || head.size() < 2 * kPageSize) {
     return true;
   }
-  const uint32_t page_size = base::load_le32(&head[bbolt::kPageHeaderSize + 8]);
-  const auto has_sum = [&](size_t page) {
-    const uint32_t mark = base::load_le32(&head[(page + 1) * kPageSize - bbolt::kSumSize]);
-    return mark == bbolt::kFileSumMark || mark == bbolt::kTreeSumMark;
+  const auto lacks_sum = [&](size_t id) {
+    const char* page = &head[id * kPageSize];
+    const uint32_t page_size = base::load_le32(page + bbolt::kPageHeaderSize + 8);
+    const uint32_t mark = base::load_le32(page + kPageSize - bbolt::kSumSize);
+    return page_size == kPageSize && mark != bbolt::kFileSumMark && mark != bbolt::kTreeSumMark;
   };
-  return page_size == kPageSize && !(has_sum(0) && has_sum(1));
+  return lacks_sum(0) || lacks_sum(1);
 }
 
 }  // namespace

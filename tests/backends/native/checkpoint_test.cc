@@ -1,8 +1,11 @@
 // A checkpoint as it is given away is the one that is written to a file, byte for byte.
 #include <gtest/gtest.h>
 
+#include "backends/contract/formats/auth_rows.h"
 #include "backends/native/database/checkpoint_file.h"
 #include "backends/native/entries/read_roster.h"
+#include "backends/native/startup/anonymous_writes.h"
+#include "backends/storage/bbolt/format.h"
 #include "backends/storage/bbolt/writer.h"
 #include "tests/backends/native/native_harness.h"
 #include "tests/support/memory_file.h"
@@ -105,6 +108,32 @@ TEST(CheckpointFile, ReportsCorruptionFoundDuringAWalk) {
   reader.rows(backends::Bucket::kKey, [](auto, auto) { return true; });
   EXPECT_EQ(reader.failure().code(), absl::StatusCode::kDataLoss);
   EXPECT_EQ(read_roster(reader).status(), reader.failure());
+}
+
+class SourceWithAuth final : public tests::HistorySource {
+ public:
+  SourceWithAuth() : HistorySource(native::rows(1)) {}
+  void rows(backends::Bucket bucket, const backends::RowVisitor& visit) const override {
+    HistorySource::rows(bucket, visit);
+    if (bucket == backends::Bucket::kAuth) visit(backends::kAuthEnabledKey, "\1");
+  }
+};
+
+TEST(CheckpointOrigin, ALostMetaPageIsNotTakenForAChangeByEtcd) {
+  for (const size_t end : {bbolt::kPageSize, 2 * bbolt::kPageSize}) {
+    for (const size_t zeros : {bbolt::kSumSize, bbolt::kPageSize}) {
+      tests::SimDisk disk(1);
+      std::unique_ptr<base::File> file;
+      uint64_t size = 0;
+      ASSERT_OK(disk.open("/db", base::OpenMode::kCreate, 0600, file).status());
+      ASSERT_OK(write_checkpoint(SourceWithAuth(), *file, size).status());
+      ASSERT_OK(file->write_at(end - zeros, std::string(zeros, '\0')).status());
+      const auto checkpoint = CheckpointFile::open(std::move(file));
+      ASSERT_OK(checkpoint.status());
+      EXPECT_EQ(auth_enforcement_unknown(**checkpoint, disk, "/db"), zeros == bbolt::kSumSize)
+          << zeros << " zeros before byte " << end;
+    }
+  }
 }
 
 }  // namespace
