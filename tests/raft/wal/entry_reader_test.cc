@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "raft/wal/wal.h"
+#include "tests/support/new_wal.h"
 #include "tests/support/sim_disk.h"
 #include "tests/support/status.h"
 
@@ -14,13 +15,8 @@ namespace {
 class EntryReaderTest : public testing::Test {
  protected:
   void open(uint64_t segment_bytes) {
-    const WalOptions options{.dir = "/wal", .segment_bytes = segment_bytes, .min_segments = 1};
-    std::vector<HeldSegment> held;
-    Recovered recovered;
-    ASSERT_TRUE(Wal::create(disk_, options, "meta").ok());
-    ASSERT_TRUE(Wal::lock(disk_, options, Wal::Use::kWrite, held).ok());
-    ASSERT_OK(recover(disk_, "/wal", Index(0), recovered));
-    ASSERT_TRUE(Wal::open(disk_, options, recovered, std::move(held), wal_).ok());
+    wal_ =
+        tests::new_wal(disk_, {.dir = "/wal", .segment_bytes = segment_bytes, .min_segments = 1});
   }
   // Replaces the entries from `from` on.
   void write(uint64_t term, uint64_t from, uint64_t last, size_t padding = 100) {

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "raft/wal/wal.h"
+#include "tests/support/new_wal.h"
 #include "tests/support/sim_disk.h"
 #include "tests/support/status.h"
 
@@ -20,15 +21,6 @@ class WatchedDisk : public tests::SimDisk {
   std::vector<std::string> opened;
 };
 
-void create_and_open(base::FileSystem& disk, const WalOptions& options, std::unique_ptr<Wal>& wal) {
-  std::vector<HeldSegment> held;
-  Recovered recovered;
-  ASSERT_TRUE(Wal::create(disk, options, "meta").ok());
-  ASSERT_TRUE(Wal::lock(disk, options, Wal::Use::kWrite, held).ok());
-  ASSERT_OK(recover(disk, "/wal", Index(0), recovered));
-  ASSERT_TRUE(Wal::open(disk, options, recovered, std::move(held), wal).ok());
-}
-
 // Two of these fill a segment of 1024 bytes.
 void append_entry(Wal& wal, uint64_t index) {
   const std::string data(600, 'x');
@@ -40,8 +32,7 @@ void append_entry(Wal& wal, uint64_t index) {
 // Without its cached pages, each small write to the current segment would read from the disk.
 TEST(Wal, OnlyAFinishedSegmentLeavesTheCache) {
   WatchedDisk disk(1);
-  std::unique_ptr<Wal> wal;
-  ASSERT_NO_FATAL_FAILURE(create_and_open(disk, {.dir = "/wal", .segment_bytes = 1024}, wal));
+  const auto wal = tests::new_wal(disk, {.dir = "/wal", .segment_bytes = 1024});
   disk.opened.clear();
   append_entry(*wal, 1);
   wal->uncache_finished();
@@ -55,8 +46,7 @@ TEST(Wal, OnlyAFinishedSegmentLeavesTheCache) {
 TEST(Wal, OnATightDiskTheLastSegmentGivesBackUnusedSpace) {
   tests::SimDisk disk(1);
   disk.set_capacity(10'000);
-  std::unique_ptr<Wal> wal;
-  ASSERT_NO_FATAL_FAILURE(create_and_open(disk, {.dir = "/wal", .segment_bytes = 8192}, wal));
+  const auto wal = tests::new_wal(disk, {.dir = "/wal", .segment_bytes = 8192});
   uint64_t free = 0;
   ASSERT_TRUE(disk.free_bytes("/wal", free).ok());
   EXPECT_GT(free, 8192u);
@@ -70,8 +60,7 @@ TEST(Wal, OnATightDiskTheLastSegmentGivesBackUnusedSpace) {
 TEST(Wal, RetainedSegmentsMayBeArchived) {
   tests::SimDisk disk(1);
   const WalOptions unlimited{.dir = "/wal", .segment_bytes = 1024, .min_segments = SIZE_MAX};
-  std::unique_ptr<Wal> wal;
-  ASSERT_NO_FATAL_FAILURE(create_and_open(disk, unlimited, wal));
+  const auto wal = tests::new_wal(disk, unlimited);
   for (uint64_t i = 1; i <= 40; ++i) append_entry(*wal, i);
   const auto release = [&](bool all) {
     wal->release(Index(40), all);

@@ -1,11 +1,10 @@
 // Recovery of a log whose segment names do not rise.
 #include <gtest/gtest.h>
 
-#include <memory>
-#include <utility>
 #include <vector>
 
 #include "raft/wal/wal.h"
+#include "tests/support/new_wal.h"
 #include "tests/support/sim_disk.h"
 #include "tests/support/status.h"
 
@@ -14,14 +13,7 @@ namespace {
 
 TEST(SegmentOrder, TheFirstIndexMayFallAfterEntriesWereReplaced) {
   tests::SimDisk disk(1);
-  const WalOptions small{.dir = "/wal", .segment_bytes = 8192};
-  std::vector<HeldSegment> held;
-  Recovered recovered;
-  std::unique_ptr<Wal> wal;
-  ASSERT_TRUE(Wal::create(disk, small, "meta").ok());
-  ASSERT_TRUE(Wal::lock(disk, small, Wal::Use::kWrite, held).ok());
-  ASSERT_OK(recover(disk, "/wal", Index(0), recovered));
-  ASSERT_TRUE(Wal::open(disk, small, recovered, std::move(held), wal).ok());
+  auto wal = tests::new_wal(disk, {.dir = "/wal", .segment_bytes = 8192});
   const auto write_segment = [&](Term term, uint64_t first, uint64_t last) {
     for (uint64_t index = first; index <= last; ++index) {
       const core::Entry entry{term, Index(index), core::EntryType::kNormal, "data"};
@@ -34,6 +26,7 @@ TEST(SegmentOrder, TheFirstIndexMayFallAfterEntriesWereReplaced) {
   write_segment(Term(2), 2, 2);
   write_segment(Term(2), 3, 4);
   wal.reset();
+  Recovered recovered;
   disk.crash();
   ASSERT_TRUE(disk.exists("/wal/" + SegmentName{1, Index(6)}.text()));
   ASSERT_TRUE(disk.exists("/wal/" + SegmentName{2, Index(3)}.text()));

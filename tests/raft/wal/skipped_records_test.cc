@@ -10,6 +10,7 @@
 
 #include "raft/wal/remains.h"
 #include "raft/wal/wal.h"
+#include "tests/support/new_wal.h"
 #include "tests/support/sim_disk.h"
 #include "tests/support/status.h"
 
@@ -18,16 +19,7 @@ namespace {
 
 // Each entry is synced by itself, with a hard state.
 void write_log(tests::SimDisk& disk, uint64_t entries) {
-  WalOptions small;
-  small.dir = "/wal";
-  small.segment_bytes = 8192;
-  std::vector<HeldSegment> held;
-  Recovered empty;
-  std::unique_ptr<Wal> wal;
-  ASSERT_OK(Wal::create(disk, small, "meta").status());
-  ASSERT_TRUE(Wal::lock(disk, small, Wal::Use::kWrite, held).ok());
-  ASSERT_OK(recover(disk, small.dir, Index(), empty));
-  ASSERT_OK(Wal::open(disk, small, empty, std::move(held), wal).status());
+  const auto wal = tests::new_wal(disk, {.dir = "/wal", .segment_bytes = 8192});
   const std::string data(400, 'y');
   for (uint64_t i = 1; i <= entries; ++i) {
     const core::Entry entry{Term(2), Index(i), core::EntryType::kNormal, data};
