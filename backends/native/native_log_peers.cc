@@ -143,8 +143,7 @@ void NativeLog::check_deadlines() {
 bool NativeLog::install(const core::Snapshot& snapshot, const core::HardState& state) {
   KEELSON_CHECK(snapshot.index > Index(commit_), "a snapshot never takes the state back");
   const wal::SnapshotRecord record{snapshot.index, snapshot.term, true, snapshot.members};
-  wal_->set_blocking(true);                                        // until the next turn
-  if (!storage_->restart_after(record, state).ok()) return false;  // already reported as fatal
+  if (!wal_->restart_after(record, state).ok()) return false;  // already reported as fatal
   saved_index_.advance(snapshot.index);  // a waiting checkpoint would hold on to the old state
   if (const absl::Status status = load_snapshot(snapshot, members_); !status.ok()) {
     on_fatal_error("cannot install the leader's snapshot: " + base::error_text(status));

@@ -120,6 +120,16 @@ void WalQueue::flush_hard_state(bool now) {
   submit();
 }
 
+absl::Status WalQueue::restart_after(const wal::SnapshotRecord& record,
+                                     const core::HardState& state) {
+  set_blocking(true);
+  {
+    const base::Lock lock(mutex_);
+    state_ = state;
+  }
+  return parts_.storage.restart_after(record, state);
+}
+
 void WalQueue::run(node::Task job) {
   {
     const base::Lock lock(mutex_);

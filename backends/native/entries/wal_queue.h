@@ -54,6 +54,8 @@ class WalQueue final : public node::Storage {
   // Writes a deferred hard state: at once if `now`, else at most once per heartbeat interval.
   // --force-new-cluster relies on the commit index in the WAL.
   void flush_hard_state(bool now);
+  // Sets blocking, and calls WalStorage::restart_after(). `state` replaces a deferred one.
+  absl::Status restart_after(const wal::SnapshotRecord& record, const core::HardState& state);
   // Runs `job` after the saves so far. It may use the storage, but not this queue.
   void run(node::Task job);
   // When the current round began, if there is one. Thread-safe.

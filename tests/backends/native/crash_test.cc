@@ -9,8 +9,10 @@
 #include <random>
 #include <thread>
 
+#include "backends/native/entries/wal_queue.h"
 #include "backends/native/entries/wal_storage.h"
 #include "tests/backends/native/native_harness.h"
+#include "tests/support/new_wal.h"
 #include "tests/support/seed.h"
 #include "tests/support/status.h"
 
@@ -266,42 +268,59 @@ TEST(Crash, AFailedCheckpointGivesBackItsSpace) {
   EXPECT_TRUE(disk.exists(db)) << "it is tried again";
 }
 
+class WalStorageTest : public testing::Test {
+ protected:
+  WalStorageTest() {
+    options_.fatal = [](const std::string& why) { ADD_FAILURE() << why; };
+  }
+
+  SimDisk disk_{1};
+  ManualClock clock_;
+  os::OpenSslDigests digests_;
+  os::SystemThreads threads_;
+  QuietLogger logger_;
+  base::Registry registry_;
+  const native::NativeParts parts_{disk_, digests_, clock_, threads_, logger_, registry_};
+  native::NativeOptions options_ = Life::small();
+  const native::Directory directory_{options_, parts_};
+  native::LogEncryption encryption_{nullptr, disk_, directory_};
+  native::LogMetrics metrics_{registry_};
+  native::WalStorage storage_{new_wal(disk_, {.dir = "/wal", .segment_bytes = 8192}),
+                              {},
+                              Index(),
+                              {options_, parts_, metrics_, encryption_}};
+};
+
 // Raft has accepted those entries, so a failure to write them would be fatal.
-TEST(Crash, OnAFullDiskACheckpointRecordLeavesRoomForQueuedEntries) {
-  SimDisk disk(1);
-  const wal::WalOptions small{.dir = "/wal", .segment_bytes = 8192};
-  std::vector<wal::HeldSegment> held;
-  wal::Recovered empty;
-  std::unique_ptr<wal::Wal> files;
-  ASSERT_OK(wal::Wal::create(disk, small, "meta").status());
-  ASSERT_OK(wal::Wal::lock(disk, small, wal::Wal::Use::kWrite, held).status());
-  ASSERT_OK(wal::recover(disk, small.dir, Index(), empty));
-  ASSERT_OK(wal::Wal::open(disk, small, empty, std::move(held), files).status());
-
-  ManualClock clock;
-  os::OpenSslDigests digests;
-  os::SystemThreads threads;
-  QuietLogger logger;
-  base::Registry registry;
-  const native::NativeParts parts{disk, digests, clock, threads, logger, registry};
-  native::NativeOptions options = Life::small();
-  options.fatal = [](const std::string& why) { ADD_FAILURE() << why; };
-  const native::Directory directory(options, parts);
-  native::LogEncryption encryption(nullptr, disk, directory);
-  native::LogMetrics metrics(registry);
-  native::WalStorage storage(std::move(files), {}, Index(), {options, parts, metrics, encryption});
-
+TEST_F(WalStorageTest, OnAFullDiskACheckpointRecordLeavesRoomForQueuedEntries) {
   constexpr uint64_t kQueued = 6000;
-  ASSERT_TRUE(storage.make_room(kQueued));
-  storage.files().keep_room(kQueued);
-  disk.set_capacity(0);
+  ASSERT_TRUE(storage_.make_room(kQueued));
+  storage_.files().keep_room(kQueued);
+  disk_.set_capacity(0);
   int recorded = 0;
-  while (recorded < 1000 && storage.record_checkpoint({})) ++recorded;
+  while (recorded < 1000 && storage_.record_checkpoint({})) ++recorded;
   EXPECT_GT(recorded, 0);
   EXPECT_LT(recorded, 1000);
-  EXPECT_GE(storage.files().room(), kQueued);
-  disk.set_capacity(UINT64_MAX);
-  EXPECT_TRUE(storage.record_checkpoint({}));
+  EXPECT_GE(storage_.files().room(), kQueued);
+  disk_.set_capacity(UINT64_MAX);
+  EXPECT_TRUE(storage_.record_checkpoint({}));
+}
+
+// A start ignores a snapshot beyond the commit index, and the entries before it are gone.
+TEST_F(WalStorageTest, AStopAfterAFailedInstallKeepsTheSnapshotCommitted) {
+  native::DiskBudget budget(disk_, directory_, options_);
+  node::Inbox inbox;
+  native::WalQueue queue({options_, parts_, storage_, budget, nullptr, inbox, [] {}});
+  node::Save deferred;
+  deferred.state = {Term(1), MemberId(), Index()};
+  queue.save(std::move(deferred));
+  const core::HardState installed{Term(2), MemberId(), Index(9)};
+  ASSERT_OK(queue.restart_after({Index(9), Term(2), false, {}}, installed));
+  queue.flush_hard_state(true);
+  ASSERT_TRUE(storage_.sync());
+  wal::Recovered log;
+  ASSERT_OK(wal::recover(disk_, "/wal", Index(), log));
+  EXPECT_EQ(log.state, installed);
 }
 
 }  // namespace
