@@ -160,8 +160,10 @@ void Node::propose(Proposal proposal) {
 void Node::propose_or_queue(Batch batch) {
   QueuedBatch queued{std::move(batch), now_};
   for (const Proposal& proposal : *queued.batch) queued.bytes += proposal.data.size();
-  // Proposals keep their order.
-  if (queued_.empty() && held_proposals_.empty() && try_propose(queued)) return;
+  // Proposals keep their order, but an empty entry changes nothing. It must be able to test the
+  // followers' disks while a large proposal waits for room on the leader's.
+  const bool is_next = queued.bytes == 0 || (queued_.empty() && held_proposals_.empty());
+  if (is_next && try_propose(queued)) return;
   queued_bytes_ += queued.bytes;
   queued_.push_back(std::move(queued));
 }

@@ -21,7 +21,7 @@ struct SlowApplication final : Application, Storage {
   void on_snapshot_needed(core::Message) override {}
   bool install(const core::Snapshot&, const core::HardState&) override { return false; }
   void on_fatal_error(const std::string& why) override { ADD_FAILURE() << why; }
-  Space reserve(size_t, uint64_t) override { return space; }
+  Space reserve(size_t, uint64_t bytes) override { return bytes > room ? Space::kNotYet : space; }
   void save(Save save) override { mark = save.mark; }
   std::optional<core::SaveMark> take_saved() override {
     return stalled ? std::nullopt : std::exchange(mark, std::nullopt);
@@ -30,6 +30,7 @@ struct SlowApplication final : Application, Storage {
   bool failed() const override { return false; }
 
   Space space = Space::kEnough;
+  uint64_t room = UINT64_MAX;  // bytes
   bool stalled = false;
   std::optional<core::SaveMark> mark;
   MemberId leader;

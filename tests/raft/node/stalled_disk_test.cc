@@ -91,6 +91,17 @@ TEST_F(StalledDisk, ProposalsWaitForRoomWhileHeartbeatsGoOn) {
   EXPECT_FALSE(node_->clients_wait_for_disk());
 }
 
+// Otherwise the leader would take a stall of all disks for its own, and hand over.
+TEST_F(StalledDisk, AnEmptyEntryOvertakesAProposalThatWaitsForRoom) {
+  application_.room = 50;
+  propose();
+  node_->propose({});
+  pass_ticks(1);
+  EXPECT_EQ(last(), 2u);
+  EXPECT_EQ(node_->queued_bytes(), 100u);
+  EXPECT_TRUE(node_->clients_wait_for_disk());
+}
+
 TEST_F(StalledDisk, UncommittedEntriesAreBounded) {
   for (int i = 0; i < 10; ++i) propose();
   EXPECT_EQ(last(), 4u);
