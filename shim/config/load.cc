@@ -155,7 +155,9 @@ std::string read_config_file(const Sources& sources, const std::string& path,
 void note_special_flags(Outcome& outcome) {
   const Config& config = outcome.config;
   if (config.values.boolean("unsafe-no-fsync")) {
-    const bool applies = base::traits(config.backend).has_files();
+    // On MySQL, the flag turns off the check that the database server syncs its commits.
+    const bool applies =
+        base::traits(config.backend).has_files() || config.backend == base::Backend::kMysql;
     outcome.notes.push_back(
         {LogLevel::kWarn,
          applies ? "UNSAFE: --unsafe-no-fsync is set; a power failure or kernel crash WILL LOSE "
