@@ -1,7 +1,9 @@
 // The flag reference in Markdown.
+#include <algorithm>
 #include <initializer_list>
 
 #include "absl/strings/str_replace.h"
+#include "shim/cli/common_flags.h"
 #include "shim/cli/manual.h"
 #include "shim/cli/server_flags.h"
 #include "shim/config/kine.h"
@@ -65,7 +67,8 @@ std::string reference_file_keys() {
   std::string out =
       "\n## Configuration file keys\n\n"
       "In the file given by `--config-file`, a key has the name of its flag, except as listed "
-      "below. A dot denotes nesting. Durations are integers in nanoseconds, as in etcd.\n";
+      "below. A dot denotes nesting. Give a duration with a unit, such as `30s` or `7d`. As in "
+      "etcd, a bare number means nanoseconds, unless the flag's description names another unit.\n";
   out += table_header({"Key", "Flag or description"});
   std::string without_key;
   for (const config::FlagSpec& spec : config::flag_table()) {
@@ -83,6 +86,18 @@ std::string reference_file_keys() {
          "the kine flags or the flags under [Other](#other).\n";
 }
 
+// A command takes all of these or none.
+constexpr Flag kCredentialFlags[] = {kCaCert, kCert, kKey, kUser, kPassword, kJwt};
+
+std::string reference_flags(std::span<const Flag> flags) {
+  std::string out = flags.empty() ? "" : table_header({"Flag", "Default", "Description"});
+  for (const Flag& flag : flags) {
+    out +=
+        table_row({code_span(flag.synopsis()), code_span(flag.default_value), markdown(flag.help)});
+  }
+  return out;
+}
+
 std::string reference_command(const Command& command) {
   std::string out = "\n### " + command.title() + "\n\n    " + command.synopsis() + "\n";
   out += markdown_paragraphs(std::string(command.summary) + ".") +
@@ -90,12 +105,12 @@ std::string reference_command(const Command& command) {
   if (!command.terms.empty()) out += "\n";
   for (const Term& term : command.terms)
     out += "- " + code_span(term.name) + ": " + markdown(term.text) + "\n";
-  if (!command.flags.empty()) out += table_header({"Flag", "Default", "Description"});
-  for (const Flag& flag : command.flags) {
-    out +=
-        table_row({code_span(flag.synopsis()), code_span(flag.default_value), markdown(flag.help)});
-  }
-  return out;
+  std::vector<Flag> own(command.flags.begin(), command.flags.end());
+  const size_t credentials = std::erase_if(own, [](const Flag& flag) {
+    return std::ranges::count(kCredentialFlags, flag.name, &Flag::name) > 0;
+  });
+  out += reference_flags(own);
+  return credentials == 0 ? out : out + "\nIt also takes the [credentials](#credentials).\n";
 }
 
 }  // namespace
@@ -107,7 +122,8 @@ std::string flag_reference(CommandTable table) {
   out +=
       "\n## Commands\n\nA command exits with 0 on success, 1 on failure and 2 on a usage error.\n";
   for (const Command& command : table) out += reference_command(command);
-  return out;
+  return out + "\n### Credentials\n\nThe commands that [call a server](subcommands.md) take:\n" +
+         reference_flags(kCredentialFlags);
 }
 
 }  // namespace keelson::cli

@@ -21,7 +21,7 @@ constexpr FlagSpec kFlags[] = {
     {"backend-batch-limit", kInt, "0", "backend-batch-limit", kWarned, kMember,
      "No effect: writes reach the database file within seconds, in checkpoints."},
     {"backend-bbolt-freelist-type", kString, "", "backend-bbolt-freelist-type", kWarned, kMember,
-     "No effect: free pages of the database file are never reused."},
+     "No effect: Keelson reuses free pages of the database file without bbolt's freelist."},
     {"data-dir", kString, "", "data-dir", kBuilt, kMember,
      "Data directory. If empty, NAME.etcd is used, where NAME is the value of --name."},
     {"election-timeout", kMilliseconds, "1000", "election-timeout", kBuilt, kMember,
@@ -55,7 +55,7 @@ constexpr FlagSpec kFlags[] = {
      "URLs to listen on for peer traffic (native backend). A single-member cluster starts even if "
      "it cannot bind them."},
     {"max-concurrent-streams", kUint32, "4294967295", "max-concurrent-streams", kBuilt, kMember,
-     "Maximum number of concurrent HTTP/2 streams per connection. 0 means no limit."},
+     "Maximum concurrent HTTP/2 streams per connection. 0 and values above 100000 mean 100000."},
     {"max-request-bytes", kBytes, "1572864", "max-request-bytes", kBuilt, kMember,
      "Maximum size of a write request in bytes."},
     {"max-snapshots", kUint, "5", "max-snapshots", kBuilt, kMember,
@@ -267,7 +267,7 @@ constexpr FlagSpec kFlags[] = {
      "Metrics detail: basic, or extensive to add gRPC latency histograms."},
     {"bootstrap-defrag-threshold-megabytes", kMebibytes, "0",
      "bootstrap-defrag-threshold-megabytes", kWarned, kTuning,
-     "No effect: the database file does not become fragmented."},
+     "No effect: the database file reuses free space, and shrinks while the server runs."},
     {"compact-hash-check-time", kDuration, "1m0s", "compact-hash-check-time", kBuilt, kTuning,
      "Interval at which the leader compares the members' compaction hashes. Requires the "
      "CompactHashCheck feature gate."},
@@ -302,7 +302,7 @@ constexpr FlagSpec kFlags[] = {
     {"unsafe-no-fsync", kBool, "false", "unsafe-no-fsync", kBuilt, kTuning,
      "Acknowledge writes without syncing them (native and sqlite backends). Unsafe: a power "
      "failure or kernel crash loses acknowledged writes and can leave a native data directory "
-     "unusable."},
+     "unusable. On mysql, accept a database server that does not sync its commits."},
     {"warning-apply-duration", kDuration, "100ms", "warning-apply-duration", kBuilt, kTuning,
      "Log a warning if applying a request takes longer than this."},
     {"watch-progress-notify-interval", kDuration, "0s", "watch-progress-notify-interval", kBuilt,
