@@ -28,3 +28,33 @@ func DocumentedCommands(t testing.TB, page, heading string) (commands []string) 
 	}
 	return commands
 }
+
+// ShellStep is a command of a documented shell session, and the output that the page shows for it.
+type ShellStep struct{ Command, Output string }
+
+// DocumentedSession returns the steps in the `console` blocks of a page in docs. A command starts with "$ " and
+// continues on indented lines. The lines from there to the next command are its output.
+func DocumentedSession(t testing.TB, page string) (steps []ShellStep) {
+	t.Helper()
+	text := MustValue(os.ReadFile(filepath.Join(Root(), "docs", page)))(t)
+	inSession := false
+	for line := range strings.Lines(string(text)) {
+		switch last := len(steps) - 1; {
+		case strings.HasPrefix(line, "```"):
+			inSession = line == "```console\n"
+		case !inSession:
+		case strings.HasPrefix(line, "$ "):
+			steps = append(steps, ShellStep{Command: strings.TrimPrefix(line, "$ ")})
+		case last < 0:
+			t.Fatalf("%s has output before its first command: %s", page, line)
+		case strings.HasPrefix(line, " ") && steps[last].Output == "":
+			steps[last].Command += line
+		default:
+			steps[last].Output += line
+		}
+	}
+	if len(steps) == 0 {
+		t.Fatalf("%s has no shell session", page)
+	}
+	return steps
+}
