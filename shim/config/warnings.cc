@@ -107,7 +107,7 @@ void warn_about_limits(const Config& config, std::vector<Note>& notes) {
   if (config.limits.max_concurrent_streams <= 2) {
     warn(kTooLow, "max-concurrent-streams",
          "A client's watches and lease renewals each hold a stream, and its other requests wait "
-         "for them. Raise it, or use 0 for no limit.");
+         "for them. Raise it, or use 0 for the maximum.");
   }
   if (config.values.duration("grpc-keepalive-min-time") > 30s) {
     warn("the server disconnects clients that send keepalive pings at the usual rate",

@@ -160,5 +160,13 @@ TEST(Backend, SentencesOfPostgresFlags) {
             "--backend-url");
 }
 
+// The log said that the flag had no effect on MySQL, where it turns off the durability check.
+TEST(Backend, UnsafeNoFsyncWarnsOnMysql) {
+  const Outcome outcome =
+      with_backend({"--backend=mysql", "--backend-url=mysql://u@h/d", "--unsafe-no-fsync"});
+  EXPECT_THAT(outcome.notes,
+              testing::Contains(testing::Field(&Note::message, testing::StartsWith("UNSAFE"))));
+}
+
 }  // namespace
 }  // namespace keelson::config
