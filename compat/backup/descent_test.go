@@ -50,61 +50,6 @@ func TestSharedDestination(t *testing.T) {
 	}
 }
 
-// TestInstancesStartTwoTimelines hides one instance's timeline while another starts, as if both had started at once.
-func TestInstancesStartTwoTimelines(t *testing.T) {
-	t.Parallel()
-	for _, ending := range []string{"stopped", "killed", "stopped beside a standby"} {
-		t.Run(ending, func(t *testing.T) {
-			t.Parallel()
-			d := newDirectory(t)
-			const asleep = "--backup-archive-interval=1h"
-			first, client := d.serve(harness.Postgres, asleep)
-			start := func(name string, flags ...string) *harness.Server {
-				options := d.options(harness.Postgres, flags...)
-				options.Name, options.Database = name, first.Database
-				server := harness.Start(t, options)
-				awaitArchived(t, server, 1)
-				return server
-			}
-			var standby *harness.Server
-			if ending == "stopped beside a standby" {
-				standby = start("standby", asleep)
-			}
-			folder, hidden := filepath.Join(d.url, d.list()[0].Name), filepath.Join(t.TempDir(), "hidden")
-			harness.Must(t, os.Rename(folder, hidden))
-			time.Sleep(4 * time.Second) // the next timeline sorts later, and takes this one's head for outdated
-			early, earlyKeys := put(t, client, "key", "only in the first timeline"), readKeys(t, client)
-			put(t, client, "key", "in the full backup of the second")
-			second := start("second")
-			revision := put(t, client, "key", "value")
-			awaitArchived(t, second, revision)
-			wanted := readKeys(t, client)
-			survivor := first
-			if ending == "killed" {
-				first.Kill()
-				survivor = second
-			} else {
-				harness.Must(t, second.Stop())
-			}
-			harness.Must(t, os.Rename(hidden, folder))
-			harness.Must(t, survivor.Stop())
-			if standby != nil {
-				d.backUp(standby)
-			}
-
-			all := d.list()
-			if r := d.expectRestore(harness.Native, wanted); len(all) != 2 || r.Timeline != all[1].Name {
-				t.Fatalf("restored %s of %+v", r.Timeline, all)
-			}
-			d.expectRestore(harness.Native, wanted, toRevision(revision))
-			d.verify()
-			if ending != "killed" {
-				d.expectRestore(harness.Native, earlyKeys, toRevision(early))
-			}
-		})
-	}
-}
-
 // TestLineOfDescent restores from backend to backend, and never needs --timeline until a store branches off.
 func TestLineOfDescent(t *testing.T) {
 	t.Parallel()

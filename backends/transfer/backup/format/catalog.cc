@@ -19,6 +19,12 @@ bool chain_order(const SegmentName& a, const SegmentName& b) {
          std::tuple(b.last, b.holds_auth(), b.time, b.id);
 }
 
+// A member is about to start this timeline, or died before it could.
+bool is_claim(const Timeline& timeline) {
+  return absl::IsNotFound(timeline.head.status()) && timeline.chain.empty() &&
+         timeline.fulls.empty() && timeline.unverified.empty();
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<std::string>> list_timelines(objects::ObjectStore& objects) {
@@ -127,9 +133,7 @@ std::string describe_unverified(const Timeline& timeline, const FullName& name) 
 absl::StatusOr<std::vector<Timeline>> load_timelines(objects::ObjectStore& objects,
                                                      const std::string& only) {
   KEELSON_ASSIGN_OR_RETURN(std::vector<std::string> names, list_timelines(objects));
-  if (names.empty())
-    return absl::NotFoundError("found no backups; the URL must be the server's --backup-url");
-  if (!only.empty() && std::ranges::find(names, only) == names.end()) {
+  if (!only.empty() && !names.empty() && std::ranges::find(names, only) == names.end()) {
     return absl::NotFoundError("there is no timeline " + only + "; the timelines are " +
                                absl::StrJoin(names, ", "));
   }
@@ -139,8 +143,11 @@ absl::StatusOr<std::vector<Timeline>> load_timelines(objects::ObjectStore& objec
     absl::StatusOr<Timeline> timeline = load_timeline(objects, name);
     const absl::Status status = timeline.status();
     if (!status.ok() && !is_unusable(status)) return status;
+    if (status.ok() && is_claim(*timeline)) continue;
     out.push_back(status.ok() ? *std::move(timeline) : Timeline{name, status, {}, {}, {}, status});
   }
+  if (out.empty())
+    return absl::NotFoundError("found no backups; the URL must be the server's --backup-url");
   if (std::ranges::none_of(out, &absl::Status::ok, &Timeline::failure)) return out.back().failure;
   return out;
 }

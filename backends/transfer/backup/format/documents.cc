@@ -89,10 +89,6 @@ void add_optional_fields(const Head& head, OrderedJson& out) {
     out["time_gaps"].push_back(OrderedJson::array({time_text(gap.from), time_text(gap.to)}));
 }
 
-std::string writer_path(const std::string& timeline, const std::string& location) {
-  return writer_folder(timeline) + "/" + location + ".json";
-}
-
 }  // namespace
 
 absl::Status missing_file(const std::string& path) {

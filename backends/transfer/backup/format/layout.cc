@@ -94,6 +94,10 @@ std::string writer_folder(const std::string& timeline) {
   return timeline + "/writers";
 }
 
+std::string writer_path(const std::string& timeline, const std::string& location) {
+  return writer_folder(timeline) + "/" + location + ".json";
+}
+
 std::string FullName::snapshot_path(const std::string& timeline) const {
   return full_folder(timeline) + "/" + full_stem(*this) + ".db";
 }

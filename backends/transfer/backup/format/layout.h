@@ -36,6 +36,7 @@ std::string head_path(const std::string& timeline);
 std::string full_folder(const std::string& timeline);
 std::string segment_folder(const std::string& timeline);
 std::string writer_folder(const std::string& timeline);
+std::string writer_path(const std::string& timeline, const std::string& location);
 
 // A full backup: an etcd snapshot, and a manifest that is written once the snapshot is verified.
 struct FullName {

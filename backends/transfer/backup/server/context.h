@@ -9,6 +9,7 @@
 #include "api/model/store.h"
 #include "backends/contract/state_reader.h"
 #include "backends/storage/crypt/keys/key_manager.h"
+#include "backends/transfer/backup/election/writer_election.h"
 #include "backends/transfer/backup/server/retention.h"
 #include "backends/transfer/backup/server/schedule.h"
 #include "backends/transfer/objects/object_store.h"
@@ -28,6 +29,7 @@ struct Options {
   Retention retention;
   base::Duration archive_interval = std::chrono::seconds(5);
   size_t buffer_bytes = size_t{64} << 20;  // for changes that are not archived yet
+  InjectedBug bug = InjectedBug::kNone;
 };
 
 // All must outlive the service.

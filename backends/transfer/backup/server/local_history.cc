@@ -75,7 +75,7 @@ RevisionDigest LocalHistory::digest(std::span<const model::RecordRef> records) c
   return {sha256(records, with_values), with_values};
 }
 
-LocalHistory::Match LocalHistory::match(const Head& head, const Position& position) const {
+Match LocalHistory::match(const Head& head, const Position& position) const {
   // A restore restarts the log, so the index tells even if the keys are the same.
   if (position.index < head.index || context_.store.published_revision() < head.revision)
     return position.current ? Match::kDifferent : Match::kUnknown;

@@ -12,15 +12,6 @@
 
 namespace keelson::backup {
 
-// The state of this member after a read barrier.
-struct Position {
-  bool current = false;           // the barrier succeeded; otherwise the member may be behind
-  absl::Time time;                // before the barrier
-  base::MonotonicTime monotonic;  // likewise
-  Revision revision = 0;
-  Index index;
-};
-
 class LocalHistory {
  public:
   LocalHistory(const Context& context, ChangeBuffer& buffer) : context_(context), buffer_(buffer) {}
@@ -40,11 +31,6 @@ class LocalHistory {
   // `records` are all changes of one revision.
   RevisionDigest digest(std::span<const model::RecordRef> records) const;
 
-  enum class Match : uint8_t {
-    kSame,       // the timeline holds a prefix of this history
-    kDifferent,  // it is of another cluster, or this one was restored or copied
-    kUnknown,    // the head's revision is compacted, or this member is behind
-  };
   // REQUIRES: `position` was taken after `head` was read.
   Match match(const Head& head, const Position& position) const;
 

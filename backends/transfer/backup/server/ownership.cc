@@ -47,39 +47,28 @@ absl::StatusOr<bool> Ownership::is_recorded(const std::string& timeline) const {
   return has_writer(context_.objects, timeline, location_);
 }
 
-bool Ownership::is_new_and_of_peer(const std::string& timeline, const Head& head) const {
-  if (earlier_.contains(timeline) || !written_by_peer(context_, head) || head.raft_state.empty())
-    return false;
+bool Ownership::writer_is_peer(const std::string& timeline, const Head& head,
+                               const Position& position) {
+  if (position.current) first_seen_.try_emplace(timeline, position.revision);
+  if (!written_by_peer(context_, head)) return false;
+  // Only a peer can archive a change that was committed after this member saw the timeline.
+  if (first_seen_.contains(timeline) && head.revision > first_seen_[timeline]) return true;
+  if (earlier_.contains(timeline) || head.raft_state.empty()) return false;
   if (head.raft_state == raft_state(context_)) return true;
   base::Lock lock(mutex_);
   return past_raft_states_.contains(head.raft_state);
 }
 
-void Ownership::on_new_timeline() {
-  joined_at_.reset();
-  recorded_ = false;
-}
-
-absl::StatusOr<bool> Ownership::is_own(const Tip& tip, const Position& position) {
-  if (position.current && !joined_at_) joined_at_ = position.revision;
-  // Only a peer can archive a change that was committed after this member had started.
-  const bool has_later_change = joined_at_ && tip.head.revision > *joined_at_;
-  if (is_new_and_of_peer(tip.timeline, tip.head) ||
-      (has_later_change && written_by_peer(context_, tip.head)))
-    return true;
-  return is_recorded(tip.timeline);
-}
-
 absl::Status Ownership::record(const Tip& tip) {
   KEELSON_CHECK(tip.confirmed, "a copy of a store does not claim the timeline of its original");
-  if (recorded_) return absl::OkStatus();
+  if (recorded_ == tip.timeline) return absl::OkStatus();
   base::Lock lock(mutex_);
   sampling_ = false;
   past_raft_states_.clear();
   lock.unlock();
   KEELSON_RETURN_IF_ERROR(
       add_writer(context_.objects, tip.timeline, location_, context_.options.member_name));
-  recorded_ = true;
+  recorded_ = tip.timeline;
   return absl::OkStatus();
 }
 

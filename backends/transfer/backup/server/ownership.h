@@ -2,7 +2,7 @@
 // the store has it too. See docs/decisions/0014-backup-timelines.md.
 #pragma once
 
-#include <optional>
+#include <map>
 #include <set>
 #include <string>
 
@@ -32,24 +32,20 @@ class Ownership {
 
   // Whether the timeline has a file for this store's location.
   absl::StatusOr<bool> is_recorded(const std::string& timeline) const;
-  // Whether a peer has created the timeline since this member started.
-  bool is_new_and_of_peer(const std::string& timeline, const Head& head) const;
-
-  // This member has joined or created a timeline. The following calls are about that one.
-  void on_new_timeline();
-  // REQUIRES: the head holds this member's history.
-  absl::StatusOr<bool> is_own(const Tip& tip, const Position& position);
+  // Whether the writer has proved to be a peer of this member, and not of its copy or original.
+  // REQUIRES: the head holds this member's history, and was read before `position` was taken.
+  bool writer_is_peer(const std::string& timeline, const Head& head, const Position& position);
   // Writes the file for this store's location, once. REQUIRES: tip.confirmed.
   absl::Status record(const Tip& tip);
 
  private:
   const Context& context_;
   std::string location_;
-  std::set<std::string> earlier_;      // the timelines that existed when this member started
-  std::optional<Revision> joined_at_;  // this member's first current revision on the timeline
-  bool recorded_ = false;
+  std::set<std::string> earlier_;  // the timelines that existed when this member started
+  std::map<std::string, Revision> first_seen_;  // this member's revision then, by timeline
+  std::string recorded_;                        // the last timeline of record()
 
-  mutable base::Mutex mutex_;
+  base::Mutex mutex_;
   // Kept only until this member has a timeline: a copy of an older backup passes through past
   // terms.
   std::set<std::string> past_raft_states_ ABSL_GUARDED_BY(mutex_);

@@ -162,17 +162,20 @@ void Service::run_archiver() {
     lock.lock();
     filled_ = backlog && active_ && archive_status_.ok();
     // A member that has just started finds or creates its timeline as soon as it has a leader.
-    const bool soon = !waiting.empty() || (!tip_ && archive_status_.ok());
+    const bool soon = !waiting.empty() || (!tip_ && archive_status_.ok()) || archiver_.retry_soon();
     const base::Duration limit = soon ? std::chrono::seconds(1) : base::Duration::max();
     lock.wait_for(wake_archiver_, std::min(next - clock.now(), limit), wanted);
   }
   lock.unlock();
   respond_to_all(waiting, shutting_down());
-  if (const absl::Status status = archiver_.finish(); !status.ok()) {
+  absl::Status status = archiver_.step(Demand::kStop);
+  while (archiver_.retry_soon() && base::Waiter().sleep(std::chrono::milliseconds(50)))
+    status = archiver_.step(Demand::kStop);
+  if (!status.ok()) {
     KEELSON_LOG(context_.runtime.logger, kWarn, "failed to archive the last changes",
                 {"error", base::error_text(status)});
   }
-  const std::optional<Tip>& tip = archiver_.tip();
+  const std::optional<Tip> tip = archiver_.tip();
   const bool owes_full = tip && tip->head.writer_member == context_.cluster.local_id() &&
                          tip->confirmed && !scheduler_.has_backup(*tip);
   lock.lock();
@@ -184,8 +187,9 @@ void Service::run_archiver() {
 }
 
 void Service::archive(std::vector<Request>& waiting) {
-  if (archiver_.tip()) archiver_.set_broken_at(scheduler_.broken_at(archiver_.tip()->timeline));
-  const absl::Status status = archiver_.step(!waiting.empty());
+  const absl::Status status =
+      archiver_.step(waiting.empty() ? Demand::kNone : Demand::kBackup,
+                     scheduler_.broken_at(archiver_.tip().value_or(Tip()).timeline));
   base::Lock lock(mutex_);
   const absl::Status before = std::exchange(archive_status_, status);
   tip_ = archiver_.tip();

@@ -24,37 +24,38 @@ absl::StatusOr<std::vector<std::string>> cluster_timelines(const Context& contex
 }  // namespace
 
 absl::StatusOr<SearchResult> search_timelines(const Context& context, LocalHistory& history,
-                                              const Ownership& ownership,
-                                              const SearchScope& scope) {
+                                              Ownership& ownership, const SearchScope& scope) {
   KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, cluster_timelines(context));
-  using enum SearchScope::Unconfirmed;
   SearchResult out;
-  out.older.assign(names.begin(), std::ranges::lower_bound(names, scope.after));
+  Position position;
   bool seen_own = false;
   for (auto name = names.rbegin(); name != names.rend() && *name > scope.after; ++name) {
-    if (scope.abandoned.contains(*name)) continue;
+    if (scope.abandoned.contains(*name) || *name == scope.own_claim) continue;
     absl::StatusOr<Head> head = read_head(context.objects, *name);
     if (absl::IsPermissionDenied(head.status())) out.denied = head.status();
+    if (absl::IsNotFound(head.status())) out.claim = std::max(out.claim, *name);
     if (is_unusable(head.status())) continue;
     KEELSON_RETURN_IF_ERROR(head.status());
-    const LocalHistory::Match match = history.match(*head, history.synchronize());
-    if (match == LocalHistory::Match::kUnknown) out.undecided = true;
+    if (out.current) position = history.synchronize();  // each failure takes seconds
+    out.current = position.current;
+    const Match match = history.match(*head, position);
+    if (match == Match::kUnknown) out.undecided = true;
     KEELSON_ASSIGN_OR_RETURN(const bool own, ownership.is_recorded(*name));
-    const bool confirmed = own || ownership.is_new_and_of_peer(*name, *head);
     const bool of_peer = written_by_peer(context, *head);
     // A newer one that no peer writes is of a copy of this store.
     if (own) out.found.reset();
     // A store that was emptied in place does not descend from its earlier self.
-    const bool compacted = match == LocalHistory::Match::kUnknown;
+    const bool compacted = match == Match::kUnknown;
     if (own && !seen_own) out.previous = {compacted ? *name : ""};
     // A moved SQL store is compacted by its revision bump, but its random cluster ID identifies it.
     if (!seen_own && !own && compacted && !context.options.has_leader &&
         out.previous.timeline.empty())
       out.previous = {*name, 0, 0, head->writer_name != context.options.member_name};
     seen_own = seen_own || own;
-    if (match != LocalHistory::Match::kSame) continue;
-    const bool wanted =
-        of_peer ? scope.unconfirmed != kNone : scope.unconfirmed == kAll && !out.found && !seen_own;
+    if (match != Match::kSame) continue;
+    const bool confirmed = own || ownership.writer_is_peer(*name, *head, position);
+    const std::optional<std::string>& after = scope.unconfirmed_after;
+    const bool wanted = of_peer ? after && *name > *after : after == "" && !out.found && !seen_own;
     if (!confirmed && !wanted) continue;
     out.found = Tip{*name, *std::move(head), confirmed, context.runtime.clock.now()};
     if (confirmed || of_peer) break;
@@ -84,7 +85,7 @@ absl::StatusOr<std::string> restored_from(const Context& context) {
               .value_or("");
     return absl::OkStatus();
   }));
-  return out;
+  return time_of_timeline(out) ? out : "";
 }
 
 }  // namespace keelson::backup

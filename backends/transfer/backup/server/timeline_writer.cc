@@ -40,7 +40,20 @@ TimelineWriter::TimelineWriter(const Context& context, LocalHistory& history, Ch
       random_(context.runtime.random.next()),
       id_(base::hex16(random_.next())) {}
 
-absl::StatusOr<Tip> TimelineWriter::create(const Position& position, Parent parent) {
+absl::StatusOr<std::string> TimelineWriter::claim(absl::Time now, const std::string& after,
+                                                  const std::string& location) {
+  now = std::max(now, time_of_timeline(after).value_or(absl::InfinitePast()) + absl::Seconds(1));
+  KEELSON_ASSIGN_OR_RETURN(const auto existing, list_timelines(context_.objects));
+  std::string name =
+      timeline_name(unused_timeline_time(now, existing), context_.cluster.cluster_id(),
+                    static_cast<uint32_t>(random_.next()));
+  KEELSON_RETURN_IF_ERROR(
+      add_writer(context_.objects, name, location, context_.options.member_name));
+  return name;
+}
+
+absl::StatusOr<Tip> TimelineWriter::create(const std::string& timeline, const Position& position,
+                                           Parent parent) {
   const auto records = history_.read(position.revision, position.revision, 0);
   if (!records) return absl::UnavailableError("the current revision was compacted meanwhile");
   Head head;
@@ -52,20 +65,14 @@ absl::StatusOr<Tip> TimelineWriter::create(const Position& position, Parent pare
     head.auth = state->mark;
     head.auth_index = state->index;
   }
-  absl::Time name_time = head.created = position.time;
-  if (const std::optional<absl::Time> parent_time = time_of_timeline(parent.timeline)) {
-    name_time = std::max(name_time, *parent_time + absl::Seconds(1));
+  head.created = position.time;
+  if (!parent.timeline.empty()) {
     const absl::StatusOr<Head> last = read_head(context_.objects, parent.timeline);
     if (!last.ok() && !is_unusable(last.status())) return last.status();
     if (last.ok()) parent.heartbeats = last->heartbeats;
     head.parent = std::move(parent);
   }
-  KEELSON_ASSIGN_OR_RETURN(const auto existing, list_timelines(context_.objects));
-  Tip tip{timeline_name(unused_timeline_time(name_time, existing), context_.cluster.cluster_id(),
-                        static_cast<uint32_t>(random_.next())),
-          {},
-          true,
-          position.monotonic};
+  Tip tip{timeline, {}, true, position.monotonic};
   KEELSON_RETURN_IF_ERROR(commit(tip, std::move(head)));
   return tip;
 }

@@ -14,14 +14,6 @@ namespace keelson::backup {
 // A shorter jump of the clock, or stop, is no TimeGap.
 inline constexpr absl::Duration kMinTimeGap = absl::Minutes(1);
 
-// A timeline and its head, as last read or written.
-struct Tip {
-  std::string timeline;
-  Head head;
-  bool confirmed = false;         // it is known to be this store's, and not that of its original
-  base::MonotonicTime time_seen;  // when this process wrote or first read Head::time
-};
-
 class TimelineWriter {
  public:
   // Takes a seed from the runtime's random source, so it must be called on that one's thread.
@@ -31,9 +23,12 @@ class TimelineWriter {
   // The value of Head::writer_id for this process.
   const std::string& id() const { return id_; }
 
-  // Starts a timeline at `position`. `parent` names none if its timeline is ""; its heartbeats are
-  // read here.
-  absl::StatusOr<Tip> create(const Position& position, Parent parent);
+  // Names a timeline that sorts after `after`, and writes only its file for `location`.
+  absl::StatusOr<std::string> claim(absl::Time now, const std::string& after,
+                                    const std::string& location);
+  // Starts a claimed timeline at `position`. `parent` names none if its timeline is ""; its
+  // heartbeats are read here.
+  absl::StatusOr<Tip> create(const std::string& timeline, const Position& position, Parent parent);
   // Archives the changes up to `position` and makes this process the writer.
   // REQUIRES: the timeline holds this member's history, and tip.confirmed.
   absl::Status advance(Tip& tip, const Position& position);
