@@ -5,6 +5,7 @@
 #include "absl/numeric/int128.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_format.h"
 
 namespace keelson::base {
 
@@ -42,6 +43,15 @@ std::optional<uint64_t> parse_size(std::string_view text) {
   for (; decimals > 0; --decimals) bytes /= 10;
   if (absl::Uint128High64(bytes) != 0) return std::nullopt;
   return absl::Uint128Low64(bytes);
+}
+
+std::string format_bytes(int64_t bytes) {
+  if (bytes < 1024) return std::to_string(bytes) + " B";
+  constexpr const char* kUnits[] = {"KiB", "MiB", "GiB", "TiB"};
+  double value = static_cast<double>(bytes) / 1024;
+  size_t unit = 0;
+  for (; value >= 1024 && unit + 1 < std::size(kUnits); ++unit) value /= 1024;
+  return absl::StrFormat("%.1f %s", value, kUnits[unit]);
 }
 
 }  // namespace keelson::base

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace keelson::base {
@@ -12,5 +13,7 @@ namespace keelson::base {
 // matter. k, K, M, G, T and P are powers of 1000, as in Kubernetes. Nothing if the text is
 // malformed, exceeds 64 bits, or has a unit such as "m" or "g", on which tools disagree.
 std::optional<uint64_t> parse_size(std::string_view text);
+
+std::string format_bytes(int64_t bytes);  // "512 B", "1.5 MiB"
 
 }  // namespace keelson::base

@@ -1,5 +1,9 @@
 #include "api/base/utf8.h"
 
+#include <algorithm>
+
+#include "api/base/bytes.h"
+
 namespace keelson::base {
 
 size_t utf8_length(std::string_view text) {
@@ -28,6 +32,38 @@ bool is_utf8(std::string_view text) {
     text.remove_prefix(length);
   }
   return true;
+}
+
+namespace {
+
+// UTF-8 sorts like code points, so ranges of characters are ranges of strings.
+bool is_control(std::string_view character) {
+  const auto within = [&](std::string_view first, std::string_view last) {
+    return character >= first && character <= last;
+  };
+  // NOLINTBEGIN(misc-misleading-bidirectional): these are the characters to escape.
+  return character < " " || within("\x7f", "\xc2\x9f") ||  // C0, DEL and C1
+         within("\xe2\x80\x8e", "\xe2\x80\x8f") ||         // direction marks
+         within("\xe2\x80\xa8", "\xe2\x80\xae") ||         // line separators and overrides
+         within("\xe2\x81\xa6", "\xe2\x81\xa9");           // isolates
+  // NOLINTEND(misc-misleading-bidirectional)
+}
+
+}  // namespace
+
+std::string printable(std::string_view bytes) {
+  std::string out;
+  while (!bytes.empty()) {
+    const size_t length = utf8_length(bytes);
+    const std::string_view character = bytes.substr(0, std::max<size_t>(length, 1));
+    if (length == 0 || is_control(character)) {
+      for (const char byte : character) out += "\\x" + hex_bytes({&byte, 1});
+    } else {
+      out += character == "\\" ? "\\\\" : character;
+    }
+    bytes.remove_prefix(character.size());
+  }
+  return out;
 }
 
 }  // namespace keelson::base

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <string_view>
 
 namespace keelson::base {
@@ -10,5 +11,9 @@ namespace keelson::base {
 size_t utf8_length(std::string_view text);
 
 bool is_utf8(std::string_view text);
+
+// Valid UTF-8 that is safe on a terminal. Each byte of invalid UTF-8, of a control character or of
+// a character that changes the writing direction becomes \xNN, and a backslash is doubled.
+std::string printable(std::string_view bytes);
 
 }  // namespace keelson::base

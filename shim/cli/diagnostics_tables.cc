@@ -6,6 +6,8 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "api/base/size_text.h"
+#include "api/base/utf8.h"
 #include "shim/cli/columns.h"
 #include "shim/diagnostics/text.h"
 
@@ -13,8 +15,8 @@ namespace keelson::cli {
 
 namespace {
 
+using base::format_bytes;
 using diagnostics::counted;
-using diagnostics::format_bytes;
 using diagnostics::Usage;
 using FigureRows = std::vector<std::vector<std::string>>;
 
@@ -68,7 +70,7 @@ std::string pair_table(const diagnostics::SpaceReport& report, size_t top) {
 std::string key_table(const std::string& title, const std::vector<diagnostics::KeyUsage>& keys) {
   FigureRows rows = {{"TOTAL", "LIVE", "HISTORY", "VERSION", "WRITES", "KEY"}};
   for (const diagnostics::KeyUsage& key : keys) {
-    std::string name = diagnostics::printable(key.key);
+    std::string name = base::printable(key.key);
     if (key.key_size > std::ssize(key.key))
       absl::StrAppend(&name, "... (", key.key_size, " bytes)");
     rows.push_back(usage_row(key.usage, name));

@@ -6,6 +6,7 @@
 
 #include "absl/strings/numbers.h"
 #include "api/base/utf8.h"
+#include "api/kubernetes/keys.h"
 #include "shim/cli/store_flags.h"
 #include "shim/config/text.h"
 #include "shim/config/url.h"
@@ -121,11 +122,10 @@ absl::StatusOr<migrate::Options> parse_restore_destination(const FlagValues& val
 }
 
 absl::StatusOr<backup::KeyOptions> parse_key_options(const FlagValues& values) {
-  std::string etcd_prefix =
+  const std::string& etcd_prefix =
       values.text(values.is_set("etcd-prefix") ? "etcd-prefix" : "encryption-prefix");
-  if (!etcd_prefix.starts_with('/')) etcd_prefix.insert(0, "/");  // as kube-apiserver does
   backup::KeyOptions out{values.all("prefix"),      values.all("only-key"),
-                         values.all("namespace"),   without_trailing_slashes(etcd_prefix),
+                         values.all("namespace"),   kubernetes::storage_root(etcd_prefix),
                          values.boolean("dry-run"), values.boolean("skip-existing"),
                          values.boolean("prune")};
   if (out.prune && out.prefixes.empty() && out.namespaces.empty())

@@ -10,18 +10,18 @@
 #include "absl/functional/function_ref.h"
 #include "api/base/bytes.h"
 #include "api/base/status.h"
+#include "api/base/utf8.h"
 #include "api/base/waiter.h"
 #include "api/base/wire.h"
 #include "api/model/key_range.h"
 #include "api/model/key_value.h"
 #include "shim/console/value_policy.h"
 #include "shim/console/value_text.h"
-#include "shim/diagnostics/text.h"
 
 namespace keelson::console {
 namespace {
 
-using diagnostics::printable;
+using base::printable;
 
 constexpr size_t kKeysPerPage = 100, kVersionsPerPage = 50;
 constexpr size_t kKeyBytesPerPage = 256 << 10;

@@ -11,6 +11,7 @@
 #include "api/base/bytes.h"
 #include "api/base/utf8.h"
 #include "api/base/wire.h"
+#include "api/kubernetes/envelope.h"
 #include "shim/console/kube_schema.h"
 #include "shim/console/yaml_writer.h"
 #include "shim/diagnostics/text.h"
@@ -55,15 +56,6 @@ WireField last_field(std::string_view message, uint32_t number) {
   WireField found;
   for (wire::Reader reader(message); reader.next();) {
     if (number == 0 || reader.field() == number) found = current_field(reader);
-  }
-  return found;
-}
-
-// The last length-delimited field of this number, or "".
-std::string_view bytes_field(std::string_view message, uint32_t number) {
-  std::string_view found;
-  for (wire::Reader reader(message); reader.next();) {
-    if (reader.field() == number && reader.type() == wire::kBytes) found = reader.bytes();
   }
   return found;
 }
@@ -144,7 +136,7 @@ class ObjectPrinter {
       if (field.shape == Shape::kList) {
         value(field, element);
       } else if (can_enter(element)) {
-        yaml_.key(bytes_field(element.bytes, 1));
+        yaml_.key(last_field(element.bytes, 1).bytes);
         value(field, last_field(element.bytes, 2));
       } else {
         yaml_.key(element.number);
@@ -170,7 +162,7 @@ class ObjectPrinter {
     if (field.type == Type::kIntOrString) {
       if (last_field(stored.bytes, 1).is_zero())
         return yaml_.literal(std::to_string(last_field(stored.bytes, 2).integer()));
-      return yaml_.string(bytes_field(stored.bytes, 3));
+      return yaml_.string(last_field(stored.bytes, 3).bytes);
     }
     if (field.type == Type::kTime || field.type == Type::kMicroTime) {
       if (const auto time = time_text(stored.bytes, field.type == Type::kMicroTime))
@@ -210,15 +202,8 @@ class ObjectPrinter {
 
 }  // namespace
 
-std::optional<KubeEnvelope> parse_kube_envelope(std::string_view value) {
-  constexpr std::string_view kMagic("k8s\0", 4);
-  if (!value.starts_with(kMagic)) return std::nullopt;
-  value.remove_prefix(kMagic.size());
-  const std::string_view type = bytes_field(value, 1);
-  return KubeEnvelope{bytes_field(type, 1), bytes_field(type, 2), bytes_field(value, 2)};
-}
-
-std::optional<std::string> format_kube_object(const KubeEnvelope& envelope, size_t max_bytes) {
+std::optional<std::string> format_kube_object(const kubernetes::Envelope& envelope,
+                                              size_t max_bytes) {
   if (envelope.object.empty() || !is_message(envelope.object)) return std::nullopt;
   YamlWriter yaml(max_bytes);
   yaml.key("apiVersion");

@@ -9,10 +9,10 @@
 #include "api/base/bytes.h"
 #include "api/base/seconds.h"
 #include "api/base/status.h"
+#include "api/base/utf8.h"
 #include "api/model/key_range.h"
 #include "shim/console/key_browser.h"
 #include "shim/diagnostics/metrics_page.h"
-#include "shim/diagnostics/text.h"
 
 namespace keelson::console {
 namespace {
@@ -177,8 +177,8 @@ JsonOrError report_watches(const RouteCall& call) {
   for (const watch::WatchInfo& each : listing.listed) {
     listed.push_back({{"stream", each.stream},
                       {"client", each.client},
-                      {"key", diagnostics::printable(each.key)},
-                      {"end", diagnostics::printable(each.end)},
+                      {"key", base::printable(each.key)},
+                      {"end", base::printable(each.end)},
                       {"prefix", each.end == model::prefix_end(each.key)},
                       {"state", name_of(each.state)},
                       {"revisions_behind", each.behind},
@@ -218,7 +218,7 @@ JsonOrError report_lease(const RouteCall& call) {
   for (const std::string& key : lease.keys) {
     if (keys.size() == kMaxLeaseKeys || bytes > kMaxLeaseKeyBytes) break;
     bytes += key.size();
-    keys.push_back(diagnostics::printable(key));
+    keys.push_back(base::printable(key));
   }
   Json out = describe_lease(lease);
   out["key_count"] = lease.keys.size();
@@ -256,7 +256,7 @@ JsonOrError report_encryption(const RouteCall& call) {
   Json rules = Json::array(), seeds = Json::array();
   for (const crypt::WriteRule& rule : keys->keyring().rules) {
     rules.push_back(
-        {{"prefix", diagnostics::printable(rule.prefix)},
+        {{"prefix", base::printable(rule.prefix)},
          {"seed", rule.seed == crypt::SeedId() ? "" : std::to_string(rule.seed.value())},
          {"complete", rule.complete}});
   }

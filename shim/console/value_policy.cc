@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "api/kubernetes/envelope.h"
 #include "shim/console/kube_protobuf.h"
 
 namespace keelson::console {
@@ -19,7 +20,7 @@ bool is_secret_kind(std::string_view kind) {
 
 // Catches a Secret that was copied to another key. Other objects name the kind in references.
 bool is_secret_object(std::string_view value) {
-  if (const std::optional<KubeEnvelope> envelope = parse_kube_envelope(value))
+  if (const std::optional<kubernetes::Envelope> envelope = kubernetes::parse_envelope(value))
     return is_secret_kind(envelope->kind);
   if (value.find("\"Secret") == std::string_view::npos) return false;
   const auto object = nlohmann::json::parse(value, nullptr, false);
@@ -35,7 +36,8 @@ std::string_view reason_to_hide(const crypt::Keys& keys, std::string_view key,
     return "Values of Secrets are never sent to the console.";
   if (keys.is_confidential(key))
     return "This value is encrypted at rest, so it is never sent to the console.";
-  if (value.starts_with("k8s:enc:") || newest_value.starts_with("k8s:enc:"))
+  if (value.starts_with(kubernetes::kEncryptedPrefix) ||
+      newest_value.starts_with(kubernetes::kEncryptedPrefix))
     return "kube-apiserver encrypts this key's value, so it is never sent to the console.";
   return "";
 }

@@ -7,6 +7,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/utf8.h"
+#include "api/kubernetes/envelope.h"
 #include "shim/console/kube_protobuf.h"
 
 namespace keelson::console {
@@ -78,7 +79,7 @@ std::string hex_dump(std::string_view bytes) {
 }
 
 ValueText format_whole(std::string_view value) {
-  if (const std::optional<KubeEnvelope> envelope = parse_kube_envelope(value)) {
+  if (const std::optional<kubernetes::Envelope> envelope = kubernetes::parse_envelope(value)) {
     if (std::optional<std::string> text = format_kube_object(*envelope, kMaxValueText))
       return {"protobuf", *std::move(text)};
   }

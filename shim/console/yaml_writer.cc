@@ -9,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "api/base/utf8.h"
-#include "shim/diagnostics/text.h"
 
 namespace keelson::console {
 namespace {
@@ -19,7 +18,7 @@ bool is_printable(std::string_view text, std::string_view except) {
   std::string rest(text);
   std::ranges::replace_if(
       rest, [&](char c) { return except.find(c) != except.npos; }, ' ');
-  return diagnostics::printable(rest).size() == rest.size();
+  return base::printable(rest).size() == rest.size();
 }
 
 // A date, a timestamp or a number in base 60, in lower case. An IP address or version has no colon.
@@ -58,7 +57,7 @@ std::string double_quoted(std::string_view text) {
     if (const size_t index = std::string_view("\"\n\r\t").find(character[0]); index != text.npos) {
       out += {'\\', "\"nrt"[index]};
     } else if (character.size() == 1 || is_printable(character, "")) {
-      out += diagnostics::printable(character);
+      out += base::printable(character);
     } else {  // all control characters have two or three bytes
       uint32_t code = character[0] & (character.size() == 2 ? 0x1f : 0x0f);
       for (const char byte : character.substr(1)) code = code << 6 | (byte & 0x3f);

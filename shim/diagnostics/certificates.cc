@@ -12,7 +12,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/hash/hash.h"
 #include "api/base/status.h"
-#include "shim/diagnostics/text.h"
+#include "api/base/utf8.h"
 #include "shim/transport/tls/host_names.h"
 
 namespace keelson::diagnostics {
@@ -155,7 +155,7 @@ std::vector<base::Sample> CertificateMonitor::samples() const {
   std::vector<base::Sample> out;
   for (const CertificateStatus& each : published_) {
     if (!each.validity) continue;
-    out.push_back({{{"file", printable(each.source.file)}, {"usage", each.source.usage}},
+    out.push_back({{{"file", base::printable(each.source.file)}, {"usage", each.source.usage}},
                    static_cast<double>(each.validity->not_after)});
   }
   return out;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "shim/diagnostics/text.h"
+#include "api/base/utf8.h"
 
 namespace keelson::diagnostics {
 
@@ -57,7 +57,7 @@ absl::StatusOr<DoctorReport> parse_doctor_report(std::string_view json) {
     }
     return out;
   } catch (const nlohmann::json::exception& error) {
-    return absl::InvalidArgumentError("invalid doctor report: " + printable(error.what()));
+    return absl::InvalidArgumentError("invalid doctor report: " + base::printable(error.what()));
   }
 }
 

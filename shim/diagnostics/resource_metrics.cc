@@ -5,9 +5,11 @@
 #include <tuple>
 #include <utility>
 
+#include "api/base/largest.h"
 #include "api/base/status.h"
-#include "shim/diagnostics/key_scan.h"
-#include "shim/diagnostics/largest.h"
+#include "api/kubernetes/keys.h"
+#include "backends/contract/key_scan.h"
+#include "shim/diagnostics/open_groups.h"
 
 namespace keelson::diagnostics {
 
@@ -19,11 +21,12 @@ using OnPath = absl::FunctionRef<void(std::string_view path, ResourceCounts& cou
 absl::Status count_paths(const backends::CheckpointSource& source, backends::InterruptCheck check,
                          Revision revision, OnPath on_path) {
   OpenGroups<ResourceCounts> paths;
-  KEELSON_RETURN_IF_ERROR(scan_live_keys(source, check, revision, [&](auto key, int64_t bytes) {
-    ResourceCounts& counts = paths.find(key, split_key(key).resource, {}, on_path);
-    ++counts.keys;
-    counts.bytes += bytes;
-  }));
+  KEELSON_RETURN_IF_ERROR(
+      backends::scan_live_keys(source, check, revision, [&](auto key, int64_t bytes) {
+        ResourceCounts& counts = paths.find(key, kubernetes::split_key(key).resource, {}, on_path);
+        ++counts.keys;
+        counts.bytes += bytes;
+      }));
   paths.close_all(on_path);
   return absl::OkStatus();
 }
@@ -42,9 +45,9 @@ struct ByPriority {
 
 absl::Status choose_paths(backends::StateReader& state, std::vector<std::string>& out) {
   return state.read_state([&](const backends::CheckpointSource& source, auto check) {
-    Largest<Candidate, ByPriority> best(ResourceTable::kCapacity);
+    base::Largest<Candidate, ByPriority> best(ResourceTable::kCapacity);
     const auto consider = [&](std::string_view path, const ResourceCounts& counts) {
-      best.add({is_built_in(path), counts.bytes, path});
+      best.add({kubernetes::is_built_in(path), counts.bytes, path});
     };
     KEELSON_RETURN_IF_ERROR(count_paths(source, check, source.revision(), consider));
     for (const Candidate& each : best.take()) out.emplace_back(each.path);
@@ -71,9 +74,10 @@ void ResourceMetrics::on_events(std::span<const model::RevisionEvents> batch, Re
   now_.revision = published;
   for (const model::RevisionEvents& revision : batch) {
     for (const model::Event& event : revision.events) {
-      ResourceCounts& counts = table_->counts_of(split_key(event.record->key()).resource);
+      ResourceCounts& counts =
+          table_->counts_of(kubernetes::split_key(event.record->key()).resource);
       ++counts.writes;
-      const auto [old_bytes, bytes] = size_change(event);
+      const auto [old_bytes, bytes] = backends::size_change(event);
       counts.keys += (bytes > 0 ? 1 : 0) - (old_bytes > 0 ? 1 : 0);
       counts.bytes += bytes - old_bytes;
     }
@@ -158,9 +162,10 @@ std::vector<base::Sample> ResourceMetrics::samples(int64_t ResourceCounts::*fiel
     const ResourceTable* table = current ? table_.get() : last_complete_.get();
     if (table == nullptr) return {};
     entries.assign(table->entries().begin(), table->entries().end());
-    by_name[std::string(kOther)] = table->other().*field;
+    by_name[std::string(kubernetes::kOther)] = table->other().*field;
   }
-  for (const auto& entry : entries) by_name[resource_name(entry.path())] += entry.counts.*field;
+  for (const auto& entry : entries)
+    by_name[kubernetes::resource_name(entry.path())] += entry.counts.*field;
   std::vector<base::Sample> out;
   out.reserve(by_name.size());
   for (const auto& [name, value] : by_name)

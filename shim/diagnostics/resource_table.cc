@@ -2,6 +2,7 @@
 
 #include "absl/hash/hash.h"
 #include "api/base/check.h"
+#include "api/kubernetes/keys.h"
 
 namespace keelson::diagnostics {
 
@@ -12,7 +13,7 @@ ResourceCounts& ResourceTable::counts_of(std::string_view path) {
     if (entry.path() == path) return entry.counts;
   }
   if (full()) return other_;
-  KEELSON_CHECK(path.size() <= kMaxResourcePath, "split_key() bounds a path");
+  KEELSON_CHECK(path.size() <= kubernetes::kMaxResourcePath, "split_key() bounds a path");
   Entry& entry = entries_[size_++];
   entry.size = path.copy(entry.bytes.data(), path.size());
   index_[at] = static_cast<uint16_t>(size_);

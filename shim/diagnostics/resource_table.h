@@ -7,7 +7,7 @@
 #include <span>
 #include <string_view>
 
-#include "shim/diagnostics/key_group.h"
+#include "api/kubernetes/keys.h"
 
 namespace keelson::diagnostics {
 
@@ -26,7 +26,7 @@ class ResourceTable {
 
     ResourceCounts counts;
     size_t size = 0;
-    std::array<char, kMaxResourcePath> bytes;
+    std::array<char, kubernetes::kMaxResourcePath> bytes;
   };
 
   // Adds `path` if it is new, or returns other() if the table is full.

@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/escaping.h"
-#include "shim/diagnostics/text.h"
+#include "api/base/utf8.h"
 
 namespace keelson::diagnostics {
 
@@ -51,7 +51,7 @@ json keys_json(const std::vector<KeyUsage>& keys) {
   json out = json::array();
   for (const KeyUsage& key : keys) {
     json& each = out.emplace_back(usage_json(key.usage));
-    each["key"] = printable(key.key);
+    each["key"] = base::printable(key.key);
     each["key_base64"] = absl::Base64Escape(key.key);
     each["key_size"] = key.key_size;
     each["resource"] = key.resource;
@@ -151,7 +151,7 @@ absl::StatusOr<SpaceReport> parse_space_report(std::string_view text) {
     for (const json& each : in.value("quotas", json())) out.quotas.push_back(read_quota(each));
     return out;
   } catch (const json::exception& error) {
-    return absl::InvalidArgumentError("invalid space report: " + printable(error.what()));
+    return absl::InvalidArgumentError("invalid space report: " + base::printable(error.what()));
   }
 }
 

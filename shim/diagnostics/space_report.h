@@ -33,7 +33,7 @@ struct NamespaceUsage {
 };
 
 struct ResourceUsage {
-  std::string name;  // see key_group.h
+  std::string name;  // see api/kubernetes/keys.h
   Usage usage;
   bool remainder = false;
   std::vector<NamespaceUsage> namespaces;  // they add up to `usage`; none for the remainder

@@ -5,11 +5,12 @@
 #include <tuple>
 
 #include "absl/container/flat_hash_map.h"
+#include "api/base/largest.h"
 #include "api/base/status.h"
-#include "shim/diagnostics/key_group.h"
-#include "shim/diagnostics/key_scan.h"
-#include "shim/diagnostics/largest.h"
-#include "shim/diagnostics/text.h"
+#include "api/base/utf8.h"
+#include "api/kubernetes/keys.h"
+#include "backends/contract/key_scan.h"
+#include "shim/diagnostics/open_groups.h"
 
 namespace keelson::diagnostics {
 
@@ -51,13 +52,14 @@ class NamespaceList {
 
   std::vector<NamespaceUsage> take() {
     std::vector<NamespaceUsage> out;
-    for (const Counted& each : largest_.take()) out.push_back({printable(each.name), each.usage});
-    if (remainder_ != Usage()) out.push_back({std::string(kOther), remainder_, true});
+    for (const Counted& each : largest_.take())
+      out.push_back({base::printable(each.name), each.usage});
+    if (remainder_ != Usage()) out.push_back({std::string(kubernetes::kOther), remainder_, true});
     return out;
   }
 
  private:
-  Largest<Counted, BySize> largest_;
+  base::Largest<Counted, BySize> largest_;
   Usage remainder_;
 };
 
@@ -95,21 +97,22 @@ void merge_resource(ResourceUsage& into, const ResourceUsage& from, size_t limit
   Usage remainder;
   for (const NamespaceUsage& each : into.namespaces)
     (each.remainder ? remainder : by_name[each.name]) += each.usage;
-  Largest<NamespaceUsage, BySize> largest(limit);
+  base::Largest<NamespaceUsage, BySize> largest(limit);
   for (const auto& [name, usage] : by_name) {
     if (const auto dropped = largest.add({name, usage})) remainder += dropped->usage;
   }
   into.namespaces = largest.take();
-  if (remainder != Usage()) into.namespaces.push_back({std::string(kOther), remainder, true});
+  if (remainder != Usage())
+    into.namespaces.push_back({std::string(kubernetes::kOther), remainder, true});
 }
 
 std::vector<KeyUsage> describe_keys(const std::vector<Counted>& keys) {
   std::vector<KeyUsage> out;
   for (const Counted& key : keys) {
-    const KeyGroup group = group_of(key.name);
+    const kubernetes::KeyPath path = kubernetes::split_key(key.name);
     out.push_back({std::string(key.name.substr(0, kMaxReportedKey)),
-                   static_cast<int64_t>(key.name.size()), group.resource, group.name_space,
-                   key.usage, key.version});
+                   static_cast<int64_t>(key.name.size()), kubernetes::resource_name(path.resource),
+                   base::printable(path.name_space), key.usage, key.version});
   }
   return out;
 }
@@ -127,7 +130,7 @@ class SpaceCounter {
 
   // Keys come in ascending order.
   void add(const Counted& key) {
-    const KeyPath path = split_key(key.name);
+    const kubernetes::KeyPath path = kubernetes::split_key(key.name);
     total_ += key.usage;
     paths_
         .find(key.name, path.resource, empty_path_,
@@ -160,8 +163,8 @@ class SpaceCounter {
   void close_path(std::string_view path, PathCounter& counter) {
     counter.namespaces.add(counter.current);
     counter.namespaces.add(counter.cluster_scoped);
-    const auto dropped =
-        resources_.add({resource_name(path), counter.usage, std::move(counter.namespaces), path});
+    const auto dropped = resources_.add(
+        {kubernetes::resource_name(path), counter.usage, std::move(counter.namespaces), path});
     if (dropped) unlisted_resources_ += dropped->usage;
   }
 
@@ -169,7 +172,7 @@ class SpaceCounter {
     std::vector<ResourceUsage> out;
     for (CountedResource& each : resources_.take()) {
       ResourceUsage resource{each.name, each.usage, false, each.namespaces.take(),
-                             printable(each.path)};
+                             base::printable(each.path)};
       if (const auto same = std::ranges::find(out, each.name, &ResourceUsage::name);
           same != out.end()) {
         merge_resource(*same, resource, namespaces_per_resource_);
@@ -179,7 +182,7 @@ class SpaceCounter {
     }
     std::ranges::sort(out, BySize());
     if (unlisted_resources_ != Usage())
-      out.push_back({std::string(kOther), unlisted_resources_, true, {}, ""});
+      out.push_back({std::string(kubernetes::kOther), unlisted_resources_, true, {}, ""});
     return out;
   }
 
@@ -187,11 +190,11 @@ class SpaceCounter {
   const size_t namespaces_per_resource_;
   const PathCounter empty_path_;
   OpenGroups<PathCounter> paths_;
-  Largest<CountedResource, BySize> resources_;
+  base::Largest<CountedResource, BySize> resources_;
   absl::flat_hash_map<std::string_view, Usage> namespaces_;
   Usage total_, unlisted_resources_, uncounted_namespaces_;
-  Largest<Counted, BySize> largest_;
-  Largest<Counted, ByWrites> most_written_;
+  base::Largest<Counted, BySize> largest_;
+  base::Largest<Counted, ByWrites> most_written_;
 };
 
 }  // namespace
@@ -218,7 +221,7 @@ absl::StatusOr<SpaceReport> scan_space(const backends::CheckpointSource& source,
     if (record.mod() > report.compacted) ++usage.writes;
     return backends::KeyVersions::Next::kOlderVersion;
   };
-  KEELSON_RETURN_IF_ERROR(scan_versions(source, check, "", add_version));
+  KEELSON_RETURN_IF_ERROR(backends::scan_versions(source, check, "", add_version));
   if (key) counter.add(*key);
   counter.finish(report);
   return report;

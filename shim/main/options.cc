@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "api/base/request_timeout.h"
-#include "shim/diagnostics/key_group.h"
 #include "shim/main/buffer_limits.h"
 
 namespace keelson::main {
@@ -108,8 +107,7 @@ scheduler::Scheduler::Options scheduler_options(const Startup& startup) {
   limit_buffers(startup, store);
   return {.cores = os::usable_cores(),
           .max_queued_bytes = store.max_queued_bytes,
-          .request_timeout = base::request_timeout(startup.config.election_timeout),
-          .resource_of = [](std::string_view key) { return diagnostics::split_key(key).resource; }};
+          .request_timeout = base::request_timeout(startup.config.election_timeout)};
 }
 
 watch::HubOptions hub_options(const Startup& startup) {

@@ -6,8 +6,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/base/check.h"
-#include "shim/diagnostics/text.h"
-#include "shim/quota/kubernetes.h"
+#include "api/base/size_text.h"
+#include "api/base/utf8.h"
+#include "api/kubernetes/envelope.h"
+#include "api/kubernetes/system_keys.h"
 
 namespace keelson::quota {
 namespace {
@@ -18,7 +20,7 @@ constexpr std::hash<std::string_view> kHash;
 
 std::string display_name(std::string_view prefix) {
   constexpr size_t kMaxShown = 512;
-  const std::string shown = diagnostics::printable(prefix.substr(0, kMaxShown));
+  const std::string shown = base::printable(prefix.substr(0, kMaxShown));
   // The hash keeps the series of the metrics distinct.
   return prefix.size() <= kMaxShown ? shown : absl::StrCat(shown, "...", absl::Hex(kHash(prefix)));
 }
@@ -27,12 +29,12 @@ void Account::resize(std::string_view key, int64_t old_bytes, int64_t bytes) {
   const int added = (bytes > 0 ? 1 : 0) - (old_bytes > 0 ? 1 : 0);
   bytes_ += bytes - old_bytes;
   keys_ += added;
-  if (added != 0 && is_api_server_key(key)) api_server_keys_ += added;
+  if (added != 0 && kubernetes::is_api_server_key(key)) api_server_keys_ += added;
 }
 
 bool Account::is_exempt(std::string_view key, int64_t bytes, bool creates) const {
   return bytes <= kMaxExemptBytes && (!creates || api_server_keys_ < kMaxExemptKeys) &&
-         is_api_server_key(key);
+         kubernetes::is_api_server_key(key);
 }
 
 void Counters::report(model::QuotaUsage& out) const {
@@ -52,7 +54,7 @@ void Account::increment(int64_t Counters::*counter, int64_t amount) {
 void Account::track_headroom(std::string_view key, int64_t old_bytes, int64_t bytes) {
   if (!over_bytes() && keys_ <= max_keys_.value_or(keys_)) {
     bootstrap_bytes_ = 0;
-  } else if ((old_bytes == 0 || bytes == 0) && is_bootstrap_key(key)) {
+  } else if ((old_bytes == 0 || bytes == 0) && kubernetes::is_bootstrap_key(key)) {
     const int64_t size = std::max({old_bytes, bytes, kMinBootstrapObjectBytes});
     bootstrap_bytes_ = std::max<int64_t>(bootstrap_bytes_ + (bytes == 0 ? -size : size), 0);
   }
@@ -62,7 +64,8 @@ void Account::track_headroom(std::string_view key, int64_t old_bytes, int64_t by
     grown_from_.erase(kHash(key));
   } else if (old_bytes > 0 && bytes > old_bytes) {
     // A larger step was admitted while there was room, and must not prevent the key's deletion.
-    const int64_t headroom = is_bootstrap_key(key) ? kLargeHeadroom : model::kQuotaHeadroom;
+    const int64_t headroom =
+        kubernetes::is_bootstrap_key(key) ? kLargeHeadroom : model::kQuotaHeadroom;
     grown_from_.try_emplace(kHash(key), std::max(old_bytes, bytes - headroom));
   }
 }
@@ -113,7 +116,7 @@ void Account::add(const model::PlannedPut& put, RateCost cost, Charge& charge) c
   if (creates) {
     const bool admitted_anyway = put.bytes <= kLargeHeadroom &&
                                  bootstrap_bytes_ + pending_.bytes < kMaxBootstrapBytes &&
-                                 is_bootstrap_key(put.key);
+                                 kubernetes::is_bootstrap_key(put.key);
     ++charge.keys;
     if (!admitted_anyway) charge.needs_keys = charge.needs_bytes = true;
     return;
@@ -123,14 +126,14 @@ void Account::add(const model::PlannedPut& put, RateCost cost, Charge& charge) c
   if (bytes_ + pending_.bytes + charge.bytes <= *max_bytes_) return;
   const auto grown = grown_from_.find(kHash(put.key));
   const int64_t growth = put.bytes - (grown == grown_from_.end() ? put.old_bytes : grown->second);
-  charge.needs_bytes =
-      growth > model::kQuotaHeadroom &&
-      (growth > kLargeHeadroom || !(is_bootstrap_key(put.key) || is_terminating(put.value)));
+  charge.needs_bytes = growth > model::kQuotaHeadroom &&
+                       (growth > kLargeHeadroom || !(kubernetes::is_bootstrap_key(put.key) ||
+                                                     kubernetes::is_terminating(put.value)));
 }
 
 absl::Status Account::check(std::string_view prefix, const Charge& charge,
                             base::MonotonicTime now) {
-  using diagnostics::format_bytes;
+  using base::format_bytes;
   const auto reject = [&](int64_t Counters::*counter, const auto&... reason) {
     increment(counter);
     last_rejection_ = now;

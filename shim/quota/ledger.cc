@@ -4,9 +4,9 @@
 #include <tuple>
 #include <vector>
 
-#include "shim/diagnostics/key_scan.h"
-#include "shim/diagnostics/largest.h"
-#include "shim/quota/kubernetes.h"
+#include "api/base/largest.h"
+#include "api/kubernetes/system_keys.h"
+#include "backends/contract/key_scan.h"
 
 namespace keelson::quota {
 namespace {
@@ -73,7 +73,7 @@ void Ledger::apply(std::span<const model::RevisionEvents> batch, base::Monotonic
   for (const model::RevisionEvents& revision : batch) {
     for (const model::Event& event : revision.events) {
       const std::string_view key = event.record->key();
-      const auto [old_bytes, bytes] = diagnostics::size_change(event);
+      const auto [old_bytes, bytes] = backends::size_change(event);
       RateCost cost{1, bytes};
       for (const std::string_view prefix : rules_.prefixes_of(key)) {
         Account& account = entry_of(prefix).second;
@@ -85,7 +85,7 @@ void Ledger::apply(std::span<const model::RevisionEvents> batch, base::Monotonic
 }
 
 bool Ledger::try_admit(std::string_view key, int64_t bytes, base::MonotonicTime now) {
-  if (is_api_server_key(key)) return false;
+  if (kubernetes::is_api_server_key(key)) return false;
   absl::InlinedVector<std::pair<Account*, RateCost>, 4> accounts;
   RateCost cost{1, bytes};
   const base::Lock lock(mutex_);
@@ -154,7 +154,7 @@ void Ledger::remove_idle_accounts(base::MonotonicTime now) {
 
 model::QuotaStatus Ledger::status(size_t max_prefixes, base::MonotonicTime now) {
   model::QuotaStatus out;
-  diagnostics::Largest<model::QuotaUsage, ByUrgency> listed(max_prefixes);
+  base::Largest<model::QuotaUsage, ByUrgency> listed(max_prefixes);
   std::vector<bool> used(rules_.all().size());
   filter([&](const std::string& prefix, const Account& account) {
     model::QuotaUsage usage = account.usage(now);

@@ -11,8 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "api/base/size_text.h"
 #include "api/base/status.h"
+#include "api/base/utf8.h"
 #include "shim/config/yaml_text.h"
-#include "shim/diagnostics/text.h"
 
 namespace keelson::quota {
 namespace {
@@ -21,7 +21,7 @@ constexpr double kMaxLimit = 0x1p53;
 
 absl::Status invalid(const YAML::Mark& mark, const std::string& problem) {
   const std::string line = mark.is_null() ? "" : absl::StrCat("line ", mark.line + 1, ": ");
-  return absl::InvalidArgumentError(line + diagnostics::printable(problem));
+  return absl::InvalidArgumentError(line + base::printable(problem));
 }
 
 absl::Status read_pattern(const YAML::Mark& mark, std::string text, std::string& out) {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "api/base/status.h"
-#include "shim/diagnostics/key_scan.h"
+#include "backends/contract/key_scan.h"
 #include "shim/quota/quota_file.h"
 #include "shim/quota/quota_metrics.h"
 
@@ -126,7 +126,7 @@ void Quotas::count_if_stale(backends::StateReader& state) {
   counting_ = next;
   lock.unlock();
   const absl::Status counted = state.read_state([&](const auto& source, auto check) {
-    return diagnostics::scan_live_keys(
+    return backends::scan_live_keys(
         source, [&] { return waiter_.stopped() ? absl::CancelledError() : check(); }, revision,
         [&](std::string_view key, int64_t bytes) { next->count(key, bytes); });
   });

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/kubernetes/keys.h"
 
 namespace keelson::scheduler {
 namespace {
@@ -61,7 +62,7 @@ Scheduler::Scheduler(const Options& options, const base::Runtime& runtime)
       writes_(small_requests("write", options), {clock_, runtime.metrics, post_to(dispatcher_)}),
       gets_(small_requests("get", options), {clock_, runtime.metrics, post_to(dispatcher_)}),
       lists_(lists(options), {clock_, runtime.metrics, post_to(list_readers_)}) {
-  KEELSON_CHECK(options.cores > 0 && options.resource_of != nullptr, "the options are complete");
+  KEELSON_CHECK(options.cores > 0, "the options are complete");
   runtime.metrics.counter("keelson_scheduler_paced_bytes_total",
                           "Always 0. It remains for dashboards of earlier releases.");
 }
@@ -71,7 +72,7 @@ Ticket Scheduler::try_start(CallerId caller, const Work& work) {
 }
 
 void Scheduler::enqueue(const Caller& caller, const Work& work, Job job) {
-  const std::string_view resource = options_.resource_of(work.key);
+  const std::string_view resource = kubernetes::split_key(work.key).resource;
   const Lane::Request request{caller.id, seats_of(work), std::hash<std::string_view>()(resource),
                               static_cast<int64_t>(work.bytes)};
   const base::Duration now = clock_.now().since_start;

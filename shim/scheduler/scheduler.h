@@ -44,7 +44,6 @@ class Scheduler {
     size_t cores = 1;
     size_t max_queued_bytes = 0;  // of each class of requests, and of the store's proposals
     base::Duration request_timeout{0};
-    std::string_view (*resource_of)(std::string_view key) = nullptr;
   };
   Scheduler(const Options& options, const base::Runtime& runtime);
   ~Scheduler() { stop(); }

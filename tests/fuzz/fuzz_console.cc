@@ -6,6 +6,7 @@
 
 #include "api/base/check.h"
 #include "api/base/utf8.h"
+#include "api/kubernetes/envelope.h"
 #include "shim/console/host_check.h"
 #include "shim/console/kube_protobuf.h"
 #include "shim/console/value_text.h"
@@ -31,7 +32,7 @@ void show(std::string_view value) {
   }
   if (shown.format == "protobuf") {
     const size_t limit = shown.text.size() / 2;
-    const auto start = format_kube_object(*parse_kube_envelope(value), limit);
+    const auto start = format_kube_object(*kubernetes::parse_envelope(value), limit);
     KEELSON_CHECK(start && start->size() > limit && shown.text.starts_with(*start),
                   "a limit only cuts the text, and the caller can tell that it did");
   }

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "api/base/status.h"
+#include "api/kubernetes/keys.h"
 #include "backends/storage/crypt/config/configuration.h"
 #include "backends/storage/crypt/config/resources.h"
 #include "backends/storage/crypt/keys/keyring_store.h"
@@ -64,12 +65,12 @@ void value(std::string_view bytes) {
 }
 
 void resource(std::string_view text) {
-  (void)resource_of(text, "/registry");
+  (void)kubernetes::resource_of(text, "/registry/");
   ResourceName name;
   if (!parse_resource(text, name).ok()) return;
   (void)resource_warning(name);
   for (const std::string& prefix : prefixes_of(name, "/registry").exact)
-    (void)resource_of(prefix + "object", "/registry");
+    (void)kubernetes::resource_of(prefix + "object", "/registry/");
 }
 
 }  // namespace

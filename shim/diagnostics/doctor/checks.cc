@@ -1,13 +1,13 @@
 #include "shim/diagnostics/doctor/checks.h"
 
 #include "api/base/build_info.h"
-#include "shim/diagnostics/text.h"
+#include "api/base/utf8.h"
 
 namespace keelson::diagnostics {
 
 DoctorReport diagnose(const Facts& facts) {
   const MemberSettings& settings = facts.settings;
-  DoctorReport report{printable(settings.name),
+  DoctorReport report{base::printable(settings.name),
                       base::traits(settings.backend).name,
                       std::string(base::kKeelsonVersion),
                       facts.now_seconds * 1000,
@@ -27,7 +27,7 @@ DoctorReport diagnose(const Facts& facts) {
 }
 
 void Check::add(Severity severity, const std::string& summary, const std::string& advice) {
-  out_.push_back({name_, severity, printable(summary), printable(advice)});
+  out_.push_back({name_, severity, base::printable(summary), base::printable(advice)});
   has_findings_ = true;
 }
 

@@ -6,9 +6,11 @@
 #include <utility>
 
 #include "api/base/status.h"
+#include "api/kubernetes/envelope.h"
+#include "api/kubernetes/keys.h"
+#include "backends/contract/key_scan.h"
 #include "backends/mysql/mysql_database.h"
 #include "shim/diagnostics/doctor/peer_probe.h"
-#include "shim/diagnostics/key_scan.h"
 
 namespace keelson::diagnostics {
 
@@ -17,8 +19,6 @@ namespace {
 constexpr base::Duration kStoreTimeout = std::chrono::seconds(5);
 constexpr base::Duration kDatabaseTimeout = std::chrono::seconds(8);
 constexpr size_t kMaxQuotaFindings = 10;
-// Starts a value that kube-apiserver has encrypted.
-constexpr std::string_view kKubeEncrypted = "k8s:enc:";
 
 absl::Status count_secrets(const backends::CheckpointSource& source, backends::InterruptCheck check,
                            std::string_view path, const crypt::Keys& keys, EncryptionFacts& out) {
@@ -30,10 +30,11 @@ absl::Status count_secrets(const backends::CheckpointSource& source, backends::I
     if (keys.seed_for(record.key()) != crypt::SeedId()) return Next::kNextKey;
     const auto whole = backends::key_versions(source).with_value(record);
     read = whole.status();
-    if (whole.ok() && !(*whole)->value().starts_with(kKubeEncrypted)) ++out.plaintext_secrets;
+    if (whole.ok() && !(*whole)->value().starts_with(kubernetes::kEncryptedPrefix))
+      ++out.plaintext_secrets;
     return whole.ok() ? Next::kNextKey : Next::kStop;
   };
-  KEELSON_RETURN_IF_ERROR(scan_versions(source, check, path, count));
+  KEELSON_RETURN_IF_ERROR(backends::scan_versions(source, check, path, count));
   return read;
 }
 
@@ -145,7 +146,8 @@ void Collector::collect_encryption(const MetricsPage& metrics, EncryptionFacts& 
   // The metrics know where the Secrets are, which saves reading every key.
   std::set<std::string> paths = {"/registry/secrets/"};
   for (const std::string& path : resources_.paths()) {
-    if (resource_name(path).ends_with("secrets") && path.ends_with("/secrets/")) paths.insert(path);
+    if (kubernetes::resource_name(path).ends_with("secrets") && path.ends_with("/secrets/"))
+      paths.insert(path);
   }
   out.secrets_error = deps_.state.read_state([&](const auto& source, auto check) {
     for (const std::string& path : paths)

@@ -1,5 +1,6 @@
 // Whether the prefix quotas are in force, and which of them are reached.
 #include "absl/strings/str_cat.h"
+#include "api/base/size_text.h"
 #include "shim/diagnostics/doctor/checks.h"
 #include "shim/diagnostics/text.h"
 
@@ -9,8 +10,8 @@ namespace {
 
 std::string describe_quota(const model::QuotaUsage& usage) {
   const model::QuotaLimits& limits = usage.limits;
-  std::string out = absl::StrCat(usage.prefix, " holds ", format_bytes(usage.bytes));
-  if (limits.bytes) absl::StrAppend(&out, " (limit ", format_bytes(*limits.bytes), ")");
+  std::string out = absl::StrCat(usage.prefix, " holds ", base::format_bytes(usage.bytes));
+  if (limits.bytes) absl::StrAppend(&out, " (limit ", base::format_bytes(*limits.bytes), ")");
   absl::StrAppend(&out, " in ", counted(usage.keys, "key"));
   if (limits.keys) absl::StrAppend(&out, " (limit ", *limits.keys, ")");
   if (!usage.rejecting) return out + ".";

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/base/file.h"
+#include "api/base/size_text.h"
 #include "api/base/status.h"
 #include "shim/diagnostics/doctor/checks.h"
 #include "shim/diagnostics/text.h"
@@ -84,11 +85,11 @@ constexpr LimitText kMemoryText = {"The data's memory", "memory limit",
 constexpr LimitText kQuotaText = {"The database size", "quota", "raise --quota-backend-bytes"};
 
 void check_limit(int64_t used, int64_t limit, const LimitText& text, Check check) {
-  const std::string uses = absl::StrCat(text.measure, " is ", format_bytes(used));
+  const std::string uses = absl::StrCat(text.measure, " is ", base::format_bytes(used));
   if (limit <= 0) return check.ok(uses + "; there is no " + text.name + ".");
   const int64_t percent = used * 100 / limit;
-  const std::string summary =
-      absl::StrCat(uses, ", ", percent, "% of the ", text.name, " of ", format_bytes(limit), ".");
+  const std::string summary = absl::StrCat(uses, ", ", percent, "% of the ", text.name, " of ",
+                                           base::format_bytes(limit), ".");
   if (percent < kWarningPercent) return check.ok(summary);
   check.add(percent < kCriticalPercent ? kWarning : kCritical, summary,
             absl::StrCat("At 100%, puts are rejected. Run `keelson inspect`: compact if much is "
@@ -140,10 +141,10 @@ void check_disk(const Facts& facts, const DiskFacts& disk, Check& check) {
   const int64_t rows = facts.status.db_size_in_use;
   const int64_t growth = grows ? std::max<int64_t>(rows + rows / 2 - facts.file_bytes, 0) : 0;
   const auto free = static_cast<int64_t>(*disk.free_bytes);
-  std::string summary = disk.directory + " has " + format_bytes(free) + " free.";
+  std::string summary = disk.directory + " has " + base::format_bytes(free) + " free.";
   if (grows) {
-    summary += " The database file takes " + format_bytes(facts.status.db_size) + ", of which " +
-               format_bytes(rows) + " are in use.";
+    summary += " The database file takes " + base::format_bytes(facts.status.db_size) +
+               ", of which " + base::format_bytes(rows) + " are in use.";
   }
   // A member that falls behind receives a snapshot beside its own file.
   const int64_t snapshot = grows && facts.members.size() > 1 ? rows + rows / 8 : 0;
@@ -153,7 +154,7 @@ void check_disk(const Facts& facts, const DiskFacts& disk, Check& check) {
     summary +=
         " The leader's snapshot would not fit, so this member may not catch up after a stop.";
   check.add(free < kMinFreeBytes ? kCritical : kWarning, summary,
-            "Keep " + format_bytes(wanted) +
+            "Keep " + base::format_bytes(wanted) +
                 " free: grow the disk or remove other files, but none of Keelson's.");
 }
 

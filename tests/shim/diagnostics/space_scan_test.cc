@@ -8,7 +8,8 @@
 #include <nlohmann/json.hpp>
 #include <random>
 
-#include "shim/diagnostics/key_group.h"
+#include "api/base/utf8.h"
+#include "api/kubernetes/keys.h"
 #include "tests/backends/state/engine/engine_support.h"
 #include "tests/support/seed.h"
 #include "tests/support/status.h"
@@ -116,9 +117,11 @@ TEST(SpaceScan, AgreesWithACountOfEveryVersion) {
   if (random() % 2 == 0) store.settle();
   std::map<std::pair<std::string, std::string>, Usage> expected, found;
   for (const auto& key : all) {
-    const KeyGroup group = group_of(key.first);
+    const kubernetes::KeyPath path = kubernetes::split_key(key.first);
     const Usage usage = expected_usage(key, compacted);
-    if (usage != Usage()) expected[{group.resource, group.name_space}] += usage;
+    if (usage != Usage())
+      expected[{kubernetes::resource_name(path.resource), base::printable(path.name_space)}] +=
+          usage;
   }
   const SpaceReport full = report_of(store, {1000, 1000, 1000});
   for (const ResourceUsage& resource : full.resources) {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "api/base/wire.h"
-#include "shim/quota/kubernetes.h"
+#include "api/kubernetes/envelope.h"
 #include "shim/quota/quota_file.h"
 #include "tests/support/manual_clock.h"
 #include "tests/support/status.h"
@@ -244,8 +244,8 @@ TEST(Kubernetes, FindsTheDeletionTimestampInProtobuf) {
     base::wire::append_message(metadata, field, "\x08\x01");
     base::wire::append_message(object, 1, metadata);
     base::wire::append_message(value, 2, object);
-    EXPECT_EQ(is_terminating(value), field == 9);
-    EXPECT_FALSE(is_terminating(value.substr(0, value.size() - 1)));
+    EXPECT_EQ(kubernetes::is_terminating(value), field == 9);
+    EXPECT_FALSE(kubernetes::is_terminating(value.substr(0, value.size() - 1)));
   }
 }
 

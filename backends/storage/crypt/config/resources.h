@@ -30,23 +30,10 @@ struct ResourcePrefixes {
   // so it could belong to a resource of the same name in another group.
   std::vector<std::string> inferred;
 };
-// Here and below, `storage_prefix` is normalised as kube-apiserver normalises --etcd-prefix:
-// `registry`, `/registry/` and `//registry` are all `/registry`.
+// `storage_prefix` is normalised by kubernetes::storage_root().
 ResourcePrefixes prefixes_of(const ResourceName& name, std::string_view storage_prefix);
 
 // Why the name may not match the intended objects; "" if there is nothing to warn about.
 std::string resource_warning(const ResourceName& name);
-
-// The starts of `key` that may be the --etcd-prefix of a kube-apiserver, each with its final slash,
-// such as "/tenant-a/" for "/tenant-a/secrets/default/a".
-std::vector<std::string_view> possible_storage_prefixes(std::string_view key);
-// Whether the path below a storage prefix begins with a built-in resource.
-bool starts_with_built_in(std::string_view path);
-// The normalised `storage_prefix`, with a final slash.
-std::string storage_root(std::string_view storage_prefix);
-
-// A display name for `key`: its resource, or else its leading path segments, such as
-// "/registry/ranges/". Returns "" for a key without a directory.
-std::string resource_of(std::string_view key, std::string_view storage_prefix);
 
 }  // namespace keelson::crypt

@@ -5,7 +5,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "api/base/status.h"
-#include "backends/storage/crypt/config/resources.h"
+#include "api/kubernetes/keys.h"
 #include "backends/storage/crypt/keys/key_manager.h"
 
 namespace keelson::crypt {
@@ -19,7 +19,7 @@ absl::StatusOr<KeyStatus> KeyManager::scan(ScanDepth depth, UnwrapFn unwrap) {
     KEELSON_ASSIGN_OR_RETURN(Keys unwrapped, unwrap(*keyring));
     KeyStatus out;
     out.keys = std::make_shared<const Keys>(std::move(unwrapped));
-    if (configured()) out.scan_result.root = storage_root(options_.storage_prefix);
+    if (configured()) out.scan_result.root = kubernetes::storage_root(options_.storage_prefix);
     absl::Status status = store_->scan(out.keys, depth, out.scan_result);
     if (status.ok() && depth == ScanDepth::kWithLog) status = out.scan_result.rejected;
     if (status.ok()) return out;

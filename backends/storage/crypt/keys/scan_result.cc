@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "backends/storage/crypt/config/resources.h"
+#include "api/kubernetes/keys.h"
 #include "backends/storage/crypt/envelope/commands.h"
 
 namespace keelson::crypt {
@@ -20,13 +20,13 @@ std::string_view resource_prefix(std::string_view key) {
 
 void note_if_overlooked(const Keys& keys, std::string_view key, ScanResult& result) {
   if (result.root.empty() || result.overlooked.size() == kMaxUnlisted) return;
-  for (const std::string_view other_root : possible_storage_prefixes(key)) {
+  for (const std::string_view other_root : kubernetes::possible_storage_prefixes(key)) {
     const std::string_view path = key.substr(other_root.size());
     const WriteRule* rule = keys.rule(result.root + std::string(path));
     if (rule == nullptr || rule->seed == SeedId()) continue;
     if (rule->prefix.size() > result.root.size()) {
       result.overlooked.insert(std::string(other_root) + rule->prefix.substr(result.root.size()));
-    } else if (starts_with_built_in(path)) {  // the rule is for all resources
+    } else if (kubernetes::starts_with_built_in(path)) {  // the rule is for all resources
       result.overlooked.emplace(other_root);
     }
   }

@@ -2,13 +2,13 @@
 
 #include <algorithm>
 
+#include "api/kubernetes/envelope.h"
 #include "api/proto/kms.pb.h"
 #include "backends/storage/crypt/envelope/ciphers.h"
 
 namespace keelson::crypt {
 namespace {
 
-constexpr std::string_view kKubePrefix = "k8s:enc:";
 // Longer than any real name. A header with no colon within this length is malformed.
 constexpr size_t kMaxNameBytes = 1024;
 
@@ -38,8 +38,8 @@ bool decrypt_with(ProviderKind kind, const Secret& secret, std::string_view aad,
 }  // namespace
 
 std::optional<KubeHeader> parse_kube_header(std::string_view value) {
-  if (!value.starts_with(kKubePrefix)) return std::nullopt;
-  std::string_view rest = value.substr(kKubePrefix.size());
+  if (!value.starts_with(kubernetes::kEncryptedPrefix)) return std::nullopt;
+  std::string_view rest = value.substr(kubernetes::kEncryptedPrefix.size());
   KubeHeader out;
   if (!take_name(rest, out.provider) || !take_name(rest, out.version) || !take_name(rest, out.key))
     return KubeHeader();
@@ -56,8 +56,9 @@ KubeDecryptResult decrypt_kube_value(const Configuration& configuration, std::st
   for (const size_t each : entry->providers) {
     const Provider& provider = configuration.providers[each];
     for (const Provider::Key& candidate : provider.keys) {
-      const std::string prefix = std::string(kKubePrefix) + std::string(name_of(provider.kind)) +
-                                 ":v1:" + candidate.name + ":";
+      const std::string prefix = std::string(kubernetes::kEncryptedPrefix) +
+                                 std::string(name_of(provider.kind)) + ":v1:" + candidate.name +
+                                 ":";
       if (!value.starts_with(prefix) ||
           !decrypt_with(provider.kind, candidate.secret, key, value.substr(prefix.size()), out))
         continue;

@@ -7,8 +7,8 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
-#include "absl/strings/str_split.h"
 #include "api/base/status.h"
+#include "api/kubernetes/keys.h"
 #include "api/model/key_range.h"
 #include "api/proto/rpc.pb.h"
 
@@ -108,18 +108,6 @@ bool prefix_is_full(const absl::Status& status) {
 
 }  // namespace
 
-// Below the prefix come the resource, the namespace and the name. The resource has two segments
-// for Services and Endpoints, and for custom resources, whose group always contains a dot.
-std::string_view namespace_of(std::string_view key, std::string_view etcd_prefix) {
-  if (!key.starts_with(etcd_prefix) || !key.substr(etcd_prefix.size()).starts_with('/')) return {};
-  const std::vector<std::string> path =
-      absl::StrSplit(std::string(key.substr(etcd_prefix.size() + 1)), '/');
-  if (path.size() == 2 && path[0] == "namespaces") return key.substr(key.rfind('/') + 1);
-  const size_t resource = path[0] == "services" || absl::StrContains(path[0], '.') ? 2 : 1;
-  if (path.size() != resource + 2) return {};
-  return key.substr(key.rfind('/') - path[resource].size(), path[resource].size());
-}
-
 absl::StatusOr<std::vector<std::string>> select_keys(const migrate::State& state,
                                                      const KeyOptions& options) {
   // Kubernetes' garbage collector would delete an object that came back before its owner.
@@ -128,7 +116,8 @@ absl::StatusOr<std::vector<std::string>> select_keys(const migrate::State& state
   const auto select = [&](const std::string& what, model::KeyRange range, std::string_view space) {
     absl::Status status = absl::NotFoundError("the backup has no " + what + " at that point");
     const absl::Status read = state.each_key(range, [&](const model::KeyValue& kv) {
-      if (!space.empty() && namespace_of(kv.key, options.etcd_prefix) != space) return true;
+      if (!space.empty() && kubernetes::namespace_of(kv.key, options.etcd_prefix) != space)
+        return true;
       selected.emplace(by_creation ? kv.create : 0, kv.key);
       status = absl::OkStatus();
       return true;
@@ -141,7 +130,7 @@ absl::StatusOr<std::vector<std::string>> select_keys(const migrate::State& state
   }
   for (const std::string& key : options.keys)
     KEELSON_RETURN_IF_ERROR(select("key " + absl::CEscape(key), {key, ""}, ""));
-  const std::string root = options.etcd_prefix + "/";
+  const std::string& root = options.etcd_prefix;
   for (const std::string& name : options.namespaces) {
     KEELSON_RETURN_IF_ERROR(
         select("namespace " + name + " below " + root, {root, model::prefix_end(root)}, name));
@@ -160,8 +149,9 @@ absl::StatusOr<std::vector<ExtraKey>> find_extra_keys(const std::vector<std::str
   for (const std::string& prefix : options.prefixes)
     KEELSON_RETURN_IF_ERROR(list_keys(prefix, server, add));
   if (!options.namespaces.empty()) {
-    KEELSON_RETURN_IF_ERROR(list_keys(options.etcd_prefix + "/", server, [&](const auto& kv) {
-      if (std::ranges::count(options.namespaces, namespace_of(kv.key(), options.etcd_prefix)) > 0)
+    KEELSON_RETURN_IF_ERROR(list_keys(options.etcd_prefix, server, [&](const auto& kv) {
+      if (std::ranges::count(options.namespaces,
+                             kubernetes::namespace_of(kv.key(), options.etcd_prefix)) > 0)
         add(kv);
     }));
   }

@@ -17,7 +17,7 @@ struct KeyOptions {
   std::vector<std::string> prefixes;
   std::vector<std::string> keys;
   std::vector<std::string> namespaces;  // of Kubernetes, with their objects
-  std::string etcd_prefix;              // kube-apiserver's, without a slash at the end
+  std::string etcd_prefix;              // kube-apiserver's, from kubernetes::storage_root()
   bool dry_run = false;
   bool skip_existing = false;  // only create the keys that are missing
   bool prune = false;          // also delete the selected keys that the backup lacks
@@ -37,9 +37,6 @@ struct ExtraKey {
   std::string key;
   Revision mod_revision = 0;
 };
-
-// The namespace of the object at `key`, or the name of a Namespace; "" for all other keys.
-std::string_view namespace_of(std::string_view key, std::string_view etcd_prefix);
 
 // The selected keys of `state` in the order in which to write them: as they were created if a
 // namespace is selected, and otherwise ascending. NotFound if a selection has no key.

@@ -1,5 +1,5 @@
 // The auth state and the permission check at apply. Entries and expected rows are encoded by the
-// generated Protobuf classes. compat/auth compares random commands with a running etcd.
+// generated Protobuf classes. The suite auth compares random commands with a running etcd.
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
 

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_replace.h"
 #include "api/base/wire.h"
+#include "api/kubernetes/keys.h"
 #include "backends/storage/crypt/config/configuration.h"
 #include "backends/storage/crypt/config/configuration_warnings.h"
 #include "backends/storage/crypt/config/resources.h"
@@ -122,7 +123,8 @@ TEST(ResourcePaths, ThePrefixIsNormalised) {
   for (const char* prefix :
        {"registry", "registry/", "//registry", "./a/../registry", "../registry"}) {
     EXPECT_TRUE(encrypted({{"secrets", kAes}}, "/registry/secrets/a", prefix)) << prefix;
-    EXPECT_EQ(resource_of("/registry/secrets/a", prefix), "secrets");
+    EXPECT_EQ(kubernetes::resource_of("/registry/secrets/a", kubernetes::storage_root(prefix)),
+              "secrets");
   }
   EXPECT_TRUE(encrypted({{"secrets", kAes}}, "/secrets/a", "/"));
 }

@@ -7,7 +7,6 @@
 #include "absl/strings/escaping.h"
 #include "api/base/hex.h"
 #include "backends/storage/crypt/absl_view.h"
-#include "backends/storage/crypt/config/resources.h"
 #include "backends/storage/crypt/kube/kube_scan.h"
 #include "tests/support/status.h"
 
@@ -182,27 +181,6 @@ TEST(KubeScan, CountsAndNamesTheFirstThatDoesNotOpen) {
   const KubeScan::Count& kms = counts.at({"secrets", kKnown[4].header});
   EXPECT_EQ(kms.values, 2);
   EXPECT_EQ(kms.decrypted + kms.failed, 0);
-}
-
-TEST(Resources, KeysTellWhatTheyHold) {
-  const std::pair<const char*, const char*> cases[] = {
-      {"/registry/secrets/default/a", "secrets"},
-      {"/registry/services/specs/default/a", "services"},
-      {"/registry/services/endpoints/default/a", "endpoints"},
-      {"/registry/deployments/default/a", "deployments.apps"},
-      {"/registry/example.com/widgets/default/a", "widgets.example.com"},
-      {"/registry/ranges/serviceips", "/registry/ranges/"},
-      {"/registry/health", "/registry/"},
-      {"/registryother/secrets/a", "/registryother/"},
-      {"/calico/v3/a", "/calico/"},
-      {"/registry", ""},
-      {"compact_rev_key", ""},
-      {"", ""},
-  };
-  for (const auto& [key, resource] : cases) {
-    EXPECT_EQ(resource_of(key, "/registry"), resource) << key;
-  }
-  EXPECT_EQ(resource_of("/secrets/a", ""), "secrets");
 }
 
 }  // namespace

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-namespace keelson::diagnostics {
+namespace keelson::base {
 
 // `Before` is a strict order in which the largest item comes first.
 template <class Item, class Before>
@@ -38,4 +38,4 @@ class Largest {
   std::vector<Item> heap_;  // the smallest is in front
 };
 
-}  // namespace keelson::diagnostics
+}  // namespace keelson::base

@@ -1,5 +1,5 @@
-// Assigns keys to Kubernetes resources and namespaces. It needs no configuration, so a server, a
-// snapshot and a data directory give the same groups. Pure.
+// Finds the Kubernetes resource and namespace in a key. Pure. split_key() guesses --etcd-prefix, so
+// that a server, a snapshot and a data directory give the same groups without configuration:
 //
 //   key                                           resource                      namespace
 //   /registry/pods/shop/web-0                     pods                          shop
@@ -16,22 +16,12 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
 
-namespace keelson::diagnostics {
+namespace keelson::kubernetes {
 
 // The resource or namespace that sums up everything beyond a limit.
 inline constexpr std::string_view kOther = "other";
-
-// All fields are printable UTF-8 (see printable()), which HTML must still escape.
-struct KeyGroup {
-  std::string resource;
-  std::string name_space;  // "" for cluster-scoped objects
-  // The resource without its prefix, such as "secrets" for any tenant; "" for other keys. Outside
-  // the standard prefixes this is a guess from the key's shape, so it must not decide access alone.
-  std::string kubernetes_resource;
-  friend bool operator==(const KeyGroup&, const KeyGroup&) = default;
-};
-KeyGroup group_of(std::string_view key);
 
 // Longer paths and namespaces are not recognized. Kubernetes allows 253 bytes for an API group and
 // 63 for a resource or namespace.
@@ -45,9 +35,23 @@ struct KeyPath {
 };
 // Does not allocate.
 KeyPath split_key(std::string_view key);
-// KeyGroup::resource for KeyPath::resource. Several paths may have the same name.
+// The base::printable() name of a KeyPath::resource. Several paths may have the same one.
 std::string resource_name(std::string_view path);
 // Whether KeyPath::resource is that of a built-in Kubernetes resource under a standard prefix.
 bool is_built_in(std::string_view path);
+// The starts of `key` that may be the --etcd-prefix of a kube-apiserver, each with its final slash,
+// such as "/tenant-a/" for "/tenant-a/secrets/default/a".
+std::vector<std::string_view> possible_storage_prefixes(std::string_view key);
+// Whether the path below a storage prefix begins with a built-in resource.
+bool starts_with_built_in(std::string_view path);
 
-}  // namespace keelson::diagnostics
+// A known --etcd-prefix as kube-apiserver normalises it, with a final slash: `registry` and
+// `//registry` are both `/registry/`. The following functions take that as `root`.
+std::string storage_root(std::string_view storage_prefix);
+// The namespace of the object at `key`, or the name of a Namespace; "" for all other keys.
+std::string_view namespace_of(std::string_view key, std::string_view root);
+// The resource as an EncryptionConfiguration spells it, such as "deployments.apps". For other keys,
+// their leading directories, such as "/registry/ranges/", or "" if they have none.
+std::string resource_of(std::string_view key, std::string_view root);
+
+}  // namespace keelson::kubernetes

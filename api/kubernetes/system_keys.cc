@@ -1,24 +1,12 @@
-#include "shim/quota/kubernetes.h"
+#include "api/kubernetes/system_keys.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <cstring>
 #include <utility>
 
-#include "api/base/wire.h"
-#include "shim/diagnostics/key_group.h"
+#include "api/kubernetes/keys.h"
 
-namespace keelson::quota {
-namespace {
-
-std::string_view field_of(std::string_view message, uint32_t number) {
-  for (base::wire::Reader reader(message); reader.next();) {
-    if (reader.field() == number) return reader.bytes();
-  }
-  return {};
-}
-
-}  // namespace
+namespace keelson::kubernetes {
 
 bool is_api_server_key(std::string_view key) {
   // Every put comes here, and rfind() compares byte by byte.
@@ -29,7 +17,7 @@ bool is_api_server_key(std::string_view key) {
     return key.substr(directory.size()).starts_with("apiserver-");
   // A namespace may have such a name too.
   return (directory.ends_with("/masterleases/") || directory.ends_with("/peerserverleases/")) &&
-         diagnostics::split_key(key).name_space.empty();
+         split_key(key).name_space.empty();
 }
 
 bool is_bootstrap_key(std::string_view key) {
@@ -56,20 +44,10 @@ bool is_bootstrap_key(std::string_view key) {
       {"/ipaddresses/", ""},
       {"/ranges/", ""},
   };
-  const std::string_view resource = diagnostics::split_key(key).resource;
+  const std::string_view resource = split_key(key).resource;
   return std::ranges::any_of(kKeys, [&](const auto& each) {
     return resource.ends_with(each.first) && key.substr(resource.size()).starts_with(each.second);
   });
 }
 
-bool is_terminating(std::string_view value) {
-  constexpr std::string_view kProtobuf("k8s\0", 4);
-  constexpr uint32_t kRaw = 2, kMetadata = 1, kDeletionTimestamp = 9;
-  if (!value.starts_with(kProtobuf))
-    return value.find(value.starts_with('{') ? R"("deletionTimestamp":")" : "deletionTimestamp") !=
-           std::string_view::npos;
-  const std::string_view object = field_of(value.substr(kProtobuf.size()), kRaw);
-  return !field_of(field_of(object, kMetadata), kDeletionTimestamp).empty();
-}
-
-}  // namespace keelson::quota
+}  // namespace keelson::kubernetes
