@@ -77,9 +77,7 @@ func TestForceNewCluster(t *testing.T) {
 	s := newStory(seed)
 	servers := threeMembers(t, "etcd")
 	last := servers[s.random.IntN(len(servers))]
-	client, err := last.Client()
-	harness.Must(t, err)
-	defer client.Close()
+	client := harness.Connect(t, last)
 	harness.Must(t, s.load(client, 60))
 	harness.Must(t, s.agree(servers))
 	for _, server := range servers {

@@ -39,8 +39,7 @@ func TestSwitchAndReturn(t *testing.T) {
 			harness.Execute(t, "mv", filepath.Join(member.Dir, "etcd-3.6"), member.Binary)
 			return nil
 		}))(t)
-	client := harness.MustValue(members[0].Client())(t)
-	defer client.Close()
+	client := harness.Connect(t, members[0])
 	client.SetEndpoints(members[0].ClientURL, members[1].ClientURL, members[2].ClientURL)
 
 	// The second time is an update of Keelson.

@@ -54,9 +54,7 @@ func TestRegistryWithUsers(t *testing.T) {
 	harness.Must(t, err)
 	files.ClientAuth = true
 	registry := harness.Start(t, harness.Options{Kind: harness.Etcd, TLS: files})
-	client, err := registry.Client()
-	harness.Must(t, err)
-	defer func() { _ = client.Close() }()
+	client := harness.Connect(t, registry)
 	ctx, cancel := context.WithTimeout(context.Background(), recovery)
 	defer cancel()
 	_, err = client.Put(ctx, "/_etcd/registry/token/_config/size", "1")

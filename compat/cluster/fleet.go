@@ -105,9 +105,7 @@ func (f *fleet) newMember(server *harness.Server) *member {
 			harness.Must(f.t, server.UseFaultyDisk())
 		}
 	}
-	m := &member{Server: server, client: harness.MustValue(server.Client())(f.t)}
-	f.t.Cleanup(func() { _ = m.client.Close() })
-	return m
+	return &member{Server: server, client: harness.Connect(f.t, server)}
 }
 
 func (f *fleet) initialCluster() string { return harness.InitialCluster(f.Servers()) }

@@ -41,8 +41,7 @@ func TestASilentFirstPeerURL(t *testing.T) {
 		members[i].Flags = append(members[i].Flags, initialClusterOfAllURLs(members))
 	}
 	harness.Must(t, members[0].Start())
-	first := harness.MustValue(members[0].Client())(t)
-	defer first.Close()
+	first := harness.Connect(t, members[0])
 	added := harness.MustValue(first.MemberAddAsLearner(t.Context(), strings.Split(members[1].PeerURL, ",")))(t)
 	members[1].Flags = append(members[1].Flags, "--initial-cluster-state=existing")
 	harness.Must(t, members[1].Start())
@@ -51,8 +50,7 @@ func TestASilentFirstPeerURL(t *testing.T) {
 		return err
 	})
 
-	follower := harness.MustValue(members[1-harness.MustValue(harness.AwaitLeader(members, harness.Timeout))(t)].Client())(t)
-	defer follower.Close()
+	follower := harness.Connect(t, members[1-harness.MustValue(harness.AwaitLeader(members, harness.Timeout))(t)])
 	lease := harness.MustValue(follower.Grant(t.Context(), 600))(t).ID
 	harness.Eventually(t, func() error {
 		// Less than the 5 s that a request to the silent URL takes.

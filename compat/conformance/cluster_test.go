@@ -29,10 +29,7 @@ func (c *clusterOf) start(server *harness.Server) {
 	}
 	harness.Must(c.t, server.Start())
 	c.t.Cleanup(server.Kill)
-	client, err := server.Client()
-	harness.Must(c.t, err)
-	c.t.Cleanup(func() { _ = client.Close() })
-	c.clients = append(c.clients, client)
+	c.clients = append(c.clients, harness.Connect(c.t, server))
 }
 
 // grow adds a learner by way of the first member, starts it, and has it promoted by the member `by`.

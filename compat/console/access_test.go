@@ -140,7 +140,7 @@ func TestAuthOnLoopback(t *testing.T) {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			server, v := start(t, harness.Options{Kind: kind})
-			client := connect(t, server)
+			client := harness.Connect(t, server)
 			prepareRoutes(t, client)
 			v.expectAll(200)
 
@@ -190,7 +190,7 @@ func TestJWT(t *testing.T) {
 	key := filepath.Join(t.TempDir(), "key")
 	harness.Must(t, os.WriteFile(key, []byte(strings.Repeat("k", 32)), 0o600))
 	server, v := start(t, harness.Options{Kind: harness.Memory, Flags: []string{"--auth-token=jwt,sign-method=HS256,priv-key=" + key}})
-	client := connect(t, server)
+	client := harness.Connect(t, server)
 	enableAuth(t, client)
 	for user, want := range map[string]int{"root": 200, "reader": 403} {
 		token := harness.MustValue(client.Authenticate(t.Context(), user, user+"-password"))(t).Token
@@ -202,7 +202,7 @@ func TestJWT(t *testing.T) {
 func TestUnixSocket(t *testing.T) {
 	t.Parallel()
 	socket := filepath.Join(t.TempDir(), "console")
-	client := connect(t, harness.Start(t, harness.Options{Kind: harness.Memory,
+	client := harness.Connect(t, harness.Start(t, harness.Options{Kind: harness.Memory,
 		Flags: []string{"--listen-console-urls=unix://" + socket, "--bcrypt-cost=4"}}))
 	v := newVisitor(t, "http://localhost")
 	v.client.Transport.(*http.Transport).DialContext = func(context.Context, string, string) (net.Conn, error) {
@@ -217,7 +217,7 @@ func TestUnixSocket(t *testing.T) {
 func TestLoginsWaitInABoundedQueueOfTheirOwn(t *testing.T) {
 	t.Parallel()
 	server, v := start(t, harness.Options{Kind: harness.Memory, Flags: []string{"--bcrypt-cost=11"}})
-	enableAuth(t, connect(t, server))
+	enableAuth(t, harness.Connect(t, server))
 	root := v.logIn("root")
 	// With HTTP/1.1, the limit on connections would apply first.
 	many := newVisitor(t, v.url).with("Content-Type", "application/json")
@@ -245,7 +245,7 @@ func TestLoginsWaitInABoundedQueueOfTheirOwn(t *testing.T) {
 func TestWithoutLeader(t *testing.T) {
 	t.Parallel()
 	members, v := startWithConsole(t)
-	client := connect(t, members[0])
+	client := harness.Connect(t, members[0])
 	prepareRoutes(t, client)
 	enableAuth(t, client)
 	members[1].Kill()
@@ -320,7 +320,7 @@ func testRemotePlaintext(t *testing.T) {
 
 func startRemote(t *testing.T, files *harness.TLS) (client *clientv3.Client, remote, local visitor) {
 	remote, local = newVisitor(t, freeURL(t, "https", netns.Address)), newVisitor(t, freeURL(t, "http", "127.0.0.1"))
-	client = connect(t, harness.Start(t, harness.Options{Kind: harness.Memory, TLS: files,
+	client = harness.Connect(t, harness.Start(t, harness.Options{Kind: harness.Memory, TLS: files,
 		Flags: []string{"--listen-console-urls=" + remote.url + "," + local.url, "--bcrypt-cost=4"}}))
 	prepareRoutes(t, client)
 	return client, remote, local

@@ -102,7 +102,7 @@ func TestPages(t *testing.T) {
 	harness.Must(t, os.WriteFile(quotas, []byte("quotas: [{prefix: /registry/pods/, keys: 900}]"), 0o600))
 	members, v := startWithConsole(t, "--encryption-config="+config, "--backup-url="+t.TempDir(), "--quota-backend-bytes=134217728",
 		"--election-timeout=5000", "--quota-config="+quotas)
-	client := connect(t, members[0])
+	client := harness.Connect(t, members[0])
 	keepBusy(t, client)
 	fillLikeKubernetes(t, client)
 	put(t, client, "/registry/secrets/shop/db", canary)
@@ -121,7 +121,7 @@ func TestEmptyStoreAndLogin(t *testing.T) {
 func TestMarkupIsShownAsText(t *testing.T) {
 	t.Parallel()
 	server, v := start(t, harness.Options{Kind: harness.Memory})
-	client := connect(t, server)
+	client := harness.Connect(t, server)
 	lease := harness.MustValue(client.Grant(t.Context(), 3600))(t).ID
 	key := "/" + markup + "/\x00\xff#?&"
 	put(t, client, key, "first "+markup)
@@ -135,7 +135,7 @@ func TestMarkupIsShownAsText(t *testing.T) {
 func TestMillionKeys(t *testing.T) {
 	t.Parallel()
 	server, v := start(t, harness.Options{Kind: harness.Memory, Flags: []string{"--max-txn-ops=2000", "--election-timeout=20000"}})
-	putAll(t, connect(t, server), 1_000_000, 2000, func(i int) clientv3.Op {
+	putAll(t, harness.Connect(t, server), 1_000_000, 2000, func(i int) clientv3.Op {
 		if i%2 == 0 {
 			return clientv3.OpPut(fmt.Sprintf("/registry/events/flat/event-%06d", i/2), "e")
 		}
@@ -156,7 +156,7 @@ func TestMillionKeys(t *testing.T) {
 	browse(t, "million.mjs", v, server)
 
 	// One deleted key after 500,000 current ones, and then after 500,000 deleted ones.
-	client := connect(t, server)
+	client := harness.Connect(t, server)
 	const last = "/registry/pods/team-4999/pod-99999"
 	harness.MustValue(client.Delete(t.Context(), last))(t)
 	if got := deletedKeys(v, ""); len(got) != 1 || got[last] == 0 {

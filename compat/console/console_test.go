@@ -58,12 +58,6 @@ func startWithConsole(t *testing.T, flags ...string) ([]*harness.Server, visitor
 	return members, newVisitor(t, address)
 }
 
-func connect(t *testing.T, server *harness.Server) *clientv3.Client {
-	client := harness.MustValue(server.Client())(t)
-	t.Cleanup(func() { client.Close() })
-	return client
-}
-
 func (v visitor) with(name, value string) visitor {
 	v.header = v.header.Clone()
 	v.header.Set(name, value)

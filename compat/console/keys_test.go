@@ -29,7 +29,7 @@ func TestTreeReachesEveryKey(t *testing.T) {
 		unique[key] = true
 	}
 	keys := slices.Sorted(maps.Keys(unique))
-	putAll(t, connect(t, server), len(keys), 100, func(i int) clientv3.Op { return clientv3.OpPut(keys[i], fmt.Sprint(i)) })
+	putAll(t, harness.Connect(t, server), len(keys), 100, func(i int) clientv3.Op { return clientv3.OpPut(keys[i], fmt.Sprint(i)) })
 
 	var seen int64
 	var walk func(prefix string)
@@ -60,7 +60,7 @@ func TestTreeReachesEveryKey(t *testing.T) {
 func TestHistoryCrossesDeletionsUpToTheCompaction(t *testing.T) {
 	t.Parallel()
 	server, v := start(t, harness.Options{Kind: harness.Memory})
-	client := connect(t, server)
+	client := harness.Connect(t, server)
 	var want []version // newest first
 	for range 3 {
 		for n := int64(1); n <= 40; n++ {
@@ -114,7 +114,7 @@ func TestDeletedKeysAreFoundUntilTheyAreCompacted(t *testing.T) {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			server, v := start(t, harness.Options{Kind: kind})
-			client := connect(t, server)
+			client := harness.Connect(t, server)
 			remove := func(key string, options ...clientv3.OpOption) int64 {
 				return harness.MustValue(client.Delete(t.Context(), key, options...))(t).Header.Revision
 			}
@@ -158,7 +158,7 @@ func TestDeletedKeysAreFoundUntilTheyAreCompacted(t *testing.T) {
 func TestEvictedValuesAreShown(t *testing.T) {
 	t.Parallel()
 	server, v := start(t, harness.Options{Kind: harness.Native, Flags: []string{"--value-cache-bytes=1"}})
-	client := connect(t, server)
+	client := harness.Connect(t, server)
 	const size = 400_000
 	var want []version // newest first
 	for n := int64(1); n <= 5; n++ {
@@ -183,7 +183,7 @@ func TestEvictedValuesAreShown(t *testing.T) {
 func TestResponsesAreBounded(t *testing.T) {
 	t.Parallel()
 	server, v := start(t, harness.Options{Kind: harness.Memory})
-	client := connect(t, server)
+	client := harness.Connect(t, server)
 	put(t, client, "binary", strings.Repeat("\x01", 1400_000))
 	if got := get[value](v, "value", "key", "binary"); !got.Truncated || len(got.Text) > 4<<20 {
 		t.Errorf("a hex dump of %d bytes", len(got.Text))
@@ -218,7 +218,7 @@ func TestResponsesAreBounded(t *testing.T) {
 func TestStopsWhileItIsUsed(t *testing.T) {
 	t.Parallel()
 	server, v := start(t, harness.Options{Kind: harness.Native})
-	prepareRoutes(t, connect(t, server))
+	prepareRoutes(t, harness.Connect(t, server))
 	var served, visitors sync.WaitGroup
 	for _, route := range dataRoutes {
 		served.Add(1)

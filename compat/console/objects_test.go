@@ -103,7 +103,7 @@ func TestSchemaIsCurrent(t *testing.T) {
 func TestEveryFieldOfEveryKind(t *testing.T) {
 	t.Parallel()
 	server, v := start(t, harness.Options{Kind: harness.Memory})
-	client := connect(t, server)
+	client := harness.Connect(t, server)
 	compared := 0
 	for module, folder := range map[string]string{"k8s.io/api": "testdata/HEAD", "k8s.io/apiextensions-apiserver": "pkg/apis/testdata/HEAD"} {
 		var download struct{ Dir string }
@@ -149,7 +149,7 @@ func TestStringsKeepTheirValue(t *testing.T) {
 			items.WriteString(field(14, content))
 		}
 	}
-	put(t, connect(t, server), "k", kubeObject("v1", "ConfigMap", field(1, items.String()), entries.String()))
+	put(t, harness.Connect(t, server), "k", kubeObject("v1", "ConfigMap", field(1, items.String()), entries.String()))
 	got := parseYAML(t, get[value](v, "value", "key", "k").Text)
 	harness.Must(t, difference("data", got["data"], data))
 	harness.Must(t, difference("metadata", got["metadata"], object{"finalizers": finalizers}))
@@ -202,7 +202,7 @@ func TestObjectsOfKubeAPIServer(t *testing.T) {
 	delete(unseen, "Secret")
 
 	// These include what the API server creates for itself, and some change meanwhile.
-	client := connect(t, server)
+	client := harness.Connect(t, server)
 	stored := harness.MustValue(client.Get(t.Context(), "/clusters/a/", clientv3.WithPrefix(), clientv3.WithKeysOnly()))(t)
 	for _, kv := range stored.Kvs {
 		key := string(kv.Key)

@@ -18,7 +18,7 @@ import (
 func TestEachResourceHasItsPrefix(t *testing.T) {
 	t.Parallel()
 	server, v := start(t, harness.Options{Kind: harness.Memory})
-	client := connect(t, server)
+	client := harness.Connect(t, server)
 	putAll(t, client, 3000, 100, func(i int) clientv3.Op { return clientv3.OpPut(fmt.Sprint("/app/", i), "") })
 	for _, key := range []string{"/a", "/registry/minions/n1", "/registry/example.com/widgets/shop/w", "/\xff/a"} {
 		put(t, client, key, "")
@@ -44,7 +44,7 @@ func TestOverviewReportsFailingBackups(t *testing.T) {
 	harness.Await(t, "a file has replaced the destination", func() bool {
 		return errors.Join(os.RemoveAll(destination), os.WriteFile(destination, nil, 0o600)) == nil
 	})
-	put(t, connect(t, server), "a", "")
+	put(t, harness.Connect(t, server), "a", "")
 	harness.Await(t, "the status names the destination", func() bool {
 		return strings.Contains(get[status](v, "status").BackupError, destination)
 	})

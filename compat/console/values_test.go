@@ -53,7 +53,7 @@ func TestConfidentialValues(t *testing.T) {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			server, v := start(t, harness.Options{Kind: kind})
-			client := connect(t, server)
+			client := harness.Connect(t, server)
 			harness.MustValue(pb.NewLeaseClient(client.ActiveConnection()).LeaseGrant(t.Context(), &pb.LeaseGrantRequest{ID: 7, TTL: 3600}))(t)
 			client.Watch(t.Context(), "/", clientv3.WithPrefix())
 			for key, versions := range hidden {
@@ -91,7 +91,7 @@ func TestEncryptedResources(t *testing.T) {
 			config := filepath.Join(t.TempDir(), "encryption.yaml")
 			harness.Must(t, harness.WriteEncryptionConfig(config, "resources: [configmaps]", "first"))
 			server, v := start(t, harness.Options{Kind: kind, Flags: []string{"--encryption-config=" + config}})
-			client := connect(t, server)
+			client := harness.Connect(t, server)
 			put(t, client, encrypted, canary)
 			put(t, client, added, canary)
 			if len(leaks(v, encrypted)) > 0 || len(leaks(v, added)) == 0 {

@@ -57,10 +57,9 @@ type store struct {
 
 func connect(t *testing.T, server *harness.Server) store {
 	t.Helper()
-	client, err := server.Client()
-	harness.Must(t, err)
+	client := harness.Connect(t, server)
 	ctx, cancel := context.WithTimeout(context.Background(), 5*timeout)
-	t.Cleanup(func() { cancel(); _ = client.Close() })
+	t.Cleanup(cancel)
 	return store{client, t, ctx}
 }
 

@@ -45,10 +45,7 @@ func newRun(t *testing.T, kind harness.Kind) *run {
 
 func (r *run) connect() {
 	r.t.Helper()
-	client, err := r.server.Client()
-	harness.Must(r.t, err)
-	r.t.Cleanup(func() { _ = client.Close() })
-	r.client = client
+	r.client = harness.Connect(r.t, r.server)
 }
 
 func (r *run) configure(keys ...Key) {

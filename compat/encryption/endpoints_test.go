@@ -85,8 +85,7 @@ func TestEndpointsWithOnlyALearner(t *testing.T) {
 	t.Parallel()
 	voter := harness.Start(t, harness.Options{Kind: harness.Native, Name: "voter"})
 	learner := harness.PrepareForTest(t, harness.Options{Kind: harness.Native, Name: "learner"})
-	client := harness.MustValue(voter.Client())(t)
-	t.Cleanup(func() { _ = client.Close() })
+	client := harness.Connect(t, voter)
 	harness.MustValue(client.MemberAddAsLearner(t.Context(), []string{learner.PeerURL}))(t)
 	learner.Flags = append(learner.Flags, "--initial-cluster-state=existing",
 		"--initial-cluster="+harness.InitialCluster([]*harness.Server{voter, learner}))

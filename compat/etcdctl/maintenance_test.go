@@ -28,10 +28,7 @@ func native(t *testing.T) *side {
 
 func client(t *testing.T, server *harness.Server) *clientv3.Client {
 	t.Helper()
-	c, err := server.Client()
-	harness.Must(t, err)
-	t.Cleanup(func() { _ = c.Close() })
-	return c
+	return harness.Connect(t, server)
 }
 
 func TestAlarmStopsWritesUntilDisarmed(t *testing.T) {

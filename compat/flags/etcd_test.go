@@ -20,7 +20,7 @@ func TestWithoutPreVoteAnIsolatedMemberRaisesItsTerm(t *testing.T) {
 	t.Parallel()
 	members := harness.StartCluster(t, harness.Options{Kind: harness.Native, Flags: []string{"--pre-vote=false"}}, 2)
 	members[0].Kill()
-	client := connect(t, members[1])
+	client := harness.Connect(t, members[1])
 	term := func() uint64 { return harness.MustValue(client.Status(bounded(t), members[1].ClientURL))(t).RaftTerm }
 	before := term()
 	harness.Await(t, "two elections", func() bool { return term() >= before+2 })
@@ -69,7 +69,7 @@ func expectRecovery(t *testing.T, server *harness.Server, revision int64) {
 	t.Helper()
 	server.Kill()
 	harness.Must(t, server.Start())
-	if got := harness.MustValue(connect(t, server).Get(bounded(t), "key"))(t).Header.Revision; got != revision {
+	if got := harness.MustValue(harness.Connect(t, server).Get(bounded(t), "key"))(t).Header.Revision; got != revision {
 		t.Fatalf("recovered revision %d, want %d", got, revision)
 	}
 }
@@ -85,7 +85,7 @@ func TestUnsafeNoFsync(t *testing.T) {
 				Before: []string{"strace", "-D", "-f", "-e", "trace=fsync,fdatasync", "-o", trace}})
 			syncs := func() int { return strings.Count(string(harness.MustValue(os.ReadFile(trace))(t)), "sync(") }
 			before := syncs()
-			revision := overwrite(t, connect(t, server), writes, "value")
+			revision := overwrite(t, harness.Connect(t, server), writes, "value")
 			count, warned := syncs()-before, strings.Contains(server.Log(), "UNSAFE")
 			if (count < writes) != skip || warned != skip {
 				t.Errorf("%s %v: %d syncs for %d writes; warned: %t", kind, server.Flags, count, writes, warned)
@@ -101,7 +101,7 @@ func TestMemoryMlock(t *testing.T) {
 	t.Parallel()
 	for _, limit := range [][]string{nil, {"prlimit", "--memlock=65536", "setpriv", "--bounding-set=-ipc_lock", "--inh-caps=-ipc_lock"}} {
 		server := harness.Start(t, harness.Options{Kind: harness.Memory, Flags: []string{"--memory-mlock"}, Before: limit})
-		overwrite(t, connect(t, server), 3, strings.Repeat("x", 1<<20))
+		overwrite(t, harness.Connect(t, server), 3, strings.Repeat("x", 1<<20))
 		status := harness.MustValue(os.ReadFile(fmt.Sprintf("/proc/%d/status", server.Pid())))(t)
 		locked := regexp.MustCompile(`VmLck:\s+\d{4,} kB`).Match(status)
 		warned := strings.Contains(server.Log(), "cannot lock memory")
@@ -133,7 +133,7 @@ func TestPausedCompactionBlocksNothing(t *testing.T) {
 	paused := harness.MustValue(client.HashKV(bounded(t), server.ClientURL, 0))(t).Hash
 	server.Flags = nil
 	harness.Must(t, server.Restart())
-	if hash := harness.MustValue(connect(t, server).HashKV(bounded(t), server.ClientURL, 0))(t).Hash; hash != paused {
+	if hash := harness.MustValue(harness.Connect(t, server).HashKV(bounded(t), server.ClientURL, 0))(t).Hash; hash != paused {
 		t.Fatalf("hash %d during the pause, %d after a restart", paused, hash)
 	}
 }

@@ -16,7 +16,7 @@ import (
 func startWithEndpoint(t *testing.T, endpoint string, flags ...string) (*harness.Server, *clientv3.Client) {
 	server := harness.Start(t, harness.Options{Kind: harness.Etcd, Binary: harness.MustValue(harness.KeelsonBinary())(t),
 		Flags: append(flags, "--endpoint="+endpoint)})
-	return server, connect(t, server)
+	return server, harness.Connect(t, server)
 }
 
 func newDatabase(t *testing.T) (*harness.PostgresServer, string) {

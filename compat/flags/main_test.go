@@ -22,15 +22,9 @@ func bounded(t *testing.T) context.Context {
 	return ctx
 }
 
-func connect(t *testing.T, server *harness.Server) *clientv3.Client {
-	client := harness.MustValue(server.Client())(t)
-	t.Cleanup(func() { _ = client.Close() })
-	return client
-}
-
 func start(t *testing.T, kind harness.Kind, flags ...string) (*harness.Server, *clientv3.Client) {
 	server := harness.Start(t, harness.Options{Kind: kind, Flags: flags})
-	return server, connect(t, server)
+	return server, harness.Connect(t, server)
 }
 
 // overwrite puts one key `count` times and returns the last revision.

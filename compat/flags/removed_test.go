@@ -64,7 +64,7 @@ func TestKubeadmCommandLines(t *testing.T) {
 		metrics := fmt.Sprint("--listen-metrics-urls=http://127.0.0.1:", harness.MustValue(harness.FreePort())(t))
 		server := harness.Start(t, harness.Options{Kind: harness.Native, TLS: files,
 			Flags: slices.Concat(flags, files.PeerFlags(), []string{metrics, "--snapshot-count=10000"})})
-		overwrite(t, connect(t, server), 1, "value")
+		overwrite(t, harness.Connect(t, server), 1, "value")
 		log := server.Log()
 		if strings.Count(log, "flag is deprecated") != warnings || strings.Contains(log, "no effect") ||
 			!strings.Contains(log, `"feature-gates":"InitialCorruptCheck=true"`) {

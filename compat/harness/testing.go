@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 )
 
@@ -121,4 +122,12 @@ func MustDial(t testing.TB, s *Server) *grpc.ClientConn {
 	Must(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn
+}
+
+// Connect is Client for a test; the client closes with the test.
+func Connect(t testing.TB, s *Server) *clientv3.Client {
+	t.Helper()
+	client := MustValue(s.Client())(t)
+	t.Cleanup(func() { _ = client.Close() })
+	return client
 }

@@ -14,7 +14,7 @@ import (
 func TestAClientCannotFloodTheLog(t *testing.T) {
 	t.Parallel()
 	s := harness.Start(t, harness.Options{Kind: harness.Memory, Flags: []string{"--bcrypt-cost=4"}})
-	c, conn, ctx := connect(t, s), harness.MustDial(t, s), t.Context()
+	c, conn, ctx := harness.Connect(t, s), harness.MustDial(t, s), t.Context()
 	harness.Must(t, errors.Join(errorOf(c.UserAdd(ctx, "root", "old")), errorOf(c.UserGrantRole(ctx, "root", "root")), errorOf(c.AuthEnable(ctx))))
 	ctx = metadata.AppendToOutgoingContext(ctx, "token", harness.MustValue(c.Authenticate(ctx, "root", "old"))(t).Token)
 	watch := harness.MustValue(pb.NewWatchClient(conn).Watch(ctx))(t)

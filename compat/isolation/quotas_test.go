@@ -31,13 +31,13 @@ func TestQuotasOnEveryBackend(t *testing.T) {
 				options.Flags = append(options.Flags, "--value-cache-bytes=1")
 			}
 			s := harness.Start(t, options)
-			c, ctx := connect(t, s), t.Context()
+			c, ctx := harness.Connect(t, s), t.Context()
 			lease := harness.MustValue(c.Grant(ctx, 600))(t).ID
 			harness.Must(t, errors.Join(put(t, c, "/a/1", 6000), put(t, c, "/a/2", 4000, clientv3.WithLease(lease)),
 				put(t, c, "/b/1", 10), put(t, c, "/b/2", 10), put(t, c, "/b/3", 10), put(t, c, "outside", 20000)))
 			if kind != harness.Memory {
 				harness.Must(t, s.Restart())
-				c = connect(t, s)
+				c = harness.Connect(t, s)
 			}
 			expectOverQuota(t, put(t, c, "/a/3", 4), "/a/")
 			expectOverQuota(t, put(t, c, "/a/1", 8000), "/a/")
@@ -67,7 +67,7 @@ func TestReload(t *testing.T) {
 	t.Parallel()
 	file := newQuotaFile(t, "")
 	s := harness.Start(t, file.options(harness.Native))
-	c := connect(t, s)
+	c := harness.Connect(t, s)
 	harness.Must(t, errors.Join(put(t, c, "/a/1", 10), put(t, c, "/a/2", 10)))
 	const rules = "{prefix: /a/, keys: 1}, {prefix: /typo/, keys: 1}"
 	for _, spoil := range []func(){
@@ -94,7 +94,7 @@ func TestReload(t *testing.T) {
 
 func TestConcurrentWritesStayWithinTheLimit(t *testing.T) {
 	t.Parallel()
-	c := connect(t, harness.Start(t, newQuotaFile(t, "{prefix: /a/, keys: 50}").options(harness.Native)))
+	c := harness.Connect(t, harness.Start(t, newQuotaFile(t, "{prefix: /a/, keys: 50}").options(harness.Native)))
 	var group sync.WaitGroup
 	for i := range 500 {
 		group.Go(func() { _ = put(t, c, fmt.Sprint("/a/", i), 100) })
@@ -121,7 +121,7 @@ func TestMembersShareOneQuota(t *testing.T) {
 		})
 	clients := map[harness.Kind][]*clientv3.Client{}
 	for _, m := range members {
-		clients[m.Kind] = append(clients[m.Kind], connect(t, m))
+		clients[m.Kind] = append(clients[m.Kind], harness.Connect(t, m))
 	}
 	for i := range 3 {
 		harness.Retry(t, func(context.Context) error { return put(t, clients[harness.Etcd][0], fmt.Sprint("/keys/", i), 10) })
@@ -145,7 +145,7 @@ func TestDeniedWritesUseNoQuota(t *testing.T) {
 	t.Parallel()
 	file := newQuotaFile(t, `{prefix: "/*/", writes-per-second: 0.001, burst: 1}`)
 	s := harness.Start(t, file.options(harness.Native, "--bcrypt-cost=4"))
-	c, ctx := connect(t, s), t.Context()
+	c, ctx := harness.Connect(t, s), t.Context()
 	for _, user := range []string{"root", "a", "b"} {
 		harness.Must(t, errors.Join(errorOf(c.UserAdd(ctx, user, "password")), errorOf(c.RoleAdd(ctx, user)),
 			errorOf(c.UserGrantRole(ctx, user, user)),
@@ -171,7 +171,7 @@ func TestMetricsOfTenants(t *testing.T) {
 	file := newQuotaFile(t, `{prefix: "/*/{resource}/*/", keys: 200, bytes-per-second: 1Mi}, {prefix: "/*/nodes/", keys: 1}`)
 	for _, byRule := range []bool{false, true} {
 		s := harness.Start(t, file.options(harness.Memory, "--bcrypt-cost=4", fmt.Sprint("--quota-metrics-by-rule=", byRule)))
-		c, ctx := connect(t, s), t.Context()
+		c, ctx := harness.Connect(t, s), t.Context()
 		harness.Must(t, errors.Join(errorOf(c.UserAdd(ctx, "root", "password")), errorOf(c.UserGrantRole(ctx, "root", "root"))))
 		for i := range 100 {
 			harness.Must(t, put(t, c, fmt.Sprint("/a/pods/takeover-plan/", i), 100))
@@ -194,7 +194,7 @@ func TestUsageStaysExact(t *testing.T) {
 	t.Parallel()
 	file := newQuotaFile(t, "")
 	members := harness.StartCluster(t, file.options(harness.Native, "--snapshot-catchup-entries=10"), 3)
-	c, random := connect(t, members[0]), rand.New(rand.NewPCG(harness.Seed(t), 0))
+	c, random := harness.Connect(t, members[0]), rand.New(rand.NewPCG(harness.Seed(t), 0))
 	var writes atomic.Int64
 	var stop atomic.Bool
 	var group sync.WaitGroup

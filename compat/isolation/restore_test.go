@@ -26,7 +26,7 @@ func TestRestoreOfATenant(t *testing.T) {
 	t.Parallel()
 	backups := "--backup-url=" + t.TempDir()
 	source := harness.Start(t, harness.Options{Kind: harness.Native, Flags: []string{backups}})
-	c := connect(t, source)
+	c := harness.Connect(t, source)
 	for i := range 20 {
 		harness.Must(t, put(t, c, fmt.Sprint("/a/pods/shop/", i), 100))
 	}
@@ -45,7 +45,7 @@ func TestRestoreOfATenant(t *testing.T) {
 	})
 	t.Run("writes nothing unless all fits", func(t *testing.T) {
 		s := harness.Start(t, newQuotaFile(t, `{prefix: "/*/", keys: 20, bytes: 2050}`).options(harness.Memory))
-		c := connect(t, s)
+		c := harness.Connect(t, s)
 		harness.Must(t, put(t, c, "/a/later", 100))
 		for _, dryRun := range []string{"--dry-run=true", "--dry-run=false"} {
 			output, err := restore(s, "--prefix=/a/", dryRun)
@@ -56,13 +56,13 @@ func TestRestoreOfATenant(t *testing.T) {
 	})
 	t.Run("deletes no more than its writes need", func(t *testing.T) {
 		s := harness.Start(t, newQuotaFile(t, "{prefix: /a/, keys: 21}").options(harness.Memory))
-		c := connect(t, s)
+		c := harness.Connect(t, s)
 		harness.Must(t, errors.Join(put(t, c, "/a/x", 10), put(t, c, "/a/y", 10)))
 		expectText(t, harness.MustValue(restore(s, "--prefix=/a/", "--prune"))(t), "delete    /a/x\ncreate    /a/pods/shop/9\ndelete    /a/y\n")
 	})
 	t.Run("deletes nothing if the store is full", func(t *testing.T) {
 		s := harness.Start(t, harness.Options{Kind: harness.Memory, Flags: []string{"--quota-backend-bytes=1048576"}})
-		c := connect(t, s)
+		c := harness.Connect(t, s)
 		harness.Must(t, put(t, c, "/a/later", 100))
 		harness.Must(t, harness.Expect(put(t, c, "/large", 1<<20+1<<10) != nil, "the quota admitted a larger write"))
 		output, err := restore(s, "--prefix=/a/", "--prune")
@@ -71,7 +71,7 @@ func TestRestoreOfATenant(t *testing.T) {
 	})
 	t.Run("prunes only the selection", func(t *testing.T) {
 		for _, s := range []*harness.Server{source, harness.Start(t, harness.Options{Kind: harness.Etcd})} {
-			c := connect(t, s)
+			c := harness.Connect(t, s)
 			for first := 0; first < 1100; first += 100 { // more than a page
 				var puts []clientv3.Op
 				for i := range 100 {

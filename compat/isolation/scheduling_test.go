@@ -22,7 +22,7 @@ const queuedWrites = `keelson_scheduler_queued_requests{class="write"}`
 func startWithSlowDisk(t *testing.T, delay time.Duration, flags ...string) *harness.Server {
 	s := harness.PrepareForTest(t, harness.Options{Kind: harness.Native, Flags: append(flags, "--election-timeout=10000")})
 	harness.Must(t, errors.Join(s.UseFaultyDisk(), s.Start()))
-	c := connect(t, s)
+	c := harness.Connect(t, s)
 	for range 50 {
 		harness.Must(t, put(t, c, "fast", 10))
 		time.Sleep(5 * time.Millisecond)
@@ -50,7 +50,7 @@ func repeat(t *testing.T, workers int, request func(ctx context.Context, worker 
 // The flood has more bytes in flight than the server takes. Without scheduling, any write may be the one too many.
 func TestOnlyTheFloodIsRejected(t *testing.T) {
 	s := startWithSlowDisk(t, 100*time.Millisecond, "--memory-limit-bytes=192Mi")
-	flooder, value := connect(t, s), strings.Repeat("v", 15<<10)
+	flooder, value := harness.Connect(t, s), strings.Repeat("v", 15<<10)
 	var served, rejected atomic.Int64
 	repeat(t, 1500, func(ctx context.Context, _ int) {
 		switch _, err := flooder.Put(ctx, "/registry/things/a", value); {
@@ -62,7 +62,7 @@ func TestOnlyTheFloodIsRejected(t *testing.T) {
 		}
 	})
 	harness.Await(t, "the excess is rejected", func() bool { return rejected.Load() > 0 })
-	other, before := connect(t, s), served.Load()
+	other, before := harness.Connect(t, s), served.Load()
 	for range 10 {
 		harness.Must(t, errors.Join(put(t, other, "/registry/things/b", len(value)), put(t, flooder, "/registry/pods/a", len(value))))
 	}
@@ -72,7 +72,7 @@ func TestOnlyTheFloodIsRejected(t *testing.T) {
 func TestWritesThatExpireInTheQueueAreDropped(t *testing.T) {
 	const writes = 400
 	s := startWithSlowDisk(t, 3*time.Second, "--memory-limit-bytes=192Mi")
-	c := connect(t, s)
+	c := harness.Connect(t, s)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
 	// Each takes 17 seats, so the lifetime of seats lets only a part of them through in that time.
@@ -98,7 +98,7 @@ func TestASlowDiskQueuesNobody(t *testing.T) {
 	s := startWithSlowDisk(t, 30*time.Millisecond)
 	var writes atomic.Int64
 	for _, workers := range []int{1, 32} {
-		c := connect(t, s)
+		c := harness.Connect(t, s)
 		repeat(t, workers, func(ctx context.Context, _ int) {
 			if errorOf(c.Put(ctx, "key", "")) == nil {
 				writes.Add(1)
@@ -113,7 +113,7 @@ func TestASlowDiskQueuesNobody(t *testing.T) {
 func TestSerializableListsNeedNoQuorum(t *testing.T) {
 	t.Parallel()
 	members := harness.StartCluster(t, harness.Options{Kind: harness.Native}, 3)
-	c := connect(t, members[0])
+	c := harness.Connect(t, members[0])
 	for i := range 100 {
 		harness.Retry(t, func(context.Context) error { return put(t, c, fmt.Sprint("/a/", i), 10) })
 	}

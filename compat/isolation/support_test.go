@@ -34,12 +34,6 @@ func (f quotaFile) options(kind harness.Kind, flags ...string) harness.Options {
 	return harness.Options{Kind: kind, Flags: append(flags, "--quota-config="+string(f))}
 }
 
-func connect(t *testing.T, s *harness.Server) *clientv3.Client {
-	client := harness.MustValue(s.Client())(t)
-	t.Cleanup(func() { _ = client.Close() })
-	return client
-}
-
 func errorOf(_ any, err error) error { return err }
 
 // put writes a key that has `size` bytes together with its value.

@@ -32,9 +32,7 @@ func TestFullDiskWipedMemberAndKeyRotation(t *testing.T) {
 	})
 	members := f.Servers()
 	full, wiped, third := members[0], members[1], members[2]
-	client, err := full.Client()
-	harness.Must(t, err)
-	defer client.Close()
+	client := harness.Connect(t, full)
 	s := newSuiteOn(t, newest, 1, func() []*harness.Server { return members })
 	s.watchAll()
 	steps := []func(){

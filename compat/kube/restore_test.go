@@ -36,8 +36,7 @@ func TestRestoreANamespace(t *testing.T) {
 			t.Fatalf("%v: %v\n%s", arguments, err, output)
 		}
 	}
-	client := harness.MustValue(store.Client())(t)
-	defer client.Close()
+	client := harness.Connect(t, store)
 	revision := s.status(client).Header.Revision
 	keelson("backup", "now")
 

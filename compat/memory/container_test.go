@@ -22,7 +22,7 @@ func largeKey(i int) string { return fmt.Sprintf("/large/%03d", i) }
 
 // fillIndex writes long keys until the index has this share of the memory limit.
 func fillIndex(t *testing.T, s *harness.Server, share float64) {
-	c, padding := connect(t, s), strings.Repeat("k", 2000)
+	c, padding := harness.Connect(t, s), strings.Repeat("k", 2000)
 	for next := 0; ; next += 1000 {
 		text := harness.MustValue(s.Metrics())(t)
 		if field(t, text, "keelson_memory_data_bytes ") > share*containerMiB*mib*0.7 {
@@ -81,7 +81,7 @@ func everythingAtOnce(t *testing.T, indexShare float64) {
 		count := new(atomic.Int64)
 		served[name] = count
 		for _, m := range members {
-			c := connect(t, m)
+			c := harness.Connect(t, m)
 			for range 30 {
 				group.Go(func() {
 					for ctx.Err() == nil {

@@ -23,7 +23,7 @@ func TestAListThatIsLargerThanTheMemory(t *testing.T) {
 	for _, kind := range harness.DurableBackends {
 		t.Run(string(kind), func(t *testing.T) {
 			s := harness.Start(t, harness.Options{Kind: kind, Flags: []string{"--memory-limit-bytes=64Mi", "--memory-start-limit-bytes=90Mi"}})
-			c, ctx := connect(t, s), t.Context()
+			c, ctx := harness.Connect(t, s), t.Context()
 			for i := range objects {
 				harness.Retry(t, func(ctx context.Context) error {
 					_, err := c.Put(ctx, largeKey(i), value(i))
@@ -57,7 +57,7 @@ func TestAListThatIsLargerThanTheMemory(t *testing.T) {
 
 func TestAListInPartsIsRefusedIfItsRevisionIsCompacted(t *testing.T) {
 	s := harness.Start(t, harness.Options{Kind: harness.Native, Flags: []string{"--memory-limit-bytes=64Mi", "--memory-start-limit-bytes=90Mi"}})
-	c, ctx := connect(t, s), t.Context()
+	c, ctx := harness.Connect(t, s), t.Context()
 	for i := range 80 {
 		harness.Retry(t, func(ctx context.Context) error {
 			_, err := c.Put(ctx, largeKey(i), strings.Repeat("v", mib))
@@ -75,7 +75,7 @@ func TestAListInPartsIsRefusedIfItsRevisionIsCompacted(t *testing.T) {
 
 func TestAListDoesNotWaitForOneThatIsUnread(t *testing.T) {
 	s := harness.Start(t, harness.Options{Kind: harness.Native, Flags: []string{"--memory-limit-bytes=64Mi", "--memory-start-limit-bytes=90Mi"}})
-	c := connect(t, s)
+	c := harness.Connect(t, s)
 	for i := range 20 {
 		harness.MustValue(c.Put(t.Context(), largeKey(i), strings.Repeat("v", mib)))(t)
 	}

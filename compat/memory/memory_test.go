@@ -23,14 +23,6 @@ const (
 	batch     = 100
 )
 
-func connect(t *testing.T, s *harness.Server) *clientv3.Client {
-	t.Helper()
-	c, err := s.Client()
-	harness.Must(t, err)
-	t.Cleanup(func() { _ = c.Close() })
-	return c
-}
-
 // field returns the number after `name` at the start of a line.
 func field(t *testing.T, text, name string) (value float64) {
 	t.Helper()
@@ -91,10 +83,10 @@ func TestMemoryFollowsTheData(t *testing.T) {
 		keys, rounds, slack = 160_000, 3, 100.0
 	}
 	s := harness.Start(t, harness.Options{Kind: harness.Native})
-	harness.Must(t, apply(t, connect(t, s), keys, put))
+	harness.Must(t, apply(t, harness.Connect(t, s), keys, put))
 	s.Kill()
 	harness.Must(t, s.Start())
-	c := connect(t, s)
+	c := harness.Connect(t, s)
 	shrinks := func(after string) {
 		compact(t, c)
 		begun := time.Now()
@@ -135,7 +127,7 @@ func TestFollower(t *testing.T) {
 	put := func(i int) clientv3.Op { return clientv3.OpPut(key(i)+value, "") }
 	flags := []string{fmt.Sprint("--memory-limit-bytes=", 128*mib), "--election-timeout=3000"}
 	members := harness.StartCluster(t, harness.Options{Kind: harness.Native, Flags: flags}, 3)
-	c, follower := connect(t, members[0]), members[1]
+	c, follower := harness.Connect(t, members[0]), members[1]
 	harness.Must(t, apply(t, c, keys, put))
 	_, err := harness.AwaitLeader(members, harness.Timeout)
 	harness.Must(t, err)
@@ -177,7 +169,7 @@ func TestOneSnapshotUnderLoad(t *testing.T) {
 		"--max-wals=1"}
 	members := harness.StartCluster(t, harness.Options{Kind: harness.Native, Flags: flags}, 3)
 	leader, follower := members[0], members[1]
-	c := connect(t, leader)
+	c := harness.Connect(t, leader)
 	overwrite := func() {
 		harness.Must(t, apply(t, c, keys, put))
 		compact(t, c)

@@ -16,7 +16,7 @@ func TestTheReportedQuotaIsNearOnlyIfWritesStop(t *testing.T) {
 	for _, kind := range []harness.Kind{harness.Memory, harness.Native, harness.SQLite} {
 		t.Run(string(kind), func(t *testing.T) {
 			s := harness.Start(t, harness.Options{Kind: kind, Flags: []string{"--memory-limit-bytes=24Mi"}})
-			c, full := connect(t, s), false
+			c, full := harness.Connect(t, s), false
 			for i := range 32 {
 				harness.Retry(t, func(ctx context.Context) error {
 					_, err := c.Put(ctx, largeKey(i), strings.Repeat("v", mib))

@@ -27,9 +27,7 @@ func awaitSeries(t *testing.T, member *harness.Server, series string, want func(
 
 func connect(t *testing.T, member *harness.Server) (*clientv3.Client, uint64) {
 	t.Helper()
-	client, err := member.Client()
-	harness.Must(t, err)
-	t.Cleanup(func() { _ = client.Close() })
+	client := harness.Connect(t, member)
 	status, err := client.Status(t.Context(), client.Endpoints()[0])
 	harness.Must(t, err)
 	return client, status.Header.MemberId

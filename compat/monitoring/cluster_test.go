@@ -35,14 +35,6 @@ func addMetricsURL(t *testing.T, server *harness.Server) string {
 	return address
 }
 
-func connect(t *testing.T, server *harness.Server) *clientv3.Client {
-	t.Helper()
-	client, err := server.Client()
-	harness.Must(t, err)
-	t.Cleanup(func() { _ = client.Close() })
-	return client
-}
-
 // repeat calls `step` until the test ends. Errors are expected during faults, and show as missing data otherwise.
 func repeat(t *testing.T, pause time.Duration, step func(context.Context)) {
 	var running sync.WaitGroup
@@ -66,7 +58,7 @@ func startLoad(t *testing.T, client *clientv3.Client) {
 // fill writes until the server's metric `used` has reached 85% of `limit`.
 func fill(t *testing.T, server *harness.Server, used, limit string) {
 	t.Helper()
-	client := connect(t, server)
+	client := harness.Connect(t, server)
 	for {
 		page, err := server.Metrics()
 		harness.Must(t, err)
@@ -89,7 +81,7 @@ func fill(t *testing.T, server *harness.Server, used, limit string) {
 // removeFiller frees the space as the runbook says: it deletes and compacts.
 func removeFiller(t *testing.T, server *harness.Server) {
 	t.Helper()
-	client := connect(t, server)
+	client := harness.Connect(t, server)
 	harness.Eventually(t, func() error {
 		if _, err := client.Delete(t.Context(), "filler/", clientv3.WithPrefix()); err != nil {
 			return err
@@ -126,7 +118,7 @@ func TestThreeMembers(t *testing.T) {
 		return nil
 	})
 	s := startStack(t, targets, "")
-	client := connect(t, members[0])
+	client := harness.Connect(t, members[0])
 	startLoad(t, client)
 
 	step := func(name string, test func(*testing.T)) {

@@ -44,7 +44,7 @@ func TestPostgres(t *testing.T) {
 	target := addMetricsURL(t, server)
 	harness.Must(t, server.Start())
 	s := startStack(t, []string{target}, serviceMonitorSettings(t))
-	startLoad(t, connect(t, server))
+	startLoad(t, harness.Connect(t, server))
 	alert := func(name string) labels { return labels{"alertname": name, "job": job, "instance": "store-0"} }
 
 	harness.Must(t, database.Stop())

@@ -15,7 +15,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/metadata"
 
 	"keelson/compat/harness"
@@ -28,14 +27,6 @@ func onBoth(t *testing.T, test func(t *testing.T, kind harness.Kind)) {
 	for _, kind := range []harness.Kind{harness.Etcd, harness.Native} {
 		t.Run(string(kind), func(t *testing.T) { test(t, kind) })
 	}
-}
-
-func connect(t *testing.T, server *harness.Server) *clientv3.Client {
-	t.Helper()
-	client, err := server.Client()
-	harness.Must(t, err)
-	t.Cleanup(func() { _ = client.Close() })
-	return client
 }
 
 // Members listened on unix:// peer URLs but never dialled them, so no cluster formed.
@@ -127,7 +118,7 @@ func TestHTTP2DebugPrintsHeaderFields(t *testing.T) {
 	onBoth(t, func(t *testing.T, kind harness.Kind) {
 		server := harness.Start(t, harness.Options{Kind: kind, Env: []string{"GODEBUG=http2debug=2"}})
 		ctx := metadata.AppendToOutgoingContext(t.Context(), "token", "hunter2", "authorization", "hunter2")
-		_, err := connect(t, server).Get(ctx, "key")
+		_, err := harness.Connect(t, server).Get(ctx, "key")
 		harness.Must(t, err)
 		harness.Must(t, server.AwaitLog(fmt.Sprintf(`decoded hpack field header field ":authority" = %q`, server.Address()), harness.Timeout))
 		harness.Must(t, server.AwaitLog(`header field "token"`, harness.Timeout))

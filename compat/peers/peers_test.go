@@ -64,10 +64,7 @@ func startSecureEtcd(t *testing.T, binary string) *cluster {
 
 func (c *cluster) connect() {
 	c.t.Helper()
-	var err error
-	c.client, err = c.etcd.Client()
-	harness.Must(c.t, err)
-	c.t.Cleanup(func() { _ = c.client.Close() })
+	c.client = harness.Connect(c.t, c.etcd)
 }
 
 // addLearner adds a member and starts it.

@@ -80,7 +80,7 @@ func TestATornCopyIsRejected(t *testing.T) {
 			if !damageReport.MatchString(s.Log()[logged:]) {
 				t.Error("the server does not report a corrupt file")
 			}
-			d.list(t, connect(t, s), d.keys())
+			d.list(t, harness.Connect(t, s), d.keys())
 		})
 	}
 	harness.Must(t, os.WriteFile(path, whole, 0o600))
@@ -88,7 +88,7 @@ func TestATornCopyIsRejected(t *testing.T) {
 		t.Errorf("migrate rejects the whole file: %v\n%s", err, output)
 	}
 	harness.Must(t, s.Start())
-	d.list(t, connect(t, s), d.keys())
+	d.list(t, harness.Connect(t, s), d.keys())
 }
 
 func TestACorruptValueIsNeverServed(t *testing.T) {

@@ -52,7 +52,7 @@ func TestEncryptedValuesStayEncryptedOnDisk(t *testing.T) {
 	configure("new")
 	s.Kill()
 	harness.Must(t, s.Start())
-	c = connect(t, s)
+	c = harness.Connect(t, s)
 	check()
 	expectNoAlarm(t, c)
 }

@@ -134,7 +134,7 @@ func checkCopy(t *testing.T, content []byte, origin *clientv3.Client, want hash)
 		"--initial-cluster=default="+etcd.PeerURL, "--initial-advertise-peer-urls="+etcd.PeerURL)
 	harness.Must(t, etcd.Start())
 	defer etcd.Kill()
-	c := connect(t, etcd)
+	c := harness.Connect(t, etcd)
 	expectHash(t, "etcd", hashKV(t, c, 0), want)
 	expectHash(t, "etcdutl", fileHash(t, path), want)
 	expectSameKeys(t, c, origin, want.HashRevision)
@@ -196,11 +196,11 @@ func TestCopiesUnderWritesOpenInEtcd(t *testing.T) {
 // switchTo kills the server, continues its directory with another program, and returns a new client.
 func (d *dataset) switchTo(t *testing.T, s *harness.Server, kind harness.Kind, binary string, flags ...string) *clientv3.Client {
 	t.Helper()
-	want := hashKV(t, connect(t, s), 0)
+	want := hashKV(t, harness.Connect(t, s), 0)
 	s.Kill()
 	s.Kind, s.Binary, s.Flags = kind, binary, flags
 	harness.Must(t, s.Start())
-	c := connect(t, s)
+	c := harness.Connect(t, s)
 	d.list(t, c, d.keys())
 	expectHash(t, string(kind), hashKV(t, c, 0), want)
 	return c

@@ -38,18 +38,10 @@ func bounded(t *testing.T) context.Context {
 	return ctx
 }
 
-func connect(t *testing.T, s *harness.Server) *clientv3.Client {
-	t.Helper()
-	c, err := s.Client()
-	harness.Must(t, err)
-	t.Cleanup(func() { _ = c.Close() })
-	return c
-}
-
 func startNative(t *testing.T, flags ...string) (*harness.Server, *clientv3.Client) {
 	t.Helper()
 	s := harness.Start(t, harness.Options{Kind: harness.Native, Flags: flags, ReadyTimeout: patience()})
-	return s, connect(t, s)
+	return s, harness.Connect(t, s)
 }
 
 func metric(t *testing.T, s *harness.Server, name string) float64 {

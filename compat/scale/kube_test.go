@@ -156,5 +156,5 @@ func TestKubeAPIServer(t *testing.T) {
 		from = k.list(t)
 	})
 	k.updateUnderWatch(t, from, data.sample(100, 1))
-	expectNoAlarm(t, connect(t, s))
+	expectNoAlarm(t, harness.Connect(t, s))
 }

@@ -32,7 +32,7 @@ func newLargeStore(t *testing.T, z sizes, options harness.Options) *largeStore {
 	l := &largeStore{dataset: newDataset(t, z.store), sizes: z, server: harness.PrepareForTest(t, options)}
 	l.memory = sampleServer(t, l.server, z.bound)
 	harness.Must(t, l.server.Start())
-	l.client = connect(t, l.server)
+	l.client = harness.Connect(t, l.server)
 	return l
 }
 
@@ -177,7 +177,7 @@ func (l *largeStore) restore(t *testing.T, destination string) {
 	run(t, restored.Binary, "restore", destination, "--to=native:"+restored.DataDir, "--initial-advertise-peer-urls="+restored.PeerURL)
 	defer sampleServer(t, restored, l.sizes.bound).check(t)
 	harness.Must(t, restored.Start())
-	l.get(t, connect(t, restored), l.sample(l.keys()/50, 7))
+	l.get(t, harness.Connect(t, restored), l.sample(l.keys()/50, 7))
 }
 
 // addFollower has a new member join as a learner, which the leader promotes only once it has caught up.
@@ -201,7 +201,7 @@ func (l *largeStore) addFollower(t *testing.T) {
 	}()
 	harness.Must(t, follower.Start())
 	harness.Must(t, follower.AwaitLog("received a snapshot", patience()))
-	c := connect(t, follower)
+	c := harness.Connect(t, follower)
 	for range 3 { // the target moves, so reaching it once could be luck
 		target := revision(t, l.client)
 		harness.Must(t, harness.Poll(patience(), func() error {

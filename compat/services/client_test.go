@@ -30,11 +30,8 @@ type client struct {
 
 func connect(t *testing.T, server *harness.Server) client {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
-	etcd := try(server.Client()).ok(t)
-	t.Cleanup(func() {
-		cancel()
-		_ = etcd.Close()
-	})
+	etcd := harness.Connect(t, server)
+	t.Cleanup(cancel)
 	return client{harness.Concurrency{Conn: harness.MustDial(t, server)}, t, ctx, server, etcd}
 }
 

@@ -35,9 +35,7 @@ func startOnVolume(t *testing.T, size int64, flags ...string) *onVolume {
 
 func (s *onVolume) start() {
 	harness.Must(s.t, s.Start())
-	client := harness.MustValue(s.Client())(s.t)
-	s.t.Cleanup(func() { client.Close() })
-	s.client = client
+	s.client = harness.Connect(s.t, s.Server)
 }
 
 // put writes `count` keys with a name of `keyBytes`, in one transaction.

@@ -29,9 +29,7 @@ func TestInterruptedRunDeletesOnlyItsOwnKeys(t *testing.T) {
 	harness.Must(t, err)
 	certs.ClientAuth = true
 	server := harness.Start(t, harness.Options{Kind: harness.Memory, TLS: certs})
-	client, err := server.Client()
-	harness.Must(t, err)
-	defer client.Close()
+	client := harness.Connect(t, server)
 	external := Store{Endpoints: []string{server.Address()}, CAFile: certs.CAFile, CertFile: certs.ClientCert, KeyFile: certs.ClientKey}
 	harness.Must(t, external.Normalize())
 
@@ -79,10 +77,8 @@ func (f frozenList) Get(context.Context, string, ...clientv3.OpOption) (*clientv
 }
 
 func TestCleanupStopsOnAFaultyStore(t *testing.T) {
-	client, err := harness.Start(t, harness.Options{Kind: harness.Memory}).Client()
-	harness.Must(t, err)
-	defer client.Close()
-	_, err = client.Put(t.Context(), "/a/key", "value")
+	client := harness.Connect(t, harness.Start(t, harness.Options{Kind: harness.Memory}))
+	_, err := client.Put(t.Context(), "/a/key", "value")
 	harness.Must(t, err)
 	page, err := client.Get(t.Context(), "/a/key")
 	harness.Must(t, err)
