@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -44,7 +43,16 @@ func TestSwitchAndReturn(t *testing.T) {
 
 	// The second time is an update of Keelson.
 	for i, heading := range []string{"Replacing the file", "Replacing the file", "Going back"} {
-		stop := write(t, client, fmt.Sprint(i, "/"))
+		var acknowledged []string
+		writer := harness.NewWorkers(t)
+		writer.Repeat(10*time.Millisecond, func(ctx context.Context, n int) {
+			ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+			defer cancel()
+			key := fmt.Sprint(i, "/", n)
+			if _, err := client.Put(ctx, key, key); err == nil {
+				acknowledged = append(acknowledged, key)
+			}
+		})
 		for _, member := range members {
 			before := len(member.Log())
 			follow(t, member, heading)
@@ -52,7 +60,8 @@ func TestSwitchAndReturn(t *testing.T) {
 				t.Fatalf("after %q, %s logs\n%s", heading, member.Name, member.Log()[before:])
 			}
 		}
-		expectWrites(t, client, members, stop())
+		writer.Stop()
+		expectWrites(t, client, members, acknowledged)
 	}
 }
 
@@ -118,29 +127,6 @@ func follow(t *testing.T, member *harness.Server, heading string) {
 		if restart {
 			harness.Must(t, member.Restart())
 		}
-	}
-}
-
-// write puts keys until the returned function is called, which returns the acknowledged ones.
-func write(t *testing.T, client *clientv3.Client, prefix string) (stop func() []string) {
-	ctx, cancel := context.WithCancel(t.Context())
-	var keys []string
-	var writer sync.WaitGroup
-	writer.Go(func() {
-		for i := 0; ctx.Err() == nil; i++ {
-			key := fmt.Sprint(prefix, i)
-			attempt, done := context.WithTimeout(ctx, 3*time.Second)
-			if _, err := client.Put(attempt, key, key); err == nil {
-				keys = append(keys, key)
-			}
-			done()
-			time.Sleep(10 * time.Millisecond)
-		}
-	})
-	return func() []string {
-		cancel()
-		writer.Wait()
-		return keys
 	}
 }
 

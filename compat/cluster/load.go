@@ -35,8 +35,7 @@ type load struct {
 	client  *clientv3.Client
 	admin   *clientv3.Client // for requests that need the root role
 	history *history
-	cancel  context.CancelFunc
-	workers sync.WaitGroup
+	workers *harness.Workers
 
 	compacting sync.Mutex // held while nothing may be compacted
 	newest     atomic.Int64
@@ -71,38 +70,30 @@ func startLoad(t *testing.T, endpoints []string) *load {
 }
 
 func startLoadWith(t *testing.T, client, admin *clientv3.Client) *load {
-	ctx, cancel := context.WithCancel(context.Background())
-	l := &load{t: t, client: client, admin: admin, history: newHistory(), cancel: cancel}
-	t.Cleanup(func() {
-		cancel()
-		l.workers.Wait()
-	})
-	l.workers.Go(func() { l.history.follow(ctx, client) })
+	l := &load{t: t, client: client, admin: admin, history: newHistory(), workers: harness.NewWorkers(t)}
+	l.workers.Go(func(ctx context.Context) { l.history.follow(ctx, client) })
 	for i := range writers {
-		l.repeat(ctx, pace, l.putter(fmt.Sprintf("put/%d", i)))
-		l.repeat(ctx, pace, l.counter(i))
-		l.repeat(ctx, pace, l.reader(i))
+		l.repeat(pace, l.putter(fmt.Sprintf("put/%d", i)))
+		l.repeat(pace, l.counter(i))
+		l.repeat(pace, l.reader(i))
 	}
-	l.repeat(ctx, 50*time.Millisecond, l.leaser())
-	l.repeat(ctx, time.Second, l.compact)
-	l.workers.Go(func() { l.holdLease(ctx) })
+	l.repeat(50*time.Millisecond, l.leaser())
+	l.repeat(time.Second, l.compact)
+	l.workers.Go(l.holdLease)
 	return l
 }
 
 // repeat makes calls one after the other; those that end with an error count, and go on.
-func (l *load) repeat(ctx context.Context, pause time.Duration, call func(context.Context) error) {
-	l.workers.Go(func() {
-		for ctx.Err() == nil {
-			limited, cancel := context.WithTimeout(ctx, callLimit)
-			err := call(limited)
-			cancel()
-			if err != nil && ctx.Err() == nil {
-				l.refused.Add(1)
-				l.lock.Lock()
-				l.last = err.Error()
-				l.lock.Unlock()
-			}
-			time.Sleep(pause)
+func (l *load) repeat(pause time.Duration, call func(context.Context) error) {
+	l.workers.Repeat(pause, func(ctx context.Context, _ int) {
+		limited, cancel := context.WithTimeout(ctx, callLimit)
+		err := call(limited)
+		cancel()
+		if err != nil && ctx.Err() == nil {
+			l.refused.Add(1)
+			l.lock.Lock()
+			l.last = err.Error()
+			l.lock.Unlock()
 		}
 	})
 }

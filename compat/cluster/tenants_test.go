@@ -58,7 +58,7 @@ func tenantName(number int64) string { return fmt.Sprint("tenant", number) }
 
 func startTenants(l *load) *tenants {
 	s := &tenants{}
-	l.repeat(l.t.Context(), 300*time.Millisecond, func(ctx context.Context) error {
+	l.repeat(300*time.Millisecond, func(ctx context.Context) error {
 		s.changing.Lock()
 		defer s.changing.Unlock()
 		// A request is lost when the leader changes, and check would wait for all of its timeout.

@@ -82,15 +82,11 @@ func TestTypes(t *testing.T) {
 
 // keepBusy reads and writes until the test ends, so that the charts have something to show.
 func keepBusy(t *testing.T, client *clientv3.Client) {
-	var busy sync.WaitGroup
-	t.Cleanup(busy.Wait)
-	busy.Go(func() {
-		const key = "/registry/leases/kube-system/kube-scheduler"
-		for ctx := t.Context(); ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
-			client.Put(ctx, key, kubeObject("coordination.k8s.io/v1", "Lease", metadataField("kube-scheduler", "kube-system")))
-			client.Get(ctx, key)
-			client.Get(ctx, "/registry/health")
-		}
+	const key = "/registry/leases/kube-system/kube-scheduler"
+	harness.NewWorkers(t).Repeat(100*time.Millisecond, func(ctx context.Context, _ int) {
+		client.Put(ctx, key, kubeObject("coordination.k8s.io/v1", "Lease", metadataField("kube-scheduler", "kube-system")))
+		client.Get(ctx, key)
+		client.Get(ctx, "/registry/health")
 	})
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -16,21 +15,15 @@ import (
 
 // load writes and reads secrets through all clients until it is ended, and counts.
 type load struct {
-	t     *testing.T
-	end   context.CancelFunc
-	group sync.WaitGroup
-	calls atomic.Int64
+	t       *testing.T
+	workers *harness.Workers
+	calls   atomic.Int64
 }
 
 func startLoad(t *testing.T, clients ...*clientv3.Client) *load {
-	ctx, cancel := context.WithCancel(context.Background())
-	l := &load{t: t, end: cancel}
-	t.Cleanup(func() {
-		cancel()
-		l.group.Wait()
-	})
+	l := &load{t: t, workers: harness.NewWorkers(t)}
 	for i, client := range clients {
-		l.group.Go(func() {
+		l.workers.Go(func(ctx context.Context) {
 			for n := 0; ctx.Err() == nil; n++ {
 				key := fmt.Sprintf("/registry/secrets/load/%d-%d", i, n%50)
 				value := fmt.Sprintf("%s%d", canary, n)
@@ -54,8 +47,7 @@ func startLoad(t *testing.T, clients ...*clientv3.Client) *load {
 func (l *load) stop() {
 	l.t.Helper()
 	harness.Await(l.t, "100 calls", func() bool { return l.t.Failed() || l.calls.Load() >= 100 })
-	l.end()
-	l.group.Wait()
+	l.workers.Stop()
 }
 
 // Of two processes on one database each gets the configuration when somebody gives it to it: nothing is written that

@@ -31,20 +31,12 @@ func startWithSlowDisk(t *testing.T, delay time.Duration, flags ...string) *harn
 	return s
 }
 
-// repeat calls `request` from many goroutines until the returned function is called, or the test ends.
-func repeat(t *testing.T, workers int, request func(ctx context.Context, worker int)) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var group sync.WaitGroup
+// repeat calls `request` from many goroutines until the test ends.
+func repeat(t *testing.T, workers int, request func(ctx context.Context, worker int)) {
+	group := harness.NewWorkers(t)
 	for worker := range workers {
-		group.Go(func() {
-			for ctx.Err() == nil {
-				request(ctx, worker)
-			}
-		})
+		group.Repeat(0, func(ctx context.Context, _ int) { request(ctx, worker) })
 	}
-	stop = func() { cancel(); group.Wait() }
-	t.Cleanup(stop)
-	return stop
 }
 
 // The flood has more bytes in flight than the server takes. Without scheduling, any write may be the one too many.

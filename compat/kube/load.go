@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -16,27 +17,19 @@ const loadCallers = 12
 // load works on names that nobody else uses until it is told to stop. A call without an answer, or
 // with an error that the dying store may cause, gives its name up.
 type load struct {
-	suite *suite
-	stop  chan struct{}
-	group sync.WaitGroup
-	lock  sync.Mutex
-	errs  []error
-	calls atomic.Int64
+	suite   *suite
+	workers *harness.Workers
+	lock    sync.Mutex
+	errs    []error
+	calls   atomic.Int64
 }
 
 func (s *suite) startLoad(round string) *load {
-	l := &load{suite: s, stop: make(chan struct{})}
+	l := &load{suite: s, workers: harness.NewWorkers(s.t)}
 	for caller := range loadCallers {
-		l.group.Go(func() {
-			for i := 0; ; i++ {
-				select {
-				case <-l.stop:
-					return
-				default:
-				}
-				k := s.kinds[(caller+i)%len(s.kinds)]
-				l.life(k, namespaceOf(i), fmt.Sprintf("load-%s-%02d-%05d", round, caller, i))
-			}
+		l.workers.Repeat(0, func(_ context.Context, i int) {
+			k := s.kinds[(caller+i)%len(s.kinds)]
+			l.life(k, namespaceOf(i), fmt.Sprintf("load-%s-%02d-%05d", round, caller, i))
 		})
 	}
 	return l
@@ -98,8 +91,7 @@ func (l *load) fail(err error) {
 }
 
 func (l *load) end() error {
-	close(l.stop)
-	l.group.Wait()
+	l.workers.Stop()
 	return errors.Join(l.errs...)
 }
 

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -22,11 +21,9 @@ type runaway struct {
 }
 
 func startRunaway(t *testing.T, k kind, write func(i int) error) *runaway {
-	ctx, cancel := context.WithCancel(context.Background())
-	var group sync.WaitGroup
-	r := &runaway{stop: func() { cancel(); group.Wait() }}
-	t.Cleanup(r.stop)
-	group.Go(func() {
+	workers := harness.NewWorkers(t)
+	r := &runaway{stop: workers.Stop}
+	workers.Go(func(ctx context.Context) {
 		for i := 0; ctx.Err() == nil; i++ {
 			if err := write(i); err != nil && strings.Contains(err.Error(), "quota exceeded for prefix "+k.registry) {
 				r.rejected.Add(1)

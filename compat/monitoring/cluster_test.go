@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -37,14 +36,10 @@ func addMetricsURL(t *testing.T, server *harness.Server) string {
 
 // repeat calls `step` until the test ends. Errors are expected during faults, and show as missing data otherwise.
 func repeat(t *testing.T, pause time.Duration, step func(context.Context)) {
-	var running sync.WaitGroup
-	t.Cleanup(running.Wait)
-	running.Go(func() {
-		for ; t.Context().Err() == nil; time.Sleep(pause) {
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-			step(ctx)
-			cancel()
-		}
+	harness.NewWorkers(t).Repeat(pause, func(ctx context.Context, _ int) {
+		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+		defer cancel()
+		step(ctx)
 	})
 }
 

@@ -121,23 +121,18 @@ type repeater struct {
 }
 
 func repeat(t *testing.T, request func(number int) error) *repeater {
-	ctx, cancel := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	r := &repeater{stop: func() { cancel(); running.Wait() }}
-	running.Go(func() {
-		for number := 0; ctx.Err() == nil; number++ {
-			err := request(number)
-			r.lock.Lock()
-			if err == nil {
-				r.succeeded = append(r.succeeded, number)
-			} else {
-				r.failures = append(r.failures, fmt.Errorf("%s: %w", time.Now().Format(time.TimeOnly), err))
-			}
-			r.lock.Unlock()
-			time.Sleep(200 * time.Millisecond)
+	workers := harness.NewWorkers(t)
+	r := &repeater{stop: workers.Stop}
+	workers.Repeat(200*time.Millisecond, func(_ context.Context, number int) {
+		err := request(number)
+		r.lock.Lock()
+		if err == nil {
+			r.succeeded = append(r.succeeded, number)
+		} else {
+			r.failures = append(r.failures, fmt.Errorf("%s: %w", time.Now().Format(time.TimeOnly), err))
 		}
+		r.lock.Unlock()
 	})
-	t.Cleanup(r.stop)
 	return r
 }
 

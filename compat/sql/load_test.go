@@ -38,7 +38,7 @@ func TestADumpReadBackTableByTable(t *testing.T) {
 	harness.Must(t, err)
 	_, err = c.awaitAll()
 	harness.Must(t, err)
-	stop := c.readOn(t.Context())
+	stop := c.readOn(t)
 	err = c.postgres.Load(c.database, "keelson", strings.ReplaceAll(text, "\nCOPY ", "\nSELECT pg_sleep(0.5);\nCOPY "), false)
 	stop()
 	harness.Must(t, err)

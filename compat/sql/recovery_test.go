@@ -174,20 +174,16 @@ func (c *cluster) byDump() struct{ save, back func() error } {
 }
 
 // readOn reads through every instance without end, so that their barriers meet whatever comes.
-func (c *cluster) readOn(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var group sync.WaitGroup
+func (c *cluster) readOn(t *testing.T) (stop func()) {
+	workers := harness.NewWorkers(t)
 	for _, one := range c.instances {
-		group.Go(func() {
-			for ctx.Err() == nil {
-				call, done := context.WithTimeout(ctx, time.Second)
-				_, _ = one.KV.Range(call, &pb.RangeRequest{Key: []byte("kept/0")})
-				done()
-				time.Sleep(time.Millisecond)
-			}
+		workers.Repeat(time.Millisecond, func(ctx context.Context, _ int) {
+			call, done := context.WithTimeout(ctx, time.Second)
+			_, _ = one.KV.Range(call, &pb.RangeRequest{Key: []byte("kept/0")})
+			done()
 		})
 	}
-	return func() { cancel(); group.Wait() }
+	return workers.Stop
 }
 
 func goBack(t *testing.T, c *cluster, save, back func() error) {
@@ -223,7 +219,7 @@ func goBack(t *testing.T, c *cluster, save, back func() error) {
 			}
 		})
 	}
-	stop := c.readOn(t.Context())
+	stop := c.readOn(t)
 	err = back()
 	now, err2 := c.awaitAll()
 	stop()
