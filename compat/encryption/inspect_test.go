@@ -2,15 +2,9 @@ package encryption
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/rsa"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
-	"encoding/pem"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"keelson/compat/harness"
+	"keelson/compat/kube"
 )
 
 // call runs a program to its end and gives its exit code and what it said.
@@ -87,82 +82,34 @@ func inspect(t *testing.T, flags ...string) ([]group, int) {
 
 // apiServer is a kube-apiserver, which may seal secrets itself.
 type apiServer struct {
-	t      *testing.T
-	url    string
-	daemon *harness.Daemon
-	log    string
-	client *http.Client
+	*kube.APIServer
+	t *testing.T
 }
 
-const apiToken = "test-token"
-
-// startAPIServer has it seal secrets as the file `configuration` says, "" for not at all.
-func startAPIServer(t *testing.T, store *harness.Server, configuration string) *apiServer {
+// startAPIServer returns once the server has created the default namespace.
+func startAPIServer(t *testing.T, store *harness.Server, flags ...string) *apiServer {
 	t.Helper()
-	binary, err := harness.Tool("kube-apiserver")
-	harness.Must(t, err)
-	port, err := harness.FreePort()
-	harness.Must(t, err)
-	signer, err := rsa.GenerateKey(rand.Reader, 2048)
-	harness.Must(t, err)
-	private := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(signer)})
-	key := write(t, "sa.key", string(private))
-	a := &apiServer{t: t, url: fmt.Sprintf("https://127.0.0.1:%d", port), log: filepath.Join(t.TempDir(), "apiserver.log")}
-	// Its certificate is its own.
-	a.client = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{
-		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
-	command := []string{
-		binary, "--etcd-servers=" + store.ClientURL, fmt.Sprintf("--secure-port=%d", port), "--bind-address=127.0.0.1",
-		"--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--cert-dir=" + t.TempDir(),
-		"--service-account-issuer=https://kubernetes.default.svc", "--service-account-key-file=" + key,
-		"--service-account-signing-key-file=" + key, "--service-cluster-ip-range=10.96.0.0/16",
-		"--authorization-mode=AlwaysAllow", "--disable-admission-plugins=ServiceAccount",
-		"--token-auth-file=" + write(t, "tokens.csv", apiToken+`,admin,admin,"system:masters"`+"\n"),
-	}
-	if configuration != "" {
-		command = append(command, "--encryption-provider-config="+configuration)
-	}
-	a.daemon, err = harness.StartDaemon(command, a.log)
-	harness.Must(t, err)
-	t.Cleanup(a.daemon.Kill)
-	if err := harness.Poll(harness.Timeout, func() error { return a.ask("GET", "/readyz", "") }); err != nil {
-		text, _ := os.ReadFile(a.log)
-		t.Fatalf("kube-apiserver is not ready: %v\n%s", err, text[max(0, len(text)-3000):])
-	}
+	a := &apiServer{kube.StartAPIServer(t, append(kube.StoreFlags(store), flags...)...), t}
+	a.MustDo(t, "GET", "/api/v1/namespaces/default", "")
 	return a
 }
 
+// ask sends a request once. It must succeed within 10 seconds.
 func (a *apiServer) ask(method, path, body string) error {
-	request, err := http.NewRequest(method, a.url+path, strings.NewReader(body))
-	if err != nil {
-		return err
-	}
-	request.Header.Set("Authorization", "Bearer "+apiToken)
-	request.Header.Set("Content-Type", "application/json")
+	contentType := "application/json"
 	if method == "PATCH" {
-		request.Header.Set("Content-Type", "application/merge-patch+json")
+		contentType = "application/merge-patch+json"
 	}
-	answer, err := a.client.Do(request)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = answer.Body.Close() }()
-	if answer.StatusCode >= 300 {
-		return fmt.Errorf("%s %s: %s", method, path, answer.Status)
-	}
-	return nil
+	start := time.Now()
+	code, _, err := a.Do(method, path, contentType, []byte(body))
+	took := time.Since(start)
+	return harness.Expect(err == nil && code < 300 && took < 10*time.Second, "%s %s: status %d after %s: %v", method, path, code, took, err)
 }
 
 func (a *apiServer) createSecret(name string) {
 	a.t.Helper()
 	body := fmt.Sprintf(`{"metadata":{"name":%q},"stringData":{"password":%q}}`, name, canary+name)
 	harness.Must(a.t, a.ask("POST", "/api/v1/namespaces/default/secrets", body))
-}
-
-// awaitNamespace waits for the namespace that a new API server makes by itself.
-func (a *apiServer) awaitNamespace() {
-	a.t.Helper()
-	harness.Eventually(a.t, func() error { return a.ask("GET", "/api/v1/namespaces/default", "") })
 }
 
 // Secrets that a real kube-apiserver sealed, with each of its providers: on Keelson while that runs, and in a snapshot
@@ -173,8 +120,7 @@ func TestInspectOpensWhatAnAPIServerSealed(t *testing.T) {
 			store := harness.Start(t, harness.Options{Kind: []harness.Kind{harness.Native, harness.Etcd}[i%2]})
 			first, second := NewKey(provider, "key1"), NewKey(provider, "key2")
 			right := write(t, "enc.yaml", Configuration(first, Key{}))
-			api := startAPIServer(t, store, right)
-			api.awaitNamespace()
+			api := startAPIServer(t, store, "--encryption-provider-config="+right)
 			api.createSecret("one")
 			api.createSecret("two")
 			if found, err := Find(store.Dir, canary); err != nil || len(found) > 0 {

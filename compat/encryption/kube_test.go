@@ -4,7 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
-	"net/http"
+	"io"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,20 +14,9 @@ import (
 )
 
 // follow counts the events of a watch on secrets until its end.
-func (a *apiServer) follow(ctx context.Context, events *atomic.Int64) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet,
-		a.url+"/api/v1/namespaces/default/secrets?watch=1&resourceVersion=0&timeoutSeconds=600", nil)
-	if err != nil {
-		return err
-	}
-	request.Header.Set("Authorization", "Bearer "+apiToken)
-	client := &http.Client{Transport: a.client.Transport}
-	answer, err := client.Do(request)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = answer.Body.Close() }()
-	lines := bufio.NewScanner(answer.Body)
+func follow(ctx context.Context, watch io.ReadCloser, events *atomic.Int64) error {
+	defer watch.Close()
+	lines := bufio.NewScanner(watch)
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
 		if strings.Contains(lines.Text(), `"ERROR"`) {
@@ -80,15 +69,15 @@ func rotateUnder(t *testing.T, kind harness.Kind) {
 	r := newRun(t, kind)
 	r.configure(first)
 	r.restart("--encryption-config=" + r.config)
-	api := startAPIServer(t, r.server, "")
-	api.awaitNamespace()
+	api := startAPIServer(t, r.server)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var events atomic.Int64
 	watching, endWatch := context.WithCancel(t.Context())
 	defer endWatch()
 	watched := make(chan error, 1)
-	go func() { watched <- api.follow(watching, &events) }()
+	watch := harness.MustValue(api.Watch(watching, "/api/v1/namespaces/default/secrets?watch=1&resourceVersion=0&timeoutSeconds=600"))(t)
+	go func() { watched <- follow(watching, watch, &events) }()
 	writes := api.secretsUnderLoad(ctx)
 
 	waitFor(t, r, first)
