@@ -5,7 +5,6 @@ import (
 	"debug/elf"
 	"encoding/json"
 	"fmt"
-	"log"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,14 +14,10 @@ import (
 	"testing"
 
 	"keelson/compat/harness"
+	"keelson/compat/packaging"
 )
 
-func TestMain(m *testing.M) {
-	if err := harness.EnterMountNamespace(); err != nil {
-		log.Fatal(err)
-	}
-	harness.Main(m)
-}
+func TestMain(m *testing.M) { harness.MainWithMounts(m) }
 
 func TestContents(t *testing.T) { checkContents(t, runtime.GOARCH) }
 
@@ -77,12 +72,7 @@ func checkContents(t *testing.T, architecture string, emulator ...string) string
 
 	server := harness.MustValue(elf.Open(filepath.Join(folder, "etcd")))(t)
 	defer server.Close()
-	has := func(kind elf.ProgType, without elf.ProgFlag) bool {
-		return slices.ContainsFunc(server.Progs, func(p *elf.Prog) bool { return p.Type == kind && p.Flags&without == 0 })
-	}
-	if has(elf.PT_INTERP, 0) || server.Type != elf.ET_DYN || !has(elf.PT_GNU_RELRO, 0) || !has(elf.PT_GNU_STACK, elf.PF_X) {
-		t.Error("the server is not static and position-independent, with read-only relocations and no executable stack")
-	}
+	packaging.ExpectHardened(t, server, map[string]bool{"static linking": !packaging.HasSegment(server, elf.PT_INTERP, 0)})
 	checkComponents(t, folder)
 	return folder
 }

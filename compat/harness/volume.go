@@ -2,6 +2,7 @@ package harness
 
 import (
 	"fmt"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,17 +12,17 @@ import (
 
 const namespaceVariable = "KEELSON_OWN_MOUNTS"
 
-// EnterMountNamespace runs this program again in a mount namespace of its own, so that no Volume outlives it. Call it
-// first in TestMain.
-func EnterMountNamespace() error {
-	if os.Getenv(namespaceVariable) != "" {
-		return nil
+// MainWithMounts is Main in a mount namespace of its own, so that no Volume outlives the tests. It executes this program
+// again, so call it first in TestMain.
+func MainWithMounts(m *testing.M) {
+	if os.Getenv(namespaceVariable) == "" {
+		unshare, err := exec.LookPath("unshare")
+		if err == nil {
+			err = syscall.Exec(unshare, append([]string{unshare, "--mount"}, os.Args...), append(os.Environ(), namespaceVariable+"=1"))
+		}
+		log.Fatal(err)
 	}
-	unshare, err := exec.LookPath("unshare")
-	if err != nil {
-		return err
-	}
-	return syscall.Exec(unshare, append([]string{unshare, "--mount"}, os.Args...), append(os.Environ(), namespaceVariable+"=1"))
+	Main(m)
 }
 
 // Volume is a file system of a fixed size. Unlike the one of UseSmallDisk, it outlives the server.
@@ -30,7 +31,7 @@ type Volume struct {
 	size int64 // of a tmpfs; 0 for ext4
 }
 
-// MountVolume creates the folder with a tmpfs, and unmounts it when the test ends. REQUIRES: EnterMountNamespace.
+// MountVolume creates the folder with a tmpfs, and unmounts it when the test ends. REQUIRES: MainWithMounts.
 func MountVolume(t testing.TB, path string, size int64) *Volume {
 	t.Helper()
 	Must(t, os.Mkdir(path, 0o700))

@@ -25,20 +25,10 @@ func checkHardening(t *testing.T, deb string) {
 	imports := func(text string) bool {
 		return slices.ContainsFunc(symbols, func(s elf.ImportedSymbol) bool { return strings.Contains(s.Name, text) })
 	}
-	hasSegment := func(kind elf.ProgType, without elf.ProgFlag) bool {
-		return slices.ContainsFunc(server.Progs, func(p *elf.Prog) bool { return p.Type == kind && p.Flags&without == 0 })
-	}
-	for feature, present := range map[string]bool{
-		"position independence":                 server.Type == elf.ET_DYN,
-		"read-only relocations":                 hasSegment(elf.PT_GNU_RELRO, 0),
+	ExpectHardened(t, server, map[string]bool{
 		"immediate binding":                     len(flags) == 1 && elf.DynFlag(flags[0])&elf.DF_BIND_NOW != 0,
-		"a stack that is not executable":        hasSegment(elf.PT_GNU_STACK, elf.PF_X),
 		"the stack protector":                   imports("__stack_chk_fail"),
 		"_FORTIFY_SOURCE":                       imports("__memcpy_chk"),
 		"bounds checks in the standard library": imports("__glibcxx_assert_fail"),
-	} {
-		if !present {
-			t.Errorf("the server lacks %s", feature)
-		}
-	}
+	})
 }

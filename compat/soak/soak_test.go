@@ -3,7 +3,6 @@ package soak
 import (
 	"flag"
 	"fmt"
-	"log"
 	"os"
 	"os/exec"
 	"regexp"
@@ -21,12 +20,7 @@ var (
 	only        = flag.String("actions", "", "a regular expression for the names of the actions to take")
 )
 
-func TestMain(m *testing.M) {
-	if err := harness.EnterMountNamespace(); err != nil {
-		log.Fatal(err)
-	}
-	harness.Main(m)
-}
+func TestMain(m *testing.M) { harness.MainWithMounts(m) }
 
 // TestSoak gives its rounds consecutive seeds, so that each can be repeated alone.
 func TestSoak(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"log"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -19,12 +18,7 @@ import (
 
 var roundsFlag = flag.Int("rounds", 0, "rounds of each kind of fault (default 10; KEELSON_PROVE raises it)")
 
-func TestMain(m *testing.M) {
-	if err := harness.EnterMountNamespace(); err != nil {
-		log.Fatal(err)
-	}
-	harness.Main(m)
-}
+func TestMain(m *testing.M) { harness.MainWithMounts(m) }
 
 // TestEveryoneSeesAWriteAtOnce writes through each instance and reads through all others.
 func TestEveryoneSeesAWriteAtOnce(t *testing.T) {
