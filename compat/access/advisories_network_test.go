@@ -40,11 +40,11 @@ func serves(listener string, c client) bool {
 // The gRPC listener ignored the revocation list if --listen-client-http-urls was set.
 func TestGHSA_3wh4_j44w_pg92_RevokedCertificate(t *testing.T) {
 	t.Parallel()
-	valid, err := newTLS(t).ForUser("server") // the name that peers must have
+	valid, err := harness.MutualTLS(t).ForUser("server") // the name that peers must have
 	harness.Must(t, err)
 	revoked, err := valid.ForUser("server")
 	harness.Must(t, err)
-	crl := tempFile(t, nil)
+	crl := harness.TempFile(t, "crl", "")
 	harness.Must(t, revoked.WriteCRL(crl))
 	separate := startWithTLSListeners(t, valid, "--client-crl-file="+crl, "--peer-crl-file="+crl)
 	shared, _ := start(t, harness.Options{Kind: harness.Native, TLS: valid, Flags: []string{"--client-crl-file=" + crl}})
@@ -76,7 +76,7 @@ func expectClosed(t *testing.T, name string, conn net.Conn) {
 // A TLS handshake could stay unfinished forever.
 func TestGHSA_6vch_q96h_7gc3_StalledHandshake(t *testing.T) {
 	t.Parallel()
-	files, err := newTLS(t).ForUser("server")
+	files, err := harness.MutualTLS(t).ForUser("server")
 	harness.Must(t, err)
 	stalled := map[string]net.Conn{}
 	for listener, url := range startWithTLSListeners(t, files) {
@@ -152,7 +152,7 @@ func TestCVE_2020_15114_ProxyLoop(t *testing.T) {
 
 // `etcd gateway` accepted --trusted-ca-file, but did not verify the servers in --endpoints.
 func TestCVE_2020_15136_ProxyTLS(t *testing.T) {
-	server, _ := start(t, harness.Options{Kind: harness.Memory, TLS: newTLS(t)})
+	server, _ := start(t, harness.Options{Kind: harness.Memory, TLS: harness.MutualTLS(t)})
 	expectNoProxy(t, "--listen-addr="+hostPort(freeURL(t, "http")), "--endpoints="+server.ClientURL,
-		"--trusted-ca-file="+newTLS(t).CAFile)
+		"--trusted-ca-file="+harness.MutualTLS(t).CAFile)
 }

@@ -11,7 +11,7 @@ func TestEncryptedLogKeepsUsers(t *testing.T) {
 	kinds := harness.Turn(t, harness.Seed(t), harness.DurableBackends...)
 	forEach(t, kinds, func(t *testing.T, kind harness.Kind) {
 		for _, selector := range []string{"all: true", "prefixes: [/app/, /secret/]"} {
-			config := tempFile(t, nil)
+			config := harness.TempFile(t, "config", "")
 			harness.Must(t, harness.WriteEncryptionConfig(config, selector, "first"))
 			f := newFixture(t, kind, "--encryption-config="+config)
 			owner := f.login("owner")

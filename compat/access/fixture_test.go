@@ -3,8 +3,6 @@ package access
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -69,7 +67,7 @@ type fixture struct {
 
 func newFixture(t *testing.T, kind harness.Kind, flags ...string) *fixture {
 	t.Helper()
-	f := &fixture{Server: prepare(t, harness.Options{Kind: kind, TLS: newTLS(t), Flags: flags}), t: t, plainURL: freeURL(t, "http")}
+	f := &fixture{Server: prepare(t, harness.Options{Kind: kind, TLS: harness.MutualTLS(t), Flags: flags}), t: t, plainURL: freeURL(t, "http")}
 	f.Flags = append(f.Flags, "--listen-client-urls="+f.ClientURL+","+f.plainURL)
 	f.start()
 	f.anonymous.run(setup...)
@@ -145,27 +143,10 @@ func (tokens tokenType) flag(t *testing.T, ttl time.Duration) string {
 	if tokens == "simple" {
 		return fmt.Sprintf("--auth-token-ttl=%.0f", ttl.Seconds())
 	}
-	return fmt.Sprintf("--auth-token=jwt,sign-method=HS256,priv-key=%s,ttl=%s", tempFile(t, []byte(hmacKey)), ttl)
+	return fmt.Sprintf("--auth-token=jwt,sign-method=HS256,priv-key=%s,ttl=%s", harness.TempFile(t, "key", hmacKey), ttl)
 }
 
-func tempFile(t *testing.T, content []byte) string {
-	path := filepath.Join(t.TempDir(), "file")
-	harness.Must(t, os.WriteFile(path, content, 0o600))
-	return path
-}
-
-func newTLS(t *testing.T) *harness.TLS {
-	files, err := harness.NewTLS(t.TempDir())
-	harness.Must(t, err)
-	files.ClientAuth = true
-	return files
-}
-
-func freeURL(t *testing.T, scheme string) string {
-	port, err := harness.FreePort()
-	harness.Must(t, err)
-	return fmt.Sprintf("%s://127.0.0.1:%d", scheme, port)
-}
+func freeURL(t *testing.T, scheme string) string { return scheme + "://" + harness.FreeAddress(t) }
 
 func timeoutContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)

@@ -49,10 +49,10 @@ func signingKeys(t *testing.T) map[string]signingKey {
 func jwtFlag(t *testing.T, method string, key signingKey) string {
 	flag := "--auth-token=jwt,ttl=1h,sign-method=" + method
 	if key.private != nil {
-		flag += ",priv-key=" + tempFile(t, key.private)
+		flag += ",priv-key=" + harness.TempFile(t, "key", string(key.private))
 	}
 	if key.public != nil {
-		flag += ",pub-key=" + tempFile(t, key.public)
+		flag += ",pub-key=" + harness.TempFile(t, "key", string(key.public))
 	}
 	return flag
 }

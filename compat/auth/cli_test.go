@@ -39,9 +39,8 @@ const encryptionConfig = `{"apiVersion": "apiserver.config.k8s.io/v1", "kind": "
 
 func TestCommandsTakeCredentialsAsEtcdctlDoes(t *testing.T) {
 	t.Parallel()
-	config := filepath.Join(t.TempDir(), "encryption.yaml")
-	harness.Must(t, os.WriteFile(config, []byte(encryptionConfig), 0o600))
-	server := prepare(t, harness.Options{Kind: harness.Native})
+	config := harness.TempFile(t, "encryption.yaml", encryptionConfig)
+	server := harness.PrepareForTest(t, harness.Options{Kind: harness.Native})
 	c := restart(t, server, "--encryption-config="+config)
 	c.addRoot()
 	c.addTenant(c.anonymous, "ann")

@@ -140,12 +140,6 @@ func (c *client) expectRejected() {
 	expectText(c.t, c.put(c.anonymous, "rejected"), userEmpty)
 }
 
-// prepare returns a server that is not started yet.
-func prepare(t *testing.T, options harness.Options) *harness.Server {
-	options.Dir = t.TempDir()
-	return harness.PrepareForTest(t, options)
-}
-
 // restart kills the server, so that it replays its log.
 func restart(t *testing.T, server *harness.Server, flags ...string) *client {
 	t.Helper()

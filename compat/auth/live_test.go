@@ -51,8 +51,7 @@ func (m liveMigration) cutOver() {
 
 // jwtFlag makes a server issue JWTs, which every change of users or roles outdates.
 func jwtFlag(t *testing.T) string {
-	key := filepath.Join(t.TempDir(), "key")
-	harness.Must(t, os.WriteFile(key, []byte(strings.Repeat("k", 32)), 0o600))
+	key := harness.TempFile(t, "key", strings.Repeat("k", 32))
 	return "--auth-token=jwt,sign-method=HS256,priv-key=" + key
 }
 
@@ -62,7 +61,7 @@ func TestLiveMigrationCarriesAuthChanges(t *testing.T) {
 		harness.SQLite: harness.Native, harness.Native: harness.Etcd} {
 		t.Run(string(from+" to "+to), func(t *testing.T) {
 			t.Parallel()
-			source := prepare(t, harness.Options{Kind: from})
+			source := harness.PrepareForTest(t, harness.Options{Kind: from})
 			old := restart(t, source, jwtFlag(t))
 			harness.Must(t, source.AwaitSettled())
 			old.addRoot()
@@ -101,7 +100,7 @@ func TestLiveMigrationCarriesAuthChanges(t *testing.T) {
 
 func TestLiveMigrationFollowsEnablingAndANewRootPassword(t *testing.T) {
 	t.Parallel()
-	source, destination := harness.Start(t, etcdOptions), prepare(t, harness.Options{Kind: harness.Memory})
+	source, destination := harness.Start(t, etcdOptions), harness.PrepareForTest(t, harness.Options{Kind: harness.Memory})
 	old, c := dial(t, source), restart(t, destination)
 	migration := startLive(t, source, destination, asRoot)
 	migration.await("; following.")
@@ -123,9 +122,7 @@ func TestLiveMigrationFollowsEnablingAndANewRootPassword(t *testing.T) {
 
 func TestLiveMigrationWithACertificateToAnOpenServer(t *testing.T) {
 	t.Parallel()
-	certificates, err := harness.NewTLS(t.TempDir())
-	harness.Must(t, err)
-	certificates.ClientAuth = true
+	certificates := harness.MutualTLS(t)
 	options := etcdOptions
 	options.TLS = certificates
 	source, destination := harness.Start(t, options), harness.Start(t, harness.Options{Kind: harness.Memory, Flags: []string{fastHashes}})

@@ -41,7 +41,7 @@ func storeOf(server *harness.Server) string {
 
 // migrateTo returns a server, not started yet, on a copy of the store.
 func migrateTo(t *testing.T, from string, kind harness.Kind, note string, flags ...string) *harness.Server {
-	server := prepare(t, harness.Options{Kind: kind})
+	server := harness.PrepareForTest(t, harness.Options{Kind: kind})
 	out, err := migrate(t, from, storeOf(server), append(flags, "--initial-advertise-peer-urls="+server.PeerURL)...)
 	expectText(t, out, note)
 	harness.Must(t, err)
@@ -129,27 +129,18 @@ func TestUsersSurviveMigrationThroughEveryBackend(t *testing.T) {
 	})
 }
 
-func runTool(t *testing.T, name string, arguments ...string) {
-	t.Helper()
-	tool, err := harness.Tool(name)
-	harness.Must(t, err)
-	if out, err := exec.Command(tool, arguments...).CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v: %s", name, err, out)
-	}
-}
-
 func TestUsersSurviveSnapshotsInBothDirections(t *testing.T) {
 	t.Parallel()
 	kinds := slices.Concat([]harness.Kind{harness.Native, harness.Etcd}, harness.SQLBackends, []harness.Kind{harness.Etcd})
 	travel(t, kinds, func(from *harness.Server, to harness.Kind) *harness.Server {
 		file := filepath.Join(t.TempDir(), "snapshot")
-		runTool(t, "etcdctl", "--endpoints="+from.ClientURL, "--dial-timeout=1m", asRoot, "snapshot", "save", file)
+		harness.Execute(t, harness.MustValue(harness.Tool("etcdctl"))(t), "--endpoints="+from.ClientURL, "--dial-timeout=1m", asRoot, "snapshot", "save", file)
 		from.Kill()
 		if to.SQL() {
 			return migrateTo(t, "snapshot:"+file, to, "authentication stays enabled")
 		}
-		server := prepare(t, harness.Options{Kind: to})
-		runTool(t, "etcdutl", "snapshot", "restore", file, "--data-dir="+server.DataDir,
+		server := harness.PrepareForTest(t, harness.Options{Kind: to})
+		harness.Execute(t, harness.MustValue(harness.Tool("etcdutl"))(t), "snapshot", "restore", file, "--data-dir="+server.DataDir,
 			"--initial-cluster=default="+server.PeerURL, "--initial-advertise-peer-urls="+server.PeerURL)
 		return server
 	})
@@ -177,7 +168,7 @@ func TestForgottenForceDisableStaysIgnored(t *testing.T) {
 	for _, kind := range harness.DurableBackends {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
-			server := prepare(t, harness.Options{Kind: kind})
+			server := harness.PrepareForTest(t, harness.Options{Kind: kind})
 			c := restart(t, server, forgotten)
 			c.addRoot()
 			harness.Must(t, c.put(c.enable(), "k"))
@@ -206,7 +197,7 @@ func TestAnonymousWritesOfAnEarlierReleaseSurvive(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []harness.Kind{harness.Native, harness.SQLite} {
 		t.Run(string(kind), func(t *testing.T) {
-			server := prepare(t, harness.Options{Kind: kind})
+			server := harness.PrepareForTest(t, harness.Options{Kind: kind})
 			harness.Must(t, os.Mkdir(server.DataDir, 0o700))
 			harness.Must(t, exec.Command("tar", "--extract", "--xz", "--no-same-owner", "--directory="+server.DataDir,
 				"--file=testdata/"+string(kind)+".tar.xz").Run())
@@ -222,7 +213,7 @@ func TestAnonymousWritesAreNotDroppedAfterEtcdutl(t *testing.T) {
 	harness.Must(t, err)
 	for _, arguments := range [][]string{{"defrag", "--data-dir=."}, {"hashkv", "member/snap/db"}} {
 		t.Run(arguments[0], func(t *testing.T) {
-			server := prepare(t, harness.Options{Kind: harness.Native, Flags: []string{"--force-disable-auth=3"}})
+			server := harness.PrepareForTest(t, harness.Options{Kind: harness.Native, Flags: []string{"--force-disable-auth=3"}})
 			harness.Must(t, os.Mkdir(server.DataDir, 0o700))
 			harness.Must(t, exec.Command("tar", "--extract", "--xz", "--no-same-owner", "--directory="+server.DataDir,
 				"--file=testdata/native.tar.xz").Run())

@@ -50,14 +50,12 @@ func findEachOther(t *testing.T, registry, third harness.Kind) {
 // TestRegistryWithUsers has a member prove itself to a registry, and the registry to the member.
 func TestRegistryWithUsers(t *testing.T) {
 	t.Parallel()
-	files, err := harness.NewTLS(t.TempDir())
-	harness.Must(t, err)
-	files.ClientAuth = true
+	files := harness.MutualTLS(t)
 	registry := harness.Start(t, harness.Options{Kind: harness.Etcd, TLS: files})
 	client := harness.Connect(t, registry)
 	ctx, cancel := context.WithTimeout(context.Background(), recovery)
 	defer cancel()
-	_, err = client.Put(ctx, "/_etcd/registry/token/_config/size", "1")
+	_, err := client.Put(ctx, "/_etcd/registry/token/_config/size", "1")
 	harness.Must(t, err)
 	_, err = client.UserAdd(ctx, "root", "secret")
 	harness.Must(t, err)

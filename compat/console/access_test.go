@@ -187,8 +187,7 @@ func TestAuthOnLoopback(t *testing.T) {
 
 func TestJWT(t *testing.T) {
 	t.Parallel()
-	key := filepath.Join(t.TempDir(), "key")
-	harness.Must(t, os.WriteFile(key, []byte(strings.Repeat("k", 32)), 0o600))
+	key := harness.TempFile(t, "key", strings.Repeat("k", 32))
 	server, v := start(t, harness.Options{Kind: harness.Memory, Flags: []string{"--auth-token=jwt,sign-method=HS256,priv-key=" + key}})
 	client := harness.Connect(t, server)
 	enableAuth(t, client)
@@ -327,8 +326,7 @@ func startRemote(t *testing.T, files *harness.TLS) (client *clientv3.Client, rem
 }
 
 func testRemoteCertificates(t *testing.T) {
-	files := harness.MustValue(harness.NewTLS(t.TempDir()))(t)
-	files.ClientAuth = true
+	files := harness.MutualTLS(t)
 	client, remote, local := startRemote(t, files)
 	if result, err := remote.withCertificate(files, "").try("GET", "/api/status", ""); err == nil {
 		t.Errorf("without a certificate: %d", result.status)

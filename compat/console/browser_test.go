@@ -94,8 +94,7 @@ func TestPages(t *testing.T) {
 	t.Parallel()
 	config := filepath.Join(t.TempDir(), "encryption.yaml")
 	harness.Must(t, harness.WriteEncryptionConfig(config, "resources: [secrets]", "key-2026"))
-	quotas := filepath.Join(t.TempDir(), "quotas.yaml")
-	harness.Must(t, os.WriteFile(quotas, []byte("quotas: [{prefix: /registry/pods/, keys: 900}]"), 0o600))
+	quotas := harness.TempFile(t, "quotas.yaml", "quotas: [{prefix: /registry/pods/, keys: 900}]")
 	members, v := startWithConsole(t, "--encryption-config="+config, "--backup-url="+t.TempDir(), "--quota-backend-bytes=134217728",
 		"--election-timeout=5000", "--quota-config="+quotas)
 	client := harness.Connect(t, members[0])

@@ -279,9 +279,7 @@ func TestReportsNeedRoot(t *testing.T) {
 // A login goes through the log, but a certificate names its user without it.
 func TestDoctorWithAuthAndNoQuorum(t *testing.T) {
 	t.Parallel()
-	files, err := harness.NewTLS(t.TempDir())
-	harness.Must(t, err)
-	files.ClientAuth = true
+	files := harness.MutualTLS(t)
 	root, err := files.ForUser("root")
 	harness.Must(t, err)
 	members := harness.StartCluster(t, harness.Options{Kind: harness.Native, TLS: root,

@@ -34,7 +34,7 @@ func expectOutput(t *testing.T, wantCode int, want string, arguments ...string) 
 }
 
 func TestCommandsReachEveryMember(t *testing.T) {
-	config := write(t, "encryption.yaml", Configuration(NewKey("aesgcm", "key1")))
+	config := harness.TempFile(t, "encryption.yaml", Configuration(NewKey("aesgcm", "key1")))
 	members := harness.StartCluster(t, harness.Options{Kind: harness.Native, Flags: []string{"--encryption-config=" + config}}, 3)
 	slices.SortFunc(members, func(a, b *harness.Server) int { return strings.Compare(a.Name, b.Name) })
 	one := "--endpoints=" + members[1].ClientURL

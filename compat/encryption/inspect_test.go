@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -47,13 +46,6 @@ func tool(t *testing.T, name string, arguments ...string) (int, string) {
 	path, err := harness.Tool(name)
 	harness.Must(t, err)
 	return call(t, path, arguments...)
-}
-
-func write(t *testing.T, name, text string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), name)
-	harness.Must(t, os.WriteFile(path, []byte(text), 0o600))
-	return path
 }
 
 // group is what inspect says of the values that have a resource and a key in common.
@@ -119,7 +111,7 @@ func TestInspectOpensWhatAnAPIServerSealed(t *testing.T) {
 		t.Run(provider, func(t *testing.T) {
 			store := harness.Start(t, harness.Options{Kind: []harness.Kind{harness.Native, harness.Etcd}[i%2]})
 			first, second := NewKey(provider, "key1"), NewKey(provider, "key2")
-			right := write(t, "enc.yaml", Configuration(first, Key{}))
+			right := harness.TempFile(t, "enc.yaml", Configuration(first, Key{}))
 			api := startAPIServer(t, store, "--encryption-provider-config="+right)
 			api.createSecret("one")
 			api.createSecret("two")
@@ -146,11 +138,11 @@ func TestInspectOpensWhatAnAPIServerSealed(t *testing.T) {
 			opened := wanted
 			opened.Opened = 2
 			expect(opened, 0, "--keys="+right)
-			expect(opened, 0, "--keys="+write(t, "next.yaml", Configuration(second, first)))
+			expect(opened, 0, "--keys="+harness.TempFile(t, "next.yaml", Configuration(second, first)))
 			closed := wanted
 			closed.Closed, closed.FirstClosed = 2, "/registry/secrets/default/one"
-			expect(closed, 1, "--keys="+write(t, "wrong.yaml", Configuration(second)))
-			code, out := keelson(t, "encryption", "inspect", from, "--keys="+write(t, "other.yaml", Configuration(second)))
+			expect(closed, 1, "--keys="+harness.TempFile(t, "wrong.yaml", Configuration(second)))
+			code, out := keelson(t, "encryption", "inspect", from, "--keys="+harness.TempFile(t, "other.yaml", Configuration(second)))
 			if code != 1 || !strings.Contains(out, "2 failed to decrypt; first key: /registry/secrets/default/one") {
 				t.Fatalf("exit code %d: %s", code, out)
 			}

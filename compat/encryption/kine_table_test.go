@@ -11,7 +11,7 @@ import (
 func TestKineTableIsReported(t *testing.T) {
 	t.Parallel()
 	const warning = "table is still in the database"
-	encrypt := "--encryption-config=" + write(t, "encryption.yaml", Configuration(NewKey("aesgcm", "key1")))
+	encrypt := "--encryption-config=" + harness.TempFile(t, "encryption.yaml", Configuration(NewKey("aesgcm", "key1")))
 	postgres := harness.StartPostgres(t)
 	harness.MustValue(postgres.Exec("postgres", "CREATE DATABASE kine OWNER keelson"))(t)
 	file, database := "sqlite://"+t.TempDir()+"/state.db", harness.KinePostgres(postgres.URL("kine"))

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -174,13 +173,7 @@ func (w *writer) end(t *testing.T) []acked {
 
 func run(t *testing.T, tool string, arguments ...string) string {
 	t.Helper()
-	path, err := harness.Tool(tool)
-	harness.Must(t, err)
-	output, err := exec.Command(path, arguments...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s %v: %v\n%s", tool, arguments, err, output)
-	}
-	return string(output)
+	return harness.Execute(t, append([]string{harness.MustValue(harness.Tool(tool))(t)}, arguments...)...)
 }
 
 type snapshotStatus struct {

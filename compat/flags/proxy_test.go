@@ -3,7 +3,6 @@ package flags
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"path/filepath"
 	"strings"
@@ -18,7 +17,7 @@ import (
 var proxyCommands = []string{"grpc-proxy", "gateway"}
 
 func startProxy(t *testing.T, command string, server *harness.Server) string {
-	address, dir := fmt.Sprint("127.0.0.1:", harness.MustValue(harness.FreePort())(t)), t.TempDir()
+	address, dir := harness.FreeAddress(t), t.TempDir()
 	arguments := []string{harness.MustValue(harness.Tool("etcd"))(t), command, "start", "--endpoints=" + server.Address(), "--listen-addr=" + address}
 	if command == "grpc-proxy" {
 		arguments = append(arguments, "--data-dir="+dir, "--advertise-client-url="+address)

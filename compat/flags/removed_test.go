@@ -55,8 +55,7 @@ func TestConflictsAreThoseOfEtcd36(t *testing.T) {
 
 func TestKubeadmCommandLines(t *testing.T) {
 	t.Parallel()
-	files := harness.MustValue(harness.NewTLS(t.TempDir()))(t)
-	files.ClientAuth = true
+	files := harness.MutualTLS(t)
 	for warnings, flags := range map[int][]string{
 		2: {"--experimental-initial-corrupt-check=true", "--experimental-watch-progress-notify-interval=5s"},
 		0: {"--feature-gates=InitialCorruptCheck=true", "--watch-progress-notify-interval=5s"},

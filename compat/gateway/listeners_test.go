@@ -16,27 +16,14 @@ import (
 
 const status = "/v3/maintenance/status"
 
-func newTLS(t *testing.T) *harness.TLS {
-	files, err := harness.NewTLS(t.TempDir())
-	harness.Must(t, err)
-	files.ClientAuth = true
-	return files
-}
-
 func (c *client) useTLS(http2 bool) {
 	config, err := c.server.TLS.ClientConfig(true)
 	harness.Must(c.t, err)
 	c.http = &http.Client{Transport: &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: http2}, Timeout: timeout}
 }
 
-func freeAddress(t *testing.T) string {
-	port, err := harness.FreePort()
-	harness.Must(t, err)
-	return fmt.Sprintf("127.0.0.1:%d", port)
-}
-
 func TestHTTP2AndClientCertificates(t *testing.T) {
-	onBoth(t, harness.Options{TLS: newTLS(t)}, func(t *testing.T, c *client) {
+	onBoth(t, harness.Options{TLS: harness.MutualTLS(t)}, func(t *testing.T, c *client) {
 		c.useTLS(true)
 		reader, writer := io.Pipe()
 		defer writer.Close()
@@ -88,7 +75,7 @@ func TestSeparateListenerWithCORSAndHostWhitelist(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []harness.Kind{harness.Etcd, harness.Native} {
 		t.Run(string(kind), func(t *testing.T) {
-			url := "http://" + freeAddress(t)
+			url := "http://" + harness.FreeAddress(t)
 			c := start(t, harness.Options{Kind: kind, Flags: []string{"--listen-client-http-urls=" + url,
 				"--cors=http://good.test:80", "--host-whitelist=127.0.0.1"}})
 			if _, err := c.http.Post(c.url+status, "", nil); err == nil {

@@ -155,7 +155,7 @@ func TestMetricsCountGatewayCalls(t *testing.T) {
 // Only Keelson tells its clients: etcd breaks the connections.
 func TestShutdownEndsStreams(t *testing.T) {
 	t.Parallel()
-	c := start(t, harness.Options{Kind: harness.Native, TLS: newTLS(t)})
+	c := start(t, harness.Options{Kind: harness.Native, TLS: harness.MutualTLS(t)})
 	socket, _ := c.watchSocket("")
 	streams := []*json.Decoder{json.NewDecoder(socket)}
 	for _, http2 := range []bool{false, true} {

@@ -39,16 +39,19 @@ func ProcessCPU(pid int) (float64, error) {
 }
 
 // ResidentMiB is the memory that a process has in RAM.
-func ResidentMiB(pid int) (float64, error) {
+func ResidentMiB(pid int) (float64, error) { return StatusMiB(pid, "VmRSS") }
+
+// StatusMiB is a size in /proc/PID/status, such as RssAnon. It returns 0 and an error for a process that has ended.
+func StatusMiB(pid int, name string) (float64, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return 0, err
 	}
 	for line := range strings.Lines(string(text)) {
-		if rest, found := strings.CutPrefix(line, "VmRSS:"); found {
+		if rest, found := strings.CutPrefix(line, name+":"); found {
 			kib, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
 			return kib / 1024, err
 		}
 	}
-	return 0, fmt.Errorf("harness: process %d has no VmRSS", pid)
+	return 0, fmt.Errorf("harness: process %d has no %s", pid, name)
 }

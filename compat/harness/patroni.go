@@ -78,8 +78,8 @@ func StartPatroni(t *testing.T, name string, options PatroniOptions) *PatroniNod
 	}
 	bin, err := PostgresBin()
 	Must(t, err)
-	node := &PatroniNode{Address: fmt.Sprint("127.0.0.1:", MustValue(FreePort())(t)), data: filepath.Join(folder, name), bin: bin}
-	config := strings.NewReplacer("$name", name, "$rest", fmt.Sprint("127.0.0.1:", MustValue(FreePort())(t)), "$store", options.Store,
+	node := &PatroniNode{Address: FreeAddress(t), data: filepath.Join(folder, name), bin: bin}
+	config := strings.NewReplacer("$name", name, "$rest", FreeAddress(t), "$store", options.Store,
 		"$login", login, "$synchronous", fmt.Sprint(options.Synchronous), "$address", node.Address,
 		"$bin", bin, "$data", node.data).Replace(patroniConfig)
 	// SIGTERM makes Patroni stop its PostgreSQL if the test process dies.

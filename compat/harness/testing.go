@@ -1,9 +1,11 @@
 package harness
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"testing"
@@ -130,4 +132,26 @@ func Connect(t testing.TB, s *Server) *clientv3.Client {
 	client := MustValue(s.Client())(t)
 	t.Cleanup(func() { _ = client.Close() })
 	return client
+}
+
+// MutualTLS creates certificates with which a server requires one of each client.
+func MutualTLS(t testing.TB) *TLS {
+	t.Helper()
+	files := MustValue(NewTLS(t.TempDir()))(t)
+	files.ClientAuth = true
+	return files
+}
+
+// FreeAddress is host:port for a listener on loopback.
+func FreeAddress(t testing.TB) string {
+	t.Helper()
+	return fmt.Sprint("127.0.0.1:", MustValue(FreePort())(t))
+}
+
+// TempFile writes a file into a new folder of the test, and returns its path.
+func TempFile(t testing.TB, name, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	Must(t, os.WriteFile(path, []byte(text), 0o600))
+	return path
 }

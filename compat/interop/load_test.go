@@ -2,10 +2,6 @@ package interop
 
 import (
 	"context"
-	"fmt"
-	"os"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -23,17 +19,7 @@ import (
 // residentKiB of a process.
 func residentKiB(t *testing.T, pid int) int {
 	t.Helper()
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	harness.Must(t, err)
-	for line := range strings.Lines(string(status)) {
-		if fields := strings.Fields(line); len(fields) > 1 && fields[0] == "VmRSS:" {
-			kib, err := strconv.Atoi(fields[1])
-			harness.Must(t, err)
-			return kib
-		}
-	}
-	t.Fatal("no VmRSS")
-	return 0
+	return int(harness.MustValue(harness.ResidentMiB(pid))(t) * 1024)
 }
 
 // Each connection has one stream that has carried a message and is idle now, as a watch.

@@ -66,9 +66,7 @@ func TestSQL(t *testing.T) {
 
 // TestTLS does the same over TLS with client certificates.
 func TestTLS(t *testing.T) {
-	files, err := harness.NewTLS(t.TempDir())
-	harness.Must(t, err)
-	files.ClientAuth = true
+	files := harness.MutualTLS(t)
 	scenario(t, newest, amount{custom: 1, each: 15, events: 10, kills: 1}, harness.Options{Kind: harness.Native, TLS: files})
 }
 

@@ -32,9 +32,7 @@ func TestTenantsShareOneStore(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	files, err := harness.NewTLS(t.TempDir())
-	harness.Must(t, err)
-	files.ClientAuth = true
+	files := harness.MutualTLS(t)
 	store := harness.Start(t, harness.Options{Kind: harness.Native, TLS: files,
 		Flags: []string{"--auto-compaction-mode=periodic", "--auto-compaction-retention=5m"}})
 	root, _ := connectAs(t, store, "root")

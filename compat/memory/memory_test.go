@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -34,9 +33,7 @@ func field(t *testing.T, text, name string) (value float64) {
 
 func statusMiB(t *testing.T, s *harness.Server, name string) float64 {
 	t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.Pid()))
-	harness.Must(t, err)
-	return field(t, string(text), name+":") / 1024
+	return harness.MustValue(harness.StatusMiB(s.Pid(), name))(t)
 }
 
 // dataMiB is the index and the value cache.

@@ -121,9 +121,7 @@ func TestFromARunningServer(t *testing.T) {
 	for _, kind := range harness.Turn(t, seed, harness.Etcd, harness.Native, harness.SQLite) {
 		options, _ := holder(t, kind)
 		options.Dir = t.TempDir()
-		files, err := harness.NewTLS(t.TempDir())
-		harness.Must(t, err)
-		files.ClientAuth = true
+		files := harness.MutualTLS(t)
 		options.TLS = files
 		s := harness.Start(t, options)
 		harness.Must(t, newLoader(seed).load(s, 300))

@@ -29,7 +29,7 @@ func serverOptions(t *testing.T, kind harness.Kind, backups string) harness.Opti
 // addMetricsURL gives a server that is not running yet its --listen-metrics-urls, and returns the address.
 func addMetricsURL(t *testing.T, server *harness.Server) string {
 	t.Helper()
-	address := freeAddress(t)
+	address := harness.FreeAddress(t)
 	server.Flags = append(slices.Clone(server.Flags), "--listen-metrics-urls=http://"+address)
 	return address
 }
@@ -103,8 +103,7 @@ func TestThreeMembers(t *testing.T) {
 	t.Parallel()
 	backups := filepath.Join(t.TempDir(), "backups")
 	harness.Must(t, os.Mkdir(backups, 0o700))
-	quotas := filepath.Join(t.TempDir(), "quotas.yaml")
-	harness.Must(t, os.WriteFile(quotas, []byte("quotas: [{prefix: '/registry/{resource}/', keys: 2}]"), 0o600))
+	quotas := harness.TempFile(t, "quotas.yaml", "quotas: [{prefix: '/registry/{resource}/', keys: 2}]")
 	var members []*harness.Server // in the order of targets
 	var targets []string
 	harness.StartCluster(t, serverOptions(t, harness.Native, backups), 3, func(_ int, member *harness.Server) error {

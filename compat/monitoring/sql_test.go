@@ -76,7 +76,7 @@ func TestPostgres(t *testing.T) {
 // An instance reports no leader while it starts, which used to page as an unreachable database.
 func TestInstanceThatWaitsForItsKMSPlugin(t *testing.T) {
 	t.Parallel()
-	dir, target, clientURL := t.TempDir(), freeAddress(t), "http://"+freeAddress(t)
+	dir, target, clientURL := t.TempDir(), harness.FreeAddress(t), "http://"+harness.FreeAddress(t)
 	config := filepath.Join(dir, "encryption.yaml")
 	writeFile(t, config, `apiVersion: apiserver.config.k8s.io/v1
 kind: EncryptionConfiguration

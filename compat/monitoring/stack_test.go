@@ -20,13 +20,6 @@ import (
 	"keelson/compat/harness"
 )
 
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	port, err := harness.FreePort()
-	harness.Must(t, err)
-	return fmt.Sprintf("127.0.0.1:%d", port)
-}
-
 var httpClient = http.Client{Timeout: 30 * time.Second}
 
 func getJSON(address, path string, into any) error {
@@ -103,7 +96,7 @@ func (m *alertmanager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func startAlertmanager(t *testing.T) *alertmanager {
 	t.Helper()
-	m := &alertmanager{address: freeAddress(t)}
+	m := &alertmanager{address: harness.FreeAddress(t)}
 	webhook := httptest.NewServer(m)
 	t.Cleanup(webhook.Close)
 	config := replace(t, readFile(t, shipped("alertmanager.yaml")), `http://127\.0\.0\.1:5001`, webhook.URL)
@@ -164,7 +157,7 @@ type stack struct {
 // startStack scrapes `targets`. `jobSettings` is YAML to append to the job.
 func startStack(t *testing.T, targets []string, jobSettings string) *stack {
 	t.Helper()
-	s := &stack{alertmanager: startAlertmanager(t), prometheus: freeAddress(t)}
+	s := &stack{alertmanager: startAlertmanager(t), prometheus: harness.FreeAddress(t)}
 	dir := t.TempDir()
 	rules := replace(t, shortenWindows(readFile(t, shipped("alerts.yaml"))), `for: \w+`, "for: 2s")
 	writeFile(t, filepath.Join(dir, "alerts.yaml"), rules)

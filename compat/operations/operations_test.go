@@ -95,9 +95,7 @@ func TestUpdatingAnUnknownMemberWithoutURLs(t *testing.T) {
 // only that the handshake had failed.
 func TestARejectedCertificateNameIsExplainedAtBothEnds(t *testing.T) {
 	onBoth(t, func(t *testing.T, kind harness.Kind) {
-		certificates, err := harness.NewTLS(t.TempDir())
-		harness.Must(t, err)
-		certificates.ClientAuth = true
+		certificates := harness.MutualTLS(t)
 		server := harness.Start(t, harness.Options{Kind: kind, TLS: certificates,
 			Flags: []string{"--client-cert-allowed-hostname=other.example"}})
 		config, err := certificates.ClientConfig(true)

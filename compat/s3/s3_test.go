@@ -9,9 +9,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -35,13 +33,6 @@ func run(t *testing.T, filter, storeURL string, env ...string) {
 		t.Fatalf("%s: %v\n%s", filter, err, output)
 	}
 	t.Logf("%s", output)
-}
-
-func writeFile(t *testing.T, content string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "file")
-	harness.Must(t, os.WriteFile(path, []byte(content), 0o600))
-	return path
 }
 
 // expectRoundTrip checks with an independent client what the C++ test Server.RoundTrip wrote.
@@ -74,7 +65,7 @@ func testMoto(t *testing.T) {
 	})
 	t.Run("WebIdentity", func(t *testing.T) {
 		run(t, "Server.RoundTrip", server.URL("identity"), "AWS_ENDPOINT_URL_STS="+server.Endpoint,
-			"AWS_WEB_IDENTITY_TOKEN_FILE="+writeFile(t, "header.claims.signature\n"),
+			"AWS_WEB_IDENTITY_TOKEN_FILE="+harness.TempFile(t, "file", "header.claims.signature\n"),
 			"AWS_ROLE_ARN=arn:aws:iam::123456789012:role/backups")
 		expectRoundTrip(t, server, "identity")
 	})
@@ -108,7 +99,7 @@ func testServer(t *testing.T, server *harness.S3) {
 	t.Run("Profile", func(t *testing.T) {
 		run(t, "Server.RoundTrip", "s3://"+server.Bucket+"/profile", "AWS_PROFILE=backups",
 			"AWS_ENDPOINT_URL="+server.Endpoint,
-			"AWS_SHARED_CREDENTIALS_FILE="+writeFile(t, "[backups]\naws_access_key_id = "+harness.S3AccessKey+
+			"AWS_SHARED_CREDENTIALS_FILE="+harness.TempFile(t, "file", "[backups]\naws_access_key_id = "+harness.S3AccessKey+
 				"\naws_secret_access_key = "+harness.S3SecretKey+"\n"))
 		expectRoundTrip(t, server, "profile")
 	})
@@ -133,7 +124,7 @@ func testContainer(t *testing.T, server *harness.S3) {
 	uri := "AWS_CONTAINER_CREDENTIALS_FULL_URI=" + agent.URL + "/v1/credentials"
 	run(t, "Server.ReadFails", server.URL("container"), uri, "KEELSON_S3_ERROR=UNAUTHENTICATED.*401: unknown pod")
 	run(t, "Server.RoundTrip", server.URL("container"), uri,
-		"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE="+writeFile(t, "pod-token\n"))
+		"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE="+harness.TempFile(t, "file", "pod-token\n"))
 	expectRoundTrip(t, server, "container")
 }
 
@@ -146,6 +137,6 @@ func testTLS(t *testing.T, server *harness.S3) {
 	run(t, "Server.ReadFails", storeURL,
 		append(server.Env(), "KEELSON_S3_ERROR=FAILED_PRECONDITION.*certificate.*AWS_CA_BUNDLE")...)
 	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: front.Certificate().Raw})
-	run(t, "Server.RoundTrip", storeURL, append(server.Env(), "AWS_CA_BUNDLE="+writeFile(t, string(authority)))...)
+	run(t, "Server.RoundTrip", storeURL, append(server.Env(), "AWS_CA_BUNDLE="+harness.TempFile(t, "file", string(authority)))...)
 	expectRoundTrip(t, server, "tls")
 }

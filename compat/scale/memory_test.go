@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -53,11 +52,8 @@ func shareMachine(t *testing.T) {
 
 // anonymousBytes is 0 for a process that does not run.
 func anonymousBytes(pid int) int64 {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	_, rest, _ := strings.Cut(string(status), "\nRssAnon:")
-	var kib int64
-	_, _ = fmt.Sscan(rest, &kib)
-	return kib << 10
+	size, _ := harness.StatusMiB(pid, "RssAnon")
+	return int64(size * (1 << 20))
 }
 
 // sampler follows a program through its restarts until the test ends.

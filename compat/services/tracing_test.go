@@ -152,7 +152,7 @@ func TestSamplingRateAndFlushAtShutdown(t *testing.T) {
 
 func TestCollectorStartsLate(t *testing.T) {
 	t.Parallel()
-	address := fmt.Sprint("127.0.0.1:", try(harness.FreePort()).ok(t))
+	address := harness.FreeAddress(t)
 	c := start(t, harness.Memory, otlp.Flags(address, sampleAll)...)
 	try(c.etcd.Put(c.ctx, "key", "")).ok(t)
 	harness.Must(t, c.server.AwaitLog("failed to export spans", harness.Timeout))

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -28,11 +27,8 @@ func (m *member) databaseFile() string { return filepath.Join(m.DataDir, "member
 // sampleSizes notes the peaks of the anonymous memory and of the database file.
 func (r *round) sampleSizes(ctx context.Context, m *member) {
 	for sleep(ctx, 20*time.Millisecond) {
-		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", m.Pid())) // fails while the member is down
-		_, anonymous, _ := strings.Cut(string(status), "RssAnon:")
-		var kib int64
-		if _, err := fmt.Sscan(anonymous, &kib); err == nil {
-			raise(&m.peakMemory, kib<<10)
+		if size, err := harness.StatusMiB(m.Pid(), "RssAnon"); err == nil { // fails while the member is down
+			raise(&m.peakMemory, int64(size*(1<<20)))
 		}
 		var file syscall.Stat_t
 		if syscall.Stat(m.databaseFile(), &file) == nil {

@@ -25,9 +25,7 @@ func (testReporter) Plan(suite.Plan)     {}
 func (testReporter) Result(suite.Result) {}
 
 func TestInterruptedRunDeletesOnlyItsOwnKeys(t *testing.T) {
-	certs, err := harness.NewTLS(t.TempDir())
-	harness.Must(t, err)
-	certs.ClientAuth = true
+	certs := harness.MutualTLS(t)
 	server := harness.Start(t, harness.Options{Kind: harness.Memory, TLS: certs})
 	client := harness.Connect(t, server)
 	external := Store{Endpoints: []string{server.Address()}, CAFile: certs.CAFile, CertFile: certs.ClientCert, KeyFile: certs.ClientKey}
@@ -36,7 +34,7 @@ func TestInterruptedRunDeletesOnlyItsOwnKeys(t *testing.T) {
 	var others []string // sorted
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	err = withExternalStore(ctx, external, testReporter{t}, func(ctx context.Context, store Store) error {
+	err := withExternalStore(ctx, external, testReporter{t}, func(ctx context.Context, store Store) error {
 		if !slices.Contains(store.apiServerFlags(), "--etcd-compaction-interval=0") {
 			t.Errorf("compaction is on by default: %q", store.apiServerFlags())
 		}
