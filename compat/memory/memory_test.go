@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	mib       = 1 << 20
-	valueSize = 3300 // several records share a slab of the allocator
-	batch     = 100
+	mib     = 1 << 20
+	podSize = 3300 // several records share a slab of the allocator
+	batch   = 100
 )
 
 // field returns the number after `name` at the start of a line.
@@ -46,7 +46,7 @@ func dataMiB(t *testing.T, s *harness.Server) float64 {
 
 func key(i int) string { return fmt.Sprintf("/pods/%07d", i) }
 
-var value = strings.Repeat("v", valueSize)
+var value = strings.Repeat("v", podSize)
 
 func put(i int) clientv3.Op { return clientv3.OpPut(key(i), value) }
 
@@ -205,7 +205,7 @@ func TestOneSnapshotUnderLoad(t *testing.T) {
 	if got := strings.Count(follower.Log(), received); got != 1 {
 		t.Errorf("the follower got %d snapshots, want 1:\n%s", got, leader.LogTail(8000))
 	}
-	written := float64(rounds*keys*valueSize) / mib
+	written := float64(rounds*keys*podSize) / mib
 	peak := statusMiB(t, leader, "VmHWM") - statusMiB(t, leader, "RssFile")
 	t.Logf("the leader's peak was %.0f MiB; the follower missed %.0f MiB", peak, written)
 	if peak > written*2/3 {

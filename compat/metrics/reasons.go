@@ -17,7 +17,7 @@ var still = map[string]string{
 	"etcd_server_proposals_failed_total":           "the log of one member fails only with its process",
 	"etcd_server_read_indexes_failed_total":        "the barrier of one member cannot fail",
 	"etcd_server_slow_read_indexes_total":          "the barrier of one member does not wait",
-	"etcd_server_heartbeat_send_failures_total":    "one member sends no heartbeats; see compat/operations",
+	"etcd_server_heartbeat_send_failures_total":    "one member sends no heartbeats; see operations_test.go",
 	"etcd_server_snapshot_apply_in_progress_total": "one member receives no snapshot",
 	"etcd_snap_db_fsync_duration_seconds":          "one member receives no snapshot",
 	"etcd_snap_db_save_total_duration_seconds":     "one member receives no snapshot",

@@ -5,6 +5,7 @@ import importlib
 import io
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -116,6 +117,42 @@ class Tiers(unittest.TestCase):
             suite = modules.suite_named(path)
             self.assertEqual(name, suite and suite.name, path)
         self.assertEqual(("engine_test",), modules.suite_named("backends/state/engine").targets)
+
+
+class HostedSuites(InFolder):
+    def selected(self, suite: str, tests: set[str]) -> set[str]:
+        (selection,) = suites.BY_NAME[suite].go_packages
+        return {test for test in tests if not re.search(selection.short.removeprefix("-skip="), test)}
+
+    def test_names_and_paths(self) -> None:
+        for name, files in {"auth": ("auth/cli_test.go", "auth/testdata", "access/auth_cli_test.go"),
+                            "watchmem": ("watchmem/watcher.go", "memory/watchmem_test.go"),
+                            "operations": ("operations/operations_test.go", "metrics/operations_test.go"),
+                            "access": ("access/jwt_test.go",), "memory": ("memory/memory_test.go",),
+                            "metrics": ("metrics/page.go",), "harness": ("harness/auth_listing.go",)}.items():
+            for path in (name, *files):
+                self.assertEqual(name, modules.suite_named(f"compat/{path}").name)
+                with mock.patch.object(modules, "CALLER", ROOT / "compat"):
+                    self.assertEqual(name, modules.suite_named(f"./{path}").name)
+            self.assertEqual(name, modules.suite_named(name).name)
+
+    def test_each_test_is_in_one_suite(self) -> None:
+        for hosted, host in suites.HOSTED_BY.items():
+            self.assertEqual([], list((ROOT / "compat" / hosted).rglob("*.go")), "no suite would run these")
+            source = "".join(path.read_text() for path in (ROOT / "compat" / host).glob("*_test.go"))
+            tests = set(re.findall(r"func (Test\w+)\(\w+ \*testing.T\)", source))
+            first, second = self.selected(hosted, tests), self.selected(host, tests)
+            self.assertTrue(first and second, hosted)
+            self.assertCountEqual(tests, [*first, *second])
+
+    def test_a_new_test_belongs_to_the_suite_of_its_file(self) -> None:
+        (self.folder / "access").mkdir()
+        tests = {"auth_new_test.go": "TestA", "authority_test.go": "TestAB", "watchmem_test.go": "FuzzC"}
+        for file, test in tests.items():
+            (self.folder / "access" / file).write_text(f"package access\n\nfunc {test}() {{}}\n")
+        with mock.patch.object(suites, "COMPAT", self.folder):
+            self.assertEqual({"TestA"}, self.selected("auth", set(tests.values())))
+            self.assertEqual({"TestAB", "FuzzC"}, self.selected("access", set(tests.values())))
 
 
 class TimeLimit(unittest.TestCase):

@@ -32,6 +32,8 @@ def _suite_of(path: Path) -> Suite | None:
         if path.is_relative_to(module):
             return suites.BY_NAME.get(tests) or _module(Path(tests))
     if path.parts[0] == "compat":
+        if len(path.parts) > 2 and (owner := suites.owner(*path.parts[1:3])) in suites.HOSTED_BY:
+            return suites.BY_NAME[owner]
         return next((suite for suite in suites.SUITES if suite.kind == "go" and len(path.parts) > 1
                      and suite.go_packages[0].package == f"{path.parts[1]}/..."), None)
     mirror = path if path.parts[0] == "tests" else "tests" / path
@@ -44,6 +46,9 @@ def suite_named(name: str) -> Suite | None:
     """The tests of a path in the caller's directory, else the suite of that name, else those of a path in the checkout."""
     def of_path(base: Path) -> Suite | None:
         path = (base / name).resolve()
+        for hosted in suites.HOSTED_BY:  # compat/NAME names it, although there is no such folder
+            if path.is_relative_to(suites.COMPAT / hosted):
+                return suites.BY_NAME[hosted]
         return _suite_of(path.relative_to(ROOT)) if path.exists() and ROOT in path.parents else None
 
     return of_path(CALLER) or suites.BY_NAME.get(name) or of_path(ROOT)

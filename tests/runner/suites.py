@@ -1,7 +1,13 @@
 """The suites of `./dev test` and `./dev prove`, and their tiers. docs/testing.md describes them."""
 
 import random
+import re
 from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+COMPAT = Path(__file__).resolve().parents[2] / "compat"
+# Suites that are the files NAME_* in the Go package of another suite, which has all its other files.
+HOSTED_BY = {"auth": "access", "watchmem": "memory", "operations": "metrics"}
 
 
 @dataclass(frozen=True)
@@ -28,7 +34,7 @@ class Suite:
     prove_tools: tuple[str, ...] = ()  # further tools of the long form
     prove_only: bool = False  # too long, or too much of the machine, for every change
     command: tuple[str, ...] = ()  # the options of ctest that choose its tests, or the script
-    selections: tuple[Selection, ...] = ()  # of a Go suite; by default the package of its name
+    selections: tuple[Selection, ...] = ()  # of a Go suite; by default the package of its name, or see HOSTED_BY
     parallel: int = 0  # most tests of a Go package at once; 0: one per core
     timeout: int = 1800  # seconds of a Go package in the short form
     archive: str = ""  # the preset whose release archive it needs
@@ -40,7 +46,21 @@ class Suite:
 
     @property
     def go_packages(self) -> tuple[Selection, ...]:
-        return self.selections or (Selection(f"{self.name}/..."),)
+        return self.selections or (_own_tests(self.name),)
+
+
+def owner(package: str, file: str) -> str:
+    """The hosted suite that has this file of a Go package, or else the package's name."""
+    prefix = file.partition("_")[0]
+    return prefix if HOSTED_BY.get(prefix) == package else package
+
+
+def _own_tests(name: str) -> Selection:
+    """A suite's package without the tests of other suites. It uses -skip, so that --run chooses among the rest."""
+    package = HOSTED_BY.get(name, name)
+    others = [test for file in sorted((COMPAT / package).glob("*_test.go")) if owner(package, file.name) != name
+              for test in re.findall(r"^func (?!TestMain\()((?:Test|Fuzz|Example)\w*)\(", file.read_text(), re.MULTILINE)]
+    return Selection(package if name in HOSTED_BY else f"{package}/...", f"-skip=^({'|'.join(others)})$" if others else "")
 
 
 def _only(tests: str) -> str:

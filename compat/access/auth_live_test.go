@@ -1,4 +1,4 @@
-package auth
+package access
 
 import (
 	"errors"
@@ -34,7 +34,7 @@ func (m liveMigration) await(want string) {
 	m.t.Helper()
 	harness.Eventually(m.t, func() error {
 		text, err := os.ReadFile(m.log)
-		expectNoSecret(m.t, string(text))
+		expectNoPassword(m.t, string(text))
 		if !strings.Contains(string(text), want) {
 			return errors.Join(errors.New("no "+want+" in: "+string(text)), err)
 		}
@@ -49,8 +49,8 @@ func (m liveMigration) cutOver() {
 	m.await(": equal; ")
 }
 
-// jwtFlag makes a server issue JWTs, which every change of users or roles outdates.
-func jwtFlag(t *testing.T) string {
+// hmacFlag makes a server issue JWTs, which every change of users or roles outdates.
+func hmacFlag(t *testing.T) string {
 	key := harness.TempFile(t, "key", strings.Repeat("k", 32))
 	return "--auth-token=jwt,sign-method=HS256,priv-key=" + key
 }
@@ -62,7 +62,7 @@ func TestLiveMigrationCarriesAuthChanges(t *testing.T) {
 		t.Run(string(from+" to "+to), func(t *testing.T) {
 			t.Parallel()
 			source := harness.PrepareForTest(t, harness.Options{Kind: from})
-			old := restart(t, source, jwtFlag(t))
+			old := restart(t, source, hmacFlag(t))
 			harness.Must(t, source.AwaitSettled())
 			old.addRoot()
 			root := old.enable()
@@ -70,7 +70,7 @@ func TestLiveMigrationCarriesAuthChanges(t *testing.T) {
 				old.addTenant(root, name)
 			}
 			destination := migrateTo(t, "etcd:"+source.ClientURL, to, "authentication stays enabled", asRoot)
-			c := restart(t, destination, jwtFlag(t))
+			c := restart(t, destination, hmacFlag(t))
 
 			migration := startLive(t, source, destination, asRoot)
 			migration.await("; following.")
@@ -90,10 +90,10 @@ func TestLiveMigrationCarriesAuthChanges(t *testing.T) {
 			harness.Must(t, old.put(old.login("root"), "last"))
 			migration.cutOver()
 
-			expectText(t, c.contents(c.login("root")), old.contents(old.login("root")))
+			requireText(t, c.contents(c.login("root")), old.contents(old.login("root")))
 			c.expectConfined("ann", "new")
 			c.expectConfined("dee", password)
-			expectText(t, errorOf(c.Authenticate(c.anonymous, &pb.AuthenticateRequest{Name: "cn"})), "no password user")
+			requireText(t, errorOf(c.Authenticate(c.anonymous, &pb.AuthenticateRequest{Name: "cn"})), "no password user")
 		})
 	}
 }
@@ -101,7 +101,7 @@ func TestLiveMigrationCarriesAuthChanges(t *testing.T) {
 func TestLiveMigrationFollowsEnablingAndANewRootPassword(t *testing.T) {
 	t.Parallel()
 	source, destination := harness.Start(t, etcdOptions), harness.PrepareForTest(t, harness.Options{Kind: harness.Memory})
-	old, c := dial(t, source), restart(t, destination)
+	old, c := dialStubs(t, source), restart(t, destination)
 	migration := startLive(t, source, destination, asRoot)
 	migration.await("; following.")
 	old.addRoot()
@@ -114,7 +114,7 @@ func TestLiveMigrationFollowsEnablingAndANewRootPassword(t *testing.T) {
 	harness.Must(t, errorOf(old.UserChangePassword(root, &pb.AuthUserChangePasswordRequest{Name: "root", Password: changed})))
 	migration.await("Check --user")
 	<-migration.Exited()
-	expectText(t, migration.Ending(), "exit status 1")
+	requireText(t, migration.Ending(), "exit status 1")
 	startLive(t, source, destination, "--user=root:"+changed, "--to-password="+password).cutOver()
 	harness.Must(t, c.hasKeys(c.loginWith("root", changed), "k"))
 	c.expectRejected()
@@ -126,7 +126,7 @@ func TestLiveMigrationWithACertificateToAnOpenServer(t *testing.T) {
 	options := etcdOptions
 	options.TLS = certificates
 	source, destination := harness.Start(t, options), harness.Start(t, harness.Options{Kind: harness.Memory, Flags: []string{fastHashes}})
-	c := dial(t, source)
+	c := dialStubs(t, source)
 	c.addRoot()
 	const commonName = "client"
 	harness.Must(t, errorOf(c.UserAdd(c.anonymous, &pb.AuthUserAddRequest{Name: commonName, Password: password})))
@@ -136,7 +136,7 @@ func TestLiveMigrationWithACertificateToAnOpenServer(t *testing.T) {
 	flags := []string{"--cacert=" + certificates.CAFile, "--cert=" + certificates.ClientCert, "--key=" + certificates.ClientKey}
 	startLive(t, source, destination, flags...).await("no credentials for the destination") // which has no TLS
 	startLive(t, source, destination, append(flags, "--disable-auth", "--to-cacert=", "--to-cert=", "--to-key=")...).cutOver()
-	moved := dial(t, destination)
+	moved := dialStubs(t, destination)
 	harness.Must(t, moved.hasKeys(moved.anonymous, "k"))
-	expectText(t, moved.contents(moved.enable()), c.contents(c.anonymous))
+	requireText(t, moved.contents(moved.enable()), c.contents(c.anonymous))
 }

@@ -1,4 +1,4 @@
-package auth
+package access
 
 import (
 	"os"
@@ -20,7 +20,7 @@ func command(t *testing.T, arguments ...string) *exec.Cmd {
 	return exec.Command(binary, arguments...)
 }
 
-func expectNoSecret(t *testing.T, output string) {
+func expectNoPassword(t *testing.T, output string) {
 	t.Helper()
 	if strings.Contains(output, password) || strings.Contains(output, "$2a$") {
 		t.Errorf("the output contains a password or its hash: %s", output)
@@ -30,7 +30,7 @@ func expectNoSecret(t *testing.T, output string) {
 func run(t *testing.T, program *exec.Cmd) (string, error) {
 	t.Helper()
 	out, err := program.CombinedOutput()
-	expectNoSecret(t, string(out))
+	expectNoPassword(t, string(out))
 	return string(out), err
 }
 
@@ -85,7 +85,7 @@ func TestCommandsTakeCredentialsAsEtcdctlDoes(t *testing.T) {
 					t.Errorf("%v: %v: %s", program.Args, err, out)
 				}
 				if err != nil && program.Path != etcdctl {
-					expectText(t, out, "--user")
+					requireText(t, out, "--user")
 				}
 			}
 		})

@@ -1,4 +1,4 @@
-package auth
+package access
 
 import (
 	"context"
@@ -32,12 +32,12 @@ func startMixed(t *testing.T) (etcd, keelson *harness.Server) {
 			}
 			return nil
 		})
-	dial(t, etcd).addRoot()
+	dialStubs(t, etcd).addRoot()
 	return etcd, keelson
 }
 
 // hashes returns HashKV and Hash. The latter covers every byte of the auth and lease buckets.
-func (c *client) hashes() (string, error) {
+func (c *stubClient) hashes() (string, error) {
 	keys, err := c.HashKV(c.anonymous, &pb.HashKVRequest{})
 	if err != nil {
 		return "", err
@@ -46,7 +46,7 @@ func (c *client) hashes() (string, error) {
 	return fmt.Sprintf("revision %d, HashKV %d, Hash %d", keys.Header.Revision, keys.Hash, all.GetHash()), err
 }
 
-func disableAndCompare(t *testing.T, etcd, keelson *client) {
+func disableAndCompare(t *testing.T, etcd, keelson *stubClient) {
 	t.Helper()
 	harness.Eventually(t, func() error { return errorOf(etcd.AuthDisable(etcd.login("root"), &pb.AuthDisableRequest{})) })
 	harness.Eventually(t, func() error {
@@ -62,13 +62,13 @@ func disableAndCompare(t *testing.T, etcd, keelson *client) {
 func TestRandomCommandsLeaveMembersEqual(t *testing.T) {
 	t.Parallel()
 	etcd, keelson := startMixed(t)
-	theirs, ours, random := dial(t, etcd), dial(t, keelson), rand.New(rand.NewPCG(harness.Seed(t), 0))
+	theirs, ours, random := dialStubs(t, etcd), dialStubs(t, keelson), rand.New(rand.NewPCG(harness.Seed(t), 0))
 	rounds, outcomes := 6, map[codes.Code]int{}
 	if harness.Proving() {
 		rounds = 60
 	}
 	for round := range rounds {
-		w := workload{[]*client{theirs, ours}[round%2], random}
+		w := workload{[]*stubClient{theirs, ours}[round%2], random}
 		root := w.enable()
 		for range 60 {
 			outcomes[status.Code(w.changeAuth(root))]++
@@ -101,9 +101,9 @@ func TestRandomCommandsLeaveMembersEqual(t *testing.T) {
 func TestTokensWorkOnBothKindsOfMember(t *testing.T) {
 	t.Parallel()
 	etcd, keelson := startMixed(t)
-	theirs, ours := dial(t, etcd), dial(t, keelson)
+	theirs, ours := dialStubs(t, etcd), dialStubs(t, keelson)
 	ours.enable()
-	login := func(issuer *client, user string) context.Context {
+	login := func(issuer *stubClient, user string) context.Context {
 		ctx := issuer.login(user)
 		if issuer == ours {
 			// etcd waits only for the entry before a token's login, so it rejects tokens that it has yet to apply.
@@ -111,7 +111,7 @@ func TestTokensWorkOnBothKindsOfMember(t *testing.T) {
 		}
 		return ctx
 	}
-	for name, pair := range map[string][2]*client{"ann": {theirs, ours}, "bob": {ours, theirs}} {
+	for name, pair := range map[string][2]*stubClient{"ann": {theirs, ours}, "bob": {ours, theirs}} {
 		here, there := pair[0], pair[1]
 		here.addTenant(login(there, "root"), name)
 		there.expectConfined(name, password)
@@ -121,7 +121,7 @@ func TestTokensWorkOnBothKindsOfMember(t *testing.T) {
 }
 
 // call sends one request to a method of any kind, and returns the error of the first response.
-func (c *client) call(ctx context.Context, method string, request proto.Message) error {
+func (c *stubClient) call(ctx context.Context, method string, request proto.Message) error {
 	stream, err := c.conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, method)
 	harness.Must(c.t, err)
 	_ = stream.SendMsg(request) // RecvMsg reports why it failed
@@ -131,7 +131,7 @@ func (c *client) call(ctx context.Context, method string, request proto.Message)
 func TestEveryMethodIsRejectedAsByEtcd(t *testing.T) {
 	t.Parallel()
 	etcd, keelson := startMixed(t)
-	theirs, ours := dial(t, etcd), dial(t, keelson)
+	theirs, ours := dialStubs(t, etcd), dialStubs(t, keelson)
 	theirs.enable()
 	ours.expectRejected()
 	key, urls := &pb.RangeRequest{Key: []byte("k")}, []string{keelson.PeerURL}
@@ -160,22 +160,22 @@ func TestEveryMethodIsRejectedAsByEtcd(t *testing.T) {
 		}
 	}
 	for _, method := range []string{"/keelson.Encryption/Status", "/keelson.Encryption/Rotate"} {
-		expectText(t, ours.call(ours.anonymous, method, &emptypb.Empty{}), userEmpty)
+		requireText(t, ours.call(ours.anonymous, method, &emptypb.Empty{}), userEmptyError)
 	}
 	harness.Must(t, errorOf(grpc_health_v1.NewHealthClient(ours.conn).Check(ours.anonymous, &grpc_health_v1.HealthCheckRequest{})))
 	for path, want := range map[string]string{"/health": `"true"`, "/livez": "ok", "/readyz": "ok"} {
 		body, err := keelson.Get(path)
 		harness.Must(t, err)
-		expectText(t, body, want)
+		requireText(t, body, want)
 	}
 }
 
 func TestStreamsThatAreOpenWhenAuthIsEnabled(t *testing.T) {
 	t.Parallel()
 	etcd, keelson := startMixed(t)
-	theirs, ours := dial(t, etcd), dial(t, keelson)
+	theirs, ours := dialStubs(t, etcd), dialStubs(t, keelson)
 	create := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("k")}}}
-	for _, c := range []*client{theirs, ours} {
+	for _, c := range []*stubClient{theirs, ours} {
 		watch, err := c.Watch(c.anonymous)
 		harness.Must(t, err)
 		renewals, err := c.LeaseKeepAlive(c.anonymous)
@@ -188,11 +188,11 @@ func TestStreamsThatAreOpenWhenAuthIsEnabled(t *testing.T) {
 			t.Fatalf("the open watch got %v, %v", response, err)
 		}
 		harness.Must(t, watch.Send(create))
-		if r, err := watch.Recv(); err != nil || !r.Created || !r.Canceled || r.WatchId != -1 || r.CancelReason != userEmpty {
+		if r, err := watch.Recv(); err != nil || !r.Created || !r.Canceled || r.WatchId != -1 || r.CancelReason != userEmptyError {
 			t.Fatalf("a new watch got %v, %v", r, err)
 		}
 		harness.Must(t, renewals.Send(&pb.LeaseKeepAliveRequest{ID: 1}))
-		expectText(t, errorOf(renewals.Recv()), userEmpty)
+		requireText(t, errorOf(renewals.Recv()), userEmptyError)
 		disableAndCompare(t, theirs, ours)
 	}
 }
@@ -200,7 +200,7 @@ func TestStreamsThatAreOpenWhenAuthIsEnabled(t *testing.T) {
 func TestKeelsonLeaderExpiresLeasesAndCompacts(t *testing.T) {
 	t.Parallel()
 	etcd, keelson := startMixed(t)
-	theirs, ours := dial(t, etcd), restart(t, keelson, "--auto-compaction-retention=1s")
+	theirs, ours := dialStubs(t, etcd), restart(t, keelson, "--auto-compaction-retention=1s")
 	harness.Eventually(t, func() error {
 		now, err := ours.Status(ours.anonymous, &pb.StatusRequest{})
 		if err != nil || now.Leader == now.Header.MemberId {
@@ -229,7 +229,7 @@ func TestKeelsonLeaderExpiresLeasesAndCompacts(t *testing.T) {
 func TestForceDisableWaitsForEveryMember(t *testing.T) {
 	t.Parallel()
 	etcd, keelson := startMixed(t)
-	theirs := dial(t, etcd)
+	theirs := dialStubs(t, etcd)
 	harness.Must(t, theirs.put(theirs.enable(), "k"))
 	ours := restart(t, keelson, "--force-disable-auth=3")
 	harness.Must(t, keelson.AwaitLog("waiting for all members", harness.Timeout))
@@ -237,7 +237,7 @@ func TestForceDisableWaitsForEveryMember(t *testing.T) {
 	theirs.expectRejected()
 
 	replaceByKeelson(t, etcd)
-	for _, c := range []*client{restart(t, etcd, "--force-disable-auth=3"), ours} {
+	for _, c := range []*stubClient{restart(t, etcd, "--force-disable-auth=3"), ours} {
 		harness.Eventually(t, func() error { return c.hasKeys(c.anonymous, "k") })
 	}
 }
@@ -247,7 +247,7 @@ func TestForceDisableIsIgnoredByTheWholeCluster(t *testing.T) {
 	t.Parallel()
 	etcd, keelson := startMixed(t)
 	restart(t, keelson, "--force-disable-auth=3") // at that revision, but not enabled yet
-	theirs := dial(t, etcd)
+	theirs := dialStubs(t, etcd)
 	harness.Must(t, theirs.put(theirs.enable(), "k"))
 
 	replaceByKeelson(t, etcd)

@@ -1,4 +1,4 @@
-package auth
+package access
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 
 // workload sends random requests, valid or not, to one member.
 type workload struct {
-	*client
+	*stubClient
 	*rand.Rand
 }
 

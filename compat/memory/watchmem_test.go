@@ -1,12 +1,9 @@
-package watchmem
+package memory
 
 import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"os"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -36,21 +33,6 @@ type bench struct {
 	healthy []*watcher
 	unread  []*watcher
 	written [groups][]int64 // revisions, by their one writer
-}
-
-func resident(t *testing.T, pid int) float64 {
-	t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	harness.Must(t, err)
-	for line := range strings.Lines(string(text)) {
-		if rest, found := strings.CutPrefix(line, "VmRSS:"); found {
-			kib, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
-			harness.Must(t, err)
-			return kib / 1024
-		}
-	}
-	t.Fatal("no VmRSS")
-	return 0
 }
 
 // write puts one round of events, from all writers at once, waits until every reading watch has them,
@@ -141,7 +123,7 @@ func (b *bench) openUnread(ctx context.Context) {
 func (b *bench) peak(stop <-chan struct{}, done chan<- float64) {
 	highest := 0.0
 	for {
-		highest = max(highest, resident(b.t, b.server.Pid()))
+		highest = max(highest, statusMiB(b.t, b.server, "VmRSS"))
 		select {
 		case <-stop:
 			done <- highest
@@ -164,7 +146,7 @@ func TestUnreadWatchesCostLittle(t *testing.T) {
 	for range 4 {
 		b.write(ctx, compactEvery)
 	}
-	baseline := resident(t, b.server.Pid())
+	baseline := statusMiB(t, b.server, "VmRSS")
 	before := [groups]int{}
 	for g := range groups {
 		before[g] = len(b.written[g])

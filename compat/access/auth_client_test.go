@@ -1,6 +1,7 @@
-// Package auth checks that users, roles and the enabled state travel with a store: in a cluster with etcd, through
-// snapshots and migrations, and from a release that did not enforce them. It also tests the CLI's credentials.
-package auth
+// The files auth_* check that users, roles and the enabled state travel with a store: in a cluster with etcd, through
+// snapshots and migrations, and from a release that did not enforce them. They also test the CLI's credentials.
+
+package access
 
 import (
 	"context"
@@ -17,18 +18,16 @@ import (
 	"keelson/compat/harness"
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
-
 const (
-	password   = "s3cr:et"
-	fastHashes = "--bcrypt-cost=4"
-	userEmpty  = "rpc error: code = InvalidArgument desc = etcdserver: user name is empty"
+	password       = "s3cr:et"
+	fastHashes     = "--bcrypt-cost=4"
+	userEmptyError = "rpc error: code = InvalidArgument desc = etcdserver: user name is empty"
 )
 
 var etcdOptions = harness.Options{Kind: harness.Etcd, Flags: []string{fastHashes, "--unsafe-no-fsync"}}
 
-// client uses the generated stubs, so nothing is retried and nobody logs in behind the test's back.
-type client struct {
+// stubClient uses the generated stubs, so nothing is retried and nobody logs in behind the test's back.
+type stubClient struct {
 	pb.KVClient
 	pb.AuthClient
 	pb.LeaseClient
@@ -39,17 +38,17 @@ type client struct {
 	anonymous context.Context
 }
 
-func dial(t *testing.T, server *harness.Server) *client {
+func dialStubs(t *testing.T, server *harness.Server) *stubClient {
 	conn := harness.MustDial(t, server)
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	t.Cleanup(cancel)
-	return &client{pb.NewKVClient(conn), pb.NewAuthClient(conn), pb.NewLeaseClient(conn), pb.NewWatchClient(conn),
+	return &stubClient{pb.NewKVClient(conn), pb.NewAuthClient(conn), pb.NewLeaseClient(conn), pb.NewWatchClient(conn),
 		pb.NewMaintenanceClient(conn), t, conn, ctx}
 }
 
 func errorOf(_ any, err error) error { return err }
 
-func expectText(t *testing.T, got any, want string) {
+func requireText(t *testing.T, got any, want string) {
 	t.Helper()
 	if !strings.Contains(fmt.Sprint(got), want) {
 		t.Fatalf("got %q, want %q", fmt.Sprint(got), want)
@@ -57,9 +56,9 @@ func expectText(t *testing.T, got any, want string) {
 }
 
 // login returns a context with the user's token, or an anonymous one if the user cannot log in.
-func (c *client) login(user string) context.Context { return c.loginWith(user, password) }
+func (c *stubClient) login(user string) context.Context { return c.loginWith(user, password) }
 
-func (c *client) loginWith(user, secret string) context.Context {
+func (c *stubClient) loginWith(user, secret string) context.Context {
 	response, err := c.Authenticate(c.anonymous, &pb.AuthenticateRequest{Name: user, Password: secret})
 	if err != nil {
 		return c.anonymous
@@ -68,13 +67,13 @@ func (c *client) loginWith(user, secret string) context.Context {
 }
 
 // addRoot brings a new store to auth revision 3.
-func (c *client) addRoot() {
+func (c *stubClient) addRoot() {
 	harness.Must(c.t, errorOf(c.UserAdd(c.anonymous, &pb.AuthUserAddRequest{Name: "root", Password: password})))
 	harness.Must(c.t, errorOf(c.UserGrantRole(c.anonymous, &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"})))
 }
 
 // addTenant adds a user with a role of the same name, which may read and write the key of that name.
-func (c *client) addTenant(ctx context.Context, name string) {
+func (c *stubClient) addTenant(ctx context.Context, name string) {
 	c.t.Helper()
 	harness.Must(c.t, errorOf(c.UserAdd(ctx, &pb.AuthUserAddRequest{Name: name, Password: password})))
 	harness.Must(c.t, errorOf(c.RoleAdd(ctx, &pb.AuthRoleAddRequest{Name: name})))
@@ -82,24 +81,24 @@ func (c *client) addTenant(ctx context.Context, name string) {
 	harness.Must(c.t, errorOf(c.UserGrantRole(ctx, &pb.AuthUserGrantRoleRequest{User: name, Role: name})))
 }
 
-func (c *client) grant(ctx context.Context, tenant string, access authpb.Permission_Type) {
+func (c *stubClient) grant(ctx context.Context, tenant string, access authpb.Permission_Type) {
 	c.t.Helper()
 	permission := &authpb.Permission{PermType: access, Key: []byte(tenant)}
 	harness.Must(c.t, errorOf(c.RoleGrantPermission(ctx, &pb.AuthRoleGrantPermissionRequest{Name: tenant, Perm: permission})))
 }
 
 // expectConfined checks that the tenant's password works, for its own key only. It changes no key.
-func (c *client) expectConfined(tenant, secret string) {
+func (c *stubClient) expectConfined(tenant, secret string) {
 	c.t.Helper()
 	ctx := c.loginWith(tenant, secret)
 	harness.Must(c.t, errorOf(c.Range(ctx, &pb.RangeRequest{Key: []byte(tenant)})))
-	expectText(c.t, c.put(ctx, "denied"), "permission denied")
-	expectText(c.t, errorOf(c.Authenticate(c.anonymous, &pb.AuthenticateRequest{Name: tenant})), "authentication failed")
+	requireText(c.t, c.put(ctx, "denied"), "permission denied")
+	requireText(c.t, errorOf(c.Authenticate(c.anonymous, &pb.AuthenticateRequest{Name: tenant})), "authentication failed")
 	c.expectRejected()
 }
 
 // contents returns the users, roles and HashKV.
-func (c *client) contents(root context.Context) string {
+func (c *stubClient) contents(root context.Context) string {
 	c.t.Helper()
 	listing, err := harness.AuthListing(root, c)
 	harness.Must(c.t, err)
@@ -109,17 +108,17 @@ func (c *client) contents(root context.Context) string {
 }
 
 // enable returns root's context.
-func (c *client) enable() context.Context {
+func (c *stubClient) enable() context.Context {
 	harness.Eventually(c.t, func() error { return errorOf(c.AuthEnable(c.login("root"), &pb.AuthEnableRequest{})) })
 	return c.login("root")
 }
 
-func (c *client) put(ctx context.Context, key string) error {
+func (c *stubClient) put(ctx context.Context, key string) error {
 	return errorOf(c.Put(ctx, &pb.PutRequest{Key: []byte(key)}))
 }
 
 // hasKeys returns an error unless the store holds exactly these keys, separated by spaces.
-func (c *client) hasKeys(ctx context.Context, want string) error {
+func (c *stubClient) hasKeys(ctx context.Context, want string) error {
 	response, err := c.Range(ctx, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}})
 	if err != nil {
 		return err
@@ -134,19 +133,19 @@ func (c *client) hasKeys(ctx context.Context, want string) error {
 	return nil
 }
 
-func (c *client) expectRejected() {
+func (c *stubClient) expectRejected() {
 	c.t.Helper()
-	expectText(c.t, c.hasKeys(c.anonymous, ""), userEmpty)
-	expectText(c.t, c.put(c.anonymous, "rejected"), userEmpty)
+	requireText(c.t, c.hasKeys(c.anonymous, ""), userEmptyError)
+	requireText(c.t, c.put(c.anonymous, "rejected"), userEmptyError)
 }
 
 // restart kills the server, so that it replays its log.
-func restart(t *testing.T, server *harness.Server, flags ...string) *client {
+func restart(t *testing.T, server *harness.Server, flags ...string) *stubClient {
 	t.Helper()
 	server.Kill()
 	server.Flags = append([]string{fastHashes}, flags...)
 	harness.Must(t, server.Start())
-	return dial(t, server)
+	return dialStubs(t, server)
 }
 
 // replaceByKeelson makes the next start on an etcd's data directory one of Keelson.

@@ -1,4 +1,4 @@
-package auth
+package access
 
 import (
 	"fmt"
@@ -15,7 +15,7 @@ import (
 func protectedEtcd(t *testing.T) *harness.Server {
 	server := harness.Start(t, etcdOptions)
 	harness.Must(t, server.AwaitSettled())
-	c := dial(t, server)
+	c := dialStubs(t, server)
 	c.addRoot()
 	harness.Must(t, c.put(c.enable(), "k"))
 	c.expectRejected()
@@ -43,7 +43,7 @@ func storeOf(server *harness.Server) string {
 func migrateTo(t *testing.T, from string, kind harness.Kind, note string, flags ...string) *harness.Server {
 	server := harness.PrepareForTest(t, harness.Options{Kind: kind})
 	out, err := migrate(t, from, storeOf(server), append(flags, "--initial-advertise-peer-urls="+server.PeerURL)...)
-	expectText(t, out, note)
+	requireText(t, out, note)
 	harness.Must(t, err)
 	return server
 }
@@ -51,7 +51,7 @@ func migrateTo(t *testing.T, from string, kind harness.Kind, note string, flags 
 // forceDisable follows the manual, on a store with auth enabled at revision 3.
 func forceDisable(t *testing.T, server *harness.Server, keys string) {
 	restart(t, server).expectRejected()
-	expectText(t, server.Log(), `"auth-revision":3`)
+	requireText(t, server.Log(), `"auth-revision":3`)
 	harness.Must(t, server.Stop())
 	restart(t, server, "--force-disable-auth=2").expectRejected()
 	harness.Must(t, server.Stop())
@@ -77,10 +77,10 @@ func TestMigrateKeepsAuthUnlessTold(t *testing.T) {
 	t.Run("kine", func(t *testing.T) {
 		to := "kine-sqlite:" + filepath.Join(t.TempDir(), "kine.db")
 		out, err := migrate(t, from, to)
-		expectText(t, out, "kine has no users")
-		expectText(t, err, "exit status 1")
+		requireText(t, out, "kine has no users")
+		requireText(t, err, "exit status 1")
 		out, err = migrate(t, from, to, "--disable-auth")
-		expectText(t, out, "users and roles are not copied")
+		requireText(t, out, "users and roles are not copied")
 		harness.Must(t, err)
 	})
 }
@@ -89,7 +89,7 @@ func TestMigrateKeepsAuthUnlessTold(t *testing.T) {
 func travel(t *testing.T, kinds []harness.Kind, move func(from *harness.Server, to harness.Kind) *harness.Server) {
 	server := harness.Start(t, etcdOptions)
 	harness.Must(t, server.AwaitSettled())
-	c := dial(t, server)
+	c := dialStubs(t, server)
 	c.addRoot()
 	root := c.enable()
 	var tenants []string
@@ -105,7 +105,7 @@ func travel(t *testing.T, kinds []harness.Kind, move func(from *harness.Server, 
 			c.expectConfined(tenant, password)
 		}
 		root = c.login("root")
-		expectText(t, c.contents(root), want)
+		requireText(t, c.contents(root), want)
 	}
 }
 
@@ -180,7 +180,7 @@ func TestForgottenForceDisableStaysIgnored(t *testing.T) {
 			// A copy has only the checkpoint to know it from.
 			server = migrateTo(t, storeOf(server), kind, "authentication stays enabled")
 			restart(t, server, forgotten).expectRejected()
-			expectText(t, server.Log(), "restart all members with "+substitute)
+			requireText(t, server.Log(), "restart all members with "+substitute)
 			harness.Must(t, server.Stop())
 			c = restart(t, server, substitute)
 			harness.Must(t, c.hasKeys(c.anonymous, "k"))
@@ -226,10 +226,10 @@ func TestAnonymousWritesAreNotDroppedAfterEtcdutl(t *testing.T) {
 				}
 			}
 			const reason = "the WAL holds writes without a user"
-			expectText(t, server.Log(), reason)
+			requireText(t, server.Log(), reason)
 			out, err := migrate(t, "native:"+server.DataDir, "snapshot:"+filepath.Join(t.TempDir(), "copy"))
-			expectText(t, out, reason)
-			expectText(t, err, "exit status 1")
+			requireText(t, out, reason)
+			requireText(t, err, "exit status 1")
 		})
 	}
 }

@@ -1,6 +1,7 @@
-// Package watchmem shows that watches which nobody reads cost a server next to no memory, and the
+// The suite watchmem shows that watches which nobody reads cost a server next to no memory, and the
 // other watches nothing.
-package watchmem
+
+package memory
 
 import (
 	"context"

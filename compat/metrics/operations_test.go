@@ -1,6 +1,7 @@
-// Package operations has regression tests for differences that etcd's own e2e tests found. Each test expects the
+// The suite operations has regression tests for differences that etcd's own e2e tests found. Each test expects the
 // same of etcd and of Keelson, unless it says otherwise.
-package operations
+
+package metrics
 
 import (
 	"crypto/tls"
