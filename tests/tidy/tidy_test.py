@@ -165,6 +165,14 @@ class Structure(unittest.TestCase):
         self.assertEqual({"a/c"}, structure.folder_map(row, {"a/b", "a/c"}, ["a/b/x.cc", "a/c/y.cc"]))
         self.assertEqual({"a/b"}, structure.folder_map(row, set(), ["a/bc/x.cc"]))
 
+    def test_compat_map(self) -> None:
+        """Every folder of compat/ has a row in its README, and every row a folder."""
+        names = [n.removeprefix("compat/") for n in sources.tracked() if n.startswith("compat/")]
+        folders = {n.partition("/")[0] for n in names if "/" in n}
+        page = sources.text("compat/README.md")
+        self.assertEqual(set(), structure.folder_map(page, folders, names))
+        self.assertEqual({"unlisted"}, structure.folder_map(page, folders | {"unlisted"}, names))
+
     def test_headers_are_used(self):
         texts = {name: sources.text(name) for name in cpp()}
         self.assertEqual(set(), structure.unused_headers(texts, layers.INCLUDE))
