@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"time"
 
 	"keelson/compat/harness"
 )
@@ -60,6 +61,10 @@ func TestClaimOfADeadMember(t *testing.T) {
 	own := d.unbroken().Name
 	claim := filepath.Join(d.url, "2099"+own[len("2099"):])
 	harness.Must(t, os.CopyFS(filepath.Join(claim, "writers"), os.DirFS(filepath.Join(d.url, own, "writers"))))
+	expectText(t, d.fail("backup", "verify"), filepath.Base(claim)) // so far it is the remains of a lost timeline
+	for _, file := range harness.MustValue(filepath.Glob(filepath.Join(claim, "writers", "*")))(t) {
+		harness.Must(t, os.Truncate(file, 0))
+	}
 	d.unbroken()
 	d.verify()
 
@@ -68,4 +73,37 @@ func TestClaimOfADeadMember(t *testing.T) {
 	wanted := readKeys(t, client)
 	harness.Must(t, server.Stop())
 	d.expectRestore(harness.Native, wanted)
+}
+
+// TestWriterMovesToASecondTimeline hides one instance's timeline while another starts, so that claims cannot help. A standby
+// must not take the first timeline over afterwards.
+func TestWriterMovesToASecondTimeline(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	const asleep = "--backup-archive-interval=1h"
+	first, client := d.serve(harness.Postgres, asleep)
+	start := func(name string, flags ...string) *harness.Server {
+		options := d.options(harness.Postgres, flags...)
+		options.Name, options.Database = name, first.Database
+		server := harness.Start(t, options)
+		awaitArchived(t, server, 1)
+		return server
+	}
+	standby := start("standby", asleep)
+	folder, hidden := filepath.Join(d.url, d.unbroken().Name), filepath.Join(t.TempDir(), "hidden")
+	harness.Must(t, os.Rename(folder, hidden))
+	time.Sleep(time.Second) // so that the next name sorts later
+	second := start("second")
+	awaitArchived(t, second, put(t, client, "key", "value"))
+	wanted := readKeys(t, client)
+	harness.Must(t, second.Stop())
+	harness.Must(t, os.Rename(hidden, folder))
+	harness.Must(t, first.Stop())
+	d.backUp(standby)
+
+	all := d.list()
+	if r := d.expectRestore(harness.Native, wanted); len(all) != 2 || r.Timeline != all[1].Name {
+		t.Fatalf("restored %s of %+v", r.Timeline, all)
+	}
+	d.verify()
 }

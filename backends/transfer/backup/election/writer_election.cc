@@ -22,7 +22,7 @@ constexpr int kSearchIntervals = 12;
 
 // How long a claim holds up a member. One that is stopping has only a few seconds.
 constexpr std::chrono::seconds kClaimTimeout(10), kClaimTimeoutAtStop(2);
-// How long a request for a backup waits for a heartbeat that would confirm the timeline.
+// How long a request for a backup waits for a heartbeat that would identify the timeline.
 constexpr std::chrono::seconds kMaxRequestWait(15);
 
 // The barriers of the first two may have begun before this member applied its change.
@@ -85,7 +85,8 @@ std::optional<SearchScope> WriterElection::due_search(base::MonotonicTime now,
 
 Action WriterElection::decide(const Observation& seen) {
   if (seen.went_back) {
-    if (tip() == nullptr) return {Action::kObserve};
+    if (tip() == nullptr || KEELSON_INJECTED(config_.bug == InjectedBug::kHistoryIgnored))
+      return {Action::kObserve};
     return leave(seen, absl::AbortedError("the database was replaced by an earlier state"), 0);
   }
   KEELSON_CHECK(seen.search || tip() != nullptr, "the observation has the search that was due");
@@ -113,18 +114,17 @@ Action WriterElection::step(Searching& state, const Observation& seen) {
     return no_quorum(seen);
   }
   const bool undecided = search.undecided && !state.left;
-  const bool urgent =
-      seen.demand == Demand::kBackup ||
-      (seen.demand == Demand::kStop && (state.left || (seen.has_changes && !undecided)));
-  const int delay =
-      rank(seen) * kCreateIntervals + (undecided && !alone(seen) ? kUndecidedIntervals : 0);
-  if (!urgent && waited(seen) < intervals(delay)) return {Action::kWait};
+  const base::Duration to_decide = intervals(undecided && !alone(seen) ? kUndecidedIntervals : 0);
+  base::Duration delay = intervals(rank(seen) * kCreateIntervals) + to_decide;
+  if (seen.demand == Demand::kBackup) delay = std::min<base::Duration>(to_decide, kMaxRequestWait);
+  if (seen.demand == Demand::kStop && (state.left || (seen.has_changes && !undecided))) delay = {};
+  if (waited(seen) < delay) return {Action::kWait};
   if (contested(seen)) return {Action::kRetry};
   return {Action::kClaim, latest_name(state.left, search)};
 }
 
 void WriterElection::on_claimed(const std::string& timeline) {
-  KEELSON_CHECK(std::holds_alternative<Searching>(state_), "it follows kClaim");
+  KEELSON_CHECK(std::holds_alternative<Searching>(state_), "it follows kClaim or kCreate");
   claims_[timeline].reset();  // should it be left behind
   state_ = Claiming{std::get<Searching>(state_).left, timeline};
 }
@@ -172,6 +172,12 @@ std::optional<Action> WriterElection::check_timeline(Tip& tip, const Observation
 }
 
 Action WriterElection::step(Writing& state, const Observation& seen) {
+  // A restore would take two timelines of one parent for those of two stores.
+  const auto parent = [](const Tip& tip) { return tip.head.parent.value_or(Parent()).timeline; };
+  if (seen.search && seen.search->found && parent(*seen.search->found) == parent(state.tip)) {
+    next_search_ = seen.now;
+    return {Action::kRelease, seen.search->found->timeline};
+  }
   if (std::optional<Action> left = check_timeline(state.tip, seen)) return *std::move(left);
   if (state.tip.head.writer_id != config_.writer_id &&
       !KEELSON_INJECTED(config_.bug == InjectedBug::kWriterStays)) {

@@ -52,7 +52,7 @@ struct Action {
     kClaim,     // claim a name that sorts after `timeline`, then call on_claimed()
     kWithdraw,  // remove the claim `timeline`
     kCreate,    // write the head of `timeline`, then call on_created(); `reason` may name a gap
-    kRelease,   // write the head without a writer, then call on_written()
+    kRelease,   // write the head with no writer and merged into `timeline`; call on_written()
   };
   Kind kind = kWait;
   std::string timeline = {};
@@ -77,9 +77,10 @@ class WriterElection {
   std::optional<SearchScope> due_search(base::MonotonicTime now, Demand demand) const;
   Action decide(const Observation& seen);
 
+  // Also after a kCreate that wrote no head, so that a retry leaves no further claim behind.
   void on_claimed(const std::string& timeline);
   void on_created(Tip tip) { become(Following{std::move(tip)}); }
-  // Also after a failure, with the last head that was written.
+  // Also after kAdvance has failed, with the last head that was written.
   void on_written(Tip tip);
   // A failure of the destination may have held up the others too, so the wait for them restarts.
   void on_failure() { waiting_since_.reset(); }

@@ -20,9 +20,12 @@ bool chain_order(const SegmentName& a, const SegmentName& b) {
 }
 
 // A member is about to start this timeline, or died before it could.
-bool is_claim(const Timeline& timeline) {
-  return absl::IsNotFound(timeline.head.status()) && timeline.chain.empty() &&
-         timeline.fulls.empty() && timeline.unverified.empty();
+bool is_claim(objects::ObjectStore& objects, const Timeline& timeline) {
+  if (!absl::IsNotFound(timeline.head.status()) || !timeline.chain.empty() ||
+      !timeline.fulls.empty())
+    return false;
+  const absl::StatusOr<objects::Listing> writers = objects.list(writer_folder(timeline.name));
+  return writers.ok() && std::ranges::none_of(writers->objects, &objects::ObjectInfo::size);
 }
 
 }  // namespace
@@ -143,7 +146,7 @@ absl::StatusOr<std::vector<Timeline>> load_timelines(objects::ObjectStore& objec
     absl::StatusOr<Timeline> timeline = load_timeline(objects, name);
     const absl::Status status = timeline.status();
     if (!status.ok() && !is_unusable(status)) return status;
-    if (status.ok() && is_claim(*timeline)) continue;
+    if (status.ok() && is_claim(objects, *timeline)) continue;
     out.push_back(status.ok() ? *std::move(timeline) : Timeline{name, status, {}, {}, {}, status});
   }
   if (out.empty())

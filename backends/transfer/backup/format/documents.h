@@ -60,7 +60,7 @@ struct Head {
   absl::Duration interval = absl::Seconds(5);  // between the heartbeats of the writer
   absl::Time created = absl::InfiniteFuture();
   std::optional<Parent> parent;
-  // Only 0.4.0 sets it: two members started timelines at once, and went on in that one.
+  // Its store had two timelines with one parent, and has gone on in that one.
   std::string merged_into;
   std::vector<TimeGap> time_gaps;  // ascending
   // A file is lost, so no full backup up to this time leads to the head.

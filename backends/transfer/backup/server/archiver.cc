@@ -106,8 +106,9 @@ absl::Status Archiver::observe_head(const Tip& tip, Observation& seen) {
   seen.has_next_time = seen.has_next && buffer_.stamps(next, next).front().exact;
   seen.confirmed = tip.confirmed;
   if (!tip.confirmed && seen.match == Match::kSame) {
-    KEELSON_ASSIGN_OR_RETURN(seen.confirmed, ownership_.is_recorded(tip.timeline));
-    seen.confirmed |= ownership_.writer_is_peer(tip.timeline, head, seen.position);
+    KEELSON_ASSIGN_OR_RETURN(seen.confirmed,
+                             has_writer(context_.objects, tip.timeline, location()));
+    seen.confirmed |= ownership_.writer_is_peer(tip.timeline, head, seen.position, true);
   }
   return absl::OkStatus();
 }
@@ -115,7 +116,6 @@ absl::Status Archiver::observe_head(const Tip& tip, Observation& seen) {
 absl::Status Archiver::execute(const Action& action, const Position& position) {
   base::Logger& logger = context_.runtime.logger;
   std::optional<Tip> tip = this->tip();
-  absl::Status status;
   switch (action.kind) {
     case Action::kWait:
     case Action::kRetry:
@@ -123,16 +123,18 @@ absl::Status Archiver::execute(const Action& action, const Position& position) {
       break;
     case Action::kRefuse:
       return action.reason;
-    case Action::kAdvance:
+    case Action::kAdvance: {
       if (tip->head.writer_id != writer_.id()) {
         KEELSON_LOG(logger, kInfo, "taking over backups", {"timeline", tip->timeline},
                     {"previous-writer", tip->head.writer_name});
       }
-      status = writer_.advance(*tip, position);
+      absl::Status status = writer_.advance(*tip, position);
       election_.on_written(*std::move(tip));
-      break;
+      return status;
+    }
     case Action::kRelease:
-      status = writer_.release(*tip);
+      tip->head.merged_into = action.timeline;
+      KEELSON_RETURN_IF_ERROR(writer_.release(*tip));
       election_.on_written(*std::move(tip));
       break;
     case Action::kAppend:
@@ -158,12 +160,15 @@ absl::Status Archiver::execute(const Action& action, const Position& position) {
     case Action::kCreate:
       return create(action, position);
   }
-  return status;
+  return absl::OkStatus();
 }
 
 absl::Status Archiver::create(const Action& action, const Position& position) {
-  KEELSON_ASSIGN_OR_RETURN(Tip tip, writer_.create(action.timeline, position, action.parent));
-  election_.on_created(std::move(tip));
+  absl::StatusOr<Tip> tip = writer_.create(action.timeline, position, action.parent);
+  if (!tip.ok() && absl::IsNotFound(read_head(context_.objects, action.timeline).status()))
+    election_.on_claimed(action.timeline);
+  KEELSON_RETURN_IF_ERROR(tip.status());
+  election_.on_created(*std::move(tip));
   KEELSON_LOG(context_.runtime.logger, kInfo, "started a new backup timeline",
               {"timeline", action.timeline}, {"revision", position.revision},
               {"parent", action.parent.timeline});

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "api/base/waiter.h"
-#include "backends/transfer/backup/format/documents.h"
 #include "backends/transfer/backup/server/change_buffer.h"
 #include "backends/transfer/backup/server/context.h"
 

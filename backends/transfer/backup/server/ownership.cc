@@ -42,18 +42,14 @@ void Ownership::sample_raft_state() {
   if (sampling_) past_raft_states_.insert(std::move(state));
 }
 
-absl::StatusOr<bool> Ownership::is_recorded(const std::string& timeline) const {
-  KEELSON_CHECK(!location_.empty(), "locate() has succeeded");
-  return has_writer(context_.objects, timeline, location_);
-}
-
 bool Ownership::writer_is_peer(const std::string& timeline, const Head& head,
-                               const Position& position) {
+                               const Position& position, bool joined) {
   if (position.current) first_seen_.try_emplace(timeline, position.revision);
   if (!written_by_peer(context_, head)) return false;
   // Only a peer can archive a change that was committed after this member saw the timeline.
-  if (first_seen_.contains(timeline) && head.revision > first_seen_[timeline]) return true;
-  if (earlier_.contains(timeline) || head.raft_state.empty()) return false;
+  const bool later = first_seen_.contains(timeline) && head.revision > first_seen_[timeline];
+  if (later && joined) return true;
+  if ((earlier_.contains(timeline) && !later) || head.raft_state.empty()) return false;
   if (head.raft_state == raft_state(context_)) return true;
   base::Lock lock(mutex_);
   return past_raft_states_.contains(head.raft_state);

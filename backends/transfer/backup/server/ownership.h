@@ -30,11 +30,11 @@ class Ownership {
   // recognize what the previous leader wrote.
   void sample_raft_state();
 
-  // Whether the timeline has a file for this store's location.
-  absl::StatusOr<bool> is_recorded(const std::string& timeline) const;
   // Whether the writer has proved to be a peer of this member, and not of its copy or original.
+  // A copy can make the same change, so unless this member has `joined`, Raft's state must agree.
   // REQUIRES: the head holds this member's history, and was read before `position` was taken.
-  bool writer_is_peer(const std::string& timeline, const Head& head, const Position& position);
+  bool writer_is_peer(const std::string& timeline, const Head& head, const Position& position,
+                      bool joined);
   // Writes the file for this store's location, once. REQUIRES: tip.confirmed.
   absl::Status record(const Tip& tip);
 

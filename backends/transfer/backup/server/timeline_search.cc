@@ -40,7 +40,8 @@ absl::StatusOr<SearchResult> search_timelines(const Context& context, LocalHisto
     out.current = position.current;
     const Match match = history.match(*head, position);
     if (match == Match::kUnknown) out.undecided = true;
-    KEELSON_ASSIGN_OR_RETURN(const bool own, ownership.is_recorded(*name));
+    KEELSON_ASSIGN_OR_RETURN(const bool own,
+                             has_writer(context.objects, *name, ownership.location()));
     const bool of_peer = written_by_peer(context, *head);
     // A newer one that no peer writes is of a copy of this store.
     if (own) out.found.reset();
@@ -53,7 +54,7 @@ absl::StatusOr<SearchResult> search_timelines(const Context& context, LocalHisto
       out.previous = {*name, 0, 0, head->writer_name != context.options.member_name};
     seen_own = seen_own || own;
     if (match != Match::kSame) continue;
-    const bool confirmed = own || ownership.writer_is_peer(*name, *head, position);
+    const bool confirmed = own || ownership.writer_is_peer(*name, *head, position, false);
     const std::optional<std::string>& after = scope.unconfirmed_after;
     const bool wanted = of_peer ? after && *name > *after : after == "" && !out.found && !seen_own;
     if (!confirmed && !wanted) continue;

@@ -47,8 +47,7 @@ absl::StatusOr<std::string> TimelineWriter::claim(absl::Time now, const std::str
   std::string name =
       timeline_name(unused_timeline_time(now, existing), context_.cluster.cluster_id(),
                     static_cast<uint32_t>(random_.next()));
-  KEELSON_RETURN_IF_ERROR(
-      add_writer(context_.objects, name, location, context_.options.member_name));
+  KEELSON_RETURN_IF_ERROR(context_.objects.put(writer_path(name, location), ""));
   return name;
 }
 

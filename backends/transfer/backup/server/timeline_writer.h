@@ -23,7 +23,7 @@ class TimelineWriter {
   // The value of Head::writer_id for this process.
   const std::string& id() const { return id_; }
 
-  // Names a timeline that sorts after `after`, and writes only its file for `location`.
+  // Names a timeline that sorts after `after`, and writes an empty file for `location`.
   absl::StatusOr<std::string> claim(absl::Time now, const std::string& after,
                                     const std::string& location);
   // Starts a claimed timeline at `position`. `parent` names none if its timeline is ""; its

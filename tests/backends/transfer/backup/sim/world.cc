@@ -258,7 +258,9 @@ void World::check_restore(const Database& database, size_t revision, const std::
 void World::check_one_timeline() {
   const absl::StatusOr<std::vector<Timeline>> all = load_timelines(destination, "");
   const absl::Status status = all.ok() ? choose_timeline(*all, {}).status() : all.status();
-  expect(status.ok(), "B3: " + status.ToString());
+  if (!status.ok()) return expect(false, "B3: " + status.ToString());
+  for (const Timeline& each : *all)
+    expect(each.head.value().merged_into.empty(), "B3: " + each.name + " had to be merged");
 }
 
 void World::expect(bool condition, const std::string& violation) {
