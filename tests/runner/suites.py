@@ -90,8 +90,8 @@ SANITIZED_SERVERS = (
 )
 
 SUITES = [
-    Suite("unit", 160, kind="ctest", targets=("all_tests",), command=("-E", "^sim_test$")),
-    Suite("sim", 65, kind="ctest", targets=("sim_test",), command=("-L", "^tests/sim$"),
+    Suite("unit", 160, kind="ctest", targets=("all_tests",), command=("-E", "sim_test$")),
+    Suite("sim", 75, kind="ctest", targets=("sim_test", "backup_sim_test"), command=("-L", "^tests/sim$"),
           prove={"KEELSON_SEEDS": "10000"}),
     Suite("conformance", 150, ("etcd",), parallel=4,  # they mostly wait
           targets=("installed", "hostile_server", "example_server", "grpc_server"),
@@ -214,9 +214,10 @@ CI = [
             command=("-E", "^(sim_test|tidy|backends_sql_choice_test|shim_config_test|backends_migrate_test)$")),
     *(BY_NAME[name] for name in ("kill", "differential", "peers", "adopt", "auth", "isolation", "watchmem", "gateway",
                                  "services", "interop", "operations", "s3", "monitoring", "harness", "bench", "localkube")),
-    _share("backup", 30, "Model|InstancesTakeOver|RestoreToExactTimes|DamagedAndMissingFiles", packages=VENV),
+    _share("backup", 30, "Model|InstancesTakeOver|RestoreToExactTimes|DamagedAndMissingFiles|MembersStartOneTimeline",
+           packages=VENV),
     _share("cluster", 45, "Mixed|WipedMembersAreRefused|RepairAtTheStart|ClusterPage|EtcdStartsAfterAPowerCut|"
-                          "ALeaderWithAStalledDiskHandsOver|ForwardedWritesSucceedExactlyOnce", ETCD_CLI),
+                          "Tutorial|ALeaderWithAStalledDiskHandsOver|ForwardedWritesSucceedExactlyOnce", ETCD_CLI),
     _share("failover", 25, "AFormerPrimaryLosesToANewerCopy|ASwitchoverFromAReadOnlyPrimary"),
     _share("etcdctl", 15, "Scripts|AlarmStopsWritesUntilDisarmed|SnapshotUnderLoad", ETCD_CLI),
     _share("scale", 15, "ATornCopyIsRejected|ACorruptValueIsNeverServed|EtcdContinuesAfterAKill", ETCD_CLI),
