@@ -4,7 +4,6 @@
 #include <optional>
 
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "api/base/duration_text.h"
 #include "api/base/passwords.h"
@@ -114,8 +113,7 @@ absl::Status parse_parameters(std::string_view query, const MysqlTlsFiles& files
     const std::string name = item.substr(0, equals);
     if (std::ranges::count(kGoDriverOptions, name) != 0) continue;
     if (equals == kAbsent) return malformed_dsn("parameters must have the form NAME=VALUE");
-    const std::string value =
-        unescape_uri(absl::StrReplaceAll(item.substr(equals + 1), {{"+", " "}}));
+    const std::string value = unescape_uri(item.substr(equals + 1), ' ');
     if (name == "tls") {
       KEELSON_ASSIGN_OR_RETURN(tls, parse_tls_mode(value));
     } else if (name == "tls-ca" || name == "tls-cert" || name == "tls-key") {

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "absl/strings/ascii.h"
+#include "api/base/text.h"
 
 namespace keelson::base {
 
@@ -19,20 +19,33 @@ inline std::optional<std::string_view> take_url_scheme(std::string_view& url) {
   return scheme;
 }
 
-// Decodes % escapes. As in SQLite, a % without two hex digits stands for itself, and
-// %00 ends the text.
-inline std::string unescape_uri(std::string_view text) {
+// Escapes all but letters, digits and `kept`; by default the unreserved characters of RFC 3986.
+inline std::string percent_encode(std::string_view text, std::string_view kept = "-._~") {
+  constexpr std::string_view kDigits = "0123456789ABCDEF";
+  std::string out;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    const bool plain = absl::ascii_isalnum(byte) || kept.find(c) != std::string_view::npos;
+    out += plain ? std::string{c} : std::string{'%', kDigits[byte >> 4], kDigits[byte & 15]};
+  }
+  return out;
+}
+
+// A % without two hex digits stands for itself. A + becomes `plus`.
+inline std::string percent_decode(std::string_view text, char plus = '+') {
   std::string out;
   for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '%' && i + 2 < text.size() && absl::ascii_isxdigit(text[i + 1]) &&
-        absl::ascii_isxdigit(text[i + 2])) {
-      out += static_cast<char>(std::stoi(std::string(text.substr(i + 1, 2)), nullptr, 16));
-      i += 2;
-    } else {
-      out += text[i];
-    }
+    const bool escape = text[i] == '%' && i + 2 < text.size();
+    const auto byte = parse_number<unsigned char>(escape ? text.substr(i + 1, 2) : "", 16);
+    out += byte ? static_cast<char>(*byte) : text[i] == '+' ? plus : text[i];
+    if (byte) i += 2;
   }
-  return out.substr(0, out.find('\0'));
+  return out;
+}
+
+// Likewise, but as in SQLite, %00 ends the text.
+inline std::string unescape_uri(std::string_view text, char plus = '+') {
+  return std::string(cut(percent_decode(text, plus), '\0').first);
 }
 
 struct HostPort {

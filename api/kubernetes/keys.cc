@@ -4,6 +4,7 @@
 #include <array>
 #include <optional>
 
+#include "api/base/text.h"
 #include "api/base/utf8.h"
 #include "api/kubernetes/resources.h"
 
@@ -157,11 +158,8 @@ bool starts_with_built_in(std::string_view path) {
 
 // Go's path.Join("/", prefix), ending in a slash.
 std::string storage_root(std::string_view storage_prefix) {
-  std::string_view prefix = storage_prefix;
   std::string root = "/";
-  while (!prefix.empty()) {
-    const std::string_view part = prefix.substr(0, prefix.find('/'));
-    prefix.remove_prefix(std::min(prefix.size(), part.size() + 1));
+  for (const std::string_view part : base::split(storage_prefix, '/')) {
     if (part == "..") {
       if (root.size() > 1) root.resize(root.rfind('/', root.size() - 2) + 1);
     } else if (!part.empty() && part != ".") {

@@ -1,22 +1,14 @@
 #include "backends/contract/roster.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
+#include "api/base/text.h"
 #include "backends/contract/formats/member_json.h"
 
 namespace keelson::backends {
 
 using model::Error;
-
-namespace {
-bool parse_hex(std::string_view text, uint64_t& out) {
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out, 16);
-  return error == std::errc() && end == text.data() + text.size();
-}
-
-}  // namespace
 
 bool Roster::peer_url_used(const std::vector<std::string>& urls, MemberId except) const {
   for (const auto& [id, member] : members) {
@@ -75,14 +67,14 @@ void Roster::set_attributes(const model::MemberAttrSetRequest& request) {
 }
 
 absl::Status Roster::take_member_row(Bucket bucket, std::string_view key, std::string_view value) {
-  uint64_t id = 0;
+  const std::optional<uint64_t> id = base::parse_number<uint64_t>(key, 16);
   if (bucket == Bucket::kMembersRemoved) {
-    if (!parse_hex(key, id)) return absl::DataLossError("removed member row does not parse");
-    removed.insert(MemberId(id));
+    if (!id) return absl::DataLossError("removed member row does not parse");
+    removed.insert(MemberId(*id));
     return absl::OkStatus();
   }
   model::Member member;
-  if (!parse_hex(key, id) || !member_from_json(value, member) || member.id != MemberId(id)) {
+  if (!id || !member_from_json(value, member) || member.id != MemberId(*id)) {
     return absl::DataLossError("member row does not parse");
   }
   members[member.id] = std::move(member);

@@ -5,10 +5,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/mysql/mysql_session.h"
-#include "backends/sql/text.h"
 
 namespace keelson::mysql {
 
@@ -78,7 +78,7 @@ absl::StatusOr<std::unique_ptr<Connection>> MysqlDatabase::open_without_database
 }
 
 absl::Status MysqlDatabase::create_database(size_t index) const {
-  const std::string name = sql::replaced(options_.dsn.database, {{"`", "``"}});
+  const std::string name = absl::StrReplaceAll(options_.dsn.database, {{"`", "``"}});
   KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> connection,
                            open_without_database(index));
   KEELSON_RETURN_IF_ERROR(check_primary(*connection));

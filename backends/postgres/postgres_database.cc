@@ -1,8 +1,8 @@
 #include "backends/postgres/postgres_database.h"
 
+#include "absl/strings/str_replace.h"
 #include "backends/postgres/postgres_session.h"
 #include "backends/postgres/primary.h"
-#include "backends/sql/text.h"
 
 namespace keelson::postgres {
 
@@ -24,15 +24,16 @@ constexpr std::string_view kKeyHead =
     "SET (fillfactor = 50); END IF; EXCEPTION WHEN lock_not_available THEN NULL; END $keelson$";
 
 std::string quoted_text(std::string_view text) {
-  return "'" + sql::replaced(text, {{"'", "''"}}) + "'";
+  return "'" + absl::StrReplaceAll(std::string(text), {{"'", "''"}}) + "'";
 }
 
 std::string with_schema(std::string_view statement, const std::string& name) {
   const std::string schema = quoted_name(name);
-  return sql::replaced(statement, {{"{s}", schema + "."},
-                                   {"{schema}", schema},
-                                   {"{schema_name}", quoted_text(schema)},
-                                   {"{head_name}", quoted_text(schema + ".log_head")}});
+  return absl::StrReplaceAll(std::string(statement),
+                             {{"{s}", schema + "."},
+                              {"{schema}", schema},
+                              {"{schema_name}", quoted_text(schema)},
+                              {"{head_name}", quoted_text(schema + ".log_head")}});
 }
 
 sql::Dialect make_dialect(const std::string& schema) {
@@ -69,7 +70,7 @@ sql::Dialect make_dialect(const std::string& schema) {
 }  // namespace
 
 std::string quoted_name(std::string_view name) {
-  return "\"" + sql::replaced(name, {{"\"", "\"\""}}) + "\"";
+  return "\"" + absl::StrReplaceAll(std::string(name), {{"\"", "\"\""}}) + "\"";
 }
 
 PostgresDatabase::PostgresDatabase(PostgresOptions options)

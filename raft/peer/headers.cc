@@ -1,8 +1,8 @@
 #include "raft/peer/headers.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "absl/strings/str_split.h"
 #include "api/base/bytes.h"
 #include "api/base/etcd_version.h"
 #include "api/base/url.h"
@@ -13,12 +13,6 @@ namespace {
 
 // The oldest cluster version that this member supports: etcd's MinClusterVersion.
 constexpr std::string_view kMinClusterVersion = "3.0.0";
-
-template <class Int>
-bool parse_all(std::string_view text, Int& out, int base = 10) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out, base);
-  return error == std::errc() && end == text.data() + text.size();
-}
 
 // etcd before 2.1 did not send version headers.
 std::optional<base::Version> version_header(const base::Metadata& headers, std::string_view name) {
@@ -39,13 +33,7 @@ base::Metadata identity_headers(const Identity& identity) {
 }
 
 std::vector<std::string> split_urls(std::string_view text) {
-  std::vector<std::string> out;
-  for (;;) {
-    const size_t comma = text.find(',');
-    out.emplace_back(text.substr(0, comma));
-    if (comma == std::string_view::npos) return out;
-    text.remove_prefix(comma + 1);
-  }
+  return absl::StrSplit(std::string(text), ',');
 }
 
 std::string_view header(const base::Metadata& headers, std::string_view name) {
@@ -67,9 +55,8 @@ std::string compatibility_error(const base::Metadata& headers, ClusterId cluster
 }
 
 std::optional<MemberId> parse_id(std::string_view text) {
-  uint64_t id = 0;
-  if (!parse_all(text, id, 16)) return std::nullopt;
-  return MemberId(id);
+  const std::optional<uint64_t> id = base::parse_number<uint64_t>(text, 16);
+  return id ? std::optional(MemberId(*id)) : std::nullopt;
 }
 
 std::optional<base::HttpTarget> parse_url(std::string_view url) {
@@ -79,7 +66,8 @@ std::optional<base::HttpTarget> parse_url(std::string_view url) {
   if (!out.tls && scheme != "http") return std::nullopt;
   if (url.ends_with('/')) url.remove_suffix(1);
   const std::optional<base::HostPort> address = base::split_host_port(url);
-  if (!address || !parse_all(address->port, out.port) || out.port == 0 || address->host.empty() ||
+  if (address) out.port = base::parse_number<decltype(out.port)>(address->port).value_or(0);
+  if (!address || out.port == 0 || address->host.empty() ||
       address->host.find_first_of("/?#@[] ") != std::string_view::npos)
     return std::nullopt;
   out.host = address->host;

@@ -17,7 +17,7 @@ absl::Status BackupAccess::open(const FlagValues& flags, bool with_keys) {
   backup::ReaderOptions options;
   if (with_keys) {
     options.encryption.file = flags.text("encryption-config");
-    options.encryption.storage_prefix = without_trailing_slashes(flags.text("encryption-prefix"));
+    options.encryption.storage_prefix = flags.text("encryption-prefix");
   }
   if (std::string directory = process_environment("TMPDIR"); !directory.empty())
     options.temp_dir = std::move(directory);

@@ -68,7 +68,7 @@ absl::StatusOr<std::vector<Endpoint>> parse_endpoint_list(const std::string& sou
                                                           const ClientFlags& client_flags) {
   std::vector<Endpoint> out;
   for (const std::string_view piece : config::split(list, ',')) {
-    const std::string url(config::trimmed(piece));
+    const std::string url(config::trim(piece));
     if (url.empty()) continue;
     absl::StatusOr<Endpoint> endpoint = make_endpoint(url, flags, client_flags);
     if (!endpoint.ok()) return usage_error(source + ": " + base::error_text(endpoint.status()));

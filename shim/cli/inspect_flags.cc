@@ -12,7 +12,7 @@ absl::StatusOr<InspectFlags> parse_inspect_flags(const FlagValues& values,
   KEELSON_RETURN_IF_ERROR(check_key_pair(values, out.source_client.tls));
   out.keys_file = values.text("keys");
   if (values.is_set("keys") && out.keys_file.empty()) return usage_error("--keys requires a file");
-  out.storage_prefix = without_trailing_slashes(values.text("etcd-prefix"));
+  out.storage_prefix = values.text("etcd-prefix");
   if (!values.is_set("encryption-prefix"))
     out.source.encryption.storage_prefix = out.storage_prefix;
   out.json = values.text("write-out") == "json";

@@ -13,7 +13,7 @@ struct InspectFlags {
   migrate::Options source;
   ClientFlags source_client;
   std::string keys_file;       // if empty, values are only counted
-  std::string storage_prefix;  // --etcd-prefix without a trailing slash
+  std::string storage_prefix;  // --etcd-prefix
   bool json = false;
 };
 

@@ -1,7 +1,7 @@
 #include "shim/cli/migrate_flags.h"
 
+#include "absl/strings/str_split.h"
 #include "api/base/utf8.h"
-#include "backends/sql/text.h"
 #include "shim/config/text.h"
 
 namespace keelson::cli {
@@ -13,12 +13,9 @@ absl::StatusOr<int64_t> parse_revision_bump(const std::string& text) {
     return usage_error("--bump-revision must be a non-negative integer, not " +
                        config::quoted(text));
   }
-  int64_t bump = 0;
-  for (const char digit : text) {
-    // Leaves room to add the source's revision without overflow.
-    if (bump > INT64_MAX / 100) return usage_error("--bump-revision is too large: " + text);
-    bump = bump * 10 + (digit - '0');
-  }
+  const int64_t bump = base::parse_number<int64_t>(text).value_or(INT64_MAX);
+  // Leaves room to add the source's revision without overflow.
+  if (bump / 10 > INT64_MAX / 100) return usage_error("--bump-revision is too large: " + text);
   return bump;
 }
 
@@ -69,7 +66,8 @@ absl::StatusOr<MigrateFlags> parse_migrate_flags(const FlagValues& values,
   options.mark_compacted = values.boolean("mark-compacted");
   options.disable_auth = values.boolean("disable-auth");
   options.member.name = values.text("name");
-  options.member.peer_urls = sql::parted(values.text("initial-advertise-peer-urls"), ',');
+  options.member.peer_urls =
+      absl::StrSplit(values.text("initial-advertise-peer-urls"), ',', absl::SkipEmpty());
   options.member.cluster_token = values.text("initial-cluster-token");
   KEELSON_ASSIGN_OR_RETURN(out.destination_client,
                            parse_destination_flags(values, environment, out.source_client));

@@ -32,11 +32,6 @@ absl::Status read_address(base::Backend backend, const Environment& environment,
 
 }  // namespace
 
-std::string without_trailing_slashes(std::string text) {
-  while (text.ends_with('/')) text.pop_back();
-  return text;
-}
-
 absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text, const FlagValues& flags,
                                                   const Environment& environment,
                                                   bool is_destination) {
@@ -114,7 +109,7 @@ absl::StatusOr<migrate::Options> parse_source(const FlagValues& flags,
     return usage_error("--wal-dir requires --from=native:DIR");
   }
   out.encryption.file = flags.text("encryption-config");
-  out.encryption.storage_prefix = without_trailing_slashes(flags.text("encryption-prefix"));
+  out.encryption.storage_prefix = flags.text("encryption-prefix");
   out.postgres_schema = flags.text("backend-schema");
   out.while_in_use = flags.boolean("while-in-use");
   if (out.while_in_use && !is_kine(out.from.kind)) {

@@ -10,8 +10,6 @@
 
 namespace keelson::cli {
 
-std::string without_trailing_slashes(std::string text);
-
 // Parses a STORE, with the server's parser for a database. The caller adds the flag's name to an
 // error. `flags` must have --backend-schema.
 absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text, const FlagValues& flags,

@@ -1,10 +1,10 @@
 #include "shim/cluster/promotion.h"
 
-#include <charconv>
 #include <string>
 #include <utility>
 
 #include "api/base/bytes.h"
+#include "api/base/text.h"
 #include "backends/contract/formats/member_json.h"
 #include "raft/peer/headers.h"
 #include "raft/peer/responses.h"
@@ -18,13 +18,6 @@ constexpr std::string_view kPromotePath = "/members/promote/";
 // etcd's texts between peers, which differ from those that clients get.
 constexpr char kNotFound[] = "membership: ID not found";
 constexpr char kNotLearner[] = "membership: can only promote a learner member";
-
-bool read_id(std::string_view text, MemberId& out) {
-  uint64_t id = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id);
-  out = MemberId(id);
-  return !text.empty() && error == std::errc() && end == text.data() + text.size();
-}
 
 base::HttpResponse promotion_response(const model::MembersReply& reply) {
   switch (reply.error) {
@@ -79,9 +72,11 @@ base::HttpHandler promotion_handler(model::Store& store, model::Cluster& cluster
     const std::string id = request.path.substr(kPromotePath.size());
     model::MembershipChange change;
     change.kind = model::MembershipChange::Kind::kPromote;
-    if (!read_id(id, change.member)) {
+    const std::optional<uint64_t> number = base::parse_number<uint64_t>(id);
+    if (!number) {
       return respond(peer::text_response(404, "member " + id + " not found in cluster"));
     }
+    change.member = MemberId(*number);
     auto finish = [&cluster, respond](const model::MembersReply& reply) {
       base::HttpResponse response = promotion_response(reply);
       response.headers.emplace_back("x-etcd-cluster-id",

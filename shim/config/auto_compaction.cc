@@ -1,6 +1,5 @@
 #include "shim/config/auto_compaction.h"
 
-#include <charconv>
 #include <optional>
 
 #include "api/base/duration_text.h"
@@ -12,12 +11,8 @@ namespace {
 
 // A decimal number that is not negative, and nothing around it.
 std::optional<int64_t> bare_number(std::string_view text) {
-  int64_t number = 0;
-  const char* end = text.data() + text.size();
   if (text.starts_with('+')) text.remove_prefix(1);
-  auto [stopped, error] = std::from_chars(text.data(), end, number);
-  if (error != std::errc() || stopped != end || text.starts_with('-')) return std::nullopt;
-  return number;
+  return text.starts_with('-') ? std::nullopt : base::parse_number<int64_t>(text);
 }
 
 constexpr int64_t kMostHours = base::Duration::max() / std::chrono::hours(1);

@@ -2,25 +2,11 @@
 
 #include <libpq-fe.h>
 
-#include <cctype>
 #include <memory>
 
 #include "api/base/conninfo.h"
 
 namespace keelson::config {
-
-std::string percent_encode(std::string_view text) {
-  constexpr char kDigits[] = "0123456789ABCDEF";
-  std::string out;
-  for (unsigned char c : text) {
-    if (std::isalnum(c) != 0 || c == '_' || c == '-' || c == '.' || c == '/') {
-      out.push_back(static_cast<char>(c));
-    } else {
-      out.append({'%', kDigits[c >> 4], kDigits[c & 15]});
-    }
-  }
-  return out;
-}
 
 bool is_postgres_uri(std::string_view text) {
   return text.starts_with("postgres://") || text.starts_with("postgresql://");

@@ -14,9 +14,6 @@ bool is_postgres_uri(std::string_view text);
 // Returns "" or an error, which never contains a parameter's value.
 std::string read_conninfo(std::string_view text, std::map<std::string, std::string>& out);
 
-// Escapes `text` for use as the value of a URI's parameter.
-std::string percent_encode(std::string_view text);
-
 // The keyword=value form of `parameters`.
 std::string write_conninfo(const std::map<std::string, std::string>& parameters);
 

@@ -96,7 +96,7 @@ bool is_server_setting(std::string_view name) {
 }
 
 std::string schema_of_search_path(std::string_view path) {
-  std::string_view first = trimmed(up_to_any(path, ","));
+  std::string_view first = trim(up_to_any(path, ","));
   const bool in_quotes = consume(first, "\"");
   const std::string name = in_quotes ? std::string(up_to_any(first, "\"")) : in_lower_case(first);
   return name == "$user" ? "" : name;  // as in PostgreSQL's default path
@@ -160,8 +160,7 @@ LibpqQuery translate_query(std::string_view query) {
       kept.push_back("dbname=" + std::string(value));
     } else if (name != item && is_server_setting(name)) {
       // Only kine has accepted these, and it reads + as a space.
-      const std::string plain =
-          base::unescape_uri(absl::StrReplaceAll(std::string(value), {{"+", " "}}));
+      const std::string plain = base::unescape_uri(value, ' ');
       if (in_lower_case(name) == "search_path") out.schema = schema_of_search_path(plain);
       settings += " -c " + std::string(name) + "=" +
                   absl::StrReplaceAll(plain, {{"\\", "\\\\"}, {" ", "\\ "}});
@@ -180,7 +179,7 @@ LibpqQuery translate_query(std::string_view query) {
   }
   if (!settings.empty()) {
     std::erase_if(kept, [](const std::string& item) { return item.starts_with("options="); });
-    kept.push_back("options=" + percent_encode(trimmed(options + settings)));
+    kept.push_back("options=" + base::percent_encode(trim(options + settings), "_-./"));
   }
   if (!kept.empty()) out.text = "?" + absl::StrJoin(kept, "&");
   return out;

@@ -4,8 +4,8 @@
 #include <cstdio>
 #include <string>
 #include <string_view>
-#include <vector>
 
+#include "api/base/text.h"
 #include "api/base/utf8.h"
 
 namespace keelson::config {
@@ -40,23 +40,6 @@ inline constexpr auto quoted = [](std::string_view text) {
   return out + "\"";
 };
 
-// Without white space at both ends.
-inline std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\n\v\f\r";
-  size_t first = text.find_first_not_of(kSpace);
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(kSpace) - first + 1);
-}
-
-// The pieces between `separator`s, untrimmed; one empty piece for "".
-inline std::vector<std::string_view> split(std::string_view text, char separator) {
-  std::vector<std::string_view> out;
-  for (size_t at; (at = text.find(separator)) != std::string_view::npos;) {
-    out.push_back(text.substr(0, at));
-    text.remove_prefix(at + 1);
-  }
-  out.push_back(text);
-  return out;
-}
+using base::split, base::trim;
 
 }  // namespace keelson::config

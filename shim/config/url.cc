@@ -63,7 +63,7 @@ std::string check_authority(std::string_view authority) {
 }  // namespace
 
 std::string parse_url(std::string_view input, Url& out) {
-  std::string_view text = trimmed(input);
+  std::string_view text = trim(input);
   out = Url{};
   out.text = text;
   for (unsigned char c : text) {

@@ -221,9 +221,9 @@ std::string parse_gates(std::string_view text, std::vector<std::pair<std::string
   for (std::string_view piece : split(text, ',')) {
     if (piece.empty()) continue;
     size_t equals = piece.find('=');
-    std::string name(trimmed(piece.substr(0, equals)));
+    std::string name(trim(piece.substr(0, equals)));
     if (equals == std::string_view::npos) return "missing bool value for " + name;
-    std::string_view value = trimmed(piece.substr(equals + 1));
+    std::string_view value = trim(piece.substr(equals + 1));
     bool on = false;
     if (!parse_bool(value, on)) return "invalid value of " + name + "=" + std::string(value);
     auto gates = gate_table();
@@ -239,7 +239,7 @@ std::vector<std::string> split_list(std::string_view text) {
   std::vector<std::string> out;
   if (text.empty()) return out;
   for (std::string_view piece : split(text, ',')) {
-    out.emplace_back(trimmed(piece));
+    out.emplace_back(trim(piece));
   }
   return out;
 }

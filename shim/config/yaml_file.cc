@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <cmath>
 #include <cstdlib>
 #include <set>
@@ -26,15 +25,9 @@ namespace {
 // What a node is once YAML has become JSON, which is how etcd reads it.
 enum class Kind { kNull, kBool, kNumber, kString, kArray, kObject };
 
-bool equals_folded(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](unsigned char x, unsigned char y) {
-    return std::tolower(x) == std::tolower(y);
-  });
-}
-
 bool one_of(std::string_view text, std::initializer_list<std::string_view> words) {
   return std::any_of(words.begin(), words.end(),
-                     [&](std::string_view word) { return equals_folded(text, word); });
+                     [&](std::string_view word) { return base::equal_ignoring_case(text, word); });
 }
 
 // A plain scalar that reads as a number: decimal, with fraction and exponent, or 0x, 0o, 0b.
@@ -148,7 +141,8 @@ absl::Status set_one(int flag, const YAML::Node& node, Values& values, std::vect
 YAML::Node member(const YAML::Node& map, std::string_view key) {
   YAML::Node found(YAML::NodeType::Undefined);
   for (const auto& pair : map) {
-    if (pair.first.IsScalar() && equals_folded(pair.first.Scalar(), key)) found.reset(pair.second);
+    if (pair.first.IsScalar() && base::equal_ignoring_case(pair.first.Scalar(), key))
+      found.reset(pair.second);
   }
   return found;
 }
@@ -157,9 +151,9 @@ enum class KeyKind { kUnknown, kSection, kValue };
 
 KeyKind kind_of_key(std::string_view path) {
   for (const FlagSpec& spec : flag_table()) {
-    if (equals_folded(spec.yaml, path)) return KeyKind::kValue;
+    if (base::equal_ignoring_case(spec.yaml, path)) return KeyKind::kValue;
     if (spec.yaml.size() > path.size() && spec.yaml[path.size()] == '.' &&
-        equals_folded(spec.yaml.substr(0, path.size()), path)) {
+        base::equal_ignoring_case(spec.yaml.substr(0, path.size()), path)) {
       return KeyKind::kSection;
     }
   }

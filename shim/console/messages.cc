@@ -1,9 +1,9 @@
 #include "shim/console/messages.h"
 
-#include <charconv>
 #include <utility>
 
 #include "api/base/status.h"
+#include "api/base/text.h"
 
 namespace keelson::console {
 namespace {
@@ -43,12 +43,6 @@ base::HttpResponse serialize(int status, const Json& body) {
                        body.dump(-1, ' ', false, Json::error_handler_t::replace));
 }
 
-template <class Number>
-bool parse_whole(std::string_view text, int base, Number& out) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out, base);
-  return error == std::errc() && end == text.data() + text.size();
-}
-
 }  // namespace
 
 std::optional<std::string_view> find_header(const base::HttpRequest& request,
@@ -63,11 +57,12 @@ absl::StatusOr<std::string> key_parameter(const http::Query& query, std::string_
   const std::string text = query.first(name);
   std::string key;
   for (std::string_view rest = text; !rest.empty();) {
-    if (uint8_t byte = 0; rest.front() != '\\' || rest.starts_with("\\\\")) {
+    const bool hex = rest.size() >= 4 && rest[1] == 'x';
+    if (rest.front() != '\\' || rest.starts_with("\\\\")) {
       key.push_back(rest.front());
       rest.remove_prefix(rest.front() == '\\' ? 2 : 1);
-    } else if (rest.size() >= 4 && rest[1] == 'x' && parse_whole(rest.substr(2, 2), 16, byte)) {
-      key.push_back(static_cast<char>(byte));
+    } else if (const auto byte = base::parse_number<uint8_t>(hex ? rest.substr(2, 2) : "", 16)) {
+      key.push_back(static_cast<char>(*byte));
       rest.remove_prefix(4);
     } else {
       return absl::InvalidArgumentError("invalid escape in " + std::string(name) +
@@ -79,8 +74,8 @@ absl::StatusOr<std::string> key_parameter(const http::Query& query, std::string_
 
 absl::StatusOr<int64_t> number_parameter(const http::Query& query, std::string_view name) {
   const std::string text = query.first(name);
-  int64_t number = 0;
-  if (text.empty() || (parse_whole(text, 10, number) && number >= 0)) return number;
+  const int64_t number = text.empty() ? 0 : base::parse_number<int64_t>(text).value_or(-1);
+  if (number >= 0) return number;
   return absl::InvalidArgumentError(std::string(name) + " must be a number that is not negative");
 }
 

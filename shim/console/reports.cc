@@ -1,7 +1,6 @@
 #include "shim/console/reports.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 #include <vector>
 
@@ -9,6 +8,7 @@
 #include "api/base/bytes.h"
 #include "api/base/seconds.h"
 #include "api/base/status.h"
+#include "api/base/text.h"
 #include "api/base/utf8.h"
 #include "api/model/key_range.h"
 #include "shim/console/key_browser.h"
@@ -87,9 +87,7 @@ const char* name_of(watch::WatchInfo::State state) {
 // Lease IDs are unsigned and hexadecimal, as in etcdctl.
 absl::StatusOr<uint64_t> lease_parameter(const http::Query& query, const std::string& name) {
   const std::string text = query.first(name);
-  uint64_t id = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id, 16);
-  if (text.empty() || (error == std::errc() && end == text.data() + text.size())) return id;
+  if (const auto id = base::parse_number<uint64_t>(text.empty() ? "0" : text, 16)) return *id;
   return absl::InvalidArgumentError(name + " must be a lease ID of up to 16 hexadecimal digits");
 }
 

@@ -1,11 +1,11 @@
 #include "shim/discovery/registry.h"
 
 #include <algorithm>
-#include <charconv>
 #include <memory>
 #include <string_view>
 #include <utility>
 
+#include "api/base/text.h"
 #include "api/model/key_range.h"
 #include "api/proto/rpc.pb.h"
 
@@ -21,13 +21,6 @@ std::string folder(const std::string& token) {
 }
 std::string members_of(const std::string& token) {
   return folder(token) + "/members";
-}
-
-std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  const size_t first = text.find_first_not_of(kSpace);
-  if (first == text.npos) return {};
-  return text.substr(first, text.find_last_not_of(kSpace) - first + 1);
 }
 
 }  // namespace
@@ -61,10 +54,10 @@ absl::Status Registry::read_size(State& out) {
   pb::RangeResponse response;
   KEELSON_RETURN_IF_ERROR(retry([&](Channel& channel) { return channel.call(request, response); }));
   if (response.kvs().empty()) return absl::NotFoundError("discovery: size key not found");
-  const std::string_view text = trimmed(response.kvs(0).value());
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out.size);
-  const bool valid = error == std::errc() && end == text.data() + text.size() && out.size > 0;
-  return valid ? absl::OkStatus() : absl::FailedPreconditionError("discovery: size key is bad");
+  const std::string_view text = base::trim(response.kvs(0).value());
+  out.size = base::parse_number<decltype(out.size)>(text).value_or(0);
+  return out.size > 0 ? absl::OkStatus()
+                      : absl::FailedPreconditionError("discovery: size key is bad");
 }
 
 absl::Status Registry::read_members(State& out) {
@@ -76,8 +69,8 @@ absl::Status Registry::read_members(State& out) {
   out.revision = response.header().revision();
   out.members.clear();
   for (const mvccpb::KeyValue& kv : response.kvs()) {
-    out.members.push_back(
-        {std::string(trimmed(kv.key())), std::string(trimmed(kv.value())), kv.create_revision()});
+    out.members.push_back({std::string(base::trim(kv.key())), std::string(base::trim(kv.value())),
+                           kv.create_revision()});
   }
   std::erase_if(out.members, [this](const RegisteredMember& member) {
     if (member.urls.find('=') != std::string::npos) return false;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <bitset>
-#include <charconv>
 #include <cmath>
 #include <cstdint>
 #include <iterator>
@@ -14,6 +13,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "api/base/text.h"
 #include "api/base/wire.h"
 #include "api/model/message_fields.h"
 
@@ -29,11 +29,8 @@ using Number = long double;
 static_assert(std::numeric_limits<Number>::digits >= 64);
 
 std::optional<Number> parse_number(const std::string& text) {
-  Number number = 0;
-  const char* end = text.data() + text.size();
-  const auto result = std::from_chars(text.data(), end, number);
-  if (result.ec != std::errc() || result.ptr != end || !nlohmann::json::accept(text)) return {};
-  return number;
+  const std::optional<Number> number = base::parse_number<Number>(text);
+  return number && nlohmann::json::accept(text) ? number : std::nullopt;
 }
 
 template <class Integer>

@@ -437,11 +437,6 @@ void warn_about_unused_flags(const Startup& startup, base::Logger& logger) {
   }
 }
 
-std::string encryption_prefix(const config::Values& flags) {
-  const std::string& prefix = flags.text("encryption-prefix");
-  return prefix.substr(0, prefix.find_last_not_of('/') + 1);
-}
-
 }  // namespace
 
 absl::Status serve(Startup startup, const Runtime& runtime, const Lifecycle& lifecycle) {
@@ -455,7 +450,7 @@ absl::Status serve(Startup startup, const Runtime& runtime, const Lifecycle& lif
   client::KmsConnector kms;
   crypt::KeyManager key_manager(
       {.file = startup.flags().text("encryption-config"),
-       .storage_prefix = encryption_prefix(startup.flags())},
+       .storage_prefix = startup.flags().text("encryption-prefix")},
       {runtime.files, runtime.digests, runtime.clock, runtime.logger, runtime.metrics, &kms});
   http::HttpOptions http_options;
   http_options.cors = startup.flags().list("cors");

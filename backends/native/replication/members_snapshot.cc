@@ -1,6 +1,5 @@
 #include "backends/native/replication/members_snapshot.h"
 
-#include <charconv>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <vector>
@@ -9,6 +8,7 @@
 #include "api/base/digest.h"
 #include "api/base/etcd_version.h"
 #include "api/base/status.h"
+#include "api/base/text.h"
 #include "api/base/version.h"
 #include "api/proto/snap.pb.h"
 #include "backends/native/entries/log_members.h"
@@ -73,11 +73,8 @@ class V2Store {
 // The index in TERM-INDEX.snap, each of 16 hexadecimal digits; 0 for another name.
 Index index_in(std::string_view name) {
   constexpr size_t kDigits = 16;
-  uint64_t index = 0;
   if (name.size() != 2 * kDigits + 1 + kSuffix.size() || !name.ends_with(kSuffix)) return Index();
-  const char* begin = name.data() + kDigits + 1;
-  const auto [end, error] = std::from_chars(begin, begin + kDigits, index, 16);
-  return Index(error == std::errc() && end == begin + kDigits ? index : 0);
+  return Index(base::parse_number<uint64_t>(name.substr(kDigits + 1, kDigits), 16).value_or(0));
 }
 
 std::string v2_members(const backends::Roster& roster, const std::string& cluster_version) {

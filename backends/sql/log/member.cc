@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_join.h"
 #include "api/base/bytes.h"
-#include "backends/sql/text.h"
 
 namespace keelson::sql {
 
@@ -12,7 +12,7 @@ MemberId make_member_id(base::Digests& digests, ClusterId cluster, const std::st
   std::sort(client_urls.begin(), client_urls.end());
   std::string text(8, '\0');
   base::store_be64(text.data(), cluster.value());
-  text += name + '\n' + joined(client_urls, '\n');
+  text += name + '\n' + absl::StrJoin(client_urls, "\n");
   const auto hash = digests.sha1(text);
   return MemberId(base::load_be64(hash.data()) >> 1 | 1);
 }

@@ -1,11 +1,16 @@
 #include "backends/sql/tables/instance_table.h"
 
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "api/base/status.h"
-#include "backends/sql/text.h"
 
 namespace keelson::sql {
 
 namespace {
+
+std::vector<std::string> split_lines(std::string_view text) {
+  return absl::StrSplit(std::string(text), '\n', absl::SkipEmpty());
+}
 
 absl::StatusOr<bool> update_registration(Session& session, const InstanceRow& instance) {
   KEELSON_ASSIGN_OR_RETURN(
@@ -27,8 +32,8 @@ absl::StatusOr<std::vector<InstanceRow>> read_instances(Session& session, int64_
     instances.push_back({.id = row.integer(1),
                          .member = row.integer(0),
                          .name = std::string(row.text(2)),
-                         .peer_urls = parted(row.text(3), '\n'),
-                         .client_urls = parted(row.text(4), '\n'),
+                         .peer_urls = split_lines(row.text(3)),
+                         .client_urls = split_lines(row.text(4)),
                          .level = row.integer(5),
                          .key_status = std::string(row.null(6) ? "" : row.text(6)),
                          .seq = row.integer(7),
@@ -40,8 +45,8 @@ absl::StatusOr<std::vector<InstanceRow>> read_instances(Session& session, int64_
 absl::Status register_instance(Session& session, const InstanceRow& instance) {
   KEELSON_ASSIGN_OR_RETURN(bool updated, update_registration(session, instance));
   if (updated) return absl::OkStatus();
-  const std::string peer_urls = joined(instance.peer_urls, '\n');
-  const std::string client_urls = joined(instance.client_urls, '\n');
+  const std::string peer_urls = absl::StrJoin(instance.peer_urls, "\n");
+  const std::string client_urls = absl::StrJoin(instance.client_urls, "\n");
   const absl::Status inserted = session.execute(
       "INSERT INTO {s}instances (id, member, name, peer_urls, client_urls, level, key_ids, seq, "
       "heartbeat) VALUES ($1, $2, $3, $4, $5, $6, $7, "

@@ -2,11 +2,11 @@
 
 #include <set>
 
+#include "absl/strings/str_replace.h"
 #include "api/base/status.h"
 #include "backends/mysql/mysql_database.h"
 #include "backends/postgres/postgres_database.h"
 #include "backends/sql/tables/schema.h"
-#include "backends/sql/text.h"
 #include "backends/sqlite/sqlite_database.h"
 #include "backends/sqlite/unfinished.h"
 #include "backends/transfer/migrate/other_schemas.h"
@@ -87,9 +87,9 @@ bool is_unserved(sql::Session& session, const std::string& prefix) {
   const sql::Param unfinished = sql::kBeingFilled;
   bool unserved = false;
   (void)session.run(
-      sql::replaced("SELECT 1 FROM {s}log_head, {s}schema_version WHERE version = $1 OR "
-                    "(seq = 1 AND NOT EXISTS (SELECT 1 FROM {s}log))",
-                    {{"{s}", prefix}}),
+      absl::StrReplaceAll("SELECT 1 FROM {s}log_head, {s}schema_version WHERE version = $1 OR "
+                          "(seq = 1 AND NOT EXISTS (SELECT 1 FROM {s}log))",
+                          {{"{s}", prefix}}),
       {&unfinished, 1}, [&](const sql::Row&) { unserved = true; });
   return unserved;
 }

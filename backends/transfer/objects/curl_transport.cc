@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
 #include "api/base/check.h"
 #include "api/base/mutex.h"
 #include "api/base/status.h"
@@ -173,7 +174,7 @@ class Transfer {
   absl::Status failure(CURLcode code) const {
     std::string text = error_text_;
     // The proxy's URL may contain a password.
-    if (!proxy_.empty()) text = replace_all(text, proxy_, "[proxy]");
+    if (!proxy_.empty()) text = absl::StrReplaceAll(text, {{proxy_, "[proxy]"}});
     if (text.empty()) text = curl_easy_strerror(code);
     if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE) {
       return absl::FailedPreconditionError(

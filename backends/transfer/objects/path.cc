@@ -12,7 +12,7 @@ absl::Status check_path(std::string_view path) {
     if (name.empty() || name == "." || name == ".." ||
         std::ranges::any_of(name, absl::ascii_iscntrl)) {
       return absl::InvalidArgumentError(
-          "invalid object path \"" + percent_encode_path(path) +
+          "invalid object path \"" + percent_encode(path, kPlainInPath) +
           R"(": a name must not be empty, "." or "..", or contain a control character)");
     }
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
 #include "backends/transfer/objects/text.h"
 #include "backends/transfer/objects/url.h"
 
@@ -95,8 +96,8 @@ Code code_of_http_status(int status) {
 std::string sanitize(std::string text, const std::vector<std::string_view>& secrets) {
   for (const std::string_view secret : secrets) {
     if (secret.empty()) continue;
-    text = replace_all(std::move(text), secret, "[redacted]");
-    text = replace_all(std::move(text), percent_encode(secret), "[redacted]");
+    text = absl::StrReplaceAll(text, {{std::string(secret), "[redacted]"}});
+    text = absl::StrReplaceAll(text, {{percent_encode(secret), "[redacted]"}});
   }
   text.resize(std::min(text.size(), kMaxServerMessageBytes));
   std::ranges::replace_if(

@@ -56,7 +56,7 @@ Reply S3Client::attempt(const S3Request& request, const std::string& payload_sha
   RequestToSign plain{request.method, bucket.path, encode_query(request.query), request.headers,
                       payload_sha256};
   if (!request.key.empty() || plain.path.empty()) {
-    plain.path += "/" + percent_encode_path(request.key);
+    plain.path += "/" + percent_encode(request.key, kPlainInPath);
   }
   plain.headers["host"] = bucket.host;
   if (request.creates_object && !encryption_.algorithm.empty()) {

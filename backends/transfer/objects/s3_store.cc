@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "api/base/status.h"
 #include "backends/transfer/objects/path.h"
 #include "backends/transfer/objects/s3_download.h"
@@ -21,7 +22,7 @@ constexpr size_t kMaxSinglePutBytes = 64 << 20;
 // whether it is encoded. S3 then writes a space as '+'.
 std::string listed_key(const XmlElement& page, const XmlElement& key) {
   if (page["EncodingType"].text != "url") return key.text;
-  return percent_decode(replace_all(key.text, "+", " ")).value_or(key.text);
+  return percent_decode(absl::StrReplaceAll(key.text, {{"+", " "}})).value_or(key.text);
 }
 
 absl::Status add_listed(const std::string& prefix, const XmlElement& page, Listing& listing) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "api/base/bytes.h"
 #include "api/base/status.h"
 #include "backends/transfer/objects/path.h"
@@ -117,7 +118,7 @@ class S3Upload final : public Upload {
     request.query = {{"partNumber", number}, {"uploadId", upload_id_}};
     KEELSON_ASSIGN_OR_RETURN(const std::string etag, send_data(client_, std::move(request), bytes));
     parts_xml_ += "<Part><PartNumber>" + number + "</PartNumber><ETag>" +
-                  replace_all(replace_all(etag, "&", "&amp;"), "<", "&lt;") + "</ETag></Part>";
+                  absl::StrReplaceAll(etag, {{"&", "&amp;"}, {"<", "&lt;"}}) + "</ETag></Part>";
     return absl::OkStatus();
   }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cctype>
 
+#include "api/base/text.h"
+
 namespace keelson::transport::http1 {
 
 bool is_token(std::string_view text) {
@@ -13,25 +15,16 @@ bool is_token(std::string_view text) {
 }
 
 std::string_view trim(std::string_view text) {
-  while (!text.empty() && (text.front() == ' ' || text.front() == '\t')) text.remove_prefix(1);
-  while (!text.empty() && (text.back() == ' ' || text.back() == '\t')) text.remove_suffix(1);
-  return text;
+  return base::trim(text, " \t");
 }
 
 std::string lower(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return out;
+  return absl::AsciiStrToLower(std::string(text));
 }
 
 bool lists(std::string_view list, std::string_view word) {
-  while (!list.empty()) {
-    const size_t comma = list.find(',');
-    if (lower(trim(list.substr(0, comma))) == word) return true;
-    if (comma == list.npos) break;
-    list.remove_prefix(comma + 1);
-  }
-  return false;
+  return std::ranges::any_of(base::split(list, ','),
+                             [&](std::string_view each) { return lower(trim(each)) == word; });
 }
 
 std::string_view cut_line(std::string_view text, size_t newline) {

@@ -46,10 +46,10 @@ TEST(InspectFlags, EveryFlagIsTaken) {
                               flags),
       "");
   EXPECT_EQ(flags.keys_file, "/k");
-  EXPECT_EQ(flags.storage_prefix, "/kube");
+  EXPECT_EQ(flags.storage_prefix, "/kube/");
   EXPECT_TRUE(flags.json);
   EXPECT_EQ(flags.source.encryption.file, "/e");
-  EXPECT_EQ(flags.source.encryption.storage_prefix, "/kube");
+  EXPECT_EQ(flags.source.encryption.storage_prefix, "/kube/");
   EXPECT_EQ(flags.source.wal_dir, "/w");
   EXPECT_TRUE(flags.source.skip_hash_check);
   EXPECT_EQ(flags.source.postgres_schema, "two");

@@ -152,7 +152,7 @@ TEST(MigrateFlags, ASealedSourceHasItsServersFlags) {
   outcome = parse({"--from=native:/a", "--to=snapshot:/s", "--encryption-prefix", "/kube/"});
   ASSERT_EQ(outcome.error, "");
   EXPECT_EQ(outcome.flags.options.encryption.file, "");
-  EXPECT_EQ(outcome.flags.options.encryption.storage_prefix, "/kube");
+  EXPECT_EQ(outcome.flags.options.encryption.storage_prefix, "/kube/");
 }
 
 TEST(MigrateFlags, UsageErrorsNameTheFlag) {

@@ -191,12 +191,8 @@ TEST(Arguments, Errors) {
   }
 }
 
-TEST(Text, QuotedAndTrimmed) {
+TEST(Text, Quoted) {
   EXPECT_EQ(quoted("a\"b\\c\n\x01"), "\"a\\\"b\\\\c\\n\\x01\"");
-  EXPECT_EQ(trimmed(" \t a b \n"), "a b");
-  EXPECT_EQ(trimmed("  "), "");
-  EXPECT_EQ(split("a,,b", ','), (std::vector<std::string_view>{"a", "", "b"}));
-  EXPECT_EQ(split("", ','), (std::vector<std::string_view>{""}));
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/base/status.h"
+#include "api/base/text.h"
 #include "api/base/utf8.h"
 #include "api/proto/kms.pb.h"
 
@@ -39,13 +40,8 @@ bool is_label(std::string_view text) {
 bool is_domain(std::string_view text) {
   if (text.ends_with('.')) text.remove_suffix(1);
   if (text.size() > 253) return false;
-  int labels = 0;
-  for (;; ++labels) {
-    const size_t dot = text.find('.');
-    if (!is_label(text.substr(0, dot))) return false;
-    if (dot == std::string_view::npos) return labels > 0;
-    text.remove_prefix(dot + 1);
-  }
+  const std::vector<std::string_view> labels = base::split(text, '.');
+  return labels.size() > 1 && std::ranges::all_of(labels, is_label);
 }
 
 }  // namespace

@@ -2,14 +2,12 @@
 
 #include <utility>
 
-#include "api/kubernetes/keys.h"
 #include "backends/storage/crypt/keys/secret.h"
 
 namespace keelson::crypt {
 
 void KubeScan::add(std::string_view key, std::string_view value) {
-  Group group{kubernetes::resource_of(key, kubernetes::storage_root(storage_prefix_)),
-              parse_kube_header(value)};
+  Group group{kubernetes::resource_of(key, root_), parse_kube_header(value)};
   const bool rejected = !group.header && keys_ != nullptr && !accepts_plaintext(*keys_, key);
   KubeDecryptResult result = KubeDecryptResult::kNotTried;
   if (group.header && keys_ != nullptr) {

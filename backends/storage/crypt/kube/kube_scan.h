@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "api/kubernetes/keys.h"
 #include "backends/storage/crypt/kube/kube_values.h"
 
 namespace keelson::crypt {
@@ -17,8 +18,8 @@ class KubeScan {
  public:
   // `storage_prefix` is the API server's --etcd-prefix. `keys` must outlive the scan; if it is
   // null, nothing is decrypted.
-  KubeScan(std::string storage_prefix, const Configuration* keys)
-      : storage_prefix_(std::move(storage_prefix)), keys_(keys) {}
+  KubeScan(std::string_view storage_prefix, const Configuration* keys)
+      : root_(kubernetes::storage_root(storage_prefix)), keys_(keys) {}
 
   // Counts one existing key.
   void add(std::string_view key, std::string_view value);
@@ -40,7 +41,7 @@ class KubeScan {
   int64_t failed() const { return failed_; }
 
  private:
-  const std::string storage_prefix_;
+  const std::string root_;
   const Configuration* const keys_;
   std::map<Group, Count> counts_;
   int64_t failed_ = 0;

@@ -30,7 +30,7 @@ TEST(SigV4, GetObject) {
 TEST(SigV4, PutObject) {
   Headers headers = sign_example(
       {"PUT",
-       percent_encode_path("/test$file.text"),
+       percent_encode("/test$file.text", kPlainInPath),
        "",
        {{"date", "Fri, 24 May 2013 00:00:00 GMT"}, {"x-amz-storage-class", "REDUCED_REDUNDANCY"}},
        sha256_hex("Welcome to Amazon S3.")});
