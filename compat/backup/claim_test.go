@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
@@ -21,15 +20,7 @@ func TestMembersStartOneTimeline(t *testing.T) {
 			d, link := newDirectory(t), filepath.Join(t.TempDir(), "link")
 			harness.Must(t, os.Symlink(link, link)) // a loop
 			options := d.options(kind, "--backup-archive-interval=1h", "--backup-url="+filepath.Join(link, filepath.Base(d.url)))
-			var members []*harness.Server
-			if kind == harness.Native {
-				members = harness.StartCluster(t, options, 3)
-			}
-			for len(members) < 3 {
-				options.Name = fmt.Sprint("instance", len(members))
-				members = append(members, harness.Start(t, options))
-				options.Database = members[0].Database
-			}
+			members := startThree(t, options)
 			client := connect(t, members[0])
 			put(t, client, "key", "value")
 			wanted := readKeys(t, client)

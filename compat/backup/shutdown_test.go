@@ -50,18 +50,22 @@ func TestMembersStopInTurn(t *testing.T) {
 	}
 }
 
-// serveThree starts members that archive only when they start and stop, and waits until each knows the timeline.
-func serveThree(t *testing.T, d destination, kind harness.Kind) (members []*harness.Server) {
-	options := d.options(kind, "--backup-archive-interval=1h")
-	if kind == harness.Native {
-		members = harness.StartCluster(t, options, 3)
+// startThree starts a cluster, or three instances on one database.
+func startThree(t *testing.T, options harness.Options) (members []*harness.Server) {
+	if options.Kind == harness.Native {
+		return harness.StartCluster(t, options, 3)
 	}
-	for len(members) < 3 {
-		options.Name = fmt.Sprint("instance", len(members))
+	for i := range 3 {
+		options.Name = fmt.Sprint("instance", i)
 		members = append(members, harness.Start(t, options))
 		options.Database = members[0].Database
-		awaitArchived(t, members[0], 1)
 	}
+	return members
+}
+
+// serveThree starts members that archive only when they start and stop, and waits until each knows the timeline.
+func serveThree(t *testing.T, d destination, kind harness.Kind) []*harness.Server {
+	members := startThree(t, d.options(kind, "--backup-archive-interval=1h"))
 	harness.Await(t, "a timeline at every member", func() bool {
 		return !slices.ContainsFunc(members, func(s *harness.Server) bool { return !strings.Contains(s.Log(), "backup timeline") })
 	})
