@@ -47,11 +47,11 @@ std::optional<uint64_t> parse_size(std::string_view text) {
 
 std::string format_bytes(int64_t bytes) {
   if (bytes < 1024) return std::to_string(bytes) + " B";
-  constexpr const char* kUnits[] = {"KiB", "MiB", "GiB", "TiB"};
+  constexpr const char* kSuffixes[] = {"KiB", "MiB", "GiB", "TiB"};
   double value = static_cast<double>(bytes) / 1024;
   size_t unit = 0;
-  for (; value >= 1024 && unit + 1 < std::size(kUnits); ++unit) value /= 1024;
-  return absl::StrFormat("%.1f %s", value, kUnits[unit]);
+  for (; value >= 1024 && unit + 1 < std::size(kSuffixes); ++unit) value /= 1024;
+  return absl::StrFormat("%.1f %s", value, kSuffixes[unit]);
 }
 
 }  // namespace keelson::base

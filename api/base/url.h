@@ -21,12 +21,12 @@ inline std::optional<std::string_view> take_url_scheme(std::string_view& url) {
 
 // Escapes all but letters, digits and `kept`; by default the unreserved characters of RFC 3986.
 inline std::string percent_encode(std::string_view text, std::string_view kept = "-._~") {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
+  constexpr std::string_view kUpperHex = "0123456789ABCDEF";
   std::string out;
   for (const char c : text) {
     const auto byte = static_cast<unsigned char>(c);
     const bool plain = absl::ascii_isalnum(byte) || kept.find(c) != std::string_view::npos;
-    out += plain ? std::string{c} : std::string{'%', kDigits[byte >> 4], kDigits[byte & 15]};
+    out += plain ? std::string{c} : std::string{'%', kUpperHex[byte >> 4], kUpperHex[byte & 15]};
   }
   return out;
 }
