@@ -65,12 +65,12 @@ void value(std::string_view bytes) {
 }
 
 void resource(std::string_view text) {
-  (void)kubernetes::resource_of(text, "/registry/");
+  (void)keelson::kubernetes::resource_of(text, "/registry/");
   ResourceName name;
   if (!parse_resource(text, name).ok()) return;
   (void)resource_warning(name);
   for (const std::string& prefix : prefixes_of(name, "/registry").exact)
-    (void)kubernetes::resource_of(prefix + "object", "/registry/");
+    (void)keelson::kubernetes::resource_of(prefix + "object", "/registry/");
 }
 
 }  // namespace
