@@ -4,10 +4,10 @@
 #include <optional>
 
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_split.h"
 #include "api/base/duration_text.h"
 #include "api/base/passwords.h"
 #include "api/base/status.h"
+#include "api/base/text.h"
 #include "api/base/url.h"
 
 namespace keelson::base {
@@ -45,20 +45,16 @@ absl::Status malformed_dsn(const std::string& detail) {
   return absl::InvalidArgumentError("invalid MySQL URL: " + detail);
 }
 
-std::vector<std::string> split_at(std::string_view text, char separator) {
-  return absl::StrSplit(std::string(text), separator);
-}
-
 absl::StatusOr<MysqlDsn::Server> parse_tcp_server(std::string_view address) {
   if (address.empty()) address = "127.0.0.1";
   if (address.starts_with('[') && address.ends_with(']'))
     return MysqlDsn::Server{std::string(address.substr(1, address.size() - 2)), kMysqlPort};
-  const std::optional<HostPort> split = split_host_port(address);
-  if (!split) return MysqlDsn::Server{std::string(address), kMysqlPort};
+  const std::optional<HostPort> parts = split_host_port(address);
+  if (!parts) return MysqlDsn::Server{std::string(address), kMysqlPort};
   uint32_t port = 0;
-  if (!absl::SimpleAtoi(std::string(split->port), &port) || port == 0 || port > UINT16_MAX)
+  if (!absl::SimpleAtoi(std::string(parts->port), &port) || port == 0 || port > UINT16_MAX)
     return malformed_dsn("a port must be a number from 1 to 65535");
-  return MysqlDsn::Server{std::string(split->host.empty() ? "127.0.0.1" : split->host),
+  return MysqlDsn::Server{std::string(parts->host.empty() ? "127.0.0.1" : parts->host),
                           static_cast<uint16_t>(port)};
 }
 
@@ -86,7 +82,7 @@ absl::StatusOr<bool> parse_address(std::string_view address, MysqlDsn& out) {
     out.servers.push_back({std::string(address.empty() ? "/tmp/mysql.sock" : address)});
     return true;
   }
-  for (const std::string& each : split_at(address, ',')) {
+  for (const std::string_view each : split(address, ',')) {
     KEELSON_ASSIGN_OR_RETURN(out.servers.emplace_back(), parse_tcp_server(each));
     if (is_malformed_host(out.servers.back().host)) {
       return malformed_dsn(
@@ -107,10 +103,10 @@ absl::StatusOr<MysqlDsn::Tls> parse_tls_mode(const std::string& value) {
 
 absl::Status parse_parameters(std::string_view query, const MysqlTlsFiles& files, MysqlDsn& out) {
   std::optional<MysqlDsn::Tls> tls;
-  for (const std::string& item : split_at(query, '&')) {
+  for (const std::string_view item : split(query, '&')) {
     if (item.empty()) continue;
     const size_t equals = item.find('=');
-    const std::string name = item.substr(0, equals);
+    const std::string name(item.substr(0, equals));
     if (std::ranges::count(kGoDriverOptions, name) != 0) continue;
     if (equals == kAbsent) return malformed_dsn("parameters must have the form NAME=VALUE");
     const std::string value = unescape_uri(item.substr(equals + 1), ' ');

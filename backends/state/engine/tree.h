@@ -55,7 +55,6 @@ class Tree {
   void fix_firsts();
   void split(Node* left, size_t at);
   void insert_child(size_t depth, Node* left, Node* right);
-  void remove_child(size_t depth);
   void shrink(size_t depth, Node* node);
   void merge(Inner& parent, size_t left_slot);
 
