@@ -45,21 +45,20 @@ void get_from_any_url(base::HttpClient& client, const base::Clock& clock,
   }
 }
 
-// Sends a GET to each peer whose probe has not failed. The result has an element for every peer.
-std::vector<TimedResponse> get_from_all(base::HttpClient& client, const base::Clock& clock,
-                                        base::Waiter& waiter, const std::vector<PeerFacts>& peers,
-                                        const char* path) {
-  auto responses = waiter.get<std::vector<TimedResponse>>(4 * kProbeTimeout, [&](auto done) {
-    auto each = base::gather<TimedResponse>(peers.size(), std::move(done));
+// Calls ask(urls, done) for each peer whose probe has not failed. Every peer gets a result.
+template <class Result>
+std::vector<Result> ask_all(base::Waiter& waiter, const std::vector<PeerFacts>& peers, auto ask) {
+  auto results = waiter.get<std::vector<Result>>(4 * kProbeTimeout, [&](auto done) {
+    auto each = base::gather<Result>(peers.size(), std::move(done));
     for (size_t i = 0; i < peers.size(); ++i) {
-      if (!peers[i].probe.ok()) {
-        std::move(each[i])({peers[i].probe.status(), {}, {}});
-        continue;
+      if (peers[i].probe.ok()) {
+        ask(peers[i].member.peer_urls, std::move(each[i]));
+      } else {
+        std::move(each[i])(Result{peers[i].probe.status()});
       }
-      get_from_any_url(client, clock, peers[i].member.peer_urls, path, std::move(each[i]));
     }
   });
-  return responses ? *std::move(responses) : std::vector<TimedResponse>(peers.size());
+  return results ? *std::move(results) : std::vector<Result>(peers.size());
 }
 
 std::string json_text(const std::string& body, const char* field) {
@@ -83,23 +82,6 @@ void note_round_trip(const TimedResponse& response, PeerProbe& probe) {
                -base::Duration::max());
 }
 
-void ask_about_disks(base::HttpClient& client, const backends::Identity& self, base::Waiter& waiter,
-                     std::vector<PeerFacts>& peers) {
-  using Report = absl::StatusOr<node::DiskReport>;
-  const auto reports = waiter.get<std::vector<Report>>(4 * kProbeTimeout, [&](auto done) {
-    auto each = base::gather<Report>(peers.size(), std::move(done));
-    for (size_t i = 0; i < peers.size(); ++i) {
-      if (peers[i].probe.ok()) {
-        cluster::ask_about_disk(client, self, peers[i].member.peer_urls, std::move(each[i]));
-      } else {
-        std::move(each[i])(peers[i].probe.status());
-      }
-    }
-  });
-  for (size_t i = 0; reports && i < peers.size(); ++i)
-    peers[i].disk_blocked = (*reports)[i].ok() && (*reports)[i]->blocked;
-}
-
 }  // namespace
 
 void probe_peers(const cluster::Options& options, const backends::Identity& self,
@@ -114,11 +96,12 @@ void probe_peers(const cluster::Options& options, const backends::Identity& self
     peer.probe = PeerProbe{base::Duration::max()};
     if (!client.status().ok()) peer.probe = client.status();
   }
-  if (!client.status().ok()) return;
   // The first request pays for the connection, so it is not timed.
   for (int round = 0; round <= kRoundTrips; ++round) {
-    const std::vector<TimedResponse> responses = get_from_all(
-        client.client(), runtime.clock, waiter, peers, round == 0 ? "/version" : "/raft/probing");
+    const char* path = round == 0 ? "/version" : "/raft/probing";
+    const auto responses = ask_all<TimedResponse>(waiter, peers, [&](const auto& urls, auto done) {
+      get_from_any_url(client.client(), runtime.clock, urls, path, std::move(done));
+    });
     for (size_t i = 0; i < peers.size(); ++i) {
       if (!responses[i].body.ok()) {
         peers[i].probe = responses[i].body.status();
@@ -129,7 +112,12 @@ void probe_peers(const cluster::Options& options, const backends::Identity& self
       }
     }
   }
-  ask_about_disks(client.client(), self, waiter, peers);
+  using Report = absl::StatusOr<node::DiskReport>;
+  const auto reports = ask_all<Report>(waiter, peers, [&](const auto& urls, auto done) {
+    cluster::ask_about_disk(client.client(), self, urls, std::move(done));
+  });
+  for (size_t i = 0; i < peers.size(); ++i)
+    peers[i].disk_blocked = reports[i].ok() && reports[i]->blocked;
 }
 
 }  // namespace keelson::diagnostics
