@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
@@ -63,6 +64,10 @@ func TestClaimOfADeadMember(t *testing.T) {
 	put(t, client, "key", "value")
 	wanted := readKeys(t, client)
 	harness.Must(t, server.Stop())
+	d.decode(new(any), "backup", "prune", "--remove-timeline="+filepath.Base(claim))
+	if left := harness.MustValue(filepath.Glob(filepath.Join(claim, "writers", "*")))(t); len(left) > 0 {
+		t.Errorf("the claim is still there: %v", left)
+	}
 	d.expectRestore(harness.Native, wanted)
 }
 
@@ -84,6 +89,9 @@ func TestWriterMovesToASecondTimeline(t *testing.T) {
 	folder, hidden := filepath.Join(d.url, d.unbroken().Name), filepath.Join(t.TempDir(), "hidden")
 	harness.Must(t, os.Rename(folder, hidden))
 	time.Sleep(time.Second) // so that the next name sorts later
+	between := put(t, client, "key", "only in the first timeline")
+	earlier := readKeys(t, client)
+	put(t, client, "key", "in the second's full backup")
 	second := start("second")
 	awaitArchived(t, second, put(t, client, "key", "value"))
 	wanted := readKeys(t, client)
@@ -96,5 +104,6 @@ func TestWriterMovesToASecondTimeline(t *testing.T) {
 	if r := d.expectRestore(harness.Native, wanted); len(all) != 2 || r.Timeline != all[1].Name {
 		t.Fatalf("restored %s of %+v", r.Timeline, all)
 	}
+	d.expectRestore(harness.Native, earlier, fmt.Sprint("--to-revision=", between))
 	d.verify()
 }

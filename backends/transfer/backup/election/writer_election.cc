@@ -176,7 +176,7 @@ Action WriterElection::step(Writing& state, const Observation& seen) {
   const auto parent = [](const Tip& tip) { return tip.head.parent.value_or(Parent()).timeline; };
   if (seen.search && seen.search->found && parent(*seen.search->found) == parent(state.tip)) {
     next_search_ = seen.now;
-    return {Action::kRelease, seen.search->found->timeline};
+    return {Action::kMerge};
   }
   if (std::optional<Action> left = check_timeline(state.tip, seen)) return *std::move(left);
   if (state.tip.head.writer_id != config_.writer_id &&
@@ -244,7 +244,10 @@ Action WriterElection::watch_writer(const Following& state, const Observation& s
 bool WriterElection::takeover_due(const Following& state, const Observation& seen) const {
   const Tip& tip = state.tip;
   const bool of_known_peer = seen.of_peer && tip.confirmed;
-  if (seen.demand == Demand::kBackup && (state.vacant() || of_known_peer)) return true;
+  // Without confirmation this starts a new timeline, so a peer gets time to continue the old one.
+  const base::Duration for_peers = intervals(tip.confirmed ? 0 : takeover_by_others(seen));
+  if (seen.demand == Demand::kBackup && (state.vacant() || of_known_peer))
+    return waited(seen) >= std::min<base::Duration>(for_peers, kMaxRequestWait);
   const bool ahead = seen.position.revision > tip.head.revision;
   // Without a quorum, the last changes are still worth saving.
   if (!seen.position.current && !(ahead && tip.confirmed)) return false;
@@ -255,8 +258,7 @@ bool WriterElection::takeover_due(const Following& state, const Observation& see
   int delay = rank(seen) + (state.vacant() ? 0 : kTakeoverIntervals);
   if (KEELSON_INJECTED(config_.bug == InjectedBug::kNoTakeoverDelay)) delay = rank(seen);
   if (!alone(seen) && !well_placed) delay += 2 * kTakeoverIntervals;
-  if (!tip.confirmed) delay += takeover_by_others(seen);
-  return waited(seen) >= intervals(delay);
+  return waited(seen) >= intervals(delay) + for_peers;
 }
 
 Action WriterElection::take_over(const Observation& seen) {

@@ -52,7 +52,8 @@ struct Action {
     kClaim,     // claim a name that sorts after `timeline`, then call on_claimed()
     kWithdraw,  // remove the claim `timeline`
     kCreate,    // write the head of `timeline`, then call on_created(); `reason` may name a gap
-    kRelease,   // write the head with no writer and merged into `timeline`; call on_written()
+    kRelease,   // write the head with no writer, then call on_written()
+    kMerge,     // archive as far as the timeline that was found, name it in the head, and kRelease
   };
   Kind kind = kWait;
   std::string timeline = {};

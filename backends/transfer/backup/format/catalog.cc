@@ -146,7 +146,7 @@ absl::StatusOr<std::vector<Timeline>> load_timelines(objects::ObjectStore& objec
     absl::StatusOr<Timeline> timeline = load_timeline(objects, name);
     const absl::Status status = timeline.status();
     if (!status.ok() && !is_unusable(status)) return status;
-    if (status.ok() && is_claim(objects, *timeline)) continue;
+    if (status.ok() && only.empty() && is_claim(objects, *timeline)) continue;
     out.push_back(status.ok() ? *std::move(timeline) : Timeline{name, status, {}, {}, {}, status});
   }
   if (out.empty())

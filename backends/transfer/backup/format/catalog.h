@@ -47,7 +47,7 @@ struct Timeline {
   absl::Status failure = {};
 };
 absl::StatusOr<Timeline> load_timeline(objects::ObjectStore& objects, const std::string& name);
-// The timeline `only`, or all of them if it is empty, oldest first. NotFound if there is none. It
+// The timeline `only`, or if it is "" all but claims, oldest first. NotFound if there is none. It
 // fails with a Timeline::failure only if that is true of all.
 absl::StatusOr<std::vector<Timeline>> load_timelines(objects::ObjectStore& objects,
                                                      const std::string& only);

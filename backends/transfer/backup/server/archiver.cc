@@ -42,7 +42,7 @@ absl::Status Archiver::step(Demand demand, absl::Time broken_at) {
         "this member has not found or started a timeline yet; another member, or this one after "
         "its next start, has to archive them");
   }
-  return active() ? execute({Action::kRelease}, {}) : status;
+  return active() ? execute({Action::kRelease}, Observation()) : status;
 }
 
 absl::Status Archiver::run(Demand demand, absl::Time broken_at) {
@@ -60,14 +60,14 @@ absl::Status Archiver::run(Demand demand, absl::Time broken_at) {
       seen.head->broken_at = std::max({seen.head->broken_at, first->head.broken_at, broken_at});
     const Action action = election_.decide(seen);
     if (const Tip* now = election_.tip()) buffer_.trim(now->head.revision);
-    KEELSON_RETURN_IF_ERROR(execute(action, seen.position));
+    KEELSON_RETURN_IF_ERROR(execute(action, seen));
     if (!action.ends_step()) continue;
     if (const Tip* now = election_.tip(); now != nullptr && now->confirmed)
       KEELSON_RETURN_IF_ERROR(ownership_.record(*now));
     retry_soon_ = action.kind == Action::kRetry;
     return absl::OkStatus();
   }
-  return absl::AbortedError("the timelines at the destination keep changing");
+  return absl::AbortedError("the timelines keep changing; check what else writes to --backup-url");
 }
 
 absl::Status Archiver::observe(Observation& seen) {
@@ -80,7 +80,7 @@ absl::Status Archiver::observe(Observation& seen) {
   } else {
     seen.position = history_.synchronize();
     seen.has_changes = buffer_.bytes() > 0;
-    if (seen.position.current && seen.search->previous.timeline.empty()) {
+    if (seen.position.current && !seen.search->found && seen.search->previous.timeline.empty()) {
       KEELSON_ASSIGN_OR_RETURN(seen.search->previous.timeline, restored_from(context_));
     }
   }
@@ -113,7 +113,7 @@ absl::Status Archiver::observe_head(const Tip& tip, Observation& seen) {
   return absl::OkStatus();
 }
 
-absl::Status Archiver::execute(const Action& action, const Position& position) {
+absl::Status Archiver::execute(const Action& action, const Observation& seen) {
   base::Logger& logger = context_.runtime.logger;
   std::optional<Tip> tip = this->tip();
   switch (action.kind) {
@@ -128,17 +128,19 @@ absl::Status Archiver::execute(const Action& action, const Position& position) {
         KEELSON_LOG(logger, kInfo, "taking over backups", {"timeline", tip->timeline},
                     {"previous-writer", tip->head.writer_name});
       }
-      absl::Status status = writer_.advance(*tip, position);
+      absl::Status status = writer_.advance(*tip, seen.position);
       election_.on_written(*std::move(tip));
       return status;
     }
+    case Action::kMerge:
+      KEELSON_RETURN_IF_ERROR(merge(*tip, *seen.search->found, seen.position));
+      [[fallthrough]];
     case Action::kRelease:
-      tip->head.merged_into = action.timeline;
       KEELSON_RETURN_IF_ERROR(writer_.release(*tip));
       election_.on_written(*std::move(tip));
       break;
     case Action::kAppend:
-      return writer_.append_only(*tip, position);
+      return writer_.append_only(*tip, seen.position);
     case Action::kJoined:
       KEELSON_LOG(logger, kInfo, "found a backup timeline with this member's history",
                   {"timeline", tip->timeline}, {"archived-revision", tip->head.revision});
@@ -150,7 +152,7 @@ absl::Status Archiver::execute(const Action& action, const Position& position) {
       break;
     case Action::kClaim: {
       KEELSON_ASSIGN_OR_RETURN(const std::string name,
-                               writer_.claim(position.time, action.timeline, location()));
+                               writer_.claim(seen.position.time, action.timeline, location()));
       election_.on_claimed(name);
       break;
     }
@@ -158,8 +160,20 @@ absl::Status Archiver::execute(const Action& action, const Position& position) {
       context_.objects.remove(writer_path(action.timeline, location())).IgnoreError();
       break;
     case Action::kCreate:
-      return create(action, position);
+      return create(action, seen.position);
   }
+  return absl::OkStatus();
+}
+
+// Only the older timeline can restore the revisions before the first full backup of `newer`.
+absl::Status Archiver::merge(Tip& tip, const Tip& newer, Position position) {
+  KEELSON_LOG(context_.runtime.logger, kInfo, "merging backup timelines that started together",
+              {"timeline", tip.timeline}, {"merged-into", newer.timeline});
+  position.revision = newer.head.revision;
+  position.current = false;
+  if (tip.head.revision < position.revision && history_.match(tip.head, position) == Match::kSame)
+    KEELSON_RETURN_IF_ERROR(writer_.advance(tip, position));
+  tip.head.merged_into = newer.timeline;
   return absl::OkStatus();
 }
 

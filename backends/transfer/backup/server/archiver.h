@@ -37,7 +37,8 @@ class Archiver {
   absl::Status run(Demand demand, absl::Time broken_at);
   absl::Status observe(Observation& seen);
   absl::Status observe_head(const Tip& tip, Observation& seen);
-  absl::Status execute(const Action& action, const Position& position);
+  absl::Status execute(const Action& action, const Observation& seen);
+  absl::Status merge(Tip& tip, const Tip& newer, Position position);
   absl::Status create(const Action& action, const Position& position);
 
   const Context& context_;

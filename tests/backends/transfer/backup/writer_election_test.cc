@@ -76,6 +76,15 @@ TEST_F(Election, ARequestWaitsForATimelineThatCannotBeComparedYet) {
   EXPECT_EQ(after(1), Action::kClaim);
 }
 
+TEST_F(Election, ARequestLetsPeersContinueATimelineThatIsNotConfirmed) {
+  seen_.confirmed = false;
+  head_.time -= absl::Minutes(1);
+  follow_member_2();
+  seen_.demand = Demand::kBackup;
+  EXPECT_EQ(after(14), Action::kWait);
+  EXPECT_EQ(after(1), Action::kLeft);
+}
+
 TEST_F(Election, AWriterMayMissOneInterval) {
   follow_member_2();
   EXPECT_EQ(after(9), Action::kWait);
