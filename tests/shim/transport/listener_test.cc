@@ -42,8 +42,15 @@ class Socket {
   }
   template <class Address>
   uint16_t hold(Address at) const {
-    if (bind(fd_, reinterpret_cast<sockaddr*>(&at), sizeof at) != 0 || ::listen(fd_, 1) != 0)
-      return 0;
+    const uint16_t port = reserve(at);
+    return port != 0 && ::listen(fd_, 1) == 0 ? port : 0;
+  }
+  // The kernel no longer picks this port for others, but a listener may still ask for it.
+  template <class Address>
+  uint16_t reserve(Address at) const {
+    const int on = 1;
+    setsockopt(fd_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    if (bind(fd_, reinterpret_cast<sockaddr*>(&at), sizeof at) != 0) return 0;
     socklen_t size = sizeof at;
     getsockname(fd_, reinterpret_cast<sockaddr*>(&at), &size);
     return ntohs(reinterpret_cast<const sockaddr_in6&>(at).sin6_port);
@@ -96,8 +103,11 @@ TEST(Listener, OneAddressHasItsOwn) {
 // http://0.0.0.0:2379,http://[::1]:2379 works, and so does a server beside a forwarder that has the
 // port for IPv6 alone.
 TEST(Listener, TakesIPv4WhereIPv6IsTaken) {
-  const Socket other(AF_INET6);
-  const uint16_t port = other.hold(loopback_v6(0));  // 0, any, on a machine without IPv6
+  const Socket both_families(AF_INET6), other(AF_INET6);
+  sockaddr_in6 any{};
+  any.sin6_family = AF_INET6;
+  // 0, any, on a machine without IPv6.
+  const uint16_t port = other.hold(loopback_v6(both_families.reserve(any)));
   TestServer server;
   ASSERT_EQ(server.listen(at("0.0.0.0", port)), "");
   server.start();
