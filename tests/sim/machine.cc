@@ -106,7 +106,7 @@ Machine::Machine(Common& common, int number, std::vector<model::Member> initial_
       random_(seed + 1),
       id_(joins ? joins->member : MemberId()) {
   disk.on_sync = [this] {
-    synced_ = true;
+    ++unreported_syncs_;
     if (in_wal_thread_) return;
     const auto most = static_cast<uint64_t>(sync_time.count());
     clock.work(base::Duration(random_.between(most / 10, most)));
@@ -274,7 +274,8 @@ void Machine::run() {
 }
 
 void Machine::promises(const core::Message& message) {
-  if (!ending_) common_.raft_rules.sent(log().raft(), message, !synced_ && !in_wal_thread_);
+  const bool reported = unreported_syncs_ == 0 && !in_wal_thread_;
+  if (!ending_) common_.raft_rules.sent(log().raft(), message, reported);
 }
 
 // Time passes between a write and its sync, while the rest of the process goes on. Returns whether
@@ -282,13 +283,14 @@ void Machine::promises(const core::Message& message) {
 bool Machine::step_wal() {
   if (clock.moment() < std::max(wal_busy_until_, wal_stalled_until)) return false;
   in_wal_thread_ = true;
-  synced_ = false;
+  const uint64_t syncs = unreported_syncs_;
   const bool worked = log().step_wal();
+  const bool synced = unreported_syncs_ != syncs;
   in_wal_thread_ = false;
   const auto most = static_cast<uint64_t>((sync_time + wal_delay).count());
-  if (worked && !synced_)
+  if (worked && !synced)
     wal_busy_until_ = clock.moment() + base::Duration(random_.between(most / 10, most));
-  return worked && synced_;
+  return worked && synced;
 }
 
 // Returns when there is something to do again though nothing has come.
@@ -296,8 +298,8 @@ base::Duration Machine::do_all() {
   for (int round = 0; round < 10'000; ++round) {
     while (step_wal()) {
     }
-    synced_ = false;
     const std::optional<base::MonotonicTime> log = process_->log->step();
+    unreported_syncs_ = 0;
     const base::Duration stall = apply_stalled_until - clock.moment();
     const base::Duration rest = stall.count() > 0 ? stall : process_->store->step();
     const std::optional<base::MonotonicTime> hub = process_->hub->step();

@@ -139,7 +139,7 @@ class Machine {
   std::string earlier_database_;  // as of the last damage_database()
   base::Duration wal_busy_until_{0};
   bool in_wal_thread_ = false;
-  bool synced_ = false;  // in this step, so Raft may not know yet
+  uint64_t unreported_syncs_ = 0;  // since the log thread's last step, so Raft may not know yet
   bool ending_ = false;
   bool rotten_ = false, lost_ = false, disk_full_ = false;
   std::unique_ptr<Process> process_;
