@@ -106,6 +106,10 @@ var exceptions = []exception{{
 	backends: onKeelson, outcome: suite.Exception,
 	reason: "etcd's internals: expects a restart to resume a paused bbolt compaction; Keelson finishes it before it stops",
 	tests:  names{"TestCompactHashCheckDetectCorruptionInterrupt*"},
+}, {
+	backends: onKeelson, outcome: suite.Exception,
+	reason: "expects a start on an older database file to fail; Keelson recovers the later writes from the WAL",
+	tests:  names{"TestBreakConsistentIndexNewerThanSnapshot"},
 }}
 
 var (
