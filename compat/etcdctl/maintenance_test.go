@@ -257,7 +257,8 @@ func checkRestored(t *testing.T, server *harness.Server, state map[string]acked,
 
 var verdict = regexp.MustCompile(`(PASS|FAIL|ERROR|Too many)[^\n\r]*`)
 
-// check perf takes a minute for each load: its own verdict is the test.
+// check perf takes a minute for each load. No request may fail. Its verdict on speed depends on the
+// machine, so only the long form requires it.
 func TestCheckPerf(t *testing.T) {
 	loads := []string{"s"}
 	if harness.Proving() {
@@ -274,6 +275,10 @@ func TestCheckPerf(t *testing.T) {
 				output, err = s.command(ctx, "check", "perf", "--load", load, "--command-timeout=120s").CombinedOutput()
 				verdicts := verdict.FindAllString(string(output), -1) // the first one ends a progress bar
 				t.Log(strings.Join(verdicts, "; "))
+				served := strings.Contains(string(output), "Stddev") && !strings.Contains(string(output), "ERROR")
+				if served && !harness.Proving() {
+					return
+				}
 				if err == nil || !strings.Contains(string(output), "PASS: Throughput") {
 					break
 				}
