@@ -49,6 +49,9 @@ func TestStores(t *testing.T) {
 				s := harness.Start(t, options)
 				wanted := expected(t, release, store.Name)
 				sees(t, s, wanted)
+				if strings.Contains(s.Log(), "cannot read the position file") {
+					t.Error("the position file is not understood")
+				}
 				again(t, s)
 				sees(t, s, wanted)
 				harness.Must(t, Append(s, "c"))

@@ -1,6 +1,8 @@
 package released
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,6 +30,22 @@ func (s Store) dump(server *harness.Server, release string) error {
 		return err
 	}
 	return run("xz", "--force", file)
+}
+
+const positionFile = "sql_position.json"
+
+// SavePosition copies the position file of an instance that was stopped into the release's folder.
+func (s Store) SavePosition(server *harness.Server, release string) error {
+	return run("cp", "--no-preserve=mode", filepath.Join(server.DataDir, positionFile), filepath.Join(release, s.Name+"."+positionFile))
+}
+
+// restorePosition puts the release's position file, if it has one, into the data directory below folder.
+func (s Store) restorePosition(release, folder string) error {
+	file := filepath.Join(release, s.Name+"."+positionFile)
+	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return run("install", "-D", "--mode=600", file, filepath.Join(folder, "data", positionFile))
 }
 
 // load reads the dump into a new database, and returns its URL.

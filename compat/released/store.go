@@ -2,6 +2,7 @@ package released
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -132,7 +133,7 @@ func (s Store) Unpack(release, folder string) (harness.Options, error) {
 	}
 	if s.Kind.Remote() {
 		options.Database, err = s.load(release)
-		return options, err
+		return options, errors.Join(err, s.restorePosition(release, folder))
 	}
 	return options, run("tar", "--extract", "--xz", "--no-same-owner", "--file="+filepath.Join(release, s.Name+".tar.xz"),
 		"--directory="+folder)

@@ -12,7 +12,7 @@ import (
 	"keelson/compat/harness"
 )
 
-const previousCommit = "36914e7ef5e0ab7e725738ca4cb10dc99a815d6b"
+const previousCommit = "34962bd96e2e907ff59ccc1ba0e81ee7439ebb94"
 
 // PreviousBinary returns the server of the previous release: KEELSON_PREVIOUS_BIN, or else a build of its commit from this
 // repository's history, which is kept below build/.

@@ -114,6 +114,11 @@ func writeStore(store released.Store, server *harness.Server, folder string) ([]
 	} else if err := server.Stop(); err != nil {
 		return nil, err
 	}
+	if store.Kind.Remote() && store.Encrypts == "" {
+		if err := store.SavePosition(server, folder); err != nil {
+			return nil, err
+		}
+	}
 	return served, store.Pack(server, folder)
 }
 
