@@ -17,7 +17,19 @@ std::string lost_entries_error(Index acknowledged, Index last) {
 
 std::string divergence_error(Index index) {
   return "committed entry " + std::to_string(index.value()) +
-         " conflicts with the leader's log: the members' histories have diverged";
+         " conflicts with the leader's log: the members' histories have diverged, because members "
+         "were set back to older copies or restored separately. This member has writes that the "
+         "leader lacks: keep its data directory, and see \"Volume snapshots and stale copies\" in "
+         "disk_failures.md";
+}
+
+// Whether a leader that has an entry at `position` lacks one that is committed here. That cannot
+// happen unless a quorum has lost synced data (thesis 3.6).
+bool contradicts_committed(const Log& log, Index commit, Position position) {
+  if (position.index > commit) return false;
+  if (const std::optional<Term> term = log.term(position.index)) return *term != position.term;
+  // The entry is compacted, but terms never decrease along a log.
+  return position.term > log.before().term;
 }
 
 void reject_append(const Log& log, const Message& append, Message& response) {
@@ -103,8 +115,13 @@ void Raft::handle_append(Message& message) {
   Message response = make_message(MessageType::kAppendResponse, message.from);
   const Index prev = message.index;
   if (deferred_snapshot_) return;  // the snapshot must be installed first
-  if (prev <= commit_ && log_.term(prev).value_or(message.log_term) != message.log_term) {
+  if (contradicts_committed(log_, commit_, {prev, message.log_term}))
     return fail(divergence_error(prev));
+  // The response below may vouch for these as committed, without appending them.
+  for (const Entry& entry : message.entries) {
+    if (entry.index > commit_) break;
+    if (contradicts_committed(log_, commit_, {entry.index, entry.term}))
+      return fail(divergence_error(entry.index));
   }
   // After a broken connection the leader repeats what this member has applied but not saved.
   const Index last = Index(prev.value() + message.entries.size());
@@ -117,7 +134,6 @@ void Raft::handle_append(Message& message) {
     // This needs no response. An older leader repeats such a probe after the next heartbeat.
     const bool only_commits = message.entries.empty() && std::min(message.commit, last) > commit_;
     append_from_leader(message);
-    if (!output_.fatal_error.empty()) return;
     commit_to(KEELSON_INJECTED(has_bug(InjectedBug::kCommitUnchecked))
                   ? std::min(message.commit, log_.last().index)
                   : std::min(message.commit, last));
@@ -135,8 +151,6 @@ void Raft::append_from_leader(Message& message) {
   if (KEELSON_INJECTED(has_bug(InjectedBug::kNewerEntriesCut))) truncate_after(message.index);
   for (Entry& entry : message.entries) {
     if (log_.matches({entry.index, entry.term})) continue;
-    if (entry.index <= commit_ && !KEELSON_INJECTED(has_bug(InjectedBug::kNewerEntriesCut)))
-      return fail(divergence_error(entry.index));
     truncate_after(Index(entry.index.value() - 1));
     append(std::move(entry));
   }

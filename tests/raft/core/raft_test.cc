@@ -90,6 +90,29 @@ TEST_F(RaftTest, AnotherHistoryEndsTheMember) {
   EXPECT_THAT(raft.output().fatal_error, HasSubstr("histories have diverged"));
 }
 
+// The member ignored entries below its commit index, and acknowledged that index to a leader whose
+// log was another one. It then waited without a word.
+TEST_F(RaftTest, ALeaderThatLacksCommittedEntriesEndsTheMember) {
+  for (const bool compacted : {false, true}) {
+    RestoredState from = restored({2, 2, 2}, Index(6));
+    from.applied = Index(6);
+    Raft raft = start(std::move(from));
+    if (compacted) raft.compact_log(Index(6));
+
+    Message repeated = append(Term(4), {Index(3), Term(1)}, Index(4));
+    repeated.entries = {entry(2, 4)};
+    raft.step(repeated);
+    EXPECT_EQ(raft.output().fatal_error, "");
+
+    Message diverged = append(Term(4), {Index(4), Term(2)}, Index(4));
+    diverged.entries = {entry(4, 5)};
+    raft.step(diverged);
+    const Output output = raft.output();
+    EXPECT_THAT(output.fatal_error, HasSubstr("committed entry 5 conflicts"));
+    EXPECT_TRUE(output.messages_after_save.empty());
+  }
+}
+
 TEST_F(RaftTest, ASecondLeaderOfATermEndsTheMember) {
   Raft raft = start(restored({}));
   raft.step(append(Term(2), {Index(3), Term(1)}, Index(3)));
