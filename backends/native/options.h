@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/clock.h"
 #include "api/base/digest.h"
 #include "api/base/file.h"
@@ -17,6 +18,7 @@
 #include "api/base/threads.h"
 #include "api/model/cluster.h"
 #include "backends/contract/log.h"
+#include "backends/contract/roster.h"
 #include "backends/storage/crypt/keys/key_manager.h"
 #include "raft/core/injected_bug.h"
 #include "raft/node/network.h"
@@ -89,6 +91,10 @@ struct NativeOptions {
 using Connect =
     std::function<std::unique_ptr<node::Network>(const backends::Identity&, node::Inbound&)>;
 
+// Called by start() before --force-new-cluster changes anything, with the committed state
+// delivered. An error ends the start. May block.
+using CheckForce = std::function<absl::Status(const backends::Identity&, const backends::Roster&)>;
+
 struct NativeParts {
   base::FileSystem& files;
   base::Digests& digests;
@@ -101,6 +107,7 @@ struct NativeParts {
   // Lets time pass while start() waits for a repair; false ends the wait. Null: it sleeps, and a
   // stepped log does not repair at the start.
   std::function<bool(base::Duration)> pass_time = nullptr;
+  CheckForce check_force = nullptr;  // null: the peers are not asked
 };
 
 }  // namespace keelson::native

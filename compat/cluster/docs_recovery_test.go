@@ -50,3 +50,24 @@ func TestMemberRestorePage(t *testing.T) {
 	p.expectRestored("10.0.0.1")
 	p.run("etcdctl member list | wc -l | grep -x 1")
 }
+
+// TestChangeOfAddressesPage moves a cluster whose members have all lost their addresses.
+func TestChangeOfAddressesPage(t *testing.T) {
+	t.Parallel()
+	p := openPages(t)
+	p.three("keelson")
+	p.run("ETCDCTL_ENDPOINTS=http://10.0.0.1:2379 etcdctl get before | grep all")
+	for name := range p.servers {
+		p.kill(name)
+	}
+	p.do("NAME=m1")
+	p.run(`grep 'starting local member' m1.log | grep '"last-log-term":1,"last-log-index":3'`)
+	p.run("keelson inspect --from native:/var/lib/keelson | grep -E '^Revision: +2'")
+	p.follow("disaster_recovery.md", "Changing all addresses")
+	join := harness.DocumentedCommands(t, "cluster.md", "Replacing a failed member")[3:7]
+	for _, command := range join {
+		p.do(command, "m1=http://10.0.0.1:2380,m3=http://10.0.0.3:2380", "m1=http://10.0.0.11:2380", "m4", "m2",
+			"10.0.0.4", "10.0.0.12", "/var/lib/keelson", "/var/lib/keelson-new")
+	}
+	p.run("ETCDCTL_ENDPOINTS=http://10.0.0.12:2379 etcdctl get before | grep all")
+}

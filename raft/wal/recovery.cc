@@ -102,7 +102,10 @@ class Scanner {
       const bool torn =
           result == FrameResult::kShort || has_zero_sector(rest.substr(0, size), offset);
       const absl::Status damage = at(name, offset, judge(result, rest, last, torn));
-      if (damage.ok()) break;
+      if (damage.ok()) {
+        out_.cut_off = last && (rest.empty() || result == FrameResult::kShort);
+        break;
+      }
       if (from_ == Index()) return damage;
       offset += skip(damage, rest);
       if (offset == bytes.size()) break;

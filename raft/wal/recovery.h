@@ -45,7 +45,10 @@ struct Recovered {
   std::vector<uint32_t> earlier_crcs;     // the same at each record from entry `from` on
   uint64_t end = 0;                       // offset of the end in the last segment
   bool torn = false;                      // what lies behind the end has to go
-  absl::Status skipped;                   // the first corruption that was skipped
+  // The last segment's file ends with or within a record. A segment in use has zeros after its
+  // records, except for a moment when it is full. So this is also what a partial copy looks like.
+  bool cut_off = false;
+  absl::Status skipped;  // the first corruption that was skipped
   Index restored_at;  // if the log begins with a restored snapshot, which no entry has: its index
 };
 

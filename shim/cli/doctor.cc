@@ -26,12 +26,16 @@ using diagnostics::Severity;
 
 // A server whose peers or database hang needs up to 20 s, and may first finish another request.
 constexpr base::Duration kDoctorTimeout = std::chrono::seconds(60);
+// A large store is hashed several times.
+constexpr base::Duration kComparisonTimeout = std::chrono::minutes(3);
 
-absl::StatusOr<DoctorReport> request_doctor_report(const client::Target& target) {
-  KEELSON_ASSIGN_OR_RETURN(const auto connection, client::Connection::open(target, kDoctorTimeout));
+absl::StatusOr<DoctorReport> request_doctor_report(const client::Target& target,
+                                                   const DoctorRequest& request) {
+  const base::Duration timeout = request.compare_data() ? kComparisonTimeout : kDoctorTimeout;
+  KEELSON_ASSIGN_OR_RETURN(const auto connection, client::Connection::open(target, timeout));
   DiagnosticsResponse response;
   KEELSON_RETURN_IF_ERROR(connection->call([&](grpc::ClientContext* context) {
-    return Diagnostics::Stub(connection->channel()).Doctor(context, DoctorRequest(), &response);
+    return Diagnostics::Stub(connection->channel()).Doctor(context, request, &response);
   }));
   return diagnostics::parse_doctor_report(response.report_json());
 }
@@ -83,8 +87,8 @@ void check_client_certificates(const client::ClientFiles& tls, int64_t now_secon
   out.insert(out.end(), findings.begin(), findings.end());
 }
 
-DoctorReport examine(const client::Target& target) {
-  const absl::StatusOr<DoctorReport> remote = request_doctor_report(target);
+DoctorReport examine(const client::Target& target, const DoctorRequest& request) {
+  const absl::StatusOr<DoctorReport> remote = request_doctor_report(target, request);
   const base::Duration now = os::SystemClock().wall().since_epoch;
   DoctorReport report = remote.value_or(DoctorReport());
   if (!remote.ok()) {
@@ -106,8 +110,10 @@ absl::Status run_doctor(const FlagValues& flags) {
   KEELSON_ASSIGN_OR_RETURN(const ClientFlags client_flags, read_client_flags(flags, true));
   const Severity limit =
       flags.text("fail-on") == "critical" ? Severity::kCritical : Severity::kWarning;
+  DoctorRequest request;
+  request.set_compare_data(flags.boolean("cluster"));
   const auto check = [&](const Endpoint& server, std::string& output) {
-    const DoctorReport report = examine(server.target);
+    const DoctorReport report = examine(server.target, request);
     output = wants_json(flags) ? json_line(nlohmann::json(report)) : doctor_table(report);
     // No message: the report lists the findings.
     return report.severity() < limit ? absl::OkStatus() : absl::FailedPreconditionError("");

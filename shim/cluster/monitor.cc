@@ -1,6 +1,7 @@
 #include "shim/cluster/monitor.h"
 
 #include <cstdlib>
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -38,7 +39,15 @@ Monitor::Monitor(const Options& options, const base::Runtime& runtime, store::Ru
                {options.checks.downgrade_every, [this] { versions_.end_downgrade(); }},
                {options.checks.data_every, [this] { hashes_.newest(); }},
                {options.checks.compactions_every, [this] { hashes_.compactions(); }}},
-              waiter_, runtime.clock, runtime.threads) {}
+              waiter_, runtime.clock, runtime.threads) {
+  if (peers == nullptr) return;
+  data_check_.emplace(options, runtime, store.store(), store.cluster(),
+                      std::bind_front(&PeerServer::with_client, peers));
+}
+
+absl::Status Monitor::confirm_restore() {
+  return data_check_ ? data_check_->confirm_restore() : absl::OkStatus();
+}
 
 // A snapshot or the log may bring a version that the start did not see.
 void Monitor::check_version() {

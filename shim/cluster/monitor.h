@@ -1,7 +1,11 @@
 // A member's periodic cluster duties: agreeing on the cluster version, and corruption checks.
 #pragma once
 
+#include <optional>
+
+#include "absl/status/status.h"
 #include "api/base/runtime.h"
+#include "shim/cluster/data_check.h"
 #include "shim/cluster/hash_checks.h"
 #include "shim/cluster/options.h"
 #include "shim/cluster/peer_server.h"
@@ -18,6 +22,9 @@ class Monitor {
   Monitor(const Options& options, const base::Runtime& runtime, store::RunningStore& store,
           PeerServer* peers);
 
+  // Call it once, before the member serves clients. See DataCheck::confirm_restore().
+  absl::Status confirm_restore();
+
  private:
   void check_version();
 
@@ -26,7 +33,8 @@ class Monitor {
   base::Waiter waiter_;
   HashChecks hashes_;
   VersionWatch versions_;
-  Rounds rounds_;  // last: uses all above
+  std::optional<DataCheck> data_check_;  // with a peer server
+  Rounds rounds_;                        // last: uses all above
 };
 
 }  // namespace keelson::cluster

@@ -26,7 +26,9 @@ struct Options {
   std::string name;
   std::vector<std::string> peer_urls;          // advertised
   std::vector<model::Member> initial_members;  // from --initial-cluster or discovery
-  bool initialized = false;                    // the data directory has a WAL
+  std::string data_dir;
+  bool initialized = false;          // the data directory has a WAL
+  bool force_ignores_peers = false;  // --force-new-cluster-ignore-peers
   size_t max_learners = 1;
   base::Duration election_timeout{0};
   CheckOptions checks;

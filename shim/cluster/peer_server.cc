@@ -10,6 +10,7 @@
 #include "raft/peer/headers.h"
 #include "raft/peer/info_handler.h"
 #include "shim/cluster/disk_calls.h"
+#include "shim/cluster/force_check.h"
 #include "shim/cluster/hash_checks.h"
 #include "shim/cluster/lease_forwarding.h"
 #include "shim/cluster/peer_reports.h"
@@ -153,6 +154,15 @@ std::unique_ptr<node::Network> PeerServer::connect(const backends::Identity& ide
               "cannot serve peer traffic; check --listen-peer-urls and the peer TLS flags",
               {"error", base::error_text(listen_status_)});
   return nullptr;
+}
+
+absl::Status PeerServer::check_force(const backends::Identity& identity,
+                                     const backends::Roster& roster) {
+  KEELSON_CHECK(store_ != nullptr, "set_store() was called");
+  if (options_.force_ignores_peers) return absl::OkStatus();
+  const auto is_dialled = [&] { return dialled_as() == identity.member; };
+  return cluster::check_force(options_, runtime_,
+                              {identity, roster, store_->published_revision(), is_dialled});
 }
 
 void PeerServer::promote(const model::Member& leader, const model::MembershipChange& promotion,

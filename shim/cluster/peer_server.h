@@ -15,6 +15,7 @@
 #include "api/base/mutex.h"
 #include "api/base/runtime.h"
 #include "backends/contract/log.h"
+#include "backends/contract/roster.h"
 #include "backends/state/store/make_store.h"
 #include "raft/node/network.h"
 #include "raft/peer/cluster_view.h"
@@ -42,6 +43,8 @@ class PeerServer final : private peer::ClusterView {
   // As native::Connect. Returns null after one of the two errors below.
   std::unique_ptr<node::Network> connect(const backends::Identity& identity,
                                          node::Inbound& inbound);
+  // As native::CheckForce; see force_check.h. REQUIRES: set_store().
+  absl::Status check_force(const backends::Identity& identity, const backends::Roster& roster);
   // An error if the peer URLs cannot be served.
   const absl::Status& listen_status() const { return listen_status_; }
   // An error if connect() ran the initial corruption check and it failed.
@@ -60,6 +63,8 @@ class PeerServer final : private peer::ClusterView {
   void fetch_hashes(Revision revision, base::Done<std::vector<MemberHash>> done);
   // From all members, this one included.
   void fetch_versions(base::Done<std::vector<MemberVersion>> done);
+  // Returns false without calling `send` while there is no network.
+  bool with_client(absl::FunctionRef<void(const peer::Client&)> send);
 
  private:
   class Link;
@@ -71,8 +76,6 @@ class PeerServer final : private peer::ClusterView {
   std::vector<model::Member> others() const;
   absl::Status compare_data(const backends::Identity& identity);
   void set_client(const peer::Client* client);
-  // Returns false without calling `send` while there is no network.
-  bool with_client(absl::FunctionRef<void(const peer::Client&)> send);
 
   const Options& options_;
   const base::Runtime& runtime_;

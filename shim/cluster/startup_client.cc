@@ -13,7 +13,7 @@ StartupClient::StartupClient(const Options& options, const base::Runtime& runtim
   const auto nothing = [](const base::HttpRequest&, auto respond) { respond({404, {}, ""}); };
   transport_ = transport::Server::make(
       one_thread,
-      {methods_, nothing, runtime.threads, runtime.clock, runtime.logger, runtime.metrics});
+      {methods_, nothing, runtime.threads, runtime.clock, runtime.logger, unused_metrics_});
   std::string error;
   client_ = transport_->http_client(
       {.tls = options.peer_client_tls, .local_address = options.local_address}, error);

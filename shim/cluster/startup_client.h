@@ -28,6 +28,7 @@ class StartupClient {
 
  private:
   const transport::MethodTable methods_;  // none
+  base::Registry unused_metrics_;         // so that its requests do not count as the server's
   absl::Status status_;
   std::unique_ptr<transport::Server> transport_;
   std::unique_ptr<base::HttpClient> client_;

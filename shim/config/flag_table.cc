@@ -358,6 +358,10 @@ constexpr FlagSpec kFlags[] = {
      "etcd 3.6 then needs `etcdctl downgrade`."},
     {"force-disable-auth", kUint64, "0", "force-disable-auth", kBuilt, kKeelson,
      "Disable authentication if this auth revision matches at startup. Set it on all members."},
+    {"force-new-cluster-ignore-peers", kBool, "false", "force-new-cluster-ignore-peers", kBuilt,
+     kKeelson,
+     "Let --force-new-cluster go ahead although a quorum of the old cluster is running. Its later "
+     "writes are lost, and its members are removed."},
     {"encryption-config", kString, "", "encryption-config", kBuilt, kKeelson,
      "Kubernetes EncryptionConfiguration file that selects the resources and keys for encryption "
      "at rest."},

@@ -300,7 +300,7 @@ JsonOrError report_space(const RouteCall& call) {
 }
 
 JsonOrError report_doctor(const RouteCall& call) {
-  const auto start = [&](auto done) { call.sources.reports.doctor(std::move(done)); };
+  const auto start = [&](auto done) { call.sources.reports.doctor({}, std::move(done)); };
   KEELSON_ASSIGN_OR_RETURN(const diagnostics::DoctorReport report,
                            await_scan<diagnostics::DoctorReport>(call, start));
   return Json(report);

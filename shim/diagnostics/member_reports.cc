@@ -40,8 +40,8 @@ MemberReports::MemberReports(CollectorOptions options,
       space_task_(runtime_.threads, "inspect",
                   [this](const SpaceLimits& limits) { return compute_space_report(limits); }),
       doctor_task_(runtime_.threads, "doctor",
-                   [this](std::monostate) -> absl::StatusOr<DoctorReport> {
-                     const Facts facts = collector_.collect();
+                   [this](const DoctorOptions& asked) -> absl::StatusOr<DoctorReport> {
+                     const Facts facts = collector_.collect(asked);
                      // Waits that were cut short would look like failures.
                      if (waiter_.stopped()) return absl::UnavailableError("the server is stopping");
                      return diagnose(facts);
@@ -65,9 +65,9 @@ void MemberReports::space_report(SpaceLimits limits, base::Done<absl::StatusOr<S
   space_task_.request(limits, std::move(done));
 }
 
-void MemberReports::doctor(base::Done<absl::StatusOr<DoctorReport>> done) {
+void MemberReports::doctor(DoctorOptions options, base::Done<absl::StatusOr<DoctorReport>> done) {
   if (!started_) return std::move(done)(not_started());
-  doctor_task_.request({}, std::move(done));
+  doctor_task_.request(options, std::move(done));
 }
 
 absl::StatusOr<SpaceReport> MemberReports::compute_space_report(const SpaceLimits& limits) {

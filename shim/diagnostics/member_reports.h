@@ -3,7 +3,6 @@
 
 #include <atomic>
 #include <memory>
-#include <variant>
 #include <vector>
 
 #include "shim/diagnostics/doctor/collector.h"
@@ -28,7 +27,7 @@ class MemberReports final : public Reports {
   void stop();
 
   void space_report(SpaceLimits limits, base::Done<absl::StatusOr<SpaceReport>> done) override;
-  void doctor(base::Done<absl::StatusOr<DoctorReport>> done) override;
+  void doctor(DoctorOptions options, base::Done<absl::StatusOr<DoctorReport>> done) override;
 
  private:
   absl::StatusOr<SpaceReport> compute_space_report(const SpaceLimits& limits);
@@ -55,7 +54,7 @@ class MemberReports final : public Reports {
   Collector collector_;
   std::atomic<bool> started_{false};
   SharedTask<SpaceLimits, SpaceReport> space_task_;
-  SharedTask<std::monostate, DoctorReport> doctor_task_;
+  SharedTask<DoctorOptions, DoctorReport> doctor_task_;
   std::unique_ptr<base::Thread> thread_;
 };
 

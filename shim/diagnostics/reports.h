@@ -8,6 +8,11 @@
 
 namespace keelson::diagnostics {
 
+struct DoctorOptions {
+  bool compare_data = false;  // with the peers, which makes every member hash its store
+  friend bool operator==(const DoctorOptions&, const DoctorOptions&) = default;
+};
+
 // Thread-safe; nothing blocks. Each report is computed after the call, on a background thread that
 // also runs `done`. Concurrent requests share the work, but nothing is cached. A request is
 // rejected before the call returns if the server is starting or stopping, or too many wait.
@@ -18,7 +23,7 @@ class Reports {
   // the member installs a snapshot.
   virtual void space_report(SpaceLimits limits, base::Done<absl::StatusOr<SpaceReport>> done) = 0;
   // Contacts the peers or the database. Takes milliseconds if they respond, otherwise some seconds.
-  virtual void doctor(base::Done<absl::StatusOr<DoctorReport>> done) = 0;
+  virtual void doctor(DoctorOptions options, base::Done<absl::StatusOr<DoctorReport>> done) = 0;
 };
 
 }  // namespace keelson::diagnostics

@@ -52,8 +52,8 @@ void add_diagnostics_methods(transport::MethodTable& table, rpc::ServiceContext&
       });
   rpc::add_admin_method<DoctorRequest>(
       table, context, "/keelson.Diagnostics/Doctor",
-      [&reports](transport::CallPtr call, const DoctorRequest&) {
-        reports.doctor(respond_with_json<DoctorReport>(std::move(call)));
+      [&reports](transport::CallPtr call, const DoctorRequest& request) {
+        reports.doctor({request.compare_data()}, respond_with_json<DoctorReport>(std::move(call)));
       });
   rpc::add_admin_method<QuotasRequest>(
       table, context, "/keelson.Diagnostics/Quotas",

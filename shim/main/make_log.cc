@@ -33,7 +33,7 @@ LogPtr make_memory(const Startup& startup, const Runtime& runtime) {
 }
 
 absl::StatusOr<LogPtr> make_native(const Startup& startup, const Runtime& runtime,
-                                   crypt::KeyManager& key_manager, native::Connect connect) {
+                                   crypt::KeyManager& key_manager, PeerHooks peers) {
   native::NativeOptions log_options = native_options(startup);
   log_options.seed = runtime.random.next();
   if (startup.joins) {
@@ -45,7 +45,8 @@ absl::StatusOr<LogPtr> make_native(const Startup& startup, const Runtime& runtim
   return std::make_unique<native::NativeLog>(
       std::move(log_options),
       native::NativeParts{runtime.files, runtime.digests, runtime.clock, runtime.threads,
-                          runtime.logger, runtime.metrics, &key_manager, std::move(connect)});
+                          runtime.logger, runtime.metrics, &key_manager, std::move(peers.connect),
+                          /*pass_time=*/nullptr, std::move(peers.check_force)});
 }
 
 // With a database server, it may not be set or exist yet.
@@ -136,8 +137,7 @@ absl::StatusOr<LogPtr> make_mysql(const Startup& startup, const Runtime& runtime
 }  // namespace
 
 [[gnu::weak]] absl::StatusOr<LogPtr> make_log(const Startup& startup, const Runtime& runtime,
-                                              crypt::KeyManager& key_manager,
-                                              native::Connect connect) {
+                                              crypt::KeyManager& key_manager, PeerHooks peers) {
   if (!startup.flags().text("encryption-config").empty() && !startup.backend().durable) {
     return absl::InvalidArgumentError(
         "--encryption-config cannot be used with --backend=memory, which stores nothing at rest");
@@ -148,7 +148,7 @@ absl::StatusOr<LogPtr> make_mysql(const Startup& startup, const Runtime& runtime
   }
   switch (startup.config.backend) {
     case base::Backend::kNative:
-      return make_native(startup, runtime, key_manager, std::move(connect));
+      return make_native(startup, runtime, key_manager, std::move(peers));
     case base::Backend::kPostgres:
       return make_postgres(startup, runtime, key_manager);
     case base::Backend::kMysql:

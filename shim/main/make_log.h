@@ -11,11 +11,17 @@
 
 namespace keelson::main {
 
-// `key_manager` outlives the log, as does everything that `connect` refers to. Blocks while a
+// How a native log reaches the other members. Empty on the other backends.
+struct PeerHooks {
+  native::Connect connect;
+  native::CheckForce check_force;
+};
+
+// `key_manager` outlives the log, as does everything that `peers` refers to. Blocks while a
 // member joins an existing cluster.
 absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const Startup& startup,
                                                         const Runtime& runtime,
                                                         crypt::KeyManager& key_manager,
-                                                        native::Connect connect);
+                                                        PeerHooks peers);
 
 }  // namespace keelson::main

@@ -198,7 +198,9 @@ cluster::Options cluster_options(const Startup& startup) {
   out.name = config.name;
   out.peer_urls = startup.peer_urls;
   out.initial_members = startup.initial_members;
+  out.data_dir = config.data_dir;
   out.initialized = startup.initialized;
+  out.force_ignores_peers = flags.boolean("force-new-cluster-ignore-peers");
   out.max_learners = flags.number("max-learners");
   out.election_timeout = config.election_timeout;
   out.checks = check_options(startup);

@@ -220,6 +220,7 @@ struct Backend {
   store::RunningStore& store;
   concurrency::Services& locks;
   const auth::Authenticator& authenticator;
+  cluster::Monitor& monitor;
 };
 
 // Passes the end of an outage on to the authenticator.
@@ -280,6 +281,7 @@ absl::Status run_front_end(const Startup& startup, const Runtime& runtime,
     KEELSON_LOG(runtime.logger, kWarn,
                 "waiting for a leader; check that a quorum of members is running and reachable");
   }
+  KEELSON_RETURN_IF_ERROR(backend.monitor.confirm_restore());
   log_member(startup, store, runtime.logger);
   add_member_metrics(store.cluster(), runtime.metrics);
   lifecycle.before_ready();
@@ -313,6 +315,13 @@ absl::Status start_store(const Startup& startup, const Runtime& runtime, store::
   return absl::OkStatus();
 }
 
+// `peers` is null without Raft.
+PeerHooks peer_hooks(cluster::PeerServer* peers) {
+  if (peers == nullptr) return {};
+  return {std::bind_front(&cluster::PeerServer::connect, peers),
+          std::bind_front(&cluster::PeerServer::check_force, peers)};
+}
+
 // Starts the store behind a front end that serves probes already, and stops both.
 absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lifecycle& lifecycle,
                        crypt::KeyManager& key_manager, FrontEnd& front_end) {
@@ -320,11 +329,8 @@ absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lif
   auth::Authenticator authenticator(auth_options(startup.flags()), runtime);
   std::unique_ptr<cluster::PeerServer> peers;
   if (startup.backend().raft) peers = std::make_unique<cluster::PeerServer>(member, runtime);
-  const auto connect = [&peers](const backends::Identity& identity, node::Inbound& inbound) {
-    return peers->connect(identity, inbound);
-  };
   KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<backends::Log> log,
-                           make_log(startup, runtime, key_manager, connect));
+                           make_log(startup, runtime, key_manager, peer_hooks(peers.get())));
   scheduler::Scheduler scheduler(scheduler_options(startup), runtime);
   quota::Quotas quotas(
       {startup.flags().text("quota-config"), startup.flags().boolean("quota-metrics-by-rule")},
@@ -369,8 +375,8 @@ absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lif
   key_manager.start(runtime.threads);
   operations.start();
   auto monitor = std::make_unique<cluster::Monitor>(member, runtime, *store, peers.get());
-  absl::Status status =
-      run_front_end(startup, runtime, lifecycle, {*log, *store, locks, authenticator}, front_end);
+  absl::Status status = run_front_end(startup, runtime, lifecycle,
+                                      {*log, *store, locks, authenticator, *monitor}, front_end);
   monitor.reset();
   operations.stop();
   authenticator.stop();

@@ -8,7 +8,7 @@ namespace keelson::main {
 
 absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const Startup& startup,
                                                         const Runtime& runtime, crypt::KeyManager&,
-                                                        native::Connect) {
+                                                        PeerHooks) {
   if (startup.config.data_dir.empty() || startup.flags().is_set("encryption-config"))
     return absl::InvalidArgumentError("the example log needs --data-dir, and cannot encrypt");
   const std::string member = startup.config.data_dir + "/member";  // backups identify it

@@ -11,8 +11,7 @@ namespace keelson::main {
 
 absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const Startup& startup,
                                                         const Runtime& runtime,
-                                                        crypt::KeyManager& key_manager,
-                                                        native::Connect) {
+                                                        crypt::KeyManager& key_manager, PeerHooks) {
   native::NativeOptions log_options = native_options(startup);
   log_options.acknowledge_before_sync = true;
   return std::make_unique<native::NativeLog>(

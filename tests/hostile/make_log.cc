@@ -23,7 +23,7 @@ uint64_t seed_from_environment() {
 
 absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const Startup& startup,
                                                         const Runtime& runtime, crypt::KeyManager&,
-                                                        native::Connect) {
+                                                        PeerHooks) {
   std::filesystem::create_directories(startup.config.data_dir);
   tests::DrivenOptions driven;
   driven.seed = seed_from_environment();

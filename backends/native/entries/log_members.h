@@ -36,7 +36,7 @@ class LogMembers {
   bool sole_voter(MemberId id) const;
 
  private:
-  const size_t max_learners_;
+  size_t max_learners_;
   backends::Roster roster_;
   std::set<MemberId> over_limit_;  // learners that were rejected because of `max_learners_`
 };

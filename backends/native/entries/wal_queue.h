@@ -52,7 +52,7 @@ class WalQueue final : public node::Storage {
   bool failed() const override { return parts_.storage.failed(); }
 
   // Writes a deferred hard state: at once if `now`, else at most once per heartbeat interval.
-  // --force-new-cluster relies on the commit index in the WAL.
+  // etcd's --force-new-cluster relies on the commit index in the WAL.
   void flush_hard_state(bool now);
   // Sets blocking, and calls WalStorage::restart_after(). `state` replaces a deferred one.
   absl::Status restart_after(const wal::SnapshotRecord& record, const core::HardState& state);

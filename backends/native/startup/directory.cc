@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "api/base/bytes.h"
 #include "api/base/status.h"
+#include "backends/native/startup/restore_mark.h"
 #include "backends/native/startup/unfinished.h"
 #include "raft/wal/segment.h"
 
@@ -103,12 +104,16 @@ absl::Status Directory::missing_wal_error() const {
 }
 
 std::string Directory::advice_without_wal() const {
-  return absl::StrCat(
-      "if the cluster has other members, replace this one. Otherwise go on from the database file "
-      "(see disk_failures.md): keelson migrate --skip-hash-check --from snapshot:",
-      database(), " --to native:NEW_DATA_DIR --name ", options_.name,
-      " --initial-advertise-peer-urls ", absl::StrJoin(options_.peer_urls, ","),
-      parts_.files.exists(keyring_file()) ? " --encryption-config FILE" : "");
+  return "if the cluster has other members, replace this one. Otherwise go on from the database "
+         "file (see disk_failures.md): " +
+         migrate_command("--skip-hash-check --from snapshot:" + database());
+}
+
+std::string Directory::migrate_command(const std::string& source_flags) const {
+  return absl::StrCat("keelson migrate ", source_flags, " --to native:NEW_DATA_DIR --name ",
+                      options_.name, " --initial-advertise-peer-urls ",
+                      absl::StrJoin(options_.peer_urls, ","),
+                      parts_.files.exists(keyring_file()) ? " --encryption-config FILE" : "");
 }
 
 absl::Status Directory::in_use_error() const {
@@ -189,7 +194,7 @@ void Directory::warn_about_unknown_files() const {
       {"ignored file in member directory", member(),
        [](std::string_view name) {
          return name == "wal" || name == "snap" || name == "wal.tmp" || name == "seeds.json" ||
-                name == "peers" || name == "peers.tmp";
+                name == "peers" || name == "peers.tmp" || name == kRestoreMark;
        }},
       {"ignored file in WAL directory", log_,
        [](std::string_view name) {

@@ -4,6 +4,7 @@
 //   DATA_DIR/member/wal/      the write-ahead log, or elsewhere with --wal-dir
 //   DATA_DIR/member/seeds.json   the keyring, if encryption is configured
 //   DATA_DIR/member/peers     the URLs of the other members, for a repair
+//   DATA_DIR/member/unconfirmed-restore   see restore_mark.h
 #pragma once
 
 #include <memory>
@@ -33,6 +34,8 @@ class Directory {
   std::string received(Index index) const;
   std::string peers_file() const { return member() + "/peers"; }
   std::string advice_without_wal() const;  // for an operator whose WAL is damaged or lost
+  // For advice: the command that makes a new cluster of this member's name from a source.
+  std::string migrate_command(const std::string& source_flags) const;
   std::string keyring_file() const { return member() + "/seeds.json"; }
   wal::WalOptions wal_options() const;
 

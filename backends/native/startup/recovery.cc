@@ -35,6 +35,7 @@ absl::Status Recovery::read(Base base, uint64_t max_replay_bytes) {
       checkpoint_ ? read_roster(*checkpoint_) : backends::Roster();
   if (!roster.ok()) return base::with_context(directory_.database(), roster.status());
   KEELSON_RETURN_IF_ERROR(check_member(*roster));
+  KEELSON_RETURN_IF_ERROR(check_end_of_wal());
   if (absl::Status status = check_start_of_wal(max_replay_bytes); !status.ok()) {
     fault_ = Fault::kCheckpointTooOld;
     return status;
@@ -45,6 +46,8 @@ absl::Status Recovery::read(Base base, uint64_t max_replay_bytes) {
 absl::Status Recovery::check_membership() {
   KEELSON_CHECK(metadata_.member != MemberId() && !delivered_, "after read(), before deliver()");
   if (checkpoint_ == nullptr) return absl::OkStatus();
+  KEELSON_ASSIGN_OR_RETURN(const backends::Roster roster, read_roster(*checkpoint_));
+  KEELSON_RETURN_IF_ERROR(check_not_removed(roster));
   if (known_plaintext()) {
     absl::Status status =
         refuse_old_directory(parts_.files, directory_.log(), log_, *checkpoint_, metadata_.member);
@@ -137,16 +140,24 @@ bool Recovery::known_plaintext() const {
 // --wal-dir can easily point to the WAL of another member.
 absl::Status Recovery::check_member(const backends::Roster& roster) const {
   const std::string id = base::hex_id(metadata_.member.value());
-  if (roster.members.empty() || roster.members.contains(metadata_.member)) return absl::OkStatus();
-  if (roster.removed.contains(metadata_.member)) {
-    return absl::FailedPreconditionError(
-        "member " + id + " was removed from its cluster: run `etcdctl member add`, then clear " +
-        directory_.name() + " and start again");
-  }
+  const bool known =
+      roster.members.contains(metadata_.member) || roster.removed.contains(metadata_.member);
+  if (known || roster.members.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError("the database file " + directory_.database() +
                                        " does not belong to member " + id +
                                        ", which wrote the write-ahead log in " + directory_.log() +
                                        ": check --data-dir and --wal-dir");
+}
+
+absl::Status Recovery::check_not_removed(const backends::Roster& roster) const {
+  if (!roster.removed.contains(metadata_.member)) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "member " + base::hex_id(metadata_.member.value()) +
+      " was removed from its cluster: to rejoin, run `etcdctl member add`, and start with an empty "
+      "data directory. If the cluster is lost, keep this one and make a new cluster from it: " +
+      directory_.migrate_command(
+          "--from native:" + options_.data_dir +
+          (options_.wal_dir.empty() ? "" : " --wal-dir " + options_.wal_dir)));
 }
 
 // Index and term are no proof: almost any two histories begin with the same terms.
@@ -185,6 +196,21 @@ absl::Status Recovery::check_start_of_wal(uint64_t max_replay_bytes) const {
       "is missing or older (index " +
       number(at_) + ") than the write-ahead log's snapshot record (index " + number(recorded) +
       "), and the log cannot make up for that: " + problem);
+}
+
+// A checkpoint shows how far the WAL once reached (check_history()). Without one, the WAL's own end
+// must show that nothing is missing.
+absl::Status Recovery::check_end_of_wal() {
+  const bool lost_checkpoint = checkpoint_ == nullptr && options_.keep_database_current;
+  if (!lost_checkpoint || !log_.cut_off) return absl::OkStatus();
+  fault_ = Fault::kPartialCopy;
+  const std::string segment = directory_.log() + "/" + log_.segments.back().text();
+  return absl::DataLossError(
+      directory_.name() + " looks like a partial copy: it has no usable database file, and " +
+      segment + " is cut off after entry " + number(log_.last) +
+      ". Copy the directory again, replace the member, or restore a backup. To accept the loss of "
+      "all later writes instead, run: truncate -s +64M " +
+      segment);
 }
 
 // The WAL must reach the checkpoint, and be of the same history.

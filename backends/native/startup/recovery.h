@@ -31,7 +31,7 @@ class Recovery {
   // What the WAL is replayed on. For the last, it must have every entry since the cluster began.
   enum class Base : uint8_t { kNewestCheckpoint, kOlderCheckpoint, kNothing };
   // What an error of read() is due to, if that is known.
-  enum class Fault : uint8_t { kUnknown, kWal, kCheckpointTooOld };
+  enum class Fault : uint8_t { kUnknown, kWal, kCheckpointTooOld, kPartialCopy };
 
   // All outlive it.
   Recovery(const Directory& directory, const NativeOptions& options, const NativeParts& parts,
@@ -50,6 +50,8 @@ class Recovery {
   // Whether the member may take part in its cluster with this directory; see old_etcd.h and
   // voter_check.h. Reading the data needs no such check. REQUIRES: read().
   absl::Status check_membership();
+  // FailedPrecondition, with advice, if `roster` has this member among the removed ones.
+  absl::Status check_not_removed(const backends::Roster& roster) const;
   // The checksum is only verified while the keys are loaded. Adds a mismatch to an `error` before
   // that, since it may be the cause.
   absl::Status explain(absl::Status error);
@@ -69,6 +71,10 @@ class Recovery {
   uint64_t bytes_after_checkpoint() const;
   // Whether the WAL is new. Entries without a hard state are the remains of a torn first write.
   bool empty() const { return log_.state == core::HardState() && at_ == Index(); }
+  // Whether a restore wrote the directory, and no entry has been added since.
+  bool just_restored() const {
+    return log_.restored_at != Index() && log_.last == log_.restored_at;
+  }
   // Set if etcd was killed while its database file was ahead of its WAL. The WAL must then restart
   // after this record, with log().state.
   const std::optional<wal::SnapshotRecord>& ahead() const { return ahead_; }
@@ -96,6 +102,7 @@ class Recovery {
   Index last_record(Index at_most) const;
   bool is_stamped_by_log() const;
   absl::Status check_start_of_wal(uint64_t max_replay_bytes) const;
+  absl::Status check_end_of_wal();
   absl::Status check_history(const backends::Roster& roster);
   absl::Status check_anonymous_writes() const;
   void restart_after_checkpoint(const backends::Roster& roster);

@@ -1,5 +1,6 @@
 #include "backends/native/startup/startup.h"
 
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -7,6 +8,8 @@
 #include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/native/startup/bootstrap.h"
+#include "backends/native/startup/force_new_cluster.h"
+#include "backends/native/startup/restore_mark.h"
 
 namespace keelson::native {
 
@@ -18,10 +21,31 @@ bool should_bootstrap(const Metadata& stored, const Metadata& now) {
          now.cluster == stored.cluster;
 }
 
-// Replaces the entries after the applied ones, and commits the new ones without a quorum.
-absl::Status force_commit(const StartupParts& parts, std::vector<core::Entry> entries,
-                          Started& out) {
+core::Position last_position(const core::RestoredState& raft) {
+  if (raft.entries.empty()) return raft.before;
+  return {raft.entries.back().index, raft.entries.back().term};
+}
+
+// Commits `entries`, which follow the applied ones, without a quorum. The first `saved` of them are
+// in the WAL already.
+absl::Status force_commit(const StartupParts& parts, std::span<const core::Entry> entries,
+                          size_t saved, Started& out) {
   KEELSON_CHECK(!entries.empty(), "there is something to commit");
+  core::RestoredState& raft = out.raft;
+  raft.before = {entries.back().index, entries.back().term};
+  raft.state.commit = raft.applied = raft.before.index;
+  raft.entries.clear();
+  // A copy, because the storage encrypts in place.
+  std::vector<core::Entry> unsaved(entries.begin() + static_cast<ptrdiff_t>(saved), entries.end());
+  if (!out.storage->write(unsaved, raft.state) || !out.storage->sync())
+    return out.storage->failure();
+  KEELSON_RETURN_IF_ERROR(deliver_entries(entries, parts.members, parts.listener));
+  raft.members = core::Members(conf_state(parts.members.roster()));
+  return absl::OkStatus();
+}
+
+absl::Status bootstrap(const StartupParts& parts, const BootstrapPlan& plan, Started& out) {
+  const std::vector<core::Entry> entries = bootstrap_entries(plan);
   LogMembers trial = parts.members;
   for (const core::Entry& entry : entries) {
     MemberChange change;
@@ -29,27 +53,35 @@ absl::Status force_commit(const StartupParts& parts, std::vector<core::Entry> en
     if (!change.accepted)
       return absl::InvalidArgumentError("two members of --initial-cluster have the same peer URL");
   }
-  core::RestoredState& raft = out.raft;
-  raft.before = {entries.back().index, entries.back().term};
-  raft.state.commit = raft.applied = raft.before.index;
-  raft.members = core::Members(conf_state(trial.roster()));
-  raft.entries.clear();
-  if (!out.storage->write(entries, raft.state) || !out.storage->sync())
-    return out.storage->failure();
-  return deliver_entries(entries, parts.members, parts.listener);
+  out.raft.state = {Term(1), MemberId(), Index()};
+  return force_commit(parts, entries, /*saved=*/0, out);
 }
 
-// Removes the other members with configuration changes, and discards uncommitted entries.
-absl::Status force_new_cluster(const StartupParts& parts, Started& out) {
+// Whether --force-new-cluster may be used on the state that `recovery` has delivered.
+absl::Status check_force(const StartupParts& parts, const Recovery& recovery) {
   const backends::Roster& roster = parts.members.roster();
-  std::vector<core::Entry> entries = force_new_cluster_entries(
-      roster, out.metadata.member, {out.raft.applied.next(), out.raft.state.term});
-  if (entries.empty()) return absl::OkStatus();
+  KEELSON_RETURN_IF_ERROR(recovery.check_not_removed(roster));
+  if (!parts.system.check_force) return absl::OkStatus();
+  const Metadata& metadata = recovery.metadata();
+  return parts.system.check_force({metadata.cluster, metadata.member}, roster);
+}
+
+absl::Status force_new_cluster(const StartupParts& parts, Started& out) {
+  const MemberId self = out.metadata.member;
+  KEELSON_ASSIGN_OR_RETURN(const ForcedLog forced, plan_forced_log(parts.members, self, out.raft));
+  if (forced.entries.empty()) return absl::OkStatus();
   KEELSON_LOG(
       parts.system.logger, kWarn, "forcing a new cluster with this member as its only member",
-      {"local-member-id", base::hex_id(out.metadata.member.value())},
-      {"removed-members", roster.members.size() - 1}, {"last-index", out.raft.applied.value()});
-  return force_commit(parts, std::move(entries), out);
+      {"local-member-id", base::hex_id(self.value())}, {"removed-members", forced.removed_members},
+      {"last-index", last_position(out.raft).index.value()});
+  return force_commit(parts, forced.entries, forced.saved, out);
+}
+
+// Comes before Raft, whose first entry hides that the directory was just restored.
+absl::Status mark_if_just_restored(const StartupParts& parts, const Recovery& recovery) {
+  const bool has_peers = parts.members.roster().members.size() > 1;
+  if (!has_peers || !recovery.just_restored()) return absl::OkStatus();
+  return set_restore_mark(parts.system.files, parts.options.data_dir);
 }
 
 absl::StatusOr<std::unique_ptr<WalStorage>> open_wal(const StartupParts& parts, Recovery& recovery,
@@ -76,6 +108,7 @@ absl::StatusOr<Started> start_up(const StartupParts& parts) {
   KEELSON_RETURN_IF_ERROR(parts.directory.open(encode(plan.metadata)));
   KEELSON_RETURN_IF_ERROR(parts.directory.lock(wal::Wal::Use::kWrite, held));
   KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<Recovery> recovery, load_state(parts, held));
+  if (parts.options.force_new_cluster) KEELSON_RETURN_IF_ERROR(check_force(parts, *recovery));
   Started out;
   out.metadata = recovery->metadata();
   KEELSON_ASSIGN_OR_RETURN(out.storage, open_wal(parts, *recovery, std::move(held)));
@@ -93,18 +126,21 @@ absl::StatusOr<Started> start_up(const StartupParts& parts) {
   }
   const bool bootstraps = recovery->empty() && should_bootstrap(out.metadata, plan.metadata);
   if (bootstraps) {
-    out.raft.state = {Term(1), MemberId(), Index()};
-    KEELSON_RETURN_IF_ERROR(force_commit(parts, bootstrap_entries(plan), out));
+    KEELSON_RETURN_IF_ERROR(bootstrap(parts, plan, out));
   } else {
     KEELSON_RETURN_IF_ERROR(
         recovery->restore(parts.members, parts.options.catchup_entries(), out.raft));
     if (parts.options.force_new_cluster) KEELSON_RETURN_IF_ERROR(force_new_cluster(parts, out));
+    KEELSON_RETURN_IF_ERROR(mark_if_just_restored(parts, *recovery));
   }
+  // After a loss of the quorum, operators choose the survivor by the end of its log.
+  const core::Position last = last_position(out.raft);
   KEELSON_LOG(parts.system.logger, kInfo,
               bootstraps ? "starting local member" : "restarting local member",
               {"local-member-id", base::hex_id(out.metadata.member.value())},
               {"cluster-id", base::hex_id(out.metadata.cluster.value())},
-              {"commit-index", recovery->log().state.commit.value()});
+              {"commit-index", recovery->log().state.commit.value()},
+              {"last-log-term", last.term.value()}, {"last-log-index", last.index.value()});
   return out;
 }
 

@@ -61,7 +61,7 @@ class StateLoader {
   absl::Status load(Base base);
   absl::Status read_and_deliver(Base base);
   // Whether no other copy can follow the last load().
-  bool is_final() const { return recovery_->changed_listener() || !parts_.listener.refusal().ok(); }
+  bool is_final() const;
   absl::Status load_other_copy(const absl::Status& error);
   absl::Status fetch_from_peer();
 
@@ -74,6 +74,12 @@ class StateLoader {
   // Without a checkpoint, all values stay in memory. A peer is then the safer way.
   bool prefers_peer_ = !known_peers(parts_.system.files, parts_.directory, parts_.options).empty();
 };
+
+bool StateLoader::is_final() const {
+  // A peer could send the state, but not the votes and acknowledgements that the WAL has lost.
+  if (recovery_->fault() == Recovery::Fault::kPartialCopy) return true;
+  return recovery_->changed_listener() || !parts_.listener.refusal().ok();
+}
 
 absl::Status StateLoader::run() {
   absl::Status error = load(Base::kNewestCheckpoint);

@@ -179,6 +179,32 @@ void check_peer(const Facts& facts, const PeerFacts& peer, Check check) {
   check.ok(summary + ".");
 }
 
+void check_hashes(const Facts& facts, Check check) {
+  const std::string advice =
+      "Clients get different answers. Stop them, and see \"Members with different data\" in "
+      "disaster_recovery.md.";
+  for (const auto& [member, verdict] : facts.comparisons) {
+    const std::string name = member_name(facts, member.id);
+    if (verdict.agreement == cluster::Agreement::kDifferent) {
+      check.add(kCritical, name + " has different data: " + verdict.evidence + ".", advice);
+    } else if (verdict.agreement == cluster::Agreement::kUnknown) {
+      check.add(kInfo, "The data could not be compared with that of " + name + ".",
+                "Run the command again: a compaction or an election may have come in between.");
+    }
+  }
+  if (!facts.comparisons.empty()) {
+    if (check.has_findings()) return;
+    return check.ok("The hash matches that of " + counted(std::ssize(facts.comparisons), "peer") +
+                    ".");
+  }
+  if (facts.differing_peers > 0) {
+    check.add(kCritical,
+              "This member's data differs from that of " + counted(facts.differing_peers, "peer") +
+                  ". `keelson doctor --cluster` shows which.",
+              advice);
+  }
+}
+
 void check_alarms(const Facts& facts, Check check) {
   for (const model::AlarmMember& alarm : facts.status.alarms) {
     const std::string member = member_name(facts, alarm.member);
@@ -204,6 +230,7 @@ void check_cluster(const Facts& facts, std::vector<Finding>& out) {
   if (base::traits(facts.settings.backend).raft) check_quorum(facts, {out, "quorum"});
   if (base::traits(facts.settings.backend).remote) check_instances(facts, {out, "instances"});
   for (const PeerFacts& peer : facts.peers) check_peer(facts, peer, {out, "peers"});
+  check_hashes(facts, {out, "hashes"});
   check_alarms(facts, {out, "alarms"});
 }
 

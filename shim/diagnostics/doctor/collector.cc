@@ -10,6 +10,8 @@
 #include "api/kubernetes/keys.h"
 #include "backends/contract/key_scan.h"
 #include "backends/mysql/mysql_database.h"
+#include "shim/cluster/data_check.h"
+#include "shim/cluster/startup_client.h"
 #include "shim/diagnostics/doctor/peer_probe.h"
 
 namespace keelson::diagnostics {
@@ -18,6 +20,7 @@ namespace {
 
 constexpr base::Duration kStoreTimeout = std::chrono::seconds(5);
 constexpr base::Duration kDatabaseTimeout = std::chrono::seconds(8);
+constexpr base::Duration kHashTimeout = std::chrono::seconds(30);
 constexpr size_t kMaxQuotaFindings = 10;
 
 absl::Status count_secrets(const backends::CheckpointSource& source, backends::InterruptCheck check,
@@ -61,7 +64,7 @@ base::Duration Collector::time_since_compaction() {
   return now - compacted_at_;
 }
 
-Facts Collector::collect() {
+Facts Collector::collect(const DoctorOptions& asked) {
   const base::Runtime& runtime = deps_.runtime;
   Facts facts;
   facts.settings = options_.settings;
@@ -70,6 +73,7 @@ Facts Collector::collect() {
   facts.members = deps_.cluster.members();
   std::ranges::stable_sort(facts.members, {}, &model::Member::name);
   if (deps_.log.raft_membership() != nullptr) collect_peers(facts);
+  if (asked.compare_data && facts.linearizable_read.ok()) compare_data(facts);
   if (!options_.postgres_url.empty()) {
     facts.postgres =
         postgres::read_server_settings(options_.postgres_url, runtime.threads, kDatabaseTimeout);
@@ -82,6 +86,7 @@ Facts Collector::collect() {
   facts.commits = commits_.recent(metrics, runtime.clock.now());
   facts.memory_bytes = static_cast<int64_t>(metrics.sum("keelson_memory_data_bytes"));
   facts.other_primaries = static_cast<int64_t>(metrics.sum("keelson_sql_other_primaries"));
+  facts.differing_peers = static_cast<int64_t>(metrics.sum(cluster::kDifferingPeersMetric));
   collect_disks(facts);
   facts.certificates = certificates_.refresh();
   facts.backups = deps_.backups.status();
@@ -117,6 +122,20 @@ void Collector::collect_peers(Facts& facts) {
     if (const auto match = view->matches.find(peer.member.id); match != view->matches.end())
       peer.lag = committed - std::min(committed, match->second.value());
   }
+}
+
+// Peers that cannot be reached have their own finding, and would only cost time.
+void Collector::compare_data(Facts& facts) {
+  std::vector<model::Member> reachable;
+  for (const PeerFacts& peer : facts.peers) {
+    if (peer.connected && peer.probe.ok()) reachable.push_back(peer.member);
+  }
+  if (reachable.empty()) return;
+  cluster::StartupClient client(options_.peers, deps_.runtime);
+  if (!client.status().ok()) return;
+  const cluster::PeerCalls calls{cluster::always_with(client.client()), waiter_,
+                                 deps_.cluster.cluster_id(), kStoreTimeout, kHashTimeout};
+  facts.comparisons = cluster::compare_with_peers(deps_.store, calls, reachable);
 }
 
 void Collector::collect_disks(Facts& facts) const {

@@ -15,6 +15,7 @@
 #include "backends/storage/crypt/keys/key_manager.h"
 #include "shim/cluster/options.h"
 #include "shim/diagnostics/doctor/facts.h"
+#include "shim/diagnostics/reports.h"
 #include "shim/diagnostics/resource_metrics.h"
 
 namespace keelson::diagnostics {
@@ -48,7 +49,7 @@ class Collector {
   // Call it about twice a minute.
   void sample();
   // Blocks for some seconds if a peer or the database does not respond.
-  Facts collect();
+  Facts collect(const DoctorOptions& asked);
   // Shortens the waits of collect(), whose facts are then incomplete.
   void stop() { waiter_.stop(); }
 
@@ -56,6 +57,7 @@ class Collector {
   absl::Status linearizable_read();
   base::Duration time_since_compaction();
   void collect_peers(Facts& facts);
+  void compare_data(Facts& facts);
   void collect_disks(Facts& facts) const;
   void collect_encryption(const MetricsPage& metrics, EncryptionFacts& out) const;
 

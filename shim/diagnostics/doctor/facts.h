@@ -15,6 +15,7 @@
 #include "api/model/store.h"
 #include "backends/mysql/server_settings.h"
 #include "backends/postgres/server_settings.h"
+#include "shim/cluster/data_comparison.h"
 #include "shim/diagnostics/certificates.h"
 #include "shim/diagnostics/doctor/latency_window.h"
 #include "shim/diagnostics/doctor_report.h"
@@ -73,8 +74,10 @@ struct Facts {
   MemberId self;
   model::StoreStatus status;
   absl::Status linearizable_read;
-  std::vector<model::Member> members;  // including this one
-  std::vector<PeerFacts> peers;        // Raft only
+  std::vector<model::Member> members;             // including this one
+  std::vector<PeerFacts> peers;                   // Raft only
+  std::vector<cluster::PeerVerdict> comparisons;  // with the reachable peers, if asked for
+  int64_t differing_peers = 0;                    // keelson_peers_with_different_data
 
   base::Duration since_compaction{0};  // or since the start, if that was later
   Latencies commits;

@@ -88,10 +88,7 @@ void probe_peers(const cluster::Options& options, const backends::Identity& self
                  const base::Runtime& runtime, base::Waiter& waiter,
                  std::vector<PeerFacts>& peers) {
   if (peers.empty()) return;
-  base::Registry unused_metrics;
-  cluster::StartupClient client(
-      options, {runtime.clock, runtime.threads, runtime.digests, runtime.files, runtime.random,
-                runtime.logger, unused_metrics});
+  cluster::StartupClient client(options, runtime);
   for (PeerFacts& peer : peers) {
     peer.probe = PeerProbe{base::Duration::max()};
     if (!client.status().ok()) peer.probe = client.status();

@@ -81,6 +81,13 @@ class Adoption : public testing::Test {
     ASSERT_TRUE(log->sync().ok());
   }
 
+  void remove_log() {
+    std::vector<std::string> names;
+    if (!disk_.list(kAdoptedWal, names).ok()) return;
+    for (const std::string& name : names)
+      ASSERT_TRUE(disk_.remove(kAdoptedWal + ("/" + name)).ok());
+  }
+
   // A committed entry.
   void append(uint64_t index, const std::string& data, EntryType type = EntryType::kNormal) {
     const core::Entry entry{Term(1), Index(index), type, data};
@@ -370,24 +377,94 @@ TEST_F(Adoption, WhatTheStoreRefusesStaysAsItIs) {
   EXPECT_FALSE(disk_.exists("/data/member/snap/db.tmp.1"));
 }
 
-TEST_F(Adoption, ForceNewClusterLeavesTheOthersAndWhatTheyHaveNotAgreedTo) {
-  write_log({kSelf, kOther}, 3, {Term(4), kOther, Index(4)});
+native::NativeOptions forcing() {
   native::NativeOptions options = Life::small();
   options.force_new_cluster = true;
+  return options;
+}
+
+// The entries after the commit index were discarded, although the cluster may have acknowledged
+// them.
+TEST_F(Adoption, ForceNewClusterLeavesTheOthersAndKeepsEveryEntry) {
+  write_log({kSelf, kOther}, 3, {Term(4), kOther, Index(4)});
+  const native::NativeOptions options = forcing();
   {
     Life life(disk_, options);
     ASSERT_OK(life.start());
     EXPECT_EQ(life.log().identity().member, kSelf);
     const History history = life.listener.history();
     EXPECT_EQ(history.at(4).data, "command 1");
-    EXPECT_EQ(history.at(5), (Kept{4, "member "}))
-        << "a removal in place of what was not committed";
+    EXPECT_EQ(history.at(5), (Kept{1, "command 2"}));
+    EXPECT_EQ(history.at(6), (Kept{4, "member "})) << "the removal of the other member";
     EXPECT_EQ(life.listener.leadership().term, Term(5));
   }
   disk_.kill();
   Life again(disk_, options);
   ASSERT_OK(again.start());
-  EXPECT_EQ(again.listener.history().size(), 7u) << "once was enough";
+  EXPECT_EQ(again.listener.history().size(), 8u) << "once was enough";
+}
+
+TEST_F(Adoption, ForceNewClusterTakesUncommittedChangesOfMembers) {
+  using Kind = model::MembershipChange::Kind;
+  struct Case {
+    const char* name;
+    std::string change;
+    uint64_t entries;  // after the start, with the new leader's first
+  };
+  const Case cases[] = {{"an addition", joining(MemberId(3)), 7},
+                        {"the other's removal", joining(kOther, Kind::kRemove), 5},
+                        {"its own removal", joining(kSelf, Kind::kRemove), 6},
+                        {"a rejected addition", joining(kOther), 6}};
+  for (const Case& each : cases) {
+    SCOPED_TRACE(each.name);
+    remove_log();
+    write_log({kSelf, kOther}, 0, {Term(1), kOther, Index(2)});
+    const core::Entry uncommitted[] = {{Term(1), Index(3), EntryType::kConfChange, each.change},
+                                       {Term(1), Index(4), EntryType::kNormal, "the last write"}};
+    ASSERT_TRUE(open_log()->append(uncommitted, {Term(1), kOther, Index(2)}).ok());
+    // The second start, without the flag, reads what the first one wrote.
+    uint64_t entries = each.entries;
+    for (const native::NativeOptions& options : {forcing(), Life::small()}) {
+      Life life(disk_, options);
+      ASSERT_OK(life.start());
+      EXPECT_EQ(life.listener.history().at(4).data, "the last write");
+      EXPECT_EQ(life.listener.history().size(), entries++);
+      EXPECT_TRUE(life.listener.leadership().is_leader);
+    }
+  }
+}
+
+// It removed all others too, and then waited for a leader forever.
+TEST_F(Adoption, ForceNewClusterOnARemovedMemberNamesTheWayOut) {
+  write_log({kSelf, kOther}, 1, {Term(1), kSelf, Index(3)});
+  append(4, joining(kSelf, model::MembershipChange::Kind::kRemove), EntryType::kConfChange);
+  EXPECT_THAT(error_message(Life(disk_, forcing()).start()),
+              HasSubstr("keelson migrate --from native:/data"));
+
+  write_database(WithRow(history(4), roster({kOther}), Bucket::kMembersRemoved, "1", "removed"));
+  Life reader(disk_);
+  ASSERT_OK(reader.log().read(reader.listener));
+  EXPECT_EQ(reader.listener.history().size(), 4u);
+}
+
+// Half of a copied WAL was taken for a torn write.
+TEST_F(Adoption, APartialCopyWithoutADatabaseFileIsRefused) {
+  write_log({kSelf}, 40, {Term(1), kSelf, Index(41)});
+  const std::string segment = std::string(kAdoptedWal) + "/" + wal::SegmentName{}.text();
+  const std::string whole = disk_.contents(segment);
+  const size_t records = whole.find_last_not_of('\0') / 8 * 8 + 8;
+  native::NativeOptions options = Life::small();
+  options.keep_database_current = true;
+  for (size_t size = records / 2; size <= records; size += 4) {
+    disk_.set_contents(segment, whole.substr(0, size));
+    EXPECT_THAT(error_message(Life(disk_, options).start()), HasSubstr("partial copy")) << size;
+    Life reader(disk_, options);
+    EXPECT_THAT(error_message(reader.log().read(reader.listener)), HasSubstr("partial copy"));
+  }
+  disk_.set_contents(segment, whole);
+  Life life(disk_, options);
+  ASSERT_OK(life.start());
+  EXPECT_EQ(life.listener.history().at(41).data, "command 39");
 }
 
 // Only a server of 3.6 reads these files, and only where the cluster is of that version.

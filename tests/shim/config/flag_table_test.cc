@@ -99,6 +99,7 @@ TEST(FlagTable, HasNothingElseButOurOwn) {
                               "quota-config",
                               "quota-metrics-by-rule",
                               "fair-scheduling",
+                              "force-new-cluster-ignore-peers",
                               "encryption-config",
                               "encryption-prefix",
                               "encryption-seal-snapshots",

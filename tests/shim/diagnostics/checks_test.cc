@@ -103,6 +103,20 @@ TEST_F(Doctor, CountsOnlyVotersTowardsTheQuorum) {
   EXPECT_EQ(quorum().severity, kInfo);
 }
 
+TEST_F(Doctor, JudgesHashes) {
+  using cluster::Agreement;
+  facts.comparisons = {{facts.members[1], {Agreement::kSame}},
+                       {facts.members[2], {Agreement::kSame}}};
+  facts.differing_peers = 1;  // from before a repair
+  expect("hashes", kOk, "matches that of 2 peers");
+  facts.comparisons = {{facts.members[1], {Agreement::kUnknown}}};
+  expect("hashes", kInfo, "could not be compared with that of m2");
+  facts.comparisons = {{facts.members[2], {Agreement::kDifferent, "its hash is 7"}}};
+  expect("hashes", kCritical, "m3 (3) has different data: its hash is 7");
+  facts.differing_peers = 2;
+  expect("hashes", kCritical, "differs from that of 2 peers");
+}
+
 TEST_F(Doctor, JudgesPeers) {
   facts.peers[0].probe->round_trip = 150ms;
   expect("peers", kWarning, "takes 150 ms");

@@ -1,0 +1,224 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"keelson/compat/harness"
+)
+
+const (
+	differs        = "has different data"
+	allAgree       = "all peers have the same data"
+	differingPeers = "keelson_peers_with_different_data"
+)
+
+var bumpFlags = []string{"--bump-revision=1000000000", "--mark-compacted"}
+
+// snapshot saves one of the first member, which has applied every write of f.put.
+func (f *fleet) snapshot() string {
+	f.t.Helper()
+	file := filepath.Join(f.t.TempDir(), "snapshot.db")
+	harness.Execute(f.t, harness.MustValue(harness.Tool("etcdctl"))(f.t), "--endpoints="+f.members[0].ClientURL,
+		"snapshot", "save", file)
+	return file
+}
+
+// restore replaces a stopped member's directory, under the cluster's old token.
+func (f *fleet) restore(m *member, snapshot string, flags ...string) {
+	f.t.Helper()
+	harness.Must(f.t, os.RemoveAll(m.DataDir))
+	harness.Execute(f.t, append([]string{harness.MustValue(harness.Tool("etcdutl"))(f.t), "snapshot", "restore", snapshot,
+		"--name=" + m.Name, "--data-dir=" + m.DataDir, "--initial-cluster=" + f.initialCluster(),
+		"--initial-advertise-peer-urls=" + m.PeerURL}, flags...)...)
+}
+
+func (f *fleet) killAll() {
+	for _, m := range f.members {
+		m.Kill()
+	}
+}
+
+// doctorOfCluster returns the report, whatever its exit code: a test cluster always has some warning.
+func (m *member) doctorOfCluster() string {
+	output, _ := exec.Command(m.Binary, "doctor", "--cluster", "--endpoints="+m.ClientURL).CombinedOutput()
+	return string(output)
+}
+
+func (m *member) awaitDifferingPeers(t *testing.T, want float64) {
+	t.Helper()
+	harness.Eventually(t, func() error {
+		got, err := m.Metric(differingPeers)
+		return harness.Expect(err == nil && got == want, "%s of %s is %v, not %v: %v", differingPeers, m.Name, got, want, err)
+	})
+}
+
+// TestOneRestoredMemberIsRefused restores one member under the old token. Raft replayed the cluster's log on its snapshot,
+// and it served other revisions than its peers.
+func TestOneRestoredMemberIsRefused(t *testing.T) {
+	t.Parallel()
+	for name, flags := range map[string][]string{"bumped": bumpFlags, "as it was": nil} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFleet(t, harness.Native, 3)
+			restored := f.members[2]
+			f.put("key", "old")
+			snapshot := f.snapshot()
+			f.put("key", "new")
+			f.sameHash()
+			f.killAll()
+			f.restore(restored, snapshot, flags...)
+			harness.Must(t, harness.StartAll(serversOf(f.others(restored))...))
+			restored.expectRefusal(t, "was restored from a snapshot", differs)
+			restored.expectRefusal(t, "was restored from a snapshot", differs)
+			f.put("key", "newer")
+		})
+	}
+}
+
+// TestDifferentSnapshotsAreRefused restores members from two snapshots that have the same revision.
+func TestDifferentSnapshotsAreRefused(t *testing.T) {
+	t.Parallel()
+	f, other := newFleet(t, harness.Native, 3), newFleet(t, harness.Native, 2)
+	f.put("key", "one")
+	other.put("key", "two")
+	snapshots := []string{f.snapshot(), other.snapshot()}
+	f.killAll()
+	for i, m := range f.members {
+		f.restore(m, snapshots[i/2], bumpFlags...)
+	}
+	harness.Must(t, harness.StartAll(serversOf(f.members[:2])...))
+	f.members[2].expectRefusal(t, "was restored from a snapshot", "its hash at revision")
+
+	f.restore(f.members[2], snapshots[0], bumpFlags...)
+	harness.Must(t, f.members[2].Start())
+	f.members[2].expectValue(t, "key", "one")
+}
+
+// TestEqualMembersReportNothing restores a mixed cluster as the manual says, and restarts its members under writes and
+// compactions.
+func TestEqualMembersReportNothing(t *testing.T) {
+	t.Parallel()
+	f := newMixedFleet(t, []harness.Kind{harness.Etcd, harness.Native, harness.Native})
+	f.put("key", "value")
+	snapshot := f.snapshot()
+	f.killAll()
+	for _, m := range f.members {
+		f.restore(m, snapshot, bumpFlags...)
+	}
+	// With only these two, the member's quorum needs etcd's hash.
+	harness.Must(t, harness.StartAll(serversOf(f.members[:2])...))
+	harness.Must(t, f.members[2].Start())
+	f.expectAgreement()
+}
+
+// TestUpgradeFromEtcdReportsNothing replaces two members of etcd 3.6 in place.
+func TestUpgradeFromEtcdReportsNothing(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, old, 3)
+	f.put("key", "value")
+	f.compact()
+	for _, m := range f.members[1:] {
+		harness.Must(t, m.Stop())
+		m.Kind, m.Binary = harness.Native, harness.MustValue(harness.KeelsonBinary())(t)
+		harness.Must(t, m.Start())
+	}
+	f.expectAgreement()
+}
+
+// expectAgreement restarts the members but the first, while a client writes, deletes and compacts.
+func (f *fleet) expectAgreement() {
+	f.t.Helper()
+	var stop atomic.Bool
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		client := f.members[0].client
+		// Requests fail while the leader restarts, which does not matter here.
+		for i := 0; !stop.Load(); i++ {
+			ctx, cancel := context.WithTimeout(context.Background(), recovery)
+			_, _ = client.Put(ctx, fmt.Sprint("busy/", i%7), "value")
+			if deleted, err := client.Delete(ctx, fmt.Sprint("busy/", i%5)); err == nil && i%50 == 0 {
+				_, _ = client.Compact(ctx, deleted.Header.Revision)
+			}
+			cancel()
+		}
+	}()
+	defer func() { stop.Store(true); <-done }()
+	for _, m := range f.members[1:] {
+		harness.Must(f.t, m.Stop())
+		agreed := strings.Count(m.Log(), allAgree)
+		harness.Must(f.t, m.Start())
+		harness.Await(f.t, "a comparison with all peers", func() bool { return strings.Count(m.Log(), allAgree) > agreed })
+	}
+	harness.Eventually(f.t, func() error {
+		report := f.members[1].doctorOfCluster()
+		if strings.Contains(report, differs) {
+			return harness.Permanent(fmt.Errorf("doctor reports:\n%s", report))
+		}
+		return harness.Expect(strings.Contains(report, "The hash matches that of 2 peers"), "doctor reports:\n%s", report)
+	})
+	for _, m := range f.members[1:] {
+		if strings.Contains(m.Log(), differs) {
+			f.t.Errorf("%s reports a difference:\n%s", m.Name, m.LogTail(4000))
+		}
+	}
+}
+
+// TestDifferentDataIsReported starts a member with a changed value, which no restore explains. It is named, and the report
+// ends with its removal.
+func TestDifferentDataIsReported(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, harness.Native, 3)
+	healthy, spoiled := f.members[0], f.members[2]
+	f.spoilMember(spoiled)
+	spoiled.dropSum(t)
+	harness.Must(t, spoiled.Start())
+	harness.Must(t, healthy.Restart())
+	spoiled.awaitDifferingPeers(t, 2)
+	healthy.awaitDifferingPeers(t, 1)
+	harness.Must(t, spoiled.AwaitLog("a peer "+differs, recovery))
+	harness.Eventually(t, func() error {
+		report := healthy.doctorOfCluster()
+		return harness.Expect(strings.Contains(report, fmt.Sprintf("%s (%x) %s", spoiled.Name, spoiled.id, differs)), "%s", report)
+	})
+	f.remove(spoiled)
+	healthy.awaitDifferingPeers(t, 0)
+}
+
+// TestMembersSetBackToDifferentMoments starts two older copies first. The third has committed other entries at the indexes
+// that they go on with. It neither served nor ended, and acknowledged those indexes.
+func TestMembersSetBackToDifferentMoments(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, harness.Native, 3)
+	newest, copies := f.members[2], t.TempDir()
+	f.put("key", "early")
+	f.sameHash()
+	f.killAll()
+	for _, m := range f.others(newest) {
+		copyDirectory(t, m.DataDir, filepath.Join(copies, m.Name))
+	}
+	f.startAll()
+	for i := range 50 {
+		f.put("key", fmt.Sprint(i))
+	}
+	f.sameHash()
+	lostTerm := harness.MustValue(newest.status())(t).RaftTerm
+	harness.Must(t, newest.Stop())
+	f.killAll()
+	for _, m := range f.others(newest) {
+		copyDirectory(t, filepath.Join(copies, m.Name), m.DataDir)
+	}
+	// Each start begins a term. Within the same term, only the comparison of hashes would show the conflict.
+	for term := uint64(0); term <= lostTerm+1; term = harness.MustValue(f.members[0].status())(t).RaftTerm {
+		f.killAll()
+		harness.Must(t, harness.StartAll(serversOf(f.others(newest))...))
+	}
+	newest.expectRefusal(t, "histories have diverged", "keep its data directory")
+}
