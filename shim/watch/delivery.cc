@@ -174,12 +174,10 @@ void Fanout::send_blocks(Watcher& watcher) {
     const Block& last = group.block(at - 1);
     watcher.next = last.revision + 1;
     if (watcher.spec.fragment && events > 1 && bytes + 64 >= options_.fragment_bytes) {
-      send_fragments(watcher, last.revision, {last.chunk, last.bytes}, events);
+      send_fragments(watcher, {last.chunk, last.bytes}, events);
     } else {
-      base::Payload message;
       const bool copy = bytes <= options_.copy_bytes;
-      message.head.reserve(64 + (copy ? bytes : 0));
-      heads_.append(last.revision, {.watch_id = watcher.spec.id}, message.head);
+      base::Payload message = start_message(watcher, false, copy ? bytes : 0);
       append_blocks(group, begin, at, copy, message);
       sent(watcher, std::move(message), events);
     }
@@ -188,16 +186,26 @@ void Fanout::send_blocks(Watcher& watcher) {
   if (at == end) caught_up(watcher);
 }
 
-void Fanout::send_fragments(Watcher& watcher, Revision header, const base::Slice& block,
-                            size_t events) {
-  std::string head;
-  heads_.append(header, {.watch_id = watcher.spec.id, .fragment = true}, head);
-  std::vector<std::string_view> runs =
-      split_block(block.bytes, head.size(), options_.fragment_bytes);
+// Every message with events begins here, which enforces rule 11: the watcher is owed nothing below
+// `next`. REQUIRES: `next` has been moved past the events of the message.
+base::Payload Fanout::start_message(const Watcher& watcher, bool fragment,
+                                    size_t copied_bytes) const {
+  const Revision complete_through = watcher.next - 1;
+  base::Payload message;
+  message.head.reserve(64 + copied_bytes);
+  heads_.append(complete_through, {.watch_id = watcher.spec.id, .fragment = fragment},
+                message.head);
+  return message;
+}
+
+// REQUIRES: `block` holds the events of the revision before the watcher's `next`.
+void Fanout::send_fragments(Watcher& watcher, const base::Slice& block, size_t events) {
+  const size_t head_bytes = start_message(watcher, true, 0).size();
+  const std::vector<std::string_view> runs =
+      split_block(block.bytes, head_bytes, options_.fragment_bytes);
   for (size_t i = 0; i < runs.size(); ++i) {
-    base::Payload message;
-    heads_.append(header, {.watch_id = watcher.spec.id, .fragment = i + 1 < runs.size()},
-                  message.head);
+    const bool more_follow = i + 1 < runs.size();
+    base::Payload message = start_message(watcher, more_follow, 0);
     message.tail.push_back({block.owner, runs[i]});
     sent(watcher, std::move(message), i == 0 ? events : 0);
   }

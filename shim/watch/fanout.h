@@ -17,10 +17,11 @@
 //     begins after that revision, and progress is answered at or above it. Answers come in the
 //     order of a stream's requests; only progress that has to wait until older events are sent is
 //     overtaken.
+// 11. The header of a message with events names a revision through which the watch has been sent
+//     everything, so a client may resume after it. Fragments carry the revision that they split,
+//     because etcd's client keeps the first one's header. See start_message().
 //
-// Header revisions: of a created answer, `now`, so that a client that resumes from it misses
-// nothing; of a message read from history, the store's current one; of a live one, that of its last
-// event (etcd 3.7.4: watchable_store's Revision).
+// The header of a created answer is `now`, so that a client that resumes from it misses nothing.
 #pragma once
 
 #include <algorithm>
@@ -181,7 +182,8 @@ class Fanout {
   void flush_dirty();
   void flush(Stream& stream);
   void send_blocks(Watcher& watcher);
-  void send_fragments(Watcher& watcher, Revision header, const base::Slice& block, size_t events);
+  base::Payload start_message(const Watcher& watcher, bool fragment, size_t copied_bytes) const;
+  void send_fragments(Watcher& watcher, const base::Slice& block, size_t events);
   void sent(Watcher& watcher, base::Payload message, size_t events);
   void shed_laggards(size_t lag_limit);
   bool room(Stream& stream);
@@ -196,7 +198,7 @@ class Fanout {
   void history_step(Watcher& watcher);
   void read_from_disk(Watcher& watcher, model::HistoryRequest request);
   void take_history(Watcher& watcher, const model::HistoryChunk& chunk);
-  bool send_history(Watcher& watcher, const model::HistoryChunk& chunk, size_t limit);
+  void send_history(Watcher& watcher, const model::HistoryChunk& chunk, size_t limit);
 
   // progress.cc
   bool answer_progress(Stream& stream);  // false: not yet

@@ -101,50 +101,50 @@ void Fanout::take_history(Watcher& watcher, const model::HistoryChunk& chunk) {
   if (chunk.error != model::Error::kNone) return block(*watcher.stream);
   // The store may have gone back in time under us; then word of it is in the inbox.
   if (chunk.next <= watcher.next) return;
-  if (send_history(watcher, chunk, limit)) watcher.next = std::min(chunk.next, revision_ + 1);
+  send_history(watcher, chunk, limit);
   if (watcher.next <= revision_) return;
   watcher.stream->history.erase(watcher);
   metrics_.slow_watchers.add(-1);
   attach(watcher);
 }
 
-// Sends the chunk's events, whole revisions at a time, up to `limit` bytes. True if all were sent;
-// otherwise `next` is behind the last one sent.
-bool Fanout::send_history(Watcher& watcher, const model::HistoryChunk& chunk, size_t limit) {
+// Sends the chunk's events, whole revisions at a time, up to `limit` bytes, and moves the watcher's
+// `next` past them.
+void Fanout::send_history(Watcher& watcher, const model::HistoryChunk& chunk, size_t limit) {
   const View& view = watcher.spec.view;
-  std::string head;
-  heads_.append(current(), {.watch_id = watcher.spec.id}, head);
-  base::Payload message(head);
-  size_t events = 0, bytes = 0, seen = 0;
-  bool fits = true;
-  auto flush = [&] {
-    if (events == 0) return;
-    if (chunk.memory)
-      message.share(base::share_reserved(std::exchange(message.head, {}), chunk.memory));
-    sent(watcher, std::exchange(message, base::Payload(head)), std::exchange(events, 0));
+  std::string unsent;
+  size_t unsent_events = 0, bytes = 0, events = 0;
+  const auto take_unsent = [&] {
+    const auto block = base::share_reserved(std::exchange(unsent, {}), chunk.memory);
+    return base::Slice{block, *block};
+  };
+  const auto flush = [&] {
+    if (unsent_events == 0) return;
+    base::Payload message = start_message(watcher, false, 0);
+    message.tail.push_back(take_unsent());
+    sent(watcher, std::move(message), std::exchange(unsent_events, 0));
   };
   for (const model::RevisionEvents& revision : chunk.revisions) {
     const auto [size, count] = measure(revision, view);
     if (count == 0) continue;
-    fits = bytes == 0 || bytes + size <= limit;
-    if (!fits) break;
-    bool cut = watcher.spec.fragment && count > 1 && size + 64 >= options_.fragment_bytes;
-    if (cut) flush();
-    std::string alone;
-    append_events(revision, view, size, cut ? alone : message.head);
-    if (cut) {
-      const auto block = base::share_reserved(std::move(alone), chunk.memory);
-      send_fragments(watcher, current(), {block, *block}, count);
+    if (bytes != 0 && bytes + size > limit) return flush();
+    const bool needs_fragments =
+        watcher.spec.fragment && count > 1 && size + 64 >= options_.fragment_bytes;
+    if (needs_fragments) flush();
+    append_events(revision, view, size, unsent);
+    watcher.next = revision.revision + 1;
+    if (needs_fragments) {
+      send_fragments(watcher, take_unsent(), count);
     } else {
-      events += count;
+      unsent_events += count;
     }
     bytes += size;
-    seen += count;
-    watcher.next = revision.revision + 1;
-    watcher.mean_event_bytes = std::max<size_t>(bytes / seen, 16);
+    events += count;
+    watcher.mean_event_bytes = std::max<size_t>(bytes / events, 16);
   }
+  // The rest of what was scanned has nothing for this watcher.
+  watcher.next = std::min(chunk.next, revision_ + 1);
   flush();
-  return fits;
 }
 
 }  // namespace keelson::watch

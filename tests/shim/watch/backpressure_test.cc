@@ -231,6 +231,28 @@ TEST_F(HubTest, FragmentsOfLiveEvents) {
   }
 }
 
+// Every message of a catch-up carried the store's revision, so a client that resumed after the
+// header of one skipped the events of the others.
+TEST_F(HubTest, AClientThatResumesAfterEachHeaderMissesNothing) {
+  make(small());
+  for (int i = 0; i < 100; ++i) {
+    put("a", padded(i));
+    put("unwatched", "");
+  }
+  std::deque<Response> seen;
+  for (Revision start = 2; start <= store.published_revision();) {
+    Client client = open();
+    create(client, {.key = "a", .start = start});
+    ASSERT_GE(client.sink->received.size(), 2u);
+    seen.push_back(client.sink->received[1]);  // the connection breaks after this message
+    start = seen.back().header().revision() + 1;
+    hub->close_stream(client.id);
+    if (values(seen).back() == 99) break;
+  }
+  EXPECT_GT(seen.size(), 2u);
+  EXPECT_EQ(values(seen), up_to(100));
+}
+
 TEST_F(HubTest, ASingleLongEventIsNotCut) {
   make(small());
   Client c = open();

@@ -227,6 +227,15 @@ void JudgeSink::events(const Response& response, Expected& watch) {
   if (!watch.spec.fragment) {
     EXPECT_FALSE(response.fragment());
   }
+  // Rule 11.
+  if (response.fragment()) {
+    EXPECT_EQ(response.header().revision(), watch.at);
+    return;
+  }
+  for (Revision revision = watch.at; revision <= response.header().revision(); ++revision) {
+    ASSERT_TRUE(wanted_events(world_.store, watch.spec, revision).empty())
+        << "the header is ahead of revision " << revision;
+  }
 }
 
 void JudgeSink::ended(const Response& response) {
