@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <atomic>
+#include <deque>
 #include <functional>
 #include <optional>
 #include <utility>
 
 #include "api/base/check.h"
 #include "api/base/etcd_version.h"
+#include "api/base/mutex.h"
 #include "shim/http/encoding.h"
 #include "shim/http/health.h"
 #include "shim/http/query.h"
@@ -62,6 +64,15 @@ std::string collapse_slashes(std::string path) {
   return path;
 }
 
+// An empty version is not known yet.
+HttpResponse version_response(const std::string& cluster, const std::string& storage) {
+  return {200,
+          {{"content-type", "application/json"}},
+          R"({"etcdserver":")" + std::string(base::kEtcdVersion) + R"(","etcdcluster":")" +
+              (cluster.empty() ? "not_decided" : cluster) + R"(","storage":")" +
+              (storage.empty() ? "unknown" : storage) + "\"}"};
+}
+
 class Router {
  public:
   Router(base::Logger& logger, base::Registry& metrics, HttpOptions options)
@@ -78,7 +89,13 @@ class Router {
     store_ = &store;
     cluster_ = &cluster;
     health_.emplace(store, logger_, metrics_, options_.encryption_fault);
-    ready_ = true;
+    std::deque<Respond> waiting;
+    {
+      const base::Lock lock(waiting_mutex_);
+      ready_ = true;
+      waiting.swap(waiting_for_version_);
+    }
+    for (const Respond& respond : waiting) respond(current_version());
   }
 
   void serve_client(HttpRequest request, Respond respond) {
@@ -204,9 +221,9 @@ class Router {
   }
 
   void get(std::string_view path, const Query& query, Respond respond) {
+    if (path == "/version") return version(std::move(respond));
     if (!ready_) return respond(while_starting(path, query));
     if (path == "/health") return health_->health(query, std::move(respond));
-    if (path == "/version") return version(respond);
     if (path == "/debug/vars") return vars(respond);
     bool live = path.starts_with("/livez");
     std::string_view rest = path.substr(live ? 6 : 7);
@@ -216,14 +233,26 @@ class Router {
          : health_->readyz(check, query, std::move(respond));
   }
 
-  void version(const Respond& respond) {
-    std::string cluster = cluster_->cluster_version();
-    std::string storage = store_->status().storage_version;
-    respond({200,
-             {{"content-type", "application/json"}},
-             R"({"etcdserver":")" + std::string(base::kEtcdVersion) + R"(","etcdcluster":")" +
-                 (cluster.empty() ? "not_decided" : cluster) + R"(","storage":")" +
-                 (storage.empty() ? "unknown" : storage) + "\"}"});
+  HttpResponse current_version() const {
+    return version_response(cluster_->cluster_version(), store_->status().storage_version);
+  }
+
+  // As in etcd, the response waits for the end of the start. APISIX picks its members by this path:
+  // it skips a silent one, but exits on an error, or if a member that has responded fails its
+  // login.
+  void version(Respond respond) {
+    Respond displaced;
+    {
+      const base::Lock lock(waiting_mutex_);
+      if (!ready_) {
+        waiting_for_version_.push_back(std::exchange(respond, nullptr));
+        if (waiting_for_version_.size() <= kMaxWaitingForVersion) return;
+        displaced = std::move(waiting_for_version_.front());
+        waiting_for_version_.pop_front();
+      }
+    }
+    if (displaced) return displaced(version_response("", ""));
+    respond(current_version());
   }
 
   void vars(const Respond& respond) {
@@ -238,7 +267,9 @@ class Router {
   base::Counter& pages_;
   base::Gauge& pages_now_;
   HttpOptions options_;
-  std::atomic<bool> ready_{false};  // what follows is set
+  base::Mutex waiting_mutex_;
+  std::deque<Respond> waiting_for_version_ ABSL_GUARDED_BY(waiting_mutex_);  // oldest first
+  std::atomic<bool> ready_{false};                                           // what follows is set
   model::StoreHealth* store_ = nullptr;
   model::Cluster* cluster_ = nullptr;
   std::optional<Health> health_;

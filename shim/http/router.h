@@ -1,6 +1,7 @@
 // The plain HTTP side of the client port: paths to answers, methods, CORS and the host whitelist.
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <string>
@@ -20,6 +21,10 @@ namespace keelson::http {
 using GatewayHandler = std::function<std::unique_ptr<base::HttpReceiver>(
     base::HttpRequest, base::Metadata response_headers, std::shared_ptr<base::HttpAnswer>)>;
 
+// Requests for /version that may wait for the end of the start. Each keeps a connection open, also
+// after its client has given up, so a further one makes the oldest get the version "not_decided".
+inline constexpr size_t kMaxWaitingForVersion = 256;
+
 struct HttpOptions {
   std::vector<std::string> cors = {"*"};            // --cors: allowed origins
   std::vector<std::string> host_whitelist = {"*"};  // --host-whitelist, checked on plain HTTP only
@@ -37,8 +42,8 @@ struct Handlers {
   // Of the --listen-metrics-urls listeners: /metrics, /health, /livez and /readyz with their single
   // checks, for any host, without CORS.
   transport::HttpHandler metrics;
-  // Ends the start, during which /metrics and the liveness probes succeed and all else answers 503.
-  // Called once; both outlive the last request.
+  // Ends the start, during which /metrics and the liveness probes succeed, /version waits, and all
+  // else answers 503. Called once; both outlive the last request.
   std::function<void(model::StoreHealth&, model::Cluster&)> on_ready;
   // Passes the client listeners' requests to the gateway. `clients` responds to the rejected ones.
   base::HttpStreamRoutes client_streams;

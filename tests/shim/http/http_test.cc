@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "shim/http/query.h"
 #include "shim/http/router.h"
@@ -296,6 +298,35 @@ TEST_F(Http, AStartingServerIsAliveButNotReady) {
   }
   handlers.on_ready(store_, cluster_);
   EXPECT_EQ(ask_of(handlers.clients, "GET", "/readyz").status, 200);
+}
+
+// A starting member responded to /version with 503, which ended the start of APISIX.
+TEST_F(Http, VersionWaitsForTheEndOfTheStart) {
+  const Handlers handlers = make_handlers(logger_, metrics_, {});
+  std::vector<transport::HttpResponse> responses;
+  const auto ask_version = [&] {
+    transport::HttpRequest request;
+    request.method = "GET";
+    request.path = "/version";
+    handlers.clients(request, [&](transport::HttpResponse response) {
+      responses.push_back(std::move(response));
+    });
+  };
+  for (size_t i = 0; i < kMaxWaitingForVersion; ++i) ask_version();
+  EXPECT_TRUE(responses.empty());
+
+  ask_version();
+  ASSERT_EQ(responses.size(), 1u) << "waiting requests must not use up the connections";
+  EXPECT_EQ(responses[0].status, 200);
+  EXPECT_NE(responses[0].body.find(R"("etcdcluster":"not_decided")"), std::string::npos);
+
+  responses.clear();
+  handlers.on_ready(store_, cluster_);
+  ASSERT_EQ(responses.size(), kMaxWaitingForVersion);
+  for (const transport::HttpResponse& response : responses) {
+    EXPECT_EQ(response.status, 200);
+    EXPECT_NE(response.body.find(R"("etcdcluster":"3.7.0")"), std::string::npos);
+  }
 }
 
 TEST_F(Http, TheMetricsListenerServesFourPaths) {
