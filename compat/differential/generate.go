@@ -33,6 +33,8 @@ type generator struct {
 	auth      bool           // also change users and roles, and send requests as those users
 	queued    []Step         // precede the random operations, with auth
 	grants    map[string]int // by role: an upper bound on its number of permissions
+	// By role and key: the ends of all ranges that a grant has ever named.
+	grantedEnds map[[2]string]map[string]bool
 }
 
 const (

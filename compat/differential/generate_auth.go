@@ -18,10 +18,13 @@ const maxPermissions = 12
 // names are those of both users and roles. Watch stream i belongs to user i.
 var names = []string{"root", "a", "b", "c"}
 
+// The range that authSetup grants to every role.
+const setupKey, setupEnd = "k", "k3"
+
 // authSetup creates every user with a role, and enables authentication.
 func authSetup() (steps []Step) {
 	for i, name := range names {
-		permission := &authpb.Permission{PermType: authpb.Permission_Type(i % 3), Key: []byte("k"), RangeEnd: []byte("k3")}
+		permission := &authpb.Permission{PermType: authpb.Permission_Type(i % 3), Key: []byte(setupKey), RangeEnd: []byte(setupEnd)}
 		steps = append(steps,
 			Step{Request: &pb.AuthUserAddRequest{Name: name, Password: usualPassword}},
 			Step{Request: &pb.AuthRoleAddRequest{Name: name}},
@@ -99,6 +102,25 @@ func (g *generator) userRequest(user string) proto.Message {
 	}
 }
 
+// accessFor picks the access of a grant. Unlike etcd, Keelson refuses to narrow the access to a range that shares its
+// key with another one of the role, so such a range is only granted again with full access.
+func (g *generator) accessFor(role string, key, end []byte) authpb.Permission_Type {
+	access := authpb.Permission_Type(g.random.IntN(3))
+	id := [2]string{role, string(key)}
+	if g.grantedEnds[id] == nil {
+		g.grantedEnds[id] = map[string]bool{}
+		if string(key) == setupKey {
+			g.grantedEnds[id][setupEnd] = true
+		}
+	}
+	ends := g.grantedEnds[id]
+	if ends[string(end)] && len(ends) > 1 {
+		return authpb.Permission_READWRITE
+	}
+	ends[string(end)] = true
+	return access
+}
+
 func (g *generator) roleRequest(role string) proto.Message {
 	key, end := g.span()
 	switch n := g.random.IntN(40); {
@@ -108,7 +130,7 @@ func (g *generator) roleRequest(role string) proto.Message {
 		return &pb.AuthRoleDeleteRequest{Role: role}
 	case n < 20:
 		return &pb.AuthRoleGrantPermissionRequest{Name: role,
-			Perm: &authpb.Permission{PermType: authpb.Permission_Type(g.random.IntN(3)), Key: key, RangeEnd: end}}
+			Perm: &authpb.Permission{PermType: g.accessFor(role, key, end), Key: key, RangeEnd: end}}
 	case n < 33:
 		return &pb.AuthRoleRevokePermissionRequest{Role: role, Key: key, RangeEnd: end}
 	case n < 39:

@@ -49,6 +49,7 @@ type world struct {
 func newWorld(etcd, keelson *harness.Server, gen *generator) (*world, error) {
 	w := &world{sides: [2]*side{{server: etcd}, {server: keelson}}, gen: gen, outcomes: map[string]int{}}
 	w.gen.revision, w.gen.compacted, w.gen.grants = 1, -1, map[string]int{}
+	w.gen.grantedEnds = map[[2]string]map[string]bool{}
 	return w, w.connect()
 }
 

@@ -10,8 +10,10 @@
 #include "api/model/auth.h"
 #include "api/proto/rpc.pb.h"
 #include "shim/auth/authenticator.h"
+#include "shim/rpc/admin_method.h"
 #include "shim/rpc/answer.h"
 #include "shim/rpc/caller.h"
+#include "shim/rpc/grant_check.h"
 #include "shim/rpc/typed_method.h"
 #include "shim/rpc/unary.h"
 
@@ -52,6 +54,30 @@ void enable_auth(ServiceContext& context, CallPtr call, const pb::AuthEnableRequ
   // It would lock every password user out.
   if (context.authenticator->has_invalid_options()) return fail(*call, Error::kBadTokenOptions);
   change_auth<AuthKind::kEnable>(context, std::move(call), request, identity);
+}
+
+// A request that is invalid, or whose caller is no administrator, passes: it gets etcd's error
+// later, which reveals nothing about the role.
+absl::Status check_grant(const AuthRules& rules, const model::Caller& caller,
+                         const pb::AuthRoleGrantPermissionRequest& request) {
+  if (rules.check_admin(caller) != Error::kNone || !request.has_perm()) return absl::OkStatus();
+  const std::optional<std::vector<model::Permission>> held = rules.find_role(request.name());
+  if (!held) return absl::OkStatus();
+  const authpb::Permission& asked = request.perm();
+  return check_grant_takes_effect(
+      *held, {static_cast<model::Access>(asked.permtype()), asked.key(), asked.range_end()});
+}
+
+// The barrier makes the check see the grants that other members have acknowledged.
+void grant_permission(ServiceContext& context, CallPtr call,
+                      const pb::AuthRoleGrantPermissionRequest& request, const Identity& identity) {
+  context.store.read_barrier([&context, call = std::move(call), request, identity](Error error) {
+    if (error != Error::kNone) return fail(*call, error);
+    const absl::Status status =
+        check_grant(*context.store.auth_rules(), identity.caller(), request);
+    if (!status.ok()) return fail_with(*call, status);
+    change_auth<AuthKind::kRoleGrantPermission>(context, call, request, identity);
+  });
 }
 
 template <class Request>
@@ -187,8 +213,7 @@ void add_auth_methods(transport::MethodTable& table, ServiceContext& context) {
             typed<change_auth<AuthKind::kRoleAdd, pb::AuthRoleAddRequest>>);
   add_unary(table, context, "/etcdserverpb.Auth/RoleDelete",
             typed<change_auth<AuthKind::kRoleDelete, pb::AuthRoleDeleteRequest>>);
-  add_unary(table, context, "/etcdserverpb.Auth/RoleGrantPermission",
-            typed<change_auth<AuthKind::kRoleGrantPermission, pb::AuthRoleGrantPermissionRequest>>);
+  add_unary(table, context, "/etcdserverpb.Auth/RoleGrantPermission", typed<grant_permission>);
   add_unary(
       table, context, "/etcdserverpb.Auth/RoleRevokePermission",
       typed<change_auth<AuthKind::kRoleRevokePermission, pb::AuthRoleRevokePermissionRequest>>);
