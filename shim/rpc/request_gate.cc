@@ -53,6 +53,7 @@ bool is_serializable(std::string_view message) {
 bool answered_by_learners(std::string_view path, std::string_view message) {
   if (path == "/etcdserverpb.Maintenance/Status") return true;
   if (path == "/etcdserverpb.Maintenance/Snapshot") return true;
+  if (path == "/etcdserverpb.Maintenance/Defragment") return true;  // a standby's file grows too
   if (path.starts_with("/keelson.Encryption/")) return true;  // a learner has encrypted files too
   if (path.starts_with("/keelson.Diagnostics/") || path == "/keelson.Backup/Now") return true;
   return path == "/etcdserverpb.Auth/Authenticate" ||

@@ -17,8 +17,8 @@
 
 namespace keelson::rpc {
 
-// What a member without a vote answers by itself, of etcd's methods: Status, serializable ranges
-// and snapshots, and the logins that those need. `message` is that of a unary method.
+// What a member without a vote answers by itself, of etcd's methods: Status, serializable ranges,
+// snapshots and Defragment, and the logins that those need. `message` is that of a unary method.
 bool answered_by_learners(std::string_view path, std::string_view message);
 
 // Counts the request by its client's version (metadata client-api-version), refuses a version that

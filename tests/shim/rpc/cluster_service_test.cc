@@ -215,6 +215,7 @@ TEST(ClusterService, ALearnerAnswersLittle) {
                                                      etcdserverpb::StatusRequest())
                   .islearner());
   EXPECT_FALSE(refused("/etcdserverpb.Maintenance/Snapshot", etcdserverpb::SnapshotRequest()));
+  EXPECT_FALSE(refused("/etcdserverpb.Maintenance/Defragment", etcdserverpb::DefragmentRequest()));
 }
 
 }  // namespace
