@@ -1,2 +1,2 @@
-keelson_module(api_kubernetes DEPS api_base)
+keelson_module(api_kubernetes DEPS api_base LIBS ZLIB::ZLIB)
 keelson_hot_code(api_kubernetes)

@@ -1,6 +1,9 @@
 #include "api/kubernetes/envelope.h"
 
+#include <string>
+
 #include "api/base/wire.h"
+#include "api/kubernetes/compression.h"
 
 namespace keelson::kubernetes {
 namespace {
@@ -24,8 +27,10 @@ std::optional<Envelope> parse_envelope(std::string_view value) {
   return Envelope{bytes_field(type, 1), bytes_field(type, 2), bytes_field(value, 2)};
 }
 
-bool is_terminating(std::string_view value) {
+bool is_terminating(std::string_view stored) {
   constexpr uint32_t kMetadata = 1, kDeletionTimestamp = 9;
+  std::string buffer;
+  const std::string_view value = decompress(stored, buffer).value_or("");
   if (const std::optional<Envelope> envelope = parse_envelope(value))
     return !bytes_field(bytes_field(envelope->object, kMetadata), kDeletionTimestamp).empty();
   return value.find(value.starts_with('{') ? R"("deletionTimestamp":")" : "deletionTimestamp") !=

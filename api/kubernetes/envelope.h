@@ -15,10 +15,12 @@ struct Envelope {
   std::string_view api_version, kind, object;
 };
 // Empty if the value has another encoding. Of a damaged envelope, the fields before the damage.
+// A stored value must pass through decompress() first.
 std::optional<Envelope> parse_envelope(std::string_view value);
 
-// Whether the value is an object with a deletionTimestamp, in Protobuf, JSON or CBOR. False if
-// kube-apiserver has encrypted it. May be true for an object that only mentions that field.
-bool is_terminating(std::string_view value);
+// Whether the value is an object with a deletionTimestamp, in Protobuf, JSON or CBOR, compressed or
+// not. False if kube-apiserver has encrypted it. May be true for an object that only mentions that
+// field.
+bool is_terminating(std::string_view stored);
 
 }  // namespace keelson::kubernetes

@@ -2,7 +2,9 @@
 
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <string>
 
+#include "api/kubernetes/compression.h"
 #include "api/kubernetes/envelope.h"
 #include "shim/console/kube_protobuf.h"
 
@@ -32,13 +34,19 @@ bool is_secret_object(std::string_view value) {
 
 std::string_view reason_to_hide(const crypt::Keys& keys, std::string_view key,
                                 std::string_view value, std::string_view newest_value) {
-  if (is_secret_key(key) || is_secret_object(value) || is_secret_object(newest_value))
+  std::string buffer, newest_buffer;
+  const std::optional<std::string_view> object = kubernetes::decompress(value, buffer);
+  const std::optional<std::string_view> newest =
+      kubernetes::decompress(newest_value, newest_buffer);
+  if (is_secret_key(key) || is_secret_object(object.value_or("")) ||
+      is_secret_object(newest.value_or("")))
     return "Values of Secrets are never sent to the console.";
   if (keys.is_confidential(key))
     return "This value is encrypted at rest, so it is never sent to the console.";
   if (value.starts_with(kubernetes::kEncryptedPrefix) ||
       newest_value.starts_with(kubernetes::kEncryptedPrefix))
     return "kube-apiserver encrypts this key's value, so it is never sent to the console.";
+  if (!object) return "This compressed value cannot be decoded, and might be a Secret.";
   return "";
 }
 

@@ -7,6 +7,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/utf8.h"
+#include "api/kubernetes/compression.h"
 #include "api/kubernetes/envelope.h"
 #include "shim/console/kube_protobuf.h"
 
@@ -91,7 +92,8 @@ ValueText format_whole(std::string_view value) {
 }  // namespace
 
 ValueText format_value(std::string_view value) {
-  ValueText out = format_whole(value);
+  std::string buffer;
+  ValueText out = format_whole(kubernetes::decompress(value, buffer).value_or(value));
   out.truncated = out.text.size() > kMaxValueText;
   if (out.truncated) out.text.resize(kMaxValueText);
   return out;

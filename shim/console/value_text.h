@@ -16,6 +16,7 @@ struct ValueText {
   std::string text;         // at most kMaxValueText bytes
   bool truncated = false;
 };
+// An object that kube-apiserver has compressed is shown as it was before.
 ValueText format_value(std::string_view value);
 
 }  // namespace keelson::console

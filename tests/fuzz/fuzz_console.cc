@@ -6,10 +6,12 @@
 
 #include "api/base/check.h"
 #include "api/base/utf8.h"
+#include "api/kubernetes/compression.h"
 #include "api/kubernetes/envelope.h"
 #include "shim/console/host_check.h"
 #include "shim/console/kube_protobuf.h"
 #include "shim/console/value_text.h"
+#include "tests/support/compressed_object.h"
 
 namespace keelson::console {
 namespace {
@@ -19,8 +21,11 @@ std::string without_space(std::string text) {
   return text;
 }
 
-void show(std::string_view value) {
-  const ValueText shown = format_value(value);
+void show(std::string_view stored) {
+  std::string buffer;
+  const std::string_view value = kubernetes::decompress(stored, buffer).value_or(stored);
+  KEELSON_CHECK(buffer.size() <= kubernetes::kMaxDecompressedBytes, "the object is bounded");
+  const ValueText shown = format_value(stored);
   KEELSON_CHECK(shown.text.size() <= kMaxValueText, "the text is bounded");
   if (shown.truncated) return;
   KEELSON_CHECK(base::is_utf8(shown.text), "the text fits into a JSON string");
@@ -52,6 +57,8 @@ void check_host(std::string_view header) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   keelson::console::show(input);
+  // The fuzzer would not find the checksum that guards the DEFLATE decoder.
+  keelson::console::show(keelson::tests::compression_frame(1, input));
   keelson::console::check_host(input);
   return 0;
 }

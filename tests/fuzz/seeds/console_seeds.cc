@@ -3,6 +3,7 @@
 
 #include "api/base/wire.h"
 #include "tests/fuzz/seeds/seeds.h"
+#include "tests/support/compressed_object.h"
 
 namespace keelson::fuzz {
 namespace {
@@ -33,7 +34,10 @@ void console_seeds(const Sink& sink) {
   const std::string object = kube_field(1, metadata) + kube_field(2, entry) + unknown;
   for (const char* kind : {"ConfigMap", "Node", "Pod", "Other"}) {
     const std::string type = kube_field(1, "v1") + kube_field(2, kind);
-    sink("fuzz_console", std::string("k8s\0", 4) + kube_field(1, type) + kube_field(2, object));
+    const std::string value = std::string("k8s\0", 4) + kube_field(1, type) + kube_field(2, object);
+    sink("fuzz_console", value);
+    sink("fuzz_console", tests::compression_frame(0, value));
+    sink("fuzz_console", tests::deflate_body(value, value.size()));
   }
   // The only recursive message, with a number and the wrappers of its alternatives.
   std::string schema = "I12345678" + kube_field(24, kube_field(2, "")) +

@@ -5,6 +5,7 @@
 #include "api/base/wire.h"
 #include "shim/console/value_policy.h"
 #include "shim/console/value_text.h"
+#include "tests/support/compressed_object.h"
 #include "tests/support/encryption_keys.h"
 #include "tests/support/seed.h"
 
@@ -35,6 +36,27 @@ TEST(ValuePolicy, HidesAResourceThatOnlyTheConfigurationLists) {
 TEST(ValuePolicy, HidesASecretThatIsDamaged) {
   const std::string secret = kube_value("Secret", proto_field(2, "password"));
   EXPECT_NE(reason_to_hide({}, "copy", secret.substr(0, secret.size() - 1), ""), "");
+}
+
+// The hex dump of a compressed Secret was sent if its key did not give it away.
+TEST(ValuePolicy, LooksIntoCompressedObjects) {
+  const std::string secret = tests::compressed_object(kube_value("Secret", ""));
+  const std::string pod = tests::compressed_object(kube_value("Pod", ""));
+  EXPECT_NE(reason_to_hide({}, "copy", secret, pod), "");
+  EXPECT_NE(reason_to_hide({}, "copy", pod, secret), "");
+  EXPECT_NE(reason_to_hide({}, "copy", tests::compressed_object(R"({"kind":"Secret"})"), ""), "");
+  EXPECT_NE(reason_to_hide({}, "copy", secret.substr(0, secret.size() - 1), ""), "");
+  EXPECT_NE(reason_to_hide({}, "copy", tests::compressed_object(secret), ""), "");
+  EXPECT_EQ(reason_to_hide({}, "copy", pod, pod), "");
+}
+
+TEST(ValueText, ShowsACompressedObjectLikeAPlainOne) {
+  for (const std::string& object :
+       {kube_value("Pod", proto_field(1, proto_field(1, "web"))), std::string(R"({"a":1})")}) {
+    const ValueText shown = format_value(tests::compressed_object(object));
+    EXPECT_NE(shown.format, "binary");
+    EXPECT_EQ(shown.text, format_value(object).text);
+  }
 }
 
 TEST(ValueText, IndentsJsonAndChangesNothingElse) {
