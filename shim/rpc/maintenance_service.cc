@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "api/model/alarm_origin.h"
 #include "api/proto/rpc.pb.h"
 #include "shim/rpc/answer.h"
 #include "shim/rpc/caller.h"
@@ -53,6 +54,7 @@ void alarm(ServiceContext& context, CallPtr call, const pb::AlarmRequest& reques
   command.body = model::AlarmRequest{static_cast<model::AlarmAction>(request.action()),
                                      MemberId(request.memberid()), type};
   init_command(command, *call, identity, "");
+  if (command.caller.user.empty()) command.caller.user = model::kAlarmOfAnonymousUser;
   context.store.propose(std::move(command), [&context, call](model::Reply reply) {
     answer(*call, context, std::move(reply));
   });

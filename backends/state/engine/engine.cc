@@ -338,8 +338,18 @@ Error Engine::authorize(const model::Caller& caller, Access access, LeaseId leas
 
 std::vector<model::AlarmMember> Engine::alarms() const {
   Epochs::Pin pin = state_->machine->pin();
-  const auto& alarms = state_->machine->view().tables->alarms;
-  return {alarms.begin(), alarms.end()};
+  std::vector<model::AlarmMember> alarms;
+  for (const auto& [alarm, origin] : state_->machine->view().tables->alarms)
+    alarms.push_back(alarm);
+  return alarms;
+}
+model::SpaceAlarms Engine::space_alarms() const {
+  Epochs::Pin pin = state_->machine->pin();
+  model::SpaceAlarms alarms;
+  for (const auto& [alarm, origin] : state_->machine->view().tables->alarms) {
+    if (alarm.type == model::AlarmType::kNoSpace) alarms.emplace(alarm.member, origin);
+  }
+  return alarms;
 }
 std::vector<model::Member> Engine::members() const {
   Epochs::Pin pin = state_->machine->pin();

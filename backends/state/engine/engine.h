@@ -22,6 +22,7 @@
 #include "absl/status/status.h"
 #include "api/base/clock.h"
 #include "api/base/heap.h"
+#include "api/model/alarm_origin.h"
 #include "api/model/cluster.h"
 #include "api/model/event.h"
 #include "api/model/requests.h"
@@ -229,6 +230,7 @@ class Engine {
   model::Error authorize(const model::Caller& caller, model::Access access, LeaseId lease) const;
 
   std::vector<model::AlarmMember> alarms() const;
+  model::SpaceAlarms space_alarms() const;
   std::vector<model::Member> members() const;
   std::string cluster_version() const;  // "" before it is decided
   std::string storage_version() const;  // of the files that a checkpoint makes

@@ -154,6 +154,8 @@ model::HashReply StateMachine::hash() const {
           bucket == backends::Bucket::kMeta &&
           (key == "term" || key == "consistent_index" || key == "storageVersion" ||
            key == backends::kUncheckedWritesKey || key == backends::kIgnoredForceDisableKey);
+      // The origin of an alarm, which a member that runs etcd does not have.
+      if (bucket == backends::Bucket::kAlarm) value = {};
       if (!local) crc = base::crc32c(base::crc32c(crc, key), value);
       return true;
     });

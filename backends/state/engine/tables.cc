@@ -15,6 +15,23 @@ namespace keelson::engine {
 using backends::Bucket;
 using model::Error;
 
+namespace {
+
+// The values of an alarm's row. etcd and older releases write an empty one, and read none.
+constexpr std::string_view kRaisedByMember = "member", kRaisedByClient = "client";
+
+std::string_view encode_origin(model::AlarmOrigin origin) {
+  if (origin == model::AlarmOrigin::kUnknown) return "";
+  return origin == model::AlarmOrigin::kMember ? kRaisedByMember : kRaisedByClient;
+}
+
+model::AlarmOrigin decode_origin(std::string_view value) {
+  if (value == kRaisedByMember) return model::AlarmOrigin::kMember;
+  return value == kRaisedByClient ? model::AlarmOrigin::kClient : model::AlarmOrigin::kUnknown;
+}
+
+}  // namespace
+
 std::string encode_alarm(const model::AlarmMember& alarm) {
   storedpb::Alarm row;
   row.set_member_id(alarm.member.value());
@@ -26,7 +43,17 @@ Tables::Tables() : auth(std::make_shared<const AuthState>(AuthState::initial()))
 
 bool Tables::alarm_active(model::AlarmType type) const {
   return std::any_of(alarms.begin(), alarms.end(),
-                     [type](const model::AlarmMember& alarm) { return alarm.type == type; });
+                     [type](const auto& alarm) { return alarm.first.type == type; });
+}
+
+bool Tables::activate_alarm(const model::AlarmMember& alarm, std::string_view user) {
+  const model::AlarmOrigin origin = alarm.type == model::AlarmType::kNoSpace
+                                        ? model::alarm_origin_of(user)
+                                        : model::AlarmOrigin::kUnknown;
+  const auto [active, added] = alarms.emplace(alarm, origin);
+  if (origin <= active->second) return added;
+  active->second = origin;
+  return true;
 }
 
 bool Tables::change_alarm(const model::Command& command, std::vector<model::AlarmMember>& answer) {
@@ -34,7 +61,7 @@ bool Tables::change_alarm(const model::Command& command, std::vector<model::Alar
   model::AlarmMember alarm{request.member, request.alarm};
   switch (request.action) {
     case model::AlarmAction::kGet:
-      for (const model::AlarmMember& a : alarms) {
+      for (const auto& [a, origin] : alarms) {
         if (request.alarm == model::AlarmType::kNone || a.type == request.alarm) {
           answer.push_back(a);
         }
@@ -44,7 +71,7 @@ bool Tables::change_alarm(const model::Command& command, std::vector<model::Alar
     case model::AlarmAction::kActivate:
       if (request.alarm == model::AlarmType::kNone) return false;
       answer.push_back(alarm);
-      return alarms.insert(alarm).second;
+      return activate_alarm(alarm, command.caller.user);
     case model::AlarmAction::kDeactivate:
       if (alarms.erase(alarm) == 0) return false;
       answer.push_back(alarm);
@@ -57,7 +84,7 @@ Rows Tables::rows(Bucket bucket) const {
   Rows rows;
   switch (bucket) {
     case Bucket::kAlarm:
-      for (const model::AlarmMember& alarm : alarms) rows[encode_alarm(alarm)] = "";
+      for (const auto& [alarm, origin] : alarms) rows[encode_alarm(alarm)] = encode_origin(origin);
       break;
     case Bucket::kAuth:
     case Bucket::kAuthRoles:
@@ -90,7 +117,8 @@ absl::Status Tables::take_row(Bucket bucket, std::string_view key, std::string_v
     case Bucket::kAlarm: {
       storedpb::Alarm row;
       if (!parse_row(key, row)) return corrupt_row(bucket, "cannot parse the key");
-      alarms.insert({MemberId(row.member_id()), static_cast<model::AlarmType>(row.type())});
+      const auto type = static_cast<model::AlarmType>(row.type());
+      alarms[{MemberId(row.member_id()), type}] = decode_origin(value);
       return absl::OkStatus();
     }
     case Bucket::kCluster:

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "api/model/alarm_origin.h"
 #include "api/model/errors.h"
 #include "api/model/requests.h"
 #include "api/model/store.h"
@@ -30,7 +31,8 @@ struct Tables : backends::Roster {
   std::string cluster_version;
   std::optional<model::Downgrade> downgrade;
   std::string restored_from;  // see backends::kRestoredFromKey
-  std::set<model::AlarmMember, OrderAlarms> alarms;
+  // Only NOSPACE alarms have a known origin.
+  std::map<model::AlarmMember, model::AlarmOrigin, OrderAlarms> alarms;
   std::optional<model::SettingsRequest> settings;
   std::shared_ptr<const AuthState> auth;  // never null; shared because it may be large
   bool unchecked_writes =
@@ -43,6 +45,9 @@ struct Tables : backends::Roster {
   // The alarms of the answer, or nothing to change: true when the tables changed.
   // REQUIRES: the command is an AlarmRequest.
   bool change_alarm(const model::Command& command, std::vector<model::AlarmMember>& answer);
+
+  // True if the alarm is new, or its origin has changed.
+  bool activate_alarm(const model::AlarmMember& alarm, std::string_view user);
 
   // All rows of one of the buckets that these tables hold, ascending.
   Rows rows(backends::Bucket bucket) const;

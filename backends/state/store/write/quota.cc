@@ -47,6 +47,18 @@ int64_t space_cost(const model::Command& command) {
   return std::holds_alternative<model::LeaseGrantRequest>(command.body) ? kLeaseCost : 0;
 }
 
+bool alarm_may_end(const AlarmEvidence& evidence) {
+  switch (evidence.origin) {
+    case model::AlarmOrigin::kMember:
+      return evidence.space_was_freed || evidence.raiser_is_gone;
+    case model::AlarmOrigin::kUnknown:
+      return evidence.space_was_freed;
+    case model::AlarmOrigin::kClient:
+      break;
+  }
+  return false;
+}
+
 Quota::Quota(const Environment& env, const Dependencies& deps)
     : env_(env),
       deps_(deps),
@@ -64,8 +76,13 @@ void Quota::log_disk_exhausted() const {
 }
 
 bool Quota::own_alarm_raised() const {
-  const model::AlarmMember own{deps_.member.id(), model::AlarmType::kNoSpace};
-  return std::ranges::count(deps_.slot.read()->alarms(), own) != 0;
+  return deps_.slot.read()->space_alarms().contains(deps_.member.id());
+}
+
+bool Quota::own_alarm_is_a_clients() const {
+  const model::SpaceAlarms alarms = deps_.slot.read()->space_alarms();
+  const auto own = alarms.find(deps_.member.id());
+  return own != alarms.end() && own->second == model::AlarmOrigin::kClient;
 }
 
 bool Quota::may_clear(MemberId member) const {
@@ -82,7 +99,8 @@ bool Quota::nearly_full(const Usage& now) const {
 }
 
 bool Quota::admits(const model::Command& command) {
-  if (obsolete_ && space_cost(command) > 0) [[unlikely]]
+  // A client may have raised the alarm again since it was found obsolete.
+  if (obsolete_ && space_cost(command) > 0 && !own_alarm_is_a_clients()) [[unlikely]]
     clear(deps_.member.id());
   const Usage now = usage();
   const bool room =
@@ -186,15 +204,18 @@ void Quota::check_alarm() {
 std::optional<MemberId> Quota::obsolete_alarm() {
   int64_t clear_below = clear_below_;
   const Usage now = usage();
-  const std::vector<model::AlarmMember> alarms = deps_.slot.read()->alarms();
+  model::SpaceAlarms alarms = deps_.slot.read()->space_alarms();
   backends::RaftMembership* raft = deps_.log.raft_membership();
   if (raft != nullptr && !alarms.empty() && !deps_.log.sole_writer())
     raft->view_members([this](const auto& view) { absent_.observe(env_.clock.now(), view); });
-  const auto raised =
-      std::find_if(alarms.begin(), alarms.end(), [&](const model::AlarmMember& alarm) {
-        return alarm.type == model::AlarmType::kNoSpace && may_clear(alarm.member);
-      });
-  if (raised == alarms.end()) {
+  std::erase_if(alarms, [this](const auto& alarm) {
+    return alarm.second == model::AlarmOrigin::kClient || !may_clear(alarm.first);
+  });
+  const auto raised_by_member = [](const auto& alarm) {
+    return alarm.second == model::AlarmOrigin::kMember;
+  };
+  if (std::ranges::none_of(alarms, raised_by_member)) inherited_ = false;
+  if (alarms.empty()) {
     if (!busy_) clear_below_.compare_exchange_strong(clear_below, 0);
     return std::nullopt;
   }
@@ -203,12 +224,18 @@ std::optional<MemberId> Quota::obsolete_alarm() {
     if (clear_below == 0) clear_below_.compare_exchange_strong(clear_below, kAnyRows);
     return std::nullopt;
   }
-  const bool of_absent_member = raft != nullptr && raised->member != deps_.member.id();
-  return of_absent_member || now.rows < clear_below ? std::optional(raised->member) : std::nullopt;
+  for (const auto& [member, origin] : alarms) {
+    const bool of_absent_member = raft != nullptr && member != deps_.member.id();
+    const AlarmEvidence evidence{.origin = origin,
+                                 .space_was_freed = now.rows < clear_below,
+                                 .raiser_is_gone = inherited_ || of_absent_member};
+    if (alarm_may_end(evidence)) return member;
+  }
+  return std::nullopt;
 }
 
 void Quota::adopt_alarms() {
-  clear_below_ = kAnyRows;
+  inherited_ = true;
   check_alarm();
 }
 
@@ -224,7 +251,8 @@ void Quota::clear(MemberId member) {
 
 void Quota::propose(MemberId member, model::AlarmAction action, base::Done<model::Reply> done) {
   deps_.proposer.propose(
-      make_command(model::AlarmRequest{action, member, model::AlarmType::kNoSpace}),
+      make_command(model::AlarmRequest{action, member, model::AlarmType::kNoSpace},
+                   {.user = model::kAlarmOfMemberUser}),
       std::move(done));
 }
 

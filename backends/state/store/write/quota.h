@@ -4,7 +4,8 @@
 // A command is rejected only before it goes into the log; committed entries are always applied.
 // Members and SQL instances may have different limits. They agree through the alarm, which is in
 // the log: each raises and clears its own. That of an absent member is cleared by the leader, and
-// that of an instance that is gone by the others.
+// that of an instance that is gone by the others. An alarm that a client has raised stays, see
+// alarm_may_end().
 #pragma once
 
 #include <atomic>
@@ -12,6 +13,7 @@
 #include <optional>
 
 #include "api/base/done.h"
+#include "api/model/alarm_origin.h"
 #include "api/model/requests.h"
 #include "api/model/store.h"
 #include "backends/contract/log.h"
@@ -27,6 +29,16 @@ namespace keelson::store {
 // The bytes that etcd charges against the quota for puts, transactions with a put in either branch,
 // and lease grants. 0 for all other commands, which a full store still admits.
 int64_t space_cost(const model::Command& command);
+
+// What a process that has free space knows about a NOSPACE alarm.
+struct AlarmEvidence {
+  model::AlarmOrigin origin = model::AlarmOrigin::kUnknown;
+  bool space_was_freed = false;  // this process has seen the store full, or nearly so, before
+  bool raiser_is_gone = false;   // the alarm is older than this process, or its member is absent
+};
+// Whether the alarm ends without `alarm disarm`. One of unknown origin may be a client's, so it
+// ends only after a lack of space was seen.
+bool alarm_may_end(const AlarmEvidence& evidence);
 
 class Quota {
  public:
@@ -47,14 +59,13 @@ class Quota {
   void reject(base::Done<model::Reply> done);
   // Call it periodically. Clears an alarm once a
   // tenth of each limit is free and the data has shrunk since the rejection. So a request that is
-  // too large for a half-full store does not raise the alarm over and over, and an alarm that a
-  // client has raised in a store with free space stays.
+  // too large for a half-full store does not raise the alarm over and over.
   //
   // Scripts written for etcd compact, defragment and expect `alarm disarm` to report the alarm. So
   // a sole writer, which sees every write first, keeps it until the next write or for 10 seconds.
   void check_alarm() KEELSON_APPLY_LOCKED;
-  // Call it when the process has caught up after its start. The cause of an earlier alarm is not
-  // known, so it lasts only while the store is nearly full.
+  // Call it when the process has caught up after its start. The limits or the disk may have
+  // changed, so an alarm that a member raised earlier lasts only while the store is nearly full.
   void adopt_alarms() KEELSON_APPLY_LOCKED;
   // After each batch: raises this member's alarm if writes that others admitted have taken it to
   // one of its limits. If the proposal fails, it is retried after the next check_alarm().
@@ -68,6 +79,7 @@ class Quota {
   Usage usage() const;
   void log_disk_exhausted() const;
   bool own_alarm_raised() const;
+  bool own_alarm_is_a_clients() const;
   bool may_clear(MemberId member) const;
   bool nearly_full(const Usage& now) const;
   // The member whose alarm this process should clear.
@@ -82,6 +94,8 @@ class Quota {
   std::atomic<bool> backing_off_{false};  // enforce_limits() has failed since check_alarm()
   std::atomic<bool> obsolete_{false};     // the own alarm is kept although there is space
   base::MonotonicTime keep_until_ ABSL_GUARDED_BY(apply_lock);  // while obsolete_
+  // Alarms that members raised before this process started may still be active.
+  bool inherited_ ABSL_GUARDED_BY(apply_lock) = false;
   AbsentMembers absent_;
   // The alarm is cleared only below this many bytes of rows; 0: the store has not been full.
   std::atomic<int64_t> clear_below_{0};

@@ -162,5 +162,40 @@ TEST(Alarms, AreRaisedListedAndCleared) {
   EXPECT_EQ(d.engine.alarms().size(), 1u);
 }
 
+void activate_nospace(Driver& d, uint64_t member, std::string_view user) {
+  model::Command raise = command(model::AlarmRequest{model::AlarmAction::kActivate,
+                                                     MemberId(member), model::AlarmType::kNoSpace});
+  raise.caller.user = user;
+  d.engine.apply(raise, Index(++d.index), Term(2), d.now);
+  d.engine.publish();
+}
+
+TEST(AlarmOrigin, TheMostLastingOneIsKeptAndSaved) {
+  using enum model::AlarmOrigin;
+  Driver d;
+  activate_nospace(d, 1, model::kAlarmOfMemberUser);
+  activate_nospace(d, 2, "");
+  activate_nospace(d, 3, model::kAlarmOfMemberUser);
+  activate_nospace(d, 3, model::kAlarmOfAnonymousUser);
+  activate_nospace(d, 4, "root");
+  activate_nospace(d, 4, model::kAlarmOfMemberUser);
+  const model::SpaceAlarms wanted = {{MemberId(1), kMember},
+                                     {MemberId(2), kUnknown},
+                                     {MemberId(3), kClient},
+                                     {MemberId(4), kClient}};
+  EXPECT_EQ(d.engine.space_alarms(), wanted);
+  SavedRows rows(*d.engine.checkpoint());
+  Driver restored;
+  ASSERT_TRUE(restored.engine.restore(rows, {}).ok());
+  EXPECT_EQ(restored.engine.space_alarms(), wanted);
+}
+
+TEST(AlarmOrigin, IsNotHashed) {
+  Driver ours, like_etcd;
+  activate_nospace(ours, 1, model::kAlarmOfMemberUser);
+  activate_nospace(like_etcd, 1, "");
+  EXPECT_EQ(ours.engine.hash().hash, like_etcd.engine.hash().hash);
+}
+
 }  // namespace
 }  // namespace keelson::engine

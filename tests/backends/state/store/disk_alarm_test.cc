@@ -2,8 +2,11 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <string_view>
+#include <utility>
 #include <vector>
 
+#include "api/model/alarm_origin.h"
 #include "tests/backends/state/store/trio.h"
 
 namespace keelson::store {
@@ -29,12 +32,12 @@ TEST(QuorumSpace, OnlyDisksThatTheQuorumNeedsRaiseTheAlarm) {
   EXPECT_TRUE(trio.put("one", "disk is still full"));
 }
 
-void raise_alarm(Trio& trio, MemberId of) {
+void raise_alarm(Trio& trio, MemberId of, std::string_view user = model::kAlarmOfMemberUser) {
   Awaited<model::Reply> reply;
-  trio.members[trio.leader()]->store().propose(
-      command_of(
-          model::AlarmRequest{model::AlarmAction::kActivate, of, model::AlarmType::kNoSpace}),
-      reply.done());
+  model::Command command = command_of(
+      model::AlarmRequest{model::AlarmAction::kActivate, of, model::AlarmType::kNoSpace});
+  command.caller.user = user;
+  trio.members[trio.leader()]->store().propose(std::move(command), reply.done());
   ASSERT_TRUE(trio.run_until([&] { return reply.ready(); }));
 }
 
@@ -78,6 +81,36 @@ TEST(DiskAlarm, ThatOfAStoppedMemberStaysWhileTheQuorumLacksRoom) {
   trio.disks[full].set_capacity(UINT64_MAX);
   trio.run_for(seconds(3));
   EXPECT_TRUE(trio.put("key", "value"));
+}
+
+// An alarm that a client had raised to freeze writes ended when its member restarted or stopped.
+// One without a user, as etcd and older releases log it, may be such an alarm.
+TEST(DiskAlarm, ThatOfAClientOutlastsARestartAndAStopOfItsMember) {
+  for (const std::string_view user : {model::kAlarmOfAnonymousUser, std::string_view()}) {
+    Trio trio;
+    const int named = (trio.leader() + 1) % 3;
+    raise_alarm(trio, trio.members[named]->log().identity().member, user);
+    trio.run_for(seconds(5));
+    ASSERT_OK(trio.start(named));
+    trio.run_for(seconds(15));
+    EXPECT_FALSE(trio.put("key", "value")) << user;
+    trio.members[named].reset();
+    trio.run_for(seconds(30));
+    EXPECT_FALSE(trio.put("key", "value")) << user;
+    EXPECT_EQ(trio.members[trio.leader()]->store().status().alarms.size(), 1u) << user;
+  }
+}
+
+TEST(DiskAlarm, FreeingAFullDiskEndsOneOfUnknownOriginButNotAClients) {
+  for (const std::string_view user : {model::kAlarmOfAnonymousUser, std::string_view()}) {
+    Trio trio(1, {.alone = true});
+    raise_alarm(trio, trio.members[0]->log().identity().member, user);
+    trio.leave_room(0, 1000);
+    trio.run_for(seconds(3));
+    trio.disks[0].set_capacity(UINT64_MAX);
+    trio.run_for(seconds(30));
+    EXPECT_EQ(trio.put("key", "value"), user.empty());
+  }
 }
 
 TEST(DiskAlarm, OneThatNamesNoMemberOutlastsRestarts) {

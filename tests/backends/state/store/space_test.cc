@@ -157,6 +157,22 @@ TEST_F(QuotaTest, AnAlarmThatAClientRaisedStays) {
   EXPECT_TRUE(raised());
 }
 
+TEST_F(QuotaTest, AClientTakesOverAnAlarmThatIsAboutToEnd) {
+  fill(10'000);
+  EXPECT_EQ(compact(), Error::kNone);
+  pass();
+  model::Command freeze = command_of(
+      model::AlarmRequest{model::AlarmAction::kActivate, MemberId(1), model::AlarmType::kNoSpace});
+  freeze.caller.user = "operator";
+  EXPECT_EQ(harness_.propose(std::move(freeze)).get().error, Error::kNone);
+  EXPECT_EQ(harness_.put("k", "x").error, Error::kNoSpace);
+  harness_.clock.advance(seconds(10));
+  pass();
+  EXPECT_EQ(harness_.put("k", "x").error, Error::kNoSpace);
+  EXPECT_EQ(disarm(), Error::kNone);
+  EXPECT_EQ(harness_.put("k", "x").error, Error::kNone);
+}
+
 // The rows of a compaction were still there when a defragmentation had been answered, so that jobs
 // which compact, defragment and look at the size saw no difference.
 TEST_F(QuotaTest, ADefragmentationWaitsForTheRemoval) {
