@@ -4,23 +4,26 @@
 #include <utility>
 
 #include "api/base/bytes.h"
+#include "api/base/check.h"
 #include "api/base/status.h"
+#include "backends/native/database/checkpoint_file.h"
 #include "raft/wal/wal.h"
 
 namespace keelson::native {
 
-BootstrapPlan plan_seed(const SeedMember& member, std::string_view content,
-                        base::Digests& digests) {
+BootstrapPlan plan_seed(const SeedMember& member, std::string_view content, base::Digests& digests,
+                        base::Random& random) {
   NativeOptions options;
   options.name = member.name;
   options.peer_urls = member.peer_urls;
   options.cluster_token = member.cluster_token;
   options.initial_members = member.initial_members;
   BootstrapPlan out = plan_bootstrap(options, digests);
-  if (member.id_from_content) {
-    const std::string id = std::to_string(out.metadata.cluster.value()) + std::string(content);
-    out.metadata.cluster = ClusterId(base::load_be64(digests.sha1(id).data()));
-  }
+  KEELSON_CHECK(member.id_from_content || out.members.size() == 1, "members agree on their ID");
+  const std::string identity =
+      member.id_from_content ? std::to_string(out.metadata.cluster.value()) + std::string(content)
+                             : std::to_string(random.next());
+  out.metadata.cluster = ClusterId(base::load_be64(digests.sha1(identity).data()));
   return out;
 }
 
@@ -51,6 +54,19 @@ absl::Status write_seed_log(base::FileSystem& files, const std::string& dir,
   if (error.ok()) error = log->append_snapshot(snapshot);
   if (error.ok()) error = log->sync();
   return error.status();
+}
+
+// A seed is at term 1, and the first election raises the term. The file is looked at first, so that
+// the long log of a directory that was in use is not read.
+bool is_unserved_seed(base::FileSystem& files, const std::string& database,
+                      const std::string& wal_dir) {
+  std::unique_ptr<base::File> file;
+  if (!files.open(database, base::OpenMode::kRead, 0, file).ok()) return false;
+  const auto rows = CheckpointFile::open(std::move(file));
+  if (!rows.ok() || (*rows)->term() > Term(1)) return false;
+  wal::Recovered log;
+  if (!wal::recover(files, wal_dir, Index(), log).ok()) return false;
+  return log.state.term == Term(1) && log.last == (*rows)->index();
 }
 
 }  // namespace keelson::native

@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "api/base/digest.h"
 #include "api/base/file.h"
+#include "api/base/random.h"
 #include "backends/native/startup/bootstrap.h"
 
 namespace keelson::native {
@@ -19,19 +20,28 @@ struct SeedMember {
   std::string cluster_token;
   // All members, with names and peer URLs; empty if this is the only one.
   std::vector<model::Member> initial_members = {};
-  // The cluster ID also depends on the state. Members that were restored to different points then
+  // The cluster ID depends on the member IDs and the state, instead of being random. The members of
+  // one restore then agree on it without talking. Those that were restored to different points
   // reject each other, and so do the members of the cluster that was backed up.
   bool id_from_content = false;
 };
 
-// The IDs follow from the URLs and the token, as at any first start. `content` identifies the
-// state.
-BootstrapPlan plan_seed(const SeedMember& member, std::string_view content, base::Digests& digests);
+// The member IDs follow from the URLs and the token, as at any first start. The cluster ID is new,
+// because the copy begins at term 1 again, and clients such as Patroni reject a term that goes back
+// within a cluster. `content` identifies the state. REQUIRES: several members have id_from_content.
+BootstrapPlan plan_seed(const SeedMember& member, std::string_view content, base::Digests& digests,
+                        base::Random& random);
 
 // Writes the write-ahead log that belongs to a database file at index plan.members.size(), term 1,
 // into `dir`; all of it is durable on return. REQUIRES: `dir` does not exist, the folder above it
 // does.
 absl::Status write_seed_log(base::FileSystem& files, const std::string& dir,
                             const BootstrapPlan& plan);
+
+// Whether a restore or a migration has made this database file and write-ahead log, and no member
+// has run on them since. The file then holds the whole state. False if either cannot be read.
+// Changes nothing.
+bool is_unserved_seed(base::FileSystem& files, const std::string& database,
+                      const std::string& wal_dir);
 
 }  // namespace keelson::native

@@ -52,7 +52,7 @@ class NativeDestination final : public Destination {
   absl::Status expect(const State& state, Fingerprint& out) override {
     out = state.fingerprint();
     const std::string content = describe(out) + ", " + std::to_string(out.rest);
-    plan_ = native::plan_seed(member_, content, parts_.digests);
+    plan_ = native::plan_seed(member_, content, parts_.digests, parts_.random);
     return absl::OkStatus();
   }
 
