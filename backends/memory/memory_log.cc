@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/base/status.h"
 #include "backends/contract/sole_member.h"
 
 namespace keelson::memory {
@@ -10,6 +11,23 @@ namespace {
 
 constexpr Term kBootstrapTerm{1};
 constexpr Term kLeaderTerm{2};
+
+// The rows of another store, as the state before this log's first entry, which adds the member.
+class RowsWithoutMembers final : public backends::CheckpointReader {
+ public:
+  explicit RowsWithoutMembers(backends::CheckpointReader& rows) : rows_(rows) {}
+  Index index() const override { return Index(); }
+  Term term() const override { return Term(); }
+  void rows(backends::Bucket bucket, const backends::RowVisitor& visit) override {
+    if (bucket == backends::Bucket::kMembers || bucket == backends::Bucket::kMembersRemoved) return;
+    rows_.rows(bucket, visit);
+  }
+  absl::Status failure() const override { return rows_.failure(); }
+  absl::Status verify() override { return rows_.verify(); }
+
+ private:
+  backends::CheckpointReader& rows_;
+};
 
 }  // namespace
 
@@ -23,12 +41,21 @@ MemoryLog::~MemoryLog() {
 absl::Status MemoryLog::start(backends::LogListener& listener) {
   KEELSON_CHECK(listener_ == nullptr, "a log is started once");
   listener_ = &listener;
+  KEELSON_RETURN_IF_ERROR(install_initial_state());
   bootstrap();
   stopped_ = false;
   if (!options_.commit_inline) {
     thread_ = threads_.start("memory-log", [this] { run(); });
   }
   return absl::OkStatus();
+}
+
+absl::Status MemoryLog::install_initial_state() {
+  const std::shared_ptr<backends::CheckpointReader> state = std::move(options_.initial_state);
+  if (state == nullptr) return absl::OkStatus();
+  RowsWithoutMembers rows(*state);
+  listener_->on_install(rows, false);
+  return rows.verify();
 }
 
 void MemoryLog::bootstrap() {

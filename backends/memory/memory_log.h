@@ -21,6 +21,8 @@ struct MemoryLogOptions {
   std::vector<std::string> peer_urls;
   // Commit on the appending thread, before append() returns, instead of on a thread of the log.
   bool commit_inline = false;
+  // The state to begin with, except for its members; null: an empty one. Released by start().
+  std::shared_ptr<backends::CheckpointReader> initial_state = nullptr;
 };
 
 // Starts as etcd does with one member: entry 1 adds the member (term 1), entry 2 is empty (term 2),
@@ -49,9 +51,10 @@ class MemoryLog final : public backends::Log {
   void run();
   // Hands out everything queued. One thread at a time; others leave their proposals to it.
   void deliver(std::unique_lock<std::mutex>& lock);
+  absl::Status install_initial_state();
   void bootstrap();
 
-  const MemoryLogOptions options_;
+  MemoryLogOptions options_;  // constant from start() on
   base::Threads& threads_;
   backends::LogListener* listener_ = nullptr;
 

@@ -1,6 +1,7 @@
 #include "shim/main/locate_store.h"
 
 #include "api/base/status.h"
+#include "backends/native/startup/seed.h"
 #include "backends/native/startup/unfinished.h"
 #include "backends/sqlite/unfinished.h"
 #include "backends/transfer/migrate/locate.h"
@@ -61,6 +62,43 @@ void warn_about_kine_tables(Startup& startup, const Runtime& runtime) {
   }
 }
 
+std::string native_database(const Startup& startup) {
+  return startup.config.data_dir + "/member/snap/db";
+}
+
+bool has_restored_directory(const Startup& startup, const Runtime& runtime) {
+  std::string wal_dir = startup.flags().text("wal-dir");
+  if (wal_dir.empty()) wal_dir = startup.config.data_dir + "/member/wal";
+  return native::is_unserved_seed(runtime.files, native_database(startup), wal_dir);
+}
+
+void report_ignored_store(const std::string& found, Startup& startup, const Runtime& runtime) {
+  report_problem(config::problem("ignoring the " + found + " store in the data directory",
+                                 {"data-dir", startup.config.data_dir},
+                                 "To serve it, pass --backend=" + found +
+                                     ". Otherwise remove it, or use another --data-dir."),
+                 startup, runtime);
+}
+
+// Tools such as kwokctl restore a snapshot into the data directory, and start the server with the
+// flags that it had before. A store that a server has used is not loaded: it may be left over.
+void locate_memory(Startup& startup, const Runtime& runtime) {
+  const std::string& data_dir = startup.config.data_dir;
+  if (has_restored_directory(startup, runtime)) {
+    startup.restored_database = native_database(startup);
+    config::Note note = config::problem(
+        "loading the restored data directory into memory", {"data-dir", data_dir},
+        "Writes are not saved, so each start returns to the restored state. Pass --backend=native "
+        "to keep them, or empty the directory to start without data.");
+    note.may_be_intended = true;
+    report_problem(note, startup, runtime);
+  } else if (runtime.files.exists(data_dir + "/member")) {
+    report_ignored_store("native", startup, runtime);
+  }
+  if (runtime.files.exists(data_dir + "/keelson.sqlite"))
+    report_ignored_store("sqlite", startup, runtime);
+}
+
 absl::Status locate_sqlite(Startup& startup, const Runtime& runtime) {
   std::string& path = startup.config.sql.url;
   const std::vector<std::string> found =
@@ -108,6 +146,10 @@ absl::Status locate_store(Startup& startup, const Runtime& runtime) {
     }
     const bool bootstraps = startup.backend().raft && !startup.initialized;
     if (bootstraps && runtime.files.exists(file)) return other_backend_error(startup, "sqlite");
+    if (startup.config.backend == base::Backend::kMemory) locate_memory(startup, runtime);
+    // A native store that was in use is normal here: a migration to SQL leaves its source behind.
+    if (startup.backend().sql && has_restored_directory(startup, runtime))
+      report_ignored_store("native", startup, runtime);
   }
   config::SqlConfig& database = startup.config.sql;
   switch (startup.config.backend) {

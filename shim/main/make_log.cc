@@ -7,6 +7,7 @@
 #include "api/base/status.h"
 #include "backends/memory/memory_log.h"
 #include "backends/mysql/mysql_database.h"
+#include "backends/native/database/checkpoint_file.h"
 #include "backends/native/native_log.h"
 #include "backends/postgres/postgres_database.h"
 #include "backends/sql/driver/timed_database.h"
@@ -26,9 +27,29 @@ namespace {
 
 using LogPtr = std::unique_ptr<backends::Log>;
 
-LogPtr make_memory(const Startup& startup, const Runtime& runtime) {
+absl::StatusOr<std::unique_ptr<native::CheckpointFile>> open_restored(const std::string& path,
+                                                                      base::FileSystem& files) {
+  std::unique_ptr<base::File> file;
+  KEELSON_RETURN_IF_ERROR(files.open(path, base::OpenMode::kRead, 0, file).status());
+  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<native::CheckpointFile> rows,
+                           native::CheckpointFile::open(std::move(file)));
+  if (rows->sealed()) {
+    return absl::FailedPreconditionError(
+        "it is encrypted; pass --backend=native and its --encryption-config");
+  }
+  KEELSON_RETURN_IF_ERROR(rows->check_pages());
+  return rows;
+}
+
+absl::StatusOr<LogPtr> make_memory(const Startup& startup, const Runtime& runtime) {
   memory::MemoryLogOptions log_options;
   log_options.peer_urls = startup.peer_urls;
+  if (!startup.restored_database.empty()) {
+    auto rows = open_restored(startup.restored_database, runtime.files);
+    KEELSON_RETURN_IF_ERROR(base::with_context(
+        "cannot load the restored data directory " + startup.config.data_dir, rows.status()));
+    log_options.initial_state = *std::move(rows);
+  }
   return std::make_unique<memory::MemoryLog>(std::move(log_options), runtime.threads);
 }
 

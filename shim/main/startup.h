@@ -31,6 +31,8 @@ struct MemoryLimits {
 struct Startup {
   config::Config config;     // locate_store() may change `sql`
   bool initialized = false;  // the data directory has a write-ahead log
+  // The database file of a restored data directory that the memory backend loads, or "".
+  std::string restored_database;
   MemoryLimits memory;
   std::shared_ptr<base::MemoryBudget> budget;  // for responses
   uint64_t descriptor_limit = 0;
