@@ -19,6 +19,14 @@ struct FullBackup {
   int64_t bytes = 0;
 };
 
+// An earlier timeline of this store, whose last writes the store lacks.
+struct MissingWrites {
+  std::string timeline;
+  Revision revision = 0;  // its newest restore point
+  int64_t time_ms = 0;
+  std::string restore_command, dismiss_command;  // for a shell
+};
+
 // What this member last saw at the destination.
 struct BackupStatus {
   bool enabled = false;            // false: no --backup-url, and all other fields are empty
@@ -35,6 +43,7 @@ struct BackupStatus {
   base::Duration archive_lag{0};
   base::Duration overdue{0};  // how long a scheduled full backup has been due
   std::string error;          // the failure that this member is retrying; "" if none
+  std::vector<MissingWrites> missing_writes;
 };
 
 // Thread-safe; nothing blocks.

@@ -258,6 +258,11 @@ var backupCases = []ruleCase{
 	fires("BackupArchiveGap", warning, "", "Some restore points of keelson are lost.",
 		"keelson_backup_gaps_total 0+0x2 1+0x9"),
 	quiet("BackupArchiveGap", "keelson_backup_gaps_total 1"),
+
+	fires("StoreBehindBackup", critical, "",
+		"keelson was started on older or empty data. `keelson doctor` prints the command that restores the writes.",
+		"keelson_backup_missing_writes 1", `keelson_backup_missing_writes{instance="b"} 0`),
+	quiet("StoreBehindBackup", "keelson_backup_missing_writes 0"),
 }
 
 // promtool's clock starts at 0, and the certificates are checked at 600 s.

@@ -514,6 +514,16 @@ groups:
       summary: The archive has a gap.
       description: Some restore points of {{ $labels.job }} are lost.
       runbook_url: file:///usr/share/doc/keelson/runbooks.md#keelsonbackuparchivegap
+  - alert: KeelsonStoreBehindBackup
+    expr: max by (cluster, namespace, job) (keelson_backup_missing_writes{job=~".*keelson.*"}) > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: The store lacks writes that its backup has.
+      description: >-
+        {{ $labels.job }} was started on older or empty data. `keelson doctor` prints the command
+        that restores the writes.
+      runbook_url: file:///usr/share/doc/keelson/runbooks.md#keelsonstorebehindbackup
 
 - name: keelson-security
   rules:

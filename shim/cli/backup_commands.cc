@@ -1,6 +1,7 @@
 #include "shim/cli/backup_commands.h"
 
 #include "shim/cli/backup.h"
+#include "shim/cli/backup_dismiss.h"
 #include "shim/cli/backup_prune.h"
 #include "shim/cli/common_flags.h"
 #include "shim/cli/restore.h"
@@ -30,6 +31,11 @@ constexpr Flag kPruneFlags[] = {
     {"remove-timeline", "NAME", "Delete this timeline with all its backups. May be repeated."},
     {"dry-run", "", "Show what would be deleted."},
     kWriteOut,
+};
+
+constexpr Flag kDismissFlags[] = {
+    kBackupUrl,
+    {"timeline", "NAME", "The timeline that the warning names."},
 };
 
 constexpr Flag kRestoreFlags[] = {
@@ -118,6 +124,13 @@ constexpr Command kBackupCommands[] = {
                     "--remove-timeline names it. Needs no running server.",
      .flags = kPruneFlags,
      .handler = run_backup_prune},
+    {.path = "backup dismiss",
+     .summary = "End the warning that a store lacks writes that its backups have",
+     .usage = "--backup-url URL --timeline NAME",
+     .description = "Run it once you have restored the keys that you need, or have decided to go "
+                    "on without them. Deletes no backup, and needs no running server.",
+     .flags = kDismissFlags,
+     .handler = run_backup_dismiss},
     {.path = "restore",
      .summary = "Restore a store, or some of its keys, to a time or revision",
      .usage = "--backup-url URL [--to-time TIME | --to-revision N] (--to STORE | --prefix PREFIX)",

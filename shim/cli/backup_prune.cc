@@ -9,6 +9,7 @@
 #include "backends/transfer/backup/restore/timeline_choice.h"
 #include "backends/transfer/backup/server/pruner.h"
 #include "shim/cli/backup_access.h"
+#include "shim/cli/backup_dismiss.h"
 #include "shim/cli/json_text.h"
 #include "shim/cli/output.h"
 #include "shim/os/system.h"
@@ -67,6 +68,7 @@ class PruneRun {
     for (const std::string& name : names) {
       KEELSON_ASSIGN_OR_RETURN(const auto named, backup::load_timelines(objects_, name));
       KEELSON_RETURN_IF_ERROR(backup::check_removable(timelines, name, names));
+      KEELSON_RETURN_IF_ERROR(check_not_missed(name, names));
       KEELSON_RETURN_IF_ERROR(check_stopped(named.front()));
     }
     for (const std::string& name : names) {
@@ -100,6 +102,19 @@ class PruneRun {
     return {objects_, runtime_.digests, timeline, {dry_run_, [this](const std::string& path) {
                                                      fulls_.push_back(path);
                                                    }}};
+  }
+
+  // A script that removes old timelines must not take the only copy of writes with it.
+  absl::Status check_not_missed(const std::string& name, const std::vector<std::string>& removed) {
+    KEELSON_ASSIGN_OR_RETURN(const auto lacking, timelines_that_lack(objects_, name));
+    for (const std::string& other : lacking) {
+      if (std::ranges::count(removed, other) > 0) continue;
+      return absl::FailedPreconditionError(absl::StrFormat(
+          "cannot remove %s: it has writes that the store of %s lacks; if you no longer need "
+          "them, first run `keelson backup dismiss --timeline=%s`",
+          name, other, name));
+    }
+    return absl::OkStatus();
   }
 
   // A writer that was killed is still named in the head, so the head is watched for a heartbeat.

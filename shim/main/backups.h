@@ -10,7 +10,8 @@
 
 namespace keelson::backup {
 class Service;
-}
+struct StoreOrigin;
+}  // namespace keelson::backup
 namespace keelson::objects {
 class ObjectStore;
 }
@@ -31,7 +32,11 @@ class Backups final : public model::Backups {
   void back_up_now(base::Done<absl::StatusOr<model::FullBackup>> done) override;
 
  private:
+  backup::StoreOrigin origin() const;
+
   const Components components_;
+  // See backup::StoreOrigin. Both are set before the service's threads start.
+  bool empty_ = false, restored_ = false;
   std::unique_ptr<objects::ObjectStore> objects_;
   std::unique_ptr<backup::Service> service_;
 };

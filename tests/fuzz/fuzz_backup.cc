@@ -71,6 +71,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     KEELSON_CHECK(schedule->next(absl::UnixEpoch()) > absl::UnixEpoch(), "time moves on");
   check_document(input, backup::read_head, backup::write_head);
   check_document(input, backup::read_manifest, backup::write_manifest);
+  check_document(input, backup::read_missing_writes, backup::write_missing_writes);
 
   // With a valid checksum, so that the parser behind it is reached.
   char checksum[4];

@@ -65,6 +65,17 @@ void check_backups(const Facts& facts, Check check) {
     return check.add(kInfo, "This server takes no backups.",
                      "Set --backup-url, unless something else backs up the store.");
   }
+  for (const model::MissingWrites& missing : backups.missing_writes) {
+    check.add(kCritical,
+              absl::StrCat("The store lacks writes that its backup has: timeline ",
+                           missing.timeline, " reaches revision ", missing.revision, " at ",
+                           format_time(missing.time_ms / 1000), "."),
+              absl::StrCat("It was started on older or empty data. Restore them into a new store "
+                           "with `",
+                           missing.restore_command, "`, and start the server on that. To go on ",
+                           "without them, run `", missing.dismiss_command,
+                           "`. See KeelsonStoreBehindBackup in runbooks.md."));
+  }
   const std::string advice = "Check that " + backups.url +
                              " is reachable and writable, and read the log of " +
                              (backups.writer.empty() ? "this member" : backups.writer) + ".";

@@ -254,6 +254,8 @@ TEST_F(Doctor, JudgesCertificatesByTheirLifetime) {
 TEST_F(Doctor, JudgesBackups) {
   facts.backups = {};
   expect("backups", kInfo, "--backup-url");
+  facts.backups.missing_writes.push_back({"earlier", 202, kNow * 1000, "restore it", "dismiss it"});
+  expect("backups", kCritical, "`restore it`");
   facts.backups.error = "access denied";
   expect("backups", kWarning, "access denied");
   facts.backups.archive_lag = 5min;

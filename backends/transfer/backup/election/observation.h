@@ -70,7 +70,8 @@ struct Observation {
   Position position;                   // taken after everything was read from the destination
 
   // Of the member's timeline, if it has one and the search found no newer one.
-  absl::StatusOr<Head> head;  // or why it is missing or damaged
+  // The head, or why it is missing or damaged. In place of a late one, the head that it replaced.
+  absl::StatusOr<Head> head;
   Match match = Match::kUnknown;
   bool confirmed = false;      // as in Tip
   bool of_peer = false;        // see written_by_peer()

@@ -83,6 +83,14 @@ std::optional<SearchScope> WriterElection::due_search(base::MonotonicTime now,
                      left ? left->timeline : ""};
 }
 
+bool WriterElection::is_late(const Head& head, Match match) const {
+  if (match == Match::kDifferent || KEELSON_INJECTED(config_.bug == InjectedBug::kLateHeadTrusted))
+    return false;
+  const Head& known = tip()->head;
+  if (head.revision != known.revision) return head.revision < known.revision;
+  return head.auth != known.auth && head.auth_index < known.auth_index;
+}
+
 Action WriterElection::decide(const Observation& seen) {
   if (seen.went_back) {
     if (tip() == nullptr || KEELSON_INJECTED(config_.bug == InjectedBug::kHistoryIgnored))

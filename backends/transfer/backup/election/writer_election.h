@@ -16,6 +16,10 @@
 //   B5  Once faults end, there is one writer, and it archives every change. Two at once do no harm.
 //   B6  No member extends a timeline that is dated more than kMaxClockSkew after its clock.
 //   B7  A member that stops cleanly leaves no change unarchived, unless a running peer has it.
+//   B8  A revision that could be restored stays so, however late a write of any member arrives.
+//       That is up to the readers: see choose_chains() in format/catalog.h.
+//   B9  A member that has seen a head does not go back to an earlier one.
+//   B10 No member warns about missing writes unless its store was set back or copied.
 #pragma once
 
 #include <map>
@@ -35,6 +39,7 @@ enum class InjectedBug : uint8_t {
   kWriterStays,
   kFutureHeadExtended,
   kLastChangesDropped,
+  kLateHeadTrusted,
 };
 
 struct Action {
@@ -76,6 +81,9 @@ class WriterElection {
 
   // The search that the next observation must include, if any. Valid until the next call.
   std::optional<SearchScope> due_search(base::MonotonicTime now, Demand demand) const;
+  // Whether `head`, which was just read, lacks changes that the head of tip() has. It is then the
+  // late write of a member that died or was paused. REQUIRES: tip().
+  bool is_late(const Head& head, Match match) const;
   Action decide(const Observation& seen);
 
   // Also after a kCreate that wrote no head, so that a retry leaves no further claim behind.

@@ -28,6 +28,54 @@ bool is_claim(objects::ObjectStore& objects, const Timeline& timeline) {
   return writers.ok() && std::ranges::none_of(writers->objects, &objects::ObjectInfo::size);
 }
 
+// Whether `segment` was archived after `head` had been composed. One that is beyond the head but
+// dated before it is the last upload of a dead writer, whose store may have been set back since.
+bool supersedes(const SegmentName& segment, const Head& head) {
+  const bool has_later_revisions = segment.last > head.revision;
+  // Of members that stop together, the last to write the head need not have the last changes.
+  if (has_later_revisions && head.writer_id.empty()) return true;
+  const bool has_later_users = segment.holds_auth() && segment.last == head.revision;
+  return (has_later_revisions || has_later_users) && segment.time > head.latest_time();
+}
+
+std::optional<SegmentName> last_segment(const std::vector<SegmentName>& segments,
+                                        const Head& head) {
+  std::optional<SegmentName> out = head.segment;
+  for (const SegmentName& each : segments) {
+    if (supersedes(each, head) && (!out || chain_order(*out, each))) out = each;
+  }
+  return out;
+}
+
+bool covers(const std::vector<RestoreRange>& ranges, Revision first, Revision last) {
+  return std::ranges::any_of(
+      ranges, [&](const RestoreRange& each) { return each.first <= first && last <= each.last; });
+}
+
+std::vector<Timeline> find_alternatives(const Timeline& timeline,
+                                        const std::vector<SegmentName>& segments) {
+  std::vector<RestoreRange> covered = restore_ranges(timeline);
+  if (covered.empty()) return {};
+  const Revision oldest = covered.front().first;
+  std::set<std::pair<Revision, uint32_t>> tried;
+  for (const SegmentName& each : timeline.chain) tried.emplace(each.last, each.id);
+  std::vector<Timeline> out;
+  for (const SegmentName& segment : segments) {
+    if (segment.holds_auth() || segment.last <= oldest) continue;
+    if (tried.contains({segment.last, segment.id})) continue;
+    if (covers(covered, std::max(segment.first, oldest), segment.last)) continue;
+    Timeline other{timeline.name, timeline.head, timeline.fulls, select_chain(segments, segment)};
+    for (const SegmentName& each : other.chain) tried.emplace(each.last, each.id);
+    std::vector<RestoreRange> added = restore_ranges(other);
+    std::erase_if(added,
+                  [&](const RestoreRange& each) { return covers(covered, each.first, each.last); });
+    if (added.empty()) continue;
+    covered.insert(covered.end(), added.begin(), added.end());
+    out.push_back(std::move(other));
+  }
+  return out;
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<std::string>> list_timelines(objects::ObjectStore& objects) {
@@ -98,16 +146,24 @@ std::vector<SegmentName> select_chain(std::vector<SegmentName> segments,
   return out;
 }
 
+void choose_chains(Timeline& timeline, std::vector<SegmentName> segments) {
+  std::optional<SegmentName> last;
+  if (timeline.head.ok()) {
+    const std::optional<SegmentName>& named = timeline.head->segment;
+    if (named && std::ranges::find(segments, *named) == segments.end()) segments.push_back(*named);
+    last = last_segment(segments, *timeline.head);
+  }
+  timeline.chain = select_chain(segments, last);
+  const bool all_in_chain = timeline.chain.size() == segments.size();
+  timeline.alternatives =
+      all_in_chain ? std::vector<Timeline>() : find_alternatives(timeline, segments);
+}
+
 // The head is read first, so that a running server's segment is listed if the head names it.
 absl::StatusOr<Timeline> load_timeline(objects::ObjectStore& objects, const std::string& name) {
   Timeline out{name, read_head(objects, name), {}, {}};
   if (!out.head.ok() && !is_unreadable(out.head.status())) return out.head.status();
   KEELSON_ASSIGN_OR_RETURN(std::vector<SegmentName> segments, list_segments(objects, name));
-  // Of members that stop together, the last to write the head need not have the last changes.
-  const auto beyond_head = [&](const SegmentName& each) { return each.last > out.head->revision; };
-  const bool follow_head = out.head.ok() && (!out.head->writer_id.empty() ||
-                                             std::ranges::none_of(segments, beyond_head));
-  out.chain = select_chain(std::move(segments), follow_head ? out.head->segment : std::nullopt);
   KEELSON_ASSIGN_OR_RETURN(const std::vector<FullEntry> fulls, list_fulls(objects, name));
   for (const FullEntry& full : fulls) {
     if (full.has_manifest) {
@@ -116,6 +172,7 @@ absl::StatusOr<Timeline> load_timeline(objects::ObjectStore& objects, const std:
       out.unverified.push_back(full.name);
     }
   }
+  choose_chains(out, std::move(segments));
   return out;
 }
 
@@ -210,6 +267,19 @@ std::vector<RestoreRange> restore_ranges(const Timeline& timeline) {
     merged.end = std::max(merged.end, range.end);
   }
   return out;
+}
+
+std::vector<const Timeline*> all_chains(const Timeline& timeline) {
+  std::vector<const Timeline*> out = {&timeline};
+  for (const Timeline& each : timeline.alternatives) out.push_back(&each);
+  return out;
+}
+
+const Timeline* chain_for(const Timeline& timeline, Revision revision) {
+  for (const Timeline* each : all_chains(timeline)) {
+    if (covers(restore_ranges(*each), revision, revision)) return each;
+  }
+  return nullptr;
 }
 
 }  // namespace keelson::backup

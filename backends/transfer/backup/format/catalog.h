@@ -45,7 +45,12 @@ struct Timeline {
   std::vector<FullName> unverified = {};  // the snapshots without a manifest
   // Not OK if nothing is known of it, because it belongs to another user or a newer release.
   absl::Status failure = {};
+  // This timeline again, along each other chain that restores revisions which `chain` does not. A
+  // writer leaves such a chain behind if the late head of its predecessor replaces its own.
+  std::vector<Timeline> alternatives = {};
 };
+// Sets the chain and the alternatives of a timeline that has its head and full backups. Pure.
+void choose_chains(Timeline& timeline, std::vector<SegmentName> segments);
 absl::StatusOr<Timeline> load_timeline(objects::ObjectStore& objects, const std::string& name);
 // The timeline `only`, or if it is "" all but claims, oldest first. NotFound if there is none. It
 // fails with a Timeline::failure only if that is true of all.
@@ -76,7 +81,11 @@ std::vector<SegmentName> segments_to_restore(const Timeline& timeline, const Ful
                                              const Manifest& manifest,
                                              Revision revision = INT64_MAX,
                                              absl::Time time = absl::InfiniteFuture());
-// All ranges, merged and ascending. Pure.
+// All ranges along Timeline::chain, merged and ascending. Pure.
 std::vector<RestoreRange> restore_ranges(const Timeline& timeline);
+// The timeline itself, and then its alternatives.
+std::vector<const Timeline*> all_chains(const Timeline& timeline);
+// The first of all_chains() that restores `revision`, or null. Pure.
+const Timeline* chain_for(const Timeline& timeline, Revision revision);
 
 }  // namespace keelson::backup

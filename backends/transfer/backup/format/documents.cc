@@ -200,8 +200,27 @@ absl::StatusOr<bool> has_writer(objects::ObjectStore& objects, const std::string
 }
 
 absl::Status add_writer(objects::ObjectStore& objects, const std::string& timeline,
-                        const std::string& location, const std::string& member_name) {
-  return write_document(objects, writer_path(timeline, location), {{"name", member_name}}, false);
+                        const std::string& location, const std::string& member_name,
+                        const std::string& place) {
+  return write_document(objects, writer_path(timeline, location),
+                        {{"name", member_name}, {"place", place}}, false);
+}
+
+absl::StatusOr<bool> was_written_from(objects::ObjectStore& objects, const std::string& timeline,
+                                      const std::string& location, const std::string& place) {
+  KEELSON_ASSIGN_OR_RETURN(const auto paths, list_writer_files(objects, timeline));
+  if (std::ranges::count(paths, writer_path(timeline, location)) > 0) return true;
+  for (const std::string& path : paths) {
+    std::string found;
+    const absl::Status status = read_document(objects, path, [&](const Json& json) {
+      found = json.value("place", "");
+      return true;
+    });
+    // The file of a claim is empty.
+    if (!status.ok() && !is_unusable(status)) return status;
+    if (found == place) return true;
+  }
+  return false;
 }
 
 absl::StatusOr<std::vector<std::string>> list_writer_files(objects::ObjectStore& objects,
@@ -214,6 +233,41 @@ absl::StatusOr<std::vector<std::string>> list_writer_files(objects::ObjectStore&
     if (object.name == location + ".json") out.push_back(writer_path(timeline, location));
   }
   return out;
+}
+
+absl::StatusOr<std::vector<MissingWrites>> read_missing_writes(objects::ObjectStore& objects,
+                                                               const std::string& timeline) {
+  std::vector<MissingWrites> out;
+  const auto parse_entry = [&](const Json& json) {
+    MissingWrites& missing = out.emplace_back();
+    if (!json.at("revision").is_number_integer() || !json.at("heartbeats").is_number_integer())
+      return false;
+    json.at("timeline").get_to(missing.timeline);
+    json.at("revision").get_to(missing.revision);
+    json.at("heartbeats").get_to(missing.heartbeats);
+    return cluster_of_timeline(missing.timeline) && parse_time(json.at("time"), missing.time) &&
+           parse_time(json.at("warn_from"), missing.warn_from);
+  };
+  const absl::Status status =
+      read_document(objects, missing_writes_path(timeline), [&](const Json& json) {
+        const Json& entries = json.at("missing");
+        return entries.is_array() && std::all_of(entries.begin(), entries.end(), parse_entry);
+      });
+  if (!status.ok() && !absl::IsNotFound(status)) return status;
+  return out;
+}
+
+absl::Status write_missing_writes(objects::ObjectStore& objects, const std::string& timeline,
+                                  const std::vector<MissingWrites>& missing) {
+  OrderedJson entries = OrderedJson::array();
+  for (const MissingWrites& each : missing) {
+    entries.push_back({{"timeline", each.timeline},
+                       {"revision", each.revision},
+                       {"time", time_text(each.time)},
+                       {"heartbeats", each.heartbeats},
+                       {"warn_from", time_text(each.warn_from)}});
+  }
+  return write_document(objects, missing_writes_path(timeline), {{"missing", entries}}, false);
 }
 
 NeededKeys needed_keys(const crypt::Keyring& keyring) {

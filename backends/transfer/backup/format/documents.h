@@ -39,7 +39,8 @@ struct TimeGap {
   bool contains(absl::Time time) const { return from < time && time < to; }
 };
 
-// The only file that is ever replaced: how far the timeline reaches, and who extends it.
+// The file that a writer replaces at every interval: how far the timeline reaches, and who extends
+// it.
 struct Head {
   Revision revision = 0;  // the last archived one
   RevisionDigest digest;  // of that revision
@@ -80,9 +81,27 @@ absl::Status write_head(objects::ObjectStore& objects, const std::string& timeli
 absl::StatusOr<bool> has_writer(objects::ObjectStore& objects, const std::string& timeline,
                                 const std::string& location);
 absl::Status add_writer(objects::ObjectStore& objects, const std::string& timeline,
-                        const std::string& location, const std::string& member_name);
+                        const std::string& location, const std::string& member_name,
+                        const std::string& place);
+// Whether one of those stores had this location, or was at this place. See Options::place.
+absl::StatusOr<bool> was_written_from(objects::ObjectStore& objects, const std::string& timeline,
+                                      const std::string& location, const std::string& place);
 absl::StatusOr<std::vector<std::string>> list_writer_files(objects::ObjectStore& objects,
                                                            const std::string& timeline);
+
+// Writes that another timeline has, and that the store of this one lacks.
+struct MissingWrites {
+  std::string timeline;
+  Revision revision = 0;  // its newest restore point when that was noticed
+  absl::Time time;
+  uint64_t heartbeats = 0;  // of its head then
+  absl::Time warn_from;     // until then, a store elsewhere may prove to be writing it
+};
+// Empty if the timeline has no such file.
+absl::StatusOr<std::vector<MissingWrites>> read_missing_writes(objects::ObjectStore& objects,
+                                                               const std::string& timeline);
+absl::Status write_missing_writes(objects::ObjectStore& objects, const std::string& timeline,
+                                  const std::vector<MissingWrites>& missing);
 
 // One entry per DEK seed: the IDs of the KEKs of which any one decrypts it.
 using NeededKeys = std::vector<std::vector<std::string>>;

@@ -82,6 +82,10 @@ std::string head_path(const std::string& timeline) {
   return timeline + "/head.json";
 }
 
+std::string missing_writes_path(const std::string& timeline) {
+  return timeline + "/missing.json";
+}
+
 std::string full_folder(const std::string& timeline) {
   return timeline + "/full";
 }

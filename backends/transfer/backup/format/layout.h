@@ -33,6 +33,7 @@ std::optional<ClusterId> cluster_of_timeline(const std::string& name);
 std::optional<absl::Time> time_of_timeline(const std::string& name);
 
 std::string head_path(const std::string& timeline);
+std::string missing_writes_path(const std::string& timeline);
 std::string full_folder(const std::string& timeline);
 std::string segment_folder(const std::string& timeline);
 std::string writer_folder(const std::string& timeline);

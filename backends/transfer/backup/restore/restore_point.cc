@@ -49,6 +49,18 @@ absl::StatusOr<RestorePoint> point_at_time(objects::ObjectStore& objects, const 
   return out;
 }
 
+// Fails like the timeline's own chain if no chain has the time.
+absl::StatusOr<RestorePoint> point_on_any_chain(objects::ObjectStore& objects,
+                                                const Timeline& timeline, absl::Time time) {
+  absl::Status failure;
+  for (const Timeline* chain : all_chains(timeline)) {
+    absl::StatusOr<RestorePoint> point = point_at_time(objects, *chain, time);
+    if (!absl::IsOutOfRange(point.status()) && !absl::IsNotFound(point.status())) return point;
+    failure.Update(point.status());
+  }
+  return failure;
+}
+
 }  // namespace
 
 absl::StatusOr<RestorePoint> find_restore_point(objects::ObjectStore& objects,
@@ -56,13 +68,21 @@ absl::StatusOr<RestorePoint> find_restore_point(objects::ObjectStore& objects,
                                                 const Target& target) {
   KEELSON_CHECK(!timelines.empty() && !(target.revision && target.time), "one target");
   KEELSON_ASSIGN_OR_RETURN(const Timeline* timeline, choose_timeline(timelines, target));
-  if (target.time) return point_at_time(objects, *timeline, *target.time);
+  if (target.time) return point_on_any_chain(objects, *timeline, *target.time);
   RestorePoint out;
-  out.timeline = timeline;
-  out.revision = target.revision.value_or(extent_of(*timeline).last);
+  out.revision = target.revision.value_or(extent_of_chain(*timeline).last);
+  const Timeline* chain = chain_for(*timeline, out.revision);
+  out.timeline = chain != nullptr ? chain : timeline;  // whose chain then explains what is missing
   if (!target.revision && timelines.size() > 1 && timeline->head.ok() && timeline->head->parent) {
     out.note = "this is the newest timeline; to go back to the one before it, pass --timeline=" +
                timeline->head->parent->timeline;
+  }
+  if (const Revision highest = extent_of(*timeline).last;
+      !target.revision && highest > out.revision) {
+    out.note = absl::StrFormat(
+        "another writer has archived later revisions, but at an earlier time; to restore those, "
+        "pass --to-revision=%d",
+        highest);
   }
   if (!target.revision && !timeline->head.ok())
     out.note = base::error_text(timeline->head.status()) + ", so newer files may be missing too";

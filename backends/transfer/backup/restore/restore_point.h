@@ -10,7 +10,7 @@
 namespace keelson::backup {
 
 struct RestorePoint {
-  const Timeline* timeline = nullptr;
+  const Timeline* timeline = nullptr;  // or the alternative of it whose chain leads to the point
   Revision revision = 0;
   absl::Time time = absl::InfiniteFuture();  // later changes of users and roles are left out
   std::string note;                          // for the operator; may be empty

@@ -230,6 +230,13 @@ absl::Status check_removable(std::span<const Timeline> timelines, const std::str
 }
 
 RestoreRange extent_of(const Timeline& timeline) {
+  RestoreRange out = extent_of_chain(timeline);
+  for (const Timeline& other : timeline.alternatives)
+    out.last = std::max(out.last, restore_ranges(other).back().last);
+  return out;
+}
+
+RestoreRange extent_of_chain(const Timeline& timeline) {
   RestoreRange out{0, 0, absl::InfiniteFuture(), absl::InfinitePast()};
   const auto include = [&](Revision revision, absl::Time time) {
     if (out.last == 0) out = {revision, revision, time, time};

@@ -33,6 +33,8 @@ absl::Status check_removable(std::span<const Timeline> timelines, const std::str
 // From the oldest full backup to the newest file, ignoring what is missing in between. Without a
 // full backup it starts at the first segment.
 RestoreRange extent_of(const Timeline& timeline);
+// Likewise, without Timeline::alternatives. It ends at the newest point.
+RestoreRange extent_of_chain(const Timeline& timeline);
 
 std::optional<TimeGap> time_gap_at(const Timeline& timeline, absl::Time time);
 

@@ -24,8 +24,12 @@ class Verifier {
     if (!timeline_.head.ok()) add_problem(timeline_.head.status());
     for (const FullEntry& full : timeline_.fulls) KEELSON_RETURN_IF_ERROR(check_full(full.name));
     KEELSON_RETURN_IF_ERROR(check_chain(range_from(timeline_, timeline_.fulls.front().name).begin));
-    std::vector<SegmentName> segments = timeline_.chain;
-    std::erase_if(segments, [&](const SegmentName& each) { return !needed_.contains(key(each)); });
+    std::vector<SegmentName> segments;
+    for (const Timeline* each : all_chains(timeline_)) {
+      for (const SegmentName& name : each->chain) {
+        if (needed_.erase(key(name)) > 0) segments.push_back(name);
+      }
+    }
     return reader_.for_each_segment(
         timeline_.name, segments,
         [&](const SegmentName& name, auto& segment) { return check_segment(name, segment); });
@@ -74,8 +78,10 @@ class Verifier {
     const std::string path = name.snapshot_path(timeline_.name);
     const auto manifest = read_manifest(reader_.objects(), name.manifest_path(timeline_.name));
     if (!manifest.ok()) return add_failure(manifest.status(), name);
-    for (const SegmentName& each : segments_to_restore(timeline_, name, *manifest))
-      needed_.insert(key(each));
+    for (const Timeline* chain : all_chains(timeline_)) {
+      for (const SegmentName& each : segments_to_restore(*chain, name, *manifest))
+        needed_.insert(key(each));
+    }
     const auto snapshot = reader_.fetch_full(timeline_.name, name, *manifest);
     if (!snapshot.ok()) return add_failure(snapshot.status(), name);
     if (decrypt(**snapshot, reader_.keys_of(**snapshot, path), path)) ++out_.fulls;
@@ -100,7 +106,9 @@ class Verifier {
       before.end = i;
       const absl::Status cause = explain_end(reader_.objects(), timeline_, before);
       if (absl::IsOutOfRange(cause)) {
-        out_.notes.push_back(base::error_text(cause));
+        const bool has_alternative = chain_for(timeline_, next.first) != nullptr &&
+                                     chain_for(timeline_, before.last + 1) != nullptr;
+        if (!has_alternative) out_.notes.push_back(base::error_text(cause));
       } else {
         KEELSON_RETURN_IF_ERROR(add_failure(cause, {before.last, absl::InfiniteFuture()}));
       }

@@ -14,6 +14,7 @@ Archiver::Archiver(const Context& context, ChangeBuffer& buffer)
       auth_(context),
       writer_(context, history_, buffer, auth_),
       ownership_(context),
+      missing_writes_(context, history_),
       election_({writer_.id(), context.options.member_name, context.options.archive_interval,
                  context.options.has_leader, context.options.shared, context.options.bug}) {}
 
@@ -36,6 +37,9 @@ absl::Status Archiver::step(Demand demand, absl::Time broken_at) {
     return absl::OkStatus();
   absl::Status status = run(demand, broken_at);
   if (!status.ok()) election_.on_failure();
+  // After a failure the warnings stay as they are, and the next step tries again.
+  if (status.ok() && demand != Demand::kStop && election_.tip() != nullptr)
+    missing_writes_.refresh(*election_.tip()).IgnoreError();
   if (!status.ok() || demand != Demand::kStop || retry_soon_) return status;
   if (!tip() && buffer_.bytes() > 0) {
     return absl::UnavailableError(
@@ -55,7 +59,10 @@ absl::Status Archiver::run(Demand demand, absl::Time broken_at) {
     seen.demand = demand;
     seen.went_back = buffer_.take_went_back();
     if (!seen.went_back) KEELSON_RETURN_IF_ERROR(observe(seen));
-    if (seen.went_back) auth_.clear();
+    if (seen.went_back) {
+      auth_.clear();
+      missing_writes_.on_went_back();
+    }
     if (seen.head.ok() && first && first->timeline == election_.tip()->timeline)
       seen.head->broken_at = std::max({seen.head->broken_at, first->head.broken_at, broken_at});
     const Action action = election_.decide(seen);
@@ -97,10 +104,12 @@ absl::Status Archiver::observe_head(const Tip& tip, Observation& seen) {
   seen.of_peer = written_by_peer(context_, seen.head.ok() ? *seen.head : tip.head);
   if (is_missing_or_damaged(seen.head.status())) return absl::OkStatus();
   KEELSON_RETURN_IF_ERROR(seen.head.status());
+  seen.position = history_.synchronize();
+  seen.match = history_.match(*seen.head, seen.position);
+  if (election_.is_late(*seen.head, seen.match))
+    KEELSON_RETURN_IF_ERROR(ignore_late_head(tip, seen));
   const Head& head = *seen.head;
   const Revision next = head.revision + 1;
-  seen.position = history_.synchronize();
-  seen.match = history_.match(head, seen.position);
   seen.has_changes = seen.demand == Demand::kStop && writer_.has_changes(head);
   seen.has_next = history_.first_available() <= next;
   seen.has_next_time = seen.has_next && buffer_.stamps(next, next).front().exact;
@@ -110,6 +119,22 @@ absl::Status Archiver::observe_head(const Tip& tip, Observation& seen) {
                              has_writer(context_.objects, tip.timeline, location()));
     seen.confirmed |= ownership_.writer_is_peer(tip.timeline, head, seen.position, true);
   }
+  return absl::OkStatus();
+}
+
+absl::Status Archiver::ignore_late_head(const Tip& tip, Observation& seen) {
+  if (!tip.head.segment) return absl::OkStatus();
+  const absl::Status last =
+      Segment::read(context_.objects, tip.timeline, *tip.head.segment).status();
+  // The whole destination was set back, so the changes after its head have to be archived again.
+  if (is_unreadable(last)) return absl::OkStatus();
+  KEELSON_RETURN_IF_ERROR(last);
+  KEELSON_LOG(context_.runtime.logger, kInfo, "ignoring a late write of the backup head",
+              {"timeline", tip.timeline}, {"late-writer", seen.head->writer_name},
+              {"late-revision", seen.head->revision}, {"archived-revision", tip.head.revision});
+  seen.head = tip.head;
+  seen.of_peer = written_by_peer(context_, tip.head);
+  seen.match = history_.match(tip.head, seen.position);
   return absl::OkStatus();
 }
 
@@ -123,15 +148,8 @@ absl::Status Archiver::execute(const Action& action, const Observation& seen) {
       break;
     case Action::kRefuse:
       return action.reason;
-    case Action::kAdvance: {
-      if (tip->head.writer_id != writer_.id()) {
-        KEELSON_LOG(logger, kInfo, "taking over backups", {"timeline", tip->timeline},
-                    {"previous-writer", tip->head.writer_name});
-      }
-      absl::Status status = writer_.advance(*tip, seen.position);
-      election_.on_written(*std::move(tip));
-      return status;
-    }
+    case Action::kAdvance:
+      return advance(*std::move(tip), seen.position);
     case Action::kMerge:
       KEELSON_RETURN_IF_ERROR(merge(*tip, *seen.search->found, seen.position));
       [[fallthrough]];
@@ -163,6 +181,18 @@ absl::Status Archiver::execute(const Action& action, const Observation& seen) {
       return create(action, seen.position);
   }
   return absl::OkStatus();
+}
+
+absl::Status Archiver::advance(Tip tip, const Position& position) {
+  // Only a member that is current writes a heartbeat, so each one follows a review.
+  if (position.current) KEELSON_RETURN_IF_ERROR(missing_writes_.review(tip, location()));
+  if (tip.head.writer_id != writer_.id()) {
+    KEELSON_LOG(context_.runtime.logger, kInfo, "taking over backups", {"timeline", tip.timeline},
+                {"previous-writer", tip.head.writer_name});
+  }
+  absl::Status status = writer_.advance(tip, position);
+  election_.on_written(std::move(tip));
+  return status;
 }
 
 // Only the older timeline can restore the revisions before the first full backup of `newer`.

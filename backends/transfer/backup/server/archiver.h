@@ -4,7 +4,9 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "backends/transfer/backup/server/missing_writes_monitor.h"
 #include "backends/transfer/backup/server/timeline_search.h"
 
 namespace keelson::backup {
@@ -29,6 +31,8 @@ class Archiver {
   std::optional<Tip> tip() const;
   // Options::location, or "" until it is known.
   const std::string& location() const { return ownership_.location(); }
+  // The writes of earlier timelines that the store lacks, and that an operator should know about.
+  const std::vector<MissingWrites>& missing_writes() const { return missing_writes_.warnings(); }
   bool active() const { return election_.writing(); }
   // Whether the last step succeeded, but was held up by a member that is starting a timeline.
   bool retry_soon() const { return retry_soon_; }
@@ -37,7 +41,9 @@ class Archiver {
   absl::Status run(Demand demand, absl::Time broken_at);
   absl::Status observe(Observation& seen);
   absl::Status observe_head(const Tip& tip, Observation& seen);
+  absl::Status ignore_late_head(const Tip& tip, Observation& seen);
   absl::Status execute(const Action& action, const Observation& seen);
+  absl::Status advance(Tip tip, const Position& position);
   absl::Status merge(Tip& tip, const Tip& newer, Position position);
   absl::Status create(const Action& action, const Position& position);
 
@@ -47,6 +53,7 @@ class Archiver {
   AuthHistory auth_;
   TimelineWriter writer_;
   Ownership ownership_;
+  MissingWritesMonitor missing_writes_;
   WriterElection election_;
   bool retry_soon_ = false;
 };

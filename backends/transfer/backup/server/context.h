@@ -10,6 +10,7 @@
 #include "backends/contract/state_reader.h"
 #include "backends/storage/crypt/keys/key_manager.h"
 #include "backends/transfer/backup/election/writer_election.h"
+#include "backends/transfer/backup/server/missing_writes.h"
 #include "backends/transfer/backup/server/retention.h"
 #include "backends/transfer/backup/server/schedule.h"
 #include "backends/transfer/objects/object_store.h"
@@ -25,6 +26,12 @@ struct Options {
   // Tells this store from its copies, in hex digits: equal after a restart, and for all instances
   // on one database. Called on the archiver's thread until it succeeds; may block.
   std::function<absl::StatusOr<std::string>()> location;
+  // The part of the location that stays when the data is replaced, in hex digits. "" for a store
+  // that is not meant to survive a restart, which never warns about missing writes.
+  std::string place;
+  // The following two are needed with a place. They are called on any thread, after start().
+  std::function<StoreOrigin()> origin;
+  std::function<std::string(const std::string& timeline)> restore_command;  // for a shell
   Schedule schedule;
   Retention retention;
   base::Duration archive_interval = std::chrono::seconds(5);

@@ -77,7 +77,12 @@ RevisionDigest LocalHistory::digest(std::span<const model::RecordRef> records) c
 
 Match LocalHistory::match(const Head& head, const Position& position) const {
   // A restore restarts the log, so the index tells even if the keys are the same.
-  if (position.index < head.index || context_.store.published_revision() < head.revision)
+  if (position.index < head.index) return position.current ? Match::kDifferent : Match::kUnknown;
+  return match_changes(head, position);
+}
+
+Match LocalHistory::match_changes(const Head& head, const Position& position) const {
+  if (context_.store.published_revision() < head.revision)
     return position.current ? Match::kDifferent : Match::kUnknown;
   if (head.revision == 1) return Match::kSame;  // every history starts with this empty revision
   const auto records = read(head.revision, head.revision, 0);

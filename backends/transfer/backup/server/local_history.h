@@ -32,6 +32,8 @@ class LocalHistory {
 
   // REQUIRES: `position` was taken after `head` was read.
   Match match(const Head& head, const Position& position) const;
+  // Likewise, but by the changes of keys alone, whatever the log's index is.
+  Match match_changes(const Head& head, const Position& position) const;
 
  private:
   std::string sha256(std::span<const model::RecordRef> records, bool with_values) const;

@@ -62,8 +62,8 @@ absl::Status Ownership::record(const Tip& tip) {
   sampling_ = false;
   past_raft_states_.clear();
   lock.unlock();
-  KEELSON_RETURN_IF_ERROR(
-      add_writer(context_.objects, tip.timeline, location_, context_.options.member_name));
+  KEELSON_RETURN_IF_ERROR(add_writer(context_.objects, tip.timeline, location_,
+                                     context_.options.member_name, context_.options.place));
   recorded_ = tip.timeline;
   return absl::OkStatus();
 }

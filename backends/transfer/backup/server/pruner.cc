@@ -52,6 +52,7 @@ absl::Status Pruner::remove_timeline() {
   KEELSON_RETURN_IF_ERROR(remove_segments(segments));
   KEELSON_RETURN_IF_ERROR(abort_uploads(absl::ZeroDuration()));
   for (const std::string& path : writers) KEELSON_RETURN_IF_ERROR(remove(path));
+  KEELSON_RETURN_IF_ERROR(remove(missing_writes_path(timeline_)));
   return remove(head_path(timeline_));
 }
 

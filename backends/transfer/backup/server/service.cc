@@ -72,6 +72,11 @@ void Service::add_gauges() {
         [this] { return static_cast<double>(status().archived_revision); });
   gauge("keelson_backup_active", "Whether this member writes the backups (1) or not (0).",
         [this] { return status().active ? 1 : 0; });
+  gauge("keelson_backup_missing_writes",
+        "Whether the store lacks writes that its backups have (1) or not (0).", [this] {
+          base::Lock lock(mutex_);
+          return missing_writes_.empty() ? 0 : 1;
+        });
   gauge("keelson_backup_buffered_bytes", "Bytes of changes that are kept until they are archived.",
         [this] { return static_cast<double>(buffer_.bytes()); });
 }
@@ -194,6 +199,7 @@ void Service::archive(std::vector<Request>& waiting) {
   const absl::Status before = std::exchange(archive_status_, status);
   tip_ = archiver_.tip();
   active_ = archiver_.active();
+  missing_writes_ = archiver_.missing_writes();
   location_ = archiver_.location();
   if (status.ok()) last_contact_ = context_.runtime.clock.now();
   if (status.ok() && active_) {
@@ -272,7 +278,13 @@ model::BackupStatus Service::status() const {
   const absl::Status archive_status = archive_status_;
   const base::Duration out_of_contact = context_.runtime.clock.now() - last_contact_;
   out.active = active_;
+  const std::vector<MissingWrites> missing_writes = missing_writes_;
   lock.unlock();
+  for (const MissingWrites& each : missing_writes) {
+    out.missing_writes.push_back({each.timeline, each.revision, absl::ToUnixMillis(each.time),
+                                  context_.options.restore_command(each.timeline),
+                                  dismiss_command(out.url, each.timeline)});
+  }
   scheduler_.report(tip, out);
   if (!archive_status.ok()) out.error = base::error_text(archive_status);
   // The head's time is by another clock, which may be ahead.

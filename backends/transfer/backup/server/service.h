@@ -70,6 +70,7 @@ class Service final : public model::Backups {
   std::vector<Request> ready_requests_ ABSL_GUARDED_BY(mutex_);
   std::optional<Tip> tip_ ABSL_GUARDED_BY(mutex_);
   std::string location_ ABSL_GUARDED_BY(mutex_);
+  std::vector<MissingWrites> missing_writes_ ABSL_GUARDED_BY(mutex_);
   bool active_ ABSL_GUARDED_BY(mutex_) = false;
   absl::Status archive_status_ ABSL_GUARDED_BY(mutex_);
   base::MonotonicTime last_contact_ ABSL_GUARDED_BY(mutex_);  // the last step that succeeded

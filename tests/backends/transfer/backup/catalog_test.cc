@@ -89,6 +89,59 @@ TEST(Chain, IncludesAMissingHeadSegment) {
   EXPECT_THAT(chain_ids({link_of(2, 5, 1, 0)}, link_of(6, 8, 2, 1)), testing::ElementsAre(1, 2));
 }
 
+// A timeline with a full backup of revision 1, whose running writer has named `last`.
+Timeline with_head_at(const SegmentName& last, absl::Time time,
+                      const std::vector<SegmentName>& segments) {
+  Head head;
+  head.revision = last.last;
+  head.segment = last;
+  head.time = time;
+  head.writer_id = "writer";
+  Timeline out{"t", head, {complete_full(1)}, {}};
+  choose_chains(out, segments);
+  return out;
+}
+
+// The late head named the dead writer's last segment, which hid all that its successor had added.
+TEST(Chains, PassALateHead) {
+  const std::vector<SegmentName> all = {link_of(2, 5, 1, 0), link_of(6, 6, 2, 1),
+                                        link_of(6, 8, 3, 1), link_of(9, 12, 4, 3)};
+  const Timeline timeline = with_head_at(all[1], second(6), all);
+  EXPECT_THAT(timeline.chain, testing::ElementsAre(all[0], all[2], all[3]));
+  EXPECT_TRUE(timeline.alternatives.empty());
+}
+
+TEST(Chains, PassALateHeadToAChangeOfUsers) {
+  SegmentName users = link_of(7, 6, 4, 3);
+  users.time = second(9);
+  const std::vector<SegmentName> all = {link_of(2, 5, 1, 0), link_of(6, 6, 2, 1),
+                                        link_of(6, 6, 3, 1), users};
+  EXPECT_EQ(with_head_at(all[1], second(6), all).chain.back(), users);
+}
+
+// A writer that continued the late head found its next revisions compacted, and began a new chain.
+TEST(Chains, KeepWhatANeedlessGapSkips) {
+  const std::vector<SegmentName> all = {link_of(2, 5, 1, 0), link_of(6, 8, 2, 1),
+                                        link_of(9, 12, 3, 2), link_of(10, 15, 4, 0)};
+  const Timeline timeline = with_head_at(all[3], second(15), all);
+  ASSERT_EQ(timeline.alternatives.size(), 1);
+  EXPECT_EQ(chain_for(timeline, 8), &timeline);
+  EXPECT_EQ(chain_for(timeline, 12), &timeline.alternatives.front());
+  EXPECT_EQ(chain_for(timeline, 13), nullptr);
+}
+
+TEST(Chains, DoNotEndAtAnOldUploadBeyondTheHead) {
+  const std::vector<SegmentName> all = {link_of(2, 5, 1, 0), link_of(6, 20, 2, 1),
+                                        link_of(6, 8, 3, 1)};
+  EXPECT_EQ(with_head_at(all[2], second(100), all).chain.back(), all[2]);
+}
+
+TEST(Chains, HaveNoAlternativeForDuplicates) {
+  const std::vector<SegmentName> all = {link_of(2, 5, 1, 0), link_of(6, 7, 2, 1),
+                                        link_of(6, 8, 3, 1)};
+  EXPECT_TRUE(with_head_at(all[2], second(8), all).alternatives.empty());
+}
+
 TEST(RestoreRanges, EndAtGapsAndMissingFiles) {
   Timeline timeline{"t",
                     missing_file("head"),

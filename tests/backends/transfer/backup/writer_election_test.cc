@@ -114,5 +114,23 @@ TEST_F(Election, AWriterWhoseClockIsSetBackGivesTheOthersTime) {
   EXPECT_EQ(after(1), Action::kLeft);
 }
 
+TEST_F(Election, TakesOnlyAnEarlierHeadOfItsOwnHistoryForALateWrite) {
+  head_.revision = 10;
+  head_.auth = "later";
+  head_.auth_index = Index(20);
+  follow_member_2();
+  Head read = head_;
+  EXPECT_FALSE(election_.is_late(read, Match::kSame));
+  read.auth_index = Index(15);  // another member has read the same users at another index
+  EXPECT_FALSE(election_.is_late(read, Match::kSame));
+  read.auth = "earlier";
+  EXPECT_TRUE(election_.is_late(read, Match::kSame));
+  read.revision = 11;
+  EXPECT_FALSE(election_.is_late(read, Match::kSame));
+  read.revision = 9;
+  EXPECT_TRUE(election_.is_late(read, Match::kUnknown));
+  EXPECT_FALSE(election_.is_late(read, Match::kDifferent));
+}
+
 }  // namespace
 }  // namespace keelson::backup

@@ -6,6 +6,7 @@ namespace keelson::backup::sim {
 
 absl::Status Destination::put(const std::string& path, std::string_view bytes) {
   KEELSON_RETURN_IF_ERROR(hooks_.travel());
+  if (hooks_.hold(path, bytes)) return absl::UnavailableError("the request has timed out");
   files_[path] = bytes;
   hooks_.on_put(path);
   return hooks_.travel();

@@ -18,6 +18,9 @@ class Destination final : public objects::ObjectStore {
     // Carries a request or its response, so a call that fails may have taken effect.
     std::function<absl::Status()> travel = [] { return absl::OkStatus(); };
     std::function<void(const std::string& path)> on_put = [](const std::string&) {};
+    // True if the network keeps this write, to deliver it later. The call then fails.
+    std::function<bool(const std::string& path, std::string_view bytes)> hold =
+        [](const std::string&, std::string_view) { return false; };
   };
   Destination(Files& files, Hooks hooks) : files_(files), hooks_(std::move(hooks)) {}
 

@@ -20,7 +20,10 @@ Process::Process(World& world, Database& database, Host& host)
       compacted_(database.compacted),
       destination_(world.files,
                    {[this] { return travel(); },
-                    [this](const auto& path) { world_.check_put(database_, host_, path); }}),
+                    [this](const auto& path) { world_.check_put(database_, host_, path); },
+                    [this](const auto& path, auto bytes) {
+                      return world_.hold(database_, host_, path, bytes);
+                    }}),
       keys_({}, {*world.file_system, world.digests, *this, *this, metrics_}),
       context_{{destination_,
                 *this,
@@ -47,6 +50,9 @@ Options Process::options() {
     host_.located_at = world_.now();
     return host_.location;
   };
+  if (world_.watches_missing_writes) out.place = host_.location;
+  out.origin = [] { return StoreOrigin{.noticed_loss = true}; };
+  out.restore_command = [](const std::string& timeline) { return timeline; };
   out.archive_interval = kInterval;
   out.buffer_bytes = 8 << 10;  // so that a backlog takes several segments
   out.bug = world_.bug;
@@ -76,6 +82,13 @@ absl::Status Process::step(Demand demand) {
   const std::optional<Tip> before = archiver_.tip();
   absl::Status status = archiver_.step(demand);
   if (!status.ok()) KEELSON_LOG(*this, kWarn, base::error_text(status));
+  if (const std::optional<Tip> after = archiver_.tip();
+      before && after && before->timeline == after->timeline && world_.keeps_files()) {
+    world_.expect(after->head.revision >= before->head.revision,
+                  "B9: a member has gone back to an earlier head");
+  }
+  world_.expect(archiver_.missing_writes().empty() || world_.may_lack_writes(),
+                "B10: a member warns about missing writes, although none was lost");
   if (status.ok() && archiver_.active() && before && host_.clock_set_at < begun) {
     world_.expect(before->head.latest_time() <= wall_time(*this) + kMaxClockSkew ||
                       archiver_.tip()->head.latest_time() < before->head.latest_time() ||

@@ -40,7 +40,9 @@ TEST(BackupSimulation, InjectedBugsAreCaught) {
                                        {kNoTakeoverDelay, "B4"},
                                        {kWriterStays, "B5"},
                                        {kFutureHeadExtended, "B6"},
-                                       {kLastChangesDropped, "B7"}}) {
+                                       {kLastChangesDropped, "B7"},
+                                       {kLateHeadTrusted, "B8"},
+                                       {kLateHeadTrusted, "B9"}}) {
     constexpr uint64_t kMaxSeeds = 1000;
     uint64_t seed = 1;
     while (seed < kMaxSeeds && !World(seed, bug).run().violation.starts_with(invariant)) ++seed;

@@ -29,10 +29,12 @@ World::World(uint64_t seed, InjectedBug injected)
     : random(seed),
       bug(injected),
       sql(one_in(2)),
+      watches_missing_writes(seed % 3 != 0),
       size_(1 + random.below(5)),
       max_latency_(one_in(2) ? 2ms : 60ms),
       ticks_per_write_(one_in(3) ? 40 : 2),
-      faults_(random.below(seed % 2 == 0 ? 1 << kClockJump : 1 << kFaults)) {}
+      faults_(random.below(seed % 2 == 0 ? 1 << kClockJump : 1 << kFaults)),
+      has_late_writes_(seed % 3 == 1) {}
 
 Outcome World::run() {
   outcome_.trace = absl::StrFormat("%d %s members\n", size_, sql ? "SQL" : "Raft");
@@ -51,6 +53,7 @@ Outcome World::run() {
   pass(40 * kInterval);
   check_steady_writers();
   stop_all();
+  for (const auto& [name, written] : timelines_) check_promises(name);
   if ((faults_ >> kClockJump).none() && !unrecognized_) check_one_timeline();
   return outcome_;
 }
@@ -67,6 +70,7 @@ void World::add_database(Database database) {
 
 void World::pass(base::Duration time) {
   for (const base::Duration end = now() + time; now() < end; scheduler.sleep(up_to(2 * kTick))) {
+    deliver_late_writes();
     for (Database& database : databases_) tick(database);
     // Faults are frequent while the first timeline is being started.
     if (calm_ || (now() > 4s && !one_in(4))) continue;
@@ -182,6 +186,29 @@ base::Duration World::latency(Host& host) {
   return up_to(max_latency_);
 }
 
+bool World::hold(const Database& database, Host& host, const std::string& path,
+                 std::string_view bytes) {
+  if (!has_late_writes_ || calm_ || !one_in(12)) return false;
+  const base::Duration arrival = now() + up_to(30s);
+  note(database, host, absl::StrFormat("FAULT late write of %s, at %d", path, arrival / 1ms));
+  late_writes_.emplace(arrival, LateWrite{database, host, path, std::string(bytes)});
+  if (one_in(2)) {
+    host.process->kill();
+    host.down_until = now() + up_to(60s);
+  }
+  return true;
+}
+
+void World::deliver_late_writes() {
+  while (!late_writes_.empty() && late_writes_.begin()->first <= now()) {
+    const auto next = late_writes_.extract(late_writes_.begin());
+    const LateWrite& write = next.mapped();
+    note(write.database, write.host, "the late write of " + write.path + " arrives");
+    files[write.path] = write.bytes;
+    check_put(write.database, write.host, write.path);
+  }
+}
+
 base::Duration World::up_to(base::Duration limit) {
   return base::Duration(1 + random.below(static_cast<uint64_t>(limit.count())));
 }
@@ -197,6 +224,7 @@ void World::check_put(const Database& database, const Host& host, const std::str
           head->revision < database.compacted || !files.contains(writer_path(other, host.location));
     }
   }
+  if (path == head_path(name)) check_head(name);
   const std::optional<SegmentName> segment = parse_segment_name(path.substr(path.rfind('/') + 1));
   if (!segment) return;
   size_t last = last_change_[segment->parent];
@@ -207,6 +235,36 @@ void World::check_put(const Database& database, const Host& host, const std::str
     last = last_change_[segment->id] = change;
     return true;
   });
+}
+
+void World::check_head(const std::string& timeline) {
+  Written& written = timelines_.at(timeline);
+  const Head before = std::exchange(written.head, read_head(destination, timeline).value());
+  const Head& head = written.head;
+  const std::vector<FullEntry> fulls = *list_fulls(destination, timeline);
+  for (const FullEntry& full : fulls) {
+    if (!full.complete() || full.name.revision < head.chain_start) continue;
+    for (Revision each = full.name.revision; each <= head.revision; ++each)
+      written.promised.insert(each);
+  }
+  // A check of every head would take most of the time.
+  const bool extends = head.writer_id == before.writer_id && head.revision >= before.revision &&
+                       head.chain_start == before.chain_start;
+  if (!extends) check_promises(timeline);
+}
+
+void World::check_promises(const std::string& timeline) {
+  if (!keeps_files()) return;
+  Timeline found = *load_timeline(destination, timeline);
+  if (bug == InjectedBug::kLateHeadTrusted && found.head.ok()) {
+    found.chain = select_chain(*list_segments(destination, timeline), found.head->segment);
+    found.alternatives.clear();
+  }
+  for (const Revision revision : timelines_.at(timeline).promised) {
+    if (chain_for(found, revision) != nullptr) continue;
+    return expect(false, absl::StrFormat("B8: revision %d of %s was archived, and is lost",
+                                         revision, timeline));
+  }
 }
 
 void World::check_steady_writers() {

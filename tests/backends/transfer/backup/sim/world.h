@@ -6,6 +6,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -61,6 +62,10 @@ class World {
   base::Duration now() const { return scheduler.now(); }
   base::Duration latency(Host& host);
   bool request_fails() { return has(kFlakyDestination) && !calm_ && one_in(40); }
+  // See Destination::Hooks::hold. The writer may die with its request under way.
+  bool hold(const Database& database, Host& host, const std::string& path, std::string_view bytes);
+  bool keeps_files() const { return !has(kEmptiedDestination); }
+  bool may_lack_writes() const { return has(kRollback) || has(kCopy); }
   void check_put(const Database& database, const Host& host, const std::string& path);
   void expect(bool condition, const std::string& violation);
   void note(const Database& database, const Host& host, const std::string& event);
@@ -68,6 +73,7 @@ class World {
   base::SeededRandom random;
   const InjectedBug bug;
   const bool sql;
+  const bool watches_missing_writes;
   Scheduler scheduler;
   Files files;
   Destination destination{files, {}};  // without faults
@@ -103,6 +109,9 @@ class World {
   void commit(Database& database);
   void inject(Fault fault, Database& database, Host& host);
   void roll_back(Database& database);
+  void deliver_late_writes();
+  void check_head(const std::string& timeline);
+  void check_promises(const std::string& timeline);
   void check_steady_writers();
   void stop_all();
   void check_restore(const Database& database, size_t revision, const std::string& invariant);
@@ -111,12 +120,21 @@ class World {
   struct Written {
     std::string database;
     base::Duration claimed_at;
+    Head head = {};                    // the last one
+    std::set<Revision> promised = {};  // restorable, according to a head and the full backups
+  };
+  struct LateWrite {
+    const Database& database;
+    const Host& host;
+    std::string path, bytes;
   };
 
   const size_t size_;
   const base::Duration max_latency_;
   const uint64_t ticks_per_write_;
   const std::bitset<kFaults> faults_;
+  const bool has_late_writes_;
+  std::multimap<base::Duration, LateWrite> late_writes_;  // by the time of arrival
   bool calm_ = false;
   // A member has started a timeline beside one that it could not recognize: its last revision was
   // compacted, or the member could not tell itself from a copy. A restore may then ask.

@@ -1,0 +1,62 @@
+#include "shim/main/restore_command.h"
+
+#include <filesystem>
+#include <vector>
+
+#include "absl/strings/str_join.h"
+#include "backends/transfer/backup/server/missing_writes_monitor.h"
+#include "shim/main/store_location.h"
+
+namespace keelson::main {
+
+namespace {
+
+std::string command_flag(const std::string& name, const std::string& value) {
+  return " --" + name + "=" + backup::shell_word(value);
+}
+
+// Leaves out other learners, which a restore would make voters, and members that never started.
+std::string restored_members(std::span<const model::Member> members, MemberId self,
+                             const std::string& own_name) {
+  std::vector<std::string> out;
+  for (const model::Member& member : members) {
+    if (member.id != self && (member.is_learner || member.name.empty())) continue;
+    const std::string prefix = (member.id == self ? own_name : member.name) + "=";
+    for (const std::string& url : member.peer_urls) out.push_back(prefix + url);
+  }
+  return absl::StrJoin(out, ",");
+}
+
+}  // namespace
+
+std::string restore_command(const Startup& startup, std::span<const model::Member> members,
+                            MemberId self, const std::string& timeline) {
+  const config::Config& config = startup.config;
+  const config::Values& flags = startup.flags();
+  // The random part of the timeline's name is the same for all members, and new for each accident.
+  const std::string suffix = timeline.substr(timeline.rfind('-') + 1);
+  std::string out = "keelson restore" + command_flag("backup-url", flags.text("backup-url")) +
+                    command_flag("timeline", timeline);
+  if (startup.backend().remote) {
+    // The URL may contain a password.
+    out +=
+        R"( --to="${ETCD_BACKEND_URL:?}")" + command_flag("backend-schema", "restored_" + suffix);
+  } else if (config.backend == base::Backend::kSqlite) {
+    std::filesystem::path file = absolute_path(config.sql.url);
+    file.replace_filename("restored-" + suffix + ".sqlite");
+    out += command_flag("to", "sqlite:" + file.string());
+  } else {
+    const std::filesystem::path folder = absolute_path(config.data_dir);
+    out += command_flag("to", "native:" + (folder / ("restored-" + suffix)).string()) +
+           command_flag("name", config.name) +
+           command_flag("initial-cluster", restored_members(members, self, config.name)) +
+           command_flag("initial-cluster-token", "restore-" + suffix);
+  }
+  if (const std::string& keys = flags.text("encryption-config"); !keys.empty())
+    out += command_flag("encryption-config", absolute_path(keys));
+  if (flags.is_set("encryption-prefix"))
+    out += command_flag("encryption-prefix", flags.text("encryption-prefix"));
+  return out;
+}
+
+}  // namespace keelson::main
