@@ -41,9 +41,14 @@ absl::StatusOr<sql::ServerRole> MysqlDatabase::read_role(Connection& connection)
   const auto read = [&](const sql::Row& row) {
     writable = row.integer(0) != 0;
     server.key = row.text(1);
+    if (row.integer(2) != 0) server.role = sql::Role::kReadOnlyPrimary;
   };
-  KEELSON_RETURN_IF_ERROR(
-      connection.query(dialect_.expand("SELECT {writable}, {process}"), read).status());
+  // The last part finds ALTER DATABASE ... READ ONLY. It is too slow for Dialect::read_only.
+  constexpr std::string_view kRole =
+      "SELECT {writable}, {process}, {read_only} /*!80022 OR EXISTS (SELECT 1 FROM "
+      "information_schema.schemata_extensions WHERE schema_name = DATABASE() AND "
+      "options LIKE '%READ ONLY=1%') */";
+  KEELSON_RETURN_IF_ERROR(connection.query(dialect_.expand(kRole), read).status());
   if (!writable)
     return replica(
         "it is a replica, or read_only, innodb_read_only or transaction_read_only is set");

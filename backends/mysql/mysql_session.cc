@@ -108,6 +108,8 @@ sql::Dialect make_dialect(const std::string& schema) {
   dialect.writable =
       "(CAST(@@read_only AS CHAR) IN ('0', 'OFF') AND @@innodb_read_only = 0 "
       "/*M! AND @@global.tx_read_only = 0 */ /*!50720 AND @@global.transaction_read_only = 0 */)";
+  dialect.read_only =
+      "(0 /*M! OR @@session.tx_read_only */ /*!50720 OR @@session.transaction_read_only */)";
   dialect.process = "(CRC32(CONCAT_WS(' ', @@hostname, @@port, @@server_id, @@datadir)) + 1)";
   dialect.after = "(main > $1 OR (main = $1 AND sub > $2))";
   dialect.values = "";

@@ -43,6 +43,26 @@ bool has_ambiguous_password(std::string_view url) {
          url.find_first_of("@/") < last_at;
 }
 
+// With those of the environment or a service file. Only a connection object resolves them. The
+// invalid option stops it before the network.
+Options with_defaults(const std::string& conninfo) {
+  const std::unique_ptr<PGconn, decltype(&PQfinish)> unconnected(
+      PQconnectStart((conninfo + " target_session_attrs=none").c_str()), &PQfinish);
+  return {PQconninfo(unconnected.get()), &PQconninfoFree};
+}
+
+std::string host_name_of(const std::string& conninfo) {
+  const Options options = with_defaults(conninfo);
+  if (options == nullptr) return "";
+  std::map<std::string_view, std::string> values;
+  for (const PQconninfoOption* option = options.get(); option->keyword != nullptr; ++option) {
+    if (option->val != nullptr) values[option->keyword] = option->val;
+  }
+  const std::string& host = values["host"];
+  const bool is_socket = host.starts_with('/') || host.starts_with('@');
+  return is_socket || !values["hostaddr"].empty() ? "" : host;
+}
+
 }  // namespace
 
 std::string redact_connect_error(const std::string& url, std::string error) {
@@ -119,15 +139,14 @@ std::vector<ServerInfo> each_server(const PQconninfoOption* options) {
   return out;
 }
 
-// Only a connection object resolves the defaults. The invalid option stops it before the network.
 std::vector<ServerInfo> find_servers(const std::string& conninfo) {
-  const std::unique_ptr<PGconn, decltype(&PQfinish)> unconnected(
-      PQconnectStart((conninfo + " target_session_attrs=none").c_str()), &PQfinish);
-  const Options resolved(PQconninfo(unconnected.get()), &PQconninfoFree);
-  if (resolved == nullptr) return {};
-  std::vector<ServerInfo> servers = each_server(resolved.get());
-  for (ServerInfo& server : servers)
+  std::vector<ServerInfo> servers;
+  if (const Options options = with_defaults(conninfo)) servers = each_server(options.get());
+  if (servers.empty()) servers.push_back({"", conninfo});
+  for (ServerInfo& server : servers) {
+    server.host_name = host_name_of(server.conninfo);
     base::append_setting(server.conninfo, "target_session_attrs", "any");
+  }
   return servers;
 }
 

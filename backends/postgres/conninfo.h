@@ -22,11 +22,13 @@ std::string redact_connect_error(const std::string& url, std::string error);
 struct ServerInfo {
   std::string name;  // host:port
   std::string conninfo;
+  std::string host_name = "";  // what libpq would look up; "" with a socket or `hostaddr`
 };
 // The same options for each of their servers alone, in their order; none if there is only one.
 // `options` end with one that has no keyword. Pure.
 std::vector<ServerInfo> each_server(const PQconninfoOption* options);
 // Likewise, with the hosts of the environment or a service file, and for servers in any role.
+// Sets `host_name`. If there is only one server, it is returned too, and has no `name`.
 std::vector<ServerInfo> find_servers(const std::string& conninfo);
 
 }  // namespace keelson::postgres

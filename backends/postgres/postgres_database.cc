@@ -42,6 +42,7 @@ sql::Dialect make_dialect(const std::string& schema) {
   dialect.bytes = dialect.row_key = "BYTEA";
   dialect.now = "CAST(extract(epoch from clock_timestamp()) * 1000 AS BIGINT)";
   dialect.writable = "NOT pg_is_in_recovery()";
+  dialect.read_only = "(current_setting('default_transaction_read_only') = 'on')";
   // The OID changes if a dump replaces the tables.
   dialect.process = with_schema(
       "(CAST(date_part('epoch', pg_postmaster_start_time()) * 1000000 AS BIGINT) + "

@@ -45,6 +45,22 @@ std::string append_statement(const sql::Dialect& dialect, std::string_view chann
          "', CAST(CAST($1 AS BIGINT) AS TEXT)) IS NULL";
 }
 
+// Statistics are not replicated, and a crash or a base backup resets them. From PostgreSQL 15 they
+// survive a clean shutdown even if the server then starts as a standby.
+absl::Status read_data_directory(sql::Session& session, sql::ServerIdentity& server) {
+  bool same = true;
+  absl::Status status = session.execute(
+      "SELECT coalesce(CAST(extract(epoch from stats_reset) AS TEXT), ''), "
+      "pg_last_xact_replay_timestamp() IS NOT NULL, {process} FROM pg_stat_archiver",
+      {}, [&](const sql::Row& row) {
+        server.data_directory = row.text(0);
+        server.replayed = row.integer(1) != 0;
+        same = row.integer(2) == server.process;
+      });
+  if (status.code() == sql::kRejected) return absl::OkStatus();  // some providers forbid it
+  return same ? status : sql::other_server_error();
+}
+
 }  // namespace
 
 PostgresSession::PostgresSession(const sql::Dialect& dialect, Where where,
@@ -82,6 +98,7 @@ absl::StatusOr<sql::Contact> PostgresSession::contact(
     out.server.detail = kInRecovery;
   } else if (facts.read_only) {
     out.server.role = sql::Role::kReadOnlyPrimary;
+    out.server.unknown_sibling = facts.unknown_sibling;
   }
   out.session.reset(new PostgresSession(dialect, std::move(where), std::move(connection)));
   return out;
@@ -308,6 +325,7 @@ absl::StatusOr<sql::ServerIdentity> PostgresSession::identify() {
     KEELSON_RETURN_IF_ERROR(status);
     if (!same) return sql::other_server_error();
   }
+  KEELSON_RETURN_IF_ERROR(read_data_directory(*this, server));
   return server;
 }
 

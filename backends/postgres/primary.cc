@@ -1,11 +1,14 @@
 #include "backends/postgres/primary.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "api/base/check.h"
+#include "api/base/conninfo.h"
 #include "api/base/status.h"
+#include "backends/postgres/host_addresses.h"
 #include "backends/postgres/settings.h"
 
 namespace keelson::postgres {
@@ -37,11 +40,68 @@ absl::Status ask(Connection& connection, ServerFacts& out) {
       "Pgpool-II with load_balance_mode, or connect to the database servers directly");
 }
 
+struct Attempt {
+  HostAddress address;
+  absl::Status status;
+  std::unique_ptr<Connection> connection;
+  ServerFacts facts;
+
+  bool is_primary() const { return status.ok() && !facts.recovering; }
+};
+
+Attempt connect_and_ask(const std::string& conninfo, const std::shared_ptr<sql::Sockets>& sockets) {
+  Attempt out;
+  out.status = Connection::open(conninfo, sockets, out.connection);
+  if (out.status.ok()) out.status = ask(*out.connection, out.facts);
+  return out;
+}
+
+// A silent address of the other IP version is no sibling: most servers listen on only one.
+std::string describe_unknown_sibling(const std::vector<Attempt>& attempts, const Attempt& chosen) {
+  for (const Attempt& each : attempts) {
+    if (!each.status.ok() && each.address.family == chosen.address.family)
+      return "the address " + each.address.text + " of its host name does not answer";
+    if (each.is_primary() && each.facts.started_at != chosen.facts.started_at)
+      return "the address " + each.address.text + " of its host name is read-only too";
+  }
+  return "";
+}
+
+Attempt connect_to_best_address(const ServerInfo& server,
+                                const std::shared_ptr<sql::Sockets>& sockets) {
+  const std::vector<HostAddress> addresses = look_up_host(server.host_name);
+  if (addresses.size() < 2) return connect_and_ask(server.conninfo, sockets);
+  std::vector<Attempt> attempts;
+  for (const HostAddress& address : addresses) {
+    std::string conninfo = server.conninfo;  // keeps `host`, for the certificate and the password
+    base::append_setting(conninfo, "hostaddr", address.text);
+    Attempt attempt = connect_and_ask(conninfo, sockets);
+    if (attempt.is_primary() && !attempt.facts.read_only) return attempt;
+    attempt.address = address;
+    attempts.push_back(std::move(attempt));
+  }
+  const auto read_only = std::ranges::find_if(attempts, &Attempt::is_primary);
+  if (read_only != attempts.end()) {
+    read_only->facts.unknown_sibling = describe_unknown_sibling(attempts, *read_only);
+    return std::move(*read_only);
+  }
+  absl::StatusCode code = sql::kConnectionLost;
+  std::vector<std::string> reasons;
+  for (Attempt& each : attempts) {
+    if (each.status.ok()) return std::move(each);  // a standby
+    if (each.status.code() != sql::kConnectionLost) code = each.status.code();
+    reasons.push_back(base::error_text(each.status));
+  }
+  Attempt failed;
+  failed.status = sql::error(
+      code, absl::StrCat("host \"", server.host_name, "\": ", absl::StrJoin(reasons, "; ")));
+  return failed;
+}
+
 }  // namespace
 
 Primary::Primary(const std::string& url) : url_(url), conninfo_(make_conninfo(url)) {
-  if (conninfo_.ok()) servers_ = find_servers(*conninfo_);
-  if (servers_.empty()) servers_.push_back({"", conninfo_.value_or("")});
+  servers_ = conninfo_.ok() ? find_servers(*conninfo_) : std::vector<ServerInfo>(1);
 }
 
 std::vector<std::string> Primary::names() const {
@@ -60,14 +120,13 @@ const ServerInfo& Primary::server_named(const std::string& name) const {
 absl::Status Primary::contact(const std::string& name, const std::shared_ptr<sql::Sockets>& sockets,
                               std::unique_ptr<Connection>& out, ServerFacts& facts) const {
   if (!conninfo_.ok()) return sql::error(sql::kRejected, base::error_text(conninfo_.status()));
-  facts = {};
-  std::unique_ptr<Connection> connection;
-  absl::Status status = Connection::open(server_named(name).conninfo, sockets, connection);
-  if (status.ok()) status = ask(*connection, facts);
+  Attempt attempt = connect_to_best_address(server_named(name), sockets);
+  const absl::Status& status = attempt.status;
+  facts = attempt.facts;
   if (!status.ok())
     return sql::error(status.code(), redact_connect_error(url_, base::error_text(status)));
-  if (facts.pooled) connection->set_pooled();
-  out = std::move(connection);
+  if (facts.pooled) attempt.connection->set_pooled();
+  out = std::move(attempt.connection);
   return absl::OkStatus();
 }
 

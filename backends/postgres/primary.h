@@ -17,17 +17,20 @@ inline constexpr char kInRecovery[] = "it is in recovery and cannot be written t
 
 // What a new connection is asked first.
 struct ServerFacts {
-  bool recovering = false;  // a standby
-  bool read_only = false;   // new transactions are, as on a nearly full disk
-  bool pooled = false;      // the server's process is another than the one named at the start
-  bool suitable = true;     // see kSuitable
-  int64_t started_at = 0;   // microseconds; tells servers apart
+  bool recovering = false;      // a standby
+  bool read_only = false;       // new transactions are, as on a nearly full disk
+  bool pooled = false;          // the server's process is another than the one named at the start
+  bool suitable = true;         // see kSuitable
+  int64_t started_at = 0;       // microseconds; tells servers apart
+  std::string unknown_sibling;  // as in sql::ServerRole
 };
 
 // Thread-safe.
 //
 // Every server is asked itself. libpq's target_session_attrs goes by what a server says at the
 // start, and PgBouncer repeats for ever what it heard from the first one that it came to.
+// libpq also gives up a host name after its first address, so each of those is asked as well. The
+// name then stands for the first server that accepts writes, or else for a read-only primary.
 class Primary {
  public:
   explicit Primary(const std::string& url);

@@ -97,7 +97,7 @@ class SqlLog final : public backends::Log,
   LogLoop loop_{env_,
                 {progress_, queue_, listener_, in_flight_, encryption_, guard_, registry_, survey_,
                  reader_, writer_}};
-  Barrier barrier_{env_, progress_, queue_};
+  Barrier barrier_{env_, progress_, queue_, survey_};
   NotificationLoop notifications_{env_, progress_, queue_, registry_};
   PositionSaver position_saver_{env_, progress_};
   Watchdog watchdog_{env_, progress_, listener_, barrier_};

@@ -49,11 +49,15 @@ func (p *postgresPair) proxy() *harness.Proxy {
 
 // promote gives the standby all that the primary has so far, and then makes it a primary too.
 func (p *postgresPair) promote() {
+	p.catchUp()
+	harness.Must(p.t, p.standby.Promote())
+}
+
+func (p *postgresPair) catchUp() {
 	position := harness.MustValue(p.primary.Exec("postgres", "SELECT pg_current_wal_flush_lsn()"))(p.t)
 	harness.Await(p.t, "the standby catches up", func() bool {
 		return harness.MustValue(p.standby.Exec("postgres", "SELECT pg_last_wal_replay_lsn() >= '"+position+"'"))(p.t) == "t"
 	})
-	harness.Must(p.t, p.standby.Promote())
 }
 
 func awaitUnready(t *testing.T, instance *harness.Server) {

@@ -2,6 +2,7 @@ package harness
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,8 +22,9 @@ etcd3: {hosts: "$store"$login}
 watchdog: {mode: "off"}
 bootstrap:
   dcs: {ttl: 20, loop_wait: 1, retry_timeout: 9, synchronous_mode: $synchronous, maximum_lag_on_failover: 1000000000}
-  initdb: [no-sync, {locale: C}]
+  initdb: [no-sync, data-checksums, {locale: C}]
 postgresql:
+  use_pg_rewind: true
   listen: "$address"
   connect_address: "$address"
   bin_dir: "$bin"
@@ -67,6 +69,8 @@ type PatroniOptions struct {
 // PatroniNode is a Patroni and its PostgreSQL, whose superuser has the password "secret".
 type PatroniNode struct {
 	daemon             *Daemon
+	command            []string
+	name, rest         string
 	Address, data, bin string // of its PostgreSQL
 }
 
@@ -78,8 +82,8 @@ func StartPatroni(t *testing.T, name string, options PatroniOptions) *PatroniNod
 	}
 	bin, err := PostgresBin()
 	Must(t, err)
-	node := &PatroniNode{Address: FreeAddress(t), data: filepath.Join(folder, name), bin: bin}
-	config := strings.NewReplacer("$name", name, "$rest", FreeAddress(t), "$store", options.Store,
+	node := &PatroniNode{name: name, rest: FreeAddress(t), Address: FreeAddress(t), data: filepath.Join(folder, name), bin: bin}
+	config := strings.NewReplacer("$name", name, "$rest", node.rest, "$store", options.Store,
 		"$login", login, "$synchronous", fmt.Sprint(options.Synchronous), "$address", node.Address,
 		"$bin", bin, "$data", node.data).Replace(patroniConfig)
 	// SIGTERM makes Patroni stop its PostgreSQL if the test process dies.
@@ -87,17 +91,51 @@ func StartPatroni(t *testing.T, name string, options PatroniOptions) *PatroniNod
 	if os.Getuid() == 0 {
 		command = append(command, "--reuid=postgres", "--regid=postgres", "--clear-groups")
 	}
-	command = append(command, "env", "--ignore-environment", "--chdir="+folder, "PATH=/usr/bin:/bin",
+	node.command = append(command, "env", "--ignore-environment", "--chdir="+folder, "PATH=/usr/bin:/bin",
 		"PATRONI_CONFIGURATION="+config, filepath.Join(folder, "venv/bin/python"), "-m", "patroni")
-	node.daemon, err = StartDaemon(command, node.data+".log")
-	Must(t, err)
+	node.Start(t)
 	t.Cleanup(func() {
 		node.Crash()
-		if log, err := os.ReadFile(node.data + ".log"); err == nil && t.Failed() {
+		if log := node.Log(); t.Failed() {
 			t.Logf("end of the log of %s:\n%s", name, log[max(0, len(log)-4000):])
 		}
 	})
 	return node
+}
+
+// Start runs Patroni again after Stop or Crash.
+func (n *PatroniNode) Start(t *testing.T) {
+	t.Helper()
+	n.daemon = MustValue(StartDaemon(n.command, n.data+".log"))(t)
+}
+
+// Stop ends Patroni, which shuts its PostgreSQL down cleanly and releases the leader key.
+func (n *PatroniNode) Stop(t *testing.T) {
+	t.Helper()
+	Must(t, n.daemon.Stop(Timeout))
+}
+
+// Log is all that Patroni and its PostgreSQL have written.
+func (n *PatroniNode) Log() string {
+	text, _ := os.ReadFile(n.data + ".log") // missing if it never started
+	return string(text)
+}
+
+// SwitchOverTo asks the leader to hand over, as patronictl does. Patroni refuses until the candidate is healthy.
+func (n *PatroniNode) SwitchOverTo(t *testing.T, candidate *PatroniNode) {
+	t.Helper()
+	request := fmt.Sprintf(`{"leader": %q, "candidate": %q}`, n.name, candidate.name)
+	Eventually(t, func() error {
+		response, err := http.Post("http://"+n.rest+"/switchover", "application/json", strings.NewReader(request))
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		// With 503 it has begun, but has taken longer than Patroni waits.
+		begun := response.StatusCode == http.StatusOK || response.StatusCode == http.StatusServiceUnavailable
+		return Expect(begun, "the switchover is refused with %s", response.Status)
+	})
+	candidate.Await(t, "SELECT pg_is_in_recovery()", "f")
 }
 
 // Crash ends Patroni and its PostgreSQL without releasing the leader key.

@@ -20,6 +20,12 @@ void add_old_connection(Observation in_use, std::vector<Observation>& servers) {
   servers.push_back(std::move(in_use));
 }
 
+absl::StatusOr<bool> is_read_only(const Database& database) {
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<Session> session, database.connect({}));
+  KEELSON_ASSIGN_OR_RETURN(const int64_t read_only, session->query_integer("SELECT {read_only}"));
+  return read_only != 0;
+}
+
 }  // namespace
 
 Choice ServerChooser::decide(Memory& memory, const Position& position,
@@ -50,8 +56,12 @@ Choice ServerChooser::choose(Memory& memory, const Position& position,
 absl::StatusOr<Choice> ServerChooser::choose_at_start(Memory& memory, const Position& position,
                                                       base::Logger& logger) {
   Choice choice{.action = Choice::Action::kUse, .server = {}, .at_home = true, .reason = ""};
-  if (database_.exclusive() || (database_.servers().empty() && memory.cluster == ClusterId()))
-    return choice;
+  if (database_.exclusive()) return choice;
+  if (database_.servers().empty() && memory.cluster == ClusterId()) {
+    // The rule has no reason to refuse the only server if that accepts writes.
+    KEELSON_ASSIGN_OR_RETURN(const bool read_only, is_read_only(database_));
+    if (!read_only) return choice;
+  }
   situation_.starting = true;
   for (std::string logged;; base::Waiter().sleep(kStartRetryInterval)) {
     choice = choose(memory, position, std::nullopt);
@@ -78,6 +88,7 @@ absl::StatusOr<Choice> ServerChooser::choose_at_start(Memory& memory, const Posi
 absl::StatusOr<std::unique_ptr<Session>> connect_to_store(Database& database,
                                                           const ProbeParts& parts,
                                                           base::Logger& logger) {
+  if (database.servers().empty()) return database.connect({});
   Memory none;
   KEELSON_RETURN_IF_ERROR(
       ServerChooser(database, parts).choose_at_start(none, {}, logger).status());

@@ -41,6 +41,7 @@ class ServerChooser {
 };
 
 // For subcommands: connects to the server that an instance without a memory would start on.
+// A URL's only server is used even if it is a read-only copy: the operator has named it.
 absl::StatusOr<std::unique_ptr<Session>> connect_to_store(Database& database,
                                                           const ProbeParts& parts,
                                                           base::Logger& logger);

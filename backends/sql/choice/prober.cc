@@ -29,6 +29,7 @@ absl::Status read_copy(Session& session, base::Digests& digests, const Position&
   }
   KEELSON_ASSIGN_OR_RETURN(out.identity, session.identify());
   out.self_named = record.names(out.identity);
+  out.restarted = record.is_restarted(out.identity);
   KEELSON_ASSIGN_OR_RETURN(const Head head, read_head(session, position));
   if (head.process != out.identity.process) return other_server_error();
   out.head = head.at;

@@ -46,10 +46,16 @@ std::string describe_servers(const Situation& situation, ClusterId cluster) {
     absl::StrAppend(out, name_of(each));
     if (each.server.role == Role::kReplica) return absl::StrAppend(out, ": ", each.server.detail);
     if (each.cluster == cluster) return absl::StrAppend(out, " is a primary");
-    absl::StrAppend(out, each.cluster == ClusterId()
-                             ? " has no store, or a dump is being restored"
-                             : " holds a store with another cluster ID; if that is intended, "
-                               "restart this instance");
+    if (each.cluster != ClusterId()) {
+      return absl::StrAppend(
+          out,
+          " holds a store with another cluster ID; if that is intended, restart this instance");
+    }
+    absl::StrAppend(out, " has no store, or a dump is being restored");
+    if (situation.starting) return;
+    absl::StrAppend(out,
+                    "; if the database was recreated on purpose, restart this instance, which then "
+                    "creates an empty store");
   });
 }
 
@@ -83,16 +89,17 @@ Copies distinct_servers(const Memory& memory, const Situation& situation) {
   return distinct;
 }
 
-// A primary that takes no writes, as with a full disk, still serves reads. But beside a writable
-// server, it is one that was fenced off.
-void admit_read_only_primaries(Copies& copies) {
-  if (std::ranges::any_of(copies, &Copy::writable)) return;
-  for (Copy& each : copies) each.writable = each.seen->server.role != Role::kReplica;
+const Observation* find_silent_server(const Situation& situation) {
+  const auto silent = std::ranges::find_if(
+      situation.servers, [](const Observation& each) { return !each.error.empty(); });
+  return silent == situation.servers.end() ? nullptr : &*silent;
 }
 
 Choice choose_for_new_store(Copies servers, const Situation& situation) {
-  admit_read_only_primaries(servers);
-  std::erase_if(servers, [](const Copy& each) { return !each.writable; });
+  // A read-only server will do for a subcommand that reads kine's table.
+  const Role wanted =
+      std::ranges::any_of(servers, &Copy::writable) ? Role::kPrimary : Role::kReadOnlyPrimary;
+  std::erase_if(servers, [&](const Copy& each) { return each.seen->server.role != wanted; });
   if (servers.empty()) return refuse(describe_servers(situation, ClusterId()));
   if (servers.size() == 1 || situation.several_primaries)
     return accept(Action::kCreate, servers.front());
@@ -119,9 +126,7 @@ std::optional<Choice> find_store(Memory& memory, const Situation& situation, con
   if (found != nullptr && (memory.cluster == cluster || memory.cluster == ClusterId()))
     return std::nullopt;
   if (servers.empty()) return refuse(describe_servers(situation, cluster));
-  const auto silent = std::ranges::find_if(
-      situation.servers, [](const Observation& each) { return !each.error.empty(); });
-  if (silent != situation.servers.end()) {
+  if (const Observation* silent = find_silent_server(situation)) {
     return refuse(absl::StrCat(
         found == nullptr ? "found no store" : "found another store than at the last start",
         ", and an unreachable server may have the right one: start that server, or omit it from "
@@ -224,6 +229,55 @@ void track_rivals(Memory& memory, const Situation& situation, const Copies& copi
   memory.writable_since = std::move(writable_since);
 }
 
+// Whether instances have written through that server. A store without a takeover names none.
+bool was_in_use(const Copy& copy) {
+  return copy.seen->self_named || copy.seen->restarted || copy.seen->takeover == Takeover();
+}
+
+// Why the read-only `copy` may not be the server that took the last write; "" if it is that one.
+std::string find_doubt(const Memory& memory, const Situation& situation, const Copies& copies,
+                       const Copy& copy) {
+  const Observation& seen = *copy.seen;
+  const auto supersedes = [&](const Takeover& other) {
+    return other.epoch >= seen.takeover.epoch && other != seen.takeover;
+  };
+  if (!was_in_use(copy)) return "it has a copy of the store that no instance has written through";
+  if (supersedes(memory.takeover)) return "it is a former primary";
+  if (may_have_lost_writes(seen.history, memory.takeover, seen.takeover, situation.starting))
+    return "it may lack writes that this instance has seen";
+  if (!copy.home && seen.takeover == memory.takeover && is_home_listed(memory, situation))
+    return "it is a copy of the server that this instance has used";
+  for (const Copy& other : copies) {
+    if (&other == &copy) continue;
+    if (supersedes(other.seen->takeover))
+      return name_of(*other.seen) + " has a later or a conflicting takeover";
+    if (!copy.home && other.seen->self_named && other.seen->takeover == seen.takeover)
+      return "it cannot be told from " + name_of(*other.seen);
+  }
+  const Observation* silent = find_silent_server(situation);
+  const std::string& unknown = silent != nullptr ? silent->error : seen.server.unknown_sibling;
+  if (unknown.empty()) return "";
+  return absl::StrCat("another server may have taken over (", unknown,
+                      "): start that server, or remove it from the URL");
+}
+
+// For copies of which none accepts writes. A primary with a full disk looks like one that was
+// fenced off, and like a logical replica. No takeover or bump can be recorded on any of them, so
+// nothing but evidence makes one usable, however long the others stay away.
+Choice choose_read_only_primary(const Memory& memory, const Situation& situation,
+                                const Copies& copies, ClusterId cluster) {
+  std::string reason;
+  for (const Copy& each : copies) {
+    if (each.seen->server.role != Role::kReadOnlyPrimary) continue;
+    const std::string doubt = find_doubt(memory, situation, copies, each);
+    if (doubt.empty()) return accept(Action::kUse, each);
+    absl::StrAppend(&reason, name_of(*each.seen), " is read-only, and ", doubt, "; ");
+  }
+  if (reason.empty())
+    return refuse("only replicas have the store: " + describe_servers(situation, cluster));
+  return refuse(reason + "reads resume when the primary is available and accepts writes");
+}
+
 Choice choose_among_copies(Memory& memory, const Situation& situation, const Copies& copies,
                            ClusterId cluster) {
   const auto home = std::ranges::find_if(copies, [&](const Copy& each) {
@@ -233,8 +287,11 @@ Choice choose_among_copies(Memory& memory, const Situation& situation, const Cop
   if (home == copies.end() && !memory.home_away_since) memory.home_away_since = situation.now;
   const base::Duration away = situation.now - memory.home_away_since.value_or(situation.now);
   if (copies.empty()) return refuse(describe_servers(situation, cluster));
-  if (std::ranges::none_of(copies, &Copy::writable))
-    return refuse("only replicas have the store: " + describe_servers(situation, cluster));
+  if (std::ranges::none_of(copies, &Copy::writable)) {
+    Choice choice = choose_read_only_primary(memory, situation, copies, cluster);
+    if (choice.action == Action::kUse) memory.home_away_since.reset();
+    return choice;
+  }
 
   std::string reason;
   const Copy* successor = find_successor(memory, situation, copies, reason);
@@ -276,7 +333,6 @@ Choice choose_server(Memory& memory, const Situation& situation) {
     copies = distinct_servers(memory, situation);  // the memory may have been of another store
   }
   std::erase_if(copies, [&](const Copy& each) { return each.seen->cluster != cluster; });
-  admit_read_only_primaries(copies);
   Choice choice = choose_among_copies(memory, situation, copies, cluster);
   track_rivals(memory, situation, copies, choice.action == Action::kUse && choice.at_home);
   // A takeover of the same server under a new name would only outdate its replicas.

@@ -8,7 +8,9 @@
 //    copy at home, or because the server at home lacks it. HistoryGuard then bumps the revision.
 // 2. No copy is used while one with a later or a conflicting takeover is visible.
 // 3. A store is created only if all servers answer, and only one accepts writes.
-// 4. Neither the order of the servers nor a wall clock has any influence.
+// 4. A read-only server is used only if the last takeover names it, it has all known writes, and
+//    all other servers answer that they accept none.
+// 5. Neither the order of the servers nor a wall clock has any influence.
 #pragma once
 
 #include <cstdint>
@@ -53,6 +55,7 @@ struct Observation {
   Takeover takeover;
   // Of a primary with a store.
   bool self_named = false;              // its own ServerRecord names it, so instances have used it
+  bool restarted = false;               // see ServerRecord::is_restarted()
   History history = History::kUnknown;  // compared with the instance's position
   // Made over the connection in use, since new ones to its address fail or lead elsewhere.
   bool old_connection = false;

@@ -21,7 +21,7 @@ struct ConnectOptions {
 
 enum class Role : uint8_t {
   kPrimary,
-  kReadOnlyPrimary,  // has the newest data, but rejects writes
+  kReadOnlyPrimary,  // rejects writes, but is no standby: full, fenced off, or a logical replica
   kReplica,          // or any server on which nothing proves a read to be current
 };
 
@@ -29,6 +29,8 @@ struct ServerRole {
   Role role = Role::kPrimary;
   std::string key = "";     // equal for all addresses of one server or Galera cluster; "": unknown
   std::string detail = "";  // why it counts as a replica
+  // Of a read-only primary whose host name has several addresses: why another may be the primary.
+  std::string unknown_sibling = "";
 };
 
 struct Contact {

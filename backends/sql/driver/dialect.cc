@@ -17,6 +17,7 @@ std::string Dialect::expand(std::string_view statement) const {
                                                       {"{now}", now},
                                                       {"{writable}", writable},
                                                       {"{process}", process},
+                                                      {"{read_only}", read_only},
                                                       {"{after}", after},
                                                       {"{values}", values}});
 }

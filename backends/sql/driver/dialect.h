@@ -23,9 +23,10 @@ struct Dialect {
   std::string table_options = "";  // follows CREATE TABLE (...)
 
   // Expressions.
-  std::string now;       // the server's clock, in milliseconds since 1970
-  std::string writable;  // whether the server is a primary
-  std::string process;   // a cheap, non-zero integer; see ServerIdentity::process
+  std::string now;                  // the server's clock, in milliseconds since 1970
+  std::string writable;             // whether the server is a primary
+  std::string process;              // a cheap, non-zero integer; see ServerIdentity::process
+  std::string read_only = "FALSE";  // whether a setting makes this session reject writes
   std::string after = "(main, sub) > ($1, $2)";  // must be able to use the primary key
   std::string values = "VALUES ";                // precedes the rows in (a, b) IN (...)
   // Where the primary key of kv holds the values too: a query that returns a row if kv has the

@@ -78,6 +78,9 @@ struct ServerIdentity {
   int64_t process = 0;
   // Shared by servers that all accept writes and order them together, as in Galera; else "".
   std::string group = "";
+  // Marks the server's files. A clean restart keeps it; a crash or a new replica changes it.
+  std::string data_directory = "";  // "": unknown
+  bool replayed = false;            // since its start, it has applied transactions from a WAL
 };
 
 enum class Isolation : uint8_t {

@@ -121,7 +121,7 @@ std::optional<Index> Barrier::read_last_index() {
   }
   failed_before_ = false;
   progress_.note_contact(env_.clock.now());
-  if (progress_.superseded()) return std::nullopt;
+  if (progress_.superseded() || !survey_.confirm_read(*head)) return std::nullopt;
   const bool ahead = head->at.seq > position.seq;
   if (!head->same_history || ahead) queue_.request({.read = true});
   // Either empty batches follow, or another history whose beginning is truncated.

@@ -13,6 +13,7 @@
 #include "backends/sql/log/progress.h"
 #include "backends/sql/log/proposal_queue.h"
 #include "backends/sql/log/repeated.h"
+#include "backends/sql/log/server_survey.h"
 
 namespace keelson::sql {
 
@@ -21,8 +22,8 @@ class Barrier {
  public:
   using ReplyDone = base::Done<backends::BarrierReply>;
 
-  Barrier(const Environment& env, Progress& progress, ProposalQueue& queue)
-      : env_(env), progress_(progress), queue_(queue) {}
+  Barrier(const Environment& env, Progress& progress, ProposalQueue& queue, ServerSurvey& survey)
+      : env_(env), progress_(progress), queue_(queue), survey_(survey) {}
 
   void start();
   // Responds with the index of the log's last entry at some moment after this call.
@@ -45,6 +46,7 @@ class Barrier {
   const Environment& env_;
   Progress& progress_;
   ProposalQueue& queue_;
+  ServerSurvey& survey_;
   Repeated failures_;
   base::MonotonicTime last_failure_;
   bool failed_before_ = false;        // in the previous round

@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "api/base/status.h"
 #include "backends/sql/tables/loader.h"
 #include "backends/sql/tables/log_check.h"
@@ -36,6 +38,24 @@ bool confirm_by_heartbeats(const std::vector<InstanceRow>& instances, int64_t no
       confirmed = true;
   }
   return confirmed;
+}
+
+absl::StatusOr<int64_t> database_time(Session& session, const std::vector<InstanceRow>& just_read) {
+  if (just_read.empty()) return session.query_integer("SELECT {now}");
+  return just_read.front().read_at;
+}
+
+// Why it is not proven that the new server has all writes.
+std::string describe_missing_proof(const std::vector<InstanceRow>& instances,
+                                   const std::vector<int64_t>& witnesses) {
+  if (instances.empty()) return "no instance was running that could confirm that none was lost";
+  if (witnesses.empty()) return "not all instances confirmed that none was lost";
+  const auto append_name = [&](std::string* out, int64_t id) {
+    const auto row = std::ranges::find(instances, id, &InstanceRow::id);
+    absl::StrAppend(out, row != instances.end() ? row->name : absl::StrCat("with the ID ", id));
+  };
+  return absl::StrCat("instance ", absl::StrJoin(witnesses, " and instance ", append_name),
+                      " did not confirm that none was lost");
 }
 
 }  // namespace
@@ -82,6 +102,7 @@ absl::StatusOr<bool> HistoryGuard::check(Session& session, const Instance& insta
   const ServerRecord& record = planned.record;
   if (written.ok() && (!record.witnesses.empty() || planned.bump == Bump::kUndecided)) return false;
   warn_if_postponed(planned, written);
+  KEELSON_RETURN_IF_ERROR(update_identity(session, server, record));
   if (written.ok()) unhealed_loss_ = false;
   append_error_ = record.due_bump != 0 || planned.bump != Bump::kNone || unhealed_loss_
                       ? written
@@ -93,6 +114,20 @@ absl::StatusOr<bool> HistoryGuard::check(Session& session, const Instance& insta
   return true;
 }
 
+// The record must have the server's data directory before a restart, to prove that it was clean.
+absl::Status HistoryGuard::update_identity(Session& session, const ServerIdentity& server,
+                                           const ServerRecord& record) const {
+  const bool current = record.server == server.id && record.data_directory == server.data_directory;
+  if (current || !record.is_same_server(server)) return absl::OkStatus();
+  absl::Status written = update_recorded_identity(session, server);
+  if (written.ok() && record.is_restarted(server)) {
+    KEELSON_LOG(env_.logger, kInfo, "the database server began a new timeline at a clean restart",
+                {"server", server.id});
+  }
+  // The next check tries again. An outdated record costs at most a needless bump.
+  return written.code() == kNoWrites ? absl::OkStatus() : written;
+}
+
 // Reads, but writes nothing.
 absl::StatusOr<HistoryGuard::Plan> HistoryGuard::plan(Session& session,
                                                       const ServerIdentity& server,
@@ -102,14 +137,14 @@ absl::StatusOr<HistoryGuard::Plan> HistoryGuard::plan(Session& session,
   // A bump that this instance has not seen is already above its revisions.
   const bool healed = stored.bumped >= progress_.bumped() + kDefaultBump;
   unhealed_loss_ = (unhealed_loss_ || lost) && !healed;
-  Plan out{stored};
+  Plan out{.record = stored};
   const std::optional<int64_t> epoch = epoch_to_take(server, stored);
   if (!epoch && stored.due_bump == 0 && !unhealed_loss_) return out;
 
   ServerRecord& record = out.record;
-  KEELSON_ASSIGN_OR_RETURN(const int64_t now, session.query_integer("SELECT {now}"));
   KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> last_live, last_live_instances(session));
-  const bool moved = epoch && !stored.server.empty() && stored.server != server.id;
+  KEELSON_ASSIGN_OR_RETURN(const int64_t now, database_time(session, last_live));
+  const bool moved = epoch && !stored.server.empty() && !stored.is_same_server(server);
   if (moved || unhealed_loss_) {
     const int64_t lost_bumps = std::max<int64_t>(0, progress_.bumped() - stored.bumped);
     record.due_bump = std::max(stored.due_bump, lost_bumps + bump_amount(stored, now));
@@ -131,9 +166,11 @@ absl::StatusOr<HistoryGuard::Plan> HistoryGuard::plan(Session& session,
            std::ranges::count(record.witnesses, each.id) != 0;
   });
   if (confirmed && record.witnesses.empty()) record.due_bump = record.due_at = 0;
+  out.missing_proof = describe_missing_proof(last_live, record.witnesses);
   if (has_waited_for_witnesses(record) || replaces_witness) record.witnesses.clear();
   if (record.due_bump != 0 && record.witnesses.empty()) out.bump = decide_bump(last_live, now);
   out.changed = out.bump == Bump::kNow || record != stored;
+  out.only_confirms = !epoch && !unhealed_loss_ && out.bump == Bump::kNone;
   return out;
 }
 
@@ -180,26 +217,28 @@ std::optional<int64_t> HistoryGuard::epoch_to_take(const ServerIdentity& server,
                                                    const ServerRecord& stored) const {
   // Instances on different Galera nodes would otherwise take over in turn, without end.
   if (claimed_ && !server.group.empty() && !stored.names(server)) return std::nullopt;
-  return takeover_epoch(progress_.memory().takeover, stored.takeover(), stored.server == server.id,
-                        at_home_);
+  return takeover_epoch(progress_.memory().takeover, stored.takeover(),
+                        stored.is_same_server(server), at_home_);
 }
 
 absl::Status HistoryGuard::carry_out(Session& session, Plan& plan) {
   if (!plan.changed) return absl::OkStatus();
-  // A dump that is still being restored must stay as it is.
-  KEELSON_RETURN_IF_ERROR(Loader::open(session).status());
+  // A dump that is still being restored must stay as it is. A takeover has checked that already.
+  if (!plan.only_confirms) KEELSON_RETURN_IF_ERROR(Loader::open(session).status());
   return plan.bump == Bump::kNow ? append_bump(session, plan.record.due_bump, plan.record)
                                  : write_server_record(session, plan.record);
 }
 
 void HistoryGuard::report(const Plan& plan, int64_t amount) {
-  if (plan.bump == Bump::kNow) {
-    bumps_.add();
-    KEELSON_LOG(env_.logger, kWarn,
-                unhealed_loss_ ? "the database has lost writes; bumped the revision"
-                               : "the database may have lost writes in a failover or a restore; "
-                                 "bumped the revision",
+  if (plan.bump == Bump::kNow) bumps_.add();
+  if (plan.bump == Bump::kNow && unhealed_loss_) {
+    KEELSON_LOG(env_.logger, kWarn, "the database has lost writes; bumped the revision",
                 {"amount", amount}, {"server", plan.record.server});
+  } else if (plan.bump == Bump::kNow) {
+    KEELSON_LOG(env_.logger, kWarn,
+                "bumped the revision as a precaution after a failover or a restore; this instance "
+                "found no write missing",
+                {"reason", plan.missing_proof}, {"amount", amount}, {"server", plan.record.server});
   } else if (plan.changed && plan.record.due_bump == 0 && has_served_ &&
              !plan.record.names(progress_.server().identity)) {
     KEELSON_LOG(env_.logger, kInfo, "the database has failed over without losing a write",

@@ -63,9 +63,13 @@ class HistoryGuard {
   struct Plan {
     ServerRecord record;
     bool changed = false;
+    bool only_confirms = false;  // nothing changes but the witnesses of a recorded takeover
     Bump bump = Bump::kNone;
+    std::string missing_proof = "";  // the reason for a bump where no loss is known
   };
 
+  absl::Status update_identity(Session& session, const ServerIdentity& server,
+                               const ServerRecord& record) const;
   absl::StatusOr<Plan> plan(Session& session, const ServerIdentity& server,
                             const Instance& instance);
   absl::StatusOr<bool> has_lost_history(Session& session, const ServerRecord& record,

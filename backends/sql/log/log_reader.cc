@@ -81,6 +81,7 @@ absl::StatusOr<LogReader::Reload> LogReader::read_to_head(Session& session) {
   KEELSON_ASSIGN_OR_RETURN(const Head head, read_head(session, position_));
   if (head.process != deps_.progress.server_process()) return other_server_error();
   deps_.progress.note_contact(env_.clock.now());
+  deps_.progress.set_read_only(head.read_only);
   if (!head.same_history) return Reload::kDiverged;
   if (head.at.seq == position_.seq) return Reload::kNone;
   KEELSON_ASSIGN_OR_RETURN(const Reload reason, read_log(session));

@@ -52,6 +52,9 @@ class Progress {
   // Whether the log thread has a connection to that server.
   bool connected() const { return connected_; }
   void set_connected(bool connected) { connected_ = connected; }
+  // Whether that connection was read-only when the log thread last read the head.
+  bool read_only() const { return read_only_; }
+  void set_read_only(bool read_only) { read_only_ = read_only; }
   // Whether another server may have taken over, so that nothing must be served from that one.
   bool superseded() const { return superseded_; }
   void set_superseded(bool superseded) { superseded_ = superseded; }
@@ -98,7 +101,8 @@ class Progress {
   base::MonotonicTime last_contact_ ABSL_GUARDED_BY(mutex_);
   Memory memory_ ABSL_GUARDED_BY(mutex_);
   std::atomic<int64_t> server_process_{0}, bumped_{0};
-  std::atomic<bool> connected_{false}, superseded_{false}, survey_requested_{false};
+  std::atomic<bool> connected_{false}, read_only_{false}, superseded_{false},
+      survey_requested_{false};
   std::atomic<uint64_t> load_count_{0};
 };
 

@@ -5,11 +5,14 @@
 #include <vector>
 
 #include "absl/strings/str_join.h"
+#include "api/base/status.h"
 
 namespace keelson::sql {
 
 namespace {
 constexpr base::Duration kUrgentSurveyInterval = std::chrono::milliseconds(400);
+// Between the surveys for linearizable reads, each of which connects to every server.
+constexpr base::Duration kConfirmationPause = std::chrono::milliseconds(100);
 }  // namespace
 
 ServerSurvey::ServerSurvey(const Environment& env, Progress& progress, ProposalQueue& queue)
@@ -23,7 +26,10 @@ ServerSurvey::ServerSurvey(const Environment& env, Progress& progress, ProposalQ
 
 absl::StatusOr<Choice> ServerSurvey::choose_first_server(SavedPosition& saved) {
   const base::Lock lock(mutex_);
-  return chooser_.choose_at_start(saved.memory, saved.position, env_.logger);
+  KEELSON_ASSIGN_OR_RETURN(Choice choice,
+                           chooser_.choose_at_start(saved.memory, saved.position, env_.logger));
+  chose_read_only_ = choice.server.server.role == Role::kReadOnlyPrimary;
+  return choice;
 }
 
 absl::StatusOr<Choice> ServerSurvey::choose_server() {
@@ -51,8 +57,22 @@ Choice ServerSurvey::choose(const std::optional<Observation>& in_use) {
     return each.cluster == memory.cluster && each.takeover.epoch >= memory.takeover.epoch &&
            each.takeover != memory.takeover;
   });
-  if (choice.action != Choice::Action::kUse) progress_.set_superseded(contested || in_use);
+  if (choice.action == Choice::Action::kUse) {
+    chose_read_only_ = choice.server.server.role == Role::kReadOnlyPrimary;
+  } else {
+    progress_.set_superseded(contested || in_use);
+  }
   return choice;
+}
+
+// An earlier survey would not do: an instance that takes over waits only for those that have a
+// heartbeat, and none can be written to a read-only server.
+bool ServerSurvey::confirm_read(const Head& head) {
+  if (!head.read_only && !chose_read_only_) return true;
+  if (!waiter_.sleep(next_confirmation_ - env_.clock.now())) return false;
+  const std::optional<int64_t> chosen = survey(head.read_only);
+  next_confirmation_ = env_.clock.now() + kConfirmationPause;
+  return chosen == head.process;
 }
 
 void ServerSurvey::start() {
@@ -68,15 +88,16 @@ void ServerSurvey::run() {
                         progress_.memory().home_away_since;
     if (!urgent && env_.clock.now() < next) continue;
     next = env_.clock.now() + interval;
-    survey();
+    survey(progress_.read_only());
   }
 }
 
-void ServerSurvey::survey() {
+std::optional<int64_t> ServerSurvey::survey(bool read_only) {
   const base::Lock lock(mutex_);
   if (!progress_.connected()) {
     other_primary_since_.reset();
-    return other_primaries_.set(0);
+    other_primaries_.set(0);
+    return std::nullopt;
   }
   const VerifiedServer own = progress_.server();
   std::optional<Observation> in_use;
@@ -84,6 +105,7 @@ void ServerSurvey::survey() {
     const Memory memory = progress_.memory();
     in_use.emplace();
     in_use->address = own.address;
+    in_use->server.role = read_only ? Role::kReadOnlyPrimary : Role::kPrimary;
     in_use->server.key = own.identity.group;
     in_use->cluster = memory.cluster;
     in_use->takeover = memory.takeover;
@@ -98,7 +120,9 @@ void ServerSurvey::survey() {
                   "stopped serving: another database server may be the primary",
                   {"reason", choice.reason});
     }
-  } else if (choice.server.identity.process == own.identity.process) {
+    return std::nullopt;
+  }
+  if (choice.server.identity.process == own.identity.process) {
     progress_.set_superseded(false);
     if (choice.server.identity.id != own.identity.id) queue_.request({.verify = true});
   } else {
@@ -108,6 +132,7 @@ void ServerSurvey::survey() {
     queue_.request({.reconnect = true});
     if (is_silent()) env_.database.interrupt();
   }
+  return choice.server.identity.process;
 }
 
 void ServerSurvey::report_other_primaries(const VerifiedServer& own) {

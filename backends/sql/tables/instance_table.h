@@ -25,6 +25,7 @@ struct InstanceRow {
   // Ignored by register_instance().
   int64_t seq = 0;  // the last batch that it has read
   int64_t heartbeat_age = 0;
+  int64_t read_at = 0;  // the time at which the heartbeat had that age
 };
 
 // Those whose heartbeat is younger than `max_age`, ascending by member ID.

@@ -27,12 +27,13 @@ absl::Status raise_applied_counter(Session& session, const BatchId& id) {
 absl::StatusOr<Head> read_head(Session& session, const Position& reached) {
   // Ordering by seq finds the row at once among old versions of it that are not vacuumed yet.
   constexpr std::string_view kHead =
-      "SELECT h.seq, h.next_index, h.hash, l.hash, {process} FROM {s}log_head h "
+      "SELECT h.seq, h.next_index, h.hash, l.hash, {process}, {read_only} FROM {s}log_head h "
       "LEFT JOIN {s}log l ON l.seq = $1 WHERE {writable} ORDER BY h.seq DESC LIMIT 1";
   Head head;
   KEELSON_RETURN_IF_ERROR(session.query_primary(kHead, {reached.seq}, [&](const Row& row) {
     head.at = {row.integer(0), static_cast<uint64_t>(row.integer(1)), std::string(row.bytes(2))};
     head.process = row.integer(4);
+    head.read_only = row.integer(5) != 0;
     const int hash_column = head.at.seq == reached.seq ? 2 : 3;
     head.hash_compared = !row.null(hash_column);
     head.same_history = head.at.seq >= reached.seq && head.at.next_index >= reached.next_index &&

@@ -17,7 +17,8 @@ namespace keelson::sql {
 // The log's head, compared with a position that an instance has reached.
 struct Head {
   Position at;
-  int64_t process = 0;  // of the server that responded
+  int64_t process = 0;     // of the server that responded
+  bool read_only = false;  // see Dialect::read_only
   // False if the database does not have the history that leads to the position.
   bool same_history = true;
   // Whether hashes were compared. The batch at the position may have been truncated.

@@ -16,8 +16,9 @@
 
 namespace keelson::sql {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ServerRecord, server, epoch, created_at, changed_at,
-                                                bumped, bumped_at, due_bump, due_at, witnesses)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ServerRecord, server, data_directory, epoch,
+                                                created_at, changed_at, bumped, bumped_at, due_bump,
+                                                due_at, witnesses)
 
 namespace {
 
@@ -30,10 +31,15 @@ std::string without_creation_time(std::string id) {
   return id;
 }
 
+std::string_view without_timeline(std::string_view id) {
+  return id.substr(0, id.find(", timeline "));
+}
+
 }  // namespace
 
 void ServerRecord::take_over(const ServerIdentity& identity, const Takeover& takeover) {
   server = identity.id;
+  data_directory = identity.data_directory;
   epoch = takeover.epoch;
   changed_at = takeover.time;
   if (created_at == 0) created_at = takeover.time;
@@ -41,6 +47,14 @@ void ServerRecord::take_over(const ServerIdentity& identity, const Takeover& tak
 
 bool ServerRecord::names(const ServerIdentity& identity) const {
   return without_creation_time(server) == without_creation_time(identity.id);
+}
+
+// A standby that was copied from the stopped server has its mark too, but has replayed its WAL.
+bool ServerRecord::is_restarted(const ServerIdentity& identity) const {
+  const bool same_files = !data_directory.empty() && data_directory == identity.data_directory;
+  const bool only_timeline_differs =
+      server != identity.id && without_timeline(server) == without_timeline(identity.id);
+  return same_files && !identity.replayed && only_timeline_differs;
 }
 
 absl::StatusOr<ServerRecord> read_server_record(Session& session) {
@@ -58,6 +72,17 @@ absl::Status write_server_record(Session& session, const ServerRecord& record) {
   KEELSON_CHECK(session.in_transaction(), "the head of the log is locked");
   const nlohmann::json json = record;
   return put_row(session, kRecordBucket, kRecordKey, json.dump(-1, ' ', true));
+}
+
+absl::Status update_recorded_identity(Session& session, const ServerIdentity& identity) {
+  return session.transaction([&]() -> absl::Status {
+    KEELSON_RETURN_IF_ERROR(lock_head(session));
+    KEELSON_ASSIGN_OR_RETURN(ServerRecord record, read_server_record(session));
+    if (!record.is_same_server(identity)) return absl::OkStatus();
+    record.server = identity.id;
+    record.data_directory = identity.data_directory;
+    return write_server_record(session, record);
+  });
 }
 
 // The bumps add up to the store's age, times more than any rate of writes. So a later restore leads

@@ -27,8 +27,9 @@ struct Takeover {
 };
 
 struct ServerRecord {
-  std::string server;  // ServerIdentity::id; "" until an instance has recorded it
-  int64_t epoch = 0;   // with `changed_at`, the last Takeover
+  std::string server;          // ServerIdentity::id; "" until an instance has recorded it
+  std::string data_directory;  // see ServerIdentity; releases up to 0.5.0 drop it
+  int64_t epoch = 0;           // with `changed_at`, the last Takeover
   int64_t created_at = 0, changed_at = 0;
   int64_t bumped = 0;  // the sum of all bumps
   int64_t bumped_at = 0;
@@ -43,11 +44,22 @@ struct ServerRecord {
   // Whether `server` is that one, even if its tables were created again, as chown and OPTIMIZE
   // TABLE make it seem on MySQL.
   bool names(const ServerIdentity& identity) const;
+  // Whether `server` is that one on an earlier timeline, and has only been shut down cleanly since.
+  // Patroni starts a primary as a standby and promotes it, which loses nothing.
+  bool is_restarted(const ServerIdentity& identity) const;
+  // Whether no failover or restore lies between `server` and that one.
+  bool is_same_server(const ServerIdentity& identity) const {
+    return server == identity.id || is_restarted(identity);
+  }
 };
 
 absl::StatusOr<ServerRecord> read_server_record(Session& session);
 // REQUIRES: an open transaction that has called lock_head().
 absl::Status write_server_record(Session& session, const ServerRecord& record);
+
+// Records the server's current timeline and data directory, without a takeover. Does nothing unless
+// ServerRecord::is_same_server(). REQUIRES: no open transaction.
+absl::Status update_recorded_identity(Session& session, const ServerIdentity& identity);
 
 // By how much to bump at the time `now`.
 int64_t bump_amount(const ServerRecord& record, int64_t now);

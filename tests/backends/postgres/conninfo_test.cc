@@ -79,6 +79,23 @@ std::vector<std::pair<std::string, Parameters>> servers(const std::string& text)
   return out;
 }
 
+TEST(Conninfo, OnlyAHostNameIsLookedUp) {
+  const auto host_name = [](const std::string& text) {
+    return find_servers(text).back().host_name;
+  };
+  EXPECT_EQ(host_name("host=db.invalid"), "db.invalid");
+  EXPECT_EQ(host_name("host=a.invalid,b.invalid"), "b.invalid");
+  EXPECT_EQ(host_name("host=db.invalid hostaddr=127.0.0.1"), "");
+  EXPECT_EQ(host_name("host=/no/such/folder"), "");
+}
+
+TEST(Conninfo, TheOnlyServerMayHaveAnyRole) {
+  const std::vector<ServerInfo> found =
+      find_servers("host=db.invalid target_session_attrs=read-write");
+  ASSERT_EQ(found.size(), 1U);
+  EXPECT_EQ(read(found[0].conninfo).at("target_session_attrs"), "any");
+}
+
 TEST(Conninfo, EachServerForItself) {
   using Servers = std::vector<std::pair<std::string, Parameters>>;
   EXPECT_EQ(servers("postgres://u:p@h/d"), Servers());

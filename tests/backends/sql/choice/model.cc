@@ -26,7 +26,7 @@ bool has_copy(const Server& server) {
   return server.up && server.data.exists;
 }
 bool is_primary(const Server& server) {
-  return has_copy(server) && server.primary;
+  return has_copy(server) && server.primary && !server.read_only;
 }
 
 void disconnect(World& world, int server) {
@@ -48,6 +48,7 @@ void mirror_servers(const ChoiceModel& model, World& world) {
   const auto exchange = [](auto&... lists) { (std::swap(lists[1], lists[2]), ...); };
   exchange(world.servers);
   mirror(world.target);
+  mirror(world.leader);
   mirror(world.overlap);
   for (Server& each : world.servers) {
     mirror(each.id);
@@ -112,13 +113,14 @@ class Explorer {
         add_progress(states_[current_].world);
         add_end_of_switchover(states_[current_].world);
         check_recovery(states_[current_].world);
+        check_full_disk(states_[current_].world);
       }
       const uint32_t end = current_;
       for (current_ = std::exchange(layer, end); current_ < end; ++current_) {
         const World& world = states_[current_].world;
         if (world.events == model_.max_events) break;
         add_restarts(world);
-        if (world.overlap == kNone) routine() ? add_routine_operations(world) : add_faults(world);
+        if (world.overlap == kNone) add_events(world);
       }
     }
     return {states_.size(), violation_};
@@ -195,6 +197,17 @@ class Explorer {
     }
   }
 
+  void add_events(const World& world) {
+    switch (model_.events) {
+      case ChoiceModel::Events::kFaults:
+        return add_faults(world);
+      case ChoiceModel::Events::kRoutine:
+        return add_routine_operations(world);
+      case ChoiceModel::Events::kReadOnlyCopies:
+        return add_read_only_events(world);
+    }
+  }
+
   void add_restarts(const World& world) {
     for (int i = 0; i < 2; ++i) {
       for (const File file : {File::kCurrent, File::kOld, File::kMissing}) {
@@ -227,19 +240,52 @@ class Explorer {
       });
       on_server(has_copy(server) && !server.primary, "server is promoted",
                 [&](World&, Server& own) { promote(model_, own); });
+      on_server(server.up && server.primary, "read-only setting changes on",
+                [](World&, Server& own) { own.read_only = !own.read_only; });
       on_server(is_primary(server), "server truncates its log",
                 [](World&, Server& own) { own.data.truncated = true; });
       on_server(is_primary(server), "operator runs the command on",
                 [&](World& next, Server& own) { run_command(model_, next, own); });
       on_server(model_.single_address && world.target != i, "address leads to",
                 [&](World& next, Server&) { next.target = static_cast<int8_t>(i); });
-      for (int who = 0; who < 2; ++who) {
-        event(world, "link changes between instance and server", {who, i}, [&](World& next) {
-          Instance& instance = next.instances[who];
-          instance.cut_off[i] = !instance.cut_off[i];
-          if (instance.connection == i) instance.connection = kNone;
-        });
-      }
+      add_link_changes(world, i);
+    }
+  }
+
+  void add_link_changes(const World& world, int server) {
+    for (int who = 0; who < 2; ++who) {
+      event(world, "link changes between instance and server", {who, server}, [&](World& next) {
+        Instance& instance = next.instances[who];
+        instance.cut_off[server] = !instance.cut_off[server];
+        if (instance.connection == server) instance.connection = kNone;
+      });
+    }
+  }
+
+  void add_read_only_events(const World& world) {
+    const int leader = world.leader;
+    event(world, "disk fills or is freed on", {leader, 0},
+          [&](World& next) { next.servers[leader].read_only = !next.servers[leader].read_only; });
+    for (int8_t i = 0; i < kServers; ++i) {
+      add_link_changes(world, i);
+      if (model_.single_address && world.target != i)
+        event(world, "address leads to", {i, 0}, [&](World& next) { next.target = i; });
+      if (!world.servers[i].up) continue;
+      event(world, "server crashes", {i, 0}, [&](World& next) {
+        next.servers[i].up = false;
+        disconnect(next, i);
+      });
+      if (world.servers[i].primary) continue;
+      event(world, "replica becomes a read-only copy", {i, 0}, [&](World& next) {
+        promote(model_, next.servers[i]);
+        next.servers[i].read_only = true;
+      });
+      event(world, "primary is fenced and replaced by", {leader, i}, [&](World& next) {
+        next.servers[leader].read_only = true;
+        next.servers[i].data = next.servers[leader].data;
+        promote(model_, next.servers[i]);
+        next.leader = next.target = i;
+      });
     }
   }
 
@@ -320,6 +366,18 @@ class Explorer {
       run_command(model_, decided, decided.servers[i]);
       if (!recovers(decided)) fail("the command does not end the wait");
     }
+  }
+
+  // Reads go on if all servers answer, and the last takeover names the read-only primary.
+  void check_full_disk(World world) {
+    const Server& leader = world.servers[world.leader];
+    if (model_.events != ChoiceModel::Events::kReadOnlyCopies || !leader.read_only ||
+        leader.data.named != identity_of(model_, leader))
+      return;
+    for (Instance& each : world.instances) each.cut_off = {};
+    for (Server& each : world.servers) each.up = true;
+    world.target = world.leader;
+    if (!recovers(world)) fail("a primary with a full disk serves no reads");
   }
 
   const ChoiceModel& model_;

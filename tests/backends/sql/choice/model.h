@@ -15,7 +15,13 @@
 namespace keelson::tests {
 
 struct ChoiceModel {
-  enum class Events : uint8_t { kFaults, kRoutine };
+  enum class Events : uint8_t {
+    kFaults,
+    kRoutine,
+    // Full disks, logical replicas, and failovers that fence the old primary and lose nothing. So
+    // every linearizable read must see every write.
+    kReadOnlyCopies,
+  };
   Events events = Events::kFaults;
   int max_events = 2;
   // A PostgreSQL server gets a new identity when it is promoted; a MySQL server keeps its own.

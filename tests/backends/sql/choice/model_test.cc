@@ -16,10 +16,10 @@ namespace {
 using Events = ChoiceModel::Events;
 using testing::HasSubstr;
 
-void expect_no_violation(Events events) {
+void expect_no_violation(Events events, int extra_events = 0) {
   // NOLINTNEXTLINE(concurrency-mt-unsafe): no test changes the environment.
   const bool proving = std::getenv("KEELSON_PROVE") != nullptr;
-  const int max_events = kSanitized ? 1 : proving ? 3 : 2;
+  const int max_events = (kSanitized ? 1 : proving ? 3 : 2) + extra_events;
   for (const bool postgres : {true, false}) {
     for (const bool single_address : {false, true}) {
       const ModelResult result = explore({.events = events,
@@ -40,6 +40,11 @@ TEST(ChoiceModel, Faults) {
 
 TEST(ChoiceModel, RoutineOperations) {
   expect_no_violation(Events::kRoutine);
+}
+
+// A stale read takes a failover, a restart and an outage, so it needs one more event.
+TEST(ChoiceModel, ReadOnlyCopies) {
+  expect_no_violation(Events::kReadOnlyCopies, /*extra_events=*/1);
 }
 
 // The violation that the model finds if the rule gets other inputs than it should.
@@ -77,6 +82,28 @@ TEST(ChoiceModel, BugsInTheChoiceAreCaught) {
                   situation.servers = {sql::Observation(*first)};
               }),
               HasSubstr("the order of the servers matters"));
+}
+
+TEST(ChoiceModel, BugsWithReadOnlyCopiesAreCaught) {
+  const ChoiceModel model{.events = Events::kReadOnlyCopies};
+  const auto takes_silence_for_a_replica = [](sql::Memory&, sql::Situation& situation) {
+    for (sql::Observation& each : situation.servers) {
+      if (each.error.empty()) continue;
+      each.error.clear();
+      each.server.role = sql::Role::kReplica;
+    }
+  };
+  EXPECT_THAT(violation_with(takes_silence_for_a_replica, model),
+              HasSubstr("a linearizable read goes back"));
+  const auto trusts_any_copy = [](sql::Memory&, sql::Situation& situation) {
+    for (sql::Observation& each : situation.servers) each.restarted = true;
+  };
+  EXPECT_THAT(violation_with(trusts_any_copy, {.events = model.events, .single_address = true}),
+              testing::AnyOf(HasSubstr("read goes back"), HasSubstr("is taken over")));
+  const auto trusts_no_copy = [](sql::Memory&, sql::Situation& situation) {
+    for (sql::Observation& each : situation.servers) each.server.unknown_sibling = "always";
+  };
+  EXPECT_THAT(violation_with(trusts_no_copy, model), HasSubstr("full disk serves no reads"));
 }
 
 TEST(ChoiceModel, NeedlessWaitsAreCaught) {

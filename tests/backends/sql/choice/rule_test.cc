@@ -1,4 +1,4 @@
-// What the model leaves out: new stores, other stores, Galera, aliases and read-only primaries.
+// What the model leaves out: new stores, other stores, Galera, aliases and the reasons.
 #include "backends/sql/choice/rule.h"
 
 #include <gmock/gmock.h>
@@ -12,6 +12,7 @@ namespace {
 using sql::Observation;
 using sql::Role;
 using testing::HasSubstr;
+using testing::Not;
 
 constexpr ClusterId kStore{1};
 
@@ -138,6 +139,66 @@ TEST_F(Rule, AReadOnlyPrimaryServesUntilAnotherServerIsPromoted) {
   EXPECT_EQ(choose({fenced, copy("b")}), "use b");
 }
 
+// A fenced former primary was served from while the current one was restarting.
+TEST_F(Rule, AReadOnlyPrimaryNeedsAnAnswerFromEveryServer) {
+  Observation fenced = named(copy("a", Role::kReadOnlyPrimary));
+  for (const bool starting : {false, true}) {
+    situation_.starting = starting;
+    if (starting) memory_ = {};
+    choose({fenced, down("b")});
+    pass(60);
+    EXPECT_THAT(choose({fenced, down("b")}),
+                HasSubstr("(b is down): start that server, or remove it from the URL"));
+    EXPECT_EQ(choose({fenced, copy("b", Role::kReadOnlyPrimary), empty("c")}), "use a");
+    EXPECT_EQ(choose({named(copy("a")), down("b")}), "use a");
+  }
+  fenced.server.unknown_sibling = "its name has a silent address";
+  EXPECT_THAT(choose({fenced}), HasSubstr("may have taken over (its name has a silent address)"));
+}
+
+// An instance moved to a logical replica when it lost its way to the primary.
+TEST_F(Rule, AReadOnlyCopyIsNeverTakenOver) {
+  const Observation subscriber = copy("b", Role::kReadOnlyPrimary);
+  choose({down("a"), subscriber});
+  pass(60);
+  EXPECT_THAT(choose({down("a"), subscriber}), HasSubstr("no instance has written through"));
+  EXPECT_THAT(choose({subscriber}), HasSubstr("no instance has written through"));
+  EXPECT_THAT(choose({copy("a", Role::kReplica), named(subscriber)}),
+              HasSubstr("is a copy of the server that this instance has used"));
+  EXPECT_EQ(choose({down("a"), copy("b")}), "use b");
+}
+
+TEST_F(Rule, AReadOnlyPrimaryMustHaveAllThatIsKnown) {
+  const Observation full = named(copy("a", Role::kReadOnlyPrimary));
+  Observation rolled_back = full, later = copy("b", Role::kReplica);
+  rolled_back.history = sql::History::kOther;
+  later.takeover.epoch = 2;
+  EXPECT_THAT(choose({rolled_back}), HasSubstr("may lack writes"));
+  EXPECT_THAT(choose({full, later}), HasSubstr("b has a later or a conflicting takeover"));
+  EXPECT_EQ(choose({full, named(copy("b", Role::kReadOnlyPrimary), 2)}), "use b");
+  memory_.takeover.epoch = 2;
+  EXPECT_THAT(choose({full}), HasSubstr("is a former primary"));
+}
+
+TEST_F(Rule, AReadOnlyPrimaryServesAfterACleanRestartAndAfterARestore) {
+  Observation full = copy("a", Role::kReadOnlyPrimary);
+  full.restarted = true;
+  EXPECT_EQ(choose({full, copy("b", Role::kReplica)}), "use a");
+  situation_.starting = true;
+  memory_ = {};
+  Observation never_served = copy("a", Role::kReadOnlyPrimary);
+  never_served.takeover = {};
+  EXPECT_EQ(choose({never_served}), "use a");
+}
+
+TEST_F(Rule, ARestartIsTheRemedyForARecreatedDatabase) {
+  EXPECT_THAT(choose({empty("a"), empty("b", Role::kReplica)}), HasSubstr("restart this instance"));
+  EXPECT_THAT(choose({down("a"), copy("b", Role::kReplica)}), Not(HasSubstr("restart")));
+  situation_.starting = true;
+  EXPECT_THAT(choose({empty("a"), copy("b", Role::kReplica)}), Not(HasSubstr("restart")));
+  EXPECT_EQ(choose({empty("a"), empty("b", Role::kReplica)}), "create a");
+}
+
 TEST_F(Rule, TwoPromotedReplicasNeedTheOperator) {
   EXPECT_THAT(choose({down("a"), copy("b"), copy("c")}),
               testing::AllOf(HasSubstr("either may be"), HasSubstr("keelson bump-revision")));
@@ -151,6 +212,23 @@ TEST(ServerRecord, NamesAServerWhoseTablesWereCreatedAgain) {
   record.server = "server 1 created 17";
   EXPECT_TRUE(record.names({"server 1 created 18"}));
   EXPECT_FALSE(record.names({"server 12 created 17"}));
+}
+
+TEST(ServerRecord, OnlyACleanRestartOfTheSameFilesContinuesOnANewTimeline) {
+  sql::ServerRecord record;
+  record.take_over({.id = "table 1, system 2, timeline 01", .data_directory = "files"}, {1, 100});
+  const sql::ServerIdentity restarted{.id = "table 1, system 2, timeline 02",
+                                      .data_directory = "files"};
+  EXPECT_TRUE(record.is_same_server(restarted));
+  sql::ServerIdentity standby = restarted, recovered = restarted, from_a_dump = restarted;
+  standby.data_directory = "other files";
+  recovered.replayed = true;
+  from_a_dump.id = "table 9, system 2, timeline 02";
+  EXPECT_FALSE(record.is_same_server(standby));
+  EXPECT_FALSE(record.is_same_server(recovered));
+  EXPECT_FALSE(record.is_same_server(from_a_dump));
+  record.data_directory = "";
+  EXPECT_FALSE(record.is_same_server({.id = restarted.id}));
 }
 
 TEST(PositionFile, IsReadWholeOrNotAtAll) {

@@ -35,7 +35,7 @@ class Surveyor {
       : model_(model), world_(world), self_(self) {}
 
   std::string run() {
-    if (self_.connection != kNone && !is_writable(self_.connection)) self_.connection = kNone;
+    if (self_.connection != kNone && !has_primary_copy(self_.connection)) self_.connection = kNone;
     const int home = find_home();
     const bool home_works = home != kNone && is_writable(home) && !is_former_primary(home);
     if (home_works && leads_through(data(home).log, self_.position) && !data(home).truncated)
@@ -55,6 +55,7 @@ class Surveyor {
     self_.serving = choice.action == Action::kUse;
     const int chosen = self_.serving ? static_cast<int>(choice.server.identity.process) : kNone;
     if (self_.serving) check_choice(chosen, home, home_works);
+    if (self_.serving) check_read(chosen);
     account_for_rivals(self_.serving && chosen == home, home);
     if (self_.serving) use(chosen, choice.at_home);
     return std::move(violation_);
@@ -64,8 +65,11 @@ class Surveyor {
   Data& data(int server) const { return world_.servers[server].data; }
   bool is_listed(int server) const { return !model_.single_address || server == world_.target; }
   bool answers(int server) const { return world_.servers[server].up && !self_.cut_off[server]; }
-  bool is_writable(int server) const {
+  bool has_primary_copy(int server) const {
     return answers(server) && world_.servers[server].primary && data(server).exists;
+  }
+  bool is_writable(int server) const {
+    return has_primary_copy(server) && !world_.servers[server].read_only;
   }
   bool is_self_named(int server) const {
     return data(server).named == identity_of(model_, world_.servers[server]);
@@ -106,6 +110,7 @@ class Surveyor {
         continue;
       }
       seen.identity.process = i;
+      if (world_.servers[i].read_only) seen.server.role = sql::Role::kReadOnlyPrimary;
       if (!world_.servers[i].primary) seen.server.role = sql::Role::kReplica;
       if (!data(i).exists) continue;
       seen.cluster = kCluster;
@@ -152,7 +157,7 @@ class Surveyor {
   void account_for_rivals(bool stays, int home) {
     for (int i = 0; i < kServers && !model_.single_address; ++i) {
       Timer& timer = self_.true_writable_for[i];
-      if (answers(i) && !is_writable(i)) self_.true_rival[i] = false;
+      if (answers(i) && !has_primary_copy(i)) self_.true_rival[i] = false;
       if (!stays || i == home || !is_writable(i)) {
         timer = Timer::kUnset;
       } else if (timer == Timer::kUnset) {
@@ -164,13 +169,14 @@ class Surveyor {
   }
 
   void check_choice(int chosen, int home, bool home_works) {
-    require(is_writable(chosen), "a server is used that has no writable copy");
+    require(has_primary_copy(chosen), "a replica is used, or a server without a copy");
     for (int i = 0; i < kServers; ++i) {
       if (!(is_listed(i) || i == self_.connection) || !answers(i) || !data(i).exists) continue;
       require(
           data(i).epoch < data(chosen).epoch || takeover_of(data(i)) == takeover_of(data(chosen)),
           "a server is used beside one with a later or a conflicting takeover");
     }
+    if (!is_writable(chosen)) return;  // see check_read() and use()
     if (chosen == home) {
       require(home_works || self_.true_home_away == Timer::kExpired,
               "a former primary at the home address is used at once");
@@ -185,6 +191,16 @@ class Surveyor {
       require(self_.true_home_away == Timer::kExpired,
               "writes are abandoned without a grace period");
     }
+  }
+
+  // A linearizable read returns the chosen server's log.
+  void check_read(int chosen) {
+    if (model_.events != ChoiceModel::Events::kReadOnlyCopies) return;
+    // A limit of the rule: the only address hides the primary, and nothing else tells of it.
+    const bool is_hidden = !is_listed(world_.leader) && self_.connection != world_.leader;
+    if (is_hidden && is_self_named(chosen) && !is_former_primary(chosen)) return;
+    const auto all_writes = static_cast<Log>((1U << world_.entries) - 1);
+    require(data(chosen).log == all_writes, "a linearizable read goes back");
   }
 
   // A limit of the rule: the server was rolled back without a takeover, and has truncated its log.
@@ -205,12 +221,13 @@ class Surveyor {
                                                        takeover_of(stored), !self_.running);
     if (const auto epoch = model_.takeover_epoch(takeover_of(self_), takeover_of(stored),
                                                  is_self_named(chosen), at_home)) {
+      require(is_writable(chosen), "a read-only server is taken over");
       stored.named = identity_of(model_, world_.servers[chosen]);
       stored.epoch = static_cast<int8_t>(*epoch);
       stored.taken_at = ++world_.takeovers;
     }
     const auto last_bump = [&] { return std::bit_floor<Log>(stored.log & world_.bumps); };
-    if (lost && last_bump() <= self_.bumps) bump(world_, stored);
+    if (lost && is_writable(chosen) && last_bump() <= self_.bumps) bump(world_, stored);
     require(!must_bump || last_bump() > self_.bumps, "writes are abandoned without a bump");
     require(stored.epoch >= self_.epoch, "an instance's epoch goes back");
     self_.running = self_.remembers = true;

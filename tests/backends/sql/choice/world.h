@@ -27,6 +27,7 @@ struct Data {
 
 struct Server {
   bool up = true, primary = false;
+  bool read_only = false;  // although it is no replica
   int8_t id = 0, address = 0;
   Data data;
 };
@@ -54,6 +55,7 @@ struct World {
   std::array<Server, kServers> servers;
   std::array<Instance, 2> instances;
   int8_t target = 0;  // of the single address
+  int8_t leader = 0;  // with Events::kReadOnlyCopies, the server that is meant to be the primary
   Log bumps = 0;      // which bits are bumps
   int8_t entries = 0, writes = 0, takeovers = 0, events = 0;
   int8_t overlap = kNone;  // the old primary of a switchover that still accepts writes

@@ -1,0 +1,91 @@
+package failover
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+
+	"keelson/compat/harness"
+)
+
+const precaution = "bumped the revision as a precaution"
+
+// restartAsPatroniDoes starts the server as a standby and promotes it, which begins a timeline.
+func restartAsPatroniDoes(t *testing.T, server *harness.PostgresServer) {
+	t.Helper()
+	harness.Must(t, server.Demote())
+	harness.Must(t, server.Promote())
+}
+
+func expectPrecaution(t *testing.T, instance *harness.Server, reason string) {
+	t.Helper()
+	harness.Must(t, instance.AwaitLog(precaution, harness.Timeout))
+	harness.Must(t, harness.Expect(strings.Contains(instance.Log(), reason), "the log lacks %q\n%s", reason, instance.LogTail(3000)))
+}
+
+// Every new timeline was taken for a failover.
+func TestOnlyACleanRestartBeginsATimelineWithoutABump(t *testing.T) {
+	p := startPostgresPair(t)
+	instance := p.start("a", p.primary.Port)
+	put(t, instance, "value")
+	// The crash changes the mark of the data directory, and the instance records the new one.
+	p.primary.Kill()
+	harness.Must(t, p.primary.Start())
+	put(t, instance, "after a crash")
+	for range 2 {
+		harness.Must(t, errors.Join(instance.Stop(), os.RemoveAll(instance.DataDir)))
+		restartAsPatroniDoes(t, p.primary)
+		harness.Must(t, instance.Start())
+		expectValue(t, instance, "after a crash")
+		expectNoBump(t, instance)
+	}
+	harness.Must(t, harness.Expect(!strings.Contains(instance.Log(), precaution), "the log reports a bump"))
+
+	// This is how a rollback to a disk snapshot looks.
+	harness.Must(t, instance.Stop())
+	p.primary.Kill()
+	restartAsPatroniDoes(t, p.primary)
+	harness.Must(t, instance.Start())
+	expectPrecaution(t, instance, "no instance was running")
+}
+
+// The standby looks like the primary after a clean stop of everything, but another instance has written since.
+func TestAFailoverAfterACleanStopIsBumped(t *testing.T) {
+	p := startPostgresPair(t)
+	proxy := p.proxy()
+	instance := p.start("a", proxy.Port)
+	put(t, instance, "kept")
+	harness.Must(t, instance.Stop())
+	p.catchUp()
+	harness.Must(t, p.standby.Stop())
+	other := p.start("b", proxy.Port)
+	put(t, other, "lost")
+	harness.Must(t, errors.Join(other.Stop(), p.primary.Stop(), p.standby.Start(), p.standby.Promote()))
+	proxy.Retarget(p.standby.Port)
+	harness.Must(t, instance.Start())
+	expectPrecaution(t, instance, "no instance was running")
+}
+
+func TestAPrecautionNamesTheInstanceThatDidNotConfirm(t *testing.T) {
+	p := startPostgresPair(t)
+	present, absent := p.start("present", p.primary.Port, p.standby.Port), p.start("absent", p.primary.Port)
+	put(t, absent, "value")
+	p.promote()
+	harness.Must(t, p.primary.Stop())
+	expectPrecaution(t, present, "instance absent did not confirm")
+	harness.Must(t, harness.Expect(!strings.Contains(present.Log(), "instance present"), "it names itself"))
+}
+
+// The instance waited for ever, and did not say what to do.
+func TestARecreatedDatabaseNeedsARestart(t *testing.T) {
+	p := startPostgresPair(t)
+	instance := p.start("a", p.primary.Port)
+	put(t, instance, "dropped")
+	for _, statement := range []string{"DROP DATABASE " + p.database + " WITH (FORCE)", "CREATE DATABASE " + p.database + " OWNER keelson"} {
+		harness.MustValue(p.primary.Exec("postgres", statement))(t)
+	}
+	harness.Must(t, instance.AwaitLog("recreated on purpose, restart this instance", harness.Timeout))
+	harness.Must(t, instance.Restart())
+	harness.Must(t, harness.Expect(revision(t, instance) == 1, "the store is not new"))
+}
