@@ -12,6 +12,7 @@
 #include "api/base/mutex.h"
 #include "api/base/status.h"
 #include "backends/mysql/server_error.h"
+#include "backends/sql/driver/untested_engine.h"
 
 namespace keelson::mysql {
 
@@ -153,7 +154,10 @@ absl::Status Connection::connect() {
 }
 
 absl::Status Connection::last_error() const {
-  return statement_error(mysql_errno(handle_), mysql_error(handle_));
+  const absl::Status error = statement_error(mysql_errno(handle_), mysql_error(handle_));
+  const char* version = mysql_get_server_info(handle_);
+  const auto engine = sql::find_untested_engine(version == nullptr ? "" : version);
+  return engine ? engine->explain(error) : error;
 }
 
 // False if that cannot be found out.

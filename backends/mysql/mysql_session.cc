@@ -49,11 +49,10 @@ constexpr std::string_view kAppend =
     "FROM DUAL WHERE @seq IS NOT NULL AND {writable} AND $7 IN (0, {process}) AND NOT EXISTS "
     "(SELECT 1 FROM {s}applied_batches WHERE instance = $1 AND counter >= $2) AND coalesce($6 = "
     "coalesce((SELECT value FROM {s}etcd_rows WHERE bucket = 'keyring'), ''), TRUE); "
-    "SELECT count(*) INTO @added FROM {s}log WHERE seq = @seq + 1 AND instance = $1 AND counter = "
-    "$2; "
     "UPDATE {s}log_head SET seq = @seq + 1, next_index = @first + $3, hash = @hash "
-    "WHERE one = 1 AND @added = 1; "
-    "SELECT @seq + 1, @first + $3, @hash FROM DUAL WHERE @added = 1";
+    "WHERE one = 1 AND 1 = "
+    "(SELECT count(*) FROM {s}log WHERE seq = @seq + 1 AND instance = $1 AND counter = $2); "
+    "SELECT seq, next_index, hash FROM {s}log_head WHERE one = 1 AND seq = @seq + 1";
 
 // read_only does not stop a privileged user, and a global transaction_read_only does not stop an
 // older session. So this precedes every write, in the same packet. Outside stored programs, a

@@ -9,6 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "api/base/status.h"
 #include "backends/mysql/connection.h"
+#include "backends/sql/driver/untested_engine.h"
 #include "backends/sql/tables/batch.h"
 
 namespace keelson::mysql {
@@ -58,6 +59,9 @@ std::vector<SettingProblem> durability_problems(const ServerSettings& server) {
 std::vector<SettingProblem> unsupported_problems(const ServerSettings& server) {
   std::vector<SettingProblem> out;
   const std::string version = server.text("version");
+  // The number of MySQL in its version text says nothing about it.
+  if (const auto engine = sql::find_untested_engine(version))
+    return {{engine->summary, engine->advice}};
   const bool mariadb = absl::StrContains(version, "MariaDB");
   const std::vector<std::string> parts = absl::StrSplit(version, '.');
   // Older ones lack SKIP LOCKED, which checkpoints need.

@@ -40,6 +40,14 @@ class RowOf final : public sql::Row {
   const int row_;
 };
 
+// CockroachDB has a parameter of its own, and only PostgreSQL's number in server_version.
+std::string_view version_text(const PGconn* handle) {
+  for (const char* parameter : {"crdb_version", "server_version"}) {
+    if (const char* value = PQparameterStatus(handle, parameter)) return value;
+  }
+  return "";
+}
+
 }  // namespace
 
 absl::Status Connection::open(const std::string& conninfo, std::shared_ptr<sql::Sockets> sockets,
@@ -52,6 +60,7 @@ absl::Status Connection::open(const std::string& conninfo, std::shared_ptr<sql::
   PGconn* handle = connection->handle_.get();
   if (PQstatus(handle) != CONNECTION_OK || PQsetnonblocking(handle, 1) != 0)
     return connection->lost();
+  connection->untested_engine_ = sql::find_untested_engine(version_text(handle));
   PQsetNoticeReceiver(handle, &Connection::hear, connection.get());
   connection->socket_ = connection->sockets_->add(PQsocket(handle));
   if (connection->socket_ < 0) return closing;
@@ -134,7 +143,8 @@ absl::Status Connection::receive(int sent, sql::RowFn row) {
   if (PQstatus(handle_.get()) != CONNECTION_OK || failure == sql::kConnectionLost) {
     return text.empty() || sqlstate == nullptr ? lost() : absl::Status{sql::kConnectionLost, text};
   }
-  return {failure, text};
+  const absl::Status error(failure, text);
+  return untested_engine_ ? untested_engine_->explain(error) : error;
 }
 
 absl::Status Connection::command(const std::string& text) {

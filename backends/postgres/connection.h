@@ -6,6 +6,7 @@
 #include <libpq-fe.h>
 
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -14,6 +15,7 @@
 #include "api/base/clock.h"
 #include "backends/sql/driver/session.h"
 #include "backends/sql/driver/sockets.h"
+#include "backends/sql/driver/untested_engine.h"
 
 namespace keelson::postgres {
 
@@ -49,6 +51,8 @@ class Connection {
 
   // The process that the server named at the start; a pooler makes one up.
   int server_process() const { return PQbackendPID(handle_.get()); }
+  // By the version that the server named at the start.
+  const std::optional<sql::UntestedEngine>& untested_engine() const { return untested_engine_; }
   // Says that a pooler is in between, so that any process of this role may run the statements.
   void set_pooled() { pooled_ = true; }
 
@@ -78,6 +82,7 @@ class Connection {
   int64_t affected_rows_ = 0;
   std::unique_ptr<PGconn, End> handle_;
   std::string last_words_;  // of a server that ends the session
+  std::optional<sql::UntestedEngine> untested_engine_;
   bool pooled_ = false;
   bool is_probe_ = false;  // of server_lacks_statement(), so any silence counts as a loss
   bool abandoned_ = false;

@@ -1,6 +1,7 @@
 #include "backends/postgres/postgres_session.h"
 
 #include <array>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -21,6 +22,9 @@ namespace {
 
 // A notification names the instance that appended, or behind this one that joined.
 constexpr char kJoined = '+';
+
+// Preparing a statement takes a round trip. After a failover, writes would wait for each of them.
+constexpr int kRunsBeforePreparing = 10;
 
 // One statement, so one round trip, and no lock is held while this process could pause. $5 is where
 // the index on the head's seq is entered: older versions of the row, which a long transaction of
@@ -147,13 +151,19 @@ absl::Status PostgresSession::query(std::string_view sql, sql::Params params, sq
   if (where_.stateless || params.empty()) {
     return connection_->query(std::string(sql), params, row);
   }
-  auto at = names_.find(sql);
-  if (at == names_.end()) {
-    const std::string name = "s" + std::to_string(names_.size()), text(sql);
-    if (absl::Status error = connection_->prepare(name, text); !error.ok()) return error;
-    at = names_.emplace(text, name).first;
+  auto known = statements_.find(sql);
+  if (known == statements_.end()) known = statements_.emplace(sql, Statement()).first;
+  auto& [text, statement] = *known;
+  if (statement.unprepared_runs < kRunsBeforePreparing) {
+    ++statement.unprepared_runs;
+    return connection_->query(text, params, row);
   }
-  return connection_->query_prepared(at->second, params, row);
+  if (statement.name.empty()) {
+    const std::string name = absl::StrCat("s", prepared_count_++);
+    KEELSON_RETURN_IF_ERROR(connection_->prepare(name, text));
+    statement.name = name;
+  }
+  return connection_->query_prepared(statement.name, params, row);
 }
 
 absl::StatusOr<int64_t> PostgresSession::run(std::string_view sql, sql::Params params,
@@ -221,10 +231,7 @@ absl::StatusOr<sql::Position> PostgresSession::append(const sql::Append& batch) 
     return appended ? absl::OkStatus() : try_append(0, batch, appended);
   })));
   if (appended) return *std::move(appended);
-  if (batch.process != 0) {
-    KEELSON_ASSIGN_OR_RETURN(const int64_t process, query_integer("SELECT {process}"));
-    if (process != batch.process) return sql::other_server_error();
-  }
+  if (batch.process != 0) KEELSON_RETURN_IF_ERROR(check_process(batch.process));
   if (batch.fence) KEELSON_RETURN_IF_ERROR(sql::check_fence(*this, *batch.fence));
   return sql::error(sql::kConflict, "the batch was already applied");
 }
@@ -298,33 +305,42 @@ absl::StatusOr<bool> PostgresSession::has_foreign_table(std::string_view table) 
   return has_rows("SELECT 1 FROM pg_tables WHERE tablename = $1", {sql::Text{table}});
 }
 
-absl::StatusOr<bool> PostgresSession::has_primary_key(std::string_view table) {
-  return has_rows("SELECT 1 FROM pg_tables WHERE schemaname = $1 AND tablename = $2 AND hasindexes",
-                  {sql::Text{where_.schema}, sql::Text{table}});
+absl::StatusOr<std::string> PostgresSession::find_table_without_key(
+    std::span<const std::string_view> tables) {
+  std::set<std::string, std::less<>> indexed;
+  KEELSON_RETURN_IF_ERROR(execute(
+      "SELECT CAST(tablename AS TEXT) FROM pg_tables WHERE schemaname = $1 AND hasindexes",
+      {sql::Text{where_.schema}}, [&](const sql::Row& row) { indexed.emplace(row.text(0)); }));
+  for (const std::string_view table : tables) {
+    if (!indexed.contains(table)) return std::string(table);
+  }
+  return "";
+}
+
+absl::Status PostgresSession::check_engine() {
+  const std::optional<sql::UntestedEngine>& engine = connection_->untested_engine();
+  return engine ? engine->refusal() : absl::OkStatus();
 }
 
 // A promotion and a point-in-time recovery start a timeline. A dump gets new tables.
 absl::StatusOr<sql::ServerIdentity> PostgresSession::identify() {
+  const std::string system =
+      " || ', system ' || (SELECT system_identifier FROM pg_control_system())";
+  const std::string timeline =
+      " || ', timeline ' || left(pg_walfile_name(pg_current_wal_lsn()), 8)";
   sql::ServerIdentity server;
-  KEELSON_RETURN_IF_ERROR(query_primary(
-      "SELECT {process}, CAST(tableoid AS TEXT) FROM {s}log_head WHERE {writable} LIMIT 1", {},
-      [&](const sql::Row& row) {
-        server.process = row.integer(0);
-        server.id = "table " + std::string(row.text(1));
-      }));
-  for (const char* part : {"'system ' || system_identifier, {process} FROM pg_control_system()",
-                           "'timeline ' || left(pg_walfile_name(pg_current_wal_lsn()), 8), "
-                           "{process} WHERE {writable}"}) {
-    bool same = false;
-    const absl::Status status =
-        execute(absl::StrCat("SELECT ", part), {}, [&](const sql::Row& row) {
-          server.id.append(", ").append(row.text(0));
-          same = row.integer(1) == server.process;
-        });
-    if (status.code() == sql::kRejected) continue;  // some providers forbid these functions
-    KEELSON_RETURN_IF_ERROR(status);
-    if (!same) return sql::other_server_error();
+  absl::Status status;
+  // Some providers forbid these functions.
+  for (const std::string& parts : {system + timeline, system, timeline, std::string()}) {
+    status = query_primary(absl::StrCat("SELECT {process}, 'table ' || CAST(tableoid AS TEXT)",
+                                        parts, " FROM {s}log_head WHERE {writable} LIMIT 1"),
+                           {}, [&](const sql::Row& row) {
+                             server.process = row.integer(0);
+                             server.id = row.text(1);
+                           });
+    if (status.code() != sql::kRejected) break;
   }
+  KEELSON_RETURN_IF_ERROR(status);
   KEELSON_RETURN_IF_ERROR(read_data_directory(*this, server));
   return server;
 }

@@ -50,13 +50,20 @@ class PostgresSession final : public sql::Session {
   absl::StatusOr<sql::DatabaseSize> size() override;
   absl::StatusOr<sql::ServerIdentity> identify() override;
   absl::Status block_appends() override;
-  absl::StatusOr<bool> has_primary_key(std::string_view table) override;
+  absl::StatusOr<std::string> find_table_without_key(
+      std::span<const std::string_view> tables) override;
+  absl::Status check_engine() override;
   absl::Status announce(int64_t instance) override;
   absl::StatusOr<sql::Notifications> wait_for_notifications(base::Duration timeout,
                                                             int64_t instance) override;
   absl::Status clean_up() override;
 
  private:
+  struct Statement {
+    int unprepared_runs = 0;
+    std::string name;  // "" until it is prepared
+  };
+
   PostgresSession(const sql::Dialect& dialect, Where where, std::unique_ptr<Connection> connection);
   absl::Status prepare_session(const ServerFacts& facts, Primary& primary,
                                const std::shared_ptr<sql::Sockets>& sockets);
@@ -76,8 +83,9 @@ class PostgresSession final : public sql::Session {
   // The role's settings do not suit statements by themselves, and a stateless session keeps no
   // others.
   bool unsuitable_ = false;
-  bool open_ = false;                                      // a transaction
-  std::map<std::string, std::string, std::less<>> names_;  // of prepared statements, by their text
+  bool open_ = false;                                         // a transaction
+  std::map<std::string, Statement, std::less<>> statements_;  // by their text
+  int prepared_count_ = 0;
 };
 
 }  // namespace keelson::postgres

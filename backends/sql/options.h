@@ -27,7 +27,8 @@ struct SqlOptions {
   // Of the log, for a live instance that lags. One that lags more reloads the tables.
   int64_t retained_log_bytes = int64_t{256} << 20;
 
-  // For other instances' batches. With notifications, polling is only a safety net.
+  // For other instances' batches, while they write (poll_interval.h). With notifications, or
+  // without another instance, polling is only a safety net.
   base::Duration poll = std::chrono::milliseconds(50);
   base::Duration poll_beside_notifications = std::chrono::seconds(1);
   // Proposals that are not in the log after this time are refused.

@@ -100,7 +100,7 @@ class SqlLog final : public backends::Log,
   Barrier barrier_{env_, progress_, queue_, survey_};
   NotificationLoop notifications_{env_, progress_, queue_, registry_};
   PositionSaver position_saver_{env_, progress_};
-  Watchdog watchdog_{env_, progress_, listener_, barrier_};
+  Watchdog watchdog_{env_, progress_, listener_, barrier_, loop_.responses()};
 };
 
 // Galera has no locks between nodes. It rolls back the later of two transactions instead, so any

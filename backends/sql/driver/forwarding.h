@@ -40,9 +40,11 @@ class ForwardingSession : public Session {
   bool renew_if_expired() override { return inner_->renew_if_expired(); }
   absl::Status block_appends() override { return inner_->block_appends(); }
   absl::Status sync_visible_commits() override { return inner_->sync_visible_commits(); }
-  absl::StatusOr<bool> has_primary_key(std::string_view table) override {
-    return inner_->has_primary_key(table);
+  absl::StatusOr<std::string> find_table_without_key(
+      std::span<const std::string_view> tables) override {
+    return inner_->find_table_without_key(tables);
   }
+  absl::Status check_engine() override { return inner_->check_engine(); }
   absl::Status announce(int64_t instance) override { return inner_->announce(instance); }
   absl::StatusOr<Notifications> wait_for_notifications(base::Duration timeout,
                                                        int64_t instance) override {

@@ -42,6 +42,11 @@ absl::Status Session::query_primary(std::string_view statement, Params params, R
   return found ? absl::OkStatus() : not_writable_error();
 }
 
+absl::Status Session::check_process(int64_t process) {
+  KEELSON_ASSIGN_OR_RETURN(const int64_t found, query_integer("SELECT {process}"));
+  return found == process ? absl::OkStatus() : other_server_error();
+}
+
 absl::Status Session::transaction(absl::FunctionRef<absl::Status()> body) {
   absl::Status status = begin(Isolation::kReadCommitted);
   if (status.ok()) status = body();

@@ -119,6 +119,8 @@ class Session {
   // For a query with the condition {writable}. Behind a pooler, any statement may reach a server
   // that has become a replica, so no row means kConnectionLost.
   absl::Status query_primary(std::string_view statement, Params params, RowFn row);
+  // kConnectionLost unless the server has that ServerIdentity::process.
+  absl::Status check_process(int64_t process);
   // Commits if `body` succeeds, and otherwise rolls back.
   absl::Status transaction(absl::FunctionRef<absl::Status()> body);
 
@@ -166,8 +168,14 @@ class Session {
   // Makes all commits durable that this session has seen. InnoDB shows a commit before it has
   // synced it. REQUIRES: no open transaction.
   virtual absl::Status sync_visible_commits() { return absl::OkStatus(); }
-  // False while a dump that adds keys after the rows is being restored.
-  virtual absl::StatusOr<bool> has_primary_key(std::string_view /*table*/) { return true; }
+  // The first of `tables` that has no primary key, or "". There is one while a dump that adds keys
+  // after the rows is being restored.
+  virtual absl::StatusOr<std::string> find_table_without_key(
+      std::span<const std::string_view> /*tables*/) {
+    return "";
+  }
+  // kRejected if no new store may be created on this kind of server (untested_engine.h).
+  virtual absl::Status check_engine() { return absl::OkStatus(); }
   // Signals `joined` to the instances that listen.
   virtual absl::Status announce(int64_t /*instance*/) { return absl::OkStatus(); }
   // Ignores those of `instance`. REQUIRES: ConnectOptions::listen.

@@ -95,6 +95,8 @@ std::nullopt_t Barrier::fail(const absl::Status& status) {
     KEELSON_LOG(env_.logger, kWarn, "cannot confirm linearizable reads with the database",
                 {"error", text});
   }
+  // The log thread may not poll for a second, and its connection has probably failed too.
+  if (!failed_before_) queue_.request({.read = true});
   last_failure_ = now;
   failed_before_ = true;
   return std::nullopt;

@@ -38,15 +38,22 @@ absl::Status InstanceRegistry::join(Session& session) {
   return status;
 }
 
-absl::Status InstanceRegistry::heartbeat(Session& session, int64_t seq) {
+absl::Status InstanceRegistry::heartbeat(Session& session, int64_t seq, int64_t process) {
+  constexpr base::Duration kRemovalInterval = std::chrono::minutes(1);
   const base::MonotonicTime now = env_.clock.now();
   allow_for_outage(now);
-  KEELSON_ASSIGN_OR_RETURN(const bool has_row, write_heartbeat(session, env_.instance, seq));
-  if (has_row) {
+  // After a failover, HistoryGuard needs the heartbeats as they were on the old server.
+  KEELSON_ASSIGN_OR_RETURN(const bool written,
+                           write_heartbeat(session, env_.instance, seq, process));
+  if (written) {
     KEELSON_RETURN_IF_ERROR(encryption_.keyring_table().sync_key_status(session));
-    KEELSON_RETURN_IF_ERROR(remove_dead_instances(session));
+    if (now >= next_removal_) {
+      KEELSON_RETURN_IF_ERROR(remove_dead_instances(session));
+      next_removal_ = now + kRemovalInterval;
+    }
     KEELSON_RETURN_IF_ERROR(refresh(session));
   } else {
+    KEELSON_RETURN_IF_ERROR(session.check_process(process));
     KEELSON_RETURN_IF_ERROR(join(session));
   }
   last_heartbeat_ = now;
@@ -93,7 +100,7 @@ absl::Status InstanceRegistry::refresh(Session& session) {
                          .peer_urls = env_.options.peer_urls,
                          .client_urls = env_.options.client_urls});
   }
-  live_count_ = members.size();
+  if (live_count_.exchange(members.size()) < members.size()) note_peer_activity();
   seen_announcements_ = announcements;
   lowest_seq_ = lowest_seq;
   const base::Lock lock(mutex_);
@@ -103,6 +110,18 @@ absl::Status InstanceRegistry::refresh(Session& session) {
     encryption_.key_manager()->refresh_soon();
   key_statuses_ = std::move(key_statuses);
   return absl::OkStatus();
+}
+
+void InstanceRegistry::note_peer_activity() {
+  const base::Lock lock(mutex_);
+  last_peer_activity_ = env_.clock.now();
+}
+
+Peers InstanceRegistry::peers(base::MonotonicTime now) const {
+  const base::Lock lock(mutex_);
+  Peers peers{.live = shared(), .quiet_for = std::nullopt};
+  if (last_peer_activity_) peers.quiet_for = now - *last_peer_activity_;
+  return peers;
 }
 
 std::vector<model::Member> InstanceRegistry::members() const {

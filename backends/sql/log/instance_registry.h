@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,10 +12,11 @@
 #include "backends/sql/crypt/encryption.h"
 #include "backends/sql/crypt/reencryption.h"
 #include "backends/sql/log/environment.h"
+#include "backends/sql/log/poll_interval.h"
 
 namespace keelson::sql {
 
-// Thread-safe, except for heartbeat(), which belongs to the maintenance thread.
+// Thread-safe, except that one thread at a time calls heartbeat().
 class InstanceRegistry {
  public:
   InstanceRegistry(const Environment& env, Encryption& encryption, Reencryption& reencryption)
@@ -31,14 +33,18 @@ class InstanceRegistry {
   // instance has joined all the same, and a later heartbeat writes the row.
   absl::Status join(Session& session);
   bool has_joined() const { return joined_; }
-  // `seq` is the last batch that this instance has read.
-  absl::Status heartbeat(Session& session, int64_t seq);
+  // `seq` is the last batch that this instance has read. kConnectionLost, and nothing is written,
+  // unless `session` leads to the server with that ServerIdentity::process.
+  absl::Status heartbeat(Session& session, int64_t seq, int64_t process);
 
   // Another instance has announced itself. It may not be among the members yet.
   void on_announcement() { ++announcements_; }
   bool has_unseen_announcement() const { return announcements_ != seen_announcements_; }
   // Whether other instances may be live.
   bool shared() const { return live_count_ > 1 || has_unseen_announcement(); }
+  // Another instance has joined, or appended a batch.
+  void note_peer_activity();
+  Peers peers(base::MonotonicTime now) const;
   // Ascending by ID, with this instance.
   std::vector<model::Member> members() const;
   // The last batch that all live instances have read.
@@ -52,13 +58,14 @@ class InstanceRegistry {
   const Environment& env_;
   Encryption& encryption_;
   Reencryption& reencryption_;
-  base::MonotonicTime last_heartbeat_, grace_until_;  // the maintenance thread's
+  base::MonotonicTime last_heartbeat_, grace_until_, next_removal_;  // of heartbeat()
   std::atomic<int64_t> member_{0}, lowest_seq_{0};
   std::atomic<bool> joined_{false};
   std::atomic<size_t> live_count_{1};
   std::atomic<uint64_t> announcements_{0}, seen_announcements_{0};
   mutable base::Mutex mutex_;
   std::vector<model::Member> members_ ABSL_GUARDED_BY(mutex_);
+  std::optional<base::MonotonicTime> last_peer_activity_ ABSL_GUARDED_BY(mutex_);
   std::string key_statuses_ ABSL_GUARDED_BY(mutex_);  // of all live instances
 };
 

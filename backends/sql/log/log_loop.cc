@@ -4,13 +4,14 @@
 #include <utility>
 
 #include "api/base/status.h"
+#include "backends/sql/log/poll_interval.h"
 
 namespace keelson::sql {
 
 namespace {
 
 constexpr base::Duration kTurnRetryInterval = std::chrono::milliseconds(100);
-// Each attempt connects to every server of the URL.
+// From the start of one attempt to the next. Each connects to every server of the URL.
 constexpr base::Duration kReconnectInterval = std::chrono::milliseconds(250);
 // While the database takes no writes.
 constexpr base::Duration kLeaseResetInterval = std::chrono::seconds(1);
@@ -19,7 +20,7 @@ constexpr base::Duration kNewSessionInterval = std::chrono::seconds(5);
 }  // namespace
 
 void LogLoop::start(std::unique_ptr<Session> session) {
-  session_ = std::move(session);
+  session_ = responses_.track(std::move(session));
   deps_.progress.set_connected(true);
   thread_ = env_.threads.start("sql-log", [this] { run(); });
 }
@@ -31,19 +32,20 @@ void LogLoop::stop() {
 
 void LogLoop::run() {
   while (true) {
-    const ProposalQueue::Requests requests =
-        deps_.queue.wait(std::max(base::Duration(0), next_read_ - env_.clock.now()));
+    const ProposalQueue::Requests requests = deps_.queue.wait(time_until_poll());
     if (requests.stop) break;
     if (requests.reconnect) disconnect();
     verify_again_ = verify_again_ || requests.verify;
     const bool was_connected = session_ != nullptr;
+    const base::MonotonicTime started = env_.clock.now();
     if (try_turn(requests.read)) continue;
-    next_read_ = {};
+    last_poll_.reset();
     // A broken connection is replaced at once, but proposals must not hurry further attempts.
     if (session_ != nullptr) {
       deps_.queue.sleep(kTurnRetryInterval);
     } else if (!was_connected) {
-      deps_.queue.sleep(kReconnectInterval);
+      deps_.queue.sleep(
+          std::max(base::Duration(0), started + kReconnectInterval - env_.clock.now()));
     }
   }
   while (session_ != nullptr && try_turn(false) && !deps_.queue.empty()) {
@@ -57,6 +59,16 @@ void LogLoop::run() {
 void LogLoop::disconnect() {
   session_.reset();
   deps_.progress.set_connected(false);
+}
+
+base::Duration LogLoop::time_until_poll() const {
+  if (!last_poll_) return base::Duration(0);
+  const base::MonotonicTime now = env_.clock.now();
+  const bool needs_polls = !env_.database.exclusive() && !env_.database.notifies();
+  const base::Duration interval = needs_polls
+                                      ? poll_interval(env_.options, deps_.registry.peers(now))
+                                      : env_.options.poll_beside_notifications;
+  return std::max(base::Duration(0), *last_poll_ + interval - now);
 }
 
 bool LogLoop::try_turn(bool read_now) {
@@ -79,7 +91,9 @@ bool LogLoop::try_turn(bool read_now) {
 absl::Status LogLoop::connect() {
   KEELSON_ASSIGN_OR_RETURN(const Choice choice, deps_.survey.choose_server());
   deps_.guard.expect(choice);
-  KEELSON_ASSIGN_OR_RETURN(session_, env_.database.connect({}));
+  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<Session> session, env_.database.connect({}));
+  responses_.note_response();
+  session_ = responses_.track(std::move(session));
   verified_ = false;
   return absl::OkStatus();
 }
@@ -122,9 +136,8 @@ absl::Status LogLoop::take_turn(bool read_now) {
   if (deps_.encryption.adopt()) report_available();
   deps_.listener.refuse_expired();
   KEELSON_RETURN_IF_ERROR(deps_.writer.append_next(session));
-  if (const base::MonotonicTime now = env_.clock.now(); read_now || now >= next_read_) {
-    const bool polls = !env_.database.exclusive() && !env_.database.notifies();
-    next_read_ = now + (polls ? env_.options.poll : env_.options.poll_beside_notifications);
+  if (read_now || time_until_poll() == base::Duration(0)) {
+    last_poll_ = env_.clock.now();
     if (!env_.database.exclusive()) KEELSON_RETURN_IF_ERROR(reader.catch_up(session));
   }
   // The watchdog may have given up on a database that was only slow.
@@ -144,7 +157,8 @@ void LogLoop::on_no_writes() {
   // A session keeps the read-only setting that its role had when it began.
   if (now < next_session_ || env_.database.exclusive()) return;
   next_session_ = now + kNewSessionInterval;
-  if (auto fresh = env_.database.connect({}); fresh.ok()) session_ = *std::move(fresh);
+  if (auto fresh = env_.database.connect({}); fresh.ok())
+    session_ = responses_.track(*std::move(fresh));
 }
 
 }  // namespace keelson::sql

@@ -2,11 +2,13 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "absl/status/status.h"
 #include "backends/sql/log/log_reader.h"
 #include "backends/sql/log/log_writer.h"
 #include "backends/sql/log/repeated.h"
+#include "backends/sql/log/response_tracker.h"
 #include "backends/sql/log/server_survey.h"
 
 namespace keelson::sql {
@@ -26,12 +28,14 @@ class LogLoop {
     LogReader& reader;
     LogWriter& writer;
   };
-  LogLoop(const Environment& env, const Dependencies& deps) : env_(env), deps_(deps) {}
+  LogLoop(const Environment& env, const Dependencies& deps)
+      : env_(env), deps_(deps), responses_(env.clock) {}
 
   // REQUIRES: the reader has recovered on `session`.
   void start(std::unique_ptr<Session> session);
   // Tries to append what is queued, and ends the thread.
   void stop();
+  const ResponseTracker& responses() const { return responses_; }
 
  private:
   void run();
@@ -41,16 +45,18 @@ class LogLoop {
   bool reconnect();
   absl::Status connect();
   void disconnect();
+  base::Duration time_until_poll() const;
   void on_no_writes();
   void report_available() { deps_.listener.report_available(deps_.registry.member()); }
 
   const Environment& env_;
   const Dependencies deps_;
+  ResponseTracker responses_;
   std::unique_ptr<Session> session_;
   bool verified_ = true;  // the server of `session_`
   bool verify_again_ = false;
   Repeated connect_errors_, losses_;
-  base::MonotonicTime next_read_;
+  std::optional<base::MonotonicTime> last_poll_;         // none: a poll is due
   base::MonotonicTime next_lease_reset_, next_session_;  // while the database takes no writes
   std::unique_ptr<base::Thread> thread_;
 };

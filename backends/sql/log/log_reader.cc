@@ -137,6 +137,7 @@ absl::StatusOr<LogReader::Reload> LogReader::deliver(Session& session, const Log
   const size_t plain_bytes = commands.size(), stored_bytes = stored.size();
   KEELSON_RETURN_IF_ERROR(hand_to_store(row, commands, own));
   if (own != nullptr) in_flight.reset();
+  if (recovered_ && row.id.instance != env_.instance) deps_.registry.note_peer_activity();
   if (env_.options.max_unapplied_bytes != 0) {
     backlog_.add(position_.next_index, plain_bytes);
     backlog_.trim(applied_);

@@ -79,6 +79,15 @@ void LogWriter::reject(const absl::Status& status) {
 absl::Status LogWriter::resolve(Session& session) {
   KEELSON_CHECK(deps_.in_flight.batch, "a batch is in flight");
   Batch& batch = *deps_.in_flight.batch;
+  const auto has_expired = [&] {
+    return env_.clock.now() - batch.since >= env_.options.append_timeout;
+  };
+  // If the ID is still free, this one round trip settles the batch. Queued writes wait meanwhile.
+  if (has_expired() && deps_.guard.append_error().ok()) {
+    const absl::Status fenced = session.append(describe(0, "")).status();
+    if (fenced.ok()) deps_.in_flight.fail(AppendFailure::kRefused);
+    if (fenced.ok() || fenced.code() == kConnectionLost) return fenced;
+  }
   bool found = false;
   const absl::Status looked = session.transaction([&]() -> absl::Status {
     KEELSON_RETURN_IF_ERROR(lock_head(session));
@@ -92,7 +101,7 @@ absl::Status LogWriter::resolve(Session& session) {
     deps_.in_flight.fail(AppendFailure::kUnknown);
     return absl::OkStatus();
   }
-  if (env_.clock.now() - batch.since >= env_.options.append_timeout) return fence_off(session);
+  if (has_expired()) return fence_off(session);
   batch.resent = true;
   return send(session);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "api/base/status.h"
 #include "backends/sql/tables/instance_table.h"
 
@@ -11,7 +12,6 @@ namespace keelson::sql {
 namespace {
 
 constexpr base::Duration kRoundInterval = std::chrono::milliseconds(200);
-constexpr base::Duration kHeartbeatInterval = std::chrono::seconds(1);
 constexpr base::Duration kMeasurementInterval = std::chrono::seconds(10);
 // A failed write takes space until the database cleans up, which matters on a full disk.
 constexpr base::Duration kDelayAfterFailure = std::chrono::seconds(5);
@@ -21,11 +21,13 @@ constexpr base::Duration kDelayAfterFailure = std::chrono::seconds(5);
 Maintenance::Maintenance(const Environment& env, const Dependencies& deps)
     : env_(env),
       deps_(deps),
+      heartbeat_(env, deps.progress, deps.queue, deps.registry),
       checkpointer_(env, {deps.progress, deps.queue, deps.encryption,
-                          [this] { return heartbeat_if_due(); }}) {}
+                          [this] { return heartbeat_.write_if_due(*session_); }}) {}
 
 void Maintenance::start() {
   thread_ = env_.threads.start("sql-maintain", [this] { run(); });
+  heartbeat_.start();
 }
 
 void Maintenance::serve(backends::LogListener& listener) {
@@ -34,6 +36,7 @@ void Maintenance::serve(backends::LogListener& listener) {
 }
 
 void Maintenance::stop() {
+  heartbeat_.stop();  // first, or it could write the row again
   {
     const base::Lock lock(mutex_);
     stopping_ = true;
@@ -87,9 +90,10 @@ base::Duration Maintenance::run_round() {
     if (new_session) {
       KEELSON_ASSIGN_OR_RETURN(session_, env_.database.connect({}));
     }
-    if (new_session || session_->renew_if_expired()) KEELSON_RETURN_IF_ERROR(check_server());
+    if (new_session || session_->renew_if_expired())
+      KEELSON_RETURN_IF_ERROR(session_->check_process(deps_.progress.server_process()));
     task = "heartbeat";
-    KEELSON_RETURN_IF_ERROR(heartbeat_if_due());
+    KEELSON_RETURN_IF_ERROR(heartbeat_.write_if_due(*session_));
     return listener == nullptr ? kRoundInterval : maintain(*listener, task);
   };
   const absl::StatusOr<base::Duration> delay = round();
@@ -97,29 +101,11 @@ base::Duration Maintenance::run_round() {
   return delay.value_or(kRoundInterval);
 }
 
-absl::Status Maintenance::check_server() {
-  KEELSON_ASSIGN_OR_RETURN(const int64_t process, session_->query_integer("SELECT {process}"));
-  return process == deps_.progress.server_process() ? absl::OkStatus() : other_server_error();
-}
-
-absl::Status Maintenance::heartbeat_if_due() {
-  const base::MonotonicTime now = env_.clock.now();
-  if (now < next_heartbeat_ && !deps_.registry.has_unseen_announcement()) return absl::OkStatus();
-  // After a failover, HistoryGuard needs the heartbeats as they were on the old server.
-  KEELSON_RETURN_IF_ERROR(check_server());
-  next_heartbeat_ = now + kHeartbeatInterval;
-  // Another process may have taken over, and be waiting for this instance as a witness.
-  KEELSON_ASSIGN_OR_RETURN(const ServerRecord record, read_server_record(*session_));
-  if (record.takeover() != deps_.progress.memory().takeover) {
-    deps_.queue.request({.verify = true});
-    deps_.progress.request_survey();
-  }
-  return deps_.registry.heartbeat(*session_, deps_.progress.position().seq);
-}
-
 absl::StatusOr<base::Duration> Maintenance::maintain(backends::LogListener& listener,
                                                      std::string_view& task) {
   const base::MonotonicTime now = env_.clock.now();
+  heartbeat_.set_maintenance_busy(true);
+  const absl::Cleanup idle = [this] { heartbeat_.set_maintenance_busy(false); };
   checkpointer_.measure_once(listener);
   if ((reclaimer_.needs_checkpoint() && !checkpointer_.backing_off(now)) ||
       checkpointer_.due(now) || deps_.reencryption.needs_checkpoint(now)) {
@@ -161,9 +147,10 @@ void Maintenance::on_error(std::string_view task, const absl::Status& status) {
   // The next connection may lead to a server that lacks the rows rewritten so far.
   if (lost) deps_.reencryption.restart();
   if (no_writes) {
-    next_heartbeat_ = now + kDelayAfterFailure;
-    checkpointer_.back_off(next_heartbeat_);
-    next_reencryption_ = next_heartbeat_;  // or its failures would postpone every checkpoint
+    const base::MonotonicTime next_write = now + kDelayAfterFailure;
+    heartbeat_.postpone(next_write);
+    checkpointer_.back_off(next_write);
+    next_reencryption_ = next_write;  // or its failures would postpone every checkpoint
   }
   // After a failed write or sync, the contents of a local file are unknown.
   if (lost && env_.database.exclusive()) return env_.fatal(status);

@@ -12,6 +12,7 @@
 #include "backends/sql/crypt/reencryption.h"
 #include "backends/sql/log/checkpointer.h"
 #include "backends/sql/log/environment.h"
+#include "backends/sql/log/heartbeat.h"
 #include "backends/sql/log/instance_registry.h"
 #include "backends/sql/log/repeated.h"
 #include "backends/sql/log/space_reclaimer.h"
@@ -47,14 +48,13 @@ class Maintenance {
   void run();
   // Returns the time until the next round.
   base::Duration run_round();
-  absl::Status check_server();
-  absl::Status heartbeat_if_due();
   absl::StatusOr<base::Duration> maintain(backends::LogListener& listener, std::string_view& task);
   void on_error(std::string_view task, const absl::Status& status);
   void wake();
 
   const Environment& env_;
   const Dependencies deps_;
+  Heartbeat heartbeat_;
   Checkpointer checkpointer_;
   SpaceReclaimer reclaimer_;
   std::atomic<backends::LogListener*> listener_{nullptr};
@@ -63,7 +63,7 @@ class Maintenance {
   std::unique_ptr<Session> session_;
   bool has_connected_ = false;  // or tried to
   Repeated failures_;
-  base::MonotonicTime next_heartbeat_, next_measurement_, next_reencryption_;
+  base::MonotonicTime next_measurement_, next_reencryption_;
 
   base::Mutex mutex_;
   std::condition_variable wake_;

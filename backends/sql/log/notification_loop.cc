@@ -26,6 +26,8 @@ void NotificationLoop::run() {
     } else if (!session->renew_if_expired()) {
       received = session->wait_for_notifications(kWaitInterval, env_.instance);
     }
+    // After a failover, the log thread must soon confirm that nothing was lost.
+    if (!received.ok()) queue_.request({.read = true});
     if (session == nullptr || !received.ok()) {
       session.reset();
       waiter_.sleep(kWaitInterval);

@@ -1,14 +1,11 @@
 #include "backends/sql/log/watchdog.h"
 
-#include <algorithm>
-
 namespace keelson::sql {
 
 namespace {
 
 constexpr base::Duration kInterval = std::chrono::milliseconds(200);
 constexpr base::Duration kReadTimeout = std::chrono::seconds(5);  // below etcd's request timeout
-constexpr base::Duration kMaxReconnectDelay = std::chrono::minutes(5);
 constexpr base::Duration kDrainTimeout = std::chrono::seconds(2);
 constexpr base::Duration kFinishTimeout = std::chrono::seconds(5);
 
@@ -53,20 +50,13 @@ void Watchdog::run() {
 // The log thread may be waiting for a commit whose synchronous standby is dead, so a barrier asks
 // as well. If nothing responds, the kernel of a frozen server may be keeping the connections up.
 void Watchdog::check_silence(base::MonotonicTime now) {
-  if (!progress_.is_silent(now)) return next_reconnect_.reset();
+  if (!progress_.is_silent(now)) return reconnect_timer_.reset();
   if (listener_.available() && listener_.try_report_unavailable())
     KEELSON_LOG(env_.logger, kWarn, "the database is not responding");
   barrier_.request([](const backends::BarrierReply&) {});
-  if (!next_reconnect_) {
-    reconnect_delay_ = env_.options.reconnect_after;
-  } else if (now >= *next_reconnect_) {
-    KEELSON_LOG(env_.logger, kWarn, "the database is still not responding; reconnecting");
-    env_.database.interrupt();
-    reconnect_delay_ = std::min(2 * reconnect_delay_, kMaxReconnectDelay);
-  } else {
-    return;
-  }
-  next_reconnect_ = now + reconnect_delay_;
+  if (!reconnect_timer_.should_break(now, responses_.last_response())) return;
+  KEELSON_LOG(env_.logger, kWarn, "the database is still not responding; reconnecting");
+  env_.database.interrupt();
 }
 
 }  // namespace keelson::sql

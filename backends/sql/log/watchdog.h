@@ -4,11 +4,12 @@
 
 #include <condition_variable>
 #include <memory>
-#include <optional>
 
 #include "api/base/mutex.h"
 #include "backends/sql/log/barrier.h"
 #include "backends/sql/log/listener_proxy.h"
+#include "backends/sql/log/reconnect_timer.h"
+#include "backends/sql/log/response_tracker.h"
 
 namespace keelson::sql {
 
@@ -16,8 +17,13 @@ namespace keelson::sql {
 class Watchdog {
  public:
   Watchdog(const Environment& env, const Progress& progress, ListenerProxy& listener,
-           Barrier& barrier)
-      : env_(env), progress_(progress), listener_(listener), barrier_(barrier) {}
+           Barrier& barrier, const ResponseTracker& responses)
+      : env_(env),
+        progress_(progress),
+        listener_(listener),
+        barrier_(barrier),
+        responses_(responses),
+        reconnect_timer_(env.options.reconnect_after) {}
 
   enum class Phase : uint8_t { kRunning, kDraining, kFinishing, kStopped };
 
@@ -36,8 +42,8 @@ class Watchdog {
   const Progress& progress_;
   ListenerProxy& listener_;
   Barrier& barrier_;
-  base::Duration reconnect_delay_{0};
-  std::optional<base::MonotonicTime> next_reconnect_;  // while the database is silent
+  const ResponseTracker& responses_;
+  ReconnectTimer reconnect_timer_;
 
   base::Mutex mutex_;
   std::condition_variable wake_;

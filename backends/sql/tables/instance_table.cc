@@ -67,11 +67,11 @@ absl::Status free_member_id(Session& session, const InstanceRow& instance, int64
       {instance.member, instance.id, min_age});
 }
 
-absl::StatusOr<bool> write_heartbeat(Session& session, int64_t id, int64_t seq) {
-  KEELSON_ASSIGN_OR_RETURN(
-      const int64_t rows,
-      session.update("UPDATE {s}instances SET seq = $2, heartbeat = {now} WHERE id = $1",
-                     {id, seq}));
+absl::StatusOr<bool> write_heartbeat(Session& session, int64_t id, int64_t seq, int64_t process) {
+  KEELSON_ASSIGN_OR_RETURN(const int64_t rows,
+                           session.update("UPDATE {s}instances SET seq = $2, heartbeat = {now} "
+                                          "WHERE id = $1 AND {process} = $3",
+                                          {id, seq, process}));
   return rows != 0;
 }
 

@@ -36,8 +36,8 @@ absl::StatusOr<std::vector<InstanceRow>> read_instances(Session& session,
 absl::Status register_instance(Session& session, const InstanceRow& instance);
 // Takes the member ID from other instances whose heartbeat is at least `min_age` old.
 absl::Status free_member_id(Session& session, const InstanceRow& instance, int64_t min_age);
-// False if the instance has no row.
-absl::StatusOr<bool> write_heartbeat(Session& session, int64_t id, int64_t seq);
+// False if the instance has no row, or if the server has another ServerIdentity::process.
+absl::StatusOr<bool> write_heartbeat(Session& session, int64_t id, int64_t seq, int64_t process);
 absl::Status write_key_status(Session& session, int64_t id, const std::string& key_status);
 absl::Status remove_instance(Session& session, int64_t id);
 // Removes those that have been silent for a day.

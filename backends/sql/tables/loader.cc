@@ -40,10 +40,10 @@ absl::StatusOr<std::unique_ptr<Loader>> Loader::open(Session& session,
 }
 
 absl::Status Loader::check_complete() {
-  for (const std::string table : {"kv", "etcd_rows", "log"}) {
-    KEELSON_ASSIGN_OR_RETURN(const bool has_key, session_.has_primary_key(table));
-    if (!has_key) return incomplete(table + " has no primary key");
-  }
+  constexpr std::string_view kKeyedTables[] = {"kv", "etcd_rows", "log"};
+  KEELSON_ASSIGN_OR_RETURN(const std::string keyless,
+                           session_.find_table_without_key(kKeyedTables));
+  if (!keyless.empty()) return incomplete(keyless + " has no primary key");
   if (header_.applied_index == 0) return absl::OkStatus();  // the log's hashes vouch for all of it
   if (meta_.empty()) return incomplete("etcd_rows has no meta bucket");
   KEELSON_ASSIGN_OR_RETURN(Revision reached, session_.query_integer("SELECT max(main) FROM {s}kv"));

@@ -119,6 +119,8 @@ absl::StatusOr<int64_t> create_or_upgrade(Session& session, base::Random& random
                                           int64_t first_version) {
   KEELSON_ASSIGN_OR_RETURN(int64_t version, read_schema_version(session));
   if (version == kBeingFilled) return version;  // a restore that still runs holds the lock
+  // A store that already runs on such an engine goes on, and can be migrated.
+  if (version == 0) KEELSON_RETURN_IF_ERROR(session.check_engine());
   const bool transactional = session.dialect().transactional_ddl;
   if (version == 0 && !transactional) {
     KEELSON_RETURN_IF_ERROR(refuse_partial_dump(session));
@@ -216,6 +218,7 @@ absl::Status refuse_kine(Session& session) {
   const absl::StatusOr<bool> kine = ours.ok() && !*ours ? session.has_foreign_table("kine") : ours;
   if (!kine.ok()) return base::with_context("cannot list the database's tables", kine.status());
   if (*ours || !*kine) return absl::OkStatus();
+  KEELSON_RETURN_IF_ERROR(session.check_engine());  // an import would be refused
   return absl::FailedPreconditionError(
       "the database contains kine's table and no Keelson tables: import it with `keelson migrate` "
       "(see its --help), or use another database or file to start empty");

@@ -28,6 +28,17 @@ TEST(MysqlSettings, OldReleasesAreRefusedByName) {
     EXPECT_EQ(of(version), "") << version;
 }
 
+// Its version text begins with a release of MySQL, so the advice was to upgrade that.
+TEST(MysqlSettings, TidbIsRefusedByName) {
+  for (const char* version : {"5.7.25-TiDB-v6.5.0", "8.0.11-TiDB-v8.5.3"}) {
+    EXPECT_EQ(refusal_of({{{"version", version}}}),
+              "the database server is TiDB, which is untested and lacks SELECT ... INTO @variable "
+              "and SKIP LOCKED");
+  }
+  for (const char* version : {"8.0.mysql_aurora.3.05.2", "8.0.31-google", "8.0.39-azure"})
+    EXPECT_EQ(refusal_of({{{"version", version}}}), "") << version;
+}
+
 // Instances on different members gave stale linearizable reads.
 TEST(MysqlSettings, AGroupNeedsASinglePrimary) {
   const auto of = [](const char* group, const char* single) {

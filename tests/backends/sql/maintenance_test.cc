@@ -3,7 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include "absl/cleanup/cleanup.h"
 #include "tests/backends/sql/checkpoint_fixture.h"
+#include "tests/backends/sql/flaky_database.h"
 #include "tests/support/manual_clock.h"
 
 namespace keelson::tests {
@@ -150,6 +152,66 @@ TEST_F(Steps, TheLogOfOneProcessIsCutWithoutItsHeartbeat) {
     return error.ok() && rows == 0 && loaded_index() == driver_.index;
   }));
   log.maintenance.stop();
+}
+
+// Keeps the maintenance thread waiting, as a lock on the table kv does.
+class Blocking final : public Unhearing {
+ public:
+  std::unique_ptr<backends::CheckpointSource> checkpoint() override {
+    entered = true;
+    EXPECT_TRUE(eventually([&] { return released.load(); }));
+    return nullptr;
+  }
+  std::atomic<bool> entered{false}, released{false};
+};
+
+// Whether the instance writes its row again, once that many seconds have passed.
+bool heartbeat_follows(int seconds, MaintainedLog& log, ManualClock& clock, sql::Session& session) {
+  EXPECT_OK(session.execute("DELETE FROM instances"));
+  log.progress.note_contact(clock.now() + std::chrono::seconds(seconds));
+  clock.advance(std::chrono::seconds(seconds));
+  return eventually(
+      [&] { return session.query_integer("SELECT count(*) FROM instances").value_or(0) == 1; });
+}
+
+// While a checkpoint waited for a lock, the instance left the member list, and the others could
+// erase keys that it still used.
+TEST_F(Steps, HeartbeatsGoOnWhileOneWaits) {
+  Faults faults;
+  FlakyDatabase shared(*file_, faults, 1);
+  ManualClock clock;
+  Blocking blocking;
+  MaintainedLog log(machine_, clock, shared);
+  const absl::Cleanup release = [&] { blocking.released = true; };
+  log.serve(blocking);
+  ASSERT_TRUE(eventually([&] { return blocking.entered.load(); }));
+  const int connects = faults.connects;
+  for (const int seconds : {3, 1, 1})
+    ASSERT_TRUE(heartbeat_follows(seconds, log, clock, *session_));
+  EXPECT_EQ(faults.connects, connects + 1);
+}
+
+TEST_F(Steps, HeartbeatsNeedNoConnectionOfTheirOwnOtherwise) {
+  Faults faults;
+  FlakyDatabase shared(*file_, faults, 1);
+  ManualClock clock;
+  MaintainedLog log(machine_, clock, shared);
+  log.maintenance.start();
+  ASSERT_TRUE(heartbeat_follows(1, log, clock, *session_));
+  const int connects = faults.connects;
+  for (const int seconds : {3, 3, 3})
+    ASSERT_TRUE(heartbeat_follows(seconds, log, clock, *session_));
+  EXPECT_EQ(faults.connects, connects);
+}
+
+// HistoryGuard reads the heartbeats on a new server as evidence of who was live on the old one.
+TEST_F(Steps, NoHeartbeatIsWrittenOnAnotherServer) {
+  MaintainedLog log(machine_, machine_.clock, *file_);
+  const int64_t process = log.progress.server_process();
+  EXPECT_EQ(log.registry.heartbeat(*session_, 7, process + 1), sql::other_server_error());
+  EXPECT_EQ(session_->query_integer("SELECT seq FROM instances").value(), 0);
+  EXPECT_OK(log.registry.heartbeat(*session_, 7, process));
+  EXPECT_EQ(session_->query_integer("SELECT seq FROM instances").value(), 7);
 }
 
 }  // namespace
