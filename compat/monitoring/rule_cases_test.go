@@ -185,6 +185,11 @@ var spaceCases = []ruleCase{
 		`etcd_debugging_server_alarms{alarm_type="CORRUPT",server_id="1"} 1`),
 	quiet("CorruptAlarm", `etcd_debugging_server_alarms{alarm_type="NOSPACE",server_id="1"} 1`,
 		`etcd_debugging_server_alarms{alarm_type="CORRUPT",server_id="1"} 0`),
+
+	fires("MembersDiffer", critical, "",
+		"The members of keelson give different answers. `keelson doctor --cluster` names those that differ.",
+		"keelson_peers_with_different_data 1", `keelson_peers_with_different_data{instance="b"} 0`),
+	quiet("MembersDiffer", "keelson_peers_with_different_data 0"),
 }
 
 var diskCases = []ruleCase{

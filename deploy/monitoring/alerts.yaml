@@ -292,6 +292,15 @@ groups:
       description: >-
         {{ $labels.job }} rejects writes because the data of member {{ $labels.server_id }} differs.
       runbook_url: file:///usr/share/doc/keelson/runbooks.md#keelsoncorruptalarm
+  - alert: KeelsonMembersDiffer
+    expr: max by (cluster, namespace, job) (keelson_peers_with_different_data{job=~".*keelson.*"}) > 0
+    labels: {severity: critical}
+    annotations:
+      summary: Members hold different data.
+      description: >-
+        The members of {{ $labels.job }} give different answers. `keelson doctor --cluster` names
+        those that differ.
+      runbook_url: file:///usr/share/doc/keelson/runbooks.md#keelsonmembersdiffer
 
 - name: keelson-isolation
   rules:
