@@ -3,6 +3,7 @@ package upgrade
 import (
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -15,6 +16,9 @@ const (
 	loadKeys = "prefixes: [put/, count/, leased/]"
 	timeout  = harness.Timeout
 )
+
+// An upgrade gives no reason for any of these.
+var falseWarnings = []string{"has different data", "lacks writes that its backup has", "bumped the revision", "is read-only"}
 
 var previousBinary = sync.OnceValues(PreviousBinary)
 
@@ -104,6 +108,11 @@ func rollingUpgrade(t *testing.T, kind harness.Kind, size int, encrypted bool) {
 			restart(s, previous)
 		}
 	})
+	for _, s := range servers {
+		for _, warning := range falseWarnings {
+			harness.Must(t, harness.Expect(!strings.Contains(s.Log(), warning), "%s logs %q\n%s", s.Name, warning, s.LogTail(4000)))
+		}
+	}
 	// Both releases have written the backups, and both must read them.
 	harness.Must(t, harness.WriteEncryptionConfig(config, loadKeys, "key3", "key2", "key1"))
 	for _, command := range [][]string{{previous, "backup", "verify"}, {current, "backup", "verify"},
