@@ -49,20 +49,24 @@ std::string append_statement(const sql::Dialect& dialect, std::string_view chann
          "', CAST(CAST($1 AS BIGINT) AS TEXT)) IS NULL";
 }
 
-// Statistics are not replicated, and a crash or a base backup resets them. From PostgreSQL 15 they
-// survive a clean shutdown even if the server then starts as a standby.
-absl::Status read_data_directory(sql::Session& session, sql::ServerIdentity& server) {
-  bool same = true;
-  absl::Status status = session.execute(
-      "SELECT coalesce(CAST(extract(epoch from stats_reset) AS TEXT), ''), "
-      "pg_last_xact_replay_timestamp() IS NOT NULL, {process} FROM pg_stat_archiver",
-      {}, [&](const sql::Row& row) {
-        server.data_directory = row.text(0);
-        server.replayed = row.integer(1) != 0;
-        same = row.integer(2) == server.process;
-      });
-  if (status.code() == sql::kRejected) return absl::OkStatus();  // some providers forbid it
-  return same ? status : sql::other_server_error();
+// The parts of a server's identity that some providers forbid to read.
+constexpr unsigned kSystemPart = 1, kTimelinePart = 2, kDataDirectoryPart = 4, kAllParts = 7;
+
+// Its columns are the process, the ID, the mark of the data directory, and
+// ServerIdentity::replayed.
+std::string identity_statement(unsigned parts) {
+  std::string text = "SELECT {process}, 'table ' || CAST(tableoid AS TEXT)";
+  if ((parts & kSystemPart) != 0)
+    text += " || ', system ' || (SELECT system_identifier FROM pg_control_system())";
+  if ((parts & kTimelinePart) != 0)
+    text += " || ', timeline ' || left(pg_walfile_name(pg_current_wal_lsn()), 8)";
+  // Statistics are not replicated, and a crash or a base backup resets them. From PostgreSQL 15
+  // they survive a clean shutdown even if the server then starts as a standby.
+  constexpr char kDataDirectory[] =
+      ", coalesce((SELECT CAST(extract(epoch from stats_reset) AS TEXT) FROM pg_stat_archiver), "
+      "''), pg_last_xact_replay_timestamp() IS NOT NULL";
+  text += (parts & kDataDirectoryPart) != 0 ? kDataDirectory : ", '', FALSE";
+  return text + " FROM {s}log_head WHERE {writable} LIMIT 1";
 }
 
 }  // namespace
@@ -324,24 +328,26 @@ absl::Status PostgresSession::check_engine() {
 
 // A promotion and a point-in-time recovery start a timeline. A dump gets new tables.
 absl::StatusOr<sql::ServerIdentity> PostgresSession::identify() {
-  const std::string system =
-      " || ', system ' || (SELECT system_identifier FROM pg_control_system())";
-  const std::string timeline =
-      " || ', timeline ' || left(pg_walfile_name(pg_current_wal_lsn()), 8)";
   sql::ServerIdentity server;
-  absl::Status status;
-  // Some providers forbid these functions.
-  for (const std::string& parts : {system + timeline, system, timeline, std::string()}) {
-    status = query_primary(absl::StrCat("SELECT {process}, 'table ' || CAST(tableoid AS TEXT)",
-                                        parts, " FROM {s}log_head WHERE {writable} LIMIT 1"),
-                           {}, [&](const sql::Row& row) {
-                             server.process = row.integer(0);
-                             server.id = row.text(1);
-                           });
-    if (status.code() != sql::kRejected) break;
+  const auto read = [&](unsigned parts) {
+    return query_primary(identity_statement(parts), {}, [&](const sql::Row& row) {
+      server.process = row.integer(0);
+      server.id = row.text(1);
+      server.data_directory = row.text(2);
+      server.replayed = row.integer(3) != 0;
+    });
+  };
+  absl::Status status = read(kAllParts);
+  if (status.code() == sql::kRejected) {
+    unsigned permitted = 0;
+    for (const unsigned part : {kSystemPart, kTimelinePart, kDataDirectoryPart}) {
+      status = read(part);
+      if (status.code() != sql::kRejected) KEELSON_RETURN_IF_ERROR(status);
+      if (status.ok()) permitted |= part;
+    }
+    status = read(permitted);
   }
   KEELSON_RETURN_IF_ERROR(status);
-  KEELSON_RETURN_IF_ERROR(read_data_directory(*this, server));
   return server;
 }
 

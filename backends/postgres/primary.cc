@@ -29,6 +29,7 @@ absl::Status ask(Connection& connection, ServerFacts& out) {
     out.read_only = row.integer(3) != 0;
     out.suitable = row.integer(4) != 0;
   }));
+  if (out.recovering) return absl::OkStatus();  // no instance uses it, whatever a proxy does
   // Proxies keep a query on the primary if it has a volatile function, as only the first one does.
   bool same = false;
   KEELSON_RETURN_IF_ERROR(connection.query(

@@ -20,16 +20,16 @@ absl::Status read_copy(Session& session, base::Digests& digests, const Position&
                        Observation& out) {
   KEELSON_ASSIGN_OR_RETURN(const int64_t version, read_schema_version(session));
   if (version == 0) return absl::OkStatus();
-  KEELSON_ASSIGN_OR_RETURN(out.cluster, read_cluster_id(session));
-  KEELSON_ASSIGN_OR_RETURN(const ServerRecord record, read_server_record(session));
-  out.takeover = record.takeover();
+  KEELSON_ASSIGN_OR_RETURN(const StoreLabel label, read_store_label(session));
+  out.cluster = label.cluster;
+  out.takeover = label.record.takeover();
   if (out.server.role == Role::kReplica) {
-    KEELSON_ASSIGN_OR_RETURN(out.identity.process, session.query_integer("SELECT {process}"));
+    out.identity.process = label.process;
     return absl::OkStatus();
   }
   KEELSON_ASSIGN_OR_RETURN(out.identity, session.identify());
-  out.self_named = record.names(out.identity);
-  out.restarted = record.is_restarted(out.identity);
+  out.self_named = label.record.names(out.identity);
+  out.restarted = label.record.is_restarted(out.identity);
   KEELSON_ASSIGN_OR_RETURN(const Head head, read_head(session, position));
   if (head.process != out.identity.process) return other_server_error();
   out.head = head.at;

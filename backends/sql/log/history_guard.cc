@@ -75,32 +75,38 @@ void HistoryGuard::expect(const Choice& choice) {
   process_ = choice.server.identity.process;
   at_home_ = choice.at_home;
   claimed_ = false;
+  awaiting_witnesses_on_.reset();
 }
 
 absl::StatusOr<bool> HistoryGuard::check(Session& session, const Instance& instance) {
-  KEELSON_ASSIGN_OR_RETURN(const ServerIdentity server, session.identify());
-  KEELSON_ASSIGN_OR_RETURN(const ClusterId cluster, read_cluster_id(session));
+  // Writes wait for every round trip, so the calls that wait for witnesses repeat few of them.
+  const std::optional<ServerIdentity> known = std::exchange(awaiting_witnesses_on_, std::nullopt);
+  KEELSON_ASSIGN_OR_RETURN(const ServerIdentity server, known ? *known : session.identify());
   if (process_ == 0) process_ = server.process;
-  if (server.process != process_ || cluster != progress_.memory().cluster)
-    return other_server_error();
-  KEELSON_ASSIGN_OR_RETURN(Plan planned, plan(session, server, instance));
+  if (server.process != process_) return other_server_error();
+  KEELSON_ASSIGN_OR_RETURN(const ServerRecord stored, read_own_record(session));
+  if (!known) KEELSON_RETURN_IF_ERROR(check_head(session));
+
+  Plan planned;
+  const bool plans_under_lock = is_sure_to_change(server, stored);
+  if (!plans_under_lock) {
+    KEELSON_ASSIGN_OR_RETURN(planned, plan(session, server, stored, instance));
+  }
   absl::Status written;
-  if (planned.changed) {
-    int64_t amount = 0;
-    written = session.transaction([&]() -> absl::Status {
-      KEELSON_RETURN_IF_ERROR(session.lock(true).status());
-      KEELSON_RETURN_IF_ERROR(lock_head(session));
-      KEELSON_ASSIGN_OR_RETURN(planned, plan(session, server, instance));
-      amount = planned.record.due_bump;
-      return carry_out(session, planned);
-    });
-    if (written.ok()) report(planned, amount);
+  if (plans_under_lock || planned.changed) {
+    written = change_record(session, server, instance, planned);
     // Reads go on, as they do whenever the database takes no writes.
     if (written.code() != kNoWrites) KEELSON_RETURN_IF_ERROR(written);
+    if (!written.ok() && plans_under_lock) {
+      KEELSON_ASSIGN_OR_RETURN(planned, plan(session, server, stored, instance));
+    }
   }
   claimed_ = claimed_ || written.ok();
   const ServerRecord& record = planned.record;
-  if (written.ok() && (!record.witnesses.empty() || planned.bump == Bump::kUndecided)) return false;
+  if (written.ok() && (!record.witnesses.empty() || planned.bump == Bump::kUndecided)) {
+    awaiting_witnesses_on_ = server;
+    return false;
+  }
   warn_if_postponed(planned, written);
   KEELSON_RETURN_IF_ERROR(update_identity(session, server, record));
   if (written.ok()) unhealed_loss_ = false;
@@ -112,6 +118,37 @@ absl::StatusOr<bool> HistoryGuard::check(Session& session, const Instance& insta
   if (written.ok()) adopt(record);
   progress_.set_server({server, address_, append_error_.ok()});
   return true;
+}
+
+// Behind a proxy, any statement or transaction may reach another server.
+absl::StatusOr<ServerRecord> HistoryGuard::read_own_record(Session& session) const {
+  KEELSON_ASSIGN_OR_RETURN(const StoreLabel label, read_store_label(session));
+  if (label.process != process_ || label.cluster != progress_.memory().cluster)
+    return other_server_error();
+  return label.record;
+}
+
+// Whether plan() would have this instance take over, or confirm another's takeover.
+bool HistoryGuard::is_sure_to_change(const ServerIdentity& server,
+                                     const ServerRecord& stored) const {
+  const bool is_witness = has_served_ && std::ranges::count(stored.witnesses, env_.instance) != 0;
+  return is_witness || epoch_to_take(server, stored).has_value();
+}
+
+// Plans again under the locks, since another instance may have changed the record.
+absl::Status HistoryGuard::change_record(Session& session, const ServerIdentity& server,
+                                         const Instance& instance, Plan& planned) {
+  int64_t amount = 0;
+  KEELSON_RETURN_IF_ERROR(session.transaction([&]() -> absl::Status {
+    KEELSON_RETURN_IF_ERROR(session.lock(true).status());
+    KEELSON_RETURN_IF_ERROR(lock_head(session));
+    KEELSON_ASSIGN_OR_RETURN(const ServerRecord stored, read_own_record(session));
+    KEELSON_ASSIGN_OR_RETURN(planned, plan(session, server, stored, instance));
+    amount = planned.record.due_bump;
+    return carry_out(session, planned);
+  }));
+  report(planned, amount);
+  return absl::OkStatus();
 }
 
 // The record must have the server's data directory before a restart, to prove that it was clean.
@@ -131,8 +168,8 @@ absl::Status HistoryGuard::update_identity(Session& session, const ServerIdentit
 // Reads, but writes nothing.
 absl::StatusOr<HistoryGuard::Plan> HistoryGuard::plan(Session& session,
                                                       const ServerIdentity& server,
+                                                      const ServerRecord& stored,
                                                       const Instance& instance) {
-  KEELSON_ASSIGN_OR_RETURN(const ServerRecord stored, read_server_record(session));
   KEELSON_ASSIGN_OR_RETURN(const bool lost, has_lost_history(session, stored, instance));
   // A bump that this instance has not seen is already above its revisions.
   const bool healed = stored.bumped >= progress_.bumped() + kDefaultBump;
@@ -199,7 +236,7 @@ absl::StatusOr<bool> HistoryGuard::has_lost_history(Session& session, const Serv
                                                     const Instance& instance) const {
   const std::optional<Position> known = instance.position ? instance.position : saved_position_;
   KEELSON_ASSIGN_OR_RETURN(const Head head, read_head(session, known.value_or(Position())));
-  KEELSON_RETURN_IF_ERROR(check_head(session));
+  if (head.process != process_) return other_server_error();
   if (!known) return false;
   KEELSON_ASSIGN_OR_RETURN(History history, compare_history(session, env_.digests, *known, head));
   if (history == History::kOther) {

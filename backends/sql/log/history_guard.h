@@ -68,10 +68,14 @@ class HistoryGuard {
     std::string missing_proof = "";  // the reason for a bump where no loss is known
   };
 
+  absl::StatusOr<ServerRecord> read_own_record(Session& session) const;
+  bool is_sure_to_change(const ServerIdentity& server, const ServerRecord& stored) const;
+  absl::Status change_record(Session& session, const ServerIdentity& server,
+                             const Instance& instance, Plan& planned);
   absl::Status update_identity(Session& session, const ServerIdentity& server,
                                const ServerRecord& record) const;
   absl::StatusOr<Plan> plan(Session& session, const ServerIdentity& server,
-                            const Instance& instance);
+                            const ServerRecord& stored, const Instance& instance);
   absl::StatusOr<bool> has_lost_history(Session& session, const ServerRecord& record,
                                         const Instance& instance) const;
   bool has_waited_for_witnesses(const ServerRecord& record);
@@ -93,6 +97,7 @@ class HistoryGuard {
   int64_t process_ = 0;  // 0: not known yet
   bool at_home_ = false;
   bool claimed_ = false;  // the record has named it since it was chosen
+  std::optional<ServerIdentity> awaiting_witnesses_on_;  // if the last check() returned false
 
   WitnessWait wait_;
   bool has_served_ = false;                // on any server

@@ -35,6 +35,15 @@ std::string_view without_timeline(std::string_view id) {
   return id.substr(0, id.find(", timeline "));
 }
 
+absl::StatusOr<ServerRecord> parse_server_record(const std::optional<std::string>& text) {
+  if (!text) return ServerRecord();
+  try {
+    return nlohmann::json::parse(*text).get<ServerRecord>();
+  } catch (const nlohmann::json::exception&) {
+    return absl::DataLossError("the row of bucket `server` in table etcd_rows is malformed");
+  }
+}
+
 }  // namespace
 
 void ServerRecord::take_over(const ServerIdentity& identity, const Takeover& takeover) {
@@ -60,12 +69,24 @@ bool ServerRecord::is_restarted(const ServerIdentity& identity) const {
 absl::StatusOr<ServerRecord> read_server_record(Session& session) {
   KEELSON_ASSIGN_OR_RETURN(const std::optional<std::string> text,
                            read_row(session, kRecordBucket, kRecordKey));
-  if (!text) return ServerRecord();
-  try {
-    return nlohmann::json::parse(*text).get<ServerRecord>();
-  } catch (const nlohmann::json::exception&) {
-    return absl::DataLossError("the row of bucket `server` in table etcd_rows is malformed");
-  }
+  return parse_server_record(text);
+}
+
+absl::StatusOr<StoreLabel> read_store_label(Session& session) {
+  // While a dump is being restored, the tables may be empty and have no keys.
+  constexpr std::string_view kLabel =
+      "SELECT {process}, coalesce((SELECT cluster_id FROM {s}identity LIMIT 1), 0), "
+      "(SELECT value FROM {s}etcd_rows WHERE bucket = $1 AND {key} = $2 LIMIT 1)";
+  StoreLabel label;
+  std::optional<std::string> text;
+  KEELSON_RETURN_IF_ERROR(
+      session.execute(kLabel, {Text{kRecordBucket}, Bytes{kRecordKey}}, [&](const Row& row) {
+        label.process = row.integer(0);
+        label.cluster = ClusterId(static_cast<uint64_t>(row.integer(1)));
+        if (!row.null(2)) text = row.bytes(2);
+      }));
+  KEELSON_ASSIGN_OR_RETURN(label.record, parse_server_record(text));
+  return label;
 }
 
 absl::Status write_server_record(Session& session, const ServerRecord& record) {

@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "api/base/ids.h"
 #include "backends/sql/driver/session.h"
 #include "backends/sql/tables/instance_table.h"
 
@@ -53,7 +54,16 @@ struct ServerRecord {
   }
 };
 
+// Which store a session leads to, and on which server.
+struct StoreLabel {
+  int64_t process = 0;  // see ServerIdentity
+  ClusterId cluster;
+  ServerRecord record;
+};
+
 absl::StatusOr<ServerRecord> read_server_record(Session& session);
+// One statement, because writes wait for each round trip of a failover.
+absl::StatusOr<StoreLabel> read_store_label(Session& session);
 // REQUIRES: an open transaction that has called lock_head().
 absl::Status write_server_record(Session& session, const ServerRecord& record);
 
