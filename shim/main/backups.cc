@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "api/base/status.h"
-#include "backends/native/database/checkpoint_file.h"
 #include "backends/transfer/backup/server/service.h"
 #include "backends/transfer/objects/open.h"
 #include "shim/cli/runtime.h"
@@ -15,31 +14,6 @@
 #include "shim/main/store_location.h"
 
 namespace keelson::main {
-
-namespace {
-
-// Every tool that restores a data directory starts a new log, with one entry for each member. No
-// other database file has keys at so low an index. The start of the store reports a damaged one.
-bool is_newly_restored(base::FileSystem& files, const std::string& data_dir) {
-  std::unique_ptr<base::File> file;
-  if (!files.open(data_dir + "/member/snap/db", base::OpenMode::kRead, 0, file).ok()) return false;
-  const auto database = native::CheckpointFile::open(std::move(file));
-  if (!database.ok()) return false;
-  uint64_t members = 0;
-  (*database)->rows(backends::Bucket::kMembers, [&](std::string_view, std::string_view) {
-    ++members;
-    return true;
-  });
-  if ((*database)->index() > Index(members)) return false;
-  bool has_keys = false;
-  (*database)->rows(backends::Bucket::kKey, [&](std::string_view, std::string_view) {
-    has_keys = true;
-    return false;
-  });
-  return has_keys;
-}
-
-}  // namespace
 
 absl::Status check_backup_flags(const config::Values& flags) {
   using std::chrono::milliseconds, std::chrono::minutes;
@@ -79,8 +53,6 @@ absl::Status Backups::open() {
   options.started_empty = options.has_leader && !startup.initialized;
   options.location = [this] { return store_location(components_.startup, components_.runtime); };
   KEELSON_ASSIGN_OR_RETURN(options.place, store_place(startup, components_.runtime));
-  restored_ = startup.backend().raft &&
-              is_newly_restored(components_.runtime.files, startup.config.data_dir);
   options.origin = [this] { return origin(); };
   options.restore_command = [this](const std::string& timeline) {
     model::Cluster& cluster = components_.store.cluster();
@@ -105,13 +77,17 @@ absl::Status Backups::open() {
 
 void Backups::start() {
   if (!service_) return;
-  empty_ = !components_.startup.joins && components_.store.store().published_revision() <= 1;
+  const bool has_writes = components_.store.store().published_revision() > 1;
+  started_empty_ = !has_writes && !components_.startup.joins;
   service_->start();
 }
 
 backup::StoreOrigin Backups::origin() const {
   const diagnostics::MetricsPage metrics(components_.runtime.metrics.text());
-  return {empty_, restored_, metrics.sum("keelson_sql_revision_bumps_total") > 0};
+  const Startup& startup = components_.startup;
+  return {.empty = started_empty_,
+          .restored = startup.backend().raft && startup.restored,
+          .noticed_loss = metrics.sum("keelson_sql_revision_bumps_total") > 0};
 }
 
 void Backups::stop() {

@@ -35,8 +35,7 @@ class Backups final : public model::Backups {
   backup::StoreOrigin origin() const;
 
   const Components components_;
-  // See backup::StoreOrigin. Both are set before the service's threads start.
-  bool empty_ = false, restored_ = false;
+  bool started_empty_ = false;  // set before the service's threads start
   std::unique_ptr<objects::ObjectStore> objects_;
   std::unique_ptr<backup::Service> service_;
 };

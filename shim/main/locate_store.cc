@@ -62,14 +62,10 @@ void warn_about_kine_tables(Startup& startup, const Runtime& runtime) {
   }
 }
 
-std::string native_database(const Startup& startup) {
-  return startup.config.data_dir + "/member/snap/db";
-}
-
 bool has_restored_directory(const Startup& startup, const Runtime& runtime) {
   std::string wal_dir = startup.flags().text("wal-dir");
   if (wal_dir.empty()) wal_dir = startup.config.data_dir + "/member/wal";
-  return native::is_unserved_seed(runtime.files, native_database(startup), wal_dir);
+  return native::is_unserved_seed(runtime.files, startup.native_database(), wal_dir);
 }
 
 void report_ignored_store(const std::string& found, Startup& startup, const Runtime& runtime) {
@@ -84,8 +80,7 @@ void report_ignored_store(const std::string& found, Startup& startup, const Runt
 // flags that it had before. A store that a server has used is not loaded: it may be left over.
 void locate_memory(Startup& startup, const Runtime& runtime) {
   const std::string& data_dir = startup.config.data_dir;
-  if (has_restored_directory(startup, runtime)) {
-    startup.restored_database = native_database(startup);
+  if (startup.restored) {
     config::Note note = config::problem(
         "loading the restored data directory into memory", {"data-dir", data_dir},
         "Writes are not saved, so each start returns to the restored state. Pass --backend=native "
@@ -146,10 +141,10 @@ absl::Status locate_store(Startup& startup, const Runtime& runtime) {
     }
     const bool bootstraps = startup.backend().raft && !startup.initialized;
     if (bootstraps && runtime.files.exists(file)) return other_backend_error(startup, "sqlite");
+    startup.restored = has_restored_directory(startup, runtime);
     if (startup.config.backend == base::Backend::kMemory) locate_memory(startup, runtime);
     // A native store that was in use is normal here: a migration to SQL leaves its source behind.
-    if (startup.backend().sql && has_restored_directory(startup, runtime))
-      report_ignored_store("native", startup, runtime);
+    if (startup.backend().sql && startup.restored) report_ignored_store("native", startup, runtime);
   }
   config::SqlConfig& database = startup.config.sql;
   switch (startup.config.backend) {

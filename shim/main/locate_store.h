@@ -10,7 +10,7 @@ namespace keelson::main {
 // migration is unfinished, or wrote the store for other flags than these. Call it before anything
 // is written to the data directory. An empty `config.sql.schema` becomes the default schema, which
 // must then have a store. Logs what else it finds there, and adds it to `findings`.
-// Sets `restored_database` for the memory backend. Blocks while it connects to PostgreSQL.
+// Sets `restored`. Blocks while it connects to PostgreSQL.
 absl::Status locate_store(Startup& startup, const Runtime& runtime);
 
 }  // namespace keelson::main

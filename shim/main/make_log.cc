@@ -44,8 +44,8 @@ absl::StatusOr<std::unique_ptr<native::CheckpointFile>> open_restored(const std:
 absl::StatusOr<LogPtr> make_memory(const Startup& startup, const Runtime& runtime) {
   memory::MemoryLogOptions log_options;
   log_options.peer_urls = startup.peer_urls;
-  if (!startup.restored_database.empty()) {
-    auto rows = open_restored(startup.restored_database, runtime.files);
+  if (startup.restored) {
+    auto rows = open_restored(startup.native_database(), runtime.files);
     KEELSON_RETURN_IF_ERROR(base::with_context(
         "cannot load the restored data directory " + startup.config.data_dir, rows.status()));
     log_options.initial_state = *std::move(rows);

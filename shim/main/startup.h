@@ -31,8 +31,7 @@ struct MemoryLimits {
 struct Startup {
   config::Config config;     // locate_store() may change `sql`
   bool initialized = false;  // the data directory has a write-ahead log
-  // The database file of a restored data directory that the memory backend loads, or "".
-  std::string restored_database;
+  bool restored = false;     // a restore or a migration made it, and no server has run on it
   MemoryLimits memory;
   std::shared_ptr<base::MemoryBudget> budget;  // for responses
   uint64_t descriptor_limit = 0;
@@ -49,6 +48,7 @@ struct Startup {
   const config::Values& flags() const { return config.values; }
   base::BackendTraits backend() const { return base::traits(config.backend); }
   std::vector<std::string> client_urls() const { return config::texts_of(config.advertise_client); }
+  std::string native_database() const { return config.data_dir + "/member/snap/db"; }
   int64_t quota_bytes() const;  // 0: none
   size_t min_evicted_value_bytes() const;
 };
