@@ -123,12 +123,13 @@ absl::Status Archiver::observe_head(const Tip& tip, Observation& seen) {
 }
 
 absl::Status Archiver::ignore_late_head(const Tip& tip, Observation& seen) {
-  if (!tip.head.segment) return absl::OkStatus();
-  const absl::Status last =
-      Segment::read(context_.objects, tip.timeline, *tip.head.segment).status();
-  // The whole destination was set back, so the changes after its head have to be archived again.
-  if (is_unreadable(last)) return absl::OkStatus();
-  KEELSON_RETURN_IF_ERROR(last);
+  if (tip.head.segment) {
+    const absl::Status last =
+        Segment::read(context_.objects, tip.timeline, *tip.head.segment).status();
+    // The whole destination was set back, so the changes after its head have to be archived again.
+    if (is_unreadable(last)) return absl::OkStatus();
+    KEELSON_RETURN_IF_ERROR(last);
+  }
   KEELSON_LOG(context_.runtime.logger, kInfo, "ignoring a late write of the backup head",
               {"timeline", tip.timeline}, {"late-writer", seen.head->writer_name},
               {"late-revision", seen.head->revision}, {"archived-revision", tip.head.revision});
