@@ -455,20 +455,6 @@ constexpr FlagSpec kFlags[] = {
     {"test.outputdir", kIgnored, "", "", kWarned, kOther, kObsolete},
 };
 
-constexpr GateSpec kGateTable[] = {
-    {"AllAlpha", false, "ALPHA", true},
-    {"AllBeta", false, "BETA", true},
-    {"CompactHashCheck", false, "ALPHA", true},
-    {"FastLeaseKeepAlive", true, "BETA"},
-    {"InitialCorruptCheck", false, "ALPHA", true},
-    {"LeaseCheckpoint", false, "ALPHA", true},
-    {"LeaseCheckpointPersist", false, "ALPHA", true},
-    {"PriorityRequest", false, "ALPHA", true},
-    {"SetMemberLocalAddr", false, "ALPHA", true},
-    {"StopGRPCServiceOnDefrag", false, "ALPHA"},
-    {"TxnModeWriteWithSharedBuffer", true, "BETA"},
-};
-
 }  // namespace
 
 std::span<const FlagSpec> flag_table() {
@@ -479,10 +465,6 @@ std::span<const FlagSpec> flag_table() {
     return all;
   }();
   return *kAll;
-}
-
-std::span<const GateSpec> gate_table() {
-  return kGateTable;
 }
 
 int find_flag(std::string_view name) {
