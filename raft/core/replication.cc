@@ -32,6 +32,17 @@ bool contradicts_committed(const Log& log, Index commit, Position position) {
   return position.term > log.before().term;
 }
 
+// The response to `append` may vouch for its committed entries without appending them, so all of
+// those are compared.
+std::optional<Index> find_committed_conflict(const Log& log, Index commit, const Message& append) {
+  if (contradicts_committed(log, commit, {append.index, append.log_term})) return append.index;
+  for (const Entry& entry : append.entries) {
+    if (entry.index > commit) break;
+    if (contradicts_committed(log, commit, {entry.index, entry.term})) return entry.index;
+  }
+  return std::nullopt;
+}
+
 void reject_append(const Log& log, const Message& append, Message& response) {
   const Position hint = log.find_conflict_by_term(append.index, append.log_term);
   response.reject = true;
@@ -115,14 +126,8 @@ void Raft::handle_append(Message& message) {
   Message response = make_message(MessageType::kAppendResponse, message.from);
   const Index prev = message.index;
   if (deferred_snapshot_) return;  // the snapshot must be installed first
-  if (contradicts_committed(log_, commit_, {prev, message.log_term}))
-    return fail(divergence_error(prev));
-  // The response below may vouch for these as committed, without appending them.
-  for (const Entry& entry : message.entries) {
-    if (entry.index > commit_) break;
-    if (contradicts_committed(log_, commit_, {entry.index, entry.term}))
-      return fail(divergence_error(entry.index));
-  }
+  if (const std::optional<Index> conflict = find_committed_conflict(log_, commit_, message))
+    return fail(divergence_error(*conflict));
   // After a broken connection the leader repeats what this member has applied but not saved.
   const Index last = Index(prev.value() + message.entries.size());
   const bool adds = last > commit_ && prev >= log_.before().index;
