@@ -83,7 +83,7 @@ TEST(SqlWatchdog, LeavesTheConnectionToAServerThatIsBeingVerified) {
   Process process(machine, std::move(database), options);
   ASSERT_OK(process.log->start(process.recorder));
 
-  distant.delay_milliseconds = 500;
+  distant.delay_milliseconds = 800;
   ++faults.server;
   const base::MonotonicTime failed_over = machine.clock.now();
   ASSERT_TRUE(process.recorder.wait([](const Recorded& r) { return !r.leadership.is_leader; }));

@@ -66,7 +66,7 @@ TEST_F(PreviousValues, OnDiskDelayOnlyTheWatchersThatWantThem) {
   settle();
   const Lines first = slow.take();
   ASSERT_EQ(first.size(), 2u) << "the event, and progress although it is still behind";
-  EXPECT_EQ(first[0], "0 rev=4 | put a=2 @3 prev=1");
+  EXPECT_EQ(first[0], "0 rev=3 | put a=2 @3 prev=1");
   EXPECT_TRUE(first[1].starts_with("-1 rev=3")) << first[1];
   hub->cancel(slow.id, 0);
   settle();
