@@ -99,7 +99,8 @@ absl::StatusOr<sql::Contact> PostgresSession::contact(
   KEELSON_CHECK(where.stateless, "a few reads need no settings");
   std::unique_ptr<Connection> connection;
   ServerFacts facts;
-  KEELSON_RETURN_IF_ERROR(primary.contact(address, sockets, connection, facts));
+  Standbys standbys;
+  KEELSON_RETURN_IF_ERROR(primary.contact(address, sockets, connection, facts, standbys));
   sql::Contact out{{.key = std::to_string(facts.started_at)}, nullptr};
   if (facts.recovering) {
     out.server.role = sql::Role::kReplica;
@@ -108,6 +109,8 @@ absl::StatusOr<sql::Contact> PostgresSession::contact(
     out.server.role = sql::Role::kReadOnlyPrimary;
     out.server.unknown_sibling = facts.unknown_sibling;
   }
+  for (std::unique_ptr<Connection>& each : standbys)
+    out.standbys.emplace_back(new PostgresSession(dialect, where, std::move(each)));
   out.session.reset(new PostgresSession(dialect, std::move(where), std::move(connection)));
   return out;
 }

@@ -46,8 +46,10 @@ struct Attempt {
   absl::Status status;
   std::unique_ptr<Connection> connection;
   ServerFacts facts;
+  Standbys standbys;
 
   bool is_primary() const { return status.ok() && !facts.recovering; }
+  bool is_writable() const { return is_primary() && !facts.read_only; }
 };
 
 Attempt connect_and_ask(const std::string& conninfo, const std::shared_ptr<sql::Sockets>& sockets) {
@@ -68,22 +70,28 @@ std::string describe_unknown_sibling(const std::vector<Attempt>& attempts, const
   return "";
 }
 
-Attempt connect_to_best_address(const ServerInfo& server,
+Attempt connect_to_best_address(const ServerInfo& server, const std::string& preferred,
                                 const std::shared_ptr<sql::Sockets>& sockets) {
-  const std::vector<HostAddress> addresses = look_up_host(server.host_name);
+  std::vector<HostAddress> addresses = look_up_host(server.host_name);
   if (addresses.size() < 2) return connect_and_ask(server.conninfo, sockets);
+  std::ranges::stable_partition(addresses,
+                                [&](const auto& each) { return each.text == preferred; });
   std::vector<Attempt> attempts;
   for (const HostAddress& address : addresses) {
     std::string conninfo = server.conninfo;  // keeps `host`, for the certificate and the password
     base::append_setting(conninfo, "hostaddr", address.text);
     Attempt attempt = connect_and_ask(conninfo, sockets);
-    if (attempt.is_primary() && !attempt.facts.read_only) return attempt;
     attempt.address = address;
+    if (attempt.is_writable()) return attempt;
     attempts.push_back(std::move(attempt));
   }
   const auto read_only = std::ranges::find_if(attempts, &Attempt::is_primary);
   if (read_only != attempts.end()) {
     read_only->facts.unknown_sibling = describe_unknown_sibling(attempts, *read_only);
+    for (Attempt& each : attempts) {
+      const bool is_standby = each.status.ok() && each.facts.recovering;
+      if (is_standby) read_only->standbys.push_back(std::move(each.connection));
+    }
     return std::move(*read_only);
   }
   absl::StatusCode code = sql::kConnectionLost;
@@ -119,15 +127,22 @@ const ServerInfo& Primary::server_named(const std::string& name) const {
 }
 
 absl::Status Primary::contact(const std::string& name, const std::shared_ptr<sql::Sockets>& sockets,
-                              std::unique_ptr<Connection>& out, ServerFacts& facts) const {
+                              std::unique_ptr<Connection>& out, ServerFacts& facts,
+                              Standbys& standbys) const {
   if (!conninfo_.ok()) return sql::error(sql::kRejected, base::error_text(conninfo_.status()));
-  Attempt attempt = connect_to_best_address(server_named(name), sockets);
+  base::Lock lock(mutex_);
+  const std::string preferred = last_writable_;
+  lock.unlock();
+  Attempt attempt = connect_to_best_address(server_named(name), preferred, sockets);
+  lock.lock();
+  if (attempt.is_writable()) last_writable_ = attempt.address.text;
   const absl::Status& status = attempt.status;
   facts = attempt.facts;
   if (!status.ok())
     return sql::error(status.code(), redact_connect_error(url_, base::error_text(status)));
   if (facts.pooled) attempt.connection->set_pooled();
   out = std::move(attempt.connection);
+  standbys = std::move(attempt.standbys);
   return absl::OkStatus();
 }
 
@@ -138,7 +153,8 @@ absl::Status Primary::connect(const std::shared_ptr<sql::Sockets>& sockets,
   std::vector<std::string> reasons;
   for (const ServerInfo& server : servers_) {
     if (chosen != nullptr && &server != chosen) continue;
-    absl::Status status = contact(server.name, sockets, out, facts);
+    Standbys unused;
+    absl::Status status = contact(server.name, sockets, out, facts, unused);
     if (status.ok() && !facts.recovering) return status;
     out.reset();
     if (status.code() != sql::kConnectionLost) code = sql::kRejected;

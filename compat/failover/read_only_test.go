@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -58,8 +59,10 @@ func TestNoInstanceMovesToAReadOnlyCopy(t *testing.T) {
 	onlyTheCopy := p.url(p.standby.Port)
 	expectRefusal(t, harness.PrepareForTest(t, harness.Options{Kind: harness.Postgres, Database: onlyTheCopy}),
 		"no instance has written through")
-	output, err := exec.Command(reader.Binary, "migrate", "--from="+onlyTheCopy, "--to=sqlite:"+t.TempDir()+"/copy.sqlite").CombinedOutput()
-	harness.Must(t, harness.Expect(err == nil, "a subcommand cannot read the copy: %s", output))
+	harness.Eventually(t, func() error { // until the copied heartbeats have expired
+		output, err := exec.Command(reader.Binary, "migrate", "--from="+onlyTheCopy, "--to=sqlite:"+t.TempDir()+"/copy.sqlite").CombinedOutput()
+		return harness.Expect(err == nil, "a subcommand cannot read the copy: %s", output)
+	})
 }
 
 func TestNoInstanceMovesToAReadOnlyCopyOnMariaDB(t *testing.T) {
@@ -95,6 +98,29 @@ func TestAPrimaryWithAFullDiskServesReads(t *testing.T) {
 	setReadOnly(t, p.primary, "off")
 	put(t, running, "later")
 	expectNoBump(t, running)
+}
+
+// A session keeps the setting that it began with. Each read went on asking all servers, over new connections.
+func TestReadsNeedNoConnectionsAfterAReadOnlyPeriod(t *testing.T) {
+	p := startPostgresPair(t)
+	instance := p.start("a", p.primary.Port)
+	put(t, instance, "value")
+	ask := func(statement string) string { return harness.MustValue(p.primary.Exec("postgres", statement))(t) }
+	ask("ALTER DATABASE " + p.database + " SET default_transaction_read_only = on")
+	ask("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'keelson'")
+	expectValue(t, instance, "value")
+	ask("ALTER DATABASE " + p.database + " RESET default_transaction_read_only")
+	harness.Await(t, "reads open no connection", func() bool {
+		const reads = 20
+		sessions := func() int {
+			return harness.MustValue(strconv.Atoi(ask("SELECT sessions FROM pg_stat_database WHERE datname = '" + p.database + "'")))(t)
+		}
+		before := sessions()
+		for range reads {
+			expectValue(t, instance, "value")
+		}
+		return sessions()-before < reads/4
+	})
 }
 
 // Only a read-only primary needs an answer from the standby.

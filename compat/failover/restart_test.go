@@ -33,6 +33,11 @@ func TestOnlyACleanRestartBeginsATimelineWithoutABump(t *testing.T) {
 	p.primary.Kill()
 	harness.Must(t, p.primary.Start())
 	put(t, instance, "after a crash")
+	// It removes its row over the connection of its heartbeats.
+	harness.Await(t, "a heartbeat", func() bool {
+		const recent = "SELECT bool_and(heartbeat > extract(epoch FROM pg_postmaster_start_time()) * 1000) FROM keelson.instances"
+		return harness.MustValue(p.primary.Exec(p.database, recent))(t) == "t"
+	})
 	for range 2 {
 		harness.Must(t, errors.Join(instance.Stop(), os.RemoveAll(instance.DataDir)))
 		restartAsPatroniDoes(t, p.primary)
@@ -65,6 +70,31 @@ func TestAFailoverAfterACleanStopIsBumped(t *testing.T) {
 	proxy.Retarget(p.standby.Port)
 	harness.Must(t, instance.Start())
 	expectPrecaution(t, instance, "no instance was running")
+}
+
+// The former primary was shut down cleanly, and is the first to return. An instance without a position file must not reuse
+// the revisions of its successor.
+func TestAFormerPrimaryIsBumpedAfterACleanRestart(t *testing.T) {
+	for name, stopsFirst := range map[string]bool{"instances moved on": false, "the successor is silent": true} {
+		t.Run(name, func(t *testing.T) {
+			p := startPostgresPair(t)
+			instance := p.start("a", p.primary.Port, p.standby.Port)
+			put(t, instance, "old")
+			ports := []int{p.primary.Port}
+			if stopsFirst {
+				harness.Must(t, instance.Stop())
+				ports = append(ports, p.standby.Port)
+			}
+			harness.Must(t, errors.Join(p.primary.Stop(), p.standby.Promote()))
+			if stopsFirst {
+				harness.Must(t, instance.Start())
+			}
+			put(t, instance, "lost")
+			harness.Must(t, errors.Join(instance.Stop(), p.standby.Stop(), p.primary.Start()))
+			restartAsPatroniDoes(t, p.primary)
+			harness.Must(t, p.start("b", ports...).AwaitLog(precaution, harness.Timeout))
+		})
+	}
 }
 
 func TestAPrecautionNamesTheInstanceThatDidNotConfirm(t *testing.T) {

@@ -44,6 +44,18 @@ Observation unreachable(const std::string& address, const std::string& error) {
   return out;
 }
 
+// The primary looks like a standby while Patroni starts it, so its takeover has to be read.
+absl::Status read_sibling(Session& standby, Observation& out) {
+  KEELSON_ASSIGN_OR_RETURN(const int64_t version, read_schema_version(standby));
+  if (version == 0) return absl::OkStatus();
+  KEELSON_ASSIGN_OR_RETURN(const StoreLabel label, read_store_label(standby));
+  const Takeover theirs = label.record.takeover();
+  const bool supersedes = theirs.epoch >= out.takeover.epoch && theirs != out.takeover;
+  if (label.cluster == out.cluster && supersedes)
+    out.server.unknown_sibling = "a standby under its host name has a later takeover";
+  return absl::OkStatus();
+}
+
 absl::StatusOr<Observation> probe_address(const Database& database, const std::string& address,
                                           base::Digests& digests, const Position& position) {
   KEELSON_ASSIGN_OR_RETURN(Contact contact, database.contact(address));
@@ -52,6 +64,8 @@ absl::StatusOr<Observation> probe_address(const Database& database, const std::s
   out.server = std::move(contact.server);
   if (contact.session != nullptr)
     KEELSON_RETURN_IF_ERROR(read_copy(*contact.session, digests, position, out));
+  for (const std::unique_ptr<Session>& standby : contact.standbys)
+    KEELSON_RETURN_IF_ERROR(read_sibling(*standby, out));
   return out;
 }
 

@@ -241,7 +241,8 @@ std::string find_doubt(const Memory& memory, const Situation& situation, const C
   const auto supersedes = [&](const Takeover& other) {
     return other.epoch >= seen.takeover.epoch && other != seen.takeover;
   };
-  if (!was_in_use(copy)) return "it has a copy of the store that no instance has written through";
+  if (!was_in_use(copy))
+    return "it has a copy of the store, or a timeline, that no instance has written through";
   if (supersedes(memory.takeover)) return "it is a former primary";
   if (may_have_lost_writes(seen.history, memory.takeover, seen.takeover, situation.starting))
     return "it may lack writes that this instance has seen";
@@ -258,7 +259,8 @@ std::string find_doubt(const Memory& memory, const Situation& situation, const C
   const std::string& unknown = silent != nullptr ? silent->error : seen.server.unknown_sibling;
   if (unknown.empty()) return "";
   return absl::StrCat("another server may have taken over (", unknown,
-                      "): start that server, or remove it from the URL");
+                      "): make that server available",
+                      seen.address.empty() ? "" : ", or remove it from the URL");
 }
 
 // For copies of which none accepts writes. A primary with a full disk looks like one that was
@@ -335,6 +337,7 @@ Choice choose_server(Memory& memory, const Situation& situation) {
   std::erase_if(copies, [&](const Copy& each) { return each.seen->cluster != cluster; });
   Choice choice = choose_among_copies(memory, situation, copies, cluster);
   track_rivals(memory, situation, copies, choice.action == Action::kUse && choice.at_home);
+  choice.may_be_outdated = !choice.at_home && find_silent_server(situation) != nullptr;
   // A takeover of the same server under a new name would only outdate its replicas.
   if (!is_home_listed(memory, situation)) choice.at_home = true;
   return choice;

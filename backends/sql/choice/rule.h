@@ -83,6 +83,9 @@ struct Choice {
   Observation server;    // for kUse and kCreate
   bool at_home = false;  // likewise; also true if the URL no longer has the home address
   std::string reason;    // for kWait and kRefuse, with the remedy
+  // The instance has not used that server last, and another one is silent. It may then be a former
+  // primary, however cleanly it was restarted.
+  bool may_be_outdated = false;
 };
 
 // Updates the rivals and the times in `memory`. A start empties one that is of another store.

@@ -36,6 +36,8 @@ struct ServerRole {
 struct Contact {
   ServerRole server;
   std::unique_ptr<Session> session;  // null if the server lacks the database
+  // Beside a read-only primary: the standbys at the other addresses of its host name.
+  std::vector<std::unique_ptr<Session>> standbys = {};
 };
 
 // Thread-safe. Must outlive its sessions.

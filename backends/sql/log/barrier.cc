@@ -123,6 +123,9 @@ std::optional<Index> Barrier::read_last_index() {
   }
   failed_before_ = false;
   progress_.note_contact(env_.clock.now());
+  if (head->read_only) {
+    if (std::unique_ptr<Session> fresh = renewal_.renew_if_due()) session_ = std::move(fresh);
+  }
   if (progress_.superseded() || !survey_.confirm_read(*head)) return std::nullopt;
   const bool ahead = head->at.seq > position.seq;
   if (!head->same_history || ahead) queue_.request({.read = true});

@@ -14,6 +14,7 @@
 #include "backends/sql/log/proposal_queue.h"
 #include "backends/sql/log/repeated.h"
 #include "backends/sql/log/server_survey.h"
+#include "backends/sql/log/session_renewal.h"
 
 namespace keelson::sql {
 
@@ -51,6 +52,7 @@ class Barrier {
   base::MonotonicTime last_failure_;
   bool failed_before_ = false;        // in the previous round
   std::unique_ptr<Session> session_;  // the thread's
+  SessionRenewal renewal_{env_};
 
   base::Mutex mutex_;
   std::condition_variable wake_;

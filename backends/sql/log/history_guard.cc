@@ -74,6 +74,7 @@ void HistoryGuard::expect(const Choice& choice) {
   address_ = choice.server.address;
   process_ = choice.server.identity.process;
   at_home_ = choice.at_home;
+  may_be_outdated_ = choice.may_be_outdated;
   claimed_ = false;
   awaiting_witnesses_on_.reset();
 }
@@ -85,7 +86,11 @@ absl::StatusOr<bool> HistoryGuard::check(Session& session, const Instance& insta
   if (process_ == 0) process_ = server.process;
   if (server.process != process_) return other_server_error();
   KEELSON_ASSIGN_OR_RETURN(const ServerRecord stored, read_own_record(session));
-  if (!known) KEELSON_RETURN_IF_ERROR(check_head(session));
+  if (!known) {
+    KEELSON_RETURN_IF_ERROR(check_head(session));
+    KEELSON_ASSIGN_OR_RETURN(trusts_restart_,
+                             is_harmless_restart(session, server, stored, instance));
+  }
 
   Plan planned;
   const bool plans_under_lock = is_sure_to_change(server, stored);
@@ -128,6 +133,23 @@ absl::StatusOr<ServerRecord> HistoryGuard::read_own_record(Session& session) con
   return label.record;
 }
 
+// A former primary that returns after a failover was restarted cleanly too. Its table then still
+// lists the instances that moved on, and an instance with a position misses their writes.
+absl::StatusOr<bool> HistoryGuard::is_harmless_restart(Session& session,
+                                                       const ServerIdentity& server,
+                                                       const ServerRecord& stored,
+                                                       const Instance& instance) const {
+  if (!stored.is_restarted(server) || may_be_outdated_) return false;
+  if (instance.position || saved_position_) return true;
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> last_live, last_live_instances(session));
+  return last_live.empty();
+}
+
+// Whether no failover or restore lies between the record's server and this one.
+bool HistoryGuard::is_same_server(const ServerIdentity& server, const ServerRecord& stored) const {
+  return stored.server == server.id || (trusts_restart_ && stored.is_restarted(server));
+}
+
 // Whether plan() would have this instance take over, or confirm another's takeover.
 bool HistoryGuard::is_sure_to_change(const ServerIdentity& server,
                                      const ServerRecord& stored) const {
@@ -155,7 +177,7 @@ absl::Status HistoryGuard::change_record(Session& session, const ServerIdentity&
 absl::Status HistoryGuard::update_identity(Session& session, const ServerIdentity& server,
                                            const ServerRecord& record) const {
   const bool current = record.server == server.id && record.data_directory == server.data_directory;
-  if (current || !record.is_same_server(server)) return absl::OkStatus();
+  if (current || !is_same_server(server, record)) return absl::OkStatus();
   absl::Status written = update_recorded_identity(session, server);
   if (written.ok() && record.is_restarted(server)) {
     KEELSON_LOG(env_.logger, kInfo, "the database server began a new timeline at a clean restart",
@@ -181,7 +203,7 @@ absl::StatusOr<HistoryGuard::Plan> HistoryGuard::plan(Session& session,
   ServerRecord& record = out.record;
   KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> last_live, last_live_instances(session));
   KEELSON_ASSIGN_OR_RETURN(const int64_t now, database_time(session, last_live));
-  const bool moved = epoch && !stored.server.empty() && !stored.is_same_server(server);
+  const bool moved = epoch && !stored.server.empty() && !is_same_server(server, stored);
   if (moved || unhealed_loss_) {
     const int64_t lost_bumps = std::max<int64_t>(0, progress_.bumped() - stored.bumped);
     record.due_bump = std::max(stored.due_bump, lost_bumps + bump_amount(stored, now));
@@ -255,7 +277,7 @@ std::optional<int64_t> HistoryGuard::epoch_to_take(const ServerIdentity& server,
   // Instances on different Galera nodes would otherwise take over in turn, without end.
   if (claimed_ && !server.group.empty() && !stored.names(server)) return std::nullopt;
   return takeover_epoch(progress_.memory().takeover, stored.takeover(),
-                        stored.is_same_server(server), at_home_);
+                        is_same_server(server, stored), at_home_);
 }
 
 absl::Status HistoryGuard::carry_out(Session& session, Plan& plan) {
@@ -295,6 +317,7 @@ void HistoryGuard::warn_if_postponed(const Plan& plan, const absl::Status& writt
 
 void HistoryGuard::adopt(const ServerRecord& record) {
   at_home_ = has_served_ = true;
+  may_be_outdated_ = false;
   progress_.change_memory([&](Memory& memory) { memory.settle(address_, record.takeover()); });
 }
 

@@ -69,6 +69,10 @@ class HistoryGuard {
   };
 
   absl::StatusOr<ServerRecord> read_own_record(Session& session) const;
+  absl::StatusOr<bool> is_harmless_restart(Session& session, const ServerIdentity& server,
+                                           const ServerRecord& stored,
+                                           const Instance& instance) const;
+  bool is_same_server(const ServerIdentity& server, const ServerRecord& stored) const;
   bool is_sure_to_change(const ServerIdentity& server, const ServerRecord& stored) const;
   absl::Status change_record(Session& session, const ServerIdentity& server,
                              const Instance& instance, Plan& planned);
@@ -96,7 +100,9 @@ class HistoryGuard {
   std::string address_;
   int64_t process_ = 0;  // 0: not known yet
   bool at_home_ = false;
-  bool claimed_ = false;  // the record has named it since it was chosen
+  bool may_be_outdated_ = false;  // as in Choice
+  bool trusts_restart_ = false;   // see is_harmless_restart()
+  bool claimed_ = false;          // the record has named it since it was chosen
   std::optional<ServerIdentity> awaiting_witnesses_on_;  // if the last check() returned false
 
   WitnessWait wait_;

@@ -15,7 +15,6 @@ constexpr base::Duration kTurnRetryInterval = std::chrono::milliseconds(100);
 constexpr base::Duration kReconnectInterval = std::chrono::milliseconds(250);
 // While the database takes no writes.
 constexpr base::Duration kLeaseResetInterval = std::chrono::seconds(1);
-constexpr base::Duration kNewSessionInterval = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -143,6 +142,7 @@ absl::Status LogLoop::take_turn(bool read_now) {
   // The watchdog may have given up on a database that was only slow.
   if (!deps_.listener.available()) report_available();
   if (deps_.writer.take_no_writes() || !deps_.guard.append_error().ok()) on_no_writes();
+  if (deps_.progress.read_only()) renew_session();
   return absl::OkStatus();
 }
 
@@ -154,11 +154,12 @@ void LogLoop::on_no_writes() {
     if (!env_.database.servers().empty()) deps_.progress.request_survey();
     report_available();
   }
-  // A session keeps the read-only setting that its role had when it began.
-  if (now < next_session_ || env_.database.exclusive()) return;
-  next_session_ = now + kNewSessionInterval;
-  if (auto fresh = env_.database.connect({}); fresh.ok())
-    session_ = responses_.track(*std::move(fresh));
+  renew_session();
+}
+
+void LogLoop::renew_session() {
+  if (std::unique_ptr<Session> fresh = renewal_.renew_if_due())
+    session_ = responses_.track(std::move(fresh));
 }
 
 }  // namespace keelson::sql

@@ -10,6 +10,7 @@
 #include "backends/sql/log/repeated.h"
 #include "backends/sql/log/response_tracker.h"
 #include "backends/sql/log/server_survey.h"
+#include "backends/sql/log/session_renewal.h"
 
 namespace keelson::sql {
 
@@ -47,17 +48,19 @@ class LogLoop {
   void disconnect();
   base::Duration time_until_poll() const;
   void on_no_writes();
+  void renew_session();
   void report_available() { deps_.listener.report_available(deps_.registry.member()); }
 
   const Environment& env_;
   const Dependencies deps_;
   ResponseTracker responses_;
+  SessionRenewal renewal_{env_};
   std::unique_ptr<Session> session_;
   bool verified_ = true;  // the server of `session_`
   bool verify_again_ = false;
   Repeated connect_errors_, losses_;
-  std::optional<base::MonotonicTime> last_poll_;         // none: a poll is due
-  base::MonotonicTime next_lease_reset_, next_session_;  // while the database takes no writes
+  std::optional<base::MonotonicTime> last_poll_;  // none: a poll is due
+  base::MonotonicTime next_lease_reset_;          // while the database takes no writes
   std::unique_ptr<base::Thread> thread_;
 };
 

@@ -99,7 +99,7 @@ absl::Status update_recorded_identity(Session& session, const ServerIdentity& id
   return session.transaction([&]() -> absl::Status {
     KEELSON_RETURN_IF_ERROR(lock_head(session));
     KEELSON_ASSIGN_OR_RETURN(ServerRecord record, read_server_record(session));
-    if (!record.is_same_server(identity)) return absl::OkStatus();
+    if (record.server != identity.id && !record.is_restarted(identity)) return absl::OkStatus();
     record.server = identity.id;
     record.data_directory = identity.data_directory;
     return write_server_record(session, record);

@@ -48,10 +48,6 @@ struct ServerRecord {
   // Whether `server` is that one on an earlier timeline, and has only been shut down cleanly since.
   // Patroni starts a primary as a standby and promotes it, which loses nothing.
   bool is_restarted(const ServerIdentity& identity) const;
-  // Whether no failover or restore lies between `server` and that one.
-  bool is_same_server(const ServerIdentity& identity) const {
-    return server == identity.id || is_restarted(identity);
-  }
 };
 
 // Which store a session leads to, and on which server.
@@ -68,7 +64,7 @@ absl::StatusOr<StoreLabel> read_store_label(Session& session);
 absl::Status write_server_record(Session& session, const ServerRecord& record);
 
 // Records the server's current timeline and data directory, without a takeover. Does nothing unless
-// ServerRecord::is_same_server(). REQUIRES: no open transaction.
+// the record names it or ServerRecord::is_restarted(). REQUIRES: no open transaction.
 absl::Status update_recorded_identity(Session& session, const ServerIdentity& identity);
 
 // By how much to bump at the time `now`.

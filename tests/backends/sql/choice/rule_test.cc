@@ -148,7 +148,7 @@ TEST_F(Rule, AReadOnlyPrimaryNeedsAnAnswerFromEveryServer) {
     choose({fenced, down("b")});
     pass(60);
     EXPECT_THAT(choose({fenced, down("b")}),
-                HasSubstr("(b is down): start that server, or remove it from the URL"));
+                HasSubstr("(b is down): make that server available, or remove it from the URL"));
     EXPECT_EQ(choose({fenced, copy("b", Role::kReadOnlyPrimary), empty("c")}), "use a");
     EXPECT_EQ(choose({named(copy("a")), down("b")}), "use a");
   }
@@ -219,16 +219,16 @@ TEST(ServerRecord, OnlyACleanRestartOfTheSameFilesContinuesOnANewTimeline) {
   record.take_over({.id = "table 1, system 2, timeline 01", .data_directory = "files"}, {1, 100});
   const sql::ServerIdentity restarted{.id = "table 1, system 2, timeline 02",
                                       .data_directory = "files"};
-  EXPECT_TRUE(record.is_same_server(restarted));
+  EXPECT_TRUE(record.is_restarted(restarted));
   sql::ServerIdentity standby = restarted, recovered = restarted, from_a_dump = restarted;
   standby.data_directory = "other files";
   recovered.replayed = true;
   from_a_dump.id = "table 9, system 2, timeline 02";
-  EXPECT_FALSE(record.is_same_server(standby));
-  EXPECT_FALSE(record.is_same_server(recovered));
-  EXPECT_FALSE(record.is_same_server(from_a_dump));
+  EXPECT_FALSE(record.is_restarted(standby));
+  EXPECT_FALSE(record.is_restarted(recovered));
+  EXPECT_FALSE(record.is_restarted(from_a_dump));
   record.data_directory = "";
-  EXPECT_FALSE(record.is_same_server({.id = restarted.id}));
+  EXPECT_FALSE(record.is_restarted({.id = restarted.id}));
 }
 
 TEST(PositionFile, IsReadWholeOrNotAtAll) {
