@@ -185,6 +185,23 @@ func TestStoreOlderThanItsBackup(t *testing.T) {
 	}
 }
 
+// TestStoreOlderThanARestore goes back to the store that a restore has replaced, which has another cluster ID.
+func TestStoreOlderThanARestore(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	server, _ := d.serveAndStop(harness.Native)
+	setBack := saveFolder(t, server)
+	emptyStore(t, server)
+	d.succeed(append([]string{"restore"}, storeFlags(t, server)...)...)
+	harness.Must(t, server.Start())
+	writeLater(t, server)
+	restored := d.list()[1].Name
+	server.Kill()
+	setBack()
+	harness.Must(t, server.Start())
+	d.awaitWarning(server, restored)
+}
+
 // TestEmptyStore starts a server without its data. An SQL store then even has a new cluster ID.
 func TestEmptyStore(t *testing.T) {
 	t.Parallel()

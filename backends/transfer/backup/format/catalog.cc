@@ -63,7 +63,8 @@ std::vector<Timeline> find_alternatives(const Timeline& timeline,
   for (const SegmentName& segment : segments) {
     if (segment.holds_auth() || segment.last <= oldest) continue;
     if (tried.contains({segment.last, segment.id})) continue;
-    if (covers(covered, std::max(segment.first, oldest), segment.last)) continue;
+    // It also leads from the revision before it, and so has the times in between.
+    if (covers(covered, std::max(segment.first - 1, oldest), segment.last)) continue;
     Timeline other{timeline.name, timeline.head, timeline.fulls, select_chain(segments, segment)};
     for (const SegmentName& each : other.chain) tried.emplace(each.last, each.id);
     std::vector<RestoreRange> added = restore_ranges(other);

@@ -24,7 +24,7 @@ bool has_successor(const RelatedTimeline& timeline, std::span<const RelatedTimel
 bool was_deliberate(const StoreOrigin& origin, const Predecessor& predecessor) {
   if (origin.restored) return true;
   // Only a restore or a migration gives a new cluster its data.
-  if (!predecessor.timeline.same_cluster) return !origin.empty;
+  if (!predecessor.timeline.same_cluster) return !origin.empty && !predecessor.store_ran_before;
   // Otherwise an operator has run `keelson bump-revision`, or has loaded a dump.
   const bool by_accident = origin.noticed_loss && !predecessor.tables_replaced;
   return predecessor.coverage == Coverage::kLostBeforeBump && !by_accident;

@@ -52,6 +52,7 @@ struct Predecessor {
   bool tables_replaced = false;             // since it was written, as by loading a dump
   std::vector<MissingWrites> missing = {};  // what its store lacked
   bool has_what_it_lacked = false;          // this store has the last change of one of those
+  bool store_ran_before = false;            // this store's cluster has written an earlier timeline
 };
 
 // What the store lacks of a predecessor and of the timelines before it. Empty if the store was

@@ -17,6 +17,12 @@ bool names_timeline(const std::vector<MissingWrites>& all, const std::string& ti
   return std::ranges::count(all, timeline, &MissingWrites::timeline) > 0;
 }
 
+bool ran_here_before(const RelatedTimeline& later, const std::vector<RelatedTimeline>& others) {
+  return std::ranges::any_of(others, [&](const RelatedTimeline& each) {
+    return each.same_cluster && each.same_place && each.name < later.name;
+  });
+}
+
 // A file that cannot be used must not stop the backups.
 absl::StatusOr<std::vector<MissingWrites>> read_usable_missing_writes(objects::ObjectStore& objects,
                                                                       const std::string& timeline) {
@@ -33,9 +39,10 @@ absl::Status MissingWritesMonitor::review(const Tip& tip, const std::string& loc
   KEELSON_ASSIGN_OR_RETURN(const auto others, other_timelines(tip, location));
   std::vector<MissingWrites> found;
   for (const RelatedTimeline& timeline : choose_predecessors(tip.timeline, tip.head, others)) {
-    const absl::StatusOr<Predecessor> predecessor = examine(timeline, location);
+    absl::StatusOr<Predecessor> predecessor = examine(timeline, location);
     if (is_unusable(predecessor.status())) continue;
     KEELSON_RETURN_IF_ERROR(predecessor.status());
+    predecessor->store_ran_before = tip.head.heartbeats > 0 || ran_here_before(timeline, others);
     StoreOrigin origin = context_.options.origin();
     origin.noticed_loss = origin.noticed_loss || went_back_;
     const std::vector<MissingWrites> missing =

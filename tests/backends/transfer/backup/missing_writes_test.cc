@@ -121,6 +121,12 @@ TEST_F(MissingWritesDecision, ConcernsANewClusterOnlyIfItIsEmpty) {
   EXPECT_THAT(missing(), ElementsAre("b"));
 }
 
+TEST_F(MissingWritesDecision, ConcernsAStoreFromBeforeARestore) {
+  predecessor_.timeline.same_cluster = false;
+  predecessor_.store_ran_before = true;
+  EXPECT_THAT(missing(), ElementsAre("b"));
+}
+
 TEST_F(MissingWritesDecision, ConcernsABumpOnlyIfNoOperatorCausedIt) {
   predecessor_.coverage = Coverage::kLostBeforeBump;
   EXPECT_THAT(missing(), IsEmpty());
