@@ -152,6 +152,19 @@ func TestBumpWithoutALossIsQuiet(t *testing.T) {
 	d.expectNeverWarned(server)
 }
 
+// TestOneBumpOnSQLiteIsEnough bumps a stopped store. The next start took its file for a copy, and bumped again.
+func TestOneBumpOnSQLiteIsEnough(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	server, _ := d.serveAndStop(harness.SQLite)
+	d.succeed("bump-revision", "--backend-url=sqlite://"+filepath.Join(server.DataDir, "keelson.sqlite"))
+	harness.Must(t, server.Start())
+	d.expectNeverWarned(server)
+	if bumps := metric(server, "keelson_sql_revision_bumps_total"); bumps != 0 {
+		t.Fatalf("the server has bumped the revision %v times", bumps)
+	}
+}
+
 // TestStoresBesideTheOriginalAreQuiet shares one destination among a store, two drills and two other clusters.
 func TestStoresBesideTheOriginalAreQuiet(t *testing.T) {
 	t.Parallel()

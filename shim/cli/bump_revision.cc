@@ -9,6 +9,7 @@
 #include "shim/cli/output.h"
 #include "shim/cli/runtime.h"
 #include "shim/cli/store_flags.h"
+#include "shim/os/identity.h"
 
 namespace keelson::cli {
 
@@ -37,7 +38,11 @@ absl::Status run_bump_revision(const FlagValues& flags) {
     return usage_error(absl::StrCat("--by must be a number from 1 to ", kMaxAmount));
   Runtime runtime;
   KEELSON_RETURN_IF_ERROR(runtime.start());
-  const migrate::Parts parts = runtime.parts();
+  migrate::Parts parts = runtime.parts();
+  // A server that did not find its own file in the record would bump the revision again.
+  parts.identify_file = [](const std::string& path) {
+    return os::inode_identity(path).value_or("");
+  };
   const std::string schema = flags.text("backend-schema");
   KEELSON_RETURN_IF_ERROR(migrate::locate(store, schema, parts.files));
   KEELSON_ASSIGN_OR_RETURN(const migrate::SqlPlace at, migrate::open_sql(store, schema, parts));

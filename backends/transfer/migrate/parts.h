@@ -40,6 +40,7 @@ struct Parts {
   base::Logger& logger;
   base::Registry& metrics;
   crypt::KmsConnection* kms = nullptr;  // without it a store that a KMS plugin protects is not read
+  std::string (*identify_file)(const std::string& path) = nullptr;  // see sqlite::SqliteOptions
 };
 inline crypt::KeyManagerDeps key_manager_deps(const Parts& parts) {
   return {parts.files, parts.digests, parts.clock, parts.logger, parts.metrics, parts.kms};

@@ -30,8 +30,9 @@ absl::StatusOr<SqlPlace> open_sql(const Endpoint& at, const std::string& schema,
     if (!parts.files.exists(at.place)) {
       return absl::NotFoundError(at.place + " does not exist");
     }
+    const sqlite::SqliteOptions options{.path = at.place, .identify = parts.identify_file};
     KEELSON_ASSIGN_OR_RETURN(out.database,
-                             sqlite::SqliteDatabase::open({at.place}, parts.files, parts.digests));
+                             sqlite::SqliteDatabase::open(options, parts.files, parts.digests));
   } else if (at.kind == Kind::kMysql) {
     out.database =
         std::make_unique<mysql::MysqlDatabase>(mysql::MysqlOptions{.dsn = at.mysql,

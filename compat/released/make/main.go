@@ -85,9 +85,10 @@ func writeStore(store released.Store, server *harness.Server, folder string) ([]
 	if err := store.Write(server); err != nil {
 		return nil, err
 	}
-	// Packed before the server applies the last bump, because it then saves a checkpoint.
+	// Packed before the server applies the last bump, because it then saves a checkpoint. It starts as in the tests.
 	if store.Bumped {
-		if err := errors.Join(released.Bump(server), store.Pack(server, folder), server.Start()); err != nil {
+		err := errors.Join(released.Bump(server), store.Pack(server, folder), released.ForgetServer(server.Options))
+		if err := errors.Join(err, server.Start()); err != nil {
 			return nil, err
 		}
 	}
