@@ -88,7 +88,7 @@ func TestMemoryBackendReportsAStoreThatItIgnores(t *testing.T) {
 
 func TestSQLBackendReportsARestoredDirectory(t *testing.T) {
 	t.Parallel()
-	url := "--backend-url=" + filepath.Join(t.TempDir(), "elsewhere.sqlite")
+	url := "--backend-url=sqlite://" + filepath.Join(t.TempDir(), "elsewhere.sqlite")
 	server := harness.PrepareForTest(t, harness.Options{Kind: harness.SQLite, Flags: []string{url}})
 	restoreWithEtcdutl(t, savedStore(t), server.DataDir)
 	harness.Must(t, server.Start())

@@ -69,6 +69,9 @@ absl::StatusOr<MigrateFlags> parse_migrate_flags(const FlagValues& values,
   options.member.peer_urls =
       absl::StrSplit(values.text("initial-advertise-peer-urls"), ',', absl::SkipEmpty());
   options.member.cluster_token = values.text("initial-cluster-token");
+  // The restore of a snapshot stands in for etcdutl's, whose ID scripts may rely on.
+  if (options.from.kind != migrate::Kind::kSnapshot)
+    options.member.cluster_id = native::SeedClusterId::kRandom;
   KEELSON_ASSIGN_OR_RETURN(out.destination_client,
                            parse_destination_flags(values, environment, out.source_client));
   const client::Credentials& own = out.destination_client.credentials;

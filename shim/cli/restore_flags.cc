@@ -68,7 +68,8 @@ absl::StatusOr<std::vector<model::Member>> parse_initial_cluster(const std::stri
 }
 
 absl::StatusOr<native::SeedMember> parse_member(const FlagValues& values) {
-  native::SeedMember out{values.text("name"), {}, values.text("initial-cluster-token"), {}, true};
+  native::SeedMember out{values.text("name"), {}, values.text("initial-cluster-token")};
+  out.cluster_id = native::SeedClusterId::kFromContent;
   const std::string given = values.text("initial-advertise-peer-urls");
   if (!base::is_utf8(out.name + given + values.text("initial-cluster")))
     return usage_error("a member's name or URL contains invalid UTF-8");

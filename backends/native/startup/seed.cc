@@ -19,10 +19,12 @@ BootstrapPlan plan_seed(const SeedMember& member, std::string_view content, base
   options.cluster_token = member.cluster_token;
   options.initial_members = member.initial_members;
   BootstrapPlan out = plan_bootstrap(options, digests);
-  KEELSON_CHECK(member.id_from_content || out.members.size() == 1, "members agree on their ID");
+  if (member.cluster_id == SeedClusterId::kFromFlags) return out;
+  const bool is_random = member.cluster_id == SeedClusterId::kRandom;
+  KEELSON_CHECK(!is_random || out.members.size() == 1, "members agree on their cluster ID");
   const std::string identity =
-      member.id_from_content ? std::to_string(out.metadata.cluster.value()) + std::string(content)
-                             : std::to_string(random.next());
+      is_random ? std::to_string(random.next())
+                : std::to_string(out.metadata.cluster.value()) + std::string(content);
   out.metadata.cluster = ClusterId(base::load_be64(digests.sha1(identity).data()));
   return out;
 }
@@ -66,7 +68,7 @@ bool is_unserved_seed(base::FileSystem& files, const std::string& database,
   if (!rows.ok() || (*rows)->term() > Term(1)) return false;
   wal::Recovered log;
   if (!wal::recover(files, wal_dir, Index(), log).ok()) return false;
-  return log.state.term == Term(1) && log.last == (*rows)->index();
+  return log.restored_at != Index() && log.state.term == Term(1) && log.last == (*rows)->index();
 }
 
 }  // namespace keelson::native

@@ -14,21 +14,27 @@
 
 namespace keelson::native {
 
+// Where the cluster ID comes from. A seed begins at term 1 again, and clients such as Patroni
+// reject a term that goes back within a cluster.
+enum class SeedClusterId : uint8_t {
+  kFromFlags,  // as with `etcdutl snapshot restore`, so only a new token gives a new one
+  // Also from the state. The members of one restore agree on it without talking. Those that were
+  // restored to different points reject each other, and so do those of the original cluster.
+  kFromContent,
+  kRandom,
+};
+
 struct SeedMember {
   std::string name;
   std::vector<std::string> peer_urls;
   std::string cluster_token;
   // All members, with names and peer URLs; empty if this is the only one.
   std::vector<model::Member> initial_members = {};
-  // The cluster ID depends on the member IDs and the state, instead of being random. The members of
-  // one restore then agree on it without talking. Those that were restored to different points
-  // reject each other, and so do the members of the cluster that was backed up.
-  bool id_from_content = false;
+  SeedClusterId cluster_id = SeedClusterId::kFromFlags;
 };
 
-// The member IDs follow from the URLs and the token, as at any first start. The cluster ID is new,
-// because the copy begins at term 1 again, and clients such as Patroni reject a term that goes back
-// within a cluster. `content` identifies the state. REQUIRES: several members have id_from_content.
+// The member IDs follow from the URLs and the token, as at any first start. `content` identifies
+// the state. REQUIRES: with SeedClusterId::kRandom, this is the only member.
 BootstrapPlan plan_seed(const SeedMember& member, std::string_view content, base::Digests& digests,
                         base::Random& random);
 
