@@ -82,7 +82,8 @@ func TestOneRestoredMemberIsRefused(t *testing.T) {
 	}
 }
 
-// TestDifferentSnapshotsAreRefused restores members from two snapshots that have the same revision.
+// TestDifferentSnapshotsAreRefused restores members from two snapshots that have the same revision. The odd one must not get
+// its data into the backup either.
 func TestDifferentSnapshotsAreRefused(t *testing.T) {
 	t.Parallel()
 	f, other := newFleet(t, harness.Native, 3), newFleet(t, harness.Native, 2)
@@ -93,12 +94,36 @@ func TestDifferentSnapshotsAreRefused(t *testing.T) {
 	for i, m := range f.members {
 		f.restore(m, snapshots[i/2], bumpFlags...)
 	}
+	odd, backups := f.members[2], t.TempDir()
+	odd.Flags = append(odd.Flags, "--backup-url="+backups, "--backup-archive-interval=100ms")
 	harness.Must(t, harness.StartAll(serversOf(f.members[:2])...))
-	f.members[2].expectRefusal(t, "was restored from a snapshot", "its hash at revision")
+	odd.expectRefusal(t, "was restored from a snapshot", "its hash at revision")
+	if files := harness.MustValue(os.ReadDir(backups))(t); len(files) != 0 {
+		t.Errorf("it has written a backup: %v", files)
+	}
 
-	f.restore(f.members[2], snapshots[0], bumpFlags...)
-	harness.Must(t, f.members[2].Start())
-	f.members[2].expectValue(t, "key", "one")
+	f.killAll()
+	for _, m := range f.members {
+		f.restore(m, snapshots[0], bumpFlags...)
+	}
+	harness.Must(t, harness.StartAll(f.Servers()...))
+	odd.expectValue(t, "key", "one")
+}
+
+// TestSnapshotsWithOtherUsersAreRefused restores from two snapshots that have the same keys.
+func TestSnapshotsWithOtherUsersAreRefused(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, harness.Native, 3)
+	f.put("key", "value")
+	earlier := f.snapshot()
+	harness.MustValue(f.members[0].client.RoleAdd(t.Context(), "reader"))(t)
+	later := f.snapshot()
+	f.killAll()
+	for i, snapshot := range []string{later, later, earlier} {
+		f.restore(f.members[i], snapshot)
+	}
+	harness.Must(t, harness.StartAll(serversOf(f.members[:2])...))
+	f.members[2].expectRefusal(t, "was restored from a snapshot", "its authentication is")
 }
 
 // TestEqualMembersReportNothing restores a mixed cluster as the manual says, and restarts its members under writes and

@@ -84,6 +84,48 @@ func TestForceFlagLeftIn(t *testing.T) {
 	}
 }
 
+// TestForceFlagLeftInWhileTheClusterShrank has a quorum that is none of the members that the directory lists.
+func TestForceFlagLeftInWhileTheClusterShrank(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, harness.Native, 5)
+	forced, leaving := f.members[2], slices.Clone(f.members[3:])
+	f.lead(f.members[0])
+	harness.Must(t, forced.Stop())
+	for _, m := range leaving {
+		harness.Retry(t, func(ctx context.Context) error {
+			_, err := f.members[0].client.MemberRemove(ctx, m.id)
+			return err
+		})
+		m.Kill()
+	}
+	f.put("key", "value")
+	forced.Flags = append(forced.Flags, forceFlag)
+	forced.expectRefusal(t, "is refused", "this member is behind")
+}
+
+// TestForceFlagLeftInOverAPowerCut boots the member that still has the flag before the others.
+func TestForceFlagLeftInOverAPowerCut(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, harness.Native, 1)
+	forced := f.members[0]
+	forced.Flags = append(forced.Flags, forceFlag)
+	harness.Must(t, forced.Restart())
+	others := []*member{f.add(harness.Native), f.add(harness.Native)}
+	harness.Must(t, forced.Stop())
+	harness.Retry(t, func(ctx context.Context) error {
+		_, err := others[0].client.Put(ctx, "key", "value")
+		return err
+	})
+	f.killAll()
+
+	ended := make(chan error, 1)
+	go func() { ended <- forced.Start() }()
+	harness.Await(t, "it waits", func() bool { return strings.Contains(forced.Log(), "is waiting for the other members") })
+	harness.Must(t, harness.StartAll(serversOf(others)...))
+	harness.Must(t, harness.Expect(<-ended != nil && strings.Contains(forced.Log(), "is refused"), "it has started"))
+	others[1].expectValue(t, "key", "value")
+}
+
 // TestForceBesideAMinority must not be refused, although the member that still runs has later data.
 func TestForceBesideAMinority(t *testing.T) {
 	t.Parallel()

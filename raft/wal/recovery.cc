@@ -110,7 +110,9 @@ class Scanner {
       offset += skip(damage, rest);
       if (offset == bytes.size()) break;
     }
-    if (last) out_.end = offset;
+    if (!last) return absl::OkStatus();
+    out_.end = offset;
+    out_.last_segment_bytes = bytes.size();
     return absl::OkStatus();
   }
 

@@ -48,6 +48,7 @@ struct Recovered {
   // The last segment's file ends with or within a record. A segment in use has zeros after its
   // records, except for a moment when it is full. So this is also what a partial copy looks like.
   bool cut_off = false;
+  uint64_t last_segment_bytes = 0;
   absl::Status skipped;  // the first corruption that was skipped
   Index restored_at;  // if the log begins with a restored snapshot, which no entry has: its index
 };

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "api/base/bytes.h"
 #include "api/base/status.h"
-#include "backends/native/startup/restore_mark.h"
+#include "backends/native/startup/marks.h"
 
 namespace keelson::cluster {
 
@@ -59,7 +59,7 @@ DataCheck::DataCheck(const Options& options, const base::Runtime& runtime, model
           kDifferingPeersMetric, "Peers whose data differed from this member's when compared.")),
       calls_{std::move(with_client), waiter_, cluster.cluster_id(), options.request_timeout(),
              kDataHashTimeout},
-      restored_(native::has_restore_mark(runtime.files, options.data_dir)) {
+      restored_(native::has_mark(runtime.files, options.data_dir, native::kRestoreMark)) {
   if (!restored_) start_thread();
 }
 
@@ -80,8 +80,9 @@ absl::Status DataCheck::confirm_restore() {
     waiter_.sleep(kRestoreRetryInterval);
   }
   KEELSON_LOG(runtime_.logger, kInfo, "a quorum has confirmed the restored data");
-  if (const absl::Status removed = native::remove_restore_mark(runtime_.files, options_.data_dir);
-      !removed.ok()) {
+  const absl::Status removed =
+      native::remove_mark(runtime_.files, options_.data_dir, native::kRestoreMark);
+  if (!removed.ok()) {
     KEELSON_LOG(runtime_.logger, kWarn, "failed to record that; the next start compares again",
                 {"error", base::error_text(removed)});
   }

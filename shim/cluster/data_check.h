@@ -4,7 +4,7 @@
 // back to older copies, can agree on those and hold different data.
 //
 //   a member that was just restored   serves only once a quorum has the same data, and ends if any
-//                                     peer has other data (native/startup/restore_mark.h)
+//                                     peer has other data (native/startup/marks.h)
 //   any other member                  serves at once. It reports a difference in its log and a
 //                                     metric, because nothing says which of the two is right
 #pragma once

@@ -24,7 +24,7 @@ DataVerdict other_revision(const char* what, Revision theirs, Revision own) {
 }
 
 StoreRevisions revisions_of(model::Store& store) {
-  return {store.published_revision(), store.compacted_revision()};
+  return {store.published_revision(), store.compacted_revision(), auth_summary(store)};
 }
 
 bool read_linearizably(model::Store& store, const PeerCalls& calls) {
@@ -59,7 +59,7 @@ std::map<MemberId, DataVerdict> compare_once(model::Store& store, const PeerCall
   for (const auto& [member, theirs] : hashes) {
     const bool has_hash = own && own->hash_revision == theirs.hash_revision;
     if (!has_hash) own = own_hash_at(store, calls, theirs.hash_revision);
-    verdicts[member.id] = judge_data({before, after, theirs, own});
+    verdicts[member.id] = judge_data({before, after, theirs, own, theirs.auth_summary});
   }
   return verdicts;
 }
@@ -71,6 +71,13 @@ DataVerdict judge_data(const DataObservation& seen) {
     return other_revision("revision", theirs.revision, seen.before.current);
   if (theirs.revision > seen.after.current)
     return other_revision("revision", theirs.revision, seen.after.current);
+  if (!seen.their_auth.empty()) {
+    if (seen.before.auth != seen.after.auth) return {Agreement::kUnknown};
+    if (seen.their_auth != seen.after.auth) {
+      return {Agreement::kDifferent, absl::StrCat("its authentication is ", seen.their_auth,
+                                                  ", and this member's is ", seen.after.auth)};
+    }
+  }
   // After a compaction at revision 0, a member responds with the old hash of that compaction.
   if (theirs.hash_revision != theirs.revision) return {Agreement::kUnknown};
 

@@ -3,7 +3,8 @@
 // A peer reports its revision, its last compaction and its hash after a linearizable read. This
 // member notes its own revisions before it asks, and again after a linearizable read of its own. If
 // both have applied the same log to the same state, the peer's revisions lie between those two, and
-// the hashes at the peer's revision are equal.
+// the hashes at the peer's revision are equal. So are the auth revisions, unless this member's has
+// changed meanwhile. Leases without keys, and passwords, are not compared.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +27,7 @@ enum class Agreement : uint8_t {
 struct StoreRevisions {
   Revision current = 0;
   Revision compacted = -1;
+  std::string auth = {};  // see auth_summary()
 };
 
 // What one comparison with one peer has seen.
@@ -33,6 +35,7 @@ struct DataObservation {
   StoreRevisions before, after;  // of this member
   model::HashReply theirs;
   std::optional<model::HashReply> own;  // at the peer's revision, if this member can hash that
+  std::string their_auth = {};          // see PeerHash
 };
 
 struct DataVerdict {

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "api/base/waiter.h"
+#include "backends/native/startup/marks.h"
 #include "shim/cluster/current_hashes.h"
 #include "shim/cluster/peer_reports.h"
 #include "shim/cluster/startup_client.h"
@@ -18,6 +19,8 @@ constexpr base::Duration kForceHashTimeout = std::chrono::minutes(5);
 // Running peers dial a member ten times a second.
 constexpr base::Duration kForceDialWait = std::chrono::milliseconds(1500);
 constexpr base::Duration kForceRetryInterval = std::chrono::seconds(2);
+// After a power cut, the member whose unit still has the flag may be the first to boot.
+constexpr base::Duration kForceBootWait = std::chrono::minutes(1);
 
 constexpr char kForceAdvice[] =
     "Remove the flag. To discard the other members and their writes on purpose, stop them, or add "
@@ -40,19 +43,21 @@ ForceEvidence gather_evidence(const Options& options, base::HttpClient& client,
         reports[i].state == State::kRunning && reports[i].cluster == request.self.cluster;
     if (recorded[i].id == request.self.member) {
       evidence.original_runs = runs;  // this process would respond that it is starting
-    } else if (!recorded[i].is_learner) {
-      if (runs) running.push_back(recorded[i]);
-      if (reports[i].state == State::kRecovering) ++evidence.starting_voters;
+      continue;
     }
+    if (runs) running.push_back(recorded[i]);
+    if (recorded[i].is_learner) continue;
+    if (runs) ++evidence.running_voters;
+    if (reports[i].state == State::kRecovering) ++evidence.starting_voters;
   }
-  evidence.running_voters = running.size();
-  if (evidence.original_runs || running.size() < evidence.quorum) return evidence;
+  if (evidence.original_runs || running.empty()) return evidence;
 
   const base::Waiter waiter;
   const PeerCalls calls{always_with(client), waiter, request.self.cluster,
                         options.request_timeout(), kForceHashTimeout};
   // If this member led them until a moment ago, that also waits for their election.
   evidence.peers_serve = !read_linearizably_on(calls, running).empty();
+  if (!evidence.quorum_runs()) return evidence;
   for (const MemberHash& each : fetch_current_hashes(calls, running))
     evidence.peer_revision = std::max(evidence.peer_revision.value_or(0), each.reply.revision);
   if (!request.is_dialled()) waiter.sleep(kForceDialWait);
@@ -70,10 +75,13 @@ absl::Status force_refusal(const ForceEvidence& evidence, const std::string& con
 ForceVerdict judge_force(const ForceEvidence& evidence) {
   // A drill on a copy: the peers keep talking to the original, and so do their clients.
   if (evidence.original_runs) return ForceVerdict::kAllow;
-  // The loss of the quorum, for which the flag is made.
-  if (evidence.running_voters + evidence.starting_voters < evidence.quorum)
-    return ForceVerdict::kAllow;
-  if (evidence.running_voters < evidence.quorum) return ForceVerdict::kAskAgain;
+  if (!evidence.quorum_runs()) {
+    const bool quorum_starts =
+        evidence.running_voters + evidence.starting_voters >= evidence.quorum;
+    // Otherwise the quorum is lost, which is what the flag is made for.
+    return quorum_starts || evidence.peers_may_boot ? ForceVerdict::kAskAgain
+                                                    : ForceVerdict::kAllow;
+  }
   if (!evidence.peer_revision) return ForceVerdict::kAskAgain;
   if (*evidence.peer_revision > evidence.own_revision) return ForceVerdict::kRefuseBehind;
   // They have lost committed writes that this member has.
@@ -88,8 +96,11 @@ absl::Status check_force(const Options& options, const base::Runtime& runtime,
   StartupClient startup(options, runtime);
   // Lost peer certificates must not stand in the way of a recovery.
   if (!startup.status().ok()) return absl::OkStatus();
+  const bool forced_before = native::has_mark(runtime.files, options.data_dir, native::kForceMark);
+  const base::MonotonicTime booted = runtime.clock.now() + kForceBootWait;
   for (;;) {
-    const ForceEvidence evidence = gather_evidence(options, startup.client(), request);
+    ForceEvidence evidence = gather_evidence(options, startup.client(), request);
+    evidence.peers_may_boot = forced_before && runtime.clock.now() < booted;
     switch (judge_force(evidence)) {
       case ForceVerdict::kAllow:
         return absl::OkStatus();

@@ -22,16 +22,21 @@ struct ForceEvidence {
   size_t running_voters = 0;   // respond as members of this cluster
   size_t starting_voters = 0;  // are still loading their data
   bool original_runs = false;  // another process responds as this member, so this is a copy
-  bool peers_serve = false;    // one of them has completed a linearizable read
-  bool dialled = false;        // the peers connect to this process
+  // A peer has completed a linearizable read. So it has a quorum, whatever its members now are.
+  bool peers_serve = false;
+  // The last start had the flag too, and the other members have not yet had time to boot.
+  bool peers_may_boot = false;
+  bool dialled = false;  // the peers connect to this process
   Revision own_revision = 0;
-  // The highest of the running voters. Empty if none has reported one.
+  // The highest of the running peers. Empty if none has reported one.
   std::optional<Revision> peer_revision = std::nullopt;
+
+  bool quorum_runs() const { return peers_serve || running_voters >= quorum; }
 };
 
 enum class ForceVerdict : uint8_t {
   kAllow,
-  kAskAgain,          // a quorum responds, but its revision is not known yet
+  kAskAgain,          // there may be a quorum, whose revision is not known yet
   kRefuseBehind,      // this member would serve older data
   kRefuseEndsOthers,  // it has the same data, but would end a cluster that may write at any moment
 };
@@ -47,7 +52,8 @@ struct ForceRequest {
 };
 
 // FailedPrecondition, with the flag that overrides it, if judge_force() refuses. Blocks while it
-// asks, for some seconds if a machine is silent; for the main thread.
+// asks: for some seconds if a machine is silent, and a minute if the last start had the flag too.
+// For the main thread.
 absl::Status check_force(const Options& options, const base::Runtime& runtime,
                          const ForceRequest& request);
 

@@ -6,6 +6,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/waiter.h"
+#include "api/model/auth.h"
 #include "raft/peer/headers.h"
 #include "raft/peer/responses.h"
 
@@ -16,6 +17,7 @@ using model::Error;
 
 constexpr char kPath[] = "/members/hashkv";
 constexpr char kCluster[] = "x-etcd-cluster-id";
+constexpr char kAuthSummary[] = "x-keelson-auth-summary";
 
 // Of the page, which has no "etcdserver: " in front of it.
 std::string_view page_text(Error error) {
@@ -53,8 +55,8 @@ Int number(const nlohmann::json& object, const char* name) {
   return found == object.end() || !found->is_number_integer() ? 0 : found->get<Int>();
 }
 
-model::HashReply read_answer(const base::HttpResult& result) {
-  model::HashReply out;
+PeerHash read_answer(const base::HttpResult& result) {
+  PeerHash out;
   out.error = Error::kTimeout;
   const std::string& body = result.response.body;
   if (!result.error.empty()) return out;
@@ -71,10 +73,17 @@ model::HashReply read_answer(const base::HttpResult& result) {
   out.hash = number<uint32_t>(answer, "hash");
   out.compact_revision = number<Revision>(answer, "compact_revision");
   out.hash_revision = number<Revision>(answer, "hash_revision");
+  out.auth_summary = peer::header(result.response.headers, kAuthSummary);
   return out;
 }
 
 }  // namespace
+
+std::string auth_summary(model::Store& store) {
+  const auto rules = store.auth_rules();
+  return std::string(rules->enabled() ? "enabled" : "disabled") + " at auth revision " +
+         std::to_string(rules->revision());
+}
 
 base::HttpHandler hash_page(model::Store& store, model::Cluster& cluster,
                             base::HttpHandler others) {
@@ -94,11 +103,13 @@ base::HttpHandler hash_page(model::Store& store, model::Cluster& cluster,
     if (!read_request(request.body, revision)) {
       return respond(peer::text_response(400, "error unmarshalling request"));
     }
-    store.hash_kv(revision, [id, respond = std::move(respond)](const model::HashReply& reply) {
+    const base::Metadata headers = {
+        {"content-type", "application/json"}, {kCluster, id}, {kAuthSummary, auth_summary(store)}};
+    store.hash_kv(revision, [headers, respond = std::move(respond)](const model::HashReply& reply) {
       if (reply.error != Error::kNone) {
         return respond(peer::text_response(400, page_text(reply.error)));
       }
-      respond({200, {{"content-type", "application/json"}, {kCluster, id}}, encode(reply)});
+      respond({200, headers, encode(reply)});
     });
   };
 }

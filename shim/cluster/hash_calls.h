@@ -2,6 +2,7 @@
 // do, at the peer port (GET /members/hashkv).
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "api/base/done.h"
@@ -23,12 +24,20 @@ struct HashQuestion {
   base::Duration patience = std::chrono::seconds(7);  // a large store is read for a while
 };
 
+struct PeerHash : model::HashReply {
+  std::string auth_summary = {};  // see below; "" from etcd and from releases up to 0.5.0
+};
+
 // The answer of one member. Errors are kCompacted and kFutureRev, as the member says, and kTimeout
 // for anything but a hash.
 struct MemberHash {
   model::Member member;
-  model::HashReply reply;
+  PeerHash reply;
 };
+
+// Changes with every change of users and roles, and when auth is turned on or off. HashKV covers
+// none of these.
+std::string auth_summary(model::Store& store);
 
 // Asks all at once. `done` gets one answer for each; `client` outlives that.
 void ask_for_hashes(const peer::Client& client, const std::vector<model::Member>& members,

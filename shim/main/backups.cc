@@ -75,11 +75,13 @@ absl::Status Backups::open() {
   return absl::OkStatus();
 }
 
-void Backups::start() {
-  if (!service_) return;
+void Backups::on_recovered() {
   const bool has_writes = components_.store.store().published_revision() > 1;
   started_empty_ = !has_writes && !components_.startup.joins;
-  service_->start();
+}
+
+void Backups::start() {
+  if (service_) service_->start();
 }
 
 backup::StoreOrigin Backups::origin() const {

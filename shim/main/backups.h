@@ -25,7 +25,8 @@ class Backups final : public model::Backups {
   ~Backups() override;
 
   absl::Status open();  // before the store starts
-  void start();         // the store has recovered
+  void on_recovered();  // the store has recovered, and has served nobody
+  void start();         // the store may serve: a restored one may have wrong data until then
   void stop();          // the store is about to stop; idempotent
 
   model::BackupStatus status() const override;

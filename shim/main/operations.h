@@ -33,10 +33,12 @@ class Operations {
   // Once the store has recovered.
   void start() {
     quotas_.start(store_.state_reader(), store_.store());
-    backups_.start();
+    backups_.on_recovered();
     diagnostics_.start();
     console_.start();
   }
+  // Just before the first client is served.
+  void start_backups() { backups_.start(); }
   // Before the store stops. Idempotent.
   void stop() {
     console_.stop();

@@ -221,6 +221,7 @@ struct Backend {
   concurrency::Services& locks;
   const auth::Authenticator& authenticator;
   cluster::Monitor& monitor;
+  Operations& operations;
 };
 
 // Passes the end of an outage on to the authenticator.
@@ -282,6 +283,7 @@ absl::Status run_front_end(const Startup& startup, const Runtime& runtime,
                 "waiting for a leader; check that a quorum of members is running and reachable");
   }
   KEELSON_RETURN_IF_ERROR(backend.monitor.confirm_restore());
+  backend.operations.start_backups();
   log_member(startup, store, runtime.logger);
   add_member_metrics(store.cluster(), runtime.metrics);
   lifecycle.before_ready();
@@ -375,8 +377,8 @@ absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lif
   key_manager.start(runtime.threads);
   operations.start();
   auto monitor = std::make_unique<cluster::Monitor>(member, runtime, *store, peers.get());
-  absl::Status status = run_front_end(startup, runtime, lifecycle,
-                                      {*log, *store, locks, authenticator, *monitor}, front_end);
+  const Backend backend{*log, *store, locks, authenticator, *monitor, operations};
+  absl::Status status = run_front_end(startup, runtime, lifecycle, backend, front_end);
   monitor.reset();
   operations.stop();
   authenticator.stop();

@@ -8,7 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "api/base/bytes.h"
 #include "api/base/status.h"
-#include "backends/native/startup/restore_mark.h"
+#include "backends/native/startup/marks.h"
 #include "backends/native/startup/unfinished.h"
 #include "raft/wal/segment.h"
 
@@ -194,7 +194,8 @@ void Directory::warn_about_unknown_files() const {
       {"ignored file in member directory", member(),
        [](std::string_view name) {
          return name == "wal" || name == "snap" || name == "wal.tmp" || name == "seeds.json" ||
-                name == "peers" || name == "peers.tmp" || name == kRestoreMark;
+                name == "peers" || name == "peers.tmp" || name == kRestoreMark ||
+                name == kForceMark;
        }},
       {"ignored file in WAL directory", log_,
        [](std::string_view name) {

@@ -4,7 +4,7 @@
 //   DATA_DIR/member/wal/      the write-ahead log, or elsewhere with --wal-dir
 //   DATA_DIR/member/seeds.json   the keyring, if encryption is configured
 //   DATA_DIR/member/peers     the URLs of the other members, for a repair
-//   DATA_DIR/member/unconfirmed-restore   see restore_mark.h
+//   DATA_DIR/member/forced, DATA_DIR/member/unconfirmed-restore   see marks.h
 #pragma once
 
 #include <memory>

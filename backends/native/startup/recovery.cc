@@ -198,13 +198,23 @@ absl::Status Recovery::check_start_of_wal(uint64_t max_replay_bytes) const {
       "), and the log cannot make up for that: " + problem);
 }
 
-// A checkpoint shows how far the WAL once reached (check_history()). Without one, the WAL's own end
-// must show that nothing is missing.
+// A crash can cut off the last segment too, if it hits while that is closed or extended. So this
+// alone is only worth a warning. A crash does not lose the checkpoint as well.
 absl::Status Recovery::check_end_of_wal() {
-  const bool lost_checkpoint = checkpoint_ == nullptr && options_.keep_database_current;
-  if (!lost_checkpoint || !log_.cut_off) return absl::OkStatus();
-  fault_ = Fault::kPartialCopy;
+  if (!log_.cut_off) return absl::OkStatus();
   const std::string segment = directory_.log() + "/" + log_.segments.back().text();
+  const bool lost_checkpoint = checkpoint_ == nullptr && options_.keep_database_current;
+  if (!lost_checkpoint) {
+    if (log_.torn && log_.last_segment_bytes < options_.segment_bytes) {
+      KEELSON_LOG(parts_.logger, kError,
+                  "the last WAL segment is too short, and ends within a record; if this directory "
+                  "was copied, the copy is partial and later writes are missing: copy it again",
+                  {"path", segment}, {"bytes", log_.last_segment_bytes},
+                  {"last-index", log_.last.value()});
+    }
+    return absl::OkStatus();
+  }
+  fault_ = Fault::kPartialCopy;
   return absl::DataLossError(
       directory_.name() + " looks like a partial copy: it has no usable database file, and " +
       segment + " is cut off after entry " + number(log_.last) +

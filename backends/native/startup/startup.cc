@@ -9,7 +9,7 @@
 #include "api/base/status.h"
 #include "backends/native/startup/bootstrap.h"
 #include "backends/native/startup/force_new_cluster.h"
-#include "backends/native/startup/restore_mark.h"
+#include "backends/native/startup/marks.h"
 
 namespace keelson::native {
 
@@ -81,7 +81,16 @@ absl::Status force_new_cluster(const StartupParts& parts, Started& out) {
 absl::Status mark_if_just_restored(const StartupParts& parts, const Recovery& recovery) {
   const bool has_peers = parts.members.roster().members.size() > 1;
   if (!has_peers || !recovery.just_restored()) return absl::OkStatus();
-  return set_restore_mark(parts.system.files, parts.options.data_dir);
+  return set_mark(parts.system.files, parts.options.data_dir, kRestoreMark);
+}
+
+// The mark only makes a later start more careful, so a full disk need not stop this one.
+void update_force_mark(const StartupParts& parts) {
+  const auto update = parts.options.force_new_cluster ? set_mark : remove_mark;
+  const absl::Status status = update(parts.system.files, parts.options.data_dir, kForceMark);
+  if (status.ok()) return;
+  KEELSON_LOG(parts.system.logger, kWarn, "failed to record the use of --force-new-cluster",
+              {"error", base::error_text(status)});
 }
 
 absl::StatusOr<std::unique_ptr<WalStorage>> open_wal(const StartupParts& parts, Recovery& recovery,
@@ -133,6 +142,7 @@ absl::StatusOr<Started> start_up(const StartupParts& parts) {
     if (parts.options.force_new_cluster) KEELSON_RETURN_IF_ERROR(force_new_cluster(parts, out));
     KEELSON_RETURN_IF_ERROR(mark_if_just_restored(parts, *recovery));
   }
+  update_force_mark(parts);
   // After a loss of the quorum, operators choose the survivor by the end of its log.
   const core::Position last = last_position(out.raft);
   KEELSON_LOG(parts.system.logger, kInfo,

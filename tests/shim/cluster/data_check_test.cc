@@ -30,6 +30,20 @@ TEST(DataComparison, WritesAndCompactionsInBetweenAreNoDifference) {
             Agreement::kSame);
 }
 
+TEST(DataComparison, AuthCountsIfThePeerTellsItAndItHasNotChanged) {
+  const auto with_auth = [](const char* before, const char* theirs, const char* after) {
+    return agreement_after([=](auto& seen) {
+      seen.before.auth = before;
+      seen.their_auth = theirs;
+      seen.after.auth = after;
+    });
+  };
+  EXPECT_EQ(with_auth("a", "a", "a"), Agreement::kSame);
+  EXPECT_EQ(with_auth("a", "", "b"), Agreement::kSame);
+  EXPECT_EQ(with_auth("a", "b", "c"), Agreement::kUnknown);
+  EXPECT_EQ(with_auth("a", "b", "a"), Agreement::kDifferent);
+}
+
 TEST(DataComparison, ACompactionAtZeroEqualsNone) {
   const auto one_remembers_it = [](auto& seen) {
     seen.before.compacted = seen.after.compacted = seen.own->compact_revision = 0;

@@ -40,10 +40,20 @@ TEST(ForceCheck, AQuietQuorumRefusesItOnlyIfItsServiceWouldEnd) {
   }
 }
 
+// Nobody serves, and so few voters respond.
+ForceEvidence without_a_service(size_t running_voters, size_t starting_voters) {
+  return {.quorum = 2, .running_voters = running_voters, .starting_voters = starting_voters};
+}
+
+TEST(ForceCheck, APeerThatServesProvesAQuorumOfChangedMembers) {
+  EXPECT_EQ(verdict_with([](auto& seen) { seen.running_voters = 1; }), ForceVerdict::kRefuseBehind);
+  EXPECT_EQ(verdict_with([](auto& seen) { seen.quorum = 3; }), ForceVerdict::kRefuseBehind);
+}
+
 TEST(ForceCheck, ARecoveryIsAllowed) {
-  EXPECT_EQ(verdict_with([](auto& seen) { seen.running_voters = 0; }), ForceVerdict::kAllow);
-  EXPECT_EQ(verdict_with([](auto& seen) { seen.running_voters = 1; }), ForceVerdict::kAllow);
-  EXPECT_EQ(verdict_with([](auto& seen) { seen.quorum = 3; }), ForceVerdict::kAllow);
+  EXPECT_EQ(judge_force(without_a_service(0, 0)), ForceVerdict::kAllow);
+  EXPECT_EQ(judge_force(without_a_service(1, 0)), ForceVerdict::kAllow);
+  EXPECT_EQ(judge_force(without_a_service(0, 1)), ForceVerdict::kAllow);
   EXPECT_EQ(verdict_with([](auto& seen) { seen.peer_revision = 1; }), ForceVerdict::kAllow)
       << "the others have lost their data";
 }
@@ -53,8 +63,10 @@ TEST(ForceCheck, ACopyBesideTheOriginalIsAllowed) {
 }
 
 TEST(ForceCheck, AQuorumOfUnknownStateIsAskedAgain) {
-  EXPECT_EQ(verdict_with([](auto& seen) { seen.running_voters = seen.starting_voters = 1; }),
-            ForceVerdict::kAskAgain);
+  EXPECT_EQ(judge_force(without_a_service(1, 1)), ForceVerdict::kAskAgain);
+  ForceEvidence first_to_boot = without_a_service(0, 0);
+  first_to_boot.peers_may_boot = true;
+  EXPECT_EQ(judge_force(first_to_boot), ForceVerdict::kAskAgain);
   EXPECT_EQ(verdict_with([](auto& seen) { seen.peer_revision.reset(); }), ForceVerdict::kAskAgain);
 }
 
