@@ -96,9 +96,9 @@ SUITES = [
     Suite("conformance", 150, ("etcd",), parallel=4,  # they mostly wait
           targets=("installed", "hostile_server", "example_server", "grpc_server"),
           selections=(Selection("conformance/...", "-skip=^TestArchive$"),)),
-    Suite("cluster", 190, (*ETCD_CLI, "etcd-3.5", "etcd-3.6", "kube-apiserver", "informer"), parallel=6),
+    Suite("cluster", 240, (*ETCD_CLI, "etcd-3.5", "etcd-3.6", "kube-apiserver", "informer"), parallel=6),
     Suite("encryption", 125, (*ETCD_CLI, "kine", "kube-apiserver"), parallel=6),
-    Suite("backup", 120, ("etcd", "etcdutl"), packages=VENV, parallel=4),
+    Suite("backup", 180, ("etcd", "etcdutl"), packages=VENV, parallel=4),
     Suite("kube", 115, ("etcd", "kube-apiserver"), parallel=4, prove_tools=("kube-apiserver-1.36",)),
     Suite("lint", 60, ("staticcheck",), kind="lint", targets=("api_proto_headers",),
           packages=(*VENV, "golang-go", "clang-19", "clang-tidy-19", "shellcheck", "mypy")),
@@ -117,7 +117,7 @@ SUITES = [
     Suite("interop", 35, targets=("interop_server",)),
     Suite("kill", 15, ("etcd",)),
     Suite("sql", 280, packages=("pgbouncer", "pgpool2"), parallel=4, targets=("installed", "backends_contract_test")),
-    Suite("failover", 150, ("kube-apiserver", "informer"), packages=VENV),
+    Suite("failover", 330, ("kube-apiserver", "informer"), packages=VENV),
     Suite("migrate", 130, (*ETCD_CLI, "kine", "kube-apiserver")),
     Suite("adopt", 40, ("etcd", "etcd-3.6"), parallel=6),
     Suite("auth", 30, ETCD_CLI, packages=("xz-utils",), parallel=4),
@@ -214,11 +214,12 @@ CI = [
             command=("-E", "^(sim_test|tidy|backends_sql_choice_test|shim_config_test|backends_migrate_test)$")),
     *(BY_NAME[name] for name in ("kill", "differential", "peers", "adopt", "auth", "isolation", "watchmem", "gateway",
                                  "services", "interop", "operations", "s3", "monitoring", "harness", "bench", "localkube")),
-    _share("backup", 30, "Model|InstancesTakeOver|RestoreToExactTimes|DamagedAndMissingFiles|MembersStartOneTimeline",
-           packages=VENV),
-    _share("cluster", 45, "Mixed|WipedMembersAreRefused|RepairAtTheStart|ClusterPage|EtcdStartsAfterAPowerCut|"
-                          "Tutorial|ALeaderWithAStalledDiskHandsOver|ForwardedWritesSucceedExactlyOnce", ETCD_CLI),
-    _share("failover", 25, "AFormerPrimaryLosesToANewerCopy|ASwitchoverFromAReadOnlyPrimary"),
+    _share("backup", 40, "Model|InstancesTakeOver|RestoreToExactTimes|DamagedAndMissingFiles|MembersStartOneTimeline|"
+                         "StoreOlderThanItsBackup|LateHead", packages=VENV),
+    _share("cluster", 55, "Mixed|WipedMembersAreRefused|RepairAtTheStart|ClusterPage|EtcdStartsAfterAPowerCut|"
+                          "Tutorial|ALeaderWithAStalledDiskHandsOver|ForwardedWritesSucceedExactlyOnce|"
+                          "ForceKeepsTheLastWrite|OneRestoredMemberIsRefused", ETCD_CLI),
+    _share("failover", 35, "AFormerPrimaryLosesToANewerCopy|ASwitchoverFromAReadOnlyPrimary|NoInstanceStartsOnAFencedPrimary"),
     _share("etcdctl", 15, "Scripts|AlarmStopsWritesUntilDisarmed|SnapshotUnderLoad", ETCD_CLI),
     _share("scale", 15, "ATornCopyIsRejected|ACorruptValueIsNeverServed|EtcdContinuesAfterAKill", ETCD_CLI),
     _share("memory", 15, "EverythingAtOnceFitsTheContainer"),
