@@ -263,7 +263,7 @@ class Explorer {
   }
 
   void add_read_only_events(const World& world) {
-    const int leader = world.leader;
+    const int8_t leader = world.leader;
     event(world, "disk fills or is freed on", {leader, 0},
           [&](World& next) { next.servers[leader].read_only = !next.servers[leader].read_only; });
     for (int8_t i = 0; i < kServers; ++i) {
