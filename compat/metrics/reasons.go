@@ -29,6 +29,7 @@ var still = map[string]string{
 	"keelson_disk_full":                            "the disk has space; compat/cluster fills one",
 	"keelson_wal_unsynced_entries":                 "the disk keeps up; compat/cluster stalls one",
 	"keelson_leader_handovers_total":               "one member has no successor",
+	"keelson_peers_with_different_data":            "one member has no peers; compat/cluster has some that differ",
 	"keelson_database_reclaimed_bytes_total":       "the file stays below its slack; compat/scale fills one",
 	"keelson_database_repairs_total":               "the file is intact; compat/cluster damages some",
 	"keelson_memory_reserved_bytes":                "no response is large",
