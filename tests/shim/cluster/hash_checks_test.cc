@@ -40,7 +40,7 @@ class HashChecksTest : public testing::Test {
     asked_.push_back(revision);
     std::vector<MemberHash> out;
     for (const Change& change : changes_) {
-      out.push_back({{MemberId(out.size() + 2), "", {}, {}, false}, hash(revision)});
+      out.push_back({{MemberId(out.size() + 2), "", {}, {}, false}, {hash(revision)}});
       change(out.back().reply);
     }
     std::move(done)(std::move(out));
