@@ -49,9 +49,7 @@ absl::Status read_sibling(Session& standby, Observation& out) {
   KEELSON_ASSIGN_OR_RETURN(const int64_t version, read_schema_version(standby));
   if (version == 0) return absl::OkStatus();
   KEELSON_ASSIGN_OR_RETURN(const StoreLabel label, read_store_label(standby));
-  const Takeover theirs = label.record.takeover();
-  const bool supersedes = theirs.epoch >= out.takeover.epoch && theirs != out.takeover;
-  if (label.cluster == out.cluster && supersedes)
+  if (label.cluster == out.cluster && label.record.takeover().supersedes(out.takeover))
     out.server.unknown_sibling = "a standby under its host name has a later takeover";
   return absl::OkStatus();
 }

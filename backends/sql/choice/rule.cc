@@ -140,7 +140,7 @@ std::optional<Choice> find_store(Memory& memory, const Situation& situation, con
 
 bool is_former_primary(const Memory& memory, const Copy& copy) {
   const Takeover& own = copy.seen->takeover;
-  return copy.seen->self_named && own.epoch <= memory.takeover.epoch && own != memory.takeover;
+  return copy.seen->self_named && memory.takeover.supersedes(own);
 }
 
 // In descending order of the claim to be used.
@@ -238,19 +238,16 @@ bool was_in_use(const Copy& copy) {
 std::string find_doubt(const Memory& memory, const Situation& situation, const Copies& copies,
                        const Copy& copy) {
   const Observation& seen = *copy.seen;
-  const auto supersedes = [&](const Takeover& other) {
-    return other.epoch >= seen.takeover.epoch && other != seen.takeover;
-  };
   if (!was_in_use(copy))
     return "it has a copy of the store, or a timeline, that no instance has written through";
-  if (supersedes(memory.takeover)) return "it is a former primary";
+  if (memory.takeover.supersedes(seen.takeover)) return "it is a former primary";
   if (may_have_lost_writes(seen.history, memory.takeover, seen.takeover, situation.starting))
     return "it may lack writes that this instance has seen";
   if (!copy.home && seen.takeover == memory.takeover && is_home_listed(memory, situation))
     return "it is a copy of the server that this instance has used";
   for (const Copy& other : copies) {
     if (&other == &copy) continue;
-    if (supersedes(other.seen->takeover))
+    if (other.seen->takeover.supersedes(seen.takeover))
       return name_of(*other.seen) + " has a later or a conflicting takeover";
     if (!copy.home && other.seen->self_named && other.seen->takeover == seen.takeover)
       return "it cannot be told from " + name_of(*other.seen);

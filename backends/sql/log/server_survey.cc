@@ -54,8 +54,7 @@ Choice ServerSurvey::choose(const std::optional<Observation>& in_use) {
   });
   // A server that is merely silent may go on as soon as it responds.
   const bool contested = std::ranges::any_of(chooser_.observations(), [&](const Observation& each) {
-    return each.cluster == memory.cluster && each.takeover.epoch >= memory.takeover.epoch &&
-           each.takeover != memory.takeover;
+    return each.cluster == memory.cluster && each.takeover.supersedes(memory.takeover);
   });
   if (choice.action == Choice::Action::kUse) {
     chose_read_only_ = choice.server.server.role == Role::kReadOnlyPrimary;

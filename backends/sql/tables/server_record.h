@@ -25,6 +25,9 @@ struct Takeover {
   int64_t epoch = 0;  // above that of all takeovers that were known then; 0: there was none
   int64_t time = 0;   // only tells apart takeovers of the same epoch
   friend bool operator==(const Takeover&, const Takeover&) = default;
+
+  // Whether this one is later than `other`, or conflicts with it in the same epoch.
+  bool supersedes(const Takeover& other) const { return epoch >= other.epoch && *this != other; }
 };
 
 struct ServerRecord {
