@@ -84,8 +84,7 @@ absl::Status LogWriter::resolve(Session& session) {
   };
   // If the ID is still free, this one round trip settles the batch. Queued writes wait meanwhile.
   if (has_expired() && deps_.guard.append_error().ok()) {
-    const absl::Status fenced = session.append(describe(0, "")).status();
-    if (fenced.ok()) deps_.in_flight.fail(AppendFailure::kRefused);
+    const absl::Status fenced = fence_off(session);
     if (fenced.ok() || fenced.code() == kConnectionLost) return fenced;
   }
   bool found = false;
@@ -101,17 +100,21 @@ absl::Status LogWriter::resolve(Session& session) {
     deps_.in_flight.fail(AppendFailure::kUnknown);
     return absl::OkStatus();
   }
-  if (has_expired()) return fence_off(session);
-  batch.resent = true;
-  return send(session);
+  if (!has_expired()) {
+    batch.resent = true;
+    return send(session);
+  }
+  const absl::Status fenced = fence_off(session);
+  if (fenced.code() != kConflict) KEELSON_RETURN_IF_ERROR(fenced);
+  return deps_.reader.catch_up(session);
 }
 
-// Afterwards no delayed packet of the old connection can append the batch.
+// Takes the batch's ID, so that no delayed packet of the old connection can append the batch.
+// kConflict: the ID is taken already.
 absl::Status LogWriter::fence_off(Session& session) {
-  const absl::Status status = session.append(describe(0, "")).status();
-  if (status.code() != kConflict) KEELSON_RETURN_IF_ERROR(status);
-  if (status.ok()) deps_.in_flight.fail(AppendFailure::kRefused);
-  return deps_.reader.catch_up(session);
+  KEELSON_RETURN_IF_ERROR(session.append(describe(0, "")).status());
+  deps_.in_flight.fail(AppendFailure::kRefused);
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::sql
