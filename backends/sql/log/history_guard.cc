@@ -92,20 +92,9 @@ absl::StatusOr<bool> HistoryGuard::check(Session& session, const Instance& insta
                              is_harmless_restart(session, server, stored, instance));
   }
 
-  Plan planned;
-  const bool plans_under_lock = is_sure_to_change(server, stored);
-  if (!plans_under_lock) {
-    KEELSON_ASSIGN_OR_RETURN(planned, plan(session, server, stored, instance));
-  }
-  absl::Status written;
-  if (plans_under_lock || planned.changed) {
-    written = change_record(session, server, instance, planned);
-    // Reads go on, as they do whenever the database takes no writes.
-    if (written.code() != kNoWrites) KEELSON_RETURN_IF_ERROR(written);
-    if (!written.ok() && plans_under_lock) {
-      KEELSON_ASSIGN_OR_RETURN(planned, plan(session, server, stored, instance));
-    }
-  }
+  KEELSON_ASSIGN_OR_RETURN(const Update update, update_record(session, server, stored, instance));
+  const Plan& planned = update.plan;
+  const absl::Status& written = update.written;
   claimed_ = claimed_ || written.ok();
   const ServerRecord& record = planned.record;
   if (written.ok() && (!record.witnesses.empty() || planned.bump == Bump::kUndecided)) {
@@ -155,6 +144,27 @@ bool HistoryGuard::is_sure_to_change(const ServerIdentity& server,
                                      const ServerRecord& stored) const {
   const bool is_witness = has_served_ && std::ranges::count(stored.witnesses, env_.instance) != 0;
   return is_witness || epoch_to_take(server, stored).has_value();
+}
+
+absl::StatusOr<HistoryGuard::Update> HistoryGuard::update_record(Session& session,
+                                                                 const ServerIdentity& server,
+                                                                 const ServerRecord& stored,
+                                                                 const Instance& instance) {
+  Update out;
+  // A plan without the locks only shows whether they are needed, and costs round trips.
+  const bool needs_locks = is_sure_to_change(server, stored);
+  if (!needs_locks) {
+    KEELSON_ASSIGN_OR_RETURN(out.plan, plan(session, server, stored, instance));
+    if (!out.plan.changed) return out;
+  }
+  out.written = change_record(session, server, instance, out.plan);
+  if (out.written.ok()) return out;
+  if (out.written.code() != kNoWrites) return out.written;
+  // Reads go on, as they do whenever the database takes no writes.
+  if (needs_locks) {
+    KEELSON_ASSIGN_OR_RETURN(out.plan, plan(session, server, stored, instance));
+  }
+  return out;
 }
 
 // Plans again under the locks, since another instance may have changed the record.

@@ -67,6 +67,10 @@ class HistoryGuard {
     Bump bump = Bump::kNone;
     std::string missing_proof = "";  // the reason for a bump where no loss is known
   };
+  struct Update {
+    Plan plan;
+    absl::Status written;  // OK, or kNoWrites if the plan could not be carried out
+  };
 
   absl::StatusOr<ServerRecord> read_own_record(Session& session) const;
   absl::StatusOr<bool> is_harmless_restart(Session& session, const ServerIdentity& server,
@@ -74,6 +78,8 @@ class HistoryGuard {
                                            const Instance& instance) const;
   bool is_same_server(const ServerIdentity& server, const ServerRecord& stored) const;
   bool is_sure_to_change(const ServerIdentity& server, const ServerRecord& stored) const;
+  absl::StatusOr<Update> update_record(Session& session, const ServerIdentity& server,
+                                       const ServerRecord& stored, const Instance& instance);
   absl::Status change_record(Session& session, const ServerIdentity& server,
                              const Instance& instance, Plan& planned);
   absl::Status update_identity(Session& session, const ServerIdentity& server,
