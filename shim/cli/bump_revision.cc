@@ -40,9 +40,7 @@ absl::Status run_bump_revision(const FlagValues& flags) {
   KEELSON_RETURN_IF_ERROR(runtime.start());
   migrate::Parts parts = runtime.parts();
   // A server that did not find its own file in the record would bump the revision again.
-  parts.identify_file = [](const std::string& path) {
-    return os::inode_identity(path).value_or("");
-  };
+  parts.identify_file = os::inode_identity;
   const std::string schema = flags.text("backend-schema");
   KEELSON_RETURN_IF_ERROR(migrate::locate(store, schema, parts.files));
   KEELSON_ASSIGN_OR_RETURN(const migrate::SqlPlace at, migrate::open_sql(store, schema, parts));

@@ -124,7 +124,7 @@ LogPtr make_sql(const Startup& startup, const Runtime& runtime, crypt::KeyManage
 absl::StatusOr<LogPtr> make_sqlite(const Startup& startup, const Runtime& runtime,
                                    crypt::KeyManager& key_manager) {
   sqlite::SqliteOptions options{startup.config.sql.url, startup.flags().boolean("unsafe-no-fsync")};
-  options.identify = [](const std::string& path) { return os::inode_identity(path).value_or(""); };
+  options.identify = os::inode_identity;
   KEELSON_ASSIGN_OR_RETURN(
       std::unique_ptr<sqlite::SqliteDatabase> database,
       sqlite::SqliteDatabase::open(std::move(options), runtime.files, runtime.digests));

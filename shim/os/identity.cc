@@ -23,6 +23,16 @@ std::string first_line_with(const char* path, std::string_view prefix) {
   return "";
 }
 
+absl::StatusOr<std::string> read_inode(const std::string& path) {
+  struct statx status = {};
+  if (statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &status) != 0)
+    return absl::ErrnoToStatus(errno, path);
+  std::string out = std::to_string(status.stx_ino);
+  if ((status.stx_mask & STATX_BTIME) == 0) return out;
+  return out + " " + std::to_string(status.stx_btime.tv_sec) + "." +
+         std::to_string(status.stx_btime.tv_nsec);
+}
+
 }  // namespace
 
 std::string machine_identity() {
@@ -43,18 +53,12 @@ absl::StatusOr<std::string> file_identity(const std::string& path) {
   std::error_code error;
   const std::filesystem::path real = std::filesystem::canonical(path, error);
   if (error) return absl::ErrnoToStatus(error.value(), path);
-  KEELSON_ASSIGN_OR_RETURN(const std::string inode, inode_identity(real));
+  KEELSON_ASSIGN_OR_RETURN(const std::string inode, read_inode(real));
   return real.string() + " " + inode;
 }
 
-absl::StatusOr<std::string> inode_identity(const std::string& path) {
-  struct statx status = {};
-  if (statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &status) != 0)
-    return absl::ErrnoToStatus(errno, path);
-  std::string out = std::to_string(status.stx_ino);
-  if ((status.stx_mask & STATX_BTIME) == 0) return out;
-  return out + " " + std::to_string(status.stx_btime.tv_sec) + "." +
-         std::to_string(status.stx_btime.tv_nsec);
+std::string inode_identity(const std::string& path) {
+  return read_inode(path).value_or("");
 }
 
 }  // namespace keelson::os

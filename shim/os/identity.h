@@ -14,7 +14,7 @@ std::string machine_identity();
 std::string pod_namespace();
 // The real path, the inode number and the creation time.
 absl::StatusOr<std::string> file_identity(const std::string& path);
-// The same without the path, so a rename keeps it.
-absl::StatusOr<std::string> inode_identity(const std::string& path);
+// The same without the path, so a rename keeps it. "" if the file cannot be read.
+std::string inode_identity(const std::string& path);
 
 }  // namespace keelson::os
