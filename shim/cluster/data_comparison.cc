@@ -59,22 +59,22 @@ std::map<MemberId, DataVerdict> compare_once(model::Store& store, const PeerCall
   for (const auto& [member, theirs] : hashes) {
     const bool has_hash = own && own->hash_revision == theirs.hash_revision;
     if (!has_hash) own = own_hash_at(store, calls, theirs.hash_revision);
-    verdicts[member.id] = judge_data({before, after, theirs, own, theirs.auth_summary});
+    verdicts[member.id] = judge_data({before, after, theirs, own});
   }
   return verdicts;
 }
 }  // namespace
 
 DataVerdict judge_data(const DataObservation& seen) {
-  const model::HashReply& theirs = seen.theirs;
+  const PeerHash& theirs = seen.theirs;
   if (theirs.revision < seen.before.current)
     return other_revision("revision", theirs.revision, seen.before.current);
   if (theirs.revision > seen.after.current)
     return other_revision("revision", theirs.revision, seen.after.current);
-  if (!seen.their_auth.empty()) {
+  if (!theirs.auth_summary.empty()) {
     if (seen.before.auth != seen.after.auth) return {Agreement::kUnknown};
-    if (seen.their_auth != seen.after.auth) {
-      return {Agreement::kDifferent, absl::StrCat("its authentication is ", seen.their_auth,
+    if (theirs.auth_summary != seen.after.auth) {
+      return {Agreement::kDifferent, absl::StrCat("its authentication is ", theirs.auth_summary,
                                                   ", and this member's is ", seen.after.auth)};
     }
   }

@@ -33,9 +33,8 @@ struct StoreRevisions {
 // What one comparison with one peer has seen.
 struct DataObservation {
   StoreRevisions before, after;  // of this member
-  model::HashReply theirs;
+  PeerHash theirs;
   std::optional<model::HashReply> own;  // at the peer's revision, if this member can hash that
-  std::string their_auth = {};          // see PeerHash
 };
 
 struct DataVerdict {

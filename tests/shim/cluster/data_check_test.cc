@@ -17,7 +17,7 @@ Agreement agreement_after(const std::function<void(DataObservation&)>& change) {
   hash.revision = hash.hash_revision = 15;
   hash.compact_revision = 7;
   hash.hash = 1234;
-  DataObservation seen{.before = {10, 5}, .after = {20, 9}, .theirs = hash, .own = hash};
+  DataObservation seen{.before = {10, 5}, .after = {20, 9}, .theirs = {hash}, .own = hash};
   change(seen);
   return judge_data(seen).agreement;
 }
@@ -34,7 +34,7 @@ TEST(DataComparison, AuthCountsIfThePeerTellsItAndItHasNotChanged) {
   const auto with_auth = [](const char* before, const char* theirs, const char* after) {
     return agreement_after([=](auto& seen) {
       seen.before.auth = before;
-      seen.their_auth = theirs;
+      seen.theirs.auth_summary = theirs;
       seen.after.auth = after;
     });
   };
