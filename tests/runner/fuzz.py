@@ -44,6 +44,7 @@ PARSERS = (
     "shim/auth/jwt_claims.cc",
     "shim/tracing/trace_context.cc",
     # The console: stored values and the Host header.
+    "api/kubernetes/compression.cc",
     "shim/console/host_check.cc",
     "shim/console/kube_protobuf.cc",
     "shim/console/kube_schema.cc",
