@@ -93,9 +93,9 @@ func kubeGo(t *testing.T, arguments ...string) string {
 
 func TestSchemaIsCurrent(t *testing.T) {
 	t.Parallel()
-	committed := harness.MustValue(os.ReadFile(filepath.Join(harness.Root(), "shim/console/kube_messages.inc")))(t)
+	committed := harness.MustValue(os.ReadFile(filepath.Join(harness.Root(), "api/kubernetes/objects/kube_messages.inc")))(t)
 	if kubeGo(t, "run", "./schema") != string(committed) {
-		t.Error("shim/console/kube_messages.inc is stale; compat/tools/kube/schema/main.go says how to write it")
+		t.Error("api/kubernetes/objects/kube_messages.inc is stale; compat/tools/kube/schema/main.go says how to write it")
 	}
 }
 

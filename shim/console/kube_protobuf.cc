@@ -12,7 +12,7 @@
 #include "api/base/utf8.h"
 #include "api/base/wire.h"
 #include "api/kubernetes/envelope.h"
-#include "shim/console/kube_schema.h"
+#include "api/kubernetes/objects/kube_schema.h"
 #include "shim/console/yaml_writer.h"
 #include "shim/diagnostics/text.h"
 
@@ -20,6 +20,8 @@ namespace keelson::console {
 namespace {
 
 namespace wire = base::wire;
+using kubernetes::KubeField;
+using kubernetes::KubeMessage;
 
 // The limit of Protobuf's own parsers. Only the schema of a CustomResourceDefinition goes deep.
 constexpr size_t kMaxMessageDepth = 100;
@@ -210,7 +212,8 @@ std::optional<std::string> format_kube_object(const kubernetes::Envelope& envelo
   yaml.string(envelope.api_version);
   yaml.key("kind");
   yaml.string(envelope.kind);
-  ObjectPrinter(yaml).fields(find_kube_kind(envelope.api_version, envelope.kind), envelope.object);
+  ObjectPrinter(yaml).fields(kubernetes::find_kube_kind(envelope.api_version, envelope.kind),
+                             envelope.object);
   return std::move(yaml).finish();
 }
 

@@ -6,7 +6,7 @@
 
 #include "api/kubernetes/compression.h"
 #include "api/kubernetes/envelope.h"
-#include "shim/console/kube_protobuf.h"
+#include "api/kubernetes/objects/cbor.h"
 
 namespace keelson::console {
 namespace {
@@ -24,8 +24,9 @@ bool is_secret_kind(std::string_view kind) {
 bool is_secret_object(std::string_view value) {
   if (const std::optional<kubernetes::Envelope> envelope = kubernetes::parse_envelope(value))
     return is_secret_kind(envelope->kind);
-  if (value.find("\"Secret") == std::string_view::npos) return false;
-  const auto object = nlohmann::json::parse(value, nullptr, false);
+  if (value.find("Secret") == std::string_view::npos) return false;
+  const auto object =
+      kubernetes::parse_cbor(value).value_or(nlohmann::json::parse(value, nullptr, false));
   const auto kind = object.find("kind");
   return kind != object.end() && kind->is_string() && is_secret_kind(kind->get<std::string>());
 }

@@ -9,6 +9,7 @@
 #include "api/base/utf8.h"
 #include "api/kubernetes/compression.h"
 #include "api/kubernetes/envelope.h"
+#include "api/kubernetes/objects/cbor.h"
 #include "shim/console/kube_protobuf.h"
 
 namespace keelson::console {
@@ -84,6 +85,9 @@ ValueText format_whole(std::string_view value) {
     if (std::optional<std::string> text = format_kube_object(*envelope, kMaxValueText))
       return {"protobuf", *std::move(text)};
   }
+  if (const std::optional<nlohmann::json> cbor = kubernetes::parse_cbor(value))
+    return {"cbor",
+            indent_json(cbor->dump(-1, ' ', false, nlohmann::json::error_handler_t::replace))};
   if (!is_plain_text(value)) return {"binary", hex_dump(value)};
   if (is_json_document(value)) return {"json", indent_json(value)};
   return {"text", std::string(value.substr(0, kMaxValueText + 1))};

@@ -12,8 +12,9 @@ namespace keelson::console {
 inline constexpr size_t kMaxValueText = size_t{4} << 20;
 
 struct ValueText {
-  std::string_view format;  // "json", "protobuf" (Kubernetes'), "text" or "binary" (a hex dump)
-  std::string text;         // at most kMaxValueText bytes
+  // "json", "protobuf" (Kubernetes'), "cbor" (shown as JSON), "text" or "binary" (a hex dump).
+  std::string_view format;
+  std::string text;  // at most kMaxValueText bytes
   bool truncated = false;
 };
 // An object that kube-apiserver has compressed is shown as it was before.

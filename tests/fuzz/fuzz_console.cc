@@ -1,4 +1,5 @@
-// Any stored value is safe to show in the console, and any Host header is safe to check.
+// Any stored value is safe to show in the console and to read as an object, and any Host header is
+// safe to check.
 #include <cstdint>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -8,6 +9,8 @@
 #include "api/base/utf8.h"
 #include "api/kubernetes/compression.h"
 #include "api/kubernetes/envelope.h"
+#include "api/kubernetes/objects/leader_lease.h"
+#include "api/kubernetes/objects/object.h"
 #include "shim/console/host_check.h"
 #include "shim/console/kube_protobuf.h"
 #include "shim/console/value_text.h"
@@ -43,6 +46,17 @@ void show(std::string_view stored) {
   }
 }
 
+void read_as_object(std::string_view stored) {
+  const kubernetes::Document document(stored);
+  if (!document.is_object()) return;
+  kubernetes::read_object(document);
+  kubernetes::read_field_managers(document);
+  if (!kubernetes::read_leader_record(stored)) return;
+  const auto record = kubernetes::read_leader_record(
+      kubernetes::write_leader_record(stored, {"holder", absl::Seconds(15), absl::UnixEpoch()}));
+  KEELSON_CHECK(record && record->holder == "holder", "a Lease has the holder that was written");
+}
+
 void check_host(std::string_view header) {
   static const HostCheck check({"https://Etcd.example:2379", "0.0.0.0", "[::]:2379"});
   const std::string host = host_of(header);
@@ -59,6 +73,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   keelson::console::show(input);
   // The fuzzer would not find the checksum that guards the DEFLATE decoder.
   keelson::console::show(keelson::tests::compression_frame(1, input));
+  keelson::console::read_as_object(input);
   keelson::console::check_host(input);
   return 0;
 }

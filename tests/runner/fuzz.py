@@ -45,9 +45,11 @@ PARSERS = (
     "shim/tracing/trace_context.cc",
     # The console: stored values and the Host header.
     "api/kubernetes/compression.cc",
+    "api/kubernetes/objects/cbor.cc",
+    "api/kubernetes/objects/document.cc",
+    "api/kubernetes/objects/kube_schema.cc",
     "shim/console/host_check.cc",
     "shim/console/kube_protobuf.cc",
-    "shim/console/kube_schema.cc",
     "shim/console/value_text.cc",
     "shim/console/yaml_writer.cc",
     # Requests, and commands in the log.

@@ -12,8 +12,8 @@ const JSON_TEXT = {metadata: '  "metadata": {', inMetadata: /^ {4}/, field: '   
  * @returns {{text: string, folded: string}} the text with the line FOLD in place of `folded`, which may be ""
  */
 export function foldManagedFields({format, text = ''}) {
-  if (format !== 'protobuf' && format !== 'json') return {text, folded: ''};
-  const syntax = format === 'json' ? JSON_TEXT : YAML;
+  if (format !== 'protobuf' && format !== 'json' && format !== 'cbor') return {text, folded: ''};
+  const syntax = format === 'protobuf' ? YAML : JSON_TEXT;
   const lines = text.split('\n');
   const endOf = (/** @type {number} */ first, /** @type {RegExp} */ inside) => {
     const end = lines.findIndex((line, i) => i > first && !inside.test(line));

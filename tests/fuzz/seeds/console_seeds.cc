@@ -39,6 +39,17 @@ void console_seeds(const Sink& sink) {
     sink("fuzz_console", tests::compression_frame(0, value));
     sink("fuzz_console", tests::deflate_body(value, value.size()));
   }
+  const std::string lease_type = kube_field(1, "coordination.k8s.io/v1") + kube_field(2, "Lease");
+  const std::string lease = kube_field(1, metadata) + kube_field(2, kube_field(4, time));
+  sink("fuzz_console", std::string("k8s\0", 4) + kube_field(1, lease_type) + kube_field(2, lease));
+  sink("fuzz_console", R"({"apiVersion":"v1","kind":"Service","metadata":{"finalizers":["a"],)"
+                       R"("deletionTimestamp":"2026-01-31T14:05:00Z","ownerReferences":[{}]},)"
+                       R"("spec":{"ports":[{"nodePort":1}]}})");
+  // CBOR with each type of item.
+  sink("fuzz_console",
+       "\xd9\xd9\xf7\xa1\x41k\x88\x18\x63\x38\x63\xc1\x61v\xf5\xf6\xf9\x3e\x01\xfa"
+       "1234\xfb"
+       "12345678");
   // The only recursive message, with a number and the wrappers of its alternatives.
   std::string schema = "I12345678" + kube_field(24, kube_field(2, "")) +
                        kube_field(29, kube_field(1, "a") + kube_field(2, kube_field(5, "string"))) +

@@ -1,7 +1,7 @@
 // schema prints the console's table of Kubernetes' Protobuf messages, from the Go types of the pinned modules.
-// shim/console/kube_schema.cc describes the format.
+// api/kubernetes/objects/kube_schema.cc describes the format.
 //
-// usage: . compat/tools/go-env && go -C compat/tools/kube run ./schema >shim/console/kube_messages.inc
+// usage: . compat/tools/go-env && go -C compat/tools/kube run ./schema >api/kubernetes/objects/kube_messages.inc
 package main
 
 import (

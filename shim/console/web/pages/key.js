@@ -12,7 +12,7 @@ import {keyPath} from './keys.js';
 const CONTEXT_LINES = 4;
 const MAX_DIFF_LINES = 5000;
 /** @type {Record<string, string>} */
-const FORMATS = {json: 'JSON', protobuf: 'Kubernetes Protobuf', text: 'Text', binary: 'Binary'};
+const FORMATS = {json: 'JSON', protobuf: 'Kubernetes Protobuf', cbor: 'CBOR', text: 'Text', binary: 'Binary'};
 
 /** @param {string} label @param {Child} content */
 function textBox(label, content) {

@@ -1,4 +1,4 @@
-#include "shim/console/kube_schema.h"
+#include "api/kubernetes/objects/kube_schema.h"
 
 #include <algorithm>
 #include <map>
@@ -10,7 +10,7 @@
 #include "absl/strings/strip.h"
 #include "api/base/check.h"
 
-namespace keelson::console {
+namespace keelson::kubernetes {
 namespace {
 
 // A message's name is "API_VERSION.TYPE". Each field is " NUMBER:NAME", then "?" for omit_zero,
@@ -23,7 +23,7 @@ struct SchemaRow {
 constexpr const char* kUnknownKind = "meta.Unknown";
 constexpr SchemaRow kSchemaRows[] = {
     {kUnknownKind, " 1:metadata=ObjectMeta"},
-#include "shim/console/kube_messages.inc"
+#include "api/kubernetes/objects/kube_messages.inc"
 };
 
 constexpr std::pair<std::string_view, KubeField::Type> kScalarTypes[] = {
@@ -89,4 +89,4 @@ const KubeMessage& find_kube_kind(std::string_view api_version, std::string_view
   return found == messages.end() ? messages.at(kUnknownKind) : found->second;
 }
 
-}  // namespace keelson::console
+}  // namespace keelson::kubernetes

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-namespace keelson::console {
+namespace keelson::kubernetes {
 
 struct KubeMessage;
 
@@ -47,4 +47,4 @@ struct KubeMessage {
 // Of a kind that is not built in, only the metadata is known.
 const KubeMessage& find_kube_kind(std::string_view api_version, std::string_view kind);
 
-}  // namespace keelson::console
+}  // namespace keelson::kubernetes

@@ -1,0 +1,111 @@
+#include "api/kubernetes/objects/object.h"
+
+#include <algorithm>
+
+#include "absl/hash/hash.h"
+#include "api/base/check.h"
+
+namespace keelson::kubernetes {
+namespace {
+
+void append_texts(const std::vector<Field>& fields, std::vector<std::string>& out) {
+  for (const Field& field : fields) out.push_back(field.text());
+}
+
+VolumeBinding read_binding(const Field& volume) {
+  const Field spec = volume["spec"], claim = spec["claimRef"], csi = spec["csi"];
+  const std::string phase = volume["status"]["phase"].text();
+  VolumeBinding out;
+  out.claim_namespace = claim["namespace"].text();
+  out.claim_name = claim["name"].text();
+  out.claim_uid = claim["uid"].text();
+  if (csi.present()) out.disk = csi["driver"].text() + "/" + csi["volumeHandle"].text();
+  out.erased_when_released = spec["persistentVolumeReclaimPolicy"].text() != "Retain";
+  out.released = phase == "Released" || phase == "Failed";
+  return out;
+}
+
+std::vector<std::string> read_addresses(const Field& spec) {
+  std::vector<std::string> out;
+  for (const Field& address : spec.list("clusterIPs")) {
+    if (address.text() != "None") out.push_back("address " + address.text());
+  }
+  std::vector<Field> ports = {spec["healthCheckNodePort"]};
+  for (const Field& port : spec.list("ports")) ports.push_back(port["nodePort"]);
+  for (const Field& port : ports) {
+    if (port.integer() != 0) out.push_back("node port " + std::to_string(port.integer()));
+  }
+  return out;
+}
+
+Definition read_definition(const Field& definition) {
+  const Field spec = definition["spec"];
+  Definition out;
+  out.aliases.push_back(spec["names"]["singular"].text());
+  append_texts(spec["names"].list("shortNames"), out.aliases);
+  for (const Field& version : spec.list("versions")) out.versions.push_back(version["name"].text());
+  append_texts(definition["status"].list("storedVersions"), out.stored_versions);
+  return out;
+}
+
+void read_core_kind(const Document& document, Object& out) {
+  const std::string& kind = document.kind();
+  const Field spec = document.root()["spec"];
+  if (kind == "Namespace") append_texts(spec.list("finalizers"), out.finalizers);
+  if (kind == "Pod") {
+    out.node = spec["nodeName"].text();
+    out.progress = absl::HashOf(out.node);
+    for (const Field& volume : spec.list("volumes")) {
+      const Field claim = volume["persistentVolumeClaim"];
+      if (claim.present()) out.claims.push_back(claim["claimName"].text());
+    }
+  }
+  if (kind == "PersistentVolumeClaim") out.volume = spec["volumeName"].text();
+  if (kind == "PersistentVolume") out.binding = read_binding(document.root());
+  if (kind == "Service") {
+    out.addresses = read_addresses(spec);
+    out.selects_pods = !spec.list("selector").empty();
+  }
+}
+
+}  // namespace
+
+const OwnerReference* Object::controller() const {
+  const auto found = std::ranges::find(owners, true, &OwnerReference::controller);
+  return found == owners.end() ? nullptr : &*found;
+}
+
+Object read_object(const Document& document) {
+  KEELSON_CHECK(document.is_object(), "only an object has metadata");
+  const Field metadata = document.root()["metadata"];
+  Object out;
+  out.uid = metadata["uid"].text();
+  out.version = document.api_version().substr(document.api_version().find('/') + 1);
+  for (const Field& owner : metadata.list("ownerReferences")) {
+    out.owners.push_back({owner["kind"].text(), owner["name"].text(), owner["uid"].text(),
+                          owner["controller"].boolean()});
+  }
+  append_texts(metadata.list("finalizers"), out.finalizers);
+  out.terminating = metadata["deletionTimestamp"].time().has_value();
+  out.content = absl::HashOf(document.root().digest({"metadata", "status"}),
+                             metadata.digest({"managedFields", "resourceVersion", "generation"}));
+  if (document.api_version() == "v1") read_core_kind(document, out);
+  if (document.api_version() == "batch/v1") {
+    out.progress = document.root()["status"].digest();
+    out.expires = document.root()["spec"]["ttlSecondsAfterFinished"].present();
+  }
+  if (document.kind() == "CustomResourceDefinition")
+    out.definition = read_definition(document.root());
+  return out;
+}
+
+std::vector<FieldManager> read_field_managers(const Document& document) {
+  std::vector<FieldManager> out;
+  for (const Field& entry : document.root()["metadata"].list("managedFields")) {
+    out.push_back({entry["manager"].text(), entry["time"].time().value_or(absl::InfinitePast()),
+                   entry["subresource"].text() == "status"});
+  }
+  return out;
+}
+
+}  // namespace keelson::kubernetes
