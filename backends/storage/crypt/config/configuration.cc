@@ -37,6 +37,13 @@ void Configuration::add_prefix(std::string_view prefix, const std::vector<size_t
 }
 
 // Any prefix of `key` is also a prefix of every entry that sorts between the two.
+bool Configuration::lists_key_for(std::string_view key) const {
+  const PrefixEntry* entry = find(key);
+  return entry != nullptr && std::ranges::any_of(entry->providers, [&](size_t i) {
+           return providers[i].kind != ProviderKind::kIdentity;
+         });
+}
+
 const PrefixEntry* Configuration::find(std::string_view key) const {
   const auto after = std::upper_bound(
       prefixes.begin(), prefixes.end(), key,

@@ -56,6 +56,8 @@ struct Configuration {
   void add_prefix(std::string_view prefix, const std::vector<size_t>& indexes);
   // The entry that applies to `key`; nullptr if there is none, which means plaintext.
   const PrefixEntry* find(std::string_view key) const;
+  // Whether that entry has another provider than `identity`.
+  bool lists_key_for(std::string_view key) const;
 };
 
 // Parses YAML or JSON. `storage_prefix` is the API server's --etcd-prefix, usually /registry. An

@@ -86,6 +86,11 @@ absl::StatusOr<std::string_view> decrypt_key_row(const Keys& keys, std::string_v
   return open_key_row(keys, row_key, row, buffer, nullptr);
 }
 
+SeedId seed_of_key_row(std::string_view row) {
+  SplitRow split;
+  return split_row(row, kEnvelopeField, split) && split.found ? seed_of(split.field) : SeedId();
+}
+
 backends::RowVisitor EncryptingSource::encrypting(const backends::RowVisitor& visit) const {
   return [this, &visit, envelope = std::string(), out = std::string()](
              std::string_view row, std::string_view message) mutable {

@@ -57,6 +57,9 @@ class EncryptingSource final : public backends::CheckpointSource {
 absl::StatusOr<std::string_view> decrypt_key_row(const Keys& keys, std::string_view row_key,
                                                  std::string_view row, std::string& buffer);
 
+// The seed that encrypts the row's value; SeedId() if it is plaintext.
+SeedId seed_of_key_row(std::string_view row);
+
 // `reader` must outlive this object.
 class DecryptingReader final : public backends::CheckpointReader {
  public:

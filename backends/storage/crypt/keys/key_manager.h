@@ -86,6 +86,8 @@ class KeyManager {
   // Returns the active keys and the wrapped seeds that they encrypt with. That keyring and the
   // configuration are enough to decrypt their output. REQUIRES: open() succeeded.
   absl::Status export_keys(std::shared_ptr<const Keys>& keys, Keyring& keyring);
+  // The keys of a keyring that any member has written into a backup. May call Decrypt on plugins.
+  absl::StatusOr<Keys> unwrap_exported(const Keyring& keyring) const;
   // `status`: the keyring, and how much of the last checkpoint each seed encrypts. Read-only.
   absl::StatusOr<KeyStatus> key_status();
   // `verify`: fails unless a restart with the current file could read the checkpoint and the log.

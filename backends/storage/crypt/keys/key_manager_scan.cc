@@ -55,6 +55,10 @@ std::string KeyManager::data_pending_reason(const KeyStatus& status) const {
          "store\" in encryption.md";
 }
 
+absl::StatusOr<Keys> KeyManager::unwrap_exported(const Keyring& keyring) const {
+  return unwrap_keyring(*configured_keys(), Keys(), keyring);
+}
+
 absl::StatusOr<KeyStatus> KeyManager::key_status() {
   Wiped text;
   const bool readable =

@@ -58,11 +58,7 @@ SeedId Keys::seed_for(std::string_view key) const {
 }
 
 bool Keys::is_confidential(std::string_view key) const {
-  if (seed_for(key) != SeedId()) return true;
-  const PrefixEntry* entry = configuration_.find(key);
-  return entry != nullptr && std::ranges::any_of(entry->providers, [&](size_t i) {
-           return configuration_.providers[i].kind != ProviderKind::kIdentity;
-         });
+  return seed_for(key) != SeedId() || configuration_.lists_key_for(key);
 }
 
 SeedId Keys::seed_for_command(std::string_view command) const {

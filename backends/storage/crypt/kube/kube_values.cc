@@ -35,6 +35,31 @@ bool decrypt_with(ProviderKind kind, const Secret& secret, std::string_view aad,
   return kind == ProviderKind::kSecretbox && open_box(secret.view(), body, out);
 }
 
+struct UsedKey {
+  ProviderKind kind;
+  const Provider::Key* key;
+  std::string prefix;  // of the values that it encrypts
+};
+
+// Tries the keys as kube-apiserver does. On success, `out` is the plaintext.
+std::optional<UsedKey> find_used_key(const Configuration& configuration, std::string_view key,
+                                     std::string_view value, std::string& out) {
+  const PrefixEntry* entry = configuration.find(key);
+  if (entry == nullptr) return std::nullopt;
+  for (const size_t each : entry->providers) {
+    const Provider& provider = configuration.providers[each];
+    for (const Provider::Key& candidate : provider.keys) {
+      const std::string prefix = std::string(kubernetes::kEncryptedPrefix) +
+                                 std::string(name_of(provider.kind)) + ":v1:" + candidate.name +
+                                 ":";
+      if (value.starts_with(prefix) &&
+          decrypt_with(provider.kind, candidate.secret, key, value.substr(prefix.size()), out))
+        return UsedKey{provider.kind, &candidate, prefix};
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::optional<KubeHeader> parse_kube_header(std::string_view value) {
@@ -51,22 +76,24 @@ KubeDecryptResult decrypt_kube_value(const Configuration& configuration, std::st
                                      std::string_view value, KubeHeader& header, std::string& out) {
   out.clear();
   if (header.provider == name_of(ProviderKind::kKms)) return KubeDecryptResult::kNotTried;
-  const PrefixEntry* entry = configuration.find(key);
-  if (entry == nullptr) return KubeDecryptResult::kFailed;
-  for (const size_t each : entry->providers) {
-    const Provider& provider = configuration.providers[each];
-    for (const Provider::Key& candidate : provider.keys) {
-      const std::string prefix = std::string(kubernetes::kEncryptedPrefix) +
-                                 std::string(name_of(provider.kind)) + ":v1:" + candidate.name +
-                                 ":";
-      if (!value.starts_with(prefix) ||
-          !decrypt_with(provider.kind, candidate.secret, key, value.substr(prefix.size()), out))
-        continue;
-      header.key = candidate.name;
-      return KubeDecryptResult::kDecrypted;
-    }
-  }
-  return KubeDecryptResult::kFailed;
+  const std::optional<UsedKey> used = find_used_key(configuration, key, value, out);
+  if (!used) return KubeDecryptResult::kFailed;
+  header.key = used->key->name;
+  return KubeDecryptResult::kDecrypted;
+}
+
+std::optional<std::string> encrypt_kube_value(const Configuration& configuration,
+                                              std::string_view key, std::string_view earlier,
+                                              std::string_view plaintext) {
+  Wiped earlier_plaintext;
+  const auto used = find_used_key(configuration, key, earlier, earlier_plaintext.text);
+  if (!used) return std::nullopt;
+  const std::string_view secret = used->key->secret.view();
+  std::string out = used->prefix;
+  if (used->kind == ProviderKind::kAesGcm) seal_gcm(secret, key, plaintext, out);
+  if (used->kind == ProviderKind::kAesCbc) encrypt_cbc(secret, plaintext, out);
+  if (used->kind == ProviderKind::kSecretbox) seal_box(secret, plaintext, out);
+  return out;
 }
 
 bool accepts_plaintext(const Configuration& configuration, std::string_view key) {

@@ -1,6 +1,6 @@
 // Values that kube-apiserver encrypted before storing them (k8s.io/apiserver, package value):
 // `k8s:enc:<provider>:<version>:<key name>:<ciphertext>`. The store treats them as opaque; these
-// functions only serve `keelson encryption inspect`. Pure and thread-safe.
+// functions only serve subcommands. Thread-safe, and pure except for random nonces.
 #pragma once
 
 #include <cstdint>
@@ -35,6 +35,12 @@ enum class KubeDecryptResult : uint8_t {
 // wipes, and `header` has the full key name. REQUIRES: `header` is from parse_kube_header(value).
 KubeDecryptResult decrypt_kube_value(const Configuration& configuration, std::string_view key,
                                      std::string_view value, KubeHeader& header, std::string& out);
+
+// Encrypts `plaintext` with the provider and key that encrypted `earlier`, a value of the same key.
+// Returns nullopt if the configuration does not decrypt that value.
+std::optional<std::string> encrypt_kube_value(const Configuration& configuration,
+                                              std::string_view key, std::string_view earlier,
+                                              std::string_view plaintext);
 
 // Whether kube-apiserver accepts a plaintext value of `key`. It does not if the resource has
 // providers and `identity` is not among them.
