@@ -2,11 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "api/base/digest.h"
 #include "api/base/file.h"
 #include "backends/contract/checkpoint.h"
+#include "backends/native/database/checkpoint_file.h"
 #include "backends/transfer/migrate/state.h"
 
 namespace keelson::migrate {
@@ -20,6 +22,15 @@ constexpr bool has_trailer(uint64_t size) {
 
 // The digest of the first `size` bytes.
 base::IoError digest_of(base::File& file, uint64_t size, base::Digests& digests, std::string& out);
+
+struct OpenSnapshot {
+  std::unique_ptr<base::File> lock;  // keeps a server from opening it
+  std::unique_ptr<native::CheckpointFile> rows;
+};
+// Opens a snapshot, or with `skip_hash_check` a database file, and checks that it is whole. Unless
+// the caller has locked it already, it must not be in use.
+absl::StatusOr<OpenSnapshot> open_snapshot(const std::string& path, bool skip_hash_check,
+                                           bool locked_by_caller, const Parts& parts);
 
 // Writes `rows` into the empty `file`, encrypted with `keys`. Not durable until synced.
 base::IoError write_database(const backends::CheckpointSource& rows,

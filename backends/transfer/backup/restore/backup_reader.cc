@@ -4,19 +4,19 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_join.h"
 #include "api/base/bytes.h"
 #include "api/base/status.h"
-#include "backends/storage/crypt/envelope/encrypted_snapshot.h"
 #include "backends/transfer/backup/format/snapshot_download.h"
 
 namespace keelson::backup {
 
-std::string describe(const NeededKeys& keys) {
-  return absl::StrJoin(keys, "; ", [](std::string* out, const auto& alternatives) {
-    out->append(absl::StrJoin(alternatives, " or "));
-  });
-}
+BackupReader::BackupReader(objects::ObjectStore& objects, const migrate::Parts& parts,
+                           ReaderOptions options)
+    : objects_(objects),
+      parts_(parts),
+      options_(std::move(options)),
+      unwrap_(options_.unwrap ? options_.unwrap
+                              : unwrap_with_configuration(options_.encryption, parts)) {}
 
 absl::StatusOr<std::unique_ptr<native::CheckpointFile>> BackupReader::fetch_full(
     const std::string& timeline, const FullName& name, const Manifest& manifest) {
@@ -47,13 +47,11 @@ absl::StatusOr<std::unique_ptr<native::CheckpointFile>> BackupReader::fetch_full
 absl::Status BackupReader::for_each_segment(const std::string& timeline,
                                             std::span<const SegmentName> names,
                                             SegmentVisitor visit) {
-  // Most segments are small, so the time goes into round trips.
-  constexpr size_t kParallelDownloads = 8;
-  for (size_t first = 0; first < names.size(); first += kParallelDownloads) {
+  for (size_t first = 0; first < names.size(); first += options_.parallel_downloads) {
     options_.progress("reading " + std::to_string(names.size()) + " files of changes", first,
                       names.size());
     std::vector<absl::StatusOr<Segment>> segments(
-        std::min(kParallelDownloads, names.size() - first));
+        std::min(options_.parallel_downloads, names.size() - first));
     std::vector<std::unique_ptr<base::Thread>> threads;
     for (size_t i = 0; i < segments.size(); ++i) {
       threads.push_back(parts_.threads.start("download", [&, i] {
@@ -67,39 +65,14 @@ absl::Status BackupReader::for_each_segment(const std::string& timeline,
   return absl::OkStatus();
 }
 
-BackupReader::KeysOrError BackupReader::keys_of(native::CheckpointFile& snapshot,
-                                                const std::string& path) {
-  crypt::Keyring keyring;
-  if (snapshot.sealed())
-    KEELSON_RETURN_IF_ERROR(base::with_context(path, crypt::read_keyring(snapshot, keyring)));
-  return unwrap(keyring, path);
+KeysOrError BackupReader::keys_of(native::CheckpointFile& snapshot, const std::string& path) {
+  KEELSON_ASSIGN_OR_RETURN(const crypt::Keyring keyring, keyring_of(snapshot, path));
+  return unwrap_(keyring, path);
 }
 
-absl::StatusOr<crypt::Keyring> keyring_of(const Segment& segment) {
-  crypt::Keyring out;
-  const SegmentHeader& header = segment.header();
-  if (header.keyring.empty() || crypt::decode(header.keyring, out)) return out;
-  return damaged_file(header.path, "its keyring is invalid");
-}
-
-BackupReader::KeysOrError BackupReader::keys_of(const Segment& segment) {
+KeysOrError BackupReader::keys_of(const Segment& segment) {
   KEELSON_ASSIGN_OR_RETURN(const crypt::Keyring keyring, keyring_of(segment));
-  return unwrap(keyring, segment.header().path);
-}
-
-BackupReader::KeysOrError BackupReader::unwrap(const crypt::Keyring& keyring,
-                                               const std::string& path) {
-  if (keyring.seeds.empty()) return std::make_shared<const crypt::Keys>();
-  std::shared_ptr<const crypt::Keys>& keys = keys_[crypt::encode(keyring)];
-  if (keys != nullptr) return keys;
-  const std::string needs = path + " is encrypted and needs " + describe(needed_keys(keyring));
-  if (!has_keys()) return absl::FailedPreconditionError(needs + "; pass --encryption-config");
-  crypt::MemoryKeyringStore store(keyring);
-  crypt::KeyManager& manager = *key_managers_.emplace_back(
-      std::make_unique<crypt::KeyManager>(options_.encryption, migrate::key_manager_deps(parts_)));
-  if (const absl::Status status = manager.open_read_only(store); !status.ok())
-    return absl::FailedPreconditionError(needs + ": " + base::error_text(status));
-  return keys = manager.keys();
+  return unwrap_(keyring, segment.header().path);
 }
 
 }  // namespace keelson::backup

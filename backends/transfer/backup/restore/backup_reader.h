@@ -3,16 +3,15 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <span>
 #include <string>
-#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "backends/native/database/checkpoint_file.h"
 #include "backends/transfer/backup/format/catalog.h"
 #include "backends/transfer/backup/format/segment.h"
+#include "backends/transfer/backup/restore/file_keys.h"
 #include "backends/transfer/migrate/parts.h"
 
 namespace keelson::backup {
@@ -24,14 +23,15 @@ struct ReaderOptions {
   crypt::KeyManagerOptions encryption;  // needed only for encrypted backups
   std::string temp_dir = "/tmp";        // for one snapshot at a time, as it is stored
   ProgressFn progress = [](const std::string&, uint64_t, uint64_t) {};
+  size_t parallel_downloads = 8;  // most segments are small, so the time goes into round trips
+  Unwrap unwrap = nullptr;        // replaces `encryption`
 };
 
 // Errors are those of documents.h, and name the file.
 class BackupReader {
  public:
   // `objects` must outlive it.
-  BackupReader(objects::ObjectStore& objects, const migrate::Parts& parts, ReaderOptions options)
-      : objects_(objects), parts_(parts), options_(std::move(options)) {}
+  BackupReader(objects::ObjectStore& objects, const migrate::Parts& parts, ReaderOptions options);
 
   objects::ObjectStore& objects() { return objects_; }
   bool has_keys() const { return !options_.encryption.file.empty(); }
@@ -48,25 +48,16 @@ class BackupReader {
                                 SegmentVisitor visit);
 
   // The keys that decrypt a file. FailedPrecondition if the configuration lacks one.
-  using KeysOrError = absl::StatusOr<std::shared_ptr<const crypt::Keys>>;
   KeysOrError keys_of(native::CheckpointFile& snapshot, const std::string& path);
   KeysOrError keys_of(const Segment& segment);
+  // For a RowDecrypter.
+  const Unwrap& unwrap() const { return unwrap_; }
 
  private:
-  KeysOrError unwrap(const crypt::Keyring& keyring, const std::string& path);
-
   objects::ObjectStore& objects_;
   const migrate::Parts parts_;
   const ReaderOptions options_;
-  std::map<std::string, std::shared_ptr<const crypt::Keys>> keys_;  // by encoded keyring
-  // Kept, because destroying one shuts down the KMS connection that the next keyring needs.
-  std::vector<std::unique_ptr<crypt::KeyManager>> key_managers_;
+  const Unwrap unwrap_;
 };
-
-// Empty if the segment is not encrypted.
-absl::StatusOr<crypt::Keyring> keyring_of(const Segment& segment);
-
-// "a or b; c", or "" if no key is needed.
-std::string describe(const NeededKeys& keys);
 
 }  // namespace keelson::backup

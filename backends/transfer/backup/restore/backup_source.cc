@@ -85,24 +85,27 @@ absl::Status BackupSource::replay(const RestorePoint& point, const FullName& ful
                                   migrate::State& state) {
   const Timeline& timeline = *point.timeline;
   report_.full_path = full.snapshot_path(timeline.name);
-  KEELSON_ASSIGN_OR_RETURN(auto newest_keys, reader_.keys_of(snapshot, report_.full_path));
+  KEELSON_ASSIGN_OR_RETURN(const auto keyring, keyring_of(snapshot, report_.full_path));
+  auto newest_keys = std::make_shared<const crypt::Keys>();
+  KEELSON_ASSIGN_OR_RETURN(const auto full_rows,
+                           decrypt(snapshot, keyring, report_.full_path, newest_keys));
   Revision newest_keys_at = 0;
   absl::Time applied = full.time;
   const auto read = [&](const std::vector<SegmentName>& names, RestoredRows::SegmentVisitor visit) {
     return read_segments(point, full, names, [&](const SegmentName& name, Segment& segment) {
-      const BackupReader::KeysOrError keys = reader_.keys_of(segment);
-      if (!keys.ok()) return keys.status();
-      if ((*keys)->encrypts() && name.last > newest_keys_at)
-        std::tie(newest_keys, newest_keys_at) = std::pair(*keys, name.last);
+      const std::string& path = segment.header().path;
+      KEELSON_ASSIGN_OR_RETURN(const crypt::Keyring own_keyring, keyring_of(segment));
+      auto keys = std::make_shared<const crypt::Keys>();
+      KEELSON_ASSIGN_OR_RETURN(const auto decrypted, decrypt(segment, own_keyring, path, keys));
+      if (keys->encrypts() && name.last > newest_keys_at)
+        std::tie(newest_keys, newest_keys_at) = std::pair(keys, name.last);
       for (const Stamp& stamp : segment.header().stamps) {
         if (stamp.revision <= point.revision) applied = std::max(applied, stamp.time);
       }
-      crypt::DecryptingReader decrypted(segment, *keys);
-      return base::with_context(segment.header().path, visit(decrypted));
+      return base::with_context(path, visit(*decrypted));
     });
   };
-  crypt::DecryptingReader base(snapshot, newest_keys);
-  RestoredRows rows(base,
+  RestoredRows rows(*full_rows,
                     {timeline.name, full.revision, point.revision, point.revision + report_.bump,
                      options_.mark_compacted},
                     read);
@@ -120,13 +123,24 @@ absl::Status BackupSource::replay(const RestorePoint& point, const FullName& ful
                      ? applied
                      : options_.target.time.value_or(extent_of(timeline).last_time);
   report_.encrypted = newest_keys->encrypts();
-  if (!report_.encrypted && reader_.has_keys()) {
+  if (!report_.encrypted && reader_.has_keys() && !options_.only) {
     report_.notes.emplace_back(
         "nothing was encrypted at this restore point, so the new store holds plaintext until a "
         "server with --encryption-config has encrypted it");
   }
   state.encrypt_with(newest_keys);
   return absl::OkStatus();
+}
+
+absl::StatusOr<std::unique_ptr<backends::CheckpointReader>> BackupSource::decrypt(
+    backends::CheckpointReader& file, const crypt::Keyring& keyring, const std::string& path,
+    std::shared_ptr<const crypt::Keys>& keys) {
+  if (options_.only) {
+    return std::make_unique<SelectedRows>(file, RowDecrypter(reader_.unwrap(), keyring, path),
+                                          options_.only);
+  }
+  KEELSON_ASSIGN_OR_RETURN(keys, reader_.unwrap()(keyring, path));
+  return std::make_unique<crypt::DecryptingReader>(file, keys);
 }
 
 absl::Status BackupSource::read_segments(const RestorePoint& point, const FullName& full,

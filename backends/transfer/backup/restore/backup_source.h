@@ -22,6 +22,8 @@ struct RestoreOptions {
   // Each member is restored separately, so any other bump than the default must be given.
   bool several_members = false;
   bool mark_compacted = true;
+  // If set, the state has only these keys, needs only their encryption keys, and is no store's.
+  KeyFilter only = nullptr;
 };
 
 struct RestoreReport {
@@ -53,6 +55,10 @@ class BackupSource final : public migrate::Source {
   absl::StatusOr<int64_t> choose_bump(const RestorePoint& point);
   absl::Status replay(const RestorePoint& point, const FullName& full, const Manifest& manifest,
                       native::CheckpointFile& snapshot, migrate::State& state);
+  // A reader of the file's plaintext. Sets `keys` to the file's, unless only some rows are read.
+  absl::StatusOr<std::unique_ptr<backends::CheckpointReader>> decrypt(
+      backends::CheckpointReader& file, const crypt::Keyring& keyring, const std::string& path,
+      std::shared_ptr<const crypt::Keys>& keys);
   absl::Status read_segments(const RestorePoint& point, const FullName& full,
                              const std::vector<SegmentName>& names, SegmentVisitor visit);
 

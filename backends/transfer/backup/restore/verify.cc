@@ -57,8 +57,7 @@ class Verifier {
   }
 
   // False if that was a problem.
-  bool decrypt(backends::CheckpointReader& file, const BackupReader::KeysOrError& keys,
-               const std::string& path) {
+  bool decrypt(backends::CheckpointReader& file, const KeysOrError& keys, const std::string& path) {
     if (!keys.ok() && !reader_.has_keys() && absl::IsFailedPrecondition(keys.status())) {
       ++out_.not_decrypted;
       return true;
